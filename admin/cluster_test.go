@@ -10,13 +10,13 @@ import (
 	"meridian/admin/api"
 )
 
-// fakeCluster is every source that takes orders. It keeps what it was told, as
+// fakeCluster is every source that takes orders. It keeps what it received, as
 // a line for each, and answers with made-up but complete changes.
 type fakeCluster struct {
-	mu    sync.Mutex
-	told  []string
-	terms api.Terms                                            // of the last order
-	order func(context.Context, api.Terms) (api.Change, error) // nil: accepted and reached
+	mu       sync.Mutex
+	received []string
+	terms    api.Terms                                            // of the last order
+	order    func(context.Context, api.Terms) (api.Change, error) // nil: accepted and reached
 }
 
 // clusterSources adds a cluster's sources.
@@ -32,7 +32,7 @@ func clusterSources(s admin.Sources, c *fakeCluster) admin.Sources {
 // take keeps a line and answers an order.
 func (c *fakeCluster) take(ctx context.Context, t api.Terms, format string, args ...any) (api.Change, error) {
 	c.mu.Lock()
-	c.told, c.terms = append(c.told, fmt.Sprintf(format, args...)), t
+	c.received, c.terms = append(c.received, fmt.Sprintf(format, args...)), t
 	order := c.order
 	c.mu.Unlock()
 	if order != nil {
@@ -41,12 +41,12 @@ func (c *fakeCluster) take(ctx context.Context, t api.Terms, format string, args
 	return change(t), nil
 }
 
-// lines returns what was told since the last call.
+// lines returns what was received since the last call.
 func (c *fakeCluster) lines() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	out := strings.Join(c.told, "\n")
-	c.told = nil
+	out := strings.Join(c.received, "\n")
+	c.received = nil
 	return out
 }
 

@@ -7,9 +7,9 @@ import (
 	"meridian/admin/api"
 )
 
-// ForecastSource tells what a scenario would do to clients, and changes nothing.
+// ForecastSource predicts what a scenario would do to clients, and changes nothing.
 // Locations are named by id. api.NotFound: no such location or endpoint;
-// api.Invalid: a plan that does not compile, or what cannot be said of an endpoint.
+// api.Invalid: a plan that does not compile, or a change that is not valid for an endpoint.
 type ForecastSource interface {
 	Forecast(ctx context.Context, s api.Scenario) (api.Forecast, error)
 }

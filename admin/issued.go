@@ -54,7 +54,7 @@ func (r *routes) addCertificates() {
 		return api.Certificate{}, err
 	})
 	order(r, spec{
-		method: http.MethodPost, path: "/v1/certificates/{host}/renew", id: "renewCertificate", summary: "Order a certificate anew, now", role: api.Operator, needs: needs,
+		method: http.MethodPost, path: "/v1/certificates/{host}/renew", id: "renewCertificate", summary: "Order a new certificate now", role: api.Operator, needs: needs,
 		detail: "At any node. The answer does not wait for the certificate; the old one stays in use until the new one is there.",
 	}, func(in *renewInput) ordered[api.Change] {
 		return ordered[api.Change]{"certificate/" + in.host(), orNone(in.Body).Reason, nil, func(ctx context.Context, t api.Terms) (api.Change, error) {

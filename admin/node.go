@@ -18,7 +18,7 @@ func (r *routes) addNodes() {
 	registry, gossip := source{"cluster", nodes != nil}, source{"cluster", cluster != nil}
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/nodes", id: "listNodes", summary: "The registered nodes", needs: registry,
-		detail: "A node is registered for ever: silence takes none off the list. It goes when it leaves for good, or when an operator forgets it.",
+		detail: "A node is registered for ever: being unreachable does not remove it. It goes when it leaves for good, or when an operator forgets it.",
 	}, func(ctx context.Context, _ *struct{}) (api.Nodes, error) {
 		all, err := nodes.Nodes(ctx)
 		return api.Nodes{Nodes: all}, err

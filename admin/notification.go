@@ -7,7 +7,7 @@ import (
 	"meridian/admin/api"
 )
 
-// NotificationSource lists who is told what happens, in plan order, and sends a test
+// NotificationSource lists the receivers of notifications, in plan order, and sends a test
 // message to one by name (api.NotFound). A message that is not accepted is no error.
 type NotificationSource interface {
 	Notifications(ctx context.Context) ([]api.Notification, error)
@@ -22,7 +22,7 @@ type NotificationPath struct {
 func (r *routes) addNotifications() {
 	needs := source{"notifications", r.sources.Notified != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/notifications", id: "listNotifications", summary: "Who is told what happens, and whether that works", needs: needs,
+		method: http.MethodGet, path: "/v1/notifications", id: "listNotifications", summary: "Receivers of notifications, and whether delivery works", needs: needs,
 		detail: "Without URLs and keys.",
 	}, func(ctx context.Context, _ *struct{}) (api.Notifications, error) {
 		all, err := r.sources.Notified.Notifications(ctx)

@@ -39,7 +39,7 @@ func (f *fixture) send(t *testing.T, method, path, body string, header ...string
 }
 
 // orderRequests are requests of the contract beside those of one node alone;
-// what the sources are told by each, where they are told anything.
+// what the sources receive from each, if anything.
 func orderRequests() []orderRequest {
 	return append(slices.Concat(backendRequests(), autoscaleRequests(), certificateRequests(), notificationRequests()), []orderRequest{
 		{"GET", "/v1/locations/westus2", "", 200, false, ""},
@@ -142,10 +142,10 @@ type orderRequest struct {
 	method, path, body string
 	status             int
 	badRequest         bool // the document refuses it too
-	told               string
+	received           string
 }
 
-// TestOrders: what is asked for is what the sources are told, and what cannot
+// TestOrders: what is asked for is what the sources receive, and what cannot
 // be is not passed on.
 func TestOrders(t *testing.T) {
 	c := &fakeCluster{}
@@ -155,13 +155,13 @@ func TestOrders(t *testing.T) {
 			f = withCluster(t, c) // one takes 50 changes a second
 		}
 		resp, body := f.send(t, tt.method, tt.path, tt.body)
-		if got := c.lines(); resp.StatusCode != tt.status || got != tt.told {
-			t.Errorf("%s %s %s: got %d, told %q (%s); want %d, %q", tt.method, tt.path, tt.body, resp.StatusCode, got, body, tt.status, tt.told)
+		if got := c.lines(); resp.StatusCode != tt.status || got != tt.received {
+			t.Errorf("%s %s %s: got %d, received %q (%s); want %d, %q", tt.method, tt.path, tt.body, resp.StatusCode, got, body, tt.status, tt.received)
 		}
 	}
 }
 
-// TestTerms: the terms of an order are what was said, or the defaults, with who
+// TestTerms: the terms of an order are what was given, or the defaults, with who
 // says it.
 func TestTerms(t *testing.T) {
 	c := &fakeCluster{}
@@ -241,9 +241,9 @@ func TestPlanPrecondition(t *testing.T) {
 		t.Errorf("ETag: got %s", tag)
 	}
 	for _, tt := range []struct {
-		ifMatch string
-		status  int
-		told    string
+		ifMatch  string
+		status   int
+		received string
 	}{
 		{tag, 200, `put 7 bytes and 0 files if "1.42.0123456789ab"`},
 		{"*", 200, `put 7 bytes and 0 files if ""`},
@@ -253,8 +253,8 @@ func TestPlanPrecondition(t *testing.T) {
 		{"1.42.0123456789ab", 422, ""},
 	} {
 		resp, body := f.send(t, "PUT", "/v1/plan", `{"plan":{"document":"name: x"}}`, "If-Match", tt.ifMatch)
-		if got := c.lines(); resp.StatusCode != tt.status || got != tt.told {
-			t.Errorf("If-Match %s: got %d, told %q (%s), want %d, %q", tt.ifMatch, resp.StatusCode, got, body, tt.status, tt.told)
+		if got := c.lines(); resp.StatusCode != tt.status || got != tt.received {
+			t.Errorf("If-Match %s: got %d, received %q (%s), want %d, %q", tt.ifMatch, resp.StatusCode, got, body, tt.status, tt.received)
 		}
 	}
 }
@@ -450,8 +450,8 @@ func TestAloneHasNoCluster(t *testing.T) {
 	}
 }
 
-// TestAuditTellsOrders: the audit log has what an order was about.
-func TestAuditTellsOrders(t *testing.T) {
+// TestAuditRecordsOrders: the audit log has what an order was about.
+func TestAuditRecordsOrders(t *testing.T) {
 	c := &fakeCluster{}
 	f := start(t, func(o *admin.Options) {
 		o.Sources = clusterSources(o.Sources, c)

@@ -71,7 +71,7 @@ func (r *routes) addPlanWrites() {
 	plan := source{"plan", writer != nil}
 	order(r, spec{
 		method: http.MethodPut, path: "/v1/plan", id: "putPlan", summary: "Replace the plan", role: api.Admin, large: true, needs: plan,
-		detail: "At any node: it is handed to the one that writes the plan. Every node that can be reached compiles it first; a refusal holds it. What operators said stays.",
+		detail: "At any node: it is handed to the one that writes the plan. Every node that can be reached compiles it first; a refusal holds it. Overrides stay.",
 	}, func(in *putPlanInput) ordered[api.Change] {
 		return ordered[api.Change]{"plan", in.Body.Reason, in.Body.Bypass, func(ctx context.Context, t api.Terms) (api.Change, error) {
 			version, err := parseIfMatch(in.IfMatch)

@@ -54,7 +54,7 @@ func TestRecordRole(t *testing.T) {
 	want := []string{
 		"record a.test t  5", "delete record a.test t", "record _acme-challenge.a.test. v  5", "delete record _acme-challenge.a.test. v",
 	}
-	if !slices.Equal(c.told, want) || c.terms.By != "token:a-record" {
-		t.Errorf("got %q by %s, want %q", c.told, c.terms.By, want)
+	if !slices.Equal(c.received, want) || c.terms.By != "token:a-record" {
+		t.Errorf("got %q by %s, want %q", c.received, c.terms.By, want)
 	}
 }

@@ -49,7 +49,7 @@ func (r *routes) addSwitches() {
 	switches := r.switches()
 	order(r, spec{
 		method: http.MethodPatch, path: "/v1/locations/{id}", id: "patchLocation", summary: "Take a location out of service, or put it back", role: api.Operator, needs: switches,
-		detail: "At any node. Enabling takes away what operators said, and says false only where the plan says true; null takes it away whatever the plan says.",
+		detail: "At any node. Enabling removes the override, and says false only where the plan says true; null removes it whatever the plan says.",
 	}, func(in *patchLocationInput) ordered[api.Change] {
 		b := in.Body
 		id := r.locationID(in.ID)
@@ -247,11 +247,11 @@ func (r *routes) addBackends() {
 	})
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/breakers", id: "listBreakers", summary: "The breakers that are not closed, at every gateway", needs: backends,
-		detail: "As the gateways have told, within a second of each change; nobody is asked. What a gateway said last stays while it cannot be heard, with its age.",
+		detail: "As the gateways have reported, within a second of each change; nobody is asked. A gateway's last report stays while it is unreachable, with its age.",
 	}, func(ctx context.Context, _ *struct{}) (api.Breakers, error) { return r.sources.Backends.Breakers(ctx) })
 	order(r, spec{
 		method: http.MethodPatch, path: "/v1/backends/{name}", id: "patchBackend", summary: "Take a backend out of service, or put it back", role: api.Operator, needs: switches,
-		detail: "At every gateway. Breakers go on by themselves; null takes away what operators said.",
+		detail: "At every gateway. Breakers go on by themselves; null removes the override.",
 	}, func(in *patchBackendInput) ordered[api.Change] {
 		b := in.Body
 		return r.set(setting{object: in.object(), property: "backendStatus", value: oneOf(b.Disabled, "Disabled", "Enabled"), lease: b.For}, b.Reason, b.Bypass)
@@ -288,7 +288,7 @@ func (in *changeInput) input() *OrderInput { return &OrderInput{Wait: in.Wait, T
 func (r *routes) addChanges() {
 	record := source{"record of changes", r.sources.Changes != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/changes", id: "listChanges", summary: "Changes this node accepted or heard of, newest first", needs: record,
+		method: http.MethodGet, path: "/v1/changes", id: "listChanges", summary: "Changes this node accepted or received, newest first", needs: record,
 	}, func(ctx context.Context, in *limitInput) (api.Changes, error) {
 		all, err := r.sources.Changes.Changes(ctx, in.Limit)
 		return api.Changes{Changes: all}, err

@@ -21,7 +21,7 @@ type PlaceSource interface {
 func (r *routes) addTraffic() {
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/traffic", id: "getTraffic", summary: "Answers, requests, errors and latency of the last hour, by location",
-		detail: "Of all nodes, as the node that is asked has heard from them.", needs: source{"traffic", r.sources.Traffic != nil},
+		detail: "Of all nodes, as reported to the node that is asked.", needs: source{"traffic", r.sources.Traffic != nil},
 	}, func(ctx context.Context, _ *struct{}) (api.Traffic, error) { return r.sources.Traffic.Traffic(ctx) })
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/places", id: "listPlaces", summary: "Places of clients, and where they are sent",

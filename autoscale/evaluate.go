@@ -14,7 +14,7 @@ func Evaluate(in Input) Decision {
 	readings := make([]Reading, len(p.Rules))
 	for i := range p.Rules {
 		readings[i] = p.Rules[i].read(&in)
-		e.rules = append(e.rules, sight{&p.Rules[i], readings[i]})
+		e.rules = append(e.rules, ruleReading{&p.Rules[i], readings[i]})
 	}
 	d := e.decide()
 	d.Profile, d.Readings = p.Name, readings
@@ -25,19 +25,19 @@ func Evaluate(in Input) Decision {
 type evaluation struct {
 	Input
 	profile *Profile
-	rules   []sight
+	rules   []ruleReading
 }
 
-// sight is a rule and what it saw.
-type sight struct {
+// ruleReading is a rule and what it saw.
+type ruleReading struct {
 	*Rule
 	Reading
 }
 
 // decide has the precedence: its cases are in order.
 func (e *evaluation) decide() Decision {
-	p, out, unknown := e.profile, e.scaleOut(), e.first(func(s *sight) bool { return s.Missing || s.Collecting })
-	missing := e.first(func(s *sight) bool { return s.Missing })
+	p, out, unknown := e.profile, e.scaleOut(), e.first(func(s *ruleReading) bool { return s.Missing || s.Collecting })
+	missing := e.first(func(s *ruleReading) bool { return s.Missing })
 	switch {
 	case e.Units < p.Minimum:
 		return e.correct(p.Minimum, "that is the minimum")
@@ -61,7 +61,7 @@ func (e *evaluation) decide() Decision {
 
 // scaleOut returns the rule that wants the most units of those that fire; nil if
 // none does.
-func (e *evaluation) scaleOut() (best *sight) {
+func (e *evaluation) scaleOut() (best *ruleReading) {
 	for i := range e.rules {
 		s := &e.rules[i]
 		if s.Action.Direction == Increase && s.Fires && (best == nil || e.target(s) > e.target(best)) {
@@ -75,7 +75,7 @@ func (e *evaluation) scaleOut() (best *sight) {
 // or nothing, if the units that are left would have so much to do that a rule
 // scaled out again.
 func (e *evaluation) scaleIn() Decision {
-	var in *sight
+	var in *ruleReading
 	for i := range e.rules {
 		s := &e.rules[i]
 		switch {
@@ -96,7 +96,7 @@ func (e *evaluation) scaleIn() Decision {
 	}
 	why := in.String()
 	for n := e.target(in); n < e.Units; n += e.Setting.multiple() {
-		again := e.first(func(s *sight) bool {
+		again := e.first(func(s *ruleReading) bool {
 			return s.Action.Direction == Increase && s.holds(s.projected(s.Value, e.Units, n))
 		})
 		if again == nil {
@@ -108,7 +108,7 @@ func (e *evaluation) scaleIn() Decision {
 }
 
 // first returns the first rule for which is holds; nil if there is none.
-func (e *evaluation) first(is func(*sight) bool) *sight {
+func (e *evaluation) first(is func(*ruleReading) bool) *ruleReading {
 	for i := range e.rules {
 		if is(&e.rules[i]) {
 			return &e.rules[i]
@@ -118,14 +118,14 @@ func (e *evaluation) first(is func(*sight) bool) *sight {
 }
 
 // target returns how many units a rule's action leads to, within the limits.
-func (e *evaluation) target(s *sight) int {
+func (e *evaluation) target(s *ruleReading) int {
 	return min(max(s.Action.target(e.Units, e.Setting.multiple()), e.profile.Minimum), e.profile.Maximum)
 }
 
 func (e *evaluation) cooling() bool { return e.Now.Before(e.State.Until) }
 
 // act changes the number of units by a rule, whose cooldown begins.
-func (e *evaluation) act(s *sight, n int, why string) Decision {
+func (e *evaluation) act(s *ruleReading, n int, why string) Decision {
 	d := e.correct(n, why)
 	d.State.Until = e.Now.Add(s.Action.Cooldown)
 	return d

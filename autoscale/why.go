@@ -10,7 +10,7 @@ import (
 )
 
 // String says what a rule saw, as "Capacity (average of 30m) is 71, above 70".
-func (s *sight) String() string {
+func (s *ruleReading) String() string {
 	switch {
 	case s.Collecting:
 		return fmt.Sprintf("%s has been collected for less than %s", s.Series.name(), duration.Short(s.Window))
@@ -27,7 +27,7 @@ func (r *Rule) compared(value float64) string {
 
 // quiet describes the value of a rule that does not fire beside the thresholds of
 // all rules that see the same.
-func (e *evaluation) quiet(s *sight) string {
+func (e *evaluation) quiet(s *ruleReading) string {
 	text := s.compared(s.Value)
 	for i := range e.rules {
 		if o := &e.rules[i]; o.Rule != s.Rule && o.measure() == s.measure() && o.Value == s.Value {

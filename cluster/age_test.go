@@ -75,12 +75,12 @@ func TestAgeSurvivesRestart(t *testing.T) {
 }
 
 // TestAgeNeverShrinks: by random walks of a record among nodes that sleep,
-// restart and hear it again, its age on a node never goes back, is never more
+// restart and receive it again, its age on a node never goes back, is never more
 // than the truth by more than 1 ms a restart, and less only by 1 ms a hop.
 func TestAgeNeverShrinks(t *testing.T) {
 	id := testIdentity(t, 1)
 	rapid.Check(t, func(r *rapid.T) {
-		walk := rapid.SliceOfN(rapid.Custom(drawDeed), 1, 30).Draw(r, "walk")
+		walk := rapid.SliceOfN(rapid.Custom(drawAgeStep), 1, 30).Draw(r, "walk")
 		var problem string
 		clocktest.Bubble(t, func(t *testing.T) { problem = walkAges(t, id, walk) })
 		if problem != "" {
@@ -89,22 +89,22 @@ func TestAgeNeverShrinks(t *testing.T) {
 	})
 }
 
-// deed is a step of a walk: time passes, then a node hears another, or
+// ageStep is a step of a walk: time passes, then a node receives from another, or
 // restarts, having been off for the time.
-type deed struct {
+type ageStep struct {
 	Time       time.Duration
 	Node, From int
 	Restart    bool
 }
 
-func drawDeed(t *rapid.T) deed {
-	return deed{
+func drawAgeStep(t *rapid.T) ageStep {
+	return ageStep{
 		Time: time.Duration(rapid.IntRange(0, 5_000_000_000).Draw(t, "ns")),
 		Node: rapid.IntRange(0, 2).Draw(t, "node"), From: rapid.IntRange(0, 2).Draw(t, "from"), Restart: rapid.Bool().Draw(t, "restart"),
 	}
 }
 
-func walkAges(t *testing.T, id *Identity, walk []deed) (problem string) {
+func walkAges(t *testing.T, id *Identity, walk []ageStep) (problem string) {
 	nodes := []*Ledger[note]{NewLedger("test", latest()), NewLedger("test", latest()), NewLedger("test", latest())}
 	write(t, nodes[0], id, "k", 1)
 	born, restarts, hops := time.Now(), 0, 0

@@ -16,7 +16,7 @@ import (
 	"meridian/internal/clocktest"
 )
 
-// TestDeadlineTravels: a handler has the time its caller has, and is told when
+// TestDeadlineTravels: a handler has the time its caller has, and is notified when
 // the caller gives up or dies.
 func TestDeadlineTravels(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
@@ -132,7 +132,7 @@ func (p *pool) size() int {
 	return len(p.open)
 }
 
-// TestBusy: who exceeds its share of another node's handlers is told, and the
+// TestBusy: who exceeds its share of another node's handlers is refused, and the
 // others still get theirs.
 func TestBusy(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
@@ -264,7 +264,7 @@ func TestRetry(t *testing.T) {
 }
 
 // TestShutdownWaits: handlers that run are waited for; when the time is over
-// they are told, and waited for still.
+// they are cancelled, and waited for still.
 func TestShutdownWaits(t *testing.T) {
 	for name, c := range map[string]struct{ patience, want time.Duration }{
 		"patient":   {time.Minute, 10 * time.Second},

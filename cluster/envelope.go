@@ -24,10 +24,10 @@ const sumBytes = 8
 
 // hello announces a node, with short checksums of its records.
 type hello struct {
-	from   NodeID
-	packet bool          // it was sent as a packet
-	heard  time.Duration // since the sender last received a packet from the receiver; negative: never
-	sums   []item        // of digests
+	from     NodeID
+	packet   bool          // it was sent as a packet
+	lastSeen time.Duration // since the sender last received a packet from the receiver; negative: never
+	sums     []item        // of digests
 }
 
 // digests are the digests of a node's records.
@@ -100,8 +100,8 @@ func (h hello) envelope() []byte {
 		how = 1
 	}
 	seconds := uint16(never)
-	if h.heard >= 0 {
-		seconds = uint16(min(h.heard/time.Second, never-1))
+	if h.lastSeen >= 0 {
+		seconds = uint16(min(h.lastSeen/time.Second, never-1))
 	}
 	b = binary.BigEndian.AppendUint16(append(b, how), seconds)
 	for _, s := range h.sums {
@@ -115,9 +115,9 @@ func parseHello(b []byte) (h hello, ok bool) {
 	if !ok || len(rest) < 3 {
 		return h, false
 	}
-	h = hello{from: id, packet: rest[0] == 1, heard: -1}
+	h = hello{from: id, packet: rest[0] == 1, lastSeen: -1}
 	if s := binary.BigEndian.Uint16(rest[1:]); s != never {
-		h.heard = time.Duration(s) * time.Second
+		h.lastSeen = time.Duration(s) * time.Second
 	}
 	h.sums, ok = cutItems(rest[3:])
 	return h, ok

@@ -73,7 +73,7 @@ func TestExpiredIsNotAccepted(t *testing.T) {
 			t.Errorf("from disk, by a clock that was set back: got %q, %v, want both", heldIn(young), err)
 		}
 		if merge(t, young, old.Delta(nil, 1<<20)...); !young.Expire() || len(young.Entries()) != 1 {
-			t.Errorf("after hearing how old it is: got %q, want the one without a lifetime", heldIn(young))
+			t.Errorf("after learning how old it is: got %q, want the one without a lifetime", heldIn(young))
 		}
 	})
 }

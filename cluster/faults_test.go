@@ -12,7 +12,7 @@ import (
 
 // The scenarios are those of the reference text on faults, part B.
 
-// B1: three and two nodes cannot reach each other for ten minutes. Both halves
+// Three and two nodes cannot reach each other for ten minutes. Both halves
 // take writes; healed, all hold the same within 30 s and know each other within
 // a minute.
 func TestSplit(t *testing.T) {
@@ -42,7 +42,7 @@ func TestSplit(t *testing.T) {
 	})
 }
 
-// B2: a node is cut off for longer than membership remembers the dead.
+// A node is cut off for longer than membership remembers the dead.
 func TestIsolationLongerThanMemory(t *testing.T) {
 	for _, cut := range []time.Duration{time.Minute, 5 * time.Minute, 3 * time.Hour} {
 		t.Run(cut.String(), func(t *testing.T) {
@@ -66,7 +66,7 @@ func TestIsolationLongerThanMemory(t *testing.T) {
 	}
 }
 
-// B3: nothing passes from one node to another; the way back is open. Nobody
+// Nothing passes from one node to another; the way back is open. Nobody
 // fails, and the two know what is wrong.
 func TestOneWayCut(t *testing.T) {
 	inBubble(t, 3, 4, func(t *testing.T, w *world) {
@@ -101,7 +101,7 @@ func (w *world) udp(at, of int) string {
 	return ""
 }
 
-// C6: everybody else is gone for a day. What is known is kept, what is written is
+// Everybody else is gone for a day. What is known is kept, what is written is
 // not lost, the tries to reach them are few, and they are found again.
 func TestAloneForADay(t *testing.T) {
 	long(t)
@@ -177,7 +177,7 @@ func TestFarAndFiltered(t *testing.T) {
 	})
 }
 
-// B4: no packet reaches or leaves a node, streams do. It is named, nobody
+// No packet reaches or leaves a node, streams do. It is named, nobody
 // storms, it keeps up.
 func TestPacketsBlocked(t *testing.T) {
 	inBubble(t, 5, 5, func(t *testing.T, w *world) {
@@ -230,7 +230,7 @@ func TestRepairOfLostBroadcasts(t *testing.T) {
 	}
 }
 
-// B5: packets over 1200 bytes vanish.
+// Packets over 1200 bytes vanish.
 func TestNarrowPath(t *testing.T) {
 	inBubble(t, 6, 4, func(t *testing.T, w *world) {
 		w.net.SetAll(simnet.Link{Delay: 20 * time.Millisecond, MTU: 1200})
@@ -243,7 +243,7 @@ func TestNarrowPath(t *testing.T) {
 	})
 }
 
-// B6: a fifth of all packets vanish, the others take 50 to 350 ms.
+// A fifth of all packets vanish, the others take 50 to 350 ms.
 func TestBadLinks(t *testing.T) {
 	long(t)
 	inBubble(t, 7, 5, func(t *testing.T, w *world) {
@@ -261,7 +261,7 @@ func TestBadLinks(t *testing.T) {
 	})
 }
 
-// B11: the goodbye of a node, recorded, is sent again and again after it is
+// The goodbye of a node, recorded, is sent again and again after it is
 // back.
 func TestReplayedGoodbye(t *testing.T) {
 	inBubble(t, 8, 4, func(t *testing.T, w *world) {
@@ -306,7 +306,7 @@ func TestReplayedGoodbye(t *testing.T) {
 	})
 }
 
-// B15: a copy of a running node elsewhere is not taken for it; a rebuilt node at
+// A copy of a running node elsewhere is not taken for it; a rebuilt node at
 // a new address is.
 func TestAddressOfANode(t *testing.T) {
 	inBubble(t, 9, 4, func(t *testing.T, w *world) {

@@ -272,7 +272,7 @@ func (g *gossip) runChanged(stop <-chan struct{}) {
 
 // readHello compares checksums, and sends this node's digests if they differ.
 func (g *gossip) readHello(h hello) {
-	g.members.helloFrom(h.from, h.packet, h.heard)
+	g.members.helloFrom(h.from, h.packet, h.lastSeen)
 	var differ []Kind
 	for _, s := range h.sums {
 		if state := g.o.States[s.kind]; state != nil && !bytes.Equal(sumUp(state.Digest()), s.body) {
@@ -385,7 +385,7 @@ func (g *gossip) nextPeers() (out []NodeID) {
 // sendHello sends a packet, and also a stream if packets are not known to
 // arrive.
 func (g *gossip) sendHello(to NodeID) {
-	h := hello{from: g.self, packet: true, heard: g.members.lastPacket(to), sums: *g.sums.Load()}
+	h := hello{from: g.self, packet: true, lastSeen: g.members.lastPacket(to), sums: *g.sums.Load()}
 	g.sendPacket(to, h.envelope())
 	if g.members.udp(to) != udpOK {
 		h.packet = false

@@ -22,7 +22,7 @@ import (
 	"meridian/internal/clocktest"
 )
 
-func TestLettersRoundTrip(t *testing.T) {
+func TestEnvelopesRoundTrip(t *testing.T) {
 	items := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) item {
 		return item{Kind(rapid.StringN(0, 32, 32).Draw(t, "kind")), rapid.SliceOfN(rapid.Byte(), 0, 300).Draw(t, "body")}
 	}), 0, 8)
@@ -30,10 +30,10 @@ func TestLettersRoundTrip(t *testing.T) {
 		id := IDOf(ed25519.PublicKey(rapid.SliceOfN(rapid.Byte(), 32, 32).Draw(t, "key")))
 		h := hello{
 			from: id, packet: rapid.Bool().Draw(t, "packet"), sums: items.Draw(t, "sums"),
-			heard: time.Duration(rapid.IntRange(-1, never-1).Draw(t, "heard")) * time.Second,
+			lastSeen: time.Duration(rapid.IntRange(-1, never-1).Draw(t, "lastSeen")) * time.Second,
 		}
-		if h.heard < 0 {
-			h.heard = -1
+		if h.lastSeen < 0 {
+			h.lastSeen = -1
 		}
 		d := digests{from: id, answer: rapid.Bool().Draw(t, "answer"), all: items.Draw(t, "digests")}
 		gotHello, ok := parseHello(h.envelope()[1:])
@@ -97,7 +97,7 @@ func testGossip(t testing.TB) (*gossip, *quiet) {
 	return newGossip(o), q
 }
 
-func FuzzLetter(f *testing.F) {
+func FuzzEnvelope(f *testing.F) {
 	id := IDOf(make(ed25519.PublicKey, 32))
 	f.Add(recordsEnvelope(item{"q", []byte("a")}, item{"other", []byte("b")}))
 	f.Add(hello{from: id, sums: []item{{"q", []byte("12345678")}}}.envelope())
@@ -112,7 +112,7 @@ func FuzzLetter(f *testing.F) {
 	})
 }
 
-func TestOddLetters(t *testing.T) {
+func TestOddEnvelopes(t *testing.T) {
 	tests := []struct {
 		name     string
 		envelope []byte
@@ -169,7 +169,7 @@ func TestInboxDropsTheOldest(t *testing.T) {
 	}
 }
 
-func TestOutbox(t *testing.T) {
+func TestBroadcastQueue(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		l, id, o := NewLedger("contoso", stampLaw()), testIdentity(t, 1), newBroadcastQueue()
 		write := func(key string, n uint64) []byte {
@@ -216,7 +216,7 @@ func TestOutbox(t *testing.T) {
 }
 
 // What a broadcast queue hands out keeps within the room it is given.
-func TestOutboxKeepsWithinTheLimit(t *testing.T) {
+func TestBroadcastQueueKeepsWithinTheLimit(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		o := newBroadcastQueue()
 		for range rapid.IntRange(1, 20).Draw(t, "records") {
@@ -233,7 +233,7 @@ func TestOutboxKeepsWithinTheLimit(t *testing.T) {
 	})
 }
 
-func TestCouriers(t *testing.T) {
+func TestSendQueues(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		var mu sync.Mutex
 		var got []string
@@ -368,7 +368,7 @@ func TestOptionsAreChecked(t *testing.T) {
 	}
 }
 
-// B12: somebody with the gossip key says that others are dead, and sends records
+// Somebody with the gossip key says that others are dead, and sends records
 // with signatures that are not theirs. Nothing of it is taken.
 func TestInsider(t *testing.T) {
 	inBubble(t, 30, 4, func(t *testing.T, w *world) {
@@ -462,11 +462,11 @@ func TestOverLoopback(t *testing.T) {
 		t.Fatal(err)
 	}
 	deadline := time.After(20 * time.Second)
-	for heard := false; !heard; {
+	for received := false; !received; {
 		all[0].Broadcast(stampKind, message)
 		select {
 		case k := <-news:
-			heard = k == stampKind
+			received = k == stampKind
 		case <-time.After(100 * time.Millisecond):
 		case <-deadline:
 			t.Fatalf("no news; members of the first: %+v", all[0].Members())

@@ -135,8 +135,8 @@ func TestGuardPackets(t *testing.T) {
 
 // streamCases are what streams carry, and what becomes of it.
 func streamCases(t testing.TB, g *guard) map[string]struct {
-	said []byte
-	want error
+	input []byte
+	want  error
 } {
 	t.Helper()
 	header := func(nodes, state uint32) []byte {
@@ -149,8 +149,8 @@ func streamCases(t testing.TB, g *guard) map[string]struct {
 	declared := append([]byte{wireLabel, 7}, "contoso"...)
 	declared = binary.BigEndian.AppendUint32(append(declared, wireSealed), 20<<20)
 	type c = struct {
-		said []byte
-		want error
+		input []byte
+		want  error
 	}
 	return map[string]c{
 		"push/pull":          {g.streamed(slices.Concat(header(1, 3), node, []byte("abc"))), nil},
@@ -175,12 +175,12 @@ func TestGuardStreams(t *testing.T) {
 	g := testGuard(t)
 	for name, c := range streamCases(t, g) {
 		t.Run(name, func(t *testing.T) {
-			got, err := g.readStream(bytes.NewReader(c.said), true, func(int) bool { return true })
+			got, err := g.readStream(bytes.NewReader(c.input), true, func(int) bool { return true })
 			if !errors.Is(err, c.want) {
 				t.Errorf("got %v, want %v", err, c.want)
 			}
-			if err == nil && !bytes.Equal(got, c.said) {
-				t.Errorf("passed on %d bytes, want the %d that came", len(got), len(c.said))
+			if err == nil && !bytes.Equal(got, c.input) {
+				t.Errorf("passed on %d bytes, want the %d that came", len(got), len(c.input))
 			}
 		})
 	}
@@ -267,7 +267,7 @@ func (n *inhabitant) refusals(path string, why refusal) int {
 	return int(testutil.ToFloat64(n.cluster.gossip.metrics.refused.WithLabelValues(path, string(why))))
 }
 
-// B9: somebody without the key sends garbage, memberlist's own messages in the
+// Somebody without the key sends garbage, memberlist's own messages in the
 // clear, and opens streams.
 func TestStranger(t *testing.T) {
 	inBubble(t, 20, 3, func(t *testing.T, w *world) {
@@ -317,7 +317,7 @@ func TestStranger(t *testing.T) {
 	})
 }
 
-// B10: a node with another key, or of another label, is no member, and is named.
+// A node with another key, or of another label, is no member, and is named.
 func TestWrongKeyOrLabel(t *testing.T) {
 	tests := []struct {
 		name  string
@@ -353,7 +353,7 @@ func TestWrongKeyOrLabel(t *testing.T) {
 	}
 }
 
-// B13: somebody with the key sends what is made to grow, many at once, and holds
+// Somebody with the key sends what is made to grow, many at once, and holds
 // the streams open.
 func TestBombs(t *testing.T) {
 	inBubble(t, 22, 3, func(t *testing.T, w *world) {
@@ -389,7 +389,7 @@ func TestBombs(t *testing.T) {
 			}
 			for name, c := range streams {
 				if c.want != nil || name == "message" {
-					say(c.said)
+					say(c.input)
 				}
 			}
 			say(big[:len(big)-1]) // the last byte never comes
@@ -415,7 +415,7 @@ func TestBombs(t *testing.T) {
 
 // Streams are let in up to a number, of all and of each address, and come again
 // when others have gone.
-func TestDoor(t *testing.T) {
+func TestStreamTable(t *testing.T) {
 	d := newStreamTable()
 	var inside []*inboundStream
 	for i := range maxStreams + 8 {

@@ -184,12 +184,12 @@ func (machine) ListenPacket(addr string) (net.PacketConn, error) {
 }
 
 func (machine) Listen(addr string) (net.Listener, error) {
-	l := net.ListenConfig{KeepAliveConfig: signsOfLife()}
+	l := net.ListenConfig{KeepAliveConfig: keepAlive()}
 	return l.Listen(context.Background(), "tcp", addr)
 }
 
 func (machine) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	d := net.Dialer{KeepAliveConfig: signsOfLife()}
+	d := net.Dialer{KeepAliveConfig: keepAlive()}
 	c, err := d.DialContext(ctx, "tcp", addr)
 	if err == nil {
 		tcp.Watch(c, patience)
@@ -197,7 +197,7 @@ func (machine) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return c, err
 }
 
-// signsOfLife is the TCP keep-alive of idle streams.
-func signsOfLife() net.KeepAliveConfig {
+// keepAlive is the TCP keep-alive of idle streams.
+func keepAlive() net.KeepAliveConfig {
 	return net.KeepAliveConfig{Enable: true, Idle: patience, Interval: time.Second, Count: 3}
 }

@@ -26,9 +26,9 @@ const (
 	defaultMaxBytes  = 64 << 20 // all records of a ledger
 )
 
-// ageNews is by how much a known record must turn out to be older to count as a
+// minAgeChange is by how much a known record must turn out to be older to count as a
 // change: its lease then ends earlier.
-const ageNews = time.Second
+const minAgeChange = time.Second
 
 // Ledger is a State of signed records: of each key those that no other
 // displaces. The functions of its record type are called with its lock held, except
@@ -236,7 +236,7 @@ func (l *Ledger[V]) renew(raw []byte, age time.Duration) (known, older bool) {
 }
 
 func (h *held[V]) renew(born time.Duration) (news bool) {
-	news = h.born-born >= ageNews
+	news = h.born-born >= minAgeChange
 	h.born = min(h.born, born)
 	return news
 }

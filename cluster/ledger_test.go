@@ -79,7 +79,7 @@ func TestKnownRecordIsCheap(t *testing.T) {
 	}
 }
 
-// TestWriteSuperseded: who writes what does not count is told so.
+// TestWriteSuperseded: who writes what does not count gets an error.
 func TestWriteSuperseded(t *testing.T) {
 	id := testIdentity(t, 1)
 	l := NewLedger("test", latest())

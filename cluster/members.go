@@ -49,7 +49,7 @@ type member struct {
 	since time.Time
 	rtt   time.Duration
 
-	accused, proved uint32 // greatest incarnations of suspicion and life that this node passed on
+	suspected, proved uint32 // greatest incarnations of suspicion and life that this node passed on
 
 	packetFrom, packetTo time.Time // when a packet of theirs last arrived here, and one of ours there
 }
@@ -161,7 +161,7 @@ func (m *members) received(kind byte, body []byte) {
 	}
 	m.update(body, func(e *member, u update) {
 		e.proved = max(e.proved, u.Incarnation)
-		if e.state == stateSuspect && e.proved > e.accused {
+		if e.state == stateSuspect && e.proved > e.suspected {
 			e.state, e.since = stateAlive, time.Now()
 		}
 	})
@@ -179,7 +179,7 @@ func (m *members) suspect(e *member, u update) {
 	if e.state != stateAlive || u.Incarnation < e.proved {
 		return
 	}
-	e.accused = max(e.accused, u.Incarnation)
+	e.suspected = max(e.suspected, u.Incarnation)
 	e.state, e.since = stateSuspect, time.Now()
 	m.suspicions++
 }

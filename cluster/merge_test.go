@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// history is what authors on three nodes wrote while they heard some of each
+// history is what authors on three nodes wrote while they received some of each
 // other.
 func history(t *rapid.T, recordType RecordType[note], ids []*Identity) [][]byte {
 	nodes := make([]*Ledger[note], len(ids))
@@ -18,7 +18,7 @@ func history(t *rapid.T, recordType RecordType[note], ids []*Identity) [][]byte 
 	var all [][]byte
 	for step := range rapid.IntRange(1, 24).Draw(t, "steps") {
 		i := rapid.IntRange(0, len(ids)-1).Draw(t, "node")
-		if len(all) > 0 && rapid.Bool().Draw(t, "hears") {
+		if len(all) > 0 && rapid.Bool().Draw(t, "receives") {
 			merge(t, nodes[i], rapid.SampledFrom(all).Draw(t, "message"))
 			continue
 		}

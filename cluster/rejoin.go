@@ -85,7 +85,7 @@ func (g *gossip) expected(here map[NodeID]bool) []string {
 	return out
 }
 
-// lookUp returns the addresses of host:port, looked up anew each time.
+// lookUp returns the addresses of host:port, looked up again each time.
 func lookUp(hostport string, stop <-chan struct{}) (out []string) {
 	if _, err := netip.ParseAddrPort(hostport); err == nil {
 		return []string{hostport}

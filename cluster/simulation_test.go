@@ -62,7 +62,7 @@ func simulate(t *testing.T, seed uint64) {
 		}
 		defer func() {
 			if t.Failed() {
-				t.Logf("replay with -run TestSimulation -seed %d\n%s%s", seed, s.told(), w.summary())
+				t.Logf("replay with -run TestSimulation -seed %d\n%s%s", seed, s.transcript(), w.summary())
 			}
 		}()
 		w.startAll()
@@ -75,11 +75,11 @@ func simulate(t *testing.T, seed uint64) {
 	})
 }
 
-func (s *simulation) tell(format string, args ...any) {
+func (s *simulation) logf(format string, args ...any) {
 	s.story = append(s.story, fmt.Sprintf("%s ", time.Now().Format("04:05.000"))+fmt.Sprintf(format, args...))
 }
 
-func (s *simulation) told() (out string) {
+func (s *simulation) transcript() (out string) {
 	for _, line := range s.story {
 		out += line + "\n"
 	}
@@ -98,13 +98,13 @@ func (s *simulation) step() {
 	case d < 60:
 		s.write(n)
 	case d < 68:
-		s.tell("split %v", s.split())
+		s.logf("split %v", s.split())
 	case d < 72:
 		s.oneWay()
 	case d < 76:
 		s.weather()
 	case d < 80:
-		s.tell("heal")
+		s.logf("heal")
 		s.net.Heal()
 	case d < 84:
 		s.blockPackets(n)
@@ -134,7 +134,7 @@ func (s *simulation) write(n *inhabitant) {
 		size = 3000
 	}
 	message, value := n.write(key, size)
-	s.tell("%s writes %s=%d", n.host.IP(), key, value.version.Minor)
+	s.logf("%s writes %s=%d", n.host.IP(), key, value.version.Minor)
 	other := s.nodes[s.rand.IntN(len(s.nodes))]
 	if other == n || !other.runs() {
 		return
@@ -144,7 +144,7 @@ func (s *simulation) write(n *inhabitant) {
 	if _, err := n.cluster.Call(ctx, other.id.ID(), "keep", message); err != nil {
 		return
 	}
-	s.tell("%s keeps it", other.host.IP())
+	s.logf("%s keeps it", other.host.IP())
 	if value.later(s.accepted[key]) {
 		s.accepted[key] = value
 	}
@@ -163,7 +163,7 @@ func (s *simulation) split() [2][]string {
 
 func (s *simulation) oneWay() {
 	a, b := s.nodes[s.rand.IntN(len(s.nodes))].host.IP(), s.nodes[s.rand.IntN(len(s.nodes))].host.IP()
-	s.tell("nothing passes from %s to %s", a, b)
+	s.logf("nothing passes from %s to %s", a, b)
 	s.net.Cut([]string{a}, []string{b})
 }
 
@@ -176,12 +176,12 @@ func (s *simulation) weather() {
 	if s.rand.IntN(4) == 0 {
 		l.MTU = 600
 	}
-	s.tell("links %+v", l)
+	s.logf("links %+v", l)
 	s.net.SetAll(l)
 }
 
 func (s *simulation) blockPackets(n *inhabitant) {
-	s.tell("no packets of %s", n.host.IP())
+	s.logf("no packets of %s", n.host.IP())
 	var all []string
 	for _, o := range s.nodes {
 		all = append(all, o.host.IP())
@@ -193,7 +193,7 @@ func (s *simulation) blockPackets(n *inhabitant) {
 
 func (s *simulation) freeze(n *inhabitant) {
 	if n.runs() {
-		s.tell("%s freezes", n.host.IP())
+		s.logf("%s freezes", n.host.IP())
 		s.frozen[n] = true
 		n.host.Freeze()
 	}
@@ -201,7 +201,7 @@ func (s *simulation) freeze(n *inhabitant) {
 
 func (s *simulation) thaw(n *inhabitant) {
 	if s.frozen[n] {
-		s.tell("%s thaws", n.host.IP())
+		s.logf("%s thaws", n.host.IP())
 		delete(s.frozen, n)
 		n.host.Thaw()
 	}
@@ -209,7 +209,7 @@ func (s *simulation) thaw(n *inhabitant) {
 
 func (s *simulation) crash(n *inhabitant) {
 	if n.runs() {
-		s.tell("%s is killed", n.host.IP())
+		s.logf("%s is killed", n.host.IP())
 		s.thaw(n)
 		n.kill()
 		s.down[n] = time.Now()
@@ -218,7 +218,7 @@ func (s *simulation) crash(n *inhabitant) {
 
 func (s *simulation) leave(n *inhabitant) {
 	if n.runs() && !s.frozen[n] {
-		s.tell("%s leaves", n.host.IP())
+		s.logf("%s leaves", n.host.IP())
 		_ = n.cluster.Leave(s.t.Context()) // cut off there is nobody to say it to
 		n.kill()
 		s.down[n] = time.Now()
@@ -227,7 +227,7 @@ func (s *simulation) leave(n *inhabitant) {
 
 // restart brings a node back with what its disk holds, and nothing else.
 func (s *simulation) restart(n *inhabitant) {
-	s.tell("%s starts", n.host.IP())
+	s.logf("%s starts", n.host.IP())
 	delete(s.down, n)
 	clear(s.shown[slices.Index(s.nodes, n)])
 	n.start()
@@ -259,7 +259,7 @@ func (s *simulation) check() {
 // heal ends all faults and looks at what must follow.
 func (s *simulation) heal() {
 	s.t.Helper()
-	s.tell("all is well again")
+	s.logf("all is well again")
 	s.net.SetAll(simnet.Link{Delay: 20 * time.Millisecond, Jitter: 10 * time.Millisecond})
 	for _, n := range s.nodes {
 		s.thaw(n)

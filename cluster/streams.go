@@ -144,7 +144,7 @@ func (s *streams) serve(accepting, working context.Context, raw net.Conn) {
 	s.calls.serve(accepting, working, conn, from)
 }
 
-var errCrowded = errors.New("too many connections at their handshake")
+var errTooManyHandshakes = errors.New("too many connections at their handshake")
 
 func (s *streams) admit(ctx context.Context, raw net.Conn) (conn net.Conn, from NodeID, protocol string, err error) {
 	host, _, err := net.SplitHostPort(raw.RemoteAddr().String())
@@ -152,7 +152,7 @@ func (s *streams) admit(ctx context.Context, raw net.Conn) (conn net.Conn, from 
 		host = "" // addresses of any other form count as one
 	}
 	if !s.handshakes.acquire(host) {
-		return nil, "", "", errCrowded
+		return nil, "", "", errTooManyHandshakes
 	}
 	defer s.handshakes.release(host)
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
@@ -163,7 +163,7 @@ func (s *streams) admit(ctx context.Context, raw net.Conn) (conn net.Conn, from 
 func (s *streams) refuse(raw net.Conn, err error) {
 	reason := "handshake"
 	switch {
-	case errors.Is(err, errCrowded):
+	case errors.Is(err, errTooManyHandshakes):
 		reason = "crowded"
 	case errors.Is(err, ErrUntrusted):
 		reason = "untrusted"

@@ -261,9 +261,9 @@ func expectCount(t *testing.T, s *streams, reason string, want float64) {
 	}
 }
 
-// TestSilentConnectionsAreCut: who connects and says nothing, or stops in the
+// TestIdleConnectionsAreCut: who connects and says nothing, or stops in the
 // middle, is cut in time.
-func TestSilentConnectionsAreCut(t *testing.T) {
+func TestIdleConnectionsAreCut(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		n := newStreamNet()
 		n.start(t, 1, nil)

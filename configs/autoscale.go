@@ -138,7 +138,7 @@ func (c *compiler) cover(setting *Autoscale, only map[routing.LocationName]bool,
 // consistent reports what is wrong with a setting by itself, and for locations by
 // their number of zones: one problem for each place.
 func (c *compiler) consistent(s autoscale.Setting, zoned map[int]string, p *path) {
-	broken, told := c.r.brokenBelow(p), map[string]bool{}
+	broken, reported := c.r.brokenBelow(p), map[string]bool{}
 	for _, s.Multiple = range slices.Sorted(maps.Keys(zoned)) {
 		for _, issue := range s.Check() {
 			at := p.below(issue.Path)
@@ -149,9 +149,9 @@ func (c *compiler) consistent(s autoscale.Setting, zoned map[int]string, p *path
 				c.r.fail(at, "%s (for %s)", issue.Problem, quote(zoned[s.Multiple]))
 			case !issue.Warning:
 				c.r.fail(at, "%s", issue.Problem)
-			case !told[issue.Path]:
+			case !reported[issue.Path]:
 				c.r.warn(at, "%s", issue.Problem)
-				told[issue.Path] = true
+				reported[issue.Path] = true
 			}
 		}
 	}

@@ -16,8 +16,7 @@ import (
 	"meridian/gateway/policy"
 )
 
-// backendsDocument has every key of a backend and of a pool, numbers as strings
-// among them (seed 002).
+// backendsDocument has every key of a backend and of a pool, numbers as strings among them.
 const backendsDocument = head + `
 backends:
   - name: test1
@@ -209,7 +208,7 @@ func samePrograms() cmp.Option {
 	})
 }
 
-// TestPoliciesHaveTheirOwnLines: what is wrong in a policy is told with its file,
+// TestPoliciesHaveTheirOwnLines: what is wrong in a policy is reported with its file,
 // line and column, after what is wrong in the document, once for each fragment.
 func TestPoliciesHaveTheirOwnLines(t *testing.T) {
 	files := map[string]string{

@@ -212,7 +212,7 @@ func TestRegionsCount(t *testing.T) {
 	}
 }
 
-// TestPlaces: what another node finds in the canonical form is told where the
+// TestPlaces: what another node finds in the canonical form is reported where the
 // author wrote it, or where it would have to be.
 func TestPlaces(t *testing.T) {
 	text := "name: shop\nzone: gtm.example.com\nprofiles:\n  - name: shop\n    endpoints:\n      - {name: a, target: 203.0.113.1}\n      - {name: b,\n         target: 203.0.113.2}\n"
@@ -230,7 +230,7 @@ func TestPlaces(t *testing.T) {
 	}
 }
 
-// TestAuthorities: a certificate that cannot be read among others is told.
+// TestAuthorities: a certificate that cannot be read among others is reported.
 func TestAuthorities(t *testing.T) {
 	public, key, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {

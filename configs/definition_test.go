@@ -11,7 +11,7 @@ import (
 )
 
 // TestDefinitions: what a definition says of operations and backend is read, or
-// told with its place.
+// reported with its place.
 func TestDefinitions(t *testing.T) {
 	const get = "{get: {operationId: list, responses: {}}}"
 	const closed, open = `API "stock" has no backend`, `no file has an operation of API "stock"`
@@ -58,7 +58,7 @@ func TestDefinitions(t *testing.T) {
 		})
 		r := azure.Import([]azure.Source{{Name: "a.json", Data: body}}, azure.Options{FromYAML: configs.FormatJSON, Check: configs.JudgeImport(configs.Options{})})
 		var got []string
-		for line := range strings.Lines(told(t, r)) {
+		for line := range strings.Lines(importReport(t, r)) {
 			if strings.Contains(line, "a.json: ") || strings.Contains(line, "serviceUrl: ") || strings.Contains(line, "urlTemplate: ") {
 				got = append(got, strings.TrimSpace(line))
 			}
@@ -74,7 +74,7 @@ func TestDefinitions(t *testing.T) {
 func TestExportedDefinition(t *testing.T) {
 	export := `{"id": "/subscriptions/0/resourceGroups/rg/providers/Microsoft.ApiManagement/service/gw/apis/echo", "format": "openapi+json", "value": {"openapi": "3.0.1", "paths": {"/a": {"get": {"responses": {}}}}}}`
 	r := azure.Import([]azure.Source{{Name: "a.json", Data: []byte(export)}}, azure.Options{Check: configs.JudgeImport(configs.Options{})})
-	if got := told(t, r); r.Document != nil || !strings.Contains(got, `refused: a.json: API "echo" without a path`) {
+	if got := importReport(t, r); r.Document != nil || !strings.Contains(got, `refused: a.json: API "echo" without a path`) {
 		t.Errorf("got %s; want it refused", got)
 	}
 }

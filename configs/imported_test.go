@@ -25,8 +25,8 @@ func importFile(t *testing.T, name string, without bool) *azure.Result {
 	})
 }
 
-// told lists all that an import has to say.
-func told(t *testing.T, r *azure.Result) string {
+// importReport lists all that an import has to say.
+func importReport(t *testing.T, r *azure.Result) string {
 	t.Helper()
 	var b strings.Builder
 	for title, notes := range map[string][]azure.Note{"1 changed": r.Changed, "2 ignored": r.Ignored, "3 refused": r.Refused} {
@@ -53,7 +53,7 @@ func told(t *testing.T, r *azure.Result) string {
 	return out + string(text)
 }
 
-// TestImports: what was imported is told line by line, and it compiles as the
+// TestImports: what was imported is reported line by line, and it compiles as the
 // YAML it is written as.
 func TestImports(t *testing.T) {
 	names, err := filepath.Glob("azure/testdata/*.json")
@@ -63,9 +63,9 @@ func TestImports(t *testing.T) {
 	for _, name := range names {
 		t.Run(filepath.Base(name), func(t *testing.T) {
 			r := importFile(t, filepath.Base(name), false)
-			said := regexp.MustCompile(`(\.xml: \d+:\d+:).*`).ReplaceAllString(told(t, r), "$1 …") // in the words of gateway/policy
-			golden(t, strings.TrimSuffix(name, ".json")+".want", said)
-			if strings.Contains(told(t, r)+string(r.Document), "must not be copied") {
+			reported := regexp.MustCompile(`(\.xml: \d+:\d+:).*`).ReplaceAllString(importReport(t, r), "$1 …") // in the words of gateway/policy
+			golden(t, strings.TrimSuffix(name, ".json")+".want", reported)
+			if strings.Contains(importReport(t, r)+string(r.Document), "must not be copied") {
 				t.Error("got the value of a secret in what was imported")
 			}
 			if r.Document != nil {
@@ -117,7 +117,7 @@ func TestImportWithoutPolicies(t *testing.T) {
 }
 
 // TestParameters: values that several files of parameters give, or that nobody
-// asks for, are told.
+// asks for, are reported.
 func TestParameters(t *testing.T) {
 	parameters := func(name, values string) azure.Source {
 		return azure.Source{Name: name, Data: []byte(`{"$schema": "https://schema.management.azure.com/schemas/2019-04-01/deploymentParameters.json#", "parameters": {` + values + `}}`)}
@@ -130,7 +130,7 @@ func TestParameters(t *testing.T) {
 		parameters("dev.json", `"host": {"value": "dev.example.net"}, "hots": {"value": "a"}`), template,
 		parameters("prod.json", `"Host": {"value": "prod.example.net"}, "key": {"reference": {"keyVault": {"id": "x"}, "secretName": "y"}}`),
 	}, azure.Options{Check: configs.JudgeImport(configs.Options{})})
-	got := told(t, r)
+	got := importReport(t, r)
 	for _, want := range []string{
 		`changed: prod.json: parameters.Host: parameter "Host" counts as it is here, not as in dev.json`, "ignored: dev.json: parameters.hots: no template has this parameter",
 		"the value is not known: parameter 'key' is in a key vault", "url: 'https://prod.example.net'",

@@ -104,9 +104,9 @@ func TestInternalLocations(t *testing.T) {
 	})
 }
 
-// TestNobodyOutsideIsTold: every profile of the document and every one that
+// TestInternalAddressesStayInside: every profile of the document and every one that
 // follows, asked from outside in every state of the locations.
-func TestNobodyOutsideIsTold(t *testing.T) {
+func TestInternalAddressesStayInside(t *testing.T) {
 	s := mustCompile(t, inner)
 	a := askerOf(t, s)
 	for switches := range 4 {

@@ -50,7 +50,7 @@ func TestOversizeDocuments(t *testing.T) {
 }
 
 // TestWarningsDoNotHideErrors: however many warnings there are, the error that
-// stops a document is told, and what is left out is counted by kind.
+// stops a document is reported, and what is left out is counted by kind.
 func TestWarningsDoNotHideErrors(t *testing.T) {
 	var b strings.Builder
 	b.WriteString(head + "locations:\n")

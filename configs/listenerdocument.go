@@ -17,7 +17,7 @@ type ListenerDocument struct {
 	Routes []ListenerRouteDocument `json:"routes,omitempty" rule:"items=1000"`
 	// TCP: whether front ends in gateway.trustedProxies send the client's address by PROXY protocol, version 1 or 2. Default: false.
 	AcceptProxyProtocol bool `json:"acceptProxyProtocol,omitempty"`
-	// How long a client may be silent in both directions, 1s to 366 days. Default: 1h; UDP: 1m.
+	// How long a client may be idle in both directions, 1s to 366 days. Default: 1h; UDP: 1m.
 	IdleTimeout Duration `json:"idleTimeout,omitempty"`
 	// How long open connections stay after their location was disabled, 1s to 24h. Default: 10m.
 	DrainTimeout Duration `json:"drainTimeout,omitempty"`

@@ -231,7 +231,7 @@ func certificateFiles(t *testing.T, dir string) {
 }
 
 // TestCheckFiles: every file of keys and certificates is read before a node
-// starts, and all that cannot be used is told at once.
+// starts, and all that cannot be used is reported at once.
 func TestCheckFiles(t *testing.T) {
 	dir := t.TempDir()
 	certificateFiles(t, dir)

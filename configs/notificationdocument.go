@@ -1,6 +1,6 @@
 package configs
 
-// NotificationDocument says who is told what happens, and of what.
+// NotificationDocument names a receiver of notifications and its events.
 type NotificationDocument struct {
 	// Name of the receiver: a DNS label, unique in the service.
 	Name string `json:"name" rule:"required,length=63"`
@@ -10,8 +10,8 @@ type NotificationDocument struct {
 	URL string `json:"url,omitempty" rule:"free,length=2000"`
 	// Name of a secret. Slack, Teams: the URL of the webhook. PagerDuty: the integration key. Webhook: the key that signs messages, 24, 32, 48 or 64 octets in base64 or hexadecimal digits, or several with spaces between them. Default: messages are not signed.
 	Secret string `json:"secret,omitempty" rule:"length=64"`
-	// What it is told of. Default: everything; for PagerDuty verdicts and problems.
+	// What it is notified of. Default: everything; for PagerDuty verdicts and problems.
 	Events []string `json:"events,omitempty" rule:"items=5,enum=verdicts|orders|drills|plans|problems"`
-	// Locations it is told of, beside what concerns no single one. Default: all.
+	// Locations it is notified of, beside what concerns no single one. Default: all.
 	Locations []string `json:"locations,omitempty" rule:"items=300,length=255"`
 }

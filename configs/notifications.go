@@ -15,7 +15,7 @@ const (
 	Webhook   = "Webhook"
 )
 
-// What receivers are told of.
+// What receivers are notified of.
 const (
 	AboutVerdicts = "verdicts"
 	AboutOrders   = "orders"
@@ -37,7 +37,7 @@ type Notification struct {
 	Locations []routing.LocationName // nil: all
 }
 
-// notifications converts who is told what happens.
+// notifications converts the receivers of notifications.
 func (c *compiler) notifications() {
 	taken := map[string]int{}
 	for i := range c.doc.Notifications {

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=schema/service.json
-# Who is told what happens. Secrets are set once, at any node:
+# Receivers of notifications. Secrets are set once, at any node:
 #   meridian secret set slack-ops < url-of-the-webhook
 name: contoso
 zone: gtm.example.com

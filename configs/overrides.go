@@ -58,7 +58,7 @@ func (c *compiler) overridePlace(d *OverrideDocument, out *geo.Override, p *path
 	case lat && d.Location != "":
 		c.r.fail(p, "latitude, longitude and location for %s: want coordinates or a location", d.CIDR)
 	case !lat && d.Location == "" && d.Code == "":
-		c.r.fail(p, "nothing is said of %s: want code, location, or latitude and longitude", d.CIDR)
+		c.r.fail(p, "nothing is set for %s: want code, location, or latitude and longitude", d.CIDR)
 	case lat:
 		out.Coordinates = &geo.Coordinates{Latitude: *d.Latitude, Longitude: *d.Longitude}
 	case d.Location != "":

@@ -61,7 +61,7 @@ func read(src *source, r *report) *yaml.Node {
 // plant turns the value of a YAML document into a tree; nil if it is not a
 // mapping.
 func plant(n *yaml.Node, r *report) *value {
-	p := &planter{r: r, open: map[*yaml.Node]bool{}}
+	p := &treeBuilder{r: r, open: map[*yaml.Node]bool{}}
 	root := p.plant(n, nil)
 	if p.aliased > maxAliased || root == nil {
 		return nil
@@ -165,9 +165,9 @@ func separation(line string) (space string, column int) {
 	return "", 0
 }
 
-// planter turns YAML nodes into a tree: it resolves aliases within a limit and
+// treeBuilder turns YAML nodes into a tree: it resolves aliases within a limit and
 // refuses features of YAML that the documents do not use.
-type planter struct {
+type treeBuilder struct {
 	r       *report
 	open    map[*yaml.Node]bool // anchors being resolved
 	aliased int                 // values inserted by aliases
@@ -176,7 +176,7 @@ type planter struct {
 }
 
 // plant returns the tree of n; nil if it is not valid in a document.
-func (p *planter) plant(n *yaml.Node, at *path) *value {
+func (p *treeBuilder) plant(n *yaml.Node, at *path) *value {
 	if p.depth++; p.depth > maxDepth {
 		p.depth--
 		p.r.failAt(posOf(n), at, "nested too deep: want at most %d levels", maxDepth)
@@ -210,7 +210,7 @@ func (p *planter) plant(n *yaml.Node, at *path) *value {
 
 func posOf(n *yaml.Node) pos { return pos{max(n.Line, 1), max(n.Column, 1)} }
 
-func (p *planter) alias(n *yaml.Node, at *path) *value {
+func (p *treeBuilder) alias(n *yaml.Node, at *path) *value {
 	if n.Alias == nil || p.open[n.Alias] {
 		p.r.failAt(posOf(n), at, "alias *%s stands for a value that holds it: want a value of its own", n.Value)
 		return nil
@@ -223,7 +223,7 @@ func (p *planter) alias(n *yaml.Node, at *path) *value {
 	return v
 }
 
-func (p *planter) list(v *value, n *yaml.Node, at *path) {
+func (p *treeBuilder) list(v *value, n *yaml.Node, at *path) {
 	v.items = make([]*value, 0, len(n.Content))
 	for i, item := range n.Content {
 		if p.aliased > maxAliased {
@@ -233,7 +233,7 @@ func (p *planter) list(v *value, n *yaml.Node, at *path) {
 	}
 }
 
-func (p *planter) table(v *value, n *yaml.Node, at *path) {
+func (p *treeBuilder) table(v *value, n *yaml.Node, at *path) {
 	first := make(map[string]pos, len(n.Content)/2)
 	for i := 0; i+1 < len(n.Content) && p.aliased <= maxAliased; i += 2 {
 		k, ok := p.tableKey(n.Content[i], at)
@@ -252,14 +252,14 @@ func (p *planter) table(v *value, n *yaml.Node, at *path) {
 
 // child plants n, or leaves an empty entry if that fails, so that the paths of
 // its neighbours stay right.
-func (p *planter) child(n *yaml.Node, at *path) *value {
+func (p *treeBuilder) child(n *yaml.Node, at *path) *value {
 	if v := p.plant(n, at); v != nil {
 		return v
 	}
 	return &value{pos: posOf(n), tag: "!!null"}
 }
 
-func (p *planter) tableKey(n *yaml.Node, at *path) (key, bool) {
+func (p *treeBuilder) tableKey(n *yaml.Node, at *path) (key, bool) {
 	where := posOf(n)
 	if n.Kind == yaml.AliasNode || n.Kind == yaml.ScalarNode && n.ShortTag() == "!!merge" {
 		p.r.failAt(where, at.key("<<"), "merge keys and aliases as keys are not supported: want the keys written out, or an alias as a value")
@@ -272,7 +272,7 @@ func (p *planter) tableKey(n *yaml.Node, at *path) (key, bool) {
 	return key{name: n.Value, pos: where}, true
 }
 
-func (p *planter) scalar(v *value, n *yaml.Node, at *path) {
+func (p *treeBuilder) scalar(v *value, n *yaml.Node, at *path) {
 	v.tag, v.text = n.ShortTag(), n.Value
 	v.literal = n.Style&yaml.LiteralStyle != 0
 	switch v.tag {

@@ -21,7 +21,7 @@ type ProfileDocument struct {
 	Geographic string `json:"geographic,omitempty" rule:"enum=strict|fallback"`
 	// Accepts that clients no endpoint is meant for get no data (strict Geographic, Subnet, an Internal location).
 	NoMatch string `json:"noMatch,omitempty" rule:"enum=nodata"`
-	// Weighted: another number deals every client anew. Default: 0.
+	// Weighted: another number redistributes all clients. Default: 0.
 	Reroll int `json:"reroll,omitempty" rule:"min=0,max=2147483647"`
 	// Weighted: multiplies the weight of each location by the number of its gateways that are up; by their unitCapacity too if all endpoints are locations that have it.
 	WeightByCapacity bool `json:"weightByCapacity,omitempty"`

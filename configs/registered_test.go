@@ -87,7 +87,7 @@ func TestRegisteredGateways(t *testing.T) {
 }
 
 // TestRegisteredGatewaysWin: where a node and the document say different things
-// of one name or one address, the node knows better, and the operator is told.
+// of one name or one address, the node knows better, and the operator is warned.
 func TestRegisteredGatewaysWin(t *testing.T) {
 	s := compileWith(t, regionsText, []configs.Gateway{registered("westeurope", "us-2", "192.0.2.2"), registered("westus2", "us-9", "192.0.2.9")})
 	want := []string{"westus2/us-1 192.0.2.1", "westeurope/us-2 192.0.2.2", "westus2/us-9 192.0.2.9"}
@@ -182,7 +182,7 @@ profiles:
 `
 
 // TestNothingRegisteredBreaksADocument: whatever nodes register, in whatever
-// order it is told, the document compiles, everywhere to the same.
+// order they arrive, the document compiles, everywhere to the same.
 func TestNothingRegisteredBreaksADocument(t *testing.T) {
 	mixed := head + `
 locations:
@@ -210,7 +210,7 @@ profiles: [{name: d.node, trafficRoutingMethod: Weighted, endpoints: [{name: x, 
 			t.Errorf("routing refuses the plan: %v", issues)
 		}
 		if diff := cmp.Diff(s, compileWith(t, text, rapid.Permutation(all).Draw(t, "order")), cmpAddr()); diff != "" {
-			t.Errorf("told in another order (-first +second):\n%s", diff)
+			t.Errorf("registered in another order (-first +second):\n%s", diff)
 		}
 	})
 }

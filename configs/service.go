@@ -56,7 +56,7 @@ type Service struct {
 
 	Certificates *Certificates // that the service orders; nil: none
 
-	Notifications []Notification // who is told what happens, in the order of the document
+	Notifications []Notification // receivers, in the order of the document
 
 	Backends    []backend.Backend    // in the order of the document
 	Probes      []healthprobe.Target // how gateways probe backends; their ids are the names

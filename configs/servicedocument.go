@@ -47,7 +47,7 @@ type ServiceDocument struct {
 	Drills []DrillDocument `json:"drills,omitempty" rule:"items=100"`
 	// How many units locations have, and by which rules.
 	Autoscale []AutoscaleDocument `json:"autoscale,omitempty" rule:"items=300"`
-	// Who is told what happens: chats, pagers, programs.
+	// Receivers of notifications: chats, pagers, programs.
 	Notifications []NotificationDocument `json:"notifications,omitempty" rule:"items=50"`
 }
 

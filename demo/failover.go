@@ -248,7 +248,7 @@ func (f *failover) broken() error {
 
 // lose kills the node of West Europe and shows the answers to all names.
 func (t *tour) lose(ctx context.Context) error {
-	if err := t.turnAndTell(ctx, "stop", 1); err != nil {
+	if err := t.turnAndReport(ctx, "stop", 1); err != nil {
 		return err
 	}
 	if err := t.awaitTarget(ctx, "multivalue/"+string(t.sites[1].ID), "down"); err != nil {
@@ -270,8 +270,8 @@ func (t *tour) awaitTarget(ctx context.Context, id, verdict string) error {
 	return err
 }
 
-// turnAndTell kills or starts a node and writes the measurements.
-func (t *tour) turnAndTell(ctx context.Context, verb string, i int) error {
+// turnAndReport kills or starts a node and writes the measurements.
+func (t *tour) turnAndReport(ctx context.Context, verb string, i int) error {
 	f, err := t.turnNode(ctx, verb, i, t.out)
 	if err != nil {
 		return err
@@ -285,11 +285,11 @@ func (t *tour) turnAndTell(ctx context.Context, verb string, i int) error {
 }
 
 // restore starts West Europe again.
-func (t *tour) restore(ctx context.Context) error { return t.turnAndTell(ctx, "start", 1) }
+func (t *tour) restore(ctx context.Context) error { return t.turnAndReport(ctx, "start", 1) }
 
 // headless kills the primary's node and disables West Europe at Japan East.
 func (t *tour) headless(ctx context.Context) error {
-	if err := t.turnAndTell(ctx, "stop", 0); err != nil {
+	if err := t.turnAndReport(ctx, "stop", 0); err != nil {
 		return err
 	}
 	_, err := t.underLoad(ctx, t.living(), func() error {
@@ -299,10 +299,10 @@ func (t *tour) headless(ctx context.Context) error {
 	return err
 }
 
-// crown starts the primary's node again, which must have received the order
+// restartPrimary starts the primary's node again, which must have received the order
 // (rejoined checks that), and clears the order there.
-func (t *tour) crown(ctx context.Context) error {
-	if err := t.turnAndTell(ctx, "start", 0); err != nil {
+func (t *tour) restartPrimary(ctx context.Context) error {
+	if err := t.turnAndReport(ctx, "start", 0); err != nil {
 		return err
 	}
 	_, err := t.carry(ctx, t.enable(1, 0))

@@ -285,19 +285,19 @@ func noEvents(err error) error {
 	if errors.As(err, &dial) && dial.Op == "dial" {
 		return fmt.Errorf("%w (%w)", ErrNotRunning, err)
 	}
-	return fmt.Errorf("telling the demo: %w", err)
+	return fmt.Errorf("calling the demo: %w", err)
 }
 
 // pass copies the demo's report, and returns its error.
 func pass(resp *http.Response, w io.Writer) error {
 	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("telling the demo: it answered %s", resp.Status)
+		return fmt.Errorf("calling the demo: it answered %s", resp.Status)
 	}
 	if _, err := io.Copy(w, resp.Body); err != nil {
-		return fmt.Errorf("the demo ended before it had told all: %w", err)
+		return fmt.Errorf("the demo ended before its answer was complete: %w", err)
 	}
-	if said := resp.Trailer.Get(outcome); said != "" {
-		return errors.New(said)
+	if failure := resp.Trailer.Get(outcome); failure != "" {
+		return errors.New(failure)
 	}
 	return nil
 }

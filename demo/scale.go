@@ -19,10 +19,10 @@ import (
 // of it while it shrinks again. A unit more is wanted above 120 requests per
 // second for each, a unit less below 20 (service.yaml).
 const (
-	maxUnits  = 3
-	crowd     = 20 // clients
-	rushEvery = 20 * time.Millisecond
-	calmEvery = 2 * time.Second
+	maxUnits    = 3
+	loadClients = 20 // clients
+	rushEvery   = 20 * time.Millisecond
+	calmEvery   = 2 * time.Second
 
 	growTime   = time.Minute // to grow, and as long to shrink
 	scaleEvery = 200 * time.Millisecond
@@ -43,11 +43,11 @@ func (d *Demo) scale(ctx context.Context, s *site, w io.Writer) error {
 	defer l.close()
 	f := &follower{site: s, client: clients[0], line: l}
 	start, calm, rush := time.Now(), f.send(calmEvery), f.send(rushEvery)
-	say(w, "  %s  %d requests per second from clients in %s", clock(start), crowd*time.Second/rushEvery, clients[0].Country)
+	say(w, "  %s  %d requests per second from clients in %s", clock(start), loadClients*time.Second/rushEvery, clients[0].Country)
 	err = d.units(ctx, f, maxUnits, w)
 	counts, grown := rush.stop(), time.Since(start)
 	if err == nil {
-		say(w, "  %s  %d requests per second", clock(time.Now()), crowd*time.Second/calmEvery)
+		say(w, "  %s  %d requests per second", clock(time.Now()), loadClients*time.Second/calmEvery)
 		err = d.units(ctx, f, 1, w)
 	}
 	counts.add(calm.stop())
@@ -148,7 +148,7 @@ func (f *follower) address(i int) (_ netip.Addr, err error) {
 func (f *follower) send(every time.Duration) *traffic[loadCounts] {
 	t := newTraffic[loadCounts]()
 	_, port, _ := strings.Cut(f.site.gateway, ":")
-	for range crowd {
+	for range loadClients {
 		client := &http.Client{Transport: &http.Transport{}, Timeout: loadPatience}
 		t.run(every, func(i int) func(*loadCounts) {
 			to, err := f.address(i)

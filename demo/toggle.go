@@ -321,16 +321,16 @@ func (t *tour) printDifference(ctx context.Context, since time.Time) error {
 		return err
 	}
 	if e == nil {
-		t.fault(fmt.Errorf("a reload is told: %s did not", t.sites[0].Display))
+		t.fault(fmt.Errorf("a reload is reported: %s did not", t.sites[0].Display))
 		return nil
 	}
 	say(t.out, "    difference: %s", e.Text)
 	return nil
 }
 
-// spoil writes a wrong document, waits until it is refused, and restores the
+// breakDocument writes a wrong document, waits until it is refused, and restores the
 // right one.
-func (t *tour) spoil(ctx context.Context) error {
+func (t *tour) breakDocument(ctx context.Context) error {
 	old, err := os.ReadFile(t.docs.service)
 	if err != nil {
 		return err

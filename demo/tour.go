@@ -83,9 +83,9 @@ func (t *tour) steps() []step {
 		{"a drill under load: it ends by itself", t.drill},
 		{"a location grows under load from one gateway to three, and shrinks again", t.grow},
 		{"the plan is changed: service.yaml of the primary is edited", t.edit},
-		{"a service.yaml that cannot be used changes nothing", t.spoil},
+		{"a service.yaml that cannot be used changes nothing", t.breakDocument},
 		{"the primary is lost; a location is disabled without it", t.headless},
-		{"the primary comes back and learns what was ordered meanwhile", t.crown},
+		{"the primary comes back and learns what was ordered meanwhile", t.restartPrimary},
 	}
 }
 

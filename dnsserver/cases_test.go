@@ -61,9 +61,9 @@ func ask(t *testing.T, s *Server, line string) string {
 	return text
 }
 
-// silent reports whether a packet has no reply: a later query on the same
+// unanswered reports whether a packet has no reply: a later query on the same
 // server has one, and nothing else comes.
-func silent(t *testing.T, s *Server, packet []byte) bool {
+func unanswered(t *testing.T, s *Server, packet []byte) bool {
 	t.Helper()
 	_, err := dnstest.UDP(s.Addrs()[0], packet, 200*time.Millisecond)
 	return errors.Is(err, os.ErrDeadlineExceeded)

@@ -7,9 +7,9 @@ import (
 	"meridian/internal/clocktest"
 )
 
-// TestSilentLongestByAnyClock: the connection that gives way is the one that has
+// TestIdleLongestByAnyClock: the connection that gives way is the one that has
 // been silent longest, also when the machine's clock was set back since.
-func TestSilentLongestByAnyClock(t *testing.T) {
+func TestIdleLongestByAnyClock(t *testing.T) {
 	start := time.Now()
 	table := newConnTable(Limits{Connections: 2, PerSource: 2})
 	quiet, busy := &connection{opened: start}, &connection{opened: start}

@@ -45,13 +45,13 @@ func (x *exchange) optSize() int {
 	if x.cookie != cookieNone {
 		size += 4 + cookieSize
 	}
-	if x.tellsName() {
+	if x.sendsNSID() {
 		size += 4 + len(x.worker.nsid)
 	}
 	if x.keepsAlive() {
 		size += 4 + 2
 	}
-	if x.tellsVersion() {
+	if x.sendsZoneVersion() {
 		size += 4 + 6
 	}
 	return size
@@ -63,7 +63,7 @@ func (x *exchange) echoes() bool {
 	return x.query.edns.subnet.raw != nil && x.parsed == rcodeSuccess
 }
 
-func (x *exchange) tellsName() bool { return x.query.edns.nsid && len(x.worker.nsid) > 0 }
+func (x *exchange) sendsNSID() bool { return x.query.edns.nsid && len(x.worker.nsid) > 0 }
 
 // keepsAlive reports whether the reply has a keepalive option, which is for TCP
 // only (RFC 7828 §3.2.1).
@@ -71,9 +71,9 @@ func (x *exchange) keepsAlive() bool {
 	return x.query.edns.keepalive && x.peer.Transport == TCP
 }
 
-// tellsVersion reports whether the reply has a ZONEVERSION option: not with a
+// sendsZoneVersion reports whether the reply has a ZONEVERSION option: not with a
 // referral, which is not from the zone (RFC 9660 §3.2).
-func (x *exchange) tellsVersion() bool {
+func (x *exchange) sendsZoneVersion() bool {
 	return x.query.edns.zoneVersion && x.zone != nil && x.class != classReferral
 }
 
@@ -102,13 +102,13 @@ func (x *exchange) appendOptions(b []byte) []byte {
 	if x.cookie != cookieNone {
 		b = x.appendCookie(b)
 	}
-	if x.tellsName() {
+	if x.sendsNSID() {
 		b = append(appendOption(b, dns.EDNS0NSID, len(x.worker.nsid)), x.worker.nsid...)
 	}
 	if x.keepsAlive() {
 		b = binary.BigEndian.AppendUint16(appendOption(b, dns.EDNS0TCPKEEPALIVE, 2), x.worker.keepalive)
 	}
-	if x.tellsVersion() {
+	if x.sendsZoneVersion() {
 		b = append(appendOption(b, dns.EDNS0ZONEVERSION, 6), x.zone.labels, 0)
 		b = binary.BigEndian.AppendUint32(b, x.zone.serial)
 	}

@@ -114,7 +114,7 @@ func TestRawPackets(t *testing.T) {
 	for _, c := range rawPackets() {
 		t.Run(c.name, func(t *testing.T) {
 			if c.want < 0 {
-				if !silent(t, s, c.packet) {
+				if !unanswered(t, s, c.packet) {
 					t.Errorf("got a reply, want silence")
 				}
 				return

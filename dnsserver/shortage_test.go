@@ -55,7 +55,7 @@ const (
 	childVariable    = "DNSSERVER_TEST_DESCRIPTORS"
 )
 
-// TestDescriptorsChild is the server of TestDescriptorsRunOut: it tells its
+// TestDescriptorsChild is the server of TestDescriptorsRunOut: it prints its
 // address, and ends when its input does.
 func TestDescriptorsChild(t *testing.T) {
 	when := os.Getenv(childVariable)
@@ -129,9 +129,9 @@ func TestDescriptorsRunOut(t *testing.T) {
 	for when, lowered := range map[string]bool{"before": true, "after": false} {
 		t.Run(when, func(t *testing.T) {
 			at, end := child(t, when)
-			var silent []net.Conn
+			var idle []net.Conn
 			defer func() {
-				for _, conn := range silent {
+				for _, conn := range idle {
 					_ = conn.Close()
 				}
 			}()
@@ -142,26 +142,26 @@ func TestDescriptorsRunOut(t *testing.T) {
 					if err != nil {
 						t.Fatal(err)
 					}
-					silent = append(silent, conn)
+					idle = append(idle, conn)
 				}
 				start := time.Now()
 				if _, err := dnstest.TCP(at, query, dnstest.Patience); err != nil {
 					t.Errorf("round %d: after %v: %v", round, time.Since(start), err)
 				}
 			}
-			said := end()
-			if strings.Contains(said, "evicted 0\n") || !strings.Contains(said, "evicted ") {
-				t.Errorf("got %q, want evicted connections", said)
+			output := end()
+			if strings.Contains(output, "evicted 0\n") || !strings.Contains(output, "evicted ") {
+				t.Errorf("got %q, want evicted connections", output)
 			}
-			if got := strings.Contains(said, "connections=32 configured=1024 descriptor_limit=64"); got != lowered {
-				t.Errorf("got a lowered limit %t, want %t: %s", got, lowered, said)
+			if got := strings.Contains(output, "connections=32 configured=1024 descriptor_limit=64"); got != lowered {
+				t.Errorf("got a lowered limit %t, want %t: %s", got, lowered, output)
 			}
 			want := 1
 			if lowered {
 				want = 0
 			}
-			if got := strings.Count(said, "accepting dns connection failed"); got != want {
-				t.Errorf("got %d log lines about accepting, want %d: %s", got, want, said)
+			if got := strings.Count(output, "accepting dns connection failed"); got != want {
+				t.Errorf("got %d log lines about accepting, want %d: %s", got, want, output)
 			}
 		})
 	}

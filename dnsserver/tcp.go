@@ -221,11 +221,11 @@ func (t *connTable) evict() bool {
 
 // victim returns the connection that has to be closed, nil if there is room.
 func (t *connTable) victim(source netip.Prefix) *connection {
-	crowded := t.sources[source] >= t.perSource
-	if !crowded && len(t.open) < t.total {
+	atLimit := t.sources[source] >= t.perSource
+	if !atLimit && len(t.open) < t.total {
 		return nil
 	}
-	return t.idlest(func(from netip.Prefix) bool { return !crowded || from == source })
+	return t.idlest(func(from netip.Prefix) bool { return !atLimit || from == source })
 }
 
 // idlest returns the connection from certain networks whose last query is the

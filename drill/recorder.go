@@ -42,11 +42,11 @@ func NewRecorder(drill, node string, location routing.LocationName, before *Base
 // start at zero. The gap is marked.
 func Resume(log NodeLog, now time.Time) *Recorder {
 	r := &Recorder{log: log, first: now, zero: max(StampOf(now), log.end())}
-	r.tally.anew = true
+	r.tally.restarted = true
 	if n := len(log.Samples); n > 0 {
 		r.tally.sum = log.Samples[n-1]
 	}
-	r.mark(Mark{At: r.zero, Kind: Gap, Text: "the node began anew"})
+	r.mark(Mark{At: r.zero, Kind: Gap, Text: "the node restarted"})
 	return r
 }
 
@@ -234,7 +234,7 @@ const maxAnswers = 256
 // process.
 type tally struct {
 	begun         bool      // last is set
-	anew          bool      // the process's counters started at zero: the first reading counts in full
+	restarted     bool      // the process's counters started at zero: the first reading counts in full
 	last          Counts    // last reading; its histograms are not used
 	late, latency *[]uint64 // last reading; nil: none yet
 	sum           Sample    // since the first reading
@@ -243,7 +243,7 @@ type tally struct {
 // add takes the next reading, whose histograms have the log's bounds or none,
 // and returns the sum.
 func (t *tally) add(c Counts) Sample {
-	if t.begun || t.anew {
+	if t.begun || t.restarted {
 		t.grow(c)
 	}
 	t.sum.Late = t.buckets(&t.late, t.sum.Late, c.Late)
@@ -280,7 +280,7 @@ func (t *tally) buckets(last **[]uint64, sum []uint64, h Histogram) []uint64 {
 	before, counts := *last, slices.Clone(h.Counts)
 	*last = &counts
 	switch {
-	case before == nil && !t.anew:
+	case before == nil && !t.restarted:
 		return sum
 	case before == nil:
 		before = &[]uint64{}

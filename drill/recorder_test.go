@@ -45,10 +45,10 @@ func TestRecorderCountsFromItsStart(t *testing.T) {
 	}
 }
 
-// TestCountersBeginAnew: the node's counters are lost in the middle, and then
+// TestCountersRestart: the node's counters are lost in the middle, and then
 // the whole recorder, which goes on from its log. Nothing is counted twice, and
 // no more is lost than what was between the last sample and the end.
-func TestCountersBeginAnew(t *testing.T) {
+func TestCountersRestart(t *testing.T) {
 	now := time.Now()
 	r := NewRecorder("d", "n", "west", nil, now)
 	at := func(s int) time.Time { return now.Add(time.Duration(s) * time.Second) }
@@ -145,7 +145,7 @@ func TestDayLong(t *testing.T) {
 	}
 }
 
-// TestSetClock is C14: readings have a monotonic part, and only it counts
+// TestSetClock: readings have a monotonic part, and only it counts
 // after the beginning. A bubble has no clock to set: a time without a monotonic
 // part stands for one whose wall clock was set, and is the only one that moves.
 func TestSetClock(t *testing.T) {

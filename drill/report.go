@@ -137,7 +137,7 @@ func (t *Timeline) notes() []string {
 			say("Node %s did not mark that it applied the drill; for its figures the first mark of the others counts.", l.Node)
 		}
 		if _, ok := l.first(Gap); ok {
-			say("Node %s began anew during the drill; what it counted between its last sample and its end is lost.", l.Node)
+			say("Node %s restarted during the drill; what it counted between its last sample and its end is lost.", l.Node)
 		}
 		if l.Doubt > 0 {
 			say("The clock of node %s may be off by %s.", l.Node, duration(time.Duration(l.Doubt)*time.Millisecond))

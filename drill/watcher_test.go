@@ -72,7 +72,7 @@ func aborting(signals ...Signal) Spec {
 	return s
 }
 
-// TestSignalAborts is C16: a signal that turns red at 10.3 s ends the drill
+// TestSignalAborts: a signal that turns red at 10.3 s ends the drill
 // within its reaction time, which for the defaults is far under 5 s; however
 // the source fails.
 func TestSignalAborts(t *testing.T) {

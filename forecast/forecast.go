@@ -37,9 +37,9 @@ const (
 
 // Make makes a forecast. Which clients it is for is left to the caller.
 func Make(in *Input) *api.Forecast {
-	g := &goals{ids: map[string]int{}}
-	g.number(goal{name: "no answer"})
-	m := &maker{before: chart(in.Before, g), after: chart(in.After, g), goals: g}
+	g := &destinations{ids: map[string]int{}}
+	g.number(destination{name: "no answer"})
+	m := &maker{before: chart(in.Before, g), after: chart(in.After, g), destinations: g}
 	own := map[routing.ProfileName][]Clients{}
 	for _, c := range in.Clients {
 		own[c.Profile] = append(own[c.Profile], c)
@@ -94,25 +94,25 @@ func sum(all []float64) (out float64) {
 
 // maker makes the tallies of profiles.
 type maker struct {
-	before, after *charted
-	goals         *goals
+	before, after *indexed
+	destinations  *destinations
 	was, is       portions // of the client at hand
 }
 
-// portions are how a client's queries are shared out over the goals.
+// portions are how a client's queries are shared out over the destinations.
 type portions struct {
-	part     []float64 // by goal
-	ms       []float64 // by goal: the round trip; 0: not known
-	reached  []int     // goals with a part
+	part     []float64 // by destination
+	ms       []float64 // by destination: the round trip; 0: not known
+	reached  []int     // destinations with a part
 	failOpen float64   // part that is sent to endpoints known to be down
 }
 
-func (p *portions) clear(goals int) {
+func (p *portions) clear(destinations int) {
 	for _, n := range p.reached {
 		p.part[n], p.ms[n] = 0, 0
 	}
 	p.reached, p.failOpen = p.reached[:0], 0
-	for len(p.part) < goals {
+	for len(p.part) < destinations {
 		p.part, p.ms = append(p.part, 0), append(p.ms, 0)
 	}
 }
@@ -126,8 +126,8 @@ func (p *portions) add(n int, part, ms float64) {
 }
 
 // portion finds out where a side sends a client.
-func (m *maker) portion(p *portions, c *charted, profile routing.ProfileName, client routing.Client) {
-	p.clear(len(m.goals.list))
+func (m *maker) portion(p *portions, c *indexed, profile routing.ProfileName, client routing.Client) {
+	p.clear(len(m.destinations.list))
 	id, known := c.ProfileID(profile)
 	if !known {
 		p.add(0, 1, 0)
@@ -139,15 +139,15 @@ func (m *maker) portion(p *portions, c *charted, profile routing.ProfileName, cl
 	}
 	c.Odds(&routing.Query{Profile: id, Client: client}, func(o routing.Chance) {
 		stops := c.stops(o.Set)
-		if len(p.part) < len(m.goals.list) { // a location that no endpoint names
-			p.part, p.ms = append(p.part, make([]float64, len(m.goals.list)-len(p.part))...), append(p.ms, make([]float64, len(m.goals.list)-len(p.ms))...)
+		if len(p.part) < len(m.destinations.list) { // a location that no endpoint names
+			p.part, p.ms = append(p.part, make([]float64, len(m.destinations.list)-len(p.part))...), append(p.ms, make([]float64, len(m.destinations.list)-len(p.ms))...)
 		}
 		for _, s := range stops {
 			ms := 0.0
 			if int(s.place) < len(times) {
 				ms = times[s.place]
 			}
-			p.add(s.goal, o.Of/float64(len(stops)), ms)
+			p.add(s.destination, o.Of/float64(len(stops)), ms)
 		}
 		if o.Reason == routing.ReasonFailOpen {
 			p.failOpen += o.Of
@@ -168,11 +168,11 @@ func (m *maker) tally(profile routing.ProfileName, clients []Clients) *tally {
 	return t
 }
 
-// locations shows the goals of a tally, those with most clients first.
+// locations shows the destinations of a tally, those with most clients first.
 func (m *maker) locations(t *tally, loads map[routing.LocationName]Load) []api.ForecastLocation {
 	var out []api.ForecastLocation
 	for n := 1; n < len(t.rows); n++ {
-		r, to := &t.rows[n], m.goals.list[n]
+		r, to := &t.rows[n], m.destinations.list[n]
 		if rounded(r.before) == 0 && rounded(r.after) == 0 {
 			continue
 		}

@@ -104,7 +104,7 @@ func TestForecast(t *testing.T) {
 	in.Before = in.After
 	in.After = without(s, "eu", "us")
 	if f := Make(in); f.Profiles[0].Moved != 0 || f.Locations[0].Load.After != nil {
-		t.Errorf("from nothing to one location: got %+v, want no load told from the clients of none", f)
+		t.Errorf("from nothing to one location: got %+v, want no load estimated from the clients of none", f)
 	}
 }
 

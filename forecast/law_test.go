@@ -118,7 +118,7 @@ func (w *world) clients() (out []Clients) {
 }
 
 // asked sends queries of random clients to a side, and returns the part of them
-// that each goal gets.
+// that each destination gets.
 func (w *world) asked(s Side, profile routing.ProfileID, clients []Clients, queries int) map[string]float64 {
 	until, total := make([]float64, len(clients)), 0.0
 	for i, c := range clients {

@@ -15,17 +15,17 @@ type Side struct {
 	Times func(client netip.Addr) []float64
 }
 
-// goal is where clients may be sent: a location, an endpoint of which none is
+// destination is where clients may be sent: a location, an endpoint of which none is
 // known, or nowhere.
-type goal struct{ id, name string }
+type destination struct{ id, name string }
 
-// goals numbers the goals of both sides. Number 0 is nowhere.
-type goals struct {
-	list []goal
+// destinations numbers the destinations of both sides. Number 0 is nowhere.
+type destinations struct {
+	list []destination
 	ids  map[string]int
 }
 
-func (g *goals) number(of goal) int {
+func (g *destinations) number(of destination) int {
 	n, known := g.ids[of.id]
 	if !known {
 		n = len(g.list)
@@ -34,22 +34,22 @@ func (g *goals) number(of goal) int {
 	return n
 }
 
-// stop is a goal with the location by which its times are found.
+// stop is a destination with the location by which its times are found.
 type stop struct {
-	goal  int
-	place routing.LocationID // or NoLocation
+	destination int
+	place       routing.LocationID // or NoLocation
 }
 
-// charted is a side whose answers can be looked up as goals.
-type charted struct {
+// indexed is a side whose answers can be looked up as destinations.
+type indexed struct {
 	Side
-	goals     *goals
-	endpoints []stop // by EndpointID
-	sets      map[routing.SetID][]stop
+	destinations *destinations
+	endpoints    []stop // by EndpointID
+	sets         map[routing.SetID][]stop
 }
 
-func chart(s Side, g *goals) *charted {
-	c := &charted{Side: s, goals: g, sets: map[routing.SetID][]stop{}}
+func chart(s Side, g *destinations) *indexed {
+	c := &indexed{Side: s, destinations: g, sets: map[routing.SetID][]stop{}}
 	inherited := c.inherited()
 	plan := s.Plan()
 	for i := range plan.Profiles {
@@ -65,13 +65,13 @@ func chart(s Side, g *goals) *charted {
 	return c
 }
 
-func endpointGoal(profile routing.ProfileName, endpoint routing.EndpointName) goal {
+func endpointGoal(profile routing.ProfileName, endpoint routing.EndpointName) destination {
 	path := string(profile) + "/" + string(endpoint)
-	return goal{path, path}
+	return destination{path, path}
 }
 
 // placeOf returns the location that an endpoint names.
-func (c *charted) placeOf(e *routing.Endpoint) routing.LocationID {
+func (c *indexed) placeOf(e *routing.Endpoint) routing.LocationID {
 	for _, name := range []routing.LocationName{e.Target.Location, e.Location} {
 		if id, known := c.LocationID(name); known && name != "" {
 			return id
@@ -82,7 +82,7 @@ func (c *charted) placeOf(e *routing.Endpoint) routing.LocationID {
 
 // inherited returns the locations of profiles that others refer to in one
 // location only: their endpoints need not name it again.
-func (c *charted) inherited() map[routing.ProfileName]routing.LocationID {
+func (c *indexed) inherited() map[routing.ProfileName]routing.LocationID {
 	out := map[routing.ProfileName]routing.LocationID{}
 	plan := c.Plan()
 	for i := range plan.Profiles {
@@ -105,16 +105,16 @@ func (c *charted) inherited() map[routing.ProfileName]routing.LocationID {
 	return out
 }
 
-func (c *charted) stopAt(place routing.LocationID, otherwise goal) stop {
+func (c *indexed) stopAt(place routing.LocationID, otherwise destination) stop {
 	if place != routing.NoLocation {
 		l := &c.Plan().Locations[place]
-		otherwise = goal{string(l.Name), l.Display}
+		otherwise = destination{string(l.Name), l.Display}
 	}
-	return stop{c.goals.number(otherwise), place}
+	return stop{c.destinations.number(otherwise), place}
 }
 
 // stops returns where the clients with an answer go, each with the same share.
-func (c *charted) stops(id routing.SetID) []stop {
+func (c *indexed) stops(id routing.SetID) []stop {
 	out, known := c.sets[id]
 	if known {
 		return out
@@ -122,7 +122,7 @@ func (c *charted) stops(id routing.SetID) []stop {
 	if id != routing.NoSet {
 		set := c.Set(id)
 		if set.Location != routing.NoLocation {
-			out = []stop{c.stopAt(set.Location, goal{})}
+			out = []stop{c.stopAt(set.Location, destination{})}
 		}
 		for _, e := range set.Endpoints {
 			out = append(out, c.endpoints[e])
@@ -135,9 +135,9 @@ func (c *charted) stops(id routing.SetID) []stop {
 	return out
 }
 
-// inService returns the goals of a profile's endpoints that are up, those of the
+// inService returns the destinations of a profile's endpoints that are up, those of the
 // profiles that it refers to among them.
-func (c *charted) inService(name routing.ProfileName) (out []int) {
+func (c *indexed) inService(name routing.ProfileName) (out []int) {
 	id, known := c.ProfileID(name)
 	if !known {
 		return nil
@@ -146,7 +146,7 @@ func (c *charted) inService(name routing.ProfileName) (out []int) {
 	for i := range p.Endpoints {
 		e := &p.Endpoints[i]
 		at, _ := c.EndpointID(name, e.Name)
-		found := []int{c.endpoints[at].goal}
+		found := []int{c.endpoints[at].destination}
 		switch {
 		case c.EndpointTier(at) != routing.TierAvailable:
 			continue

@@ -4,14 +4,14 @@ import "meridian/admin/api"
 
 // tally is where clients go, as shares of them.
 type tally struct {
-	rows               []row // by goal
+	rows               []row // by destination
 	moved              float64
 	elsewhere          float64 // of those that move: to what is up
 	failOpen, failedBy float64 // sent to endpoints known to be down, after and before
 	gained             mean    // by those that move
 }
 
-// row is a goal.
+// row is a destination.
 type row struct {
 	before, after     float64
 	msBefore, msAfter mean
@@ -46,7 +46,7 @@ func (t *tally) at(n int) *row {
 // count adds a client. Of its queries as few as possible move: routing keeps to
 // that, because it deals clients out by consistent hashing.
 func (t *tally) count(was, is *portions, weight float64) {
-	later := mean{} // round trips of the queries that come to a goal
+	later := mean{} // round trips of the queries that come to a destination
 	for _, n := range is.reached {
 		r := t.at(n)
 		r.after += weight * is.part[n]
@@ -79,7 +79,7 @@ func (t *tally) count(was, is *portions, weight float64) {
 	t.failOpen, t.failedBy = t.failOpen+weight*is.failOpen, t.failedBy+weight*was.failOpen
 }
 
-// partOf returns the part that goes to a goal, which may be newer than p.
+// partOf returns the part that goes to a destination, which may be newer than p.
 func (p *portions) partOf(n int) float64 {
 	if n < len(p.part) {
 		return p.part[n]
@@ -101,7 +101,7 @@ func (t *tally) add(other *tally, share float64) {
 	t.gained.plus(other.gained, share)
 }
 
-// latency is the average over all goals.
+// latency is the average over all destinations.
 func (t *tally) latency() api.ForecastLatency {
 	var before, after mean
 	for i := range t.rows {

@@ -22,7 +22,7 @@ func Percent(share float64) string {
 	}
 }
 
-// noticeable is the least share of clients that is worth a word.
+// noticeable is the least share of clients that is reported.
 const noticeable = 1e-4
 
 func textOf(t *tally) string {
@@ -98,7 +98,7 @@ func (m *maker) lastOnes(profiles []routing.ProfileName) (out []string) {
 	}
 	for _, n := range last {
 		names := of[n]
-		text := fmt.Sprintf("only %s would be left for %s", m.goals.list[n].name, names[0])
+		text := fmt.Sprintf("only %s would be left for %s", m.destinations.list[n].name, names[0])
 		if len(names) > 1 {
 			text += fmt.Sprintf(" and %s", api.Counted(len(names)-1, "other profile"))
 		}

@@ -21,7 +21,7 @@ type localFunc func(*http.Request) (*http.Response, error)
 
 func (f localFunc) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
-// TestClientGone: who waits for the end of a request's context hears that its
+// TestClientGone: who waits for the end of a request's context learns that its
 // client has gone, and why.
 func TestClientGone(t *testing.T) {
 	t.Parallel()

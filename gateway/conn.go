@@ -91,20 +91,20 @@ func (c *limitedListener) full() bool { return c.own.Load()*10 > int64(c.limits.
 // Limits.Stall fails, whoever writes.
 type conn struct {
 	net.Conn
-	listener *limitedListener
-	opened   time.Time
-	client   netip.AddrPort
-	address  string       // of the client
-	trusted  bool         // a proxy whose Forwarded fields are used
-	told     atomic.Bool  // the client was asked to connect elsewhere
-	armed    atomic.Int64 // when the write deadline was set, in ns since opened
-	closed   atomic.Bool
-	penalty  time.Duration // wait before the first read
-	last     atomic.Pointer[cachedElement]
-	debt     debt
-	resets   resets
-	side     readSide
-	bounded  atomic.Bool // by a write deadline that Write did not set
+	listener     *limitedListener
+	opened       time.Time
+	client       netip.AddrPort
+	address      string       // of the client
+	trusted      bool         // a proxy whose Forwarded fields are used
+	askedToClose atomic.Bool  // the client was asked to connect elsewhere
+	armed        atomic.Int64 // when the write deadline was set, in ns since opened
+	closed       atomic.Bool
+	penalty      time.Duration // wait before the first read
+	last         atomic.Pointer[cachedElement]
+	debt         debt
+	resets       resets
+	side         readSide
+	bounded      atomic.Bool // by a write deadline that Write did not set
 }
 
 // cachedElement is the element of Forwarded for all requests of a connection.
@@ -115,9 +115,9 @@ func (c *conn) element(host, scheme string) string {
 	if last := c.last.Load(); last != nil && last.host == host && last.scheme == scheme {
 		return last.text
 	}
-	said := &cachedElement{host, scheme, forwardedElement(c.client.Addr(), host, scheme)}
-	c.last.Store(said)
-	return said.text
+	element := &cachedElement{host, scheme, forwardedElement(c.client.Addr(), host, scheme)}
+	c.last.Store(element)
+	return element.text
 }
 
 // Read implements net.Conn. It closes the connection of a client that sends

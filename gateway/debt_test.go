@@ -8,7 +8,7 @@ import (
 )
 
 // TestBareConnection: much may be on its way only where there is a body, whose
-// handler may come late; without, a fraction is too much (scenario E9).
+// handler may come late; without, a fraction is too much.
 func TestBareConnection(t *testing.T) {
 	for name, c := range map[string]struct {
 		bytes int

@@ -41,15 +41,15 @@ func (g *Gateway) farewell(ctx context.Context) {
 	defer cancel()
 	look := time.NewTicker(max(1, g.o.Limits.Farewell/50))
 	defer look.Stop()
-	told, since := g.account.closes.Load(), time.Now()
+	closes, since := g.account.closes.Load(), time.Now()
 	for g.account.conns.open.Load() > g.account.tunnels.Load() {
 		select {
 		case <-ctx.Done():
 			return
 		case <-look.C:
 		}
-		if now := g.account.closes.Load(); now != told {
-			told, since = now, time.Now()
+		if now := g.account.closes.Load(); now != closes {
+			closes, since = now, time.Now()
 		}
 		if time.Since(since) >= g.o.Limits.Farewell {
 			return

@@ -42,8 +42,8 @@ func askOn(t *testing.T, c net.Conn, br *bufio.Reader) *http.Response {
 }
 
 // TestFarewell: Shutdown loses no request of a client that asks again on its kept
-// connection, whether that was there before Leave or came since; each is told to
-// go elsewhere, and then Shutdown does not wait any longer.
+// connection, whether that was there before Leave or came since; each is asked to
+// connect elsewhere, and then Shutdown does not wait any longer.
 func TestFarewell(t *testing.T) {
 	t.Parallel()
 	const quiet = 20 * time.Second
@@ -91,10 +91,10 @@ func TestFarewellIsBounded(t *testing.T) {
 	}
 }
 
-// TestTunnelsHearWhereThereIsNoTime: a Shutdown whose time is over cuts requests
+// TestTunnelsAreNotifiedWithoutTime: a Shutdown whose time is over cuts requests
 // off, and says how many; both sides of each WebSocket get their Close all the
 // same.
-func TestTunnelsHearWhereThereIsNoTime(t *testing.T) {
+func TestTunnelsAreNotifiedWithoutTime(t *testing.T) {
 	t.Parallel()
 	const tunnels = 20
 	backs := make(chan net.Conn, tunnels)

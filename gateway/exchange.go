@@ -34,12 +34,12 @@ type exchange struct {
 	last    bool // the connection closes after it
 	served  record.Record
 
-	early  earlyAnswers
-	hooks  httptrace.ClientTrace
-	ctx    attention
-	said   [reusedFields]string
-	writer answer
-	reader body
+	early       earlyAnswers
+	hooks       httptrace.ClientTrace
+	ctx         attention
+	fieldValues [reusedFields]string
+	writer      answer
+	reader      body
 }
 
 // Record implements record.Holder.
@@ -55,7 +55,7 @@ func (g *Gateway) steps() []step {
 		(*exchange).status,
 		(*exchange).misdirected,
 		(*exchange).loop,
-		(*exchange).believe,
+		(*exchange).acceptRelayed,
 		(*exchange).identify,
 		(*exchange).decide,
 	}

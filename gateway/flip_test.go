@@ -18,10 +18,10 @@ import (
 	"golang.org/x/net/websocket"
 )
 
-// TestNoRequestFails is scenario E11: clients that never resolve again, with
+// TestNoRequestFails: clients that never resolve again, with
 // and without kept connections, over HTTP/1.1, h2c and TLS, with bodies and
 // WebSockets, while the location is switched off and on and connections are
-// told to go. Not one request may fail.
+// asked to close. Not one request may fail.
 func TestNoRequestFails(t *testing.T) {
 	files, leaf := certFiles(t, t.TempDir(), "api.contoso.com")
 	mux := http.NewServeMux()
@@ -60,14 +60,14 @@ func TestNoRequestFails(t *testing.T) {
 		on, off = p.on.Counts(), p.off.Counts()
 		return on.Outcomes[OutcomeRelayedIn].Requests == off.Outcomes[OutcomeRelayed].Requests
 	})
-	t.Logf("%d requests, %d switches, %d relayed, %d served here, %d connections told to go",
+	t.Logf("%d requests, %d switches, %d relayed, %d served here, %d connections asked to close",
 		done.Load(), flips, off.Outcomes[OutcomeRelayed].Requests, off.Outcomes[OutcomeHere].Requests, off.Closes)
 	if failed.Load() != 0 || done.Load() == 0 {
 		t.Errorf("%d of %d requests failed", failed.Load(), done.Load())
 	}
 	relayed := off.Outcomes[OutcomeRelayed].Requests
 	if relayed == 0 || off.Outcomes[OutcomeHere].Requests == 0 || off.Closes == 0 {
-		t.Errorf("got %+v, want some relayed, some served here, some told to go", off.Outcomes)
+		t.Errorf("got %+v, want some relayed, some served here, some asked to close", off.Outcomes)
 	}
 	if got := on.Outcomes[OutcomeRelayedIn].Requests; got != relayed || off.RelayedTo["b"] != relayed {
 		t.Errorf("relayed %d and %d to b, the peer served %d", relayed, off.RelayedTo["b"], got)
@@ -182,9 +182,9 @@ func TestWebSockets(t *testing.T) {
 	}
 }
 
-// TestConnectionsAreToldOnce: a connection open at the change is told to go
+// TestConnectionsAreAskedToCloseOnce: a connection open at the change is asked to close
 // after the TTL, over HTTP/1.1 and HTTP/2 (GOAWAY); one opened later is not.
-func TestConnectionsAreToldOnce(t *testing.T) {
+func TestConnectionsAreAskedToCloseOnce(t *testing.T) {
 	for name, client := range map[string]func(*testing.T) *http.Client{"h1": h1, "h2c": h2c} {
 		t.Run(name, func(t *testing.T) {
 			p := newRelayPair(t, mirror{}, mirror{}, nil)
@@ -207,20 +207,20 @@ func TestConnectionsAreToldOnce(t *testing.T) {
 				}
 			}
 			p.off.Apply(State{Off: true, Since: time.Now(), TTL: time.Nanosecond})
-			eventually(t, "the connection is told to go", func() bool { return !reused() })
+			eventually(t, "the connection is asked to close", func() bool { return !reused() })
 			for range 5 {
 				if !reused() {
-					t.Fatal("a connection opened after the change was told to go")
+					t.Fatal("a connection opened after the change was asked to close")
 				}
 			}
 			if got := p.off.Counts().Closes; got != 1 {
-				t.Errorf("got %d connections told to go, want 1", got)
+				t.Errorf("got %d connections asked to close, want 1", got)
 			}
 		})
 	}
 }
 
-// TestSpread: over many connections, none is told before the TTL, all by twice
+// TestSpread: over many connections, none is asked to close before the TTL, all by twice
 // the TTL, evenly; none after the location is back.
 func TestSpread(t *testing.T) {
 	const ttl = 30 * time.Second
@@ -230,7 +230,7 @@ func TestSpread(t *testing.T) {
 	for i := range conns {
 		conns[i] = &conn{opened: now.Add(-time.Minute), client: addrOf(&net.TCPAddr{IP: net.IPv4(192, 0, 2, byte(i)), Port: 1024 + i})}
 	}
-	told := func(at time.Duration) int {
+	asked := func(at time.Duration) int {
 		n := 0
 		for _, c := range conns {
 			if p.due(c, now.Add(at)) {
@@ -240,22 +240,22 @@ func TestSpread(t *testing.T) {
 		return n
 	}
 	p.apply(State{Off: true, Since: now, TTL: ttl}, now)
-	if n := told(ttl - 1); n != 0 {
-		t.Errorf("%d were told before the TTL", n)
+	if n := asked(ttl - 1); n != 0 {
+		t.Errorf("%d were asked to close before the TTL", n)
 	}
-	if n := told(ttl + ttl/2); n < 400 || n > 600 {
-		t.Errorf("%d of 1000 were told in the first half of the spread, want about 500", n)
+	if n := asked(ttl + ttl/2); n < 400 || n > 600 {
+		t.Errorf("%d of 1000 were asked to close in the first half of the spread, want about 500", n)
 	}
 	p.apply(State{Off: true, Since: now, TTL: ttl}, now.Add(40*time.Second))
 	p.apply(State{}, now.Add(50*time.Second))
-	if n := told(2 * ttl); n != 0 {
-		t.Errorf("%d were told after the location was back", n)
+	if n := asked(2 * ttl); n != 0 {
+		t.Errorf("%d were asked to close after the location was back", n)
 	}
 	p.apply(State{Off: true, Since: now.Add(time.Hour), TTL: ttl}, now.Add(time.Hour))
-	if n := told(time.Hour + 2*ttl); n < 400 || n > 600 {
-		t.Errorf("%d were told, want the rest of 1000, each once", n)
+	if n := asked(time.Hour + 2*ttl); n < 400 || n > 600 {
+		t.Errorf("%d were asked to close, want the rest of 1000, each once", n)
 	}
-	if n := told(2 * time.Hour); n != 0 {
-		t.Errorf("%d were told twice", n)
+	if n := asked(2 * time.Hour); n != 0 {
+		t.Errorf("%d were asked to close twice", n)
 	}
 }

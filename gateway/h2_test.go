@@ -206,7 +206,7 @@ func smuggleH2(t *testing.T, fields [][2]string, body string, relayed, good bool
 	}
 }
 
-// TestHTTP2Abuse is scenario E9: who floods is closed, and others are served
+// TestHTTP2Abuse: who floods is closed, and others are served
 // while it does.
 func TestHTTP2Abuse(t *testing.T) {
 	slow := make(chan struct{})

@@ -235,7 +235,7 @@ func TestOverload(t *testing.T) {
 	}
 }
 
-// TestNoPortIsNobodysFault is scenario E12: a machine that has no port left says
+// TestNoPortIsNobodysFault: a machine that has no port left says
 // so, and no member is left out for it.
 func TestNoPortIsNobodysFault(t *testing.T) {
 	p := newRelayPair(t, mirror{}, mirror{}, nil)

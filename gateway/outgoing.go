@@ -27,8 +27,8 @@ const (
 // setField sets a field to one value, in memory of the exchange. name is in
 // canonical form.
 func (x *exchange) setField(h http.Header, at int, name, value string) {
-	x.said[at] = value
-	h[name] = x.said[at : at+1 : at+1]
+	x.fieldValues[at] = value
+	h[name] = x.fieldValues[at : at+1 : at+1]
 }
 
 // prepare turns the incoming request into the outgoing one, in place.
@@ -40,7 +40,7 @@ func (x *exchange) prepare(scheme, host string) {
 		x.setField(h, fieldConnection, "Connection", "Upgrade")
 		x.setField(h, fieldUpgrade, "Upgrade", upgrade)
 	}
-	if _, said := h["User-Agent"]; !said {
+	if _, present := h["User-Agent"]; !present {
 		x.setField(h, fieldAgent, "User-Agent", "") // keeps transports from adding their own
 	}
 	x.r.URL.Scheme, x.r.URL.Host = scheme, host

@@ -136,7 +136,7 @@ func (x *exchange) respond(res *http.Response) {
 // frame sets Content-Length to what will be sent, and keeps the server from
 // guessing a Content-Type.
 func frame(h http.Header, res *http.Response) {
-	if _, said := h["Content-Type"]; !said {
+	if _, declared := h["Content-Type"]; !declared {
 		h["Content-Type"] = nil
 	}
 	switch {
@@ -148,7 +148,7 @@ func frame(h http.Header, res *http.Response) {
 	default:
 		var digits [20]byte
 		n := strconv.AppendInt(digits[:0], res.ContentLength, 10)
-		if said := h["Content-Length"]; len(said) != 1 || said[0] != string(n) {
+		if declared := h["Content-Length"]; len(declared) != 1 || declared[0] != string(n) {
 			h["Content-Length"] = []string{string(n)}
 		}
 	}

@@ -137,21 +137,21 @@ func TestBrokenAnswers(t *testing.T) {
 // TestLengths: Content-Length says what is sent, whatever fields Local set.
 func TestLengths(t *testing.T) {
 	for kind, c := range map[string]struct {
-		said   []string
-		length int64
-		body   string
-		want   int64
+		declared []string
+		length   int64
+		body     string
+		want     int64
 	}{
-		"said by nobody":   {nil, 5, "hello", 5},
-		"said wrong":       {[]string{"3"}, 5, "hello", 5},
-		"said twice":       {[]string{"5", "5"}, 5, "hello", 5},
-		"said oddly":       {[]string{"+5"}, 5, "hello", 5},
+		"not declared":     {nil, 5, "hello", 5},
+		"declared wrong":   {[]string{"3"}, 5, "hello", 5},
+		"declared twice":   {[]string{"5", "5"}, 5, "hello", 5},
+		"declared oddly":   {[]string{"+5"}, 5, "hello", 5},
 		"not known":        {[]string{"3"}, -1, "hello", -1},
 		"never thought of": {nil, 0, "hello", -1},
 		"empty":            {nil, 0, "", 0},
 	} {
 		_, url := served(t, answers(func() *http.Response {
-			return &http.Response{StatusCode: 200, ProtoMajor: 1, Header: http.Header{"Content-Length": c.said}, ContentLength: c.length, Body: io.NopCloser(strings.NewReader(c.body))}
+			return &http.Response{StatusCode: 200, ProtoMajor: 1, Header: http.Header{"Content-Length": c.declared}, ContentLength: c.length, Body: io.NopCloser(strings.NewReader(c.body))}
 		}))
 		for name, client := range clients(t) {
 			res, text := get(t, client, url)

@@ -93,12 +93,12 @@ func (p *presence) headerValue() string {
 // connection.
 func (p *presence) due(c *conn, now time.Time) bool {
 	s := p.now.Load()
-	if s == nil || c.told.Load() || !c.opened.Before(s.changed) {
+	if s == nil || c.askedToClose.Load() || !c.opened.Before(s.changed) {
 		return false
 	}
 	share := float64(maphash.Comparable(s.seed, c.client)>>11) / (1 << 53) // in [0, 1), constant per client
 	wait := s.after + time.Duration(share*float64(s.spread))
-	return now.Sub(s.changed) >= wait && !c.told.Swap(true)
+	return now.Sub(s.changed) >= wait && !c.askedToClose.Swap(true)
 }
 
 // Status paths: the first is reserved, the second is available as long as no

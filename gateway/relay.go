@@ -258,9 +258,9 @@ func parseRelayField(values []string) (Arrival, error) {
 	return a, nil
 }
 
-// believe accepts a relayed request: it takes over the client that the peer
+// acceptRelayed accepts a relayed request: it takes over the client that the peer
 // reports, and the request is served on this node.
-func (x *exchange) believe() bool {
+func (x *exchange) acceptRelayed() bool {
 	if !x.arrival.Relayed {
 		return false
 	}

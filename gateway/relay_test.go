@@ -27,7 +27,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// seen is what a backend tells of a request.
+// seen is what a backend reports of a request.
 type seen struct {
 	Method, URI, Host, Body string
 	Header, Trailer         http.Header
@@ -412,7 +412,7 @@ func TestExpect(t *testing.T) {
 	}
 }
 
-// TestClientGoesAway: what serves the request hears of it, the account says
+// TestClientGoesAway: what serves the request is notified, the account says
 // aborted and no member is blamed.
 func TestClientGoesAway(t *testing.T) {
 	for name, client := range map[string]func(*testing.T) *http.Client{"h1": h1, "h2c": h2c} {

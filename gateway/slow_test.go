@@ -39,7 +39,7 @@ func dial(t *testing.T, g *Gateway) net.Conn {
 	return c
 }
 
-// TestSlowClients is scenario E7, one client of each kind: who sends nothing,
+// TestSlowClients has one client of each kind: who sends nothing,
 // half a header, nothing after an answer, a stalled body, a body byte by byte,
 // and who does not read.
 func TestSlowClients(t *testing.T) {
@@ -168,7 +168,7 @@ func TestSlowStreams(t *testing.T) {
 }
 
 // TestTinyWindow: an HTTP/2 client that never opens its window for an answer
-// (scenario E9) is given up: while its answer is written, or, where that is
+// is given up: while its answer is written, or, where that is
 // short, when the server has all of it.
 func TestTinyWindow(t *testing.T) {
 	for text, aborted := range map[string]uint64{"a short answer": 0, strings.Repeat("a long answer", 1000): 1} {

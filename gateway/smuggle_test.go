@@ -250,7 +250,7 @@ func vectors() map[string]string {
 	return out
 }
 
-// TestSmuggling is scenario E8: every vector is refused, or forwarded in a form
+// TestSmuggling: every vector is refused, or forwarded in a form
 // that a strict reader reads as exactly one request; served here and relayed.
 func TestSmuggling(t *testing.T) {
 	for name, data := range vectors() {

@@ -48,11 +48,11 @@ func TestListenerStreams(t *testing.T) {
 		}
 		return func(c net.Conn) {
 			_, _ = io.WriteString(c, "hello ")
-			said, err := io.ReadAll(c)
+			received, err := io.ReadAll(c)
 			if err != nil {
 				t.Errorf("reading to the end: %v", err)
 			}
-			_, _ = c.Write(said)
+			_, _ = c.Write(received)
 			_ = closeWrite(c)
 		}
 	}})

@@ -36,7 +36,7 @@ func TestHandshake(t *testing.T) {
 		change func(*tls.Config)
 		want   string // protocol; "-": no handshake
 	}{
-		"no wish":                  {func(*tls.Config) {}, ""},
+		"no protocol offered":      {func(*tls.Config) {}, ""},
 		"HTTP/2":                   {func(c *tls.Config) { c.NextProtos = []string{"http/1.1", "h2"} }, "h2"},
 		"HTTP/1.1":                 {func(c *tls.Config) { c.NextProtos = []string{"http/1.1"} }, "http/1.1"},
 		"a protocol we don't have": {func(c *tls.Config) { c.NextProtos = []string{"spdy/3"} }, "-"},
@@ -187,7 +187,7 @@ func (s *starved) Accept() (net.Conn, error) {
 	return s.Listener.Accept()
 }
 
-// TestNoDescriptors is scenario E12, at the front: a listener that cannot
+// TestNoDescriptors: a listener that cannot
 // accept goes on when it can.
 func TestNoDescriptors(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")

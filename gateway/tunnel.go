@@ -270,15 +270,15 @@ func (s *tunnels) leave(t *tunnel) {
 }
 
 // drain ends all tunnels with a Close frame, and cuts off those left after the
-// wait. If ctx has ended, they have hastyGrace.
+// wait. If ctx has ended, they have shortGrace.
 func (s *tunnels) drain(ctx context.Context, wait time.Duration) {
 	s.mu.Lock()
 	s.closed = true
 	open := slices.Collect(maps.Keys(s.open))
 	s.mu.Unlock()
-	var told sync.WaitGroup
+	var leaving sync.WaitGroup
 	for _, t := range open {
-		told.Go(func() { t.leave(wait) })
+		leaving.Go(func() { t.leave(wait) })
 	}
 	empty, cancel := context.WithCancel(context.Background())
 	go func() {
@@ -290,17 +290,17 @@ func (s *tunnels) drain(ctx context.Context, wait time.Duration) {
 	case <-ctx.Done():
 		select {
 		case <-empty.Done():
-		case <-time.After(hastyGrace):
+		case <-time.After(shortGrace):
 			for _, t := range open {
 				t.close()
 			}
 		}
 	}
-	told.Wait()
+	leaving.Wait()
 }
 
-// hastyGrace replaces tunnelGrace if there is no time left.
-const hastyGrace = 500 * time.Millisecond
+// shortGrace replaces tunnelGrace if there is no time left.
+const shortGrace = 500 * time.Millisecond
 
 // frames follows one direction of a WebSocket, to find where a frame ends (RFC
 // 6455 §5.2). Its zero value is the start of a frame.

@@ -20,7 +20,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestWebSocketsSurviveGenerations is scenario E10: 500 WebSockets live through
+// TestWebSocketsSurviveGenerations: 500 WebSockets live through
 // 50 changes of what serves requests, and go on with the connection they have.
 func TestWebSocketsSurviveGenerations(t *testing.T) {
 	const sockets, generations = 500, 50
@@ -212,7 +212,7 @@ func TestDrainIsBounded(t *testing.T) {
 	}
 }
 
-// TestHalfClose: the end of one side is told to the other, which may still
+// TestHalfClose: the end of one side is reported to the other, which may still
 // speak.
 func TestHalfClose(t *testing.T) {
 	local, back := pipeBackend(t)

@@ -41,7 +41,7 @@ func TestUnsentIsLimited(t *testing.T) {
 }
 
 // TestUnreadIsForgotten: of an answer that fits into the kernel's buffers and is
-// not read, nothing is kept when its client is given up (scenario E7).
+// not read, nothing is kept when its client is given up.
 func TestUnreadIsForgotten(t *testing.T) {
 	t.Parallel()
 	g := start(t, Options{Limits: impatient(), Router: routeFunc(here), Local: backend(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -15,7 +15,7 @@ func BenchmarkRule(b *testing.B) {
 		b.Run(fmt.Sprintf("observers=%d", observers), func(b *testing.B) {
 			var c Quorum
 			var subjects []Subject
-			var seats []routing.LocationName
+			var voters []routing.LocationName
 			row := Row{Boot: 1, N: 1}
 			for i := range 1000 {
 				id := TargetID(fmt.Sprintf("t%04d", i))
@@ -25,7 +25,7 @@ func BenchmarkRule(b *testing.B) {
 			for i := range observers {
 				row.Observer, row.Location = fmt.Sprintf("n%03d", i), location(i/3)
 				if i%3 == 0 {
-					seats = append(seats, row.Location)
+					voters = append(voters, row.Location)
 				}
 				if _, err := c.Receive(epochStart(), row); err != nil {
 					b.Fatal(err)
@@ -33,7 +33,7 @@ func BenchmarkRule(b *testing.B) {
 			}
 			b.ReportAllocs()
 			for b.Loop() {
-				c.Decide(epochStart(), seats, true, subjects)
+				c.Decide(epochStart(), voters, true, subjects)
 			}
 		})
 	}

@@ -111,7 +111,7 @@ func (b *bubble) lastRow() Row {
 	return b.reports[len(b.reports)-1].Row
 }
 
-// after tells the changes of one target that happened at or after a moment.
+// after returns the changes of one target that happened at or after a moment.
 func (b *bubble) after(id TargetID, at time.Time) []Transition {
 	var some []Transition
 	for _, c := range b.changes() {

@@ -17,7 +17,7 @@ const (
 	votesUp stance = iota
 	votesDown
 	votesDownAnchored
-	saysNothing // not heard of for longer than fresh
+	saysNothing // not seen for longer than fresh
 	abstains
 	stances
 )
@@ -139,13 +139,13 @@ func TestDecideNamedCases(t *testing.T) {
 	two := []Elector{{Location: a}, {Location: b}}
 	three := append(two[:2:2], Elector{Location: c})
 	for _, tc := range []struct {
-		name  string
-		seats []Elector
-		own   routing.LocationName
-		refs  bool
-		votes []Vote
-		want  routing.Health // held is Up
-		cause Cause
+		name   string
+		voters []Elector
+		own    routing.LocationName
+		refs   bool
+		votes  []Vote
+		want   routing.Health // held is Up
+		cause  Cause
 	}{
 		{"nobody", nil, "", false, nil, routing.Up, CauseNobody},
 		{"one, no references: its word", two[:1], "", false, []Vote{votesDown.vote(a)}, routing.Down, CauseMajority},
@@ -202,7 +202,7 @@ func TestDecideNamedCases(t *testing.T) {
 		{"a location that is no elector does not count", two[:1], "", false, []Vote{votesDown.vote(c)}, routing.Up, CauseTooFew},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			e := Electorate{Electors: tc.seats, Own: tc.own, References: tc.refs, Fresh: testFresh}
+			e := Electorate{Electors: tc.voters, Own: tc.own, References: tc.refs, Fresh: testFresh}
 			got := Decide(routing.Up, e, tc.votes)
 			if got.Health != tc.want || got.Cause != tc.cause {
 				t.Errorf("got %v by %v (%+v), want %v by %v", got.Health, got.Cause, got, tc.want, tc.cause)
@@ -285,7 +285,7 @@ func TestDecideEqualsTwin(t *testing.T) {
 			votes = append(votes, Vote{
 				Location: location(rapid.IntRange(0, n).Draw(t, "from")), Health: health.Draw(t, "health"),
 				Anchored: rapid.Bool().Draw(t, "anchored"), Abstains: rapid.IntRange(0, 4).Draw(t, "abstains") == 0,
-				RowAge: max(age.Draw(t, "heard"), 0), Age: age.Draw(t, "age"),
+				RowAge: max(age.Draw(t, "received"), 0), Age: age.Draw(t, "age"),
 			})
 		}
 		held := health.Draw(t, "held")

@@ -49,7 +49,7 @@ func (p *NetProber) Describe(ctx context.Context, t Target) Description {
 	d := Description{Target: t.ID, Host: t.Host, At: time.Now()}
 	tries, res := p.look(ctx, t, true)
 	d.Resolve, d.Reason, d.Detail = res.Phases.Resolve, res.Reason, res.Detail
-	if best := worthiest(tries); best != nil {
+	if best := mostRelevant(tries); best != nil {
 		d.Reason, d.Detail = best.reason, best.detail
 	}
 	for _, x := range tries {

@@ -44,7 +44,7 @@ func probeAsChild(address string) int {
 }
 
 // stage is the target of the child: it hands over each request and answers as
-// told.
+// detected.
 type stage struct {
 	asked  chan struct{}
 	status chan int

@@ -9,7 +9,7 @@ import (
 	"meridian/routing"
 )
 
-// Fault A1: cut off, a prober finds out by its references, abstains and holds.
+// Cut off, a prober finds out by its references, abstains and holds.
 func TestIsolation(t *testing.T) {
 	registry := prometheus.NewPedanticRegistry()
 	for _, tolerated := range []int{0, 3} {
@@ -100,9 +100,9 @@ func TestAnsweredFailuresAskNobody(t *testing.T) {
 	})
 }
 
-// One silent target while the references are silent too: told after one more
+// One silent target while the references are silent too: detected after one more
 // interval, as a vote without an anchor.
-func TestSilentReferencesDelayByOneInterval(t *testing.T) {
+func TestUnreachableReferencesDelayByOneInterval(t *testing.T) {
 	run(t, Options{References: []string{"192.0.2.53:53"}}, tcpCheck(10*time.Second, 5*time.Second, 1), 2, func(b *bubble) {
 		pass(time.Minute)
 		b.fakeNet.references(false)
@@ -128,7 +128,7 @@ func TestSilentReferencesDelayByOneInterval(t *testing.T) {
 	})
 }
 
-// Fault A12: what was begun before a freeze is void, and nothing is a vote
+// What was begun before a freeze is void, and nothing is a vote
 // before it was probed again.
 func TestFreeze(t *testing.T) {
 	run(t, Options{}, tcpCheck(30*time.Second, 5*time.Second, 0), 3, func(b *bubble) {

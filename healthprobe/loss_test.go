@@ -12,33 +12,33 @@ import (
 
 const (
 	lossTick  = 100 * time.Millisecond
-	rowEvery  = time.Second // a node tells what it sees, changed or not
+	rowEvery  = time.Second // a node reports what it sees, changed or not
 	rowTravel = lossTick
 )
 
 // fleet is n locations with a node and a gateway each, in time: gateways are
 // probed at phases of their own, and rows travel.
 type fleet struct {
-	now      time.Time
-	check    Check
-	silent   bool // the dead do not even refuse
-	dead     int  // the locations before this one are, since died
-	died     time.Time
-	plans    [][]time.Duration
-	trackers [][]Tracker
-	taught   [][]time.Time
-	quorums  []Quorum
-	phase    []time.Duration // of the rows
-	mail     []Row           // on its way
-	n        uint64
-	seats    []routing.LocationName
-	subjects []Subject
+	now        time.Time
+	check      Check
+	noResponse bool // the dead do not even refuse
+	dead       int  // the locations before this one are, since died
+	died       time.Time
+	plans      [][]time.Duration
+	trackers   [][]Tracker
+	taught     [][]time.Time
+	quorums    []Quorum
+	phase      []time.Duration // of the rows
+	mail       []Row           // on its way
+	n          uint64
+	voters     []routing.LocationName
+	subjects   []Subject
 }
 
-func newFleet(n int, c Check, silent bool, draw *rand.Rand) *fleet {
-	f := &fleet{now: epochStart(), check: c, silent: silent, quorums: make([]Quorum, n)}
+func newFleet(n int, c Check, noResponse bool, draw *rand.Rand) *fleet {
+	f := &fleet{now: epochStart(), check: c, noResponse: noResponse, quorums: make([]Quorum, n)}
 	for i := range n {
-		f.seats = append(f.seats, location(i))
+		f.voters = append(f.voters, location(i))
 		f.subjects = append(f.subjects, Subject{Target: gatewayOf(i), Own: location(i), Interval: c.Interval})
 		f.phase = append(f.phase, drawn(draw, rowEvery))
 		plans, trackers := make([]time.Duration, n), make([]Tracker, n)
@@ -75,7 +75,7 @@ func (f *fleet) step() {
 				panic(err)
 			}
 		}
-		f.quorums[i].Decide(f.now, f.seats, true, f.subjects)
+		f.quorums[i].Decide(f.now, f.voters, true, f.subjects)
 	}
 }
 
@@ -85,7 +85,7 @@ func (f *fleet) probe(i int) (changed bool) {
 		r, took := Result{Reason: ReasonOK, Answered: true}, time.Duration(0)
 		if j < f.dead {
 			r = Result{Reason: ReasonRefused, Answered: true}
-			if f.silent {
+			if f.noResponse {
 				r, took = Result{Reason: ReasonTimeoutConnect}, f.check.Timeout
 			}
 		}
@@ -127,9 +127,9 @@ func (f *fleet) sees(i int) (s string) {
 	return s
 }
 
-// told reports whether every survivor holds exactly the dead down. One that holds
+// detected reports whether every survivor holds exactly the dead down. One that holds
 // down who lives fails the test.
-func (f *fleet) told(t *testing.T) bool {
+func (f *fleet) detected(t *testing.T) bool {
 	t.Helper()
 	lives := strings.Repeat("u", len(f.quorums)-f.dead)
 	all := true
@@ -145,9 +145,9 @@ func (f *fleet) told(t *testing.T) bool {
 
 // someFleets calls f with fleets of n locations that have run for a while, each
 // with phases of its own.
-func someFleets(n int, c Check, silent bool, f func(*fleet)) {
+func someFleets(n int, c Check, noResponse bool, f func(*fleet)) {
 	for seed := range uint64(4) {
-		one := newFleet(n, c, silent, rand.New(rand.NewPCG(seed, 1)))
+		one := newFleet(n, c, noResponse, rand.New(rand.NewPCG(seed, 1)))
 		for range 300 + 3*seed {
 			one.step()
 		}
@@ -155,29 +155,29 @@ func someFleets(n int, c Check, silent bool, f func(*fleet)) {
 	}
 }
 
-// Locations that die together are told as soon as one that dies alone: when the
+// Locations that die together are detected as soon as one that dies alone: when the
 // survivors' probes have failed as often as they must.
 func TestLossTimes(t *testing.T) {
 	for _, c := range []Check{
 		{Interval: time.Second, Timeout: time.Second, Tolerated: 2},
 		{Interval: 5 * time.Second, Timeout: 3 * time.Second, Tolerated: 2},
 	} {
-		for _, silent := range []bool{false, true} {
+		for _, noResponse := range []bool{false, true} {
 			limit := c.Interval*time.Duration(c.Tolerated+1) + 3*lossTick // a row travels, a quorum rules
-			if silent {
+			if noResponse {
 				limit += c.Timeout
 			}
 			for _, of := range [][2]int{{1, 2}, {1, 3}, {2, 3}, {2, 4}, {1, 5}, {2, 5}, {3, 6}, {3, 7}} {
 				var took time.Duration
-				someFleets(of[1], c, silent, func(f *fleet) {
-					for f.die(of[0]); !f.told(t) && f.now.Sub(f.died) < time.Minute; {
+				someFleets(of[1], c, noResponse, func(f *fleet) {
+					for f.die(of[0]); !f.detected(t) && f.now.Sub(f.died) < time.Minute; {
 						f.step()
 					}
 					took = max(took, f.now.Sub(f.died))
 				})
-				t.Logf("%d of %d lost, probed every %v, silent %v: told after %v", of[0], of[1], c.Interval, silent, took)
+				t.Logf("%d of %d lost, probed every %v, silent %v: detected after %v", of[0], of[1], c.Interval, noResponse, took)
 				if took > limit {
-					t.Errorf("%d of %d lost, probed every %v, silent %v: told after %v, want at most %v", of[0], of[1], c.Interval, silent, took, limit)
+					t.Errorf("%d of %d lost, probed every %v, silent %v: detected after %v, want at most %v", of[0], of[1], c.Interval, noResponse, took, limit)
 				}
 			}
 		}

@@ -113,7 +113,7 @@ func TestScheduleIsFixed(t *testing.T) {
 	})
 }
 
-// Fault A7: targets that hang use their own time only.
+// Targets that hang use their own time only.
 func TestSlowTargetsDelayNobody(t *testing.T) {
 	registry := prometheus.NewPedanticRegistry()
 	run(t, Options{Registerer: registry}, tcpCheck(10*time.Second, 9*time.Second, 3), 200, func(b *bubble) {
@@ -165,7 +165,7 @@ func TestConcurrencyIsBounded(t *testing.T) {
 	})
 }
 
-// Fault A9: a name that does not resolve is unknown, never down.
+// A name that does not resolve is unknown, never down.
 func TestUnknownKeepsVerdict(t *testing.T) {
 	for _, mood := range []Reason{ReasonDNSFailure, ReasonNoAddress, ReasonTimeoutResolve, ReasonNoRoute, ReasonLocal, "boom"} {
 		run(t, Options{References: []string{"192.0.2.53:53"}}, tcpCheck(10*time.Second, time.Second, 0), 5, func(b *bubble) {

@@ -60,7 +60,7 @@ func NewNetProber(o ProberOptions) *NetProber {
 func (p *NetProber) Probe(ctx context.Context, t Target) Result {
 	start := time.Now()
 	tries, res := p.look(ctx, t, false)
-	if best := worthiest(tries); best != nil {
+	if best := mostRelevant(tries); best != nil {
 		resolve := res.Phases.Resolve
 		res = best.result()
 		res.Phases.Resolve = resolve
@@ -124,8 +124,8 @@ func (p *NetProber) addresses(ctx context.Context, t Target) ([]netip.Addr, Reas
 	return addrs[:min(len(addrs), MaxAddresses)], "", ""
 }
 
-// worthiest returns the exchange to report; of equals the first.
-func worthiest(tries []*exchange) *exchange {
+// mostRelevant returns the exchange to report; of equals the first.
+func mostRelevant(tries []*exchange) *exchange {
 	var best *exchange
 	for _, x := range tries {
 		if best == nil || x.reason.severity() > best.reason.severity() {

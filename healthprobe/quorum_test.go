@@ -51,10 +51,10 @@ func (w *world) row(i int) Row {
 func (w *world) step() {
 	w.now = w.now.Add(20 * time.Second)
 	w.n++
-	var seats []routing.LocationName
+	var voters []routing.LocationName
 	var subjects []Subject
 	for i := range w.quorums {
-		seats = append(seats, location(i))
+		voters = append(voters, location(i))
 		subjects = append(subjects, Subject{Target: gatewayOf(i), Own: location(i), Interval: 5 * time.Second})
 	}
 	for i := range w.quorums {
@@ -65,7 +65,7 @@ func (w *world) step() {
 				}
 			}
 		}
-		w.quorums[i].Decide(w.now, seats, w.refs, subjects)
+		w.quorums[i].Decide(w.now, voters, w.refs, subjects)
 	}
 }
 
@@ -159,7 +159,7 @@ func TestIsolatedLocationOfTwo(t *testing.T) {
 }
 
 // Total loss of all but one location, one after the other, in every order and
-// for every survivor: each loss is told before the next one comes.
+// for every survivor: each loss is detected before the next one comes.
 func TestLossOfAllButOne(t *testing.T) {
 	for n := 2; n <= 5; n++ {
 		permute(n, func(order []int) {
@@ -204,7 +204,7 @@ func permute(n int, f func([]int)) {
 	rec(0)
 }
 
-// Losses at one moment: they are told exactly if the survivors are a quorum of
+// Losses at one moment: they are detected exactly if the survivors are a quorum of
 // the electors of a lost gateway, or one anchored of two. Where they are not,
 // nothing changes: the survivors cannot tell that from being cut off together.
 func TestLossAtOnce(t *testing.T) {
@@ -219,9 +219,9 @@ func TestLossAtOnce(t *testing.T) {
 				w.step()
 			}
 			survivors, electors := n-lost, n-1
-			told := survivors >= electors/2+1 || electors == 2
+			detected := survivors >= electors/2+1 || electors == 2
 			want := before
-			if told {
+			if detected {
 				want = w.truth()
 			}
 			if got := w.sees(n - 1); got != want {
@@ -292,8 +292,8 @@ func TestRepeatedRowExpires(t *testing.T) {
 // A vote is as old as the probe behind it: its age on the way adds up.
 func TestAgesAddUp(t *testing.T) {
 	for _, tc := range []struct {
-		age, heard int // seconds
-		want       Cause
+		age, received int // seconds
+		want          Cause
 	}{{0, 9, CauseMajority}, {9, 0, CauseMajority}, {4, 5, CauseMajority}, {6, 6, CauseTooFew}} {
 		var c Quorum
 		row := Row{Observer: "n1", Location: "l1", Boot: 1, N: 1, Entries: []Entry{
@@ -302,9 +302,9 @@ func TestAgesAddUp(t *testing.T) {
 		if _, err := c.Receive(epochStart(), row); err != nil {
 			t.Fatal(err)
 		}
-		now := epochStart().Add(time.Duration(tc.heard) * time.Second)
+		now := epochStart().Add(time.Duration(tc.received) * time.Second)
 		if got := c.Decide(now, []routing.LocationName{"l1"}, false, []Subject{{Target: "t", Interval: time.Second}})[0]; got.Cause != tc.want {
-			t.Errorf("%d s old when said, heard %d s ago: got %v want %v", tc.age, tc.heard, got.Cause, tc.want)
+			t.Errorf("%d s old when sent, received %d s ago: got %v want %v", tc.age, tc.received, got.Cause, tc.want)
 		}
 	}
 }

@@ -61,11 +61,11 @@ func (a NetReferenceProber) Reach(ctx context.Context, reference string) error {
 	}
 	to := net.JoinHostPort(addr.String(), port)
 	if port != "53" {
-		return a.knock(ctx, to)
+		return a.tryConnect(ctx, to)
 	}
 	return firstNil(ctx,
 		func(ctx context.Context) error { return a.question(ctx, to) },
-		func(ctx context.Context) error { return a.knock(ctx, to) })
+		func(ctx context.Context) error { return a.tryConnect(ctx, to) })
 }
 
 func (a NetReferenceProber) address(ctx context.Context, host string) (netip.Addr, error) {
@@ -93,8 +93,8 @@ func (a NetReferenceProber) dial(ctx context.Context, network, to string) (net.C
 	return d.DialContext(ctx, network, to)
 }
 
-// knock opens a TCP connection; a refusal is an answer too.
-func (a NetReferenceProber) knock(ctx context.Context, to string) error {
+// tryConnect opens a TCP connection; a refusal is an answer too.
+func (a NetReferenceProber) tryConnect(ctx context.Context, to string) error {
 	conn, err := a.dial(ctx, "tcp", to)
 	if err == nil {
 		return conn.Close()

@@ -171,7 +171,7 @@ func TestReferencesWithoutResponse(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		if got := w.check(ctx, time.Now()); got != AnchorUnchecked {
-			t.Errorf("got %v want %v: who is shut down heard nothing", got, AnchorUnchecked)
+			t.Errorf("got %v want %v: who is shut down received nothing", got, AnchorUnchecked)
 		}
 		if got := (&references{}).check(t.Context(), start); got != AnchorNone {
 			t.Errorf("got %v want %v", got, AnchorNone)

@@ -100,7 +100,7 @@ func with(c Check, change func(*Check)) Check {
 	return c
 }
 
-// Fault A6: 200 and 500 in turn for ten minutes.
+// 200 and 500 in turn for ten minutes.
 func TestFlappingSettles(t *testing.T) {
 	for _, interval := range []time.Duration{time.Second, 5 * time.Second, 10 * time.Second, 30 * time.Second} {
 		for _, tolerated := range []int{0, 1, 3} {
@@ -144,7 +144,7 @@ func TestHoldDownForgets(t *testing.T) {
 	}
 }
 
-func TestTransitionTellsTheTimeline(t *testing.T) {
+func TestTransitionHasTheTimeline(t *testing.T) {
 	tracker := NewTracker("t", tcpCheck(10*time.Second, time.Second, 2), epochStart())
 	changes := feed(&tracker, epochStart(), 10*time.Second, "++--?5")
 	want := Transition{

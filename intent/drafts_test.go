@@ -63,7 +63,7 @@ func TestDrafts(t *testing.T) {
 		"enable what a drill takes out too":      {enable, "", []Held{standing, drill}, []string{"standing cleared"}, NoteDrill},
 		"enable --for":                           {enableFor, "", []Held{standing}, []string{"timed false for 1m0s"}, NoteNone},
 		"reset nothing":                          {reset, "true", nil, nil, NoteUnchanged},
-		"reset all that operators said":          {reset, "true", []Held{enabled, timedOff}, []string{"standing cleared", "timed cleared"}, NoteNone},
+		"reset all overrides":                    {reset, "true", []Held{enabled, timedOff}, []string{"standing cleared", "timed cleared"}, NoteNone},
 		"reset leaves a drill":                   {reset, "", []Held{standing, drill}, []string{"standing cleared"}, NoteDrill},
 		"start a drill":                          {start, "", []Held{standing}, []string{"drill true for 1m0s"}, NoteNone},
 		"abort a drill":                          {abort, "", []Held{standing, drill}, []string{"drill cleared"}, NoteNone},
@@ -112,9 +112,9 @@ func TestDraftsOfOtherProperties(t *testing.T) {
 	}
 }
 
-// TestDraftsKnowWhatWasSaid: a draft displaces every head of its key, and what
+// TestDraftsKnowEarlierOrders: a draft displaces every head of its key, and what
 // those had seen.
-func TestDraftsKnowWhatWasSaid(t *testing.T) {
+func TestDraftsKnowEarlierOrders(t *testing.T) {
 	first := wordOf(3, 1, "true")
 	heads := []Held{wordOf(1, 10, "true", first), wordOf(2, 11, "false"), wordOf(4, 1, "true").at("location/b")}
 	c := Command{Object: "location/a", Property: DisableGateway, Text: "true", By: "alice", Reason: "why"}
@@ -134,15 +134,15 @@ func TestDraftsKnowWhatWasSaid(t *testing.T) {
 	}
 }
 
-// TestHeldIsSaidAgain: who repeats what is held is refused, or bypasses.
-func TestHeldIsSaidAgain(t *testing.T) {
+// TestHeldIsOrderedAgain: who repeats what is held is refused, or bypasses.
+func TestHeldIsOrderedAgain(t *testing.T) {
 	in := three(3, wordOf(1, 10, "true"))
 	c := Command{Object: "location/a", Property: DisableGateway, Text: "true"}
 	id := ID{20, nodeID(1)}
 	drafts, _ := Drafts(c, in)
 	var refusal *Refusal
 	if err := Admit(drafts, in, id); !errors.As(err, &refusal) {
-		t.Errorf("said again: got %v, want a refusal", err)
+		t.Errorf("ordered again: got %v, want a refusal", err)
 	}
 	c.Bypass, c.Reason = []string{BypassMinEnabled}, "it burns"
 	drafts, _ = Drafts(c, in)

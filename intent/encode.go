@@ -132,7 +132,7 @@ func (v Value) checkID() error {
 		}
 	}
 	if v.Seen.Has(v.ID) {
-		return fmt.Errorf("id %s: the author had already said something at %s", v.ID, v.Seen[v.ID.Node])
+		return fmt.Errorf("id %s: the author had already written a value at %s", v.ID, v.Seen[v.ID.Node])
 	}
 	return v.ID.Node.validate()
 }

@@ -45,7 +45,7 @@ func TestLayers(t *testing.T) {
 		drill  bool
 		next   time.Duration
 	}{
-		"nothing said":                {plan: "true", want: "true"},
+		"no order":                    {plan: "true", want: "true"},
 		"standing over plan":          {plan: "false", values: []Held{standing}, want: "true", by: standing.ID},
 		"timed over standing":         {plan: "true", values: []Held{standing, timed}, want: "false", by: timed.ID, next: time.Hour},
 		"its end uncovers standing":   {plan: "false", values: []Held{standing, over}, want: "true", by: standing.ID},

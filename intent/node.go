@@ -13,7 +13,7 @@ import (
 )
 
 // Node is a node's registration. It is kept whether the node is reachable or not,
-// until operators remove it, or it does not come back and has said that it leaves or
+// until operators remove it, or it does not come back and has announced that it leaves or
 // may be forgotten.
 type Node struct {
 	ID          NodeID      `json:"id"`

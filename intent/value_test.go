@@ -92,7 +92,7 @@ func TestValidate(t *testing.T) {
 		"want a time":          func(v *Value) { v.ID.Time = 0 },
 		"node id":              func(v *Value) { v.ID.Node = "x" },
 		"lower case":           func(v *Value) { v.ID.Node = NodeID(strings.Repeat("A", 32)) },
-		"already said":         func(v *Value) { v.Seen[v.ID.Node] = v.ID.Time },
+		"already written":      func(v *Value) { v.Seen[v.ID.Node] = v.ID.Time },
 		"seen \"x\"":           func(v *Value) { v.Seen["x"] = 1 },
 		"at 0000000000000000":  func(v *Value) { v.Seen[nodeID(3)] = 0 },
 		"at most 512": func(v *Value) {
@@ -251,12 +251,12 @@ func TestIDOrder(t *testing.T) {
 func TestAfter(t *testing.T) {
 	const other = NodeID("0123456789abcdef0123456789abcdef")
 	for _, c := range []struct {
-		said, seen Time
-		want       bool
+		written, seen Time
+		want          bool
 	}{{7, 7, false}, {8, 7, true}, {7, 8, true}} {
-		v := Value{ID: ID{Time: c.said}, Seen: Seen{other: c.seen}}
+		v := Value{ID: ID{Time: c.written}, Seen: Seen{other: c.seen}}
 		if got := v.After(7); got != c.want {
-			t.Errorf("said at %d, seen %d: got %v, want %v", c.said, c.seen, got, c.want)
+			t.Errorf("written at %d, seen %d: got %v, want %v", c.written, c.seen, got, c.want)
 		}
 	}
 }

@@ -21,8 +21,8 @@ type failer interface {
 	Fatalf(format string, args ...any)
 }
 
-// said is a value in the history of a world, with what its author truly knew.
-type said struct {
+// written is a value in the history of a world, with what its author truly knew.
+type written struct {
 	Value
 	at   time.Duration
 	knew map[int]bool // positions in the history, all of its key
@@ -38,10 +38,10 @@ type replica struct {
 	got   map[int]bool
 }
 
-// world is some replicas and everything that was ever said.
+// world is some replicas and everything that was ever written.
 type world struct {
 	now      time.Duration
-	history  []said
+	history  []written
 	replicas []*replica
 	in       Input // without values
 }
@@ -90,7 +90,7 @@ func (w *world) command(t failer, r *replica, c Command) error {
 				knew[q] = true
 			}
 		}
-		w.history = append(w.history, said{Value: v, at: w.now, knew: knew})
+		w.history = append(w.history, written{Value: v, at: w.now, knew: knew})
 		w.merge(r, len(w.history)-1)
 	}
 	return nil

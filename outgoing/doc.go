@@ -1,5 +1,5 @@
-// Package outgoing sends requests to servers of others that want to know what
-// happened here: signed, and repeated until they are accepted.
+// Package outgoing sends requests to external servers that are notified of events:
+// signed, and repeated until they are accepted.
 //
 //	Message ─► Post ─► answer, or an error and when to try again
 //	            ▲                          │

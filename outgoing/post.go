@@ -74,7 +74,7 @@ func signatures(keys [][]byte, text string) string {
 	return strings.Join(out, " ")
 }
 
-// messageID returns an id without the dots that part what is signed.
+// messageID returns an id without the dots that separate what is signed.
 func messageID(id string) string {
 	return strings.Map(func(r rune) rune {
 		if r <= ' ' || r > '~' || r == '.' {

@@ -12,9 +12,9 @@ const firstPause, longestPause = 10 * time.Second, 10 * time.Minute
 
 // Repeat calls send until it succeeds, with growing pauses, and longer ones where the
 // other side says so. It returns the last error when the next call would be later than
-// patience allows, or ctx ends. failed gets each error before it; nil: nobody does.
-func Repeat(ctx context.Context, patience time.Duration, send func(context.Context) error, failed func(error)) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+// limit allows, or ctx ends. failed gets each error before it; nil: nobody does.
+func Repeat(ctx context.Context, limit time.Duration, send func(context.Context) error, failed func(error)) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	end, _ := ctx.Deadline()
 	for pause := firstPause; ; pause = min(3*pause, longestPause) {

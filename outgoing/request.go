@@ -16,16 +16,16 @@ const (
 	MaxAnswer = 256 << 10
 
 	maxShown = 300       // characters of it that are shown
-	maxWait  = time.Hour // that Retry-After is believed
+	maxWait  = time.Hour // that Retry-After is honoured
 )
 
-// NewTransport returns the way to a server that is asked seldom: through the
-// proxy that the environment names, if any, and without connections that stay.
+// NewTransport returns a transport for infrequent requests: through the
+// proxy that the environment names, if any, and without keep-alive.
 func NewTransport() *http.Transport {
 	return &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, MaxResponseHeaderBytes: MaxAnswer}
 }
 
-// Answer is what a server said.
+// Answer is a server's response.
 type Answer struct {
 	Status int
 	Header http.Header
@@ -34,8 +34,8 @@ type Answer struct {
 
 // Send sends a request and reads the answer, within a time. Redirects are
 // answers like others.
-func Send(via http.RoundTripper, r *http.Request, patience time.Duration) (*Answer, error) {
-	ctx, cancel := context.WithTimeoutCause(r.Context(), patience, fmt.Errorf("no answer within %v", patience))
+func Send(via http.RoundTripper, r *http.Request, limit time.Duration) (*Answer, error) {
+	ctx, cancel := context.WithTimeoutCause(r.Context(), limit, fmt.Errorf("no answer within %v", limit))
 	defer cancel()
 	resp, err := via.RoundTrip(r.WithContext(ctx))
 	if err != nil {

@@ -130,14 +130,14 @@ func TestQuery(t *testing.T) {
 }
 
 func TestQueryFails(t *testing.T) {
-	silent := listen(t, func(*dns.Msg, bool) *dns.Msg { return nil })
+	unresponsive := listen(t, func(*dns.Msg, bool) *dns.Msg { return nil })
 	client := Client{Timeout: 50 * time.Millisecond}
 	for _, network := range []string{"udp", "tcp"} {
-		if _, err := client.Query(t.Context(), silent, network, "x.test.", dns.TypeA, QueryOptions{}); !errors.Is(err, Timeout) {
+		if _, err := client.Query(t.Context(), unresponsive, network, "x.test.", dns.TypeA, QueryOptions{}); !errors.Is(err, Timeout) {
 			t.Errorf("%s: got %v, want %v", network, err, Timeout)
 		}
 	}
-	if _, err := client.Query(t.Context(), silent, "udp4", dnswire.Root, dns.TypeA, QueryOptions{}); err == nil {
+	if _, err := client.Query(t.Context(), unresponsive, "udp4", dnswire.Root, dns.TypeA, QueryOptions{}); err == nil {
 		t.Errorf("network udp4: got nil, want an error")
 	}
 }

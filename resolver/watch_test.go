@@ -17,7 +17,7 @@ import (
 	"meridian/internal/clocktest"
 )
 
-// diary is what a watch was told, and when.
+// diary is what a watch received, and when.
 type diary struct {
 	mu    sync.Mutex
 	start time.Time
@@ -90,7 +90,7 @@ func only4(ttl int, addrs ...string) map[string]string {
 	return map[string]string{"x.test. A": text.String(), "": soa}
 }
 
-func TestWatchTellsChangesOnly(t *testing.T) {
+func TestWatchReportsChangesOnly(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		server := &switchable{answers: only4(60, "192.0.2.1", "192.0.2.2")}
 		fake := &fakeNet{serve: server.serve}
@@ -113,7 +113,7 @@ func TestWatchTellsChangesOnly(t *testing.T) {
 	})
 }
 
-// TestWatchRenewals: who needs to know how long addresses last hears of every
+// TestWatchRenewals: who needs to know how long addresses last is notified of every
 // look-up that gave them.
 func TestWatchRenewals(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
@@ -153,7 +153,7 @@ func TestInterval(t *testing.T) {
 }
 
 // TestStaleOnError: dead servers take no address away
-// for an hour, and then it is said.
+// for an hour, and then it is reported.
 func TestStaleOnError(t *testing.T) {
 	for _, failure := range []string{"silent", "rcode=SERVFAIL", "rcode=REFUSED"} {
 		clocktest.Bubble(t, func(t *testing.T) {
@@ -385,7 +385,7 @@ func TestWatchBeforeStart(t *testing.T) {
 	})
 }
 
-// TestManyAddresses is E6's name of 200 addresses.
+// TestManyAddresses watches a name with 200 addresses.
 func TestManyAddresses(t *testing.T) {
 	var v4, v6 strings.Builder
 	for i := range 200 {

@@ -72,7 +72,7 @@ func TestCheck(t *testing.T) {
 		{"a loop below", "profile p Priority\n a >q\nprofile q Priority\n a >r\nprofile r Priority\n b >q", `profile "q": endpoints: the profile is nested in itself: p > q > r > q`},
 		{"depth 10", chain(MaxDepth), ""},
 		{"depth 11", chain(MaxDepth + 1), `profile "p1": endpoints: nested 11 deep: want at most 10`},
-		{"depth 13, told once, of the deepest allowed one's parent", chain(MaxDepth + 3), `profile "p3": endpoints: nested 11 deep: want at most 10`},
+		{"depth 13, reported once, of the deepest allowed one's parent", chain(MaxDepth + 3), `profile "p3": endpoints: nested 11 deep: want at most 10`},
 		{"name and address", "profile p Priority\n a www.example.\n b 192.0.2.1", `profile "p": endpoints: endpoint "a" answers a name and endpoint "b" addresses: want one kind, or flatten: true to answer the names' addresses`},
 		{"name and location", "profile p Priority\n a @eu\n b www.example.", `profile "p": endpoints: endpoint "b" answers a name and endpoint "a" addresses: want one kind, or flatten: true to answer the names' addresses`},
 		{"name and address in a child", "profile p Priority\n a www.example.\n b >q\nprofile q Priority\n a 192.0.2.1", `profile "p": endpoints: endpoint "a" answers a name and endpoint "b" addresses: want one kind, or flatten: true to answer the names' addresses`},

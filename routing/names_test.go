@@ -55,9 +55,9 @@ func TestLabels(t *testing.T) {
 	}
 }
 
-// idBefore is the rule for every name that has a letter a to z or a digit: the
+// plainID is the rule for every name that has a letter a to z or a digit: the
 // ids that are in stored orders, routes and metrics.
-func idBefore(name string) string {
+func plainID(name string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
 		case r >= 'A' && r <= 'Z':
@@ -69,7 +69,7 @@ func idBefore(name string) string {
 	}, name)
 }
 
-// FuzzLocationName: ids of names with plain letters are what they always were,
+// FuzzLocationName: ids of names with plain letters are those of plainID,
 // an id is its own, and two names have one id only if they differ in how they
 // are typed.
 func FuzzLocationName(f *testing.F) {
@@ -78,7 +78,7 @@ func FuzzLocationName(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, a, b string) {
 		id, other := ParseLocationName(a), ParseLocationName(b)
-		if before := idBefore(a); before != "" && string(id) != before {
+		if before := plainID(a); before != "" && string(id) != before {
 			t.Errorf("%q: got id %q, want %q as before", a, id, before)
 		}
 		if id != "" && (!id.Valid() || ParseLocationName(string(id)) != id) {
@@ -87,7 +87,7 @@ func FuzzLocationName(f *testing.F) {
 		if id == "" && strings.ContainsFunc(norm.NFKC.String(a), unicode.IsLetter) {
 			t.Errorf("%q: got no id, want one for a name with letters", a)
 		}
-		if id == other && id != "" && idBefore(a) == "" && idBefore(b) == "" && fold(a) != fold(b) {
+		if id == other && id != "" && plainID(a) == "" && plainID(b) == "" && fold(a) != fold(b) {
 			t.Errorf("%q and %q: got id %q for both", a, b, id)
 		}
 		for _, form := range []norm.Form{norm.NFC, norm.NFD, norm.NFKC, norm.NFKD} {

@@ -38,7 +38,7 @@ type Profile struct {
 	Method          Method
 	TTL             uint32 // seconds; 0 .. 2147483647
 	MaxReturn       int    // MultiValue: endpoints in an answer, 1 .. 10; 0 means 2
-	Reroll          int    // Weighted: another number distributes all clients anew
+	Reroll          int    // Weighted: another number redistributes all clients
 	ByCapacity      bool   // Weighted: weights are multiplied by the gateways that locations have up
 	Strict          bool   // Geographic: no fallback beyond the mapping, no failover (Azure)
 	NoMatchNoData   bool   // accept that some clients get NODATA (strict Geographic, Subnet)

@@ -53,7 +53,7 @@ func (s *Snapshot) Update(c *Change) *Snapshot {
 // on a change, children before parents, and shares the rest.
 type publisher struct {
 	next      *Snapshot
-	prev      *Snapshot                 // whose tables may be reused; nil: everything is made anew
+	prev      *Snapshot                 // whose tables may be reused; nil: everything is rebuilt
 	touched   []bool                    // by ProfileID: to be computed again
 	own       []bool                    // by ProfileID: it has changed, and has a state of its own
 	todo      [MaxDepth + 1][]ProfileID // touched, by height

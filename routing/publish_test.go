@@ -10,7 +10,7 @@ import (
 )
 
 // TestPublishHistory drives a structure through a history of single changes,
-// as operators and probes make them, each told as a whole State or as a Change to
+// as operators and probes make them, each given as a whole State or as a Change to
 // the snapshot before, and holds every snapshot to a fresh one of the same state.
 func TestPublishHistory(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {

@@ -294,7 +294,7 @@ func golden() map[string][]string {
 	}
 }
 
-// TestReroll: another number deals every client anew; a plan that differs in
+// TestReroll: another number redistributes all clients; a plan that differs in
 // other profiles only moves nobody.
 func TestReroll(t *testing.T) {
 	const endpoints = "\n a 192.0.2.1\n b 192.0.2.2\n c 192.0.2.3\n d 192.0.2.4\n"

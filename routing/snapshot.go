@@ -15,7 +15,7 @@ type Snapshot struct {
 	proj       []*projection
 	projByKey  map[string]int32
 	mostSets   int // dynamic sets and
-	mostProj   int // projections past which both begin anew
+	mostProj   int // projections past which both are reset
 }
 
 // profileState is a profile in a Snapshot: the part of the State about it and

@@ -154,7 +154,7 @@ func checkOrder[V any](t *testing.T, all []V, displaces func(a, b V) bool) {
 	}
 }
 
-// TestValidate: what is wrong is said, and what is sealed is not.
+// TestValidate: what is wrong is reported, and what is sealed is not.
 func TestValidate(t *testing.T) {
 	good := seal(t, testKey(t, 1), "name", 1, "value")
 	for says, change := range map[string]func(*Secret){

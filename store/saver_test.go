@@ -33,7 +33,7 @@ func TestSaverServesAll(t *testing.T) {
 	}
 }
 
-func TestSaverTellsOfFailure(t *testing.T) {
+func TestSaverReportsFailure(t *testing.T) {
 	broken := errors.New("disk full")
 	s := Saver{Save: func() error { return broken }}
 	if err := s.Do(); !errors.Is(err, broken) {

@@ -17,7 +17,7 @@ import (
 // a script replaces itself by the last one (exec).
 func Bind(cmd *exec.Cmd) {
 	cmd.SysProcAttr = attributes()
-	// What supervises this process (sd_notify(3)) is told nothing by others.
+	// What supervises this process (sd_notify(3)) gets no notifications from child processes.
 	cmd.Env = slices.DeleteFunc(cmd.Environ(), func(v string) bool { return strings.HasPrefix(v, "NOTIFY_SOCKET=") })
 }
 

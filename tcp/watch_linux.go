@@ -4,9 +4,9 @@ import "golang.org/x/sys/unix"
 
 const supported = true
 
-// unheard is how many probes of a closed window may be unanswered: one may be
+// maxUnanswered is how many probes of a closed window may be unanswered: one may be
 // in flight, another one lost.
-const unheard = 3
+const maxUnanswered = 3
 
 // adjust sets the kernel's timeout (RFC 5482) only while there is no response.
 func (w *watch) adjust(fd uintptr) {
@@ -14,15 +14,15 @@ func (w *watch) adjust(fd uintptr) {
 	if err != nil {
 		return
 	}
-	silent := info.Retransmits > 0 || info.Probes >= unheard
-	if silent == w.limited {
+	unresponsive := info.Retransmits > 0 || info.Probes >= maxUnanswered
+	if unresponsive == w.limited {
 		return
 	}
 	limit := 0
-	if silent {
+	if unresponsive {
 		limit = int(w.patience.Milliseconds())
 	}
 	if unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, limit) == nil {
-		w.limited = silent
+		w.limited = unresponsive
 	}
 }

@@ -38,7 +38,7 @@ func pair(t *testing.T) (here, there *net.TCPConn) {
 	return dialled.(*net.TCPConn), accepted.(*net.TCPConn)
 }
 
-// mute has the kernel throw away what comes for c: its other end hears nothing
+// mute has the kernel throw away what comes for c: its other end receives nothing
 // more, as of a machine without power.
 func mute(t *testing.T, c *net.TCPConn) {
 	t.Helper()

@@ -91,10 +91,10 @@ func read(t *testing.T, conn *net.UDPConn) string {
 func TestAnswers(t *testing.T) {
 	each(t, func(t *testing.T, open func(Options) (Socket, error)) {
 		for _, at := range []string{"127.0.0.1:0", "[::1]:0"} {
-			told := make(chan netip.AddrPort, 1)
+			reported := make(chan netip.AddrPort, 1)
 			s := serve(t, open, options(at), func(dst, datagram []byte, from netip.AddrPort, now time.Time) []byte {
 				select {
-				case told <- from:
+				case reported <- from:
 				default:
 				}
 				if string(datagram) == "silence" || time.Since(now) > time.Minute {
@@ -118,7 +118,7 @@ func TestAnswers(t *testing.T) {
 				})
 			}
 			clients.Wait()
-			if from := <-told; from.Addr() != s.Addr().Addr() || from.Port() == 0 {
+			if from := <-reported; from.Addr() != s.Addr().Addr() || from.Port() == 0 {
 				t.Errorf("got a client at %v, want one at %v", from, s.Addr().Addr())
 			}
 		}

@@ -79,7 +79,7 @@ func readAll(t *testing.T, conn *net.UDPConn, flags int) (n int) {
 				n++
 			case errors.Is(err, unix.EAGAIN):
 				return nil
-			case !errors.Is(err, unix.ECONNREFUSED): // told of besides
+			case !errors.Is(err, unix.ECONNREFUSED): // reported besides
 				return err
 			}
 		}

@@ -9,9 +9,9 @@ type Backend struct {
 	Region   string             `json:"region,omitempty" doc:"Id of its location, where the plan says it"`
 	Disabled bool               `json:"disabled" doc:"Whether operators keep it out of service"`
 	Rule     string             `json:"rule,omitempty" doc:"What trips its breaker, in a sentence; absent: it has none, and only operators do" example:"3 failures in 5m0s, open for 10m0s"`
-	Settings List[Setting]      `json:"settings" nullable:"false" doc:"backendStatus and breaker: what counts, and what operators said"`
+	Settings List[Setting]      `json:"settings" nullable:"false" doc:"backendStatus and breaker: what counts, and what operators ordered"`
 	Pools    List[PoolMember]   `json:"pools" nullable:"false" doc:"The pools it is a member of"`
-	Nodes    List[BackendState] `json:"nodes" nullable:"false" doc:"What each gateway sees of it, by location and name; of nodes not heard from lately, what they said last"`
+	Nodes    List[BackendState] `json:"nodes" nullable:"false" doc:"What each gateway sees of it, by location and name; of nodes not seen lately, their last report"`
 }
 
 // PoolMember is a backend's place in a pool.
@@ -84,7 +84,7 @@ type Backends struct {
 
 // BackendPatch switches a backend.
 type BackendPatch struct {
-	Disabled *bool        `json:"disabled" nullable:"true" doc:"true: no gateway sends it requests; false: they do; null: take away what operators said"`
+	Disabled *bool        `json:"disabled" nullable:"true" doc:"true: no gateway sends it requests; false: they do; null: remove the override"`
 	For      string       `json:"for,omitempty" maxLength:"32" doc:"How long, PT30M or 30m; until it is taken away without" example:"30m"`
 	Reason   string       `json:"reason,omitempty" maxLength:"1024"`
 	Bypass   List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8" doc:"Safety rules that shall not hold it; needs a reason"`
@@ -107,7 +107,7 @@ type BreakerReset struct {
 // Breakers are the breakers of all gateways that are not closed, and the
 // backends that operators have disabled.
 type Breakers struct {
-	Breakers List[OpenBreaker] `json:"breakers" nullable:"false" doc:"By backend, location and node; empty: all are closed, as far as nodes were heard"`
+	Breakers List[OpenBreaker] `json:"breakers" nullable:"false" doc:"By backend, location and node; empty: all are closed, as far as nodes have reported"`
 	Nodes    List[BreakerNews] `json:"nodes" nullable:"false" doc:"Every gateway, by location and name: how old its news is"`
 }
 
@@ -118,15 +118,15 @@ type OpenBreaker struct {
 	Location   string  `json:"location" doc:"Id of the gateway's location"`
 	Node       string  `json:"node" doc:"Name of the gateway"`
 	Disabled   bool    `json:"disabled,omitempty" doc:"Whether an operator keeps the backend out of service there"`
-	AgeSeconds float64 `json:"ageSeconds" doc:"How old this is: it grows while the gateway cannot be heard"`
-	Breaker    Breaker `json:"breaker" doc:"Long texts cut; as of when it was told"`
+	AgeSeconds float64 `json:"ageSeconds" doc:"How old this is: it grows while the gateway is unreachable"`
+	Breaker    Breaker `json:"breaker" doc:"Long texts cut; as of the last report"`
 }
 
 // BreakerNews is the age of a gateway's last report.
 type BreakerNews struct {
 	Node       string     `json:"node"`
 	Location   string     `json:"location"`
-	At         *time.Time `json:"at,omitempty" doc:"When it was told; absent: nothing was heard of it since this node started"`
+	At         *time.Time `json:"at,omitempty" doc:"When it was reported; absent: no report since this node started"`
 	AgeSeconds float64    `json:"ageSeconds"`
 	Shown      int        `json:"shown" doc:"Its breakers in the list"`
 	Omitted    int        `json:"omitted,omitempty" doc:"More that it had no room for; backend show asks it"`

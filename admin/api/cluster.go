@@ -63,7 +63,7 @@ type Node struct {
 	Gateways   List[string] `json:"gateways" nullable:"false" doc:"Addresses DNS answers for its gateway"`
 	Version    string       `json:"version" doc:"Of the program"`
 	Registered time.Time    `json:"registeredAt"`
-	Plan       string       `json:"plan,omitempty" doc:"Version of the plan it serves, when last heard"`
+	Plan       string       `json:"plan,omitempty" doc:"Version of the plan it serves, when last seen"`
 	Heard      *time.Time   `json:"heardAt,omitempty"`
 }
 

@@ -52,7 +52,7 @@ type TargetHealth struct {
 type Vote struct {
 	Location string     `json:"location"`
 	Verdict  string     `json:"verdict" enum:"unchecked,up,down,abstains,silent"`
-	At       *time.Time `json:"at,omitempty" doc:"When it was last heard"`
+	At       *time.Time `json:"at,omitempty" doc:"When it was last seen"`
 }
 
 // Probe is the outcome of one probe.
@@ -156,6 +156,6 @@ type Cell struct {
 	Observer string   `json:"observer" doc:"Id of the location"`
 	Verdict  string   `json:"verdict" enum:"unchecked,up,down,abstains,silent"`
 	Reason   string   `json:"reason,omitempty" example:"timeout_connect"`
-	AgeMs    *float64 `json:"ageMs,omitempty" doc:"Since it was heard; absent where it never was"`
+	AgeMs    *float64 `json:"ageMs,omitempty" doc:"Since it was last seen; absent where it never was"`
 	Fresh    bool     `json:"fresh" doc:"Whether it counts in the quorum"`
 }

@@ -11,9 +11,9 @@ type Listener struct {
 	TLS          string              `json:"tls,omitempty" enum:"terminate,passthrough" doc:"Absent: octets are passed on as they come"`
 	Backend      string              `json:"backend,omitempty" doc:"Backend or pool that gets the clients without a route; absent: they are refused" example:"brokers"`
 	Routes       List[ListenerRoute] `json:"routes" nullable:"false"`
-	IdleSeconds  float64             `json:"idleSeconds" doc:"How long a client may be silent"`
+	IdleSeconds  float64             `json:"idleSeconds" doc:"How long a client may be idle"`
 	DrainSeconds float64             `json:"drainSeconds" doc:"How long open connections stay after their location was disabled"`
-	Nodes        List[ListenerState] `json:"nodes" nullable:"false" doc:"Each gateway that has it, by location and name; of nodes not heard from lately, what they said last"`
+	Nodes        List[ListenerState] `json:"nodes" nullable:"false" doc:"Each gateway that has it, by location and name; of nodes not seen lately, their last report"`
 }
 
 // ListenerRoute is what gets the clients that ask for some server names.

@@ -6,8 +6,8 @@ import "time"
 type Notification struct {
 	Name      string       `json:"name"`
 	Type      string       `json:"type" enum:"Slack,Teams,PagerDuty,Webhook"`
-	Events    List[string] `json:"events" nullable:"false" doc:"What it is told of" example:"[\"verdicts\"]"`
-	Locations List[string] `json:"locations,omitempty" nullable:"false" doc:"Ids of the locations it is told of; absent: all"`
+	Events    List[string] `json:"events" nullable:"false" doc:"What it is notified of" example:"[\"verdicts\"]"`
+	Locations List[string] `json:"locations,omitempty" nullable:"false" doc:"Ids of the locations it is notified of; absent: all"`
 	Waiting   int          `json:"waiting" doc:"Messages that it does not have yet"`
 	Since     *time.Time   `json:"failingSince,omitempty" doc:"Since when it accepts none"`
 	Error     string       `json:"error,omitempty" doc:"Of the last attempt"`

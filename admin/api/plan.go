@@ -59,7 +59,7 @@ type PlanNode struct {
 	Node      string       `json:"node"`
 	Name      string       `json:"name"`
 	Location  string       `json:"location,omitempty"`
-	Version   *PlanVersion `json:"version,omitempty" doc:"Absent where the node serves none, or was never heard"`
+	Version   *PlanVersion `json:"version,omitempty" doc:"Absent where the node serves none, or was never seen"`
 	Current   bool         `json:"current" doc:"Whether it is the newest plan"`
 	Reachable bool         `json:"reachable"`
 	Refusal   *PlanRefusal `json:"refusal,omitempty" doc:"Why it serves no newer one"`

@@ -18,7 +18,7 @@ type Profile struct {
 	Monitor   *MonitorConfig `json:"monitorConfig,omitempty" doc:"Absent when nothing is probed for this profile"`
 	Failover  *Failover      `json:"failover,omitempty" doc:"How long a failover takes by these settings"`
 	Endpoints List[Endpoint] `json:"endpoints" nullable:"false"`
-	Settings  List[Setting]  `json:"settings" nullable:"false" doc:"profileStatus: what counts, what the plan says, what operators said"`
+	Settings  List[Setting]  `json:"settings" nullable:"false" doc:"profileStatus: what counts, what the plan says, what operators ordered"`
 }
 
 // Endpoint is one endpoint of a profile with its present state.
@@ -42,7 +42,7 @@ type Endpoint struct {
 	Addresses     List[string] `json:"addresses,omitempty" nullable:"false" doc:"Addresses that stand for the target now"`
 	HealthTargets List[string] `json:"healthTargets" nullable:"false" doc:"Ids under /v1/health"`
 
-	Settings List[Setting] `json:"settings" nullable:"false" doc:"endpointStatus and shed: what counts, what the plan says, what operators said"`
+	Settings List[Setting] `json:"settings" nullable:"false" doc:"endpointStatus and shed: what counts, what the plan says, what operators ordered"`
 }
 
 // MonitorConfig is how targets are probed.
@@ -88,8 +88,8 @@ type Location struct {
 	Longitude      *float64      `json:"longitude,omitempty"`
 	MinHealthy     int           `json:"minHealthyGateways"`
 	Gateways       List[Gateway] `json:"gateways" nullable:"false"`
-	Settings       List[Setting] `json:"settings" nullable:"false" doc:"disableGateway and shed: what counts, what the plan says, what operators said"`
-	Capacity       int           `json:"capacity,omitempty" doc:"Nodes it shall have (sku.capacity); absent: not said"`
+	Settings       List[Setting] `json:"settings" nullable:"false" doc:"disableGateway and shed: what counts, what the plan says, what operators ordered"`
+	Capacity       int           `json:"capacity,omitempty" doc:"Nodes it shall have (sku.capacity); absent: not set"`
 	LiveNodes      int           `json:"liveNodes" doc:"Registered nodes that can be reached"`
 	Nodes          List[string]  `json:"nodes" nullable:"false" doc:"Names of its registered nodes"`
 	Zones          List[string]  `json:"zones" nullable:"false"`

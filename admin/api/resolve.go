@@ -77,7 +77,7 @@ type RequestResult struct {
 	Generation uint64           `json:"generation" doc:"Of what that gateway serves"`
 	Method     string           `json:"method"`
 	URL        string           `json:"url"`
-	Relay      *RequestRelay    `json:"relay,omitempty" doc:"The location is off: where its gateway would carry the request. What follows is said of that gateway"`
+	Relay      *RequestRelay    `json:"relay,omitempty" doc:"The location is off: where its gateway would carry the request. What follows applies to that gateway"`
 	API        string           `json:"api,omitempty" doc:"Absent: none claims it"`
 	APIPath    string           `json:"apiPath,omitempty" example:"/suffix"`
 	Operation  string           `json:"operation,omitempty" doc:"Absent: the API has none, or none matches"`

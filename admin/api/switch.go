@@ -19,7 +19,7 @@ type Switch struct {
 
 // LocationPatch switches a location.
 type LocationPatch struct {
-	DisableGateway *bool        `json:"disableGateway" nullable:"true" doc:"true: take the location out of service; false: put it back; null: take away what operators said, so that the plan counts"`
+	DisableGateway *bool        `json:"disableGateway" nullable:"true" doc:"true: take the location out of service; false: put it back; null: remove the override, so that the plan counts"`
 	For            string       `json:"for,omitempty" maxLength:"32" doc:"How long, PT30M or 30m; until it is taken away without" example:"30m"`
 	Share          string       `json:"share,omitempty" maxLength:"16" doc:"With disableGateway true: send only this share of the clients elsewhere" example:"20%"`
 	Reason         string       `json:"reason,omitempty" maxLength:"1024"`
@@ -28,7 +28,7 @@ type LocationPatch struct {
 
 // ProfilePatch switches a profile.
 type ProfilePatch struct {
-	Status *string      `json:"profileStatus" nullable:"true" enum:"Enabled,Disabled" doc:"null: take away what operators said"`
+	Status *string      `json:"profileStatus" nullable:"true" enum:"Enabled,Disabled" doc:"null: remove the override"`
 	For    string       `json:"for,omitempty" maxLength:"32" doc:"How long, PT30M or 30m" example:"30m"`
 	Reason string       `json:"reason,omitempty" maxLength:"1024"`
 	Bypass List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8" doc:"Safety rules that shall not hold it; needs a reason"`
@@ -36,7 +36,7 @@ type ProfilePatch struct {
 
 // EndpointPatch switches an endpoint.
 type EndpointPatch struct {
-	Status *string      `json:"endpointStatus" nullable:"true" enum:"Enabled,Disabled" doc:"null: take away what operators said"`
+	Status *string      `json:"endpointStatus" nullable:"true" enum:"Enabled,Disabled" doc:"null: remove the override"`
 	For    string       `json:"for,omitempty" maxLength:"32" doc:"How long, PT30M or 30m" example:"30m"`
 	Share  string       `json:"share,omitempty" maxLength:"16" doc:"With endpointStatus Disabled: send only this share of the clients elsewhere" example:"20%"`
 	Reason string       `json:"reason,omitempty" maxLength:"1024"`

@@ -10,8 +10,7 @@ export class Fault extends Error {
   }
 }
 
-// line is what the page knows of the way to its node. Somebody who wants to know
-// of changes sets changed.
+// line is the state of the connection to the node. Set changed to be notified of changes.
 export const line = {
   answered: null, // when the node answered last
   lost: null, // why it does not answer; null: it does

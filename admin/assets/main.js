@@ -19,7 +19,7 @@ const page = {
   can: document.body.dataset.switch === "true", // the caller may give orders
   status: null,
   nodes: [],
-  seen: null, // when the node said what is shown
+  seen: null, // when the node returned what is shown
   old: false, // it may not be true any more
   refresh,
 };

@@ -217,7 +217,7 @@ function nodeTable({ nodes }) {
   const kinds = { alive: "good", suspect: "warn", dead: "bad", left: "off" };
   return table("Nodes", ["Node", "Location", "State", "Seen", "Plan"], nodes.map((n) => [
     [n.name, small([n.here && "this one", n.primary && "writes the plan"].filter(Boolean).join(", "))], n.locationName ?? n.location ?? "–",
-    [n.state, n.why && small(n.why)], [state(kinds[n.member] ?? "plain", n.member), n.heardAt && small(`heard ${ago(n.heardAt)}`)], n.plan,
+    [n.state, n.why && small(n.why)], [state(kinds[n.member] ?? "plain", n.member), n.heardAt && small(`last seen ${ago(n.heardAt)}`)], n.plan,
   ]));
 }
 

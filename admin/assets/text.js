@@ -22,7 +22,7 @@ export function span(seconds) {
 export const ago = (at) => span((Date.now() - new Date(at)) / 1000) + " ago";
 export const until = (at) => span((new Date(at) - Date.now()) / 1000);
 
-// number has three digits that count, and a thin space between thousands.
+// number has three significant digits, and a thin space between thousands.
 export function number(n) {
   if (n === null || n === undefined || Number.isNaN(n)) return "–";
   if (n >= 100 || Number.isInteger(n)) return Math.round(n).toString().replace(/\B(?=(\d{3})+$)/g, "\u202f");

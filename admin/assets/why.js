@@ -47,7 +47,7 @@ async function answer({ asked, profiles }) {
   return { reply, bare, url, request, negative };
 }
 
-// keptWithout is how many seconds resolvers keep it that there is nothing: the
+// keptWithout is how many seconds resolvers cache a negative answer: the
 // last number of the zone's SOA record, or its TTL if that is less (RFC 2308).
 async function keptWithout(query) {
   const { zone } = await get("/v1/status");
@@ -148,7 +148,7 @@ const pair = (name, value) => h("div", null, h("dt", null, name), h("dd", null, 
 
 const tiers = { available: "good", drill: "warn", degraded: "bad", off: "off" };
 
-// orderOf is what an operator said that keeps an endpoint from being answered, and
+// orderOf is the order that keeps an endpoint from being answered, and
 // the command that takes it away.
 function orderOf(profile, name, { profiles, locations }) {
   const p = profiles.find((o) => o.name === profile);

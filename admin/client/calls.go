@@ -118,7 +118,7 @@ func (c *Client) Backend(ctx context.Context, name string) (api.Backend, error) 
 	return get[api.Backend](ctx, c, "/v1/backends/"+url.PathEscape(name), nil)
 }
 
-// Notifications lists who is told what happens.
+// Notifications lists the receivers of notifications.
 func (c *Client) Notifications(ctx context.Context) (api.Notifications, error) {
 	return get[api.Notifications](ctx, c, "/v1/notifications", nil)
 }

@@ -239,9 +239,9 @@ func TestStream(t *testing.T) {
 	}
 }
 
-// TestQuestionsPassTheSilent: a server that takes connections and answers nothing
+// TestQuestionsSkipUnresponsiveNodes: a server that takes connections and answers nothing
 // keeps no question from the next one.
-func TestQuestionsPassTheSilent(t *testing.T) {
+func TestQuestionsSkipUnresponsiveNodes(t *testing.T) {
 	asked := make(chan struct{}, 8)
 	frozen := serve(t, func(_ http.ResponseWriter, r *http.Request) {
 		asked <- struct{}{}

@@ -130,10 +130,10 @@ func TestOrderUnknown(t *testing.T) {
 			t.Errorf("%s: got %v, want an *UnknownError", name, err)
 		}
 	}
-	silent := serve(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+	unresponsive := serve(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	_, err := dial(t, silent.URL).Thaw(ctx, api.Terms{})
+	_, err := dial(t, unresponsive.URL).Thaw(ctx, api.Terms{})
 	var unknown *client.UnknownError
 	if !errors.As(err, &unknown) || !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("silent: got %v, want an *UnknownError for a deadline", err)

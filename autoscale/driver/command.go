@@ -71,30 +71,30 @@ func (c command) run(ctx context.Context, program, env []string) (printed, compl
 	cmd.Env = append(cmd.Env, env...)
 	cmd.Cancel = func() error { return subprocess.Signal(cmd.Process, syscall.SIGKILL) }
 	cmd.WaitDelay = leftOver
-	var out, problems lastWords
+	var out, problems tailWriter
 	cmd.Stdout, cmd.Stderr = &out, &problems
 	err = cmd.Run()
 	if err == nil || errors.Is(err, exec.ErrWaitDelay) && ctx.Err() == nil {
 		return out.String(), problems.String(), nil
 	}
 	err = fmt.Errorf("running %s: %w", program[0], outgoing.Cause(ctx, err))
-	if said := strings.TrimSpace(out.String() + "\n" + problems.String()); said != "" {
-		err = fmt.Errorf("%w; it printed: %s", err, said)
+	if output := strings.TrimSpace(out.String() + "\n" + problems.String()); output != "" {
+		err = fmt.Errorf("%w; it printed: %s", err, output)
 	}
 	return "", "", err
 }
 
-// lastWords keeps the end of what is written to it.
-type lastWords struct{ kept []byte }
+// tailWriter keeps the end of what is written to it.
+type tailWriter struct{ kept []byte }
 
 const maxKept = 1 << 10 // octets
 
-func (w *lastWords) Write(b []byte) (int, error) {
+func (w *tailWriter) Write(b []byte) (int, error) {
 	w.kept = append(w.kept, b[max(0, len(b)-maxKept):]...)
 	w.kept = append(w.kept[:0], w.kept[max(0, len(w.kept)-maxKept):]...)
 	return len(b), nil
 }
 
-func (w *lastWords) String() string {
+func (w *tailWriter) String() string {
 	return string(bytes.ToValidUTF8(bytes.TrimSpace(w.kept), []byte("?")))
 }

@@ -137,19 +137,19 @@ func (k kubernetes) explain(a *outgoing.Answer, l *login) error {
 	}
 	if json.Unmarshal(a.Body, &status) != nil || status.Message == "" {
 		if a.Status == http.StatusTooManyRequests || a.Status >= http.StatusInternalServerError {
-			return fmt.Errorf("the API server answered %v", a) // in plain text where it has no time
+			return fmt.Errorf("the API server answered %v", a) // plain text when the server is overloaded
 		}
 		return fmt.Errorf("%s is no API server of Kubernetes: it answered %v", l.server.Host, a)
 	}
-	said := outgoing.Excerpt(status.Message)
+	excerpt := outgoing.Excerpt(status.Message)
 	switch {
 	case a.Status == http.StatusUnauthorized:
-		return fmt.Errorf("the API server does not accept the token or certificate: %s", said)
+		return fmt.Errorf("the API server does not accept the token or certificate: %s", excerpt)
 	case a.Status == http.StatusForbidden:
 		return fmt.Errorf("%s; want a Role in namespace %s with the rule {apiGroups: [apps], resources: [%s/scale], verbs: [get, patch]}, and a RoleBinding",
-			said, l.namespace, k.resource())
+			excerpt, l.namespace, k.resource())
 	case a.Status == http.StatusNotFound && status.Details.Name == k.Name:
 		return fmt.Errorf("namespace %s has no %s %s", l.namespace, k.Kind, k.Name)
 	}
-	return fmt.Errorf("the API server answered %d: %s", a.Status, said)
+	return fmt.Errorf("the API server answered %d: %s", a.Status, excerpt)
 }

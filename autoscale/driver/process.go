@@ -48,7 +48,7 @@ func newProcesses(o *Process, log *slog.Logger, p pace) (*processes, error) {
 	d := &processes{Process: o, log: log, pace: p, state: state, kill: make(chan struct{}), changed: make(chan struct{})}
 	last, err := state.Load(reachedName)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		log.Warn("number of units lost", "error", err)
+		log.Warn("unit count not restored", "error", err)
 	}
 	before, _ := strconv.Atoi(string(last.Data)) // nothing but Scale writes it
 	d.change(func() { d.reached = max(before, 1); d.wanted = d.reached })

@@ -87,7 +87,7 @@ func TestUnits(t *testing.T) {
 }
 
 // TestUnitDies: one that dies is started again, and an order for units that do
-// not stay up fails with what they said.
+// not stay up fails with their output.
 func TestUnitDies(t *testing.T) {
 	dir := t.TempDir()
 	d := machine(t, dir, `[ -e $1/good ] && exec sleep 1000; echo "no port for unit $MERIDIAN_UNIT"; exit 3`)

@@ -68,7 +68,7 @@ func (d *processes) live(u *unit) error {
 		Log: filepath.Join(d.Dir, fmt.Sprintf("unit-%d.log", u.number)),
 	}
 	p, err := subprocess.Start(program)
-	if errors.Is(err, subprocess.ErrHeld) { // who was killed is gone in a moment
+	if errors.Is(err, subprocess.ErrHeld) { // a killed process exits promptly
 		select {
 		case <-time.After(d.pace.settle):
 			p, err = subprocess.Start(program)

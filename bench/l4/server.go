@@ -90,7 +90,7 @@ func control(at netip.AddrPort, to []netip.AddrPort) error {
 	})
 }
 
-// forward copies until one side ends, and tells the other.
+// forward copies until one side ends, and passes the end on.
 func forward(to, from *net.TCPConn) {
 	_, _ = io.Copy(to, from) // whatever ended it, the other direction may go on
 	_ = to.CloseWrite()      // it may be closed already

@@ -45,17 +45,17 @@ func TestLaunchMeasuresWhatItStarted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var said string
+	var printed string
 	used, err := s.Charge(func() (err error) {
-		said, err = ask(s)
+		printed, err = ask(s)
 		return err
 	})
 	if err != nil || used.CPU < 20*time.Millisecond || used.CPU > 10*time.Second || used.Memory == 0 {
 		t.Errorf("got %+v and error %v for 20 ms of work", used, err)
 	}
 	var child int
-	if _, err := fmt.Sscanf(said, "core 0 of %d", &child); err != nil {
-		t.Errorf("got %q, want core 0 and a child", said)
+	if _, err := fmt.Sscanf(printed, "core 0 of %d", &child); err != nil {
+		t.Errorf("got %q, want core 0 and a child", printed)
 	}
 	if pids, err := family(s.PID()); err != nil || len(pids) != 2 || pids[0] != s.PID() || pids[1] != child {
 		t.Errorf("got family %v, error %v, want %d and %d", pids, err, s.PID(), child)
@@ -79,7 +79,7 @@ func awaitGone(t *testing.T, pid int) {
 	}
 }
 
-func TestLaunchTellsWhyNot(t *testing.T) {
+func TestLaunchReportsFailure(t *testing.T) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	for _, c := range []struct {
@@ -113,13 +113,13 @@ func TestLaunchLeavesOut(t *testing.T) {
 }
 
 func TestReleaseIsThreeNumbers(t *testing.T) {
-	for _, c := range []struct{ said, want string }{
+	for _, c := range []struct{ printed, want string }{
 		{"nginx version: nginx/1.22.1", "1.22.1"},
 		{"HAProxy version 2.6.12-1+deb12u2 2024/05/30", "2.6.12"},
 		{"no version", ""},
 	} {
-		if got := (Program{Version: []string{c.said}}).release("echo"); got != c.want {
-			t.Errorf("%q: got %q, want %q", c.said, got, c.want)
+		if got := (Program{Version: []string{c.printed}}).release("echo"); got != c.want {
+			t.Errorf("%q: got %q, want %q", c.printed, got, c.want)
 		}
 	}
 	if got := (Program{}).release("/nowhere"); got != "" {

@@ -17,7 +17,7 @@ import (
 func newBackend(a *adminAccess) *cobra.Command {
 	cmd := &cobra.Command{Use: "backend", Short: "Backends of the gateways: see them, take them out of service"}
 	cmd.AddCommand(
-		verb("list", "All backends: what operators said, and the breaker at each gateway",
+		verb("list", "All backends: what operators ordered, and the breaker at each gateway",
 			shows(a, noArgument((*client.Client).Backends), writeBackends)),
 		verb("show NAME", "One backend: switches, pools, and at each gateway its breaker and addresses",
 			shows(a, firstArgument((*client.Client).Backend), writeBackend)),
@@ -164,7 +164,7 @@ func breakerText(b *api.Breaker) string {
 func newBreaker(a *adminAccess) *cobra.Command {
 	cmd := &cobra.Command{Use: "breaker", Short: "Circuit breakers of backends: see which are open, trip them, reset them (backend show NAME shows all of one)"}
 	cmd.AddCommand(
-		verb("list", "Breakers that are not closed, at every gateway, as the gateways told", shows(a, noArgument((*client.Client).Breakers), writeBreakers)),
+		verb("list", "Breakers that are not closed, at every gateway, as last reported", shows(a, noArgument((*client.Client).Breakers), writeBreakers)),
 		newBreakerTrip(a), newBreakerReset(a),
 	)
 	return cmd

@@ -15,7 +15,7 @@ func newCertificate(a *adminAccess) *cobra.Command {
 		verb("list", "All certificates: how long they are valid, and what is missing", shows(a, noArgument((*client.Client).Certificates), writeCertificates)),
 		verb("show HOST", "One certificate", shows(a, firstArgument((*client.Client).Certificate), writeCertificate)),
 		a.order(&cobra.Command{
-			Use: "renew HOST", Short: "Order a certificate anew, now", Args: cobra.ExactArgs(1),
+			Use: "renew HOST", Short: "Order a new certificate now", Args: cobra.ExactArgs(1),
 			Long: "Has the certificate for a host ordered now, as after a failure whose cause is gone,\n" +
 				"or when its key may be known to others. The old one stays in use until the new one\n" +
 				"is there.",

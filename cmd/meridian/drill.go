@@ -168,7 +168,7 @@ func newDrillStart(a *adminAccess) *cobra.Command {
 		Use: "start LOCATION --for 10m", Short: "Start a drill", Args: cobra.ExactArgs(1),
 		Long: "Takes a location out of service for a while. It comes back by itself, at every\n" +
 			"node, whatever becomes of the one that was asked. The precheck's findings are\n" +
-			"told; with --dry-run that is all.",
+			"shown; with --dry-run that is all.",
 		Example: "  meridian drill start westus2 --for 10m --max-error-rate 0.001 --abort-unless https://shop.example.com/ok\n" +
 			"  meridian drill start westus2 --for 10m --abort-unless 'meridian_gateway_errors_per_second < 5'",
 	}

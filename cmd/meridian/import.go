@@ -36,7 +36,7 @@ func newImportAzure(a *adminAccess) *cobra.Command {
 		Long: "Reads REST bodies, lists and deployment templates of Azure Resource Manager with\n" +
 			"backends, pools, APIs, operations, policies, named values, fragments, autoscale\n" +
 			"settings and Traffic Manager profiles, and writes a service document with its\n" +
-			"policy files that check accepts. It tells what it changed, ignored and refused,\n" +
+			"policy files that check accepts. It reports what it changed, ignored and refused,\n" +
 			"each with file and JSON path. Files of deployment parameters among FILE... set the\n" +
 			"parameters of templates.\n" +
 			"Of a folder as extractors write it, policies and definitions are read too.\n" +
@@ -246,13 +246,13 @@ func extractedBeside(dir string) []string {
 // warnOfPolicies warns of each policy document beside the files that is not
 // read: it may protect an API.
 func warnOfPolicies(w io.Writer, files []string) {
-	told := map[string]bool{}
+	reported := map[string]bool{}
 	for _, file := range files {
 		beside := filepath.Join(filepath.Dir(file), "policy.xml")
-		if info, err := os.Stat(beside); err != nil || !info.Mode().IsRegular() || told[beside] || slices.Contains(files, beside) {
+		if info, err := os.Stat(beside); err != nil || !info.Mode().IsRegular() || reported[beside] || slices.Contains(files, beside) {
 			continue
 		}
-		told[beside] = true
+		reported[beside] = true
 		fmt.Fprintf(w, "meridian: warning: %s is not read: policies count where they are in the JSON\n", beside)
 	}
 }

@@ -148,7 +148,7 @@ func (b *beginning) install(cmd *cobra.Command, dir string, files []document) (e
 // tryOut checks every node file in dir, and returns the records for the parent
 // zone. Problems are reported with the final names of the files.
 func tryOut(w io.Writer, dir string, machines []machine) (delegation []string, err error) {
-	told := map[string]bool{}
+	reported := map[string]bool{}
 	for i := range machines {
 		r, err := node.Check(filepath.Join(dir, machines[i].File))
 		var problems configs.Problems
@@ -159,10 +159,10 @@ func tryOut(w io.Writer, dir string, machines []machine) (delegation []string, e
 			return nil, err
 		}
 		for _, p := range relativeTo(dir, r.Warnings) {
-			if !told[p.Path+p.Message] {
+			if !reported[p.Path+p.Message] {
 				fmt.Fprintln(w, p)
 			}
-			told[p.Path+p.Message] = true
+			reported[p.Path+p.Message] = true
 		}
 		delegation = append(delegation, r.Delegation...)
 	}

@@ -23,7 +23,7 @@ import (
 func newLocation(a *adminAccess) *cobra.Command {
 	cmd := &cobra.Command{Use: "location", Short: "Locations of the service: see them, take them out of service, add and remove them"}
 	cmd.AddCommand(
-		verb("list", "All locations: what counts, what the plan says, what operators said",
+		verb("list", "All locations: what counts, what the plan says, what operators ordered",
 			shows(a, noArgument((*client.Client).Locations), writeLocations)),
 		verb("show NAME", "One location: switches, gateways, and what still arrives",
 			shows(a, firstArgument((*client.Client).Location), writeLocation)),
@@ -31,7 +31,7 @@ func newLocation(a *adminAccess) *cobra.Command {
 	)
 	cmd.AddCommand(a.switches(switchable{
 		argument: "NAME", shares: true, disable: "Take a location out of service", enable: "Put a location back into service",
-		reset: "Take away what operators said of a location: the plan counts",
+		reset: "Remove the overrides of a location: the plan counts",
 		long: "Takes a location out of service, at whichever node is asked: its name servers'\n" +
 			"answers leave it out, and requests that still arrive are carried elsewhere.\n" +
 			"The exit code is 0 when all reachable nodes serve it (see --wait), 3 when it is\n" +
@@ -69,7 +69,7 @@ func locationColumns(l *api.Location) []any {
 
 func writeLocation(w io.Writer, l *api.Location) {
 	say(w, "%s (%s), %s: %s", l.ID, l.Name, l.Status, l.Why)
-	fmt.Fprintf(w, "capacity %s, live nodes %d: %s\n", cmp.Or(number(l.Capacity), "not said"), l.LiveNodes, dash(strings.Join(l.Nodes, " ")))
+	fmt.Fprintf(w, "capacity %s, live nodes %d: %s\n", cmp.Or(number(l.Capacity), "not set"), l.LiveNodes, dash(strings.Join(l.Nodes, " ")))
 	writeSettings(w, l.Settings)
 	tableOf(w, []any{"NODE", "GATEWAY", "VERDICT", "STATE"}, l.Gateways, func(g *api.Gateway) []any {
 		return []any{g.Node, g.Address, gatewayVerdict(g), dash(g.State)}
@@ -150,7 +150,7 @@ func newEndpoint(a *adminAccess) *cobra.Command {
 	cmd.AddCommand(newEndpointList(a), newEndpointShow(a))
 	cmd.AddCommand(a.switches(switchable{
 		argument: "PROFILE/ENDPOINT", shares: true, disable: "Take an endpoint out of service", enable: "Put an endpoint back into service",
-		reset: "Take away what operators said of an endpoint: the plan counts",
+		reset: "Remove the overrides of an endpoint: the plan counts",
 		order: func(ctx context.Context, c *client.Client, name string, p api.EndpointPatch, t api.Terms) (api.Change, error) {
 			profile, endpoint, err := splitEndpoint(name)
 			if err != nil {
@@ -216,7 +216,7 @@ func newProfile(a *adminAccess) *cobra.Command {
 	)
 	cmd.AddCommand(a.switches(switchable{
 		argument: "NAME", disable: "Switch a profile off: its name is answered by nothing", enable: "Switch a profile on again",
-		reset: "Take away what operators said of a profile: the plan counts",
+		reset: "Remove the overrides of a profile: the plan counts",
 		order: func(ctx context.Context, c *client.Client, name string, p api.EndpointPatch, t api.Terms) (api.Change, error) {
 			return c.PatchProfile(ctx, name, api.ProfilePatch{Status: p.Status, For: p.For}, t)
 		},
@@ -294,12 +294,12 @@ func columns(all []api.Setting, property string) []any {
 		return []any{"-", "-", "-"}
 	}
 	effective := word(property, s.Effective)
-	said := settingLines(s)
+	orders := settingLines(s)
 	if shed := settingOf(all, "shed"); shed != nil && len(shed.Layers) > 0 {
 		effective += ", " + word("shed", shed.Effective)
-		said = append(said, settingLines(shed)...)
+		orders = append(orders, settingLines(shed)...)
 	}
-	return []any{effective, dash(word(property, s.Plan)), dash(strings.Join(said, "; "))}
+	return []any{effective, dash(word(property, s.Plan)), dash(strings.Join(orders, "; "))}
 }
 
 // settingLines describes the value in force, and those that are on hold.

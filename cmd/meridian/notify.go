@@ -12,7 +12,7 @@ import (
 )
 
 func newNotify(a *adminAccess) *cobra.Command {
-	cmd := &cobra.Command{Use: "notify", Short: "Who is told what happens: chats, pagers, programs"}
+	cmd := &cobra.Command{Use: "notify", Short: "Receivers of notifications: chats, pagers, programs"}
 	test := verb("test NAME", "Send a test message, and show the answer",
 		judges(a, firstArgument((*client.Client).TestNotification), writeNotificationTest, func(t *api.NotificationTest) bool { return t.Accepted }))
 	test.Long = "The node that is asked sends a message to a receiver of the plan, once. PagerDuty gets\n" +

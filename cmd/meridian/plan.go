@@ -101,7 +101,7 @@ func writePlan(cmd *cobra.Command, a *adminAccess, c *client.Client, version, di
 
 func writePlanState(w io.Writer, p *api.PlanState) {
 	writePlanHead(w, p)
-	tableOf(w, []any{"NODE", "LOCATION", "SERVES", "CURRENT", "REACHABLE", "HEARD"}, p.Nodes, func(n *api.PlanNode) []any {
+	tableOf(w, []any{"NODE", "LOCATION", "SERVES", "CURRENT", "REACHABLE", "SEEN"}, p.Nodes, func(n *api.PlanNode) []any {
 		version := "-"
 		if n.Version != nil {
 			version = n.Version.Text
@@ -216,9 +216,9 @@ func newPlanApply(a *adminAccess) *cobra.Command {
 	cmd := a.orderSafe(&cobra.Command{
 		Use: "apply FILE", Short: "Replace the plan by a service document and the files it names", Args: cobra.ExactArgs(1),
 		Long: "Replaces the plan, at whichever node is asked. Every node that can be reached\n" +
-			"compiles it first; a refusal holds it. What operators said stays, and what of it\n" +
-			"hides a value of the plan is told. The plan is replaced only if it is the one that\n" +
-			"was in service when the command began, or the one of --if-version.",
+			"compiles it first; a refusal holds it. Overrides stay, and each one that\n" +
+			"hides a value of the plan is reported. The plan is replaced only if it is the one\n" +
+			"that was in service when the command began, or the one of --if-version.",
 	}, func(ctx context.Context, c *client.Client, args []string, t api.Terms) (api.Change, error) {
 		b, err := readPlan(args[0])
 		if err != nil {

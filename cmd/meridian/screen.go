@@ -14,11 +14,11 @@ import (
 // screen formats tables and the text around them.
 type screen struct {
 	io.Writer
-	out    io.Writer
-	width  int // columns of the terminal; 0 without one
-	colour bool
-	values bool // only cells, untruncated, separated by tabs
-	told   bool // a table was written
+	out      io.Writer
+	width    int // columns of the terminal; 0 without one
+	colour   bool
+	values   bool // only cells, untruncated, separated by tabs
+	hasTable bool // a table was written
 }
 
 // newScreen returns a screen on w. With values, the text around tables is kept
@@ -39,7 +39,7 @@ func screenOf(w io.Writer) *screen {
 }
 
 func (s *screen) end() error {
-	if text, is := s.Writer.(*bytes.Buffer); is && s.values && !s.told {
+	if text, is := s.Writer.(*bytes.Buffer); is && s.values && !s.hasTable {
 		_, err := s.out.Write(text.Bytes())
 		return err
 	}
@@ -74,7 +74,7 @@ func broken(text string, width int) []string {
 // terminal it fits the width if cutting the columns that may be cut is enough.
 func rows(w io.Writer, header []any, lines [][]any) {
 	s := screenOf(w)
-	s.told = true
+	s.hasTable = true
 	var table [][]string
 	if !s.values && len(header) > 0 {
 		table = append(table, cells(header))

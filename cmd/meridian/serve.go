@@ -34,7 +34,7 @@ func newServe() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "serve -c node.yaml",
 		Short: "Run a node",
-		Long: "Runs a node until it is told to stop (SIGINT, SIGTERM). The service document is\n" +
+		Long: "Runs a node until it receives SIGINT or SIGTERM. The service document is\n" +
 			"read again when it changes and on SIGHUP; one that cannot be used changes nothing.",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

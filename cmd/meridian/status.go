@@ -149,8 +149,8 @@ func watch(ctx context.Context, show func(first bool) error) error {
 	tick := time.NewTicker(watchInterval)
 	defer tick.Stop()
 	for first := true; ; first = false {
-		var told exitError
-		if err := show(first); err != nil && !errors.As(err, &told) {
+		var exit exitError
+		if err := show(first); err != nil && !errors.As(err, &exit) {
 			return err
 		}
 		select {

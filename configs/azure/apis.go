@@ -135,7 +135,7 @@ func (im *importer) version(e *element) {
 	case holed(way):
 		im.change(scheme, "how clients say the version is not known (%s): taken for Segment", printable(whyHole(way)))
 	case way == "header" || way == "query":
-		im.change(p.get("apiVersion"), "version %q is told by the %s %q in Azure: API %q takes requests of every version here, and others need a path of their own",
+		im.change(p.get("apiVersion"), "version %q is selected by the %s %q in Azure: API %q takes requests of every version here, and others need a path of their own",
 			version, way, printable(set.get("version"+way+"Name").text()), e.name)
 		return
 	case way == "" && from.there():
@@ -191,7 +191,7 @@ func (im *importer) owner(r *resource, what string) *element {
 	api := im.apis[strings.ToLower(short)]
 	switch {
 	case name == "" || holed(name):
-		im.refuse(r.node, "whose %s it is cannot be told: want its id, or the API's name before its own", what)
+		im.refuse(r.node, "whose %s it is cannot be determined: want its id, or the API's name before its own", what)
 		return nil
 	case api == nil:
 		im.refuse(r.node, "%s of API %q, which is not imported", what, printable(name))
@@ -467,7 +467,7 @@ func (im *importer) productAPI(r *resource) {
 func (im *importer) productPolicies() {
 	for _, name := range slices.Sorted(maps.Keys(im.products)) {
 		p := im.products[name]
-		if p.ok && saysNothing(p.text) {
+		if p.ok && isEmptyPolicy(p.text) {
 			continue
 		}
 		im.refuse(p.at, "policies of product %q: products are not supported in this version, and its APIs are not imported without them", printable(name))
@@ -481,8 +481,8 @@ func (im *importer) productPolicies() {
 	}
 }
 
-// saysNothing reports whether a policy document has only sections and <base />.
-func saysNothing(text string) bool {
+// isEmptyPolicy reports whether a policy document has only sections and <base />.
+func isEmptyPolicy(text string) bool {
 	text = regexp.MustCompile(`(?s)<!--.*?-->`).ReplaceAllString(text, "")
 	text = regexp.MustCompile(`</?(policies|inbound|backend|outbound|on-error|base)\s*/?>`).ReplaceAllString(text, "")
 	return strings.TrimSpace(text) == ""

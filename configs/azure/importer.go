@@ -89,7 +89,7 @@ func Import(sources []Source, o Options) *Result {
 		im.document(root)
 	}
 	im.unusedParameters()
-	im.belated()
+	im.readDependents()
 	im.nestedProfiles()
 	return im.settle(o)
 }
@@ -176,9 +176,9 @@ func printable(text string) string {
 	return text
 }
 
-// belated reads what belongs to other resources: operations before their
+// readDependents reads what belongs to other resources: operations before their
 // policies.
-func (im *importer) belated() {
+func (im *importer) readDependents() {
 	for _, e := range im.elements[apis] {
 		if e.body.text("version") != "" {
 			im.version(e)

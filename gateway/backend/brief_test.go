@@ -39,7 +39,7 @@ func selfSigned(t *testing.T, name string, from, to time.Duration) (tls.Certific
 }
 
 // TestCertificateReason: why a backend's certificate is not trusted stands within
-// what the other gateways are told of the last error.
+// what the other gateways receive of the last error.
 func TestCertificateReason(t *testing.T) {
 	for name, c := range map[string]struct {
 		host     string // of the certificate
@@ -72,9 +72,9 @@ func TestCertificateReason(t *testing.T) {
 			if len(row) != 1 || row[0].Status.LastError.Reason.String() != "BackendConnectionFailure" {
 				t.Fatalf("got %+v, want an open breaker for BackendConnectionFailure", row)
 			}
-			const told = 96 // bytes
-			if got := row[0].Status.LastError.Detail; !strings.Contains(got[:min(len(got), told)], c.want) {
-				t.Errorf("got %q, want %q within %d bytes", got, c.want, told)
+			const maxReported = 96 // bytes
+			if got := row[0].Status.LastError.Detail; !strings.Contains(got[:min(len(got), maxReported)], c.want) {
+				t.Errorf("got %q, want %q within %d bytes", got, c.want, maxReported)
 			}
 		})
 	}

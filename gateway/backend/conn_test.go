@@ -164,9 +164,9 @@ func TestDialTLS(t *testing.T) {
 // an idle connection has not.
 func TestDialOverTime(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
-		silent := netip.MustParseAddrPort("192.0.2.1:25")
+		unresponsive := netip.MustParseAddrPort("192.0.2.1:25")
 		o := backend.Options{Dial: func(ctx context.Context, _ string, a netip.AddrPort) (net.Conn, error) {
-			if a == silent {
+			if a == unresponsive {
 				<-ctx.Done()
 				return nil, ctx.Err()
 			}

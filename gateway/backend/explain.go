@@ -107,7 +107,7 @@ func (p *pool) first(skip uint64, now time.Time) (*member, *group) {
 
 // explain describes the members in the order in which they would be tried.
 func (p *pool) explain(now time.Time) []MemberExplanation {
-	first, its := p.first(p.ailing(), now)
+	first, its := p.first(p.unhealthy(), now)
 	if first == nil {
 		first, its = p.first(0, now)
 	}

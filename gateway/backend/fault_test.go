@@ -48,8 +48,8 @@ func load(t testing.TB, target *backend.Target, n, parallel int, c backend.Call)
 	return out
 }
 
-// silent accepts connections and never answers.
-func silent(t testing.TB, l net.Listener) {
+// unresponsive accepts connections and never answers.
+func unresponsive(t testing.TB, l net.Listener) {
 	t.Helper()
 	var mu sync.Mutex
 	var open []net.Conn
@@ -94,13 +94,13 @@ func resetting(t testing.TB, l net.Listener) *atomic.Int64 {
 	return &n
 }
 
-// TestOneOfThreeDies is scenario E1: a member refuses, resets, hangs, fails or
+// TestOneOfThreeDies: a member refuses, resets, hangs, fails or
 // is slow. After its breaker has tripped nobody notices.
 func TestOneOfThreeDies(t *testing.T) {
 	fault := map[string]func(t *testing.T, l net.Listener){
 		"refuse": func(_ *testing.T, l net.Listener) { _ = l.Close() },
 		"reset":  func(t *testing.T, l net.Listener) { resetting(t, l) },
-		"hang":   func(t *testing.T, l net.Listener) { silent(t, l) },
+		"hang":   func(t *testing.T, l net.Listener) { unresponsive(t, l) },
 		"5xx":    func(t *testing.T, l net.Listener) { on(t, l, &hits{status: 502}) },
 		"slow": func(t *testing.T, l net.Listener) {
 			on(t, l, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -165,7 +165,7 @@ func TestRepetitionHides(t *testing.T) {
 	}
 }
 
-// TestAllFail is scenario E2: everything refuses, then comes back.
+// TestAllFail: everything refuses, then comes back.
 func TestAllFail(t *testing.T) {
 	hosts := []string{"127.0.11.4", "127.0.11.5"} // nobody else's: their port stays free
 	ls, port := listen(t, hosts...)
@@ -196,7 +196,7 @@ func TestAllFail(t *testing.T) {
 	}
 }
 
-// TestRetryStorm is scenario E4: half of the attempts break off, and the
+// TestRetryStorm: half of the attempts break off, and the
 // attempts stay within the budget.
 func TestRetryStorm(t *testing.T) {
 	var attempts atomic.Int64
@@ -220,7 +220,7 @@ func TestRetryStorm(t *testing.T) {
 	}
 }
 
-// TestAddressChanges is scenario E5: the name moves while the old address
+// TestAddressChanges: the name moves while the old address
 // refuses; nobody notices, the lookup is asked for early.
 func TestAddressChanges(t *testing.T) {
 	ls, port := listen(t, "127.0.11.6", "127.0.11.7") // nobody else's: the port of who goes stays free
@@ -249,7 +249,7 @@ func TestAddressChanges(t *testing.T) {
 	})
 }
 
-// TestOnlyAddressMoves is scenario E5 with one address: who meets the old one
+// TestOnlyAddressMoves is TestAddressChanges with one address: who meets the old one
 // waits for the early lookup under way, and no longer than that.
 func TestOnlyAddressMoves(t *testing.T) {
 	ls, port := listen(t, "127.0.11.8", "127.0.11.9") // nobody else's, as above
@@ -373,7 +373,7 @@ func TestRemovedAddress(t *testing.T) {
 	wait(t, "the last connection closed", func() bool { return left() == 0 })
 }
 
-// TestNamesBreak is scenario E6: errors, nothing, many addresses. The last good
+// TestNamesBreak: errors, nothing, many addresses. The last good
 // ones stay, ejections and breakers too.
 func TestNamesBreak(t *testing.T) {
 	var asked sync.Map
@@ -445,7 +445,7 @@ func TestNamesBreak(t *testing.T) {
 	})
 }
 
-// TestLocalFailures is scenario E12: this machine has no ports left. That counts
+// TestLocalFailures: this machine has no ports left. That counts
 // nowhere.
 func TestLocalFailures(t *testing.T) {
 	for _, number := range []syscall.Errno{syscall.EADDRNOTAVAIL, syscall.EMFILE, syscall.ENFILE} {

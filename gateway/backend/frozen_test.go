@@ -121,7 +121,7 @@ func TestDeadHTTP2Connection(t *testing.T) {
 	})
 }
 
-// TestAnyProbesAndItCloses is scenario E3 at random: whatever became of probes,
+// TestAnyProbesAndItCloses draws outcomes at random: whatever became of probes,
 // a breaker closes within twice its time after the backend is well.
 func TestAnyProbesAndItCloses(t *testing.T) {
 	const trip = 10 * time.Second

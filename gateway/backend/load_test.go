@@ -22,9 +22,9 @@ import (
 	"meridian/internal/clocktest"
 )
 
-// TestSeed002OnSockets is the seed's table with two servers, its times divided
-// by a thousand.
-func TestSeed002OnSockets(t *testing.T) {
+// TestExamplePoolOnSockets is the table of TestExamplePool with two servers, its times
+// divided by a thousand.
+func TestExamplePoolOnSockets(t *testing.T) {
 	test1, test2 := &hits{status: 200}, &hits{status: 503}
 	const trip = 600 * time.Millisecond
 	r := rule(3, trip)

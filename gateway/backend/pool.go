@@ -102,8 +102,8 @@ func (p *pool) pick(session string, tried uint64, now time.Time) (*member, break
 // other chooses among the members that are not in tried. One whose probes fail
 // is chosen only if no other admits.
 func (p *pool) other(session string, tried uint64, now time.Time) (*member, breaker.Permit) {
-	if ailing := p.ailing(); ailing&^tried != 0 {
-		if m, permit := p.without(tried|ailing, session, now); m != nil {
+	if unhealthy := p.unhealthy(); unhealthy&^tried != 0 {
+		if m, permit := p.without(tried|unhealthy, session, now); m != nil {
 			return m, permit
 		}
 	}

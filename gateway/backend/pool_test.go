@@ -54,7 +54,7 @@ func calls(t testing.TB, target *backend.Target, n int) []string {
 	return out
 }
 
-func TestSeed002(t *testing.T) {
+func TestExamplePool(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		f := newFarm(t, &breaker.Rule{
 			Count: 3, Interval: 5 * time.Minute, TripDuration: 10 * time.Minute,
@@ -316,9 +316,9 @@ func TestOrders(t *testing.T) {
 		f := newFarm(t, rule(1, time.Hour), "a", "b")
 		f.config.Backends[1].Breaker = nil
 		f.config.Pools = []backend.Pool{pool("p", "a", "b")}
-		var heard []string
+		var notified []string
 		o := f.options()
-		o.Changed = func(t backend.Transition) { heard = append(heard, t.Backend+" "+t.To.String()) }
+		o.Changed = func(t backend.Transition) { notified = append(notified, t.Backend+" "+t.To.String()) }
 		b := start(t, o)
 		b.Order(map[string]backend.Order{"A": {Disabled: true}})
 		s := build(t, b, f.config)
@@ -344,7 +344,7 @@ func TestOrders(t *testing.T) {
 		check("b", "b200 b200")
 		check("a", "a500 -")
 		synctest.Wait()
-		if got, want := lower(heard), "b forcedOpen a forcedClosed b closed a closed a open"; got != want && got != "b forcedOpen b closed a forcedClosed a closed a open" {
+		if got, want := lower(notified), "b forcedOpen a forcedClosed b closed a closed a open"; got != want && got != "b forcedOpen b closed a forcedClosed a closed a open" {
 			t.Errorf("transitions: got %s, want %s", got, want)
 		}
 	})

@@ -53,8 +53,8 @@ func (b *Backends) Probed(results map[string]Probe) {
 	}
 }
 
-// ailing returns the members whose probes fail.
-func (p *pool) ailing() (members uint64) {
+// unhealthy returns the members whose probes fail.
+func (p *pool) unhealthy() (members uint64) {
 	for _, m := range p.members {
 		if m.probes.failing.Load() {
 			members |= m.bit

@@ -37,7 +37,7 @@ func TestRenew(t *testing.T) {
 		n.set("app.example", nil, "192.0.2.2")
 		time.Sleep(sweeps)
 		if got := at(); got != "192.0.2.1" {
-			t.Errorf("got %q after %v, want what was told", got, sweeps)
+			t.Errorf("got %q after %v, want what was reported", got, sweeps)
 		}
 		b.Renew()
 		if got := at(); got != "192.0.2.2" {

@@ -544,10 +544,10 @@ func TestAge(t *testing.T) {
 	})
 }
 
-// TestSilentProxy: a proxy that does not answer is given up in time.
-func TestSilentProxy(t *testing.T) {
+// TestUnresponsiveProxy: a proxy that does not answer is given up in time.
+func TestUnresponsiveProxy(t *testing.T) {
 	ls, port := listen(t, "127.0.0.1")
-	silent(t, ls["127.0.0.1"])
+	unresponsive(t, ls["127.0.0.1"])
 	one := single(t, "a", "https://example.com", nil)
 	one.Proxy = at(t, "http://127.0.0.1:"+port)
 	one.Timeouts.Connect = 50 * time.Millisecond

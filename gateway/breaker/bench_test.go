@@ -7,9 +7,9 @@ import (
 
 // rules are the two kinds of rule, as they stand in documents.
 func rules() map[string]Rule {
-	share := seedRule()
+	share := exampleRule()
 	share.Count, share.Percentage = 0, 50
-	return map[string]Rule{"count": seedRule(), "percentage": share}
+	return map[string]Rule{"count": exampleRule(), "percentage": share}
 }
 
 func BenchmarkAdmitRecord(b *testing.B) {

@@ -8,12 +8,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// Seed 002: one call a second to a pool of test1 (healthy) and test2 (always
-// 503), each with the seed's breaker, in turn over those that are not open.
-func TestSeed002Table(t *testing.T) {
+// TestExampleTable: one call a second to a pool of test1 (healthy) and test2 (always
+// 503), each with a breaker of exampleRule, in turn over those that are not open.
+func TestExampleTable(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0)
 	statuses := [2]int{200, 503}
-	members := [2]*Breaker{New(seedRule()), New(seedRule())}
+	members := [2]*Breaker{New(exampleRule()), New(exampleRule())}
 	turn := 0
 	call := func() (int, int) {
 		for range members {
@@ -45,7 +45,7 @@ func TestSeed002Table(t *testing.T) {
 }
 
 func TestTripAndFullClose(t *testing.T) {
-	w := newBench(t, seedRule())
+	w := newBench(t, exampleRule())
 	start := w.now
 	w.status(503)
 	w.pass(time.Minute)
@@ -88,7 +88,7 @@ func TestTripAndFullClose(t *testing.T) {
 // The interval slides: failures spread wider than it never trip (peers item 4:
 // totals are not what the rule says).
 func TestIntervalSlides(t *testing.T) {
-	w := newBench(t, seedRule())
+	w := newBench(t, exampleRule())
 	for range 50 {
 		w.status(503)
 		w.status(200)
@@ -140,7 +140,7 @@ func TestAcceptRetryAfter(t *testing.T) {
 		{true, 0, 10 * time.Minute},
 		{true, 10 * 365 * 24 * time.Hour, 24 * time.Hour},
 	} {
-		r := seedRule()
+		r := exampleRule()
 		r.Count, r.AcceptRetryAfter = 1, c.accept
 		w := newBench(t, r)
 		tr, _ := w.call(Outcome{Status: 503, RetryAfter: c.after})
@@ -208,7 +208,7 @@ func TestIgnoredIsNoAttempt(t *testing.T) {
 // A permit of before a trip counts nowhere after it: not while open, and not
 // after the close.
 func TestLateResults(t *testing.T) {
-	w := newBench(t, seedRule())
+	w := newBench(t, exampleRule())
 	var late []Permit
 	for range 20 {
 		late = append(late, w.admits(true))
@@ -235,7 +235,7 @@ func TestLateResults(t *testing.T) {
 
 // Peers item 3: trip after trip, the time it is open stays what the rule says.
 func TestTripDurationDoesNotGrow(t *testing.T) {
-	r := seedRule()
+	r := exampleRule()
 	r.HalfOpen = &Recovery{}
 	w := newBench(t, r)
 	w.trip()
@@ -251,7 +251,7 @@ func TestTripDurationDoesNotGrow(t *testing.T) {
 
 // Time that runs backwards between two callers changes nothing.
 func TestClockBackwards(t *testing.T) {
-	w := newBench(t, seedRule())
+	w := newBench(t, exampleRule())
 	w.status(503)
 	w.pass(-time.Hour)
 	w.status(503)
@@ -266,7 +266,7 @@ func TestClockBackwards(t *testing.T) {
 }
 
 func TestDetailIsBounded(t *testing.T) {
-	w := newBench(t, seedRule())
+	w := newBench(t, exampleRule())
 	w.call(Outcome{Status: 503, Detail: strings.Repeat("ä", 5000)})
 	got := w.b.Status(w.now).LastError.Detail
 	if len(got) > 200 || got != strings.Repeat("ä", 100) {

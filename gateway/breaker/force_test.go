@@ -8,7 +8,7 @@ import (
 )
 
 func TestForceOpen(t *testing.T) {
-	w := newBench(t, seedRule())
+	w := newBench(t, exampleRule())
 	until := w.now.Add(time.Minute)
 	tr, ok := w.b.Force(ForceOpen, until, "ticket 7", w.now)
 	want := Transition{From: Closed, To: ForcedOpen, At: w.now, Until: until, Cause: "ticket 7", Generation: 2}
@@ -29,7 +29,7 @@ func TestForceOpen(t *testing.T) {
 }
 
 func TestForceWithoutEnd(t *testing.T) {
-	w := newBench(t, seedRule())
+	w := newBench(t, exampleRule())
 	w.b.Force(ForceOpen, time.Time{}, "for good", w.now)
 	w.pass(365 * 24 * time.Hour)
 	w.admits(false)
@@ -44,7 +44,7 @@ func TestForceWithoutEnd(t *testing.T) {
 
 // An order that has ended already orders nothing.
 func TestForceInThePast(t *testing.T) {
-	w := newBench(t, seedRule())
+	w := newBench(t, exampleRule())
 	if tr, ok := w.b.Force(ForceOpen, w.now, "late", w.now); ok {
 		t.Errorf("got %+v", tr)
 	}
@@ -54,7 +54,7 @@ func TestForceInThePast(t *testing.T) {
 // ForceNone leaves the rule's own trip alone: the shell applies orders again and
 // again.
 func TestForceNoneLeavesATrip(t *testing.T) {
-	w := newBench(t, seedRule())
+	w := newBench(t, exampleRule())
 	w.trip()
 	if _, ok := w.b.Force(ForceNone, time.Time{}, "", w.now); ok {
 		t.Error("a trip was taken back")
@@ -63,7 +63,7 @@ func TestForceNoneLeavesATrip(t *testing.T) {
 }
 
 func TestForceClosed(t *testing.T) {
-	w := newBench(t, seedRule())
+	w := newBench(t, exampleRule())
 	w.trip()
 	tr, _ := w.b.Force(ForceClosed, w.now.Add(time.Minute), "reset", w.now)
 	if tr.From != Open || tr.To != ForcedClosed {
@@ -88,7 +88,7 @@ func TestForceClosed(t *testing.T) {
 // What follows an operator's trip is what follows the rule's: with half-open,
 // probes first. Force never wedges the probes.
 func TestForceAndHalfOpen(t *testing.T) {
-	r := seedRule()
+	r := exampleRule()
 	r.HalfOpen = &Recovery{Successes: 2}
 	for _, early := range []bool{false, true} {
 		w := newBench(t, r)

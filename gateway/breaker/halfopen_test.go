@@ -8,7 +8,7 @@ import (
 )
 
 func halfOpenRule(h Recovery) Rule {
-	r := seedRule()
+	r := exampleRule()
 	r.HalfOpen = &h
 	return r
 }

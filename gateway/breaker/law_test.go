@@ -100,7 +100,7 @@ func TestLaws(t *testing.T) {
 	})
 }
 
-// Scenario E3: results get lost, come late or come twice while the backend
+// Results get lost, come late or come twice while the backend
 // fails. Once it has recovered, the breaker closes within the open time, one
 // lease and the probes it takes.
 func TestE3ClosesAfterRecovery(t *testing.T) {
@@ -158,7 +158,7 @@ func misbehave(b *Breaker, r *rand.Rand, stuck *[]Permit, now time.Time) {
 // Without half-open nothing can wedge either: it closes when the trip ends.
 func TestFullCloseNeedsNoResult(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		b := New(seedRule())
+		b := New(exampleRule())
 		now := time.Unix(1_700_000_000, 0)
 		for range rapid.IntRange(3, 30).Draw(t, "calls") {
 			if p, ok := b.Admit(now, 0); ok && rapid.Bool().Draw(t, "recorded") {

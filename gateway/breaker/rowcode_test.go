@@ -40,16 +40,16 @@ func entryOf(t *rapid.T, name string, now time.Time) Entry {
 }
 
 // TestRowLaws: what is encoded comes back, the clocks of the two ends apart; who
-// is calm is not told; what has no room is counted, and is what matters least.
+// is calm is not reported; what has no room is counted, and is what matters least.
 func TestRowLaws(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		here, there := time.Unix(1_700_000_000, 0), time.Unix(1_900_000_000, 0)
-		var entries, told []Entry
+		var entries, reported []Entry
 		for i := range rapid.IntRange(0, 40).Draw(t, "entries") {
 			e := entryOf(t, fmt.Sprint("b", i), here)
 			entries = append(entries, e)
 			if !e.Calm() {
-				told = append(told, e)
+				reported = append(reported, e)
 			}
 		}
 		limit := rapid.IntRange(200, MaxRow).Draw(t, "limit")
@@ -61,13 +61,13 @@ func TestRowLaws(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if len(got.Entries)+got.Omitted != len(told) {
-			t.Fatalf("%d told and %d left out of %d", len(got.Entries), got.Omitted, len(told))
+		if len(got.Entries)+got.Omitted != len(reported) {
+			t.Fatalf("%d reported and %d left out of %d", len(got.Entries), got.Omitted, len(reported))
 		}
 		if limit == MaxRow && got.Omitted > 0 {
-			t.Fatalf("%d left out of %d that have room", got.Omitted, len(told))
+			t.Fatalf("%d left out of %d that have room", got.Omitted, len(reported))
 		}
-		want := sorted(told)[:len(got.Entries)]
+		want := sorted(reported)[:len(got.Entries)]
 		for i := range want {
 			for _, at := range []*time.Time{&want[i].Since, &want[i].Until, &want[i].LastError.At} {
 				if !at.IsZero() {

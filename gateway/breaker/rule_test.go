@@ -7,13 +7,13 @@ import (
 )
 
 func TestValidate(t *testing.T) {
-	ok := seedRule()
+	ok := exampleRule()
 	for _, c := range []struct {
 		name   string
 		change func(*Rule)
 		want   string // in the error; "": valid
 	}{
-		{"seed 002", func(*Rule) {}, ""},
+		{"the example", func(*Rule) {}, ""},
 		{"half-open", func(r *Rule) { r.HalfOpen = &Recovery{Probes: 2, Successes: 3, Lease: time.Second, Ramp: time.Second} }, ""},
 		{"percentage", func(r *Rule) { r.Count, r.Percentage = 0, 100 }, ""},
 		{"neither", func(r *Rule) { r.Count = 0 }, "count 0 and percentage 0: exactly one"},

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// seedRule is the rule of seed 002.
-func seedRule() Rule {
+// exampleRule is the rule that most tests use.
+func exampleRule() Rule {
 	return Rule{
 		Count: 3, Interval: 5 * time.Minute, TripDuration: 10 * time.Minute,
 		Statuses: []Range{{500, 599}}, Reasons: Reasons(ServerErrors),
@@ -45,7 +45,7 @@ func (w *bench) status(s int) (Transition, bool) {
 	return w.call(Outcome{Status: s})
 }
 
-// trip opens a breaker of the seed's rule.
+// trip opens a breaker of exampleRule.
 func (w *bench) trip() {
 	w.t.Helper()
 	for range 3 {

@@ -8,8 +8,9 @@ import (
 	"testing"
 )
 
-// TestSeed is seed 001's condition, byte for byte, at its regions.
-func TestSeed(t *testing.T) {
+// TestRegionCondition evaluates the condition of the regional routing example at its
+// regions.
+func TestRegionCondition(t *testing.T) {
 	for _, row := range []struct {
 		src, region string
 		want        bool
@@ -209,7 +210,7 @@ func TestWant(t *testing.T) {
 		p, problems := Compile(row.src, false, row.want)
 		var got string
 		if len(problems) > 0 {
-			got = told(row.src, problems[0])
+			got = problemText(row.src, problems[0])
 		} else if v, err := p.Eval(world()); err != nil {
 			got = "error " + err.Error()
 		} else {

@@ -410,13 +410,13 @@ type returned struct {
 func (c *compiler) body(pos int, list []statement) typed {
 	outer, loops, switches := c.returns, c.loops, c.switches
 	c.returns, c.loops, c.switches = &returned{t: Type(kNull)}, 0, 0
-	n, told := len(c.locals), len(c.problems)
+	n, reported := len(c.locals), len(c.problems)
 	run := c.sequence(list)
 	c.leave(n)
 	r := c.returns
 	c.returns, c.loops, c.switches = outer, loops, switches
 	switch {
-	case len(c.problems) > told:
+	case len(c.problems) > reported:
 		return bad()
 	case exits(list...)&onward != 0:
 		return c.problem(pos, "not all paths through the block return a value")

@@ -410,7 +410,7 @@ func parseExact(k kind) function {
 // readExact parses a time in a custom format. Missing parts of the date are
 // today's, or 1.
 func readExact(s, format string, k kind, today time.Time) (Value, bool) {
-	layout, said := "", ""
+	layout, specifiers := "", ""
 	runs(format, func(run string, literal bool) {
 		switch {
 		case literal:
@@ -428,7 +428,7 @@ func readExact(s, format string, k kind, today time.Time) (Value, bool) {
 		default:
 			layout += goLayout(run)
 		}
-		said += run
+		specifiers += run
 	})
 	t, err := time.Parse(layout, s)
 	if plain, zone := strings.CutSuffix(layout, "Z07:00"); err != nil && zone {
@@ -438,8 +438,8 @@ func readExact(s, format string, k kind, today time.Time) (Value, bool) {
 	if err != nil {
 		return null(), false
 	}
-	if !strings.Contains(said, "y") {
-		if !strings.ContainsAny(said, "Md") {
+	if !strings.Contains(specifiers, "y") {
+		if !strings.ContainsAny(specifiers, "Md") {
 			t = t.AddDate(0, int(today.Month())-1, today.Day()-1)
 		}
 		t = t.AddDate(today.Year(), 0, 0)

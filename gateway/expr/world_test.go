@@ -49,7 +49,7 @@ func world() *Context {
 func outcome(src string, block bool, x *Context) string {
 	p, problems := Compile(src, block, Any)
 	if len(problems) > 0 {
-		return told(src, problems[0])
+		return problemText(src, problems[0])
 	}
 	v, err := p.Eval(x)
 	if err != nil {
@@ -80,8 +80,8 @@ func table(t *testing.T, block bool, rows [][2]string) {
 	}
 }
 
-// told is a problem with its line and column.
-func told(src string, p Problem) string {
+// problemText is a problem with its line and column.
+func problemText(src string, p Problem) string {
 	before := src[:min(p.At, len(src))]
 	return fmt.Sprintf("problem %d:%d: %s", 1+strings.Count(before, "\n"), len(before)-strings.LastIndexByte(before, '\n'), p.Message)
 }

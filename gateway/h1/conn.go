@@ -27,7 +27,7 @@ type conn struct {
 	turn    turn
 	talk    func(fd uintptr) bool // turn.step
 	look    func(fd uintptr)
-	silent  bool // result of look: open and no data
+	noData  bool // result of look: open and no data
 	once    sync.Once
 }
 
@@ -36,7 +36,7 @@ func newConn(t *Transport, nc net.Conn) *conn {
 	c := &conn{nc: nc, t: t}
 	c.abort = func() { nc.Close() }
 	c.talk = c.turn.step
-	c.look = func(fd uintptr) { c.silent = nothingCame(fd) }
+	c.look = func(fd uintptr) { c.noData = nothingCame(fd) }
 	if s, ok := nc.(interface{ ConnectionState() tls.ConnectionState }); ok {
 		state := s.ConnectionState()
 		c.state = &state
@@ -59,8 +59,8 @@ func newConn(t *Transport, nc net.Conn) *conn {
 // is open and has received no unexpected data.
 func (c *conn) fresh() bool {
 	if c.raw != nil {
-		c.silent = false
-		if c.raw.Control(c.look) != nil || !c.silent {
+		c.noData = false
+		if c.raw.Control(c.look) != nil || !c.noData {
 			return false
 		}
 	}

@@ -19,15 +19,15 @@ type connection struct {
 	record Connection // for Options.Done; its own goroutine fills it in
 	opening
 
-	mu      sync.Mutex
-	client  net.Conn
-	far     net.Conn // to a backend or another node; nil: not yet
-	ended   Reason   // the side whose stream ended first, by what its failure is called; "": none has
-	silent  bool     // the backend's did, and it had sent nothing
-	over    bool     // nothing is copied any more
-	release func()   // gives it back from the loop that copies for it; nil: none does
-	reason  Reason   // why it was cut off; "": it was not
-	err     error
+	mu         sync.Mutex
+	client     net.Conn
+	far        net.Conn // to a backend or another node; nil: not yet
+	ended      Reason   // the side whose stream ended first, by what its failure is called; "": none has
+	noResponse bool     // the backend's stream ended first, without any data
+	over       bool     // nothing is copied any more
+	release    func()   // gives it back from the loop that copies for it; nil: none does
+	reason     Reason   // why it was cut off; "": it was not
+	err        error
 }
 
 // serve handles a connection until it has ended. relayed is what another location
@@ -74,7 +74,7 @@ func (c *connection) begin(relayed *opening) error {
 	} else {
 		c.record.Outcome = OutcomeHere
 		c.from = backend.Client{Addr: addrOf(c.client.RemoteAddr()), Local: addrOf(c.client.LocalAddr())}
-		if err := c.greet(); err != nil {
+		if err := c.readOpening(); err != nil {
 			return err
 		}
 	}
@@ -179,7 +179,7 @@ func (c *connection) ends(side Reason) (goesOn bool) {
 	if c.ended != "" {
 		return false
 	}
-	c.ended, c.silent = side, side == ReasonBackendReset && c.sent.Load() == 0
+	c.ended, c.noResponse = side, side == ReasonBackendReset && c.sent.Load() == 0
 	return true
 }
 
@@ -206,7 +206,7 @@ func (c *connection) cut(why Reason, err error) {
 		c.mu.Unlock()
 		return
 	}
-	if why != ReasonClientReset || c.ended != ReasonClientReset { // otherwise the client had said all, and closed the connection
+	if why != ReasonClientReset || c.ended != ReasonClientReset { // otherwise the client had finished sending, and closed the connection
 		c.reason, c.err = why, err
 	}
 	c.over = true
@@ -232,7 +232,7 @@ func (c *connection) finish() {
 		defer c.release()
 	}
 	_ = c.client.Close()
-	failed := c.silent || c.reason == ReasonBackendReset || c.reason == ReasonBackend
+	failed := c.noResponse || c.reason == ReasonBackendReset || c.reason == ReasonBackend
 	if served, ok := c.far.(*backend.Conn); ok && failed && c.sent.Load() == 0 {
 		served.Failed(c.err)
 	}

@@ -17,7 +17,7 @@ type flow struct {
 	opened   time.Time
 	received atomic.Int64 // octets from the client
 	sent     atomic.Int64 // octets to the client
-	stirred  atomic.Bool  // an empty datagram has passed
+	sawEmpty atomic.Bool  // an empty datagram has passed
 
 	// The rest is protected by the account's mutex.
 	countedIn  int64 // part of received that the account has
@@ -89,12 +89,12 @@ func (a *account) count(f *flow) bool {
 	f.countedOut += out
 	a.received += in
 	a.sent += out
-	return in+out > 0 || f.stirred.Load() && f.stirred.Swap(false)
+	return in+out > 0 || f.sawEmpty.Load() && f.sawEmpty.Swap(false)
 }
 
 // sweep ends the flows whose time is over. Flows on which nothing has moved for the
 // time quiet get watched: most end before.
-func (a *account) sweep(now time.Time, off standing, quiet time.Duration) {
+func (a *account) sweep(now time.Time, off locationState, quiet time.Duration) {
 	over, still := a.due(now, off, quiet)
 	for f, why := range over {
 		f.owner.end(why)
@@ -104,7 +104,7 @@ func (a *account) sweep(now time.Time, off standing, quiet time.Duration) {
 	}
 }
 
-func (a *account) due(now time.Time, off standing, quiet time.Duration) (over map[*flow]Reason, still []*flow) {
+func (a *account) due(now time.Time, off locationState, quiet time.Duration) (over map[*flow]Reason, still []*flow) {
 	over = map[*flow]Reason{}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -123,7 +123,7 @@ func (a *account) due(now time.Time, off standing, quiet time.Duration) (over ma
 }
 
 // due returns why a flow has to end now; "": it may stay.
-func (f *flow) due(now time.Time, off standing) Reason {
+func (f *flow) due(now time.Time, off locationState) Reason {
 	switch l := f.listener; {
 	case l.Idle > 0 && now.Sub(f.moved) >= l.Idle:
 		return ReasonIdle
@@ -156,15 +156,15 @@ func (a *account) shut() int {
 	return len(open)
 }
 
-// standing is the state of the location, by the clock of this machine.
-type standing struct {
+// locationState is the state of the location, by the clock of this machine.
+type locationState struct {
 	State
 	changed time.Time     // flows that began before are drained
 	spread  time.Duration // over which they are ended
 }
 
 // ends reports whether the time of a drained flow is over.
-func (s standing) ends(f *flow, now time.Time) bool {
+func (s locationState) ends(f *flow, now time.Time) bool {
 	if !s.Off || !f.opened.Before(s.changed) {
 		return false
 	}

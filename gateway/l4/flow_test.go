@@ -31,7 +31,7 @@ func TestSweep(t *testing.T) {
 	}
 	busy, busyOwner := enter(begin, 0.5)
 	_, idle := enter(begin, 0)
-	off := standing{}
+	off := locationState{}
 	at := func(d time.Duration) {
 		busy.received.Add(1)
 		l.sweep(begin.Add(d), off, period)
@@ -50,7 +50,7 @@ func TestSweep(t *testing.T) {
 		t.Errorf("got %q and %q after a minute, want idle for the one on which nothing moved", idle.ended, busyOwner.ended)
 	}
 
-	off = standing{State: State{Off: true}, changed: begin.Add(2 * time.Minute), spread: 10 * time.Second}
+	off = locationState{State: State{Off: true}, changed: begin.Add(2 * time.Minute), spread: 10 * time.Second}
 	_, later := enter(begin.Add(3*time.Minute), 0)
 	l.Idle = 0
 	at(12*time.Minute + 4*time.Second)

@@ -37,7 +37,7 @@ func (s *buffers) get() *[laneBuffer]byte {
 func (s *buffers) put(b *[laneBuffer]byte) { s.pool.Put(b) }
 
 // copy returns after the end of the stream, or why the connection is broken. It has a
-// great buffer only as long as much comes.
+// large buffer only while much data arrives.
 func (l *lane) copy() (Reason, error) {
 	small := make([]byte, idleBuffer)
 	var great *[laneBuffer]byte

@@ -49,9 +49,9 @@ func (r *readers) put(b *bufio.Reader) {
 	r.pool.Put(b)
 }
 
-// greet reads what a client sends before its connection can be routed. It reads
+// readOpening reads what a client sends before its connection can be routed. It reads
 // nothing if nothing depends on that: the server may be the one that speaks first.
-func (c *connection) greet() error {
+func (c *connection) readOpening() error {
 	l := c.listener
 	if !l.AcceptProxy && !l.reads() {
 		return nil
@@ -133,7 +133,7 @@ func (c *connection) readHello() error {
 // recordHandshake is the first octet of a TLS connection (RFC 8446 §5.1).
 const recordHandshake = 22
 
-// decrypt shakes hands with the client. What is copied from then on is plain.
+// decrypt completes the TLS handshake with the client. What is copied from then on is plain.
 func (c *connection) decrypt() error {
 	t := tls.Server(&prefixed{Conn: c.client, ahead: c.ahead, from: &c.p.readers}, c.listener.secure)
 	c.ahead = nil

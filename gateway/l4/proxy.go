@@ -34,7 +34,7 @@ type Proxy struct {
 	order    []*front            // of the plan
 	accounts map[string]*account // by name of the listener; also removed ones that have open flows
 	ports    []*port             // of UDP; also removed ones that have sessions
-	state    standing
+	state    locationState
 }
 
 // New returns a proxy without listeners.
@@ -126,7 +126,7 @@ func (p *Proxy) Follow(s State) {
 	if p.state.Off && s.Off && p.state.Since.Equal(s.Since) {
 		return
 	}
-	p.state = standing{State: s, changed: time.Now(), spread: p.o.Limits.Spread}
+	p.state = locationState{State: s, changed: time.Now(), spread: p.o.Limits.Spread}
 }
 
 // drained reports whether the location has been disabled for longer than connections
@@ -161,7 +161,7 @@ func (p *Proxy) loop() {
 
 // current returns the state of the location and all accounts, without those that
 // nothing needs any more.
-func (p *Proxy) current() ([]*account, standing) {
+func (p *Proxy) current() ([]*account, locationState) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	planned := map[*account]bool{}
@@ -178,7 +178,7 @@ func (p *Proxy) current() ([]*account, standing) {
 func (p *Proxy) Relayed(c net.Conn, listener string, client backend.Client, serverName string) {
 	l := p.find(listener)
 	if l == nil {
-		p.log.Warn("relayed connection without listener", "listener", listener)
+		p.log.Warn("relay listener not found", "listener", listener)
 		reset(c)
 		return
 	}

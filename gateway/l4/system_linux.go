@@ -6,9 +6,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// These calls never wait, so that the scheduler is not told of them. Package unix
-// tells it, and that wakes the runtime's monitor, which costs more than the rest
-// of a short message.
+// These calls never wait, so that the scheduler is not notified of them. Package unix
+// notifies it, and that wakes the runtime's monitor, which costs more than the rest of
+// a short message.
 
 // read is read(2) of a socket that does not block.
 func read(fd int, b []byte) (int, error) { return call(unix.SYS_READ, fd, b) }

@@ -101,7 +101,7 @@ func (s *session) connect() *refusal {
 // moved counts a datagram that was passed on.
 func (s *session) moved(octets *atomic.Int64, size int) {
 	if size == 0 {
-		s.stirred.Store(true)
+		s.sawEmpty.Store(true)
 		return
 	}
 	octets.Add(int64(size))

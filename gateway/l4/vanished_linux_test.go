@@ -48,7 +48,7 @@ func TestVanished(t *testing.T) {
 	}
 }
 
-// mute has the kernel throw away what comes for c: its other end hears nothing
+// mute has the kernel throw away what comes for c: its other end receives nothing
 // more, as of a machine without power.
 func mute(t *testing.T, c *net.TCPConn) {
 	t.Helper()

@@ -74,9 +74,9 @@ type use struct {
 // MaxUsage is the maximum size of a Usage in bytes.
 const MaxUsage = 64 << 10
 
-// said is the use of one key with the fullness of its window: if there are too
+// keyUsage is the use of one key with the fullness of its window: if there are too
 // many keys, the least full ones are omitted.
-type said struct {
+type keyUsage struct {
 	use
 	fullness float64
 }
@@ -87,20 +87,20 @@ type said struct {
 // sent last.
 func (l *Limiter) Usage(now time.Time) []byte {
 	at := l.at(now)
-	var all []said
+	var all []keyUsage
 	for i := range l.cells {
 		all = l.report(&l.cells[i], at, all)
 	}
 	if most := (MaxUsage - 1) / mostUse; len(all) > most {
-		slices.SortFunc(all, func(a, b said) int { return cmp.Compare(b.fullness, a.fullness) })
+		slices.SortFunc(all, func(a, b keyUsage) int { return cmp.Compare(b.fullness, a.fullness) })
 		all = all[:most]
 	}
-	slices.SortFunc(all, func(a, b said) int { return cmp.Compare(a.hash, b.hash) })
+	slices.SortFunc(all, func(a, b keyUsage) int { return cmp.Compare(a.hash, b.hash) })
 	return encode(all)
 }
 
 // report appends the use of a cell's counters and deletes idle ones.
-func (l *Limiter) report(c *cell, at time.Duration, out []said) []said {
+func (l *Limiter) report(c *cell, at time.Duration, out []keyUsage) []keyUsage {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for id, k := range c.counters {
@@ -110,7 +110,7 @@ func (l *Limiter) report(c *cell, at time.Duration, out []said) []said {
 			delete(c.counters, id)
 			continue
 		}
-		out = append(out, said{k.use(), k.fullness()})
+		out = append(out, keyUsage{k.use(), k.fullness()})
 	}
 	return out
 }
@@ -152,7 +152,7 @@ func (l *Limiter) replace(p *peer) error {
 		return q.node == p.node || !q.live(p.received)
 	})
 	if len(list) >= maxPeers {
-		return fmt.Errorf("hearing node %q: %d peers already, at most %d are allowed", p.node, len(list), maxPeers)
+		return fmt.Errorf("adding node %q: %d peers already, at most %d are allowed", p.node, len(list), maxPeers)
 	}
 	list = append(list, p)
 	l.peers.Store(&list)
@@ -168,7 +168,7 @@ const (
 	mostUse  = 8 + 3*binary.MaxVarintLen32
 )
 
-func encode(all []said) []byte {
+func encode(all []keyUsage) []byte {
 	out := append(make([]byte, 0, 1+len(all)*16), version)
 	for i, s := range all {
 		if i > 0 && s.hash == all[i-1].hash {

@@ -13,7 +13,7 @@ import (
 )
 
 func TestUsageRoundTrip(t *testing.T) {
-	all := []said{
+	all := []keyUsage{
 		{use: use{hash: 1, used: 0, spare: maxCalls, demand: 1}},
 		{use: use{hash: 7, used: 300}},
 		{use: use{hash: 1<<64 - 1, used: maxCalls, demand: maxCalls}},
@@ -113,12 +113,12 @@ func TestUsageIsBounded(t *testing.T) {
 		}
 	}
 	if busy != 100 {
-		t.Errorf("busy keys told: got %d, want 100", busy)
+		t.Errorf("busy keys reported: got %d, want 100", busy)
 	}
 }
 
 func FuzzMerge(f *testing.F) {
-	f.Add(encode([]said{{use: use{hash: 5, used: 3, spare: 2, demand: 1}}, {use: use{hash: 9}}}))
+	f.Add(encode([]keyUsage{{use: use{hash: 5, used: 3, spare: 2, demand: 1}}, {use: use{hash: 9}}}))
 	l := New(Options{})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		now := time.Now()
@@ -126,9 +126,9 @@ func FuzzMerge(f *testing.F) {
 			return
 		}
 		uses := (*l.peers.Load())[0].uses
-		all := make([]said, len(uses))
+		all := make([]keyUsage, len(uses))
 		for i, u := range uses {
-			all[i] = said{use: u}
+			all[i] = keyUsage{use: u}
 		}
 		again, err := decode(encode(all))
 		if diff := cmp.Diff(uses, again, cmp.AllowUnexported(use{})); err != nil || diff != "" {

@@ -19,7 +19,7 @@ type world struct {
 	late    time.Duration // the longest a usage travels
 	passed  []time.Duration
 	key     name     // of the counters
-	held    int      // the most that all nodes claimed at once, of those that hear each other
+	held    int      // the most that all nodes claimed at once, of those that reach each other
 	one     *Limiter // gets all calls too: what a location of one node would let pass
 	passes  int      // of one
 	flights []flight
@@ -29,7 +29,7 @@ type node struct {
 	name string
 	l    *Limiter
 	tick time.Duration // of its next exchange
-	cut  bool          // hears nobody, and is not heard
+	cut  bool          // neither receives nor sends
 }
 
 // flight is a usage on its way.
@@ -49,7 +49,7 @@ func newWorld(t rapid.TB, r *rand.Rand, n int) *world {
 	return w
 }
 
-// warm lets the nodes hear of each other.
+// warm lets the nodes discover each other.
 func (w *world) warm() { w.run(2*Interval, nil) }
 
 // load is how many calls each node gets in a second.

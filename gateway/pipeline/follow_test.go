@@ -14,7 +14,7 @@ import (
 	"meridian/gateway/breaker"
 )
 
-// ByRegion is the policy of seed 001.
+// ByRegion is a policy that chooses the backend by region.
 const byRegion = `<policies>
     <inbound>
         <base />
@@ -95,8 +95,8 @@ func TestPolicies(t *testing.T) {
 }
 
 // TestRetry: with a pool and retry no caller sees an error of the member that is
-// always down, in whatever order they are asked; without retry the table of seed
-// 002 comes out.
+// always down, in whatever order they are asked; without retry callers see its errors
+// until its breaker opens.
 func TestRetry(t *testing.T) {
 	s := newStage(t)
 	rule := &breaker.Rule{
@@ -107,18 +107,18 @@ func TestRetry(t *testing.T) {
 	s.backend("test2", says(503, "bad"), func(b *backend.Backend) { b.Breaker = rule })
 	s.backend("test3", says(503, "bad"), func(b *backend.Backend) { b.Breaker = rule })
 	s.config.Backends.Pools = []backend.Pool{
-		{Name: "seed", Members: []backend.Member{{Backend: "test1", Priority: 1, Weight: 50}, {Backend: "test2", Priority: 1, Weight: 50}}},
+		{Name: "once", Members: []backend.Member{{Backend: "test1", Priority: 1, Weight: 50}, {Backend: "test2", Priority: 1, Weight: 50}}},
 		{Name: "both", Members: []backend.Member{{Backend: "test1", Priority: 1, Weight: 1}, {Backend: "test3", Priority: 1, Weight: 1}}},
 	}
 	again := `<policies><backend><retry condition="@(context.Response.StatusCode >= 500)" count="2" interval="0"><forward-request buffer-request-body="true"/></retry></backend></policies>`
-	s.config.APIs = []API{{Name: "seed", Path: "/seed", Backend: "seed"}, {Name: "again", Path: "/again", Backend: "both", Program: program(t, again)}}
+	s.config.APIs = []API{{Name: "once", Path: "/once", Backend: "once"}, {Name: "again", Path: "/again", Backend: "both", Program: program(t, again)}}
 	s.apply()
 	var table []string
 	for range 10 {
-		table = append(table, fmt.Sprint(s.ask("POST", "/seed", "").status))
+		table = append(table, fmt.Sprint(s.ask("POST", "/once", "").status))
 	}
 	if got := strings.Join(table, " "); got != "200 503 200 503 200 503 200 200 200 200" {
-		t.Errorf("seed 002: got %s", got)
+		t.Errorf("without retry: got %s", got)
 	}
 	for range 10 {
 		if got := s.ask("POST", "/again", "body"); got.status != 200 || got.body != "good" {

@@ -250,8 +250,8 @@ func TestRefusals(t *testing.T) {
 			if got.status != test.status || got.header.Get("Meridian-Reason") != test.reason || got.record.Reason != test.reason || (got.header.Get("Retry-After") != "") != test.wait {
 				t.Errorf("%s: got %d %v %+v, want %d %s", test.path+name, got.status, got.header, got.record, test.status, test.reason)
 			}
-			var said struct{ StatusCode int }
-			if err := json.Unmarshal([]byte(got.body), &said); err != nil || said.StatusCode != test.status {
+			var decoded struct{ StatusCode int }
+			if err := json.Unmarshal([]byte(got.body), &decoded); err != nil || decoded.StatusCode != test.status {
 				t.Errorf("%s: got body %q, want API Management's JSON", test.path+name, got.body)
 			}
 		}

@@ -10,7 +10,7 @@ import (
 	"meridian/gateway/policy"
 )
 
-// TestExplainKeepsSecrets: what would be sent is told without the secrets that
+// TestExplainKeepsSecrets: what would be sent is reported without the secrets that
 // policies put into it, in whatever spelling.
 func TestExplainKeepsSecrets(t *testing.T) {
 	s := newStage(t)

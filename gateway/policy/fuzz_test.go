@@ -29,7 +29,7 @@ func seeds(f *testing.F, add func(text []byte)) {
 			}
 		}
 	}
-	text, err := os.ReadFile("testdata/seed001.xml")
+	text, err := os.ReadFile("testdata/regional.xml")
 	if err != nil {
 		f.Fatal(err)
 	}

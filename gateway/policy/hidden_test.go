@@ -58,18 +58,18 @@ func TestDerivedSecrets(t *testing.T) {
 	}
 	x := exchange("West US")
 	x.Request.HTTP.Header.Set("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte("ada:staple-57")))
-	var told strings.Builder
-	x.Trace = func(e TraceEntry) { fmt.Fprintf(&told, "%s %v\n", e.Message, e.Values) }
+	var traced strings.Builder
+	x.Trace = func(e TraceEntry) { fmt.Fprintf(&traced, "%s %v\n", e.Message, e.Values) }
 	if err := Link(tree).Run(t.Context(), x, answering(http.StatusOK)); err != nil {
 		t.Fatal(err)
 	}
 	for _, shown := range []string{"horse", "battery", "staple", x.Variables["basic"].String(), x.Variables["end"].String(), x.Variables["back"].String(), x.Variables["head"].String()} {
-		if strings.Contains(told.String(), shown) {
-			t.Errorf("%q is shown:\n%s", shown, told.String())
+		if strings.Contains(traced.String(), shown) {
+			t.Errorf("%q is shown:\n%s", shown, traced.String())
 		}
 	}
-	if !strings.Contains(told.String(), "true-story") {
-		t.Errorf("what was made of no secret is hidden:\n%s", told.String())
+	if !strings.Contains(traced.String(), "true-story") {
+		t.Errorf("what was made of no secret is hidden:\n%s", traced.String())
 	}
 	if got := x.Variables["end"]; got.String() != " horse battery" {
 		t.Fatalf("got %q, want the run to be as without a trace", got)

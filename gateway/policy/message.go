@@ -55,7 +55,7 @@ func statusKind() kind {
 func compileStatus(c *compiler, _ *element, t terms) runner {
 	code, reason := t["code"].constant(), t["reason"].constant()
 	if n, err := strconv.Atoi(strings.TrimSpace(code)); err == nil && reason != "" && !strings.EqualFold(reason, http.StatusText(n)) {
-		c.warn(t["reason"].src, t["reason"].at, "reason %q is context.Response.StatusReason and is not sent, clients get %q: tell them in a body or a header", reason, strings.TrimSpace(code+" "+http.StatusText(n)))
+		c.warn(t["reason"].src, t["reason"].at, "reason %q is context.Response.StatusReason and is not sent, clients get %q: put it in a body or a header", reason, strings.TrimSpace(code+" "+http.StatusText(n)))
 	}
 	return func(_ context.Context, r *run) error {
 		code := t["code"].number(r, http.StatusOK)

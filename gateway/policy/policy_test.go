@@ -49,14 +49,14 @@ func answering(status int) *fakeHost {
 	}}
 }
 
-// TestSeed001 runs the manual's example of regional routing, byte for byte, at
+// TestRegionalRouting runs the manual's example of regional routing, byte for byte, at
 // three gateways.
-func TestSeed001(t *testing.T) {
-	text, err := os.ReadFile("testdata/seed001.xml")
+func TestRegionalRouting(t *testing.T) {
+	text, err := os.ReadFile("testdata/regional.xml")
 	if err != nil {
 		t.Fatal(err)
 	}
-	tree, problems := Read(Document{Name: "seed001.xml", Text: text}, ScopeAPI, Options{Region: func(string, bool) bool { return true }})
+	tree, problems := Read(Document{Name: "regional.xml", Text: text}, ScopeAPI, Options{Region: func(string, bool) bool { return true }})
 	if len(problems) > 0 {
 		t.Fatalf("got %v; want no problems", problems)
 	}
@@ -76,14 +76,14 @@ func TestSeed001(t *testing.T) {
 	}
 }
 
-// TestSeed001Region warns where no location has the display name.
-func TestSeed001Region(t *testing.T) {
-	text, err := os.ReadFile("testdata/seed001.xml")
+// TestRegionalRoutingUnknownRegion warns where no location has the display name.
+func TestRegionalRoutingUnknownRegion(t *testing.T) {
+	text, err := os.ReadFile("testdata/regional.xml")
 	if err != nil {
 		t.Fatal(err)
 	}
 	is := func(display string, _ bool) bool { return display == "West US" }
-	_, problems := Read(Document{Name: "seed001.xml", Text: text}, ScopeAPI, Options{Region: is})
+	_, problems := Read(Document{Name: "regional.xml", Text: text}, ScopeAPI, Options{Region: is})
 	if len(problems) != 1 || !problems[0].Warning || problems[0].Line != 8 || !strings.Contains(problems[0].Message, "East Asia") {
 		t.Errorf("got %v; want one warning on line 8 about East Asia", problems)
 	}
@@ -187,7 +187,7 @@ func TestPauses(t *testing.T) {
 	}
 }
 
-// TestForward: what a host is told, and the answers to its failures.
+// TestForward: what a host receives, and the answers to its failures.
 func TestForward(t *testing.T) {
 	text := `<policies><inbound /><backend><forward-request timeout-ms="1500" http-version="2" follow-redirects="true" buffer-request-body="true" buffer-response="false" /></backend></policies>`
 	var got Forward
@@ -351,7 +351,7 @@ func TestPositions(t *testing.T) {
 
 // TestShared: one program serves many requests at once.
 func TestShared(t *testing.T) {
-	text, err := os.ReadFile("testdata/seed001.xml")
+	text, err := os.ReadFile("testdata/regional.xml")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -27,9 +27,9 @@ func retryKind() kind {
 	}
 }
 
-// restless is how many repetitions without a pause are accepted without a
+// maxImmediateRetries is how many repetitions without a pause are accepted without a
 // warning: enough to try each member of a large pool.
-const restless = 10
+const maxImmediateRetries = 10
 
 // retry is a compiled <retry>.
 type retry struct {
@@ -42,8 +42,8 @@ func compileRetry(c *compiler, e *element, t terms) runner {
 		c.warn(e.src, t["max-interval"].at, "max-interval without delta: the interval is fixed, and cut to max-interval")
 	}
 	unpaused := t["interval"].constant() == "0" && (t["delta"] == nil || t["delta"].constant() == "0")
-	if n, err := strconv.Atoi(t["count"].constant()); err == nil && n > restless && unpaused {
-		c.warn(e.src, t["count"].at, "count %d without a pause: a backend that fails is asked up to %d times at once for each request, unless safety.retryBudget bounds it; want an interval, or a count of at most %d", n, n+1, restless)
+	if n, err := strconv.Atoi(t["count"].constant()); err == nil && n > maxImmediateRetries && unpaused {
+		c.warn(e.src, t["count"].at, "count %d without a pause: a backend that fails is asked up to %d times at once for each request, unless safety.retryBudget bounds it; want an interval, or a count of at most %d", n, n+1, maxImmediateRetries)
 	}
 	return (&retry{t: t, steps: c.steps(e.children)}).run
 }

@@ -20,25 +20,25 @@ const MaxTime = 10 * time.Second
 
 // run is the state of one request in a Program.
 type run struct {
-	x       *Exchange
-	h       Host
-	p       *Program
-	section section
-	level   int            // level of the document whose steps run
-	step    *step          // the innermost running step
-	failed  *step          // the innermost failed step
-	into    *expr.Response // response that return-response is creating
-	depth   int
-	taken   int
-	began   time.Time
-	idle    time.Duration // time spent waiting
-	sent    bool          // forward-request has begun to send
-	asking  bool          // CORS preflight: only <cors> runs
-	told    bool          // context.Trace writes to this run's trace
-	values  []TraceValue  // values of the current step's expressions
-	hidden  hidden        // secrets to mask in traces
-	later   []count       // rate limits that are counted after the response
-	fields  []field       // fields to add to the response
+	x         *Exchange
+	h         Host
+	p         *Program
+	section   section
+	level     int            // level of the document whose steps run
+	step      *step          // the innermost running step
+	failed    *step          // the innermost failed step
+	into      *expr.Response // response that return-response is creating
+	depth     int
+	taken     int
+	began     time.Time
+	idle      time.Duration // time spent waiting
+	sent      bool          // forward-request has begun to send
+	asking    bool          // CORS preflight: only <cors> runs
+	ownsTrace bool          // context.Trace writes to this run's trace
+	values    []TraceValue  // values of the current step's expressions
+	hidden    hidden        // secrets to mask in traces
+	later     []count       // rate limits that are counted after the response
+	fields    []field       // fields to add to the response
 }
 
 // field is a header field.
@@ -81,14 +81,14 @@ func (p *Program) begin(x *Exchange, h Host) *run {
 	}
 	x.veil = r.hidden.veil
 	if x.Context.Trace == nil {
-		x.Context.Trace, r.told = r.note, true
+		x.Context.Trace, r.ownsTrace = r.note, true
 	}
 	return r
 }
 
 // end undoes the changes of begin to the context.
 func (r *run) end() {
-	if r.told {
+	if r.ownsTrace {
 		r.x.Context.Trace = nil
 	}
 }

@@ -243,13 +243,13 @@ func (c *compiler) instead(part string) (why, use string) {
 // absent warns of an expression that fails because a part of context is null.
 // If the value distinguishes clients, their address is used instead.
 func (c *compiler) absent(t *term, p *code, text text) {
-	told := map[string]bool{}
+	reported := map[string]bool{}
 	for _, a := range t.program.Absent() {
 		why, use := c.instead(a.Part)
-		if why == "" || told[a.Part] || slices.Contains(c.asked, a.Part) {
+		if why == "" || reported[a.Part] || slices.Contains(c.asked, a.Part) {
 			continue
 		}
-		told[a.Part] = true
+		reported[a.Part] = true
 		at := p.at + text.origin(a.At)
 		if t.attr.client && a.Part != "LastError" {
 			t.lacks = true

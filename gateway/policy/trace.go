@@ -75,7 +75,7 @@ func (o *trace) run(_ context.Context, r *run) error {
 	for _, t := range o.metadata {
 		pairs = append(pairs, TraceValue{Name: t["name"].text(r), Value: t["value"].text(r)})
 	}
-	if r.x.Context.Trace != nil && !r.told {
+	if r.x.Context.Trace != nil && !r.ownsTrace {
 		r.x.Context.Trace(text)
 	}
 	if r.x.Trace == nil {

@@ -14,7 +14,7 @@ type layer struct {
 	only  string   // if set, the only packages that may import this one
 }
 
-// layers is the package table of the design. A package may also import its own
+// layers is the table of who may import whom. A package may also import its own
 // subpackages, and a subpackage its siblings; a package without a row is a
 // finding.
 func layers() []layer {

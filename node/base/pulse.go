@@ -8,7 +8,7 @@ import (
 // PauseTime is how long a node may not run before others may have acted in its place.
 const PauseTime = 10 * time.Second
 
-// pulse tells since when a node runs without a break: it was suspended, or its
+// pulse tracks since when a node runs without a break: it was suspended, or its
 // machine was.
 type pulse struct {
 	mu          sync.Mutex

@@ -11,7 +11,7 @@ func TestPulse(t *testing.T) {
 	wall := start.Round(0) // without a monotonic reading: as after the clock was set
 	for name, test := range map[string]struct {
 		last, now time.Time
-		anew      bool
+		restarted bool
 	}{
 		"runs":                    {start.Add(time.Minute), start.Add(time.Minute + PauseTime - 1), false},
 		"was stopped":             {start.Add(time.Minute), start.Add(time.Minute + PauseTime), true},
@@ -20,7 +20,7 @@ func TestPulse(t *testing.T) {
 		"clock was set a bit off": {wall.Add(time.Minute), wall.Add(time.Minute + time.Second), false},
 	} {
 		p, want := pulse{since: start, last: test.last}, start
-		if test.anew {
+		if test.restarted {
 			want = test.now
 		}
 		if got := p.beat(test.now); !got.Equal(want) || !p.beat(test.now.Add(time.Second)).Equal(want) {

@@ -82,7 +82,7 @@ func (c *Certificates) postpone(name string, until time.Time) {
 }
 
 // tidy removes the records of hosts that the plan no longer has, once their
-// certificates are of no use to anybody; and encrypts those anew that an older key
+// certificates are of no use to anybody; and re-encrypts those that an older key
 // encrypted.
 func (c *Certificates) tidy(p *configs.Certificates, now time.Time) {
 	for _, it := range c.all() {

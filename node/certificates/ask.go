@@ -12,9 +12,9 @@ import (
 const askEvery = 6 * time.Hour
 
 // ask asks the authority when to renew a certificate (RFC 9773): it may be sooner than
-// it said, as after a revocation.
+// it first suggested, as after a revocation.
 func (c *Certificates) ask(p *configs.Certificates, host string) {
-	ctx, cancel := context.WithTimeout(c.Running(), answerTime)
+	ctx, cancel := context.WithTimeout(c.Running(), requestTimeout)
 	defer cancel()
 	a := newAuthority(p, c.Version)
 	defer a.http.CloseIdleConnections()
@@ -25,7 +25,7 @@ func (c *Certificates) ask(p *configs.Certificates, host string) {
 		wait = min(max(time.Until(*info.RetryAfter), time.Minute), 24*time.Hour)
 	}
 	c.postpone(task, time.Now().Add(wait))
-	if err != nil { // it offers no such thing, or is not there now: the time that is known stays
+	if err != nil { // not supported, or unreachable: the time that is known stays
 		c.Log.Debug("renewal time not received", "host", host, "error", err)
 		return
 	}

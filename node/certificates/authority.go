@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// answerTime is how long an authority may take to answer one request.
-	answerTime = 30 * time.Second
+	// requestTimeout is how long an authority may take to answer one request.
+	requestTimeout = 30 * time.Second
 	// maxAnswer is the most bytes of an answer that are read.
 	maxAnswer = 1 << 20
 )
@@ -28,7 +28,7 @@ const (
 type authority struct {
 	*acme.Client
 	account acme.Account
-	http    *polite
+	http    *limitedTransport
 }
 
 // newAuthority makes a client without an account.
@@ -39,23 +39,23 @@ func newAuthority(p *configs.Certificates, version string) *authority {
 		roots.AppendCertsFromPEM(p.Roots)
 		transport.TLSClientConfig = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
 	}
-	a := &authority{http: &polite{Transport: transport}}
+	a := &authority{http: &limitedTransport{Transport: transport}}
 	a.Client = &acme.Client{
-		Directory: p.Directory, HTTPClient: &http.Client{Transport: a.http, Timeout: answerTime}, UserAgent: "meridian/" + version,
+		Directory: p.Directory, HTTPClient: &http.Client{Transport: a.http, Timeout: requestTimeout}, UserAgent: "meridian/" + version,
 		PollInterval: time.Second,
 	}
 	return a
 }
 
-// polite bounds what an authority answers, and notes when it wants to be left alone
-// until.
-type polite struct {
+// limitedTransport limits the size of an authority's responses, and records their
+// Retry-After.
+type limitedTransport struct {
 	*http.Transport
 	until time.Time
 }
 
 // RoundTrip implements http.RoundTripper.
-func (p *polite) RoundTrip(r *http.Request) (*http.Response, error) {
+func (p *limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	res, err := p.Transport.RoundTrip(r)
 	if err != nil {
 		return nil, err
@@ -67,9 +67,9 @@ func (p *polite) RoundTrip(r *http.Request) (*http.Response, error) {
 	return res, nil
 }
 
-// passing reports whether an error says nothing about an order: the authority could
-// not be reached, or had no time for it.
-func passing(err error) bool {
+// transient reports whether an error says nothing about an order: the authority could
+// not be reached, or was overloaded.
+func transient(err error) bool {
 	var unreachable *url.Error
 	var refused acme.Problem
 	switch {

@@ -102,7 +102,7 @@ func (c *Certificates) Start() {
 func (c *Certificates) Changed() {
 	select {
 	case c.news <- struct{}{}:
-	default: // it is about to happen
+	default: // a refresh is pending
 	}
 }
 

@@ -181,7 +181,7 @@ func TestPassing(t *testing.T) {
 		{acme.Problem{Status: 403, Type: acme.ProblemTypeUnauthorized}, false},
 		{errors.New("no TXT record"), false},
 	} {
-		if got := passing(fmt.Errorf("placing the order: %w", c.err)); got != c.want {
+		if got := transient(fmt.Errorf("placing the order: %w", c.err)); got != c.want {
 			t.Errorf("%v: got %t, want %t", c.err, got, c.want)
 		}
 	}

@@ -15,7 +15,7 @@ const (
 	// firstPause and longestPause bound the time between two attempts. Authorities
 	// take about five failed checks of a name in an hour.
 	firstPause, longestPause = 2 * time.Minute, 6 * time.Hour
-	// aliasEvery is how often it is looked whether a missing CNAME record is there.
+	// aliasEvery is how often a missing CNAME record is looked up.
 	aliasEvery = 15 * time.Second
 	// maxError is the most bytes of an error that are kept.
 	maxError = 512

@@ -37,7 +37,7 @@ type item struct {
 }
 
 // terms are what a certificate is ordered with besides the name. If the plan has
-// others, it is ordered anew.
+// others, it is ordered again.
 type terms struct {
 	Directory string `json:"directory"`
 	KeyType   string `json:"keyType"`

@@ -18,8 +18,8 @@ import (
 const (
 	// attemptTime is how long one attempt may take in all.
 	attemptTime = 10 * time.Minute
-	// proofTime is how long a TXT record stays if nobody deletes it.
-	proofTime = 2 * attemptTime
+	// challengeLifetime is how long a TXT record stays if nobody deletes it.
+	challengeLifetime = 2 * attemptTime
 )
 
 // attempt goes on with the certificate for a host until it is there, and records
@@ -99,7 +99,7 @@ func (c *Certificates) begin(ctx context.Context, a *authority, p *configs.Certi
 	}
 	placed, err := a.NewOrder(ctx, a.account, wanted)
 	var refused acme.Problem
-	if wanted.Replaces != "" && errors.As(err, &refused) && !passing(err) { // as it was replaced already, or by another account
+	if wanted.Replaces != "" && errors.As(err, &refused) && !transient(err) { // as it was replaced already, or by another account
 		wanted.Replaces = ""
 		placed, err = a.NewOrder(ctx, a.account, wanted)
 	}
@@ -130,7 +130,7 @@ func (c *Certificates) prove(ctx context.Context, a *authority, url string, at d
 	}
 	challenge := authorization.Challenges[i]
 	text := challenge.DNS01KeyAuthorization()
-	if err := c.challenges.Set(ctx, at, text, time.Now().Add(proofTime)); err != nil {
+	if err := c.challenges.Set(ctx, at, text, time.Now().Add(challengeLifetime)); err != nil {
 		return fmt.Errorf("setting the TXT record %s: %w", at, err)
 	}
 	defer func() {
@@ -192,7 +192,7 @@ func (c *Certificates) fail(a *authority, p *configs.Certificates, host string, 
 		it.Failed++
 		it.Settings = settingsOf(p)
 		it.Retry = later(now.Add(pause(it.Failed, it.left(now))), a.http.until)
-		if it.Order != nil && !passing(err) {
+		if it.Order != nil && !transient(err) {
 			it.Order = nil
 		} else if it.Order != nil {
 			o := *it.Order
@@ -205,7 +205,7 @@ func (c *Certificates) fail(a *authority, p *configs.Certificates, host string, 
 		return
 	}
 	if unset != nil {
-		c.Log.Warn("certificate lacks cname record", "host", host, "name", string(unset.name), "target", string(unset.want))
+		c.Log.Warn("challenge cname record not found", "host", host, "name", string(unset.name), "target", string(unset.want))
 		return
 	}
 	c.Log.Warn("certificate not obtained", "host", host, "attempts", next.Failed, "retry_at", next.Retry, "error", err)

@@ -24,21 +24,21 @@ func (e *aliasError) Error() string {
 	return fmt.Sprintf("set this record in its zone: %s CNAME %s (%s)", e.name, e.want, e.found)
 }
 
-// proofName is the name at which an authority looks for the proof of a host.
-func proofName(host string) (dnswire.Name, error) {
+// challengeName is the name at which an authority looks for the challenge record of a host.
+func challengeName(host string) (dnswire.Name, error) {
 	return dnswire.ParseName("_acme-challenge." + strings.TrimPrefix(host, "*.") + ".")
 }
 
 // aliasFor is the CNAME record that a host needs: empty for one in our own zones.
 func (c *Certificates) aliasFor(host string) (name, want dnswire.Name) {
-	name, err := proofName(host)
+	name, err := challengeName(host)
 	if err != nil || c.ours(name) {
 		return "", ""
 	}
 	return name, aliasName(strings.TrimPrefix(host, "*."), c.zones()[0])
 }
 
-// aliasName is a name in a zone of ours for the proofs of a host elsewhere.
+// aliasName is a name in a zone of ours for the challenge records of a host elsewhere.
 func aliasName(host string, zone dnswire.Name) dnswire.Name {
 	if name, err := zone.Child(host + "._acme-challenge"); err == nil {
 		return name
@@ -67,10 +67,10 @@ func (c *Certificates) ours(name dnswire.Name) bool {
 	return false
 }
 
-// place returns the name of ours at which an authority finds the proof of a host. For
-// a host in a zone of others, CNAME records lead there.
+// place returns the name of ours at which an authority finds the challenge record of a
+// host. For a host in a zone of others, CNAME records lead there.
 func (c *Certificates) place(ctx context.Context, host string) (dnswire.Name, error) {
-	first, err := proofName(host)
+	first, err := challengeName(host)
 	if err != nil {
 		return "", err
 	}

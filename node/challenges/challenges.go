@@ -70,11 +70,11 @@ func (c *Challenges) Delete(ctx context.Context, name dnswire.Name, text string)
 	return c.await(ctx, Edit{Name: name, Text: text, Delete: true})
 }
 
-// patience is how long Set and Delete wait for name servers.
-const patience = 10 * time.Second
+// publishTimeout is how long Set and Delete wait for name servers.
+const publishTimeout = 10 * time.Second
 
 func (c *Challenges) await(ctx context.Context, e Edit) error {
-	out, err := c.Change(ctx, []Edit{e}, api.Terms{By: "node:" + c.Config.Name, Wait: api.WaitReachable, Timeout: patience})
+	out, err := c.Change(ctx, []Edit{e}, api.Terms{By: "node:" + c.Config.Name, Wait: api.WaitReachable, Timeout: publishTimeout})
 	if err == nil {
 		err = Unanswered(out)
 	}

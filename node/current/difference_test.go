@@ -56,7 +56,7 @@ profiles:
     endpoints: [{name: a, target: 192.0.2.9, alwaysServe: Enabled}]
 `
 
-// TestDifference: what a plan changes for clients is what is told, and no more.
+// TestDifference: what a plan changes for clients is what is reported, and no more.
 func TestDifference(t *testing.T) {
 	before := served(t, compiled(t, shares, nil))
 	tests := []struct {

@@ -38,7 +38,7 @@ profiles:
 func TestSinceIsSnapshot(t *testing.T) {
 	g := compiled(t, foldable, nil)
 	rng := rand.New(rand.NewPCG(1, 2))
-	rulings, addrs := map[healthprobe.TargetID]healthprobe.Decision{}, map[dnswire.Name]resolver.Answer{}
+	verdicts, addrs := map[healthprobe.TargetID]healthprobe.Decision{}, map[dnswire.Name]resolver.Answer{}
 	effective, leaving := map[intent.Target]intent.Effective{}, map[string]bool{}
 	texts := map[intent.Property][]string{
 		intent.DisableGateway: {True, False}, intent.ProfileStatus: {Disabled, textEnabled},
@@ -63,7 +63,7 @@ func TestSinceIsSnapshot(t *testing.T) {
 		switch rng.IntN(4) {
 		case 0:
 			id := g.Index.subjects[rng.IntN(len(g.Index.subjects))].Target
-			rulings[id] = healthprobe.Decision{Target: id, Health: routing.Health(rng.IntN(3))}
+			verdicts[id] = healthprobe.Decision{Target: id, Health: routing.Health(rng.IntN(3))}
 			n.targets = append(n.targets, id)
 		case 1:
 			name := g.FlattenedNames()[rng.IntN(2)]
@@ -77,7 +77,7 @@ func TestSinceIsSnapshot(t *testing.T) {
 				effective[at] = intent.Effective{Text: texts[at.Property][rng.IntN(2)]}
 			}
 		}
-		f := g.Fold(&intent.Outcome{Effective: effective}, rulings, addrs, leaving, now)
+		f := g.Fold(&intent.Outcome{Effective: effective}, verdicts, addrs, leaving, now)
 		got, want := f.Since(before, n), f.Snapshot()
 		for id := range routing.EndpointID(want.Size().Endpoints) {
 			if a, b := got.EndpointState(id), want.EndpointState(id); !cmp.Equal(a, b, cmpopts.EquateComparable(netip.Addr{})) || got.EndpointTier(id) != want.EndpointTier(id) {

@@ -42,8 +42,8 @@ func (l *Live) LocationTier(id routing.LocationID) routing.Tier {
 
 // LossDrill reports whether a drill simulates the loss of a location.
 func (l *Live) LossDrill(name routing.LocationName) bool {
-	e, said := l.Outcome.Effective[intent.Target{Object: intent.LocationObject(string(name)), Property: intent.DisableGateway}]
-	if !said || e.Drill == nil {
+	e, ordered := l.Outcome.Effective[intent.Target{Object: intent.LocationObject(string(name)), Property: intent.DisableGateway}]
+	if !ordered || e.Drill == nil {
 		return false
 	}
 	var d struct {

@@ -55,9 +55,9 @@ func (l *Live) AnswerOwn(name dnswire.Name, client netip.Prefix) (out OwnAnswer)
 	return out
 }
 
-// Likest returns the class of clients that is most similar to a location; found
+// NearestClass returns the class of clients that is most similar to a location; found
 // is false if the location is nearest to no class.
-func (l *Live) Likest(table *routing.ClientTable, here routing.LocationID) (class routing.ClassID, found bool) {
+func (l *Live) NearestClass(table *routing.ClientTable, here routing.LocationID) (class routing.ClassID, found bool) {
 	var best likeness
 	for i := range table.Classes() {
 		id := routing.ClassID(i) //nolint:gosec // the table has as many

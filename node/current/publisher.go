@@ -194,7 +194,7 @@ func (p *Publisher) put(prev, next *Live) bool {
 	}
 	view, err := next.viewAfter(prev, p.lasting)
 	if err != nil { // compile has built these answers before, so this is a defect; the previous view stays in service
-		p.log.Error("answers not built, the last ones stay", "error", err)
+		p.log.Error("answers not built, keeping previous", "error", err)
 		return false
 	}
 	next.View = view
@@ -265,7 +265,7 @@ func (p *Publisher) rule(now time.Time) {
 	p.Verdicts = verdicts
 }
 
-// warmUp has those locations published anew where a gateway has taken another
+// warmUp has those locations published again where a gateway has taken another
 // step of its warm-up.
 func (p *Publisher) warmUp(now time.Time) {
 	l := p.Current.Load()
@@ -289,7 +289,7 @@ func (p *Publisher) warmUp(now time.Time) {
 func (p *Publisher) Adopt(g *Generation, durable bool, rejected string) bool {
 	if p.Wanted != nil && p.Wanted.Version.Compare(g.Version) > 0 {
 		p.metrics.stale.Inc()
-		p.log.Warn("older plan not taken up", "serial", g.Serial, "in_service", p.Wanted.Serial)
+		p.log.Warn("outdated plan ignored", "serial", g.Serial, "in_service", p.Wanted.Serial)
 		return false
 	}
 	p.Wanted, p.Rejected, p.Durable, p.dirty, p.news.plan = g, rejected, durable, true, true
@@ -330,7 +330,7 @@ func (p *Publisher) Annotate(source, rejected string, durable bool) {
 func (p *Publisher) Observe(now time.Time, row healthprobe.Row) {
 	p.Quorum.Stamp(&row)
 	if _, err := p.Quorum.Receive(now, row); err != nil {
-		p.log.Error("row of an observer refused", "observer", row.Observer, "error", err)
+		p.log.Error("observer report refused", "observer", row.Observer, "error", err)
 	}
 	p.rule(now)
 	p.row = &row
@@ -360,11 +360,11 @@ func (p *Publisher) ObserveOthers(rows []ObserverRow, gone []string) {
 		p.Quorum.Remove(observer)
 	}
 	for i := range rows {
-		heard, err := p.Quorum.Receive(rows[i].At, rows[i].Row)
+		updated, err := p.Quorum.Receive(rows[i].At, rows[i].Row)
 		if err != nil {
-			p.log.Warn("row of an observer refused", "observer", rows[i].Row.Observer, "error", err)
+			p.log.Warn("observer report refused", "observer", rows[i].Row.Observer, "error", err)
 		}
-		news = news || heard
+		news = news || updated
 	}
 	if news {
 		p.rule(time.Now())
@@ -405,7 +405,7 @@ func (p *Publisher) SetAddresses(name dnswire.Name, a resolver.Answer) {
 	if lasts := p.lasting[name]; lasts != nil {
 		lasts.Store(&a.Lasts)
 	}
-	if known, told := p.Addresses[name]; told && known.Same(a) {
+	if known, present := p.Addresses[name]; present && known.Same(a) {
 		return
 	}
 	p.Addresses = maps.Clone(p.Addresses)

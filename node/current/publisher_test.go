@@ -24,7 +24,7 @@ type stand struct {
 	*Publisher
 	mu    sync.Mutex
 	swaps int
-	order []uint64 // numbers of the snapshots told, in order
+	order []uint64 // numbers of the snapshots published, in order
 }
 
 func newStand(t *testing.T) *stand {
@@ -87,7 +87,7 @@ func TestPublisherIdles(t *testing.T) {
 	})
 }
 
-// TestChangesCoalesce: changes that wait are published together, and all are told
+// TestChangesCoalesce: changes that wait are published together, and all are notified
 // in order.
 func TestChangesCoalesce(t *testing.T) {
 	g := compiled(t, flat, nil)
@@ -119,7 +119,7 @@ func TestChangesCoalesce(t *testing.T) {
 		}
 		s.end()
 		if len(s.order) != 21 || !slices.IsSorted(s.order) || len(slices.Compact(slices.Clone(s.order))) != 21 {
-			t.Errorf("told: got %v, want 21 ascending", s.order)
+			t.Errorf("reported: got %v, want 21 ascending", s.order)
 		}
 		s.Do(func(*Publisher) { t.Error("a change ran after the end") })
 		s.Wait(func(*Publisher) { t.Error("a change ran after the end") })

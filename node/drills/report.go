@@ -155,7 +155,7 @@ func (d *Drills) drillReport(ctx context.Context, id string) (*drill.Report, err
 				err = t.Add(log, ahead, doubt)
 			}
 			if err != nil {
-				d.Log.Debug("drill measurements missing in report", "peer", peer.Name, "drill", id, "error", err)
+				d.Log.Debug("drill measurements not received", "peer", peer.Name, "drill", id, "error", err)
 			}
 		})
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // TestTwoSchedulesAtOnce: of two drills that are due together each is tried every
-// few seconds, and the first refusal is told of.
+// few seconds, and the first refusal is reported.
 func TestTwoSchedulesAtOnce(t *testing.T) {
 	d := Drills{tried: map[string]attempt{}}
 	tries, firsts := 0, 0

@@ -214,8 +214,8 @@ func (ed *Edge) gatewaysAt(l *current.Live, location routing.LocationName) []str
 
 // OffSince returns when a location was disabled, by our clock.
 func (ed *Edge) OffSince(l *current.Live, name routing.LocationName) time.Time {
-	e, said := l.Outcome.Effective[intent.Target{Object: intent.LocationObject(string(name)), Property: intent.DisableGateway}]
-	if said {
+	e, ordered := l.Outcome.Effective[intent.Target{Object: intent.LocationObject(string(name)), Property: intent.DisableGateway}]
+	if ordered {
 		if h := journal.Counting(&e); h != nil {
 			return l.Folded.Add(-h.Age)
 		}

@@ -49,8 +49,8 @@ func (ed *Edge) Breakers(context.Context) (api.Breakers, error) {
 		if !r.Has(intent.RoleGateway) || r.State == intent.Left {
 			continue
 		}
-		heard, known := reports[r.ID]
-		news, open := BreakersIn(&heard, now, known)
+		received, known := reports[r.ID]
+		news, open := BreakersIn(&received, now, known)
 		news.Node, news.Location = r.Name, string(r.Place)
 		for i := range open {
 			open[i].Node, open[i].Location = news.Node, news.Location

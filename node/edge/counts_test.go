@@ -15,16 +15,16 @@ func TestArrivalsOfAnotherClock(t *testing.T) {
 	a := arrived{Now: theirs}
 	a.Late.Last = theirs.Add(-time.Minute)
 	a.Late.Networks = []gateway.Network{{Last: theirs.Add(-2 * time.Minute)}}
-	var heard arrived
+	var received arrived
 	data, err := json.Marshal(&a)
 	if err == nil {
-		err = json.Unmarshal(data, &heard)
+		err = json.Unmarshal(data, &received)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
 	now := time.Now()
-	c := heard.at(now)
+	c := received.at(now)
 	if got, network := now.Sub(c.Late.Last), now.Sub(c.Late.Networks[0].Last); got != time.Minute || network != 2*time.Minute {
 		t.Errorf("got the last client %v ago and one of the network %v ago, want 1m0s and 2m0s", got, network)
 	}

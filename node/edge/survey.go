@@ -17,7 +17,7 @@ import (
 const surveyTime = time.Second
 
 // survey asks all gateways for the state of something that each has, by name in
-// lower case. What a gateway said last is kept while it cannot be reached.
+// lower case. A gateway's last report is kept while it cannot be reached.
 type survey[T any] struct {
 	members *members.Members
 	call    string                           // that other nodes are asked by

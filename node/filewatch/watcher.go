@@ -70,7 +70,7 @@ func (w *Watcher) follow() bool {
 	if err == nil {
 		w.logged = ""
 	} else if err.Error() != w.logged {
-		w.log.Warn("watching files", "error", err)
+		w.log.Warn("file watch failed", "error", err)
 		w.logged = err.Error()
 	}
 	return err == nil
@@ -94,7 +94,7 @@ func (w *Watcher) run() {
 			if !open {
 				return
 			}
-			w.log.Warn("watching files", "error", err)
+			w.log.Warn("file watch failed", "error", err)
 			timer.Reset(debounce) // events may be lost
 		case <-timer.C:
 			first = time.Time{}

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// TestFilesAreWatched: however a file comes to have another content, it is told,
+// TestFilesAreWatched: however a file comes to have another content, it is reported,
 // once for a burst.
 func TestFilesAreWatched(t *testing.T) {
 	put := func(t *testing.T, name, text string) {
@@ -99,45 +99,45 @@ func TestFilesAreWatched(t *testing.T) {
 			for _, f := range tt.files {
 				files = append(files, filepath.Join(dir, f))
 			}
-			var told atomic.Int64
-			w, err := New(func() []string { return files }, func() { told.Add(1) }, slog.New(slog.DiscardHandler))
+			var notified atomic.Int64
+			w, err := New(func() []string { return files }, func() { notified.Add(1) }, slog.New(slog.DiscardHandler))
 			if err != nil {
 				t.Fatal(err)
 			}
-			wait(t, "the first look", func() bool { return told.Load() == 1 })
+			wait(t, "the first look", func() bool { return notified.Load() == 1 })
 			begun := time.Now()
 			tt.act(t, dir)
 			paused := time.Since(begun) > debounce/2 // what is half written may have been looked at
 			if tt.want > 0 {
-				wait(t, "the change is told", func() bool { return told.Load() > 1 })
+				wait(t, "the change is reported", func() bool { return notified.Load() > 1 })
 			}
 			<-time.After(3 * debounce) // nothing more comes
 			if err := w.Close(t.Context()); err != nil {
 				t.Error(err)
 			}
-			if got := told.Load() - 1; got != tt.want && (!paused || got < tt.want) {
-				t.Errorf("told: got %d, want %d", got, tt.want)
+			if got := notified.Load() - 1; got != tt.want && (!paused || got < tt.want) {
+				t.Errorf("reported: got %d, want %d", got, tt.want)
 			}
 		})
 	}
 }
 
-// TestChangeWhileTold: what is written while a change is taken in is not lost.
-func TestChangeWhileTold(t *testing.T) {
+// TestChangeDuringNotification: what is written while a change is taken in is not lost.
+func TestChangeDuringNotification(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "a")
-	var told atomic.Int64
+	var notified atomic.Int64
 	var last atomic.Value
 	w, err := New(func() []string { return []string{name} }, func() {
 		data, _ := os.ReadFile(name)
 		last.Store(string(data))
-		if told.Add(1) == 1 {
+		if notified.Add(1) == 1 {
 			_ = os.WriteFile(name, []byte("second"), 0o600)
 		}
 	}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
-	wait(t, "the second content is told", func() bool { return last.Load() == "second" })
+	wait(t, "the second content is reported", func() bool { return last.Load() == "second" })
 	if err := w.Close(t.Context()); err != nil {
 		t.Error(err)
 	}
@@ -163,9 +163,9 @@ func TestCloseDoesNotWaitForFiles(t *testing.T) {
 	w.done.Wait()
 }
 
-// TestLateChangeIsTold: a file that changes at the very end of a look is told at
+// TestLateChangeIsReported: a file that changes at the very end of a look is reported at
 // the next one, whatever was looked at before.
-func TestLateChangeIsTold(t *testing.T) {
+func TestLateChangeIsReported(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "a")
 	put := func(text string) {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
@@ -173,11 +173,11 @@ func TestLateChangeIsTold(t *testing.T) {
 		}
 	}
 	put("old")
-	told := make(chan string, 8)
-	var telling, late atomic.Bool
+	notified := make(chan string, 8)
+	var notifying, late atomic.Bool
 	files := func() []string {
-		if telling.CompareAndSwap(true, false) && late.CompareAndSwap(false, true) {
-			put("late") // the first time that files are listed after a change was told
+		if notifying.CompareAndSwap(true, false) && late.CompareAndSwap(false, true) {
+			put("late") // the first time that files are listed after a change was reported
 		}
 		return []string{file}
 	}
@@ -186,8 +186,8 @@ func TestLateChangeIsTold(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
-		telling.Store(true)
-		told <- string(text)
+		notifying.Store(true)
+		notified <- string(text)
 	}
 	w, err := New(files, changed, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -200,12 +200,12 @@ func TestLateChangeIsTold(t *testing.T) {
 	}()
 	for _, want := range []string{"old", "late"} {
 		select {
-		case got := <-told:
+		case got := <-notified:
 			if got != want {
-				t.Errorf("told of %q, want %q", got, want)
+				t.Errorf("notified of %q, want %q", got, want)
 			}
 		case <-time.After(patience):
-			t.Fatalf("never told of %q", want)
+			t.Fatalf("never notified of %q", want)
 		}
 	}
 }

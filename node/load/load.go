@@ -18,7 +18,7 @@ import (
 )
 
 // rateSpan is the time over which requests per second are averaged for drills. A
-// gateway that has sent no report for so long starts anew.
+// gateway that has sent no report for so long starts a new average.
 const rateSpan = 10 * time.Second
 
 // Load is how much the gateways of all locations have to do, as this node knows

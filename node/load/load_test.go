@@ -111,9 +111,9 @@ func TestSamples(t *testing.T) {
 	f.wantSince(t, autoscale.Capacity, 5)
 }
 
-// TestSilentGateway: a gateway that sends nothing is missing; what it counted
+// TestGatewayWithoutReports: a gateway that sends nothing is missing; what it counted
 // meanwhile is not taken for the work of one moment.
-func TestSilentGateway(t *testing.T) {
+func TestGatewayWithoutReports(t *testing.T) {
 	t.Parallel()
 	f := newFleet(autoscale.Capacity, autoscale.Requests, autoscale.RequestsPerSecond)
 	f.run(41, func(i int) {

@@ -50,8 +50,8 @@ func (t *traffic) collect(now time.Time, registered []members.Registration, repo
 	t.turn(now)
 	known := map[cluster.NodeID]members.Report{}
 	for _, r := range registered {
-		next, heard := reports[r.ID]
-		if !heard {
+		next, reported := reports[r.ID]
+		if !reported {
 			continue
 		}
 		known[r.ID] = next
@@ -63,7 +63,7 @@ func (t *traffic) collect(now time.Time, registered []members.Registration, repo
 }
 
 // turn begins the step of a time. Where the clock was set back, or stood still
-// for an hour, everything begins anew.
+// for an hour, all steps are cleared.
 func (t *traffic) turn(now time.Time) {
 	open := now.UTC().Truncate(trafficStep)
 	passed := open.Sub(t.open) / trafficStep
@@ -115,7 +115,7 @@ func (t *traffic) add(place routing.LocationName, last, next members.Report) {
 }
 
 // grown returns by how much a counter has grown. One that is less than before
-// began anew.
+// restarted.
 func grown(last, next uint64) uint64 {
 	if next < last {
 		return next

@@ -13,8 +13,8 @@ import (
 	"meridian/node/replica"
 )
 
-// TestTraffic: counters become numbers for each step, also when a node starts
-// anew; an hour is kept.
+// TestTraffic: counters become numbers for each step, also when a node starts a new
+// average; an hour is kept.
 func TestTraffic(t *testing.T) {
 	tr := newTraffic()
 	begin := time.Unix(1_000_000_000, 0)

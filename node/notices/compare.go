@@ -12,7 +12,7 @@ import (
 	"meridian/outgoing"
 )
 
-// Notice is one thing that people are told. Receivers of type Webhook get it as it is.
+// Notice is one item of a notification. Receivers of type Webhook get it as it is.
 type Notice struct {
 	Event    string `json:"event"`              // what it is about: one of configs.Notification.Events
 	Kind     string `json:"kind"`               // code of a problem in status, else what happened
@@ -37,13 +37,13 @@ type Message struct {
 	To      []string  `json:"to,omitempty"`   // names of the receivers that do not have it yet
 }
 
-// memory is what people were told, and what they still have to be.
-type memory struct {
-	Since   time.Time            `json:"since"`  // what happened before is not told
-	Orders  map[string]time.Time `json:"orders"` // those that were told in the last while, with their times
-	Drills  map[string]string    `json:"drills"` // state that was told last
+// record is the replicated state: what was notified, and the send queue.
+type record struct {
+	Since   time.Time            `json:"since"`  // what happened before is not notified
+	Orders  map[string]time.Time `json:"orders"` // those that were notified in the last while, with their times
+	Drills  map[string]string    `json:"drills"` // state that was notified last
 	Plan    uint32               `json:"plan"`   // serial number
-	Open    map[string]Notice    `json:"open"`   // problems that were told and are not over, by code and subject
+	Open    map[string]Notice    `json:"open"`   // problems that were notified and are not over, by code and subject
 	Queue   []Message            `json:"queue"`  // oldest first
 	Failing map[string]failure   `json:"failing"`
 }
@@ -56,7 +56,7 @@ type failure struct {
 }
 
 const (
-	// maxOpen is how many problems are told and followed at a time, and maxNotices how
+	// maxOpen is how many problems are notified and followed at a time, and maxNotices how
 	// many notices a message has.
 	maxOpen, maxNotices = 100, 100
 	// maxText is the most bytes of a text.
@@ -65,8 +65,8 @@ const (
 	orderTime = 10 * time.Minute
 )
 
-// scene is what compare has to know of the present.
-type scene struct {
+// snapshot is what compare has to know of the present.
+type snapshot struct {
 	now      time.Time
 	plan     plan
 	orders   []order
@@ -76,7 +76,7 @@ type scene struct {
 }
 
 // name returns the name of a location for people.
-func (s *scene) name(location string) string { return cmp.Or(s.names[location], location) }
+func (s *snapshot) name(location string) string { return cmp.Or(s.names[location], location) }
 
 type plan struct {
 	serial uint32
@@ -89,29 +89,29 @@ type order struct {
 	at                          time.Time
 }
 
-// problem is one of status.
+// problem is a problem that status reports.
 type problem struct {
 	api.Problem
 	location string // that it concerns; empty: no single one
 	brief    bool   // it may be gone in a moment
 }
 
-// start remembers the present without telling it, but for problems.
-func (m *memory) start(s *scene) {
-	*m = memory{Since: s.now, Plan: s.plan.serial, Orders: map[string]time.Time{}, Drills: map[string]string{}, Open: map[string]Notice{}, Failing: map[string]failure{}}
+// start records the present state, of which only the problems will be notified.
+func (m *record) start(s *snapshot) {
+	*m = record{Since: s.now, Plan: s.plan.serial, Orders: map[string]time.Time{}, Drills: map[string]string{}, Open: map[string]Notice{}, Failing: map[string]failure{}}
 	for i := range s.drills {
 		m.Drills[s.drills[i].ID] = stateOf(&s.drills[i])
 	}
 }
 
-// compare returns what has changed since people were told last, and remembers that they
-// are told now, in a message with an id.
-func (m *memory) compare(s *scene, id string) (out []Notice) {
+// compare returns what has changed since the last notification, and records it as
+// notified by a message with an id.
+func (m *record) compare(s *snapshot, id string) (out []Notice) {
 	ended := m.over(s) // first, which makes room
 	out = append(out, m.begun(s, id)...)
 	out = append(out, ended...)
 	out = append(out, m.ordered(s)...)
-	out = append(out, m.drilled(s)...)
+	out = append(out, m.drillChanges(s)...)
 	if s.plan.serial > m.Plan {
 		m.Plan = s.plan.serial
 		out = append(out, Notice{Event: configs.AboutPlans, Kind: "plan_changed", Severity: "info", Subject: "plan", Text: s.plan.text, Next: "meridian plan diff"})
@@ -126,11 +126,11 @@ func (m *memory) compare(s *scene, id string) (out []Notice) {
 func keyOf(p *api.Problem) string { return p.Code + " " + p.Subject }
 
 // begun returns the problems that are new. One that follows from another, is no alarm, or
-// may be gone in a moment, is not told. Unreachable nodes are: not every receiver is told
-// of verdicts, from which the loss of a location is known.
-func (m *memory) begun(s *scene, incident string) (out []Notice) {
-	lost := map[string]bool{}  // locations of which no gateway is up: that says all
-	cause := map[string]bool{} // subjects of problems that people know, or learn now
+// may be gone in a moment, is not notified. Unreachable nodes are: not every receiver
+// subscribes to verdicts, from which the loss of a location is known.
+func (m *record) begun(s *snapshot, incident string) (out []Notice) {
+	lost := map[string]bool{}  // locations of which no gateway is up: their targets are not listed
+	cause := map[string]bool{} // subjects of problems that were notified, or are now
 	for i := range s.problems {
 		p := &s.problems[i]
 		lost[p.location] = lost[p.location] || p.Code == "location_lost"
@@ -153,8 +153,8 @@ func (m *memory) begun(s *scene, incident string) (out []Notice) {
 	return out
 }
 
-// over returns the problems that are no more.
-func (m *memory) over(s *scene) (out []Notice) {
+// over returns the problems that are resolved.
+func (m *record) over(s *snapshot) (out []Notice) {
 	present := map[string]bool{}
 	for i := range s.problems {
 		present[keyOf(&s.problems[i].Problem)] = true
@@ -172,7 +172,7 @@ func (m *memory) over(s *scene) (out []Notice) {
 }
 
 // ordered returns the orders that are new.
-func (m *memory) ordered(s *scene) (out []Notice) {
+func (m *record) ordered(s *snapshot) (out []Notice) {
 	first := s.now.Add(-orderTime)
 	for id, at := range m.Orders {
 		if at.Before(first) {
@@ -180,7 +180,7 @@ func (m *memory) ordered(s *scene) (out []Notice) {
 		}
 	}
 	for _, o := range s.orders {
-		if _, told := m.Orders[o.id]; told || o.at.Before(first) || o.at.Before(m.Since) {
+		if _, notified := m.Orders[o.id]; notified || o.at.Before(first) || o.at.Before(m.Since) {
 			continue
 		}
 		m.Orders[o.id] = o.at
@@ -189,9 +189,9 @@ func (m *memory) ordered(s *scene) (out []Notice) {
 	return out
 }
 
-// drilled returns what became of drills: begun, ended, and whether they showed what was
+// drillChanges returns what became of drills: begun, ended, and whether they showed what was
 // expected.
-func (m *memory) drilled(s *scene) (out []Notice) {
+func (m *record) drillChanges(s *snapshot) (out []Notice) {
 	present := map[string]bool{}
 	for i := range slices.Backward(s.drills) {
 		d := &s.drills[i]
@@ -227,9 +227,9 @@ func aboutOf(code string) string {
 	return configs.AboutProblems
 }
 
-// wants reports whether a receiver is told of something.
+// wants reports whether a receiver subscribes to something.
 func wants(to *configs.Notification, n *Notice) bool {
-	if n.Subject == subjectOf(to.Name) { // it would learn that it learns nothing
+	if n.Subject == subjectOf(to.Name) { // a receiver is not notified of its own failure
 		return false
 	}
 	here := to.Locations == nil || n.Location == "" || slices.ContainsFunc(to.Locations, func(l locationName) bool { return string(l) == n.Location })
@@ -239,7 +239,7 @@ func wants(to *configs.Notification, n *Notice) bool {
 // subjectOf returns the subject of problems with a receiver.
 func subjectOf(name string) string { return "notification/" + name }
 
-// part returns the notices of a message that a receiver is told.
+// part returns the notices of a message that a receiver subscribes to.
 func (m *Message) part(to *configs.Notification) (out []Notice) {
 	for i := range m.Notices {
 		if wants(to, &m.Notices[i]) {
@@ -250,7 +250,7 @@ func (m *Message) part(to *configs.Notification) (out []Notice) {
 }
 
 // enqueue adds a message for those receivers that want something of it.
-func (m *memory) enqueue(id string, at time.Time, found []Notice, all []configs.Notification) {
+func (m *record) enqueue(id string, at time.Time, found []Notice, all []configs.Notification) {
 	out := Message{ID: id, At: at, Notices: found}
 	if extra := len(found) - maxNotices; extra > 0 {
 		out.Notices, out.More = found[:maxNotices], extra
@@ -266,7 +266,7 @@ func (m *memory) enqueue(id string, at time.Time, found []Notice, all []configs.
 }
 
 // done removes a receiver from a message, and the message once everybody has it.
-func (m *memory) done(name, id string) {
+func (m *record) done(name, id string) {
 	for i := range m.Queue {
 		if m.Queue[i].ID == id {
 			m.Queue[i].To = slices.DeleteFunc(m.Queue[i].To, func(to string) bool { return to == name })
@@ -276,7 +276,7 @@ func (m *memory) done(name, id string) {
 }
 
 // next returns the oldest message that a receiver does not have; nil: there is none.
-func (m *memory) next(name string) *Message {
+func (m *record) next(name string) *Message {
 	for i := range m.Queue {
 		if slices.Contains(m.Queue[i].To, name) {
 			return &m.Queue[i]

@@ -10,7 +10,7 @@ import (
 	"meridian/node/replica"
 )
 
-// bodies returns the requests that tell a receiver its part of a message: none where
+// bodies returns the requests that send a receiver its part of a message: none where
 // there is nothing to say. open are the problems that are not over.
 func bodies(service string, to *configs.Notification, m *Message, open map[string]Notice) ([][]byte, error) {
 	part := m.part(to)
@@ -47,7 +47,7 @@ type slackMessage struct {
 	Media  bool   `json:"unfurl_media"`
 }
 
-// slackOf makes a message without markup: *, _ and ` are what they are. Slack reads &, <
+// slackOf makes a message without markup: *, _ and ` are literal. Slack reads &, <
 // and > all the same, and with them mentions such as <!channel>.
 func slackOf(service string, part []Notice, more int) slackMessage {
 	text := mark(part) + " " + service + ": " + strings.Join(linesOf(part, more), "\n")

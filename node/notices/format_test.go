@@ -30,15 +30,15 @@ func everything(kind string) *configs.Notification {
 	}
 }
 
-// texts are what a receiver of all is told.
+// texts are what a receiver of all events gets.
 func texts(found []Notice) string { return strings.Join(linesOf(found, 0), "\n") }
 
-// TestCompare: each change is told once, many at once are one line, and what is no alarm is
-// not told.
+// TestCompare: each change is notified once, many at once are one line, and what is no
+// alarm is not notified.
 func TestCompare(t *testing.T) {
 	now := time.Date(2026, 5, 4, 2, 0, 0, 0, time.UTC)
-	var m memory
-	s := &scene{now: now, plan: plan{serial: 4}, orders: []order{{id: "old", at: now.Add(-time.Minute), text: "an old order"}}, drills: []api.Drill{{ID: "d0", State: "ended", At: now}}}
+	var m record
+	s := &snapshot{now: now, plan: plan{serial: 4}, orders: []order{{id: "old", at: now.Add(-time.Minute), text: "an old order"}}, drills: []api.Drill{{ID: "d0", State: "ended", At: now}}}
 	m.start(s)
 	s.names = map[string]string{"westus2": "West US 2"}
 	order := order{id: "1", at: now, subject: "location/westus2", location: "westus2", text: "West US 2 is disabled,\nby\x1b alice"}
@@ -75,7 +75,7 @@ func TestCompare(t *testing.T) {
 			s.problems = append(s.problems, lost, gateway, away, endpoint)
 		}, "no gateway is up → meridian location list\nnode b cannot be reached → meridian status"},
 		{"it is back", func() { s.problems = s.problems[:1] }, "West US 2 is up again\nover: node b cannot be reached"},
-		{"it follows from what nobody was told", func() {
+		{"it follows from what was not notified", func() {
 			brief := node
 			brief.brief = true
 			s.problems = append(s.problems, follows, brief)
@@ -98,7 +98,7 @@ func TestCompare(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		m = memory{}
+		m = record{}
 		if err := json.Unmarshal(stored, &m); err != nil {
 			t.Fatal(err)
 		}
@@ -113,8 +113,8 @@ func TestCompare(t *testing.T) {
 
 // TestStorm: what is remembered of any number of problems is bounded, and none is lost.
 func TestStorm(t *testing.T) {
-	var m memory
-	s := &scene{now: time.Now()}
+	var m record
+	s := &snapshot{now: time.Now()}
 	m.start(s)
 	for i := range 1000 {
 		s.problems = append(s.problems, down(fmt.Sprint(i)))
@@ -164,8 +164,8 @@ func TestBodies(t *testing.T) {
 // TestAlerts: problems that began together are one alert of PagerDuty, resolved with the
 // last of them.
 func TestAlerts(t *testing.T) {
-	var m memory
-	s := &scene{now: time.Now()}
+	var m record
+	s := &snapshot{now: time.Now()}
 	m.start(s)
 	to := everything(configs.PagerDuty)
 	var got []string
@@ -223,8 +223,8 @@ func TestPage(t *testing.T) {
 	_, rest, _ := strings.Cut(string(page), "```json\n")
 	example, _, _ := strings.Cut(rest, "\n```")
 	const id = "KZBFPRSS3BLVEDGQ3UQN5GYZ6I"
-	var m memory
-	s := &scene{now: time.Date(2026, 5, 4, 2, 0, 0, 0, time.UTC)}
+	var m record
+	s := &snapshot{now: time.Date(2026, 5, 4, 2, 0, 0, 0, time.UTC)}
 	m.start(s)
 	s.problems = []problem{down("a")}
 	got, err := bodies("contoso", everything(configs.Webhook), &Message{ID: id, At: s.now, Notices: m.compare(s, id)}, m.Open)

@@ -30,7 +30,7 @@ type locationName = routing.LocationName
 // Pace says how fast a node acts.
 type Pace struct {
 	Settle time.Duration // after its start, until it knows what is wrong
-	Gather time.Duration // from the first change until people are told of all
+	Gather time.Duration // from the first change until the message with all changes is queued
 	Last   time.Duration // how long a warning lasts until it counts, unless it is about verdicts
 }
 
@@ -40,16 +40,16 @@ func UsualPace() Pace {
 }
 
 const (
-	// lookEvery is how often the acting node looks for changes.
-	lookEvery = time.Second
-	// restFor is how many times as long as a look takes nothing is looked at after it.
-	restFor = 20
+	// pollEvery is how often the acting node looks for changes.
+	pollEvery = time.Second
+	// pauseFactor is the pause after a poll, in multiples of the time that it took.
+	pauseFactor = 20
 	// keepTime is how long a message is repeated that a receiver does not take.
 	keepTime = time.Hour
 	// maxQueue is how many messages wait at most, and maxQueued how many bytes.
 	maxQueue, maxQueued = 50, 150 << 10
-	// answerTime is how long a receiver may take to answer.
-	answerTime = 10 * time.Second
+	// requestTimeout is how long a receiver may take to answer.
+	requestTimeout = 10 * time.Second
 	// shownFor is how long status has the failure of a receiver after its last attempt.
 	shownFor = 24 * time.Hour
 )
@@ -63,7 +63,7 @@ type Sources struct {
 	}
 }
 
-// Notices tells people what happens when it is this node's turn. It implements
+// Notices sends notifications when it is this node's turn. It implements
 // admin.NotificationSource.
 type Notices struct {
 	*base.Base
@@ -74,10 +74,10 @@ type Notices struct {
 	via     http.RoundTripper
 	sent    *prometheus.CounterVec
 
-	changed time.Time            // when the present first differed from what people know; zero: it does not. Owned by Step
-	rest    time.Time            // until then nothing is looked at. Owned by Step
-	seen    map[string]time.Time // since when this node, while it acts, sees each problem. Owned by Step
-	own     atomic.Pointer[[]replica.OwnProblem]
+	changed     time.Time            // when the present first differed from the record; zero: it does not. Owned by Step
+	pausedUntil time.Time            // no poll before then. Owned by Step
+	seen        map[string]time.Time // since when this node, while it acts, sees each problem. Owned by Step
+	own         atomic.Pointer[[]replica.OwnProblem]
 
 	mu   sync.Mutex // held while the record is changed
 	jobs sync.Mutex // held to read or write the next field
@@ -111,7 +111,7 @@ func New(m *members.Members, c *current.Publisher, from Sources, pace Pace) (*No
 }
 
 // Start looks for changes until the node stops.
-func (n *Notices) Start() { n.Every("notices", lookEvery, n.Step) }
+func (n *Notices) Start() { n.Every("notices", pollEvery, n.Step) }
 
 // acts reports whether this node acts for the service.
 func (n *Notices) acts(now time.Time) bool {
@@ -125,35 +125,35 @@ func (n *Notices) acts(now time.Time) bool {
 // Step looks for changes and sends what is due, when it is this node's turn.
 func (n *Notices) Step() {
 	now, l := time.Now(), n.current.Load()
-	if l == nil || now.Before(n.rest) {
+	if l == nil || now.Before(n.pausedUntil) {
 		return
 	}
 	to, acts := l.Service.Notifications, n.acts(now)
 	if !acts {
 		n.changed, n.seen = time.Time{}, nil
-		n.only(nil)
+		n.cancelExcept(nil)
 	} else {
-		n.only(to)
+		n.cancelExcept(to)
 	}
-	m := n.memory()
+	m := n.record()
 	switch {
 	case len(to) > 0:
-		if err := n.look(l, m, now, acts); err != nil {
-			n.Log.Warn("changes not read for notifications", "error", err)
+		if err := n.poll(l, m, now, acts); err != nil {
+			n.Log.Warn("notification sources not read", "error", err)
 		}
-		n.rest = time.Now().Add(restFor * time.Since(now))
+		n.pausedUntil = time.Now().Add(pauseFactor * time.Since(now))
 		if acts {
 			n.deliver(l.Service.Name, to)
 		}
-	case acts && !m.Since.IsZero(): // nobody is told any more, so that nothing is remembered
-		n.change(func(m *memory) { *m = memory{} })
+	case acts && !m.Since.IsZero(): // no receivers are left: the record is cleared
+		n.change(func(m *record) { *m = record{} })
 	}
 }
 
-// look reads what is wrong. If this node acts, it puts a message into the queue when
+// poll reads what is wrong. If this node acts, it puts a message into the queue when
 // something has changed for a while.
-func (n *Notices) look(l *current.Live, m *memory, now time.Time, acts bool) error {
-	ctx, cancel := context.WithTimeout(n.Running(), patience)
+func (n *Notices) poll(l *current.Live, m *record, now time.Time, acts bool) error {
+	ctx, cancel := context.WithTimeout(n.Running(), statusTimeout)
 	defer cancel()
 	status, err := n.sources.Status(ctx)
 	if err != nil {
@@ -168,12 +168,12 @@ func (n *Notices) look(l *current.Live, m *memory, now time.Time, acts bool) err
 	if !acts {
 		return nil
 	}
-	s, err := n.scene(ctx, l, now, shared)
+	s, err := n.snapshot(ctx, l, now, shared)
 	if err != nil {
 		return err
 	}
 	if m.Since.IsZero() {
-		n.change(func(m *memory) { m.start(s) })
+		n.change(func(m *record) { m.start(s) })
 		return nil
 	}
 	id := rand.Text()
@@ -184,7 +184,7 @@ func (n *Notices) look(l *current.Live, m *memory, now time.Time, acts bool) err
 		n.changed = now
 	case now.Sub(n.changed) >= n.pace.Gather:
 		n.changed = time.Time{}
-		n.change(func(m *memory) {
+		n.change(func(m *record) {
 			m.enqueue(id, now, m.compare(s, id), l.Service.Notifications)
 			for len(m.Queue) > maxQueue || len(m.Queue) > 1 && sizeOf(m.Queue) > maxQueued {
 				n.dropped(&m.Queue[0])
@@ -206,23 +206,23 @@ func (n *Notices) dropped(m *Message) {
 	n.Journal.Event("notification_failed", "notification/"+m.To[0], "%d receivers were not notified of %s: too many other messages wait", len(m.To), m.Notices[0].Text)
 }
 
-// memory returns what people were told; its zero value if there is no record.
-func (n *Notices) memory() *memory {
-	out := &memory{}
+// record returns the replicated record; its zero value if there is none.
+func (n *Notices) record() *record {
+	out := &record{}
 	for _, e := range n.members.Replicas.Notices.Of(replica.NoticeKey) {
 		if err := json.Unmarshal(e.Value.Data, out); err != nil {
-			n.Log.Warn("record of notifications not usable, beginning anew", "error", err)
-			return &memory{}
+			n.Log.Warn("notification record damaged, starting empty", "error", err)
+			return &record{}
 		}
 	}
 	return out
 }
 
-// change writes a new version of what people were told, for all nodes.
-func (n *Notices) change(edit func(*memory)) {
+// change writes a new version of the record, for all nodes.
+func (n *Notices) change(edit func(*record)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	m, r := n.memory(), n.members.Replicas
+	m, r := n.record(), n.members.Replicas
 	edit(m)
 	version := uint64(1)
 	for _, e := range r.Notices.Of(replica.NoticeKey) {
@@ -234,16 +234,16 @@ func (n *Notices) change(edit func(*memory)) {
 		message, _, err = r.Notices.Write(r.Self, replica.NoticeKey, cluster.Version{Major: version}, body)
 	}
 	if err != nil {
-		n.Log.Error("record of notifications not written", "error", err)
+		n.Log.Error("notification record not written", "error", err)
 		return
 	}
 	n.members.Broadcast(replica.KindNotice, message)
 	n.members.StoreLater(replica.KindNotice)
 }
 
-// only ends the deliveries to all receivers but these: the others have changed, are gone
-// from the plan, or are another node's.
-func (n *Notices) only(to []configs.Notification) {
+// cancelExcept ends the deliveries to all receivers but these: the others have
+// changed, are gone from the plan, or are another node's.
+func (n *Notices) cancelExcept(to []configs.Notification) {
 	n.jobs.Lock()
 	defer n.jobs.Unlock()
 	for _, j := range n.busy {
@@ -256,11 +256,11 @@ func (n *Notices) only(to []configs.Notification) {
 // deliver begins to send each receiver the oldest message that it does not have. It gets
 // the next one after that, so that what ends never comes before what has begun.
 func (n *Notices) deliver(service string, all []configs.Notification) {
-	m := n.memory()
+	m := n.record()
 	for i := range m.Queue {
 		for _, name := range m.Queue[i].To {
 			if !slices.ContainsFunc(all, func(c configs.Notification) bool { return c.Name == name }) {
-				n.change(func(m *memory) { m.done(name, m.Queue[i].ID) }) // it is gone from the plan
+				n.change(func(m *record) { m.done(name, m.Queue[i].ID) }) // it is gone from the plan
 				return
 			}
 		}
@@ -299,12 +299,12 @@ func (n *Notices) send(ctx context.Context, service string, to *configs.Notifica
 		}, func(err error) { n.failed(to.Name, err, "it is tried again") })
 	}
 	switch {
-	case err != nil && ctx.Err() != nil: // somebody else goes on
+	case err != nil && ctx.Err() != nil: // cancelled: the message stays in the queue
 	case err != nil:
 		n.failed(to.Name, err, "it is not tried again")
-		n.change(func(m2 *memory) { m2.done(to.Name, m.ID) })
+		n.change(func(m2 *record) { m2.done(to.Name, m.ID) })
 	default:
-		n.change(func(m2 *memory) {
+		n.change(func(m2 *record) {
 			m2.done(to.Name, m.ID)
 			delete(m2.Failing, to.Name)
 		})
@@ -316,7 +316,7 @@ func (n *Notices) send(ctx context.Context, service string, to *configs.Notifica
 func (n *Notices) failed(name string, err error, next string) {
 	n.Log.Warn("notification failed", "receiver", name, "next", next, "error", err)
 	known := false
-	n.change(func(m *memory) {
+	n.change(func(m *record) {
 		f, was := m.Failing[name]
 		known = was
 		if !was {
@@ -335,7 +335,7 @@ func (n *Notices) failed(name string, err error, next string) {
 
 // post sends a request to a receiver once.
 func (n *Notices) post(ctx context.Context, to *configs.Notification, id string, body []byte) (answer string, err error) {
-	m := outgoing.Message{ID: id, URL: to.URL, Body: body, Timeout: answerTime}
+	m := outgoing.Message{ID: id, URL: to.URL, Body: body, Timeout: requestTimeout}
 	if to.Type == configs.Webhook && to.Key != "" {
 		if m.Keys, err = keysOf(to.Key); err != nil {
 			return "", err
@@ -355,7 +355,7 @@ func (n *Notices) Problems(l *current.Live, now time.Time) (out []api.Problem) {
 	if len(l.Service.Notifications) == 0 {
 		return nil
 	}
-	failing := n.memory().Failing
+	failing := n.record().Failing
 	for i := range l.Service.Notifications {
 		name := l.Service.Notifications[i].Name
 		if f, known := failing[name]; known && now.Sub(f.Last) < shownFor {

@@ -25,9 +25,9 @@ func isOwn(p *api.Problem, ordered []string) bool {
 	return slices.Contains(ownCodes(), p.Code) || certificate && !slices.Contains(ordered, host)
 }
 
-// divide parts the problems that a node has alone from those that every node has in its
-// status. The former go into its report, so that whoever acts tells of them. ordered are
-// the hosts whose certificates the service orders.
+// divide separates the problems that a node has alone from those that every node has in its
+// status. The former go into its report, so that the acting node notifies receivers of
+// them. ordered are the hosts whose certificates the service orders.
 func divide(all []api.Problem, ordered []string) (own []replica.OwnProblem, shared []api.Problem) {
 	for _, p := range all {
 		switch {

@@ -28,8 +28,8 @@ func TestDivide(t *testing.T) {
 	}
 }
 
-// TestSaid: orders in words.
-func TestSaid(t *testing.T) {
+// TestSettingText: orders in words.
+func TestSettingText(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		p    intent.Property
@@ -47,7 +47,7 @@ func TestSaid(t *testing.T) {
 		{"backend/b", intent.Breaker, "open", "the breaker of backend b is held open"},
 		{"node/eu-1", intent.Forgotten, "true", "node eu-1 is gone for good"},
 	} {
-		if got := said(c.name, c.p, c.text); got != c.want {
+		if got := settingText(c.name, c.p, c.text); got != c.want {
 			t.Errorf("%s %s %q: got %q, want %q", c.name, c.p, c.text, got, c.want)
 		}
 	}

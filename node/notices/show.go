@@ -16,7 +16,7 @@ func (n *Notices) Notifications(context.Context) ([]api.Notification, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := n.memory()
+	m := n.record()
 	var out []api.Notification
 	for i := range l.Service.Notifications {
 		c := &l.Service.Notifications[i]
@@ -68,8 +68,8 @@ func (n *Notices) TestNotification(ctx context.Context, name string) (api.Notifi
 		}
 	}
 	out.Accepted = true
-	if _, failing := n.memory().Failing[name]; failing {
-		n.change(func(m *memory) { delete(m.Failing, name) })
+	if _, failing := n.record().Failing[name]; failing {
+		n.change(func(m *record) { delete(m.Failing, name) })
 	}
 	return out, nil
 }

@@ -15,7 +15,7 @@ import (
 	"meridian/routing"
 )
 
-// TestInTouch: a location is in touch while it hears of most of the locations;
+// TestInTouch: a location is in touch while it reaches most of the locations;
 // several nodes of one location are one.
 func TestInTouch(t *testing.T) {
 	at := func(id cluster.NodeID, location routing.LocationName) members.Registration {
@@ -45,9 +45,9 @@ func TestInTouch(t *testing.T) {
 	}
 }
 
-// TestSilenced: what a node said that votes no more is forgotten, once, and
+// TestFormerVoters: the report of a node that votes no more is forgotten, once, and
 // counts as news when it votes again.
-func TestSilenced(t *testing.T) {
+func TestFormerVoters(t *testing.T) {
 	ob := &Observer{newest: map[string]cluster.Version{}}
 	p, err := current.NewPublisher(slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	if err != nil {
@@ -67,7 +67,7 @@ func TestSilenced(t *testing.T) {
 	p.ObserveOthers(nil, gone)
 	for i, want := range []bool{false, true} {
 		if news, err := p.Quorum.Receive(time.Now(), rows[i].Row); news != want || err != nil {
-			t.Errorf("row of %s heard again: got news %v, %v, want %v", rows[i].Row.Observer, news, err, want)
+			t.Errorf("row of %s received again: got news %v, %v, want %v", rows[i].Row.Observer, news, err, want)
 		}
 	}
 	if again := ob.withdrawn(map[cluster.NodeID]routing.LocationName{"a": "us"}); len(again) > 0 {

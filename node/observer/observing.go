@@ -42,14 +42,14 @@ func (ob *Observer) Tick(now time.Time) (moved bool) {
 	}
 	alone := ob.Alone(now)
 	ob.current.Do(func(p *current.Publisher) { p.SetAlone(alone) })
-	ob.judgeSilence(now)
+	ob.forgetUnreachable(now)
 	return ob.followMembers()
 }
 
-// judgeSilence has this node forget unreachable nodes that may be forgotten, for a
+// forgetUnreachable has this node forget unreachable nodes that may be forgotten, for a
 // moment: only while it has had contact to most locations for a time. Otherwise it may
 // be the one that is cut off, or that was suspended.
-func (ob *Observer) judgeSilence(now time.Time) {
+func (ob *Observer) forgetUnreachable(now time.Time) {
 	if !ob.InTouch() {
 		ob.apart = now
 	}
@@ -169,14 +169,14 @@ func (ob *Observer) InTouch() bool {
 // inTouch reports whether a location has recent reports from most of the
 // locations where nodes are registered, counting itself.
 func inTouch(here routing.LocationName, nodes []members.Registration, ages map[cluster.NodeID]time.Duration) bool {
-	all, heard := map[routing.LocationName]bool{here: true}, map[routing.LocationName]bool{here: true}
+	all, reachable := map[routing.LocationName]bool{here: true}, map[routing.LocationName]bool{here: true}
 	for _, p := range nodes {
 		all[p.Place] = true
 		if age, known := ages[p.ID]; known && age < members.ContactTime {
-			heard[p.Place] = true
+			reachable[p.Place] = true
 		}
 	}
-	return 2*len(heard) > len(all)
+	return 2*len(reachable) > len(all)
 }
 
 // followMembers logs which nodes gossip has lost and found, and reports whether

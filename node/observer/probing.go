@@ -59,7 +59,7 @@ func (ob *Observer) Open(na *names.Names) (err error) {
 	references := referencesOf(c)
 	ob.Prober, err = healthprobe.New(healthprobe.Options{
 		Node: c.Name, Location: c.Location, Resolver: addrResolver{na.Resolver}, References: references,
-		Notify: ob.heard, Logger: ob.Component("prober"), Registerer: ob.Registry,
+		Notify: ob.onReport, Logger: ob.Component("prober"), Registerer: ob.Registry,
 	})
 	if err != nil {
 		return fmt.Errorf("configuring the prober: %w", err)
@@ -78,8 +78,8 @@ func referencesOf(c *configs.Node) []string {
 	return out
 }
 
-// heard handles a report of the prober.
-func (ob *Observer) heard(r healthprobe.Report) {
+// onReport handles a report of the prober.
+func (ob *Observer) onReport(r healthprobe.Report) {
 	ob.Journal.Observe(r.Changes)
 	ob.current.Do(func(p *current.Publisher) { p.Observe(time.Now(), r.Row) })
 }
@@ -112,7 +112,7 @@ func (ob *Observer) loadHealth() {
 	if ob.Prober == nil {
 		return
 	}
-	ob.Restore(healthBlob, "probes find out anew", func(g store.Generation) error { return ob.Prober.Import(g.Data, time.Since(g.SavedAt)) })
+	ob.Restore(healthBlob, "targets have no verdict until they are probed", func(g store.Generation) error { return ob.Prober.Import(g.Data, time.Since(g.SavedAt)) })
 }
 
 func (ob *Observer) saveHealth() error { return ob.Disk.Save(healthBlob, ob.Prober.Export()) }

@@ -16,7 +16,7 @@ func (o *Orders) Settings(l *current.Live, object intent.Object, properties ...i
 		t := intent.Target{Object: object, Property: p}
 		plan, _ := l.PlanText(t)
 		s := api.Setting{Property: string(p), Effective: plan, Plan: plan}
-		if e, said := l.Outcome.Effective[t]; said {
+		if e, ordered := l.Outcome.Effective[t]; ordered {
 			s.Effective = journal.EffectiveText(&e)
 			s.Intent = o.Shown(journal.Counting(&e), l)
 			for i := len(e.Layers) - 1; i >= 0; i-- {

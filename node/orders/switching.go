@@ -142,7 +142,7 @@ func draft(g *current.Generation, in intent.Input, commands []intent.Command) (d
 		if err := c.Validate(); err != nil {
 			return nil, nil, api.Errorf(api.Invalid, "%v", err)
 		}
-		if _, known := in.Plan[intent.Target{Object: c.Object, Property: c.Property}]; !known && !(c.Reset && said(in, c.Object)) {
+		if _, known := in.Plan[intent.Target{Object: c.Object, Property: c.Property}]; !known && !(c.Reset && hasOrder(in, c.Object)) {
 			if c.Object == intent.LocationObject(c.Object.Name()) {
 				return nil, nil, g.NoLocation(c.Object.Name())
 			}
@@ -157,8 +157,8 @@ func draft(g *current.Generation, in intent.Input, commands []intent.Command) (d
 	return drafts, notes, nil
 }
 
-// said reports whether there is an operator's order for an object.
-func said(in intent.Input, o intent.Object) bool {
+// hasOrder reports whether there is an operator's order for an object.
+func hasOrder(in intent.Input, o intent.Object) bool {
 	return slices.ContainsFunc(in.Values, func(h intent.Held) bool { return h.Object == o })
 }
 

@@ -254,7 +254,7 @@ func (pl *Plans) TakeUp(ctx context.Context) error {
 	if !known || pl.serves(h.Version()) {
 		return nil
 	}
-	if err := pl.hopeless(h); err != nil {
+	if err := pl.recentFailure(h); err != nil {
 		return err
 	}
 	if err := pl.take(ctx); err != nil {
@@ -289,9 +289,9 @@ func (pl *Plans) dangers(before *current.Live, g *current.Generation, bypass []s
 // again: secrets or files that it needs may have arrived.
 const retryCompile = 15 * time.Second
 
-// hopeless returns why a plan failed to compile here a moment ago; nil: it was
+// recentFailure returns why a plan failed to compile here a moment ago; nil: it was
 // not tried.
-func (pl *Plans) hopeless(h replica.Head) error {
+func (pl *Plans) recentFailure(h replica.Head) error {
 	r := pl.Refused.Load()
 	if r == nil || !r.wrong || r.version != h.Version() || time.Since(r.at) > retryCompile {
 		return nil

@@ -6,7 +6,7 @@ import (
 	"meridian/admin/api"
 )
 
-// TestPlacedRefusals: what another node finds in a plan is told where its author
+// TestPlacedRefusals: what another node finds in a plan is reported where its author
 // wrote it; what is about no value has no place.
 func TestPlacedRefusals(t *testing.T) {
 	b, err := bundleOf(api.Bundle{Name: "mine.yaml", Document: "name: shop\nzone: gtm.example.com\nprofiles:\n  - name: shop\n    ttl: 5\n"})

@@ -120,7 +120,7 @@ func (pl *Plans) Open() error {
 	if good == nil {
 		return errors.Join(err, keptErr, goodErr)
 	}
-	pl.Log.Error("service document not usable, serving last good plan", "file", pl.path, "serial", good.Serial, "error", err)
+	pl.Log.Error("service document rejected, using saved plan", "file", pl.path, "serial", good.Serial, "error", err)
 	pl.first = First{good, pl.Keep(good), Reason(err)}
 	pl.Journal.Event("plan_rejected", "plan", "%s cannot be used, plan %d from disk is served: %s", pl.path, good.Serial, pl.first.Rejected)
 	return nil
@@ -145,7 +145,7 @@ func (pl *Plans) nothing(good *current.Generation) error {
 			"for its first start give it the service document with nodeKeys (service: FILE), or start it once with trust: any")
 	}
 	if good == nil {
-		pl.Log.Warn("no plan yet, waiting for other nodes")
+		pl.Log.Warn("plan not received yet")
 		return nil
 	}
 	pl.first.Generation = good.As(intent.PlanVersion{}, good.Source)

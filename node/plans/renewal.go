@@ -27,15 +27,15 @@ func (r *renewal) Load() *string {
 	if l == nil || r.compiler.Lists(l.Generation) {
 		return nil
 	}
-	if f := r.hopeless(l.Generation); f != nil {
+	if f := r.recentFailure(l.Generation); f != nil {
 		return &f.why
 	}
 	return nil
 }
 
-// hopeless returns the failure to compile a plan with exactly the present
+// recentFailure returns the failure to compile a plan with exactly the present
 // gateways and secrets; nil: that was not tried.
-func (r *renewal) hopeless(g *current.Generation) *failedRenewal {
+func (r *renewal) recentFailure(g *current.Generation) *failedRenewal {
 	f := r.failed.Load()
 	if f == nil || f.with.Version.Hash != g.Version.Hash || !r.compiler.Lists(f.with) {
 		return nil

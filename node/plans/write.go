@@ -218,7 +218,7 @@ func (pl *Plans) submitted(ctx context.Context, p proposal, t api.Terms) (c *del
 	after := pl.current.Load()
 	out.ID, out.Value, out.Answers = "plan-"+ShowVersion(after.Version).Text, ShowVersion(after.Version).Text, &diff
 	for _, h := range pl.hidden(after, after.Generation) {
-		out.Notes = append(out.Notes, fmt.Sprintf("%s of %s stays %s: %s said so", h.Property, h.Object, h.Intent.Value, h.Intent.By))
+		out.Notes = append(out.Notes, fmt.Sprintf("%s of %s stays %s: ordered by %s", h.Property, h.Object, h.Intent.Value, h.Intent.By))
 	}
 	var messages [][]byte
 	for _, e := range pl.members.Replicas.Plans.Entries() {

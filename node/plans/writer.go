@@ -16,7 +16,7 @@ func (pl *Plans) recompile(ctx context.Context) {
 	}
 	defer pl.give()
 	before := pl.current.Load()
-	if before == nil || pl.Compiler.Lists(before.Generation) || pl.Outdated.hopeless(before.Generation) != nil || pl.over() {
+	if before == nil || pl.Compiler.Lists(before.Generation) || pl.Outdated.recentFailure(before.Generation) != nil || pl.over() {
 		return
 	}
 	with := pl.Compiler.Ingredients(before.Generation)

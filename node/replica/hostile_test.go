@@ -61,7 +61,7 @@ func TestLastWord(t *testing.T) {
 			}
 		}
 		if got := r.Held(); len(got) != 1 || got[0].ID.Node != me {
-			t.Errorf("got %+v, want what this node said last", got)
+			t.Errorf("got %+v, want what this node wrote last", got)
 		}
 	})
 }

@@ -58,7 +58,7 @@ func TestForgotten(t *testing.T) {
 	})
 }
 
-// TestLifetimes: who said that it leaves is forgotten after a day, who is merely
+// TestLifetimes: who announced that it leaves is forgotten after a day, who is merely
 // unreachable never; observations that nobody renews go with time.
 func TestLifetimes(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {

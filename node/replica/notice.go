@@ -7,7 +7,7 @@ import (
 	"meridian/cluster"
 )
 
-// NoticeBlob is the state file of what people were told.
+// NoticeBlob is the state file of the notification record.
 const NoticeBlob = "notices"
 
 // NoticeKey is the one key of its records.
@@ -16,7 +16,7 @@ const NoticeKey = "notices"
 // maxNotices is the most bytes of such a record.
 const maxNotices = 256 << 10
 
-// Notices is what people were told of, and what they still have to be. Whoever sends
+// Notices holds what was notified, and the send queue. Whoever sends
 // the notifications reads and writes the content.
 type Notices struct {
 	Data []byte // JSON

@@ -26,7 +26,7 @@ const (
 
 	KindChallenge   cluster.Kind = "challenge"   // TXT records that live for a while
 	KindCertificate cluster.Kind = "certificate" // certificates that the service orders, with their keys
-	KindNotice      cluster.Kind = "notice"      // what people were told of
+	KindNotice      cluster.Kind = "notice"      // the notification record
 )
 
 // Set holds the records that this node shares with the others. Without a
@@ -68,12 +68,12 @@ type enrolment struct {
 	version cluster.Version
 }
 
-// unrenewedTime is how long the registration of a node that said that it leaves
+// unrenewedTime is how long the registration of a node that announced that it leaves
 // is kept, and how long observations are that nobody renews.
 const unrenewedTime = 24 * time.Hour
 
 // Lifetime is how long a registration is kept. A node that is merely
-// unreachable stays registered for ever, unless it has said when to forget it.
+// unreachable stays registered for ever, unless it has declared when to forget it.
 func (e enrolment) Lifetime() time.Duration {
 	if e.State == intent.Active {
 		return e.ForgetAfter + e.Renewal()

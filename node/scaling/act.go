@@ -21,9 +21,9 @@ const (
 	failing = 3
 	// startTime is how long units may take to start after an order. Until then it
 	// counts as fresh: the number that was ordered is what the location has, where the
-	// driver cannot tell.
+	// driver cannot count.
 	startTime = 5 * time.Minute
-	// countTime is how long a driver that can tell may take to count what was ordered.
+	// countTime is how long a driver that can count may take to show what was ordered.
 	countTime = 15 * time.Second
 )
 
@@ -31,7 +31,7 @@ const (
 type situation struct {
 	order   *ordered // the latest; nil: there was none
 	open    bool     // it is not carried out yet
-	fresh   bool     // it was, so short ago that the count may not show it
+	fresh   bool     // it was carried out so recently that the count may not show it
 	present int      // units that the location is meant to have
 	known   bool     // by the driver
 	alone   bool     // this node may be the one that is cut off
@@ -41,7 +41,7 @@ func (s *Scaling) look(ctx context.Context, d driver.Driver, l *current.Live, r 
 	here := s.Config.Location
 	is.order, is.alone = orderFor(l, here), s.cutOff(r)
 	done, ago := s.done(is.order.id(), r.now)
-	is.open = is.order != nil && !done && !r.applied(here, is.order.ID) && !r.overtaken(here, is.order)
+	is.open = is.order != nil && !done && !r.applied(here, is.order.ID) && !r.superseded(here, is.order)
 	is.present, is.known, err = d.Units(ctx)
 	is.fresh = done && (ago < countTime || !is.known && ago < startTime)
 	if !is.known && is.fresh {

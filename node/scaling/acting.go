@@ -70,14 +70,14 @@ func (r *roster) drivers(location routing.LocationName) (out []members.Registrat
 // acting returns the node that acts for a location: of those with a driver that
 // send reports the one that runs longest, then the smallest id.
 func (r *roster) acting(location routing.LocationName) (n members.Registration, known bool) {
-	heard := slices.DeleteFunc(r.drivers(location), func(n members.Registration) bool {
+	reporting := slices.DeleteFunc(r.drivers(location), func(n members.Registration) bool {
 		age, _ := r.age(n)
 		return age >= goneAfter
 	})
-	if len(heard) == 0 {
+	if len(reporting) == 0 {
 		return n, false
 	}
-	return slices.MinFunc(heard, func(a, b members.Registration) int {
+	return slices.MinFunc(reporting, func(a, b members.Registration) int {
 		return cmp.Or(r.reports[a.ID].Started.Compare(r.reports[b.ID].Started), cmp.Compare(a.ID, b.ID))
 	}), true
 }
@@ -91,9 +91,9 @@ func (r *roster) applied(location routing.LocationName, id intent.ID) bool {
 	})
 }
 
-// overtaken reports whether a node of a location has carried out a later order, which
+// superseded reports whether a node of a location has carried out a later order, which
 // this node has yet to receive.
-func (r *roster) overtaken(location routing.LocationName, o *ordered) bool {
+func (r *roster) superseded(location routing.LocationName, o *ordered) bool {
 	return slices.ContainsFunc(r.nodes, func(n members.Registration) bool {
 		report := r.reports[n.ID].Scaling
 		return n.Place == location && report != nil && o.ID.Less(report.Applied) && !o.Seen.Has(report.Applied)
@@ -121,7 +121,7 @@ func (r *roster) complete(location routing.LocationName) bool {
 }
 
 // counted returns how many units a location is meant to have: the number that is
-// known, else that of its gateways. None is no number while gateways run.
+// known, else that of its gateways. Zero counts as unknown while gateways run.
 func (r *roster) counted(location routing.LocationName, units int, known bool, err error) (int, error) {
 	n := r.gateways(location)
 	switch {
@@ -134,7 +134,7 @@ func (r *roster) counted(location routing.LocationName, units int, known bool, e
 }
 
 // gateways counts the gateways that are registered in a location: its units,
-// where the driver cannot tell. One that has been silent for as long as a new one
+// where the driver cannot count. One that has sent no report for as long as a new one
 // may take to start no longer counts.
 func (r *roster) gateways(location routing.LocationName) (n int) {
 	for _, node := range r.of(location) {

@@ -11,7 +11,7 @@
 // others change (kubectl scale) stays until a rule acts or a limit is broken.
 //
 // Of the nodes of a location that have a driver and send reports, the one that
-// runs longest acts; one that was suspended begins anew. Its report says which order
+// runs longest acts; one that was suspended counts as restarted. Its report says which order
 // was carried out last, and all nodes of the location keep that on disk. If it dies
 // in the middle, the next one sees that the order is open, and carries it out. An
 // attempt that fails is repeated with growing pauses until it succeeds. A newer order

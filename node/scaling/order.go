@@ -65,7 +65,7 @@ func (o *ordered) id() (id intent.ID) {
 	return id
 }
 
-// origin says who gave the order, and why if they said so.
+// origin says who gave the order, and the reason if there is one.
 func (o *ordered) origin() string {
 	if o.Reason == "" {
 		return o.By

@@ -56,7 +56,7 @@ func (s *Scaling) OrderUnits(ctx context.Context, location string, units int, t 
 	return out, nil
 }
 
-// remarks tells what will become of a number that a person has ordered, by what the
+// remarks describes what will become of a number that a person has ordered, by what the
 // rules of a setting find with it. None of them acts before the end of the last cooldown.
 func remarks(setting string, e *api.Evaluation, units int, cooled, now time.Time) []string {
 	switch {
@@ -93,15 +93,15 @@ func (r *roster) able(location routing.LocationName) (members.Registration, erro
 	return n, api.Errorf(api.Unavailable, "the nodes that can change the number of units of %s cannot be reached: %s", location, strings.Join(names, ", "))
 }
 
-// lookEvery is how often outcome reads the reports.
-const lookEvery = 100 * time.Millisecond
+// pollEvery is how often outcome reads the reports.
+const pollEvery = 100 * time.Millisecond
 
 // outcome waits until a node has tried to carry out an order, and describes how
 // that went.
 func (s *Scaling) outcome(ctx context.Context, n members.Registration, order intent.ID, until time.Time) string {
 	ctx, cancel := context.WithDeadline(ctx, until)
 	defer cancel()
-	ticker := time.NewTicker(lookEvery)
+	ticker := time.NewTicker(pollEvery)
 	defer ticker.Stop()
 	for {
 		r := s.roster(time.Now())

@@ -57,7 +57,7 @@ func (f *found) with(units int) autoscale.Decision {
 func waits(l *current.Live, a *configs.Autoscale, here routing.LocationName, alone bool) string {
 	switch {
 	case alone:
-		return "the acting node hears neither all others of the location nor most locations: it may be cut off"
+		return "the acting node reaches neither all others of the location nor most locations: it may be cut off"
 	case a.Disabled:
 		return "the setting is not enabled"
 	case l.Off(here):

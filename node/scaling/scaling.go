@@ -197,7 +197,7 @@ func (s *Scaling) Step() {
 	switch {
 	case s.Running().Err() != nil:
 	case err != nil && ctx.Err() != nil:
-		s.Log.Info("action on units ended", "location", string(s.Config.Location), "reason", context.Cause(ctx))
+		s.Log.Info("scaling action cancelled", "location", string(s.Config.Location), "reason", context.Cause(ctx))
 		s.remember(last)
 	default:
 		s.note(last, pause, err)
@@ -216,7 +216,7 @@ func (s *Scaling) during(order intent.ID) (context.Context, context.CancelFunc) 
 	ctx, end := context.WithCancelCause(s.Running())
 	since := s.Since(time.Now())
 	s.Spawn(func() {
-		ticker := time.NewTicker(lookEvery)
+		ticker := time.NewTicker(pollEvery)
 		defer ticker.Stop()
 		for {
 			select {

@@ -100,7 +100,7 @@ func TestWants(t *testing.T) {
 }
 
 // TestCounted: a number that a driver knows counts, but for none while gateways
-// run; else those that have been heard of lately.
+// run; else those that have reported lately.
 func TestCounted(t *testing.T) {
 	now := time.Now()
 	gateway := intent.Node{State: intent.Active, Roles: []string{intent.RoleGateway}}
@@ -191,7 +191,7 @@ func TestSuspended(t *testing.T) {
 			t.Fatalf("while it runs: got %v, want the action to go on", context.Cause(ctx))
 		}
 		s.Since(time.Now().Add(-goneAfter)) // it has not run since then
-		time.Sleep(lookEvery)
+		time.Sleep(pollEvery)
 		if <-ctx.Done(); !errors.Is(context.Cause(ctx), errSuspended) {
 			t.Errorf("got %v, want %v", context.Cause(ctx), errSuspended)
 		}
@@ -212,7 +212,7 @@ func TestOvertaken(t *testing.T) {
 		want bool
 	}{{4, nil, true}, {4, intent.Seen{"a": 3}, true}, {4, intent.Seen{"a": 5}, false}, {5, nil, false}, {6, nil, false}} {
 		o := &ordered{Held: intent.Held{Value: intent.Value{ID: id(test.time), Seen: test.seen}}}
-		if got := r.overtaken("eu", o); got != test.want || r.overtaken("us", o) {
+		if got := r.superseded("eu", o); got != test.want || r.superseded("us", o) {
 			t.Errorf("order %d that knows %v, after 5 was carried out: got %t, want %t, and nothing elsewhere", test.time, test.seen, got, test.want)
 		}
 	}

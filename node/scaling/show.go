@@ -152,7 +152,7 @@ func (s *Scaling) evaluationAt(ctx context.Context, node cluster.NodeID, units i
 		err = json.Unmarshal(body, &out)
 	}
 	if err != nil {
-		s.Log.Debug("evaluation of rules not received", "peer", s.members.NameOf(node), "error", err)
+		s.Log.Debug("rule evaluation not received", "peer", s.members.NameOf(node), "error", err)
 		return nil
 	}
 	return out

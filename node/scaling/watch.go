@@ -44,13 +44,13 @@ func (s *Scaling) Watch(now time.Time) {
 			}
 		}
 		if s.seen[region.Name] = is; known && was != is {
-			s.tell(region, was, is, order, report.Error)
+			s.recordEvents(region, was, is, order, report.Error)
 		}
 	}
 }
 
-// tell writes an event for each thing that has changed in a location.
-func (s *Scaling) tell(region *configs.Region, was, is state, order *ordered, problem string) {
+// recordEvents writes an event for each thing that has changed in a location.
+func (s *Scaling) recordEvents(region *configs.Region, was, is state, order *ordered, problem string) {
 	event := func(kind, format string, args ...any) {
 		s.Journal.Event(kind, string(intent.LocationObject(string(region.Name))), format, args...)
 	}

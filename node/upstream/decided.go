@@ -71,7 +71,7 @@ func (h *Names) clientFor(l *current.Live, table *routing.ClientTable) netip.Pre
 	if !known || l.Inside(h.Location, h.Advertised) {
 		return own
 	}
-	class, found := l.Likest(table, here)
+	class, found := l.NearestClass(table, here)
 	for i := 0; found && i < table.Len(); i++ {
 		if b := routing.BlockID(i); table.Class(b) == class { //nolint:gosec // the table has as many
 			return table.Prefix(b)

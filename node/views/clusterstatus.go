@@ -53,7 +53,7 @@ func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 	vw.Secrets.Missing(l, add)
 	geoProblems(l, add)
 	orderProblems(l, add)
-	vw.staffProblems(l, add)
+	vw.nodeCountProblems(l, add)
 	return out
 }
 
@@ -69,13 +69,13 @@ func (vw *Views) memberProblems(add base.Add) {
 		}
 		switch {
 		case !alive && r.State != intent.Active && vw.answers(r, m.Since):
-			add("warning", "node_apart", "node/"+r.Name, "node %s said goodbye, and its gateway still answers: it was started again and takes no part in the cluster, so clients are not sent there; its own status says why", r.Name)
+			add("warning", "node_apart", "node/"+r.Name, "node %s has left, and its gateway still answers: it was started again and takes no part in the cluster, so clients are not sent there; its own status says why", r.Name)
 		default:
 			peerProblem(r, m, add)
 		}
 	}
 	if from := vw.Members.Cluster.Load().ForeignNode(); from != "" && len(away) > 0 {
-		add("critical", "gossip_key_differs", "cluster", "somebody at %s speaks with a gossip key that this node does not have, and %s cannot be heard: the key files differ; "+
+		add("critical", "gossip_key_differs", "cluster", "a node at %s uses a gossip key that this node does not have, and %s cannot be reached: the key files differ; "+
 			"put the same keys into cluster.keyFile of all nodes, and start those again whose file was wrong", from, some(away))
 	}
 	for _, d := range vw.Members.Directory().Refused() {
@@ -136,7 +136,7 @@ func orderProblems(l *current.Live, add base.Add) {
 	}
 	for t, e := range l.Outcome.Effective {
 		if plans.Removing(t, &e) {
-			add("info", "location_removing", string(t.Object), "%s leaves the plan when it is off and no late client has come for %s: %s said so; enable it to call that off", t.Object, plans.SafeQuiet, e.By.By)
+			add("info", "location_removing", string(t.Object), "%s leaves the plan when it is off and no late client has come for %s: ordered by %s; enable it to call that off", t.Object, plans.SafeQuiet, e.By.By)
 		}
 	}
 	if current.Frozen(l.Outcome) {
@@ -162,9 +162,9 @@ func geoProblems(l *current.Live, add base.Add) {
 	}
 }
 
-// staffProblems reports locations with fewer nodes than they should have, and
+// nodeCountProblems reports locations with fewer nodes than they should have, and
 // gateways that do not serve.
-func (vw *Views) staffProblems(l *current.Live, add base.Add) {
+func (vw *Views) nodeCountProblems(l *current.Live, add base.Add) {
 	gossip := vw.Members.Gossip()
 	live := map[string]int{}
 	for _, r := range vw.Members.Registered() {

@@ -45,7 +45,7 @@ func (vw *Views) proberState(row *healthprobe.Row) api.Prober {
 	case row.Abstains && vw.Observer.Slow():
 		out.State, out.Reason = "abstaining", "this process lags behind: its bad news may be its own fault"
 	case row.Abstains:
-		out.State, out.Reason = "abstaining", "most targets and every reference are silent"
+		out.State, out.Reason = "abstaining", "most targets and every reference are unreachable"
 	}
 	for _, r := range vw.Config.Probe.References {
 		out.References = append(out.References, api.Reference{Address: r.String(), Answered: row.Anchor == healthprobe.AnchorAnswered})

@@ -68,7 +68,7 @@ func (vw *Views) location(l *current.Live, id routing.LocationID) api.Location {
 	if at := place.Coordinates; at != nil {
 		out.Latitude, out.Longitude = &at.Latitude, &at.Longitude
 	}
-	vw.staff(l, &out, st.Gateways)
+	vw.addNodes(l, &out, st.Gateways)
 	for _, r := range l.Service.Regions {
 		if r.Name == plan.Name {
 			out.Capacity, out.Zones, out.NetworkType = r.Capacity, r.Zones, networkType(r.Internal)
@@ -88,8 +88,8 @@ func networkType(internal bool) string {
 	return "External"
 }
 
-// staff adds a location's nodes and gateways.
-func (vw *Views) staff(l *current.Live, out *api.Location, gateways []routing.Gateway) {
+// addNodes adds a location's nodes and gateways.
+func (vw *Views) addNodes(l *current.Live, out *api.Location, gateways []routing.Gateway) {
 	states, gossip := map[string]string{}, vw.Members.Gossip()
 	for _, r := range vw.Members.Registered() {
 		states[r.Name] = string(r.State)

@@ -76,7 +76,7 @@ func (vw *Views) Matrix(context.Context) (api.Matrix, error) {
 func (l shown) matrixTarget(id healthprobe.TargetID, locations []routing.LocationName, rows map[routing.LocationName][]seenRow) api.MatrixTarget {
 	m := l.Index.Monitor[id]
 	out := api.MatrixTarget{ID: string(id), Verdict: l.Health(id).String()}
-	if e, said := l.Outcome.Effective[intent.Target{Object: intent.TargetObject(string(id)), Property: intent.Verdict}]; said && e.Text != "" {
+	if e, ordered := l.Outcome.Effective[intent.Target{Object: intent.TargetObject(string(id)), Property: intent.Verdict}]; ordered && e.Text != "" {
 		out.Forced, out.Verdict = true, e.Text
 	}
 	up, down := 0, 0
@@ -119,7 +119,7 @@ func (r *seenRow) counts(e healthprobe.Entry, fresh time.Duration) bool {
 // cell is one location's result for a target: that of most of its nodes.
 func cell(location routing.LocationName, id healthprobe.TargetID, rows []seenRow, fresh time.Duration) api.Cell {
 	out := api.Cell{Observer: string(location)}
-	balance, heard, abstains := 0, false, false
+	balance, reported, abstains := 0, false, false
 	for i := range rows {
 		e, known := rows[i].row.Entry(id)
 		if !known {
@@ -132,12 +132,12 @@ func cell(location routing.LocationName, id healthprobe.TargetID, rows []seenRow
 		if !rows[i].counts(e, fresh) {
 			continue
 		}
-		heard = true
+		reported = true
 		balance += map[routing.Health]int{routing.Up: 1, routing.Down: -1}[e.Health]
 	}
-	out.Fresh = heard
+	out.Fresh = reported
 	switch {
-	case heard:
+	case reported:
 		out.Verdict = healthprobe.Tipped(balance).String()
 	case abstains:
 		out.Verdict = "abstains"

@@ -16,7 +16,7 @@ import (
 	"meridian/routing"
 )
 
-// TestMismatchesOfVotes: what too few find down is told of, with what to do, and
+// TestMismatchesOfVotes: what too few find down is reported, with what to do, and
 // so is an observer that does not reach what others do.
 func TestMismatchesOfVotes(t *testing.T) {
 	t.Parallel()
@@ -35,10 +35,10 @@ func TestMismatchesOfVotes(t *testing.T) {
 	}{
 		{"all agree", map[routing.LocationName][]seenRow{"eu": row(routing.Up, routing.Up), "us": row(routing.Up, routing.Up)}, "", nil},
 		{
-			"one that can be heard",
+			"one that can be reached",
 			map[routing.LocationName][]seenRow{"eu": row(routing.Down, routing.Up), "us": nil, "jp": nil},
 			"down_unconfirmed",
-			[]string{"shop/a is down for all who can be heard", "meridian health force shop/a down --for 1h --reason WHY"},
+			[]string{"shop/a is down for all reachable observers", "meridian health force shop/a down --for 1h --reason WHY"},
 		},
 		{
 			"a broken path",
@@ -105,7 +105,7 @@ func TestConclusions(t *testing.T) {
 	say := func(node string, words map[healthprobe.TargetID]routing.Health) []seenRow {
 		r := seenRow{node: node}
 		for _, id := range []healthprobe.TargetID{"shop/a", "shop/b", "shop/c"} {
-			if h, said := words[id]; said {
+			if h, ordered := words[id]; ordered {
 				r.row.Entries = append(r.row.Entries, healthprobe.Entry{Target: id, Health: h})
 			}
 		}

@@ -77,7 +77,7 @@ func (l shown) unconfirmed(t *api.MatrixTarget) api.Problem {
 	if at := l.Index.Monitor[healthprobe.TargetID(t.ID)].Location; at != "" {
 		way = "meridian location disable " + string(at) + " --reason WHY"
 	}
-	p.Text = fmt.Sprintf("%s is down for all who can be heard, but these are too few to be sure, and clients are still sent there; if you know that it is dead: %s", t.ID, way)
+	p.Text = fmt.Sprintf("%s is down for all reachable observers, but these are too few to be sure, and clients are still sent there; if you know that it is dead: %s", t.ID, way)
 	return p
 }
 

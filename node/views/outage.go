@@ -26,7 +26,7 @@ type outage struct {
 	gateways      []string // gateways at which it is out, with their locations
 	why           []string // reasons at the first of them, one for each member
 	since         *time.Time
-	silent        bool // a member is unresponsive, not shut off
+	unresponsive  bool // a member is unresponsive, not shut off
 	part          bool // this is a member of pools that have others
 	meant         bool // operators have disabled all of it
 }
@@ -34,8 +34,8 @@ type outage struct {
 // outOfUse are the backends that serve no requests at a gateway, by name in
 // lower case.
 type outOfUse struct {
-	shut   map[string]*api.OpenBreaker    // disabled, or their breaker is open
-	silent map[string]replica.Unreachable // unresponsive for a while
+	shut         map[string]*api.OpenBreaker    // disabled, or their breaker is open
+	unresponsive map[string]replica.Unreachable // unresponsive for a while
 }
 
 // outages reports pools and backends that serve no requests at some gateway.
@@ -92,13 +92,13 @@ func shutAt(all api.Breakers) map[string]map[string]*api.OpenBreaker {
 	return shut
 }
 
-func outages(s *configs.Service, all api.Breakers, silent map[string]map[string]replica.Unreachable, now time.Time) (out []api.Problem) {
+func outages(s *configs.Service, all api.Breakers, unresponsive map[string]map[string]replica.Unreachable, now time.Time) (out []api.Problem) {
 	shut := shutAt(all)
 	type place struct{ gateway, member string }
 	reported := map[place]bool{} // members of what is reported as out
 	for _, o := range sendable(s) {
 		for _, g := range all.Nodes {
-			if o.part && reported[place{g.Node, o.members[0]}] || !o.at(g, outOfUse{shut[g.Node], silent[g.Node]}, now) {
+			if o.part && reported[place{g.Node, o.members[0]}] || !o.at(g, outOfUse{shut[g.Node], unresponsive[g.Node]}, now) {
 				continue
 			}
 			for _, name := range o.members {
@@ -148,8 +148,8 @@ func sendable(s *configs.Service) (out []*outage) {
 // only if it is unresponsive. It reports whether it did.
 func (o *outage) at(g api.BreakerNews, out outOfUse, now time.Time) bool {
 	for _, name := range o.members {
-		_, silent := out.silent[name]
-		if shut := out.shut[name] != nil; !silent && !shut || o.part && shut {
+		_, unresponsive := out.unresponsive[name]
+		if shut := out.shut[name] != nil; !unresponsive && !shut || o.part && shut {
 			return false
 		}
 	}
@@ -173,8 +173,8 @@ func (o *outage) because(name string, out outOfUse, now time.Time) {
 	var since *time.Time
 	switch {
 	case b == nil:
-		s := out.silent[name]
-		o.why, o.silent, since = append(o.why, s.Text(now)), true, api.Instant(s.Since(now))
+		s := out.unresponsive[name]
+		o.why, o.unresponsive, since = append(o.why, s.Text(now)), true, api.Instant(s.Since(now))
 	case b.Disabled:
 		o.why = append(o.why, b.Backend+" is disabled")
 		return
@@ -193,7 +193,7 @@ func (o *outage) problem() api.Problem {
 		where += fmt.Sprintf(" and %d more", more)
 	}
 	what := "lets no request pass"
-	if o.silent {
+	if o.unresponsive {
 		what = "answers no request"
 	}
 	p := api.Problem{

@@ -68,22 +68,22 @@ func TestOutages(t *testing.T) {
 			t.Errorf("%s: -want +got:\n%s", c.name, diff)
 		}
 	}
-	silent := opened("lone", early)
-	silent.Node, silent.AgeSeconds = "one", members.ContactTime.Seconds()
-	if got := outages(service, api.Breakers{Nodes: []api.BreakerNews{{Node: "one"}}, Breakers: []api.OpenBreaker{silent}}, nil, late); got != nil {
-		t.Errorf("of a gateway that cannot be heard: got %+v, want nothing", got)
+	unresponsive := opened("lone", early)
+	unresponsive.Node, unresponsive.AgeSeconds = "one", members.ContactTime.Seconds()
+	if got := outages(service, api.Breakers{Nodes: []api.BreakerNews{{Node: "one"}}, Breakers: []api.OpenBreaker{unresponsive}}, nil, late); got != nil {
+		t.Errorf("of a gateway that cannot be reached: got %+v, want nothing", got)
 	}
 }
 
-// TestOpenBreakers: a breaker that is open is told of though its pool has others,
-// once for each backend; nothing is told twice.
+// TestOpenBreakers: a breaker that is open is reported though its pool has others,
+// once for each backend; nothing is reported twice.
 func TestOpenBreakers(t *testing.T) {
 	since := time.Unix(1000, 0).UTC()
 	open := api.Breaker{State: "open", Since: &since, Cause: "3 failures in 5m0s"}
 	all := api.Breakers{Breakers: []api.OpenBreaker{
 		{Backend: "a", Node: "one", Location: "westus", Breaker: open},
 		{Backend: "a", Node: "two", Location: "westeurope", Breaker: open},
-		{Backend: "told", Node: "one", Breaker: open},
+		{Backend: "reported", Node: "one", Breaker: open},
 		{Backend: "b", Node: "gone", Breaker: open, AgeSeconds: members.ContactTime.Seconds()},
 		{Backend: "off", Node: "one", Disabled: true, Breaker: api.Breaker{State: "closed"}},
 	}}
@@ -91,15 +91,15 @@ func TestOpenBreakers(t *testing.T) {
 		Severity: "warning", Code: "breaker_open", Subject: "backend/a", Since: &since,
 		Text: "the breaker of backend a is open (3 failures in 5m0s) at one (westus), two (westeurope)",
 	}}
-	if diff := cmp.Diff(want, openBreakers(all, []api.Problem{{Subject: "backend/told"}})); diff != "" {
+	if diff := cmp.Diff(want, openBreakers(all, []api.Problem{{Subject: "backend/reported"}})); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
 }
 
-// TestSilentBackends: who answers nothing is out as well, alone or beside those
+// TestUnresponsiveBackends: who answers nothing is out as well, alone or beside those
 // whose breakers are open; of a pool that has others it is a warning, where no
 // breaker takes it out.
-func TestSilentBackends(t *testing.T) {
+func TestUnresponsiveBackends(t *testing.T) {
 	service := &configs.Service{
 		Backends: []backend.Backend{{Name: "A", Breaker: &breaker.Rule{}}, {Name: "b"}, {Name: "lone"}},
 		Pools:    []backend.Pool{{Name: "pool", Members: []backend.Member{{Backend: "A"}, {Backend: "b"}}}},
@@ -111,10 +111,10 @@ func TestSilentBackends(t *testing.T) {
 	}
 	opened := api.OpenBreaker{Backend: "A", Breaker: api.Breaker{State: "open", Since: &early, Cause: "3 failures in 5m0s"}}
 	for _, c := range []struct {
-		name   string
-		shut   []api.OpenBreaker
-		silent []replica.Unreachable
-		want   []api.Problem
+		name         string
+		shut         []api.OpenBreaker
+		unresponsive []replica.Unreachable
+		want         []api.Problem
 	}{
 		{"the backend in no pool", nil, []replica.Unreachable{row("lone", late)}, []api.Problem{{
 			Severity: "critical", Code: "backends_out", Subject: "backend/lone", Since: &late,
@@ -140,7 +140,7 @@ func TestSilentBackends(t *testing.T) {
 			b.Node = "one"
 			all.Breakers = append(all.Breakers, b)
 		}
-		h := members.Report{Report: replica.Report{Silent: c.silent}, Heard: now}
+		h := members.Report{Report: replica.Report{Silent: c.unresponsive}, Heard: now}
 		got := outages(service, all, map[string]map[string]replica.Unreachable{"one": edge.UnresponsiveIn(&h, now)}, now)
 		if diff := cmp.Diff(c.want, got); diff != "" {
 			t.Errorf("%s: -want +got:\n%s", c.name, diff)

@@ -14,7 +14,7 @@ var errBody = errors.New("the client is gone")
 
 // testBodies looks at bodies that stream, both ways at once.
 func testBodies(t *testing.T, factory Factory) {
-	play(t, factory, []scene{
+	play(t, factory, []scenario{
 		{"the answer comes first", answerFirst},
 		{"the answer comes piece by piece", pieces},
 		{"an early answer to a long upload", func(w *world) { earlyAnswer(w, 0) }},

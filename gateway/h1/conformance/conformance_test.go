@@ -43,14 +43,14 @@ func conform(t *testing.T, factory Factory) {
 	}
 }
 
-// scene is one step of a test: its own backend and RoundTripper.
-type scene struct {
+// scenario is one step of a test: its own backend and RoundTripper.
+type scenario struct {
 	name string
 	play func(*world)
 }
 
-func play(t *testing.T, factory Factory, scenes []scene) {
-	for _, s := range scenes {
+func play(t *testing.T, factory Factory, scenarios []scenario) {
+	for _, s := range scenarios {
 		t.Run(s.name, func(t *testing.T) { s.play(newWorld(t, factory)) })
 	}
 }

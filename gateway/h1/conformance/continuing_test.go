@@ -12,7 +12,7 @@ import (
 
 // testContinue looks at bodies that wait to be asked for.
 func testContinue(t *testing.T, factory Factory) {
-	play(t, factory, []scene{
+	play(t, factory, []scenario{
 		{"asked", asked},
 		{"refused", notAsked},
 		{"not answered", unasked},

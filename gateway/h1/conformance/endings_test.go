@@ -15,7 +15,7 @@ var errDial = errors.New("no route")
 
 // testEndings looks at round trips that end before their time.
 func testEndings(t *testing.T, factory Factory) {
-	play(t, factory, []scene{
+	play(t, factory, []scenario{
 		{"a dial that fails", failedDial},
 		{"a context that has ended", ended},
 		{"cancelled before the answer", func(w *world) { cancelled(w, "") }},

@@ -9,7 +9,7 @@ import (
 )
 
 func testHooks(t *testing.T, factory Factory) {
-	play(t, factory, []scene{
+	play(t, factory, []scenario{
 		{"order", hookOrder},
 		{"no connection, no hook", func(w *world) {
 			w.failure = errDial

@@ -15,7 +15,7 @@ import (
 var errStop = errors.New("stop")
 
 func testInformational(t *testing.T, factory Factory) {
-	play(t, factory, []scene{
+	play(t, factory, []scenario{
 		{"hints", func(w *world) { hints(w, nil) }},
 		{"a hook that fails", func(w *world) { hints(w, errStop) }},
 		{"without end", flood},
@@ -66,7 +66,7 @@ func flood(w *world) {
 }
 
 func testSwitching(t *testing.T, factory Factory) {
-	play(t, factory, []scene{
+	play(t, factory, []scenario{
 		{"a tunnel", tunnel},
 		{"refused", noTunnel},
 		{"nobody asked", unaskedSwitch},

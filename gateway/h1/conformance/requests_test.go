@@ -10,9 +10,9 @@ import (
 	"testing"
 )
 
-// wish is a request, and the lines of the head that must come of it; those with
+// requestCase is a request, and the lines of the head that must come of it; those with
 // "!" in front must not. The first line and Host are always the first two.
-type wish struct {
+type requestCase struct {
 	name  string
 	make  func(*http.Request)
 	body  io.Reader
@@ -29,8 +29,8 @@ func fields(pairs ...string) func(*http.Request) {
 	}
 }
 
-func wishes() []wish {
-	return []wish{
+func requestCases() []requestCase {
+	return []requestCase{
 		{name: "plain", lines: []string{"!Content-Length", "!Transfer-Encoding", "!Accept-Encoding", "!User-Agent", "!Connection"}},
 		{name: "fields", make: fields("X-A", "1", "X-A", "2", "Accept", "a b\tc"), lines: []string{"X-A: 1", "X-A: 2", "Accept: a b\tc"}},
 		{name: "empty field", make: fields("X-Empty", ""), lines: []string{"X-Empty: "}},
@@ -67,7 +67,7 @@ func large() string { return strings.Repeat("0123456789", 10_000) }
 // testRequests looks at what is written: one request, that reads as it was
 // meant.
 func testRequests(t *testing.T, factory Factory) {
-	for _, c := range wishes() {
+	for _, c := range requestCases() {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld(t, factory)
 			r := w.request(http.MethodGet, "/orders?x=1", c.body)
@@ -104,7 +104,7 @@ func (w *world) bodyOf(l *link, head string) string {
 	return string(b)
 }
 
-func (w *world) compare(c wish, head, body string) {
+func (w *world) compare(c requestCase, head, body string) {
 	w.Helper()
 	if c.line == "" {
 		c.line = "GET /orders?x=1 HTTP/1.1"

@@ -9,7 +9,7 @@ import (
 
 // testReuse looks at which connections serve again.
 func testReuse(t *testing.T, factory Factory) {
-	play(t, factory, []scene{
+	play(t, factory, []scenario{
 		{"one after the other", oneAfterTheOther},
 		{"the backend closes", func(w *world) { closesAfter(w, w.get("/"), "Connection: close\r\n") }},
 		{"the backend closes, among others", func(w *world) { closesAfter(w, w.get("/"), "Connection: x, Close\r\n") }},

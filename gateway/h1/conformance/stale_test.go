@@ -13,7 +13,7 @@ func pause() <-chan time.Time { return time.After(5 * time.Millisecond) }
 
 // testStale looks at kept connections that are closed by the backend.
 func testStale(t *testing.T, factory Factory) {
-	play(t, factory, []scene{
+	play(t, factory, []scenario{
 		{"closed while idle", closedIdle},
 		{"closed instead of an answer", func(w *world) { closedInstead(w, http.MethodGet, true) }},
 		{"closed instead of an answer, POST", func(w *world) { closedInstead(w, http.MethodPost, false) }},

@@ -8,7 +8,7 @@ import (
 )
 
 func testTrailers(t *testing.T, factory Factory) {
-	play(t, factory, []scene{
+	play(t, factory, []scenario{
 		{"of an answer", answerTrailers},
 		{"that nobody announced", surpriseTrailers},
 		{"that would be headers", framingTrailers},

@@ -12,8 +12,8 @@ import (
 	"meridian/admin"
 )
 
-// crowdOf opens connections, each of which sends a text at once.
-func crowdOf(t *testing.T, network, address string, n int, text string) []net.Conn {
+// openConnections opens connections, each of which sends a text at once.
+func openConnections(t *testing.T, network, address string, n int, text string) []net.Conn {
 	t.Helper()
 	conns := make([]net.Conn, 0, n)
 	t.Cleanup(func() {
@@ -32,10 +32,10 @@ func crowdOf(t *testing.T, network, address string, n int, text string) []net.Co
 	return conns
 }
 
-// TestCrowdShutsNobodyOut: 600 connections, silent, in the middle of a header,
+// TestManyConnectionsShutNobodyOut: 600 connections, silent, in the middle of a header,
 // of a body, or kept after a request, and /healthz still answers; there are
 // never more than the limit.
-func TestCrowdShutsNobodyOut(t *testing.T) {
+func TestManyConnectionsShutNobodyOut(t *testing.T) {
 	for name, text := range map[string]string{
 		"silent": "", "header": "GET /healthz HTTP/1.1\r\nHost: local",
 		"kept": "GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n",
@@ -43,7 +43,7 @@ func TestCrowdShutsNobodyOut(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := start(t, nil)
-			conns := crowdOf(t, "tcp", f.server.Addr().String(), 600, text)
+			conns := openConnections(t, "tcp", f.server.Addr().String(), 600, text)
 			for range 3 {
 				begin := time.Now()
 				if resp, _ := f.get(t, "/healthz"); resp.StatusCode != 200 || time.Since(begin) > 10*time.Second {
@@ -77,9 +77,9 @@ func isTimeout(err error) bool {
 	return ok && timeout.Timeout()
 }
 
-// TestCrowdSparesStreams: an event stream goes on beside many connections that
+// TestManyConnectionsSpareStreams: an event stream goes on beside many connections that
 // wait; over the limit the one that has waited longest is closed, and no other.
-func TestCrowdSparesStreams(t *testing.T) {
+func TestManyConnectionsSpareStreams(t *testing.T) {
 	f := start(t, func(o *admin.Options) {
 		o.Limits.Connections, o.Limits.Heartbeat = 8, 20*time.Millisecond
 	})
@@ -91,7 +91,7 @@ func TestCrowdSparesStreams(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = resp.Body.Close() }()
-	conns := crowdOf(t, "tcp", f.server.Addr().String(), 8, "") // with the stream: one more than the limit
+	conns := openConnections(t, "tcp", f.server.Addr().String(), 8, "") // with the stream: one more than the limit
 	_ = conns[0].SetReadDeadline(time.Now().Add(10 * time.Second))
 	if n, err := conns[0].Read(make([]byte, 1)); isTimeout(err) {
 		t.Errorf("the first connection: got %d, %v, want it closed", n, err)

@@ -23,8 +23,8 @@ func nextOf(p *api.Problem) string {
 	return "meridian status"
 }
 
-// overText says that a problem is no more.
-func overText(n *Notice, s *scene) string {
+// overText is the text for a resolved problem.
+func overText(n *Notice, s *snapshot) string {
 	_, name, _ := strings.Cut(n.Subject, "/")
 	switch n.Kind {
 	case "target_down":
@@ -49,7 +49,7 @@ const (
 	maxLines = 20
 )
 
-// linesOf says in lines what notices say, alike ones together.
+// linesOf formats notices as lines, and groups similar ones.
 func linesOf(notices []Notice, more int) (out []string) {
 	type kind struct{ kind, state string }
 	alike := map[kind][]*Notice{}
@@ -83,7 +83,7 @@ func linesOf(notices []Notice, more int) (out []string) {
 	return out
 }
 
-// together says in a line what notices of one kind say.
+// together sums up notices of one kind in a line.
 func together(all []*Notice) string {
 	var names []string
 	for _, n := range all[:min(len(all), maxNamed)] {

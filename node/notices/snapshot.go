@@ -18,17 +18,17 @@ import (
 )
 
 const (
-	// patience is how long other nodes may take to say what they know.
-	patience = 5 * time.Second
+	// statusTimeout is how long other nodes may take to answer.
+	statusTimeout = 5 * time.Second
 	// maxDrills is how many drills are followed.
 	maxDrills = 20
 	// judgeAfter is how long after its end a drill is judged: late clients count too.
 	judgeAfter = 100 * time.Second
 )
 
-// scene reads what people may have to be told.
-func (n *Notices) scene(ctx context.Context, l *current.Live, now time.Time, shared []api.Problem) (*scene, error) {
-	out := &scene{now: now, plan: n.plan(l), orders: orders(l), names: map[string]string{}}
+// snapshot reads the state that notifications are about.
+func (n *Notices) snapshot(ctx context.Context, l *current.Live, now time.Time, shared []api.Problem) (*snapshot, error) {
+	out := &snapshot{now: now, plan: n.plan(l), orders: orders(l), names: map[string]string{}}
 	places, reports := map[string]string{}, n.members.Reports()
 	for _, r := range n.members.Registered() {
 		places["node/"+r.Name] = string(r.Place)
@@ -45,7 +45,7 @@ func (n *Notices) scene(ctx context.Context, l *current.Live, now time.Time, sha
 	for _, p := range shared {
 		out.problems = append(out.problems, problem{Problem: p, location: locate(l, places, p.Subject)})
 	}
-	n.last(out)
+	n.markBrief(out)
 	for i := range l.Service.Regions {
 		out.names[string(l.Service.Regions[i].Name)] = l.Service.Regions[i].Display
 	}
@@ -65,8 +65,8 @@ func (n *Notices) scene(ctx context.Context, l *current.Live, now time.Time, sha
 	return out, nil
 }
 
-// last marks warnings that have not lasted long enough to bother people with.
-func (n *Notices) last(s *scene) {
+// markBrief marks warnings that have not lasted long enough to be notified.
+func (n *Notices) markBrief(s *snapshot) {
 	seen := map[string]time.Time{}
 	for i := range s.problems {
 		p := &s.problems[i]
@@ -107,7 +107,7 @@ func locate(l *current.Live, places map[string]string, subject string) string {
 }
 
 // orders lists what operators have ordered, and the ends of orders for a while. Drills and
-// numbers of units are told in other ways.
+// numbers of units are notified in other ways.
 func orders(l *current.Live) (out []order) {
 	type part struct {
 		id intent.ID
@@ -134,7 +134,7 @@ func orders(l *current.Live) (out []order) {
 		if h.Clear {
 			text = l.Outcome.At(h.Target()).Text
 		}
-		o.text = said(name, h.Property, text)
+		o.text = settingText(name, h.Property, text)
 		if h.For > 0 && !h.Clear {
 			o.text += " for " + duration.Short(h.For)
 		}
@@ -142,7 +142,7 @@ func orders(l *current.Live) (out []order) {
 		out = append(out, o)
 		if h.Ended() && !h.Clear {
 			o.id, o.at = o.id+" ended", o.at.Add(h.For)
-			o.text = said(name, h.Property, l.Outcome.At(h.Target()).Text) + fmt.Sprintf(": the order of %s has ended", h.By)
+			o.text = settingText(name, h.Property, l.Outcome.At(h.Target()).Text) + fmt.Sprintf(": the order of %s has ended", h.By)
 			out = append(out, o)
 		}
 	}
@@ -159,8 +159,8 @@ func display(l *current.Live, id string) string {
 	return id
 }
 
-// said puts a setting into words.
-func said(name string, p intent.Property, text string) string {
+// settingText puts a setting into words.
+func settingText(name string, p intent.Property, text string) string {
 	name = strings.Replace(name, "/", " ", 1)
 	set := func(when, yes, no string) string {
 		if text == when {
