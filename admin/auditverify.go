@@ -144,7 +144,7 @@ func holdsEntry(path string, seq uint64) (bool, error) {
 func (v *auditCheck) take(e *api.AuditEntry) error {
 	for _, noted := range v.noted {
 		if e.Seq == noted.Seq && e.Hash != noted.Hash {
-			return v.bad(e.Seq, "edited", "its hash is %s, and was %s when the head was noted: the log was written anew", e.Hash, noted.Hash)
+			return v.bad(e.Seq, "edited", "its hash is %s, and was %s when the head was noted: the log was rewritten", e.Hash, noted.Hash)
 		}
 	}
 	switch e.Operation {

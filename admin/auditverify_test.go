@@ -144,7 +144,7 @@ func TestVerifyAuditLaw(t *testing.T) {
 	})
 }
 
-// TestVerifyNotedHead: a log that was written anew, with every hash in order,
+// TestVerifyNotedHead: a log that was rewritten, with every hash in order,
 // is not the one whose head was noted.
 func TestVerifyNotedHead(t *testing.T) {
 	_, first := written(t, 5)

@@ -36,7 +36,7 @@ func (c *fakeCluster) Breakers(context.Context) (api.Breakers, error) {
 		}},
 		Nodes: []api.BreakerNews{
 			{Node: "a-1", Location: "westus2", At: &since, AgeSeconds: 0.5, Shown: 1, Omitted: 2},
-			{Node: "b-1", Location: "westeurope", Problem: "it has told nothing of its breakers"},
+			{Node: "b-1", Location: "westeurope", Problem: "it has not reported its breakers"},
 		},
 	}, nil
 }

@@ -24,16 +24,16 @@ import (
 // Otherwise a caller over loopback is an admin. Root and the process's own user
 // are always admins over the socket.
 type Options struct {
-	Listen        string        // host:port; beyond loopback only with TLS, and with tokens or client CAs; port 0 picks one
-	Socket        string        // path of a unix socket; made with mode 0600
-	TLS           TLS           // of Listen; the zero value: none
-	Authenticator Authenticator // nil: there are no tokens
-	RequireAuth   bool          // over loopback too, before there is a token
-	Patient       bool          // New succeeds even if certificates cannot be read: handshakes fail until they can
-	Audit         *AuditLog     // nil: none is kept; the caller closes it, after Shutdown
-	Sources       Sources
-	Gatherer      prometheus.Gatherer   // what /metrics shows; nil: nothing
-	Registerer    prometheus.Registerer // for the server's own metrics; nil: none
+	Listen            string        // host:port; beyond loopback only with TLS, and with tokens or client CAs; port 0 picks one
+	Socket            string        // path of a unix socket; made with mode 0600
+	TLS               TLS           // of Listen; the zero value: none
+	Authenticator     Authenticator // nil: there are no tokens
+	RequireAuth       bool          // over loopback too, before there is a token
+	RetryCertificates bool          // New succeeds even if certificates cannot be read: handshakes fail until they can
+	Audit             *AuditLog     // nil: none is kept; the caller closes it, after Shutdown
+	Sources           Sources
+	Gatherer          prometheus.Gatherer   // what /metrics shows; nil: nothing
+	Registerer        prometheus.Registerer // for the server's own metrics; nil: none
 
 	// Resumed reports whether this node was suspended until a moment ago; nil: never.
 	Resumed func(now time.Time) bool
@@ -142,7 +142,7 @@ func New(o Options) (*Server, error) {
 	}
 	certificates, err := newCertificates(o.TLS, o.Logger, m.certificates)
 	switch {
-	case err != nil && o.Patient:
+	case err != nil && o.RetryCertificates:
 		o.Logger.Error("admin certificate unreadable, retrying", "error", err)
 	case err != nil:
 		return nil, err

@@ -215,8 +215,8 @@ func checkTurns(t *testing.T, d *Demo, out *record) {
 		if err != nil || !strings.Contains(text, step.want) || !strings.Contains(text, "measured  at most") {
 			t.Errorf("%s: got error %v and\n%swant it to say %q", step.verb, err, text, step.want)
 		}
-		if took := time.Since(start); took > failPromise+afterglow+grace {
-			t.Errorf("%s: got a report after %v, want it within %v", step.verb, took, failPromise+afterglow+grace)
+		if took := time.Since(start); took > failPromise+answerDelay+grace {
+			t.Errorf("%s: got a report after %v, want it within %v", step.verb, took, failPromise+answerDelay+grace)
 		}
 	}
 	if text := out.String(); !strings.Contains(text, "is down") || !strings.Contains(text, "is up") {

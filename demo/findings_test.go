@@ -9,7 +9,7 @@ import (
 // it too and answers had time to follow, unless its answers have changed.
 func TestFindings(t *testing.T) {
 	now := time.Now()
-	early, late := now.Add(-2*afterglow), now.Add(-afterglow/2)
+	early, late := now.Add(-2*answerDelay), now.Add(-answerDelay/2)
 	for name, tt := range map[string]struct {
 		verdicts []time.Time // of three servers, the watched one first
 		sweeps   int         // since its first changed answer

@@ -149,7 +149,7 @@ func (f *findings) add(verdict time.Time) {
 func (f *findings) settled(now time.Time) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.missing <= 0 && now.Sub(f.last) > afterglow
+	return f.missing <= 0 && now.Sub(f.last) > answerDelay
 }
 
 func clock(t time.Time) string { return t.Local().Format("15:04:05.000") }

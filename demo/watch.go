@@ -24,10 +24,10 @@ type sighting struct {
 
 // Timing of a watch.
 const (
-	sweepEvery = 10 * time.Millisecond
-	askEvery   = 5               // sweeps between two calls of the admin API
-	afterglow  = 1 * time.Second // how long answers may take to follow the last verdict
-	overtime   = 5 * time.Second // how much longer than promised to watch
+	sweepEvery  = 10 * time.Millisecond
+	askEvery    = 5               // sweeps between two calls of the admin API
+	answerDelay = 1 * time.Second // how long answers may take to follow the last verdict
+	overtime    = 5 * time.Second // how much longer than promised to watch
 )
 
 // watch is one server being watched for one change.

@@ -47,7 +47,7 @@ func loadCertificates(o *Options) (*certificates, error) {
 	var errs []error
 	for _, f := range c.files {
 		p, err := readPair(f)
-		if err != nil && o.Patient {
+		if err != nil && o.RetryCertificates {
 			c.log.Error("certificate unreadable, retrying", "cert_file", f.CertFile, "error", err)
 			p, err = &pair{lastError: err.Error()}, nil
 		}

@@ -45,10 +45,10 @@ type Options struct {
 	AccessLog io.Writer      // receives lines of JSON, one per Write; nil: no access log. If it blocks, lines are dropped and no request waits
 
 	// Bind opens a listener, by calling bind or in its place; nil: bind is called.
-	// With Patient, New succeeds even if certificates cannot be read: TLS
+	// With RetryCertificates, New succeeds even if certificates cannot be read: TLS
 	// handshakes fail until they can.
-	Bind    func(address string, bind func() (net.Listener, error)) (net.Listener, error)
-	Patient bool
+	Bind              func(address string, bind func() (net.Listener, error)) (net.Listener, error)
+	RetryCertificates bool
 
 	Limits     Limits
 	Logger     *slog.Logger          // nil: no log

@@ -40,7 +40,7 @@ func (n *Node) newAdmin() (err error) {
 		n.OnStop("audit log", func(context.Context) error { return audit.Close() })
 	}
 	n.admin, err = admin.New(admin.Options{
-		Audit: audit, Patient: n.Seasoned, Bind: n.BindLater,
+		Audit: audit, RetryCertificates: n.HadPlan, Bind: n.BindLater,
 		Listen: c.Listen, Socket: c.Socket, TLS: adminTLS(c), Authenticator: n.secrets, RequireAuth: c.AuthRequired, Resumed: n.Resumed,
 		Sources: sources, Gatherer: n.current.Gatherer(n.Registry),
 		Registerer: n.Registry, Logger: n.Component("admin"),

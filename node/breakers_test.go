@@ -126,16 +126,16 @@ func TestBreakerNews(t *testing.T) {
 		problem string
 	}{
 		{"fresh", row, time.Second, 1, ""},
-		{"old", row, members.ContactTime, 1, "cannot be heard"},
-		{"nothing", nil, 0, 0, "told nothing"},
+		{"old", row, members.ContactTime, 1, "unreachable"},
+		{"nothing", nil, 0, 0, "not reported"},
 		{"of another version", []byte{9}, 0, 0, "unknown format"},
 	} {
-		h := members.Report{Report: replica.Report{Breakers: tt.report}, Heard: now.Add(-tt.age)}
+		h := members.Report{Report: replica.Report{Breakers: tt.report}, LastSeen: now.Add(-tt.age)}
 		news, open := edge.BreakersIn(&h, now, true)
 		if news.Shown != tt.shown || len(open) != tt.shown || !strings.Contains(news.Problem, tt.problem) || (tt.problem == "") != (news.Problem == "") {
 			t.Errorf("%s: got %+v and %d, want %d shown, problem %q", tt.name, news, len(open), tt.shown, tt.problem)
 		}
-		if tt.shown == 1 && (open[0].AgeSeconds != tt.age.Seconds() || !open[0].Breaker.Since.Equal(h.Heard.Add(-time.Minute))) {
+		if tt.shown == 1 && (open[0].AgeSeconds != tt.age.Seconds() || !open[0].Breaker.Since.Equal(h.LastSeen.Add(-time.Minute))) {
 			t.Errorf("%s: got %+v, want an age of %v, and times by our clock", tt.name, open[0], tt.age)
 		}
 	}

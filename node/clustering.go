@@ -24,7 +24,7 @@ func (n *Node) newCluster() error {
 	n.current.Home = n.Config.Location
 	n.edge.Relayed = base.NewLateListener("relays")
 	n.OnStop("cluster", n.endCluster)
-	if err := n.bindCluster(); err != nil && !n.Seasoned {
+	if err := n.bindCluster(); err != nil && !n.HadPlan {
 		return err
 	}
 	return nil
@@ -57,7 +57,7 @@ func (n *Node) bindCluster() error {
 	bound, err := cluster.New(cluster.Options{
 		Label: c.Label, Identity: n.members.Replicas.Self, Name: n.Config.Name,
 		Bind: c.Bind, Advertise: c.Advertise, Join: c.Join, Keys: keys, Streams: c.Streams,
-		Network: base.PatientNetwork{Network: cluster.Machine(), Base: n.Base},
+		Network: base.RetryingNetwork{Network: cluster.Machine(), Base: n.Base},
 		States:  n.members.Replicas.States(), Proved: proved, Changed: n.stateChanged, Trusted: n.members.StreamsFrom, Roster: n.members.Roster,
 		Handlers: handlers,
 		Logger:   n.Component("cluster"), Registerer: n.Registry,

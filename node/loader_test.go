@@ -395,7 +395,7 @@ func TestHungReload(t *testing.T) {
 func TestWarningsOfTheDocument(t *testing.T) {
 	w := newWorld(t, plain("192.0.2.1"))
 	n := w.start(t, nil)
-	if got := strings.Count(w.log.String(), "service document has a warning"); got != 1 || !strings.Contains(w.log.String(), "one name server") {
+	if got := strings.Count(w.log.String(), "service document loaded with warning"); got != 1 || !strings.Contains(w.log.String(), "one name server") {
 		t.Errorf("at start: got %d warnings in %s, want one of the name server", got, w.log.String())
 	}
 	w.write(t, "service.yaml", strings.Replace(plain("192.0.2.1"), "ttl: 30", "ttl: minus", 1))

@@ -410,7 +410,7 @@ func (n *Node) localPort() uint16 {
 // checkFiles refuses a first start where a file of keys or certificates cannot
 // be used. Later each part that needs one decides.
 func (n *Node) checkFiles() error {
-	if n.Seasoned {
+	if n.HadPlan {
 		return nil
 	}
 	return n.Config.CheckFiles()

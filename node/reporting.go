@@ -63,7 +63,7 @@ func (n *Node) report() replica.Report {
 	now := time.Now()
 	r := replica.Report{
 		Started: n.Since(now).UTC(), Alone: n.current.AloneNow.Load(),
-		Breakers: n.edge.BreakerRow(now), Silent: n.edge.OwnUnresponsive(now), Load: n.load.Own(), Scaling: n.scaling.Report(now),
+		Breakers: n.edge.BreakerRow(now), Unresponsive: n.edge.OwnUnresponsive(now), Load: n.load.Own(), Scaling: n.scaling.Report(now),
 		Certificates: n.certs.Able(), Notifies: n.current.Load() != nil, Own: n.notices.Own(),
 	}
 	l := n.current.Load()

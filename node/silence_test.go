@@ -56,7 +56,7 @@ apis: [{name: lone, path: /page, backend: Lone}]
 	unlock := sync.OnceFunc(jp.members.Reporting.Unlock)
 	t.Cleanup(unlock)
 	r := jp.report()
-	r.Silent = jp.edge.OwnUnresponsive(later)
+	r.Unresponsive = jp.edge.OwnUnresponsive(later)
 	jp.members.Spread(replica.KindReport, string(jp.members.Replicas.Id()), r)
 	wait(t, "the word of jp-1", func() bool { return out(eu) != "" })
 	want := "backend Lone answers no request at jp-1 (japaneast): Lone has answered none of 2 attempts since "
@@ -82,10 +82,10 @@ func TestSilencesOfOthers(t *testing.T) {
 	if err := json.Unmarshal([]byte(text), &r); err != nil {
 		t.Fatal(err)
 	}
-	for len(r.Silent) < 5*edge.MaxUnresponsive {
-		r.Silent = append(r.Silent, replica.Unreachable{Backend: strings.Repeat("x", len(r.Silent)), SinceMs: math.MaxInt64})
+	for len(r.Unresponsive) < 5*edge.MaxUnresponsive {
+		r.Unresponsive = append(r.Unresponsive, replica.Unreachable{Backend: strings.Repeat("x", len(r.Unresponsive)), SinceMs: math.MaxInt64})
 	}
-	h := members.Report{Report: r, Heard: now.Add(-3 * time.Second)}
+	h := members.Report{Report: r, LastSeen: now.Add(-3 * time.Second)}
 	got := edge.UnresponsiveIn(&h, now)
 	if b := got["b"]; b.SinceMs != 63_000 || b.LastMs != 4000 || !b.Since(now).Equal(now.Add(-63*time.Second)) {
 		t.Errorf("got %+v, want it 3 s older", b)

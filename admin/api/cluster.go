@@ -64,7 +64,7 @@ type Node struct {
 	Version    string       `json:"version" doc:"Of the program"`
 	Registered time.Time    `json:"registeredAt"`
 	Plan       string       `json:"plan,omitempty" doc:"Version of the plan it serves, when last seen"`
-	Heard      *time.Time   `json:"heardAt,omitempty"`
+	LastSeen   *time.Time   `json:"heardAt,omitempty"`
 }
 
 // Nodes lists the registered nodes by name.

@@ -63,7 +63,7 @@ type PlanNode struct {
 	Current   bool         `json:"current" doc:"Whether it is the newest plan"`
 	Reachable bool         `json:"reachable"`
 	Refusal   *PlanRefusal `json:"refusal,omitempty" doc:"Why it serves no newer one"`
-	Heard     *time.Time   `json:"heardAt,omitempty"`
+	LastSeen  *time.Time   `json:"heardAt,omitempty"`
 }
 
 // PlanRefusal lists the problems that one node finds in a plan.

@@ -69,7 +69,7 @@ func newAuditVerify(a *adminAccess) *cobra.Command {
 		Use: "verify", Short: "Check that no entry was edited, removed, reordered or cut off", Args: cobra.NoArgs,
 		Long: "Reads the log's files on this machine; no node need run. Exit code 1: an entry does\n" +
 			"not hold, and the first one is named. A chain by itself cannot show that all of it\n" +
-			"was written anew: note the head that status shows elsewhere, and give it with --head.",
+			"was rewritten: note the head that status shows elsewhere, and give it with --head.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := a.check(); err != nil {
 				return err

@@ -44,7 +44,7 @@ func TestAuditVerify(t *testing.T) {
 	}{
 		"sound":        {strings.Clone, nil, 0, "3 entries in 1 files hold, from 1 to head 3:" + hash},
 		"noted head":   {strings.Clone, []string{"--head", "3:" + strings.ToUpper(hash)}, 0, "3 entries"},
-		"another head": {strings.Clone, []string{"--head", "3:" + strings.Repeat("0", 64)}, 1, "written anew"},
+		"another head": {strings.Clone, []string{"--head", "3:" + strings.Repeat("0", 64)}, 1, "rewritten"},
 		"head ahead":   {strings.Clone, []string{"--head", "4:" + hash}, 1, "entry 4 truncated"},
 		"no head":      {strings.Clone, []string{"--head", "three"}, 1, `head "three": want SEQ:HASH`},
 		"edited":       {func(s string) string { return strings.Replace(s, "more", "less", 1) }, nil, 1, ".jsonl:2: entry 2 edited"},

@@ -118,7 +118,7 @@ func sourceOf(c *api.ForecastClients) string {
 		text = fmt.Sprintf("for the Internet users of all countries: only %s known yet", api.Counted(c.Queries, "query is", "queries are"))
 	}
 	if len(c.Missing) > 0 {
-		text += "; not heard from: " + strings.Join(c.Missing, ", ")
+		text += "; no response from: " + strings.Join(c.Missing, ", ")
 	}
 	return text
 }

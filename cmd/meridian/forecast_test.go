@@ -48,7 +48,7 @@ EU        67% -> 0%    10 ms -> -  lose 80 ms   60% -> 0%
 US        33% -> 100%  -           as now       40% -> 120% OVER
 shop/a    <0.1%        -           -            40% -> ?
 
-for the Internet users of all countries: only 1 query is known yet; not heard from: eu-1
+for the Internet users of all countries: only 1 query is known yet; no response from: eu-1
 `
 	if got := b.String(); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)

@@ -26,7 +26,7 @@ func newNotify(a *adminAccess) *cobra.Command {
 
 func writeNotifications(w io.Writer, all *api.Notifications) {
 	if len(all.Notifications) == 0 {
-		fmt.Fprintln(w, "the plan has no notifications: nobody is told what happens")
+		fmt.Fprintln(w, "the plan has no notifications: nobody is notified")
 		return
 	}
 	tableOf(w, []any{"NAME", "TYPE", "EVENTS", "LOCATIONS", "WAITING", "FAILING SINCE", "ERROR"}, all.Notifications, func(n *api.Notification) []any {

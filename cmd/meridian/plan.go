@@ -106,7 +106,7 @@ func writePlanState(w io.Writer, p *api.PlanState) {
 		if n.Version != nil {
 			version = n.Version.Text
 		}
-		return []any{n.Name, place(n.Location), version, n.Current, n.Reachable, moment(n.Heard)}
+		return []any{n.Name, place(n.Location), version, n.Current, n.Reachable, moment(n.LastSeen)}
 	})
 	for i := range p.Nodes {
 		if r := p.Nodes[i].Refusal; r != nil {

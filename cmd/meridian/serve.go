@@ -68,7 +68,7 @@ func serve(ctx context.Context, path string, logTo io.Writer) error {
 	}
 	log := newLogger(c.Log, logTo)
 	for _, w := range c.Warnings {
-		log.Warn("node file warning", "warning", w.String())
+		log.Warn("node file loaded with warning", "warning", w.String())
 	}
 	signals := make(chan os.Signal, 8)
 	signal.Notify(signals, syscall.SIGHUP, syscall.SIGINT, syscall.SIGTERM)

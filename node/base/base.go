@@ -24,7 +24,7 @@ type Base struct {
 	Started  time.Time
 	Journal  *journal.Journal
 	Disk     *store.Store
-	Seasoned bool // this node has had a plan before: it starts even if parts are missing
+	HadPlan  bool // this node has had a plan before: it starts even if parts are missing
 	Problems Problems
 
 	Running func() context.Context // done when the node begins to stop
@@ -56,7 +56,7 @@ func New(c *configs.Node, version string, log *slog.Logger, r *prometheus.Regist
 	running, end := context.WithCancel(context.Background())
 	b.pulse.since, b.pulse.last = b.Started, b.Started
 	b.Running, b.end = func() context.Context { return running }, end
-	b.Seasoned = b.served()
+	b.HadPlan = b.served()
 	b.OnStop("store", func(context.Context) error { return b.Disk.Close() })
 	b.OnStop("tasks", b.waitTasks)
 	return b, nil

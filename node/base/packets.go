@@ -7,20 +7,20 @@ import (
 	"meridian/cluster"
 )
 
-// PatientNetwork is a network whose addresses may become available after the
+// RetryingNetwork is a network whose addresses may become available after the
 // start.
-type PatientNetwork struct {
+type RetryingNetwork struct {
 	cluster.Network
 	*Base
 }
 
 // Listen implements cluster.Network.
-func (p PatientNetwork) Listen(address string) (net.Listener, error) {
+func (p RetryingNetwork) Listen(address string) (net.Listener, error) {
 	return p.Base.BindLater(address, func() (net.Listener, error) { return p.Network.Listen(address) })
 }
 
 // ListenPacket implements cluster.Network.
-func (p PatientNetwork) ListenPacket(address string) (net.PacketConn, error) {
+func (p RetryingNetwork) ListenPacket(address string) (net.PacketConn, error) {
 	l, err := p.Base.BindLater(address, func() (net.Listener, error) {
 		c, err := p.Network.ListenPacket(address)
 		if err != nil {

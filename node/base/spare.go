@@ -33,7 +33,7 @@ func (b *Base) served() bool {
 // succeeds. At a first start, with an operator present, the error is returned.
 func (b *Base) Spare(p Part) error {
 	err := p.Get()
-	if err == nil || !b.Seasoned {
+	if err == nil || !b.HadPlan {
 		return err
 	}
 	b.lack(p, "it is tried again every second", err)
@@ -43,7 +43,7 @@ func (b *Base) Spare(p Part) error {
 
 // Forgo is Spare for a part that is not retried: it needs a restart.
 func (b *Base) Forgo(subject, without string, err error) error {
-	if err == nil || !b.Seasoned {
+	if err == nil || !b.HadPlan {
 		return err
 	}
 	b.lack(Part{Subject: subject, Without: without}, "then start the node again", err)

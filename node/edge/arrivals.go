@@ -48,7 +48,7 @@ func (ed *Edge) OpenGateway() (err error) {
 	if o.AccessLog, err = ed.openAccessLog(); ed.Forgo("gateway.accessLog", "no access log is written", err) != nil {
 		return err
 	}
-	o.Patient, o.Bind = ed.Seasoned, ed.BindLater
+	o.RetryCertificates, o.Bind = ed.HadPlan, ed.BindLater
 	if ed.Relayed != nil {
 		o.Relays, o.PeerOf = ed.Relayed, ed.peerOf
 	}

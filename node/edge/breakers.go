@@ -43,7 +43,7 @@ func (ed *Edge) Breakers(context.Context) (api.Breakers, error) {
 	}
 	now := time.Now()
 	reports := ed.members.Reports()
-	reports[ed.members.Replicas.Id()] = members.Report{Report: replica.Report{Breakers: ed.BreakerRow(now)}, Heard: now}
+	reports[ed.members.Replicas.Id()] = members.Report{Report: replica.Report{Breakers: ed.BreakerRow(now)}, LastSeen: now}
 	var out api.Breakers
 	for _, r := range ed.members.Registered() {
 		if !r.Has(intent.RoleGateway) || r.State == intent.Left {
@@ -69,16 +69,16 @@ func (ed *Edge) Breakers(context.Context) (api.Breakers, error) {
 // BreakersIn are the breakers in a report, with their ages as of now.
 func BreakersIn(h *members.Report, now time.Time, known bool) (news api.BreakerNews, open []api.OpenBreaker) {
 	if !known || len(h.Breakers) == 0 {
-		news.Problem = "it has told nothing of its breakers"
+		news.Problem = "it has not reported its breakers"
 		return news, nil
 	}
-	news.At, news.AgeSeconds = api.Instant(h.Heard), max(0, now.Sub(h.Heard).Seconds())
-	row, err := breaker.DecodeRow(h.Breakers, h.Heard)
+	news.At, news.AgeSeconds = api.Instant(h.LastSeen), max(0, now.Sub(h.LastSeen).Seconds())
+	row, err := breaker.DecodeRow(h.Breakers, h.LastSeen)
 	switch {
 	case err != nil:
 		news.Problem = err.Error()
-	case now.Sub(h.Heard) >= members.ContactTime:
-		news.Problem = "it cannot be heard: this is what it said last"
+	case now.Sub(h.LastSeen) >= members.ContactTime:
+		news.Problem = "it is unreachable: this is its last report"
 	}
 	news.Shown, news.Omitted = len(row.Entries), row.Omitted
 	for i := range row.Entries {

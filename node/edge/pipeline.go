@@ -162,7 +162,7 @@ func (ed *Edge) sessionKey() ([]byte, error) {
 			}
 			return derived[:], nil
 		}
-		if !ed.Seasoned {
+		if !ed.HadPlan {
 			return nil, err
 		}
 	}

@@ -38,10 +38,10 @@ func (ed *Edge) OwnUnresponsive(now time.Time) (out []replica.Unreachable) {
 // and by backend in lower case.
 func (ed *Edge) Unresponsive(now time.Time) map[string]map[string]replica.Unreachable {
 	reports := ed.members.Reports()
-	reports[ed.members.Replicas.Id()] = members.Report{Report: replica.Report{Silent: ed.OwnUnresponsive(now)}, Heard: now}
+	reports[ed.members.Replicas.Id()] = members.Report{Report: replica.Report{Unresponsive: ed.OwnUnresponsive(now)}, LastSeen: now}
 	out := map[string]map[string]replica.Unreachable{}
 	for _, r := range ed.members.Registered() {
-		if h := reports[r.ID]; r.Has(intent.RoleGateway) && r.State != intent.Left && now.Sub(h.Heard) < members.ContactTime {
+		if h := reports[r.ID]; r.Has(intent.RoleGateway) && r.State != intent.Left && now.Sub(h.LastSeen) < members.ContactTime {
 			out[r.Name] = UnresponsiveIn(&h, now)
 		}
 	}
@@ -52,8 +52,8 @@ func (ed *Edge) Unresponsive(now time.Time) map[string]map[string]replica.Unreac
 // relative to now.
 func UnresponsiveIn(h *members.Report, now time.Time) map[string]replica.Unreachable {
 	out := map[string]replica.Unreachable{}
-	age := max(0, now.Sub(h.Heard)).Milliseconds()
-	for _, s := range h.Silent[:min(len(h.Silent), MaxUnresponsive)] {
+	age := max(0, now.Sub(h.LastSeen)).Milliseconds()
+	for _, s := range h.Unresponsive[:min(len(h.Unresponsive), MaxUnresponsive)] {
 		s.LastMs = within(within(s.LastMs) + age)
 		s.SinceMs = max(within(within(s.SinceMs)+age), s.LastMs)
 		s.Why = replica.Cut(s.Why, maxReason)

@@ -222,7 +222,7 @@ func (f *Forecasts) loads(l *current.Live, now time.Time) map[routing.LocationNa
 	reports := f.members.Reports()
 	for _, r := range f.members.Registered() {
 		report := reports[r.ID]
-		if used, known := usedBy(report.Load, units[r.Place]); known && r.Relieves() && now.Sub(report.Heard) < members.ContactTime {
+		if used, known := usedBy(report.Load, units[r.Place]); known && r.Relieves() && now.Sub(report.LastSeen) < members.ContactTime {
 			sums[r.Place] += used
 			gateways[r.Place]++
 		}

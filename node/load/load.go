@@ -115,7 +115,7 @@ func (l *Load) collect(now time.Time, registered []members.Registration, reports
 	defer l.mu.Unlock()
 	for _, r := range registered {
 		report, known := reports[r.ID]
-		if known && r.Has(intent.RoleGateway) && now.Sub(report.Heard) < members.ContactTime {
+		if known && r.Has(intent.RoleGateway) && now.Sub(report.LastSeen) < members.ContactTime {
 			l.add(r, report)
 		}
 	}
@@ -163,7 +163,7 @@ func (l *Load) add(from members.Registration, report members.Report) {
 func readingOf(r members.Report) reading {
 	of := func(o gateway.Outcome) uint64 { return r.Arrivals[string(o)] }
 	clients := of(gateway.OutcomeHere) + of(gateway.OutcomeRelayed) + of(gateway.OutcomeRefused)
-	return reading{at: r.Heard, version: r.Version, requests: clients + of(gateway.OutcomeRelayedIn), clients: clients}
+	return reading{at: r.LastSeen, version: r.Version, requests: clients + of(gateway.OutcomeRelayedIn), clients: clients}
 }
 
 // sample is what a report says about the time since the one before.

@@ -56,7 +56,7 @@ func (f *fleet) follow(metrics ...string) {
 
 // report has a gateway send the requests since its start, and its capacity.
 func (f *fleet) report(id cluster.NodeID, requests uint64, capacity float64) {
-	r := members.Report{Heard: f.now, Version: cluster.Version{Major: 1, Minor: uint64(f.now.Unix())}}
+	r := members.Report{LastSeen: f.now, Version: cluster.Version{Major: 1, Minor: uint64(f.now.Unix())}}
 	r.Arrivals = map[string]uint64{string(gateway.OutcomeHere): requests, string(gateway.OutcomeStatus): 5 * requests}
 	r.Load = map[string]float64{autoscale.Capacity: capacity}
 	f.reports[id] = r

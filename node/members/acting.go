@@ -33,7 +33,7 @@ func (m *Members) Able(now time.Time, can func(*replica.Report) bool) []cluster.
 	complete := len(registered) > 1 || !m.Clustered() || len(m.Config.Cluster.Join) == 0
 	for _, n := range registered {
 		report, known := reports[n.ID]
-		age := now.Sub(report.Heard)
+		age := now.Sub(report.LastSeen)
 		complete = complete && (n.State != intent.Active || known && age < ContactTime)
 		if known && age < goneAfter && can(&report.Report) {
 			out = append(out, candidate{n.ID, report.Started})

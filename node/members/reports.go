@@ -15,8 +15,8 @@ const ContactTime = 5 * time.Second
 // Report is a node's report with the time it was written, by our clock.
 type Report struct {
 	replica.Report
-	Heard   time.Time
-	Version cluster.Version
+	LastSeen time.Time
+	Version  cluster.Version
 }
 
 // Reports returns the last report of every node.

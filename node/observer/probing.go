@@ -54,7 +54,7 @@ func (ob *Observer) Open(na *names.Names) (err error) {
 		return nil
 	}
 	for _, w := range Unanchored("", c) {
-		ob.Log.Warn("node file has a warning", "warning", w.Message)
+		ob.Log.Warn("node file loaded with warning", "warning", w.Message)
 	}
 	references := referencesOf(c)
 	ob.Prober, err = healthprobe.New(healthprobe.Options{

@@ -108,11 +108,11 @@ func (pl *Plans) planNodes(l *current.Live) []api.PlanNode {
 		x := api.PlanNode{Node: string(r.ID), Name: r.Name, Location: string(r.Place), Reachable: gossip[r.ID].State == "alive"}
 		h, known := reports[r.ID]
 		if r.ID == pl.members.Replicas.Id() {
-			h, known, x.Reachable = members.Report{Report: pl.Report(), Heard: time.Now()}, true, true
+			h, known, x.Reachable = members.Report{Report: pl.Report(), LastSeen: time.Now()}, true, true
 		}
 		if known {
 			v := ShowVersion(h.Plan())
-			x.Version, x.Current, x.Heard = &v, h.Plan() == newest, api.Instant(h.Heard)
+			x.Version, x.Current, x.LastSeen = &v, h.Plan() == newest, api.Instant(h.LastSeen)
 		}
 		if h.Refused != "" {
 			x.Refusal = &api.PlanRefusal{Node: string(r.ID), Name: r.Name, Problems: []api.PlanProblem{{Message: h.Refused}}}

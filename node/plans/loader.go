@@ -140,7 +140,7 @@ var errNoDocument = errors.New("no service document here")
 // nothing starts without a document: with the plan on disk, else without a plan
 // until another node has one.
 func (pl *Plans) nothing(good *current.Generation) error {
-	if c := pl.Config.Cluster; good == nil && c != nil && c.Pinned && !pl.Seasoned {
+	if c := pl.Config.Cluster; good == nil && c != nil && c.Pinned && !pl.HadPlan {
 		return errors.New("cluster.trust is pinned and there is no plan here: this node trusts nobody before it has one; " +
 			"for its first start give it the service document with nodeKeys (service: FILE), or start it once with trust: any")
 	}
@@ -330,7 +330,7 @@ func Reason(err error) string {
 // warn logs the warnings of a document that can be used.
 func (pl *Plans) warn(g *current.Generation) {
 	for _, w := range g.Service.Warnings {
-		pl.Log.Warn("service document has a warning", "warning", w.String())
+		pl.Log.Warn("service document loaded with warning", "warning", w.String())
 	}
 }
 

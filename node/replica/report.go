@@ -15,21 +15,21 @@ import (
 type Report struct {
 	version cluster.Version
 
-	Term        uint64            `json:"term"`
-	Seq         uint64            `json:"seq"`
-	Hash        string            `json:"hash"`
-	Provisional bool              `json:"provisional,omitempty"`
-	Unassigned  bool              `json:"unassigned,omitempty"` // the plan does not have its location
-	Alone       bool              `json:"alone,omitempty"`      // no contact to most locations
-	Refused     string            `json:"refused,omitempty"`    // why the newest plan is not served
-	RefusedSeq  uint64            `json:"refusedSeq,omitempty"`
-	Rejected    *Rejection        `json:"rejected,omitempty"`
-	Answers     map[string]uint64 `json:"answers,omitempty"`  // answers given, by location
-	Arrivals    map[string]uint64 `json:"arrivals,omitempty"` // requests received, by outcome
-	Errors      uint64            `json:"errors,omitempty"`   // of them, those answered with 500 and above, or cut off
-	Breakers    []byte            `json:"breakers,omitempty"` // breaker.EncodeRow; absent without a gateway
-	Silent      []Unreachable     `json:"silent,omitempty"`   // unresponsive backends; at most edge.MaxUnresponsive
-	Scaling     *Scaling          `json:"scaling,omitempty"`  // absent without a driver
+	Term         uint64            `json:"term"`
+	Seq          uint64            `json:"seq"`
+	Hash         string            `json:"hash"`
+	Provisional  bool              `json:"provisional,omitempty"`
+	Unassigned   bool              `json:"unassigned,omitempty"` // the plan does not have its location
+	Alone        bool              `json:"alone,omitempty"`      // no contact to most locations
+	Refused      string            `json:"refused,omitempty"`    // why the newest plan is not served
+	RefusedSeq   uint64            `json:"refusedSeq,omitempty"`
+	Rejected     *Rejection        `json:"rejected,omitempty"`
+	Answers      map[string]uint64 `json:"answers,omitempty"`  // answers given, by location
+	Arrivals     map[string]uint64 `json:"arrivals,omitempty"` // requests received, by outcome
+	Errors       uint64            `json:"errors,omitempty"`   // of them, those answered with 500 and above, or cut off
+	Breakers     []byte            `json:"breakers,omitempty"` // breaker.EncodeRow; absent without a gateway
+	Unresponsive []Unreachable     `json:"silent,omitempty"`   // unresponsive backends; at most edge.MaxUnresponsive
+	Scaling      *Scaling          `json:"scaling,omitempty"`  // absent without a driver
 
 	Certificates bool `json:"certificates,omitempty"` // it can order certificates
 	Notifies     bool `json:"notifies,omitempty"`     // it can send notifications

@@ -52,7 +52,7 @@ func (r *roster) age(n members.Registration) (age time.Duration, known bool) {
 	if !known {
 		return r.now.Sub(r.began), false
 	}
-	return r.now.Sub(report.Heard), true
+	return r.now.Sub(report.LastSeen), true
 }
 
 // drivers lists the nodes of a location that have a driver, whether they still
@@ -116,7 +116,7 @@ func (s *Scaling) cutOff(r *roster) bool { return !r.complete(s.Config.Location)
 func (r *roster) complete(location routing.LocationName) bool {
 	return !slices.ContainsFunc(r.of(location), func(n members.Registration) bool {
 		age, known := r.age(n)
-		return !known || age >= members.ContactTime || r.reports[n.ID].Heard.Before(r.began)
+		return !known || age >= members.ContactTime || r.reports[n.ID].LastSeen.Before(r.began)
 	})
 }
 

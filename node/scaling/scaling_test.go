@@ -106,7 +106,7 @@ func TestCounted(t *testing.T) {
 	gateway := intent.Node{State: intent.Active, Roles: []string{intent.RoleGateway}}
 	r := roster{
 		nodes:   []members.Registration{{ID: "a", Place: "eu", Node: gateway}, {ID: "b", Place: "eu", Node: gateway}},
-		reports: map[cluster.NodeID]members.Report{"a": {Heard: now}, "b": {Heard: now.Add(-startTime)}},
+		reports: map[cluster.NodeID]members.Report{"a": {LastSeen: now}, "b": {LastSeen: now.Add(-startTime)}},
 		now:     now,
 	}
 	for _, test := range []struct {
@@ -248,7 +248,7 @@ func TestActing(t *testing.T) {
 		return members.Registration{ID: cluster.NodeID(id), Place: place, Node: intent.Node{Name: id, State: state, Roles: []string{intent.RoleGateway}}}
 	}
 	report := func(driver bool, runs, age time.Duration) members.Report {
-		out := members.Report{Heard: now.Add(-age)}
+		out := members.Report{LastSeen: now.Add(-age)}
 		out.Started = now.Add(-runs)
 		if driver {
 			out.Scaling = &replica.Scaling{Driver: "command"}

@@ -92,7 +92,7 @@ func overview(l *current.Live, r *roster, region *configs.Region) api.Autoscale 
 			out.Units = *report.Scaling.Units
 		}
 		if out.Attempts > 0 {
-			out.Retry = api.Instant(report.Heard.Add(time.Duration(report.Scaling.RetryMs) * time.Millisecond))
+			out.Retry = api.Instant(report.LastSeen.Add(time.Duration(report.Scaling.RetryMs) * time.Millisecond))
 		}
 	}
 	order := orderFor(l, region.Name)

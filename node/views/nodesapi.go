@@ -52,7 +52,7 @@ func (vw *Views) showNode(r *intent.Node, l *current.Live, gossip map[cluster.No
 		x.State, x.Why = "unassigned", "the plan has no location "+r.Location+": it answers nothing and serves nothing"
 	}
 	if h, known := reports[id]; known {
-		x.Plan, x.Heard = plans.ShowVersion(h.Plan()).Text, api.Instant(h.Heard)
+		x.Plan, x.LastSeen = plans.ShowVersion(h.Plan()).Text, api.Instant(h.LastSeen)
 	}
 	return x
 }

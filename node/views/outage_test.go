@@ -140,7 +140,7 @@ func TestUnresponsiveBackends(t *testing.T) {
 			b.Node = "one"
 			all.Breakers = append(all.Breakers, b)
 		}
-		h := members.Report{Report: replica.Report{Silent: c.unresponsive}, Heard: now}
+		h := members.Report{Report: replica.Report{Unresponsive: c.unresponsive}, LastSeen: now}
 		got := outages(service, all, map[string]map[string]replica.Unreachable{"one": edge.UnresponsiveIn(&h, now)}, now)
 		if diff := cmp.Diff(c.want, got); diff != "" {
 			t.Errorf("%s: -want +got:\n%s", c.name, diff)
