@@ -16,7 +16,7 @@ func (n *Node) newAdmin() (err error) {
 	}
 	sources := admin.Sources{
 		Readiness: n.views, Status: n.views, Resolver: n.views, Geo: n.views,
-		Profiles: n.views, Locations: n.views, Location: n.views, Names: n.views, Zone: n.zone, Events: n.Journal,
+		Profiles: n.views, Locations: n.views, Location: n.views, Names: n.views, Zone: n.dns.Delegation, Events: n.Journal,
 		Switches: n.orders, Changes: n.orders, Plan: n.plans, PlanEdit: n.plans, Past: n.plans,
 		Nodes: n.views, Cluster: n.views, Secrets: n.secrets, Tokens: n.secrets, Records: n.challenges, Matrix: n.views,
 		Drills: n.drills, Reports: n.drills, Backends: n.edge, Listeners: n.edge, Requests: n.edge, Forecasts: n.forecasts,

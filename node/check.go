@@ -12,6 +12,7 @@ import (
 	"meridian/intent"
 	"meridian/node/current"
 	"meridian/node/edge"
+	"meridian/node/nameserver"
 	"meridian/node/observer"
 )
 
@@ -39,21 +40,13 @@ func Check(path string) (CheckReport, error) {
 	if err := c.CheckFiles(); err != nil {
 		return CheckReport{}, err
 	}
-	c.Warnings = append(c.Warnings, occupied(path, c)...)
+	c.Warnings = append(c.Warnings, nameserver.Occupied(path, c)...)
 	if c.Service == "" {
 		return CheckReport{Warnings: slices.Concat(c.Warnings, observer.Unanchored(path, c)), Summary: "node " + c.Name + ": its plan comes from the other nodes"}, nil
 	}
 	r, err := checkService(c.Service, c)
 	r.Warnings = slices.Concat(c.Warnings, observer.Unanchored(path, c), r.Warnings)
 	return r, err
-}
-
-// occupied warns of a DNS address that this machine's own resolver occupies.
-func occupied(path string, c *configs.Node) configs.Problems {
-	if !c.Roles.DNS || !stubbed(c.DNS.Listen...) {
-		return nil
-	}
-	return configs.Problems{{File: path, Line: 1, Column: 1, Path: "dns.listen", Warning: true, Message: "in use on this machine: " + stubAdvice}}
 }
 
 // isNodeFile recognizes a node file by the top-level keys that only it has.

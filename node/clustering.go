@@ -11,7 +11,9 @@ import (
 	"meridian/configs"
 	"meridian/node/base"
 	"meridian/node/current"
+	"meridian/node/delivery"
 	"meridian/node/observer"
+	"meridian/node/plans"
 	"meridian/node/replica"
 )
 
@@ -72,9 +74,7 @@ func (n *Node) bindCluster() error {
 // startCluster registers this node, starts gossip and follows the records it
 // receives.
 func (n *Node) startCluster() error {
-	n.members.Register()
-	n.present.Store(true)
-	n.rosterChanged()
+	n.roster.Join()
 	n.spreadReport() // the admin API reads the reports of all nodes, this one too
 	n.Every("reports", observer.Interval, n.tick)
 	n.Every("challenges", time.Second, n.challenges.Expire)
@@ -83,7 +83,7 @@ func (n *Node) startCluster() error {
 	if !n.Clustered() || n.members.Apart {
 		return nil
 	}
-	return n.Spare(base.Part{Subject: "cluster", Without: "this node hears of no change and of no other node", Get: n.joinCluster})
+	return n.Spare(base.Part{Subject: "cluster", Without: "this node receives no changes and reaches no other node", Get: n.joinCluster})
 }
 
 // joinCluster starts gossip, and follows the plan of the cluster.
@@ -105,16 +105,6 @@ func (n *Node) joinCluster() error {
 	return nil
 }
 
-// forgetAfter is how long this node may be unreachable before the others forget it; 0:
-// for ever. The node that writes the plan stays, and so does one that cannot know yet
-// whether it does.
-func (n *Node) forgetAfter() time.Duration {
-	if w := n.plans.Writer(); w == "" || w == n.members.Replicas.Id() {
-		return 0
-	}
-	return n.Config.ForgetAfter
-}
-
 // stateChanged is notified when records of a kind have changed. The cluster's
 // single worker calls it, so it hands all work on.
 func (n *Node) stateChanged(kind cluster.Kind) {
@@ -128,7 +118,7 @@ func (n *Node) stateChanged(kind cluster.Kind) {
 		if replica.Outlive(n.members.Replicas, n.members.Replicas.Registry, string(n.members.Replicas.Id())) { // others had a later registration of this node than its disk
 			n.Spawn(n.members.Register)
 		}
-		n.rosterChanged()
+		n.roster.Update()
 		n.members.StoreLater(kind)
 	case replica.KindRow:
 		n.observer.RowsChanged()
@@ -144,4 +134,36 @@ func (n *Node) stateChanged(kind cluster.Kind) {
 	case replica.KindNotice:
 		n.members.StoreLater(kind)
 	}
+}
+
+// applyPush puts records received from another node into service. news is false
+// if this node already had all of them; they may not be in service yet.
+func (n *Node) applyPush(ctx context.Context, kind cluster.Kind, news bool) delivery.Reply {
+	switch kind {
+	case replica.KindPlan:
+		if err := n.plans.TakeUp(ctx); err != nil {
+			return delivery.Reply{Why: plans.Reason(err)}
+		}
+		l := n.current.Load()
+		return delivery.Reply{Applied: true, Durable: l != nil && l.Durable}
+	case replica.KindRegistry:
+		n.roster.Update()
+		n.current.Wait(func(*current.Publisher) {})
+		return delivery.Reply{Applied: true, Durable: n.members.Store(replica.KindRegistry) == nil}
+	case replica.KindSecret:
+		if news {
+			n.secrets.Changed()
+		}
+		n.secrets.ReadTokens()
+		reply := delivery.Reply{Applied: n.plans.Renew(ctx), Durable: n.members.Store(replica.KindSecret) == nil}
+		if !reply.Applied {
+			reply.Why = "the plan is not yet compiled with it"
+		}
+		return reply
+	case replica.KindChallenge:
+		n.challenges.Publish()
+		return delivery.Reply{Applied: n.current.Load() != nil, Durable: n.members.Store(kind) == nil}
+	}
+	err := n.orders.Apply()
+	return delivery.Reply{Applied: n.current.Load() != nil, Durable: err == nil}
 }

@@ -30,11 +30,13 @@
 //	observer     probes targets, and follows the results of other observers
 //	scaling      gives each location the number of gateways that it needs
 //	delegation   the delegation in the parent zone, compared with the answers of name servers
-//	notices      tells people and programs what happens
+//	nameserver   binds the DNS server, and runs that check
+//	roster       puts the registry into service; this node joins and leaves
+//	notices      notifications to people and programs
 //	views        answers of the admin API, made from all of these
 //
 // node itself starts and stops them in order (node.go), and connects them:
-// which part is updated after which change (following.go, clustering.go).
+// which part is updated after which change (node.go, clustering.go).
 //
 // Nothing of this module but cmd/meridian, e2e and bench may import node.
 package node

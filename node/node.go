@@ -6,21 +6,17 @@ import (
 	"fmt"
 	"net/netip"
 	"sync"
-	"sync/atomic"
 	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/admin"
 	"meridian/admin/api"
-	"meridian/dnsserver"
+	"meridian/configs"
 	"meridian/dnswire"
 	"meridian/gateway"
 	"meridian/node/base"
 	"meridian/node/certificates"
 	"meridian/node/challenges"
 	"meridian/node/current"
-	"meridian/node/delegation"
 	"meridian/node/delivery"
 	"meridian/node/drills"
 	"meridian/node/edge"
@@ -28,10 +24,12 @@ import (
 	"meridian/node/load"
 	"meridian/node/members"
 	"meridian/node/names"
+	"meridian/node/nameserver"
 	"meridian/node/notices"
 	"meridian/node/observer"
 	"meridian/node/orders"
 	"meridian/node/plans"
+	"meridian/node/roster"
 	"meridian/node/scaling"
 	"meridian/node/secrets"
 	"meridian/node/views"
@@ -41,7 +39,6 @@ import (
 // Node is one running process of a service.
 type Node struct {
 	*base.Base
-	options Options
 
 	current    *current.Publisher
 	members    *members.Members
@@ -60,14 +57,9 @@ type Node struct {
 	views      *views.Views
 	names      *names.Names
 	forecasts  *forecasts.Forecasts
-	zone       *delegation.Checker
-
-	dns   *dnsserver.Server // nil without the role
-	admin *admin.Server     // nil without the role
-
-	rosterMu sync.Mutex    // held while all parts are updated after a change of the registry
-	present  atomic.Bool   // this node has registered since it started, and sent that to the others
-	planned  atomic.Uint64 // plans put into service since the start
+	roster     *roster.Roster
+	dns        *nameserver.NameServer
+	admin      *admin.Server // nil without the role
 
 	stopped struct {
 		sync.Once
@@ -88,11 +80,25 @@ func New(o Options) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{Base: common, options: o}
+	n := &Node{Base: common}
 	for _, do := range []func() error{
-		n.newBasics, n.checkFiles, n.newMembers, n.newCertificates, func() error { return n.secrets.Open() }, n.newDrills, n.newScaling, n.newNotices, n.newCluster,
-		n.newNames, func() error { return n.observer.Open(n.names) }, func() error { return n.edge.OpenPipeline() },
-		func() error { return n.plans.Open() }, n.newGateway, n.newDNS, n.newZoneChecker, n.newViews, n.newAdmin,
+		func() error { return n.newBasics(o) },
+		n.checkFiles,
+		func() error { return n.newMembers(o) },
+		n.newCertificates,
+		func() error { return n.secrets.Open() },
+		n.newDrills,
+		func() error { return n.newScaling(o) },
+		func() error { return n.newNotices(o) },
+		n.newCluster,
+		n.newNames,
+		func() error { return n.observer.Open(n.names) },
+		func() error { return n.edge.OpenPipeline() },
+		func() error { return n.plans.Open() },
+		n.newGateway,
+		n.newDNS,
+		n.newViews,
+		n.newAdmin,
 	} {
 		if err := do(); err != nil {
 			n.End()
@@ -102,13 +108,14 @@ func New(o Options) (*Node, error) {
 	return n, nil
 }
 
-func (n *Node) newBasics() (err error) {
+func (n *Node) newBasics(o Options) (err error) {
 	if n.current, err = current.NewPublisher(n.Log, n.Registry); err != nil {
 		return fmt.Errorf("registering metrics: %w", err)
 	}
 	if err := registerMetrics(n.Registry, n.Version, &n.current.Current); err != nil {
 		return err
 	}
+	planApplied := afterLast(n.Base, planWorkTime, o.Settled)
 	n.current.Published = func(prev, next *current.Live) {
 		n.Journal.Published(prev, next)
 		n.edge.FollowLocation(next)
@@ -118,16 +125,16 @@ func (n *Node) newBasics() (err error) {
 		if prev == nil || prev.Service != next.Service {
 			n.load.Follow(next.Service.Autoscale, time.Now())
 		}
-		n.followForgotten(prev, next)
+		n.roster.Follow(prev, next)
 		n.observer.Follow(prev, next)
 		if prev == nil || prev.Structure != next.Structure {
-			n.settle()
+			planApplied()
 		}
 	}
 	return nil
 }
 
-func (n *Node) newMembers() (err error) {
+func (n *Node) newMembers(o Options) (err error) {
 	if n.members, err = members.New(n.Base); err != nil {
 		return err
 	}
@@ -135,13 +142,12 @@ func (n *Node) newMembers() (err error) {
 		return err
 	}
 	n.edge = edge.New(n.members, n.current, n.spreadReport)
-	n.members.Describe, n.members.ForgetAfter = n.edge.DescribeGateway, n.forgetAfter
 	n.observer = observer.New(n.members, n.current)
 	n.delivery = &delivery.Delivery{Members: n.members, Apply: n.applyPush}
 	n.orders = orders.New(n.delivery, n.current, n.edge.Relayable)
 	n.edge.Orders = n.orders
 	compiler := &current.Compiler{
-		Atlas: n.options.atlas, Databases: n.Config.Geo.Databases, Log: n.Component("geo"),
+		Atlas: o.atlas, Databases: n.Config.Geo.Databases, Log: n.Component("geo"),
 		Changed: func() { n.current.Do(n.retable) },
 		Node:    n.Config, Secret: func(name string) (string, bool) { return n.secrets.Value(name) },
 	}
@@ -159,6 +165,7 @@ func (n *Node) newMembers() (err error) {
 	if err != nil {
 		return fmt.Errorf("registering metrics: %w", err)
 	}
+	n.roster = roster.New(n.delivery, n.current, n.plans, n.edge)
 	n.forecasts = forecasts.New(n.members, n.current, n.orders, n.plans)
 	n.secrets = secrets.New(n.delivery, n.current, n.plans, func() bool { return n.admin != nil && n.admin.Loopback() })
 	return nil
@@ -178,33 +185,11 @@ func (n *Node) newCertificates() (err error) {
 }
 
 func (n *Node) newDNS() (err error) {
-	c := &n.Config.DNS
-	if !n.Config.Roles.DNS {
-		return nil
-	}
-	n.dns, err = dnsserver.New(dnsserver.Options{
-		Listen: c.Listen, NSID: c.NSID,
-		Bind: func(address string, bind func() error) error {
-			return n.Spare(base.Listening(address, func() error { return explainBinding(address, bind()) }))
-		},
-		Update:     n.challenges.Update,
-		Limits:     c.TCP,
-		RateLimit:  c.RateLimit,
-		Logger:     n.Component("dns"),
-		Registerer: n.Registry,
-	})
-	if err != nil {
-		return fmt.Errorf("binding the dns server: %w", err)
-	}
-	n.OnStop("dns server", n.dns.Shutdown)
-	n.current.Swap, n.forecasts.DNS = n.dns.Publish, n.dns
-	return n.Spare(base.Part{Subject: "dns.cookies", Without: "clients get DNS cookies of this node alone", Get: func() error {
-		cookies, err := n.cookies()
-		if err == nil {
-			n.dns.SetCookies(cookies)
-		}
+	if n.dns, err = nameserver.New(n.Base, n.current, n.challenges, n.names.Resolver); err != nil {
 		return err
-	}})
+	}
+	n.forecasts.DNS = n.dns.Server
+	return nil
 }
 
 // Start publishes the first plan and serves. When it returns, queries are
@@ -232,9 +217,6 @@ func (n *Node) Start() error {
 	n.certs.Start()
 	n.notices.Start()
 	n.plans.Start()
-	n.zone.Start()
-	n.OnStop("zone check", n.zone.Shutdown)
-	n.options.Notify("READY=1")
 	return nil
 }
 
@@ -256,9 +238,7 @@ func (n *Node) serveFirst() error {
 
 // startListeners starts to answer queries and requests.
 func (n *Node) startListeners() error {
-	if n.dns != nil {
-		n.dns.Start()
-	}
+	n.dns.Start()
 	if n.edge.Gateway != nil {
 		if n.current.Load() == nil {
 			n.edge.Gateway.Apply(gateway.State{Off: true, Bare: true, Since: n.Started})
@@ -278,8 +258,7 @@ func (n *Node) startListeners() error {
 // same result.
 func (n *Node) Shutdown(ctx context.Context) error {
 	n.stopped.Do(func() {
-		n.options.Notify("STOPPING=1")
-		n.depart(ctx)
+		n.roster.Leave(ctx)
 		n.End()
 		n.plans.Close(ctx)
 		n.stopped.err = n.Stop(ctx)
@@ -288,12 +267,7 @@ func (n *Node) Shutdown(ctx context.Context) error {
 }
 
 // DNSAddrs returns the addresses the DNS server is bound to.
-func (n *Node) DNSAddrs() []netip.AddrPort {
-	if n.dns == nil {
-		return nil
-	}
-	return n.dns.Addrs()
-}
+func (n *Node) DNSAddrs() []netip.AddrPort { return n.dns.Addrs() }
 
 // AdminAddr returns the address of the admin listener; empty without one.
 func (n *Node) AdminAddr() string {
@@ -335,20 +309,17 @@ func (n *Node) serve(g *current.Generation, durable bool, rejected string) {
 	}
 	n.follow(before, g)
 	if before == nil {
-		n.openGateway()
+		n.roster.GatewayReady()
 	}
 }
 
-// openGateway registers this node again, with its gateway, if it was registered
-// before the gateway could serve.
-func (n *Node) openGateway() {
-	if !n.present.Load() || n.members.Departing.Load() {
-		return
+// trust sets the trusted nodes to those that a plan lists, if trust is pinned.
+func (n *Node) trust(s *configs.Service) {
+	if n.members.Trust(plans.Listed(s)) {
+		n.roster.Update()
+		n.secrets.Changed()
+		n.current.Do((*current.Publisher).IntentsChanged)
 	}
-	n.Spawn(func() {
-		n.members.Register()
-		n.rosterChanged()
-	})
 }
 
 // follow starts the geo source of a new generation and stops that of the old.
@@ -381,32 +352,6 @@ func (n *Node) retable(p *current.Publisher) {
 	p.Adopt(next, p.Durable, p.Rejected)
 }
 
-func (n *Node) newZoneChecker() error {
-	agrees := prometheus.NewGauge(prometheus.GaugeOpts{
-		Name: "meridian_zone_delegation_ok", Help: "1 when parent and name servers agree about the delegation, 0 when not, -1 before the first check.",
-	})
-	agrees.Set(-1)
-	if err := n.Registry.Register(agrees); err != nil {
-		return fmt.Errorf("registering metrics: %w", err)
-	}
-	n.zone = delegation.New(delegation.Options{
-		Live: n.current.Serving, Clustered: n.Clustered, Resolver: n.names.Resolver,
-		Done: func(ok bool) { agrees.Set(current.Number(ok)) }, Local: n.localPort,
-	})
-	return nil
-}
-
-// localPort returns the port at which this node answers DNS at loopback addresses;
-// 0: at none.
-func (n *Node) localPort() uint16 {
-	for _, at := range n.DNSAddrs() {
-		if at.Addr().IsLoopback() {
-			return at.Port()
-		}
-	}
-	return 0
-}
-
 // checkFiles refuses a first start where a file of keys or certificates cannot
 // be used. Later each part that needs one decides.
 func (n *Node) checkFiles() error {
@@ -428,18 +373,18 @@ func (n *Node) newDrills() (err error) {
 	return nil
 }
 
-func (n *Node) newScaling() (err error) {
+func (n *Node) newScaling(o Options) (err error) {
 	n.scaling, err = scaling.New(n.members, n.current, n.orders, n.load, n.spreadReport, n.observer.InTouch)
 	if err != nil {
 		return err
 	}
-	return n.scaling.Open(n.options.driver)
+	return n.scaling.Open(o.driver)
 }
 
-func (n *Node) newNotices() (err error) {
+func (n *Node) newNotices(o Options) (err error) {
 	n.notices, err = notices.New(n.members, n.current, notices.Sources{
 		Status: func(ctx context.Context) (api.Status, error) { return n.views.Status(ctx) }, Drills: n.drills,
-	}, n.options.notices)
+	}, o.notices)
 	return err
 }
 
@@ -459,7 +404,7 @@ func (n *Node) newGateway() error {
 func (n *Node) newViews() error {
 	n.views = &views.Views{
 		Base: n.Base, Current: n.current, Members: n.members, Orders: n.orders, Plans: n.plans, Secrets: n.secrets, Observer: n.observer,
-		Edge: n.edge, Names: n.names, Zone: n.zone, Scaling: n.scaling, Certs: n.certs, Notices: n.notices, DNS: n.dns, AdminAddr: n.AdminAddr,
+		Edge: n.edge, Names: n.names, Zone: n.dns.Delegation, Scaling: n.scaling, Certs: n.certs, Notices: n.notices, DNS: n.dns.Server, AdminAddr: n.AdminAddr,
 	}
 	return nil
 }

@@ -20,10 +20,6 @@ type Options struct {
 	Logger   *slog.Logger         // nil: logs nothing
 	Registry *prometheus.Registry // what /metrics shows; nil: a new one
 
-	// Notify receives the state of the node in the form of sd_notify(3):
-	// "READY=1". Nil: it is not reported.
-	Notify func(state string)
-
 	// Settled is called when the work after a new plan is done and its memory can
 	// be released. May be nil.
 	Settled func()
@@ -31,7 +27,7 @@ type Options struct {
 	atlas  func(geo.Options) (current.Atlas, error)                   // where clients are; nil: openAtlas
 	driver func(*driver.Options, *slog.Logger) (driver.Driver, error) // changes the number of units; nil: driver.New
 
-	notices notices.Pace // how soon people are told; zero: notices.UsualPace
+	notices notices.Pace // how soon notifications are sent; zero: notices.UsualPace
 }
 
 func (o *Options) validate() error {
@@ -44,8 +40,8 @@ func (o *Options) validate() error {
 	if o.Registry == nil {
 		o.Registry = prometheus.NewRegistry()
 	}
-	if o.Notify == nil {
-		o.Notify = func(string) {}
+	if o.Settled == nil {
+		o.Settled = func() {}
 	}
 	if o.atlas == nil {
 		o.atlas = current.OpenAtlas

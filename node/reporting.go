@@ -26,7 +26,7 @@ func (n *Node) arrivalCounts() (by map[string]uint64, failed uint64) {
 
 // answerCounts are the answers this node gave, by location.
 func (n *Node) answerCounts(l *current.Live) map[string]uint64 {
-	if n.dns == nil || l.View == nil {
+	if n.dns.Server == nil || l.View == nil {
 		return nil
 	}
 	out := map[string]uint64{}
@@ -41,7 +41,7 @@ func (n *Node) answerCounts(l *current.Live) map[string]uint64 {
 func (n *Node) tick() {
 	now := time.Now()
 	if n.observer.Tick(now) {
-		n.rosterChanged() // a node that is leaving may have given its name to another
+		n.roster.Update() // a node that is leaving may have given its name to another
 	}
 	n.members.Renew()
 	n.load.Measure(now)

@@ -1,28 +1,31 @@
 package node
 
-import "time"
+import (
+	"sync/atomic"
+	"time"
+
+	"meridian/node/base"
+)
 
 // planWorkTime is how long after a new plan its work counts as done: several
 // plans may follow each other, and exact scopes are computed after a plan is in
 // service.
 const planWorkTime = time.Second
 
-// settle calls Options.Settled after that time, unless there is a newer plan by
-// then.
-func (n *Node) settle() {
-	if n.options.Settled == nil {
-		return
-	}
-	plan := n.planned.Add(1)
-	n.Spawn(func() {
-		timer := time.NewTimer(planWorkTime)
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-			if n.planned.Load() == plan {
-				n.options.Settled()
+// afterLast returns a trigger: do runs when it has not been called again for a
+// delay, unless the node has begun to stop.
+func afterLast(b *base.Base, delay time.Duration, do func()) (trigger func()) {
+	var calls atomic.Uint64
+	return func() {
+		call := calls.Add(1)
+		b.Spawn(func() {
+			select {
+			case <-time.After(delay):
+				if calls.Load() == call {
+					do()
+				}
+			case <-b.Running().Done():
 			}
-		case <-n.Running().Done():
-		}
-	})
+		})
+	}
 }

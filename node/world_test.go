@@ -32,10 +32,8 @@ const patience = 15 * time.Second
 
 // world is the folder of a node: its files, and what it writes.
 type world struct {
-	dir    string
-	log    syncedBuffer
-	notify []string
-	mu     sync.Mutex // guards notify
+	dir string
+	log syncedBuffer
 }
 
 // syncedBuffer is written by many goroutines.
@@ -118,11 +116,6 @@ service: service.yaml
 func (w *world) options(t *testing.T) Options {
 	return Options{
 		Config: w.config(t), Version: "test", Logger: slog.New(slog.NewTextHandler(&w.log, nil)), atlas: pocketAtlas,
-		Notify: func(s string) {
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			w.notify = append(w.notify, s)
-		},
 	}
 }
 

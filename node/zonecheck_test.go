@@ -125,14 +125,14 @@ func TestZoneCheck(t *testing.T) {
 		return dnstest.Answer{}
 	})
 	n := newWorld(t, delegated).start(t, func(o *Options) { o.Config.Resolver.Servers = []netip.AddrPort{recursive.Addr()} })
-	n.zone.Port = n.DNSAddrs()[0].Port()
+	n.dns.Delegation.Port = n.DNSAddrs()[0].Port()
 	if got := delegationMetric(t, n); got != -1 {
 		t.Errorf("metric before the first check: got %v, want -1", got)
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			lost.Store(tt.lost)
-			tt.world.start(t, n.zone.Port)
+			tt.world.start(t, n.dns.Delegation.Port)
 			var c api.ZoneCheck
 			if code := get(t, n, "POST", "/v1/zone/check", &c); code != 200 {
 				t.Fatalf("status: got %d", code)
@@ -197,8 +197,8 @@ func TestZoneCheckIPv6(t *testing.T) {
 	n := newWorld(t, strings.Replace(delegated, "addresses: [127.0.0.13]", `addresses: ["::1"]`, 1)).start(t, nil)
 	port := n.DNSAddrs()[0].Port()
 	newFakeDNS(t, "[::1]:"+strconv.Itoa(int(port)), true, func(string, string) dnstest.Answer { return dnstest.Answer{Rcode: "REFUSED"} })
-	n.zone.Port = port
-	c := n.zone.Check(t.Context())
+	n.dns.Delegation.Port = port
+	c := n.dns.Delegation.Check(t.Context())
 	asked := 0
 	for _, p := range c.Asked {
 		if strings.HasPrefix(p.Server, "[::1]:") && p.OK && p.Role == "nameServer" {

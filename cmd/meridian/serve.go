@@ -73,7 +73,7 @@ func serve(ctx context.Context, path string, logTo io.Writer) error {
 	signals := make(chan os.Signal, 8)
 	signal.Notify(signals, syscall.SIGHUP, syscall.SIGINT, syscall.SIGTERM)
 	defer signal.Stop(signals)
-	n, err := node.New(node.Options{Config: c, Version: version, Logger: log, Notify: notify, Settled: settle})
+	n, err := node.New(node.Options{Config: c, Version: version, Logger: log, Settled: settle})
 	if err != nil {
 		return err
 	}
@@ -83,6 +83,7 @@ func serve(ctx context.Context, path string, logTo io.Writer) error {
 	if err := n.Start(); err != nil {
 		return errors.Join(err, shutdown(n, signals))
 	}
+	notify("READY=1")
 	r := &reloads{node: n, show: shower(c.Log.Format, logTo, log)}
 	follow(ctx, r, signals, log)
 	err = shutdown(n, signals)
@@ -116,6 +117,7 @@ type stopper interface {
 
 // shutdown stops a node; after a second signal it stops at once.
 func shutdown(n stopper, signals <-chan os.Signal) error {
+	notify("STOPPING=1")
 	ctx, cancel := context.WithTimeout(context.Background(), shutdownTime)
 	defer cancel()
 	go func() {

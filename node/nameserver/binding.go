@@ -1,4 +1,4 @@
-package node
+package nameserver
 
 import (
 	"bufio"
@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"meridian/configs"
 	"meridian/node/delegation"
 )
 
@@ -33,6 +34,14 @@ func explainBinding(address string, err error) error {
 		return fmt.Errorf("%w: no interface has it yet: see ip addr, and dns.listen", err)
 	}
 	return err
+}
+
+// Occupied warns of a DNS address that this machine's own resolver occupies.
+func Occupied(path string, c *configs.Node) configs.Problems {
+	if !c.Roles.DNS || !stubbed(c.DNS.Listen...) {
+		return nil
+	}
+	return configs.Problems{{File: path, Line: 1, Column: 1, Path: "dns.listen", Warning: true, Message: "in use on this machine: " + stubAdvice}}
 }
 
 // stubbed reports whether the stub of systemd-resolved occupies one of some DNS

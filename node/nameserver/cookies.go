@@ -1,4 +1,4 @@
-package node
+package nameserver
 
 import (
 	"crypto/rand"
@@ -22,24 +22,24 @@ const cookiePurpose = "dns cookies"
 // cookies returns the secrets of DNS cookies: those of the node file; else
 // secrets derived from the gossip keys, which all name servers share; else,
 // without a cluster, one that this node generated and keeps.
-func (n *Node) cookies() (dnsserver.CookieSecrets, error) {
-	if path := n.Config.DNS.CookieSecretFile; path != "" {
+func cookies(b *base.Base) (dnsserver.CookieSecrets, error) {
+	if path := b.Config.DNS.CookieSecretFile; path != "" {
 		text, err := textfile.ReadPrivate(path)
 		if err != nil {
 			return dnsserver.CookieSecrets{}, fmt.Errorf("reading cookie secrets: %w", err)
 		}
 		return parseCookies(path, string(text))
 	}
-	if c := n.Config.Cluster; c != nil {
+	if c := b.Config.Cluster; c != nil {
 		return sharedCookies(c.KeyFile)
 	}
 	var out dnsserver.CookieSecrets
-	if n.Restore(cookieBlob, "clients get new cookies", base.Exactly(out.Current[:])) {
+	if b.Restore(cookieBlob, "clients get new cookies", base.Exactly(out.Current[:])) {
 		return out, nil
 	}
 	_, _ = rand.Read(out.Current[:]) // never fails: it ends the process instead
-	if err := n.Disk.Save(cookieBlob, out.Current[:]); err != nil {
-		n.Log.Warn("DNS cookie secret not saved", "error", err)
+	if err := b.Disk.Save(cookieBlob, out.Current[:]); err != nil {
+		b.Log.Warn("dns cookie secret not saved", "error", err)
 	}
 	return out, nil
 }

@@ -1,0 +1,100 @@
+package nameserver
+
+import (
+	"fmt"
+	"net/netip"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"meridian/dnsserver"
+	"meridian/node/base"
+	"meridian/node/challenges"
+	"meridian/node/current"
+	"meridian/node/delegation"
+	"meridian/resolver"
+)
+
+// NameServer answers queries, if the node has that role, and checks the delegation.
+type NameServer struct {
+	Server     *dnsserver.Server // nil without the role
+	Delegation *delegation.Checker
+
+	base *base.Base
+}
+
+// New binds the DNS addresses of the node file.
+func New(b *base.Base, p *current.Publisher, txt *challenges.Challenges, r *resolver.Resolver) (*NameServer, error) {
+	agrees := prometheus.NewGauge(prometheus.GaugeOpts{
+		Name: "meridian_zone_delegation_ok", Help: "1 when parent and name servers agree about the delegation, 0 when not, -1 before the first check.",
+	})
+	agrees.Set(-1)
+	if err := b.Registry.Register(agrees); err != nil {
+		return nil, fmt.Errorf("registering metrics: %w", err)
+	}
+	s := &NameServer{base: b}
+	s.Delegation = delegation.New(delegation.Options{
+		Live: p.Serving, Clustered: b.Clustered, Resolver: r,
+		Done: func(ok bool) { agrees.Set(current.Number(ok)) }, Local: s.localPort,
+	})
+	if !b.Config.Roles.DNS {
+		return s, nil
+	}
+	if err := s.bind(txt); err != nil {
+		return nil, err
+	}
+	p.Swap = s.Server.Publish
+	return s, nil
+}
+
+func (s *NameServer) bind(txt *challenges.Challenges) (err error) {
+	b, c := s.base, &s.base.Config.DNS
+	s.Server, err = dnsserver.New(dnsserver.Options{
+		Listen: c.Listen, NSID: c.NSID,
+		Bind: func(address string, bind func() error) error {
+			return b.Spare(base.Listening(address, func() error { return explainBinding(address, bind()) }))
+		},
+		Update:     txt.Update,
+		Limits:     c.TCP,
+		RateLimit:  c.RateLimit,
+		Logger:     b.Component("dns"),
+		Registerer: b.Registry,
+	})
+	if err != nil {
+		return fmt.Errorf("binding the dns server: %w", err)
+	}
+	b.OnStop("dns server", s.Server.Shutdown)
+	return b.Spare(base.Part{Subject: "dns.cookies", Without: "clients get DNS cookies of this node alone", Get: func() error {
+		secrets, err := cookies(b)
+		if err == nil {
+			s.Server.SetCookies(secrets)
+		}
+		return err
+	}})
+}
+
+// Start answers queries and checks the delegation until the node stops.
+func (s *NameServer) Start() {
+	if s.Server != nil {
+		s.Server.Start()
+	}
+	s.Delegation.Start()
+	s.base.OnStop("zone check", s.Delegation.Shutdown)
+}
+
+// Addrs returns the addresses that are bound.
+func (s *NameServer) Addrs() []netip.AddrPort {
+	if s.Server == nil {
+		return nil
+	}
+	return s.Server.Addrs()
+}
+
+// localPort returns the port of a loopback address that is bound; 0: none is.
+func (s *NameServer) localPort() uint16 {
+	for _, at := range s.Addrs() {
+		if at.Addr().IsLoopback() {
+			return at.Port()
+		}
+	}
+	return 0
+}
