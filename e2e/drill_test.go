@@ -107,7 +107,7 @@ func (r *region) drillReport(t *testing.T, id string) (out drillReport) {
 // drillWorld is three regions that clients and an observer use.
 type drillWorld struct {
 	*cluster
-	witness *witness
+	drillClients *drillClients
 }
 
 // TestDrill runs a drill in each mode under load from clients that never look a
@@ -116,7 +116,7 @@ func TestDrill(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, clusterOptions{ttl: 1})
 	t.Run("drain", func(t *testing.T) {
-		w := drillWorld{c, startWitness(c.regions)}
+		w := drillWorld{c, startDrillClients(c.regions)}
 		id, got := w.conduct(t, "drain", c.regions[1], c.regions[0])
 		if n := got.Failures.Errors + got.Failures.Refused; n > 0 || got.Verdict != "met" {
 			t.Errorf("%d failures, hypothesis %q, want none and met", n, got.Verdict)
@@ -128,7 +128,7 @@ func TestDrill(t *testing.T) {
 		w.documents(t, id, got)
 	})
 	t.Run("loss", func(t *testing.T) {
-		w := drillWorld{c, startWitness(c.regions)}
+		w := drillWorld{c, startDrillClients(c.regions)}
 		_, got := w.conduct(t, "loss", c.regions[2], c.regions[1])
 		refused := w.refused()
 		if n := got.Failures.Errors + got.Failures.Refused; n != refused || refused == 0 {
@@ -154,9 +154,9 @@ func (w drillWorld) conduct(t *testing.T, mode string, of, at *region) (string, 
 		r.drillEnds(t, 30*time.Second, id)
 	}
 	pause(t, 3*time.Second) // of answers after the drill, however much the clocks are in doubt
-	w.witness.stop()
+	w.drillClients.stop()
 	pause(t, settleTime)
-	if n, examples := w.witness.failed(); n > 0 {
+	if n, examples := w.drillClients.failed(); n > 0 {
 		t.Errorf("%d requests failed:\n%s", n, examples)
 	}
 	got := w.regions[0].drillReport(t, id)
@@ -171,7 +171,7 @@ func (w drillWorld) conduct(t *testing.T, mode string, of, at *region) (string, 
 
 // refused is how many requests the clients saw refused.
 func (w drillWorld) refused() (n uint64) {
-	for _, list := range w.witness.requests {
+	for _, list := range w.drillClients.requests {
 		for _, s := range list {
 			if refused(s) {
 				n++
@@ -187,10 +187,10 @@ func (w drillWorld) checkMoments(t *testing.T, of, at *region, got drillReport) 
 	doubt := got.doubt()
 	in := span{got.LastApplied.time(), got.FirstRestored.time(), doubt}
 	for _, r := range w.regions {
-		if n := seen(w.witness.answers[r], in, leads(of)); n.least > 0 {
+		if n := seen(w.drillClients.answers[r], in, leads(of)); n.least > 0 {
 			t.Errorf("%s answered the location %v times while every node had the drill", r.name, n)
 		}
-		if n := seen(w.witness.answers[r], span{got.LastRestored.time(), got.LastRestored.time().Add(time.Hour), doubt}, leads(of)); n.least == 0 {
+		if n := seen(w.drillClients.answers[r], span{got.LastRestored.time(), got.LastRestored.time().Add(time.Hour), doubt}, leads(of)); n.least == 0 {
 			t.Errorf("%s never answered the location after it was restored", r.name)
 		}
 	}
@@ -221,16 +221,16 @@ func (w drillWorld) checkShares(t *testing.T, of *region, got drillReport) {
 	var answers, arrivals count
 	during := w.spans(got)
 	for _, r := range w.regions {
-		answers = answers.plus(seen(w.witness.answers[r], during[r.name], anything))
-		arrivals = arrivals.plus(seen(w.witness.requests[r], during[r.name], anything))
+		answers = answers.plus(seen(w.drillClients.answers[r], during[r.name], anything))
+		arrivals = arrivals.plus(seen(w.drillClients.requests[r], during[r.name], anything))
 	}
 	for _, s := range got.Shares {
 		i := slices.IndexFunc(w.regions, func(r *region) bool { return r.id == s.Location })
 		to := w.regions[i]
-		arrived := seen(w.witness.requests[to], during[to.name], anything)
+		arrived := seen(w.drillClients.requests[to], during[to.name], anything)
 		var led count
 		for _, r := range w.regions {
-			led = led.plus(seen(w.witness.answers[r], during[r.name], leads(to)))
+			led = led.plus(seen(w.drillClients.answers[r], during[r.name], leads(to)))
 		}
 		if !led.holds(s.Answers[1].N) || !answers.holds(s.Answers[1].Of) {
 			t.Errorf("%s: got %+v answers, want %v of %v", s.Location, s.Answers[1], led, answers)
@@ -257,7 +257,7 @@ func (w drillWorld) spans(got drillReport) map[string]span {
 // with those that were sent there.
 func (w drillWorld) checkLate(t *testing.T, of *region, got drillReport) {
 	t.Helper()
-	list := w.witness.requests[of]
+	list := w.drillClients.requests[of]
 	in := w.spans(got)[of.name]
 	late := seen(list, in, anything)
 	if !late.holds(got.Late.N) || !late.holds(got.Late.Relayed) || got.Late.Refused != 0 || got.Late.Networks != len(sources()) {

@@ -15,10 +15,10 @@ import (
 	"meridian/admin/api"
 )
 
-// drillOver is how far from its time a drill may end (scenario C15).
+// drillOver is how far from its time a drill may end.
 const drillOver = 2 * time.Second
 
-// abortTime is how long after its cause a drill is over everywhere (C16).
+// abortTime is how long after its cause a drill is over everywhere.
 const abortTime = 5 * time.Second
 
 // TestDrillEnds ends drills in all the ways they end.
@@ -91,7 +91,7 @@ func (c *cluster) drillAbort(t *testing.T) {
 	}
 }
 
-// drillURL ends a drill by a URL that turns bad (C16).
+// drillURL ends a drill by a URL that turns bad.
 func (c *cluster) drillURL(t *testing.T) {
 	var bad atomic.Bool
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -145,7 +145,7 @@ func (c *cluster) drillBlocked(t *testing.T) {
 }
 
 // drillOrphan kills the node a drill was started at: the drill ends on all nodes
-// when its time is over (C15), also on the one that was killed.
+// when its time is over, also on the one that was killed.
 func (c *cluster) drillOrphan(t *testing.T) {
 	of, starter, rest := c.regions[2], c.regions[0], c.regions[1:]
 	begin := time.Now()
@@ -181,7 +181,7 @@ func (c *cluster) well(t *testing.T) {
 	}
 }
 
-// drillYields loses the other regions during a drill: it ends by itself (C16).
+// drillYields loses the other regions during a drill: it ends by itself.
 func (c *cluster) drillYields(t *testing.T) {
 	of := c.regions[1]
 	c.well(t)

@@ -32,9 +32,9 @@ type sighting struct {
 	address  netip.Addr // that DNS answered
 }
 
-// witness is an observer of its own: HTTP clients that never look a name up
+// drillClients is an observer of its own: HTTP clients that never look a name up
 // again and DNS clients, who note what becomes of each of their requests.
-type witness struct {
+type drillClients struct {
 	loyal
 	regions []*region
 
@@ -56,10 +56,10 @@ func groups() []string {
 	return []string{"8.8.8.0/24", "81.2.69.0/24", "133.11.0.0/24", "141.20.1.0/24"}
 }
 
-// startWitness has four clients at each region's gateway, and four at its name
+// startDrillClients has four clients at each region's gateway, and four at its name
 // server, until stop.
-func startWitness(regions []*region) *witness {
-	w := &witness{
+func startDrillClients(regions []*region) *drillClients {
+	w := &drillClients{
 		loyal: loyal{quit: make(chan struct{})}, regions: regions,
 		requests: map[*region][]sighting{}, answers: map[*region][]sighting{},
 	}
@@ -89,7 +89,7 @@ func clientFrom(source netip.Addr, single bool) *http.Client {
 }
 
 // paced repeats something at the clients' pace.
-func (w *witness) paced(do func()) {
+func (w *drillClients) paced(do func()) {
 	w.done.Go(func() {
 		tick := time.NewTicker(clientPace)
 		defer tick.Stop()
@@ -104,7 +104,7 @@ func (w *witness) paced(do func()) {
 	})
 }
 
-func (w *witness) note(in map[*region][]sighting, r *region, s sighting) {
+func (w *drillClients) note(in map[*region][]sighting, r *region, s sighting) {
 	w.notes.Lock()
 	defer w.notes.Unlock()
 	in[r] = append(in[r], s)
@@ -112,7 +112,7 @@ func (w *witness) note(in map[*region][]sighting, r *region, s sighting) {
 
 // get sends a request to a region's gateway. What is neither served nor refused
 // in good order is a failure of its own.
-func (w *witness) get(h *http.Client, r *region) {
+func (w *drillClients) get(h *http.Client, r *region) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	s := sighting{from: time.Now()}
@@ -141,7 +141,7 @@ func (w *witness) get(h *http.Client, r *region) {
 }
 
 // tunnel opens a WebSocket, echoes once, and leaves.
-func (w *witness) tunnel(r *region) {
+func (w *drillClients) tunnel(r *region) {
 	s := sighting{from: time.Now()}
 	ws, err := r.dialEcho()
 	switch {
@@ -162,7 +162,7 @@ func (w *witness) tunnel(r *region) {
 
 // remain keeps one WebSocket until the clients are stopped; a gateway counts it
 // when it ends.
-func (w *witness) remain(r *region) {
+func (w *drillClients) remain(r *region) {
 	w.stay(r)
 	now := time.Now()
 	w.note(w.requests, r, sighting{from: now.Add(-5 * time.Second), to: now.Add(tunnelEnd), status: http.StatusSwitchingProtocols})
@@ -170,7 +170,7 @@ func (w *witness) remain(r *region) {
 
 // resolve asks a region's name server for the service, as a resolver of
 // clients in a network does.
-func (w *witness) resolve(r *region, network string) {
+func (w *drillClients) resolve(r *region, network string) {
 	s := sighting{from: time.Now()}
 	got, err := askWithin(r.at(), "A contoso.gtm.test +subnet="+network, 2*time.Second)
 	s.to = time.Now()

@@ -108,10 +108,10 @@ func (c *cluster) checkSchedules(t *testing.T) {
 	}
 }
 
-// drillCapacity drills while the others could not carry the load (C17).
+// drillCapacity drills while the others could not carry the load.
 func (c *cluster) drillCapacity(t *testing.T) {
 	of := c.regions[2]
-	load := startWitness(c.regions)
+	load := startDrillClients(c.regions)
 	defer load.stop()
 	order := api.DrillOrder{Location: of.id, For: "10m"}
 	numbers := regexp.MustCompile(`load ([0-9,]+) rps > 40 rps of the remaining`)

@@ -120,10 +120,10 @@ func get(t *testing.T, client *http.Client, url string) (int, string) {
 	return res.StatusCode, string(body)
 }
 
-// TestBreakerSeed has the document of seed 002, imported as it was printed (its
-// durations apart), give the table of calls of seed 002; with <retry> around the
+// TestImportedBreaker imports an Azure template with a pool of two
+// backends and expects the answers of API Management, call by call; with <retry> around the
 // pool nobody sees an error, at 1,000 requests a second.
-func TestBreakerSeed(t *testing.T) {
+func TestImportedBreaker(t *testing.T) {
 	good, bad := newOrigin(t, "test1", "127.0.0.1:0"), newOrigin(t, "test2", "127.0.0.1:0")
 	bad.status.Store(http.StatusServiceUnavailable)
 	dir := folder(t)
@@ -168,9 +168,9 @@ apis:
 	h.served(t, "1,000 requests a second over the pool with <retry>", 1)
 }
 
-// TestRegionSeed has the policy of seed 001, byte for byte, route at gateways of
+// TestRegionPolicy has a policy of API Management, unchanged, route at gateways of
 // three regions, whatever the spelling of the location in the plan.
-func TestRegionSeed(t *testing.T) {
+func TestRegionPolicy(t *testing.T) {
 	t.Parallel()
 	needRoot(t) // the policy says port 80
 	hosts := map[string]string{"contoso-backend-us.com.": "127.0.9.71", "contoso-backend-asia.com.": "127.0.9.72", "contoso-backend-other.com.": "127.0.9.73"}

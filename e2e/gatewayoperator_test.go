@@ -328,7 +328,7 @@ func (c *regional) loss(t *testing.T) {
 	}
 }
 
-// accessLog is read for the fields that issue 4 names.
+// accessLog is read for the fields that operators rely on.
 func (c *regional) accessLog(t *testing.T) {
 	r := c.regions[0]
 	var line map[string]any

@@ -61,7 +61,7 @@ apis: [{name: b, path: /, backend: b}]
 		all.Go(func() {
 			for begin := time.Now(); time.Since(begin) < 2*time.Second; {
 				asked := time.Now()
-				got := told(client, "http://"+front+"/held")
+				got := responseOf(client, "http://"+front+"/held")
 				if strings.HasPrefix(got, "503") && time.Since(asked) > 5*time.Second {
 					got += " after a long time"
 				}
@@ -83,8 +83,8 @@ apis: [{name: b, path: /, backend: b}]
 	})
 }
 
-// told is the status of an answer, its reason, and when to come again.
-func told(client *http.Client, url string) string {
+// responseOf is the status of an answer, its reason, and when to come again.
+func responseOf(client *http.Client, url string) string {
 	res, err := client.Get(url)
 	if err != nil {
 		return err.Error()

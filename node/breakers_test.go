@@ -34,11 +34,11 @@ func (r *member) openAt(t *testing.T, of string) (open string, news api.BreakerN
 	return strings.Join(words, " "), news
 }
 
-// TestBreakersAreTold: a breaker that opens at one gateway is known at all
+// TestBreakersAreReported: a breaker that opens at one gateway is known at all
 // within a second, with cause and last error, and is one event, at the gateway
 // where it opened. What a gateway told last stays when it says nothing more, and
 // grows old; what an operator says is told as well.
-func TestBreakersAreTold(t *testing.T) {
+func TestBreakersAreReported(t *testing.T) {
 	bad := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }))
 	t.Cleanup(bad.Close)
 	service := ownGateways + `
@@ -87,7 +87,7 @@ apis: [{name: bad, path: /page, backend: bad}]
 	if b := all.Breakers[0].Breaker; b.Cause != "2 failures in 5m0s" || b.LastError == nil || b.LastError.Status != 503 || b.Until == nil || b.Since == nil {
 		t.Errorf("got %+v %+v, want cause, last error and times", b, b.LastError)
 	}
-	if !told(jp.Node, "breaker_open", "bad") || told(us.Node, "breaker_open", "bad") || told(eu.Node, "breaker_open", "bad") {
+	if !hasEvent(jp.Node, "breaker_open", "bad") || hasEvent(us.Node, "breaker_open", "bad") || hasEvent(eu.Node, "breaker_open", "bad") {
 		t.Errorf("events: got %v, %v and %v, want one, at jp-1", kinds(jp.Node), kinds(us.Node), kinds(eu.Node))
 	}
 	must[api.Change](t)(us.Node.orders.Switch(t.Context(), []api.Switch{{Object: "backend/other", Property: "backendStatus", Text: current.Disabled}}, asked()))

@@ -9,7 +9,7 @@ import (
 	"meridian/node/filewatch"
 )
 
-func TestNodeFilesAreTold(t *testing.T) {
+func TestNodeFilesAreRecognized(t *testing.T) {
 	for text, want := range map[string]bool{
 		"node: {name: a}\nservice: s.yaml\n":            true,
 		"# my node\nservice: s.yaml\n":                  true,

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"fmt"
-	"maps"
 	"net"
 	"time"
 
@@ -16,21 +15,6 @@ import (
 	"meridian/node/plans"
 	"meridian/node/replica"
 )
-
-// newCluster binds gossip and streams. Where a node that has served before
-// cannot, startCluster tries again.
-func (n *Node) newCluster() error {
-	if !n.Clustered() || n.members.Apart {
-		return nil
-	}
-	n.current.Home = n.Config.Location
-	n.edge.Relayed = base.NewLateListener("relays")
-	n.OnStop("cluster", n.endCluster)
-	if err := n.bindCluster(); err != nil && !n.HadPlan {
-		return err
-	}
-	return nil
-}
 
 func (n *Node) endCluster(ctx context.Context) error {
 	if c := n.members.Cluster.Load(); c != nil {
@@ -49,19 +33,12 @@ func (n *Node) bindCluster() error {
 	if c.Pinned { // the ages of these records end leases, votes and challenges
 		proved = []cluster.Kind{replica.KindIntent, replica.KindRow, replica.KindReport, replica.KindChallenge}
 	}
-	handlers := map[string]cluster.Handler{}
-	for _, room := range []map[string]cluster.Handler{
-		n.members.Handlers(), n.load.Handlers(), n.delivery.Handlers(), n.plans.Handlers(), n.drills.Handlers(), n.scaling.Handlers(),
-		n.edge.Handlers(), n.observer.Handlers(), n.forecasts.Handlers(),
-	} {
-		maps.Copy(handlers, room)
-	}
 	bound, err := cluster.New(cluster.Options{
 		Label: c.Label, Identity: n.members.Replicas.Self, Name: n.Config.Name,
 		Bind: c.Bind, Advertise: c.Advertise, Join: c.Join, Keys: keys, Streams: c.Streams,
 		Network: base.RetryingNetwork{Network: cluster.Machine(), Base: n.Base},
 		States:  n.members.Replicas.States(), Proved: proved, Changed: n.stateChanged, Trusted: n.members.StreamsFrom, Roster: n.members.Roster,
-		Handlers: handlers,
+		Handlers: n.members.Handlers(),
 		Logger:   n.Component("cluster"), Registerer: n.Registry,
 	})
 	if err != nil {

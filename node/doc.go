@@ -35,8 +35,9 @@
 //	notices      notifications to people and programs
 //	views        answers of the admin API, made from all of these
 //
-// node itself starts and stops them in order (node.go), and connects them:
-// which part is updated after which change (node.go, clustering.go).
+// node itself makes and connects them (assembly.go), starts and stops them in
+// order (node.go), hands them the records of other nodes (clustering.go), and
+// collects what they report to other nodes (reporting.go).
 //
 // Nothing of this module but cmd/meridian, e2e and bench may import node.
 package node

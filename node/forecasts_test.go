@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"meridian/admin/api"
+	"meridian/node/forecasts"
 )
 
 // testForecast: what a forecast says comes true, for the clients that any node was
@@ -13,9 +14,11 @@ func testForecast(t *testing.T, c *regionSet) {
 	answer, asking := c.list[0].contoso(t), c.list[1]
 	location := map[string]string{"192.0.2.10": "westus2", "192.0.2.20": "westeurope", "192.0.2.30": "japaneast"}
 	addresses := map[string]string{"westus2": "192.0.2.10", "westeurope": "192.0.2.20", "japaneast": "192.0.2.30"}
+	source := forecasts.New(asking.members, asking.current, asking.orders, asking.plans)
+	source.DNS = asking.dns.Server
 	forecast := func(s api.Scenario) api.Forecast {
 		t.Helper()
-		return must[api.Forecast](t)(asking.Node.forecasts.Forecast(t.Context(), s))
+		return must[api.Forecast](t)(source.Forecast(t.Context(), s))
 	}
 	if f := forecast(api.Scenario{}); f.Clients.Source != "population" || f.Clients.Networks == 0 || f.Profiles[0].Moved != 0 {
 		t.Errorf("before anybody asked: got %+v, want the people of all countries, and nobody moved", f)
@@ -67,7 +70,7 @@ func testForecast(t *testing.T, c *regionSet) {
 		{api.Scenario{Endpoints: []api.ScenarioEndpoint{{Profile: "contoso", Endpoint: "westus2"}}}, api.Invalid, "want a state or a weight"},
 		{api.Scenario{Plan: &api.Bundle{Document: "zone: ["}}, api.Invalid, ""},
 	} {
-		_, err := asking.Node.forecasts.Forecast(t.Context(), tt.scenario)
+		_, err := source.Forecast(t.Context(), tt.scenario)
 		refused(t, "a forecast", err, tt.kind, tt.text)
 	}
 }

@@ -118,7 +118,7 @@ func TestFailover(t *testing.T) {
 	if warm.LastProbe == nil && (warm.Verdict != "down" || !warm.Warm || warm.Since.Sub(since).Abs() > time.Second) {
 		t.Errorf("after a restart: got %+v, want down since %v, warm", warm, since)
 	}
-	if told(n, "target_down", "shop/a") {
+	if hasEvent(n, "target_down", "shop/a") {
 		t.Errorf("after a restart: shop/a was told to have gone down: %v", kinds(n))
 	}
 	wait(t, "a probe corrects it", func() bool { return addrs(t, n, "shop.gtm.test.") == "127.0.0.2" })
@@ -141,12 +141,12 @@ func TestWarmBeforeTheFirstAnswer(t *testing.T) {
 	next := must[*Node](t)(New(o))
 	defer stop(t, next)
 	var first *current.Live
-	told := next.current.Published
+	published := next.current.Published
 	next.current.Published = func(prev, l *current.Live) {
 		if prev == nil {
 			first = l
 		}
-		told(prev, l)
+		published(prev, l)
 	}
 	if err := next.Start(); err != nil {
 		t.Fatal(err)
@@ -159,7 +159,7 @@ func TestWarmBeforeTheFirstAnswer(t *testing.T) {
 }
 
 // TestEverythingDown: what is on is answered best effort, loudly; what
-// the operator switched off never is (A5).
+// the operator switched off never is.
 func TestEverythingDown(t *testing.T) {
 	t.Parallel()
 	a, b := twoTargets(t)
@@ -182,7 +182,7 @@ func TestEverythingDown(t *testing.T) {
 	if len(s.Problems) == 0 || s.Problems[0].Code != "serving_best_effort" || s.Problems[0].Severity != "critical" {
 		t.Errorf("status: got %v, want serving_best_effort first", s.Problems)
 	}
-	if !told(n, "profile_bestEffort", "shop") {
+	if !hasEvent(n, "profile_bestEffort", "shop") {
 		t.Errorf("events: got %v, want profile_bestEffort", kinds(n))
 	}
 	a.up(t)
@@ -213,7 +213,7 @@ func TestManualFailback(t *testing.T) {
 		t.Errorf("release: got %d, %+v, want up", code, out)
 	}
 	wait(t, "the answer returns", func() bool { return addrs(t, n, "shop.gtm.test.") == "127.0.0.2" })
-	if !told(n, "target_released", "shop/a") {
+	if !hasEvent(n, "target_released", "shop/a") {
 		t.Errorf("events: got %v, want target_released", kinds(n))
 	}
 	a.down()
@@ -311,7 +311,7 @@ profiles:
 	if got := addrs(t, n, "shop.gtm.test."); got != "a.example.net." {
 		t.Errorf("answer: got %s, want a.example.net.", got)
 	}
-	if told(n, "target_down", "") {
+	if hasEvent(n, "target_down", "") {
 		t.Errorf("events: got %v, want no target_down", kinds(n))
 	}
 }
@@ -366,7 +366,7 @@ profiles:
 	if got := problem(s, "name_missing"); !strings.Contains(got, "fixed/gone") || !strings.Contains(got, "NXDOMAIN") {
 		t.Errorf("status: got %q, want that fixed/gone leads nowhere", got)
 	}
-	if !told(n, "target_down", "NXDOMAIN") {
+	if !hasEvent(n, "target_down", "NXDOMAIN") {
 		t.Errorf("events: got %v, want a target_down that says NXDOMAIN", kinds(n))
 	}
 }

@@ -98,7 +98,7 @@ func TestLastKnownGood(t *testing.T) {
 		if got := get(t, n, "GET", "/readyz", nil); got != 200 {
 			t.Errorf("%s: readyz: got %d, want 200", tt.name, got)
 		}
-		if !told(n, "plan_rejected", tt.want) {
+		if !hasEvent(n, "plan_rejected", tt.want) {
 			t.Errorf("%s: got events %v, want plan_rejected with %q", tt.name, kinds(n), tt.want)
 		}
 		stop(t, n)
@@ -161,7 +161,7 @@ func TestDamagedPlan(t *testing.T) {
 			if got := problem(s, "state_damaged"); !strings.Contains(got, "previous generation") || s.OK {
 				t.Errorf("status: got %q, ok %t, want the note", got, s.OK)
 			}
-			if !told(n, "state_damaged", "previous generation") || !strings.Contains(w.log.String(), "state file damaged") {
+			if !hasEvent(n, "state_damaged", "previous generation") || !strings.Contains(w.log.String(), "state file damaged") {
 				t.Errorf("got events %v and log %s", kinds(n), w.log.String())
 			}
 			w.write(t, "service.yaml", plain("192.0.2.3"))
@@ -212,7 +212,7 @@ func TestReload(t *testing.T) {
 	if s := status(t, n); !s.OK || s.Plan.Rejected != "" || s.Plan.Serial != 2 || addrs(t, n, "shop.gtm.test.") != "192.0.2.9" {
 		t.Errorf("good document: got %+v, problems %v", s.Plan, s.Problems)
 	}
-	if !told(n, "plan_changed", "plan 2 replaces 1: shop changed") {
+	if !hasEvent(n, "plan_changed", "plan 2 replaces 1: shop changed") {
 		t.Errorf("events: got %v", kinds(n))
 	}
 	if d, err := n.plans.Reload(t.Context()); err != nil || len(d.Profiles) > 0 || serial(t, n) != 2 {
@@ -231,7 +231,7 @@ func TestNotDurable(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := status(t, n)
-	if addrs(t, n, "shop.gtm.test.") != "192.0.2.2" || s.Plan.Durable || problem(s, "plan_not_durable") == "" || !told(n, "plan_not_durable", "plan 2") {
+	if addrs(t, n, "shop.gtm.test.") != "192.0.2.2" || s.Plan.Durable || problem(s, "plan_not_durable") == "" || !hasEvent(n, "plan_not_durable", "plan 2") {
 		t.Errorf("disk full: got plan %+v, problems %v, events %v", s.Plan, s.Problems, kinds(n))
 	}
 	n.plans.SaveAgain()
@@ -241,7 +241,7 @@ func TestNotDurable(t *testing.T) {
 	block()
 	before := s.Generation
 	n.plans.SaveAgain()
-	if s := status(t, n); !s.Plan.Durable || !s.OK || !told(n, "plan_durable", "plan 2") || s.Generation > before+1 {
+	if s := status(t, n); !s.Plan.Durable || !s.OK || !hasEvent(n, "plan_durable", "plan 2") || s.Generation > before+1 {
 		t.Errorf("disk well: got plan %+v, problems %v, events %v", s.Plan, s.Problems, kinds(n))
 	}
 	stop(t, n)
@@ -385,7 +385,7 @@ func TestHungReload(t *testing.T) {
 		stacks := make([]byte, 4<<20)
 		return !bytes.Contains(stacks[:runtime.Stack(stacks, true)], []byte("(*Plans).Reload"))
 	})
-	if told(n, "plan_rejected", "") {
+	if hasEvent(n, "plan_rejected", "") {
 		t.Errorf("a reload after the end was told: %v", kinds(n))
 	}
 }
@@ -418,7 +418,7 @@ func TestWarningsOfTheDocument(t *testing.T) {
 			accepted++
 		}
 	}
-	if accepted != 1 || !told(n, "plan_accepted", "plan 1") || !strings.Contains(w.log.String(), "service document accepted") {
+	if accepted != 1 || !hasEvent(n, "plan_accepted", "plan 1") || !strings.Contains(w.log.String(), "service document accepted") {
 		t.Errorf("restored: got events %v, want plan_accepted once", kinds(n))
 	}
 }

@@ -233,11 +233,11 @@ func testRollback(t *testing.T, c *regionSet) {
 func testSeedFile(t *testing.T, c *regionSet) {
 	writer, before := c.list[0], c.list[0].seq()
 	writer.world.write(t, "service.yaml", strings.ReplaceAll(threePlaces, "192.0.2.10", "192.0.2.99"))
-	wait(t, "the file being ignored", func() bool { return told(writer.Node, "plan_file_ignored", "planSource is api") })
+	wait(t, "the file being ignored", func() bool { return hasEvent(writer.Node, "plan_file_ignored", "planSource is api") })
 	c.down(t, writer)
 	c.up(t, writer)
 	wait(t, "the writer's plan", func() bool { return writer.seq() == before })
-	wait(t, "the file being ignored again", func() bool { return told(writer.Node, "plan_file_ignored", "planSource is api") })
+	wait(t, "the file being ignored again", func() bool { return hasEvent(writer.Node, "plan_file_ignored", "planSource is api") })
 	if got := serial(t, c.list[1].Node); uint64(got) != before {
 		t.Errorf("got serial %d, want %d", got, before)
 	}
@@ -287,7 +287,7 @@ func TestPlanByFile(t *testing.T) {
 	_, err := eu.put(t, "", "192.0.2.10", "192.0.2.12", asked())
 	refused(t, "a plan by the API", err, api.Conflict, "service.yaml")
 	us.world.write(t, "service.yaml", strings.ReplaceAll(threePlaces, "zone: gtm.test", "zone: ..."))
-	wait(t, "the bad file", func() bool { return told(us.Node, "plan_rejected", "service.yaml") })
+	wait(t, "the bad file", func() bool { return hasEvent(us.Node, "plan_rejected", "service.yaml") })
 	wait(t, "the bad file at the other node", func() bool {
 		r := eu.plan(t).Rejected
 		return r != nil && r.Node == "us-1" && strings.Contains(r.Why, "service.yaml:2:7")
@@ -298,9 +298,9 @@ func TestPlanByFile(t *testing.T) {
 	us.world.write(t, "service.yaml", strings.ReplaceAll(threePlaces, "192.0.2.10", "192.0.2.11"))
 	wait(t, "the file as it was", func() bool { return us.plan(t).Rejected == nil && eu.plan(t).Rejected == nil })
 	us.world.write(t, "service.yaml", strings.Replace(threePlaces, "  - {name: Japan East, gateways: [{name: j1, addresses: [192.0.2.30]}]}\n", "", 1))
-	wait(t, "the dangerous file", func() bool { return told(us.Node, "plan_held", current.RuleLive) && us.plan(t).Held != nil })
+	wait(t, "the dangerous file", func() bool { return hasEvent(us.Node, "plan_held", current.RuleLive) && us.plan(t).Held != nil })
 	wait(t, "the dangerous file at the other node", func() bool { return strings.Contains(statusOf(t, eu.Node, "plan_held"), current.RuleLive) })
-	if told(us.Node, "plan_rejected", current.RuleLive) || us.plan(t).Rejected != nil || statusOf(t, us.Node, "plan_rejected")+statusOf(t, eu.Node, "plan_rejected") != "" {
+	if hasEvent(us.Node, "plan_rejected", current.RuleLive) || us.plan(t).Rejected != nil || statusOf(t, us.Node, "plan_rejected")+statusOf(t, eu.Node, "plan_rejected") != "" {
 		t.Errorf("a held plan is told as rejected too: %v, %+v", kinds(us.Node), us.plan(t).Rejected)
 	}
 	us.world.write(t, "service.yaml", strings.ReplaceAll(threePlaces, "192.0.2.10", "192.0.2.11"))
@@ -311,7 +311,7 @@ func TestPlanByFile(t *testing.T) {
 	}
 	must[api.Change](t)(us.Node.views.Promote(t.Context(), "eu-1", asked()))
 	us.world.write(t, "service.yaml", strings.ReplaceAll(threePlaces, "192.0.2.10", "192.0.2.13"))
-	wait(t, "the file of who does not write", func() bool { return told(us.Node, "plan_file_ignored", "eu-1 writes the plan") })
+	wait(t, "the file of who does not write", func() bool { return hasEvent(us.Node, "plan_file_ignored", "eu-1 writes the plan") })
 	if us.term() != 2 || us.seq() != 3 {
 		t.Errorf("got term %d and plan %d, want 2 and 3", us.term(), us.seq())
 	}

@@ -47,7 +47,7 @@ func (s *stranger) says(t *testing.T, n *Node, location, text string) []byte {
 func (s *stranger) pushes(t *testing.T, n *Node, messages ...[]byte) error {
 	t.Helper()
 	body := must[[]byte](t)(json.Marshal(delivery.Push{Kind: replica.KindIntent, Messages: messages}))
-	answer, err := n.delivery.Pushed(t.Context(), s.self.ID(), body)
+	answer, err := n.members.Handlers()["push"](t.Context(), s.self.ID(), body)
 	var r delivery.Reply
 	if err == nil && (json.Unmarshal(answer, &r) != nil || !r.Applied || !r.Durable) {
 		t.Errorf("got %s, want it applied and durable", answer)
@@ -70,7 +70,7 @@ func TestConflicts(t *testing.T) {
 	if !l.DisableGateway || len(l.Settings[0].Intent.Conflict) != 2 {
 		t.Errorf("got %+v, want it off, and a conflict of two", l.Settings[0])
 	}
-	if !told(n, "intent_conflict", "bob") || !told(n, "intent_conflict", "alice") {
+	if !hasEvent(n, "intent_conflict", "bob") || !hasEvent(n, "intent_conflict", "alice") {
 		t.Errorf("no event names both: %v", kinds(n))
 	}
 	if got := problem(must[api.Status](t)(n.views.Status(t.Context())), "intent_conflict"); got == "" {
@@ -100,7 +100,7 @@ func TestHeld(t *testing.T) {
 		off[l.ID] = l.DisableGateway
 	}
 	held := n.current.Load().Outcome.Holds
-	if len(held) != 1 || len(off) != 3 || off[held[0].Object.Name()] || !told(n, "intent_held", held[0].Object.Name()) {
+	if len(held) != 1 || len(off) != 3 || off[held[0].Object.Name()] || !hasEvent(n, "intent_held", held[0].Object.Name()) {
 		t.Errorf("got %v off, held %+v, events %v", off, held, kinds(n))
 	}
 	if got := problem(must[api.Status](t)(n.views.Status(t.Context())), "intent_held"); got == "" {
@@ -134,11 +134,11 @@ func TestPushInPart(t *testing.T) {
 	if !must[api.Location](t)(n.views.Location(t.Context(), "westus2")).DisableGateway {
 		t.Error("what was taken in is gone after a restart")
 	}
-	if _, err := n.delivery.Pushed(t.Context(), s.self.ID(), []byte(`{"kind":"weather","messages":[]}`)); err == nil {
+	if _, err := n.members.Handlers()["push"](t.Context(), s.self.ID(), []byte(`{"kind":"weather","messages":[]}`)); err == nil {
 		t.Error("an unknown kind: got no error")
 	}
 	many := must[[]byte](t)(json.Marshal(delivery.Push{Kind: replica.KindIntent, Messages: make([][]byte, delivery.MaxPush+1)}))
-	if _, err := n.delivery.Pushed(t.Context(), s.self.ID(), many); err == nil {
+	if _, err := n.members.Handlers()["push"](t.Context(), s.self.ID(), many); err == nil {
 		t.Error("too many records: got no error")
 	}
 }

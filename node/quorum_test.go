@@ -92,12 +92,12 @@ func TestColdStart(t *testing.T) {
 	if got := jp.contoso(t); got != before || jp.current.Load().Version != version {
 		t.Errorf("got %s of %v, want %s of %v", got, jp.current.Load().Version, before, version)
 	}
-	if got := jp.wishList(t, "westus2"); len(got) != 1 {
+	if got := jp.orderList(t, "westus2"); len(got) != 1 {
 		t.Errorf("got intent %+v, want the switch", got)
 	}
 	jp.switched(t, "westus2", false)
 	c.up(t, c.list[0])
-	wait(t, "the switch at the node that was gone", func() bool { return len(c.list[0].wishList(t, "westus2")) == 0 })
+	wait(t, "the switch at the node that was gone", func() bool { return len(c.list[0].orderList(t, "westus2")) == 0 })
 }
 
 // TestDuplicateName: of two nodes of one name the second is not let in, and both

@@ -16,7 +16,7 @@ func TestUnusableSecret(t *testing.T) {
 		t.Helper()
 		must[api.Change](t)(s.Node.secrets.Put(t.Context(), "partner", []byte(value), asked()))
 	}
-	told := func() bool {
+	reported := func() bool {
 		t.Helper()
 		return problem(must[api.Status](t)(s.Node.views.Status(t.Context())), "plan_not_renewed") != ""
 	}
@@ -27,20 +27,20 @@ backends: [{name: b, url: "http://192.0.2.40", credentials: {header: {x-key: [{s
 	must[api.AnswerChanges](t)(s.plans.Reload(t.Context()))
 	set("two\nlines")
 	first := s.plans.Outdated.Load()
-	if first == nil || !told() {
+	if first == nil || !reported() {
 		t.Fatalf("a value that cannot be used: got %+v, want it told of", first)
 	}
 	if s.plans.Renew(t.Context()) || s.plans.Outdated.Load() != first {
 		t.Error("the same value was tried again")
 	}
 	set("one")
-	if told() {
+	if reported() {
 		t.Error("told of although the value before is back")
 	}
 	set("two\nlines")
 	w.write(t, "service.yaml", plain("192.0.2.1"))
 	must[api.AnswerChanges](t)(s.plans.Reload(t.Context()))
-	if told() {
+	if reported() {
 		t.Error("told of although the plan names the secret no more")
 	}
 }

@@ -31,7 +31,7 @@ func TestDamagedStateIsReplaced(t *testing.T) {
 		t.Fatal(err)
 	}
 	n = w.start(t, nil)
-	if !told(n, "state_damaged", "previous generation") {
+	if !hasEvent(n, "state_damaged", "previous generation") {
 		t.Fatalf("got %v, want the damage told of", kinds(n))
 	}
 	if err := os.Remove(w.path("data/" + replica.IntentBlob + ".previous")); err != nil {

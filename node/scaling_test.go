@@ -221,11 +221,11 @@ func testScaleFailing(t *testing.T, c *regionSet, f *fleet) {
 	if text := strings.Join(out.Notes, " "); !strings.Contains(text, "eu-1 could not carry it out, and tries again: quota exceeded") {
 		t.Errorf("got notes %q, want the error", text)
 	}
-	wait(t, "the event of the failure", func() bool { return told(c.list[0].Node, "scaling_failed", "quota exceeded") })
+	wait(t, "the event of the failure", func() bool { return hasEvent(c.list[0].Node, "scaling_failed", "quota exceeded") })
 	f.set(4, 0)
 	wait(t, "a later attempt", func() bool { return c.list[0].units(t, "westeurope").Units == 2 })
 	wait(t, "the event of the change", func() bool {
-		return told(c.list[0].Node, "location_scaled", "West Europe has 2 units, before 4, by alice")
+		return hasEvent(c.list[0].Node, "location_scaled", "West Europe has 2 units, before 4, by alice")
 	})
 }
 

@@ -105,9 +105,9 @@ func portOf(s *httptest.Server) string {
 	return port
 }
 
-// seedBackend is a backend as seed 002 writes it: numbers as strings. Its trip
+// azureBackend is a backend as templates write it: numbers as strings. Its trip
 // is long enough for all that a test looks at meanwhile.
-func seedBackend(name, url string) string {
+func azureBackend(name, url string) string {
 	return `
   - {name: ` + name + `, url: "` + url + `/api/test", circuitBreaker: {rules: [{name: r, tripDuration: PT8S, acceptRetryAfter: true,
       failureCondition: {count: "3", interval: PT5M, errorReasons: [Server errors], statusCodeRanges: [{min: "500", max: "599"}]}}]}}`
@@ -116,14 +116,14 @@ func seedBackend(name, url string) string {
 func seedPlan(good, bad *httptest.Server) string {
 	return head + `
 locations: [{name: West US 2, primary: true}]
-backends:` + seedBackend("test1", good.URL) + seedBackend("test2", bad.URL) + `
+backends:` + azureBackend("test1", good.URL) + azureBackend("test2", bad.URL) + `
   - {name: test-pool, type: Pool, pool: {services: [{id: /backends/test1, priority: 1, weight: 50}, {id: test2, priority: 1, weight: 50}]}}
 apis:
   - {name: test, path: /suffix, backend: test-pool}
 `
 }
 
-// TestServing: seed 002's table comes out through a whole node, the admin API
+// TestServing: a breaker trips and recovers in a whole node, the admin API
 // shows why, operators overrule it.
 func TestServing(t *testing.T) {
 	t.Parallel()
@@ -147,7 +147,7 @@ func TestServing(t *testing.T) {
 	if len(b.Nodes) != 1 || b.Nodes[0].Breaker.State != "open" || b.Nodes[0].Breaker.LastError == nil || b.Rule == "" || len(b.Pools) != 1 {
 		t.Errorf("the open breaker is shown as %+v", b)
 	}
-	if !told(s.Node, "breaker_open", "test2") {
+	if !hasEvent(s.Node, "breaker_open", "test2") {
 		t.Error("no event tells of the trip")
 	}
 	e := must[api.RequestResult](t)(s.Node.edge.Request(t.Context(), api.RequestQuery{URL: "http://contoso.gtm.test/suffix/foo", Explain: true}))

@@ -63,13 +63,13 @@ func testSwitchEverywhere(t *testing.T, c *regionSet) {
 			}
 		}
 	}
-	if got := c.list[2].wishList(t, "westus2"); len(got) != 0 {
+	if got := c.list[2].orderList(t, "westus2"); len(got) != 0 {
 		t.Errorf("enabled again: got intent %v, want none", got)
 	}
 }
 
-// wishList are the values of intent that count for a location.
-func (r *member) wishList(t *testing.T, location string) []api.Intent {
+// orderList are the values of intent that count for a location.
+func (r *member) orderList(t *testing.T, location string) []api.Intent {
 	t.Helper()
 	l := must[api.Location](t)(r.Node.views.Location(t.Context(), location))
 	return l.Settings[0].Layers
@@ -121,7 +121,7 @@ func testSwitchMinimum(t *testing.T, c *regionSet) {
 		if got := r.contoso(t); got != "NXDOMAIN" {
 			t.Errorf("%s with nothing on: got %s, want NXDOMAIN, as in Azure", r.name, got)
 		}
-		if !told(r.Node, "switched", "disableGateway of location/westus2 is true, by alice: test") {
+		if !hasEvent(r.Node, "switched", "disableGateway of location/westus2 is true, by alice: test") {
 			t.Errorf("%s: no event tells of the switch: %v", r.name, kinds(r.Node))
 		}
 	}
@@ -149,7 +149,7 @@ func testSwitchLease(t *testing.T, c *regionSet) {
 		t.Errorf("got %+v, want an end", out)
 	}
 	for _, r := range c.list {
-		wait(t, "the end of the lease at "+r.name, func() bool { return len(r.wishList(t, "westeurope")) == 0 })
+		wait(t, "the end of the lease at "+r.name, func() bool { return len(r.orderList(t, "westeurope")) == 0 })
 	}
 	if late := time.Since(*out.Until); late < -100*time.Millisecond || late > 5*time.Second {
 		t.Errorf("ended %v after its end", late)
@@ -235,7 +235,7 @@ func testSwitchWaits(t *testing.T, c *regionSet) {
 	if out := must[api.Change](t)(c.list[0].Node.orders.Change(t.Context(), out.ID, terms)); !out.Reached || len(out.Applied) != 3 {
 		t.Errorf("when it is back: got %+v, want it everywhere", out)
 	}
-	if got := gone.wishList(t, "westeurope"); len(got) != 1 || got[0].By != "alice" || got[0].Node != "us-1" {
+	if got := gone.orderList(t, "westeurope"); len(got) != 1 || got[0].By != "alice" || got[0].Node != "us-1" {
 		t.Errorf("at the node that was gone: got %+v", got)
 	}
 }

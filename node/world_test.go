@@ -280,8 +280,8 @@ func kinds(n *Node) []string {
 	return out
 }
 
-// told reports whether an event of a kind has a text.
-func told(n *Node, kind, text string) bool {
+// hasEvent reports whether an event of a kind has a text.
+func hasEvent(n *Node, kind, text string) bool {
 	events, _ := n.Journal.Since("", journal.MaxEvents)
 	for _, e := range events {
 		if e.Kind == kind && strings.Contains(e.Text, text) {

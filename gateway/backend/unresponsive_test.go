@@ -12,10 +12,10 @@ import (
 	"meridian/internal/clocktest"
 )
 
-// TestSilences: a backend is silent when at least two attempts and all of 10 s
+// TestUnresponsiveBackends: a backend is silent when at least two attempts and all of 10 s
 // had no answer; an answer of any status, five minutes without a request, or a
 // change of its URL ends it. What clients cancel is no news.
-func TestSilences(t *testing.T) {
+func TestUnresponsiveBackends(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		f := newFarm(t, nil, "a", "b")
 		b := start(t, f.options())

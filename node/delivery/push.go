@@ -31,13 +31,8 @@ const MaxPush = 256
 // callPush has a node accept records, publish them, and reply.
 const callPush = "push"
 
-// Handlers are the calls that other nodes make to this one.
-func (d *Delivery) Handlers() map[string]cluster.Handler {
-	return map[string]cluster.Handler{callPush: d.Pushed}
-}
-
-// Pushed handles a push from another node.
-func (d *Delivery) Pushed(ctx context.Context, from cluster.NodeID, body []byte) ([]byte, error) {
+// pushed handles a push from another node.
+func (d *Delivery) pushed(ctx context.Context, from cluster.NodeID, body []byte) ([]byte, error) {
 	var p Push
 	if err := json.Unmarshal(body, &p); err != nil {
 		return nil, fmt.Errorf("reading a push of node %s: %w", d.NameOf(from), err)
@@ -55,7 +50,7 @@ func (d *Delivery) Pushed(ctx context.Context, from cluster.NodeID, body []byte)
 		}
 		news = news || changed
 	}
-	reply := d.Apply(ctx, p.Kind, news) // apply what was accepted, even if some records were refused
+	reply := d.apply(ctx, p.Kind, news) // apply what was accepted, even if some records were refused
 	if err := errors.Join(refused...); err != nil {
 		return nil, err
 	}

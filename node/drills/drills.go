@@ -76,6 +76,7 @@ func New(
 	arrivals func(context.Context, *current.Live, routing.LocationName) *api.Arrivals,
 ) (*Drills, error) {
 	d := &Drills{Base: m.Base, members: m, load: l, current: c, orders: o, plans: p, arrivals: arrivals, tried: map[string]attempt{}}
+	m.Handle(callDrill, d.drillAsked)
 	var err error
 	d.watcher, err = drill.NewWatcher(drill.WatcherOptions{
 		Reader: d.reader(),
@@ -383,8 +384,3 @@ type drillReply struct {
 
 // callDrill has a node return its measurements of a drill.
 const callDrill = "drill"
-
-// Handlers are the calls that other nodes make to this one.
-func (d *Drills) Handlers() map[string]cluster.Handler {
-	return map[string]cluster.Handler{callDrill: d.drillAsked}
-}

@@ -40,13 +40,10 @@ func New(m *members.Members, c *current.Publisher, report func()) *Edge {
 	ed.backends = newSurvey(m, callBackends, ed.backendsHere)
 	ed.listeners = newSurvey(m, callListeners, ed.listenersHere)
 	ed.NodeIDs.Store(&map[string]cluster.NodeID{})
+	m.Handle(callLimits, ed.limitsReceived)
+	m.Handle(callRequest, ed.requestAsked)
+	m.Handle(callArrive, ed.arriveAsked)
+	m.Handle(callBackends, ed.backends.answer)
+	m.Handle(callListeners, ed.listeners.answer)
 	return ed
-}
-
-// Handlers are the calls that other nodes make to this one.
-func (ed *Edge) Handlers() map[string]cluster.Handler {
-	return map[string]cluster.Handler{
-		callLimits: ed.limitsReceived, callRequest: ed.requestAsked, callArrive: ed.arriveAsked,
-		callBackends: ed.backends.answer, callListeners: ed.listeners.answer,
-	}
 }

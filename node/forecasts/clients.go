@@ -29,11 +29,6 @@ const (
 // callClients has a name server return who asked it.
 const callClients = "clients"
 
-// Handlers are the calls that other nodes make to this one.
-func (f *Forecasts) Handlers() map[string]cluster.Handler {
-	return map[string]cluster.Handler{callClients: f.clientsAsked}
-}
-
 // asked is who asked a name server.
 type asked struct {
 	Clients []forecast.Clients

@@ -33,7 +33,9 @@ type Forecasts struct {
 
 // New makes the forecasts of a node.
 func New(m *members.Members, c *current.Publisher, o *orders.Orders, p *plans.Plans) *Forecasts {
-	return &Forecasts{members: m, current: c, orders: o, plans: p}
+	f := &Forecasts{members: m, current: c, orders: o, plans: p}
+	m.Handle(callClients, f.clientsAsked)
+	return f
 }
 
 // maxProfiles is how many profiles a forecast has: those asked for most.

@@ -34,11 +34,6 @@ type named struct {
 	Held *series
 }
 
-// Handlers are the calls that other nodes make to this one.
-func (l *Load) Handlers() map[string]cluster.Handler {
-	return map[string]cluster.Handler{callLoad: l.historyAsked}
-}
-
 // historyAsked returns the series of the location that the request names.
 func (l *Load) historyAsked(_ context.Context, _ cluster.NodeID, place []byte) ([]byte, error) {
 	return json.Marshal(l.history(routing.LocationName(place), time.Now()))

@@ -52,6 +52,7 @@ func New(m *members.Members, secret func(name string) (value string, known bool)
 		Base: m.Base, members: m, secret: secret, gauge: newGauge("/"), traffic: newTraffic(),
 		recent: map[cluster.NodeID][]reading{}, series: map[routing.LocationName]map[autoscale.Series]*series{},
 	}
+	m.Handle(callLoad, l.historyAsked)
 	if !m.Config.Roles.Gateway {
 		return l, nil
 	}

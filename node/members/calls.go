@@ -10,6 +10,13 @@ import (
 // aliveEvery is how often the gossip state of a node is checked during a call.
 const aliveEvery = 250 * time.Millisecond
 
+// Handle sets what answers a method that other nodes call. Parts do that in
+// their constructors, before the cluster is bound.
+func (m *Members) Handle(method string, h cluster.Handler) { m.handlers[method] = h }
+
+// Handlers returns what Handle has set, by method.
+func (m *Members) Handlers() map[string]cluster.Handler { return m.handlers }
+
 // CallAlive calls a node with a method that may take long, and gives up when
 // gossip finds the node unreachable: a frozen process keeps its streams open
 // and never replies.

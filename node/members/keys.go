@@ -24,11 +24,6 @@ type keyOrder struct {
 // callKeys has a node list or change its gossip keys.
 const callKeys = "keys"
 
-// Handlers are the calls that other nodes make to this one.
-func (m *Members) Handlers() map[string]cluster.Handler {
-	return map[string]cluster.Handler{callKeys: m.keysAsked}
-}
-
 // keysAsked changes and lists the gossip keys of this node, the one in use
 // first.
 func (m *Members) keysAsked(_ context.Context, from cluster.NodeID, body []byte) ([]byte, error) {

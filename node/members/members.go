@@ -28,6 +28,7 @@ type Members struct {
 	// it; 0: for ever.
 	ForgetAfter func() time.Duration
 
+	handlers  map[string]cluster.Handler // by method
 	savers    map[cluster.Kind]*store.Saver
 	listed    atomic.Pointer[[]cluster.NodeID] // nodes that the plan on disk lists under nodeKeys
 	clock     intent.Clock                     // guarded by ticking
@@ -41,7 +42,8 @@ const SoloLabel = "meridian"
 // New reads this node's identity, and the shared records that it stored in its
 // last run.
 func New(b *base.Base) (*Members, error) {
-	m := &Members{Base: b}
+	m := &Members{Base: b, handlers: map[string]cluster.Handler{}}
+	m.Handle(callKeys, m.keysAsked)
 	self, err := m.identity()
 	if err != nil {
 		return nil, err

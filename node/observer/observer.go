@@ -34,5 +34,6 @@ func New(m *members.Members, c *current.Publisher) *Observer {
 	ob.lastContact.Store(&m.Started)
 	ob.walltime.epoch = m.Started
 	c.Spread = ob.spreadRow
+	m.Handle(CallRelease, ob.releaseAsked)
 	return ob
 }

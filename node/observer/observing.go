@@ -200,11 +200,6 @@ func (ob *Observer) followMembers() (moved bool) {
 // node.
 const CallRelease = "release"
 
-// Handlers are the calls that other nodes make to this one.
-func (ob *Observer) Handlers() map[string]cluster.Handler {
-	return map[string]cluster.Handler{CallRelease: ob.releaseAsked}
-}
-
 // releaseAsked releases a target here, after an operator's order at another
 // node.
 func (ob *Observer) releaseAsked(_ context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {

@@ -409,8 +409,3 @@ const (
 	callPlan    = "plan"    // send a plan, by its hash
 	callWrite   = "write"   // change the plan, as its writer
 )
-
-// Handlers are the calls that other nodes make to this one.
-func (pl *Plans) Handlers() map[string]cluster.Handler {
-	return map[string]cluster.Handler{callCompile: pl.compileAsked, callPlan: pl.handOver, callWrite: pl.writeAsked}
-}

@@ -90,6 +90,9 @@ func New(o *orders.Orders, d *delivery.Delivery, c *current.Publisher, compiler 
 			Name: "meridian_plan_loads_total", Help: "Service documents read, by outcome.",
 		}, []string{"outcome"}),
 	}
+	d.Handle(callCompile, pl.compileAsked)
+	d.Handle(callPlan, pl.handOver)
+	d.Handle(callWrite, pl.writeAsked)
 	return pl, d.Registry.Register(pl.loads)
 }
 

@@ -94,6 +94,7 @@ func New(
 			Name: "meridian_autoscale_actions_total", Help: "Attempts of this node to change the number of units, by result.",
 		}, []string{"result"}),
 	}
+	m.Handle(callEvaluation, s.evaluationAsked)
 	for _, result := range []string{resultDone, resultFailed} {
 		s.actions.WithLabelValues(result)
 	}

@@ -123,12 +123,10 @@ func overview(l *current.Live, r *roster, region *configs.Region) api.Autoscale 
 // number of units in the request.
 const callEvaluation = "autoscale"
 
-// Handlers are the calls that other nodes make to this one.
-func (s *Scaling) Handlers() map[string]cluster.Handler {
-	return map[string]cluster.Handler{callEvaluation: func(_ context.Context, _ cluster.NodeID, request []byte) ([]byte, error) {
-		units, _ := strconv.Atoi(string(request)) // none in the request: those that there are
-		return json.Marshal(s.evaluation(units))
-	}}
+// evaluationAsked returns to another node what the rules found here.
+func (s *Scaling) evaluationAsked(_ context.Context, _ cluster.NodeID, request []byte) ([]byte, error) {
+	units, _ := strconv.Atoi(string(request)) // none in the request: those that there are
+	return json.Marshal(s.evaluation(units))
 }
 
 // evaluationTime is how long a node may take to return what its rules found.

@@ -16,9 +16,9 @@ import (
 	"meridian/node/replica"
 )
 
-// TestSilenceIsTold: of a backend without a breaker that refuses every request of
-// 10 s the other nodes hear what a request heard, and name it until it answers.
-func TestSilenceIsTold(t *testing.T) {
+// TestUnresponsiveIsReported: of a backend without a breaker that refuses every request of
+// 10 s the other nodes receive the last error, and name it until it answers.
+func TestUnresponsiveIsReported(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -73,9 +73,9 @@ apis: [{name: lone, path: /page, backend: Lone}]
 	wait(t, "the all clear", func() bool { return out(eu) == "" })
 }
 
-// TestSilencesOfOthers: what another node wrote is taken for spans that can be,
+// TestUnresponsiveAtOthers: what another node wrote is taken for spans that can be,
 // and grows old with its report.
-func TestSilencesOfOthers(t *testing.T) {
+func TestUnresponsiveAtOthers(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0)
 	var r replica.Report
 	text := `{"silent":[{"backend":"B","sinceMs":60000,"lastMs":1000,"attempts":3,"why":"x"},{"backend":"past","sinceMs":-9,"lastMs":9000000000000000000},{"backend":"swapped","sinceMs":1,"lastMs":2}]}`

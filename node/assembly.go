@@ -1,0 +1,294 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"meridian/admin"
+	"meridian/admin/api"
+	"meridian/configs"
+	"meridian/dnswire"
+	"meridian/node/base"
+	"meridian/node/certificates"
+	"meridian/node/challenges"
+	"meridian/node/current"
+	"meridian/node/delivery"
+	"meridian/node/drills"
+	"meridian/node/edge"
+	"meridian/node/forecasts"
+	"meridian/node/load"
+	"meridian/node/members"
+	"meridian/node/names"
+	"meridian/node/nameserver"
+	"meridian/node/notices"
+	"meridian/node/observer"
+	"meridian/node/orders"
+	"meridian/node/plans"
+	"meridian/node/roster"
+	"meridian/node/scaling"
+	"meridian/node/secrets"
+	"meridian/node/views"
+	"meridian/routing"
+)
+
+// assembly is a node whose parts are being made, with what is needed only to
+// connect them.
+type assembly struct {
+	*Node
+	options   Options
+	delivery  *delivery.Delivery
+	forecasts *forecasts.Forecasts
+}
+
+// New makes a node and binds its sockets: port 0 picks one. Nothing is served
+// before Start. When it fails, nothing stays bound. If the service document
+// cannot be compiled, it uses the last good plan from disk; without that it
+// fails with all errors. A node that has served before starts without any other
+// part that fails, and reports that (base.Spare).
+func New(o Options) (*Node, error) {
+	if err := o.validate(); err != nil {
+		return nil, err
+	}
+	common, err := base.New(o.Config, o.Version, o.Logger, o.Registry)
+	if err != nil {
+		return nil, err
+	}
+	n := &assembly{Node: &Node{Base: common}, options: o}
+	for _, do := range []func() error{
+		n.newBasics,
+		n.checkFiles,
+		n.newMembers,
+		n.newCertificates,
+		func() error { return n.secrets.Open() },
+		n.newDrills,
+		n.newScaling,
+		n.newNotices,
+		n.newCluster,
+		n.newNames,
+		func() error { return n.observer.Open(n.names) },
+		func() error { return n.edge.OpenPipeline() },
+		func() error { return n.plans.Open() },
+		n.newGateway,
+		n.newDNS,
+		n.newViews,
+		n.newAdmin,
+	} {
+		if err := do(); err != nil {
+			n.End()
+			return nil, errors.Join(err, n.Stop(context.Background()))
+		}
+	}
+	return n.Node, nil
+}
+
+func (n *assembly) newBasics() (err error) {
+	if n.current, err = current.NewPublisher(n.Log, n.Registry); err != nil {
+		return fmt.Errorf("registering metrics: %w", err)
+	}
+	if err := registerMetrics(n.Registry, n.Version, &n.current.Current); err != nil {
+		return err
+	}
+	planApplied := afterLast(n.Base, planWorkTime, n.options.Settled)
+	n.current.Published = func(prev, next *current.Live) {
+		n.Journal.Published(prev, next)
+		n.edge.FollowLocation(next)
+		n.edge.FollowPlan(next)
+		n.certs.Follow(prev, next)
+		n.drills.Follow(next)
+		if prev == nil || prev.Service != next.Service {
+			n.load.Follow(next.Service.Autoscale, time.Now())
+		}
+		n.roster.Follow(prev, next)
+		n.observer.Follow(prev, next)
+		if prev == nil || prev.Structure != next.Structure {
+			planApplied()
+		}
+	}
+	return nil
+}
+
+// checkFiles refuses a first start where a file of keys or certificates cannot
+// be used. Later each part that needs one decides.
+func (n *assembly) checkFiles() error {
+	if n.HadPlan {
+		return nil
+	}
+	return n.Config.CheckFiles()
+}
+
+func (n *assembly) newMembers() (err error) {
+	if n.members, err = members.New(n.Base); err != nil {
+		return err
+	}
+	if n.load, err = load.New(n.members, func(name string) (string, bool) { return n.secrets.Value(name) }); err != nil {
+		return err
+	}
+	n.edge = edge.New(n.members, n.current, n.spreadReport)
+	n.observer = observer.New(n.members, n.current)
+	n.delivery = delivery.New(n.members, n.applyPush)
+	n.orders = orders.New(n.delivery, n.current, n.edge.Relayable)
+	n.edge.Orders = n.orders
+	compiler := &current.Compiler{
+		Atlas: n.options.atlas, Databases: n.Config.Geo.Databases, Log: n.Component("geo"),
+		Changed: func() { n.current.Do(n.retable) },
+		Node:    n.Config, Secret: func(name string) (string, bool) { return n.secrets.Value(name) },
+	}
+	gateways := n.members.RegisteredGateways() // from the last run, so that the first plan answers them at once
+	compiler.Registered.Store(&gateways)
+	n.current.Intents = n.members.Replicas.Held
+	n.challenges = challenges.New(n.delivery, n.current)
+	n.current.Texts = n.challenges.Texts
+	n.plans, err = plans.New(n.orders, n.delivery, n.current, compiler, plans.Hooks{
+		Serve: n.serve, Report: n.report,
+		SafeToRemove: func(ctx context.Context, l *current.Live, name routing.LocationName) bool {
+			return n.edge.ArrivalsOf(ctx, l, name).SafeToStop
+		},
+	})
+	if err != nil {
+		return fmt.Errorf("registering metrics: %w", err)
+	}
+	n.roster = roster.New(n.delivery, n.current, n.plans, n.edge)
+	n.forecasts = forecasts.New(n.members, n.current, n.orders, n.plans)
+	n.secrets = secrets.New(n.delivery, n.current, n.plans, func() bool { return n.admin != nil && n.admin.Loopback() })
+	return nil
+}
+
+func (n *assembly) newCertificates() (err error) {
+	n.certs, err = certificates.New(n.members, n.current, n.challenges, certificates.Sources{
+		Ring: n.secrets.Ring, Secret: n.secrets.Value, Files: n.edge.CertificateFiles,
+		Alias: func(ctx context.Context, name dnswire.Name) (dnswire.Name, error) {
+			return n.names.Resolver.Alias(ctx, name)
+		},
+	})
+	if err == nil {
+		n.edge.Issued = n.certs.Get
+	}
+	return err
+}
+
+func (n *assembly) newDrills() (err error) {
+	if n.drills, err = drills.New(n.members, n.load, n.current, n.orders, n.plans, n.edge.ArrivalsOf); err != nil {
+		return err
+	}
+	n.current.Prepare = n.drills.CountBefore
+	return nil
+}
+
+func (n *assembly) newScaling() (err error) {
+	n.scaling, err = scaling.New(n.members, n.current, n.orders, n.load, n.spreadReport, n.observer.InTouch)
+	if err != nil {
+		return err
+	}
+	return n.scaling.Open(n.options.driver)
+}
+
+func (n *assembly) newNotices() (err error) {
+	n.notices, err = notices.New(n.members, n.current, notices.Sources{
+		Status: func(ctx context.Context) (api.Status, error) { return n.views.Status(ctx) }, Drills: n.drills,
+	}, n.options.notices)
+	return err
+}
+
+// newCluster binds gossip and streams. Where a node that has served before
+// cannot, startCluster tries again.
+func (n *assembly) newCluster() error {
+	if !n.Clustered() || n.members.Apart {
+		return nil
+	}
+	n.current.Home = n.Config.Location
+	n.edge.Relayed = base.NewLateListener("relays")
+	n.OnStop("cluster", n.endCluster)
+	if err := n.bindCluster(); err != nil && !n.HadPlan {
+		return err
+	}
+	return nil
+}
+
+func (n *assembly) newNames() (err error) {
+	n.names, err = names.New(n.Base, n.current)
+	return err
+}
+
+func (n *assembly) newGateway() error {
+	if err := n.edge.OpenGateway(); err != nil {
+		return err
+	}
+	n.load.Gateway, n.drills.Gateway = n.edge.Gateway, n.edge.Gateway
+	return n.edge.OpenListeners()
+}
+
+func (n *assembly) newDNS() (err error) {
+	if n.dns, err = nameserver.New(n.Base, n.current, n.challenges, n.names.Resolver); err != nil {
+		return err
+	}
+	n.forecasts.DNS = n.dns.Server
+	return nil
+}
+
+func (n *assembly) newViews() error {
+	n.views = &views.Views{
+		Base: n.Base, Current: n.current, Members: n.members, Orders: n.orders, Plans: n.plans, Secrets: n.secrets, Observer: n.observer,
+		Edge: n.edge, Names: n.names, Zone: n.dns.Delegation, Scaling: n.scaling, Certs: n.certs, Notices: n.notices, DNS: n.dns.Server, AdminAddr: n.AdminAddr,
+	}
+	return nil
+}
+
+func (n *assembly) newAdmin() (err error) {
+	c := &n.Config.Admin
+	if !n.Config.Roles.Admin || c.Listen == "" && c.Socket == "" {
+		return nil
+	}
+	sources := admin.Sources{
+		Readiness: n.views, Status: n.views, Resolver: n.views, Geo: n.views,
+		Profiles: n.views, Locations: n.views, Location: n.views, Names: n.views, Zone: n.dns.Delegation, Events: n.Journal,
+		Switches: n.orders, Changes: n.orders, Plan: n.plans, PlanEdit: n.plans, Past: n.plans,
+		Nodes: n.views, Cluster: n.views, Secrets: n.secrets, Tokens: n.secrets, Records: n.challenges, Matrix: n.views,
+		Drills: n.drills, Reports: n.drills, Backends: n.edge, Listeners: n.edge, Requests: n.edge, Forecasts: n.forecasts,
+		Autoscale: n.scaling, Certificates: n.certs, Notified: n.notices,
+		Traffic: n.load, Places: n.views,
+	}
+	if n.observer.Prober != nil {
+		sources.Health = n.views
+	}
+	audit, err := admin.OpenAudit(admin.AuditOptions{
+		Dir: AuditDir(n.Config.DataDir), Node: n.Config.Name, Logger: n.Component("audit"),
+	})
+	if err != nil {
+		err = fmt.Errorf("opening the audit log: %w", err)
+	}
+	if err := n.Forgo("audit", "no audit log is written", err); err != nil {
+		return err
+	}
+	if audit != nil {
+		n.scaling.Audit, n.challenges.Audit = audit.Append, audit.Append
+		n.OnStop("audit log", func(context.Context) error { return audit.Close() })
+	}
+	n.admin, err = admin.New(admin.Options{
+		Audit: audit, RetryCertificates: n.HadPlan, Bind: n.BindLater,
+		Listen: c.Listen, Socket: c.Socket, TLS: adminTLS(c), Authenticator: n.secrets, RequireAuth: c.AuthRequired, Resumed: n.Resumed,
+		Sources: sources, Gatherer: n.current.Gatherer(n.Registry),
+		Registerer: n.Registry, Logger: n.Component("admin"),
+	})
+	if err != nil {
+		return fmt.Errorf("binding the admin API: %w", err)
+	}
+	n.OnStop("admin API", n.admin.Shutdown)
+	return nil
+}
+
+func adminTLS(c *configs.NodeAdmin) admin.TLS {
+	var out admin.TLS
+	if c.TLS != nil {
+		out.Certificate, out.Key = c.TLS.Certificate, c.TLS.Key
+	}
+	out.ClientCAs = c.ClientCAs
+	for name, role := range c.ClientRoles {
+		if out.ClientRoles == nil {
+			out.ClientRoles = map[string]api.Role{}
+		}
+		out.ClientRoles[name] = api.Role(role)
+	}
+	return out
+}
