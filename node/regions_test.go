@@ -204,7 +204,7 @@ func (c *regionSet) inReach(t *testing.T) {
 }
 
 // calm waits until gossip suspects nobody: on a machine that is busy it does now
-// and then, and calls to who is suspected are given up.
+// and then, and a suspected node is shown as unreachable.
 func (c *regionSet) calm(t *testing.T) {
 	t.Helper()
 	for _, r := range c.list {

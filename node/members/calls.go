@@ -2,6 +2,7 @@ package members
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"meridian/cluster"
@@ -9,6 +10,10 @@ import (
 
 // aliveEvery is how often the gossip state of a node is checked during a call.
 const aliveEvery = 250 * time.Millisecond
+
+// refuteTime is how long a call waits for a suspected node. Most are only busy,
+// or have just been started again, and refute the suspicion.
+const refuteTime = 2 * time.Second
 
 // Handle sets what answers a method that other nodes call. Parts do that in
 // their constructors, before the cluster is bound.
@@ -22,25 +27,34 @@ func (m *Members) Handlers() map[string]cluster.Handler { return m.handlers }
 // and never replies.
 func (m *Members) CallAlive(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error) {
 	ctx, cancel := context.WithCancel(ctx)
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
 	defer cancel()
-	watched := make(chan struct{})
-	go func() {
-		defer close(watched)
-		ticker := time.NewTicker(aliveEvery)
-		defer ticker.Stop()
-		for m.lives(to) {
-			select {
-			case <-ctx.Done():
-				return
-			case <-ticker.C:
-			}
-		}
+	watcher.Go(func() {
+		awaitLoss(ctx, func() string { return m.Gossip()[to].State })
 		cancel()
-	}()
-	answer, err := m.Call(ctx, to, method, body)
-	cancel()
-	<-watched
-	return answer, err
+	})
+	return m.Call(ctx, to, method, body)
+}
+
+// awaitLoss returns when a node is gone or has been suspected for refuteTime,
+// or ctx has ended. state is its gossip state; empty if gossip has not met it.
+func awaitLoss(ctx context.Context, state func() string) {
+	ticker := time.NewTicker(aliveEvery)
+	defer ticker.Stop()
+	for alive := time.Now(); ; {
+		switch s := state(); {
+		case s == "alive" || s == "":
+			alive = time.Now()
+		case s != "suspect" || time.Since(alive) >= refuteTime:
+			return
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+	}
 }
 
 // Call calls a method of another node.
@@ -51,8 +65,3 @@ func (m *Members) Call(ctx context.Context, to cluster.NodeID, method string, bo
 	return m.Cluster.Load().Call(ctx, to, method, body)
 }
 
-// lives reports whether gossip has not found a node to be unreachable.
-func (m *Members) lives(id cluster.NodeID) bool {
-	other, known := m.Gossip()[id]
-	return !known || other.State == "alive"
-}

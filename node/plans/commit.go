@@ -197,8 +197,15 @@ func (pl *Plans) askOthers(ctx context.Context, g *current.Generation) []refusal
 		asked.Go(func() {
 			answer, err := pl.members.CallAlive(ctx, peer.ID, callCompile, body)
 			var r refusal
-			if err != nil || json.Unmarshal(answer, &r) != nil || len(r.Problems) == 0 {
-				return // unreachable nodes compile it on receipt
+			if err == nil {
+				err = json.Unmarshal(answer, &r)
+			}
+			if err != nil { // it compiles the plan on receipt
+				pl.Log.Warn("plan not checked by peer", "serial", g.Version.Seq, "peer", peer.Name, "error", err)
+				return
+			}
+			if len(r.Problems) == 0 {
+				return
 			}
 			mu.Lock()
 			defer mu.Unlock()

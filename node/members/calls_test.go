@@ -1,0 +1,36 @@
+package members
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"meridian/internal/clocktest"
+)
+
+// TestAwaitLoss: a suspicion that is refuted ends no call. If it did, a plan
+// would be committed without asking a busy node whether it can serve it.
+func TestAwaitLoss(t *testing.T) {
+	const never = time.Minute
+	for _, tt := range []struct {
+		states []string // one for each second; the last stays
+		want   time.Duration
+	}{
+		{[]string{"alive"}, never},
+		{[]string{""}, never},
+		{[]string{"suspect", "alive", "suspect", "alive", "suspect", "alive"}, never},
+		{[]string{"suspect"}, refuteTime},
+		{[]string{"suspect", "dead"}, time.Second},
+		{[]string{"left"}, 0},
+	} {
+		clocktest.Bubble(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), never)
+			defer cancel()
+			begin := time.Now()
+			awaitLoss(ctx, func() string { return tt.states[min(int(time.Since(begin).Seconds()), len(tt.states)-1)] })
+			if got := time.Since(begin); got != tt.want {
+				t.Errorf("%q: given up after %v, want %v", tt.states, got, tt.want)
+			}
+		})
+	}
+}
