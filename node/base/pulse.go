@@ -13,18 +13,22 @@ const PauseTime = 10 * time.Second
 type pulse struct {
 	mu          sync.Mutex
 	since, last time.Time
+	first       time.Time // of the beats: the time before it is the start, however long that took
 }
 
 // beat notes that the node runs now. Some clocks stand still while a machine is
 // suspended, so the one that has moved more counts.
-func (p *pulse) beat(now time.Time) time.Time {
+func (p *pulse) beat(now time.Time) (since time.Time, resumed bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.first.IsZero() {
+		p.first = now
+	}
 	if max(now.Sub(p.last), now.Round(0).Sub(p.last.Round(0))) >= PauseTime {
 		p.since = now
 	}
 	p.last = now
-	return p.since
+	return p.since, p.since.After(p.first) && now.Sub(p.since) < resumeTime
 }
 
 // resumeTime is how long after a break requests may come that were sent before it.
@@ -32,10 +36,13 @@ const resumeTime = 2 * time.Second
 
 // Resumed reports whether a break of PauseTime ended a moment ago.
 func (b *Base) Resumed(now time.Time) bool {
-	since := b.Since(now)
-	return since.After(b.Started) && now.Sub(since) < resumeTime
+	_, resumed := b.pulse.beat(now)
+	return resumed
 }
 
 // Since returns since when this node runs: after a break of PauseTime as if it had just
 // started. It is called every second.
-func (b *Base) Since(now time.Time) time.Time { return b.pulse.beat(now) }
+func (b *Base) Since(now time.Time) time.Time {
+	since, _ := b.pulse.beat(now)
+	return since
+}

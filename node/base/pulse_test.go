@@ -19,12 +19,26 @@ func TestPulse(t *testing.T) {
 		"clock was set back":      {wall.Add(time.Minute), wall.Add(-time.Hour), false},
 		"clock was set a bit off": {wall.Add(time.Minute), wall.Add(time.Minute + time.Second), false},
 	} {
-		p, want := pulse{since: start, last: test.last}, start
+		p, want := pulse{since: start, first: start, last: test.last}, start
 		if test.restarted {
 			want = test.now
 		}
-		if got := p.beat(test.now); !got.Equal(want) || !p.beat(test.now.Add(time.Second)).Equal(want) {
-			t.Errorf("%s: got it running since %v, want %v", name, got, want)
+		for _, later := range []time.Duration{0, time.Second, resumeTime} {
+			got, resumed := p.beat(test.now.Add(later))
+			if !got.Equal(want) || resumed != (test.restarted && later < resumeTime) {
+				t.Errorf("%s, %v later: got it running since %v and resumed %t, want since %v", name, later, got, resumed, want)
+			}
+		}
+	}
+}
+
+// TestSlowStart: a node that took long to start was not suspended, and accepts changes.
+func TestSlowStart(t *testing.T) {
+	start := time.Now()
+	p := pulse{since: start, last: start}
+	for _, after := range []time.Duration{PauseTime, PauseTime + time.Second} {
+		if _, resumed := p.beat(start.Add(after)); resumed {
+			t.Errorf("%v after the start: got resumed, want not", after)
 		}
 	}
 }
