@@ -26,16 +26,16 @@ function note(state) {
 
 async function call(path, patience, options) {
   const began = Date.now();
-  let answer;
+  let answer, body;
   try {
     answer = await fetch(path, { signal: AbortSignal.timeout(1000 * patience), ...options });
+    body = answer.headers.get("Content-Type")?.includes("json") ? await answer.json() : {};
   } catch (err) {
     const why = err.name === "TimeoutError" ? `it took more than ${patience} s` : "it cannot be reached";
     if (!(line.answered >= began)) note({ lost: why }); // otherwise only this call was too slow
     throw new Fault(0, `no answer: ${why}`);
   }
   note({ answered: new Date(), lost: null, ended: answer.status === 401 });
-  const body = answer.headers.get("Content-Type")?.includes("json") ? await answer.json() : {};
   if (!answer.ok) throw new Fault(answer.status, body.detail ?? `refused with status ${answer.status}`);
   return { body, location: answer.headers.get("Location") };
 }
