@@ -10,6 +10,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"meridian/admin/api"
@@ -24,9 +25,10 @@ const assetsPath = "/assets/"
 type files map[string]file
 
 type file struct {
-	kind          string // media type
-	tag           string // hash of the content
-	plain, packed []byte // as it is, and with gzip
+	kind   string // media type
+	tag    string // hash of the content
+	plain  []byte
+	packed func() []byte // with gzip, when first asked for
 }
 
 // newFiles reads scripts, styles and pictures in a folder.
@@ -46,13 +48,18 @@ func newFiles(from fs.FS, dir string) (files, error) {
 		if err != nil {
 			return nil, err
 		}
-		var packed bytes.Buffer
-		w := gzip.NewWriter(&packed)
-		_, _ = w.Write(plain) // a buffer takes everything
-		_ = w.Close()
-		out[e.Name()] = file{kind: kind, tag: fmt.Sprintf("%x", sha256.Sum256(plain))[:16], plain: plain, packed: packed.Bytes()}
+		packed := sync.OnceValue(func() []byte { return gzipped(plain) })
+		out[e.Name()] = file{kind: kind, tag: fmt.Sprintf("%x", sha256.Sum256(plain))[:16], plain: plain, packed: packed}
 	}
 	return out, nil
+}
+
+func gzipped(plain []byte) []byte {
+	var packed bytes.Buffer
+	w := gzip.NewWriter(&packed)
+	_, _ = w.Write(plain) // a buffer takes everything
+	_ = w.Close()
+	return packed.Bytes()
 }
 
 // named lists the files whose names have an ending.
@@ -80,7 +87,7 @@ func (f files) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("Vary", "Accept-Encoding")
 	content, tag := one.plain, one.tag
 	if strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") && r.Header.Get("Range") == "" {
-		content, tag = one.packed, one.tag+"-gzip"
+		content, tag = one.packed(), one.tag+"-gzip"
 		h.Set("Content-Encoding", "gzip")
 	}
 	h.Set("ETag", `"`+tag+`"`)

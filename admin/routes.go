@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"reflect"
 	"strings"
+	"sync"
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
@@ -40,11 +41,13 @@ type routes struct {
 func newHandler(o Options, m *metrics, closing <-chan struct{}, gate *gate) (http.Handler, error) {
 	mux := http.NewServeMux()
 	r := newRoutes(o, m, closing, mux)
-	document, err := json.Marshal(r.huma.OpenAPI())
-	if err != nil {
-		return nil, fmt.Errorf("writing OpenAPI document: %w", err)
-	}
+	openAPI := sync.OnceValues(func() ([]byte, error) { return json.Marshal(r.huma.OpenAPI()) }) // few nodes are ever asked for it
 	mux.Handle("GET /openapi.json", permit(api.Viewer, "getOpenAPI", http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		document, err := openAPI()
+		if err != nil {
+			writeFault(w, api.Internal, "the OpenAPI document cannot be written")
+			return
+		}
 		w.Header().Set("Content-Type", "application/openapi+json")
 		_, _ = w.Write(document) // the caller has gone if this fails
 	})))
