@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -152,6 +153,13 @@ func testRefusal(t *testing.T, c *regionSet) {
 	held := c.list[0].plan(t).Held
 	if held == nil || len(held.Problems) != 1 || held.Problems[0].Name != "eu-1" {
 		t.Errorf("held: got %+v, want it by eu-1", held)
+	}
+	gone, cancel := context.WithCancel(t.Context())
+	cancel()
+	for range 20 { // about half of them get as far as asking eu-1
+		if _, err := c.list[0].Node.plans.EditPlan(gone, e, "", asked()); err == nil {
+			t.Fatal("the plan of a caller that has gone was committed without eu-1's check")
+		}
 	}
 	if c.list[0].seq() != before || c.list[1].seq() != before {
 		t.Errorf("got plans %d and %d, want %d still", c.list[0].seq(), c.list[1].seq(), before)

@@ -2,6 +2,7 @@ package members
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -15,6 +16,8 @@ const aliveEvery = 250 * time.Millisecond
 // or have just been started again, and refute the suspicion.
 const refuteTime = 2 * time.Second
 
+var errUnreachable = errors.New("node does not respond to gossip")
+
 // Handle sets what answers a method that other nodes call. Parts do that in
 // their constructors, before the cluster is bound.
 func (m *Members) Handle(method string, h cluster.Handler) { m.handlers[method] = h }
@@ -26,13 +29,13 @@ func (m *Members) Handlers() map[string]cluster.Handler { return m.handlers }
 // gossip finds the node unreachable: a frozen process keeps its streams open
 // and never replies.
 func (m *Members) CallAlive(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error) {
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancelCause(ctx)
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
-	defer cancel()
+	defer cancel(nil)
 	watcher.Go(func() {
 		awaitLoss(ctx, func() string { return m.Gossip()[to].State })
-		cancel()
+		cancel(errUnreachable)
 	})
 	return m.Call(ctx, to, method, body)
 }
@@ -64,4 +67,3 @@ func (m *Members) Call(ctx context.Context, to cluster.NodeID, method string, bo
 	}
 	return m.Cluster.Load().Call(ctx, to, method, body)
 }
-

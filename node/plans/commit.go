@@ -107,6 +107,9 @@ func (pl *Plans) commit(ctx context.Context, before *current.Live, p proposal) (
 	if len(held.Dangers) == 0 {
 		held.Refusals = pl.askOthers(ctx, g)
 	}
+	if err := ctx.Err(); err != nil { // refusals may be missing
+		return api.AnswerChanges{}, fmt.Errorf("checking the plan at other nodes: %w", err)
+	}
 	if len(held.Dangers)+len(held.Refusals) > 0 {
 		pl.hold(held)
 		return api.AnswerChanges{}, held
@@ -200,7 +203,7 @@ func (pl *Plans) askOthers(ctx context.Context, g *current.Generation) []refusal
 			if err == nil {
 				err = json.Unmarshal(answer, &r)
 			}
-			if err != nil { // it compiles the plan on receipt
+			if err != nil { // the peer compiles the plan on receipt
 				pl.Log.Warn("plan not checked by peer", "serial", g.Version.Seq, "peer", peer.Name, "error", err)
 				return
 			}
