@@ -3,7 +3,6 @@ module meridian
 go 1.26.0
 
 require (
-	github.com/anishathalye/porcupine v1.3.1 // tests: are recorded histories of toggles linearizable
 	github.com/chromedp/cdproto v0.0.0-20250724212937-08a3db8b4327 // tests: messages of the browser
 	github.com/chromedp/chromedp v0.14.2 // tests: drives a browser on the dashboard
 	github.com/danielgtaylor/huma/v2 v2.37.2 // the admin API, with OpenAPI 3.1 made from Go types

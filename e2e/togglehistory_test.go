@@ -18,8 +18,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anishathalye/porcupine"
-
 	"meridian/admin/api"
 )
 
@@ -43,54 +41,27 @@ func rounds(t *testing.T) int {
 // the order that switched it off.
 const on = ""
 
-// order is what was asked of a location: a reason to be off, or on.
+// order is what was asked of a location, and when it may have taken effect.
 type order struct {
-	location string
-	reason   string // on: to be enabled
-	read     bool   // nothing was asked: a region's view was read
+	location    string
+	reason      string        // on: to be enabled
+	from, until time.Duration // since the history began
+	unknown     bool          // it may have been carried out or not
 }
 
-// outcome is how an order ended.
-type outcome struct {
-	state   string // of a read
-	unknown bool   // it may have been carried out or not
-}
-
-// register is what a location's switch may do: one register for each location.
-func register() porcupine.Model {
-	m := porcupine.NondeterministicModel{
-		Partition: func(history []porcupine.Operation) [][]porcupine.Operation {
-			by := map[string][]porcupine.Operation{}
-			for _, o := range history {
-				at := o.Input.(order).location
-				by[at] = append(by[at], o)
-			}
-			var out [][]porcupine.Operation
-			for _, part := range by {
-				out = append(out, part)
-			}
-			return out
-		},
-		Init: func() []any { return []any{on} },
-		Step: func(state, input, output any) []any { return step(state.(string), input.(order), output.(outcome)) },
-		DescribeOperation: func(input, output any) string {
-			return fmt.Sprintf("%+v -> %+v", input, output)
-		},
+// explains reports whether the orders can be linearized so that a location ends
+// in a state: one of them asks for it, and none that was carried out for certain
+// began after that one had ended.
+func explains(orders []order, location, state string) bool {
+	var lastBegan time.Duration
+	for _, o := range orders {
+		if o.location == location && !o.unknown {
+			lastBegan = max(lastBegan, o.from)
+		}
 	}
-	return m.ToModel()
-}
-
-// step returns what a register may hold after an order.
-func step(state string, in order, out outcome) []any {
-	switch {
-	case in.read && state == out.state:
-		return []any{state}
-	case in.read:
-		return nil
-	case out.unknown:
-		return []any{state, in.reason}
-	}
-	return []any{in.reason}
+	return slices.ContainsFunc(orders, func(o order) bool {
+		return o.location == location && o.reason == state && o.until >= lastBegan
+	})
 }
 
 // history records what several clients order.
@@ -99,17 +70,17 @@ type history struct {
 	begin time.Time
 
 	mu    sync.Mutex
-	ops   []porcupine.Operation
+	ops   []order
 	open  []int // of ops: those that may take effect until all is quiet
 	given int
 	sent  int
 	fails map[string]int
 }
 
-func (h *history) now() int64 { return time.Since(h.begin).Nanoseconds() }
+func (h *history) now() time.Duration { return time.Since(h.begin) }
 
 // send orders something at a region drawn at random and records how it ended.
-func (h *history) send(t *testing.T, worker int) {
+func (h *history) send(t *testing.T) {
 	h.mu.Lock()
 	h.given++
 	in := order{location: h.c.regions[rand.IntN(2)].id}
@@ -118,9 +89,10 @@ func (h *history) send(t *testing.T, worker int) {
 	}
 	h.mu.Unlock()
 	r := h.c.regions[rand.IntN(len(h.c.regions))]
-	call := h.now()
+	in.from = h.now()
 	status, change, err := r.patch(t, in)
-	h.record(porcupine.Operation{ClientId: worker, Input: in, Call: call, Return: h.now()}, status, change, err)
+	in.until = h.now()
+	h.record(in, status, change, err)
 }
 
 // patch gives an order once: what breaks is not tried again.
@@ -149,7 +121,7 @@ func (r *region) patch(t *testing.T, in order) (status int, change api.Change, e
 // record notes how an order ended. A refused one has not happened; one whose
 // answer is missing may have; one that has not reached all regions takes effect
 // there until all is quiet.
-func (h *history) record(op porcupine.Operation, status int, change api.Change, err error) {
+func (h *history) record(op order, status int, change api.Change, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var dial *net.OpError
@@ -158,7 +130,7 @@ func (h *history) record(op porcupine.Operation, status int, change api.Change, 
 		h.fails["not sent"]++
 		return
 	case err != nil, status >= 500:
-		op.Output = outcome{unknown: true}
+		op.unknown = true
 		h.open = append(h.open, len(h.ops))
 		h.fails["unknown"]++
 	case status >= 400:
@@ -168,7 +140,6 @@ func (h *history) record(op porcupine.Operation, status int, change api.Change, 
 		h.sent++
 		return
 	default:
-		op.Output = outcome{}
 		if len(change.Applied) < len(h.c.regions) {
 			h.open = append(h.open, len(h.ops))
 		}
@@ -177,7 +148,8 @@ func (h *history) record(op porcupine.Operation, status int, change api.Change, 
 	h.ops = append(h.ops, op)
 }
 
-// quiet waits until all regions hold the same, and records what.
+// quiet waits until all regions hold the same, and checks that the orders
+// explain it. The next round begins as if that had been ordered.
 func (h *history) quiet(t *testing.T) {
 	t.Helper()
 	eventually(t, startTime, "all regions holding the same", func() (bool, string) {
@@ -188,18 +160,23 @@ func (h *history) quiet(t *testing.T) {
 		return !slices.ContainsFunc(seen, func(s string) bool { return s != seen[0] || s == "" }), strings.Join(seen, "\n")
 	})
 	for _, i := range h.open {
-		h.ops[i].Return = h.now()
+		h.ops[i].until = h.now()
 	}
 	h.open = nil
-	for i, r := range h.c.regions {
-		for _, of := range h.c.regions[:2] {
-			call := h.now()
-			state := r.state(t, of.id)
-			h.ops = append(h.ops, porcupine.Operation{
-				ClientId: 100 + i, Input: order{location: of.id, read: true}, Call: call, Output: outcome{state: state}, Return: h.now(),
-			})
+	var held []order
+	for _, of := range h.c.regions[:2] {
+		state := of.state(t, of.id)
+		if !explains(h.ops, of.id, state) {
+			t.Fatalf("%s: got state %q, which no sequence of these orders leaves: %+v", of.id, state, h.ops)
 		}
+		for _, r := range h.c.regions {
+			if got := r.state(t, of.id); got != state {
+				t.Fatalf("%s: got state %q at %s, want %q as at %s", of.id, got, r.name, state, of.name)
+			}
+		}
+		held = append(held, order{location: of.id, reason: state})
 	}
+	h.ops = held
 }
 
 // layers spells what a region holds of all locations' switches.
@@ -241,13 +218,10 @@ func TestToggleHistory(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, clusterOptions{})
 	h := &history{c: c, begin: time.Now(), fails: map[string]int{}}
+	h.ops = []order{{location: c.regions[0].id, reason: on}, {location: c.regions[1].id, reason: on}}
 	h.quiet(t)
 	for i := range rounds(t) {
 		h.round(t, c.regions[i%len(c.regions)])
-		if result, info := porcupine.CheckOperationsVerbose(register(), h.ops, 2*time.Minute); result != porcupine.Ok {
-			h.show(t, info)
-			t.Fatalf("round %d: orders explain what the regions hold: %s, want %s", i, result, porcupine.Ok)
-		}
 	}
 	t.Logf("%d rounds, %d orders; of unknown outcome or not carried out: %v", rounds(t), h.sent, h.fails)
 }
@@ -255,17 +229,16 @@ func TestToggleHistory(t *testing.T) {
 // round kills a region in the middle of orders and starts it again.
 func (h *history) round(t *testing.T, victim *region) {
 	t.Helper()
-	h.begins()
 	stop := make(chan struct{})
 	var workers sync.WaitGroup
-	for w := range 3 {
+	for range 3 {
 		workers.Go(func() {
 			for {
 				select {
 				case <-stop:
 					return
 				default:
-					h.send(t, w)
+					h.send(t)
 				}
 			}
 		})
@@ -281,17 +254,6 @@ func (h *history) round(t *testing.T, victim *region) {
 	h.quiet(t)
 }
 
-// begins starts a new history with what was read at the end of the last one, as
-// if it had been ordered.
-func (h *history) begins() {
-	last := h.ops[len(h.ops)-2:]
-	h.ops = nil
-	for _, op := range last {
-		was := order{location: op.Input.(order).location, reason: op.Output.(outcome).state}
-		h.ops = append(h.ops, porcupine.Operation{Input: was, Call: op.Call, Output: outcome{}, Return: op.Return})
-	}
-}
-
 // after waits until that many more orders have been carried out.
 func (h *history) after(t *testing.T, more int) {
 	t.Helper()
@@ -305,74 +267,23 @@ func (h *history) after(t *testing.T, more int) {
 	})
 }
 
-// show writes what of a history can be explained, and where that ends.
-func (h *history) show(t *testing.T, info porcupine.LinearizationInfo) {
-	t.Helper()
-	for _, partials := range info.PartialLinearizationsOperations() {
-		var longest []porcupine.Operation
-		for _, p := range partials {
-			if len(p) > len(longest) {
-				longest = p
-			}
-		}
-		t.Error(h.gap(longest))
-	}
-}
-
-// gap spells the end of an explanation of one location's history, and what
-// comes next and has no place in it.
-func (h *history) gap(explained []porcupine.Operation) string {
-	if len(explained) == 0 {
-		return "nothing can be explained"
-	}
-	var rest []porcupine.Operation
-	for _, op := range h.ops {
-		there := slices.ContainsFunc(explained, func(e porcupine.Operation) bool { return e.Call == op.Call && e.ClientId == op.ClientId })
-		if !there && op.Input.(order).location == explained[0].Input.(order).location {
-			rest = append(rest, op)
-		}
-	}
-	if len(rest) == 0 {
-		return "all explained"
-	}
-	var b strings.Builder
-	b.WriteString("explained, at the end:\n")
-	spell(&b, explained[max(0, len(explained)-25):])
-	b.WriteString("not explained:\n")
-	spell(&b, rest[:min(25, len(rest))])
-	return b.String()
-}
-
-func spell(b *strings.Builder, ops []porcupine.Operation) {
-	for _, op := range ops {
-		fmt.Fprintf(b, "%9.3f %9.3f  client %d %+v %+v\n", float64(op.Call)/1e9, float64(op.Return)/1e9, op.ClientId, op.Input, op.Output)
-	}
-}
-
-// TestRegister checks the model: it accepts what may be and refuses what may
-// not.
-func TestRegister(t *testing.T) {
-	op := func(in order, call int64, out outcome, ret int64) porcupine.Operation {
-		in.location = "x"
-		return porcupine.Operation{Input: in, Call: call, Output: out, Return: ret}
-	}
-	read := func(state string, at int64) porcupine.Operation {
-		return op(order{read: true}, at, outcome{state: state}, at)
-	}
+// TestExplains checks the model: it accepts what may be and refuses what may not.
+func TestExplains(t *testing.T) {
 	for _, c := range []struct {
-		name string
-		ops  []porcupine.Operation
-		want bool
+		name   string
+		orders []order
+		state  string
+		want   bool
 	}{
-		{"the last one holds", []porcupine.Operation{op(order{reason: "a"}, 0, outcome{}, 1), op(order{}, 2, outcome{}, 3), read(on, 4)}, true},
-		{"an accepted one is lost", []porcupine.Operation{op(order{}, 0, outcome{}, 1), op(order{reason: "a"}, 2, outcome{}, 3), read(on, 4)}, false},
-		{"either of two at once", []porcupine.Operation{op(order{reason: "a"}, 0, outcome{}, 5), op(order{reason: "b"}, 1, outcome{}, 4), read("a", 6)}, true},
-		{"an unknown one happened", []porcupine.Operation{op(order{reason: "a"}, 0, outcome{unknown: true}, 9), read("a", 10)}, true},
-		{"an unknown one did not", []porcupine.Operation{op(order{reason: "a"}, 0, outcome{unknown: true}, 9), read(on, 10)}, true},
-		{"one comes back", []porcupine.Operation{op(order{reason: "a"}, 0, outcome{}, 1), op(order{}, 2, outcome{}, 3), read(on, 4), read("a", 5)}, false},
-		{"regions disagree", []porcupine.Operation{op(order{reason: "a"}, 0, outcome{}, 1), read("a", 2), read(on, 2)}, false},
+		{"the last one holds", []order{{"x", "a", 0, 1, false}, {"x", on, 2, 3, false}}, on, true},
+		{"an accepted one is lost", []order{{"x", on, 0, 1, false}, {"x", "a", 2, 3, false}}, on, false},
+		{"either of two at once", []order{{"x", "a", 0, 5, false}, {"x", "b", 1, 4, false}}, "a", true},
+		{"an unknown one happened", []order{{"x", on, 0, 1, false}, {"x", "a", 2, 9, true}}, "a", true},
+		{"an unknown one did not", []order{{"x", on, 0, 1, false}, {"x", "a", 2, 9, true}}, on, true},
+		{"one comes back", []order{{"x", "a", 0, 1, false}, {"x", on, 2, 3, false}}, "a", false},
+		{"that of another location", []order{{"x", on, 0, 1, false}, {"y", "a", 2, 3, false}}, "a", false},
 	} {
-		if got := porcupine.CheckOperations(register(), c.ops); got != c.want {
+		if got := explains(c.orders, "x", c.state); got != c.want {
 			t.Errorf("%s: got %t, want %t", c.name, got, c.want)
 		}
 	}

@@ -46,7 +46,6 @@ func libraries() []library {
 		{path: "github.com/getkin/kin-openapi", tests: true},
 		{path: "github.com/rogpeppe/go-internal/diff", in: "node/orders"},
 		{path: "github.com/rogpeppe/go-internal", tests: true},
-		{path: "github.com/anishathalye/porcupine", tests: true},
 		{path: "github.com/chromedp", tests: true},
 	}
 }
