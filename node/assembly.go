@@ -60,6 +60,7 @@ func New(o Options) (*Node, error) {
 		n.newBasics,
 		n.checkFiles,
 		n.newMembers,
+		n.newPlans,
 		n.newCertificates,
 		func() error { return n.secrets.Open() },
 		n.newDrills,
@@ -118,6 +119,7 @@ func (n *assembly) checkFiles() error {
 	return n.Config.CheckFiles()
 }
 
+// newMembers makes the registry, and the parts that need no plan.
 func (n *assembly) newMembers() (err error) {
 	if n.members, err = members.New(n.Base); err != nil {
 		return err
@@ -130,6 +132,11 @@ func (n *assembly) newMembers() (err error) {
 	n.delivery = delivery.New(n.members, n.applyPush)
 	n.orders = orders.New(n.delivery, n.current, n.edge.Relayable)
 	n.edge.Orders = n.orders
+	return nil
+}
+
+// newPlans makes the plans, what they are compiled with, and the parts that change them.
+func (n *assembly) newPlans() (err error) {
 	compiler := &current.Compiler{
 		Atlas: n.options.atlas, Databases: n.Config.Geo.Databases, Log: n.Component("geo"),
 		Changed: func() { n.current.Do(n.retable) },

@@ -12,8 +12,8 @@ import (
 // service.
 const planWorkTime = time.Second
 
-// afterLast returns a trigger: do runs when it has not been called again for a
-// delay, unless the node has begun to stop.
+// afterLast returns a trigger: do runs a delay after the trigger's last call,
+// unless the node has begun to stop.
 func afterLast(b *base.Base, delay time.Duration, do func()) (trigger func()) {
 	var calls atomic.Uint64
 	return func() {

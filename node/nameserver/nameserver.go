@@ -22,7 +22,8 @@ type NameServer struct {
 	base *base.Base
 }
 
-// New binds the DNS addresses of the node file.
+// New binds the DNS addresses of the node file, and has the publisher hand its
+// values to the server.
 func New(b *base.Base, p *current.Publisher, txt *challenges.Challenges, r *resolver.Resolver) (*NameServer, error) {
 	agrees := prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "meridian_zone_delegation_ok", Help: "1 when parent and name servers agree about the delegation, 0 when not, -1 before the first check.",

@@ -28,7 +28,8 @@ type Roster struct {
 	joined atomic.Bool // this node has registered since it started
 }
 
-// New makes the roster of a node.
+// New makes the roster of a node, and sets what its registration says of the
+// gateway and of being forgotten.
 func New(d *delivery.Delivery, c *current.Publisher, p *plans.Plans, e *edge.Edge) *Roster {
 	r := &Roster{members: d.Members, delivery: d, current: c, plans: p, edge: e}
 	r.members.Describe, r.members.ForgetAfter = e.DescribeGateway, r.forgetAfter

@@ -9,8 +9,10 @@ import (
 
 	"meridian/configs"
 	"meridian/gateway/breaker"
+	"meridian/geo"
 	"meridian/healthprobe"
 	"meridian/intent"
+	"meridian/internal/geotest"
 	"meridian/node/current"
 	"meridian/node/edge"
 	"meridian/routing"
@@ -177,7 +179,8 @@ nameServers: [{name: ns1.gtm.test, addresses: [127.0.0.1]}]
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := current.Compiler{Atlas: current.OpenAtlas, Log: slog.New(slog.DiscardHandler)}
+	small := func(geo.Options) (current.Atlas, error) { return geotest.Atlas{}, nil }
+	c := current.Compiler{Atlas: small, Log: slog.New(slog.DiscardHandler)}
 	g, err := c.Compile(b, "service.yaml", intent.PlanVersion{Term: 1, Seq: 1}, nil)
 	if err != nil {
 		t.Fatal(err)
