@@ -45,7 +45,6 @@ func startAuthority(t *testing.T, life time.Duration, rejected int) *authority {
 	t.Cleanup(resolver.Close)
 	a.resolver = resolver.Addr()
 	dir := t.TempDir()
-	run(t, "go", "build", "-C", "pebble", "-o", filepath.Join(dir, "pebble"), "github.com/letsencrypt/pebble/v2/cmd/pebble")
 	source := strings.TrimSpace(run(t, "go", "list", "-C", "pebble", "-m", "-f", "{{.Dir}}", "github.com/letsencrypt/pebble/v2"))
 	roots, err := os.ReadFile(filepath.Join(source, "test/certs/pebble.minica.pem"))
 	if err != nil {
@@ -59,7 +58,7 @@ func startAuthority(t *testing.T, life time.Duration, rejected int) *authority {
 		"domainBlocklist": ["blocked.gtm.test"], "retryAfter": {"authz": 1, "order": 2}, "keyAlgorithm": "ecdsa",
 		"profiles": {"default": {"description": "short", "validityPeriod": %d}}}}`, address, source+"/test/certs/localhost", int(life.Seconds())))
 	p := start(t, []string{fmt.Sprintf("PEBBLE_WFE_NONCEREJECT=%d", rejected), "PEBBLE_VA_NOSLEEP=1", "PEBBLE_AUTHZREUSE=0"},
-		filepath.Join(dir, "pebble"), "-config", filepath.Join(dir, "pebble.json"), "-dnsserver", a.resolver.String())
+		"pebble", "-config", filepath.Join(dir, "pebble.json"), "-dnsserver", a.resolver.String())
 	p.says(t, startTime, "Listening on")
 	return a
 }

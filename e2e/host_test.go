@@ -62,12 +62,11 @@ func run(t *testing.T, args ...string) string {
 }
 
 // eventually polls until ok says so, and fails the test after the time given;
-// what ok saw last is shown.
+// what ok saw last is shown. The longer it waits, the less often it polls: many
+// polls start a program, at the cost of what they wait for.
 func eventually(t *testing.T, within time.Duration, what string, ok func() (done bool, seen string)) time.Duration {
 	t.Helper()
 	start := time.Now()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
 	for {
 		done, seen := ok()
 		took := time.Since(start)
@@ -77,7 +76,7 @@ func eventually(t *testing.T, within time.Duration, what string, ok func() (done
 		if took > within {
 			t.Fatalf("%s: not within %v; seen last: %s", what, within, seen)
 		}
-		<-tick.C
+		<-time.After(min(10*time.Millisecond+took/20, 200*time.Millisecond))
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"testing"
 	"time"
 )
@@ -37,9 +36,9 @@ func backend(address string) error {
 	return s.ListenAndServe()
 }
 
-// testAll builds the binary, puts it first on PATH and runs the tests. It is
-// compiled as `make build` compiles it, so that what that has left in the cache
-// need not be compiled again.
+// testAll builds the binary and the certificate authority, puts them first on
+// PATH and runs the tests, which then do not compete with a compiler. The flags
+// are those of `make build`, whose cache is used.
 func testAll(m *testing.M) int {
 	dir, err := os.MkdirTemp("", "e2e")
 	if err != nil {
@@ -49,11 +48,16 @@ func testAll(m *testing.M) int {
 	defer os.RemoveAll(dir)
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
 	defer cancel()
-	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=false", "-ldflags", "-s -w -buildid= -X main.version="+binaryVersion, "-o", filepath.Join(dir, "meridian"), "../cmd/meridian")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		fmt.Fprintf(os.Stderr, "building the binary: %v\n%s", err, out)
-		return 1
+	for _, args := range [][]string{
+		{"build", "-trimpath", "-buildvcs=false", "-ldflags", "-s -w -buildid= -X main.version=" + binaryVersion, "-o", dir, "../cmd/meridian"},
+		{"build", "-C", "pebble", "-trimpath", "-ldflags", "-s -w", "-o", dir, "github.com/letsencrypt/pebble/v2/cmd/pebble"},
+	} {
+		build := exec.CommandContext(ctx, "go", args...)
+		build.Env = append(os.Environ(), "CGO_ENABLED=0")
+		if out, err := build.CombinedOutput(); err != nil {
+			fmt.Fprintf(os.Stderr, "%v: %v\n%s", build, err, out)
+			return 1
+		}
 	}
 	path := os.Getenv("PATH")
 	for _, sbin := range []string{"/usr/local/sbin", "/usr/sbin", "/sbin"} { // where Debian has name servers

@@ -21,14 +21,14 @@ import (
 	"meridian/admin/api"
 )
 
-// roundsEnv sets how often each test with rounds goes round; 30 without.
+// roundsEnv sets how often each test with rounds goes round; 9 without, 30 in CI.
 const roundsEnv = "MERIDIAN_E2E_ROUNDS"
 
 func rounds(t *testing.T) int {
 	t.Helper()
 	text := os.Getenv(roundsEnv)
 	if text == "" {
-		return 30
+		return 9
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 1 || n > 10000 {

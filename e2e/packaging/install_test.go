@@ -20,7 +20,7 @@ func TestInstallations(t *testing.T) {
 	if n := strings.Count(checked, ": OK"); n != 2 {
 		t.Errorf("SHA256SUMS: got %s, want two files", checked)
 	}
-	run(t, "make", "-s", "-C", root, "install", "VERSION="+version, "DESTDIR="+dir+"/install")
+	run(t, "make", "-s", "-C", root, "install", "VERSION="+version, "DESTDIR="+dir+"/install", "PREFIX=/usr/local")
 	deb, err := filepath.Glob(dist + "/*.deb")
 	if err != nil || len(deb) != 1 {
 		t.Fatalf("got %v, %v, want one .deb", deb, err)
