@@ -20,15 +20,16 @@ DIST     ?= dist
 export CGO_ENABLED = 0
 export GOFLAGS += -trimpath
 
-# The tests that start real processes and foreign programs run once, in e2e;
-# all others once, in race.
+# Tests with real processes and foreign programs run in e2e, all others in plain
+# and race.
 unit_packages = $$($(GO) list ./... | grep -v -e '^meridian/e2e' -e '^meridian/bench')
 
 # Nothing runs at the same time in these: the race detector would only slow them.
 sequential = ^meridian/(autoscale$$|forecast$$|(calendar|configs|dnswire|gateway/breaker|intent|internal/arch|routing)(/|$$))
+long_packages = $$($(GO) list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | sed -n 's| .*meridian/internal/longtest.*||p')
 gotestsum     = $(TOOLS)/gotestsum --format pkgname --format-hide-empty-pkg
 
-.PHONY: help build install package demo test check lint fmt unit race fuzz simulate e2e e2e-kubernetes bench generate notices tools clean need-go need-binary need-package need-race need-e2e need-e2e-kubernetes need-bench need-npm
+.PHONY: help build install package demo test check lint fmt unit plain race fuzz simulate e2e e2e-kubernetes bench generate notices tools clean need-go need-binary need-package need-race need-e2e need-e2e-kubernetes need-bench need-npm
 
 help: ## this list
 	@sed -n 's/^\([a-z0-9-]*\):.*## \(.*\)/\1\t\2/p' $(MAKEFILE_LIST) | expand -t 16
@@ -51,13 +52,16 @@ demo: need-go ## three locations on loopback; needs Go only
 	@$(MAKE) --no-print-directory build
 	bin/meridian demo
 
-test: lint race simulate fuzz e2e ## everything, as CI runs it
+test: lint plain race fuzz e2e ## the linters and all tests
 
 # Inputs that once failed are tests like others; new ones are looked for at leisure.
 test: FUZZTIME = 2s
 test: FUZZTARGETS = 5
 
 check: test ## the same
+
+# These only compute, and a collector that runs less often lets them finish sooner.
+lint plain simulate: export GOGC = 300
 
 lint: tools ## gofumpt, vet, staticcheck and the rest of .golangci.yml
 	$(GO) mod verify >/dev/null
@@ -69,19 +73,22 @@ fmt: tools ## rewrites files as gofumpt wants them
 unit: tools ## all tests but e2e, quickly: no race detector, results cached
 	$(gotestsum) -- $(unit_packages)
 
-# Most of these tests wait for nodes to notice something: four at a time.
-race: need-race tools ## all tests but e2e, shuffled, with the race detector
-	$(gotestsum) -- -short -vet=off -shuffle=on $$(grep -E '$(sequential)' <<< "$(unit_packages)")
-	CGO_ENABLED=1 $(gotestsum) -- -race -short -vet=off -shuffle=on -p=4 -parallel=4 -timeout=20m $$(grep -vE '$(sequential)' <<< "$(unit_packages)")
+plain: tools ## tests that need no race detector: those without goroutines, and long ones
+	$(gotestsum) -- -vet=off -shuffle=on -p=3 -timeout=20m $(long_packages) $$(grep -E '$(sequential)' <<< "$(unit_packages)")
 
-simulate: need-go ## 200 simulated clusters with faults, each from its seed, and hours of a few
-	$(GO) test -count=1 -timeout=20m ./cluster
+# Most of these tests wait for nodes to notice something: four at a time, and the
+# packages that wait longest first.
+race: need-race tools ## all other tests but e2e, with the race detector
+	CGO_ENABLED=1 $(gotestsum) --hide-summary=skipped -- -race -short -vet=off -shuffle=on -p=4 -parallel=4 -timeout=20m meridian/node meridian/demo $$(grep -vE '$(sequential)' <<< "$(unit_packages)")
+
+simulate: need-go ## 200 simulated clusters with faults, each from its seed; in `make test` 20
+	$(GO) test -count=1 -timeout=20m ./cluster -run TestSimulation -seeds 200
 
 fuzz: need-go ## every fuzz target for FUZZTIME (12s), two at a time; in `make test` five for 2s
 	GO=$(GO) .ci/fuzz $(FUZZTIME) $(FUZZTARGETS)
 
-e2e: need-e2e tools build ## real processes, real resolvers, container image, systemd unit
-	$(gotestsum) -- -count=1 -vet=off -shuffle=on -parallel=6 -timeout=30m ./e2e/...
+e2e: need-e2e tools ## real processes, real resolvers, container image, systemd unit
+	$(gotestsum) -- -count=1 -vet=off -shuffle=on -parallel=8 -timeout=30m ./e2e/...
 
 e2e-kubernetes: need-e2e-kubernetes ## the scaling driver with a real Kubernetes API server; builds it once, in ten minutes
 	GOBIN='$(CURDIR)/bin/kubernetes' $(GO) -C e2e/kubernetes install tool

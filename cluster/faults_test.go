@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"meridian/internal/longtest"
 	"meridian/internal/simnet"
 )
 
@@ -47,7 +48,7 @@ func TestIsolationLongerThanMemory(t *testing.T) {
 	for _, cut := range []time.Duration{time.Minute, 5 * time.Minute, 3 * time.Hour} {
 		t.Run(cut.String(), func(t *testing.T) {
 			if cut > time.Hour {
-				long(t)
+				longtest.Mark(t)
 			}
 			inBubble(t, 2, 4, func(t *testing.T, w *world) {
 				w.startAll()
@@ -104,7 +105,7 @@ func (w *world) udp(at, of int) string {
 // Everybody else is gone for a day. What is known is kept, what is written is
 // not lost, the tries to reach them are few, and they are found again.
 func TestAloneForADay(t *testing.T) {
-	long(t)
+	longtest.Mark(t)
 	inBubble(t, 6, 3, func(t *testing.T, w *world) {
 		w.startAll()
 		w.within(5*time.Second, "whole", w.whole)
@@ -149,7 +150,7 @@ func TestPacketsPassOneWay(t *testing.T) {
 // no packet pass between two of them: streams stand in, and nobody flaps or
 // loses trust in itself.
 func TestFarAndFiltered(t *testing.T) {
-	long(t)
+	longtest.Mark(t)
 	inBubble(t, 8, 5, func(t *testing.T, w *world) {
 		all := w.ips(0, 1, 2, 3, 4)
 		w.net.Change(all, all, func(l *simnet.Link) { l.Delay, l.Jitter = 160*time.Millisecond, 5*time.Millisecond })
@@ -245,7 +246,7 @@ func TestNarrowPath(t *testing.T) {
 
 // A fifth of all packets vanish, the others take 50 to 350 ms.
 func TestBadLinks(t *testing.T) {
-	long(t)
+	longtest.Mark(t)
 	inBubble(t, 7, 5, func(t *testing.T, w *world) {
 		w.net.SetAll(simnet.Link{Delay: 50 * time.Millisecond, Jitter: 300 * time.Millisecond, Loss: 0.2})
 		w.startAll()

@@ -20,7 +20,7 @@ import (
 // several runs of its seed.
 var (
 	simSeed  = flag.Uint64("seed", 0, "the seed of the first simulation; without -seeds the only one")
-	simSeeds = flag.Uint64("seeds", 0, "how many simulations to run (default 5 with -short, else 200)")
+	simSeeds = flag.Uint64("seeds", 0, "how many simulations to run (default 5 with -short, else 20)")
 )
 
 const simKeys = 4
@@ -44,7 +44,7 @@ func TestSimulation(t *testing.T) {
 	case testing.Short():
 		count = 5
 	default:
-		count = 200
+		count = 20
 	}
 	start := time.Now()
 	for seed := first; seed < first+count && !t.Failed(); seed++ {

@@ -322,15 +322,6 @@ func (p plainProof) server(ctx context.Context, conn net.Conn) (net.Conn, NodeID
 // pass lets the bubble's clock run.
 func pass(d time.Duration) { time.Sleep(d) }
 
-// long skips a test that takes seconds, and with the race detector many: make
-// simulate runs it.
-func long(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("long: not with -short")
-	}
-}
-
 // inBubble runs a test of a world.
 func inBubble(t *testing.T, seed uint64, nodes int, f func(t *testing.T, w *world)) {
 	t.Helper()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"meridian/geo/internal/compact"
+	"meridian/internal/longtest"
 	"meridian/routing"
 )
 
@@ -53,6 +54,7 @@ func TestEmbeddedTable(t *testing.T) {
 }
 
 func TestEmbeddedKnowsAddresses(t *testing.T) {
+	longtest.Mark(t)
 	s := mustOpen(t, Options{})
 	tests := []struct{ address, want string }{
 		{"8.8.8.8", "US"},                      // Google Public DNS
@@ -103,6 +105,7 @@ func TestEmbeddedKnowsAddresses(t *testing.T) {
 // TestHierarchySurprises has the assignments that surprise,
 // each seen through the table from an address of an override.
 func TestHierarchySurprises(t *testing.T) {
+	longtest.Mark(t)
 	groups := map[string]string{
 		"TR": "GEO-ME", "IL": "GEO-ME", "CY": "GEO-EU", "RU": "GEO-EU",
 		"AM": "GEO-AS", "AZ": "GEO-AS", "GE": "GEO-AS", "KZ": "GEO-AS",
@@ -132,6 +135,7 @@ func TestHierarchySurprises(t *testing.T) {
 }
 
 func TestDescriptionSaysItInOneLine(t *testing.T) {
+	longtest.Mark(t)
 	at := Coordinates{52.5, 13.4}
 	s := mustOpen(t, Options{Overrides: []Override{
 		{Prefix: prefix("10.0.0.0/8"), Geo: "DE", Coordinates: &at},

@@ -17,6 +17,7 @@ import (
 	"github.com/maxmind/mmdbwriter/mmdbtype"
 	"github.com/oschwald/maxminddb-golang/v2"
 
+	"meridian/internal/longtest"
 	"meridian/routing"
 )
 
@@ -50,6 +51,7 @@ func fixtures(t testing.TB) map[string][]byte {
 }
 
 func TestLayouts(t *testing.T) {
+	longtest.Mark(t)
 	for layout, file := range fixtures(t) { // none of which has a description, as DB-IP's have not
 		t.Run(layout, func(t *testing.T) {
 			s := mustOpen(t, Options{Databases: []string{write(t, t.TempDir(), "geo.mmdb", file)}})
@@ -112,6 +114,7 @@ func TestOtherLayouts(t *testing.T) {
 // TestStatesByName has the subdivisions of DB-IP City Lite, which come with
 // names and no codes.
 func TestStatesByName(t *testing.T) {
+	longtest.Mark(t)
 	tests := []struct{ country, name, want string }{
 		{"US", "Washington", "US-WA"},
 		{"US", "Washington, D.C.", "US-DC"},
@@ -143,6 +146,7 @@ func TestStatesByName(t *testing.T) {
 }
 
 func TestSeveralDatabases(t *testing.T) {
+	longtest.Mark(t)
 	dir, now := t.TempDir(), time.Now()
 	city := write(t, dir, "city.mmdb", mmdb(t, "City", now,
 		network{"11.0.0.0/24", maxMind("US", "WA", seattle())},
@@ -222,6 +226,7 @@ func broken(t testing.TB) map[string][]byte {
 
 // TestBrokenDatabases: a broken file takes the place of a good one, and of none.
 func TestBrokenDatabases(t *testing.T) {
+	longtest.Mark(t)
 	dir := t.TempDir()
 	path := write(t, dir, "geo.mmdb", fixtures(t)["MaxMind"])
 	s := mustOpen(t, Options{Databases: []string{path}})

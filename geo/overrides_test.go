@@ -6,10 +6,12 @@ import (
 	"strings"
 	"testing"
 
+	"meridian/internal/longtest"
 	"meridian/routing"
 )
 
 func TestOverrides(t *testing.T) {
+	longtest.Mark(t)
 	at := Coordinates{10.5, 20.5}
 	tokyo, west := Coordinates{35.6, 139.7}, Coordinates{52.367, 4.9}
 	overrides := []Override{

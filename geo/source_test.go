@@ -16,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"meridian/internal/clocktest"
+	"meridian/internal/longtest"
 )
 
 func TestOptionsRefused(t *testing.T) {
@@ -51,6 +52,7 @@ func gauges(t *testing.T, r *prometheus.Registry) map[string]float64 {
 }
 
 func TestMetricsAndWarnings(t *testing.T) {
+	longtest.Mark(t)
 	dir := t.TempDir()
 	day := 24 * time.Hour
 	old := write(t, dir, "old.mmdb", mmdb(t, "x", time.Now().Add(-46*day), network{"11.0.0.0/24", dbIP("DE", "", nil)}))

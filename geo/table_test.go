@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
+	"meridian/internal/longtest"
 	"meridian/routing"
 )
 
@@ -296,6 +297,7 @@ func checkClasses(t *rapid.T, classes []routing.ClassInfo) {
 // TestEmbeddedTableIsTheSource looks random addresses up in the table and in
 // the layer it is made from.
 func TestEmbeddedTableIsTheSource(t *testing.T) {
+	longtest.Mark(t)
 	s := mustOpen(t, Options{})
 	l, err := readCountries([]byte(countryTable), 0)
 	if err != nil {
@@ -394,6 +396,7 @@ func TestSnap(t *testing.T) {
 }
 
 func TestTableRefusesWrongPlaces(t *testing.T) {
+	longtest.Mark(t)
 	s := mustOpen(t, Options{})
 	if _, err := s.Table([]Place{{"x", &Coordinates{91, 0}}, {"y", &Coordinates{0, 999}}}, nil); err == nil || !strings.Contains(err.Error(), `"x": latitude 91`) || !strings.Contains(err.Error(), `"y": longitude 999`) {
 		t.Errorf("got %v, want both faults", err)

@@ -5,12 +5,14 @@ import (
 	"slices"
 	"testing"
 
+	"meridian/internal/longtest"
 	"meridian/routing"
 )
 
 // TestTimes: they are measured where a table has them, follow from the distance
 // elsewhere, and order places as the client table does.
 func TestTimes(t *testing.T) {
+	longtest.Mark(t)
 	s := mustOpen(t, Options{})
 	places := []Place{
 		{Name: "westus2", Coordinates: &Coordinates{47.23, -119.85}},

@@ -7,6 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"meridian/internal/longtest"
 	"meridian/routing"
 )
 
@@ -92,6 +93,7 @@ func (t *tally) count(s stance) {
 // what flips are a quorum: ⌊n/2⌋+1, or one of two that is anchored, where the other
 // says nothing.
 func TestNoMinorityFlips(t *testing.T) {
+	longtest.Mark(t)
 	for n := 1; n <= 7; n++ {
 		each(n, func(e Electorate, votes []Vote, v tally) {
 			for _, held := range []routing.Health{routing.Up, routing.Down} {
@@ -116,6 +118,7 @@ func TestNoMinorityFlips(t *testing.T) {
 
 // And a majority always does.
 func TestMajorityFlips(t *testing.T) {
+	longtest.Mark(t)
 	for n := 1; n <= 7; n++ {
 		each(n, func(e Electorate, votes []Vote, v tally) {
 			if 2*max(v.up, v.down) <= v.n && (v.n != 2 || v.up+v.down != 1 || v.anchored == 0) {

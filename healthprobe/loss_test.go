@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"meridian/internal/longtest"
 	"meridian/routing"
 )
 
@@ -158,6 +159,7 @@ func someFleets(n int, c Check, noResponse bool, f func(*fleet)) {
 // Locations that die together are detected as soon as one that dies alone: when the
 // survivors' probes have failed as often as they must.
 func TestLossTimes(t *testing.T) {
+	longtest.Mark(t)
 	for _, c := range []Check{
 		{Interval: time.Second, Timeout: time.Second, Tolerated: 2},
 		{Interval: 5 * time.Second, Timeout: 3 * time.Second, Tolerated: 2},
@@ -187,6 +189,7 @@ func TestLossTimes(t *testing.T) {
 // A minority that is cut off together moves nothing, also while the last words of
 // the others run out one by one.
 func TestMinorityCutOffTogether(t *testing.T) {
+	longtest.Mark(t)
 	for _, of := range [][2]int{{1, 4}, {2, 5}, {2, 6}, {3, 7}} {
 		for _, interval := range []time.Duration{time.Second, 5 * time.Second} {
 			someFleets(of[1], Check{Interval: interval, Timeout: time.Second, Tolerated: 2}, false, func(f *fleet) {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"meridian/internal/longtest"
 	"meridian/routing"
 )
 
@@ -161,6 +162,7 @@ func TestIsolatedLocationOfTwo(t *testing.T) {
 // Total loss of all but one location, one after the other, in every order and
 // for every survivor: each loss is detected before the next one comes.
 func TestLossOfAllButOne(t *testing.T) {
+	longtest.Mark(t)
 	for n := 2; n <= 5; n++ {
 		permute(n, func(order []int) {
 			w := newWorld(n, true)

@@ -5,11 +5,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"meridian/internal/longtest"
 )
 
 // TestImportAzure: what the verb writes passes check; exit status and lists say
 // what was left out; nothing is overwritten.
 func TestImportAzure(t *testing.T) {
+	longtest.Mark(t)
 	dir := t.TempDir()
 	out := filepath.Join(dir, "out")
 	samples := filepath.Join("..", "..", "configs", "azure", "testdata")
@@ -139,6 +142,7 @@ func TestImportExtracted(t *testing.T) {
 // TestImportAutoscale: what the az command shows of a setting becomes a document
 // that check accepts.
 func TestImportAutoscale(t *testing.T) {
+	longtest.Mark(t)
 	out := filepath.Join(t.TempDir(), "out")
 	code, said, errs := lineOf("import", "azure", filepath.Join("..", "..", "configs", "azure", "testdata", "autoscale-shown.json"), "--out", out)
 	if code != exitOK || !strings.Contains(said, "1 location, ") || !strings.Contains(said, "0 profiles, 1 autoscale setting; ") {

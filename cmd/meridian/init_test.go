@@ -7,11 +7,14 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"meridian/internal/longtest"
 )
 
 // TestInitFlags: what is written passes check without a warning, and holds what
 // was said.
 func TestInitFlags(t *testing.T) {
+	longtest.Mark(t)
 	two := []string{"--zone", "gtm.example.com", "--node", "West US 2=203.0.113.10", "--node", "West Europe=198.51.100.7/10.0.0.4"}
 	for _, tt := range []struct {
 		name  string
@@ -77,6 +80,7 @@ func contents(t *testing.T, dir string) (names []string, all string) {
 // TestInitQuestions: a wrong answer is asked for again, and answers give what
 // flags give.
 func TestInitQuestions(t *testing.T) {
+	longtest.Mark(t)
 	asked, told := filepath.Join(t.TempDir(), "asked"), filepath.Join(t.TempDir(), "told")
 	answers := strings.Join([]string{
 		"nonsense", "gtm.example.com", "", // zone, name
@@ -139,6 +143,7 @@ func TestInitRefusals(t *testing.T) {
 
 // TestInitKeeps: files that are there stay, and keys stay even with --force.
 func TestInitKeeps(t *testing.T) {
+	longtest.Mark(t)
 	dir := t.TempDir()
 	args := []string{
 		"init", dir, "--zone", "gtm.example.com", "--node", "West US 2=203.0.113.10", "--node", "West Europe=198.51.100.7",

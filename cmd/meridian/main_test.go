@@ -20,6 +20,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/internal/leaktest"
+	"meridian/internal/longtest"
 )
 
 // programEnv makes the test binary the program itself: the demo runs nodes with
@@ -183,6 +184,7 @@ service: service.yaml
 
 // TestCheck: what is wrong is shown with its line and a caret, for every file.
 func TestCheck(t *testing.T) {
+	longtest.Mark(t)
 	dir := t.TempDir()
 	service := write(t, dir, "service.yaml", good)
 	bad := write(t, dir, "bad.yaml", strings.Replace(good, "method: Priority", "", 1)+"ttl: soon\n")

@@ -11,6 +11,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/internal/clocktest"
+	"meridian/internal/longtest"
 )
 
 // longName is the name of a node in a location with a long name.
@@ -60,6 +61,7 @@ func TestFormats(t *testing.T) {
 // TestEverythingIsJSON: with -o json a command that succeeds writes JSON, whether
 // or not it asks a node.
 func TestEverythingIsJSON(t *testing.T) {
+	longtest.Mark(t)
 	all := answers()
 	all["GET /v1/drills"] = api.Drills{Drills: []api.Drill{{ID: "d1"}}}
 	all["GET /v1/drills/d1/report"] = map[string]any{"seconds": 1.5430000000000001}

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"meridian/internal/longtest"
 )
 
 // walk calls do for every command of the program, with the words that name it.
@@ -27,6 +29,7 @@ func tree() *cobra.Command {
 // on standard error that names the one meant, whatever follows it; so is a group
 // without a command that does nothing by itself.
 func TestMisspeltCommands(t *testing.T) {
+	longtest.Mark(t)
 	node := fakeNode(t, nil)
 	fails := func(args []string, want string) {
 		t.Helper()
@@ -68,6 +71,7 @@ func TestMisspeltCommands(t *testing.T) {
 
 // TestHelp: who asks for help gets it, for every command.
 func TestHelp(t *testing.T) {
+	longtest.Mark(t)
 	walk(tree(), nil, func(cmd *cobra.Command, words []string) {
 		for _, args := range [][]string{append([]string{"help"}, words...), append(words[:len(words):len(words)], "--help")} {
 			if code, out, errs := lineOf(args...); code != exitOK || errs != "" || !strings.Contains(out, "Usage:") {

@@ -27,7 +27,7 @@ func checkPackages(t *Tree) []Finding {
 	var out []Finding
 	for _, dir := range t.Dirs {
 		if _, ok := layerOf(dir); !ok {
-			out = append(out, Finding{Path: dir + "/", What: "package has no row in internal/arch/layers.go; the table in the design says what may exist"})
+			out = append(out, Finding{Path: dir + "/", What: "package has no row in internal/arch/layers.go"})
 		}
 	}
 	return out

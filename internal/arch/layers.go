@@ -71,6 +71,7 @@ func layers() []layer {
 		{path: "internal/leaktest"},
 		{path: "internal/geotest", allow: []string{"geo", "routing"}},
 		{path: "internal/clocktest"},
+		{path: "internal/longtest"},
 	}
 }
 
