@@ -45,7 +45,8 @@ func newHandler(o Options, m *metrics, closing <-chan struct{}, gate *gate) (htt
 	mux.Handle("GET /openapi.json", permit(api.Viewer, "getOpenAPI", http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		document, err := openAPI()
 		if err != nil {
-			writeFault(w, api.Internal, "the OpenAPI document cannot be written")
+			o.Logger.Error("encoding the OpenAPI document failed", "error", err)
+			writeFault(w, api.Internal, "internal error; the log of this node has the details")
 			return
 		}
 		w.Header().Set("Content-Type", "application/openapi+json")
