@@ -182,7 +182,8 @@ func (s *Source) Databases() []Database {
 // settle is how long the files must be unchanged before they are read.
 const settle = 250 * time.Millisecond
 
-// watcher calls reload some time after files changed.
+// watcher calls reload some time after files changed. It goes by events alone:
+// databases are too large to be compared every few seconds, as documents are.
 type watcher struct {
 	notify *fsnotify.Watcher
 	done   chan struct{} // closed when the goroutine has ended
