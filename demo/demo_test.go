@@ -21,6 +21,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"meridian/internal/envtest"
 	"meridian/internal/leaktest"
 )
 
@@ -30,6 +31,7 @@ const programEnv = "MERIDIAN_DEMO_PROGRAM"
 // TestMain builds the program: nodes are processes of their own. Who fuzzes runs
 // none: the time of a run would pass with building.
 func TestMain(m *testing.M) {
+	envtest.Clear()
 	flag.Parse()
 	if flag.Lookup("test.fuzzworker").Value.String() == "true" {
 		os.Exit(m.Run())

@@ -4,13 +4,14 @@ package e2e
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
 	"testing"
 	"time"
+
+	"meridian/internal/envtest"
 )
 
 // backendEnv makes the test binary a backend that listens at its value.
@@ -24,6 +25,7 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, backend(address))
 		os.Exit(1)
 	}
+	envtest.Clear()
 	os.Exit(testAll(m))
 }
 
@@ -63,11 +65,7 @@ func testAll(m *testing.M) int {
 	for _, sbin := range []string{"/usr/local/sbin", "/usr/sbin", "/sbin"} { // where Debian has name servers
 		path += string(os.PathListSeparator) + sbin
 	}
-	err = errors.Join(
-		os.Setenv("PATH", dir+string(os.PathListSeparator)+path),
-		os.Unsetenv("MERIDIAN_SERVERS"),
-	)
-	if err != nil {
+	if err := os.Setenv("PATH", dir+string(os.PathListSeparator)+path); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}

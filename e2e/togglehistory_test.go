@@ -22,7 +22,7 @@ import (
 )
 
 // roundsEnv sets how often each test with rounds goes round; 9 without, 30 in CI.
-const roundsEnv = "MERIDIAN_E2E_ROUNDS"
+const roundsEnv = "E2E_ROUNDS"
 
 func rounds(t *testing.T) int {
 	t.Helper()

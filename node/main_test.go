@@ -5,7 +5,11 @@ import (
 
 	"go.uber.org/goleak"
 
+	"meridian/internal/envtest"
 	"meridian/internal/leaktest"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(leaktest.Settled(m)) }
+func TestMain(m *testing.M) {
+	envtest.Clear()
+	goleak.VerifyTestMain(leaktest.Settled(m))
+}

@@ -6,10 +6,14 @@ import (
 
 	"go.uber.org/goleak"
 
+	"meridian/internal/envtest"
 	"meridian/internal/leaktest"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(leaktest.Settled(m)) }
+func TestMain(m *testing.M) {
+	envtest.Clear()
+	goleak.VerifyTestMain(leaktest.Settled(m))
+}
 
 // order is one for a number of units.
 func order(from, to int) Order {

@@ -19,6 +19,7 @@ import (
 	"go.uber.org/goleak"
 
 	"meridian/admin/api"
+	"meridian/internal/envtest"
 	"meridian/internal/leaktest"
 	"meridian/internal/longtest"
 )
@@ -31,6 +32,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv(programEnv) != "" {
 		main()
 	}
+	envtest.Clear()
 	signals := []goleak.Option{goleak.IgnoreTopFunction("os/signal.signal_recv"), goleak.IgnoreTopFunction("os/signal.loop")}
 	goleak.VerifyTestMain(leaktest.Settled(m, signals...), signals...)
 }

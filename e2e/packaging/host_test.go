@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"meridian/internal/envtest"
 )
 
 const (
@@ -20,6 +22,11 @@ const (
 	// patience is how long what happens by itself may take, on a busy machine.
 	patience = time.Minute
 )
+
+func TestMain(m *testing.M) {
+	envtest.Clear()
+	m.Run()
+}
 
 // need skips the test, or fails it in CI, unless it runs as root and the
 // programs are there.

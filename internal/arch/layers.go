@@ -72,6 +72,7 @@ func layers() []layer {
 		{path: "internal/geotest", allow: []string{"geo", "routing"}},
 		{path: "internal/clocktest"},
 		{path: "internal/longtest"},
+		{path: "internal/envtest"},
 	}
 }
 

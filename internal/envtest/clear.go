@@ -1,0 +1,20 @@
+package envtest
+
+import (
+	"os"
+	"slices"
+	"strings"
+)
+
+// Clear removes the variables that Meridian reads or hands to programs from the
+// environment of the process. Call it in TestMain.
+func Clear() {
+	foreign := []string{
+		"COLUMNS", "NO_COLOR", "NOTIFY_SOCKET", "KUBERNETES_SERVICE_HOST", "KUBERNETES_SERVICE_PORT",
+	}
+	for _, variable := range os.Environ() {
+		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "MERIDIAN_") || slices.Contains(foreign, name) {
+			_ = os.Unsetenv(name) // fails only for a name that cannot be set
+		}
+	}
+}
