@@ -18,9 +18,9 @@ var ErrStopped = errors.New("cluster does not run")
 // Member is a node in gossip's list of members.
 type Member struct {
 	ID      NodeID
-	Name    string        // from the roster; empty if it is not registered
-	Address string        // of its gossip, host:port
-	State   string        // alive, suspect, dead, left
+	Name    string // from the roster; empty if it is not registered
+	Address string // of its gossip, host:port
+	State   MemberState
 	Since   time.Time     // when State began, here
 	UDP     string        // ok, unreachable, one_way, unknown: whether packets pass between it and this node
 	RTT     time.Duration // of the last probe answered; 0: none yet

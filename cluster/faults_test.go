@@ -28,7 +28,7 @@ func TestSplit(t *testing.T) {
 			pass(time.Minute)
 		}
 		for i, want := range []int{3, 3, 3, 2, 2} {
-			if got := w.nodes[i].states()[stateAlive]; got != want {
+			if got := w.nodes[i].states()[Alive]; got != want {
 				t.Errorf("node %d sees %d alive, want %d", i, got, want)
 			}
 		}
@@ -55,7 +55,7 @@ func TestIsolationLongerThanMemory(t *testing.T) {
 				w.within(5*time.Second, "whole", w.whole)
 				w.net.Split(w.ips(0), w.ips(1, 2, 3)) // the one that the others are configured to join
 				pass(cut)
-				if got := w.nodes[0].states(); got[stateAlive] != 1 || got[stateDead] != 3 {
+				if got := w.nodes[0].states(); got[Alive] != 1 || got[Dead] != 3 {
 					t.Errorf("cut off it sees %v, want itself alive and three dead", got)
 				}
 				w.nodes[0].write("k", 10)
@@ -317,7 +317,7 @@ func TestAddressOfANode(t *testing.T) {
 		addressAt := func() string {
 			for _, m := range w.nodes[0].cluster.Members() {
 				if m.ID == clone.id.ID() {
-					return m.State + " " + m.Address
+					return string(m.State) + " " + m.Address
 				}
 			}
 			return ""

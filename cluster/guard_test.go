@@ -302,7 +302,7 @@ func TestStranger(t *testing.T) {
 			c.Close()
 		}
 		pass(10 * time.Second)
-		if got := w.nodes[0].states(); !maps.Equal(got, map[string]int{stateAlive: 3}) {
+		if got := w.nodes[0].states(); !maps.Equal(got, map[MemberState]int{Alive: 3}) {
 			t.Errorf("members %v, want three alive", got)
 		}
 		if got := w.nodes[0].refusals("packet", refusedLabel); got < 9000 {

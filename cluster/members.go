@@ -11,13 +11,20 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
+// MemberState is what gossip knows of a node; empty if it has not met it.
+type MemberState string
+
 // States of a member.
 const (
-	stateAlive   = "alive"
-	stateSuspect = "suspect"
-	stateDead    = "dead"
-	stateLeft    = "left"
+	Alive   MemberState = "alive"
+	Suspect MemberState = "suspect"
+	Dead    MemberState = "dead"
+	Left    MemberState = "left"
 )
+
+// Live reports whether a member is alive or suspected. A suspected one is most
+// often only busy.
+func (s MemberState) Live() bool { return s == Alive || s == Suspect }
 
 // States of the path for packets between a member and this node.
 const (
@@ -45,7 +52,7 @@ type members struct {
 
 type member struct {
 	node  memberlist.Node // a copy: memberlist changes its own
-	state string
+	state MemberState
 	since time.Time
 	rtt   time.Duration
 
@@ -80,7 +87,7 @@ func (m *members) NotifyAlive(n *memberlist.Node) error {
 func (m *members) dropOldest() bool {
 	var oldest NodeID
 	for id, e := range m.all {
-		if gone(e.state) && (oldest == "" || e.since.Before(m.all[oldest].since)) {
+		if !e.state.Live() && (oldest == "" || e.since.Before(m.all[oldest].since)) {
 			oldest = id
 		}
 	}
@@ -88,19 +95,17 @@ func (m *members) dropOldest() bool {
 	return oldest != ""
 }
 
-func gone(state string) bool { return state == stateDead || state == stateLeft }
-
 // NotifyJoin is memberlist.EventDelegate's.
-func (m *members) NotifyJoin(n *memberlist.Node) { m.set(n, stateAlive) }
+func (m *members) NotifyJoin(n *memberlist.Node) { m.set(n, Alive) }
 
 // NotifyUpdate is memberlist.EventDelegate's. There is nothing to update.
 func (m *members) NotifyUpdate(*memberlist.Node) {}
 
 // NotifyLeave is memberlist.EventDelegate's. Whether the member failed or left
 // shows in the message that is passed on.
-func (m *members) NotifyLeave(n *memberlist.Node) { m.set(n, stateDead) }
+func (m *members) NotifyLeave(n *memberlist.Node) { m.set(n, Dead) }
 
-func (m *members) set(n *memberlist.Node, state string) {
+func (m *members) set(n *memberlist.Node, state MemberState) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	e := m.all[NodeID(n.Name)]
@@ -108,10 +113,10 @@ func (m *members) set(n *memberlist.Node, state string) {
 		e = &member{}
 		m.all[NodeID(n.Name)] = e
 	}
-	if state == stateDead && !gone(e.state) {
+	if state == Dead && e.state.Live() {
 		m.failures++
 	}
-	if state == stateAlive {
+	if state == Alive {
 		*e = member{} // after a restart incarnations start again
 	}
 	e.node, e.state, e.since = *n, state, time.Now()
@@ -144,8 +149,8 @@ func (m *members) sent(kind byte, body []byte) {
 		m.update(body, m.suspect)
 	case wireDead:
 		m.update(body, func(e *member, u update) {
-			if e.state == stateDead && u.From == u.Node {
-				e.state = stateLeft
+			if e.state == Dead && u.From == u.Node {
+				e.state = Left
 				m.failures--
 			}
 		})
@@ -161,8 +166,8 @@ func (m *members) received(kind byte, body []byte) {
 	}
 	m.update(body, func(e *member, u update) {
 		e.proved = max(e.proved, u.Incarnation)
-		if e.state == stateSuspect && e.proved > e.suspected {
-			e.state, e.since = stateAlive, time.Now()
+		if e.state == Suspect && e.proved > e.suspected {
+			e.state, e.since = Alive, time.Now()
 		}
 	})
 }
@@ -176,11 +181,11 @@ func (m *members) update(body []byte, act func(*member, update)) {
 }
 
 func (m *members) suspect(e *member, u update) {
-	if e.state != stateAlive || u.Incarnation < e.proved {
+	if e.state != Alive || u.Incarnation < e.proved {
 		return
 	}
 	e.suspected = max(e.suspected, u.Incarnation)
-	e.state, e.since = stateSuspect, time.Now()
+	e.state, e.since = Suspect, time.Now()
 	m.suspicions++
 }
 
@@ -214,7 +219,7 @@ func (m *members) lastPacket(id NodeID) (ago time.Duration) {
 func (e *member) udp(now time.Time) string {
 	here, there := now.Sub(e.packetFrom) <= udpFresh, now.Sub(e.packetTo) <= udpFresh
 	switch {
-	case gone(e.state):
+	case !e.state.Live():
 		return udpUnknown
 	case here && there:
 		return udpOK
@@ -248,7 +253,7 @@ func (m *members) others() (out []NodeID) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for id, e := range m.all {
-		if id != m.self && !gone(e.state) {
+		if id != m.self && e.state.Live() {
 			out = append(out, id)
 		}
 	}
@@ -257,7 +262,7 @@ func (m *members) others() (out []NodeID) {
 
 // node returns a live member in memberlist's form.
 func (m *members) node(id NodeID) (n memberlist.Node, ok bool) {
-	m.with(id, func(e *member) { n, ok = e.node, !gone(e.state) })
+	m.with(id, func(e *member) { n, ok = e.node, e.state.Live() })
 	return n, ok
 }
 
@@ -268,10 +273,10 @@ func (m *members) sweep() {
 	defer m.mu.Unlock()
 	longest := time.Duration(suspicionMult*suspicionMax*max(1, math.Log10(float64(len(m.all))))) * probeInterval
 	for id, e := range m.all {
-		if e.state == stateSuspect && time.Since(e.since) > longest {
-			e.state, e.since = stateAlive, time.Now()
+		if e.state == Suspect && time.Since(e.since) > longest {
+			e.state, e.since = Alive, time.Now()
 		}
-		if gone(e.state) && time.Since(e.since) > keepMember {
+		if !e.state.Live() && time.Since(e.since) > keepMember {
 			delete(m.all, id)
 		}
 	}

@@ -122,7 +122,7 @@ func (v *view) Collect(ch chan<- prometheus.Metric) {
 	count := func(d *prometheus.Desc, n int, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(n), labels...)
 	}
-	states := map[string]int{stateAlive: 0, stateSuspect: 0, stateDead: 0, stateLeft: 0}
+	states := map[MemberState]int{Alive: 0, Suspect: 0, Dead: 0, Left: 0}
 	for _, m := range v.g.members.list() {
 		states[m.State]++
 		if m.UDP == udpUnreachable || m.UDP == udpOneWay {
@@ -130,7 +130,7 @@ func (v *view) Collect(ch chan<- prometheus.Metric) {
 		}
 	}
 	for state, n := range states {
-		gauge(v.members, n, state)
+		gauge(v.members, n, string(state))
 	}
 	gauge(v.awareness, v.g.awareness())
 	suspicions, failures := v.g.members.counts()

@@ -66,7 +66,7 @@ func (g *gossip) absent(stop <-chan struct{}) (out []string) {
 func (g *gossip) present() (here map[NodeID]bool, addresses map[string]bool) {
 	here, addresses = map[NodeID]bool{g.self: true}, map[string]bool{g.address(): true}
 	for _, m := range g.members.list() {
-		if !gone(m.State) && (m.UDP == udpOK || m.UDP == udpUnknown) {
+		if m.State.Live() && (m.UDP == udpOK || m.UDP == udpUnknown) {
 			here[m.ID], addresses[m.Address] = true, true
 		}
 	}

@@ -223,8 +223,8 @@ func (w *world) ips(nodes ...int) (out []string) {
 }
 
 // states counts the members of a node by state.
-func (n *inhabitant) states() map[string]int {
-	out := map[string]int{}
+func (n *inhabitant) states() map[MemberState]int {
+	out := map[MemberState]int{}
 	for _, m := range n.cluster.Members() {
 		out[m.State]++
 	}
@@ -240,7 +240,7 @@ func (w *world) whole() bool {
 		}
 	}
 	for _, n := range w.nodes {
-		if n.runs() && n.states()[stateAlive] != running {
+		if n.runs() && n.states()[Alive] != running {
 			return false
 		}
 	}
@@ -363,7 +363,7 @@ func TestClusterForms(t *testing.T) {
 		}
 		w.nodes[4].kill()
 		w.within(3*time.Second, "one left", func() bool {
-			return maps.Equal(w.nodes[0].states(), map[string]int{stateAlive: 4, stateLeft: 1})
+			return maps.Equal(w.nodes[0].states(), map[MemberState]int{Alive: 4, Left: 1})
 		})
 	})
 }

@@ -150,7 +150,7 @@ func (d *Drills) locationState(
 		}
 	}
 	for _, r := range d.members.Registered() {
-		if r.Place == name && r.Has(intent.RoleGateway) && (r.ID == d.members.Replicas.Id() || gossip[r.ID].State == "alive") {
+		if r.Place == name && r.Has(intent.RoleGateway) && gossip[r.ID].State == cluster.Alive {
 			out.Nodes++
 		}
 	}

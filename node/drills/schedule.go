@@ -73,12 +73,12 @@ func (d *Drills) Starts(overdue time.Duration) bool {
 	if writer == d.members.Replicas.Id() {
 		return true
 	}
-	if overdue < StandInAfter || gossip[writer].State == "alive" {
+	if overdue < StandInAfter || gossip[writer].State == cluster.Alive {
 		return false
 	}
 	var alive []cluster.NodeID
 	for _, r := range d.members.Registered() {
-		if r.State == intent.Active && (r.ID == d.members.Replicas.Id() || gossip[r.ID].State == "alive") {
+		if r.State == intent.Active && gossip[r.ID].State == cluster.Alive {
 			alive = append(alive, r.ID)
 		}
 	}

@@ -34,7 +34,7 @@ func (m *Members) CallAlive(ctx context.Context, to cluster.NodeID, method strin
 	defer watcher.Wait()
 	defer cancel(nil)
 	watcher.Go(func() {
-		awaitLoss(ctx, func() string { return m.Gossip()[to].State })
+		awaitLoss(ctx, func() cluster.MemberState { return m.Gossip()[to].State })
 		cancel(errUnreachable)
 	})
 	return m.Call(ctx, to, method, body)
@@ -42,14 +42,14 @@ func (m *Members) CallAlive(ctx context.Context, to cluster.NodeID, method strin
 
 // awaitLoss returns when a node is gone or has been suspected for refuteTime,
 // or ctx has ended. state is its gossip state; empty if gossip has not met it.
-func awaitLoss(ctx context.Context, state func() string) {
+func awaitLoss(ctx context.Context, state func() cluster.MemberState) {
 	ticker := time.NewTicker(aliveEvery)
 	defer ticker.Stop()
 	for alive := time.Now(); ; {
 		switch s := state(); {
-		case s == "alive" || s == "":
+		case s == cluster.Alive || s == "":
 			alive = time.Now()
-		case s != "suspect" || time.Since(alive) >= refuteTime:
+		case s != cluster.Suspect || time.Since(alive) >= refuteTime:
 			return
 		}
 		select {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"meridian/cluster"
 	"meridian/internal/clocktest"
 )
 
@@ -13,21 +14,23 @@ import (
 func TestAwaitLoss(t *testing.T) {
 	const never = time.Minute
 	for _, tt := range []struct {
-		states []string // one for each second; the last stays
+		states []cluster.MemberState // one for each second; the last stays
 		want   time.Duration
 	}{
-		{[]string{"alive"}, never},
-		{[]string{""}, never},
-		{[]string{"suspect", "alive", "suspect", "alive", "suspect", "alive"}, never},
-		{[]string{"suspect"}, refuteTime},
-		{[]string{"suspect", "dead"}, time.Second},
-		{[]string{"left"}, 0},
+		{[]cluster.MemberState{"alive"}, never},
+		{[]cluster.MemberState{""}, never},
+		{[]cluster.MemberState{"suspect", "alive", "suspect", "alive", "suspect", "alive"}, never},
+		{[]cluster.MemberState{"suspect"}, refuteTime},
+		{[]cluster.MemberState{"suspect", "dead"}, time.Second},
+		{[]cluster.MemberState{"left"}, 0},
 	} {
 		clocktest.Bubble(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), never)
 			defer cancel()
 			begin := time.Now()
-			awaitLoss(ctx, func() string { return tt.states[min(int(time.Since(begin).Seconds()), len(tt.states)-1)] })
+			awaitLoss(ctx, func() cluster.MemberState {
+				return tt.states[min(int(time.Since(begin).Seconds()), len(tt.states)-1)]
+			})
 			if got := time.Since(begin); got != tt.want {
 				t.Errorf("%q: given up after %v, want %v", tt.states, got, tt.want)
 			}

@@ -13,7 +13,8 @@ import (
 	"meridian/routing"
 )
 
-// Gossip returns the gossip state of every node.
+// Gossip returns the gossip state of every node. This one is alive, with or
+// without a cluster.
 func (m *Members) Gossip() map[cluster.NodeID]cluster.Member {
 	out := map[cluster.NodeID]cluster.Member{}
 	if m.Cluster.Load() != nil {
@@ -21,6 +22,9 @@ func (m *Members) Gossip() map[cluster.NodeID]cluster.Member {
 			out[other.ID] = other
 		}
 	}
+	self := out[m.Replicas.Id()]
+	self.ID, self.State = m.Replicas.Id(), cluster.Alive
+	out[self.ID] = self
 	return out
 }
 
@@ -43,8 +47,8 @@ func (m *Members) Find(node string) (intent.Node, error) {
 
 // Missing reports whether some node is unreachable without having left.
 func (m *Members) Missing() bool {
-	for id, other := range m.Gossip() {
-		if id != m.Replicas.Id() && other.State != "alive" && other.State != "left" {
+	for _, other := range m.Gossip() {
+		if other.State != cluster.Alive && other.State != cluster.Left {
 			return true
 		}
 	}
@@ -102,13 +106,9 @@ func (m *Members) Reachable() []Registration {
 	return ReachableOf(m.Others(), m.Gossip())
 }
 
-// ReachableOf lists the nodes that are alive or suspected. A suspected node is
-// most often alive, only busy.
+// ReachableOf lists the nodes that are alive or suspected.
 func ReachableOf(others []Registration, members map[cluster.NodeID]cluster.Member) []Registration {
-	return slices.DeleteFunc(others, func(r Registration) bool {
-		s := members[r.ID].State
-		return s != "alive" && s != "suspect"
-	})
+	return slices.DeleteFunc(others, func(r Registration) bool { return !members[r.ID].State.Live() })
 }
 
 // Roster lists the registered nodes in the form the cluster uses.

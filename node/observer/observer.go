@@ -23,13 +23,13 @@ type Observer struct {
 	apart        time.Time                  // when this node last had no contact to most locations; owned by Tick
 	doubt        selfDoubt
 	walltime     walltime
-	memberStates map[cluster.NodeID]string // last logged states; owned by Tick
-	Prober       *healthprobe.Monitor      // nil without the role
+	memberStates map[cluster.NodeID]cluster.MemberState // last logged states; owned by Tick
+	Prober       *healthprobe.Monitor                   // nil without the role
 }
 
 // New returns the observer of a node, which does not probe yet.
 func New(m *members.Members, c *current.Publisher) *Observer {
-	ob := &Observer{Base: m.Base, members: m, current: c, newest: map[string]cluster.Version{}, memberStates: map[cluster.NodeID]string{}}
+	ob := &Observer{Base: m.Base, members: m, current: c, newest: map[string]cluster.Version{}, memberStates: map[cluster.NodeID]cluster.MemberState{}}
 	ob.held.Save = ob.saveFrozen
 	ob.lastContact.Store(&m.Started)
 	ob.walltime.epoch = m.Started

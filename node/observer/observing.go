@@ -189,8 +189,8 @@ func (ob *Observer) followMembers() (moved bool) {
 		was, known := ob.memberStates[id]
 		ob.memberStates[id] = m.State
 		moved = moved || was != m.State
-		if known && was != m.State && id != ob.members.Replicas.Id() {
-			ob.Journal.Event("node_"+m.State, "node/"+ob.members.NameOf(id), "gossip finds node %s %s, before %s", ob.members.NameOf(id), m.State, was)
+		if known && was != m.State {
+			ob.Journal.Event("node_"+string(m.State), "node/"+ob.members.NameOf(id), "gossip finds node %s %s, before %s", ob.members.NameOf(id), m.State, was)
 		}
 	}
 	return moved

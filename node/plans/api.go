@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/cluster"
 	"meridian/configs"
 	"meridian/intent"
 	"meridian/node/current"
@@ -63,7 +64,7 @@ func (pl *Plans) showWriter() api.PlanWriter {
 	default:
 		w.Why = "it was the first to register in the primary location"
 	}
-	if m := pl.members.Gossip()[id]; !w.Here && m.State != "alive" {
+	if pl.members.Gossip()[id].State != cluster.Alive {
 		w.Reachable, w.Why = false, w.Why+", and cannot be reached"
 	}
 	return w
@@ -105,10 +106,10 @@ func (pl *Plans) planNodes(l *current.Live) []api.PlanNode {
 	reports, gossip := pl.members.Reports(), pl.members.Gossip()
 	var out []api.PlanNode
 	for _, r := range pl.members.Registered() {
-		x := api.PlanNode{Node: string(r.ID), Name: r.Name, Location: string(r.Place), Reachable: gossip[r.ID].State == "alive"}
+		x := api.PlanNode{Node: string(r.ID), Name: r.Name, Location: string(r.Place), Reachable: gossip[r.ID].State == cluster.Alive}
 		h, known := reports[r.ID]
 		if r.ID == pl.members.Replicas.Id() {
-			h, known, x.Reachable = members.Report{Report: pl.Report(), LastSeen: time.Now()}, true, true
+			h, known = members.Report{Report: pl.Report(), LastSeen: time.Now()}, true
 		}
 		if known {
 			v := ShowVersion(h.Plan())

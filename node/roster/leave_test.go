@@ -18,7 +18,7 @@ func TestRelief(t *testing.T) {
 	for _, tt := range []struct {
 		name  string
 		node  intent.Node
-		state string
+		state cluster.MemberState
 		want  bool
 	}{
 		{"alive", gateway, "alive", true},

@@ -22,7 +22,7 @@ func (vw *Views) Cluster(ctx context.Context) (api.Cluster, error) {
 	out.Awareness = vw.Members.Cluster.Load().Awareness()
 	for _, m := range vw.Members.Cluster.Load().Members() {
 		out.Members = append(out.Members, api.Member{
-			ID: string(m.ID), Name: vw.Members.NameOf(m.ID), Address: m.Address, State: m.State, Since: m.Since.UTC(), UDP: m.UDP, RTTMs: api.Millis(m.RTT),
+			ID: string(m.ID), Name: vw.Members.NameOf(m.ID), Address: m.Address, State: string(m.State), Since: m.Since.UTC(), UDP: m.UDP, RTTMs: api.Millis(m.RTT),
 		})
 	}
 	slices.SortFunc(out.Members, func(a, b api.Member) int { return cmp.Compare(a.Name, b.Name) })

@@ -63,7 +63,7 @@ func (vw *Views) memberProblems(add base.Add) {
 	var away []string
 	for _, r := range vw.Members.Others() {
 		m := gossip[r.ID]
-		alive := m.State == "alive" || m.State == "suspect"
+		alive := m.State.Live()
 		if !alive {
 			away = append(away, r.Name)
 		}
@@ -81,7 +81,7 @@ func (vw *Views) memberProblems(add base.Add) {
 	for _, d := range vw.Members.Directory().Refused() {
 		add("warning", "node_duplicate", "node/"+string(d.Node.ID), "node %s at %s is not let in: %s", d.Node.ID, d.Node.Gossip, d.Why)
 	}
-	if w := vw.Plans.Writer(); w != "" && w != vw.Members.Replicas.Id() && gossip[w].State != "alive" {
+	if w := vw.Plans.Writer(); w != "" && gossip[w].State != cluster.Alive {
 		add("warning", "writer_unreachable", "plan", "node %s writes the plan and cannot be reached: plan changes are refused until it is back or, if it is lost, another node is promoted: meridian management promote NODE --reason WHY; all else goes on", vw.Members.NameOf(w))
 	}
 }
@@ -115,7 +115,7 @@ func peerProblem(r members.Registration, m cluster.Member, add base.Add) {
 	switch {
 	case r.State != intent.Active:
 		add("info", "node_leaving", subject, "node %s is %s: its gateways are not answered", r.Name, r.State)
-	case m.State == "", m.State == "dead", m.State == "left":
+	case !m.State.Live():
 		text := ""
 		if r.ForgetAfter > 0 {
 			text = "; it is forgotten after " + duration.Short(r.ForgetAfter) + " of that"
@@ -168,7 +168,7 @@ func (vw *Views) nodeCountProblems(l *current.Live, add base.Add) {
 	gossip := vw.Members.Gossip()
 	live := map[string]int{}
 	for _, r := range vw.Members.Registered() {
-		if r.State == intent.Active && (r.ID == vw.Members.Replicas.Id() || gossip[r.ID].State == "alive") {
+		if r.State == intent.Active && gossip[r.ID].State == cluster.Alive {
 			live[string(r.Place)]++
 		}
 		if r.ID != vw.Members.Replicas.Id() && r.State == intent.Active && l.LeavesOut(r.Place) {
@@ -195,7 +195,7 @@ func (vw *Views) countNodes(out *api.Status) {
 		switch {
 		case r.State != intent.Active:
 			out.Nodes.Off++
-		case r.ID == vw.Members.Replicas.Id(), gossip[r.ID].State == "alive":
+		case gossip[r.ID].State == cluster.Alive:
 			out.Nodes.Good++
 		default:
 			out.Nodes.Bad++

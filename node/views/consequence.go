@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"meridian/admin/api"
+	"meridian/cluster"
 	"meridian/node/current"
 )
 
@@ -15,7 +16,7 @@ func (vw *Views) consequences(l *current.Live, problems []api.Problem) {
 	for _, r := range vw.Members.Others() {
 		place, node := "location/"+string(r.Place), "node/"+r.Name
 		causes[node] = []string{place}
-		if gossip[r.ID].State != "alive" {
+		if gossip[r.ID].State != cluster.Alive {
 			causes[place] = []string{place, node}
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"unicode"
 
 	"meridian/admin/api"
+	"meridian/cluster"
 	"meridian/intent"
 	"meridian/node/current"
 	"meridian/routing"
@@ -97,7 +98,7 @@ func (vw *Views) addNodes(l *current.Live, out *api.Location, gateways []routing
 			continue
 		}
 		out.Nodes = append(out.Nodes, r.Name)
-		if r.State == intent.Active && (r.ID == vw.Members.Replicas.Id() || gossip[r.ID].State == "alive") {
+		if r.State == intent.Active && gossip[r.ID].State == cluster.Alive {
 			out.LiveNodes++
 		}
 	}

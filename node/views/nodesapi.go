@@ -43,10 +43,7 @@ func (vw *Views) showNode(r *intent.Node, l *current.Live, gossip map[cluster.No
 		Version: r.Version, Registered: r.Registered.Wall().UTC(),
 	}
 	if m, known := gossip[id]; known {
-		x.Member = m.State
-	}
-	if x.Here {
-		x.Member = "alive"
+		x.Member = string(m.State)
 	}
 	if l != nil && r.State == intent.Active && l.LeavesOut(routing.LocationName(r.Location)) {
 		x.State, x.Why = "unassigned", "the plan has no location "+r.Location+": it answers nothing and serves nothing"
@@ -66,7 +63,7 @@ func (vw *Views) ForgetNode(ctx context.Context, node string, t api.Terms) (api.
 	if cluster.NodeID(r.ID) == vw.Members.Replicas.Id() {
 		return api.Change{}, api.Errorf(api.Conflict, "node %s is the one you ask: have another node forget it", r.Name)
 	}
-	if m, known := vw.Members.Gossip()[cluster.NodeID(r.ID)]; known && m.State == "alive" && !slices.Contains(t.Bypass, "alive") {
+	if m, known := vw.Members.Gossip()[cluster.NodeID(r.ID)]; known && m.State == cluster.Alive && !slices.Contains(t.Bypass, "alive") {
 		return api.Change{}, api.Errorf(api.Conflict, "node %s is alive: stop it first, or say --bypass alive with a reason", r.Name)
 	}
 	return vw.Orders.Order(ctx, []intent.Command{{
