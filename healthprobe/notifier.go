@@ -77,7 +77,7 @@ func (m *Monitor) report(seen *reported) {
 
 func (m *Monitor) logSelf(was, is reported) {
 	if is.epoch != was.epoch {
-		m.opt.Logger.Warn("prober frozen, results discarded", "freezes", is.epoch)
+		m.opt.Logger.Warn("process was paused, probe results discarded", "freezes", is.epoch)
 	}
 	switch {
 	case is.isolated && !was.isolated:

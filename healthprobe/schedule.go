@@ -44,8 +44,9 @@ func mix(x uint64) uint64 {
 	return x ^ x>>31
 }
 
-// next returns when to probe next. Missed slots are skipped, not made up for;
-// after an extra probe the next slot is at least half an interval away.
+// next returns when to probe next. A slot missed by up to half an interval is
+// taken at once, as after a timeout of a whole interval; older ones are skipped.
+// After an extra probe the next slot is at least half an interval away.
 func (s *schedule) next(now time.Time) time.Time {
 	if !s.early.IsZero() {
 		at := s.early
@@ -53,9 +54,12 @@ func (s *schedule) next(now time.Time) time.Time {
 		s.skipTo(at.Add(s.interval / 2))
 		return at
 	}
-	s.skipTo(now)
+	s.skipTo(now.Add(-s.interval / 2))
 	at := s.slot
 	s.slot = s.slot.Add(s.interval)
+	if at.Before(now) {
+		return now
+	}
 	return at
 }
 

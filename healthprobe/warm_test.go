@@ -177,6 +177,21 @@ func TestSchedulePhases(t *testing.T) {
 	}
 }
 
+// TestTimeoutOfAWholeInterval: such a probe ends just after the next slot, and
+// the verdict still comes in the promised time.
+func TestTimeoutOfAWholeInterval(t *testing.T) {
+	const took = time.Second + time.Millisecond
+	s := newSchedule("n", "t", time.Second, epochStart())
+	first := s.next(epochStart())
+	now := first.Add(took)
+	for range 2 {
+		now = s.next(now).Add(took)
+	}
+	if got := now.Sub(first); got != 3*took {
+		t.Errorf("three probes: got %v, want %v", got, 3*took)
+	}
+}
+
 func TestScheduleSkipsWhatIsOver(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		interval := time.Duration(rapid.IntRange(1, 60).Draw(t, "interval")) * time.Second
@@ -191,7 +206,7 @@ func TestScheduleSkipsWhatIsOver(t *testing.T) {
 				t.Fatalf("got %v, which is over at %v", at, now)
 			case at.Sub(now) > interval+interval/2:
 				t.Fatalf("got %v, more than one and a half intervals after %v", at, now)
-			case i > 0 && at.UnixNano()%int64(interval) != phase:
+			case i > 0 && at.After(now) && at.UnixNano()%int64(interval) != phase:
 				t.Fatalf("got %v off the grid", at)
 			case i > 0 && at.Sub(last) < interval/2:
 				t.Fatalf("got %v right after %v", at, last)
