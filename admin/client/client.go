@@ -153,46 +153,70 @@ func number[N int | uint64](n N) string {
 	return fmt.Sprint(n)
 }
 
-// do makes a call at the first server that can be connected to; a call that
-// changes nothing also tries the next server if there is no response. The
-// caller closes the body.
+// do makes a call at the first server that responds. The caller closes the body.
 func (c *Client) do(ctx context.Context, what call) (*http.Response, error) {
 	failed := &ConnectError{}
 	first := int(c.first.Load())
 	for i := range c.servers {
 		n := (first + i) % len(c.servers)
 		s := c.servers[n]
-		send := s.send
-		switch {
-		case what.order:
-			send = s.sendOrder
-		case what.method == http.MethodGet && what.wait == 0 && i < len(c.servers)-1:
-			send = s.sendBriefly
+		resp, err := c.try(ctx, s, what, i == len(c.servers)-1)
+		if err == nil {
+			c.first.Store(uint32(n))
+			return resp, nil
 		}
-		resp, err := send(ctx, what)
-		if isConnect(err) && ctx.Err() == nil {
-			failed.Servers, failed.Errs = append(failed.Servers, s.name), append(failed.Errs, err)
-			continue
-		}
-		if err != nil {
+		var unknown *UnknownError
+		if !isBroken(err) || errors.As(err, &unknown) || errors.Is(ctx.Err(), context.Canceled) {
 			return nil, fmt.Errorf("asking %s: %w", s.name, err)
 		}
-		c.first.Store(uint32(n))
-		return resp, nil
+		failed.Servers, failed.Errs = append(failed.Servers, s.name), append(failed.Errs, err)
+		if ctx.Err() != nil || !isConnect(err) && what.method != http.MethodGet {
+			break
+		}
 	}
 	return nil, failed
 }
 
-// unsentError is an error before the connection was established: nothing was
-// sent.
+// try makes a call at one server, so that one that hangs leaves time for the
+// next. A call that cannot be given up halfway is sent only after a ping.
+func (c *Client) try(ctx context.Context, s *server, what call, last bool) (*http.Response, error) {
+	end, limited := ctx.Deadline()
+	switch {
+	case last:
+	case what.method == http.MethodGet && what.wait == 0 && limited:
+		return s.sendWithin(ctx, time.Until(end)/2, what)
+	default:
+		if err := s.ping(ctx, c.timeout/4); err != nil {
+			return nil, &unsentError{err}
+		}
+	}
+	if what.order {
+		return s.sendOrder(ctx, what)
+	}
+	return s.send(ctx, what)
+}
+
+// ping fails unless the server responds in time, with any status. A connection
+// proves nothing: the kernel accepts them for a process that hangs.
+func (s *server) ping(ctx context.Context, limit time.Duration) error {
+	resp, err := s.sendWithin(ctx, limit, call{method: http.MethodGet, path: "/healthz"})
+	if isBroken(err) {
+		return err
+	}
+	if err == nil {
+		_ = resp.Body.Close() // read only
+	}
+	return nil
+}
+
+// unsentError is an error before anything of a call was sent.
 type unsentError struct{ error }
 
 // Unwrap returns what failed.
 func (e *unsentError) Unwrap() error { return e.error }
 
-// errNoResponse is the error after which a read-only call tries the next
-// server.
-var errNoResponse = errors.New("no answer in half of the time")
+// errNoResponse is the error of a server that has used up its part of the time.
+var errNoResponse = errors.New("no response in time")
 
 // isDial reports whether err is an error of dialling.
 func isDial(err error) bool {
@@ -200,7 +224,7 @@ func isDial(err error) bool {
 	return errors.As(err, &op) && op.Op == "dial"
 }
 
-// isConnect reports whether err occurred before a connection was established.
+// isConnect reports whether err occurred before anything of a call was sent.
 func isConnect(err error) bool {
 	var unsent *unsentError
 	var unknown *UnknownError
@@ -227,21 +251,15 @@ func (s *server) send(ctx context.Context, what call) (*http.Response, error) {
 	}
 }
 
-// sendBriefly is send for a call that other servers can answer too: a server
-// that is frozen, or behind a network that drops packets, gets half of the
-// time.
-func (s *server) sendBriefly(ctx context.Context, what call) (*http.Response, error) {
-	end, limited := ctx.Deadline()
-	if !limited {
-		return s.send(ctx, what)
-	}
+// sendWithin is send with a limit on the time until the response begins.
+func (s *server) sendWithin(ctx context.Context, limit time.Duration, what call) (*http.Response, error) {
 	brief, cancel := context.WithCancelCause(ctx)
-	slow := time.AfterFunc(time.Until(end)/2, func() { cancel(errNoResponse) })
+	slow := time.AfterFunc(limit, func() { cancel(errNoResponse) })
 	resp, err := s.send(brief, what)
 	if slow.Stop() || err == nil {
 		return resp, err // its body is read within the time of ctx
 	}
-	return nil, &unsentError{errNoResponse}
+	return nil, errNoResponse
 }
 
 // read returns the response if it has a valid answer, else its error.

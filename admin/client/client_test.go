@@ -157,7 +157,12 @@ func TestConnectTimeout(t *testing.T) {
 // TestNoSecondRequest: once something was sent, nobody else is asked.
 func TestNoSecondRequest(t *testing.T) {
 	var asked atomic.Int32
-	breaks := serve(t, func(http.ResponseWriter, *http.Request) { asked.Add(1); panic(http.ErrAbortHandler) })
+	breaks := serve(t, func(_ http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/healthz" {
+			asked.Add(1)
+			panic(http.ErrAbortHandler)
+		}
+	})
 	other := serve(t, func(w http.ResponseWriter, _ *http.Request) { asked.Add(1); _, _ = io.WriteString(w, `{}`) })
 	_, err := dial(t, breaks.URL, other.URL).Probe(t.Context(), "shop/us")
 	if err == nil || asked.Load() != 1 {
@@ -216,8 +221,9 @@ func TestTimeout(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if _, err := c.Status(t.Context()); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("got %v, want a deadline", err)
+	var none *client.ConnectError
+	if _, err := c.Status(t.Context()); !errors.Is(err, context.DeadlineExceeded) || !errors.As(err, &none) {
+		t.Errorf("got %v, want a *ConnectError for a deadline", err)
 	}
 }
 
@@ -255,5 +261,36 @@ func TestQuestionsSkipUnresponsiveNodes(t *testing.T) {
 	defer c.Close()
 	if got, err := c.Status(t.Context()); err != nil || got.Node != "b" || len(asked) != 1 {
 		t.Errorf("got %q, %v after %d questions to the silent one, want node b after one", got.Node, err, len(asked))
+	}
+}
+
+// TestHungServerGetsNoOrder: a call that cannot be repeated elsewhere, or has no
+// time limit, goes to the next server instead.
+func TestHungServerGetsNoOrder(t *testing.T) {
+	for name, call := range map[string]func(context.Context, *client.Client) error{
+		"order":  func(ctx context.Context, c *client.Client) error { _, err := c.Thaw(ctx, api.Terms{}); return err },
+		"probe":  func(ctx context.Context, c *client.Client) error { _, err := c.Probe(ctx, "shop/us"); return err },
+		"stream": func(ctx context.Context, c *client.Client) error { return c.Stream(ctx, "", nil) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			hung := serve(t, func(_ http.ResponseWriter, r *http.Request) {
+				if r.URL.Path != "/healthz" {
+					t.Errorf("the hung server got %s %s", r.Method, r.URL)
+					return
+				}
+				<-r.Context().Done()
+			})
+			var asked atomic.Int32
+			good := serve(t, func(w http.ResponseWriter, _ *http.Request) { asked.Add(1); _, _ = io.WriteString(w, `{}`) })
+			c, err := client.New(client.Options{Servers: []string{hung.URL, good.URL}, Timeout: 6 * time.Second})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer c.Close()
+			if err := call(t.Context(), c); err != nil && !errors.Is(err, io.EOF) || asked.Load() != 1 {
+				t.Errorf("got %v after %d requests to the next server, want success after 1", err, asked.Load())
+			}
+		})
 	}
 }

@@ -2,7 +2,7 @@
 //
 // A Client has a list of servers and uses the one that connected last,
 // initially the first. It tries the next when no connection is established
-// within a second; once connected it stays, so that no request is made twice.
-// Error answers are *api.Fault, failed connections *ConnectError. The package
+// within a second, or the server hangs. Only a GET is ever sent to two servers.
+// Error answers are *api.Fault, no answer at all is a *ConnectError. The package
 // imports nothing of this module but admin/api.
 package client

@@ -12,6 +12,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -136,7 +137,7 @@ func (what *call) encode() (io.Reader, error) {
 	return bytes.NewReader(data), nil
 }
 
-// ConnectError is returned if no server could be connected to.
+// ConnectError is returned if no server responded, and no order was sent.
 type ConnectError struct {
 	Servers []string // in the order they were tried
 	Errs    []error  // one for each
@@ -145,7 +146,11 @@ type ConnectError struct {
 // Error implements error.
 func (e *ConnectError) Error() string {
 	var b strings.Builder
-	b.WriteString("no server could be connected to")
+	if slices.ContainsFunc(e.Errs, func(err error) bool { return !isConnect(err) }) {
+		b.WriteString("no server responded")
+	} else {
+		b.WriteString("no server could be connected to")
+	}
 	for i, name := range e.Servers {
 		fmt.Fprintf(&b, "%s %s (%v)", [...]string{":", ";"}[min(i, 1)], name, e.Errs[i])
 	}

@@ -100,6 +100,9 @@ func TestOrderRepeated(t *testing.T) {
 	var mu sync.Mutex
 	var keys []string
 	breaks := serve(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/healthz" {
+			return
+		}
 		mu.Lock()
 		defer mu.Unlock()
 		if keys = append(keys, r.Header.Get("Idempotency-Key")); len(keys) == 1 {
