@@ -40,6 +40,7 @@ type delivery struct {
 	tried    bool // at least one attempt has ended
 	ms       float64
 	since    time.Time // unreachable since; zero: it is reachable
+	lost     time.Time // when gossip lost it, if that was before the change
 	why      string
 }
 
@@ -107,8 +108,12 @@ func (d *Delivery) Deliver(kind cluster.Kind, messages [][]byte, ordered api.Cha
 	if kind == replica.KindChallenge { // only name servers put it into service; the others get it by gossip
 		peers = slices.DeleteFunc(peers, func(r members.Registration) bool { return !r.Has(intent.RoleDNS) })
 	}
+	gossip := d.Gossip()
 	for _, p := range peers {
 		c.nodes[p.ID] = &delivery{name: p.Name, location: p.Place}
+		if m := gossip[p.ID]; m.State != cluster.Alive {
+			c.nodes[p.ID].lost = m.Since
+		}
 	}
 	d.add(c)
 	for _, p := range peers {
@@ -156,14 +161,14 @@ func (c *Change) note(id cluster.NodeID, r Reply, err error) {
 	case err == nil && r.Applied:
 		d.applied, d.ms, d.since, d.why = true, api.Millis(time.Since(c.Accepted)), time.Time{}, ""
 	case err == nil, errors.As(err, &remote):
-		d.since = time.Time{}
+		d.since, d.lost = time.Time{}, time.Time{}
 		if err != nil {
 			d.why = d.spell(id, err)
 		}
 	default:
 		d.why = d.spell(id, err)
 		if d.since.IsZero() {
-			d.since = time.Now().UTC()
+			d.since = cmp.Or(d.lost, time.Now()).UTC()
 		}
 	}
 	close(c.news)

@@ -1,0 +1,29 @@
+package delivery
+
+import (
+	"io"
+	"testing"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/cluster"
+)
+
+// TestUnreachableSince: it is when the node was lost, not when a change missed it.
+func TestUnreachableSince(t *testing.T) {
+	lost := time.Now().Add(-time.Hour)
+	c := &Change{nodes: map[cluster.NodeID]*delivery{"b": {lost: lost}}, news: make(chan struct{})}
+	after := func(err error) *time.Time {
+		c.note("b", Reply{}, err)
+		return c.View(api.WaitAll).Missing[0].UnreachableSince
+	}
+	if got := after(io.EOF); got == nil || !got.Equal(lost) {
+		t.Errorf("no reply: got %v, want %v", got, lost)
+	}
+	if got := after(nil); got != nil {
+		t.Errorf("a reply: got %v, want none", got)
+	}
+	if got := after(io.EOF); got == nil || !got.After(lost) {
+		t.Errorf("lost again: got %v, want a time after %v", got, lost)
+	}
+}
