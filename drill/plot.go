@@ -259,6 +259,10 @@ func arrived(l NodeLog, s Sample) map[routing.LocationName]uint64 {
 	return map[routing.LocationName]uint64{l.Location: s.Arrivals}
 }
 
+func failed(l NodeLog, s Sample) map[routing.LocationName]uint64 {
+	return map[routing.LocationName]uint64{l.Location: s.Errors + s.Refused}
+}
+
 // curves adds up counts in steps from the first sample to the last; the
 // decision is at the end of a step.
 func (t *Timeline) curves(decided Moment, of counter, how string) Curves {

@@ -177,6 +177,18 @@ func TestReportSaysWhatARealLossWouldCost(t *testing.T) {
 	}
 }
 
+// TestFailedOverTime: the curve adds up to the failures of the report.
+func TestFailedOverTime(t *testing.T) {
+	r := stories(t)["loss"]
+	var sum uint64
+	for _, n := range r.Failed.Totals {
+		sum += n
+	}
+	if want := r.Failures.Failed(); sum != want || want == 0 {
+		t.Errorf("got %d failed requests, want %d, and some", sum, want)
+	}
+}
+
 // TestVerdicts: each claim is met, not met or not measurable for its reason.
 func TestVerdicts(t *testing.T) {
 	for _, c := range []struct {

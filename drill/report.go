@@ -26,6 +26,7 @@ type Report struct {
 	Nodes    []NodeLine `json:"nodes"`
 	Answers  Curves     `json:"answers"`
 	Arrivals Curves     `json:"arrivals"`
+	Failed   Curves     `json:"failed"`
 	Shares   []Shares   `json:"shares"`
 	Late     Late       `json:"late"`
 	Failures Failures   `json:"failures"`
@@ -82,6 +83,7 @@ func NewReport(t *Timeline) *Report {
 	r.Nodes = t.lines(r.Decided)
 	r.Answers = t.curves(r.Decided, answered, "DNS answers that each node gave, by the location they led to")
 	r.Arrivals = t.curves(r.Decided, arrived, "requests that clients sent to the gateways of each location; relays between gateways are none")
+	r.Failed = t.curves(r.Decided, failed, "arrivals that got a 5xx or no response, or were refused")
 	r.Shares = t.shares(spans)
 	r.Late = t.late(spans)
 	r.Failures = t.failures(spans)

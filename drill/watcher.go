@@ -15,7 +15,7 @@ import (
 type WatcherOptions struct {
 	Reader     Reader
 	Abort      func(drill string, reading Reading) // called once for each drill that a signal ends; must not wait for the watcher
-	Red        func(drill string, reading Reading) // nil, or called for each red reading; must not wait for the watcher
+	Read       func(drill string, reading Reading) // nil, or called for each reading; must not wait for the watcher
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer // nil: no metrics
 }
@@ -142,11 +142,11 @@ func (w *Watcher) follow(ctx context.Context, d *watch, id string, s Signal) {
 // judge returns how many readings in a row were red.
 func (w *Watcher) judge(id string, r Reading, red int) int {
 	w.metrics.read(r.Green)
+	if w.opts.Read != nil {
+		w.opts.Read(id, r)
+	}
 	if r.Green {
 		return 0
-	}
-	if w.opts.Red != nil {
-		w.opts.Red(id, r)
 	}
 	return red + 1
 }

@@ -194,7 +194,7 @@ func (r *Report) eventsSection() section {
 func (r *Report) notesSection() section {
 	s := section{Title: "What limits these figures", Text: r.Notes}
 	if len(s.Text) == 0 {
-		s.Text = []string{"Nothing is known to."}
+		s.Text = []string{"No limits are known."}
 	}
 	s.Text = append(s.Text, fmt.Sprintf("Points of the curves are %s apart; a count is that of the last sample that is not later.", duration(max(r.Answers.Step, time.Second))))
 	return s

@@ -129,7 +129,7 @@ func TestDrill(t *testing.T) {
 	})
 	t.Run("loss", func(t *testing.T) {
 		w := drillWorld{c, startDrillClients(c.regions)}
-		_, got := w.conduct(t, "loss", c.regions[2], c.regions[1])
+		id, got := w.conduct(t, "loss", c.regions[2], c.regions[1])
 		refused := w.refused()
 		if n := got.Failures.Errors + got.Failures.Refused; n != refused || refused == 0 {
 			t.Errorf("the report has %d failures, the clients %d: want the same, and some", n, refused)
@@ -140,6 +140,14 @@ func TestDrill(t *testing.T) {
 		if got.Verdict != "not met" {
 			t.Errorf("hypothesis of no failures: got %q, want not met", got.Verdict)
 		}
+		eventually(t, startTime, fmt.Sprintf("%d errors in the curve", refused), func() (bool, string) {
+			d, err := c.regions[0].api.Drill(t.Context(), id)
+			var sum uint64
+			for _, p := range d.Curve {
+				sum += p.Errors
+			}
+			return sum == refused, fmt.Sprint(sum, err)
+		})
 	})
 }
 

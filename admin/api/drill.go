@@ -77,7 +77,7 @@ type DrillPoint struct {
 	Second   float64 `json:"second" doc:"Since the start; negative before"`
 	Answers  float64 `json:"answers" minimum:"0" maximum:"1" doc:"Share of the answers that name the location"`
 	Arrivals float64 `json:"arrivals" minimum:"0" maximum:"1" doc:"Share of the requests that arrive there"`
-	Errors   uint64  `json:"errors" doc:"Requests failed in this second, in all locations"`
+	Errors   uint64  `json:"errors" doc:"Requests failed since the point before, in all locations"`
 }
 
 // Drills lists drills, newest first.

@@ -49,7 +49,7 @@ const reports = (d) => ["html", "markdown", "json"].map((format, i) => [
 function course(d, name, page) {
   const running = d.state === "running";
   const curve = d.curve ?? [];
-  const failed = curve.reduce((sum, p) => sum + p.errors, 0);
+  const failed = curve.filter((p) => p.second > 0).reduce((sum, p) => sum + p.errors, 0);
   const last = curve.at(-1);
   return section(running ? `Running in ${name(d.location)}` : `Latest, in ${name(d.location)}`, [
     h("p", null, state(running ? "busy" : "plain", running ? `ends in ${until(d.until)}` : d.end ?? "ended"),

@@ -82,11 +82,17 @@ func writeDrill(w io.Writer, d *api.Drill) {
 		fmt.Fprintf(w, "%s signal %s: good %t, %s\n", s.Kind, s.Name, s.Good, dash(s.Value))
 	}
 	if n := len(d.Curve); n > 0 {
+		var failed uint64
+		for _, p := range d.Curve {
+			if p.Second > 0 {
+				failed += p.Errors
+			}
+		}
 		p := d.Curve[n-1]
-		fmt.Fprintf(w, "after %.0f s: %.1f %% of answers, %.1f %% of arrivals, %s\n", p.Second, 100*p.Answers, 100*p.Arrivals, api.Counted(p.Errors, "error"))
+		fmt.Fprintf(w, "after %.0f s: %.1f %% of answers, %.1f %% of arrivals, %s since the start\n", p.Second, 100*p.Answers, 100*p.Arrivals, api.Counted(failed, "error"))
 	}
 	if d.Arrivals != nil {
-		fmt.Fprintln(w, d.Arrivals.Text)
+		fmt.Fprintln(w, "its gateways: "+d.Arrivals.Text)
 	}
 	if d.Verdict != "" {
 		fmt.Fprintln(w, "hypothesis: "+d.Verdict)

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"meridian/admin/api"
@@ -49,6 +50,7 @@ type Drills struct {
 	baseline drill.Baseline
 	watcher  *drill.Watcher
 	before   drill.Counts // counters just before the snapshot in service was published; owned by the publisher
+	judging  atomic.Bool  // verdicts for the list are being fetched
 
 	mu    sync.Mutex
 	runs  []*drillRun        // oldest first
@@ -67,6 +69,10 @@ type drillRun struct {
 	yielding bool
 	saved    time.Time
 	settled  bool // its final state is on disk
+
+	readings map[string]drill.Reading // the last of each abort signal
+	verdict  drill.Verdict            // of the last report since it ended
+	judged   bool                     // that report was made after measuring had ended
 }
 
 // New loads the drills that this node has recorded. arrivals returns the
@@ -83,7 +89,7 @@ func New(
 		Abort: func(id string, r drill.Reading) {
 			d.Spawn(func() { d.endDrill(id, drill.Aborted, drill.SignalBy(r.Signal), r.Text) })
 		},
-		Red:    d.signalRed,
+		Read:   d.signalRead,
 		Logger: d.Component("drill"), Registerer: d.Registry,
 	})
 	if err != nil {
@@ -331,12 +337,20 @@ func lateHistogram(h gateway.Histogram) drill.Histogram {
 	return out
 }
 
-// signalRed records a failed reading of a signal.
-func (d *Drills) signalRed(id string, reading drill.Reading) {
+// signalRead keeps the reading of a signal, and marks a red one for the report.
+func (d *Drills) signalRead(id string, reading drill.Reading) {
 	l := d.current.Load()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if r := d.find(id); r != nil && r.recorder != nil && l != nil {
+	r := d.find(id)
+	if r == nil {
+		return
+	}
+	if r.readings == nil {
+		r.readings = map[string]drill.Reading{}
+	}
+	r.readings[reading.Signal] = reading
+	if !reading.Green && r.recorder != nil && l != nil {
 		r.recorder.Mark(reading.At, drill.Mark{Kind: drill.SignalRed, By: drill.SignalBy(reading.Signal), Text: reading.Text}, d.drillCounts(l))
 	}
 }

@@ -17,6 +17,7 @@ import (
 
 // Drills lists the drills that this node has recorded, newest first.
 func (d *Drills) Drills(_ context.Context, limit int) (api.Drills, error) {
+	d.judge()
 	var out api.Drills
 	d.mu.Lock()
 	for _, r := range slices.Backward(d.runs) {
@@ -31,13 +32,43 @@ func (d *Drills) Drills(_ context.Context, limit int) (api.Drills, error) {
 	return out, nil
 }
 
+// judgeTime is how long the list waits for verdicts. They take the measurements
+// of all nodes, and one that hangs must not keep an operator from a running drill.
+const judgeTime = 500 * time.Millisecond
+
+// judge makes the reports of ended drills whose verdict is missing or may change.
+func (d *Drills) judge() {
+	d.mu.Lock()
+	open := slices.DeleteFunc(slices.Clone(d.runs), func(r *drillRun) bool { return r.ended.IsZero() || r.judged })
+	d.mu.Unlock()
+	if len(open) == 0 || !d.judging.CompareAndSwap(false, true) {
+		return
+	}
+	done := make(chan struct{})
+	d.Spawn(func() {
+		defer close(done)
+		defer d.judging.Store(false)
+		for _, r := range slices.Backward(open) {
+			_, _ = d.drillReport(d.Running(), r.spec.ID) // without a report there is no verdict to show
+		}
+	})
+	select {
+	case <-done:
+	case <-time.After(judgeTime):
+	}
+}
+
+func showVerdict(v drill.Verdict) string {
+	return map[drill.Verdict]string{drill.Met: "met", drill.NotMet: "not_met", drill.NotMeasurable: "not_measurable"}[v]
+}
+
 // showDrill shows a run. The lock is held.
 func (d *Drills) showDrill(r *drillRun) api.Drill {
 	s := &r.spec
 	out := api.Drill{
 		ID: s.ID, Location: string(s.Location), Mode: string(s.Mode), State: string(drill.Running), By: s.By, Reason: s.Reason,
 		Schedule: s.Schedule, At: r.began.UTC(), Until: r.began.Add(s.For).UTC(), Hypothesis: showHypothesis(s.Hypothesis),
-		Ended: api.Instant(r.ended), AbortedBy: r.by, Why: r.why,
+		Ended: api.Instant(r.ended), AbortedBy: r.by, Why: r.why, Verdict: showVerdict(r.verdict),
 	}
 	if s.Portion() < 1 {
 		out.Share = fmt.Sprintf("%.4g%%", 100*s.Portion())
@@ -49,7 +80,10 @@ func (d *Drills) showDrill(r *drillRun) api.Drill {
 		out.Signals = append(out.Signals, api.SignalState{Name: g.Name, Kind: "block", Good: true})
 	}
 	for _, g := range s.Signals.Abort {
-		out.Signals = append(out.Signals, api.SignalState{Name: g.Name, Kind: "abort", Good: r.by != drill.SignalBy(g.Name)})
+		last, read := r.readings[g.Name]
+		out.Signals = append(out.Signals, api.SignalState{
+			Name: g.Name, Kind: "abort", Good: (last.Green || !read) && r.by != drill.SignalBy(g.Name), Value: last.Text, At: api.Instant(last.At),
+		})
 	}
 	return out
 }
@@ -90,16 +124,17 @@ func (d *Drills) Drill(ctx context.Context, id string) (api.Drill, error) {
 		out.Arrivals = d.arrivals(ctx, l, location)
 	}
 	if out.End != "" {
-		out.Verdict = map[drill.Verdict]string{drill.Met: "met", drill.NotMet: "not_met", drill.NotMeasurable: "not_measurable"}[report.Verdict]
+		out.Verdict = showVerdict(report.Verdict)
 	}
 	return out, nil
 }
 
-// curveOf is a location's share of the answers over time.
+// curveOf is a location's share of answers and arrivals over time, with the
+// failed requests of all locations.
 func curveOf(r *drill.Report, location routing.LocationName) []api.DrillPoint {
 	var out []api.DrillPoint
 	for i, at := range r.Answers.At {
-		p := api.DrillPoint{Second: at.Seconds()}
+		p := api.DrillPoint{Second: at.Seconds(), Errors: r.Failed.Totals[i]}
 		if row := slices.Index(r.Answers.Locations, location); row >= 0 {
 			p.Answers, _ = r.Answers.Share(row, i)
 		}
@@ -130,10 +165,12 @@ func (d *Drills) DrillReport(ctx context.Context, id, format string) (api.DrillR
 	return out, err
 }
 
-// drillReport combines the measurements of all nodes.
+// drillReport combines the measurements of all nodes, and keeps the verdict for
+// the list.
 func (d *Drills) drillReport(ctx context.Context, id string) (*drill.Report, error) {
 	d.mu.Lock()
 	r := d.find(id)
+	ended := r != nil && !r.ended.IsZero()
 	d.mu.Unlock()
 	if r == nil {
 		return nil, api.Errorf(api.NotFound, "drill %q: node %s knows no such drill", id, d.Config.Name)
@@ -160,7 +197,13 @@ func (d *Drills) drillReport(ctx context.Context, id string) (*drill.Report, err
 		})
 	}
 	all.Wait()
-	return drill.NewReport(t), nil
+	report := drill.NewReport(t)
+	if ended && ctx.Err() == nil {
+		d.mu.Lock()
+		r.verdict, r.judged = report.Verdict, r.settled
+		d.mu.Unlock()
+	}
+	return report, nil
 }
 
 // drillTime is how long one node may take to return its measurements.
