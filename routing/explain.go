@@ -103,9 +103,9 @@ func (t *Step) close() {
 	}
 	for i := range t.Candidates {
 		c := &t.Candidates[i]
-		why := "fell: others are " + top
+		why := "skipped: others are " + top
 		if c.Tier == TierOff.String() {
-			why = "off: never answered"
+			why = "off: left out of all answers"
 		}
 		switch {
 		case c.Chosen || c.Tier == top:

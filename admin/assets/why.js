@@ -1,4 +1,4 @@
-// Why: what a client is answered, which candidates fell and why, and how its
+// Why: what a client is answered, which candidates were skipped and why, and how its
 // request goes on from there.
 
 import { Fault, ask, get, ifThere } from "./api.js";

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -109,7 +110,8 @@ func writeMatrix(w io.Writer, m *api.Matrix) {
 	}
 	for i := range m.Observers {
 		if o := &m.Observers[i]; o.State != "voting" || o.Conclusion != "ok" {
-			say(w, "observer %s is %s, %s: %s", place(o.Location), o.State, o.Conclusion, o.Text+o.Reason)
+			facts := slices.DeleteFunc([]string{o.State, o.Conclusion, o.Text, o.Reason}, func(s string) bool { return s == "" || s == "ok" })
+			say(w, "observer %s is %s", place(o.Location), strings.Join(facts, ": "))
 		}
 	}
 }
@@ -126,7 +128,7 @@ func cellOf(t *api.MatrixTarget, observer string) string {
 			text += " " + c.Reason
 		}
 		if c.AgeMs != nil {
-			text += " " + time.Duration(*c.AgeMs*float64(time.Millisecond)).Round(100*time.Millisecond).String()
+			text += " " + time.Duration(*c.AgeMs*float64(time.Millisecond)).Round(100*time.Millisecond).String() + " ago"
 		}
 		if !c.Fresh {
 			text += " (stale)"

@@ -69,7 +69,7 @@ func locationColumns(l *api.Location) []any {
 
 func writeLocation(w io.Writer, l *api.Location) {
 	say(w, "%s (%s), %s: %s", l.ID, l.Name, l.Status, l.Why)
-	fmt.Fprintf(w, "capacity %s, live nodes %d: %s\n", cmp.Or(number(l.Capacity), "not set"), l.LiveNodes, dash(strings.Join(l.Nodes, " ")))
+	fmt.Fprintf(w, "capacity %s, live nodes %d of %d: %s\n", cmp.Or(number(l.Capacity), "not set"), l.LiveNodes, len(l.Nodes), dash(strings.Join(l.Nodes, " ")))
 	writeSettings(w, l.Settings)
 	tableOf(w, []any{"NODE", "GATEWAY", "VERDICT", "STATE"}, l.Gateways, func(g *api.Gateway) []any {
 		return []any{g.Node, g.Address, gatewayVerdict(g), dash(g.State)}

@@ -210,7 +210,7 @@ func subject(c *api.Change) string {
 	case c.Value != "":
 		return text + " " + c.Value
 	case c.Property != "" && !c.Noop && !c.DryRun:
-		return text + " taken away"
+		return text + " order removed"
 	}
 	return text
 }
@@ -261,7 +261,7 @@ func moment(t *time.Time) string {
 func newChange(a *adminAccess) *cobra.Command {
 	cmd := &cobra.Command{Use: "change", Short: "Accepted changes, and which nodes serve them"}
 	cmd.AddCommand(
-		lists(a, &cobra.Command{Use: "list", Short: "Changes, newest first"}, "changes", (*client.Client).Changes, writeChanges),
+		lists(a, &cobra.Command{Use: "list", Short: "Changes that the asked node has accepted since its start, newest first"}, "changes", (*client.Client).Changes, writeChanges),
 		verb("show ID", "One change, as it stands", shows(a, func(ctx context.Context, c *client.Client, args []string) (api.Change, error) {
 			return findChange(ctx, c, args[0], api.Terms{})
 		}, writeChange)),

@@ -177,7 +177,7 @@ func TestExitCodes(t *testing.T) {
 		{"reached", s.URL, changed(), exitOK, "location/westus2 disableGateway true: accepted by a-1 as c1, on disk at 2 nodes\nAPPLIED AT  LOCATION    MS\na-1         westus2     0.4\nb-1         westeurope  31.2\nmissing at c-1 in japaneast, unreachable since 2026-01-02 03:04:05Z: no contact\n"},
 		{"incomplete", s.URL, incomplete, exitIncomplete, "meridian change wait c1"},
 		{"not recorded", s.URL, api.Change{Object: "cluster/keys", Value: "rotate", Node: "a-1", Reached: true}, exitOK, "cluster/keys rotate: done by a-1\n"},
-		{"taken away", s.URL, api.Change{ID: "c2", Object: "service", Property: "frozen", Node: "a-1", Durable: 2, Reached: true}, exitOK, "service frozen taken away: accepted by a-1 as c2, on disk at 2 nodes\n"},
+		{"taken away", s.URL, api.Change{ID: "c2", Object: "service", Property: "frozen", Node: "a-1", Durable: 2, Reached: true}, exitOK, "service frozen order removed: accepted by a-1 as c2, on disk at 2 nodes\n"},
 		{"a share", s.URL, api.Change{ID: "c2", Object: "endpoint/shop/us", Property: "shed", Value: "819", Node: "a-1", Durable: 1, Reached: true}, exitOK, "endpoint/shop/us shed 20% sent elsewhere: accepted"},
 		{"nothing to do", s.URL, api.Change{Object: "location/westus2", Noop: true}, exitOK, "location/westus2: nothing had to change\n"},
 		{"dry run", s.URL, api.Change{Object: "location/westus2", DryRun: true, Answers: &api.AnswerChanges{Groups: 9, Text: "shop changed\n"}}, exitOK, "nothing has changed\nshop changed\n"},
@@ -205,7 +205,7 @@ func TestClusterVerbs(t *testing.T) {
 		out  string
 		errs string
 	}{
-		{"location show westus2", exitOK, "capacity 2, live nodes 1: a-1", ""},
+		{"location show westus2", exitOK, "capacity 2, live nodes 1 of 1: a-1", ""},
 		{"location show westus2", exitOK, "disabled by token:alice (timed) \"works\" until 2026-01-02 03:34:05Z, at a-1", ""},
 		{"location show westus2", exitOK, "not safe to stop: 2 late clients", ""},
 		{"location show westus2 --query arrivals.relayed", exitOK, "2\n", ""},
@@ -216,8 +216,8 @@ func TestClusterVerbs(t *testing.T) {
 		{"endpoint show shop/us", exitOK, "shop/us 192.0.2.1, Disabled: off", ""},
 		{"endpoint show shop/eu", exitRefused, "", `endpoint "eu"`},
 		{"endpoint show shop", exitRefused, "", "want PROFILE/ENDPOINT"},
-		{"health --matrix", exitOK, "shop/us  down     down refused 1.5s  -           target_down", ""},
-		{"health --matrix", exitOK, "observer westeurope is silent, observer_cut_off: it hears nobody", ""},
+		{"health --matrix", exitOK, "shop/us  down     down refused 1.5s ago  -           target_down", ""},
+		{"health --matrix", exitOK, "observer westeurope is silent: observer_cut_off: it hears nobody", ""},
 		{"health force shop/us sick", exitRefused, "", `verdict "sick": want up, down or auto`},
 		{"freeze", exitOK, "verdicts move answers\n", ""},
 		{"freeze --for 30m", exitRefused, "", "want --reason"},

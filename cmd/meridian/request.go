@@ -40,7 +40,7 @@ func newRequest(a *adminAccess) *cobra.Command {
 	f.StringVar(&q.Method, "method", "", "method (default GET)")
 	f.StringArrayVar(&headers, "header", nil, "header field of the request, \"Name: value\"; may be repeated")
 	f.StringVar(&q.Body, "body", "", "body of the request")
-	f.BoolVar(&q.Explain, "explain", false, "show every step of the policies, and why each pool member fell")
+	f.BoolVar(&q.Explain, "explain", false, "show every step of the policies, and why each pool member was skipped")
 	return cmd
 }
 
@@ -153,7 +153,7 @@ func newResolve(a *adminAccess) *cobra.Command {
 	f.StringVar(&from, "client", "", "client address or network, as a resolver would send it in EDNS client subnet")
 	f.StringVar(&through, "resolver", "", "address of the resolver that asks; it decides where there is no --client (default 127.0.0.1)")
 	f.StringVar(&rrtype, "type", "A", "question type")
-	f.BoolVar(&explain, "explain", false, "show every step and why each candidate stayed or fell")
+	f.BoolVar(&explain, "explain", false, "show every step and why each candidate stayed or was skipped")
 	return cmd
 }
 

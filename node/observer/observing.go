@@ -190,7 +190,9 @@ func (ob *Observer) followMembers() (moved bool) {
 		ob.memberStates[id] = m.State
 		moved = moved || was != m.State
 		if known && was != m.State {
-			ob.Journal.Event("node_"+string(m.State), "node/"+ob.members.NameOf(id), "gossip finds node %s %s, before %s", ob.members.NameOf(id), m.State, was)
+			name := ob.members.NameOf(id)
+			ob.Journal.Event("node_"+string(m.State), "node/"+name, "gossip state of node %s is %s, was %s", name, m.State, was)
+			ob.Log.Info("member state changed", "peer", name, "peer_id", id, "from", was, "to", m.State)
 		}
 	}
 	return moved

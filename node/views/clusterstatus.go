@@ -48,7 +48,7 @@ func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 			"the plan has no location %s: this node answers nothing and serves nothing", vw.Config.Location)
 	}
 	if l.Alone {
-		add("critical", "isolated", "cluster", "no contact to a majority of the registered locations for %s: they are gone, or this node is cut off; ask a node there before you have any forgotten or promoted. Answers have TTLs of at most 10 s and say so", observer.AloneAfter)
+		add("critical", "isolated", "cluster", "no contact to a majority of the registered locations for %s: they are gone, or this node is cut off; ask a node there before you have any forgotten or promoted. Answers have TTLs of at most 10 s meanwhile", observer.AloneAfter)
 	}
 	vw.Secrets.Missing(l, add)
 	geoProblems(l, add)

@@ -41,7 +41,7 @@ func (l shown) mismatches(rows map[routing.LocationName][]seenRow) []api.Problem
 	for _, observer := range slices.Sorted(maps.Keys(unreached)) {
 		out = append(out, api.Problem{
 			Severity: "warning", Code: "path_broken", Subject: "location/" + observer,
-			Text: fmt.Sprintf("%s does not reach %s, which others do: a network between them is broken or loses packets, and clients may notice; meridian health --matrix",
+			Text: fmt.Sprintf("%s does not reach %s, which others do: unless that has just gone down or come back, a network between them is broken or loses packets, and clients may notice; meridian health --matrix",
 				observer, some(unreached[observer])),
 		})
 	}
