@@ -197,7 +197,9 @@ func (m *record) drillChanges(s *snapshot) (out []Notice) {
 		d := &s.drills[i]
 		is := stateOf(d)
 		present[d.ID] = true
-		if m.Drills[d.ID] == is || d.At.Before(m.Since.Add(-orderTime)) {
+		was := m.Drills[d.ID]
+		judged := is == "ended" && was != "" && was != "running" // a snapshot has the verdict only for a while
+		if was == is || judged || d.At.Before(m.Since.Add(-orderTime)) {
 			continue
 		}
 		m.Drills[d.ID] = is

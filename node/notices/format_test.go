@@ -92,6 +92,7 @@ func TestCompare(t *testing.T) {
 		{"a drill", func() { s.drills = []api.Drill{drill} }, "a drill of West US 2 has begun, until 03:00 UTC at the latest, by bob → meridian drill status"},
 		{"its end", func() { s.drills = []api.Drill{ended} }, "the drill of West US 2 has ended: expired → meridian drill report d1"},
 		{"its verdict", func() { s.drills = []api.Drill{judged} }, "the drill of West US 2 did not show what was expected → meridian drill report d1"},
+		{"long after", func() { s.drills = []api.Drill{ended} }, ""},
 	} {
 		step.edit()
 		stored, err := json.Marshal(&m) // another node may go on
