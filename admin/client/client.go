@@ -166,7 +166,7 @@ func (c *Client) do(ctx context.Context, what call) (*http.Response, error) {
 			return resp, nil
 		}
 		var unknown *UnknownError
-		if !isBroken(err) || errors.As(err, &unknown) || errors.Is(ctx.Err(), context.Canceled) {
+		if !isUnanswered(err) || errors.As(err, &unknown) || errors.Is(ctx.Err(), context.Canceled) {
 			return nil, fmt.Errorf("asking %s: %w", s.name, err)
 		}
 		failed.Servers, failed.Errs = append(failed.Servers, s.name), append(failed.Errs, err)
@@ -200,7 +200,7 @@ func (c *Client) try(ctx context.Context, s *server, what call, last bool) (*htt
 // proves nothing: the kernel accepts them for a process that hangs.
 func (s *server) ping(ctx context.Context, limit time.Duration) error {
 	resp, err := s.sendWithin(ctx, limit, call{method: http.MethodGet, path: "/healthz"})
-	if isBroken(err) {
+	if isUnanswered(err) {
 		return err
 	}
 	if err == nil {
@@ -217,6 +217,12 @@ func (e *unsentError) Unwrap() error { return e.error }
 
 // errNoResponse is the error of a server that has used up its part of the time.
 var errNoResponse = errors.New("no response in time")
+
+// isUnanswered reports whether a request was tried and got no response.
+func isUnanswered(err error) bool {
+	var transport *url.Error
+	return errors.As(err, &transport) || errors.Is(err, errNoResponse)
+}
 
 // isDial reports whether err is an error of dialling.
 func isDial(err error) bool {

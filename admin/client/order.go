@@ -146,7 +146,7 @@ type ConnectError struct {
 // Error implements error.
 func (e *ConnectError) Error() string {
 	var b strings.Builder
-	if slices.ContainsFunc(e.Errs, func(err error) bool { return !isConnect(err) }) {
+	if slices.ContainsFunc(e.Errs, func(err error) bool { return !isConnect(err) || errors.Is(err, errNoResponse) }) {
 		b.WriteString("no server responded")
 	} else {
 		b.WriteString("no server could be connected to")
