@@ -144,7 +144,9 @@ func TestDrill(t *testing.T) {
 			d, err := c.regions[0].api.Drill(t.Context(), id)
 			var sum uint64
 			for _, p := range d.Curve {
-				sum += p.Errors
+				if p.Second > 0 {
+					sum += p.Errors
+				}
 			}
 			return sum == refused, fmt.Sprint(sum, err)
 		})

@@ -28,7 +28,7 @@ func TestDrills(t *testing.T) {
 	}{
 		{"expiry", testDrillExpires},
 		{"abort", testDrillAborted},
-		{"claims", testDrillClaims},
+		{"signal", testDrillSignal},
 		{"refusals", testDrillRefusals},
 		{"restart", testDrillRestart},
 		{"starter gone", testDrillStarterGone},
@@ -111,30 +111,20 @@ func testDrillAborted(t *testing.T, c *regionSet) {
 	refused(t, "ended already", err, api.NotFound, id)
 }
 
-// testDrillClaims: a drill shows the last reading of its signal, and the list has
-// its verdict.
-func testDrillClaims(t *testing.T, c *regionSet) {
-	us, eu := c.list[0], c.list[1]
-	out := must[api.Change](t)(us.drills.StartDrill(t.Context(), api.DrillOrder{
-		Location: "westeurope", For: "1h", Force: true, Hypothesis: &api.DrillHypothesis{MaxErrors: new(int64)},
+// testDrillSignal: a drill shows the last reading of its signal.
+func testDrillSignal(t *testing.T, c *regionSet) {
+	out := must[api.Change](t)(c.list[0].drills.StartDrill(t.Context(), api.DrillOrder{
+		Location: "westeurope", For: "1h", Force: true,
 		Abort: []api.DrillSignal{{Name: "typo", Metric: "meridian_nothing", Op: "<", Limit: new(float64), Failures: 3}},
 	}, asked()))
 	id := strings.TrimPrefix(out.Object, "drill/")
-	var listed api.Drill
-	wait(t, "a verdict in the list", func() bool {
-		listed = must[api.Drills](t)(eu.drills.Drills(t.Context(), 1)).Drills[0]
-		return listed.ID == id && listed.Verdict != ""
-	})
-	if listed.Verdict != "not_met" {
-		t.Errorf("got verdict %q, want not_met", listed.Verdict)
-	}
 	read := false // by the node that aborted it, at least
 	for _, r := range c.list {
 		s := r.over(t, id).Signals[0]
 		read = read || !s.Good && s.At != nil && strings.Contains(s.Value, "meridian_nothing")
 	}
 	if !read {
-		t.Errorf("got %+v, want the reading", listed.Signals)
+		t.Errorf("got %+v, want the reading", c.list[0].drill(t, id).Signals)
 	}
 }
 

@@ -60,7 +60,7 @@ type Drill struct {
 	Nodes      List[Applied]     `json:"nodes" nullable:"false" doc:"Nodes that have it in what they serve"`
 	Curve      List[DrillPoint]  `json:"curve,omitempty" nullable:"false" doc:"Share of answers and arrivals of the location over time; only of one drill"`
 	Arrivals   *Arrivals         `json:"arrivals,omitempty" doc:"Only of one drill"`
-	Verdict    string            `json:"verdict,omitempty" enum:"met,not_met,not_measurable" doc:"Of the hypothesis, once ended"`
+	Verdict    string            `json:"verdict,omitempty" enum:"met,not_met,not_measurable" doc:"Of the hypothesis, once ended; only of one drill"`
 }
 
 // SignalState is the state of a signal.
@@ -72,7 +72,7 @@ type SignalState struct {
 	At    *time.Time `json:"at,omitempty"`
 }
 
-// DrillPoint is one second of a drill.
+// DrillPoint is one step of a drill's curve.
 type DrillPoint struct {
 	Second   float64 `json:"second" doc:"Since the start; negative before"`
 	Answers  float64 `json:"answers" minimum:"0" maximum:"1" doc:"Share of the answers that name the location"`

@@ -38,8 +38,7 @@ export function render({ drills, schedules, locations, latest, available }, page
 
 const modes = { drain: "late clients are carried elsewhere", loss: "late clients are refused" };
 const how = (d) => [d.mode, small(modes[d.mode], d.share && `, ${d.share} of the clients`)];
-const verdicts = { met: ["good", "met"], not_met: ["bad", "not met"], not_measurable: ["plain", "not measurable"] };
-const hypothesis = (d) => (d.verdict ? state(...verdicts[d.verdict]) : "–");
+const hypothesis = (d) => (d.hypothesis ? "see report" : "–");
 
 const reports = (d) => ["html", "markdown", "json"].map((format, i) => [
   i > 0 && " ", h("a", { href: `${path("drills", d.id)}/report?format=${format}`, target: "_blank", rel: "noopener" }, format),

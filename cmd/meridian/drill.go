@@ -101,7 +101,11 @@ func writeDrill(w io.Writer, d *api.Drill) {
 
 func writeDrills(w io.Writer, all *api.Drills) {
 	tableOf(w, []any{"DRILL", "LOCATION", "MODE", "STATE", "END", "STARTED", "HYPOTHESIS", "BY", "REASON"}, all.Drills, func(d *api.Drill) []any {
-		return []any{d.ID, place(d.Location), d.Mode, d.State, dash(d.End), moment(&d.At), dash(d.Verdict), d.By, d.Reason}
+		hypothesis := "-"
+		if d.Hypothesis != nil {
+			hypothesis = "see report"
+		}
+		return []any{d.ID, place(d.Location), d.Mode, d.State, dash(d.End), moment(&d.At), hypothesis, d.By, d.Reason}
 	})
 	for i := range all.Schedules {
 		s := &all.Schedules[i]

@@ -7,7 +7,6 @@ import (
 	"math"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"meridian/admin/api"
@@ -50,7 +49,6 @@ type Drills struct {
 	baseline drill.Baseline
 	watcher  *drill.Watcher
 	before   drill.Counts // counters just before the snapshot in service was published; owned by the publisher
-	judging  atomic.Bool  // verdicts for the list are being fetched
 
 	mu    sync.Mutex
 	runs  []*drillRun        // oldest first
@@ -68,11 +66,8 @@ type drillRun struct {
 	recorder *drill.Recorder
 	yielding bool
 	saved    time.Time
-	settled  bool // its final state is on disk
-
+	settled  bool                     // its final state is on disk
 	readings map[string]drill.Reading // the last of each abort signal
-	verdict  drill.Verdict            // of the last report since it ended
-	judged   bool                     // that report was made after measuring had ended
 }
 
 // New loads the drills that this node has recorded. arrivals returns the

@@ -15,9 +15,9 @@ import (
 	"meridian/routing"
 )
 
-// Drills lists the drills that this node has recorded, newest first.
+// Drills lists the drills that this node has recorded, newest first. They have no
+// verdicts: those take the measurements of all nodes.
 func (d *Drills) Drills(_ context.Context, limit int) (api.Drills, error) {
-	d.judge()
 	var out api.Drills
 	d.mu.Lock()
 	for _, r := range slices.Backward(d.runs) {
@@ -32,43 +32,13 @@ func (d *Drills) Drills(_ context.Context, limit int) (api.Drills, error) {
 	return out, nil
 }
 
-// judgeTime is how long the list waits for verdicts. They take the measurements
-// of all nodes, and one that hangs must not keep an operator from a running drill.
-const judgeTime = 500 * time.Millisecond
-
-// judge makes the reports of ended drills whose verdict is missing or may change.
-func (d *Drills) judge() {
-	d.mu.Lock()
-	open := slices.DeleteFunc(slices.Clone(d.runs), func(r *drillRun) bool { return r.ended.IsZero() || r.judged })
-	d.mu.Unlock()
-	if len(open) == 0 || !d.judging.CompareAndSwap(false, true) {
-		return
-	}
-	done := make(chan struct{})
-	d.Spawn(func() {
-		defer close(done)
-		defer d.judging.Store(false)
-		for _, r := range slices.Backward(open) {
-			_, _ = d.drillReport(d.Running(), r.spec.ID) // without a report there is no verdict to show
-		}
-	})
-	select {
-	case <-done:
-	case <-time.After(judgeTime):
-	}
-}
-
-func showVerdict(v drill.Verdict) string {
-	return map[drill.Verdict]string{drill.Met: "met", drill.NotMet: "not_met", drill.NotMeasurable: "not_measurable"}[v]
-}
-
 // showDrill shows a run. The lock is held.
 func (d *Drills) showDrill(r *drillRun) api.Drill {
 	s := &r.spec
 	out := api.Drill{
 		ID: s.ID, Location: string(s.Location), Mode: string(s.Mode), State: string(drill.Running), By: s.By, Reason: s.Reason,
 		Schedule: s.Schedule, At: r.began.UTC(), Until: r.began.Add(s.For).UTC(), Hypothesis: showHypothesis(s.Hypothesis),
-		Ended: api.Instant(r.ended), AbortedBy: r.by, Why: r.why, Verdict: showVerdict(r.verdict),
+		Ended: api.Instant(r.ended), AbortedBy: r.by, Why: r.why,
 	}
 	if s.Portion() < 1 {
 		out.Share = fmt.Sprintf("%.4g%%", 100*s.Portion())
@@ -124,7 +94,7 @@ func (d *Drills) Drill(ctx context.Context, id string) (api.Drill, error) {
 		out.Arrivals = d.arrivals(ctx, l, location)
 	}
 	if out.End != "" {
-		out.Verdict = showVerdict(report.Verdict)
+		out.Verdict = map[drill.Verdict]string{drill.Met: "met", drill.NotMet: "not_met", drill.NotMeasurable: "not_measurable"}[report.Verdict]
 	}
 	return out, nil
 }
@@ -165,12 +135,10 @@ func (d *Drills) DrillReport(ctx context.Context, id, format string) (api.DrillR
 	return out, err
 }
 
-// drillReport combines the measurements of all nodes, and keeps the verdict for
-// the list.
+// drillReport combines the measurements of all nodes.
 func (d *Drills) drillReport(ctx context.Context, id string) (*drill.Report, error) {
 	d.mu.Lock()
 	r := d.find(id)
-	ended := r != nil && !r.ended.IsZero()
 	d.mu.Unlock()
 	if r == nil {
 		return nil, api.Errorf(api.NotFound, "drill %q: node %s knows no such drill", id, d.Config.Name)
@@ -197,13 +165,7 @@ func (d *Drills) drillReport(ctx context.Context, id string) (*drill.Report, err
 		})
 	}
 	all.Wait()
-	report := drill.NewReport(t)
-	if ended && ctx.Err() == nil {
-		d.mu.Lock()
-		r.verdict, r.judged = report.Verdict, r.settled
-		d.mu.Unlock()
-	}
-	return report, nil
+	return drill.NewReport(t), nil
 }
 
 // drillTime is how long one node may take to return its measurements.
