@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/miekg/dns"
@@ -196,9 +197,12 @@ func newFake(t *testing.T, fake *fakeNet, opts Options) *Resolver {
 	return r
 }
 
+// lookup looks a name up in a bubble. It returns when the queries that this sets
+// off for other names have been sent too.
 func lookup(t *testing.T, r *Resolver, name dnswire.Name) (Answer, Kind) {
 	t.Helper()
 	answer, err := r.Lookup(t.Context(), name)
+	synctest.Wait()
 	var failed *Error
 	if err != nil && !errors.As(err, &failed) {
 		t.Fatalf("Lookup(%s): got %v, want an *Error", name, err)
@@ -206,5 +210,8 @@ func lookup(t *testing.T, r *Resolver, name dnswire.Name) (Answer, Kind) {
 	return answer, KindOf(err)
 }
 
-// after lets time pass in a bubble.
-func after(d time.Duration) { <-time.After(d) }
+// after lets time pass in a bubble, until all that is due by then has been done.
+func after(d time.Duration) {
+	<-time.After(d)
+	synctest.Wait()
+}

@@ -176,7 +176,8 @@ func TestFailover(t *testing.T) {
 			if server == server1 && !revived.Load() {
 				return nil
 			}
-			return zone(positive())(network, server, query)
+			// Every name exists: a denial would have other names queried for comparison.
+			return zone(map[string]string{"": query.Question[0].Name + " 60 A 192.0.2.10"})(network, server, query)
 		}
 		r := newFake(t, fake, Options{Servers: addrPorts(server1, server2)})
 		start := time.Now()
@@ -361,7 +362,7 @@ func TestLookupEndsWithContext(t *testing.T) {
 func TestBudget(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		fake := &fakeNet{serve: func(network, _ string, query *dns.Msg) []*dns.Msg {
-			after(1900 * time.Millisecond)
+			time.Sleep(1900 * time.Millisecond)
 			name := strings.ToLower(query.Question[0].Name)
 			return []*dns.Msg{reply(query, name+" 60 CNAME a"+name)}
 		}}
