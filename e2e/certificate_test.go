@@ -104,7 +104,7 @@ func (r *region) presented(name string) (serial string, names []string, err erro
 // the middle another one finishes the order. No key can be read anywhere.
 func TestCertificates(t *testing.T) {
 	t.Parallel()
-	a := startAuthority(t, 90*time.Second, 33)
+	a := startAuthority(t, time.Minute, 33)
 	c := newCluster(t, clusterOptions{regions: 2, extra: fmt.Sprintf(`
 hostnames: [{name: www.customer.test, dns: cname}]
 certificates: {directory: %q, roots: ca.pem, termsAgreed: true, email: ops@gtm.test, hosts: ["*.shop.gtm.test", blocked.gtm.test]}
