@@ -16,6 +16,7 @@ linters:
     - durationcheck
     - errcheck
     - errorlint
+    - exhaustive
     - exptostd
     - fatcontext
     - forbidigo
@@ -55,6 +56,12 @@ linters:
         - fmt.Fprint
         - fmt.Fprintf
         - fmt.Fprintln
+    exhaustive: # a new constant of these must not silently mean one of the others
+      only-types:
+        - meridian/routing.Health
+        - meridian/routing.Method
+        - meridian/routing.TargetKind
+        - meridian/routing.pickKind
     forbidigo:
       forbid:
         - pattern: ^synctest\.Test$

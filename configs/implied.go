@@ -163,6 +163,7 @@ func (c *compiler) answersNames(name routing.ProfileName, visited map[routing.Pr
 			if c.answersNames(target.Profile, visited) {
 				return true
 			}
+		case routing.TargetAddress, routing.TargetLocation, routing.TargetGateway:
 		}
 	}
 	return false

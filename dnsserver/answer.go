@@ -348,6 +348,7 @@ func (v *View) secureTarget(secure []bool, t *routing.Target, id routing.Endpoin
 		location, ok := v.content.Snapshot.LocationID(t.Location)
 		_, bound := v.content.LocationHTTPS[location]
 		return ok && bound
+	case routing.TargetName, routing.TargetAddress:
 	}
 	_, bound := v.content.HTTPS[id]
 	return bound

@@ -91,6 +91,7 @@ func Decide(held routing.Health, e Electorate, votes []Vote) Decision {
 			r.Up++
 		case routing.Down:
 			r.Down++
+		case routing.Unchecked, routing.Failing:
 		}
 		anchored = anchored || anchor
 	}

@@ -79,7 +79,7 @@ func (m *metrics) health(id TargetID, h routing.Health) {
 		m.up.WithLabelValues(string(id)).Set(1)
 	case routing.Down:
 		m.up.WithLabelValues(string(id)).Set(0)
-	default:
+	case routing.Unchecked, routing.Failing:
 		m.up.DeleteLabelValues(string(id))
 	}
 }

@@ -110,6 +110,7 @@ func (q *Quorum) Decide(now time.Time, locations []routing.LocationName, referen
 			decision.Failing = onlyFailures(electorate, votes)
 		case routing.Up:
 			decision.Since = upSince(votes)
+		case routing.Down, routing.Failing:
 		}
 		held[s.Target] = decision.Health
 		decisions = append(decisions, decision)
@@ -208,6 +209,7 @@ func weigh(h routing.Health) int {
 		return 1
 	case routing.Down:
 		return -1
+	case routing.Unchecked, routing.Failing:
 	}
 	return 0
 }

@@ -33,7 +33,7 @@ func (p *publisher) assessPlace(id nodeID) {
 		case Down:
 		case Failing:
 			failing[f] = append(failing[f], m)
-		default:
+		case Up, Unchecked:
 			up[f] = append(up[f], m)
 			succeeded[f] = succeeded[f] || g.Health == Up
 		}

@@ -46,9 +46,9 @@ func (p *pick) leadsTo(to func(option) bool) bool {
 		return slices.ContainsFunc(p.ranges[IPv4].options, to) || slices.ContainsFunc(p.ranges[IPv6].options, to)
 	case pickSplit:
 		return slices.ContainsFunc(p.split.parts, func(part *pick) bool { return part.leadsTo(to) })
-	default:
-		return slices.ContainsFunc(p.options, to)
+	case pickByClass, pickWeighted, pickSpread, pickRing:
 	}
+	return slices.ContainsFunc(p.options, to)
 }
 
 // samePick reports whether two tables of one node make the same decisions.
@@ -72,9 +72,9 @@ func (s *Snapshot) sameDeal(prev *Snapshot, a, b *pick) bool {
 		return sameRanges(&a.ranges[IPv4], &b.ranges[IPv4]) && sameRanges(&a.ranges[IPv6], &b.ranges[IPv6])
 	case pickSplit:
 		return slices.Equal(a.split.cuts, b.split.cuts) && slices.EqualFunc(a.split.parts, b.split.parts, func(x, y *pick) bool { return s.samePick(prev, x, y) })
-	default:
-		return a.fixed == b.fixed
+	case pickFixed:
 	}
+	return a.fixed == b.fixed
 }
 
 func sameWindows(a, b *windows) bool {

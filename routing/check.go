@@ -154,9 +154,9 @@ func (t *Target) display() string {
 		return t.Node
 	case TargetProfile:
 		return string(t.Profile)
-	default:
-		return t.Name
+	case TargetName:
 	}
+	return t.Name
 }
 
 // nesting refuses loops and trees that are too deep, and finds out what the
@@ -231,6 +231,7 @@ func (c *checker) answeredBy(p *Profile, e *Endpoint) answered {
 		return answered{address: true, families: families, known: families != Answers{}}
 	case TargetProfile:
 		return c.trees[e.Target.Profile]
+	case TargetGateway:
 	}
 	return answered{address: true}
 }

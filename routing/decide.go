@@ -138,9 +138,9 @@ func (s *Snapshot) step(at nodeID, p *pick, k *key) (o option, scope uint8) {
 	case pickSplit:
 		o, scope = s.step(at, p.split.part(k.slot(s.seeds[at], saltShed)), k)
 		return o, max(scope, blockBits(k.addr))
-	default:
-		return p.fixed, 0
+	case pickFixed:
 	}
+	return p.fixed, 0
 }
 
 func (p *pick) weighted(seed uint64, k *key) option {

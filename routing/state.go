@@ -50,9 +50,9 @@ func (h Health) String() string {
 		return "up"
 	case Down:
 		return "down"
-	default:
-		return "unchecked"
+	case Unchecked, Failing:
 	}
+	return "unchecked"
 }
 
 // Slots is the number of parts into which clients are divided: the unit of

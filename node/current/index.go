@@ -92,8 +92,8 @@ func (g *Generation) TargetsOf(profile routing.ProfileID, i int) []healthprobe.T
 		return g.Index.byLocation[t.Location]
 	case routing.TargetGateway:
 		return g.Index.byGateway[t.Node]
-	default:
-		id, _ := g.Structure.EndpointID(p.Name, p.Endpoints[i].Name)
-		return g.Index.byEndpoint[id]
+	case routing.TargetName, routing.TargetAddress, routing.TargetProfile:
 	}
+	id, _ := g.Structure.EndpointID(p.Name, p.Endpoints[i].Name)
+	return g.Index.byEndpoint[id]
 }

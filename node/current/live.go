@@ -104,8 +104,8 @@ func (l *Live) dependsOn(p routing.ProfileID, m *configs.Monitor, depth int) boo
 		case routing.TargetProfile:
 			child, _ := l.Structure.ProfileID(t.Profile)
 			return depth < routing.MaxDepth && l.dependsOn(child, m, depth+1)
-		default:
-			return false
+		case routing.TargetName, routing.TargetAddress:
 		}
+		return false
 	})
 }

@@ -103,7 +103,7 @@ func (l shown) endpoint(profile routing.ProfileID, i int) api.Endpoint {
 		out.Target = t.Addr.String()
 	case routing.TargetProfile:
 		out.Profile = string(t.Profile)
-	default:
+	case routing.TargetLocation, routing.TargetGateway:
 		out.Location = string(t.Location)
 	}
 	for _, code := range e.Geo {
