@@ -10,7 +10,7 @@
 // problem document (RFC 9457); api.Kind.Status is the table to statuses.
 //
 // Options defines when a caller has to authenticate; beyond loopback always.
-// The package imports nothing of this module but admin/api and routing's types;
-// its data and operations come from Sources, which node implements. New binds,
-// Start serves, Shutdown drains; several servers may run in one process.
+// The package does not import node: its data and operations come from Sources,
+// which node implements. New binds, Start serves, Shutdown drains; several
+// servers may run in one process.
 package admin

@@ -10,7 +10,6 @@
 // this process would be orderly.
 //
 // It sees the nodes only as any user does: through DNS answers, the gateways,
-// the admin API and their files. It runs them as "meridian serve", and imports
-// admin/client and admin/api to call them, dnswire and routing for their types;
-// it does not import node. Only cmd/meridian and e2e import it.
+// the admin API and their files. It runs them as "meridian serve" and does not
+// import node.
 package demo

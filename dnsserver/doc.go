@@ -2,9 +2,9 @@
 //
 // It owns the transports, EDNS, client subnets, cookies, response rate
 // limiting, the static part of the zones and the View: every name with its
-// packed answers, built when a routing.Snapshot is published. It imports
-// routing and dnswire; it decides nothing about endpoints, and it reads no
-// clock and no random source below its socket loops.
+// packed answers, built when a routing.Snapshot is published. It decides
+// nothing about endpoints, and it reads no clock and no random source below its
+// socket loops.
 //
 // Data flows one way:
 //

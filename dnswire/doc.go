@@ -1,9 +1,9 @@
 // Package dnswire owns DNS names, records read from zone-file text, and the
 // wire form of both.
 //
-// It imports nothing else of this module. With dnsserver and resolver it is one
-// of the three packages that may import miekg/dns; all others use names and
-// records as values of this package.
+// It imports nothing else of this module. Few packages may import miekg/dns
+// (internal/arch/libraries.go); all others use names and records as values of
+// this package.
 //
 // Data flows one way:
 //

@@ -3,8 +3,7 @@
 // the relay between locations, the access log, and the counts of requests that
 // still arrive at a disabled location.
 //
-// It imports routing for the names of locations, and gateway/record for what is
-// recorded of a request; nothing else of this module. The decision (Router),
+// It does not depend on backends, policies or the cluster. The decision (Router),
 // the transport to other nodes (Peers) and the service of requests here
 // (Options.Local) are passed in.
 //

@@ -18,5 +18,5 @@
 // the runs of equal class into CIDR blocks. Files are watched: a good new one
 // is folded in and Options.Changed called, a bad one changes nothing.
 //
-// Of our packages it imports routing only. It alone imports maxminddb.
+// It does not depend on DNS or on documents. It alone imports maxminddb.
 package geo

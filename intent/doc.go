@@ -4,8 +4,8 @@
 //
 // It is pure: no clock, randomness, socket, log or lock; now is an argument. It
 // imports nothing of this module. cluster carries its values between nodes as
-// opaque records; node folds them into what is published; admin uses it to
-// preview what a command would write.
+// opaque records; node folds them into what is published; node/orders uses it
+// to preview what a command would write.
 //
 //	Command ─► Drafts ─► Admit ─► Stamp ─► (signed, sent) ─► Values ─► Resolve ─► Fold ─► Effective
 //

@@ -1,7 +1,7 @@
 // Package api holds the wire types of the admin API: plain structs with JSON
-// and documentation tags, the kinds of error and the problem document. It
-// imports nothing of this module, so that the server (admin), the client
-// (admin/client) and the package that fills the types (node) do not depend on
+// and documentation tags, the kinds of error and the problem document. The
+// server (admin), the client (admin/client) and the package that fills the types
+// (node) share it and it imports none of them, so that they do not depend on
 // each other.
 //
 // Instants are RFC 3339 with fractions of a second, in UTC. Optional instants

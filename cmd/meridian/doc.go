@@ -2,5 +2,5 @@
 // nodes.
 //
 // It owns flags, signals, output and exit codes; everything else is node's.
-// Each verb has its own file.
+// newRoot lists the verbs.
 package main

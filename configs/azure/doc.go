@@ -4,8 +4,8 @@
 //
 // It owns the shapes of the foreign documents (REST bodies, lists, deployment
 // templates), the expressions of templates as far as they can be evaluated
-// without Azure, and the mapping of each field. It imports nothing of this
-// module: Options.Check decides whether the result is a valid service document,
+// without Azure, and the mapping of each field. It does not import
+// configs: Options.Check decides whether the result is a valid service document,
 // and invalid parts are removed with a note.
 //
 //	files ─► JSON (text) ─► resources (document, template, expression)
