@@ -294,7 +294,7 @@ func (l *AuditLog) resumeFiles(files []uint64, noted api.AuditHead) ([]api.Audit
 			At: time.Now().UTC(), Operation: auditTruncated, Outcome: "note", Missed: noted.Seq - l.head.Seq,
 			Note: fmt.Sprintf("the log ended with entry %d; it had got to %d (%s)", l.head.Seq, noted.Seq, noted.Hash),
 		})
-		l.o.Logger.Error("audit log truncated", "last_entry", l.head.Seq, "noted_entry", noted.Seq)
+		l.o.Logger.Error("audit log truncated", "last_entry", l.head.Seq, "expected_entry", noted.Seq)
 	}
 	return notes, nil
 }

@@ -56,7 +56,7 @@ func TestExpire(t *testing.T) {
 	})
 }
 
-// TestExpiredIsNotAccepted: neither from others, such as older versions, nor when
+// TestExpiredIsNotAccepted: neither from others nor when
 // a duplicate shows how old a record is. It is no error.
 func TestExpiredIsNotAccepted(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {

@@ -229,7 +229,7 @@ func reasonOf(err error) string {
 func (g *gossip) refuse(reason string, err error) {
 	g.metrics.refusedRecords.WithLabelValues(reason).Inc()
 	if skipped, ok := g.refusals.allow(); ok {
-		g.o.Logger.Warn("record refused", "reason", reason, "error", err, "lines_skipped", skipped)
+		g.o.Logger.Warn("gossip update rejected", "reason", reason, "error", err, "lines_skipped", skipped)
 	}
 }
 

@@ -90,7 +90,7 @@ func merge(t fatal, l *Ledger[note], messages ...[]byte) (changed bool) {
 	return changed
 }
 
-// held lists what a ledger holds, without ages.
+// heldIn lists what a ledger holds, without ages.
 func heldIn(l *Ledger[note]) []string {
 	var out []string
 	for _, e := range l.Entries() {

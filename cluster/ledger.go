@@ -102,8 +102,8 @@ func (l *Ledger[V]) Write(id *Identity, key string, v Version, body []byte) (mes
 // changed, or that a known record turned out to be older by a second or more.
 // It fails with ErrMalformed, ErrUntrusted, ErrBadSignature or ErrFull, and
 // then nothing has changed. For a known record it does not verify the signature
-// again. An expired record changes nothing and is no error: nodes whose ages of
-// it differ, and older versions, still send it.
+// again. An expired record changes nothing and is no error: nodes that compute
+// another age for it may still send it.
 func (l *Ledger[V]) Merge(message []byte) (changed bool, err error) {
 	age, raw, err := cutMessage(message)
 	if err != nil {

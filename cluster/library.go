@@ -112,7 +112,7 @@ func (l *lines) Write(b []byte) (int, error) {
 		return len(b), nil
 	}
 	if skipped, ok := l.spare[level].allow(); ok {
-		l.to.LogAttrs(context.Background(), level, "membership", slog.String("text", text), slog.Int("lines_skipped", skipped))
+		l.to.LogAttrs(context.Background(), level, "memberlist message", slog.String("text", text), slog.Int("lines_skipped", skipped))
 	}
 	return len(b), nil
 }

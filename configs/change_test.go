@@ -12,7 +12,7 @@ import (
 	"meridian/routing"
 )
 
-// changes makes a bundle of a document with a latency file.
+// changeable makes a bundle of a document with a latency file.
 func changeable(t *testing.T) *configs.Bundle {
 	t.Helper()
 	b, err := configs.NewBundle("service.yaml", []byte(head+`

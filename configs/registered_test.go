@@ -53,7 +53,7 @@ func gatewayLines(s *configs.Service) []string {
 	return out
 }
 
-// TestGateways: what nodes register counts as if the document listed
+// TestRegisteredGateways: what nodes register counts as if the document listed
 // it: names, probes and HTTPS bindings.
 func TestRegisteredGateways(t *testing.T) {
 	deep := registered("westeurope", "eu-2", "192.0.2.12")

@@ -153,6 +153,6 @@ func (w *Watcher) judge(id string, r Reading, red int) int {
 
 func (w *Watcher) abort(id string, r Reading) {
 	w.metrics.aborts.Inc()
-	w.opts.Logger.Warn("drill aborted by signal", "drill", id, "signal", r.Signal, "seen", r.Text)
+	w.opts.Logger.Warn("abort condition met, ending drill", "drill", id, "signal", r.Signal, "seen", r.Text)
 	w.opts.Abort(id, r)
 }

@@ -30,7 +30,7 @@ func newVisitor(t *testing.T, r *region) visitor {
 	return visitor{&http.Client{Jar: jar, Timeout: 10 * time.Second}, "http://" + r.adminAddress()}
 }
 
-// read returns the answer to a request, after redirects.
+// do returns the answer to a request, after redirects.
 func (v visitor) do(t *testing.T, req *http.Request) (int, string) {
 	t.Helper()
 	resp, err := v.Do(req)

@@ -126,7 +126,7 @@ func askUpgrade(t *testing.T, g *Gateway, early string) (net.Conn, *bufio.Reader
 	return c, br, res
 }
 
-// frame writes a frame as a client (masked) or a server.
+// wsFrame writes a frame as a client (masked) or a server.
 func wsFrame(masked bool, payload string) []byte {
 	b := []byte{0x82}
 	mask := byte(0)

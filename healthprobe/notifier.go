@@ -77,11 +77,11 @@ func (m *Monitor) report(seen *reported) {
 
 func (m *Monitor) logSelf(was, is reported) {
 	if is.epoch != was.epoch {
-		m.opt.Logger.Warn("process was paused, probe results discarded", "freezes", is.epoch)
+		m.opt.Logger.Warn("process was paused, probe results discarded", "pauses", is.epoch)
 	}
 	switch {
 	case is.isolated && !was.isolated:
-		m.opt.Logger.Warn("prober isolated, verdicts held", "references", m.opt.References)
+		m.opt.Logger.Warn("probe references unreachable, keeping verdicts", "references", m.opt.References)
 	case was.isolated && !is.isolated:
 		m.opt.Logger.Info("prober isolation ended")
 	}

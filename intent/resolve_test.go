@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// word is what a node says in a test: at a time, having seen others.
+// wordOf is what a node says in a test: at a time, having seen others.
 func wordOf(node int, at Time, text string, seen ...Held) Held {
 	h := Held{Value: Value{Key: Key{"location/a", DisableGateway, Standing}, ID: ID{at, nodeID(node)}, Text: text, Clear: text == "", Seen: seenOf(seen)}}
 	return h

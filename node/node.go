@@ -214,7 +214,7 @@ func (n *Node) retable(p *current.Publisher) {
 	}
 	next, err := p.Wanted.Retabled()
 	if err != nil {
-		n.Log.Error("client table not rebuilt, keeping previous", "error", err)
+		n.Log.Error("geo table not rebuilt, keeping previous", "error", err)
 		return
 	}
 	p.Adopt(next, p.Durable, p.Rejected)

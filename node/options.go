@@ -24,7 +24,7 @@ type Options struct {
 	// be released. May be nil.
 	Settled func()
 
-	atlas  func(geo.Options) (current.Atlas, error)                   // where clients are; nil: openAtlas
+	atlas  func(geo.Options) (current.Atlas, error)                   // where clients are; nil: current.OpenAtlas
 	driver func(*driver.Options, *slog.Logger) (driver.Driver, error) // changes the number of units; nil: driver.New
 
 	notices notices.Pace // how soon notifications are sent; zero: notices.UsualPace

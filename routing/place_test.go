@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// gateways reads "node1 203.0.113.1 up, node2 2001:db8::1 down".
+// readGateways reads "node1 203.0.113.1 up, node2 2001:db8::1 down".
 func readGateways(t *testing.T, text string) []Gateway {
 	t.Helper()
 	var out []Gateway

@@ -47,7 +47,7 @@ func (d *processes) keep(u *unit) {
 		if err == nil {
 			return
 		}
-		d.log.Warn("unit died", "unit", u.number, "error", err)
+		d.log.Warn("gateway process exited unexpectedly", "unit", u.number, "error", err)
 		d.change(func() { u.up, u.err = false, err })
 		if time.Since(began) > d.pace.longest {
 			pause = d.pace.pause
@@ -79,7 +79,7 @@ func (d *processes) live(u *unit) error {
 	if err != nil {
 		return err
 	}
-	d.log.Info("unit started", "unit", u.number, "pid", p.Pid())
+	d.log.Info("gateway process started", "unit", u.number, "pid", p.Pid())
 	settled := time.After(d.pace.settle)
 	for {
 		select {
@@ -101,14 +101,14 @@ func (d *processes) finish(u *unit, p *subprocess.Process) {
 	_ = p.Signal(syscall.SIGTERM) // if it gets none, its time ends below
 	select {
 	case <-p.Ended():
-		d.log.Info("unit ended", "unit", u.number, "took", time.Since(began))
+		d.log.Info("gateway process stopped", "unit", u.number, "took", time.Since(began))
 		return
 	case <-time.After(d.StopTimeout):
 	case <-d.kill:
 	}
 	if err := p.Signal(syscall.SIGKILL); err != nil {
-		d.log.Error("unit not killed", "unit", u.number, "pid", p.Pid(), "error", err)
+		d.log.Error("gateway process not killed", "unit", u.number, "pid", p.Pid(), "error", err)
 	}
 	<-p.Ended()
-	d.log.Warn("unit killed", "unit", u.number, "took", time.Since(began))
+	d.log.Warn("gateway process killed", "unit", u.number, "took", time.Since(began))
 }

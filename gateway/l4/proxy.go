@@ -178,7 +178,7 @@ func (p *Proxy) current() ([]*account, locationState) {
 func (p *Proxy) Relayed(c net.Conn, listener string, client backend.Client, serverName string) {
 	l := p.find(listener)
 	if l == nil {
-		p.log.Warn("relay listener not found", "listener", listener)
+		p.log.Warn("relayed connection has unknown listener", "listener", listener)
 		reset(c)
 		return
 	}

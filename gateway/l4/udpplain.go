@@ -36,7 +36,7 @@ func (m plainMover) listen(at netip.AddrPort, u *port) error {
 
 func (plainMover) close() {}
 
-// read passes on what a socket receives, until it is closed or the other end is gone.
+// receive passes on what a socket receives, until it is closed or the other end is gone.
 func receive(c *net.UDPConn, pass func(from udp.Peer, datagram []byte)) error {
 	const pause = 10 * time.Millisecond // a lasting error must not use up a whole processor
 	buffer := make([]byte, udp.MaxDatagram)

@@ -14,7 +14,7 @@ import (
 	"meridian/gateway/breaker"
 )
 
-// ByRegion is a policy that chooses the backend by region.
+// byRegion is a policy that chooses the backend by region.
 const byRegion = `<policies>
     <inbound>
         <base />

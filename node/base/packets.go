@@ -34,7 +34,7 @@ func (p RetryingNetwork) ListenPacket(address string) (net.PacketConn, error) {
 	if bound, ok := l.(packetListener); ok {
 		return bound.PacketConn, nil
 	}
-	return &latePackets{LateListener: l.(*LateListener)}, nil //nolint:forcetypeassert // bindLater returns what was bound, or one of these
+	return &latePackets{LateListener: l.(*LateListener)}, nil //nolint:forcetypeassert // BindLater returns what was bound, or one of these
 }
 
 // packetListener lets a packet socket be bound the way listeners are. It

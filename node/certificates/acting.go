@@ -94,7 +94,7 @@ func (c *Certificates) tidy(p *configs.Certificates, now time.Time) {
 			err = c.remove(it.Host)
 		}
 		if err != nil {
-			c.Log.Warn("certificate record not changed", "host", it.Host, "error", err)
+			c.Log.Warn("certificate state not updated", "host", it.Host, "error", err)
 			return
 		}
 	}

@@ -194,7 +194,7 @@ func (p *Publisher) put(prev, next *Live) bool {
 	}
 	view, err := next.viewAfter(prev, p.lasting)
 	if err != nil { // compile has built these answers before, so this is a defect; the previous view stays in service
-		p.log.Error("answers not built, keeping previous", "error", err)
+		p.log.Error("dns answers not built, keeping previous", "error", err)
 		return false
 	}
 	next.View = view
@@ -330,7 +330,7 @@ func (p *Publisher) Annotate(source, rejected string, durable bool) {
 func (p *Publisher) Observe(now time.Time, row healthprobe.Row) {
 	p.Quorum.Stamp(&row)
 	if _, err := p.Quorum.Receive(now, row); err != nil {
-		p.log.Error("observer report refused", "observer", row.Observer, "error", err)
+		p.log.Error("probe results rejected", "observer", row.Observer, "error", err)
 	}
 	p.rule(now)
 	p.row = &row
@@ -362,7 +362,7 @@ func (p *Publisher) ObserveOthers(rows []ObserverRow, gone []string) {
 	for i := range rows {
 		updated, err := p.Quorum.Receive(rows[i].At, rows[i].Row)
 		if err != nil {
-			p.log.Warn("observer report refused", "observer", rows[i].Row.Observer, "error", err)
+			p.log.Warn("probe results rejected", "observer", rows[i].Row.Observer, "error", err)
 		}
 		news = news || updated
 	}

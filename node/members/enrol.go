@@ -14,7 +14,7 @@ import (
 // leaving.
 func (m *Members) Register() {
 	if err := m.enrol(); err != nil {
-		m.Log.Error("registration not written", "error", err)
+		m.Log.Error("node not registered", "error", err)
 	}
 	_ = m.Store(replica.KindRegistry)
 }

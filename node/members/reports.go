@@ -36,7 +36,7 @@ func (m *Members) Spread(kind cluster.Kind, key string, value any) {
 		err = m.Write(kind, key, body)
 	}
 	if err != nil {
-		m.Log.Error("record not written", "kind", string(kind), "error", err)
+		m.Log.Error("cluster state not updated", "kind", string(kind), "error", err)
 	}
 }
 

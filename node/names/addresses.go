@@ -36,7 +36,7 @@ func (na *Names) keepAddresses() {
 	na.OnStop("last addresses on disk", func(context.Context) error { return na.saveAddresses() })
 	na.Every("addresses on disk", base.SaveEvery, func() {
 		if err := na.saveAddresses(); err != nil {
-			na.Log.Warn("addresses not saved", "error", err)
+			na.Log.Warn("endpoint addresses not saved", "error", err)
 		}
 	})
 }

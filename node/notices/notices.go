@@ -139,7 +139,7 @@ func (n *Notices) Step() {
 	switch {
 	case len(to) > 0:
 		if err := n.poll(l, m, now, acts); err != nil {
-			n.Log.Warn("notification sources not read", "error", err)
+			n.Log.Warn("status not read for notifications", "error", err)
 		}
 		n.pausedUntil = time.Now().Add(pauseFactor * time.Since(now))
 		if acts {
@@ -211,7 +211,7 @@ func (n *Notices) record() *record {
 	out := &record{}
 	for _, e := range n.members.Replicas.Notices.Of(replica.NoticeKey) {
 		if err := json.Unmarshal(e.Value.Data, out); err != nil {
-			n.Log.Warn("notification record damaged, starting empty", "error", err)
+			n.Log.Warn("notification state damaged, starting empty", "error", err)
 			return &record{}
 		}
 	}
@@ -234,7 +234,7 @@ func (n *Notices) change(edit func(*record)) {
 		message, _, err = r.Notices.Write(r.Self, replica.NoticeKey, cluster.Version{Major: version}, body)
 	}
 	if err != nil {
-		n.Log.Error("notification record not written", "error", err)
+		n.Log.Error("notification state not written", "error", err)
 		return
 	}
 	n.members.Broadcast(replica.KindNotice, message)

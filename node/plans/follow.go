@@ -46,6 +46,6 @@ func (pl *Plans) leadOnce(ctx context.Context) {
 		return
 	}
 	if _, err := pl.Reload(ctx); err != nil && ctx.Err() == nil {
-		pl.Log.Debug("plan not proposed", "error", err)
+		pl.Log.Debug("service document not reloaded", "error", err)
 	}
 }

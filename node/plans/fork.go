@@ -18,7 +18,7 @@ func (pl *Plans) fork() *intent.PlanVersion {
 // forkSeen records that two plans were written with one version.
 func (pl *Plans) forkSeen(v intent.PlanVersion, other cluster.NodeID) {
 	if before := pl.forked.Swap(&v); before == nil || *before != v {
-		pl.Log.Error("plan version written twice", "version", v.String(), "writer", pl.members.NameOf(other))
+		pl.Log.Error("conflicting plans have one version", "version", v.String(), "writer", pl.members.NameOf(other))
 		pl.Journal.Event("plan_fork", "plan", "two plans of version %s were written, one by node %s: the one with the greater hash is kept everywhere", v, pl.members.NameOf(other))
 	}
 }

@@ -284,7 +284,7 @@ func (pl *Plans) ignore(b *configs.Bundle, why string) {
 	if last := pl.ignored.Swap(&b.Hash); last != nil && *last == b.Hash {
 		return
 	}
-	pl.Log.Warn("service document ignored", "file", pl.path, "why", why)
+	pl.Log.Warn("service document ignored", "file", pl.path, "reason", why)
 	pl.Journal.Event("plan_file_ignored", "plan", "%s differs from the plan and counts for nothing: %s", pl.path, why)
 }
 

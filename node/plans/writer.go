@@ -23,7 +23,7 @@ func (pl *Plans) recompile(ctx context.Context) {
 	g, err := pl.Compiler.Compile(before.Bundle, before.Source, before.Version, before.Generation)
 	if err != nil { // it compiled before: a changed registry only causes warnings, but a secret may be missing now
 		if last := pl.Outdated.failed.Swap(&failedRenewal{with, current.Misfit(err)}); last == nil || last.why != current.Misfit(err) {
-			pl.Log.Error("plan not recompiled", "serial", before.Serial, "why", current.Misfit(err))
+			pl.Log.Error("plan not recompiled", "serial", before.Serial, "reason", current.Misfit(err))
 			pl.Journal.Event("plan_not_renewed", "plan", "plan %d stays as it was compiled: %s", before.Serial, current.Misfit(err))
 		}
 		return

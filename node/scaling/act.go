@@ -112,7 +112,7 @@ func (s *Scaling) finish(l *current.Live, o *ordered, before int, answer string)
 	s.units, s.answer = &o.to, replica.Cut(answer, replica.MaxScalingText)
 	s.mu.Unlock()
 	s.actions.WithLabelValues(resultDone).Inc()
-	s.Log.Info("units changed", "location", string(s.Config.Location), "from", before, "to", o.to, "by", o.By, "answer", answer)
+	s.Log.Info("location scaled", "location", string(s.Config.Location), "from", before, "to", o.to, "by", o.By, "answer", answer)
 	s.learn(o.ID)
 	s.spread()
 	if covered := l.Service.Autoscale[s.Config.Location]; covered != nil {

@@ -33,7 +33,7 @@ const (
 )
 
 // Scaling changes the number of units of this node's location, and shows that of
-// all locations. It implements admin.ScalingSource.
+// all locations. It implements admin.AutoscaleSource.
 type Scaling struct {
 	*base.Base
 	members *members.Members
@@ -249,7 +249,7 @@ func (s *Scaling) note(a attempt, pause time.Duration, err error) {
 		pause = pauseAfter(err, a.failed)
 		a.failed, a.err = a.failed+1, replica.Cut(err.Error(), replica.MaxScalingText)
 		s.actions.WithLabelValues(resultFailed).Inc()
-		s.Log.Warn("units not changed", "location", string(s.Config.Location), "attempts", a.failed, "retry_in", pause, "error", err)
+		s.Log.Warn("location not scaled, retrying", "location", string(s.Config.Location), "attempts", a.failed, "retry_in", pause, "error", err)
 	} else {
 		a.failed, a.err = 0, ""
 	}

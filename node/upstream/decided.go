@@ -15,7 +15,7 @@ import (
 type decided struct {
 	live  *current.Live
 	count atomic.Int32
-	names sync.Map // dnswire.Name to ownAnswer
+	names sync.Map // dnswire.Name to current.OwnAnswer
 }
 
 // maxDecided bounds the names in this cache: policies may build names from what
