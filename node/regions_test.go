@@ -16,6 +16,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
+	"meridian/intent"
 	"meridian/node/current"
 )
 
@@ -195,12 +196,23 @@ func (r *member) contoso(t *testing.T) string {
 	return addrs(t, r.Node, "contoso.gtm.test.")
 }
 
-// inReach waits until every node takes every other for alive.
+// inReach waits until every node takes every other for alive, and knows where to
+// call it: a node that was started again has new ports, and its registration
+// with them may come after gossip has met it.
 func (c *regionSet) inReach(t *testing.T) {
 	t.Helper()
 	for _, r := range c.list {
 		wait(t, r.name+" sees the others alive", func() bool { return len(r.members.Reachable()) == len(c.list)-1 })
+		for _, other := range c.list {
+			wait(t, r.name+" has the address of "+other.name, func() bool { return r.streamsOf(other) == other.streamsOf(other) })
+		}
 	}
+}
+
+// streamsOf is where r would call another node.
+func (r *member) streamsOf(other *member) string {
+	registered, _ := r.members.Directory().Node(intent.NodeID(other.members.Replicas.Id()))
+	return registered.Streams
 }
 
 // calm waits until gossip suspects nobody: on a machine that is busy it does now
