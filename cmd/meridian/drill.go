@@ -81,7 +81,7 @@ func writeDrill(w io.Writer, d *api.Drill) {
 		s := &d.Signals[i]
 		fmt.Fprintf(w, "%s signal %s: good %t, %s\n", s.Kind, s.Name, s.Good, dash(s.Value))
 	}
-	if n := len(d.Curve); n > 0 {
+	if n := len(d.Curve); n > 0 && d.Curve[n-1].Second > 0 {
 		var failed uint64
 		for _, p := range d.Curve {
 			if p.Second > 0 {
@@ -90,6 +90,8 @@ func writeDrill(w io.Writer, d *api.Drill) {
 		}
 		p := d.Curve[n-1]
 		fmt.Fprintf(w, "after %.0f s: %.1f %% of answers, %.1f %% of arrivals, %s since the start\n", p.Second, 100*p.Answers, 100*p.Arrivals, api.Counted(failed, "error"))
+	} else if d.State == "running" {
+		fmt.Fprintln(w, "nothing is measured yet")
 	}
 	if d.Arrivals != nil {
 		fmt.Fprintln(w, "its gateways: "+d.Arrivals.Text)

@@ -3,6 +3,7 @@ package drills
 import (
 	"testing"
 
+	"meridian/admin/api"
 	"meridian/drill"
 	"meridian/gateway"
 )
@@ -27,5 +28,15 @@ func TestLateHistogram(t *testing.T) {
 	}
 	if n := len(got.Counts); n != len(got.Bounds)+1 || n > drill.MaxBuckets {
 		t.Errorf("got %d buckets with %d bounds, want at most %d", n, len(got.Bounds), drill.MaxBuckets)
+	}
+}
+
+// TestWithoutFirstStep: the first step of a drill is shown once it is over.
+func TestWithoutFirstStep(t *testing.T) {
+	curve := []api.DrillPoint{{Second: -1}, {Second: 0}, {Second: 1}, {Second: 2}}
+	for points, want := range []int{0, 1, 2, 2, 4} {
+		if got := len(withoutFirstStep(curve[:points])); got != want {
+			t.Errorf("of %d points: got %d, want %d", points, got, want)
+		}
 	}
 }

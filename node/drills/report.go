@@ -85,6 +85,9 @@ func (d *Drills) Drill(ctx context.Context, id string) (api.Drill, error) {
 		return out, nil //nolint:nilerr // what is known without measurements is worth showing
 	}
 	out.Curve = curveOf(report, location)
+	if out.End == "" {
+		out.Curve = withoutFirstStep(out.Curve)
+	}
 	for _, line := range report.Nodes {
 		if line.Applied.Known {
 			out.Nodes = append(out.Nodes, api.Applied{Node: line.Node, Name: line.Node, Location: string(line.Location), Ms: api.Millis(line.Applied.After)})
@@ -114,6 +117,15 @@ func curveOf(r *drill.Report, location routing.LocationName) []api.DrillPoint {
 		out = append(out, p)
 	}
 	return out
+}
+
+// withoutFirstStep leaves out the first step of a running drill while it is under
+// way: it may hold only the answers given before all nodes had applied the drill.
+func withoutFirstStep(curve []api.DrillPoint) []api.DrillPoint {
+	if first := slices.IndexFunc(curve, func(p api.DrillPoint) bool { return p.Second > 0 }); first >= 0 && first == len(curve)-1 {
+		return curve[:first]
+	}
+	return curve
 }
 
 // DrillReport returns the report of a drill as a document.
