@@ -151,7 +151,7 @@ func draft(g *current.Generation, in intent.Input, commands []intent.Command) (d
 		some, note := intent.Drafts(c, in)
 		drafts = append(drafts, some...)
 		if note == intent.NoteDrill {
-			notes = append(notes, fmt.Sprintf("a drill keeps %s out of service: abort it, or wait for its end", c.Object))
+			notes = append(notes, fmt.Sprintf("a drill keeps %s out of service: wait for its end, or: meridian drill abort", c.Object))
 		}
 	}
 	return drafts, notes, nil

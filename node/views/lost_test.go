@@ -3,10 +3,12 @@ package views
 import (
 	"maps"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"meridian/healthprobe"
+	"meridian/intent"
 	"meridian/routing"
 )
 
@@ -72,5 +74,33 @@ profiles:
 		if diff := cmp.Diff(tt.want, got); diff != "" {
 			t.Errorf("%s: -want +got:\n%s", tt.name, diff)
 		}
+	}
+}
+
+// TestDownInDrill: that a drill makes a gateway refuse probes of its address is no
+// alarm; that the gateway itself is down is one.
+func TestDownInDrill(t *testing.T) {
+	l := servingDocument(t, `
+locations:
+  - {name: West US 2, primary: true, gateways: [{name: w1, addresses: [192.0.2.10]}]}
+  - {name: West Europe, gateways: [{name: e1, addresses: [192.0.2.20]}]}
+profiles:
+  - name: shop
+    trafficRoutingMethod: Priority
+    endpoints: [{name: w1, target: 192.0.2.10}, {name: e1, target: 192.0.2.20}]
+`, nil)
+	key := intent.Key{Object: intent.LocationObject("westus2"), Property: intent.DisableGateway, Layer: intent.Drill}
+	outcome := intent.Fold(l.WantedOf([]intent.Held{{Value: intent.Value{Key: key, Text: "drain", For: time.Hour}}}))
+	down, up := healthprobe.Decision{Health: routing.Down}, healthprobe.Decision{Health: routing.Up}
+	l.Folding = l.Generation.Fold(&outcome, map[healthprobe.TargetID]healthprobe.Decision{
+		"@westus2/w1/192.0.2.10": down, "shop/w1": down, "@westeurope/e1/192.0.2.20": up, "shop/e1": up,
+	}, nil, nil, time.Time{})
+	l.Outcome, l.Snapshot = &outcome, l.Folding.Snapshot()
+	got := map[string]string{}
+	for _, p := range (shown{l}).problems() {
+		got[p.Text] = p.Severity
+	}
+	if diff := cmp.Diff(map[string]string{"@westus2/w1/192.0.2.10 is down": "warning", "shop/w1 is down": "info"}, got); diff != "" {
+		t.Errorf("-want +got:\n%s", diff)
 	}
 }

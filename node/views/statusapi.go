@@ -251,7 +251,9 @@ func (l shown) problems() []api.Problem {
 			continue
 		}
 		severity := "warning"
-		if l.SwitchedOff(cmp.Or(m.Location, gateways[m.Addr].location)) || l.Leaving(m.Gateway) { // no clients are sent there
+		// No clients are sent there. In a drill a gateway fails the probes of endpoints
+		// that have its address, but not its own: the drill may have to yield to it.
+		if l.SwitchedOff(m.Location) || m.Location == "" && l.Off(gateways[m.Addr].location) || l.Leaving(m.Gateway) {
 			severity = "info"
 		}
 		add(severity, "target_down", "target/"+string(id), "%s is down", id)
