@@ -41,6 +41,7 @@ type delivery struct {
 	ms       float64
 	since    time.Time // unreachable since; zero: it is reachable
 	lost     time.Time // when gossip lost it, if that was before the change
+	stopped  bool      // it had shut down cleanly before the change
 	why      string
 }
 
@@ -112,7 +113,7 @@ func (d *Delivery) Deliver(kind cluster.Kind, messages [][]byte, ordered api.Cha
 	for _, p := range peers {
 		c.nodes[p.ID] = &delivery{name: p.Name, location: p.Place}
 		if m := gossip[p.ID]; m.State != cluster.Alive {
-			c.nodes[p.ID].lost = m.Since
+			c.nodes[p.ID].lost, c.nodes[p.ID].stopped = m.Since, p.State == intent.Leaving
 		}
 	}
 	d.add(c)
@@ -156,6 +157,7 @@ func (c *Change) note(id cluster.NodeID, r Reply, err error) {
 	defer c.mu.Unlock()
 	d := c.nodes[id]
 	d.tried, d.durable, d.why = true, d.durable || r.Durable, r.Why
+	d.stopped = d.stopped && err != nil
 	var remote *cluster.RemoteError
 	switch {
 	case err == nil && r.Applied:
@@ -166,7 +168,9 @@ func (c *Change) note(id cluster.NodeID, r Reply, err error) {
 			d.why = d.spell(id, err)
 		}
 	default:
-		d.why = d.spell(id, err)
+		if d.why = d.spell(id, err); d.stopped {
+			d.why = "it was shut down, and gets the change if it starts again"
+		}
 		if d.since.IsZero() {
 			d.since = cmp.Or(d.lost, time.Now()).UTC()
 		}

@@ -27,3 +27,19 @@ func TestUnreachableSince(t *testing.T) {
 		t.Errorf("lost again: got %v, want a time after %v", got, lost)
 	}
 }
+
+// TestStopped: that a node which was shut down refuses connections is no news.
+func TestStopped(t *testing.T) {
+	c := &Change{nodes: map[cluster.NodeID]*delivery{"b": {name: "n2", stopped: true}}, news: make(chan struct{})}
+	after := func(err error) string {
+		c.note("b", Reply{}, err)
+		return c.View(api.WaitAll).Missing[0].Reason
+	}
+	if got, want := after(io.EOF), "it was shut down, and gets the change if it starts again"; got != want {
+		t.Errorf("no reply: got %q, want %q", got, want)
+	}
+	after(nil)
+	if got := after(io.EOF); got != "EOF" {
+		t.Errorf("lost after it had replied: got %q, want the error", got)
+	}
+}
