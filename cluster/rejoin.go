@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"net"
 	"net/netip"
@@ -137,6 +138,9 @@ func (g *gossip) join(addresses []string) (joined bool) {
 }
 
 func (g *gossip) joinFailed(address string, err error) {
+	if cause := errors.Unwrap(err); cause != nil { // memberlist returns a list of one, on several lines
+		err = cause
+	}
 	if skipped, ok := g.joinFailures.allow(); ok {
 		g.o.Logger.Info("node join failed", "address", address, "error", err, "lines_skipped", skipped)
 	}

@@ -55,6 +55,8 @@ func testSwitchEverywhere(t *testing.T, c *regionSet) {
 			if got := at.contoso(t); got == answer {
 				t.Errorf("%s off at %s: %s still answers %s", location, r.name, at.name, got)
 			}
+			line := `msg="setting changed" object=location/` + location + ` setting=disableGateway value="true, by `
+			wait(t, at.name+" logging "+line, func() bool { return strings.Contains(at.world.log.String(), line) })
 		}
 		r.switched(t, location, false)
 		for _, at := range c.list {

@@ -47,7 +47,7 @@ type step struct {
 func New(c *configs.Node, version string, log *slog.Logger, r *prometheus.Registry) (*Base, error) {
 	b := &Base{Config: c, Version: version, Log: log, Registry: r, Started: time.Now()}
 	var err error
-	if b.Journal, err = journal.New(b.Started); err != nil {
+	if b.Journal, err = journal.New(b.Started, log); err != nil {
 		return nil, fmt.Errorf("making the event log: %w", err)
 	}
 	if b.Disk, err = store.Open(c.DataDir); err != nil {

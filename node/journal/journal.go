@@ -2,6 +2,7 @@ package journal
 
 import (
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -21,16 +22,18 @@ const MaxEvents = 10_000
 // its last change.
 type Journal struct {
 	*admin.EventLog
+	log *slog.Logger
 
 	mu          sync.Mutex
 	transitions map[healthprobe.TargetID]healthprobe.Transition // of this node's own prober
 	incidents   map[healthprobe.TargetID]api.Incident
 }
 
-func New(start time.Time) (*Journal, error) {
+func New(start time.Time, log *slog.Logger) (*Journal, error) {
 	events, err := admin.NewEventLog(fmt.Sprintf("%x", start.UnixNano()), MaxEvents)
 	return &Journal{
 		EventLog:    events,
+		log:         log,
 		transitions: map[healthprobe.TargetID]healthprobe.Transition{},
 		incidents:   map[healthprobe.TargetID]api.Incident{},
 	}, err
@@ -150,7 +153,7 @@ func (j *Journal) switched(was *intent.Outcome, next *current.Live, first bool) 
 	for t, e := range is.Effective {
 		former := was.Effective[t]
 		if EffectiveText(&e) != EffectiveText(&former) && (!first || e.By != nil) {
-			j.Event("switched", string(t.Object), "%s of %s is %s%s", t.Property, t.Object, EffectiveText(&e), ByWhom(Counting(&e)))
+			j.set(t, EffectiveText(&e)+ByWhom(Counting(&e)))
 		}
 	}
 	for t, former := range was.Effective {
@@ -158,9 +161,15 @@ func (j *Journal) switched(was *intent.Outcome, next *current.Live, first bool) 
 			continue
 		}
 		if plan, known := next.PlanText(t); known && plan != EffectiveText(&former) {
-			j.Event("switched", string(t.Object), "%s of %s is %s", t.Property, t.Object, Unordered(t.Property, plan))
+			j.set(t, Unordered(t.Property, plan))
 		}
 	}
+}
+
+// set records and logs the new value of a setting, with its origin.
+func (j *Journal) set(t intent.Target, value string) {
+	j.Event("switched", string(t.Object), "%s of %s is %s", t.Property, t.Object, value)
+	j.log.Info("setting changed", "object", string(t.Object), "setting", string(t.Property), "value", value)
 }
 
 // Unordered describes what is in force without an operator's order.

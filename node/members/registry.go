@@ -2,6 +2,7 @@ package members
 
 import (
 	"crypto/ed25519"
+	"errors"
 	"net/netip"
 	"slices"
 
@@ -128,7 +129,7 @@ func (m *Members) StreamsFrom(key ed25519.PublicKey) error {
 		return err
 	}
 	if _, known := m.Directory().Node(intent.NodeID(cluster.IDOf(key))); !known {
-		return cluster.ErrUntrusted
+		return errors.New("it is not registered here")
 	}
 	return nil
 }

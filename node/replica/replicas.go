@@ -201,8 +201,8 @@ func (r *Set) States() map[cluster.Kind]cluster.State {
 func (r *Set) Trusted(key ed25519.PublicKey) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if id := cluster.IDOf(key); r.pins != nil && !r.pins[id] {
-		return fmt.Errorf("node %s: %w: its key is not among the plan's nodeKeys", id, cluster.ErrUntrusted)
+	if r.pins != nil && !r.pins[cluster.IDOf(key)] {
+		return errors.New("its key is not among the plan's nodeKeys")
 	}
 	return nil
 }
