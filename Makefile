@@ -77,9 +77,9 @@ plain: tools ## tests that need no race detector: those without goroutines, and 
 	$(gotestsum) -- -vet=off -shuffle=on -p=3 -timeout=20m $(long_packages) $$(grep -E '$(sequential)' <<< "$(unit_packages)")
 
 # Most of these tests wait for nodes to notice something: four at a time, and the
-# packages that wait longest first. The detector would pause a second at each exit.
+# packages that wait longest first.
 race: need-race tools ## all other tests but e2e, with the race detector
-	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(gotestsum) --hide-summary=skipped -- -race -short -vet=off -shuffle=on -p=4 -parallel=4 -timeout=20m meridian/node meridian/demo $$(grep -vE '$(sequential)' <<< "$(unit_packages)")
+	CGO_ENABLED=1 $(gotestsum) --hide-summary=skipped -- -race -short -vet=off -shuffle=on -p=4 -parallel=4 -timeout=20m meridian/node meridian/demo $$(grep -vE '$(sequential)' <<< "$(unit_packages)")
 
 simulate: need-go ## 200 simulated clusters with faults, each from its seed; in `make test` 20
 	$(GO) test -count=1 -timeout=20m ./cluster -run TestSimulation -seeds 200

@@ -171,9 +171,6 @@ func tryAll(t *testing.T, ns namespace, dir, runtime, said string) {
 		t.Errorf("the demo proposes %q, want more", commands)
 	}
 	for _, c := range commands {
-		if slow := "meridian demo load japaneast"; strings.Contains(c, slow) && strings.Contains(read(t, dir+"/README.md"), slow) {
-			continue // it has run with the README, and takes half a minute
-		}
 		shell(t, ns, dir, block{page: "meridian demo", info: "sh demo", text: "export " + runtime + "\n" + strings.TrimSpace(c) + "\n"})
 	}
 }
