@@ -157,13 +157,12 @@ func (c *Change) note(id cluster.NodeID, r Reply, err error) {
 	defer c.mu.Unlock()
 	d := c.nodes[id]
 	d.tried, d.durable, d.why = true, d.durable || r.Durable, r.Why
-	d.stopped = d.stopped && err != nil
 	var remote *cluster.RemoteError
 	switch {
 	case err == nil && r.Applied:
 		d.applied, d.ms, d.since, d.why = true, api.Millis(time.Since(c.Accepted)), time.Time{}, ""
 	case err == nil, errors.As(err, &remote):
-		d.since, d.lost = time.Time{}, time.Time{}
+		d.since, d.lost, d.stopped = time.Time{}, time.Time{}, false
 		if err != nil {
 			d.why = d.spell(id, err)
 		}

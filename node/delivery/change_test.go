@@ -38,8 +38,11 @@ func TestStopped(t *testing.T) {
 	if got, want := after(io.EOF), "it was shut down, and gets the change if it starts again"; got != want {
 		t.Errorf("no reply: got %q, want %q", got, want)
 	}
-	after(nil)
-	if got := after(io.EOF); got != "EOF" {
-		t.Errorf("lost after it had replied: got %q, want the error", got)
+	for _, reply := range []error{nil, &cluster.RemoteError{}} {
+		c.nodes["b"].stopped = true
+		after(reply)
+		if got := after(io.EOF); got != "EOF" {
+			t.Errorf("lost after the reply %v: got %q, want the error", reply, got)
+		}
 	}
 }
