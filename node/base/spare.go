@@ -55,7 +55,7 @@ func (b *Base) lack(p Part, next string, err error) {
 	if p.Code == "" {
 		p.Code = "part_missing"
 	}
-	b.Log.Error("component failed to start", "component", p.Subject, "consequence", p.Without, "error", err)
+	b.Log.Error("part failed to start", "part", p.Subject, "consequence", p.Without, "error", err)
 	b.Journal.Event(p.Code, p.Subject, "%s: %v", p.Without, err)
 	b.Problems.Put(api.Problem{
 		Severity: "critical", Code: p.Code, Subject: p.Subject, Since: api.Instant(b.Started),
@@ -76,7 +76,7 @@ func (b *Base) getLater(p Part, last error) {
 		switch err := p.Get(); {
 		case err == nil:
 			b.Problems.Drop(p.Subject)
-			b.Log.Info("component recovered", "component", p.Subject)
+			b.Log.Info("part recovered", "part", p.Subject)
 			b.Journal.Event("part_found", p.Subject, "%s is there again", p.Subject)
 			return
 		case err.Error() != last.Error():

@@ -135,7 +135,7 @@ func (pl *Plans) commit(ctx context.Context, before *current.Live, p proposal) (
 // hold records a plan that was held, and reports it.
 func (pl *Plans) hold(h *HeldPlan) {
 	pl.held.Store(h)
-	pl.Log.Error("plan blocked, keeping previous", "serial", h.Version.Seq, "error", h)
+	pl.Log.Error("plan held, keeping previous", "serial", h.Version.Seq, "error", h)
 	pl.Journal.Event("plan_held", "plan", "plan %d is held, nothing changes: %s", h.Version.Seq, h.Error())
 }
 
