@@ -510,8 +510,13 @@ func TestMismatches(t *testing.T) {
 	a.down()
 	says("verdict_forced", "critical", "clients are sent there all the same", "meridian health force shop/a auto")
 	order("target/shop/a", intent.Verdict, "")
+	// Status shows probes before they are a verdict: without this wait, "up" below
+	// could be the verdict from before, and the freeze would hold "down".
+	wait(t, "a is out", func() bool { return addrs(t, n, "shop.gtm.test.") != "127.0.0.2" })
 	a.up(t)
-	wait(t, "a is up", func() bool { return addrs(t, n, "shop.gtm.test.") == "127.0.0.2" })
+	wait(t, "a is up", func() bool {
+		return targetHealth(t, n, "shop/a").Verdict == "up" && addrs(t, n, "shop.gtm.test.") == "127.0.0.2"
+	})
 	order(string(intent.ServiceObject), intent.Frozen, current.True)
 	a.down()
 	says("down_unconfirmed", "critical", "shop/a is down, and clients are sent there", "meridian freeze --off")
