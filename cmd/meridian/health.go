@@ -81,16 +81,6 @@ func writeIncident(w io.Writer, in *api.Incident) {
 	say(w, "%s", text)
 }
 
-func clock(t time.Time) string { return t.Format("15:04:05.000Z") }
-
-// age formats how long ago an instant was.
-func age(t time.Time) string {
-	if t.IsZero() {
-		return "-"
-	}
-	return time.Since(t).Round(time.Second).String()
-}
-
 func writeMatrix(w io.Writer, m *api.Matrix) {
 	header := []any{"TARGET", "VERDICT"}
 	for i := range m.Observers {

@@ -1,227 +1,177 @@
 package main
 
 import (
-	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"meridian/admin/api"
-	"meridian/autoscale"
-	"meridian/configs"
-	"meridian/textfile"
+	"meridian/admin/client"
 )
 
-// maxMeasurements is the most octets of a table of measurements.
-const maxMeasurements = 64 << 20
-
-// simulation has the flags of meridian autoscale simulate.
-type simulation struct {
-	metrics, setting, location string
-	units                      int
-}
-
-func newAutoscaleSimulate(a *adminAccess) *cobra.Command {
-	s := &simulation{}
+func newSimulate(a *adminAccess) *cobra.Command {
+	var s api.Scenario
+	var endpoints []string
+	var plan string
 	cmd := &cobra.Command{
-		Use:   "simulate FILE --metrics CSV",
-		Short: "Play past load against the autoscale setting of a service document",
-		Long: "Shows when a setting would have changed the number of units, and why. No node is\n" +
-			"asked or changed.\n\n" +
-			"The table has a line for each time, with the columns time, the metrics that the\n" +
-			"rules compare (for prometheus: the query), each with the value of one unit, and\n" +
-			"units, how many ran then (default: as many as at the beginning). Columns are\n" +
-			"separated by comma, semicolon or tab; times without an offset are UTC.\n\n" +
-			"All units together have the same load whatever their number is: with twice as many,\n" +
-			"each has half of it. New units help at once.",
-		Example: "  meridian autoscale simulate service.yaml --metrics monday.csv\n" +
-			"  meridian autoscale simulate service.yaml --metrics monday.csv --location \"West US 2\" -o json",
-		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error { return s.run(cmd, a, args[0]) },
+		Use:   "simulate [--disable NAME]… [--enable NAME]… [--endpoint PROFILE/ENDPOINT=STATE]… [--plan FILE]",
+		Short: "What a change would do to clients: where they go, how much longer their way is, what is overloaded",
+		Long: "Shows for each location the clients that it has now and would have then, what its\n" +
+			"clients gain or lose in round-trip time, and the load of its gateways. All flags\n" +
+			"together are one change, on top of what is in service. Nothing is changed.\n\n" +
+			"Clients are those that asked the name servers in the last hours or, where too few\n" +
+			"have, the Internet users of each country.",
+		Example: "  meridian simulate --disable westeurope\n" +
+			"  meridian simulate --disable \"West Europe\" --enable japaneast\n" +
+			"  meridian simulate --endpoint shop/us=down --endpoint shop/eu=weight:20\n" +
+			"  meridian simulate --plan service.yaml -o json",
+		Args: cobra.NoArgs,
+		RunE: shows(a, func(ctx context.Context, c *client.Client, _ []string) (out api.Forecast, err error) {
+			if len(s.Disable)+len(s.Enable)+len(endpoints) == 0 && plan == "" {
+				return out, errors.New("simulate: want --disable, --enable, --endpoint or --plan")
+			}
+			s.Endpoints = nil
+			for _, text := range endpoints {
+				e, err := parseScenarioEndpoint(text)
+				if err != nil {
+					return out, err
+				}
+				s.Endpoints = append(s.Endpoints, e)
+			}
+			if plan != "" {
+				b, err := readPlan(plan)
+				if err != nil {
+					return out, err
+				}
+				s.Plan = &b
+			}
+			return c.Simulate(ctx, s)
+		}, writeForecast),
 	}
 	f := cmd.Flags()
-	f.StringVar(&s.metrics, "metrics", "", "table with the measured load")
-	f.StringVar(&s.setting, "setting", "", "name of the setting, if the document has several")
-	f.StringVar(&s.location, "location", "", "location whose setting is played")
-	f.IntVar(&s.units, "units", 0, "units at the beginning (default: those of the table, else the default of the profile)")
-	_ = cmd.MarkFlagRequired("metrics")
+	f.StringArrayVar((*[]string)(&s.Disable), "disable", nil, "location to take out of service; may be repeated")
+	f.StringArrayVar((*[]string)(&s.Enable), "enable", nil, "location to put into service; may be repeated")
+	f.StringArrayVar(&endpoints, "endpoint", nil, "PROFILE/ENDPOINT=STATE with up, down, enabled, disabled or weight:N; may be repeated")
+	f.StringVar(&plan, "plan", "", "service document in place of the plan in service")
+	for _, flag := range []string{"disable", "enable"} {
+		_ = cmd.RegisterFlagCompletionFunc(flag, func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+			return a.known(cmd.Context(), namings()["--location"]), cobra.ShellCompDirectiveNoFileComp
+		})
+	}
 	return cmd
 }
 
-// simulated is the result of a simulation.
-type simulated struct {
-	Setting string          `json:"setting"`
-	From    time.Time       `json:"from"`
-	To      time.Time       `json:"to"`
-	Units   int             `json:"units"`   // at the beginning
-	Least   int             `json:"least"`   // fewest units at any time
-	Most    int             `json:"most"`    // most units at any time
-	Average float64         `json:"average"` // number of units
-	Changes []simulatedStep `json:"changes"`
-}
-
-// simulatedStep is a change of the number of units.
-type simulatedStep struct {
-	At      time.Time `json:"at"`
-	From    int       `json:"from"`
-	To      int       `json:"to"`
-	Profile string    `json:"profile"`
-	Why     string    `json:"why"`
-}
-
-func (s *simulation) run(cmd *cobra.Command, a *adminAccess, file string) error {
-	if err := a.check(); err != nil {
-		return err
+// parseScenarioEndpoint reads PROFILE/ENDPOINT=STATE.
+func parseScenarioEndpoint(text string) (e api.ScenarioEndpoint, err error) {
+	const states = "up, down, enabled, disabled or weight:N"
+	name, state, found := strings.Cut(text, "=")
+	if !found {
+		return e, fmt.Errorf("--endpoint %q: want PROFILE/ENDPOINT=STATE with %s", text, states)
 	}
-	setting, err := s.find(cmd.ErrOrStderr(), file)
-	if err != nil {
-		return err
+	if e.Profile, e.Endpoint, err = splitEndpoint(name); err != nil {
+		return e, err
 	}
-	text, err := textfile.ReadGiven(s.metrics, maxMeasurements)
-	if err != nil {
-		return fmt.Errorf("reading measurements: %w", err)
-	}
-	load, err := autoscale.ReadMeasurements(text, setting.Measures())
-	if err != nil {
-		return fmt.Errorf("%s: %w", s.metrics, err)
-	}
-	if s.units < 0 || s.units > autoscale.MaxUnits {
-		return fmt.Errorf("--units %d: want 1 .. %d", s.units, autoscale.MaxUnits)
-	}
-	units := cmp.Or(s.units, load[0].Units)
-	if p := setting.Active(load[0].At); units == 0 && p != nil {
-		units = p.Default
-	}
-	played, err := autoscale.Play(setting, load, max(units, 1))
-	if err != nil {
-		return fmt.Errorf("%s: %w", s.metrics, err)
-	}
-	result := summarize(setting.Name, played)
-	return a.show(cmd.OutOrStdout(), result, func(w io.Writer) { writeSimulated(w, result, played) })
-}
-
-// find returns the setting to play. What is wrong with the settings of the document
-// but does not keep them from being used is written to w.
-func (s *simulation) find(w io.Writer, file string) (*autoscale.Setting, error) {
-	bundle, err := configs.LoadBundle(file)
-	if err != nil {
-		return nil, err
-	}
-	service, err := bundle.Compile(configs.Options{})
-	if err != nil {
-		return nil, err
-	}
-	warnings := slices.DeleteFunc(slices.Clone(service.Warnings), func(p configs.Problem) bool { return !strings.HasPrefix(p.Path, "autoscale") })
-	if err := warnings.Print(w); err != nil {
-		return nil, err
-	}
-	return s.choose(service)
-}
-
-// choose returns the only setting that the flags leave.
-func (s *simulation) choose(service *configs.Service) (*autoscale.Setting, error) {
-	var found *autoscale.Setting
-	var names, places []string // of settings that could have been chosen
-	id, named := service.Names.Find(s.location)
-	for _, region := range service.Regions {
-		covering := service.Autoscale[region.Name]
-		if covering == nil {
-			continue
-		}
-		places = append(places, strconv.Quote(region.Display))
-		if s.location != "" && (!named || region.Name != id) {
-			continue
-		}
-		if name := strconv.Quote(covering.Setting.Name); !slices.Contains(names, name) {
-			names = append(names, name)
-		}
-		if found == nil && (s.setting == "" || strings.EqualFold(s.setting, covering.Setting.Name)) {
-			found = &covering.Setting
-		}
-	}
+	number, weighs := strings.CutPrefix(state, "weight:")
 	switch {
-	case len(places) == 0:
-		return nil, errors.New("no location has an autoscale setting: want one under autoscale in the service document")
-	case len(names) == 0:
-		return nil, fmt.Errorf("location %q has no autoscale setting: want one of %s", s.location, strings.Join(places, ", "))
-	case found == nil:
-		return nil, fmt.Errorf("setting %q: want one of %s", s.setting, strings.Join(names, ", "))
-	case s.setting == "" && len(names) > 1:
-		return nil, fmt.Errorf("several autoscale settings: want --setting with one of %s", strings.Join(names, ", "))
+	case weighs:
+		if e.Weight, err = strconv.Atoi(number); err != nil || e.Weight < 1 || e.Weight > 1000 {
+			return e, fmt.Errorf("--endpoint %q: weight %q: want 1 .. 1000", text, number)
+		}
+	case state == "up", state == "down", state == "enabled", state == "disabled":
+		e.State = state
+	default:
+		return e, fmt.Errorf("--endpoint %q: state %q: want %s", text, state, states)
 	}
-	return found, nil
+	return e, nil
 }
 
-func summarize(name string, p *autoscale.Playback) *simulated {
-	out := &simulated{Setting: name, From: p.From, To: p.To, Units: p.Units, Least: p.Units, Most: p.Units, Changes: []simulatedStep{}}
-	since, unitTime := p.From, 0.0
-	for _, s := range p.Steps {
-		out.Changes = append(out.Changes, simulatedStep(s))
-		out.Least, out.Most = min(out.Least, s.To), max(out.Most, s.To)
-		unitTime += float64(s.From) * s.At.Sub(since).Seconds()
-		since = s.At
+func writeForecast(w io.Writer, f *api.Forecast) {
+	say(w, "%s", f.Text)
+	for _, warning := range f.Warnings {
+		say(w, "warning: %s", warning)
 	}
-	unitTime += float64(p.At(p.To)) * p.To.Sub(since).Seconds()
-	out.Average = unitTime / p.To.Sub(p.From).Seconds()
-	return out
-}
-
-func writeSimulated(w io.Writer, s *simulated, p *autoscale.Playback) {
-	say(w, "%s, %s to %s: %s, %d to %s, %.1f on average", s.Setting, moment(&s.From), moment(&s.To),
-		api.Counted(len(s.Changes), "change"), s.Least, api.Counted(s.Most, "unit"), s.Average)
-	fmt.Fprintln(w)
-	drawUnits(w, s, p)
-	if len(s.Changes) == 0 {
-		return
+	if len(f.Locations) > 0 {
+		fmt.Fprintln(w)
+		tableOf(w, []any{"LOCATION", "CLIENTS", "ROUND TRIP", "ITS CLIENTS", "LOAD"}, f.Locations, func(l *api.ForecastLocation) []any {
+			return []any{l.Name, shift(percent(l.Before), percent(l.After)), shift(ms(l.Latency.Before), ms(l.Latency.After)), gain(l.Gained), loadOf(l.Load)}
+		})
+	}
+	if len(f.Profiles) > 1 {
+		fmt.Fprintln(w)
+		tableOf(w, []any{"PROFILE", "QUERIES", "MOVE", "NO ANSWER", "ROUND TRIP"}, f.Profiles, func(p *api.ForecastProfile) []any {
+			return []any{p.Name, percent(p.Share), percent(p.Moved), percent(p.Unanswered), shift(ms(p.Latency.Before), ms(p.Latency.After))}
+		})
 	}
 	fmt.Fprintln(w)
-	tableOf(w, []any{"TIME", "UNITS", "PROFILE", "BECAUSE"}, s.Changes, func(c *simulatedStep) []any {
-		_, why, _ := strings.Cut(c.Why, ": ")
-		return []any{moment(&c.At), fmt.Sprintf("%d -> %d", c.From, c.To), c.Profile, why}
-	})
+	say(w, "%s", sourceOf(&f.Clients))
 }
 
-// Size of the drawing, which fits a terminal of 80 columns.
-const (
-	drawnColumns = 72
-	drawnRows    = 10
-)
+// sourceOf says which clients a forecast is for.
+func sourceOf(c *api.ForecastClients) string {
+	text := fmt.Sprintf("for those who asked since %s: %s", moment(c.Since), api.Counted(c.Queries, "query", "queries"))
+	if c.Source == "population" {
+		text = fmt.Sprintf("for the Internet users of all countries: only %s known yet", api.Counted(c.Queries, "query is", "queries are"))
+	}
+	if len(c.Missing) > 0 {
+		text += "; no response from: " + strings.Join(c.Missing, ", ")
+	}
+	return text
+}
 
-// drawUnits draws the number of units over time: the most in each column's part of
-// it.
-func drawUnits(w io.Writer, s *simulated, p *autoscale.Playback) {
-	part := p.To.Sub(p.From) / drawnColumns
-	each := (s.Most + drawnRows - 1) / drawnRows // units that a row stands for
-	var columns [drawnColumns]int
-	for i := range columns {
-		from := p.From.Add(time.Duration(i) * part)
-		columns[i] = p.At(from)
-		for _, step := range p.Steps {
-			if step.At.After(from) && step.At.Before(from.Add(part)) {
-				columns[i] = max(columns[i], step.To)
-			}
-		}
+// shift writes a change; what stays is written once.
+func shift(before, after string) string {
+	if before == after {
+		return before
 	}
-	for row := (s.Most + each - 1) / each * each; row > 0; row -= each {
-		line := ""
-		for _, n := range columns {
-			if n > row-each {
-				line += "#"
-			} else {
-				line += " "
-			}
-		}
-		fmt.Fprintf(w, "%4d |%s\n", row, strings.TrimRight(line, " "))
+	return before + " -> " + after
+}
+
+func percent(share float64) string {
+	switch p := 100 * share; {
+	case p > 0 && p < 0.1:
+		return "<0.1%"
+	case p < 10 && p > 0:
+		return fmt.Sprintf("%.1f%%", p)
+	default:
+		return fmt.Sprintf("%.0f%%", p)
 	}
-	layout := "15:04Z"
-	if p.To.Sub(p.From) > 24*time.Hour {
-		layout = "2006-01-02"
+}
+
+func ms(t *float64) string {
+	if t == nil {
+		return "-"
 	}
-	fmt.Fprintf(w, "     +%s\n      %-*s%s\n", strings.Repeat("-", drawnColumns), drawnColumns-len(layout), p.From.Format(layout), p.To.Format(layout))
+	return fmt.Sprintf("%.0f ms", *t)
+}
+
+func gain(t *float64) string {
+	switch {
+	case t == nil:
+		return "-"
+	case *t <= -0.5:
+		return fmt.Sprintf("lose %.0f ms", -*t)
+	case *t >= 0.5:
+		return fmt.Sprintf("gain %.0f ms", *t)
+	}
+	return "as now"
+}
+
+func loadOf(l *api.ForecastLoad) string {
+	if l == nil {
+		return "-"
+	}
+	after := "?"
+	if l.After != nil {
+		after = fmt.Sprintf("%.0f%%", *l.After)
+	}
+	text := shift(fmt.Sprintf("%.0f%%", l.Before), after)
+	if l.Over {
+		text += " OVER"
+	}
+	return text
 }

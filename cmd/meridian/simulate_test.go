@@ -3,45 +3,54 @@ package main
 import (
 	"strings"
 	"testing"
-	"time"
 
-	"meridian/autoscale"
-	"meridian/configs"
+	"meridian/admin/api"
 )
 
-// TestDrawUnits: the drawing fits 80 columns and ten rows, whatever the numbers
-// are, and shows a peak that is shorter than a column.
-func TestDrawUnits(t *testing.T) {
-	from := instant("2026-12-21T00:00:00Z")
-	p := &autoscale.Playback{From: from, To: from.Add(72 * time.Hour), Units: 1, Steps: []autoscale.Step{
-		{At: from.Add(36*time.Hour + time.Minute), From: 1, To: 1000}, {At: from.Add(36*time.Hour + 2*time.Minute), From: 1000, To: 101},
-	}}
-	var b strings.Builder
-	drawUnits(&b, summarize("s", p), p)
-	lines := strings.Split(strings.TrimSuffix(b.String(), "\n"), "\n")
-	if len(lines) != drawnRows+2 {
-		t.Errorf("got %d lines, want %d", len(lines), drawnRows+2)
-	}
-	for _, line := range lines {
-		if configs.Columns(line) > 80 {
-			t.Errorf("got %d columns, want at most 80: %q", configs.Columns(line), line)
+func TestParseScenarioEndpoint(t *testing.T) {
+	for text, want := range map[string]api.ScenarioEndpoint{
+		"shop/us=down":                           {Profile: "shop", Endpoint: "us", State: "down"},
+		"europe.nested/a.b=disabled":             {Profile: "europe.nested", Endpoint: "a.b", State: "disabled"},
+		"shop/us=weight:1000":                    {Profile: "shop", Endpoint: "us", Weight: 1000},
+		"shop/" + strings.Repeat("x", 9) + "=up": {Profile: "shop", Endpoint: "xxxxxxxxx", State: "up"},
+	} {
+		if got, err := parseScenarioEndpoint(text); err != nil || got != want {
+			t.Errorf("%s: got %+v, %v, want %+v", text, got, err, want)
 		}
 	}
-	for i, want := range map[int]string{
-		0: "1000 |" + strings.Repeat(" ", 36) + "#",
-		8: " 200 |" + strings.Repeat(" ", 36) + strings.Repeat("#", 36),
-		9: " 100 |" + strings.Repeat("#", 72),
+	for text, want := range map[string]string{
+		"shop/us": "want PROFILE/ENDPOINT=STATE", "shop=down": "want PROFILE/ENDPOINT", "shop/us=off": "want up, down, enabled, disabled or weight:N",
+		"shop/us=weight:0": "want 1 .. 1000", "shop/us=weight:": "want 1 .. 1000", "shop/us=weight:1e3": "want 1 .. 1000",
 	} {
-		if lines[i] != want {
-			t.Errorf("line %d: got %q, want %q", i, lines[i], want)
+		if _, err := parseScenarioEndpoint(text); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", text, err, want)
 		}
 	}
 }
 
-func TestSummarize(t *testing.T) {
-	from := instant("2026-12-21T00:00:00Z")
-	got := summarize("s", &autoscale.Playback{From: from, To: from.Add(4 * time.Hour), Units: 2, Steps: []autoscale.Step{{At: from.Add(time.Hour), From: 2, To: 6}}})
-	if got.Average != 5 || got.Least != 2 || got.Most != 6 {
-		t.Errorf("got %+v, want 5 units on average, 2 to 6", got)
+// TestWriteForecast: what matters comes first, and what is not known is a dash.
+func TestWriteForecast(t *testing.T) {
+	var b strings.Builder
+	writeForecast(&b, &api.Forecast{
+		Text: "67 % of the clients go elsewhere", Warnings: []string{"US is full"},
+		Clients: api.ForecastClients{Source: "population", Queries: 1, Missing: []string{"eu-1"}},
+		Locations: []api.ForecastLocation{
+			{ID: "eu", Name: "EU", Before: 2. / 3, Latency: api.ForecastLatency{Before: new(10.)}, Gained: new(-80.), Load: &api.ForecastLoad{Before: 60, After: new(0.), Limit: 100}},
+			{ID: "us", Name: "US", Before: 1. / 3, After: 1, Gained: new(0.2), Load: &api.ForecastLoad{Before: 40, After: new(120.), Limit: 100, Over: true}},
+			{ID: "shop/a", Name: "shop/a", Before: 0.0001, After: 0.0001, Load: &api.ForecastLoad{Before: 40, Limit: 100}},
+		},
+	})
+	want := `67 % of the clients go elsewhere
+warning: US is full
+
+LOCATION  CLIENTS      ROUND TRIP  ITS CLIENTS  LOAD
+EU        67% -> 0%    10 ms -> -  lose 80 ms   60% -> 0%
+US        33% -> 100%  -           as now       40% -> 120% OVER
+shop/a    <0.1%        -           -            40% -> ?
+
+for the Internet users of all countries: only 1 query is known yet; no response from: eu-1
+`
+	if got := b.String(); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }

@@ -1,0 +1,47 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"meridian/autoscale"
+	"meridian/configs"
+)
+
+// TestDrawUnits: the drawing fits 80 columns and ten rows, whatever the numbers
+// are, and shows a peak that is shorter than a column.
+func TestDrawUnits(t *testing.T) {
+	from := instant("2026-12-21T00:00:00Z")
+	p := &autoscale.Playback{From: from, To: from.Add(72 * time.Hour), Units: 1, Steps: []autoscale.Step{
+		{At: from.Add(36*time.Hour + time.Minute), From: 1, To: 1000}, {At: from.Add(36*time.Hour + 2*time.Minute), From: 1000, To: 101},
+	}}
+	var b strings.Builder
+	drawUnits(&b, summarize("s", p), p)
+	lines := strings.Split(strings.TrimSuffix(b.String(), "\n"), "\n")
+	if len(lines) != drawnRows+2 {
+		t.Errorf("got %d lines, want %d", len(lines), drawnRows+2)
+	}
+	for _, line := range lines {
+		if configs.Columns(line) > 80 {
+			t.Errorf("got %d columns, want at most 80: %q", configs.Columns(line), line)
+		}
+	}
+	for i, want := range map[int]string{
+		0: "1000 |" + strings.Repeat(" ", 36) + "#",
+		8: " 200 |" + strings.Repeat(" ", 36) + strings.Repeat("#", 36),
+		9: " 100 |" + strings.Repeat("#", 72),
+	} {
+		if lines[i] != want {
+			t.Errorf("line %d: got %q, want %q", i, lines[i], want)
+		}
+	}
+}
+
+func TestSummarize(t *testing.T) {
+	from := instant("2026-12-21T00:00:00Z")
+	got := summarize("s", &autoscale.Playback{From: from, To: from.Add(4 * time.Hour), Units: 2, Steps: []autoscale.Step{{At: from.Add(time.Hour), From: 2, To: 6}}})
+	if got.Average != 5 || got.Least != 2 || got.Most != 6 {
+		t.Errorf("got %+v, want 5 units on average, 2 to 6", got)
+	}
+}

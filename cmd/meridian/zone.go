@@ -1,0 +1,42 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"meridian/admin/api"
+	"meridian/admin/client"
+)
+
+func newZone(a *adminAccess) *cobra.Command {
+	cmd := &cobra.Command{Use: "zone", Short: "The delegation of the zone"}
+	cmd.AddCommand(
+		verb("delegation", "NS and glue records for the parent zone",
+			shows(a, func(ctx context.Context, c *client.Client, _ []string) (api.List[string], error) {
+				z, err := c.Zone(ctx)
+				return z.Lines, err
+			}, func(w io.Writer, lines *api.List[string]) {
+				for _, line := range *lines {
+					fmt.Fprintln(w, line)
+				}
+			})),
+		verb("check", "Compare the parent and every name server; exit 0 only if all agree",
+			judges(a, noArgument((*client.Client).CheckZone), writeZoneCheck, func(z *api.ZoneCheck) bool { return z.OK })),
+	)
+	return cmd
+}
+
+func writeZoneCheck(w io.Writer, z *api.ZoneCheck) {
+	tableOf(w, []any{"SERVER", "ROLE", "TRANSPORT", "", "DETAIL"}, z.Asked, func(p *api.ZoneProbe) []any {
+		return []any{p.Server, p.Role, p.Transport, map[bool]string{true: "ok", false: "FAILED"}[p.OK], p.Detail}
+	})
+	for _, t := range z.Text {
+		say(w, "%s", t)
+	}
+	if z.OK {
+		fmt.Fprintln(w, "parent and name servers agree")
+	}
+}
