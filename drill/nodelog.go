@@ -1,0 +1,238 @@
+package drill
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/netip"
+	"slices"
+	"sort"
+	"strconv"
+
+	"meridian/routing"
+)
+
+// Sample has a node's counts since its log began. The first sample is all zero.
+type Sample struct {
+	At       Stamp                           `json:"at"`
+	Pinned   bool                            `json:"pinned,omitempty"` // belongs to a mark: never thinned
+	Answers  map[routing.LocationName]uint64 `json:"answers,omitempty"`
+	Arrivals uint64                          `json:"arrivals,omitempty"`
+	Served   uint64                          `json:"served,omitempty"`
+	Relayed  uint64                          `json:"relayed,omitempty"`
+	Refused  uint64                          `json:"refused,omitempty"`
+	Errors   uint64                          `json:"errors,omitempty"`
+	Late     []uint64                        `json:"late,omitempty"`    // by LateBounds
+	Latency  []uint64                        `json:"latency,omitempty"` // by LatencyBounds
+}
+
+// NodeLog has the measurements of one drill from one node. Its instants are the
+// node's wall clock when the log began plus monotonic time since then, so that
+// setting the clock during the drill has no effect.
+type NodeLog struct {
+	Drill         string               `json:"drill"` // Spec.ID
+	Node          string               `json:"node"`
+	Location      routing.LocationName `json:"location"`
+	Samples       []Sample             `json:"samples"`
+	Marks         []Mark               `json:"marks,omitempty"`
+	LateBounds    []float64            `json:"lateBounds,omitempty"`    // s
+	LatencyBounds []float64            `json:"latencyBounds,omitempty"` // s
+	Networks      []Network            `json:"networks,omitempty"`      // late ones
+	NetworksFull  bool                 `json:"networksFull,omitempty"`  // there were more
+	StepMillis    int64                `json:"stepMillis,omitempty"`    // between samples, after thinning
+	Doubt         int64                `json:"doubtMillis,omitempty"`   // how far its clock may be off the reader's, after alignment
+}
+
+// clone copies the log. Samples never change: their parts are shared.
+func (l NodeLog) clone() NodeLog {
+	l.Samples = slices.Clone(l.Samples)
+	l.Marks = slices.Clone(l.Marks)
+	l.Networks = slices.Clone(l.Networks)
+	return l
+}
+
+// maxCount bounds a counter, so that sums cannot overflow.
+const maxCount = 1 << 53
+
+// Validate reports what is wrong with the log, of each list the first problem:
+// a log comes from another node or from disk.
+func (l NodeLog) Validate() error {
+	var p problems
+	p.label("drill", l.Drill)
+	p.add(l.Node == "", "node: empty")
+	p.text("node", l.Node, 256)
+	p.add(!isLocation(l.Location), "location: %q is no location's id", clip(string(l.Location), 80))
+	p.add(!risingBounds(l.LateBounds, MaxBuckets), "lateBounds: not rising numbers from 0, at most %d", MaxBuckets)
+	p.add(!risingBounds(l.LatencyBounds, MaxBuckets), "latencyBounds: not rising numbers from 0, at most %d", MaxBuckets)
+	p.add(l.StepMillis < 0 || l.Doubt < 0, "stepMillis, doubtMillis: %d, %d, at least 0", l.StepMillis, l.Doubt)
+	most(&p, "samples", len(l.Samples), maxSamples+maxPinned)
+	most(&p, "marks", len(l.Marks), maxMarks+1)
+	most(&p, "networks", len(l.Networks), maxNetworks)
+	if len(p.list) == 0 {
+		l.checkSamples(&p)
+		checkEach(&p, "marks", l.Marks, Mark.check)
+		checkEach(&p, "networks", l.Networks, Network.check)
+	}
+	return p.err()
+}
+
+func most(p *problems, field string, n, limit int) {
+	p.add(n > limit, "%s: %d, at most %d", field, n, limit)
+}
+
+// checkEach stops at the first element that has a problem.
+func checkEach[T any](p *problems, field string, list []T, check func(T, *problems, string)) {
+	for i, e := range list {
+		check(e, p, field+"["+strconv.Itoa(i)+"]")
+		if len(p.list) > 0 {
+			return
+		}
+	}
+}
+
+func (l NodeLog) checkSamples(p *problems) {
+	var last Sample
+	for i, s := range l.Samples {
+		at := "samples[" + strconv.Itoa(i) + "]"
+		p.add(!s.At.valid() || s.At < last.At, "%s.at: %d is before %d or out of range", at, s.At, last.At)
+		p.add(len(s.Late) > len(l.LateBounds)+1 || len(s.Latency) > len(l.LatencyBounds)+1, "%s: more buckets than bounds", at)
+		p.add(len(s.Answers) > maxAnswers, "%s.answers: %d locations, at most %d", at, len(s.Answers), maxAnswers)
+		p.add(!s.atLeast(last), "%s: a counter is less than before, or over %d", at, int64(maxCount))
+		if len(p.list) > 0 {
+			return
+		}
+		last = s
+	}
+}
+
+// atLeast reports whether no counter of s is less than in before, and none
+// exceeds maxCount.
+func (s Sample) atLeast(before Sample) bool {
+	return grew(s.scalars(), before.scalars()) && grewAnswers(s.Answers, before.Answers) &&
+		grew(s.Late, before.Late) && grew(s.Latency, before.Latency)
+}
+
+func (s Sample) scalars() []uint64 {
+	return []uint64{s.Arrivals, s.Served, s.Relayed, s.Refused, s.Errors}
+}
+
+func grewAnswers(now, before map[routing.LocationName]uint64) bool {
+	for name, n := range now {
+		if !isLocation(name) || n < before[name] || n > maxCount {
+			return false
+		}
+	}
+	for name := range before {
+		if _, kept := now[name]; !kept {
+			return false
+		}
+	}
+	return true
+}
+
+func grew(now, before []uint64) bool {
+	if len(now) < len(before) {
+		return false
+	}
+	for i, n := range now {
+		if n > maxCount || i < len(before) && n < before[i] {
+			return false
+		}
+	}
+	return true
+}
+
+func (m Mark) check(p *problems, at string) {
+	p.add(!m.At.valid(), "%s.at: %d is out of range", at, m.At)
+	p.add(!m.Kind.known(), "%s.kind: %q", at, clip(string(m.Kind), 80))
+	p.add(m.Location != "" && !isLocation(m.Location), "%s.location: %q", at, clip(string(m.Location), 80))
+	p.add(m.Kind == Over && !m.Cause.early(), "%s.cause: %q", at, clip(string(m.Cause), 80))
+	p.text(at+".by", m.By, maxText)
+	p.text(at+".text", m.Text, maxText)
+}
+
+// early reports whether the cause ends a drill before its time.
+func (c Cause) early() bool { return c == Aborted || c == Yielded || c == Superseded }
+
+func (n Network) check(p *problems, at string) {
+	_, err := netip.ParsePrefix(n.Prefix)
+	p.add(err != nil, "%s.prefix: %q is no network", at, clip(n.Prefix, 80))
+	p.add(n.Relayed > maxCount || n.Refused > maxCount, "%s: a counter is over %d", at, int64(maxCount))
+}
+
+// Encode returns the JSON of the log.
+func (l NodeLog) Encode() ([]byte, error) {
+	data, err := json.Marshal(l)
+	if err != nil {
+		return nil, fmt.Errorf("encoding drill log: %w", err)
+	}
+	return data, nil
+}
+
+// DecodeLog reads what NodeLog.Encode wrote and checks all of it.
+func DecodeLog(data []byte) (NodeLog, error) {
+	var l NodeLog
+	if len(data) > MaxLog {
+		return NodeLog{}, fmt.Errorf("decoding drill log: %d bytes, at most %d", len(data), MaxLog)
+	}
+	if err := json.Unmarshal(data, &l); err != nil {
+		return NodeLog{}, fmt.Errorf("decoding drill log: %w", err)
+	}
+	if err := l.Validate(); err != nil {
+		return NodeLog{}, fmt.Errorf("decoding drill log: %w", err)
+	}
+	return l, nil
+}
+
+// at returns the counts of the log at an instant: the last sample that is not
+// later.
+func (l NodeLog) at(t Stamp) Sample {
+	i := sort.Search(len(l.Samples), func(i int) bool { return l.Samples[i].At > t })
+	if i == 0 {
+		return Sample{}
+	}
+	return l.Samples[i-1]
+}
+
+// between returns the counts of the log after from, up to to.
+func (l NodeLog) between(from, to Stamp) Sample {
+	return l.at(to).minus(l.at(from))
+}
+
+func (s Sample) minus(o Sample) Sample {
+	out := Sample{
+		At: s.At, Arrivals: s.Arrivals - o.Arrivals, Served: s.Served - o.Served, Relayed: s.Relayed - o.Relayed,
+		Refused: s.Refused - o.Refused, Errors: s.Errors - o.Errors,
+		Late: minus(s.Late, o.Late), Latency: minus(s.Latency, o.Latency),
+	}
+	out.Answers = make(map[routing.LocationName]uint64, len(s.Answers))
+	for name, n := range s.Answers {
+		out.Answers[name] = n - o.Answers[name]
+	}
+	return out
+}
+
+func (l NodeLog) start() Stamp {
+	if len(l.Samples) == 0 {
+		return l.end()
+	}
+	return l.Samples[0].At
+}
+
+// first returns the first mark of a kind, last the last.
+func (l NodeLog) first(k Kind) (Mark, bool) {
+	for _, m := range l.Marks {
+		if m.Kind == k {
+			return m, true
+		}
+	}
+	return Mark{}, false
+}
+
+func (l NodeLog) last(k Kind) (Mark, bool) {
+	for i := range l.Marks {
+		if m := l.Marks[len(l.Marks)-1-i]; m.Kind == k {
+			return m, true
+		}
+	}
+	return Mark{}, false
+}
