@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"meridian/internal/porttest"
 )
 
 // TestACMEClients: certbot and lego get certificates for names of our zone. They
@@ -19,7 +21,7 @@ func TestACMEClients(t *testing.T) {
 	t.Parallel()
 	need(t, "certbot", "lego")
 	a := startAuthority(t, time.Hour, 0)
-	admin := freeAddress(t)
+	admin := porttest.Reserve(t, "127.0.0.1")
 	n := newNode(t, "", fmt.Sprintf(`
 node: {name: n1, location: West US 2, dataDir: state, secretsKeyFile: secrets.key}
 dns: {listen: ["127.0.0.1:0"]}

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"meridian/internal/dnstest"
+	"meridian/internal/porttest"
 )
 
 // issueTime is how long a certificate may take on a busy machine.
@@ -38,7 +39,7 @@ type authority struct {
 func startAuthority(t *testing.T, life time.Duration, rejected int) *authority {
 	t.Helper()
 	a := &authority{}
-	resolver, err := dnstest.NewServer("127.0.0.1:0", true, a.answer)
+	resolver, err := dnstest.NewServer(porttest.Reserve(t, "127.0.0.1").String(), true, a.answer)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +52,7 @@ func startAuthority(t *testing.T, life time.Duration, rejected int) *authority {
 		t.Fatal(err)
 	}
 	a.roots = string(roots)
-	address := freeAddress(t).String()
+	address := porttest.Reserve(t, "127.0.0.1").String()
 	a.directory = "https://" + address + "/dir"
 	write(t, dir, "pebble.json", fmt.Sprintf(`{"pebble": {
 		"listenAddress": %q, "certificate": "%[2]s/cert.pem", "privateKey": "%[2]s/key.pem", "httpPort": 1, "tlsPort": 1,

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"meridian/internal/dnstest"
+	"meridian/internal/porttest"
 )
 
 // mortal is a backend that answers until it is told how to die.
@@ -27,7 +28,7 @@ type mortal struct {
 
 func newMortal(t *testing.T, name string) *mortal {
 	t.Helper()
-	return newMortalAt(t, name, "127.0.0.1:0")
+	return newMortalAt(t, name, porttest.Reserve(t, "127.0.0.1").String())
 }
 
 func newMortalAt(t *testing.T, name, address string) *mortal {

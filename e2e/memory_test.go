@@ -4,13 +4,14 @@ package e2e
 
 import (
 	"fmt"
-	"net"
 	"net/netip"
 	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
+
+	"meridian/internal/porttest"
 )
 
 // maxNameServer is what a node with the role dns alone, one zone and the
@@ -21,7 +22,7 @@ const maxNameServer = 40
 // new plans, those among them that change where clients are sent to.
 func TestMemory(t *testing.T) {
 	const german = "A shop.gtm.test +subnet=193.99.144.0/24"
-	at := freeAddress(t)
+	at := porttest.Reserve(t, "127.0.0.1")
 	n := newNode(t, "", fmt.Sprintf("node: {name: a, location: West Europe, roles: [dns], dataDir: state}\ndns: {listen: [%q]}\nservice: service.yaml\n", at), memoryService("West US 2", 0))
 	n.start(t)
 	answered(t, startTime, at, german, memoryAnswer(0))
@@ -62,17 +63,6 @@ profiles:
 }
 
 func memoryAnswer(version int) string { return fmt.Sprintf("203.0.113.%d", version+1) }
-
-// freeAddress returns an address that nobody is bound to.
-func freeAddress(t *testing.T) netip.AddrPort {
-	t.Helper()
-	l, err := net.Listen("tcp4", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).AddrPort()
-}
 
 // askMany asks n times, each time for another network.
 func askMany(at netip.AddrPort, n int) error {

@@ -18,6 +18,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"meridian/internal/porttest"
 )
 
 func TestStatuses(t *testing.T) {
@@ -300,12 +302,7 @@ func TestConnectTimeoutAndCancel(t *testing.T) {
 }
 
 func TestRefusedOnLoopback(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	at := netip.MustParseAddrPort(l.Addr().String())
-	l.Close()
+	at := porttest.Reserve(t, "127.0.0.1")
 	for _, protocol := range []Protocol{HTTP, HTTPS, TCP} {
 		target := httpTarget(at)
 		target.Check.Protocol = protocol

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"meridian/internal/clocktest"
+	"meridian/internal/porttest"
 )
 
 // udpServer answers each datagram by answer; nil is no answer.
@@ -68,15 +69,11 @@ func TestQuestion(t *testing.T) {
 
 func TestAsk(t *testing.T) {
 	open := serveConns(t, "tcp", "127.0.0.1:0", func(c net.Conn, _ <-chan struct{}) { io.Copy(io.Discard, c) })
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	l.Close()
+	closed := porttest.Reserve(t, "127.0.0.1")
 	prober := NetReferenceProber{Resolver: names{"open": {open.Addr()}, "empty": nil}}
 	port := open.String()[len("127.0.0.1"):]
 	for reference, want := range map[string]bool{
-		open.String(): true, l.Addr().String(): true, "open" + port: true, "empty" + port: false, "gone" + port: false, "nonsense": false,
+		open.String(): true, closed.String(): true, "open" + port: true, "empty" + port: false, "gone" + port: false, "nonsense": false,
 	} {
 		if err := prober.Reach(t.Context(), reference); (err == nil) != want {
 			t.Errorf("%s: got %v, want an answer: %v", reference, err, want)

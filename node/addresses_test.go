@@ -33,7 +33,7 @@ func TestAddressesOutliveEverything(t *testing.T) {
 	w := newWorld(t, oneFlat)
 	var answer atomic.Value
 	answer.Store(dnstest.Answer{Answer: []string{"a.example.net. 1 IN A 192.0.2.7"}})
-	fake := newFakeDNS(t, "127.0.0.1:0", true, func(_, rrtype string) dnstest.Answer {
+	fake := newFakeDNS(t, func(_, rrtype string) dnstest.Answer {
 		if a := answer.Load().(dnstest.Answer); rrtype == "A" || a.Rcode != "" {
 			return a
 		}
@@ -76,7 +76,7 @@ func TestFlattenedTTL(t *testing.T) {
 	w := newWorld(t, strings.Replace(oneFlat, "flatten: true", "flatten: true\n    ttl: 300", 1))
 	var ttl, asked atomic.Int64
 	ttl.Store(6)
-	fake := newFakeDNS(t, "127.0.0.1:0", true, func(_, rrtype string) dnstest.Answer {
+	fake := newFakeDNS(t, func(_, rrtype string) dnstest.Answer {
 		asked.Add(1)
 		switch rrtype {
 		case "A":
@@ -114,7 +114,7 @@ func TestFlattenedTTL(t *testing.T) {
 func TestSteeredName(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, strings.Replace(oneFlat, "alwaysServe: Enabled}", "alwaysServe: Enabled}, {name: b, target: b.example.net, alwaysServe: Enabled}", 1))
-	fake := newFakeDNS(t, "127.0.0.1:0", true, func(name, rrtype string) dnstest.Answer {
+	fake := newFakeDNS(t, func(name, rrtype string) dnstest.Answer {
 		if rrtype != "A" {
 			return dnstest.Answer{}
 		}

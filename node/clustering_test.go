@@ -41,7 +41,6 @@ func TestWithoutGossipKey(t *testing.T) {
 	us := c.list[0]
 	c.down(t, us)
 	must[struct{}](t)(struct{}{}, os.Remove(us.world.path("gossip.key")))
-	c.join = "127.0.0.1:0" // nothing is bound
 	c.up(t, us)
 	if us.members.Cluster.Load() != nil {
 		t.Fatal("got a cluster without a key")

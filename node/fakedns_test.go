@@ -4,10 +4,16 @@ import (
 	"testing"
 
 	"meridian/internal/dnstest"
+	"meridian/internal/porttest"
 )
 
-// newFakeDNS serves until the test ends.
-func newFakeDNS(t *testing.T, at string, tcp bool, answer func(name, rrtype string) dnstest.Answer) *dnstest.Server {
+// newFakeDNS serves at a port of its own until the test ends.
+func newFakeDNS(t *testing.T, answer func(name, rrtype string) dnstest.Answer) *dnstest.Server {
+	t.Helper()
+	return newFakeDNSAt(t, porttest.Reserve(t, "127.0.0.1").String(), true, answer)
+}
+
+func newFakeDNSAt(t *testing.T, at string, tcp bool, answer func(name, rrtype string) dnstest.Answer) *dnstest.Server {
 	t.Helper()
 	s, err := dnstest.NewServer(at, tcp, answer)
 	if err != nil {

@@ -59,7 +59,7 @@ func TestRespectTTL(t *testing.T) {
 	at(t, "127.0.5.2:"+portOf(old), "next", 200)
 	var answer atomic.Value
 	answer.Store("127.0.5.1")
-	fake := newFakeDNS(t, "127.0.0.1:0", true, func(name, rrtype string) dnstest.Answer {
+	fake := newFakeDNS(t, func(name, rrtype string) dnstest.Answer {
 		if rrtype != "A" || !strings.HasPrefix(name, "api.example.net") {
 			return dnstest.Answer{}
 		}

@@ -21,7 +21,7 @@ func TestGuardedBackends(t *testing.T) {
 	t.Parallel()
 	back := at(t, "127.0.0.1:0", "ours", 200)
 	named := "http://inside.example.net:" + portOf(back)
-	fake := newFakeDNS(t, "127.0.0.1:0", true, func(_, rrtype string) dnstest.Answer {
+	fake := newFakeDNS(t, func(_, rrtype string) dnstest.Answer {
 		if rrtype != "A" {
 			return dnstest.Answer{}
 		}

@@ -321,7 +321,7 @@ profiles:
 func TestMissingName(t *testing.T) {
 	t.Parallel()
 	a, _ := twoTargets(t)
-	fake := newFakeDNS(t, "127.0.0.1:0", true, func(name, rrtype string) dnstest.Answer {
+	fake := newFakeDNS(t, func(name, rrtype string) dnstest.Answer {
 		switch {
 		case strings.HasPrefix(name, "gone."):
 			return dnstest.Answer{Rcode: "NXDOMAIN"}
@@ -376,7 +376,7 @@ profiles:
 func TestDoubtfulResolver(t *testing.T) {
 	t.Parallel()
 	a, _ := twoTargets(t)
-	fake := newFakeDNS(t, "127.0.0.1:0", true, func(string, string) dnstest.Answer { return dnstest.Answer{Rcode: "NXDOMAIN"} })
+	fake := newFakeDNS(t, func(string, string) dnstest.Answer { return dnstest.Answer{Rcode: "NXDOMAIN"} })
 	n := newWorld(t, head+`
 profiles:
   - name: shop
@@ -403,7 +403,7 @@ func TestFlattenedNames(t *testing.T) {
 	t.Parallel()
 	var address atomic.Value
 	address.Store("")
-	fake := newFakeDNS(t, "127.0.0.1:0", true, func(_, rrtype string) dnstest.Answer {
+	fake := newFakeDNS(t, func(_, rrtype string) dnstest.Answer {
 		switch ip := address.Load().(string); {
 		case ip == "":
 			return dnstest.Answer{Rcode: "SERVFAIL"}

@@ -17,7 +17,7 @@ import (
 func TestNamesThatClientsChoose(t *testing.T) {
 	t.Parallel()
 	var born atomic.Bool
-	fake := newFakeDNS(t, "127.0.0.1:0", true, func(name, rrtype string) dnstest.Answer {
+	fake := newFakeDNS(t, func(name, rrtype string) dnstest.Answer {
 		if rrtype == "A" && (strings.HasPrefix(name, "good.") || strings.HasPrefix(name, "late.") && born.Load()) {
 			return dnstest.Answer{Answer: []string{name + " 3600 IN A 192.0.2.1"}}
 		}

@@ -17,6 +17,7 @@ import (
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/dnswire"
+	"meridian/internal/porttest"
 	"meridian/node/plans"
 	"meridian/store"
 )
@@ -105,7 +106,7 @@ func TestNewFails(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			w := newWorld(t, plain("192.0.2.1"))
 			o := w.options(t)
-			dnsAt := freePort(t)
+			dnsAt := porttest.Reserve(t, "127.0.0.1").String()
 			o.Config.DNS.Listen = []string{dnsAt}
 			tt.edit(t, w, &o)
 			n, err := New(o)
@@ -131,18 +132,6 @@ func TestNewFails(t *testing.T) {
 			}
 		})
 	}
-}
-
-// freePort returns an address that nothing listens at, over UDP and TCP: nobody
-// else uses this one.
-func freePort(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.7.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }
 
 // TestTwoNodesOneProcess: nodes share nothing, not even a name.

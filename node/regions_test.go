@@ -17,6 +17,7 @@ import (
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/intent"
+	"meridian/internal/porttest"
 	"meridian/node/current"
 )
 
@@ -81,7 +82,7 @@ profiles:
 // It returns when all serve the plan of term 1.
 func startRegions(t *testing.T, service string, list []*member) *regionSet {
 	t.Helper()
-	c := &regionSet{list: list}
+	c := &regionSet{list: list, join: porttest.Reserve(t, "127.0.0.1").String()}
 	for i, r := range list {
 		text := ""
 		if i == 0 {
@@ -124,16 +125,13 @@ func (c *regionSet) up(t *testing.T, r *member) {
 	if err := n.Start(); err != nil {
 		t.Fatalf("%s: start: %v", r.name, err)
 	}
-	if c.join == "" {
-		c.join = n.members.Cluster.Load().GossipAddr()
-	}
 }
 
 // file is the node file of a region.
 func (c *regionSet) file(r *member) string {
 	number := slices.Index(c.list, r) + 1
 	bind := "127.0.0.1:0"
-	if number == 1 && c.join != "" {
+	if number == 1 {
 		bind = c.join // it is where the others look for it
 	}
 	lines := []string{
@@ -148,11 +146,11 @@ func (c *regionSet) file(r *member) string {
 		gateway = fmt.Sprintf(`gateway: {listen: [{address: "127.0.1.%d:0"}], peer: "127.0.0.1:0", backend: "%s"}`, number, r.backend.URL)
 	}
 	join := ""
-	if c.join != "" && number > 1 {
+	if number > 1 {
 		join = `join: ["` + c.join + `"], `
 	}
 	lines = append(lines, gateway, fmt.Sprintf(`cluster: {bind: "%s", %skeyFile: gossip.key}`, bind, join))
-	if number == 1 || join == "" {
+	if number == 1 {
 		lines = append(lines, "service: service.yaml")
 	}
 	return strings.Join(append(lines, r.lines...), "\n") + "\n"

@@ -320,7 +320,7 @@ func TestBackendNames(t *testing.T) {
 	next := at(t, "127.0.4.2:"+portOf(old), "next", 200)
 	var answer atomic.Value
 	answer.Store("127.0.4.1")
-	fake := newFakeDNS(t, "127.0.0.1:0", true, func(name, rrtype string) dnstest.Answer {
+	fake := newFakeDNS(t, func(name, rrtype string) dnstest.Answer {
 		if rrtype != "A" || !strings.HasPrefix(name, "api.example.net") {
 			return dnstest.Answer{}
 		}

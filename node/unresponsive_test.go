@@ -3,7 +3,6 @@ package node
 import (
 	"encoding/json"
 	"math"
-	"net"
 	"net/netip"
 	"strings"
 	"sync"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/porttest"
 	"meridian/node/edge"
 	"meridian/node/members"
 	"meridian/node/replica"
@@ -20,12 +20,7 @@ import (
 // 10 s the other nodes receive the last error, and name it until it answers.
 func TestUnresponsiveIsReported(t *testing.T) {
 	t.Parallel()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := l.Addr().String()
-	_ = l.Close()
+	addr := porttest.Reserve(t, "127.0.0.1").String()
 	service := ownGateways + `
 backends: [{name: Lone, url: "http://` + addr + `"}]
 apis: [{name: lone, path: /page, backend: Lone}]

@@ -22,6 +22,7 @@ import (
 	"meridian/geo"
 	"meridian/intent"
 	"meridian/internal/geotest"
+	"meridian/internal/porttest"
 	"meridian/node/current"
 	"meridian/node/journal"
 	"meridian/resolver"
@@ -236,7 +237,7 @@ type target struct {
 }
 
 func newTarget(t *testing.T, ip string) *target {
-	x := &target{addr: ip + ":0"}
+	x := &target{addr: porttest.Reserve(t, ip).String()}
 	x.up(t)
 	t.Cleanup(x.down)
 	return x
@@ -248,7 +249,7 @@ func (x *target) up(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	x.l, x.addr = l, l.Addr().String()
+	x.l = l
 	x.done.Go(func() {
 		for {
 			c, err := l.Accept()

@@ -113,7 +113,7 @@ func TestZoneCheck(t *testing.T) {
 		},
 	}
 	var lost atomic.Bool
-	recursive := newFakeDNS(t, "127.0.0.1:0", true, func(name, rrtype string) dnstest.Answer {
+	recursive := newFakeDNS(t, func(name, rrtype string) dnstest.Answer {
 		switch {
 		case lost.Load():
 			return dnstest.Answer{Rcode: "SERVFAIL"}
@@ -171,8 +171,8 @@ func TestZoneCheck(t *testing.T) {
 func (d *delegatedWorld) start(t *testing.T, port uint16) {
 	t.Helper()
 	at := func(ip string) string { return ip + ":" + strconv.Itoa(int(port)) }
-	newFakeDNS(t, at("127.0.0.12"), true, d.parent)
-	newFakeDNS(t, at("127.0.0.13"), !d.notTCP, d.second)
+	newFakeDNSAt(t, at("127.0.0.12"), true, d.parent)
+	newFakeDNSAt(t, at("127.0.0.13"), !d.notTCP, d.second)
 }
 
 // TestDelegationLines: what the parent needs, in zone-file syntax, with both
@@ -196,7 +196,7 @@ ns2.gtm.test. 86400 IN AAAA 2001:db8::2`
 func TestZoneCheckIPv6(t *testing.T) {
 	n := newWorld(t, strings.Replace(delegated, "addresses: [127.0.0.13]", `addresses: ["::1"]`, 1)).start(t, nil)
 	port := n.DNSAddrs()[0].Port()
-	newFakeDNS(t, "[::1]:"+strconv.Itoa(int(port)), true, func(string, string) dnstest.Answer { return dnstest.Answer{Rcode: "REFUSED"} })
+	newFakeDNSAt(t, "[::1]:"+strconv.Itoa(int(port)), true, func(string, string) dnstest.Answer { return dnstest.Answer{Rcode: "REFUSED"} })
 	n.dns.Delegation.Port = port
 	c := n.dns.Delegation.Check(t.Context())
 	asked := 0

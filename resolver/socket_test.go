@@ -12,19 +12,20 @@ import (
 	"github.com/miekg/dns"
 
 	"meridian/dnswire"
+	"meridian/internal/porttest"
 )
 
 // listen serves handle over UDP and TCP on one loopback port.
 func listen(t *testing.T, handle func(query *dns.Msg, tcp bool) *dns.Msg) netip.AddrPort {
 	t.Helper()
-	packets, err := net.ListenPacket("udp", "127.0.0.1:0")
+	packets, err := net.ListenPacket("udp", porttest.Reserve(t, "127.0.0.1").String())
 	if err != nil {
 		t.Fatal(err)
 	}
 	listener, err := net.Listen("tcp", packets.LocalAddr().String())
 	if err != nil {
 		_ = packets.Close()
-		t.Skipf("the TCP port beside %s is taken: %v", packets.LocalAddr(), err)
+		t.Fatal(err)
 	}
 	handler := dns.HandlerFunc(func(w dns.ResponseWriter, query *dns.Msg) {
 		_, tcp := w.RemoteAddr().(*net.TCPAddr)

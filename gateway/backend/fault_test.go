@@ -116,7 +116,7 @@ func TestOneOfThreeDies(t *testing.T) {
 			var config backend.Config
 			good := &hits{status: 200}
 			for i, who := range []string{"a", "b", "c"} {
-				host := fmt.Sprintf("127.0.11.%d", i+1) // nobody else's: the port of who refuses stays free
+				host := fmt.Sprintf("127.0.11.%d", i+1)
 				l, port := listen(t, host)
 				one := single(t, who, "http://"+host+":"+port, rule(3, time.Hour))
 				one.Breaker.Reasons = breaker.Reasons(breaker.ServerErrors, breaker.Timeout, breaker.BackendConnectionFailure)
@@ -167,7 +167,7 @@ func TestRepetitionHides(t *testing.T) {
 
 // TestAllFail: everything refuses, then comes back.
 func TestAllFail(t *testing.T) {
-	hosts := []string{"127.0.11.4", "127.0.11.5"} // nobody else's: their port stays free
+	hosts := []string{"127.0.11.4", "127.0.11.5"}
 	ls, port := listen(t, hosts...)
 	var config backend.Config
 	for i, host := range hosts {
@@ -223,7 +223,7 @@ func TestRetryStorm(t *testing.T) {
 // TestAddressChanges: the name moves while the old address
 // refuses; nobody notices, the lookup is asked for early.
 func TestAddressChanges(t *testing.T) {
-	ls, port := listen(t, "127.0.11.6", "127.0.11.7") // nobody else's: the port of who goes stays free
+	ls, port := listen(t, "127.0.11.6", "127.0.11.7")
 	old, fresh := &hits{status: 200}, &hits{status: 200}
 	stop := on(t, ls["127.0.11.6"], old)
 	on(t, ls["127.0.11.7"], fresh)
@@ -252,7 +252,7 @@ func TestAddressChanges(t *testing.T) {
 // TestOnlyAddressMoves is TestAddressChanges with one address: who meets the old one
 // waits for the early lookup under way, and no longer than that.
 func TestOnlyAddressMoves(t *testing.T) {
-	ls, port := listen(t, "127.0.11.8", "127.0.11.9") // nobody else's, as above
+	ls, port := listen(t, "127.0.11.8", "127.0.11.9")
 	stop := on(t, ls["127.0.11.8"], &hits{status: 200})
 	on(t, ls["127.0.11.9"], &hits{status: 200})
 	n, early := &names{}, make(chan struct{})

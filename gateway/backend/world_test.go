@@ -12,6 +12,7 @@ import (
 	"net/http/httptest"
 	"net/netip"
 	"net/url"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -20,6 +21,7 @@ import (
 
 	"meridian/gateway/backend"
 	"meridian/gateway/breaker"
+	"meridian/internal/porttest"
 )
 
 // names is a hand-written resolver.
@@ -216,35 +218,16 @@ func serve(t testing.TB, h http.Handler) *httptest.Server {
 // listen opens one port on several loopback addresses.
 func listen(t testing.TB, hosts ...string) (map[string]net.Listener, string) {
 	t.Helper()
-	for range 20 {
-		out, port, err := listenOnce(hosts)
-		if err == nil {
-			t.Cleanup(func() {
-				for _, l := range out {
-					_ = l.Close()
-				}
-			})
-			return out, port
-		}
-	}
-	t.Fatal("no port is free on all addresses")
-	return nil, ""
-}
-
-func listenOnce(hosts []string) (map[string]net.Listener, string, error) {
-	out, port := map[string]net.Listener{}, "0"
+	out, port := map[string]net.Listener{}, strconv.Itoa(int(porttest.Reserve(t, hosts[0]).Port()))
 	for _, h := range hosts {
 		l, err := net.Listen("tcp", net.JoinHostPort(h, port))
 		if err != nil {
-			for _, l := range out {
-				_ = l.Close()
-			}
-			return nil, "", err
+			t.Fatal(err)
 		}
+		t.Cleanup(func() { _ = l.Close() })
 		out[h] = l
-		_, port, _ = net.SplitHostPort(l.Addr().String())
 	}
-	return out, port, nil
+	return out, port
 }
 
 // on serves h on a listener until the returned function is called.

@@ -73,6 +73,7 @@ func layers() []layer {
 		{path: "internal/clocktest"},
 		{path: "internal/longtest"},
 		{path: "internal/envtest"},
+		{path: "internal/porttest"},
 	}
 }
 
