@@ -59,7 +59,7 @@ func (l Late) sentence(m Mode) string {
 	}
 	out := fmt.Sprintf("Relayed %s from %s: they would have failed in a real loss.", count(l.Relayed, "request"), networks(l.Networks, l.More))
 	if m == Loss || l.Refused > 0 {
-		out += fmt.Sprintf(" Refused %s from %s: they did fail.", count(l.Refused, "request"), networks(l.Cut, l.More))
+		out = fmt.Sprintf("Refused %s from %s: they did fail. %s", count(l.Refused, "request"), networks(l.Cut, l.More), out)
 	}
 	return out
 }
