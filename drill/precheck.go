@@ -18,7 +18,7 @@ type LocationState struct {
 	Drilled   bool    // it has a drill
 	Healthy   bool    // its verdict is up
 	Internal  bool    // it serves internal clients only, and gets no load of others
-	Nodes     int     // reachable gateways
+	Nodes     int     // gateways that are reachable and not stopping
 	UnitRPS   float64 // declared capacity of one node, requests per second; 0: unknown
 	Load      float64 // present requests per second of its clients
 	LoadKnown bool

@@ -15,6 +15,7 @@ import (
 	"meridian/intent"
 	"meridian/node/current"
 	"meridian/node/delivery"
+	"meridian/node/members"
 	"meridian/routing"
 )
 
@@ -149,12 +150,19 @@ func (d *Drills) locationState(
 			out.Internal, out.UnitRPS = r.Internal, float64(r.UnitRPS)
 		}
 	}
-	for _, r := range d.members.Registered() {
-		if r.Place == name && r.Has(intent.RoleGateway) && gossip[r.ID].State == cluster.Alive {
-			out.Nodes++
+	out.Nodes = gatewaysAt(name, d.members.Registered(), gossip)
+	return out
+}
+
+// gatewaysAt counts the gateways of a location that can take clients: those that
+// are reachable and not stopping.
+func gatewaysAt(name routing.LocationName, registered []members.Registration, gossip map[cluster.NodeID]cluster.Member) (n int) {
+	for _, r := range registered {
+		if r.Place == name && r.Relieves() && gossip[r.ID].State == cluster.Alive {
+			n++
 		}
 	}
-	return out
+	return n
 }
 
 func showFindings(list []drill.Finding) []api.Finding {
