@@ -124,8 +124,12 @@ func (l shown) wantedUp(location string) string {
 
 // whyLocation returns a location's status and the reason for it.
 func (l shown) whyLocation(out *api.Location, s routing.Switch) (status, why string) {
-	up, warming := 0, ""
+	up, all, warming := 0, 0, ""
 	for _, g := range out.Gateways {
+		if l.Leaving(g.Node) {
+			continue
+		}
+		all++
 		if g.Verdict == routing.Up.String() {
 			up++
 		}
@@ -133,7 +137,10 @@ func (l shown) whyLocation(out *api.Location, s routing.Switch) (status, why str
 			warming += fmt.Sprintf(", %s is warming up (%d/%d)", g.Address, g.Warmup, routing.WarmupSteps)
 		}
 	}
-	why = fmt.Sprintf("%d of %d gateway addresses are up%s%s", up, len(out.Gateways), l.wantedUp(out.ID), warming)
+	why = fmt.Sprintf("%d of %d gateway addresses are up%s%s", up, all, l.wantedUp(out.ID), warming)
+	if left := len(out.Gateways) - all; left > 0 {
+		why += fmt.Sprintf(", not counting %d of nodes that were shut down", left)
+	}
 	who := "the plan"
 	if len(out.Settings) > 0 && out.Settings[0].Intent != nil {
 		who = out.Settings[0].Intent.By
