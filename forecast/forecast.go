@@ -22,6 +22,7 @@ type Input struct {
 type Load struct {
 	Now   float64
 	Limit float64 // 100, or more where there may be more gateways
+	Basis string  // what was measured, as in api.ForecastLoad
 }
 
 // Bounds of a forecast.
@@ -193,7 +194,7 @@ func (m *maker) locations(t *tally, loads map[routing.LocationName]Load) []api.F
 
 // with returns the load after a change of the clients' share.
 func (l Load) with(before, after float64) *api.ForecastLoad {
-	out := &api.ForecastLoad{Before: tenths(l.Now), Limit: tenths(l.Limit)}
+	out := &api.ForecastLoad{Before: tenths(l.Now), Limit: tenths(l.Limit), Basis: l.Basis}
 	if before > 0 {
 		then := tenths(l.Now * after / before)
 		out.After, out.Over = &then, then > out.Limit

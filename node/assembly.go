@@ -157,7 +157,7 @@ func (n *assembly) newPlans() (err error) {
 		return fmt.Errorf("registering metrics: %w", err)
 	}
 	n.roster = roster.New(n.delivery, n.current, n.plans, n.edge)
-	n.forecasts = forecasts.New(n.members, n.current, n.orders, n.plans)
+	n.forecasts = forecasts.New(n.members, n.current, n.orders, n.plans, n.load)
 	n.secrets = secrets.New(n.delivery, n.current, n.plans, func() bool { return n.admin != nil && n.admin.Loopback() })
 	return nil
 }

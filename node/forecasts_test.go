@@ -14,7 +14,7 @@ func testForecast(t *testing.T, c *regionSet) {
 	answer, asking := c.list[0].contoso(t), c.list[1]
 	location := map[string]string{"192.0.2.10": "westus2", "192.0.2.20": "westeurope", "192.0.2.30": "japaneast"}
 	addresses := map[string]string{"westus2": "192.0.2.10", "westeurope": "192.0.2.20", "japaneast": "192.0.2.30"}
-	source := forecasts.New(asking.members, asking.current, asking.orders, asking.plans)
+	source := forecasts.New(asking.members, asking.current, asking.orders, asking.plans, asking.load)
 	source.DNS = asking.dns.Server
 	forecast := func(s api.Scenario) api.Forecast {
 		t.Helper()
@@ -73,4 +73,34 @@ func testForecast(t *testing.T, c *regionSet) {
 		_, err := source.Forecast(t.Context(), tt.scenario)
 		refused(t, "a forecast", err, tt.kind, tt.text)
 	}
+}
+
+// TestForecastLoad: where the plan says what a gateway can take, its load is the
+// requests of its clients, whatever else keeps the machine busy.
+func TestForecastLoad(t *testing.T) {
+	t.Parallel()
+	plan := strings.Replace(ownGateways, "primary: true}", "primary: true, unitCapacity: {requestsPerSecond: 1}}", 1)
+	c := startRegions(t, plan, withGateways(threeRegions()[:2]))
+	us, eu := c.list[0], c.list[1]
+	source := forecasts.New(eu.members, eu.current, eu.orders, eu.plans, eu.load)
+	loads := map[string]api.ForecastLoad{}
+	read := func() {
+		for _, l := range must[api.Forecast](t)(source.Forecast(t.Context(), api.Scenario{})).Locations {
+			if l.Load != nil {
+				loads[l.ID] = *l.Load
+			}
+		}
+	}
+	wait(t, "the load of both", func() bool { read(); return len(loads) == 2 })
+	if got := loads["westus2"]; got.Basis != "requests" || got.Before != 0 || got.Over {
+		t.Errorf("without clients: got %+v, want no load", got)
+	}
+	if got := loads["westeurope"]; got.Basis != "resources" {
+		t.Errorf("without unitCapacity: got %+v, want the use of resources", got)
+	}
+	wait(t, "more than one request a second", func() bool {
+		us.visit(t, "contoso.gtm.test")
+		read()
+		return loads["westus2"].Before > 100 && loads["westus2"].Over
+	})
 }

@@ -109,6 +109,15 @@ func writeForecast(w io.Writer, f *api.Forecast) {
 	}
 	fmt.Fprintln(w)
 	say(w, "%s", sourceOf(&f.Clients))
+	var rough []string
+	for i := range f.Locations {
+		if l := &f.Locations[i]; l.Load != nil && l.Load.Basis == "resources" {
+			rough = append(rough, l.Name)
+		}
+	}
+	if len(rough) > 0 {
+		say(w, "load of %s: use of processors or connections, with or without clients; set unitCapacity in the plan to count requests", strings.Join(rough, ", "))
+	}
 }
 
 // sourceOf says which clients a forecast is for.

@@ -35,8 +35,8 @@ func TestWriteForecast(t *testing.T) {
 		Text: "67 % of the clients go elsewhere", Warnings: []string{"US is full"},
 		Clients: api.ForecastClients{Source: "population", Queries: 1, Missing: []string{"eu-1"}},
 		Locations: []api.ForecastLocation{
-			{ID: "eu", Name: "EU", Before: 2. / 3, Latency: api.ForecastLatency{Before: new(10.)}, Gained: new(-80.), Load: &api.ForecastLoad{Before: 60, After: new(0.), Limit: 100}},
-			{ID: "us", Name: "US", Before: 1. / 3, After: 1, Gained: new(0.2), Load: &api.ForecastLoad{Before: 40, After: new(120.), Limit: 100, Over: true}},
+			{ID: "eu", Name: "EU", Before: 2. / 3, Latency: api.ForecastLatency{Before: new(10.)}, Gained: new(-80.), Load: &api.ForecastLoad{Before: 60, After: new(0.), Limit: 100, Basis: "requests"}},
+			{ID: "us", Name: "US", Before: 1. / 3, After: 1, Gained: new(0.2), Load: &api.ForecastLoad{Before: 40, After: new(120.), Limit: 100, Over: true, Basis: "resources"}},
 			{ID: "shop/a", Name: "shop/a", Before: 0.0001, After: 0.0001, Load: &api.ForecastLoad{Before: 40, Limit: 100}},
 		},
 	})
@@ -49,6 +49,7 @@ US        33% -> 100%  -           as now       40% -> 120% OVER
 shop/a    <0.1%        -           -            40% -> ?
 
 for the Internet users of all countries: only 1 query is known yet; no response from: eu-1
+load of US: use of processors or connections, with or without clients; set unitCapacity in the plan to count requests
 `
 	if got := b.String(); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)

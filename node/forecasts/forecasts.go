@@ -3,7 +3,6 @@ package forecasts
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"meridian/geo"
 	"meridian/intent"
 	"meridian/node/current"
+	"meridian/node/load"
 	"meridian/node/members"
 	"meridian/node/orders"
 	"meridian/node/plans"
@@ -28,12 +28,13 @@ type Forecasts struct {
 	current *current.Publisher
 	orders  *orders.Orders
 	plans   *plans.Plans
+	load    *load.Load
 	DNS     *dnsserver.Server // nil without the role
 }
 
 // New makes the forecasts of a node.
-func New(m *members.Members, c *current.Publisher, o *orders.Orders, p *plans.Plans) *Forecasts {
-	f := &Forecasts{members: m, current: c, orders: o, plans: p}
+func New(m *members.Members, c *current.Publisher, o *orders.Orders, p *plans.Plans, l *load.Load) *Forecasts {
+	f := &Forecasts{members: m, current: c, orders: o, plans: p, load: l}
 	m.Handle(callClients, f.clientsAsked)
 	return f
 }
@@ -213,45 +214,37 @@ func referredTo(profiles []routing.Profile) map[routing.ProfileName]bool {
 	return out
 }
 
-// loads returns how much the gateways of each location have to do: the average of
-// what they reported last.
+// loads returns how much the gateways of each location have to do: their clients'
+// requests against what the plan says they can take, else the average use of
+// processors or connections. Memory does not follow the clients.
 func (f *Forecasts) loads(l *current.Live, now time.Time) map[routing.LocationName]forecast.Load {
-	units := map[routing.LocationName]float64{}
-	for i := range l.Service.Regions {
-		units[l.Service.Regions[i].Name] = float64(l.Service.Regions[i].UnitRPS)
-	}
-	sums, gateways := map[routing.LocationName]float64{}, map[routing.LocationName]int{}
-	reports := f.members.Reports()
+	used, gateways := map[routing.LocationName]float64{}, map[routing.LocationName]float64{}
+	reports, rates := f.members.Reports(), f.load.ClientRates()
 	for _, r := range f.members.Registered() {
-		report := reports[r.ID]
-		if used, known := usedBy(report.Load, units[r.Place]); known && r.Relieves() && now.Sub(report.LastSeen) < members.ContactTime {
-			sums[r.Place] += used
+		if report := reports[r.ID]; report.Load != nil && r.Relieves() && now.Sub(report.LastSeen) < members.ContactTime {
+			used[r.Place] += max(report.Load[autoscale.CPUPercent], report.Load[autoscale.ConnectionsPercent])
 			gateways[r.Place]++
 		}
 	}
 	out := map[routing.LocationName]forecast.Load{}
-	for place := range maps.Keys(sums) {
-		n := gateways[place]
-		load := forecast.Load{Now: sums[place] / float64(n), Limit: 100}
-		if a := l.Service.Autoscale[place]; a != nil {
-			if p := a.Setting.Active(now); p != nil && p.Maximum > n {
-				load.Limit = 100 * float64(p.Maximum) / float64(n)
+	for _, region := range l.Service.Regions {
+		n := gateways[region.Name]
+		rate, counted := rates[region.Name]
+		if n == 0 || region.UnitRPS > 0 && !counted {
+			continue
+		}
+		here := forecast.Load{Now: used[region.Name] / n, Limit: 100, Basis: "resources"}
+		if region.UnitRPS > 0 {
+			here.Now, here.Basis = 100*rate/(n*float64(region.UnitRPS)), "requests"
+		}
+		if a := l.Service.Autoscale[region.Name]; a != nil {
+			if p := a.Setting.Active(now); p != nil {
+				here.Limit = max(100, 100*float64(p.Maximum)/n)
 			}
 		}
-		out[place] = load
+		out[region.Name] = here
 	}
 	return out
-}
-
-// usedBy returns how much of a gateway its clients use, in percent: of the requests a
-// second that the plan says it can take, else of its processors and connections. Memory
-// does not follow the clients.
-func usedBy(load map[string]float64, unitRPS float64) (percent float64, known bool) {
-	if requests, counted := load[autoscale.RequestsPerSecond]; unitRPS > 0 && counted {
-		return 100 * requests / unitRPS, true
-	}
-	cpu, known := load[autoscale.CPUPercent]
-	return max(cpu, load[autoscale.ConnectionsPercent]), known
 }
 
 // people are the clients where too few have asked.
