@@ -36,10 +36,14 @@ func load(t *testing.T, path string, into any) {
 
 // TestComposeIsValid asks the compose client, where there is one.
 func TestComposeIsValid(t *testing.T) {
-	if err := exec.CommandContext(t.Context(), "docker", "compose", "version").Run(); err != nil {
-		t.Skip("needs docker with its compose plugin, which is no Debian package")
+	for _, compose := range [][]string{{"docker", "compose"}, {"docker-compose"}} {
+		version, _ := exec.CommandContext(t.Context(), compose[0], append(compose[1:], "version")...).Output()
+		if strings.HasPrefix(string(version), "Docker Compose") { // version 1 spells it docker-compose
+			run(t, compose[0], append(compose[1:], "-f", root+"/compose.yaml", "config", "--quiet")...)
+			return
+		}
 	}
-	run(t, "docker", "compose", "-f", root+"/compose.yaml", "config", "--quiet")
+	t.Skip("needs Docker Compose 2 or newer, which Debian 12 lacks: Docker's plugin, or docker-compose of conda-forge")
 }
 
 // TestComposeMatchesItsDocuments compares the addresses of the containers with
