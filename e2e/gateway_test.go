@@ -19,6 +19,7 @@ import (
 	"golang.org/x/net/websocket"
 
 	"meridian/internal/dnstest"
+	"meridian/internal/porttest"
 )
 
 // origin is a backend: it says its name, and answers as it is told.
@@ -232,7 +233,9 @@ func backendMoves(t *testing.T, refresh string, within time.Duration, gone bool,
 	var current atomic.Pointer[string]
 	old, next := "127.0.9.74", "127.0.9.75"
 	current.Store(&old)
-	port := "18474"
+	// Not that of the subtest before: a process that another test is just starting
+	// keeps closed sockets open until it has been executed.
+	port := fmt.Sprint(porttest.Reserve(t, old).Port())
 	first := newOrigin(t, "old", old+":"+port)
 	newOrigin(t, "new", next+":"+port)
 	for _, other := range others {
