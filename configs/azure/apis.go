@@ -3,7 +3,6 @@ package azure
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"net/url"
 	"regexp"
 	"slices"
@@ -422,68 +421,4 @@ func operationName(text string) string {
 	const most = 80
 	name := regexp.MustCompile(`[^a-zA-Z0-9_.-]+`).ReplaceAllString(text, "-")
 	return strings.Trim(name[:min(len(name), most)], "-")
-}
-
-// product is a product: it has no equivalent here, but its policies may protect
-// its APIs.
-type product struct {
-	at   node   // its policies
-	text string // likewise; empty: none
-	ok   bool   // they are known
-	apis []string
-}
-
-func (im *importer) product(name string) *product {
-	key := strings.ToLower(name)
-	if im.products[key] == nil {
-		im.products[key] = &product{ok: true}
-	}
-	return im.products[key]
-}
-
-// productPolicy reads the policies of a product.
-func (im *importer) productPolicy(r *resource) {
-	p := im.product(r.parent())
-	p.at = r.node
-	p.text, p.ok = im.policyText(r)
-}
-
-// productAPI reads which API belongs to a product.
-func (im *importer) productAPI(r *resource) {
-	api := r.name()
-	if id := r.properties.get("apiId").text(); id != "" {
-		api = lastName(id)
-	}
-	if holed(api) {
-		im.refuse(r.node, "which API belongs to product %q is not known: %s", printable(r.parent()), printable(whyHole(api)))
-		return
-	}
-	p := im.product(r.parent())
-	p.apis = append(p.apis, api)
-}
-
-// productPolicies refuses the APIs of products with policies that have an
-// effect.
-func (im *importer) productPolicies() {
-	for _, name := range slices.Sorted(maps.Keys(im.products)) {
-		p := im.products[name]
-		if p.ok && isEmptyPolicy(p.text) {
-			continue
-		}
-		im.refuse(p.at, "policies of product %q: products are not supported in this version, and its APIs are not imported without them", printable(name))
-		im.keepUnused("policies/products/"+fileName(name), p.text)
-		for _, api := range p.apis {
-			short, _, _ := strings.Cut(api, ";rev=")
-			if e := im.apis[strings.ToLower(short)]; e != nil {
-				e.unguarded = true
-			}
-		}
-	}
-}
-
-// isEmptyPolicy reports whether a policy document has only sections and <base />.
-func isEmptyPolicy(text string) bool {
-	text = regexp.MustCompile(`(?s)<!--.*?-->`).ReplaceAllString(text, "")
-	text = regexp.MustCompile(`</?(policies|inbound|backend|outbound|on-error|base)\s*/?>`).ReplaceAllString(text, "")
-	return strings.TrimSpace(text) == ""
 }

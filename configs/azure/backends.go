@@ -202,14 +202,6 @@ func circuitBreaker(im *importer, n node) any {
 	return table{{"rules", []any{named(im, first, rule)}}}
 }
 
-// counted converts a number; 0 means that there is none.
-func counted(im *importer, n node) any {
-	if im.hole(n) || n.text() == "0" {
-		return nil
-	}
-	return n.v
-}
-
 // statusRange converts a range of statuses, and swaps its ends if they are in
 // the wrong order.
 func statusRange(im *importer, n node) any {

@@ -8,7 +8,7 @@
 // configs: Options.Check decides whether the result is a valid service document,
 // and invalid parts are removed with a note.
 //
-//	files ─► JSON (text) ─► resources (document, template, expression)
+//	files ─► values (json, node) ─► resources (document, template, expression)
 //	      ─► elements (backends, policies, apis, profiles …) ─► settle: Check, remove ─► Result
 //
 // Nothing is left out silently but fields that only Azure sets: three lists

@@ -213,3 +213,11 @@ func flag(im *importer, n node) any {
 	}
 	return n.yes()
 }
+
+// counted converts a number; 0 means that there is none.
+func counted(im *importer, n node) any {
+	if im.hole(n) || n.text() == "0" {
+		return nil
+	}
+	return n.v
+}

@@ -2,6 +2,30 @@ package azure
 
 import "strings"
 
+// Source is one foreign document.
+type Source struct {
+	Name string // for the notes
+	Data []byte
+}
+
+// Options configures the name of the service document and how it is checked.
+type Options struct {
+	Name string // of the service; empty: the API Management service's, else "imported"
+	Zone string // empty: a placeholder
+
+	// WithoutPolicies imports APIs whose policies are refused without these
+	// policies. Otherwise the APIs are refused too, because the policies may
+	// protect them.
+	WithoutPolicies bool
+
+	// FromYAML returns a document in YAML as JSON; without it JSON alone is read.
+	FromYAML func(document []byte) ([]byte, error)
+
+	// Check returns the problems that keep a service document and its files from
+	// being used. The document is JSON.
+	Check func(document []byte, files []File) []Problem
+}
+
 // importer makes elements of a service document from resources.
 type importer struct {
 	notes
@@ -161,21 +185,6 @@ func (im *importer) reader(kind string) func(*resource) {
 	return nil
 }
 
-// printable returns text without control characters, truncated if it is long.
-func printable(text string) string {
-	const most = 120
-	text = strings.Map(func(r rune) rune {
-		if r < ' ' || r == 0x7f {
-			return '?'
-		}
-		return r
-	}, text)
-	if len(text) > most {
-		return strings.ToValidUTF8(text[:most], "") + "…"
-	}
-	return text
-}
-
 // readDependents reads what belongs to other resources: operations before their
 // policies.
 func (im *importer) readDependents() {
@@ -244,161 +253,4 @@ func (im *importer) known(r *resource, what string) (string, bool) {
 		return name, true
 	}
 	return "", false
-}
-
-// resource is one resource of a foreign document.
-type resource struct {
-	node                // the whole resource, with expressions evaluated
-	kind       string   // as microsoft.apimanagement/service/backends, in lower case
-	names      []string // one for each part of kind after the first; empty if unknown
-	properties node
-}
-
-// name returns the last name.
-func (r *resource) name() string {
-	if len(r.names) == 0 {
-		return ""
-	}
-	return r.names[len(r.names)-1]
-}
-
-// parent returns the name of the resource it belongs to; empty if unknown.
-func (r *resource) parent() string {
-	at := len(r.names) - 2
-	if at < 0 || holed(r.names[at]) {
-		return ""
-	}
-	return r.names[at]
-}
-
-// resourceOf returns the resource in an object. Children inherit kind and names
-// of the resource around them.
-func resourceOf(n node, above *resource) *resource {
-	r := &resource{node: n, properties: propertiesOf(n)}
-	kind, names := "", []string(nil)
-	if n.get("id").text() != "" && above == nil {
-		kind, names = identityOf(n.get("id").text())
-	}
-	if kind == "" {
-		kind = strings.Trim(strings.ToLower(n.get("type").text()), "/")
-		if at := strings.IndexByte(kind, '@'); at >= 0 {
-			kind = kind[:at] // written by Bicep
-		}
-		names = strings.Split(n.get("name").text(), "/")
-		if above != nil && kind != "" && !strings.HasPrefix(kind, above.kind+"/") && !strings.Contains(strings.SplitN(kind, "/", 2)[0], ".") {
-			kind = above.kind + "/" + kind
-		}
-		names = inherit(names, kind, above)
-	}
-	r.kind, r.names = kind, names
-	return r
-}
-
-// propertiesOf returns the properties of a resource; the az command shows them
-// beside its name.
-func propertiesOf(n node) node {
-	if p := n.get("properties"); p.isObject() || isHole(p.v) {
-		return p
-	}
-	return n
-}
-
-// inherit returns all names: one for each part of kind after the first, with
-// the first ones from the resource around it, or unknown.
-func inherit(names []string, kind string, above *resource) []string {
-	want := strings.Count(kind, "/")
-	if len(names) >= want {
-		return names[len(names)-want:]
-	}
-	out := make([]string, want)
-	if above != nil {
-		copy(out, above.names)
-	}
-	copy(out[want-len(names):], names)
-	return out
-}
-
-// identityOf splits a resource id into its parts; kind is empty if it is not
-// valid.
-func identityOf(id string) (kind string, names []string) {
-	at := strings.LastIndex(strings.ToLower(id), "/providers/")
-	if at < 0 {
-		return "", nil
-	}
-	parts := strings.Split(strings.Trim(id[at+len("/providers/"):], "/"), "/")
-	if len(parts) < 3 || len(parts)%2 == 0 {
-		return "", nil
-	}
-	kind = strings.ToLower(parts[0])
-	for i := 1; i < len(parts); i += 2 {
-		kind += "/" + strings.ToLower(parts[i])
-		names = append(names, unescaped(parts[i+1]))
-	}
-	return kind, names
-}
-
-// lastName returns the last name of a resource id, or the text itself.
-func lastName(id string) string {
-	return unescaped(id[strings.LastIndexByte(id, '/')+1:])
-}
-
-// regions imports the regions of an API Management service as locations. Their
-// gateways are nodes here, which register themselves.
-func (im *importer) regions(r *resource) {
-	im.called(r.name())
-	if location := r.get("location").text(); !holed(location) {
-		im.primaries[strings.ToLower(r.name())] = location
-	}
-	im.region(r.node, r.get("location"), r.properties.get("disableGateway"), true)
-	others := r.properties.get("additionalLocations")
-	im.shaped(others, others.isList(), "a list of regions")
-	for _, other := range others.items() {
-		im.region(other, other.get("location"), other.get("disableGateway"), false)
-	}
-	for name, value := range map[string]string{"virtualNetworkType": "Internal", "publicNetworkAccess": "Disabled"} {
-		if at := r.properties.get(name); strings.EqualFold(at.text(), value) {
-			im.change(at, "%s: reached from inside a network alone in Azure; here by all who reach an address of gateway.listen", value)
-		}
-	}
-	im.ignore(r.node, "the service itself but for its regions: host names, networks and certificates are set at each node here")
-}
-
-// region imports one region.
-func (im *importer) region(n, name, disabled node, primary bool) {
-	switch {
-	case im.hole1(n) || im.hole(name) || im.hole(disabled):
-		return
-	case name.text() == "":
-		im.ignore(name, "a region that is not known: want it under locations")
-		return
-	}
-	body := table{{"name", name.text()}}
-	if primary && len(im.elements[locations]) == 0 {
-		body.set("primary", true)
-	}
-	if disabled.yes() {
-		body.set("disableGateway", true)
-	}
-	im.size(n, &body)
-	im.add(locations, &element{at: n, name: locationKey(name.text()), body: body})
-}
-
-// locationKey returns what two spellings of a location have in common.
-func locationKey(name string) string { return strings.ToLower(strings.ReplaceAll(name, " ", "")) }
-
-// size converts the number of nodes of a region and their zones.
-func (im *importer) size(n node, body *table) {
-	capacity, ok := wholeOf(n.get("sku").get("capacity").v)
-	if why := holeIn(n.get("sku").v); why != "" {
-		im.change(n.get("sku"), "the capacity is not known (%s): taken for 1", printable(why))
-	}
-	if !ok || capacity < 1 {
-		capacity = 1
-	}
-	body.set("sku", table{{"capacity", capacity}})
-	if zones := n.get("zones"); holeIn(zones.v) != "" {
-		im.change(zones, "the zones are not known (%s): none are stated", printable(holeIn(zones.v)))
-	} else if len(zones.items()) > 0 {
-		body.set("zones", each(keepText)(im, zones))
-	}
 }

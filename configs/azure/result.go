@@ -1,36 +1,11 @@
 package azure
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 )
-
-// Source is one foreign document.
-type Source struct {
-	Name string // for the notes
-	Data []byte
-}
-
-// Options configures the name of the service document and how it is checked.
-type Options struct {
-	Name string // of the service; empty: the API Management service's, else "imported"
-	Zone string // empty: a placeholder
-
-	// WithoutPolicies imports APIs whose policies are refused without these
-	// policies. Otherwise the APIs are refused too, because the policies may
-	// protect them.
-	WithoutPolicies bool
-
-	// FromYAML returns a document in YAML as JSON; without it JSON alone is read.
-	FromYAML func(document []byte) ([]byte, error)
-
-	// Check returns the problems that keep a service document and its files from
-	// being used. The document is JSON.
-	Check func(document []byte, files []File) []Problem
-}
 
 // File is a file beside the service document.
 type File struct {
@@ -104,65 +79,17 @@ func byFile(list []Note) []Note {
 	return list
 }
 
-// table is a JSON object whose members keep their order.
-type table []member
-
-type member struct {
-	key   string
-	value any
-}
-
-// set appends a member unless its value is nil.
-func (t *table) set(key string, value any) {
-	if value != nil {
-		*t = append(*t, member{key, value})
+// printable returns text without control characters, truncated if it is long.
+func printable(text string) string {
+	const most = 120
+	text = strings.Map(func(r rune) rune {
+		if r < ' ' || r == 0x7f {
+			return '?'
+		}
+		return r
+	}, text)
+	if len(text) > most {
+		return strings.ToValidUTF8(text[:most], "") + "…"
 	}
-}
-
-// get returns the value of a member; nil where there is none.
-func (t table) get(key string) any {
-	for _, m := range t {
-		if m.key == key {
-			return m.value
-		}
-	}
-	return nil
-}
-
-// text returns the value of a member that is a single value.
-func (t table) text(key string) string { return textOf(t.get(key)) }
-
-// without returns the table without a member.
-func (t table) without(key string) table {
-	out := make(table, 0, len(t))
-	for _, m := range t {
-		if m.key != key {
-			out = append(out, m)
-		}
-	}
-	return out
-}
-
-// MarshalJSON implements json.Marshaler.
-func (t table) MarshalJSON() ([]byte, error) {
-	var b bytes.Buffer
-	b.WriteByte('{')
-	for i, m := range t {
-		if i > 0 {
-			b.WriteByte(',')
-		}
-		key, err := json.Marshal(m.key)
-		if err != nil {
-			return nil, err
-		}
-		value, err := json.Marshal(m.value)
-		if err != nil {
-			return nil, err
-		}
-		b.Write(key)
-		b.WriteByte(':')
-		b.Write(value)
-	}
-	b.WriteByte('}')
-	return b.Bytes(), nil
+	return text
 }

@@ -1,0 +1,110 @@
+package azure
+
+import (
+	"net/url"
+	"strings"
+)
+
+// resource is one resource of a foreign document.
+type resource struct {
+	node                // the whole resource, with expressions evaluated
+	kind       string   // as microsoft.apimanagement/service/backends, in lower case
+	names      []string // one for each part of kind after the first; empty if unknown
+	properties node
+}
+
+// name returns the last name.
+func (r *resource) name() string {
+	if len(r.names) == 0 {
+		return ""
+	}
+	return r.names[len(r.names)-1]
+}
+
+// parent returns the name of the resource it belongs to; empty if unknown.
+func (r *resource) parent() string {
+	at := len(r.names) - 2
+	if at < 0 || holed(r.names[at]) {
+		return ""
+	}
+	return r.names[at]
+}
+
+// resourceOf returns the resource in an object. Children inherit kind and names
+// of the resource around them.
+func resourceOf(n node, above *resource) *resource {
+	r := &resource{node: n, properties: propertiesOf(n)}
+	kind, names := "", []string(nil)
+	if n.get("id").text() != "" && above == nil {
+		kind, names = identityOf(n.get("id").text())
+	}
+	if kind == "" {
+		kind = strings.Trim(strings.ToLower(n.get("type").text()), "/")
+		if at := strings.IndexByte(kind, '@'); at >= 0 {
+			kind = kind[:at] // written by Bicep
+		}
+		names = strings.Split(n.get("name").text(), "/")
+		if above != nil && kind != "" && !strings.HasPrefix(kind, above.kind+"/") && !strings.Contains(strings.SplitN(kind, "/", 2)[0], ".") {
+			kind = above.kind + "/" + kind
+		}
+		names = inherit(names, kind, above)
+	}
+	r.kind, r.names = kind, names
+	return r
+}
+
+// propertiesOf returns the properties of a resource; the az command shows them
+// beside its name.
+func propertiesOf(n node) node {
+	if p := n.get("properties"); p.isObject() || isHole(p.v) {
+		return p
+	}
+	return n
+}
+
+// inherit returns all names: one for each part of kind after the first, with
+// the first ones from the resource around it, or unknown.
+func inherit(names []string, kind string, above *resource) []string {
+	want := strings.Count(kind, "/")
+	if len(names) >= want {
+		return names[len(names)-want:]
+	}
+	out := make([]string, want)
+	if above != nil {
+		copy(out, above.names)
+	}
+	copy(out[want-len(names):], names)
+	return out
+}
+
+// identityOf splits a resource id into its parts; kind is empty if it is not
+// valid.
+func identityOf(id string) (kind string, names []string) {
+	at := strings.LastIndex(strings.ToLower(id), "/providers/")
+	if at < 0 {
+		return "", nil
+	}
+	parts := strings.Split(strings.Trim(id[at+len("/providers/"):], "/"), "/")
+	if len(parts) < 3 || len(parts)%2 == 0 {
+		return "", nil
+	}
+	kind = strings.ToLower(parts[0])
+	for i := 1; i < len(parts); i += 2 {
+		kind += "/" + strings.ToLower(parts[i])
+		names = append(names, unescaped(parts[i+1]))
+	}
+	return kind, names
+}
+
+// lastName returns the last name of a resource id, or the text itself.
+func lastName(id string) string {
+	return unescaped(id[strings.LastIndexByte(id, '/')+1:])
+}
+
+// unescaped decodes percent encoding, if there is any.
+func unescaped(text string) string {
+	if plain, err := url.PathUnescape(text); err == nil {
+		return plain
+	}
+	return text
+}
