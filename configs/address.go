@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
+
+	"meridian/dnswire"
 )
 
 // parseAddr parses the address of one host: unmapped, without zone.
@@ -21,25 +24,6 @@ func parseAddr(text string) (netip.Addr, error) {
 	return a, nil
 }
 
-// parsed returns the value that parse makes of a text; an error is reported.
-func parsed[T any](r *report, text string, p *path, parse func(string) (T, error)) T {
-	v, err := parse(text)
-	r.check(p, err)
-	return v
-}
-
-// parseEach parses a list of values with parse. Invalid ones are reported and
-// left out.
-func parseEach[T any](r *report, texts []string, p *path, parse func(string) (T, error)) []T {
-	var out []T
-	for i, text := range texts {
-		if v, err := parse(text); r.check(p.item(i), err) {
-			out = append(out, v)
-		}
-	}
-	return out
-}
-
 // addressesOnce returns a parseAddr that refuses addresses in taken, with the
 // error of twice, and records the others for owner.
 func addressesOnce(taken map[netip.Addr]string, owner string, twice func(a netip.Addr, other string) error) func(string) (netip.Addr, error) {
@@ -53,6 +37,13 @@ func addressesOnce(taken map[netip.Addr]string, owner string, twice func(a netip
 	}
 }
 
+func appendOnce(addrs []netip.Addr, a netip.Addr) []netip.Addr {
+	if slices.Contains(addrs, a) {
+		return addrs
+	}
+	return append(addrs, a)
+}
+
 // parseClient parses an address of a client network: any address, in its own
 // family.
 func parseClient(text string) (netip.Addr, error) {
@@ -61,6 +52,36 @@ func parseClient(text string) (netip.Addr, error) {
 		return netip.Addr{}, fmt.Errorf("%s is no IP address: want one such as 2001:db8:: or 203.0.113.0", quote(text))
 	}
 	return a, nil
+}
+
+// parseNetwork reads a prefix in its masked form, or one address.
+func parseNetwork(text string) (netip.Prefix, error) {
+	wrong := fmt.Errorf("%s: want a network such as 203.0.113.0/24 or one address", quote(text))
+	if !strings.Contains(text, "/") {
+		a, err := parseClient(text)
+		if err != nil {
+			return netip.Prefix{}, wrong
+		}
+		return netip.PrefixFrom(a, a.BitLen()), nil
+	}
+	prefix, err := netip.ParsePrefix(text)
+	if err != nil || prefix.Addr().Is4In6() {
+		return netip.Prefix{}, wrong
+	}
+	if prefix != prefix.Masked() {
+		return netip.Prefix{}, fmt.Errorf("%s is no network address: want %s", quote(text), prefix.Masked())
+	}
+	return prefix, nil
+}
+
+// lastOf returns the last address of a masked prefix.
+func lastOf(p netip.Prefix) netip.Addr {
+	octets := p.Addr().AsSlice()
+	for bit := p.Bits(); bit < len(octets)*8; bit++ {
+		octets[bit/8] |= 0x80 >> (bit % 8)
+	}
+	last, _ := netip.AddrFromSlice(octets)
+	return last
 }
 
 // parseServer parses address:port, or an address alone if port, the default, is
@@ -96,6 +117,29 @@ func parseListen(text string) (netip.Addr, error) {
 		return netip.Addr{}, wrong
 	}
 	return a, nil
+}
+
+// validHostPort reports whether host is a unicast address or a host name, and
+// port a valid one; port may be empty unless it is required.
+func validHostPort(host, port string, required bool) bool {
+	if _, err := netip.ParseAddr(host); err == nil {
+		if _, err := parseAddr(host); err != nil {
+			return false
+		}
+	} else if !isHostName(host) {
+		return false
+	}
+	if port == "" {
+		return !required
+	}
+	n, ok := parseWhole(port)
+	return ok && n >= 1 && n <= 65535
+}
+
+// isHostName reports whether text is a host name.
+func isHostName(text string) bool {
+	_, err := dnswire.ParseHostName(text)
+	return err == nil
 }
 
 // checkLabel checks one label of a host name, in lower case.

@@ -91,18 +91,6 @@ func (c *compiler) scaled(d *AutoscaleDocument, p *path) map[routing.LocationNam
 	return only
 }
 
-// allDeclared returns the ids of locations.
-func (c *compiler) allDeclared(names []string, p *path) map[routing.LocationName]bool {
-	if len(names) == 0 && !c.r.broken(p) {
-		c.r.fail(p, "no location: want at least one, or the key left out for all")
-	}
-	out := map[routing.LocationName]bool{}
-	for i, name := range names {
-		out[c.declared(name, p.item(i))] = true
-	}
-	return out
-}
-
 // cover gives a setting to its locations; nil means all. Each has as many units
 // in one of its zones as in another.
 func (c *compiler) cover(setting *Autoscale, only map[routing.LocationName]bool, p *path) {

@@ -37,11 +37,6 @@ func (c *compiler) backends() {
 	c.out.RetryBudget = int(c.doc.Safety.RetryBudget)
 }
 
-// isPrintable reports whether text has only visible characters and spaces.
-func isPrintable(text string) bool {
-	return !strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r == 0x7f })
-}
-
 // single converts a backend that is no pool.
 func (c *compiler) single(d *BackendDocument, p *path) {
 	c.used = nil
@@ -166,24 +161,6 @@ func (c *compiler) certificateChecks(checkChain, checkName *bool, server string,
 		parsed(c.r, server, p.key("serverName"), dnswire.ParseHostName)
 	}
 	return chain, name
-}
-
-// duration checks that a duration the document has is in range.
-func (c *compiler) duration(d Duration, most time.Duration, p *path) time.Duration {
-	if _, given := c.r.root.find(p); given {
-		c.r.span(time.Duration(d), time.Millisecond, most, p)
-	}
-	return time.Duration(d)
-}
-
-// within returns a duration of the document, or the usual one, and checks that
-// it is in range.
-func (c *compiler) within(d Duration, usual, least, most time.Duration, p *path) time.Duration {
-	if _, given := c.r.root.find(p); !given || c.r.broken(p) {
-		return usual
-	}
-	c.r.span(time.Duration(d), least, most, p)
-	return time.Duration(d)
 }
 
 // proxy converts the proxy of a backend; nil where it has none.

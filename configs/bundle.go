@@ -4,11 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/sha256"
-	"crypto/x509"
 	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -114,6 +112,14 @@ func (b *Bundle) Size() int {
 		size += len(f.Data)
 	}
 	return size
+}
+
+// Place returns the place of a problem's path in the document as its author
+// wrote it, or that of the nearest value above. Nodes that receive a plan from
+// another one have only its canonical form.
+func (b *Bundle) Place(problem string) (file string, line, column int) {
+	at := b.r.place(readPath(problem))
+	return b.r.src.name, at.line, at.column
 }
 
 // file returns a file of the bundle; nil if there is none.
@@ -255,28 +261,6 @@ func (b *Bundle) readFiles(read func(string) ([]byte, error)) {
 		b.Files = append(b.Files, File{Name: f.name, Data: data})
 	}
 	slices.SortFunc(b.Files, func(x, y File) int { return cmp.Compare(x.Name, y.Name) })
-}
-
-// authorities returns the certificates of a file in PEM form; nil if there is
-// none. It counts the usable ones, and all blocks that begin in the text.
-func (c *compiler) authorities(name string, p *path) []byte {
-	f := c.bundle.file(name)
-	if f == nil {
-		return nil
-	}
-	usable, all := 0, bytes.Count(f.Data, []byte("-----BEGIN "))
-	for block, rest := pem.Decode(f.Data); block != nil; block, rest = pem.Decode(rest) {
-		if _, err := x509.ParseCertificate(block.Bytes); err == nil && block.Type == "CERTIFICATE" && len(block.Headers) == 0 {
-			usable++
-		}
-	}
-	switch {
-	case usable == 0:
-		c.r.fail(p, "%s has no certificate in PEM form: want one or more", quote(name))
-	case usable < all:
-		c.r.warn(p, "%s: %d of its %d PEM blocks cannot be read as certificates, and what they sign is not trusted", quote(name), all-usable, all)
-	}
-	return bytes.Clone(f.Data)
 }
 
 // bundleFormat is the version of the form in which bundles are stored.

@@ -1,7 +1,10 @@
 package configs
 
 import (
+	"bytes"
 	"cmp"
+	"crypto/x509"
+	"encoding/pem"
 	"fmt"
 	"net/mail"
 	"net/url"
@@ -128,4 +131,26 @@ func isPublic(host string) bool {
 	labels := strings.Split(strings.TrimPrefix(host, "*."), ".")
 	reserved := []string{"test", "example", "invalid", "localhost", "local", "internal", "onion", "alt", "arpa"}
 	return len(labels) > 1 && !slices.Contains(reserved, labels[len(labels)-1])
+}
+
+// authorities returns the certificates of a file in PEM form; nil if there is
+// none. It counts the usable ones, and all blocks that begin in the text.
+func (c *compiler) authorities(name string, p *path) []byte {
+	f := c.bundle.file(name)
+	if f == nil {
+		return nil
+	}
+	usable, all := 0, bytes.Count(f.Data, []byte("-----BEGIN "))
+	for block, rest := pem.Decode(f.Data); block != nil; block, rest = pem.Decode(rest) {
+		if _, err := x509.ParseCertificate(block.Bytes); err == nil && block.Type == "CERTIFICATE" && len(block.Headers) == 0 {
+			usable++
+		}
+	}
+	switch {
+	case usable == 0:
+		c.r.fail(p, "%s has no certificate in PEM form: want one or more", quote(name))
+	case usable < all:
+		c.r.warn(p, "%s: %d of its %d PEM blocks cannot be read as certificates, and what they sign is not trusted", quote(name), all-usable, all)
+	}
+	return bytes.Clone(f.Data)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 
 	"meridian/dnsserver"
 	"meridian/dnswire"
@@ -92,11 +93,33 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 	return c.out, nil
 }
 
-// top returns the path of a key of the document.
-func top(name string) *path { return (*path)(nil).key(name) }
-
 // gatewayName is the name of the gateway profile.
 func (c *compiler) gatewayName() routing.ProfileName { return routing.ProfileName(c.out.Name) }
+
+// label checks the name of entry i of a list: a unique DNS label.
+func (c *compiler) label(name, what string, taken map[string]int, i int, p *path) {
+	if c.r.check(p, checkLabel(name)) {
+		c.r.once(taken, name, i, p, "%s is the name of "+what+" %d already: want a name of its own", quote(name))
+	}
+}
+
+// duration checks that a duration the document has is in range.
+func (c *compiler) duration(d Duration, most time.Duration, p *path) time.Duration {
+	if _, given := c.r.root.find(p); given {
+		c.r.span(time.Duration(d), time.Millisecond, most, p)
+	}
+	return time.Duration(d)
+}
+
+// within returns a duration of the document, or the usual one, and checks that
+// it is in range.
+func (c *compiler) within(d Duration, usual, least, most time.Duration, p *path) time.Duration {
+	if _, given := c.r.root.find(p); !given || c.r.broken(p) {
+		return usual
+	}
+	c.r.span(time.Duration(d), least, most, p)
+	return time.Duration(d)
+}
 
 // safety checks that the document leaves enough locations enabled.
 func (c *compiler) safety() {

@@ -3,9 +3,7 @@ package configs
 import (
 	"cmp"
 	"fmt"
-	"net/url"
 	"slices"
-	"strings"
 	"time"
 
 	"meridian/calendar"
@@ -48,13 +46,6 @@ func (c *compiler) drills() {
 			out.Blocked = append(out.Blocked, c.blocked(&d.Blocked[j], out.Window.Zone, p.key("blocked").item(j)))
 		}
 		c.out.Drills = append(c.out.Drills, out)
-	}
-}
-
-// label checks the name of entry i of a list: a unique DNS label.
-func (c *compiler) label(name, what string, taken map[string]int, i int, p *path) {
-	if c.r.check(p, checkLabel(name)) {
-		c.r.once(taken, name, i, p, "%s is the name of "+what+" %d already: want a name of its own", quote(name))
 	}
 }
 
@@ -179,9 +170,4 @@ func (c *compiler) signal(d *SignalDocument, p *path) {
 			c.r.fail(p, "signal %s has a metric without op or threshold: want both", quote(d.Name))
 		}
 	}
-}
-
-func validWebURL(text string) bool {
-	u, err := url.Parse(text)
-	return err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.User == nil && !strings.Contains(text, "#") && validHostPort(u.Hostname(), u.Port(), false)
 }

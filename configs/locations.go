@@ -5,14 +5,11 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"meridian/geo"
 	"meridian/routing"
 )
-
-func lower(s string) string { return strings.ToLower(s) }
 
 // locations converts the locations of the document and their gateways.
 func (c *compiler) locations() {
@@ -100,6 +97,40 @@ func (c *compiler) locationOf(text string, p *path) routing.LocationName {
 			quote(text), quote(c.out.Plan.Locations[at].Display), id)
 	}
 	return id
+}
+
+// declared parses a reference to a location of the document.
+func (c *compiler) declared(text string, p *path) routing.LocationName {
+	id := c.locationOf(text, p)
+	if at, known := c.places[id]; !known || !c.out.Places[at].Declared {
+		c.r.fail(p, "%s is no location of this service: want one of %s", quote(text), c.declaredNames())
+	}
+	return id
+}
+
+// allDeclared returns the ids of locations.
+func (c *compiler) allDeclared(names []string, p *path) map[routing.LocationName]bool {
+	if len(names) == 0 && !c.r.broken(p) {
+		c.r.fail(p, "no location: want at least one, or the key left out for all")
+	}
+	out := map[routing.LocationName]bool{}
+	for i, name := range names {
+		out[c.declared(name, p.item(i))] = true
+	}
+	return out
+}
+
+func (c *compiler) declaredNames() string {
+	var names []string
+	for i, place := range c.out.Places {
+		if place.Declared {
+			names = append(names, quote(c.out.Plan.Locations[i].Display))
+		}
+	}
+	if len(names) == 0 {
+		return "those under locations, of which there are none"
+	}
+	return listed(names)
 }
 
 // unnamed reports whether the name or the id of the location at p is invalid.
@@ -200,13 +231,6 @@ type Region struct {
 	Networks []netip.Prefix // Internal: masked, disjoint, at least one
 }
 
-// NodeKey is a node that is trusted if trust is pinned: by key or by id.
-type NodeKey struct {
-	Name string
-	Key  []byte // ed25519 public key of 32 octets; nil where ID is given
-	ID   string // 32 hexadecimal digits in lower case; empty where Key is given
-}
-
 // region converts the fields of a location except its gateways.
 func (c *compiler) region(l *LocationDocument, id routing.LocationName, p *path) Region {
 	out := Region{
@@ -284,31 +308,4 @@ func within(ranges, networks []routing.AddrRange) bool {
 		}
 	}
 	return len(ranges) > 0
-}
-
-// azureRegions lists the public regions of Azure in the spelling of
-// context.Deployment.Region.
-const azureRegions = `East US|East US 2|East US 3|West US|West US 2|West US 3|Central US|North Central US|South Central US|
-West Central US|Canada Central|Canada East|Mexico Central|Brazil South|Brazil Southeast|Chile Central|
-North Europe|West Europe|UK South|UK West|France Central|France South|Germany West Central|Germany North|
-Switzerland North|Switzerland West|Norway East|Norway West|Sweden Central|Sweden South|Poland Central|Italy North|
-Spain Central|Austria East|Belgium Central|Denmark East|Finland Central|Greece Central|
-East Asia|Southeast Asia|Japan East|Japan West|Korea Central|Korea South|Central India|South India|West India|
-Jio India West|Jio India Central|Indonesia Central|Malaysia West|Malaysia South|Taiwan North|Taiwan Northwest|
-New Zealand North|Australia East|Australia Southeast|Australia Central|Australia Central 2|
-UAE North|UAE Central|Qatar Central|Israel Central|Israel Northwest|Saudi Arabia East|South Africa North|South Africa West|
-China East|China East 2|China East 3|China North|China North 2|China North 3|
-USGov Virginia|USGov Arizona|USGov Texas|USDoD East|USDoD Central|East US 2 EUAP|Central US EUAP`
-
-// DeploymentRegion returns the name of a location for context.Deployment.Region
-// in policies: Azure's display name ("West US") for its regions, whatever their
-// spelling in the document, else the name unchanged.
-func DeploymentRegion(name string) string {
-	id := routing.ParseLocationName(name)
-	for display := range strings.SplitSeq(strings.ReplaceAll(azureRegions, "\n", ""), "|") {
-		if routing.ParseLocationName(display) == id {
-			return display
-		}
-	}
-	return name
 }

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"meridian/dnsserver"
-	"meridian/dnswire"
 	"meridian/routing"
 )
 
@@ -134,6 +133,13 @@ func (c *nodeCompiler) file(name string) string {
 	return filepath.Join(c.dir, filepath.FromSlash(name))
 }
 
+// timeout returns a duration between one second and most.
+func (c *nodeCompiler) timeout(d Duration, standard, most time.Duration, p *path) time.Duration {
+	out := cmp.Or(time.Duration(d), standard)
+	c.r.span(out, time.Second, most, p)
+	return out
+}
+
 func (c *nodeCompiler) dns(node string) NodeDNS {
 	d, p := c.doc.DNS, top("dns")
 	out := NodeDNS{
@@ -157,15 +163,6 @@ func (c *nodeCompiler) dns(node string) NodeDNS {
 		out.Listen = []string{"0.0.0.0:53", "[::]:53"}
 	}
 	return out
-}
-
-// orDefault returns the value of p, or fallback if the document does not set
-// it.
-func orDefault[T any](p *T, fallback T) T {
-	if p == nil {
-		return fallback
-	}
-	return *p
 }
 
 // addresses parses a list of address:port; the port may be left out if port,
@@ -283,10 +280,4 @@ func parseJoin(text string) (string, error) {
 		return "", fmt.Errorf("%s: want host:port, such as 198.51.100.7:7946 or node.example.com:7946", quote(text))
 	}
 	return text, nil
-}
-
-// isHostName reports whether text is a host name.
-func isHostName(text string) bool {
-	_, err := dnswire.ParseHostName(text)
-	return err == nil
 }

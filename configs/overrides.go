@@ -1,10 +1,6 @@
 package configs
 
 import (
-	"fmt"
-	"net/netip"
-	"strings"
-
 	"meridian/geo"
 	"meridian/routing"
 )
@@ -26,26 +22,6 @@ func (c *compiler) overrides() {
 		c.overridePlace(d, &out, p)
 		c.out.Overrides = append(c.out.Overrides, out)
 	}
-}
-
-// parseNetwork reads a prefix in its masked form, or one address.
-func parseNetwork(text string) (netip.Prefix, error) {
-	wrong := fmt.Errorf("%s: want a network such as 203.0.113.0/24 or one address", quote(text))
-	if !strings.Contains(text, "/") {
-		a, err := parseClient(text)
-		if err != nil {
-			return netip.Prefix{}, wrong
-		}
-		return netip.PrefixFrom(a, a.BitLen()), nil
-	}
-	prefix, err := netip.ParsePrefix(text)
-	if err != nil || prefix.Addr().Is4In6() {
-		return netip.Prefix{}, wrong
-	}
-	if prefix != prefix.Masked() {
-		return netip.Prefix{}, fmt.Errorf("%s is no network address: want %s", quote(text), prefix.Masked())
-	}
-	return prefix, nil
 }
 
 // overridePlace reads the location of a network: by coordinates or by location.

@@ -245,37 +245,6 @@ func parseTarget(text string) (routing.Target, error) {
 	return routing.Target{Kind: routing.TargetName, Name: string(name)}, err
 }
 
-// declared parses a reference to a location of the document.
-func (c *compiler) declared(text string, p *path) routing.LocationName {
-	id := c.locationOf(text, p)
-	if at, known := c.places[id]; !known || !c.out.Places[at].Declared {
-		c.r.fail(p, "%s is no location of this service: want one of %s", quote(text), c.declaredNames())
-	}
-	return id
-}
-
-func (c *compiler) declaredNames() string {
-	var names []string
-	for i, place := range c.out.Places {
-		if place.Declared {
-			names = append(names, quote(c.out.Plan.Locations[i].Display))
-		}
-	}
-	if len(names) == 0 {
-		return "those under locations, of which there are none"
-	}
-	return listed(names)
-}
-
-// listed joins names for an error message, at most the first dozen.
-func listed(names []string) string {
-	const shown = 12
-	if len(names) > shown {
-		return strings.Join(names[:shown], ", ") + ", …"
-	}
-	return strings.Join(names, ", ")
-}
-
 // endpointLocation returns the location of an endpoint, and adds a place if it
 // is not one of the service's locations.
 func (c *compiler) endpointLocation(d *EndpointDocument, out *routing.Endpoint, p *path) {
@@ -351,14 +320,4 @@ func (c *compiler) subnet(d *SubnetDocument, p *path) (out routing.AddrRange, ok
 		c.r.fail(p.key("last"), "%s: want an address of the same family, %s or above", quote(d.Last), d.First)
 	}
 	return routing.AddrRange{}, false
-}
-
-// lastOf returns the last address of a masked prefix.
-func lastOf(p netip.Prefix) netip.Addr {
-	octets := p.Addr().AsSlice()
-	for bit := p.Bits(); bit < len(octets)*8; bit++ {
-		octets[bit/8] |= 0x80 >> (bit % 8)
-	}
-	last, _ := netip.AddrFromSlice(octets)
-	return last
 }

@@ -5,14 +5,13 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 	"unicode"
 
-	"meridian/gateway/policy"
-
 	"golang.org/x/text/width"
+
+	"meridian/gateway/policy"
 )
 
 // MaxProblems is the most errors reported for one document, MaxWarnings the
@@ -137,6 +136,25 @@ func (r *report) check(p *path, err error) bool {
 	return err == nil
 }
 
+// parsed returns the value that parse makes of a text; an error is reported.
+func parsed[T any](r *report, text string, p *path, parse func(string) (T, error)) T {
+	v, err := parse(text)
+	r.check(p, err)
+	return v
+}
+
+// parseEach parses a list of values with parse. Invalid ones are reported and
+// left out.
+func parseEach[T any](r *report, texts []string, p *path, parse func(string) (T, error)) []T {
+	var out []T
+	for i, text := range texts {
+		if v, err := parse(text); r.check(p.item(i), err) {
+			out = append(out, v)
+		}
+	}
+	return out
+}
+
 // once reports a key that an earlier entry of a list has too. The last argument
 // of format is the place of that one; i is that of this one. An empty key is
 // reported elsewhere.
@@ -250,51 +268,4 @@ func Columns(text string) (columns int) {
 		}
 	}
 	return columns
-}
-
-// Meant returns `, did you mean "weight"?` if one of words is similar to word.
-func Meant(word string, words []string) string {
-	best, least := "", 3
-	if len(word) > maxKeyLength {
-		return ""
-	}
-	for _, w := range words {
-		if n := distance(strings.ToLower(word), strings.ToLower(w)); n < least && n < len(w)/2+1 {
-			best, least = w, n
-		}
-	}
-	if best == "" {
-		return ""
-	}
-	return " (did you mean " + strconv.Quote(best) + "?)"
-}
-
-// Listed writes names that are allowed, of many the first.
-func Listed(names []string) string {
-	const most = 30
-	if len(names) > most {
-		return strings.Join(names[:most], ", ") + fmt.Sprintf(" and %d more", len(names)-most)
-	}
-	return strings.Join(names, ", ")
-}
-
-// distance is the number of single-octet edits between a and b (Levenshtein).
-func distance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			cost := diagonal
-			if a[i] != b[j] {
-				cost++
-			}
-			diagonal = row[j+1]
-			row[j+1] = min(cost, row[j]+1, row[j+1]+1)
-		}
-	}
-	return row[len(b)]
 }

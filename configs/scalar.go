@@ -96,15 +96,6 @@ func parseWhole(text string) (int, bool) {
 	return n, err == nil
 }
 
-// quote returns text for an error message, truncated if it is long.
-func quote(text string) string {
-	const longest = 80
-	if runes := []rune(text); len(runes) > longest {
-		return strconv.Quote(string(runes[:longest])) + "…"
-	}
-	return strconv.Quote(text)
-}
-
 // parseDuration reads 0 or a duration of at most 366 days.
 func parseDuration(text string) (time.Duration, error) {
 	d, err := duration.Parse(text)
@@ -133,3 +124,19 @@ func (Percent) want() string { return "a share such as 50%, 1% .. 100%" }
 
 // MarshalText implements encoding.TextMarshaler.
 func (p Percent) MarshalText() ([]byte, error) { return []byte(strconv.Itoa(int(p)) + "%"), nil }
+
+func lower(s string) string { return strings.ToLower(s) }
+
+// isPrintable reports whether text has only visible characters and spaces.
+func isPrintable(text string) bool {
+	return !strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r == 0x7f })
+}
+
+// orDefault returns the value of p, or fallback if the document does not set
+// it.
+func orDefault[T any](p *T, fallback T) T {
+	if p == nil {
+		return fallback
+	}
+	return *p
+}

@@ -94,6 +94,9 @@ type path struct {
 	index int
 }
 
+// top returns the path of a key of the document.
+func top(name string) *path { return (*path)(nil).key(name) }
+
 func (p *path) key(name string) *path { return &path{up: p, name: name} }
 
 func (p *path) item(i int) *path { return &path{up: p, index: i} }
@@ -134,14 +137,6 @@ func (p *path) below(text string) *path {
 		p = p.key(step)
 	}
 	return p
-}
-
-// Place returns the place of a problem's path in the document as its author
-// wrote it, or that of the nearest value above. Nodes that receive a plan from
-// another one have only its canonical form.
-func (b *Bundle) Place(problem string) (file string, line, column int) {
-	at := b.r.place(readPath(problem))
-	return b.r.src.name, at.line, at.column
 }
 
 // source is the text of a document.

@@ -2,8 +2,6 @@ package configs
 
 import (
 	"cmp"
-	"fmt"
-	"net/url"
 	"path/filepath"
 	"strings"
 	"time"
@@ -79,16 +77,6 @@ func (c *nodeCompiler) webhook(d *WebhookSection, p *path) *driver.Webhook {
 	}
 }
 
-// parseServiceURI checks the URL of a webhook. It may hold a secret, which no
-// message repeats.
-func parseServiceURI(text string) (*url.URL, error) {
-	u, err := url.Parse(text)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || !validHostPort(u.Hostname(), u.Port(), false) {
-		return nil, fmt.Errorf("not the URL of a web service: want one such as https://hooks.example.com/scale")
-	}
-	return u, nil
-}
-
 func (c *nodeCompiler) command(d *CommandSection, p *path) *driver.Command {
 	return &driver.Command{
 		Run: c.program(d.Run, p.key("run")), Count: c.program(d.Count, p.key("count")),
@@ -120,11 +108,4 @@ func (c *nodeCompiler) program(run []string, p *path) []string {
 		}
 	}
 	return run
-}
-
-// timeout returns a duration between one second and most.
-func (c *nodeCompiler) timeout(d Duration, standard, most time.Duration, p *path) time.Duration {
-	out := cmp.Or(time.Duration(d), standard)
-	c.r.span(out, time.Second, most, p)
-	return out
 }

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
-	"net/url"
-	"slices"
 	"strings"
 	"time"
 
@@ -113,49 +111,6 @@ func (c *nodeCompiler) advertised(d *GatewaySection, listeners []GatewayListener
 	return out
 }
 
-func appendOnce(addrs []netip.Addr, a netip.Addr) []netip.Addr {
-	if slices.Contains(addrs, a) {
-		return addrs
-	}
-	return append(addrs, a)
-}
-
-// parseDestination reads the URL of a backend: that of parseBackend, or that of
-// a port for connections or datagrams.
-func parseDestination(text string) (*url.URL, error) {
-	scheme, rest, _ := strings.Cut(text, "://")
-	if scheme = lower(scheme); scheme != "tcp" && scheme != "tls" && scheme != "udp" {
-		return parseBackend(text)
-	}
-	u, err := url.Parse(text)
-	if err != nil || u.Host != rest || u.Port() == "" || !validHostPort(u.Hostname(), u.Port(), false) {
-		return nil, fmt.Errorf("%s: want a host and a port, such as %s://10.0.0.5:5432", quoteURL(text), scheme)
-	}
-	return u, nil
-}
-
-// parseBackend reads an http or https URL of a host, without user, query and
-// fragment.
-func parseBackend(text string) (*url.URL, error) {
-	wrong := fmt.Errorf("%s: want a URL such as http://127.0.0.1:8080 or https://backend.example.com/api, without user, query and fragment", quoteURL(text))
-	u, err := url.Parse(text)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || strings.ContainsAny(text, "?#@") {
-		return nil, wrong
-	}
-	if !validHostPort(u.Hostname(), u.Port(), false) || strings.HasSuffix(u.Host, ":") {
-		return nil, wrong
-	}
-	return u, nil
-}
-
-// quoteURL quotes a URL unless it may have a password.
-func quoteURL(text string) string {
-	if strings.Contains(text, "@") {
-		return "a URL with an @, perhaps after a password"
-	}
-	return quote(text)
-}
-
 func (c *nodeCompiler) gatewayLimits(d *GatewayLimitsSection, p *path) gateway.Limits {
 	out := gateway.Limits{
 		Connections: cmp.Or(d.MaxConnections, 10_000),
@@ -183,21 +138,4 @@ func (c *nodeCompiler) backendRefresh(d *BackendsSection, p *path) time.Duration
 	out := cmp.Or(time.Duration(d.Refresh), 2*time.Minute)
 	c.r.span(out, time.Second, 24*time.Hour, p.key("refresh"))
 	return out
-}
-
-// validHostPort reports whether host is a unicast address or a host name, and
-// port a valid one; port may be empty unless it is required.
-func validHostPort(host, port string, required bool) bool {
-	if _, err := netip.ParseAddr(host); err == nil {
-		if _, err := parseAddr(host); err != nil {
-			return false
-		}
-	} else if !isHostName(host) {
-		return false
-	}
-	if port == "" {
-		return !required
-	}
-	n, ok := parseWhole(port)
-	return ok && n >= 1 && n <= 65535
 }

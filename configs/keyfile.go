@@ -1,10 +1,8 @@
 package configs
 
 import (
-	"crypto/ed25519"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/hex"
 	"errors"
 	"fmt"
 
@@ -87,27 +85,4 @@ func checkCAs(name string) error {
 		err = fmt.Errorf("reading %s: no certificate in PEM form: want one or more", name)
 	}
 	return err
-}
-
-// writers converts which node writes the plan and which nodes are trusted.
-func (c *compiler) writers() {
-	c.out.PrimaryNode = lower(c.doc.PrimaryNode)
-	if c.doc.PrimaryNode != "" {
-		c.r.check(top("primaryNode"), checkLabel(c.out.PrimaryNode))
-	}
-	names, keys := map[string]int{}, map[string]int{}
-	for i, d := range c.doc.NodeKeys {
-		p := top("nodeKeys").item(i)
-		key := NodeKey{Name: lower(d.Name)}
-		c.r.check(p.key("name"), checkLabel(key.Name))
-		if id, err := hex.DecodeString(d.Key); err == nil && len(id) == 16 {
-			key.ID = hex.EncodeToString(id)
-		} else if key.Key = textfile.ParseKey(d.Key, ed25519.PublicKeySize); key.Key == nil {
-			c.r.fail(p.key("key"), "%s: want a public key of 32 octets in base64 or hexadecimal digits, or a node id of 32 hexadecimal digits", quote(d.Key))
-		}
-		const already = "is that of nodeKeys[%d] already: want each node once"
-		c.r.once(names, key.Name, i, p.key("name"), already)
-		c.r.once(keys, string(key.Key)+key.ID, i, p.key("key"), already)
-		c.out.NodeKeys = append(c.out.NodeKeys, key)
-	}
 }

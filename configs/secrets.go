@@ -1,0 +1,91 @@
+package configs
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// placeholder is the value of every secret whose value is not available.
+const placeholder = "placeholder"
+
+// substituted replaces references to named values.
+func (c *compiler) substituted(text string, p *path) string {
+	if !strings.Contains(text, "{{") {
+		return text
+	}
+	return regexp.MustCompile(`\{\{([^{}]{1,256})\}\}`).ReplaceAllStringFunc(text, func(mark string) string {
+		name := strings.TrimSpace(mark[2 : len(mark)-2])
+		value, known := c.namedValues[name]
+		if !known {
+			c.r.fail(p, "%s is no named value: want one under namedValues", quote(name))
+		}
+		if secret := c.hidden[name]; secret != "" {
+			c.used = append(c.used, secret)
+		}
+		return value
+	})
+}
+
+// secret returns the value of a secret, and records the place of the reference.
+func (c *compiler) secret(name string, p *path) string {
+	const maxPlaces = 16
+	if name == "" {
+		return ""
+	}
+	if !regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9._-]{0,63}$`).MatchString(name) {
+		c.r.fail(p, "%s: want 1 .. 64 letters, digits, dots, dashes and underscores, beginning with a letter or a digit", quote(name))
+		return ""
+	}
+	if !slices.Contains(c.out.Secrets, name) {
+		c.out.Secrets = append(c.out.Secrets, name)
+		slices.Sort(c.out.Secrets)
+	}
+	if c.out.SecretPlaces == nil {
+		c.out.SecretPlaces = map[string][]string{}
+	}
+	places := c.out.SecretPlaces[name]
+	if place := p.String(); len(places) < maxPlaces && !slices.Contains(places, place) {
+		c.out.SecretPlaces[name] = append(places, place)
+	}
+	if c.options.Secret == nil {
+		if len(c.out.Secrets) == 1 {
+			c.r.warn(p, "secrets are not looked up here: %s and all others are taken to be there", quote(name))
+		}
+		return placeholder
+	}
+	value, ok := c.options.Secret(name)
+	if !ok {
+		c.r.fail(p, "no secret has the name %s: want it there first (meridian secret set %s)", quote(name), name)
+		return placeholder
+	}
+	return value
+}
+
+// named converts the named values of the document.
+func (c *compiler) named() {
+	legal := regexp.MustCompile(`^[a-zA-Z0-9._-]+$`)
+	taken := map[string]int{}
+	for i := range c.doc.NamedValues {
+		d, p := &c.doc.NamedValues[i], top("namedValues").item(i)
+		if d.Name == "" {
+			continue
+		}
+		if !legal.MatchString(d.Name) {
+			c.r.fail(p.key("name"), "%s: want letters, digits, dots, dashes and underscores", quote(d.Name))
+		}
+		c.r.once(taken, lower(d.Name), i, p.key("name"), "%s is namedValues[%d] already: want each name once", quote(d.Name))
+		if d.Secret != "" {
+			if d.Value != nil {
+				c.r.fail(p, "value and secret: want one of them")
+			}
+			c.hidden[d.Name] = d.Secret
+			c.namedValues[d.Name] = c.secret(d.Secret, p.key("secret"))
+			continue
+		}
+		if d.Value == nil && !c.r.brokenBelow(p) {
+			c.r.fail(p, "neither value nor secret: want one of them")
+		}
+		c.namedValues[d.Name] = orDefault(d.Value, "")
+	}
+}

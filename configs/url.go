@@ -1,0 +1,58 @@
+package configs
+
+import (
+	"fmt"
+	"net/url"
+	"strings"
+)
+
+// parseDestination reads the URL of a backend: that of parseBackend, or that of
+// a port for connections or datagrams.
+func parseDestination(text string) (*url.URL, error) {
+	scheme, rest, _ := strings.Cut(text, "://")
+	if scheme = lower(scheme); scheme != "tcp" && scheme != "tls" && scheme != "udp" {
+		return parseBackend(text)
+	}
+	u, err := url.Parse(text)
+	if err != nil || u.Host != rest || u.Port() == "" || !validHostPort(u.Hostname(), u.Port(), false) {
+		return nil, fmt.Errorf("%s: want a host and a port, such as %s://10.0.0.5:5432", quoteURL(text), scheme)
+	}
+	return u, nil
+}
+
+// parseBackend reads an http or https URL of a host, without user, query and
+// fragment.
+func parseBackend(text string) (*url.URL, error) {
+	wrong := fmt.Errorf("%s: want a URL such as http://127.0.0.1:8080 or https://backend.example.com/api, without user, query and fragment", quoteURL(text))
+	u, err := url.Parse(text)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || strings.ContainsAny(text, "?#@") {
+		return nil, wrong
+	}
+	if !validHostPort(u.Hostname(), u.Port(), false) || strings.HasSuffix(u.Host, ":") {
+		return nil, wrong
+	}
+	return u, nil
+}
+
+// parseServiceURI checks the URL of a webhook. It may hold a secret, which no
+// message repeats.
+func parseServiceURI(text string) (*url.URL, error) {
+	u, err := url.Parse(text)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || !validHostPort(u.Hostname(), u.Port(), false) {
+		return nil, fmt.Errorf("not the URL of a web service: want one such as https://hooks.example.com/scale")
+	}
+	return u, nil
+}
+
+func validWebURL(text string) bool {
+	u, err := url.Parse(text)
+	return err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.User == nil && !strings.Contains(text, "#") && validHostPort(u.Hostname(), u.Port(), false)
+}
+
+// quoteURL quotes a URL unless it may have a password.
+func quoteURL(text string) string {
+	if strings.Contains(text, "@") {
+		return "a URL with an @, perhaps after a password"
+	}
+	return quote(text)
+}
