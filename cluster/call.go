@@ -220,15 +220,6 @@ func transferTime(length int) time.Duration {
 	return 10*time.Second + time.Duration(length)*time.Second/(64<<10)
 }
 
-// Errors of streams.
-var (
-	ErrUnknownPeer  = errors.New("node is not registered, or its streams are not")
-	ErrWrongNode    = errors.New("another node answered")
-	ErrTooLarge     = errors.New("body too large")
-	ErrRelayRefused = errors.New("node takes no relay connection")
-	errProtocol     = errors.New("malformed stream")
-)
-
 // Kinds of a RemoteError.
 const (
 	RemoteFailed   = "failed"         // the handler returned an error

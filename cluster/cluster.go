@@ -15,17 +15,6 @@ import (
 // ErrStopped is returned by a Cluster that is not running.
 var ErrStopped = errors.New("cluster does not run")
 
-// Member is a node in gossip's list of members.
-type Member struct {
-	ID      NodeID
-	Name    string // from the roster; empty if it is not registered
-	Address string // of its gossip, host:port
-	State   MemberState
-	Since   time.Time     // when State began, here
-	UDP     string        // ok, unreachable, one_way, unknown: whether packets pass between it and this node
-	RTT     time.Duration // of the last probe answered; 0: none yet
-}
-
 // leaveTimeout is how long Leave waits for its message to go out.
 const leaveTimeout = 3 * time.Second
 

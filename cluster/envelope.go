@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"math"
 	"time"
-
-	"github.com/hashicorp/go-msgpack/v2/codec"
 )
 
 // Envelopes are the messages that nodes send over memberlist besides its own.
@@ -180,34 +178,3 @@ func cutMessage(message []byte) (age time.Duration, raw []byte, err error) {
 func clampAge(age time.Duration) time.Duration {
 	return min(max(age, 0), maxAge)
 }
-
-// decode reads a MessagePack value as memberlist will, and returns what follows
-// it. Lengths that go beyond b are an error.
-func decode(b []byte, v any) (rest []byte, ok bool) {
-	form := &codec.MsgpackHandle{}
-	form.MaxDepth = maxNesting
-	d := codec.NewDecoderBytes(b, form)
-	if err := d.Decode(v); err != nil {
-		return nil, false
-	}
-	return b[d.NumBytesRead():], true
-}
-
-// maxNesting is the greatest nesting of values in memberlist's messages.
-const maxNesting = 4
-
-// anything is any message of memberlist; none of its fields is read.
-type anything struct{}
-
-// update is memberlist's message about a member: it is alive, suspect or dead.
-type update struct {
-	Incarnation uint32
-	Node, From  string
-}
-
-// exchangeHeader precedes an exchange of states, messageHeader a message of
-// ours.
-type (
-	exchangeHeader struct{ Nodes, UserStateLen uint }
-	messageHeader  struct{ UserMsgLen uint }
-)

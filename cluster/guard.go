@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"github.com/hashicorp/go-msgpack/v2/codec"
 )
 
 // The first bytes of memberlist's messages.
@@ -24,6 +26,37 @@ const (
 	wireChecksum     = 12
 	wireError        = 13
 	wireLabel        = 244
+)
+
+// decode reads a MessagePack value as memberlist will, and returns what follows
+// it. Lengths that go beyond b are an error.
+func decode(b []byte, v any) (rest []byte, ok bool) {
+	form := &codec.MsgpackHandle{}
+	form.MaxDepth = maxNesting
+	d := codec.NewDecoderBytes(b, form)
+	if err := d.Decode(v); err != nil {
+		return nil, false
+	}
+	return b[d.NumBytesRead():], true
+}
+
+// maxNesting is the greatest nesting of values in memberlist's messages.
+const maxNesting = 4
+
+// anything is any message of memberlist; none of its fields is read.
+type anything struct{}
+
+// update is memberlist's message about a member: it is alive, suspect or dead.
+type update struct {
+	Incarnation uint32
+	Node, From  string
+}
+
+// exchangeHeader precedes an exchange of states, messageHeader a message of
+// ours.
+type (
+	exchangeHeader struct{ Nodes, UserStateLen uint }
+	messageHeader  struct{ UserMsgLen uint }
 )
 
 // Limits of what gossip accepts.

@@ -11,6 +11,17 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
+// Member is a node in gossip's list of members.
+type Member struct {
+	ID      NodeID
+	Name    string // from the roster; empty if it is not registered
+	Address string // of its gossip, host:port
+	State   MemberState
+	Since   time.Time     // when State began, here
+	UDP     string        // ok, unreachable, one_way, unknown: whether packets pass between it and this node
+	RTT     time.Duration // of the last probe answered; 0: none yet
+}
+
 // MemberState is what gossip knows of a node; empty if it has not met it.
 type MemberState string
 

@@ -6,18 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/netip"
 
 	"github.com/prometheus/client_golang/prometheus"
 )
-
-// Network opens a node's listeners and connections.
-type Network interface {
-	ListenPacket(addr string) (net.PacketConn, error)
-	Listen(addr string) (net.Listener, error)
-	Dial(ctx context.Context, addr string) (net.Conn, error)
-}
 
 // Peer is a registered node in the form the cluster uses.
 type Peer struct {

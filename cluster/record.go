@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"crypto/ed25519"
 	"encoding/binary"
 	"errors"
@@ -173,33 +172,3 @@ type Entry[V any] struct {
 
 // Message returns the record as it travels, for a Ledger to Merge.
 func (e Entry[V]) Message() []byte { return appendMessage(nil, e.Record.Age, e.raw) }
-
-// callRecords is the method that delivers records of proved kinds.
-const callRecords = "cluster.records"
-
-// provedTime is how long one delivery may take.
-const provedTime = 5 * time.Second
-
-var errUnproved = errors.New("record in gossip: want it over a peer stream")
-
-func provedEnvelope(items ...item) []byte {
-	envelope := recordsEnvelope(items...)
-	envelope[0] = envelopeProved
-	return envelope
-}
-
-// prove sends records to a member over a peer stream.
-func (g *gossip) prove(to NodeID, records []byte) error {
-	ctx, cancel := context.WithTimeout(context.Background(), provedTime)
-	defer cancel()
-	_, err := g.call(ctx, to, callRecords, records)
-	return err
-}
-
-// proved merges records from a node that has authenticated itself.
-func (g *gossip) proved(_ context.Context, _ NodeID, records []byte) ([]byte, error) {
-	if !g.readRecords(records, nil) {
-		return nil, ErrMalformed
-	}
-	return nil, nil
-}

@@ -1,0 +1,50 @@
+package cluster
+
+import (
+	"context"
+	"net"
+	"time"
+
+	"meridian/tcp"
+)
+
+// Network opens a node's listeners and connections.
+type Network interface {
+	ListenPacket(addr string) (net.PacketConn, error)
+	Listen(addr string) (net.Listener, error)
+	Dial(ctx context.Context, addr string) (net.Conn, error)
+}
+
+// patience is how long a stream may be without an acknowledgement, so that
+// callers do not wait long for a node that has lost its power or its network. A
+// node that acknowledges but reads nothing is not cut off: an upload may pause.
+const patience = 5 * time.Second
+
+// Machine is the machine's own network, for callers that wrap it.
+func Machine() Network { return machine{} }
+
+// machine implements Network with the machine's own network.
+type machine struct{}
+
+func (machine) ListenPacket(addr string) (net.PacketConn, error) {
+	return net.ListenPacket("udp", addr)
+}
+
+func (machine) Listen(addr string) (net.Listener, error) {
+	l := net.ListenConfig{KeepAliveConfig: keepAlive()}
+	return l.Listen(context.Background(), "tcp", addr)
+}
+
+func (machine) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	d := net.Dialer{KeepAliveConfig: keepAlive()}
+	c, err := d.DialContext(ctx, "tcp", addr)
+	if err == nil {
+		tcp.Watch(c, patience)
+	}
+	return c, err
+}
+
+// keepAlive is the TCP keep-alive of idle streams.
+func keepAlive() net.KeepAliveConfig {
+	return net.KeepAliveConfig{Enable: true, Idle: patience, Interval: time.Second, Count: 3}
+}
