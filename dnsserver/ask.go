@@ -108,18 +108,3 @@ func (q *Question) pack() ([]byte, error) {
 	}
 	return out, nil
 }
-
-// Queries returns how many queries have been answered.
-func (s *Server) Queries() uint64 {
-	total := uint64(0)
-	for _, c := range s.allCounters() {
-		for t := range c.queries {
-			for slot := range c.queries[t] {
-				for code := range c.queries[t][slot] {
-					total += c.queries[t][slot][code].Load()
-				}
-			}
-		}
-	}
-	return total
-}

@@ -4,9 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/miekg/dns"
-	"github.com/prometheus/client_golang/prometheus"
 
-	"meridian/dnswire"
 	"meridian/routing"
 )
 
@@ -142,6 +140,21 @@ func (c *counters) note(x *exchange) {
 	}
 }
 
+// Queries returns how many queries have been answered.
+func (s *Server) Queries() uint64 {
+	total := uint64(0)
+	for _, c := range s.allCounters() {
+		for t := range c.queries {
+			for slot := range c.queries[t] {
+				for code := range c.queries[t][slot] {
+					total += c.queries[t][slot][code].Load()
+				}
+			}
+		}
+	}
+	return total
+}
+
 // countShards is the number of copies of the answer counters, so that workers
 // on several cores seldom write to the same memory.
 const countShards = 4
@@ -260,158 +273,4 @@ func (v *View) LocationAnswers() map[routing.LocationName]uint64 {
 		}
 	})
 	return out
-}
-
-// collector exports the counters of all workers, added up at each scrape.
-type collector struct{ server *Server }
-
-// descs are the metrics that the collector exports, by name without
-// meridian_dns_.
-func descs() map[string]*prometheus.Desc {
-	out := map[string]*prometheus.Desc{}
-	for _, m := range [...]struct {
-		name, help string
-		labels     []string
-	}{
-		{"queries_total", "Queries answered.", []string{"transport", "type", "rcode"}},
-		{"reply_bytes_total", "Octets of replies.", []string{"transport"}},
-		{"ecs_scope_bits", "Scope prefix lengths of replies with a client subnet.", []string{"family"}},
-		{"decisions_total", "Routing decisions, by method and by why they came out as they did.", []string{"method", "reason"}},
-		{"dropped_total", "Queries without a reply.", []string{"reason"}},
-		{"rate_limited_total", "Replies over the rate limit of their network.", []string{"action"}},
-		{"truncated_total", "Replies that say to come over TCP.", nil},
-		{"receive_overflows_total", "Packets that came faster than they were read. Known on Linux only.", nil},
-		{"panics_total", "Queries that made the server panic, and were answered SERVFAIL.", nil},
-		{"connections_closed_total", "TCP connections that ended.", []string{"reason"}},
-		{"connections", "Open TCP connections.", nil},
-		{"endpoint_answers_total", "Answers that hold an endpoint.", []string{"profile", "endpoint"}},
-		{"location_answers_total", "Answers that hold the gateways of a location.", []string{"location"}},
-		{"zone_serial", "Serial of a zone served, the version of its plan.", []string{"zone"}},
-	} {
-		out[m.name] = prometheus.NewDesc("meridian_dns_"+m.name, m.help, m.labels, nil)
-	}
-	return out
-}
-
-// Describe implements prometheus.Collector.
-func (c *collector) Describe(ch chan<- *prometheus.Desc) {
-	for _, desc := range descs() {
-		ch <- desc
-	}
-}
-
-// Collect implements prometheus.Collector.
-func (c *collector) Collect(ch chan<- prometheus.Metric) {
-	s := &scrape{descs: descs(), all: c.server.allCounters(), ch: ch}
-	s.queries()
-	s.scopes()
-	s.simple()
-	lost, unsent := uint64(0), uint64(0) // counted by the sockets, not by the workers
-	for _, l := range c.server.bound() {
-		for _, u := range l.udp {
-			lost, unsent = lost+u.Lost(), unsent+u.Unsent()
-		}
-	}
-	s.count("receive_overflows_total", lost)
-	s.count("dropped_total", unsent, "unsent")
-	s.gauge("connections", float64(c.server.conns.len()))
-	if v := c.server.view.Load(); v != nil {
-		s.view(v)
-	}
-}
-
-// scrape is one reading of the counters.
-type scrape struct {
-	descs map[string]*prometheus.Desc
-	all   []*counters
-	ch    chan<- prometheus.Metric
-}
-
-// sum adds up one counter over all workers.
-func (s *scrape) sum(of func(*counters) *atomic.Uint64) (total uint64) {
-	for _, c := range s.all {
-		total += of(c).Load()
-	}
-	return total
-}
-
-func (s *scrape) count(name string, v uint64, labels ...string) {
-	s.ch <- prometheus.MustNewConstMetric(s.descs[name], prometheus.CounterValue, float64(v), labels...)
-}
-
-func (s *scrape) gauge(name string, v float64, labels ...string) {
-	s.ch <- prometheus.MustNewConstMetric(s.descs[name], prometheus.GaugeValue, v, labels...)
-}
-
-// queries exports the combinations that occurred.
-func (s *scrape) queries() {
-	rcodes := countedRcodes()
-	for _, transport := range [...]Transport{UDP, TCP} {
-		for t, rrtype := range countedTypes() {
-			name := "other"
-			if t > 0 {
-				name = dnswire.TypeName(rrtype)
-			}
-			for r, code := range rcodes {
-				if n := s.sum(func(c *counters) *atomic.Uint64 { return &c.queries[transport][t][r] }); n > 0 {
-					s.count("queries_total", n, transport.String(), name, code)
-				}
-			}
-		}
-		s.count("reply_bytes_total", s.sum(func(c *counters) *atomic.Uint64 { return &c.octets[transport] }), transport.String())
-	}
-}
-
-// scopes exports the histogram of scopes in answers: how finely resolvers have
-// to cache them (RFC 7871 §7.3.1).
-func (s *scrape) scopes() {
-	for family, name := range [...]string{"ipv4", "ipv6"} {
-		buckets := make(map[float64]uint64)
-		var total, bits uint64
-		for scope := range scopeSlots {
-			n := s.sum(func(c *counters) *atomic.Uint64 { return &c.scopes[family][scope] })
-			total, bits = total+n, bits+n*uint64(scope)
-			if scope%8 == 0 || scope == 20 || scope == 28 {
-				buckets[float64(scope)] = total
-			}
-		}
-		s.ch <- prometheus.MustNewConstHistogram(s.descs["ecs_scope_bits"], total, float64(bits), buckets, name)
-	}
-}
-
-// simple exports the counters with at most one label.
-func (s *scrape) simple() {
-	for m := range routing.Method(methodSlots) {
-		for r := range routing.Reason(reasonSlots) {
-			s.count("decisions_total", s.sum(func(c *counters) *atomic.Uint64 { return &c.decisions[m][r] }), m.String(), r.String())
-		}
-	}
-	for r := range dropReasons {
-		s.count("dropped_total", s.sum(func(c *counters) *atomic.Uint64 { return &c.dropped[r] }), r.String())
-	}
-	for a := range limitActions {
-		s.count("rate_limited_total", s.sum(func(c *counters) *atomic.Uint64 { return &c.limited[a] }), a.String())
-	}
-	for r := range closeReasons {
-		s.count("connections_closed_total", s.sum(func(c *counters) *atomic.Uint64 { return &c.closed[r] }), r.String())
-	}
-	s.count("truncated_total", s.sum(func(c *counters) *atomic.Uint64 { return &c.truncated }))
-	s.count("panics_total", s.sum(func(c *counters) *atomic.Uint64 { return &c.panics }))
-}
-
-// view exports the metrics of the current plan.
-func (s *scrape) view(v *View) {
-	v.counts.walk(func(key answerKey, of shardCounter) {
-		switch n := v.counts.sum(of); {
-		case n == 0:
-		case key.location != "":
-			s.count("location_answers_total", n, string(key.location))
-		default:
-			s.count("endpoint_answers_total", n, string(key.profile), string(key.endpoint))
-		}
-	})
-	for i := range v.content.Zones {
-		z := &v.content.Zones[i]
-		s.gauge("zone_serial", float64(z.Serial), z.Origin.String())
-	}
 }

@@ -1,10 +1,6 @@
 package dnsserver
 
-import (
-	"encoding/binary"
-
-	"github.com/miekg/dns"
-)
+import "github.com/miekg/dns"
 
 // maxAliases is the longest chain of CNAME records in a reply.
 const maxAliases = 8
@@ -144,20 +140,4 @@ func (x *exchange) denyFor(code rcode, ttl uint32) {
 		x.class = classNXDomain
 	}
 	x.add(sectionAuthority, x.zone.soa, x.at(nil), ttl, true)
-}
-
-// reset empties a set to use it again for another record.
-func (s *rrset) reset(rrtype uint16) {
-	s.rrtype, s.ttl, s.count = rrtype, 0, 0
-	s.bodies, s.pointers = s.bodies[:0], s.pointers[:0]
-}
-
-// addParts appends a record whose data is the parts in a row.
-func (s *rrset) addParts(parts ...[]byte) {
-	s.add(nil, -1, nil)
-	start := len(s.bodies)
-	for _, p := range parts {
-		s.bodies = append(s.bodies, p...)
-	}
-	binary.BigEndian.PutUint16(s.bodies[start-2:], uint16(len(s.bodies)-start))
 }

@@ -11,6 +11,7 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -32,6 +33,45 @@ func (s *Server) accept(l net.Listener) {
 		default:
 			s.unaccepted(err, &pause)
 		}
+	}
+}
+
+const (
+	minAcceptPause  = 5 * time.Millisecond
+	maxAcceptPause  = time.Second
+	acceptQuiet     = time.Second // without a failure, after which pauses are short again
+	acceptLogPeriod = 10 * time.Second
+)
+
+// acceptPause is how long an accept loop waits after a failure: each pause is
+// longer than the one before.
+type acceptPause struct {
+	wait time.Duration
+	last time.Time // end of the last pause
+}
+
+// next returns the length of a pause that begins now.
+func (p *acceptPause) next(now time.Time) time.Duration {
+	if now.Sub(p.last) >= acceptQuiet {
+		p.wait = minAcceptPause
+	} else {
+		p.wait = min(2*p.wait, maxAcceptPause)
+	}
+	p.last = now.Add(p.wait)
+	return p.wait
+}
+
+// unaccepted handles a connection that could not be accepted. If descriptors
+// have run out, it closes the connection that has been idle longest, and the
+// next is accepted at once; else it waits.
+func (s *Server) unaccepted(err error, p *acceptPause) {
+	now := time.Now()
+	evicted := (errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)) && s.conns.evict()
+	if last := s.lastUnaccepted.Load(); (last == nil || now.Sub(*last) >= acceptLogPeriod) && s.lastUnaccepted.CompareAndSwap(last, &now) {
+		s.options.Logger.Warn("accepting dns connection failed", "error", err, "connections", s.conns.len(), "evicted", evicted)
+	}
+	if !evicted {
+		s.pause(p.next(now))
 	}
 }
 
@@ -269,28 +309,4 @@ func (t *connTable) each(f func(*connection)) {
 	for c := range t.open {
 		f(c)
 	}
-}
-
-// answerUDP is the udp.Answer of a worker.
-func (w *worker) answerUDP(dst, query []byte, from netip.AddrPort, now time.Time) []byte {
-	if from.Port() == 0 { // there is no port to reply to
-		w.counters.dropped[dropUnreadable].Add(1)
-		return dst
-	}
-	if w.server.isUpdate(query) {
-		w.updateLater(query)
-		return dst
-	}
-	return w.respond(dst, query, Peer{from.Addr(), UDP}, now)
-}
-
-// updateLater has an update carried out while the worker goes on, and answered
-// then.
-func (w *worker) updateLater(query []byte) {
-	if len(w.server.updates) == cap(w.server.updates) {
-		w.counters.dropped[dropLimited].Add(1)
-		return
-	}
-	query, send := bytes.Clone(query), w.later()
-	w.server.running.Go(func() { send(w.server.answerUpdate(query, UDP)) })
 }

@@ -120,16 +120,6 @@ func (n *node) addText(t *Text) {
 	n.sets[at] = &set
 }
 
-// holds reports whether a record of the set has these data.
-func (s *rrset) holds(data []byte) bool {
-	for off := 0; off < len(s.bodies); off += s.bodySize(off) {
-		if string(s.bodies[off+recordHead:off+s.bodySize(off)]) == string(data) {
-			return true
-		}
-	}
-	return false
-}
-
 // maxString is the length of the longest character string (RFC 1035 §3.3).
 const maxString = 255
 

@@ -316,16 +316,6 @@ func (u *update) has(n *node, rrtype uint16) bool {
 	return rrtype == dns.TypeA && answers.IPv4 || rrtype == dns.TypeAAAA && answers.IPv6 || rrtype == dns.TypeCNAME && answers.CNAME
 }
 
-// equal reports whether two sets have the same data, in any order.
-func (s *rrset) equal(o *rrset) bool {
-	for off := 0; off < len(o.bodies); off += o.bodySize(off) {
-		if !s.holds(o.bodies[off+recordHead : off+o.bodySize(off)]) {
-			return false
-		}
-	}
-	return s.count == o.count
-}
-
 // read adds a record of the update section to the edits (RFC 2136 §3.4).
 func (u *update) read(rr dns.RR) int {
 	h := rr.Header()

@@ -1,0 +1,31 @@
+package dnsserver
+
+import (
+	"bytes"
+	"net/netip"
+	"time"
+)
+
+// answerUDP is the udp.Answer of a worker.
+func (w *worker) answerUDP(dst, query []byte, from netip.AddrPort, now time.Time) []byte {
+	if from.Port() == 0 { // there is no port to reply to
+		w.counters.dropped[dropUnreadable].Add(1)
+		return dst
+	}
+	if w.server.isUpdate(query) {
+		w.updateLater(query)
+		return dst
+	}
+	return w.respond(dst, query, Peer{from.Addr(), UDP}, now)
+}
+
+// updateLater has an update carried out while the worker goes on, and answered
+// then.
+func (w *worker) updateLater(query []byte) {
+	if len(w.server.updates) == cap(w.server.updates) {
+		w.counters.dropped[dropLimited].Add(1)
+		return
+	}
+	query, send := bytes.Clone(query), w.later()
+	w.server.running.Go(func() { send(w.server.answerUpdate(query, UDP)) })
+}
