@@ -82,6 +82,31 @@ func ParseType(s string) (uint16, error) {
 	return 0, fmt.Errorf("record type %q: want a name such as AAAA, or TYPE0 .. TYPE65535", s)
 }
 
+// ParseTTL reads seconds, or numbers with the units s, m, h, d and w as in
+// "1h30m".
+func ParseTTL(s string) (uint32, error) {
+	if s == "" || strings.Contains(s, " ") {
+		return 0, fmt.Errorf("TTL %q: want one value, 0 .. %d seconds", s, MaxTTL)
+	}
+	units := map[byte]uint64{'s': 1, 'm': 60, 'h': 3600, 'd': 86400, 'w': 604800}
+	var total, number uint64
+	pending := false
+	for i := range len(s) {
+		c := s[i]
+		if digit(c) {
+			number, pending = number*10+uint64(c-'0'), true
+		} else if unit := units[c|0x20]; unit > 0 && pending {
+			total, number, pending = total+number*unit, 0, false
+		} else {
+			return 0, fmt.Errorf("TTL %q: want seconds, or units as in 1h30m", s)
+		}
+		if total+number > MaxTTL {
+			return 0, fmt.Errorf("TTL %q: want 0 .. %d seconds", s, MaxTTL)
+		}
+	}
+	return uint32(total + number), nil
+}
+
 // The record types that other packages of this module query.
 const (
 	TypeA      = dns.TypeA
@@ -115,37 +140,6 @@ const (
 	// MaxErrors is the most defects reported for one text.
 	MaxErrors = 200
 )
-
-// checkSVCB checks what RFC 9460 requires of SVCB and HTTPS records beyond
-// their form: no parameters in alias mode (§2.4.2), and every mandatory key
-// present (§8).
-func (z *zoneCheck) checkSVCB(r *Record) {
-	var svcb *dns.SVCB
-	switch rr := r.RR.(type) {
-	case *dns.SVCB:
-		svcb = rr
-	case *dns.HTTPS:
-		svcb = &rr.SVCB
-	default:
-		return
-	}
-	if svcb.Priority == 0 && len(svcb.Value) > 0 {
-		z.fail(r, "%s record of %q: alias mode (priority 0) takes no parameters", TypeName(r.Type), r.Name)
-	}
-	var mandatory []dns.SVCBKey
-	keys := map[dns.SVCBKey]bool{}
-	for _, param := range svcb.Value {
-		keys[param.Key()] = true
-		if list, ok := param.(*dns.SVCBMandatory); ok {
-			mandatory = append(mandatory, list.Code...)
-		}
-	}
-	for _, key := range mandatory {
-		if !keys[key] {
-			z.fail(r, "%s record of %q: mandatory names %s, which the record does not have", TypeName(r.Type), r.Name, key)
-		}
-	}
-}
 
 // SOA has the fields of a zone's SOA record that can be set: not its serial
 // number and its primary server. Zero fields are not set. Times are in seconds.

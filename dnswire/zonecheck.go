@@ -1,7 +1,6 @@
 package dnswire
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -9,19 +8,6 @@ import (
 
 	"github.com/miekg/dns"
 )
-
-// tidy orders errors by place and cuts them to MaxErrors.
-func tidy(errs []RecordError) []RecordError {
-	slices.SortStableFunc(errs, func(a, b RecordError) int {
-		return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
-	})
-	if len(errs) > MaxErrors {
-		errs = append(errs[:MaxErrors:MaxErrors], RecordError{
-			Line: errs[MaxErrors].Line, Problem: fmt.Sprintf("more than %d errors; the rest is not shown", MaxErrors),
-		})
-	}
-	return errs
-}
 
 // zoneCheck is a zone made of records, with everything that is wrong with it.
 type zoneCheck struct {
@@ -241,6 +227,37 @@ func (z *zoneCheck) checkTargets(set zoneSet) {
 		if alias := z.nodes[target].set(dns.TypeCNAME); alias != nil {
 			z.fail(r, "%s target %q is an alias (line %d): want a name with addresses (RFC 2181 §10.3)",
 				TypeName(set.rrtype), target, alias[0].Line)
+		}
+	}
+}
+
+// checkSVCB checks what RFC 9460 requires of SVCB and HTTPS records beyond
+// their form: no parameters in alias mode (§2.4.2), and every mandatory key
+// present (§8).
+func (z *zoneCheck) checkSVCB(r *Record) {
+	var svcb *dns.SVCB
+	switch rr := r.RR.(type) {
+	case *dns.SVCB:
+		svcb = rr
+	case *dns.HTTPS:
+		svcb = &rr.SVCB
+	default:
+		return
+	}
+	if svcb.Priority == 0 && len(svcb.Value) > 0 {
+		z.fail(r, "%s record of %q: alias mode (priority 0) takes no parameters", TypeName(r.Type), r.Name)
+	}
+	var mandatory []dns.SVCBKey
+	keys := map[dns.SVCBKey]bool{}
+	for _, param := range svcb.Value {
+		keys[param.Key()] = true
+		if list, ok := param.(*dns.SVCBMandatory); ok {
+			mandatory = append(mandatory, list.Code...)
+		}
+	}
+	for _, key := range mandatory {
+		if !keys[key] {
+			z.fail(r, "%s record of %q: mandatory names %s, which the record does not have", TypeName(r.Type), r.Name, key)
 		}
 	}
 }

@@ -1,9 +1,11 @@
 package dnswire
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -52,6 +54,19 @@ func ParseRecords(text string, origin Name, defaultTTL uint32, others ...Name) (
 		z.errs = append(z.errs, checkZones(z.zones, z.records)...)
 	}
 	return z.records, tidy(z.errs)
+}
+
+// tidy orders errors by place and cuts them to MaxErrors.
+func tidy(errs []RecordError) []RecordError {
+	slices.SortStableFunc(errs, func(a, b RecordError) int {
+		return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
+	})
+	if len(errs) > MaxErrors {
+		errs = append(errs[:MaxErrors:MaxErrors], RecordError{
+			Line: errs[MaxErrors].Line, Problem: fmt.Sprintf("more than %d errors; the rest is not shown", MaxErrors),
+		})
+	}
+	return errs
 }
 
 // read reads all entries; false when it gave up.
@@ -108,6 +123,51 @@ func (z *zoneText) entry(e entry) {
 		return
 	}
 	z.record(e.line, len(token), rest)
+}
+
+// directive reads $ORIGIN and $TTL and refuses the others.
+func (z *zoneText) directive(e entry, token, rest string) {
+	arg, more := argument(rest)
+	switch strings.ToUpper(token) {
+	case "$INCLUDE", "$GENERATE":
+		z.fail(e.line, 1, "%s is refused: write the records out", token)
+	case "$ORIGIN":
+		z.setOrigin(e.line, arg, more)
+	case "$TTL":
+		ttl, err := ParseTTL(strings.TrimSpace(arg + " " + more))
+		if err != nil {
+			z.fail(e.line, 0, "$TTL: %v", err)
+			return
+		}
+		z.ttl, z.given = ttl, true
+	default:
+		z.fail(e.line, 1, "directive %q: want $ORIGIN or $TTL", token)
+	}
+}
+
+func (z *zoneText) setOrigin(line int, arg, more string) {
+	origin, err := z.absolute(arg)
+	switch {
+	case arg == "" || more != "":
+		z.fail(line, 0, "$ORIGIN %q: want one name", strings.TrimSpace(arg+" "+more))
+	case err != nil:
+		z.fail(line, 0, "$ORIGIN: %v", err)
+	case !slices.ContainsFunc(z.zones, func(zone Name) bool { return origin.IsSubdomainOf(zone) || zone.IsSubdomainOf(origin) }):
+		z.fail(line, 0, "$ORIGIN %q: want a name at, below or above the zone %s", arg, list(z.zones))
+	default:
+		z.origin = origin
+	}
+}
+
+// argument returns the first word of a directive's text and what follows it,
+// comments left out.
+func argument(text string) (arg, more string) {
+	text, _, _ = strings.Cut(text, ";")
+	words := strings.Fields(text)
+	if len(words) == 0 {
+		return "", ""
+	}
+	return words[0], strings.Join(words[1:], " ")
 }
 
 // absolute reads a name in the text: @, relative, or with its trailing dot.
