@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -194,14 +193,6 @@ func (c Check) rise() int { return max(c.Rise, 1) }
 
 // fingerprint is equal for equal checks.
 func (c Check) fingerprint() string { return fmt.Sprintf("%+v", c) }
-
-// hostOnly strips the port of a Host header.
-func hostOnly(host string) string {
-	if h, _, err := net.SplitHostPort(host); err == nil {
-		return h
-	}
-	return strings.Trim(host, "[]")
-}
 
 // Protocol is how a target is probed.
 type Protocol uint8

@@ -294,9 +294,6 @@ func (m *Monitor) adopt(t Target) {
 	}
 }
 
-// place is where a target is: what its verdict is about.
-func (t Target) place() string { return fmt.Sprintf("%s %v", t.Host, t.Addr) }
-
 // launch starts w's worker. The lock is held.
 func (m *Monitor) launch(w *watch) {
 	w.plan = newSchedule(m.opt.Node, w.target.ID, w.target.Check.Interval, time.Now())

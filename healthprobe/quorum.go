@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sort"
 	"time"
 
 	"meridian/routing"
@@ -218,13 +217,4 @@ func weigh(h routing.Health) int {
 // target answered, or a reference did.
 func (e Entry) anchored(a Anchor) bool {
 	return a == AnchorAnswered || e.Answered || e.Health == routing.Up
-}
-
-// Entry returns the row's entry of a target.
-func (r Row) Entry(id TargetID) (Entry, bool) {
-	i := sort.Search(len(r.Entries), func(i int) bool { return r.Entries[i].Target >= id })
-	if i < len(r.Entries) && r.Entries[i].Target == id {
-		return r.Entries[i], true
-	}
-	return Entry{}, false
 }

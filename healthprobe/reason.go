@@ -22,6 +22,10 @@ const (
 	ReasonUnchecked Reason = "unchecked" // not probed yet
 )
 
+// ReasonReleased is the reason when a target came up after an operator's
+// Release.
+const ReasonReleased Reason = "released"
+
 // The target's side responded, but not as it should. The prober's own network
 // works.
 const (

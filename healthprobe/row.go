@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -74,6 +75,15 @@ func (r Row) newer(o Row) bool {
 		return r.Boot > o.Boot
 	}
 	return r.N > o.N
+}
+
+// Entry returns the row's entry of a target.
+func (r Row) Entry(id TargetID) (Entry, bool) {
+	i := sort.Search(len(r.Entries), func(i int) bool { return r.Entries[i].Target >= id })
+	if i < len(r.Entries) && r.Entries[i].Target == id {
+		return r.Entries[i], true
+	}
+	return Entry{}, false
 }
 
 // ErrRowFormat is returned for bytes that are no encoded row.

@@ -3,7 +3,9 @@ package healthprobe
 import (
 	"cmp"
 	"fmt"
+	"net"
 	"net/netip"
+	"strings"
 )
 
 // TargetID is the stable identity of one check of one address or name:
@@ -48,6 +50,9 @@ func (t Target) same(o Target) bool {
 	return t.ID == o.ID && t.place() == o.place() && t.Roots == o.Roots && t.Check.fingerprint() == o.Check.fingerprint()
 }
 
+// place is where a target is: what its verdict is about.
+func (t Target) place() string { return fmt.Sprintf("%s %v", t.Host, t.Addr) }
+
 // hostHeader is the value of the Host header field: the custom one, else the
 // target's name, else its address.
 func (t Target) hostHeader() string {
@@ -76,4 +81,12 @@ func withPort(host string, c Check) string {
 // check's, else the custom Host header's, else the target's name or address.
 func (t Target) serverName() string {
 	return cmp.Or(t.Check.ServerName, hostOnly(t.Check.Host), t.Host, t.Addr.WithZone("").String())
+}
+
+// hostOnly strips the port of a Host header.
+func hostOnly(host string) string {
+	if h, _, err := net.SplitHostPort(host); err == nil {
+		return h
+	}
+	return strings.Trim(host, "[]")
 }

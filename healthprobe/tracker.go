@@ -196,7 +196,3 @@ type Transition struct {
 	Count    int       // length of the streak
 	At       time.Time // when the verdict changed
 }
-
-// ReasonReleased is the reason when a target came up after an operator's
-// Release.
-const ReasonReleased Reason = "released"
