@@ -23,13 +23,6 @@ func Embedded() (Origin, error) {
 	return h, err
 }
 
-// layer is one source of facts. Its steps hold positions in facts, of which the
-// first is the empty fact.
-type layer struct {
-	ipv4, ipv6 steps
-	facts      []fact
-}
-
 // readCountries decodes a country table file into a layer.
 func readCountries(file []byte, from source) (*layer, error) {
 	t, err := compact.Decode(file)

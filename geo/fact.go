@@ -83,6 +83,13 @@ func (l factList) merger(others []fact, rule func(under, over fact) fact) func(u
 	}
 }
 
+// layer is one source of facts. Its steps hold positions in facts, of which the
+// first is the empty fact.
+type layer struct {
+	ipv4, ipv6 steps
+	facts      []fact
+}
+
 // folded is all layers in one. It is immutable.
 type folded struct {
 	facts      []fact

@@ -1,0 +1,174 @@
+package geo
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"math"
+
+	"meridian/routing"
+)
+
+// snap returns the middle of the cell around c in a grid of cells of that many
+// degrees; c itself if degrees is 0.
+func snap(c Coordinates, degrees float64) Coordinates {
+	if degrees == 0 {
+		return c
+	}
+	middle := func(v, most float64) float64 {
+		return min(most, max(-most, (math.Floor(v/degrees)+0.5)*degrees))
+	}
+	return Coordinates{middle(c.Latitude, 90), middle(c.Longitude, 180)}
+}
+
+// maxPoints is the most different points for which places are ranked.
+const maxPoints = 50_000
+
+// grids returns the widths of cells, in degrees, to which the coordinates of
+// clients are rounded: the finest that stays within the limits is used; 0 does
+// not round. If all exceed them, clients are located by country and state only.
+func grids() []float64 { return []float64{0, 0.25, 0.5, 1, 2, 4, 8} }
+
+// viewpoint is everything that a client's ranking depends on, and its code.
+type viewpoint struct {
+	geo     routing.GeoCode
+	at      Coordinates
+	located bool
+	latency uint32 // the set of times measured for its network, 0 none
+}
+
+// where returns the viewpoint of clients with fact f: their coordinates in a
+// grid, or else those of their code. Negative degrees ignore coordinates.
+func (f *fact) where(latency uint32, degrees float64) viewpoint {
+	v := viewpoint{geo: cmp.Or(f.geo, routing.World), latency: latency}
+	if f.located && degrees >= 0 {
+		v.at, v.located = snap(f.at.coordinates(), degrees), true
+		return v
+	}
+	v.at, v.located = Country(v.geo)
+	return v
+}
+
+// classList interns clients with equal data as classes.
+type classList struct {
+	ranker  *ranker
+	latency *measured
+	limit   int // classes
+	info    []routing.ClassInfo
+	ids     map[string]routing.ClassID
+	seen    map[viewpoint]routing.ClassID
+	ties    map[string]bool // groups of equally near places
+}
+
+func newClassList(places []Place, latency *measured, limit int) *classList {
+	c := &classList{
+		ranker:  newRanker(places),
+		latency: latency,
+		limit:   limit,
+		ids:     make(map[string]routing.ClassID),
+		seen:    make(map[viewpoint]routing.ClassID),
+		ties:    make(map[string]bool),
+	}
+	c.add(viewpoint{geo: routing.World})
+	return c
+}
+
+// add returns the class of a viewpoint; false when there are too many.
+func (c *classList) add(v viewpoint) (routing.ClassID, bool) {
+	if id, ok := c.seen[v]; ok {
+		return id, true
+	}
+	info := routing.ClassInfo{Geo: v.geo}
+	info.Rank, info.Ties = c.ranker.rank(v.at, v.located, c.latency.times(v.geo, v.latency))
+	c.limitTies(&info)
+	name := append([]byte(info.Geo), 0)
+	for _, place := range info.Rank {
+		name = binary.BigEndian.AppendUint16(name, uint16(place))
+	}
+	for _, at := range info.Ties {
+		name = binary.BigEndian.AppendUint16(name, at)
+	}
+	id, ok := c.ids[string(name)]
+	if !ok {
+		if len(c.info) == c.limit {
+			return 0, false
+		}
+		id = routing.ClassID(len(c.info))
+		c.info = append(c.info, info)
+		c.ids[string(name)] = id
+	}
+	c.seen[v] = id
+	return id, true
+}
+
+// joint is a fact together with the times measured for a network.
+type joint struct{ fact, latency uint32 }
+
+// limitTies ranks a class's equally near places by name if they would exceed
+// the number of such groups that a client table may have.
+func (c *classList) limitTies(info *routing.ClassInfo) {
+	if len(info.Ties) == 0 {
+		return
+	}
+	for near := range info.Groups() {
+		if len(near) == 1 {
+			continue
+		}
+		key := fmt.Sprint(near)
+		if !c.ties[key] && len(c.ties) == routing.MaxTies {
+			info.Ties = nil
+			return
+		}
+		c.ties[key] = true
+	}
+}
+
+// grouping is the result of classify.
+type grouping struct {
+	class   []routing.ClassID // by position in the joints
+	info    []routing.ClassInfo
+	degrees float64 // the grid's width; negative: countries and states only
+}
+
+// limits are the limits of classify.
+type limits struct{ points, classes int }
+
+// classify gives every joint a class, in the finest grid that is within the
+// limits.
+func classify(facts []fact, joints []joint, places []Place, latency *measured, most limits) (*grouping, error) {
+	for _, degrees := range append(grids(), -1) {
+		if degrees >= 0 && !fewPoints(facts, joints, degrees, most.points) {
+			continue
+		}
+		list := newClassList(places, latency, most.classes)
+		if class, ok := list.addAll(facts, joints, degrees); ok {
+			return &grouping{class, list.info, degrees}, nil
+		}
+	}
+	return nil, fmt.Errorf("geo: the latency table tells more than %d groups of clients apart: want fewer networks in it", most.classes)
+}
+
+// addAll returns the classes of joints; false when there are too many.
+func (c *classList) addAll(facts []fact, joints []joint, degrees float64) ([]routing.ClassID, bool) {
+	out := make([]routing.ClassID, len(joints))
+	for i, j := range joints {
+		class, ok := c.add(facts[j.fact].where(j.latency, degrees))
+		if !ok {
+			return nil, false
+		}
+		out[i] = class
+	}
+	return out, true
+}
+
+// fewPoints reports whether clients are at no more than limit different points.
+func fewPoints(facts []fact, joints []joint, degrees float64, limit int) bool {
+	seen := make(map[viewpoint]bool)
+	for _, j := range joints {
+		seen[facts[j.fact].where(j.latency, degrees)] = true
+		if len(seen) > limit {
+			return false
+		}
+	}
+	return true
+}
