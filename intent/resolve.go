@@ -1,0 +1,84 @@
+package intent
+
+import "slices"
+
+// Conflict is a disagreement: operators set one key differently, and none of
+// them had seen what the others set.
+type Conflict struct {
+	Key
+	IDs    []ID    // in order
+	Values []Value // as IDs
+}
+
+// Resolve returns which of the values of one key is in force: of those that no
+// other displaces and whose lease has not ended, off wins (of shares the
+// greater), else the latest. ok is false if there is none or if it clears;
+// conflict has all their ids, in order, if they differ; of numbers of units the
+// latest counts without a conflict.
+func Resolve(heads []Held) (v Held, ok bool, conflict []ID) {
+	if len(heads) == 1 {
+		v = heads[0]
+		return v, !v.Ended() && !v.Clear, nil
+	}
+	live := slices.DeleteFunc(undisplaced(heads), Held.Ended)
+	if len(live) == 0 {
+		return Held{}, false, nil
+	}
+	slices.SortFunc(live, func(a, b Held) int { return byID(&a, &b) })
+	v = live[0]
+	disagree := false
+	for _, h := range live[1:] {
+		disagree = disagree || !h.Property.once() && (h.Clear != live[0].Clear || h.Text != live[0].Text)
+		if h.offness() >= v.offness() {
+			v = h
+		}
+	}
+	if disagree {
+		for _, h := range live {
+			conflict = append(conflict, h.ID)
+		}
+	}
+	return v, !v.Clear, slices.Compact(conflict)
+}
+
+// undisplaced returns the values that no other displaces.
+func undisplaced(values []Held) []Held {
+	if len(values) <= 1 {
+		return values
+	}
+	var out []Held
+	for _, v := range values {
+		if !slices.ContainsFunc(values, func(o Held) bool { return o.Displaces(v.Value) }) {
+			out = append(out, v)
+		}
+	}
+	return out
+}
+
+// Seen is everything of one key that an author had seen: the newest time of
+// each node. It includes what the authors of those values had seen.
+type Seen map[NodeID]Time
+
+// Has reports whether a value with that id had been seen.
+func (s Seen) Has(id ID) bool { return s[id.Node] >= id.Time }
+
+// add adds a value: its id, and what its author had seen.
+func (s Seen) add(v Value) {
+	s[v.ID.Node] = max(s[v.ID.Node], v.ID.Time)
+	for node, t := range v.Seen {
+		s[node] = max(s[node], t)
+	}
+}
+
+// seenOf returns what has been seen by someone who has these values of one key;
+// nil if there are none.
+func seenOf(heads []Held) Seen {
+	if len(heads) == 0 {
+		return nil
+	}
+	s := Seen{}
+	for _, h := range heads {
+		s.add(h.Value)
+	}
+	return s
+}

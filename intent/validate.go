@@ -1,0 +1,128 @@
+package intent
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+)
+
+// Limits of a value, in bytes unless noted otherwise.
+const (
+	MaxFor      = 30 * 24 * time.Hour // lease
+	MaxReason   = 500
+	MaxDetail   = 16 << 10
+	maxObject   = 200
+	maxProperty = 32
+	maxText     = 64
+	maxBy       = 100
+	maxSeen     = 512 // nodes
+	maxBypass   = 8   // rules
+	maxRule     = 64
+)
+
+// BypassMinEnabled lets a value leave fewer locations enabled than the plan's
+// safety.minEnabledLocations.
+const BypassMinEnabled = "minEnabledLocations"
+
+// Validate reports what is wrong with a value; a received one must pass it
+// before it is used.
+func (v Value) Validate() error {
+	for _, check := range []func() error{v.Key.validate, v.checkID, v.checkText, v.checkLease, v.checkWords, v.checkDetail} {
+		if err := check(); err != nil {
+			return fmt.Errorf("value of %.260q: %w", v.Key, err)
+		}
+	}
+	return nil
+}
+
+func (k Key) validate() error {
+	if k.Object == "" || len(k.Object) > maxObject || !printable(string(k.Object)) {
+		return fmt.Errorf("object %.60q: want 1 .. %d bytes of printable text", k.Object, maxObject)
+	}
+	if k.Layer >= layers {
+		return fmt.Errorf("layer %d: want 0 .. %d", uint8(k.Layer), layers-1)
+	}
+	return k.Property.validate(k.Object.Kind())
+}
+
+func (v Value) checkID() error {
+	if v.ID.Time == 0 {
+		return fmt.Errorf("id %s: want a time after 1970", v.ID)
+	}
+	if len(v.Seen) > maxSeen {
+		return fmt.Errorf("seen of %d nodes: want at most %d", len(v.Seen), maxSeen)
+	}
+	for node, t := range v.Seen {
+		if err := node.validate(); err != nil || t == 0 {
+			return fmt.Errorf("seen %.40q at %s: want a node id and a time after 1970", node, t)
+		}
+	}
+	if v.Seen.Has(v.ID) {
+		return fmt.Errorf("id %s: the author had already written a value at %s", v.ID, v.Seen[v.ID.Node])
+	}
+	return v.ID.Node.validate()
+}
+
+func (v Value) checkText() error {
+	if !v.Clear {
+		return v.Property.check(v.Text)
+	}
+	if v.Text != "" {
+		return fmt.Errorf("text %.80q: want none of a value that clears", v.Text)
+	}
+	return nil
+}
+
+// checkLease reports whether the value has a lease if it needs one, and only
+// then: a value that stands or clears has none.
+func (v Value) checkLease() error {
+	switch forever := v.Layer == Standing || v.Clear; {
+	case forever && v.For != 0:
+		return fmt.Errorf("lease of %s: want none in the layer %s, nor of a value that clears", v.For, Standing)
+	case !forever && (v.For <= 0 || v.For > MaxFor):
+		return fmt.Errorf("lease of %s in the layer %s: want more than 0s, at most %s", v.For, v.Layer, MaxFor)
+	}
+	return nil
+}
+
+func (v Value) checkWords() error {
+	switch {
+	case len(v.By) > maxBy || !printable(v.By):
+		return fmt.Errorf("by %.120q: want at most %d bytes of printable text", v.By, maxBy)
+	case len(v.Reason) > MaxReason || !printable(v.Reason):
+		return fmt.Errorf("reason of %d bytes: want at most %d of printable text", len(v.Reason), MaxReason)
+	case len(v.Bypass) > maxBypass:
+		return fmt.Errorf("bypass of %d rules: want at most %d", len(v.Bypass), maxBypass)
+	case len(v.Bypass) > 0 && strings.TrimSpace(v.Reason) == "":
+		return fmt.Errorf("bypass of %.80q: want a reason", v.Bypass)
+	}
+	bad := func(rule string) bool { return len(rule) > maxRule || !letters(rule) }
+	if i := slices.IndexFunc(v.Bypass, bad); i >= 0 {
+		return fmt.Errorf("bypass %.80q: want the name of a rule, 1 .. %d letters", v.Bypass[i], maxRule)
+	}
+	return nil
+}
+
+func (v Value) checkDetail() error {
+	if len(v.Detail) > MaxDetail {
+		return fmt.Errorf("detail of %d bytes: want at most %d", len(v.Detail), MaxDetail)
+	}
+	if len(v.Detail) > 0 && (!json.Valid(v.Detail) || !utf8.Valid(v.Detail)) {
+		return fmt.Errorf("detail %.80q: want JSON", v.Detail)
+	}
+	return nil
+}
+
+// printable reports whether a text is UTF-8 without control characters.
+func printable(s string) bool {
+	return utf8.ValidString(s) && strings.IndexFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }) < 0
+}
+
+// letters reports whether a text is one or more ASCII letters.
+func letters(s string) bool {
+	return s != "" && strings.IndexFunc(s, func(r rune) bool { return (r|0x20) < 'a' || (r|0x20) > 'z' }) < 0
+}
