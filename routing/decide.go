@@ -56,6 +56,9 @@ func (r Reason) String() string {
 	return [...]string{"available", "drill", "fail_open", "no_match", "no_address", "off"}[r]
 }
 
+// MarshalText implements encoding.TextMarshaler.
+func (r Reason) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
+
 // AnswerSet is the content of an answer: either a name (CNAME) or addresses.
 // Sets are interned: equal SetIDs mean equal sets.
 type AnswerSet struct {

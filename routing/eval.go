@@ -135,12 +135,3 @@ func reasonOf(t Tier) Reason {
 		return ReasonOff
 	}
 }
-
-// maskOf returns members as a set.
-func maskOf(members []uint8) ordinals {
-	var o ordinals
-	for _, e := range members {
-		o.add(e)
-	}
-	return o
-}

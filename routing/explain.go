@@ -171,9 +171,6 @@ type Candidate struct {
 	Why      string       `json:"why"`
 }
 
-// MarshalText implements encoding.TextMarshaler.
-func (r Reason) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
-
 // note, remark and choose write to a step, if there is one.
 func (t *Step) note(format string, args ...any) {
 	if t != nil {

@@ -1,9 +1,6 @@
 package routing
 
-import (
-	"encoding/binary"
-	"slices"
-)
+import "encoding/binary"
 
 // Many profiles of a plan differ in nothing but their name. Build compiles the
 // first of them, their model, and Publish computes the state of one and shares
@@ -58,10 +55,4 @@ func (n *profileNode) follow(model *profileNode) {
 	own := *n
 	*n = *model
 	n.Name, n.Reroll, n.id, n.first, n.seed = own.Name, own.Reroll, own.id, own.first, own.seed
-}
-
-// groupOf returns the place of a group among those of n.
-func (n *profileNode) groupOf(members []uint8) int {
-	i, _ := slices.BinarySearchFunc(n.groups, members, slices.Compare)
-	return i
 }

@@ -2,6 +2,7 @@ package routing
 
 import (
 	"net/netip"
+	"slices"
 )
 
 // nodeID is the position of a node in Structure.nodes: profiles first, by
@@ -92,6 +93,12 @@ func (n *profileNode) setPeers(of func(e uint8) int) {
 	for _, e := range n.everyone {
 		n.peers[e] = groups[of(e)]
 	}
+}
+
+// groupOf returns the place of a group among those of n.
+func (n *profileNode) groupOf(members []uint8) int {
+	i, _ := slices.BinarySearchFunc(n.groups, members, slices.Compare)
+	return i
 }
 
 func familyOf(a netip.Addr) Family {

@@ -1,9 +1,6 @@
 package routing
 
-import (
-	"encoding/binary"
-	"slices"
-)
+import "slices"
 
 // pickKind selects the fields that a pick uses.
 type pickKind uint8
@@ -107,12 +104,4 @@ func (p *publisher) makePart(c *contest, members []uint8) *pick {
 		return spreadPick(c, members)
 	}
 	return c.n.algorithm.table(p, c)
-}
-
-func maskKey(o *ordinals) []byte {
-	var b []byte
-	for _, word := range o {
-		b = binary.BigEndian.AppendUint64(b, word)
-	}
-	return b
 }

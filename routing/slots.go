@@ -190,9 +190,3 @@ func (t *slotTable) search(slot uint16, candidates *ordinals) uint8 {
 	}
 	return best
 }
-
-// ordinals is a set of a profile's endpoints, by their place in the profile.
-type ordinals [4]uint64
-
-func (o *ordinals) has(e uint8) bool { return o[e>>6]>>(e&63)&1 != 0 }
-func (o *ordinals) add(e uint8)      { o[e>>6] |= 1 << (e & 63) }
