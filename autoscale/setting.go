@@ -21,6 +21,9 @@ func (s *Setting) Windows() map[Series]time.Duration {
 	return out
 }
 
+// multiple is the number of units in which a location grows.
+func (s *Setting) multiple() int { return max(1, s.Multiple) }
+
 // Profile holds limits and rules. Without Date and Weekly it is the default.
 type Profile struct {
 	Name    string
@@ -129,28 +132,3 @@ const (
 	PercentChangeCount               // by Value percent of the units
 	ExactCount                       // to Value units
 )
-
-// State is what Evaluate has to remember.
-type State struct {
-	Until time.Time // end of the last action's cooldown
-}
-
-// Input is what an evaluation is made from.
-type Input struct {
-	Setting *Setting
-	Samples Samples
-	Since   time.Time            // samples count from here on: a rule waits until they fill its window
-	Begun   map[Series]time.Time // the same for some series, where it is later
-	Units   int                  // that the location has
-	State   State
-	Now     time.Time
-}
-
-// Decision is the result of an evaluation.
-type Decision struct {
-	Units    int       // wanted; Input.Units: nothing is done
-	Profile  string    // the active one
-	Why      string    // one sentence for people, with the figures
-	Readings []Reading // of the active profile's rules, in their order
-	State    State     // for the next evaluation, if this one is acted on
-}
