@@ -37,6 +37,14 @@ func addressesOnce(taken map[netip.Addr]string, owner string, twice func(a netip
 	}
 }
 
+// distinctAddrs parses a list that has each address once.
+func distinctAddrs(r *report, texts []string, p *path) []netip.Addr {
+	once := addressesOnce(map[netip.Addr]string{}, "", func(a netip.Addr, _ string) error {
+		return fmt.Errorf("%s is there twice: want each address once", a)
+	})
+	return parseEach(r, texts, p, once)
+}
+
 func appendOnce(addrs []netip.Addr, a netip.Addr) []netip.Addr {
 	if slices.Contains(addrs, a) {
 		return addrs

@@ -113,8 +113,7 @@ func (c *compiler) hypothesis(d *HypothesisDocument, p *path) drill.Hypothesis {
 		MaxP99Millis:    c.measure(d.MaxP99, time.Millisecond, p.key("maxP99")),
 	}
 	if d.MaxErrors != nil {
-		most := uint64(max(0, *d.MaxErrors))
-		out.MaxErrors = &most
+		out.MaxErrors = new(uint64(max(0, *d.MaxErrors)))
 	}
 	return out
 }
@@ -125,8 +124,7 @@ func (c *compiler) measure(d *Duration, unit time.Duration, p *path) *float64 {
 		return nil
 	}
 	c.r.span(time.Duration(*d), time.Millisecond, 24*time.Hour, p)
-	out := float64(*d) / float64(unit)
-	return &out
+	return new(float64(*d) / float64(unit))
 }
 
 // signals converts the signals of a drill.

@@ -37,8 +37,8 @@ func JudgeImport(o Options) func(document []byte, files []azure.File) []azure.Pr
 
 // judged returns the problems that keep a document from being used.
 func judged(err error) []azure.Problem {
-	var problems Problems
-	if !errors.As(err, &problems) {
+	problems, ok := errors.AsType[Problems](err)
+	if !ok {
 		if err != nil {
 			return []azure.Problem{{Message: err.Error()}}
 		}

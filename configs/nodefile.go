@@ -150,14 +150,13 @@ func (c *nodeCompiler) dns(node string) NodeDNS {
 			Connections: cmp.Or(d.TCP.MaxConnections, 1000),
 			PerSource:   cmp.Or(d.TCP.MaxConnectionsPerClient, 64),
 			Queries:     cmp.Or(d.TCP.MaxQueriesPerConnection, 10_000),
-			IdleTimeout: cmp.Or(time.Duration(d.TCP.IdleTimeout), 10*time.Second),
+			IdleTimeout: c.timeout(d.TCP.IdleTimeout, 10*time.Second, 5*time.Minute, p.key("tcp").key("idleTimeout")),
 		},
 		RateLimit: dnsserver.RateLimit{
 			Off:     !orDefault(d.RateLimit.Enabled, true),
 			Answers: cmp.Or(d.RateLimit.ResponsesPerSecond, 1000),
 		},
 	}
-	c.r.span(out.TCP.IdleTimeout, time.Second, 5*time.Minute, p.key("tcp").key("idleTimeout"))
 	parseEach(c.r, d.Listen, p.key("listen"), parseListen)
 	if len(out.Listen) == 0 {
 		out.Listen = []string{"0.0.0.0:53", "[::]:53"}

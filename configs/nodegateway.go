@@ -2,7 +2,6 @@ package configs
 
 import (
 	"cmp"
-	"fmt"
 	"net/netip"
 	"strings"
 	"time"
@@ -90,16 +89,13 @@ func (c *nodeCompiler) keyPair(d *ListenerSection, p *path) *KeyPair {
 // advertised returns the addresses that DNS answers for the gateway.
 func (c *nodeCompiler) advertised(d *GatewaySection, listeners []GatewayListener, role bool, p *path) []netip.Addr {
 	if len(d.Advertise) > 0 {
-		once := addressesOnce(map[netip.Addr]string{}, "", func(a netip.Addr, _ string) error {
-			return fmt.Errorf("%s is there twice: want each address once", a)
-		})
-		return parseEach(c.r, d.Advertise, p.key("advertise"), once)
+		return distinctAddrs(c.r, d.Advertise, p.key("advertise"))
 	}
 	var out []netip.Addr
 	for _, l := range listeners {
 		host, err := parseListen(l.Address)
 		switch {
-		case err == nil && host.IsValid() && !host.IsUnspecified():
+		case err == nil && named(host):
 			out = appendOnce(out, host.WithZone("").Unmap())
 		case err == nil && role:
 			c.r.fail(p.key("advertise"), "is missing: want the addresses that DNS answers for this gateway; %s names none", quote(l.Address))
@@ -112,18 +108,14 @@ func (c *nodeCompiler) advertised(d *GatewaySection, listeners []GatewayListener
 }
 
 func (c *nodeCompiler) gatewayLimits(d *GatewayLimitsSection, p *path) gateway.Limits {
-	out := gateway.Limits{
+	return gateway.Limits{
 		Connections: cmp.Or(d.MaxConnections, 10_000),
 		HeaderBytes: cmp.Or(d.MaxHeaderBytes, 64<<10),
-		Header:      cmp.Or(time.Duration(d.HeaderTimeout), 10*time.Second),
-		Idle:        cmp.Or(time.Duration(d.IdleTimeout), 2*time.Minute),
-		Stall:       cmp.Or(time.Duration(d.StallTimeout), time.Minute),
+		Header:      c.timeout(d.HeaderTimeout, 10*time.Second, 5*time.Minute, p.key("headerTimeout")),
+		Idle:        c.timeout(d.IdleTimeout, 2*time.Minute, time.Hour, p.key("idleTimeout")),
+		Stall:       c.timeout(d.StallTimeout, time.Minute, 10*time.Minute, p.key("stallTimeout")),
 		Relays:      cmp.Or(d.MaxRelays, 4096),
 	}
-	c.r.span(out.Header, time.Second, 5*time.Minute, p.key("headerTimeout"))
-	c.r.span(out.Idle, time.Second, time.Hour, p.key("idleTimeout"))
-	c.r.span(out.Stall, time.Second, 10*time.Minute, p.key("stallTimeout"))
-	return out
 }
 
 // backendRefresh returns how often names of backends are looked up; 0: when
@@ -135,7 +127,5 @@ func (c *nodeCompiler) backendRefresh(d *BackendsSection, p *path) time.Duration
 	case d.RespectTTL:
 		return 0
 	}
-	out := cmp.Or(time.Duration(d.Refresh), 2*time.Minute)
-	c.r.span(out, time.Second, 24*time.Hour, p.key("refresh"))
-	return out
+	return c.timeout(d.Refresh, 2*time.Minute, 24*time.Hour, p.key("refresh"))
 }

@@ -2,6 +2,7 @@ package configs
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"meridian/routing"
@@ -45,10 +46,7 @@ func (c *compiler) notifications() {
 		out := Notification{Name: lower(d.Name), Type: d.Type, Events: d.Events}
 		c.label(out.Name, "receiver", taken, i, p.key("name"))
 		if d.Locations != nil {
-			for name := range c.allDeclared(d.Locations, p.key("locations")) {
-				out.Locations = append(out.Locations, name)
-			}
-			slices.Sort(out.Locations)
+			out.Locations = slices.Sorted(maps.Keys(c.allDeclared(d.Locations, p.key("locations"))))
 		}
 		if !c.r.brokenBelow(p) {
 			c.receiver(d, &out, p)

@@ -3,8 +3,6 @@ package configs
 import (
 	"cmp"
 	"errors"
-	"fmt"
-	"net/netip"
 
 	"meridian/dnsserver"
 	"meridian/dnswire"
@@ -62,10 +60,7 @@ func (c *compiler) nameServers() []dnsserver.NameServer {
 		if len(d.Addresses) == 0 && c.zone != "" && name.IsSubdomainOf(c.zone) {
 			c.r.fail(p.key("addresses"), "%s lies in the zone and has no address: want 1 .. 16, the parent zone needs glue", quote(d.Name))
 		}
-		once := addressesOnce(map[netip.Addr]string{}, d.Name, func(a netip.Addr, _ string) error {
-			return fmt.Errorf("%s is there twice: want each address once", a)
-		})
-		out = append(out, dnsserver.NameServer{Name: name, Addresses: parseEach(c.r, d.Addresses, p.key("addresses"), once)})
+		out = append(out, dnsserver.NameServer{Name: name, Addresses: distinctAddrs(c.r, d.Addresses, p.key("addresses"))})
 	}
 	switch len(c.doc.NameServers) {
 	case 0:

@@ -1,7 +1,7 @@
 package azure
 
 import (
-	"fmt"
+	"cmp"
 	"strings"
 )
 
@@ -227,11 +227,9 @@ func named(im *importer, n node, rule table) table {
 	if len(name) > 80 {
 		name = strings.Trim(name[:80], "-")
 	}
-	if name == "" {
-		name = "rule"
-	}
+	name = cmp.Or(name, "rule")
 	if name != old {
-		im.change(n.get("name"), "%s", fmt.Sprintf("the rule's name %.80q becomes %q", printable(old), name))
+		im.change(n.get("name"), "the rule's name %.80q becomes %q", printable(old), name)
 	}
 	return append(table{{"name", name}}, rule.without("name")...)
 }

@@ -116,8 +116,7 @@ func (im *importer) policyBeside(at node, text string) {
 	operation := ""
 	switch kind {
 	case "policy fragments", "policyfragments":
-		file := &File{im.freeName("policies/fragments/" + fileName(name)), []byte(text)}
-		im.add(fragments, &element{at: at, name: name, body: table{{"name", name}, {"file", file.Name}}, file: file})
+		im.addFragment(at, name, text)
 		return
 	case "products":
 		p := im.product(name)

@@ -1,6 +1,7 @@
 package azure
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 )
@@ -30,11 +31,7 @@ func (im *importer) fields(n node, all []field) table {
 		if !member.there() {
 			continue
 		}
-		key := f.key
-		if key == "" {
-			key = f.name
-		}
-		out.set(key, f.do(im, member))
+		out.set(cmp.Or(f.key, f.name), f.do(im, member))
 	}
 	return out
 }

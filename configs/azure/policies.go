@@ -1,6 +1,7 @@
 package azure
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strings"
@@ -119,9 +120,14 @@ func (im *importer) fragment(r *resource) {
 		return
 	}
 	if text, ok := im.policyText(r); ok && text != "" {
-		file := &File{im.freeName("policies/fragments/" + fileName(name)), []byte(text)}
-		im.add(fragments, &element{at: r.node, name: name, body: table{{"name", name}, {"file", file.Name}}, file: file})
+		im.addFragment(r.node, name, text)
 	}
+}
+
+// addFragment adds a fragment with a file of its own.
+func (im *importer) addFragment(at node, name, text string) {
+	file := &File{im.freeName("policies/fragments/" + fileName(name)), []byte(text)}
+	im.add(fragments, &element{at: at, name: name, body: table{{"name", name}, {"file", file.Name}}, file: file})
 }
 
 // fileName returns a name in a form that is valid as part of a file name.
@@ -171,8 +177,5 @@ func (im *importer) namedValue(r *resource) {
 func secretName(name string) string {
 	const most = 64
 	out := strings.Trim(regexp.MustCompile(`[^a-zA-Z0-9._-]+`).ReplaceAllString(name, "-"), "._-")
-	if out == "" {
-		return "value"
-	}
-	return out[:min(len(out), most)]
+	return cmp.Or(out[:min(len(out), most)], "value")
 }

@@ -144,10 +144,8 @@ func (im *importer) nest(part *element) {
 // misses accepts that clients without a matching endpoint get no data, as in
 // Azure, unless an endpoint is the fallback.
 func (im *importer) misses(e *element, rest func(*element) bool) {
-	for _, part := range e.parts {
-		if part.why == "" && rest(part) {
-			return
-		}
+	if slices.ContainsFunc(e.parts, func(part *element) bool { return part.why == "" && rest(part) }) {
+		return
 	}
 	im.change(e.at, "clients that no endpoint is meant for get no data, as in Azure (noMatch: nodata)")
 	e.body.set("noMatch", "nodata")

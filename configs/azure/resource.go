@@ -40,9 +40,7 @@ func resourceOf(n node, above *resource) *resource {
 	}
 	if kind == "" {
 		kind = strings.Trim(strings.ToLower(n.get("type").text()), "/")
-		if at := strings.IndexByte(kind, '@'); at >= 0 {
-			kind = kind[:at] // written by Bicep
-		}
+		kind, _, _ = strings.Cut(kind, "@") // what follows is written by Bicep
 		names = strings.Split(n.get("name").text(), "/")
 		if above != nil && kind != "" && !strings.HasPrefix(kind, above.kind+"/") && !strings.Contains(strings.SplitN(kind, "/", 2)[0], ".") {
 			kind = above.kind + "/" + kind
