@@ -110,8 +110,8 @@ func (c *Cluster) ForeignNode() string {
 // second.
 func (c *Cluster) refused(path, from string, why error) {
 	reason := "broken"
-	var r refusal
-	if errors.As(why, &r) {
+	r, ok := errors.AsType[refusal](why)
+	if ok {
 		reason = string(r)
 	}
 	c.gossip.metrics.refused.WithLabelValues(path, reason).Inc()

@@ -272,10 +272,7 @@ func (g *guard) readStream(r io.Reader, labelled bool, grow func(int) bool) ([]b
 // unlessNothing distinguishes a connection that was closed without data from
 // one that was interrupted.
 func unlessNothing(n int, err error) error {
-	if n == 0 {
-		return fmt.Errorf("reading stream: %w", err)
-	}
-	if errors.Is(err, io.ErrUnexpectedEOF) {
+	if n > 0 && errors.Is(err, io.ErrUnexpectedEOF) {
 		return refusedLabel
 	}
 	return fmt.Errorf("reading stream: %w", err)

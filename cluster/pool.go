@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"sync"
@@ -145,10 +146,7 @@ func (p *pool) keep(c *callConn, to NodeID) bool {
 func (p *pool) close() {
 	p.mu.Lock()
 	p.closed = true
-	open := make([]*callConn, 0, len(p.open))
-	for c := range p.open {
-		open = append(open, c)
-	}
+	open := slices.Collect(maps.Keys(p.open))
 	p.mu.Unlock()
 	for _, c := range open {
 		c.conn.Close()

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 )
 
@@ -69,10 +71,7 @@ func (d *streamTable) dialled(c *outboundStream, opened bool) bool {
 func (d *streamTable) close() {
 	d.mu.Lock()
 	d.closed = true
-	var all []net.Conn
-	for c := range d.conns {
-		all = append(all, c)
-	}
+	all := slices.Collect(maps.Keys(d.conns))
 	for _, cancel := range d.out {
 		cancel()
 	}
@@ -147,8 +146,7 @@ func (d *outboundStream) Read(b []byte) (int, error) {
 		d.read = true
 		answer, err := d.transport.guard.readStream(d.Conn, false, func(int) bool { return true })
 		if err != nil {
-			var why refusal
-			if errors.As(err, &why) {
+			if _, ok := errors.AsType[refusal](err); ok {
 				d.transport.refused("answer", d.RemoteAddr().String(), err)
 			}
 			return 0, err

@@ -151,14 +151,7 @@ func (t *transport) readPackets() {
 
 // pause waits after an error, so that a lasting one does not use up a
 // processor.
-func (t *transport) pause() {
-	timer := time.NewTimer(acceptPause)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-t.done:
-	}
-}
+func (t *transport) pause() { rest(t.done, acceptPause) }
 
 func (t *transport) closed() bool {
 	select {
