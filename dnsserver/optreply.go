@@ -9,10 +9,8 @@ import (
 // extendedError is an extended DNS error (RFC 8914).
 type extendedError struct {
 	code uint16
-	text string // at most maxExtraText octets
+	text string // at most 64 octets
 }
-
-const maxExtraText = 64
 
 // The extended errors in use. None is about health: there is an answer in any
 // case.

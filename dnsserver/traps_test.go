@@ -117,6 +117,7 @@ func TestExtraTextGivesWay(t *testing.T) {
 			t.Errorf("room %d: got %q, want %q", c.room, got, c.want)
 		}
 	}
+	const maxExtraText = 64
 	for _, e := range []extendedError{edeStale(), edeNotReady(), edeProhibited(), edeOff(), edeNotAuthoritative(), edeInvalidType()} {
 		if len(e.text) > maxExtraText {
 			t.Errorf("text %q: want at most %d octets", e.text, maxExtraText)
