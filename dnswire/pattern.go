@@ -2,6 +2,7 @@ package dnswire
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -50,12 +51,7 @@ func (p Pattern) Matches(n Name) bool {
 // MatchesAny reports whether one of the patterns stands for a name; without any,
 // all names are meant.
 func MatchesAny(patterns []Pattern, n Name) bool {
-	for _, p := range patterns {
-		if p.Matches(n) {
-			return true
-		}
-	}
-	return len(patterns) == 0
+	return len(patterns) == 0 || slices.ContainsFunc(patterns, func(p Pattern) bool { return p.Matches(n) })
 }
 
 // ParsePatterns reads a list of patterns.

@@ -343,10 +343,7 @@ func (r record) fact(l layout, from source) fact {
 		f.geo = geoCode(r.text("country_code"), r.text("state1"))
 		f.setPoint(r, "latitude", "longitude")
 	case layoutIPinfo:
-		country := r.text("country_code")
-		if country == "" {
-			country = r.text("country")
-		}
+		country := cmp.Or(r.text("country_code"), r.text("country"))
 		f.geo = geoCode(country, r.text("region"))
 		f.setPoint(r, "lat", "lng")
 		if !f.located {

@@ -105,8 +105,7 @@ func (p *latencyParser) next() bool {
 	if errors.Is(err, io.EOF) {
 		return false
 	}
-	var broken *csv.ParseError
-	if errors.As(err, &broken) {
+	if broken, ok := errors.AsType[*csv.ParseError](err); ok {
 		p.line = broken.Line
 		p.fault(broken.Column, "%v", broken.Err)
 		return true

@@ -143,12 +143,7 @@ func (e Electorate) deciding(votes []Vote) []routing.LocationName {
 
 // allStale reports whether the location has no fresh row.
 func allStale(location routing.LocationName, fresh time.Duration, votes []Vote) bool {
-	for _, b := range votes {
-		if b.Location == location && b.RowAge < fresh {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(votes, func(b Vote) bool { return b.Location == location && b.RowAge < fresh })
 }
 
 // locationVote is the vote of most fresh nodes of the location; Unchecked is no

@@ -155,10 +155,8 @@ func writeLines(b *strings.Builder, prefix string, lines []string) {
 
 // plain quotes s if it holds anything a terminal would act on.
 func plain(s string) string {
-	for _, r := range s {
-		if !strconv.IsPrint(r) {
-			return strconv.Quote(s)
-		}
+	if strings.ContainsFunc(s, func(r rune) bool { return !strconv.IsPrint(r) }) {
+		return strconv.Quote(s)
 	}
 	return s
 }

@@ -3,6 +3,7 @@ package healthprobe
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -50,9 +51,7 @@ func NewNetProber(o ProberOptions) *NetProber {
 	if o.Dialer == nil {
 		o.Dialer = &net.Dialer{KeepAlive: -1}
 	}
-	if o.Agent == "" {
-		o.Agent = "Meridian"
-	}
+	o.Agent = cmp.Or(o.Agent, "Meridian")
 	return &NetProber{opt: o}
 }
 
@@ -397,7 +396,7 @@ func readFinal(limited *io.LimitedReader, req *http.Request) (*http.Response, er
 
 // brokenAnswer distinguishes errors of the network from malformed responses.
 func brokenAnswer(err error) error {
-	if _, network := errors.AsType[net.Error](err); network || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.ErrClosedPipe) {
+	if _, network := errors.AsType[net.Error](err); network || closedEarly(err) {
 		return err
 	}
 	return malformed{err}

@@ -190,13 +190,13 @@ func hostPort(s string) bool {
 	host, port, ok := strings.Cut(s, ":")
 	n, err := strconv.ParseUint(port, 10, 16)
 	odd := func(r rune) bool { return !lowerOrDigit(r) && (r < 'A' || r > 'Z') && r != '-' && r != '.' && r != '_' }
-	return ok && err == nil && n != 0 && host != "" && len(host) <= maxHost && strings.IndexFunc(host, odd) < 0
+	return ok && err == nil && n != 0 && host != "" && len(host) <= maxHost && !strings.ContainsFunc(host, odd)
 }
 
 // label reports whether s is a DNS label in lower case.
 func label(s string) bool {
 	other := func(r rune) bool { return !lowerOrDigit(r) && r != '-' }
-	return s != "" && len(s) <= maxLabel && s[0] != '-' && s[len(s)-1] != '-' && strings.IndexFunc(s, other) < 0
+	return s != "" && len(s) <= maxLabel && s[0] != '-' && s[len(s)-1] != '-' && !strings.ContainsFunc(s, other)
 }
 
 func lowerOrDigit(r rune) bool { return r >= 'a' && r <= 'z' || r >= '0' && r <= '9' }

@@ -1,5 +1,7 @@
 package routing
 
+import "cmp"
+
 // defaultMaxReturn is Azure's.
 const defaultMaxReturn = 2
 
@@ -20,10 +22,7 @@ func (c *contest) multiValue(k *key, t *Step) option {
 // rings returns the rings of both families and their tiers: each family fails
 // over on its own.
 func (c *contest) rings() (r rings, tiers [2]Tier) {
-	r = rings{size: c.n.MaxReturn, location: NoLocation}
-	if r.size == 0 {
-		r.size = defaultMaxReturn
-	}
+	r = rings{size: cmp.Or(c.n.MaxReturn, defaultMaxReturn), location: NoLocation}
 	var members [2][]uint8
 	for i := range c.n.Endpoints {
 		f := familyOf(c.n.Endpoints[i].Target.Addr)

@@ -1,6 +1,7 @@
 package routing
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
 	"strings"
@@ -122,10 +123,7 @@ func (s *Structure) nearest(available []LocationID) *projection {
 func (c *checker) places(p *Profile) {
 	for i := range p.Endpoints {
 		e := &p.Endpoints[i]
-		name := e.Location
-		if name == "" {
-			name = e.Target.Location
-		}
+		name := cmp.Or(e.Location, e.Target.Location)
 		switch {
 		case name == "":
 			c.add(p, e, "endpointLocation", "", "required under Performance: say where the endpoint is")

@@ -1,5 +1,7 @@
 package routing
 
+import "slices"
+
 // maxExact bounds the projections that get minimal scopes, which take one byte
 // for each block. Beyond it a block's own length is the scope.
 const maxExact = 256
@@ -63,8 +65,7 @@ func (s *Snapshot) onlyLiveProjections() ([]*projection, map[string]int32) {
 // milliseconds for each new projection.
 func (s *Snapshot) Exact() *Snapshot {
 	out := *s
-	out.proj = make([]*projection, len(s.proj))
-	copy(out.proj, s.proj)
+	out.proj = slices.Clone(s.proj)
 	exact := 0
 	for i, live := range s.liveProjections() {
 		if !live {

@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/base64"
@@ -117,9 +118,7 @@ func readKubeconfig(name, context string) (*login, error) {
 
 // login returns the login of a context. Paths are relative to dir.
 func (k *kubeconfig) login(context, dir string) (*login, error) {
-	if context == "" {
-		context = k.Current
-	}
+	context = cmp.Or(context, k.Current)
 	var names []string
 	for _, c := range k.Contexts {
 		if c.Name == context {
@@ -187,10 +186,7 @@ func (c *kubeCluster) login(u *kubeUser, namespace, dir string) (*login, error) 
 	if err != nil {
 		return nil, err
 	}
-	if namespace == "" {
-		namespace = "default"
-	}
-	return &login{server, namespace, token, via}, nil
+	return &login{server, cmp.Or(namespace, "default"), token, via}, nil
 }
 
 // transport returns the way to the API server.

@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -99,10 +100,7 @@ func notificationOf(o Order, properties map[string]string) notification {
 	}
 	const subscription, kind = "meridian", "Meridian/locations"
 	group := "/subscriptions/" + subscription + "/resourceGroups/" + o.Service + "/providers/"
-	setting := o.Setting
-	if setting == "" {
-		setting = "manual"
-	}
+	setting := cmp.Or(o.Setting, "manual")
 	return notification{
 		Version: "1.0", Status: "Activated", Operation: operation, Properties: properties,
 		Context: scaled{
