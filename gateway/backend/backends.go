@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -68,24 +67,6 @@ func New(o Options) (*Backends, error) {
 	b.running.Add(1)
 	go b.sweep(ctx)
 	return b, nil
-}
-
-func (o Options) orDefaults() Options {
-	if o.Near == nil {
-		o.Near = func(string) int { return 0 }
-	}
-	if o.Transport == nil {
-		o.Transport = newClient
-	}
-	if o.Allowed == nil {
-		o.Allowed = func(netip.Addr) error { return nil }
-	}
-	if o.Dial == nil {
-		o.Dial = func(ctx context.Context, network string, a netip.AddrPort) (net.Conn, error) {
-			return (&net.Dialer{KeepAlive: -1}).DialContext(ctx, network, a.String())
-		}
-	}
-	return o
 }
 
 // Build makes a plan's Set, and makes it the live one: nothing that can fail

@@ -13,7 +13,6 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"sync/atomic"
 	"time"
 
 	"meridian/tcp"
@@ -36,6 +35,11 @@ type dialer struct {
 	postgres bool // the backend is PostgreSQL, which wants to be asked before TLS begins
 
 	failed func(err error) // called when a connection failed
+}
+
+// dialer returns what makes connections to a.
+func (o *origin) dialer(a *address) *dialer {
+	return &dialer{way: o.way, addr: a.addr, open: o.open, failed: func(err error) { o.fail(a, err, time.Now()) }}
 }
 
 // dial connects within Timeouts.Connect. Errors are *ConnectError. The failure
@@ -156,83 +160,4 @@ func tunnel(ctx context.Context, c net.Conn, target string, user *url.Userinfo) 
 		return errors.New(res.Status)
 	}
 	return nil
-}
-
-// mostDials is how many connections are made for one request: a kept one may be
-// closing, and so may the next.
-const mostDials = 4
-
-// bounded is an http.Transport that gives up a request in time. For HTTP/2 the
-// transport retries by itself if a backend refuses streams, after seconds that
-// double, or sends GOAWAY, at once and without an end; each time its own limit
-// begins again.
-type bounded struct {
-	*http.Transport
-	after time.Duration // how long after the start of a request whose body is in memory
-}
-
-// dialsKey is the context key of a request's *dials.
-type dialsKey struct{}
-
-// dials counts the connections that are made for one request.
-type dials struct {
-	n      atomic.Int32
-	cancel context.CancelCauseFunc
-}
-
-var errGoodbyes = errors.New("it says goodbye to each connection")
-
-func newBounded(o TransportOptions) *bounded {
-	dial := o.Dial
-	o.Dial = func(ctx context.Context) (net.Conn, error) {
-		if d, ok := ctx.Value(dialsKey{}).(*dials); ok && d.n.Add(1) > mostDials {
-			d.cancel(errGoodbyes)
-			return nil, errGoodbyes
-		}
-		return dial(ctx)
-	}
-	return &bounded{NewTransport(o), o.Connect + o.Header}
-}
-
-// overdue is the error of a request that was given up.
-type overdue struct{ after time.Duration }
-
-func (e *overdue) Error() string { return "no answer within " + e.after.String() }
-func (*overdue) Timeout() bool   { return true }
-func (*overdue) Temporary() bool { return true }
-
-// RoundTrip implements http.RoundTripper.
-func (b *bounded) RoundTrip(r *http.Request) (*http.Response, error) {
-	if r.Body != nil && r.Body != http.NoBody && r.GetBody == nil {
-		return b.Transport.RoundTrip(r) // it can be sent only once
-	}
-	ctx, cancel := context.WithCancelCause(r.Context())
-	timer := time.AfterFunc(b.after, func() { cancel(&overdue{b.after}) })
-	res, err := b.Transport.RoundTrip(r.WithContext(context.WithValue(ctx, dialsKey{}, &dials{cancel: cancel})))
-	timer.Stop()
-	if err != nil {
-		if r.Context().Err() == nil && ctx.Err() != nil {
-			err = context.Cause(ctx)
-		}
-		cancel(nil)
-		return nil, err
-	}
-	if res.Body == nil || res.Body == http.NoBody {
-		cancel(nil)
-		return res, nil
-	}
-	res.Body = &ending{res.Body, func() { cancel(nil) }}
-	return res, nil
-}
-
-// ending is a body whose context ends when it is closed.
-type ending struct {
-	io.ReadCloser
-	end func()
-}
-
-// Close implements io.Closer.
-func (e *ending) Close() error {
-	defer e.end()
-	return e.ReadCloser.Close()
 }

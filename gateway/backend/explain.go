@@ -10,6 +10,30 @@ import (
 	"meridian/gateway/breaker"
 )
 
+// Explanation is how a target would choose now. Making it changes nothing.
+type Explanation struct {
+	Target  string
+	Pool    bool
+	Members []MemberExplanation // in the order in which they would be tried
+	Chosen  string              // name of the backend; "": none
+	Addr    netip.AddrPort      // the first to be tried; zero: none is known
+	URL     string              // URL of the request at Chosen
+	Retry   time.Duration       // smallest wait if none is chosen
+	Refused string              // why no request can be sent, whatever the state of breakers; "": it can
+}
+
+// MemberExplanation is a backend's place in the choice.
+type MemberExplanation struct {
+	Backend  string
+	Priority int
+	Weight   int
+	Rank     int    // rank of its region, with PreferRegion
+	Why      string // chosen, next, standby, probesFail, refused, open, halfOpen, forcedOpen, disabled
+	Refused  string // why none of its addresses is allowed; "": one is, or none is known yet
+	Wait     time.Duration
+	Status   Status
+}
+
 // Explain returns how the target would choose at now for a request without a
 // session. It changes nothing.
 func (t *Target) Explain(now time.Time) Explanation {

@@ -3,10 +3,8 @@ package backend
 import (
 	"errors"
 	"fmt"
-	"net/http"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -102,26 +100,4 @@ func asLocal(err error) bool {
 	return errors.As(err, &number) && slices.Contains([]syscall.Errno{
 		syscall.EADDRNOTAVAIL, syscall.EADDRINUSE, syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM,
 	}, number)
-}
-
-const longestRetryAfter = 366 * 24 * time.Hour
-
-// retryAfter parses the Retry-After of a failed answer: seconds or a date (RFC
-// 9110 §10.2.3). 0: there is no valid one.
-func retryAfter(res *http.Response, now time.Time) time.Duration {
-	if res.StatusCode < 400 && res.StatusCode/100 != 3 {
-		return 0
-	}
-	text := res.Header.Get("Retry-After")
-	if text == "" {
-		return 0
-	}
-	if n, err := strconv.ParseUint(text, 10, 31); err == nil {
-		return min(time.Duration(n)*time.Second, longestRetryAfter)
-	}
-	at, err := http.ParseTime(text)
-	if err != nil {
-		return 0
-	}
-	return min(max(0, at.Sub(now)), longestRetryAfter)
 }

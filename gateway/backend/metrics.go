@@ -3,12 +3,70 @@ package backend
 import (
 	"maps"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/gateway/breaker"
 )
+
+// outcome is the result of an attempt, as metrics show it.
+type outcome int
+
+const (
+	informational outcome = iota
+	success
+	redirection
+	clientError
+	serverError
+	unconnected
+	timedOut
+	brokenOff
+	cancelled
+	local
+	opened   // a connection that works, of Target.Dial
+	outcomes // how many there are
+)
+
+// String returns the label of the outcome.
+func (o outcome) String() string {
+	return [outcomes]string{"1xx", "2xx", "3xx", "4xx", "5xx", "connect", "timeout", "broken", "cancelled", "local", "connected"}[o]
+}
+
+func outcomeOf(o breaker.Outcome, err error) outcome {
+	switch {
+	case o.Status > 0:
+		return outcome(min(max(o.Status/100, 1), 5) - 1)
+	case o.Ignored && asLocal(err):
+		return local
+	case o.Ignored:
+		return cancelled
+	case o.Reason == breaker.BackendConnectionFailure:
+		return unconnected
+	case o.Reason == breaker.Timeout:
+		return timedOut
+	}
+	return brokenOff
+}
+
+// counts are the counters of one name; they are kept when its backend changes.
+type counts struct {
+	attempts  [outcomes]atomic.Uint64
+	requests  atomic.Uint64
+	refused   atomic.Uint64 // calls without an attempt
+	retries   atomic.Uint64
+	denied    atomic.Uint64 // retries that the budget did not allow
+	ejections atomic.Uint64
+	inFlight  atomic.Int64
+
+	mu          sync.Mutex
+	transitions map[turn]uint64
+}
+
+// turn is a kind of transition.
+type turn struct{ from, to breaker.State }
 
 // collector exports the counters of the current Set. Label values are names of
 // the plan, states and outcomes; all URLs without a configured backend share

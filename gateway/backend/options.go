@@ -44,6 +44,24 @@ type Options struct {
 	Dial func(ctx context.Context, network string, a netip.AddrPort) (net.Conn, error)
 }
 
+func (o Options) orDefaults() Options {
+	if o.Near == nil {
+		o.Near = func(string) int { return 0 }
+	}
+	if o.Transport == nil {
+		o.Transport = newClient
+	}
+	if o.Allowed == nil {
+		o.Allowed = func(netip.Addr) error { return nil }
+	}
+	if o.Dial == nil {
+		o.Dial = func(ctx context.Context, network string, a netip.AddrPort) (net.Conn, error) {
+			return (&net.Dialer{KeepAlive: -1}).DialContext(ctx, network, a.String())
+		}
+	}
+	return o
+}
+
 // TransportOptions are the parameters of one http.RoundTripper, which serves
 // one address of one backend.
 type TransportOptions struct {

@@ -132,17 +132,6 @@ func (t *Target) others(e *endpoint, tried uint64, now time.Time) bool {
 	})
 }
 
-// skip adds a backend that was passed over.
-func (e *OpenError) skip(m *endpoint, now time.Time) {
-	wait := m.circuit.wait(now)
-	why := m.circuit.why(now)
-	if why == "" { // it admits only some requests, or has just begun to admit
-		why = breaker.HalfOpen.String()
-	}
-	e.Skipped = append(e.Skipped, Skip{Member: m.name, Why: why, Wait: wait})
-	e.Retry = min(e.Retry, wait)
-}
-
 // rotor is the position in a schedule. It is kept when the plan changes.
 type rotor struct{ at atomic.Uint64 }
 

@@ -2,6 +2,7 @@ package backend
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -45,6 +46,27 @@ func (e *endpoint) status(now time.Time) Status {
 	}
 	out.Addresses, out.Lookup = e.origin.status(now)
 	return out
+}
+
+// status describes the addresses.
+func (o *origin) status(now time.Time) (out []AddressStatus, complaint string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	r := o.now.Load()
+	if r == nil {
+		return nil, o.complaint
+	}
+	for _, a := range r.all {
+		s := AddressStatus{
+			Addr: a.addr, Since: a.since, Failures: a.bad.doublings(now), InFlight: a.lines.users() + int(a.conns.Load()),
+			LastError: a.bad.failure, LastAt: a.bad.failed,
+		}
+		if len(r.all) > 1 && a.bad.active(now) {
+			s.Ejected = *a.bad.ends.Load()
+		}
+		out = append(out, s)
+	}
+	return slices.Clip(out), o.complaint
 }
 
 // Breakers returns everything that is not in its normal state: breakers that
@@ -108,28 +130,4 @@ type AddressStatus struct {
 	InFlight  int
 	LastError string
 	LastAt    time.Time // of LastError
-}
-
-// Explanation is how a target would choose now. Making it changes nothing.
-type Explanation struct {
-	Target  string
-	Pool    bool
-	Members []MemberExplanation // in the order in which they would be tried
-	Chosen  string              // name of the backend; "": none
-	Addr    netip.AddrPort      // the first to be tried; zero: none is known
-	URL     string              // URL of the request at Chosen
-	Retry   time.Duration       // smallest wait if none is chosen
-	Refused string              // why no request can be sent, whatever the state of breakers; "": it can
-}
-
-// MemberExplanation is a backend's place in the choice.
-type MemberExplanation struct {
-	Backend  string
-	Priority int
-	Weight   int
-	Rank     int    // rank of its region, with PreferRegion
-	Why      string // chosen, next, standby, probesFail, refused, open, halfOpen, forcedOpen, disabled
-	Refused  string // why none of its addresses is allowed; "": one is, or none is known yet
-	Wait     time.Duration
-	Status   Status
 }

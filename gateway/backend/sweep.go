@@ -3,7 +3,6 @@ package backend
 import (
 	"context"
 	"net/netip"
-	"slices"
 	"time"
 )
 
@@ -120,25 +119,4 @@ func (o *origin) retire() {
 			a.lines.retire()
 		}
 	}
-}
-
-// status describes the addresses.
-func (o *origin) status(now time.Time) (out []AddressStatus, complaint string) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	r := o.now.Load()
-	if r == nil {
-		return nil, o.complaint
-	}
-	for _, a := range r.all {
-		s := AddressStatus{
-			Addr: a.addr, Since: a.since, Failures: a.bad.doublings(now), InFlight: a.lines.users() + int(a.conns.Load()),
-			LastError: a.bad.failure, LastAt: a.bad.failed,
-		}
-		if len(r.all) > 1 && a.bad.active(now) {
-			s.Ejected = *a.bad.ends.Load()
-		}
-		out = append(out, s)
-	}
-	return slices.Clip(out), o.complaint
 }

@@ -186,3 +186,14 @@ func (t *Target) open(now time.Time) error {
 	e.Status = cmp.Or(e.Status, http.StatusServiceUnavailable)
 	return e
 }
+
+// skip adds a backend that was passed over.
+func (e *OpenError) skip(m *endpoint, now time.Time) {
+	wait := m.circuit.wait(now)
+	why := m.circuit.why(now)
+	if why == "" { // it admits only some requests, or has just begun to admit
+		why = breaker.HalfOpen.String()
+	}
+	e.Skipped = append(e.Skipped, Skip{Member: m.name, Why: why, Wait: wait})
+	e.Retry = min(e.Retry, wait)
+}

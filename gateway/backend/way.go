@@ -2,7 +2,6 @@ package backend
 
 import (
 	"cmp"
-	"context"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
@@ -10,14 +9,11 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/http"
 	"net/netip"
 	"net/url"
 	"strconv"
 	"strings"
 	"time"
-
-	"meridian/gateway/h1"
 )
 
 // way is how connections to a backend are made.
@@ -197,109 +193,4 @@ func literal(host string) (netip.Addr, bool) {
 		return netip.Addr{}, false
 	}
 	return a.WithZone(""), true
-}
-
-// version is the version of HTTP on a connection.
-type version int
-
-const (
-	http1    version = iota
-	http2            // HTTP/2 only
-	either           // chosen by ALPN
-	versions         // how many there are
-)
-
-// versionOf chooses the version for one request. An upgrade uses HTTP/1.1; gRPC
-// that arrived over HTTP/2 is sent over HTTP/2, unless a version is set.
-func versionOf(r *http.Request, asked, configured string, secure bool) version {
-	if len(r.Header["Upgrade"]) > 0 {
-		return http1
-	}
-	switch cmp.Or(asked, configured) {
-	case "1":
-		return http1
-	case "2":
-		return http2
-	case "":
-		if r.ProtoMajor == 2 && strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc") {
-			return http2
-		}
-	}
-	if secure {
-		return either
-	}
-	return http1
-}
-
-const (
-	keptConnections = 256
-	pingAfter       = 10 * time.Second // without a frame on an HTTP/2 connection
-	pingAnswer      = 5 * time.Second
-	continueWait    = time.Second
-	mostHeader      = 256 << 10
-)
-
-// newClient returns the HTTP client for one address: our own for HTTP/1.1,
-// unless a proxy requires absolute URLs.
-func newClient(o TransportOptions) http.RoundTripper {
-	switch {
-	case o.HTTP2 && o.Header > 0:
-		return newBounded(o)
-	case o.HTTP2 || o.Proxy != nil:
-		return NewTransport(o)
-	}
-	return h1.New(h1.Options{
-		Dial: o.Dial, MaxIdle: o.MaxIdle, IdleTimeout: o.Idle,
-		ResponseHeaderTimeout: o.Header, ExpectContinueTimeout: continueWait, MaxHeaderBytes: mostHeader,
-	})
-}
-
-// NewTransport returns an http.Transport for one address, with HTTP/1.1 and
-// HTTP/2. HTTP/2 connections are closed when a ping has no answer.
-func NewTransport(o TransportOptions) *http.Transport {
-	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return o.Dial(ctx) }
-	t := &http.Transport{
-		DialContext:            dial,
-		DialTLSContext:         dial,
-		Protocols:              new(http.Protocols),
-		HTTP2:                  &http.HTTP2Config{SendPingTimeout: pingAfter, PingTimeout: pingAnswer},
-		DisableCompression:     true,
-		MaxIdleConnsPerHost:    o.MaxIdle,
-		IdleConnTimeout:        o.Idle,
-		ResponseHeaderTimeout:  o.Header,
-		ExpectContinueTimeout:  continueWait,
-		MaxResponseHeaderBytes: mostHeader,
-	}
-	if o.Proxy != nil {
-		t.Proxy = http.ProxyURL(o.Proxy)
-	}
-	t.Protocols.SetHTTP1(o.HTTP1)
-	t.Protocols.SetHTTP2(o.HTTP2 && o.Secure)
-	t.Protocols.SetUnencryptedHTTP2(o.HTTP2 && !o.Secure)
-	return t
-}
-
-// dialer returns what makes connections to a.
-func (o *origin) dialer(a *address) *dialer {
-	return &dialer{way: o.way, addr: a.addr, open: o.open, failed: func(err error) { o.fail(a, err, time.Now()) }}
-}
-
-// connect makes the client for version v and address a.
-func (o *origin) connect(a *address, v version) http.RoundTripper {
-	d := o.dialer(a)
-	options := TransportOptions{
-		Dial: d.dial, Secure: o.way.secure, HTTP1: v != http2, HTTP2: v != http1,
-		Connect: o.way.timeouts.Connect, Header: o.way.timeouts.Header, Idle: o.way.timeouts.Idle, MaxIdle: keptConnections,
-	}
-	switch {
-	case o.way.secure:
-		d.tls = o.way.tls.Clone()
-		d.tls.NextProtos = [versions][]string{{"http/1.1"}, {"h2"}, {"h2", "http/1.1"}}[v]
-		if v == http2 {
-			d.must = "h2"
-		}
-	case o.way.absolute():
-		options.Proxy = o.way.proxy
-	}
-	return o.transport(options)
 }
