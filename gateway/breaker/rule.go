@@ -77,6 +77,28 @@ func (h Recovery) normal(trip time.Duration) Recovery {
 
 func clamp[T int | time.Duration](v, lowest, highest T) T { return min(max(v, lowest), highest) }
 
+// fails reports whether the rule counts an outcome as a failure. A missing
+// response is a failure if the rule counts a 500, any server error, or this
+// reason.
+func (r *Rule) fails(o Outcome) bool {
+	switch {
+	case o.Void():
+		return false
+	case o.Reason != None:
+		return r.Reasons.Has(ServerErrors) || r.Reasons.Has(o.Reason) || r.covers(500)
+	}
+	return r.covers(o.Status) || r.Reasons.Has(ServerErrors) && o.Status >= 500 && o.Status <= 599
+}
+
+func (r *Rule) covers(status int) bool {
+	for _, s := range r.Statuses {
+		if status >= s.Min && status <= s.Max {
+			return true
+		}
+	}
+	return false
+}
+
 // Reason is why an attempt had no response, or a class of failures that a rule
 // names.
 type Reason uint8

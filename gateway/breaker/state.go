@@ -165,28 +165,6 @@ func (o Outcome) Void() bool {
 	return o.Ignored || o.Status == 0 && o.Reason == None
 }
 
-// fails reports whether the rule counts an outcome as a failure. A missing
-// response is a failure if the rule counts a 500, any server error, or this
-// reason.
-func (r *Rule) fails(o Outcome) bool {
-	switch {
-	case o.Void():
-		return false
-	case o.Reason != None:
-		return r.Reasons.Has(ServerErrors) || r.Reasons.Has(o.Reason) || r.covers(500)
-	}
-	return r.covers(o.Status) || r.Reasons.Has(ServerErrors) && o.Status >= 500 && o.Status <= 599
-}
-
-func (r *Rule) covers(status int) bool {
-	for _, s := range r.Statuses {
-		if status >= s.Min && status <= s.Max {
-			return true
-		}
-	}
-	return false
-}
-
 // clip copies the beginning of a detail, so that the rest can be freed.
 func clip(text string) string {
 	if len(text) <= maxDetail {
