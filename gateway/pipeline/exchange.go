@@ -21,72 +21,6 @@ type exchange struct {
 	match
 }
 
-// match is the API and the operation that match a request.
-type match struct {
-	api  *api
-	op   *operation // nil: the API has none
-	path path
-	rest int    // offset in path at which the part below the API's path begins
-	over string // the protocol of the request, if the API does not accept it
-	search
-}
-
-// program returns the policies of the operation or API that matches the
-// request.
-func (m *match) program() *policy.Program {
-	if m.op != nil {
-		return m.op.program
-	}
-	return m.api.program
-}
-
-// find fills in m and reports whether an API, and an operation if the API has
-// any, matches the request.
-func (g *generation) find(m *match, r *http.Request) bool { return g.findAt(m, r, pathOf(r.URL)) }
-
-// answersOver reports whether the matching API accepts the request's protocol.
-// If not, none of its operations matches the request.
-func (m *match) answersOver(r *http.Request, scheme string) bool {
-	if m.over = policy.Foreign(m.api.config.Protocols, scheme, r.Header); m.over != "" {
-		m.op = nil
-	}
-	return m.over == ""
-}
-
-// notFound returns the refusal of a request that matches no API or operation.
-func (m *match) notFound() *refusal {
-	out := refuseNotFound()
-	if m.over != "" { // the client gets the same 404
-		out.reason, out.err = ReasonProtocol, errors.New(policy.ForeignText(m.api.config.Protocols, m.over))
-	}
-	return out
-}
-
-// findAt is find for a path other than the request's.
-func (g *generation) findAt(m *match, r *http.Request, at path) bool {
-	m.path = at
-	if m.api, m.rest = g.table.find(hostOf(r.Host), m.path); m.api == nil {
-		return false
-	}
-	if m.api.trie == nil {
-		return true
-	}
-	m.search = search{method: r.Method, path: m.path, query: r.URL.RawQuery}
-	if !m.api.trie.find(&m.search, m.rest) {
-		return false
-	}
-	m.op = m.found
-	return true
-}
-
-// hostOf converts a Host field to the form used in the table.
-func hostOf(host string) string {
-	if i := strings.LastIndexByte(host, ':'); i >= 0 && !strings.HasSuffix(host, "]") {
-		host = host[:i]
-	}
-	return lower(strings.TrimSuffix(host, "."))
-}
-
 // serve returns the response to the request.
 func (x *exchange) serve() (*http.Response, error) {
 	x.rec = record.Of(x.in.Context())
@@ -182,18 +116,6 @@ func (x *exchange) note(c *backend.Call, err error) {
 		}
 		x.rec.Breaker = strings.Join(parts, ", ")
 	}
-}
-
-// refused converts an error to the refusal that is sent to the client, and
-// records it.
-func (p *Pipeline) refused(r *http.Request, err error) error {
-	out := refusalOf(r.Context(), err)
-	if out == nil {
-		return err
-	}
-	record.Of(r.Context()).Reason = out.reason
-	p.metrics.refusals.WithLabelValues(out.reason).Inc()
-	return out
 }
 
 // unmatched returns the response to a request that matches no API or operation:

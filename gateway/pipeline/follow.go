@@ -78,17 +78,6 @@ func (x *exchange) begin(a Arrival) *policy.Exchange {
 	return y
 }
 
-// matched returns the values of the template's parameters.
-func (m *match) matched() map[string]string {
-	out := map[string]string{}
-	if m.op != nil {
-		for i, name := range m.op.template.params {
-			out[name] = m.values[i]
-		}
-	}
-	return out
-}
-
 // host implements policy.Host for one request.
 type host struct {
 	x       *exchange

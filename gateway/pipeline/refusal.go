@@ -9,6 +9,7 @@ import (
 	"meridian/gateway/backend"
 	"meridian/gateway/breaker"
 	"meridian/gateway/policy"
+	"meridian/gateway/record"
 )
 
 // Reasons of responses that are created here: the values of Meridian-Reason.
@@ -83,6 +84,18 @@ func (r *refusal) show(y *policy.Exchange) {
 	if r.reason == ReasonOpen || r.reason == ReasonDisabled {
 		y.Response = policy.NewResponse(&y.Context, r.status)
 	}
+}
+
+// refused converts an error to the refusal that is sent to the client, and
+// records it.
+func (p *Pipeline) refused(r *http.Request, err error) error {
+	out := refusalOf(r.Context(), err)
+	if out == nil {
+		return err
+	}
+	record.Of(r.Context()).Reason = out.reason
+	p.metrics.refusals.WithLabelValues(out.reason).Inc()
+	return out
 }
 
 // refusalOf is the one table that maps the errors of a backend to responses. It
