@@ -285,6 +285,48 @@ func (c *compiler) regions(t *term, p *code, text text) {
 	}
 }
 
+// instead returns why a part of context is null here, and what to use instead.
+func (c *compiler) instead(part string) (why, use string) {
+	switch part {
+	case "Subscription":
+		return "there are no subscriptions yet", "context.Request.IpAddress, or a field of the request, tells clients apart"
+	case "User":
+		return "there are no users yet", "a claim of the request's token, by AsJwt, tells users apart"
+	case "Product":
+		return "there are no products yet", "context.Api has the API"
+	case "LastError":
+		if c.section != onError {
+			return "nothing has failed outside of <on-error>", "it has members in <on-error>"
+		}
+	}
+	return "", ""
+}
+
+// absent warns of an expression that fails because a part of context is null.
+// If the value distinguishes clients, their address is used instead.
+func (c *compiler) absent(t *term, p *code, text text) {
+	reported := map[string]bool{}
+	for _, a := range t.program.Absent() {
+		why, use := c.instead(a.Part)
+		if why == "" || reported[a.Part] || slices.Contains(c.asked, a.Part) {
+			continue
+		}
+		reported[a.Part] = true
+		at := p.at + text.origin(a.At)
+		if t.attr.client && a.Part != "LastError" {
+			t.lacks = true
+			each := "address of clients"
+			if a.Part == "Product" {
+				each = "API"
+			}
+			c.warn(t.src, at, "context.%s is null, %s: %s counts for each %s; %s", a.Part, why, t.attr.name, each, use)
+			continue
+		}
+		c.warn(t.src, at, "context.%s is null, %s: requests that come here fail with 500; %s", a.Part, why, use)
+	}
+	c.asked = append(slices.Clip(c.asked), t.program.Asked()...)
+}
+
 // value compiles the content of an element: text without surrounding white
 // space, or one expression.
 func (c *compiler) value(e *element, row attr) *term {

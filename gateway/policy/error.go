@@ -41,17 +41,6 @@ func (r *run) blame(err error) {
 	}
 }
 
-// drop closes and removes the current response.
-func (r *run) drop() {
-	if old := r.x.Response; old != nil {
-		r.idle += old.Waited()
-	}
-	if old := r.x.Response; old != nil && old.HTTP != nil && old.HTTP.Body != nil {
-		_ = old.HTTP.Body.Close() // the rest is not needed
-	}
-	r.x.Response = nil
-}
-
 // NewResponse returns an empty response.
 func NewResponse(x *expr.Context, status int) *expr.Response {
 	h := &http.Response{

@@ -100,13 +100,6 @@ func (r *run) outcome(took time.Duration) string {
 	return fmt.Sprintf("%s: %d after %v", message, r.x.Response.HTTP.StatusCode, took)
 }
 
-func (r *run) now() time.Time {
-	if r.x.Now != nil {
-		return r.x.Now()
-	}
-	return time.Now()
-}
-
 // ready rewinds the request's body. A body that was sent before and has not
 // been kept cannot be sent again.
 func (r *run) ready(f *Forward) error {

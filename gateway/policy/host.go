@@ -96,24 +96,3 @@ type Target struct {
 	Backend string
 	URL     *url.URL
 }
-
-// TraceEntry is one step of a run. Secrets, credentials and results of
-// expressions that use them are masked (see hidden).
-type TraceEntry struct {
-	Section string       `json:"section"`
-	Scope   string       `json:"scope"`
-	Element string       `json:"element"`
-	Path    string       `json:"path,omitempty"` // choose[1]/when[2]
-	File    string       `json:"file,omitempty"`
-	Line    int          `json:"line,omitempty"`
-	Column  int          `json:"column,omitempty"`
-	Depth   int          `json:"depth"`
-	Message string       `json:"message"` // what happened
-	Values  []TraceValue `json:"values,omitempty"`
-}
-
-// TraceValue is the value of an expression.
-type TraceValue struct {
-	Name  string `json:"name"`
-	Value string `json:"value"`
-}

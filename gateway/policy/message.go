@@ -144,14 +144,6 @@ func basicKind() kind {
 	}
 }
 
-// unseen returns the text without recording it in the trace.
-func (t *term) unseen(r *run) string {
-	watched := r.x.Trace
-	r.x.Trace = nil
-	defer func() { r.x.Trace = watched }()
-	return t.text(r)
-}
-
 // replaceKind is <find-and-replace from="…" to="…" />. It changes the body of
 // the request in inbound and backend, otherwise that of the response.
 func replaceKind() kind {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -256,4 +257,35 @@ func (c count) settle(ctx context.Context, r *run) {
 		_, err := r.h.Count(ctx, c.what)
 		return err
 	})
+}
+
+// ofClient returns the text of a value that distinguishes clients.
+func (t *term) ofClient(r *run) string {
+	if !t.lacks {
+		return t.text(r)
+	}
+	x := &r.x.Context
+	product, subscription, user := x.Product, x.Subscription, x.User
+	defer func() { x.Product, x.Subscription, x.User = product, subscription, user }()
+	who := r.client()
+	if x.Product == nil {
+		x.Product = &expr.Product{ID: x.API.ID, Name: x.API.Name}
+	}
+	if x.Subscription == nil {
+		x.Subscription = &expr.Subscription{ID: who, Name: who, Key: who, PrimaryKey: who, SecondaryKey: who}
+	}
+	if x.User == nil {
+		x.User = &expr.User{ID: who, Email: who, FirstName: who, LastName: who}
+	}
+	return t.text(r)
+}
+
+// client identifies a client by its address; for IPv6 by its /64 network,
+// because a client controls all addresses in that.
+func (r *run) client() string {
+	a := r.x.Request.Client.Unmap()
+	if a.Is6() {
+		return netip.PrefixFrom(a, 64).Masked().String()
+	}
+	return a.String()
 }

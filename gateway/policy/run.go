@@ -163,6 +163,13 @@ func (r *run) one(ctx context.Context, s *step) error {
 	return err
 }
 
+func (r *run) now() time.Time {
+	if r.x.Now != nil {
+		return r.x.Now()
+	}
+	return time.Now()
+}
+
 // worked returns how long the run has computed, without waiting.
 func (r *run) worked() time.Duration {
 	out := time.Since(r.began) - r.idle
@@ -181,6 +188,17 @@ func (r *run) waits(call func() error) error {
 	err := call()
 	r.idle += time.Since(began)
 	return err
+}
+
+// drop closes and removes the current response.
+func (r *run) drop() {
+	if old := r.x.Response; old != nil {
+		r.idle += old.Waited()
+	}
+	if old := r.x.Response; old != nil && old.HTTP != nil && old.HTTP.Body != nil {
+		_ = old.HTTP.Body.Close() // the rest is not needed
+	}
+	r.x.Response = nil
 }
 
 // fail runs on-error. If on-error succeeds its response is used, otherwise the

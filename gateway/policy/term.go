@@ -2,7 +2,6 @@ package policy
 
 import (
 	"fmt"
-	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -133,6 +132,14 @@ func (t *term) text(r *run) string {
 	return value
 }
 
+// unseen returns the text without recording it in the trace.
+func (t *term) unseen(r *run) string {
+	watched := r.x.Trace
+	r.x.Trace = nil
+	defer func() { r.x.Trace = watched }()
+	return t.text(r)
+}
+
 // saw records the value for the next note. A value computed from a secret is
 // masked, and is itself a secret for later expressions.
 func (t *term) saw(r *run, value string) {
@@ -221,77 +228,4 @@ func (t *term) constant() string {
 		return ""
 	}
 	return t.literal
-}
-
-// instead returns why a part of context is null here, and what to use instead.
-func (c *compiler) instead(part string) (why, use string) {
-	switch part {
-	case "Subscription":
-		return "there are no subscriptions yet", "context.Request.IpAddress, or a field of the request, tells clients apart"
-	case "User":
-		return "there are no users yet", "a claim of the request's token, by AsJwt, tells users apart"
-	case "Product":
-		return "there are no products yet", "context.Api has the API"
-	case "LastError":
-		if c.section != onError {
-			return "nothing has failed outside of <on-error>", "it has members in <on-error>"
-		}
-	}
-	return "", ""
-}
-
-// absent warns of an expression that fails because a part of context is null.
-// If the value distinguishes clients, their address is used instead.
-func (c *compiler) absent(t *term, p *code, text text) {
-	reported := map[string]bool{}
-	for _, a := range t.program.Absent() {
-		why, use := c.instead(a.Part)
-		if why == "" || reported[a.Part] || slices.Contains(c.asked, a.Part) {
-			continue
-		}
-		reported[a.Part] = true
-		at := p.at + text.origin(a.At)
-		if t.attr.client && a.Part != "LastError" {
-			t.lacks = true
-			each := "address of clients"
-			if a.Part == "Product" {
-				each = "API"
-			}
-			c.warn(t.src, at, "context.%s is null, %s: %s counts for each %s; %s", a.Part, why, t.attr.name, each, use)
-			continue
-		}
-		c.warn(t.src, at, "context.%s is null, %s: requests that come here fail with 500; %s", a.Part, why, use)
-	}
-	c.asked = append(slices.Clip(c.asked), t.program.Asked()...)
-}
-
-// ofClient returns the text of a value that distinguishes clients.
-func (t *term) ofClient(r *run) string {
-	if !t.lacks {
-		return t.text(r)
-	}
-	x := &r.x.Context
-	product, subscription, user := x.Product, x.Subscription, x.User
-	defer func() { x.Product, x.Subscription, x.User = product, subscription, user }()
-	who := r.client()
-	if x.Product == nil {
-		x.Product = &expr.Product{ID: x.API.ID, Name: x.API.Name}
-	}
-	if x.Subscription == nil {
-		x.Subscription = &expr.Subscription{ID: who, Name: who, Key: who, PrimaryKey: who, SecondaryKey: who}
-	}
-	if x.User == nil {
-		x.User = &expr.User{ID: who, Email: who, FirstName: who, LastName: who}
-	}
-	return t.text(r)
-}
-
-// client identifies a client by its address; for IPv6 by its /64 network,
-// because a client controls all addresses in that.
-func (r *run) client() string {
-	a := r.x.Request.Client.Unmap()
-	if a.Is6() {
-		return netip.PrefixFrom(a, 64).Masked().String()
-	}
-	return a.String()
 }
