@@ -1,6 +1,11 @@
 package expr
 
-import "math"
+import (
+	"encoding/base64"
+	"math"
+	"strconv"
+	"strings"
+)
 
 // implicit converts x to t if C# does that without a cast.
 func (c *compiler) implicit(x typed, t Type) (typed, bool) {
@@ -286,4 +291,67 @@ func ranged(n int64, k kind) Value {
 func overflowOf(k kind) *Error {
 	name := map[kind]string{kInt: "an Int32", kLong: "an Int64", kByte: "an unsigned byte", kChar: "a character"}[k]
 	return fail(Overflow, "Value was either too large or too small for "+name+".")
+}
+
+func convertMembers() []member {
+	to := func(k kind) function {
+		return func(_ *frame, a []Value) Value { return convert(plainValue(a[0]), k) }
+	}
+	radix := func(k kind) function {
+		return func(_ *frame, a []Value) Value { return parseRadix(a[0].s, a[1].int(), k) }
+	}
+	return []member{
+		{"static ToInt32(object value) int", to(kInt)},
+		{"static ToUInt32(object value) long", to(kLong)},
+		{"static ToInt16(object value) int", to(kInt)},
+		{"static ToInt64(object value) long", to(kLong)},
+		{"static ToByte(object value) byte", to(kByte)},
+		{"static ToChar(object value) char", to(kChar)},
+		{"static ToDouble(object value) double", to(kDouble)},
+		{"static ToSingle(object value) double", to(kDouble)},
+		{"static ToDecimal(object value) double", to(kDouble)},
+		{"static ToBoolean(object value) bool", to(kBool)},
+		{"static ToDateTime(object value) DateTime", to(kDateTime)},
+		{"static ToString(object value, IFormatProvider provider = null) string", to(kString)},
+		{"static ToInt32(string value, int radix) int", radix(kInt)},
+		{"static ToInt64(string value, int radix) long", radix(kLong)},
+		{"static ToByte(string value, int radix) byte", radix(kByte)},
+		{"static ToString(int value, int radix) string", func(_ *frame, a []Value) Value {
+			if base := a[1].int(); base == 2 || base == 8 || base == 16 {
+				return Text(strconv.FormatUint(uint64(uint32(a[0].n)), base))
+			}
+			return Text(a[0].String())
+		}},
+		{"static ToBase64String(byte[]! inArray, Base64FormattingOptions options = 0) string", func(f *frame, a []Value) Value {
+			return f.made(base64.StdEncoding.EncodeToString(a[0].bytes()))
+		}},
+		{"static FromBase64String(string! s) byte[]", func(f *frame, a []Value) Value {
+			f.take(len(a[0].s))
+			b, err := base64.StdEncoding.DecodeString(strings.NewReplacer(" ", "", "\t", "").Replace(a[0].s)) // DecodeString skips line ends itself
+			if err != nil {
+				panic(fail(Format, "The input is not a valid Base-64 string as it contains a non-base 64 character, more than two padding characters, or an illegal character among the padding characters."))
+			}
+			return bytesOf(b)
+		}},
+	}
+}
+
+func parseRadix(s string, radix int, k kind) Value {
+	switch radix {
+	case 10:
+		return parseInteger(s, k)
+	case 16:
+		s = strings.TrimPrefix(strings.TrimPrefix(s, "0x"), "0X")
+	case 2, 8:
+	default:
+		panic(fail(Argument, "Invalid Base."))
+	}
+	n, err := strconv.ParseUint(s, radix, 64)
+	if err != nil {
+		panic(fail(Format, "Could not find any recognizable digits."))
+	}
+	if bits := map[kind]int{kInt: 32, kLong: 64, kByte: 8}[k]; n>>(bits-1)>>1 != 0 {
+		panic(overflowOf(k))
+	}
+	return wrapped(k, int64(n))
 }

@@ -411,3 +411,95 @@ func (n *interpNode) compile(c *compiler) typed {
 	}
 	return joined(parts)
 }
+
+// compile compiles an assignment: to a local, or to an element of a Dictionary,
+// a List, an array or JSON. Its value is the assigned one (the previous one
+// would be that of a postfix ++, which is never used).
+func (n *assignNode) compile(c *compiler) typed {
+	y := n.right(c)
+	if y.bad() {
+		return bad()
+	}
+	switch left := n.x.(type) {
+	case *nameNode:
+		return c.assignLocal(n, left, y)
+	case *indexNode:
+		return c.assignElement(n, left, y)
+	case *memberNode: // property.Value = x of a JProperty
+		x := left.x.compile(c)
+		if x.bad() {
+			return bad()
+		}
+		if z, ok := c.implicit(y, Type(kJToken)); ok && !x.static && x.t.is(kJProperty) && left.name == "Value" {
+			return stored(x, x, z, func(f *frame, x, _, v Value) {
+				t := x.token()
+				with := f.token(v)
+				f.put(t, with)
+				t.items = nil
+				t.append(with)
+			})
+		}
+		return c.problem(n.at(), "%s.%s cannot be assigned", x.t, left.name)
+	}
+	return c.problem(n.at(), "only a local variable or an element can be assigned")
+}
+
+// right compiles the value: x op y where op= was written.
+func (n *assignNode) right(c *compiler) typed {
+	op := strings.TrimSuffix(n.op, "=")
+	switch op {
+	case "":
+		return c.value(n.y)
+	case "++", "--":
+		return c.value(&binaryNode{n.place, op[:1], n.x, &literalNode{n.place, integer(1)}})
+	}
+	return c.value(&binaryNode{n.place, op, n.x, n.y})
+}
+
+func (c *compiler) assignLocal(n *assignNode, left *nameNode, y typed) typed {
+	l, ok := c.find(left.name)
+	if !ok {
+		return c.problem(left.at(), "the name %s does not exist here: declare it with var", left.name)
+	}
+	z, ok := c.implicit(y, l.t)
+	if !ok && n.op != "=" && l.t.numeric() && y.t.numeric() {
+		z, ok = y.narrowed(l.t), true
+	}
+	if !ok {
+		return c.problem(n.at(), "cannot convert %s to %s", y.t, l.t)
+	}
+	return z.then(l.t, func(f *frame, v Value) Value {
+		f.step(1)
+		f.locals[l.slot] = v
+		return v
+	})
+}
+
+func (c *compiler) assignElement(n *assignNode, left *indexNode, y typed) typed {
+	x, i, row, ok := left.parts(c)
+	if !ok {
+		return bad()
+	}
+	if row.set == nil {
+		return c.problem(left.at(), "an element of %s cannot be assigned", x.t)
+	}
+	z, ok := c.implicit(y, row.t)
+	if !ok {
+		return c.problem(n.at(), "cannot convert %s to %s", y.t, row.t)
+	}
+	return stored(x, i, z, row.set)
+}
+
+// stored compiles x[i] = v.
+func stored(x, i, v typed, set func(f *frame, x, i, v Value)) typed {
+	return typed{t: v.t, run: func(f *frame) Value {
+		left := x.run(f)
+		if left.k == kNull {
+			panic(nullError())
+		}
+		index, right := i.run(f), v.run(f)
+		f.step(1)
+		set(f, left, index, right)
+		return right
+	}}
+}

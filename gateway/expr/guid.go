@@ -1,0 +1,74 @@
+package expr
+
+import (
+	"encoding/hex"
+	"strings"
+)
+
+// Guid is C#'s Guid, in the byte order of its text form.
+type guid [16]byte
+
+func guidMembers() []member {
+	return append(append(formatted(), parsing(kGUID)...), []member{
+		{"new()", fixed(object(kGUID, guid{}))},
+		{"new(string! g)", func(_ *frame, a []Value) Value { return parse(a[0].s, kGUID) }},
+		{"static Empty Guid", fixed(object(kGUID, guid{}))},
+		{"static NewGuid() Guid", newGUID},
+		{"ToByteArray() byte[]", func(_ *frame, a []Value) Value { // the first three fields are little-endian
+			g, _ := a[0].o.(guid)
+			return bytesOf([]byte{g[3], g[2], g[1], g[0], g[5], g[4], g[7], g[6], g[8], g[9], g[10], g[11], g[12], g[13], g[14], g[15]})
+		}},
+	}...)
+}
+
+// newGUID returns a random Guid, version 4 (RFC 9562 section 5.4).
+func newGUID(f *frame, _ []Value) Value {
+	var g guid
+	a, b := f.Uint64(), f.Uint64()
+	for i := range 8 {
+		g[i], g[8+i] = byte(a>>(8*i)), byte(b>>(8*i))
+	}
+	g[6] = g[6]&0x0f | 0x40
+	g[8] = g[8]&0x3f | 0x80
+	return object(kGUID, g)
+}
+
+// String returns the form with hyphens, in lower case.
+func (g guid) String() string {
+	h := hex.EncodeToString(g[:])
+	return strings.Join([]string{h[:8], h[8:12], h[12:16], h[16:20], h[20:]}, "-")
+}
+
+// formatGUID is Guid.ToString(format) of the form with hyphens.
+func formatGUID(s, format string) string {
+	switch strings.ToUpper(format) {
+	case "D":
+		return s
+	case "N":
+		return strings.ReplaceAll(s, "-", "")
+	case "B":
+		return "{" + s + "}"
+	case "P":
+		return "(" + s + ")"
+	}
+	panic(fail(Format, `Format string can be only "D", "d", "N", "n", "P", "p", "B", "b", "X" or "x".`))
+}
+
+// parseGUID is Guid.Parse.
+func parseGUID(s string) guid {
+	s = strings.TrimSpace(s)
+	if len(s) == 38 && (s[:1]+s[37:] == "{}" || s[:1]+s[37:] == "()") {
+		s = s[1:37]
+	}
+	if len(s) == 36 && string([]byte{s[8], s[13], s[18], s[23]}) == "----" {
+		s = strings.ReplaceAll(s, "-", "")
+	}
+	var g guid
+	if len(s) != 32 {
+		panic(fail(Format, "Guid should contain 32 digits with 4 dashes (xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx)."))
+	}
+	if _, err := hex.Decode(g[:], []byte(s)); err != nil {
+		panic(fail(Format, "Guid string should only contain hexadecimal characters."))
+	}
+	return g
+}

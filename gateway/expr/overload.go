@@ -1,0 +1,283 @@
+package expr
+
+import (
+	"slices"
+	"strings"
+)
+
+// actual is a compiled argument.
+type actual struct {
+	argument
+	typed
+	fn *lambda // of a lambda expression
+}
+
+// String is its type, for messages.
+func (a actual) String() string {
+	switch {
+	case a.out && a.t.is(kBad):
+		return "out"
+	case a.out:
+		return "out " + a.t.String()
+	case a.fn != nil:
+		return "Func<" + a.fn.t.String() + ">"
+	}
+	return a.t.String()
+}
+
+// arguments compiles the arguments of a call. each are the parameters of lambda
+// expressions.
+func (c *compiler) arguments(list []argument, each Type) ([]actual, bool) {
+	all, ok := make([]actual, 0, len(list)), true
+	for _, a := range list {
+		x := actual{argument: a}
+		if n, is := a.x.(*lambdaNode); is && !each.is(kBad) {
+			x.fn = c.lambda(n, each)
+			ok = ok && !x.fn.t.is(kBad)
+		} else if a.out {
+			x.typed = c.place(a)
+		} else {
+			x.typed = c.value(a.x)
+			ok = ok && !x.bad()
+		}
+		all = append(all, x)
+	}
+	return all, ok
+}
+
+// place returns the slot of the local for an out argument. A new local gets its
+// type from the method.
+func (c *compiler) place(a argument) typed {
+	name := a.x.(*nameNode).name
+	l, ok := c.find(name)
+	if !ok {
+		l = local{t: Type(kBad), slot: c.declare(a.at(), name, Type(kBad))}
+	}
+	return constant(l.t, Value{n: int64(l.slot)})
+}
+
+// chosen is an overload with the arguments in the order of its parameters.
+type chosen struct {
+	signature
+	binding
+	args []typed // converted; a rest parameter's is one array
+	cost int
+}
+
+// choose finds the overload that fits the arguments best. targ is the type
+// argument, nil if there is none.
+func (c *compiler) choose(rows []member, args []actual, this Type, targ *Type) (chosen, bool) {
+	best, found := chosen{}, false
+	for _, row := range rows {
+		sig := row.signature()
+		inferred := slices.ContainsFunc(sig.params, func(p param) bool { return p.typ == "T" })
+		if sig.generic == (targ == nil) && !(sig.generic && inferred) {
+			continue
+		}
+		fit, ok := c.fit(sig, args, this.plain(), targ)
+		if ok && (!found || fit.cost < best.cost) {
+			best, found = fit, true
+		}
+	}
+	return best, found
+}
+
+// fit converts the arguments to the parameters of sig.
+func (c *compiler) fit(sig signature, args []actual, this Type, targ *Type) (chosen, bool) {
+	out := chosen{signature: sig, binding: bound(sig, args, this, targ)}
+	used := 0
+	for i, p := range sig.params {
+		if p.rest {
+			rest, ok := c.rest(out.typ(p.typ).elem(), args[min(i, len(args)):])
+			out.args, out.cost = append(out.args, rest), out.cost+30
+			return out, ok
+		}
+		a, given := pick(args, i, p)
+		x, cost, ok := constant(Any, null()), 1, p.optional
+		if given {
+			used++
+			x, cost, ok = c.pass(a, p, out.binding)
+		} else if p.returns() == "" {
+			t := out.typ(p.typ)
+			x = constant(t, p.literal(t))
+		}
+		if !ok {
+			return out, false
+		}
+		out.args, out.cost = append(out.args, x), out.cost+cost
+	}
+	return out, used == len(args)
+}
+
+// bound determines the types that a signature depends on.
+func bound(sig signature, args []actual, this Type, targ *Type) binding {
+	b := binding{this: this, arg: Any, results: [2]Type{this.each(), this.each()}}
+	lambdas := 0
+	for i, p := range sig.params {
+		a, ok := pick(args, i, p)
+		switch {
+		case ok && a.fn != nil && lambdas < len(b.results):
+			b.results[lambdas] = a.fn.t
+			if strings.HasSuffix(p.typ, "IEnumerable<R>>") {
+				b.results[lambdas] = a.fn.t.each()
+			}
+			lambdas++
+		case ok && p.typ == "T" && !a.t.is(kNull):
+			b.arg = a.t
+		}
+	}
+	if targ != nil {
+		b.arg = *targ
+	}
+	return b
+}
+
+// pick finds the argument for the i-th parameter, by position or by name.
+func pick(args []actual, i int, p param) (actual, bool) {
+	if i < len(args) && args[i].name == "" {
+		return args[i], true
+	}
+	at := slices.IndexFunc(args, func(a actual) bool { return a.name != "" && slices.Contains(p.names, a.name) })
+	if at < 0 {
+		return actual{}, false
+	}
+	return args[at], true
+}
+
+// pass converts one argument; the cost is the distance between the types.
+func (c *compiler) pass(a actual, p param, b binding) (typed, int, bool) {
+	if a.fn != nil || p.returns() != "" {
+		return a.fn.pass(p, b)
+	}
+	t := b.typ(p.typ)
+	if a.out || p.out {
+		return constant(t, Value{k: t.kind(), n: a.v.n}), 0, a.out == p.out && (a.t == t || a.t.is(kBad))
+	}
+	x, ok := c.implicit(a.typed, t)
+	switch {
+	case a.t == t:
+		return x, 0, ok
+	case t.is(kAny):
+		return x, 20, ok
+	case a.t.is(kChar) && t.numeric():
+		return x, 40, ok
+	case t.numeric() && a.t.numeric():
+		return x, 1 + int(t.kind()), ok // the nearest: int, long, double
+	}
+	return x, 1, ok
+}
+
+// pass returns the lambda expression as the argument for p.
+func (l *lambda) pass(p param, b binding) (typed, int, bool) {
+	if l == nil || p.returns() == "" || l.index >= 0 && !strings.Contains(p.typ, ",int,") {
+		return bad(), 0, false
+	}
+	result := b.typ(p.returns())
+	fits := l.t.plain() == result.plain() || result.is(kSeq) && !l.t.each().is(kBad)
+	return constant(Type(kLambda), object(kLambda, l)), 0, fits
+}
+
+// rest packs the arguments of a params array, or accepts one array unchanged.
+func (c *compiler) rest(elem Type, args []actual) (typed, bool) {
+	if len(args) == 1 && args[0].t.elem() == elem && args[0].t != String && !args[0].t.json() {
+		return args[0].typed, true
+	}
+	var parts []code
+	for _, a := range args {
+		x, ok := c.implicit(a.typed, elem)
+		if !ok || a.name != "" || a.out || a.fn != nil {
+			return bad(), false
+		}
+		parts = append(parts, x.run)
+	}
+	return typed{t: Type(kObjects), run: packed(elem, parts)}, true
+}
+
+// packed makes an array of values.
+func packed(elem Type, parts []code) code {
+	return func(f *frame) Value {
+		items := make([]Value, len(parts))
+		for i, part := range parts {
+			items[i] = part(f)
+		}
+		return arrayOf(elem, items)
+	}
+}
+
+// mismatch reports why no overload fits.
+func (c *compiler) mismatch(n node, name string, t Type, rows []member, args []actual) typed {
+	params := rows[0].signature().params
+	if last := params[max(0, len(params)-1):]; len(last) > 0 && last[0].out {
+		at := slices.IndexFunc(args, func(a actual) bool { return a.out })
+		gives := binding{this: t.plain()}.typ(last[0].typ)
+		switch {
+		case at < 0:
+			return c.problem(n.at(), "%s takes an out variable", name)
+		case args[at].t != gives && !args[at].t.is(kBad):
+			return c.problem(args[at].at(), "%s gives %s, %s is of type %s", name, gives, path(args[at].x), args[at].t)
+		}
+	}
+	var got, want []string
+	params = rows[len(rows)-1].signature().params
+	for i, a := range args {
+		if a.fn != nil && i < len(params) && (params[i].returns() == "bool" || params[i].returns() == "string") {
+			return c.problem(a.at(), "the lambda expression is of type %s, %s is expected", a.fn.t, params[i].returns())
+		}
+		got = append(got, a.String())
+	}
+	for _, row := range rows {
+		want = append(want, strings.ReplaceAll(strings.TrimPrefix(row.sig, "static "), "!", ""))
+	}
+	return c.problem(n.at(), "no overload of %s.%s takes (%s); allowed are %s", t, name, strings.Join(got, ", "), strings.Join(want, "; "))
+}
+
+// emit makes the code of a call on x or, without steps, of a property. The
+// arguments are on the frame's stack, so that it does not allocate.
+func (c *compiler) emit(ch chosen, x typed, steps int) typed {
+	var parts []code
+	if !x.static {
+		parts = append(parts, x.run)
+	}
+	if ch.generic {
+		parts = append(parts, constant(Type(kType), Value{k: kType, n: int64(ch.arg)}).run)
+	}
+	for i, x := range ch.args {
+		if ch.params[i].out {
+			c.settle(x.v.int(), x.t)
+		}
+		parts = append(parts, x.run)
+	}
+	result, instance, first := ch.typ(ch.result), !x.static, len(parts)-len(ch.params)
+	var strict []int // parameters that must not be null
+	for i, p := range ch.params {
+		if p.strict {
+			strict = append(strict, i)
+		}
+	}
+	return typed{t: result, run: func(f *frame) Value {
+		if steps > 0 {
+			f.step(steps)
+		}
+		start := len(f.stack)
+		for _, part := range parts {
+			v := part(f)
+			f.stack = append(f.stack, v)
+		}
+		a := f.stack[start:len(f.stack):len(f.stack)]
+		if instance && a[0].k == kNull {
+			panic(nullError())
+		}
+		for _, i := range strict {
+			if a[first+i].k == kNull {
+				panic(nullArgument(ch.params[i].names[0]))
+			}
+		}
+		f.look(a...)
+		v := ch.run(f, a)
+		f.stack = f.stack[:start]
+		if v.k == kNull && result.structs() {
+			return zero(result)
+		}
+		return v
+	}}
+}
