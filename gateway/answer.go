@@ -1,12 +1,12 @@
 package gateway
 
 import (
-	"bufio"
 	"errors"
 	"io"
 	"net"
 	"net/http"
 	"strconv"
+	"sync"
 	"time"
 )
 
@@ -132,28 +132,23 @@ func (a *answer) hijack() (net.Conn, error) {
 	return c, nil
 }
 
-// prefixed is a connection of which some bytes have been read ahead.
-type prefixed struct {
-	net.Conn
-	early *bufio.Reader
-	left  int
-}
+// plainText is the content type of our own short texts.
+const plainText = "text/plain; charset=utf-8"
 
-// Read implements net.Conn.
-func (p *prefixed) Read(b []byte) (int, error) {
-	if p.left == 0 {
-		return p.Conn.Read(b)
+// plain sends a short text as the response.
+func (a *answer) plain(status int, text string) { a.whole(status, []byte(text), plainText) }
+
+// whole sends a complete response.
+func (a *answer) whole(status int, body []byte, kind string) {
+	h := a.Header()
+	h.Set("Content-Type", kind)
+	h.Set("X-Content-Type-Options", "nosniff")
+	h.Set("Content-Length", strconv.Itoa(len(body)))
+	a.WriteHeader(status)
+	if a.x.r.Method != http.MethodHead {
+		_, _ = a.Write(body) // an error means that the client has gone, which the answer records
 	}
-	n, err := p.early.Read(b[:min(len(b), p.left)])
-	p.left -= n
-	return n, err
 }
-
-// CloseWrite half-closes, for tunnels.
-func (p *prefixed) CloseWrite() error { return closeWrite(p.Conn) }
-
-// NetConn returns the connection below.
-func (p *prefixed) NetConn() net.Conn { return p.Conn }
 
 // refuse answers with a reason; true, because it ends the steps.
 func (x *exchange) refuse(reason Reason) bool {
@@ -228,5 +223,19 @@ func (x *exchange) piece(p []byte, last bool) error {
 	}
 	return x.w.FlushError()
 }
+
+// buffers is a pool of buffers for copying bodies. Its zero value is ready.
+type buffers struct{ pool sync.Pool }
+
+const bufferSize = 32 << 10
+
+func (b *buffers) get() *[bufferSize]byte {
+	if p, ok := b.pool.Get().(*[bufferSize]byte); ok {
+		return p
+	}
+	return new([bufferSize]byte)
+}
+
+func (b *buffers) put(p *[bufferSize]byte) { b.pool.Put(p) }
 
 func lengthText(n int64) string { return strconv.FormatInt(n, 10) }

@@ -2,11 +2,8 @@ package gateway
 
 import (
 	"cmp"
-	"net"
 	"net/http"
 	"net/http/httptrace"
-	"net/netip"
-	"strings"
 	"time"
 
 	"meridian/gateway/record"
@@ -161,28 +158,4 @@ func (x *exchange) gone() bool {
 
 func (x *exchange) rest() *http.ResponseController {
 	return http.NewResponseController(x.w.ResponseWriter)
-}
-
-// HostOf converts a Host field to the form that the Router expects.
-func HostOf(host string) string {
-	if strings.IndexByte(host, ':') >= 0 {
-		if h, _, err := net.SplitHostPort(host); err == nil {
-			host = h
-		}
-	}
-	host = strings.TrimSuffix(strings.TrimPrefix(host, "["), "]")
-	return strings.ToLower(strings.TrimSuffix(host, "."))
-}
-
-// network is the network that a client is counted in: its /24 or /48.
-func network(client netip.Addr) netip.Prefix {
-	n := 48
-	if client.Is4() {
-		n = 24
-	}
-	p, err := client.Prefix(n)
-	if err != nil {
-		return netip.Prefix{}
-	}
-	return p
 }

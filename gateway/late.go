@@ -61,6 +61,16 @@ func (l *lateness) arrived(since time.Time, client netip.Addr, at time.Time) *pe
 	return p
 }
 
+// ArrivedLate counts a connection of a listener that arrives at a disabled
+// location or node, as a request is counted.
+func (g *Gateway) ArrivedLate(r Route, client netip.Addr) {
+	outcome := OutcomeRelayed
+	if r.Refuse {
+		outcome = OutcomeRefused
+	}
+	g.account.late.arrived(r.OffSince, client, time.Now()).ended(outcome)
+}
+
 // raise sets v to n if that is greater.
 func raise(v *atomic.Int64, n int64) {
 	for old := v.Load(); n > old && !v.CompareAndSwap(old, n); {
@@ -93,6 +103,19 @@ func (l *lateness) snapshot() Late {
 		out.Last = p.since.Add(time.Duration(last))
 	}
 	return out
+}
+
+// network is the network that a client is counted in: its /24 or /48.
+func network(client netip.Addr) netip.Prefix {
+	n := 48
+	if client.Is4() {
+		n = 24
+	}
+	p, err := client.Prefix(n)
+	if err != nil {
+		return netip.Prefix{}
+	}
+	return p
 }
 
 // Networks are kept in shards, so that goroutines seldom wait for each other.

@@ -165,17 +165,3 @@ func hasBody(res *http.Response) bool {
 	}
 	return res.StatusCode != http.StatusNoContent && res.StatusCode != http.StatusNotModified
 }
-
-// buffers is a pool of buffers for copying bodies. Its zero value is ready.
-type buffers struct{ pool sync.Pool }
-
-const bufferSize = 32 << 10
-
-func (b *buffers) get() *[bufferSize]byte {
-	if p, ok := b.pool.Get().(*[bufferSize]byte); ok {
-		return p
-	}
-	return new([bufferSize]byte)
-}
-
-func (b *buffers) put(p *[bufferSize]byte) { b.pool.Put(p) }

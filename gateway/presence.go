@@ -3,7 +3,6 @@ package gateway
 import (
 	"hash/maphash"
 	"net/http"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -135,22 +134,4 @@ func (x *exchange) status() bool {
 		x.w.plain(http.StatusOK, "Service Operational\n")
 	}
 	return true
-}
-
-// plainText is the content type of our own short texts.
-const plainText = "text/plain; charset=utf-8"
-
-// plain sends a short text as the response.
-func (a *answer) plain(status int, text string) { a.whole(status, []byte(text), plainText) }
-
-// whole sends a complete response.
-func (a *answer) whole(status int, body []byte, kind string) {
-	h := a.Header()
-	h.Set("Content-Type", kind)
-	h.Set("X-Content-Type-Options", "nosniff")
-	h.Set("Content-Length", strconv.Itoa(len(body)))
-	a.WriteHeader(status)
-	if a.x.r.Method != http.MethodHead {
-		_, _ = a.Write(body) // an error means that the client has gone, which the answer records
-	}
 }

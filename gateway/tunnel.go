@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -80,6 +81,29 @@ func (x *exchange) carry(client net.Conn, back io.ReadWriteCloser, framed bool) 
 	x.w.sent = t.down.bytes
 	x.reader.read.Add(t.up.bytes)
 }
+
+// prefixed is a connection of which some bytes have been read ahead.
+type prefixed struct {
+	net.Conn
+	early *bufio.Reader
+	left  int
+}
+
+// Read implements net.Conn.
+func (p *prefixed) Read(b []byte) (int, error) {
+	if p.left == 0 {
+		return p.Conn.Read(b)
+	}
+	n, err := p.early.Read(b[:min(len(b), p.left)])
+	p.left -= n
+	return n, err
+}
+
+// CloseWrite half-closes, for tunnels.
+func (p *prefixed) CloseWrite() error { return closeWrite(p.Conn) }
+
+// NetConn returns the connection below.
+func (p *prefixed) NetConn() net.Conn { return p.Conn }
 
 // tunnel is an open WebSocket, or a connection with another protocol that was
 // upgraded to.

@@ -3,6 +3,8 @@ package gateway
 import (
 	"errors"
 	"net/http"
+	"net/netip"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -134,4 +136,71 @@ func (x *exchange) ended(took time.Duration) {
 	if quick > freeResets && quick*resetsShare > all {
 		x.conn.expel(&x.conn.listener.all.resets)
 	}
+}
+
+// expel closes the connection of an abusive client, and counts the reason. Several
+// of its requests may ask for that at once.
+func (c *conn) expel(reason *atomic.Uint64) {
+	if !c.end() {
+		return
+	}
+	reason.Add(1)
+	if !c.trusted { // a proxy has other clients too
+		c.listener.all.add(c.client.Addr(), time.Now())
+	}
+	_ = c.Conn.Close() // this also ends the other requests on it
+}
+
+// penalty is how long new connections from a network wait after one of its
+// connections was closed for abuse. It makes reconnecting at once useless;
+// other clients with the same address are delayed by the same time, and on new
+// connections only.
+const (
+	penalty      = time.Second
+	maxPenalties = 1024 // networks; others get no penalty
+)
+
+// penalties has the penalties in force. Its zero value is ready.
+type penalties struct {
+	mu    sync.Mutex
+	until map[netip.Prefix]time.Time
+}
+
+// penalised returns the network that a penalty applies to: an IPv4 address, or
+// an IPv6 link.
+func penalised(a netip.Addr) netip.Prefix {
+	bits := a.BitLen()
+	if a.Is6() {
+		bits = 64
+	}
+	p, _ := a.WithZone("").Prefix(bits) // no address has fewer bits
+	return p
+}
+
+func (s *penalties) add(a netip.Addr, now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.until == nil {
+		s.until = map[netip.Prefix]time.Time{}
+	}
+	if len(s.until) >= maxPenalties {
+		for p, until := range s.until {
+			if !now.Before(until) {
+				delete(s.until, p)
+			}
+		}
+	}
+	if len(s.until) < maxPenalties {
+		s.until[penalised(a)] = now.Add(penalty)
+	}
+}
+
+// left is the remaining penalty of a network.
+func (s *penalties) left(a netip.Addr, now time.Time) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.until) == 0 {
+		return 0
+	}
+	return max(0, s.until[penalised(a)].Sub(now))
 }
