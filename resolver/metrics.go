@@ -40,3 +40,13 @@ func (m *metrics) count(kind Kind) {
 	}
 	m.replies.WithLabelValues(result).Inc()
 }
+
+func (r *Resolver) staleNames() int {
+	count := 0
+	for _, status := range r.Status() {
+		if status.Watched && (status.Answer.Stale || len(status.Answer.Addrs) == 0) {
+			count++
+		}
+	}
+	return count
+}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
-	"slices"
 	"strings"
 	"time"
 
@@ -94,33 +93,4 @@ func replyRecords(rrs []dns.RR) []ReplyRecord {
 		out = append(out, r)
 	}
 	return out
-}
-
-// Steered reports whether clients in two IPv4 networks get different addresses
-// for a name, each in an answer whose ECS scope is limited to their network
-// (RFC 7871 §7.2.1). It is also false if that cannot be determined: most
-// recursive servers do not forward the client subnet.
-func (r *Resolver) Steered(ctx context.Context, name dnswire.Name, one, other netip.Prefix) bool {
-	a := r.tailored(ctx, name, one)
-	if len(a) == 0 {
-		return false
-	}
-	b := r.tailored(ctx, name, other)
-	return len(b) > 0 && !slices.ContainsFunc(a, func(addr netip.Addr) bool { return slices.Contains(b, addr) })
-}
-
-// tailored returns the IPv4 addresses of a name from an answer that is valid
-// for one network only.
-func (r *Resolver) tailored(ctx context.Context, name dnswire.Name, client netip.Prefix) []netip.Addr {
-	q := newQuestion(name, dns.TypeA)
-	q.client = client
-	servers := r.servers.order(time.Now(), 0)
-	if len(servers) == 0 {
-		return nil
-	}
-	msg, err := r.client.query(ctx, servers[0], q)
-	if err != nil || dnswire.SubnetScope(msg) == 0 {
-		return nil
-	}
-	return read(msg, name, dns.TypeA).addrs
 }

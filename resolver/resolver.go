@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -100,6 +102,27 @@ func (r *Resolver) Shutdown(ctx context.Context) error {
 	case <-ctx.Done():
 		return fmt.Errorf("waiting for lookups to end: %w", ctx.Err())
 	}
+}
+
+// Answer is what the cache has for a name.
+type Answer struct {
+	Addrs   []netip.Addr // at most MaxAddrs, IPv4 first, each family sorted; must not be modified
+	Expires time.Time    // when the first part of it expires
+	Lasts   [2]Lifetime  // how long the addresses of each family are fresh, IPv4 first
+	Stale   bool         // some addresses are kept although they expired or were denied
+	Err     error        // an *Error: why there are no addresses, or why some are stale; nil otherwise
+}
+
+// Lifetime is how long the addresses of one family are fresh; the zero Lifetime
+// if there are none.
+type Lifetime struct {
+	TTL   time.Duration // TTL of the addresses, aliases included, when they were received
+	Until time.Time
+}
+
+// Same reports whether a and b are the same for users of the addresses.
+func (a Answer) Same(b Answer) bool {
+	return a.Stale == b.Stale && slices.Equal(a.Addrs, b.Addrs) && KindOf(a.Err) == KindOf(b.Err)
 }
 
 // Lookup returns the addresses of a name: at once when they are fresh or the
