@@ -2,6 +2,9 @@ package udp
 
 import (
 	"encoding/binary"
+	"errors"
+	"fmt"
+	"net"
 	"net/netip"
 	"syscall"
 
@@ -17,6 +20,19 @@ const maxControl = 64
 
 // Open opens a socket.
 func Open(o Options) (Socket, error) { return openBatched(o) }
+
+// Detach returns a descriptor of its own for a socket. Go's poller is woken for each
+// datagram that arrives, until the caller closes c.
+func Detach(c *net.UDPConn) (fd int, err error) {
+	raw, err := c.SyscallConn()
+	if err != nil {
+		return -1, err
+	}
+	if e := raw.Control(func(old uintptr) { fd, err = unix.FcntlInt(old, unix.F_DUPFD_CLOEXEC, 0) }); e != nil || err != nil {
+		return -1, fmt.Errorf("taking the socket from the poller: %w", errors.Join(e, err))
+	}
+	return fd, nil
+}
 
 // peerControl is the room for an answer's control message: struct in6_pktinfo.
 const peerControl = 40
