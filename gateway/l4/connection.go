@@ -246,7 +246,7 @@ func (c *connection) finish() {
 	}
 	r.Listener, r.Protocol, r.Client, r.ServerName = c.listener.Name, TCP, c.from.Addr, c.from.ServerName
 	r.Reason, r.Err = c.reason, c.err
-	r.Opened, r.Duration = c.opened, time.Since(c.opened)
+	r.Duration = time.Since(c.opened)
 	r.Received, r.Sent = c.received.Load(), c.sent.Load()
 	c.p.o.Done(*r)
 }

@@ -2,7 +2,9 @@ package l4
 
 import (
 	"crypto/tls"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -145,10 +147,7 @@ func (a *account) retire() bool {
 func (a *account) shut() int {
 	a.mu.Lock()
 	a.closed = true
-	open := make([]*flow, 0, len(a.open))
-	for f := range a.open {
-		open = append(open, f)
-	}
+	open := slices.Collect(maps.Keys(a.open))
 	a.mu.Unlock()
 	for _, f := range open {
 		f.owner.end(ReasonShutdown)

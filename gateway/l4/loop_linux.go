@@ -3,9 +3,7 @@ package l4
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"net"
-	"os"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -17,8 +15,7 @@ import (
 // one goroutine, which waits for their sockets with an epoll instance of its own.
 // A connection on which nothing moves has neither a goroutine nor a buffer.
 type loop struct {
-	poll   *os.File // the epoll instance
-	fd     int      // of poll
+	poll   poller
 	buffer []byte
 	pipe   *pipe
 	more   []*side // had their share of a turn, and may have more
@@ -72,13 +69,12 @@ func newLoop() (*loop, error) {
 	if err != nil {
 		return nil, err
 	}
-	fd, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
+	poll, err := newPoller()
 	if err != nil {
 		pipe.close()
-		return nil, fmt.Errorf("making an epoll instance: %w", err)
+		return nil, err
 	}
-	_ = unix.SetNonblock(fd, true) // the runtime waits for it like for a socket
-	return &loop{poll: os.NewFile(uintptr(fd), "epoll"), fd: fd, buffer: make([]byte, loopBuffer), pipe: pipe, sides: map[int32]*side{}}, nil
+	return &loop{poll: poll, buffer: make([]byte, loopBuffer), pipe: pipe, sides: map[int32]*side{}}, nil
 }
 
 // run copies until close is called.
@@ -94,7 +90,7 @@ func (s *loops) run() {
 func (s *loops) close() {
 	s.closed.Do(func() {
 		for _, l := range s.all {
-			_ = l.poll.Close() // returns when run does not use it any more
+			l.poll.close()
 			l.pipe.close()
 		}
 	})
@@ -139,7 +135,7 @@ func (l *loop) add(c *connection, ends *[2]side) bool {
 	for i := range ends {
 		s := &ends[i]
 		e := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLOUT | unix.EPOLLRDHUP | unix.EPOLLET&(1<<32-1), Fd: int32(s.fd)}
-		if unix.EpollCtl(l.fd, unix.EPOLL_CTL_ADD, s.fd, &e) != nil {
+		if unix.EpollCtl(l.poll.fd, unix.EPOLL_CTL_ADD, s.fd, &e) != nil {
 			l.remove(ends) // what was registered has no side any more
 			return false
 		}
@@ -164,7 +160,7 @@ func (l *loop) remove(ends *[2]side) {
 }
 
 func (l *loop) run() {
-	raw, err := l.poll.SyscallConn()
+	raw, err := l.poll.file.SyscallConn()
 	if err != nil {
 		return
 	}
@@ -178,7 +174,7 @@ func (l *loop) run() {
 
 // turn handles the events that have come, and reports whether there may be more.
 func (l *loop) turn(events []unix.EpollEvent) (again bool) {
-	n, err := ready(l.fd, events)
+	n, err := ready(l.poll.fd, events)
 	if err != nil {
 		return errors.Is(err, unix.EINTR)
 	}

@@ -152,7 +152,6 @@ type Connection struct {
 	Backend    string         // that served it; "": none was connected to
 	Address    netip.AddrPort // of the backend
 	Node       string         // that it was relayed to
-	Opened     time.Time
 	Duration   time.Duration
 	Received   int64 // octets from the client
 	Sent       int64 // octets to the client

@@ -148,7 +148,7 @@ func (s *session) finish() {
 	s.listener.leave(&s.flow, r.Outcome, s.reason)
 	r.Listener, r.Protocol = s.listener.Name, UDP
 	r.Reason, r.Err = s.reason, s.err
-	r.Opened, r.Duration = s.opened, time.Since(s.opened)
+	r.Duration = time.Since(s.opened)
 	r.Received, r.Sent = s.received.Load(), s.sent.Load()
 	s.port.p.o.Done(*r)
 }
