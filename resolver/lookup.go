@@ -190,14 +190,7 @@ func (r *reading) follow(records []dns.RR, name dnswire.Name) (last dnswire.Name
 // take adds the address of a record. Addresses that no host can have, such as
 // the 0.0.0.0 of block lists, are left out.
 func (r *reading) take(rr dns.RR) {
-	var addr netip.Addr
-	switch rr := rr.(type) {
-	case *dns.A:
-		addr, _ = netip.AddrFromSlice(rr.A.To4())
-	case *dns.AAAA:
-		addr, _ = netip.AddrFromSlice(rr.AAAA)
-	}
-	if addr = addr.Unmap(); addr.IsValid() && !addr.IsUnspecified() && !addr.IsMulticast() {
+	if addr := addressOf(rr).Unmap(); addr.IsValid() && !addr.IsUnspecified() && !addr.IsMulticast() {
 		r.addrs = append(r.addrs, addr)
 		r.ttl = min(r.ttl, seconds(rr.Header().Ttl))
 	}
@@ -237,6 +230,17 @@ func owner(rr dns.RR) dnswire.Name {
 		return ""
 	}
 	return name
+}
+
+// addressOf returns the address of an A or AAAA record, else the zero Addr.
+func addressOf(rr dns.RR) (addr netip.Addr) {
+	switch rr := rr.(type) {
+	case *dns.A:
+		addr, _ = netip.AddrFromSlice(rr.A.To4())
+	case *dns.AAAA:
+		addr, _ = netip.AddrFromSlice(rr.AAAA)
+	}
+	return addr
 }
 
 // seconds reads a TTL; one with the top bit set counts as zero (RFC 2181 §8).

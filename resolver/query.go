@@ -80,11 +80,8 @@ func replyRecords(rrs []dns.RR) []ReplyRecord {
 		}
 		r := ReplyRecord{Name: owner(rr), Type: head.Rrtype, TTL: head.Ttl, Data: strings.TrimPrefix(rr.String(), head.String())}
 		r.Target, _ = (&dnswire.Record{RR: rr}).Target()
+		r.Addr = addressOf(rr)
 		switch rr := rr.(type) {
-		case *dns.A:
-			r.Addr, _ = netip.AddrFromSlice(rr.A.To4())
-		case *dns.AAAA:
-			r.Addr, _ = netip.AddrFromSlice(rr.AAAA)
 		case *dns.SOA:
 			r.Serial = rr.Serial
 		case *dns.RFC3597:
