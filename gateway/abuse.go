@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"errors"
+	"maps"
 	"net/http"
 	"net/netip"
 	"sync"
@@ -184,11 +185,7 @@ func (s *penalties) add(a netip.Addr, now time.Time) {
 		s.until = map[netip.Prefix]time.Time{}
 	}
 	if len(s.until) >= maxPenalties {
-		for p, until := range s.until {
-			if !now.Before(until) {
-				delete(s.until, p)
-			}
-		}
+		maps.DeleteFunc(s.until, func(_ netip.Prefix, until time.Time) bool { return !now.Before(until) })
 	}
 	if len(s.until) < maxPenalties {
 		s.until[penalised(a)] = now.Add(penalty)

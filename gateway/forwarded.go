@@ -3,6 +3,7 @@ package gateway
 import (
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 )
 
@@ -94,12 +95,7 @@ func (o *origin) walk(elements []string, trusted []netip.Prefix, hop func(string
 }
 
 func within(all []netip.Prefix, addr netip.Addr) bool {
-	for _, p := range all {
-		if p.Contains(addr) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(all, func(p netip.Prefix) bool { return p.Contains(addr) })
 }
 
 // hopOf parses an address as front ends write it: with or without a port, IPv6

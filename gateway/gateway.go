@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -116,7 +117,7 @@ func (g *Gateway) all() []*front {
 	if g.relays == nil {
 		return g.fronts
 	}
-	return append(g.fronts[:len(g.fronts):len(g.fronts)], g.relays)
+	return append(slices.Clip(g.fronts), g.relays)
 }
 
 // Leave takes the node out of service while other nodes replace it. Its status

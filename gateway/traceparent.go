@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"encoding/binary"
 	"encoding/hex"
 	"math/rand/v2"
 	"net/http"
@@ -22,10 +23,7 @@ const (
 func newTraceParent() string {
 	var raw [24]byte
 	for i := 0; i < len(raw); i += 8 {
-		n := rand.Uint64() | 1 // never all zeros
-		for j := range 8 {
-			raw[i+j] = byte(n >> (8 * j))
-		}
+		binary.LittleEndian.PutUint64(raw[i:], rand.Uint64()|1) // never all zeros
 	}
 	var text [parentLength]byte
 	copy(text[:], "00-")

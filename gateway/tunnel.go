@@ -70,13 +70,10 @@ func (x *exchange) carry(client net.Conn, back io.ReadWriteCloser, framed bool) 
 	}
 	defer x.g.tunnels.leave(t)
 	defer context.AfterFunc(x.r.Context(), t.close)()
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		t.run(&t.up, x.g.o.Limits.Stall)
-	}()
+	var up sync.WaitGroup
+	up.Go(func() { t.run(&t.up, x.g.o.Limits.Stall) })
 	t.run(&t.down, x.g.o.Limits.Stall)
-	<-ended
+	up.Wait()
 	t.close()
 	x.w.sent = t.down.bytes
 	x.reader.read.Add(t.up.bytes)

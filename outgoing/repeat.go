@@ -20,7 +20,7 @@ func Repeat(ctx context.Context, limit time.Duration, send func(context.Context)
 	for pause := firstPause; ; pause = min(3*pause, longestPause) {
 		err := send(ctx)
 		wait := pause
-		if busy := (*Busy)(nil); errors.As(err, &busy) {
+		if busy, ok := errors.AsType[*Busy](err); ok {
 			wait = max(wait, busy.After)
 		}
 		if err == nil || !time.Now().Add(wait).Before(end) {

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -64,8 +65,7 @@ func New(o Options) (*Backends, error) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	b.cancel = cancel
-	b.running.Add(1)
-	go b.sweep(ctx)
+	b.running.Go(func() { b.sweep(ctx) })
 	return b, nil
 }
 
@@ -153,12 +153,8 @@ func (b *Backends) applyOrders() {
 func (b *Backends) watched() (circuits []*circuit, origins []*origin) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for _, c := range b.parts.circuits {
-		circuits = append(circuits, c)
-	}
-	for _, o := range b.parts.origins {
-		origins = append(origins, o)
-	}
+	circuits = slices.Collect(maps.Values(b.parts.circuits))
+	origins = slices.Collect(maps.Values(b.parts.origins))
 	for _, o := range b.adhoc.known {
 		origins = append(origins, o.origin)
 	}

@@ -92,12 +92,11 @@ func (e *RefusedError) Error() string { return e.Why }
 // asLocal reports whether an error is the fault of this machine: it has no
 // ports, descriptors or memory left.
 func asLocal(err error) bool {
-	var own *LocalError
-	if errors.As(err, &own) {
+	if _, own := errors.AsType[*LocalError](err); own {
 		return true
 	}
-	var number syscall.Errno
-	return errors.As(err, &number) && slices.Contains([]syscall.Errno{
+	number, ok := errors.AsType[syscall.Errno](err)
+	return ok && slices.Contains([]syscall.Errno{
 		syscall.EADDRNOTAVAIL, syscall.EADDRINUSE, syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM,
 	}, number)
 }

@@ -2,6 +2,7 @@ package backend
 
 import (
 	"context"
+	"maps"
 	"net/netip"
 	"time"
 )
@@ -13,7 +14,6 @@ const sweepEvery = 500 * time.Millisecond
 // are looked up again. The addresses of names change only after a call of
 // Renew.
 func (b *Backends) sweep(ctx context.Context) {
-	defer b.running.Done()
 	tick := time.NewTicker(sweepEvery)
 	defer tick.Stop()
 	b.pass(ctx)
@@ -83,11 +83,9 @@ func (b *Backends) tend(ctx context.Context, o *origin, now time.Time) {
 // that are too old.
 func (o *origin) age(now time.Time) {
 	o.mu.Lock()
-	for a, bad := range o.records {
-		if !bad.gone.IsZero() && now.Sub(bad.gone) >= keepRecord {
-			delete(o.records, a)
-		}
-	}
+	maps.DeleteFunc(o.records, func(_ netip.AddrPort, bad *ejection) bool {
+		return !bad.gone.IsZero() && now.Sub(bad.gone) >= keepRecord
+	})
 	for len(o.records) > mostRecords && o.forgetOldest() {
 	}
 	o.mu.Unlock()

@@ -1,6 +1,8 @@
 package breaker
 
 import (
+	"cmp"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -196,10 +198,7 @@ func (b *Breaker) release(reason string) (Transition, bool) {
 	if b.state != ForcedOpen && b.state != ForcedClosed {
 		return Transition{}, false
 	}
-	if reason == "" {
-		reason = "the order was taken back"
-	}
-	return b.leave(reason), true
+	return b.leave(cmp.Or(reason, "the order was taken back")), true
 }
 
 func (f Forced) state() State {
@@ -269,11 +268,9 @@ func (p *probes) end(number uint64, now time.Time) (inTime, known bool) {
 			return true, true
 		}
 	}
-	for i, n := range p.lapsed {
-		if n == number {
-			p.lapsed[i] = 0
-			return false, true
-		}
+	if i := slices.Index(p.lapsed[:], number); i >= 0 {
+		p.lapsed[i] = 0
+		return false, true
 	}
 	return false, false
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 )
@@ -91,12 +92,7 @@ func (r *Rule) fails(o Outcome) bool {
 }
 
 func (r *Rule) covers(status int) bool {
-	for _, s := range r.Statuses {
-		if status >= s.Min && status <= s.Max {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.Statuses, func(s Range) bool { return status >= s.Min && status <= s.Max })
 }
 
 // Reason is why an attempt had no response, or a class of failures that a rule

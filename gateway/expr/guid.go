@@ -1,6 +1,7 @@
 package expr
 
 import (
+	"encoding/binary"
 	"encoding/hex"
 	"strings"
 )
@@ -24,10 +25,8 @@ func guidMembers() []member {
 // newGUID returns a random Guid, version 4 (RFC 9562 section 5.4).
 func newGUID(f *frame, _ []Value) Value {
 	var g guid
-	a, b := f.Uint64(), f.Uint64()
-	for i := range 8 {
-		g[i], g[8+i] = byte(a>>(8*i)), byte(b>>(8*i))
-	}
+	binary.LittleEndian.PutUint64(g[:8], f.Uint64())
+	binary.LittleEndian.PutUint64(g[8:], f.Uint64())
 	g[6] = g[6]&0x0f | 0x40
 	g[8] = g[8]&0x3f | 0x80
 	return object(kGUID, g)

@@ -21,10 +21,9 @@ type Type uint32
 // kind is the type of a value at run time, and the lowest byte of a Type.
 type kind uint8
 
-// The types that Options and Program.Type use; the others are in classes.
+// The common types; the others are in classes.
 const (
 	Any    = Type(kAny)
-	Null   = Type(kNull)
 	Bool   = Type(kBool)
 	Int    = Type(kInt)
 	Long   = Type(kLong)

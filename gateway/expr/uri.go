@@ -15,9 +15,7 @@ type uri struct{ *url.URL }
 // String returns the whole URI, without the default port of the scheme.
 func (u uri) String() string {
 	c := *u.URL
-	if c.Port() == defaultPort(c.Scheme) {
-		c.Host = c.Hostname()
-	}
+	c.Host = authority(u.URL)
 	return c.String()
 }
 

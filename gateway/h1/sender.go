@@ -48,8 +48,7 @@ func (s *sender) run() {
 		err = &BodyError{Err: closing}
 	}
 	s.settle(err)
-	var body *BodyError
-	if errors.As(err, &body) {
+	if _, ok := errors.AsType[*BodyError](err); ok {
 		x.c.abort() // a truncated body must not look complete
 	}
 	x.wrote(time.Now(), err)

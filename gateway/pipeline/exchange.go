@@ -108,8 +108,7 @@ func (x *exchange) note(c *backend.Call, err error) {
 			x.rec.Breaker = "tripped: " + c.Attempts[i].Backend
 		}
 	}
-	var open *backend.OpenError
-	if err != nil && errors.As(err, &open) {
+	if open, ok := errors.AsType[*backend.OpenError](err); ok {
 		parts := make([]string, 0, len(open.Skipped))
 		for _, s := range open.Skipped {
 			parts = append(parts, s.Member+" "+s.Why)

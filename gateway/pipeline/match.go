@@ -96,7 +96,7 @@ func (g *generation) claim(m *match, r *http.Request) (claimed bool, no *refusal
 	}
 	loosest := p.loosest()
 	switch {
-	case strings.IndexFunc(p.plain(0), func(c rune) bool { return c < ' ' || c == 0x7f }) >= 0: // a backend may end the path there, or a line of its log
+	case strings.ContainsFunc(p.plain(0), func(c rune) bool { return c < ' ' || c == 0x7f }): // a backend may end the path there, or a line of its log
 		return false, refusePath("The path has a control character")
 	case dots(loosest):
 		return false, refuseDots()

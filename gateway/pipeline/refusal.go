@@ -147,8 +147,7 @@ func attemptRefusal(attempt *backend.AttemptError) *refusal {
 	case breaker.Timeout:
 		return &refusal{status: http.StatusGatewayTimeout, reason: ReasonTimeout, message: "The backend did not answer in time", kind: policy.ReasonTimeout, err: attempt}
 	case breaker.BackendConnectionFailure:
-		var refused *backend.RefusedError
-		if errors.As(attempt, &refused) {
+		if _, refused := errors.AsType[*backend.RefusedError](attempt); refused {
 			return &refusal{status: http.StatusBadGateway, reason: ReasonConnect, message: "The gateway is not allowed to connect to the backend's address; its operator finds the cause in log and status", kind: policy.ReasonConnection, err: attempt}
 		}
 		return &refusal{status: http.StatusBadGateway, reason: ReasonConnect, message: "The backend cannot be connected to", kind: policy.ReasonConnection, err: attempt}

@@ -3,7 +3,6 @@ package policy
 import (
 	"context"
 	"fmt"
-	"strings"
 )
 
 // chooseKind is <choose> with <when condition="…"> and <otherwise>: it runs
@@ -89,5 +88,5 @@ func (o *choose) passed(n int) string {
 	if n == 1 {
 		return ", as when " + parts[0] + " was false"
 	}
-	return ", as when " + strings.Join(parts[:n-1], ", ") + " and " + parts[n-1] + " were false"
+	return ", as when " + list(parts) + " were false"
 }

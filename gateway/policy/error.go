@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"net/http"
 	"strconv"
 	"strings"
@@ -68,9 +69,7 @@ func refusal(x *Exchange, f *Failure) *expr.Response {
 	}
 	resp := NewResponse(&x.Context, status)
 	if f != nil {
-		for name, values := range f.Header {
-			resp.HTTP.Header[name] = values
-		}
+		maps.Copy(resp.HTTP.Header, f.Header)
 		if f.RetryAfter > 0 && resp.HTTP.Header.Get("Retry-After") == "" && f.Reason != ReasonRateLimit {
 			resp.HTTP.Header.Set("Retry-After", strconv.Itoa(seconds(f.RetryAfter)))
 		}

@@ -76,8 +76,7 @@ func (r *run) send(ctx context.Context, f Forward) error {
 		}
 		return nil
 	}
-	var failure *Failure
-	if errors.As(err, &failure) && failure.Reason == ReasonTimeout && ctx.Err() == nil {
+	if failure, ok := errors.AsType[*Failure](err); ok && failure.Reason == ReasonTimeout && ctx.Err() == nil {
 		r.x.Response = NewResponse(&r.x.Context, failure.status())
 	}
 	return err
@@ -106,8 +105,7 @@ func (r *run) ready(f *Forward) error {
 	req := r.x.Request
 	if f.BufferRequest {
 		_, err := req.Body(MaxBuffered)
-		var tooLong *expr.Error
-		if errors.As(err, &tooLong) && tooLong.Kind == expr.Limit {
+		if tooLong, ok := errors.AsType[*expr.Error](err); ok && tooLong.Kind == expr.Limit {
 			f.BufferRequest, err = false, nil
 		}
 		if err != nil {

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -92,10 +93,7 @@ func (o *rate) child(c *compiler, e *element, above limit) (limit, bool) {
 		return limit{}, false
 	}
 	l := limitOf(t)
-	who := t["id"].constant()
-	if who == "" {
-		who = t["name"].constant()
-	}
+	who := cmp.Or(t["id"].constant(), t["name"].constant())
 	if who == "" {
 		c.refuse(e.src, e.at, "<%s> has neither id nor name; want one", e.name)
 		return limit{}, false
@@ -118,7 +116,7 @@ func (o *rate) run(ctx context.Context, r *run) error {
 		if !api || l.operation != "" && l.operation != r.x.Operation.ID && l.operation != r.x.Operation.Name {
 			continue
 		}
-		key := strings.Join([]string{"rate-limit", r.place(l), l.api, l.operation, subscription}, "\x00")
+		key := strings.Join([]string{"rate-limit", r.place(), l.api, l.operation, subscription}, "\x00")
 		if err := r.count(ctx, o.t, Count{Key: key, Calls: l.calls, Period: l.period, N: 1}); err != nil {
 			return err
 		}
@@ -128,7 +126,7 @@ func (o *rate) run(ctx context.Context, r *run) error {
 
 // place returns the document to which a counter belongs. Each API has its own
 // counter for the limits in its document.
-func (r *run) place(l limit) string {
+func (r *run) place() string {
 	scope := r.step.scope
 	switch {
 	case scope == ScopeOperation:
@@ -159,10 +157,7 @@ func (r *run) count(ctx context.Context, t terms, c Count) error {
 	}
 	wait := seconds(v.RetryAfter)
 	r.keep(t["retry-after-variable-name"], wait)
-	name := t["retry-after-header-name"].constant()
-	if name == "" {
-		name = "Retry-After"
-	}
+	name := cmp.Or(t["retry-after-header-name"].constant(), "Retry-After")
 	return &Failure{
 		Reason: ReasonRateLimit, Status: http.StatusTooManyRequests, RetryAfter: v.RetryAfter,
 		Message: fmt.Sprintf("Rate limit is exceeded. Try again in %d seconds.", wait),

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
@@ -86,9 +87,7 @@ func expand(template string, value func(name string, query bool) (string, bool))
 		text, ok := value(name, query)
 		if !ok {
 			text = template[i : i+j+1]
-			if missing == "" {
-				missing = name
-			}
+			missing = cmp.Or(missing, name)
 		}
 		b.WriteString(text)
 		template = template[i+j+1:]
