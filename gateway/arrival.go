@@ -22,7 +22,6 @@ type Arrival struct {
 	From    string         // Relayed: the node that relayed it
 	Via     string         // Relayed: that node's location
 	TTL     time.Duration  // Relayed: TTL of the name's DNS answers
-	Direct  bool           // it came by a direct name
 }
 
 // ArrivalOf returns the Arrival of the request that Options.Local serves in

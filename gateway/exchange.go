@@ -108,7 +108,6 @@ func (x *exchange) decide() bool {
 		return x.refuse(ReasonBadRequest)
 	}
 	x.route = x.g.o.Router.Arrive(x.arrival.Host, x.arrival.Client.Addr())
-	x.arrival.Direct = x.route.Direct
 	if x.route.Late {
 		x.period = x.g.account.late.arrived(x.route.OffSince, x.arrival.Client.Addr(), x.start)
 	}

@@ -272,7 +272,7 @@ func (b *Backends) newOrigin(w way, one Backend, n *counts) *origin {
 // weighted ones, and by nearness if that is preferred.
 func (b *Backends) pool(one Pool, ends map[string]*endpoint, near map[string]int, before, next parts) *pool {
 	p := &pool{
-		name: one.Name, deep: one.HealthOfLocation, status: one.FailureStatus, cookie: one.SessionCookie,
+		deep: one.HealthOfLocation, status: one.FailureStatus, cookie: one.SessionCookie,
 		sessions: map[string]*member{},
 	}
 	weighted := map[int]bool{} // by priority: some member has a weight

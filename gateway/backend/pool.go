@@ -10,7 +10,6 @@ import (
 
 // pool chooses among members. It does not change; only rotors and circuits do.
 type pool struct {
-	name     string
 	members  []*member // in the order of groups
 	groups   []*group
 	deep     bool // HealthOfLocation

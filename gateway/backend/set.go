@@ -38,11 +38,8 @@ func (s *Set) Status(now time.Time) []Status {
 
 func (e *endpoint) status(now time.Time) Status {
 	out := Status{
-		Backend: e.name, URL: e.url, Region: e.region, Rule: e.circuit.rule != nil,
+		Backend: e.name, URL: e.url,
 		Breaker: e.circuit.status(now), InFlight: int(e.counts.inFlight.Load()),
-	}
-	if o := e.circuit.order.Load(); o != nil {
-		out.Order = *o
 	}
 	out.Addresses, out.Lookup = e.origin.status(now)
 	return out
@@ -112,10 +109,7 @@ func (s *Set) Share() (healthy, all int) {
 type Status struct {
 	Backend   string
 	URL       string // without user and query
-	Region    string
-	Rule      bool // it has a breaker of its own
 	Breaker   breaker.Status
-	Order     Order // orders of operators; zero: none
 	InFlight  int
 	Addresses []AddressStatus
 	Lookup    string // error of the last lookup; "": none

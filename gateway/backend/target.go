@@ -53,9 +53,6 @@ type Target struct {
 	broken error // why it can never be used; nil: it can
 }
 
-// Kind returns what the target takes: Do is for requests, Dial for all else.
-func (t *Target) Kind() Kind { return t.kind }
-
 // Do sends r and returns the answer, whose Body streams. r.URL is the path
 // below the target's URL and the query; r.Host is sent unchanged, "" is the
 // backend's. r itself is not changed. The results are written to c. Errors are

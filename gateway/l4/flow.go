@@ -39,7 +39,6 @@ type owner interface {
 // account has the open flows of a listener, and counts what they did. It outlives
 // changes of the plan.
 type account struct {
-	name   string
 	limit  int
 	secure *tls.Config // of TLSTerminate; protected by the mutex of the Proxy
 
@@ -52,8 +51,8 @@ type account struct {
 	sent     int64
 }
 
-func newAccount(name string, limit int) *account {
-	return &account{name: name, limit: limit, open: map[*flow]struct{}{}, outcomes: map[Outcome]uint64{}, reasons: map[Reason]uint64{}}
+func newAccount(limit int) *account {
+	return &account{limit: limit, open: map[*flow]struct{}{}, outcomes: map[Outcome]uint64{}, reasons: map[Reason]uint64{}}
 }
 
 // enter adds a flow, and reports false if there are too many. Whoever enters

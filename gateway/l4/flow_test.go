@@ -19,7 +19,7 @@ func TestSweep(t *testing.T) {
 	t.Parallel()
 	const period = 6 * time.Second
 	begin := time.Unix(1e9, 0)
-	l := &listener{Listener: Listener{Idle: time.Minute, Drain: 10 * time.Minute}, account: newAccount("l", 10)}
+	l := &listener{Listener: Listener{Idle: time.Minute, Drain: 10 * time.Minute}, account: newAccount(10)}
 	enter := func(opened time.Time, share float64) (*flow, *noting) {
 		w := &noting{}
 		f := &flow{listener: l, owner: w, opened: opened}

@@ -111,7 +111,7 @@ func (p *Proxy) Apply(listeners []Listener) []Problem {
 func (p *Proxy) account(name string) *account {
 	a := p.accounts[name]
 	if a == nil {
-		a = newAccount(name, p.o.Limits.Connections)
+		a = newAccount(p.o.Limits.Connections)
 		p.accounts[name] = a
 	}
 	return a

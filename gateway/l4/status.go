@@ -11,7 +11,6 @@ import (
 type ListenerStatus struct {
 	Name      string
 	Protocol  Protocol
-	TLS       TLSMode
 	Addresses []AddressStatus
 	Counts
 }
@@ -40,7 +39,7 @@ func (p *Proxy) Status() []ListenerStatus {
 	for _, f := range p.order {
 		l := f.listener.Load()
 		if len(out) == 0 || out[len(out)-1].Name != l.Name {
-			out = append(out, ListenerStatus{Name: l.Name, Protocol: l.Protocol, TLS: l.TLS, Counts: l.counts()})
+			out = append(out, ListenerStatus{Name: l.Name, Protocol: l.Protocol, Counts: l.counts()})
 		}
 		last := &out[len(out)-1]
 		last.Addresses = append(last.Addresses, f.status())

@@ -19,7 +19,6 @@ type Explanation struct {
 	Operation string            // name; "": none
 	Template  string            // of the operation
 	Params    map[string]string // of the template
-	Below     string            // path relative to the API's, as the backend receives it unless policies change it
 	Plain     bool              // the policies only forward
 	Policies  []policy.TraceEntry
 	Forwards  []Forwarding // in order; more than one with retries
@@ -92,7 +91,7 @@ func (e *explaining) explain() Explanation {
 
 // names fills in the API and operation.
 func (e *explaining) names() {
-	e.out.API, e.out.Path, e.out.Below = e.api.about.Name, e.api.config.Path, e.path.plain(e.rest)
+	e.out.API, e.out.Path = e.api.about.Name, e.api.config.Path
 	if e.op != nil {
 		e.out.Operation, e.out.Template, e.out.Params = e.op.name, e.op.text, e.matched()
 	}

@@ -172,7 +172,7 @@ func (m *markup) cdata() {
 	if startsCode(body[lead:]) {
 		c, stop, _, ok := scanCode(body, lead, 0, true)
 		if ok && strings.TrimSpace(body[stop:]) == "" {
-			c.src, c.at = m.src, c.at+at
+			c.at += at
 			m.add(part{at: at + lead, code: &c})
 			return
 		}
@@ -230,7 +230,7 @@ func (m *markup) expression(stop byte, first bool, name string) part {
 	switch {
 	case ok:
 		m.typed = m.typed || !xml
-		c.src, m.i = m.src, end
+		m.i = end
 		return part{at: at, code: &c}
 	case name != "":
 		m.refuse(at, "an expression in %s that is not closed, or goes on behind its end; want %s and the quote", name, closing(s[at:]))

@@ -8,7 +8,6 @@ import (
 
 // code is an expression in a document, without @( ) or @{ }.
 type code struct {
-	src   *source
 	at    int // offset of its first byte in the source
 	raw   string
 	block bool
