@@ -2,14 +2,12 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"os"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -135,15 +133,6 @@ func (g *gate) certified(r *http.Request) (Principal, error) {
 	return Principal{Name: "cert:" + name, Role: role}, nil
 }
 
-// tooMany is the refusal of a caller that sends too many requests.
-type tooMany struct {
-	wait time.Duration
-	text string
-}
-
-// Error implements error.
-func (t *tooMany) Error() string { return t.text }
-
 // challenge is the WWW-Authenticate header of a 401.
 func challenge(detail string) string {
 	return fmt.Sprintf("Bearer realm=\"meridian\", error_description=%q", strings.Map(func(r rune) rune {
@@ -179,10 +168,6 @@ type Authenticator interface {
 	AnyToken() bool
 }
 
-// roleExtension is the member of an operation in the OpenAPI document with the
-// role that it needs.
-const roleExtension = "x-meridian-role"
-
 // Names of the security schemes in the OpenAPI document.
 const (
 	bearerScheme      = "bearer"
@@ -196,66 +181,4 @@ func securitySchemes() map[string]*huma.SecurityScheme {
 		bearerScheme:      {Type: "http", Scheme: "bearer", Description: "A token (POST /v1/tokens). Needed over TCP as soon as one exists, beyond loopback always."},
 		certificateScheme: {Type: "mutualTLS", Description: "A client certificate whose common name has a role in the node file."},
 	}
-}
-
-// open is the role of operations that need none.
-const open api.Role = "none"
-
-// least returns the role an operation needs: that of its spec, else viewer to
-// read and admin to change.
-func (s spec) least() api.Role {
-	switch {
-	case s.role != "":
-		return s.role
-	case s.method == http.MethodGet:
-		return api.Viewer
-	default:
-		return api.Admin
-	}
-}
-
-// restrict documents the role that an operation needs.
-func restrict(op *huma.Operation, need api.Role) {
-	op.Extensions = map[string]any{roleExtension: string(need)}
-	if need == open {
-		op.Security = []map[string][]string{{}}
-	}
-}
-
-// withRole is a huma middleware: it refuses callers whose role is too low, and
-// records the operation.
-func (r *routes) withRole(c huma.Context, next func(huma.Context)) {
-	op := c.Operation()
-	v := visitOf(c.Context())
-	v.operation = op.OperationID
-	need, _ := op.Extensions[roleExtension].(string)
-	if f := refusal(v, api.Role(need)); f != nil {
-		c.SetHeader("Content-Type", f.ContentType(""))
-		c.SetStatus(f.Status)
-		_ = json.NewEncoder(c.BodyWriter()).Encode(f) // the caller has gone if this fails
-		return
-	}
-	next(c)
-}
-
-// permit is withRole for what is served without huma.
-func permit(need api.Role, operation string, next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		v := visitOf(r.Context())
-		v.operation = operation
-		if f := refusal(v, need); f != nil {
-			writeFault(w, f.Code, f.Detail)
-			return
-		}
-		next.ServeHTTP(w, r)
-	})
-}
-
-// refusal returns the answer to a caller whose role is too low, and nil to others.
-func refusal(v *visit, need api.Role) *api.Fault {
-	if need == open || v.principal.Role.Allows(need) {
-		return nil
-	}
-	v.refused = api.NotPermitted
-	return newFault(api.NotPermitted, fmt.Sprintf("%s is %s: want role %s", v.principal.Name, v.principal.Role, need))
 }

@@ -9,16 +9,6 @@ import (
 	"meridian/admin/api"
 )
 
-// AutoscaleSource shows how many units a location has, with its latest changes
-// (api.NotFound); without a name all locations, in plan order. OrderUnits gives
-// one a number of units (api.Conflict: no node could carry it out). Scalings lists the
-// latest changes of one location or all, in any order.
-type AutoscaleSource interface {
-	Autoscale(ctx context.Context, location string) ([]api.Autoscale, error)
-	Scalings(location string) ([]api.Scaling, error)
-	OrderUnits(ctx context.Context, location string, units int, t api.Terms) (api.Change, error)
-}
-
 type scalingsInput struct {
 	Limit    int    `query:"limit" default:"100" minimum:"1" maximum:"1000" doc:"Most entries to list"`
 	Location string `query:"location" maxLength:"255" doc:"Only changes of this location, by id or name"`

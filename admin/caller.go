@@ -2,13 +2,8 @@ package admin
 
 import (
 	"context"
-	"crypto/tls"
 	"net"
-	"net/http"
 	"net/netip"
-	"slices"
-	"sync/atomic"
-	"time"
 
 	"meridian/admin/api"
 )
@@ -54,16 +49,6 @@ func callerAt(conn net.Conn) *caller {
 	return out
 }
 
-// memberAt returns the limitedListener's member for a connection, with or
-// without TLS.
-func memberAt(conn net.Conn) (*member, bool) {
-	if c, ok := conn.(*tls.Conn); ok {
-		conn = c.NetConn()
-	}
-	m, ok := conn.(*member)
-	return m, ok
-}
-
 // sourceOf returns the key of rate limits: an IPv4 address, or the /64 of an
 // IPv6 one, which a single machine can use completely.
 func sourceOf(a netip.Addr) string {
@@ -101,122 +86,3 @@ func visitOf(ctx context.Context) *visit {
 // PrincipalOf returns the caller of the request for which a source's method
 // runs; the zero Principal if there is none.
 func PrincipalOf(ctx context.Context) Principal { return visitOf(ctx).principal }
-
-// auditOf returns the request's audit entry, for handlers to fill.
-func auditOf(ctx context.Context) *api.AuditEntry { return &visitOf(ctx).audit }
-
-// entry makes the audit entry of an answered request.
-func (v *visit) entry(r *http.Request, status int) api.AuditEntry {
-	e := v.audit
-	e.At, e.Principal, e.Role, e.Remote = time.Now().UTC(), v.principal.Name, v.principal.Role, callerOf(r.Context()).remote
-	e.Method, e.Path, e.Operation, e.Status, e.Outcome = r.Method, r.URL.EscapedPath(), v.operation, status, "done"
-	if e.Operation == "" {
-		e.Operation = "none"
-	}
-	switch {
-	case status >= http.StatusInternalServerError:
-		e.Outcome = "failed"
-	case status >= http.StatusBadRequest:
-		e.Outcome = "refused"
-	}
-	if e.Outcome != "done" {
-		e.Code = v.refused
-	}
-	return e
-}
-
-// noteChange adds an accepted change to an entry.
-func noteChange(e *api.AuditEntry, c api.Change) {
-	e.Change = c.ID // empty: nothing had to change
-	if c.Kind == "intent" && c.Property != "" {
-		e.Set = c.Property + "=" + c.Value
-	}
-}
-
-const (
-	refusalsPerSecond = 10 // of authenticated callers, written to the audit log
-	strangersPerHour  = 60 // refusals of other callers
-	refusalBurst      = 100
-)
-
-// trail writes the audit log: every change, and refused attempts up to a limit.
-// It writes before the answer is sent, so that every answered request is in the
-// log.
-type trail struct {
-	log       *AuditLog // nil: none is kept
-	metrics   *metrics
-	known     *rates // limits refused attempts of authenticated callers
-	strangers *rates // limits those of others, which thus cannot use up the first limit
-	skipped   atomic.Uint64
-}
-
-func newTrail(log *AuditLog, m *metrics) *trail {
-	return &trail{
-		log: log, metrics: m,
-		known: newRates(refusalsPerSecond, refusalBurst), strangers: newRates(strangersPerHour/3600.0, refusalBurst),
-	}
-}
-
-// record is the outermost step of the guard: it also sees the result of panics.
-func (t *trail) record(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		v := &visit{}
-		rec := &statusRecorder{ResponseWriter: w, status: http.StatusOK}
-		r = r.WithContext(context.WithValue(r.Context(), visitKey{}, v))
-		defer func() { t.write(r, v, rec.status) }()
-		next.ServeHTTP(rec, r)
-	})
-}
-
-func (t *trail) write(r *http.Request, v *visit, status int) {
-	if t.log == nil || !t.wanted(r, v, status) {
-		return
-	}
-	e := v.entry(r, status)
-	e.Skipped = t.skipped.Swap(0)
-	if err := t.log.Append(e); err != nil {
-		t.metrics.unaudited.Inc() // the log itself has reported why
-	}
-}
-
-// wanted reports whether a request is written to the audit log.
-func (t *trail) wanted(r *http.Request, v *visit, status int) bool {
-	refused := slices.Contains([]int{
-		http.StatusUnauthorized, http.StatusForbidden, http.StatusConflict, http.StatusTooManyRequests, http.StatusMisdirectedRequest,
-	}, status)
-	if !refused {
-		return changes(r) && v.principal.Role != ""
-	}
-	if t.room(v.principal) {
-		return true
-	}
-	t.skipped.Add(1)
-	return false
-}
-
-// room reports whether one more refusal of a caller may be written.
-func (t *trail) room(p Principal) bool {
-	if p.Role == "" {
-		_, ok := t.strangers.take("")
-		return ok
-	}
-	_, ok := t.known.take(p.Name)
-	return ok
-}
-
-// status returns s with the head of the log, and with its problems.
-func (t *trail) status(s api.Status) api.Status {
-	if t.log == nil {
-		return s
-	}
-	head := t.log.Head()
-	s.Audit = &head
-	if head.Missed > 0 {
-		s.OK = false
-		s.Problems = append(slices.Clone(s.Problems), api.Problem{
-			Severity: "warning", Code: "audit_gap", Subject: "audit",
-			Text: "the audit log cannot be written: changes are made and not recorded; the log of this node has the reason",
-		})
-	}
-	return s
-}

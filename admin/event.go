@@ -17,6 +17,8 @@ import (
 	"meridian/admin/api"
 )
 
+const eventStream = "text/event-stream"
+
 type eventsInput struct {
 	Accept      string `header:"Accept" hidden:"true"`
 	LastEventID string `header:"Last-Event-ID" maxLength:"64" doc:"Id of the last event received; streams go on behind it"`

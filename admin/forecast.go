@@ -7,13 +7,6 @@ import (
 	"meridian/admin/api"
 )
 
-// ForecastSource predicts what a scenario would do to clients, and changes nothing.
-// Locations are named by id. api.NotFound: no such location or endpoint;
-// api.Invalid: a plan that does not compile, or a change that is not valid for an endpoint.
-type ForecastSource interface {
-	Forecast(ctx context.Context, s api.Scenario) (api.Forecast, error)
-}
-
 // foreseen adds the forecast for a scenario to the dry run of an order. Without one
 // the dry run still has the change in answers.
 func (r *routes) foreseen(o ordered[api.Change], s api.Scenario) ordered[api.Change] {

@@ -124,6 +124,11 @@ func (g *guard) admit(w http.ResponseWriter, r *http.Request) (passes bool) {
 // open to all.
 func monitors(r *http.Request) bool { return r.URL.Path == "/healthz" || r.URL.Path == "/readyz" }
 
+// changes reports whether a request is mutating.
+func changes(r *http.Request) bool {
+	return r.Method != http.MethodGet && r.Method != http.MethodHead
+}
+
 // public reports whether a path is open to all: metrics over loopback, and what
 // is needed to log in to the dashboard.
 func public(r *http.Request) bool {

@@ -5,14 +5,9 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
-	"net/http"
 	"net/netip"
 	"os"
-	"strings"
-	"sync"
 	"time"
-
-	"github.com/danielgtaylor/huma/v2"
 )
 
 // listenTCP binds o.Listen, and reports whether that is beyond loopback. It
@@ -135,123 +130,4 @@ func (s *socket) Close() error {
 		err = errors.Join(err, os.Remove(s.path))
 	}
 	return err
-}
-
-const eventStream = "text/event-stream"
-
-// plainAccept is a request whose Accept header is either event stream or JSON:
-// there is nothing else to negotiate, and huma's parser of the header panics on
-// some values (FuzzRequest).
-type plainAccept struct{ exchange }
-
-// exchange names the embedded field, because Context is one of its methods.
-type exchange = huma.Context
-
-// withPlainAccept is a huma middleware.
-func withPlainAccept(c huma.Context, next func(huma.Context)) { next(plainAccept{c}) }
-
-// Header returns a header's value.
-func (p plainAccept) Header(name string) string {
-	value := p.exchange.Header(name)
-	if name != "Accept" {
-		return value
-	}
-	if strings.Contains(value, eventStream) {
-		return eventStream
-	}
-	return "application/json"
-}
-
-// Unwrap is for humago.Unwrap.
-func (p plainAccept) Unwrap() huma.Context { return p.exchange }
-
-// limitedListener is a listener with a limit of open connections. At the limit
-// a new one replaces another, so that many connections lock no caller out.
-type limitedListener struct {
-	net.Listener
-	limit  int
-	beyond bool // bound beyond loopback
-
-	mu      sync.Mutex
-	members map[*member]struct{}
-}
-
-// member is a connection of a limitedListener.
-type member struct {
-	net.Conn
-	listener *limitedListener
-	busy     bool      // a request is being handled; guarded by listener.mu
-	since    time.Time // of its opening or of the last begin or end of a request; guarded by listener.mu
-}
-
-func newLimitedListener(l net.Listener, limit int) *limitedListener {
-	return &limitedListener{Listener: l, limit: limit, members: make(map[*member]struct{}, limit)}
-}
-
-// Accept returns the next connection, and closes another one at the limit.
-func (c *limitedListener) Accept() (net.Conn, error) {
-	conn, err := c.Listener.Accept()
-	if err != nil {
-		return nil, err
-	}
-	m := &member{Conn: conn, listener: c, since: time.Now()}
-	c.mu.Lock()
-	victim := c.victim()
-	delete(c.members, victim)
-	c.members[m] = struct{}{}
-	c.mu.Unlock()
-	if victim != nil {
-		_ = victim.Conn.Close()
-	}
-	return m, nil
-}
-
-// victim returns the connection to close, nil if there is room: of those
-// without a request the one that has been idle longest. If requests take up
-// more than three quarters of the connections, it is the oldest of these.
-// Callers hold mu.
-func (c *limitedListener) victim() *member {
-	if len(c.members) < c.limit {
-		return nil
-	}
-	var idle, busy *member
-	waiting := 0
-	for m := range c.members {
-		if m.busy {
-			busy = older(busy, m)
-			continue
-		}
-		waiting++
-		idle = older(idle, m)
-	}
-	if busy == nil || idle != nil && waiting >= c.limit/4 {
-		return idle
-	}
-	return busy
-}
-
-func older(a, b *member) *member {
-	if a == nil || b.since.Before(a.since) {
-		return b
-	}
-	return a
-}
-
-// Close closes the connection and frees its place.
-func (m *member) Close() error {
-	m.listener.mu.Lock()
-	delete(m.listener.members, m)
-	m.listener.mu.Unlock()
-	return m.Conn.Close()
-}
-
-// noteState is an http.Server's ConnState.
-func noteState(conn net.Conn, state http.ConnState) {
-	m, ok := memberAt(conn)
-	if !ok {
-		return
-	}
-	m.listener.mu.Lock()
-	defer m.listener.mu.Unlock()
-	m.busy, m.since = state == http.StateActive, time.Now()
 }

@@ -7,13 +7,6 @@ import (
 	"meridian/admin/api"
 )
 
-// ListenerSource shows the plan's listeners, in plan order, with their state at
-// every gateway that has them; one by name (api.NotFound).
-type ListenerSource interface {
-	Listeners(ctx context.Context) ([]api.Listener, error)
-	Listener(ctx context.Context, name string) (api.Listener, error)
-}
-
 // ListenerPath names a listener.
 type ListenerPath struct {
 	Name string `path:"name" minLength:"1" maxLength:"63" doc:"Name of the listener" example:"mqtt"`

@@ -7,13 +7,6 @@ import (
 	"meridian/admin/api"
 )
 
-// NotificationSource lists the receivers of notifications, in plan order, and sends a test
-// message to one by name (api.NotFound). A message that is not accepted is no error.
-type NotificationSource interface {
-	Notifications(ctx context.Context) ([]api.Notification, error)
-	TestNotification(ctx context.Context, name string) (api.NotificationTest, error)
-}
-
 // NotificationPath names a receiver.
 type NotificationPath struct {
 	Name string `path:"name" minLength:"1" maxLength:"63" doc:"Name of the receiver" example:"ops"`

@@ -187,19 +187,6 @@ func withControl(ctx huma.Context, next func(huma.Context)) {
 	next(huma.WithValue(ctx, controlKey{}, http.NewResponseController(w)))
 }
 
-// fewPlans limits how many plans are in memory at once, before their bodies are
-// read.
-func (r *routes) fewPlans(ctx huma.Context, next func(huma.Context)) {
-	select {
-	case r.plans <- struct{}{}:
-		defer func() { <-r.plans }()
-		next(ctx)
-	default:
-		_, w := humago.Unwrap(ctx)
-		writeFault(w, api.Busy, fmt.Sprintf("%d plans are being handled, no more are taken now", cap(r.plans)))
-	}
-}
-
 const (
 	maxReplays = 1024           // outcomes kept; the oldest are dropped
 	replayLife = 24 * time.Hour // of an outcome

@@ -3,8 +3,12 @@ package admin
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
+	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"meridian/admin/api"
 	"meridian/routing"
@@ -164,4 +168,17 @@ func (r *routes) addPlanEdits() {
 			return writer.EditPlan(ctx, api.PlanEdit{Scale: id, To: in.Body.Capacity}, "", t)
 		}}
 	})
+}
+
+// fewPlans limits how many plans are in memory at once, before their bodies are
+// read.
+func (r *routes) fewPlans(ctx huma.Context, next func(huma.Context)) {
+	select {
+	case r.plans <- struct{}{}:
+		defer func() { <-r.plans }()
+		next(ctx)
+	default:
+		_, w := humago.Unwrap(ctx)
+		writeFault(w, api.Busy, fmt.Sprintf("%d plans are being handled, no more are taken now", cap(r.plans)))
+	}
 }

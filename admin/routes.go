@@ -122,6 +122,32 @@ func humaConfig() huma.Config {
 	return c
 }
 
+// plainAccept is a request whose Accept header is either event stream or JSON:
+// there is nothing else to negotiate, and huma's parser of the header panics on
+// some values (FuzzRequest).
+type plainAccept struct{ exchange }
+
+// exchange names the embedded field, because Context is one of its methods.
+type exchange = huma.Context
+
+// withPlainAccept is a huma middleware.
+func withPlainAccept(c huma.Context, next func(huma.Context)) { next(plainAccept{c}) }
+
+// Header returns a header's value.
+func (p plainAccept) Header(name string) string {
+	value := p.exchange.Header(name)
+	if name != "Accept" {
+		return value
+	}
+	if strings.Contains(value, eventStream) {
+		return eventStream
+	}
+	return "application/json"
+}
+
+// Unwrap is for humago.Unwrap.
+func (p plainAccept) Unwrap() huma.Context { return p.exchange }
+
 // spec has the settings of an operation besides its types.
 type spec struct {
 	method, path, id, summary, detail string
@@ -155,6 +181,10 @@ func (r *routes) operation(s spec) huma.Operation {
 
 // answer is a 200 with a JSON body.
 type answer[T any] struct{ Body T }
+
+type limitInput struct {
+	Limit int `query:"limit" default:"100" minimum:"1" maximum:"1000" doc:"Most entries to list"`
+}
 
 // add registers an operation that answers with a JSON body.
 func add[I, O any](r *routes, s spec, handle func(context.Context, *I) (O, error)) {

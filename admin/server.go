@@ -13,8 +13,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-
-	"meridian/admin/api"
 )
 
 // Options are the parameters of New. Listen, Socket or both must be given.
@@ -43,31 +41,6 @@ type Options struct {
 
 	Logger *slog.Logger // nil: no log
 	Limits Limits
-}
-
-// TLS names files in PEM form, which are read again when they change.
-type TLS struct {
-	Certificate string // chain, the server's own first
-	Key         string
-	ClientCAs   string              // CAs that may sign client certificates; "": none are requested
-	ClientRoles map[string]api.Role // by the subject's common name; others are not accepted
-}
-
-func (t TLS) validate() error {
-	switch {
-	case (t.Certificate == "") != (t.Key == ""):
-		return fmt.Errorf("admin TLS certificate %q and key %q: want both or none", t.Certificate, t.Key)
-	case t.ClientCAs != "" && t.Certificate == "":
-		return fmt.Errorf("admin client CAs %q: want a TLS certificate and key too", t.ClientCAs)
-	case len(t.ClientRoles) > 0 && t.ClientCAs == "":
-		return errors.New("admin client roles: want client CAs too")
-	}
-	for name, role := range t.ClientRoles {
-		if _, err := api.ParseRole(string(role)); err != nil || name == "" {
-			return fmt.Errorf("admin client role of %q: %q: want viewer, operator or admin", name, role)
-		}
-	}
-	return nil
 }
 
 func (o Options) validate() error {

@@ -127,11 +127,6 @@ func (o *session) signs(r *http.Request) bool {
 	return r.URL.Path == logoutPath || subtle.ConstantTimeCompare([]byte(o.csrf), []byte(r.Header.Get(csrfHeader))) == 1
 }
 
-// changes reports whether a request is mutating.
-func changes(r *http.Request) bool {
-	return r.Method != http.MethodGet && r.Method != http.MethodHead
-}
-
 // cookieName returns the session cookie's name: over TLS one that browsers
 // accept only from this very host.
 func cookieName(r *http.Request) string {

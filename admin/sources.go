@@ -69,12 +69,25 @@ type Resolver interface {
 	Resolve(ctx context.Context, q api.ResolveRequest) (api.ResolveResult, error)
 }
 
+// RequestSource explains what would happen to a request: it runs the gateway's
+// own code on what is in service, without sending or counting anything. The
+// query has been checked: an absolute URL, an address where one is given,
+// Location as an id. api.Unavailable: no node of the location can be called.
+type RequestSource interface {
+	Request(ctx context.Context, q api.RequestQuery) (api.RequestResult, error)
+}
+
 // HealthSource lists all targets by id, probes one now, and releases one that
 // is down (api.NotFound: no such target). A probe on demand changes no verdict.
 type HealthSource interface {
 	Health(ctx context.Context) (api.Health, error)
 	Probe(ctx context.Context, target string) (api.ProbeReport, error)
 	Release(ctx context.Context, target string) (api.Released, error)
+}
+
+// MatrixSource shows every observer's result for every target, by id.
+type MatrixSource interface {
+	Matrix(ctx context.Context) (api.Matrix, error)
 }
 
 // ProfileSource lists all profiles in plan order, and shows one (api.NotFound).
@@ -122,6 +135,47 @@ type ZoneSource interface {
 type EventSource interface {
 	Since(after string, limit int) (events []api.Event, lost bool)
 	Changed() <-chan struct{}
+}
+
+// BackendSource shows the plan's backends, in plan order, with their state at
+// every gateway that reports it; one by name (api.NotFound). Breakers are those
+// in gateways' reports; no node is called.
+type BackendSource interface {
+	Backends(ctx context.Context) ([]api.Backend, error)
+	Backend(ctx context.Context, name string) (api.Backend, error)
+	Breakers(ctx context.Context) (api.Breakers, error)
+}
+
+// ListenerSource shows the plan's listeners, in plan order, with their state at
+// every gateway that has them; one by name (api.NotFound).
+type ListenerSource interface {
+	Listeners(ctx context.Context) ([]api.Listener, error)
+	Listener(ctx context.Context, name string) (api.Listener, error)
+}
+
+// TrafficSource has what name servers and gateways of all nodes did lately.
+type TrafficSource interface {
+	Traffic(ctx context.Context) (api.Traffic, error)
+}
+
+// PlaceSource lists the places of clients, and where a profile sends them; ""
+// for none (api.NotFound).
+type PlaceSource interface {
+	Places(ctx context.Context, profile string) ([]api.Place, error)
+}
+
+// ForecastSource predicts what a scenario would do to clients, and changes nothing.
+// Locations are named by id. api.NotFound: no such location or endpoint;
+// api.Invalid: a plan that does not compile, or a change that is not valid for an endpoint.
+type ForecastSource interface {
+	Forecast(ctx context.Context, s api.Scenario) (api.Forecast, error)
+}
+
+// NotificationSource lists the receivers of notifications, in plan order, and sends a test
+// message to one by name (api.NotFound). A message that is not accepted is no error.
+type NotificationSource interface {
+	Notifications(ctx context.Context) ([]api.Notification, error)
+	TestNotification(ctx context.Context, name string) (api.NotificationTest, error)
 }
 
 // The sources below carry out orders: they change something. api.Terms has the
@@ -235,7 +289,20 @@ type DrillReports interface {
 	DrillReport(ctx context.Context, id, format string) (api.DrillReport, error)
 }
 
-// MatrixSource shows every observer's result for every target, by id.
-type MatrixSource interface {
-	Matrix(ctx context.Context) (api.Matrix, error)
+// AutoscaleSource shows how many units a location has, with its latest changes
+// (api.NotFound); without a name all locations, in plan order. OrderUnits gives
+// one a number of units (api.Conflict: no node could carry it out). Scalings lists the
+// latest changes of one location or all, in any order.
+type AutoscaleSource interface {
+	Autoscale(ctx context.Context, location string) ([]api.Autoscale, error)
+	Scalings(location string) ([]api.Scaling, error)
+	OrderUnits(ctx context.Context, location string, units int, t api.Terms) (api.Change, error)
+}
+
+// CertificateSource lists the certificates that gateways present, and has the one for
+// a host ordered now (api.NotFound: the service orders none for it; api.Conflict: it
+// cannot from this node).
+type CertificateSource interface {
+	Certificates(ctx context.Context) ([]api.Certificate, error)
+	RenewCertificate(ctx context.Context, host string, t api.Terms) (api.Change, error)
 }

@@ -7,17 +7,6 @@ import (
 	"meridian/admin/api"
 )
 
-// TrafficSource has what name servers and gateways of all nodes did lately.
-type TrafficSource interface {
-	Traffic(ctx context.Context) (api.Traffic, error)
-}
-
-// PlaceSource lists the places of clients, and where a profile sends them; ""
-// for none (api.NotFound).
-type PlaceSource interface {
-	Places(ctx context.Context, profile string) ([]api.Place, error)
-}
-
 func (r *routes) addTraffic() {
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/traffic", id: "getTraffic", summary: "Answers, requests, errors and latency of the last hour, by location",

@@ -3,10 +3,7 @@ package admin
 import (
 	"context"
 	"net/http"
-	"net/netip"
-	"net/url"
 	"reflect"
-	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -50,104 +47,6 @@ func (r *routes) addStatus() {
 	})
 }
 
-// Source prefix lengths resolvers use in EDNS client subnet (RFC 7871 §11.1);
-// assumed for a client that is given as a bare address.
-const (
-	sourceBits4 = 24
-	sourceBits6 = 56
-)
-
-type resolveInput struct {
-	Name     string `query:"name" required:"true" minLength:"1" maxLength:"255" doc:"Name to resolve, fully qualified or relative to the zone" example:"contoso"`
-	Client   string `query:"client" maxLength:"64" doc:"Client address or network; a bare address is sent as /24 or /56, as resolvers do; without it the resolver's address decides" example:"203.0.113.7"`
-	Resolver string `query:"resolver" maxLength:"64" doc:"Address of the resolver that asks; loopback without it" example:"192.0.2.53"`
-	Type     string `query:"type" default:"A" pattern:"^[A-Za-z][A-Za-z0-9-]{0,15}$" doc:"Question type" example:"AAAA"`
-	Explain  bool   `query:"explain" doc:"Add the trace of the decision"`
-}
-
-func (r *routes) addResolve() {
-	add(r, spec{
-		method: http.MethodGet, path: "/v1/resolve", id: "resolve", summary: "What would this client get, and why",
-		detail: "Answers from the published snapshot as the DNS server would, without counting the query.", needs: source{"DNS server", r.sources.Resolver != nil},
-	}, r.resolve)
-}
-
-func (r *routes) resolve(ctx context.Context, in *resolveInput) (api.ResolveResult, error) {
-	q := api.ResolveRequest{Name: in.Name, Type: strings.ToUpper(in.Type), Explain: in.Explain}
-	var err error
-	if q.Client, err = parseClient(in.Client); err != nil {
-		return api.ResolveResult{}, err
-	}
-	if q.Resolver, err = parseAddress("resolver", in.Resolver); err != nil {
-		return api.ResolveResult{}, err
-	}
-	return r.sources.Resolver.Resolve(ctx, q)
-}
-
-// parseClient reads an address or a network; the zero Prefix for "". The
-// address is kept unmasked; a v4-mapped one is unmapped.
-func parseClient(s string) (netip.Prefix, error) {
-	if p, err := netip.ParsePrefix(s); err == nil {
-		return p, nil
-	}
-	a, err := parseAddress("client", s)
-	switch {
-	case err != nil:
-		return netip.Prefix{}, api.Errorf(api.Invalid, "client %q: want an address (203.0.113.7) or a network (203.0.113.0/24)", s)
-	case !a.IsValid():
-		return netip.Prefix{}, nil
-	case a.Unmap().Is4():
-		return netip.PrefixFrom(a.Unmap(), sourceBits4), nil
-	default:
-		return netip.PrefixFrom(a, sourceBits6), nil
-	}
-}
-
-// parseAddress reads an address without zone; the zero Addr for "".
-func parseAddress(field, s string) (netip.Addr, error) {
-	if s == "" {
-		return netip.Addr{}, nil
-	}
-	a, err := netip.ParseAddr(s)
-	if err != nil || a.Zone() != "" {
-		return netip.Addr{}, api.Errorf(api.Invalid, "%s %q: want an IPv4 or IPv6 address without zone", field, s)
-	}
-	return a, nil
-}
-
-// RequestSource explains what would happen to a request: it runs the gateway's
-// own code on what is in service, without sending or counting anything. The
-// query has been checked: an absolute URL, an address where one is given,
-// Location as an id. api.Unavailable: no node of the location can be called.
-type RequestSource interface {
-	Request(ctx context.Context, q api.RequestQuery) (api.RequestResult, error)
-}
-
-func (r *routes) addRequests() {
-	add(r, spec{
-		method: http.MethodPost, path: "/v1/request", id: "explainRequest", summary: "What would come of a request, and why", role: api.Viewer,
-		detail: "The gateway's own code on what is in service; nothing is sent, and nothing is counted.", needs: source{"gateway", r.sources.Requests != nil},
-	}, r.request)
-}
-
-func (r *routes) request(ctx context.Context, in *struct{ Body api.RequestQuery }) (api.RequestResult, error) {
-	q := in.Body
-	u, err := url.Parse(q.URL)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return api.RequestResult{}, api.Errorf(api.Invalid, "url %.200q: want http or https with a host, such as https://contoso.gtm.example.com/suffix/foo", q.URL)
-	}
-	if _, err := parseAddress("client", q.Client); err != nil {
-		return api.RequestResult{}, err
-	}
-	if q.Method == "" {
-		q.Method = http.MethodGet
-	}
-	if q.Location != "" {
-		q.Location = r.locationID(q.Location)
-	}
-	return r.sources.Requests.Request(ctx, q)
-}
-
 type profilesInput struct {
 	Limit int `query:"limit" default:"1000" minimum:"1" maximum:"10000" doc:"Most profiles to list"`
 }
@@ -179,6 +78,35 @@ func (r *routes) profiles(ctx context.Context, in *profilesInput) (api.Profiles,
 		out.Profiles = append(out.Profiles, withFailover(p))
 	}
 	return out, nil
+}
+
+// gatewayCache is how long Azure's API gateways cache a resolved backend, in
+// seconds.
+const gatewayCache = 120
+
+// FailoverOf calculates how long a failover takes with a profile's settings, if
+// probes keep a fixed schedule. ttl is in seconds.
+func FailoverOf(m api.MonitorConfig, ttl uint32) api.Failover {
+	tolerated, cached := float64(m.Tolerated), float64(ttl)
+	best := m.Interval * tolerated
+	worst := m.Interval*(tolerated+1) + m.Timeout
+	return api.Failover{
+		DetectionBest:  best,
+		DetectionWorst: worst,
+		ClientsBest:    best + cached,
+		ClientsWorst:   worst + cached,
+		AzureFormula:   (m.Interval+m.Timeout)*(tolerated+1) + cached,
+		BehindGateway:  worst + cached + gatewayCache,
+	}
+}
+
+// withFailover returns p with the failover times of its monitor settings.
+func withFailover(p api.Profile) api.Profile {
+	if p.Monitor != nil {
+		f := FailoverOf(*p.Monitor, p.TTL)
+		p.Failover = &f
+	}
+	return p
 }
 
 // LocationPath names a location. This type and its like are exported because
@@ -234,101 +162,4 @@ func (r *routes) addZone() {
 		method: http.MethodPost, path: "/v1/zone/check", id: "checkZone", summary: "Compare parent and name servers now", role: api.Operator, needs: zone,
 		detail: "Asks the parent zone's name servers and every listed name server over UDP and TCP and compares what they say.",
 	}, func(ctx context.Context, _ *struct{}) (api.ZoneCheck, error) { return r.sources.Zone.CheckZone(ctx) })
-}
-
-type matrixInput struct {
-	Conclusion string `query:"conclusion" enum:"target_down,path_broken,unknown" doc:"Only targets with this conclusion"`
-	Limit      int    `query:"limit" default:"1000" minimum:"1" maximum:"10000" doc:"Most targets to list"`
-}
-
-func (r *routes) addMatrix() {
-	add(r, spec{
-		method: http.MethodGet, path: "/v1/health/matrix", id: "getHealthMatrix", summary: "What every observer says of every target", needs: source{"observers", r.sources.Matrix != nil},
-		detail: "Rows and columns tell a target that is down from a path that is broken, and from an observer that is cut off.",
-	}, r.matrix)
-}
-
-func (r *routes) matrix(ctx context.Context, in *matrixInput) (api.Matrix, error) {
-	m, err := r.sources.Matrix.Matrix(ctx)
-	if err != nil {
-		return api.Matrix{}, err
-	}
-	m.Targets, m.Total = listed(m.Targets, in.Limit, func(t *api.MatrixTarget) bool {
-		return in.Conclusion == "" || in.Conclusion == t.Conclusion
-	})
-	return m, nil
-}
-
-// listed returns the first matching entries of a list, and how many match in
-// all.
-func listed[T any](all []T, limit int, wanted func(*T) bool) (first []T, total int) {
-	for i := range all {
-		if !wanted(&all[i]) {
-			continue
-		}
-		if total++; total <= limit {
-			first = append(first, all[i])
-		}
-	}
-	return first, total
-}
-
-type healthInput struct {
-	Profile  string `query:"profile" maxLength:"253" doc:"Only targets of this profile"`
-	Location string `query:"location" maxLength:"255" doc:"Only targets in this location, by id or name"`
-	Verdict  string `query:"verdict" enum:"unchecked,up,down" doc:"Only targets with this verdict"`
-	Limit    int    `query:"limit" default:"1000" minimum:"1" maximum:"10000" doc:"Most targets to list"`
-}
-
-// matches reports whether a target fits the filter.
-func (in *healthInput) matches(t *api.TargetHealth) bool {
-	return (in.Profile == "" || in.Profile == t.Profile) &&
-		(in.Location == "" || in.Location == t.Location) &&
-		(in.Verdict == "" || in.Verdict == t.Verdict)
-}
-
-// TargetPath names a target.
-type TargetPath struct {
-	Target string `path:"target" minLength:"1" maxLength:"255" doc:"Id of a target, percent-encoded (a slash is %2F)" example:"shop%2Fus"`
-}
-
-func (r *routes) addHealth() {
-	prober := source{"prober", r.sources.Health != nil}
-	add(r, spec{
-		method: http.MethodGet, path: "/v1/health", id: "listHealth", summary: "Health of everything that is probed", needs: prober,
-		detail: "Verdict, reason, last probe and the timeline of the last change, for each target.",
-	}, r.health)
-	add(r, spec{
-		method: http.MethodPost, path: "/v1/health/{target}/probe", id: "probeTarget", summary: "Probe now", role: api.Operator, needs: prober,
-		detail: "Probes a target once from this node and describes request, TLS, answer and timings. Verdicts do not move by it.",
-	}, r.probe)
-	add(r, spec{
-		method: http.MethodPost, path: "/v1/health/{target}/release", id: "releaseTarget", summary: "Let a target come back", role: api.Operator, needs: prober,
-		detail: "Lifts failback: manual and hold-down from a target that is down: it comes back at once if its last probes succeeded, else with the probe that makes it so. " +
-			"Holds until the target goes down again, and for this node's prober. A target that is not down stays as it is.",
-	}, func(ctx context.Context, in *TargetPath) (api.Released, error) {
-		return r.sources.Health.Release(ctx, in.Target)
-	})
-}
-
-func (r *routes) health(ctx context.Context, in *healthInput) (api.Health, error) {
-	h, err := r.sources.Health.Health(ctx)
-	if err != nil {
-		return api.Health{}, err
-	}
-	if in.Location != "" {
-		in.Location = r.locationID(in.Location)
-	}
-	h.Targets, h.Total = listed(h.Targets, in.Limit, in.matches)
-	return h, nil
-}
-
-func (r *routes) probe(ctx context.Context, in *TargetPath) (api.ProbeReport, error) {
-	select {
-	case r.probes <- struct{}{}:
-		defer func() { <-r.probes }()
-		return r.sources.Health.Probe(ctx, in.Target)
-	default:
-		return api.ProbeReport{}, api.Errorf(api.Busy, "%d probes on demand are running, no more are taken now", cap(r.probes))
-	}
 }

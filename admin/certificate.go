@@ -8,14 +8,6 @@ import (
 	"meridian/admin/api"
 )
 
-// CertificateSource lists the certificates that gateways present, and has the one for
-// a host ordered now (api.NotFound: the service orders none for it; api.Conflict: it
-// cannot from this node).
-type CertificateSource interface {
-	Certificates(ctx context.Context) ([]api.Certificate, error)
-	RenewCertificate(ctx context.Context, host string, t api.Terms) (api.Change, error)
-}
-
 // HostPath names a certificate.
 type HostPath struct {
 	Host string `path:"host" minLength:"1" maxLength:"255" doc:"A host name, or a wildcard such as *.example.com" example:"www.example.com"`
