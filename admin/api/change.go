@@ -6,6 +6,32 @@ import (
 	"time"
 )
 
+// How long a mutating call waits until nodes have the change in service.
+const (
+	WaitNone      = "none"      // no node
+	WaitReachable = "reachable" // every registered node that is reachable
+	WaitAll       = "all"       // every registered node
+)
+
+// Terms are the parameters that all mutating calls have besides the change
+// itself. The server fills By and Origin; the rest comes from the caller.
+type Terms struct {
+	By      string        // the caller: the name of a token, of a certificate, "socket:0"
+	Reason  string        // why
+	Bypass  []string      // safety rules to override, such as "minEnabledLocations"
+	Wait    string        // WaitNone, WaitReachable or WaitAll; "" from a client: the server's default, reachable
+	Timeout time.Duration // how long to wait; 0 from a client: the server's default, 10 s
+	DryRun  bool          // return what would change, without changing it
+	Names   string        // names whose records the caller may set, as Principal.Names; not sent
+	Key     string        // Idempotency-Key; used by client and server, not by sources
+}
+
+// Reason is the body of mutating calls that have no other content.
+type Reason struct {
+	Reason string       `json:"reason,omitempty" maxLength:"1024"`
+	Bypass List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8"`
+}
+
 // Change is one accepted change, and which nodes have it in service.
 type Change struct {
 	ID       string         `json:"id" doc:"Under /v1/changes; empty for a dry run, and where nothing had to change"`
@@ -32,6 +58,9 @@ type Change struct {
 	Answers  *AnswerChanges `json:"answers,omitempty" doc:"The change in answers; only of dry runs and plan changes"`
 	Forecast *Forecast      `json:"forecast,omitempty" doc:"What it would do to clients; only of dry runs that disable or enable a location"`
 }
+
+// Ordered returns the change an order made: itself.
+func (c Change) Ordered() Change { return c }
 
 // Applied is a node that has a change in service.
 type Applied struct {
@@ -94,9 +123,3 @@ type AnswerChange struct {
 type Changes struct {
 	Changes List[Change] `json:"changes" nullable:"false"`
 }
-
-// Ordered returns the change an order made: itself.
-func (c Change) Ordered() Change { return c }
-
-// Ordered returns the change an order made.
-func (n NewToken) Ordered() Change { return n.Change }

@@ -154,3 +154,13 @@ type RollbackOrder struct {
 	Reason string       `json:"reason" minLength:"1" maxLength:"1024"`
 	Bypass List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8"`
 }
+
+// PlanEdit is one change of the plan, made by the node that writes it, in place
+// of a whole new document.
+type PlanEdit struct {
+	Add    *LocationOrder // add a location; Disabled is never nil
+	Remove string         // id of a location to remove
+	Now    bool           // with Remove: do not wait until arrivals end
+	Scale  string         // id of a location whose capacity changes
+	To     int            // with Scale: the new capacity
+}

@@ -64,40 +64,6 @@ type Freeze struct {
 	Intent *Intent `json:"intent,omitempty" doc:"Who froze, why, until when"`
 }
 
-// LocationOrder adds a location to the plan.
-type LocationOrder struct {
-	Name      string       `json:"name" minLength:"1" maxLength:"255" example:"Brazil South"`
-	ID        string       `json:"id,omitempty" maxLength:"63" pattern:"^[a-z0-9]*$" doc:"Follows from the name without" example:"brazilsouth"`
-	Capacity  int          `json:"capacity,omitempty" minimum:"1" maximum:"10000" doc:"Nodes it shall have (sku.capacity)"`
-	Zones     List[string] `json:"zones,omitempty" nullable:"false" maxItems:"16"`
-	Latitude  *float64     `json:"latitude,omitempty" minimum:"-90" maximum:"90"`
-	Longitude *float64     `json:"longitude,omitempty" minimum:"-180" maximum:"180"`
-	Disabled  *bool        `json:"disableGateway,omitempty" doc:"Whether it starts switched off; true without"`
-	Reason    string       `json:"reason,omitempty" maxLength:"1024"`
-}
-
-// Sku is the size of a location.
-type Sku struct {
-	Capacity int    `json:"capacity" minimum:"1" maximum:"10000" doc:"Nodes the location shall have"`
-	Reason   string `json:"reason,omitempty" maxLength:"1024"`
-}
-
-// Reason is the body of mutating calls that have no other content.
-type Reason struct {
-	Reason string       `json:"reason,omitempty" maxLength:"1024"`
-	Bypass List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8"`
-}
-
-// PlanEdit is one change of the plan, made by the node that writes it, in place
-// of a whole new document.
-type PlanEdit struct {
-	Add    *LocationOrder // add a location; Disabled is never nil
-	Remove string         // id of a location to remove
-	Now    bool           // with Remove: do not wait until arrivals end
-	Scale  string         // id of a location whose capacity changes
-	To     int            // with Scale: the new capacity
-}
-
 // Setting is one setting of an object: the value in force, that of the plan,
 // and those of operators.
 type Setting struct {
@@ -121,24 +87,4 @@ type Intent struct {
 	Held     string       `json:"held,omitempty" doc:"Why it is held back, where it is"`
 	Conflict List[string] `json:"conflict,omitempty" nullable:"false" doc:"Ids of values written at the same time elsewhere, where they disagree"`
 	Bypass   List[string] `json:"bypass,omitempty" nullable:"false" doc:"Safety rules that do not hold it"`
-}
-
-// How long a mutating call waits until nodes have the change in service.
-const (
-	WaitNone      = "none"      // no node
-	WaitReachable = "reachable" // every registered node that is reachable
-	WaitAll       = "all"       // every registered node
-)
-
-// Terms are the parameters that all mutating calls have besides the change
-// itself. The server fills By and Origin; the rest comes from the caller.
-type Terms struct {
-	By      string        // the caller: the name of a token, of a certificate, "socket:0"
-	Reason  string        // why
-	Bypass  []string      // safety rules to override, such as "minEnabledLocations"
-	Wait    string        // WaitNone, WaitReachable or WaitAll; "" from a client: the server's default, reachable
-	Timeout time.Duration // how long to wait; 0 from a client: the server's default, 10 s
-	DryRun  bool          // return what would change, without changing it
-	Names   string        // names whose records the caller may set, as Principal.Names; not sent
-	Key     string        // Idempotency-Key; used by client and server, not by sources
 }

@@ -1,0 +1,45 @@
+package api
+
+import "fmt"
+
+// Role is what a caller may do. Each includes the ones before it.
+type Role string
+
+// The roles. RecordWriter is beside the others: only admins may do what it may.
+const (
+	RecordWriter Role = "record"   // set and delete TXT records
+	Viewer       Role = "viewer"   // read everything but the audit log
+	Operator     Role = "operator" // also toggles, drills, probes, and the audit log
+	Admin        Role = "admin"    // also plan, secrets, tokens, nodes, keys
+)
+
+// ParseRole reads a role.
+func ParseRole(s string) (Role, error) {
+	if r := Role(s); r.rank() > 0 || r == RecordWriter {
+		return r, nil
+	}
+	return "", fmt.Errorf("role %q: want %s, %s, %s or %s", s, Viewer, Operator, Admin, RecordWriter)
+}
+
+// Allows reports whether the role includes another. No role includes the empty
+// one, and an unknown one includes none.
+func (r Role) Allows(need Role) bool {
+	if need == RecordWriter {
+		return r == RecordWriter || r == Admin
+	}
+	return need.rank() > 0 && r.rank() >= need.rank()
+}
+
+// rank orders the roles; 0 is none.
+func (r Role) rank() int {
+	switch r {
+	case Viewer:
+		return 1
+	case Operator:
+		return 2
+	case Admin:
+		return 3
+	default:
+		return 0
+	}
+}
