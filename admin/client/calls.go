@@ -13,6 +13,9 @@ import (
 	"meridian/admin/api"
 )
 
+// In all orders the reason and the bypassed rules are those of the terms; they
+// replace those of the body.
+
 // Status returns the one-screen summary.
 func (c *Client) Status(ctx context.Context) (api.Status, error) {
 	return get[api.Status](ctx, c, "/v1/status", nil)
@@ -376,9 +379,6 @@ func (c *Client) RemoveLocation(ctx context.Context, id string, now bool, t api.
 func (c *Client) ScaleLocation(ctx context.Context, id string, capacity int, t api.Terms) (api.Change, error) {
 	return c.change(ctx, http.MethodPut, "/v1/locations/"+url.PathEscape(id)+"/sku", api.Sku{Capacity: capacity, Reason: t.Reason}, t)
 }
-
-// In all orders the reason and the bypassed rules are those of the terms; they
-// replace those of the body.
 
 // Location shows one location, by id or name.
 func (c *Client) Location(ctx context.Context, id string) (api.Location, error) {
