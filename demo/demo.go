@@ -13,9 +13,6 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-
-	"meridian/dnswire"
-	"meridian/routing"
 )
 
 // Default ports of the demo.
@@ -202,24 +199,6 @@ func (d *Demo) findHomes() error {
 	return err
 }
 
-// profileName is the name of a profile in the demo's zone.
-func profileName(p routing.ProfileName) dnswire.Name {
-	return dnswire.Name(string(p) + "." + zoneName)
-}
-
-// sweep asks a server where to send each client.
-func sweep(l *line, clients []sampleClient) ([]netip.Addr, error) {
-	out := make([]netip.Addr, len(clients))
-	for i, c := range clients {
-		a, err := l.ask(question{name: profileName(serviceName), client: c.Net})
-		if err != nil {
-			return nil, err
-		}
-		out[i] = a.first()
-	}
-	return out, nil
-}
-
 // until calls a condition every so often until it holds, fails, or ctx ends.
 func until(ctx context.Context, every time.Duration, holds func() (bool, error)) error {
 	ticker := time.NewTicker(every)
@@ -236,8 +215,26 @@ func until(ctx context.Context, every time.Duration, holds func() (bool, error))
 	}
 }
 
+// wait waits for d, or until ctx ends.
+func wait(ctx context.Context, d time.Duration) error {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
 // say writes a line of progress to w.
 func say(w io.Writer, format string, args ...any) { fmt.Fprintf(w, format+"\n", args...) }
+
+func clock(t time.Time) string { return t.Local().Format("15:04:05.000") }
+
+func seconds(d time.Duration) string { return fmt.Sprintf("%.2f s", d.Seconds()) }
+
+func millis(d time.Duration) string { return fmt.Sprintf("%.0f ms", float64(d.Microseconds())/1000) }
 
 // Shutdown stops everything and removes the demo's folder. It returns when all
 // is done or ctx has ended.

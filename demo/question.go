@@ -8,6 +8,7 @@ import (
 	"github.com/miekg/dns"
 
 	"meridian/dnswire"
+	"meridian/routing"
 )
 
 // question is a query for the IPv4 addresses of a name, with a client subnet.
@@ -83,6 +84,25 @@ func dial(server string) (*line, error) {
 
 func (l *line) close() { l.conn.Close() }
 
+// openLines connects to every server.
+func openLines(sites []*site) (lines []*line, err error) {
+	for _, s := range sites {
+		l, err := dial(s.dns)
+		if err != nil {
+			closeLines(lines)
+			return nil, err
+		}
+		lines = append(lines, l)
+	}
+	return lines, nil
+}
+
+func closeLines(lines []*line) {
+	for _, l := range lines {
+		l.close()
+	}
+}
+
 // ask sends a query over UDP.
 func (l *line) ask(q question) (answer, error) {
 	c := dns.Client{Timeout: patience}
@@ -101,4 +121,22 @@ func (l *line) askTCP(q question) (answer, error) {
 		return answer{}, fmt.Errorf("asking %s over tcp: %w", l.server, err)
 	}
 	return read(reply), nil
+}
+
+// profileName is the name of a profile in the demo's zone.
+func profileName(p routing.ProfileName) dnswire.Name {
+	return dnswire.Name(string(p) + "." + zoneName)
+}
+
+// sweep asks a server where to send each client.
+func sweep(l *line, clients []sampleClient) ([]netip.Addr, error) {
+	out := make([]netip.Addr, len(clients))
+	for i, c := range clients {
+		a, err := l.ask(question{name: profileName(serviceName), client: c.Net})
+		if err != nil {
+			return nil, err
+		}
+		out[i] = a.first()
+	}
+	return out, nil
 }

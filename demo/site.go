@@ -2,16 +2,17 @@ package demo
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
-	"net/netip"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
+	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/routing"
 )
 
 // site is everything that runs at one location.
@@ -78,91 +79,116 @@ func (s *site) shutdown(ctx context.Context) error {
 	return errors.Join(err, s.backend.shutdown(ctx))
 }
 
-// sampleClient is a network of a well-known university or research network:
-// its country does not change.
-type sampleClient struct {
-	Code    string // ISO 3166
-	Country string
-	Net     netip.Prefix // as a resolver sends it in EDNS client subnet
-}
+// errNoTarget means that a node does not probe what it should.
+var errNoTarget = errors.New("no such target is probed")
 
-// sampleClients lists clients of fifteen countries.
-func sampleClients() []sampleClient {
-	return []sampleClient{
-		{"US", "United States", university(128, 32)},
-		{"CA", "Canada", university(142, 150)},
-		{"MX", "Mexico", university(132, 248)},
-		{"DE", "Germany", university(141, 20)},
-		{"FR", "France", university(193, 51)},
-		{"GB", "United Kingdom", university(131, 111)},
-		{"SE", "Sweden", university(130, 237)},
-		{"IT", "Italy", university(131, 114)},
-		{"ZA", "South Africa", university(146, 141)},
-		{"JP", "Japan", university(133, 11)},
-		{"KR", "South Korea", university(147, 46)},
-		{"TW", "Taiwan", university(140, 112)},
-		{"CN", "China", university(166, 111)},
-		{"AU", "Australia", university(128, 250)},
-		{"NZ", "New Zealand", university(130, 216)},
+// settled reports whether a node serves a plan of the writer, has all gateways
+// and finds everything up.
+func (s *site) settled(ctx context.Context) (bool, error) {
+	p, err := s.api.Plan(ctx)
+	if err != nil || p.Provisional || p.Version.Term == 0 {
+		return false, err
 	}
+	return s.allUp(ctx)
 }
 
-// university is one network of an institution's /16.
-func university(a, b byte) netip.Prefix {
-	return netip.PrefixFrom(netip.AddrFrom4([4]byte{a, b, 1, 0}), 24)
-}
-
-// Limits of the HTTP servers.
-const (
-	headerTime = 5 * time.Second
-	maxHeader  = 16 << 10 // octets
-)
-
-// web is an HTTP server that reports when it has ended.
-type web struct {
-	server *http.Server
-	addr   string
-	done   chan struct{}
-}
-
-// serveWeb serves until the listener is closed.
-func serveWeb(l net.Listener, h http.Handler) *web {
-	w := &web{
-		server: &http.Server{Handler: h, ReadHeaderTimeout: headerTime, MaxHeaderBytes: maxHeader},
-		addr:   l.Addr().String(), done: make(chan struct{}),
+// allUp reports whether a node finds all targets up, including the gateways of
+// all locations.
+func (s *site) allUp(ctx context.Context) (bool, error) {
+	h, err := s.api.Health(ctx, client.HealthFilter{})
+	gateways := map[string]bool{}
+	for _, t := range h.Targets {
+		if t.Verdict != "up" {
+			return false, err
+		}
+		gateways[t.Location] = gateways[t.Location] || strings.HasPrefix(t.ID, "@")
 	}
-	go func() {
-		defer close(w.done)
-		_ = w.server.Serve(l) // ends with ErrServerClosed
-	}()
-	return w
+	missing := func(p place) bool { return !gateways[string(p.ID)] }
+	return err == nil && !slices.ContainsFunc(places(), missing), err
 }
 
-// shutdown waits for requests in progress.
-func (w *web) shutdown(ctx context.Context) error {
-	err := w.server.Shutdown(ctx)
+// answers reports whether the gateway of a location answers.
+func (s *site) answers(ctx context.Context) (bool, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+s.gateway+"/status", http.NoBody)
 	if err != nil {
-		_ = w.server.Close() // those that did not end in time
+		return false, err
 	}
-	<-w.done
-	return err
+	t := &http.Transport{DisableKeepAlives: true}
+	resp, err := t.RoundTrip(req)
+	if err != nil {
+		return false, err
+	}
+	return resp.StatusCode == http.StatusOK, resp.Body.Close()
 }
 
-// sample is the answer of the backend.
-type sample struct {
-	Location string `json:"location"`
-	Path     string `json:"path"`
-	Client   string `json:"client"`
+// finds reports whether a node has a certain verdict on a target.
+func (s *site) finds(ctx context.Context, id, verdict string) (bool, error) {
+	h, err := s.api.Health(ctx, client.HealthFilter{})
+	wanted := func(t api.TargetHealth) bool { return t.ID == id && t.Verdict == verdict }
+	return slices.ContainsFunc(h.Targets, wanted), err
 }
 
-// newBackend starts the sample backend of a location on a free port.
-func newBackend(p place) (*web, error) {
-	l, err := net.Listen("tcp", hostPort(p.Addr, 0))
+// incident returns a node's timeline of the last change of a location's
+// gateway, nil if it is older than since or of another verdict.
+func (s *site) incident(ctx context.Context, location routing.LocationName, to string, since time.Time) (*api.Incident, error) {
+	h, err := s.api.Health(ctx, client.HealthFilter{Location: string(location)})
 	if err != nil {
 		return nil, err
 	}
-	return serveWeb(l, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(sample{p.Display, r.URL.Path, r.Header.Get("X-Forwarded-For")}) // the client has disconnected
-	})), nil
+	for i := range h.Targets {
+		if h.Targets[i].Location != string(location) {
+			continue
+		}
+		return recent(h.Targets[i].LastChange, to, since), nil
+	}
+	return nil, fmt.Errorf("gateway of %s at node %s: %w", location, s.ID, errNoTarget)
+}
+
+// recent returns a change to a verdict since an instant, nil if it is another
+// one. If a node's own probes had the same result once before, and the votes of
+// the others made it a verdict now, the time of the change is that of its first
+// changed answer.
+func recent(in *api.Incident, to string, since time.Time) *api.Incident {
+	switch {
+	case in == nil || in.To != to:
+		return nil
+	case !in.Verdict.Before(since):
+		return in
+	case in.FirstChangedAnswer == nil || in.FirstChangedAnswer.Before(since):
+		return nil
+	default:
+		return &api.Incident{To: to, Verdict: *in.FirstChangedAnswer}
+	}
+}
+
+// enabled reports whether a location is enabled in the document.
+func (s *site) enabled(ctx context.Context, location routing.LocationName) (bool, error) {
+	all, err := s.api.Locations(ctx)
+	on := func(l api.Location) bool { return l.ID == string(location) && !l.DisableGateway }
+	return slices.ContainsFunc(all.Locations, on), err
+}
+
+// serving returns what the gateway profile answers: available, or bestEffort if
+// no location is up.
+func (s *site) serving(ctx context.Context) (string, error) {
+	p, err := s.api.Profile(ctx, serviceName)
+	return p.Serving, err
+}
+
+// lastEvent returns the newest event of a kind since an instant.
+func (s *site) lastEvent(ctx context.Context, since time.Time, kind string) (*api.Event, error) {
+	all, err := s.api.Events(ctx, "", 0)
+	if err != nil {
+		return nil, err
+	}
+	for i := len(all.Events) - 1; i >= 0; i-- {
+		e := &all.Events[i]
+		if e.At.Before(since) {
+			break
+		}
+		if e.Kind == kind {
+			return e, nil
+		}
+	}
+	return nil, nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/netip"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -74,6 +75,24 @@ func newWatch(s *site, clients []sampleClient) (*watch, error) {
 	return w, nil
 }
 
+func watchesOf(sites []*site, clients []sampleClient) ([]*watch, error) {
+	var out []*watch
+	for _, s := range sites {
+		w, err := newWatch(s, clients)
+		if err != nil {
+			return out, err
+		}
+		out = append(out, w)
+	}
+	return out, nil
+}
+
+func closeWatches(watches []*watch) {
+	for _, w := range watches {
+		w.line.close()
+	}
+}
+
 // run watches until the change is over or ctx ends.
 func (w *watch) run(ctx context.Context) error {
 	round := 0
@@ -132,46 +151,29 @@ func (w *watch) over(now time.Time) bool {
 	return w.sweeps > 1 || w.all.settled(now)
 }
 
-// followAgain is how soon another node is followed when one is lost.
-const followAgain = 200 * time.Millisecond
+// findings are the verdicts of all servers that are watched for one change.
+// Nodes answer by the quorum's verdict, so the first to detect a change may
+// have to wait for the others before its answers change.
+type findings struct {
+	mu      sync.Mutex
+	missing int // servers without a verdict
+	last    time.Time
+}
 
-// follow reports, until ctx ends, the events of a running node: new plans,
-// refused ones, switches, and gateways that go down or come up. The tour
-// reports these itself.
-func (d *Demo) follow(ctx context.Context) {
-	for ctx.Err() == nil {
-		if all := d.living(); len(all) > 0 {
-			d.followSite(ctx, all[0])
-		}
-		_ = wait(ctx, followAgain) // ctx is checked above
+// add adds the verdict of one more server.
+func (f *findings) add(verdict time.Time) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.missing--
+	if verdict.After(f.last) {
+		f.last = verdict
 	}
 }
 
-// followSite reports the events of a node until that is lost.
-func (d *Demo) followSite(ctx context.Context, s *site) {
-	after := ""
-	if all, err := s.api.Events(ctx, "", 0); err == nil && len(all.Events) > 0 {
-		after = all.Events[len(all.Events)-1].ID
-	}
-	_ = s.api.Stream(ctx, after, func(e api.Event) error { // ends with the node, or with the demo
-		d.printEvent(s, &e)
-		return nil
-	})
-}
-
-// printed reports whether a kind of event is shown.
-func printed(kind string) bool {
-	switch kind {
-	case "plan_changed", "plan_rejected", "plan_held", "target_down", "target_up", "switched", "drill_started", "drill_ended":
-		return true
-	default:
-		return false
-	}
-}
-
-// printEvent writes an event.
-func (d *Demo) printEvent(s *site, e *api.Event) {
-	if printed(e.Kind) && !d.touring.Load() {
-		say(d.options.Out, "%s  at %s: %s", clock(e.At), s.Display, e.Text)
-	}
+// settled reports whether every server has had its verdict for longer than
+// answers may take to follow.
+func (f *findings) settled(now time.Time) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.missing <= 0 && now.Sub(f.last) > answerDelay
 }
