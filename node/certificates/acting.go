@@ -1,9 +1,11 @@
 package certificates
 
 import (
+	"context"
 	"slices"
 	"time"
 
+	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/configs"
 	"meridian/node/replica"
@@ -98,4 +100,26 @@ func (c *Certificates) tidy(p *configs.Certificates, now time.Time) {
 			return
 		}
 	}
+}
+
+// RenewCertificate has the certificate for a host ordered now.
+func (c *Certificates) RenewCertificate(_ context.Context, host string, t api.Terms) (api.Change, error) {
+	out := api.Change{
+		Kind: "certificate", Object: "certificate/" + host, Property: "renewal", Value: "now", At: time.Now().UTC(), By: t.By, Reason: t.Reason,
+		Node: c.Config.Name, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
+	}
+	p := c.plan()
+	switch {
+	case p == nil:
+		return out, api.Errorf(api.Conflict, "the plan orders no certificates: give certificates in the service document first")
+	case !slices.Contains(p.Hosts, host):
+		return out, api.Errorf(api.NotFound, "certificate %q: the service orders none of that name; see meridian certificate list", host)
+	case c.sources.Ring() == nil:
+		return out, api.Errorf(api.Conflict, "node %s cannot open certificates: give node.secretsKeyFile in its node file, or ask another node", c.Config.Name)
+	case t.DryRun:
+		return out, nil
+	}
+	out.Notes = []string{"ordered in the background: meridian certificate show " + host}
+	_, err := c.change(host, func(it *item) { it.RenewAt, it.Retry, it.Failed, it.Error = out.At, time.Time{}, 0, "" })
+	return out, err
 }

@@ -3,7 +3,6 @@ package certificates
 import (
 	"context"
 	"crypto/x509"
-	"slices"
 	"strings"
 	"time"
 
@@ -72,28 +71,6 @@ func (c *Certificates) show(host string, nodes []cluster.NodeID, now time.Time) 
 
 func issuerOf(leaf *x509.Certificate) string {
 	return strings.TrimSpace(strings.Join(leaf.Issuer.Organization, " ") + " " + leaf.Issuer.CommonName)
-}
-
-// RenewCertificate has the certificate for a host ordered now.
-func (c *Certificates) RenewCertificate(_ context.Context, host string, t api.Terms) (api.Change, error) {
-	out := api.Change{
-		Kind: "certificate", Object: "certificate/" + host, Property: "renewal", Value: "now", At: time.Now().UTC(), By: t.By, Reason: t.Reason,
-		Node: c.Config.Name, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
-	}
-	p := c.plan()
-	switch {
-	case p == nil:
-		return out, api.Errorf(api.Conflict, "the plan orders no certificates: give certificates in the service document first")
-	case !slices.Contains(p.Hosts, host):
-		return out, api.Errorf(api.NotFound, "certificate %q: the service orders none of that name; see meridian certificate list", host)
-	case c.sources.Ring() == nil:
-		return out, api.Errorf(api.Conflict, "node %s cannot open certificates: give node.secretsKeyFile in its node file, or ask another node", c.Config.Name)
-	case t.DryRun:
-		return out, nil
-	}
-	out.Notes = []string{"ordered in the background: meridian certificate show " + host}
-	_, err := c.change(host, func(it *item) { it.RenewAt, it.Retry, it.Failed, it.Error = out.At, time.Time{}, 0, "" })
-	return out, err
 }
 
 // Problems reports certificates that are not there or not renewed in time, long
