@@ -109,3 +109,17 @@ func (l *Live) dependsOn(p routing.ProfileID, m *configs.Monitor, depth int) boo
 		return false
 	})
 }
+
+// Wanting is what would be in service with other orders, and with leaving nodes
+// counted as present. Nothing of it is published.
+func (l *Live) Wanting(in intent.Input) *Live {
+	outcome := intent.Fold(in)
+	return &Live{Folding: l.Fold(&outcome, l.Verdicts, l.Addresses, nil, l.Folded), Outcome: &outcome}
+}
+
+// Supposing is the snapshot that would be in service with other orders and with
+// the plan of g, which may be the present one. Nothing of it is published.
+func (l *Live) Supposing(g *Generation, in intent.Input) *routing.Snapshot {
+	outcome := intent.Fold(in)
+	return g.Fold(&outcome, l.Verdicts, l.Addresses, l.leaving, l.Folded).Snapshot()
+}

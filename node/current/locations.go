@@ -5,7 +5,9 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
+	"meridian/admin/api"
 	"meridian/dnswire"
 	"meridian/drill"
 	"meridian/intent"
@@ -68,6 +70,19 @@ func (l *Live) Drilled(spec drill.Spec) bool {
 	return false
 }
 
+// Schedules lists the scheduled drills.
+func (l *Live) Schedules() []api.DrillSchedule {
+	var out []api.DrillSchedule
+	for _, s := range l.Service.Drills {
+		x := api.DrillSchedule{Name: s.Spec.Schedule, Location: string(s.Spec.Location), Mode: string(s.Spec.Mode), Window: s.String()}
+		if next, ok := s.Next(time.Now()); ok {
+			x.Next = api.Instant(next)
+		}
+		out = append(out, x)
+	}
+	return out
+}
+
 // Inside reports whether an address is in the networks of a location that is
 // Internal, where the client's address decides.
 func (l *Live) Inside(name routing.LocationName, a netip.Addr) bool {
@@ -95,18 +110,4 @@ func (l *Live) ProfileOf(host string) (routing.ProfileID, bool) {
 		}
 	}
 	return l.Structure.ProfileID(routing.ProfileName(l.Service.Name))
-}
-
-// Wanting is what would be in service with other orders, and with leaving nodes
-// counted as present. Nothing of it is published.
-func (l *Live) Wanting(in intent.Input) *Live {
-	outcome := intent.Fold(in)
-	return &Live{Folding: l.Fold(&outcome, l.Verdicts, l.Addresses, nil, l.Folded), Outcome: &outcome}
-}
-
-// Supposing is the snapshot that would be in service with other orders and with
-// the plan of g, which may be the present one. Nothing of it is published.
-func (l *Live) Supposing(g *Generation, in intent.Input) *routing.Snapshot {
-	outcome := intent.Fold(in)
-	return g.Fold(&outcome, l.Verdicts, l.Addresses, l.leaving, l.Folded).Snapshot()
 }

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"meridian/admin/api"
 	"meridian/dnsserver"
 	"meridian/dnswire"
@@ -14,9 +16,6 @@ import (
 	"meridian/intent"
 	"meridian/resolver"
 	"meridian/routing"
-
-	"github.com/prometheus/client_golang/prometheus"
-	dto "github.com/prometheus/client_model/go"
 )
 
 // ruleEvery is how often the quorum decides when no new votes arrive.
@@ -422,16 +421,4 @@ func (p *Publisher) Serving() (*Live, error) {
 		return l, nil
 	}
 	return nil, api.Errorf(api.Unavailable, "this node has no plan in service yet")
-}
-
-// Gatherer combines a node's own metrics with those of the geo source in
-// service.
-func (p *Publisher) Gatherer(own prometheus.Gatherer) prometheus.Gatherer {
-	return prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
-		all := prometheus.Gatherers{own}
-		if l := p.Load(); l != nil {
-			all = append(all, l.Geo.Registry)
-		}
-		return all.Gather()
-	})
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
 )
 
 // publishing are the metrics about what is in service.
@@ -96,4 +97,16 @@ func Number(b bool) float64 {
 		return 1
 	}
 	return 0
+}
+
+// Gatherer combines a node's own metrics with those of the geo source in
+// service.
+func (p *Publisher) Gatherer(own prometheus.Gatherer) prometheus.Gatherer {
+	return prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
+		all := prometheus.Gatherers{own}
+		if l := p.Load(); l != nil {
+			all = append(all, l.Geo.Registry)
+		}
+		return all.Gather()
+	})
 }

@@ -77,3 +77,12 @@ func HostsOf(c *pipeline.Config) []string {
 	}
 	return out
 }
+
+// checkRequests refuses a document whose requests this node could not serve.
+func (c *Compiler) checkRequests(s *configs.Service) error {
+	n := c.Node
+	if n == nil || n.Gateway == nil {
+		n = &configs.Node{Gateway: &configs.NodeGateway{}}
+	}
+	return pipeline.Check(PipelineOf(s, n))
+}

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"meridian/configs"
-	"meridian/gateway/pipeline"
 )
 
 // values returns the lookup of secret values. It is nil where the values do not
@@ -190,13 +189,4 @@ func (c *Compiler) Knows(g *Generation) bool {
 		}
 	}
 	return true
-}
-
-// checkRequests refuses a document whose requests this node could not serve.
-func (c *Compiler) checkRequests(s *configs.Service) error {
-	n := c.Node
-	if n == nil || n.Gateway == nil {
-		n = &configs.Node{Gateway: &configs.NodeGateway{}}
-	}
-	return pipeline.Check(PipelineOf(s, n))
 }
