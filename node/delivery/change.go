@@ -3,7 +3,6 @@ package delivery
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"slices"
 	"strings"
@@ -12,9 +11,6 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
-	"meridian/intent"
-	"meridian/node/members"
-	"meridian/node/replica"
 	"meridian/routing"
 )
 
@@ -44,9 +40,6 @@ type delivery struct {
 	stopped  bool      // it had shut down cleanly before the change
 	why      string
 }
-
-// planTime is how long a node may take to compile a plan and apply it.
-const planTime = 20 * time.Second
 
 // maxChanges is how many changes a node remembers.
 const maxChanges = 1000
@@ -83,72 +76,6 @@ func (c *changes) Newest(limit int) []*Change {
 	out := slices.Clone(c.all)
 	slices.Reverse(out)
 	return out[:min(limit, len(out))]
-}
-
-// Deliver sends a change that is in service here to every other node, and
-// repeats that until each has applied it.
-func (d *Delivery) Deliver(kind cluster.Kind, messages [][]byte, ordered api.Change, durable bool) (*Change, error) {
-	body, err := json.Marshal(Push{kind, messages})
-	if err != nil {
-		return nil, err
-	}
-	now := time.Now()
-	c := &Change{
-		// The time of the order, with a monotonic clock reading.
-		kind: kind, body: body, Accepted: now.Add(ordered.At.Sub(now)), limit: NodeTime, ordered: ordered,
-		nodes: map[cluster.NodeID]*delivery{}, news: make(chan struct{}),
-	}
-	if kind == replica.KindPlan {
-		c.limit = planTime
-	}
-	here := d.Config
-	c.nodes[d.Replicas.Id()] = &delivery{
-		name: here.Name, location: here.Location, applied: true, durable: durable, tried: true, ms: api.Millis(time.Since(c.Accepted)),
-	}
-	peers := d.Others()
-	if kind == replica.KindChallenge { // only name servers put it into service; the others get it by gossip
-		peers = slices.DeleteFunc(peers, func(r members.Registration) bool { return !r.Has(intent.RoleDNS) })
-	}
-	gossip := d.Gossip()
-	for _, p := range peers {
-		c.nodes[p.ID] = &delivery{name: p.Name, location: p.Place}
-		if m := gossip[p.ID]; m.State != cluster.Alive {
-			c.nodes[p.ID].lost, c.nodes[p.ID].stopped = m.Since, p.State == intent.Leaving
-		}
-	}
-	d.add(c)
-	for _, p := range peers {
-		d.Spawn(func() { d.bring(c, p.ID) })
-	}
-	return c, nil
-}
-
-const (
-	firstRetry = 250 * time.Millisecond
-	lastRetry  = 5 * time.Second
-	// giveUp is when a change is no longer pushed to an unreachable node: gossip
-	// delivers it when the node is back.
-	giveUp = 10 * time.Minute
-)
-
-// bring delivers a change to one node.
-func (d *Delivery) bring(c *Change, to cluster.NodeID) {
-	pause := firstRetry
-	for time.Since(c.Accepted) < giveUp {
-		reply, err := d.pushTo(d.Running(), to, c.body, c.limit)
-		if d.Running().Err() != nil {
-			return
-		}
-		if c.note(to, reply, err); err == nil && reply.Applied {
-			return
-		}
-		select {
-		case <-time.After(pause):
-		case <-d.Running().Done():
-			return
-		}
-		pause = min(2*pause, lastRetry)
-	}
 }
 
 // note records the result of an attempt.
