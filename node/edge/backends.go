@@ -3,7 +3,6 @@ package edge
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -11,7 +10,6 @@ import (
 
 	"meridian/admin/api"
 	"meridian/gateway/backend"
-	"meridian/gateway/breaker"
 	"meridian/intent"
 	"meridian/node/current"
 	"meridian/node/orders"
@@ -75,17 +73,6 @@ func (ed *Edge) showBackend(l *current.Live, b *backend.Backend, seen []map[stri
 	return out
 }
 
-// RuleText describes in a sentence what trips a breaker.
-func RuleText(r *breaker.Rule) string {
-	switch {
-	case r == nil:
-		return ""
-	case r.Percentage > 0:
-		return fmt.Sprintf("%d%% failures in %v, open for %v", r.Percentage, r.Interval, r.TripDuration)
-	}
-	return fmt.Sprintf("%s in %v, open for %v", api.Counted(r.Count, "failure"), r.Interval, r.TripDuration)
-}
-
 // backendsHere is the present state of the backends at this gateway.
 func (ed *Edge) backendsHere(now time.Time) map[string]api.BackendState {
 	if ed.APIs == nil {
@@ -103,17 +90,6 @@ func (ed *Edge) backendsHere(now time.Time) map[string]api.BackendState {
 			state.Addresses = append(state.Addresses, showAddress(a, host, now))
 		}
 		out[strings.ToLower(s.Backend)] = state
-	}
-	return out
-}
-
-func showBreaker(s *breaker.Status) api.Breaker {
-	out := api.Breaker{
-		State: s.State.String(), Since: api.Instant(s.Since), Until: api.Instant(s.Until), Cause: s.Cause,
-		Failures: s.Failures, Attempts: s.Attempts, Probes: s.Probes, Share: s.Share,
-	}
-	if e := s.LastError; !e.At.IsZero() {
-		out.LastError = &api.BackendError{At: e.At.UTC(), Status: e.Status, Reason: e.Reason.String(), Text: e.Detail}
 	}
 	return out
 }

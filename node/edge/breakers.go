@@ -3,11 +3,13 @@ package edge
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"meridian/admin/api"
+	"meridian/gateway/backend"
 	"meridian/gateway/breaker"
 	"meridian/intent"
 	"meridian/node/members"
@@ -17,6 +19,21 @@ import (
 // breakersEvery is the least time between two reports of changed breakers: the
 // first change is sent at once, many changes together ten times a second.
 const breakersEvery = 100 * time.Millisecond
+
+// breakerChanged records that a breaker has changed, and has a report sent. It
+// does not block, because it is called while serving the request that made the
+// breaker change.
+func (ed *Edge) breakerChanged(t backend.Transition) {
+	ed.breakersTurned()
+	text := ""
+	if t.Cause != "" {
+		text = ": " + t.Cause
+	}
+	if !t.Until.IsZero() {
+		text += ", until " + t.Until.UTC().Format(time.RFC3339)
+	}
+	ed.Journal.Event("breaker_"+t.To.String(), "backend/"+t.Backend, "the breaker of %s is %s, before it was %s%s", t.Backend, t.To, t.From, text)
+}
 
 // breakersTurned has a report sent before the next tick.
 func (ed *Edge) breakersTurned() {
@@ -88,4 +105,26 @@ func BreakersIn(h *members.Report, now time.Time, known bool) (news api.BreakerN
 		})
 	}
 	return news, open
+}
+
+func showBreaker(s *breaker.Status) api.Breaker {
+	out := api.Breaker{
+		State: s.State.String(), Since: api.Instant(s.Since), Until: api.Instant(s.Until), Cause: s.Cause,
+		Failures: s.Failures, Attempts: s.Attempts, Probes: s.Probes, Share: s.Share,
+	}
+	if e := s.LastError; !e.At.IsZero() {
+		out.LastError = &api.BackendError{At: e.At.UTC(), Status: e.Status, Reason: e.Reason.String(), Text: e.Detail}
+	}
+	return out
+}
+
+// RuleText describes in a sentence what trips a breaker.
+func RuleText(r *breaker.Rule) string {
+	switch {
+	case r == nil:
+		return ""
+	case r.Percentage > 0:
+		return fmt.Sprintf("%d%% failures in %v, open for %v", r.Percentage, r.Interval, r.TripDuration)
+	}
+	return fmt.Sprintf("%s in %v, open for %v", api.Counted(r.Count, "failure"), r.Interval, r.TripDuration)
 }

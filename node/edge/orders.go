@@ -52,18 +52,3 @@ func forcedOf(text string) breaker.Forced {
 	}
 	return breaker.ForceNone
 }
-
-// breakerChanged records that a breaker has changed, and has a report sent. It
-// does not block, because it is called while serving the request that made the
-// breaker change.
-func (ed *Edge) breakerChanged(t backend.Transition) {
-	ed.breakersTurned()
-	text := ""
-	if t.Cause != "" {
-		text = ": " + t.Cause
-	}
-	if !t.Until.IsZero() {
-		text += ", until " + t.Until.UTC().Format(time.RFC3339)
-	}
-	ed.Journal.Event("breaker_"+t.To.String(), "backend/"+t.Backend, "the breaker of %s is %s, before it was %s%s", t.Backend, t.To, t.From, text)
-}
