@@ -82,17 +82,6 @@ func advertised(configured, bound string) string {
 	return configured
 }
 
-// Tick returns the next reading of this node's hybrid logical clock, after
-// updating it with the times in all stored orders.
-func (m *Members) Tick(now time.Time) intent.Time {
-	m.ticking.Lock()
-	defer m.ticking.Unlock()
-	for _, h := range m.Replicas.Held() {
-		m.clock.Met(h.Value, intent.NodeID(m.Replicas.Id()), now)
-	}
-	return m.clock.Next(now)
-}
-
 func RolesOf(c *configs.Node) []string {
 	var out []string
 	for _, r := range []struct {

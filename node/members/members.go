@@ -1,6 +1,7 @@
 package members
 
 import (
+	"encoding/json"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -114,4 +115,46 @@ func (m *Members) Broadcast(kind cluster.Kind, messages ...[]byte) {
 			c.Broadcast(kind, message)
 		}
 	}
+}
+
+// Spread writes one of this node's own records and sends it to all nodes.
+func (m *Members) Spread(kind cluster.Kind, key string, value any) {
+	body, err := json.Marshal(value)
+	if err == nil {
+		err = m.Write(kind, key, body)
+	}
+	if err != nil {
+		m.Log.Error("cluster state not updated", "kind", string(kind), "error", err)
+	}
+}
+
+func (m *Members) Write(kind cluster.Kind, key string, body []byte) (err error) {
+	var message []byte
+	var earlier bool
+	switch r := m.Replicas; kind {
+	case replica.KindRow:
+		message, earlier, err = replica.WriteOwn(r, r.Rows, key, body)
+	case replica.KindReport:
+		message, earlier, err = replica.WriteOwn(r, r.Reports, key, body)
+	case replica.KindRegistry:
+		message, earlier, err = replica.WriteOwn(r, r.Registry, key, body)
+	}
+	if err == nil {
+		m.Broadcast(kind, message)
+	}
+	if earlier {
+		m.Spawn(m.Register) // others may hold the registration with a later version too
+	}
+	return err
+}
+
+// Tick returns the next reading of this node's hybrid logical clock, after
+// updating it with the times in all stored orders.
+func (m *Members) Tick(now time.Time) intent.Time {
+	m.ticking.Lock()
+	defer m.ticking.Unlock()
+	for _, h := range m.Replicas.Held() {
+		m.clock.Met(h.Value, intent.NodeID(m.Replicas.Id()), now)
+	}
+	return m.clock.Next(now)
 }

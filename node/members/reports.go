@@ -1,7 +1,6 @@
 package members
 
 import (
-	"encoding/json"
 	"time"
 
 	"meridian/cluster"
@@ -27,35 +26,4 @@ func (m *Members) Reports() map[cluster.NodeID]Report {
 		out[cluster.NodeID(e.Record.Key)] = Report{e.Value, now.Add(-e.Record.Age), e.Record.Version}
 	}
 	return out
-}
-
-// Spread writes one of this node's own records and sends it to all nodes.
-func (m *Members) Spread(kind cluster.Kind, key string, value any) {
-	body, err := json.Marshal(value)
-	if err == nil {
-		err = m.Write(kind, key, body)
-	}
-	if err != nil {
-		m.Log.Error("cluster state not updated", "kind", string(kind), "error", err)
-	}
-}
-
-func (m *Members) Write(kind cluster.Kind, key string, body []byte) (err error) {
-	var message []byte
-	var earlier bool
-	switch r := m.Replicas; kind {
-	case replica.KindRow:
-		message, earlier, err = replica.WriteOwn(r, r.Rows, key, body)
-	case replica.KindReport:
-		message, earlier, err = replica.WriteOwn(r, r.Reports, key, body)
-	case replica.KindRegistry:
-		message, earlier, err = replica.WriteOwn(r, r.Registry, key, body)
-	}
-	if err == nil {
-		m.Broadcast(kind, message)
-	}
-	if earlier {
-		m.Spawn(m.Register) // others may hold the registration with a later version too
-	}
-	return err
 }
