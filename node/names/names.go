@@ -8,7 +8,6 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"meridian/admin/api"
 	"meridian/dnswire"
 	"meridian/node/base"
 	"meridian/node/current"
@@ -65,9 +64,4 @@ func (na *Names) Start() {
 func (na *Names) Keep() {
 	na.keepAddresses()
 	na.Every("steering of flattened names", steeringEvery, func() { na.FindSteering(na.Running()) })
-}
-
-// Doubts reports names that do not resolve, or do not resolve as they should.
-func (na *Names) Doubts(l *current.Live) []api.Problem {
-	return slices.Concat(na.missingNames(l), na.steeredNames(l), na.doubtfulNames())
 }
