@@ -2,7 +2,6 @@ package notices
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
@@ -64,37 +63,6 @@ const (
 	// orderTime is how old an order may be when a node first sees it.
 	orderTime = 10 * time.Minute
 )
-
-// snapshot is what compare has to know of the present.
-type snapshot struct {
-	now      time.Time
-	plan     plan
-	orders   []order
-	drills   []api.Drill       // newest first
-	problems []problem         // worst first
-	names    map[string]string // of locations for people, by id
-}
-
-// name returns the name of a location for people.
-func (s *snapshot) name(location string) string { return cmp.Or(s.names[location], location) }
-
-type plan struct {
-	serial uint32
-	text   string
-}
-
-// order is an order of an operator, or its end.
-type order struct {
-	id, subject, location, text string
-	at                          time.Time
-}
-
-// problem is a problem that status reports.
-type problem struct {
-	api.Problem
-	location string // that it concerns; empty: no single one
-	brief    bool   // it may be gone in a moment
-}
 
 // start records the present state, of which only the problems will be notified.
 func (m *record) start(s *snapshot) {
@@ -227,92 +195,4 @@ func aboutOf(code string) string {
 		return configs.AboutVerdicts
 	}
 	return configs.AboutProblems
-}
-
-// wants reports whether a receiver subscribes to something.
-func wants(to *configs.Notification, n *Notice) bool {
-	if n.Subject == subjectOf(to.Name) { // a receiver is not notified of its own failure
-		return false
-	}
-	here := to.Locations == nil || n.Location == "" || slices.ContainsFunc(to.Locations, func(l locationName) bool { return string(l) == n.Location })
-	return here && slices.Contains(to.Events, n.Event)
-}
-
-// subjectOf returns the subject of problems with a receiver.
-func subjectOf(name string) string { return "notification/" + name }
-
-// part returns the notices of a message that a receiver subscribes to.
-func (m *Message) part(to *configs.Notification) (out []Notice) {
-	for i := range m.Notices {
-		if wants(to, &m.Notices[i]) {
-			out = append(out, m.Notices[i])
-		}
-	}
-	return out
-}
-
-// enqueue adds a message for those receivers that want something of it.
-func (m *record) enqueue(id string, at time.Time, found []Notice, all []configs.Notification) {
-	out := Message{ID: id, At: at, Notices: found}
-	if extra := len(found) - maxNotices; extra > 0 {
-		out.Notices, out.More = found[:maxNotices], extra
-	}
-	for i := range all {
-		if len(out.part(&all[i])) > 0 {
-			out.To = append(out.To, all[i].Name)
-		}
-	}
-	if len(out.To) > 0 {
-		m.Queue = append(m.Queue, out)
-	}
-}
-
-// done removes a receiver from a message, and the message once everybody has it.
-func (m *record) done(name, id string) {
-	for i := range m.Queue {
-		if m.Queue[i].ID == id {
-			m.Queue[i].To = slices.DeleteFunc(m.Queue[i].To, func(to string) bool { return to == name })
-		}
-	}
-	m.Queue = slices.DeleteFunc(m.Queue, func(q Message) bool { return len(q.To) == 0 })
-}
-
-// next returns the oldest message that a receiver does not have; nil: there is none.
-func (m *record) next(name string) *Message {
-	for i := range m.Queue {
-		if slices.Contains(m.Queue[i].To, name) {
-			return &m.Queue[i]
-		}
-	}
-	return nil
-}
-
-// drillText says what became of a drill.
-func drillText(d *api.Drill, location, state string) string {
-	name := "drill of " + location
-	switch state {
-	case "running":
-		return fmt.Sprintf("a %s has begun, until %s at the latest, by %s%s", name, d.Until.UTC().Format("15:04 MST"), d.By, because(d.Reason))
-	case "ended":
-		return fmt.Sprintf("the %s has ended: %s%s", name, d.End, because(d.Why))
-	case "met":
-		return fmt.Sprintf("the %s showed what was expected", name)
-	case "not_met":
-		return fmt.Sprintf("the %s did not show what was expected", name)
-	}
-	return fmt.Sprintf("whether the %s showed what was expected could not be measured", name)
-}
-
-func drillNext(d *api.Drill, state string) string {
-	if state == "running" {
-		return "meridian drill status"
-	}
-	return "meridian drill report " + d.ID
-}
-
-func because(reason string) string {
-	if reason == "" {
-		return ""
-	}
-	return ": " + reason
 }

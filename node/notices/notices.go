@@ -6,8 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"reflect"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -195,17 +193,6 @@ func (n *Notices) poll(l *current.Live, m *record, now time.Time, acts bool) err
 	return nil
 }
 
-func sizeOf(q []Message) int {
-	data, _ := json.Marshal(q)
-	return len(data)
-}
-
-// dropped reports a message that had no room any more.
-func (n *Notices) dropped(m *Message) {
-	n.Log.Warn("notification dropped", "notification", m.ID, "receivers", m.To, "reason", "too many others wait")
-	n.Journal.Event("notification_failed", "notification/"+m.To[0], "%d receivers were not notified of %s: too many other messages wait", len(m.To), m.Notices[0].Text)
-}
-
 // record returns the replicated record; its zero value if there is none.
 func (n *Notices) record() *record {
 	out := &record{}
@@ -239,131 +226,4 @@ func (n *Notices) change(edit func(*record)) {
 	}
 	n.members.Broadcast(replica.KindNotice, message)
 	n.members.StoreLater(replica.KindNotice)
-}
-
-// cancelExcept ends the deliveries to all receivers but these: the others have
-// changed, are gone from the plan, or are another node's.
-func (n *Notices) cancelExcept(to []configs.Notification) {
-	n.jobs.Lock()
-	defer n.jobs.Unlock()
-	for _, j := range n.busy {
-		if !slices.ContainsFunc(to, func(c configs.Notification) bool { return reflect.DeepEqual(c, j.to) }) {
-			j.cancel()
-		}
-	}
-}
-
-// deliver begins to send each receiver the oldest message that it does not have. It gets
-// the next one after that, so that what ends never comes before what has begun.
-func (n *Notices) deliver(service string, all []configs.Notification) {
-	m := n.record()
-	for i := range m.Queue {
-		for _, name := range m.Queue[i].To {
-			if !slices.ContainsFunc(all, func(c configs.Notification) bool { return c.Name == name }) {
-				n.change(func(m *record) { m.done(name, m.Queue[i].ID) }) // it is gone from the plan
-				return
-			}
-		}
-	}
-	n.jobs.Lock()
-	defer n.jobs.Unlock()
-	for i := range all {
-		to, next := &all[i], m.next(all[i].Name)
-		if next == nil || n.busy[to.Name] != nil {
-			continue
-		}
-		ctx, cancel := context.WithCancel(n.Running())
-		n.busy[to.Name] = &job{*to, cancel}
-		n.Spawn(func() {
-			n.send(ctx, service, to, next, m.Open)
-			cancel()
-			n.jobs.Lock()
-			defer n.jobs.Unlock()
-			delete(n.busy, to.Name)
-		})
-	}
-}
-
-// send sends a message until the receiver accepts it, for keepTime at most.
-func (n *Notices) send(ctx context.Context, service string, to *configs.Notification, m *Message, open map[string]Notice) {
-	all, err := bodies(service, to, m, open)
-	if err == nil {
-		err = outgoing.Repeat(ctx, max(time.Second, keepTime-time.Since(m.At)), func(ctx context.Context) error {
-			for len(all) > 0 {
-				if _, err := n.post(ctx, to, m.ID, all[0]); err != nil {
-					return err
-				}
-				all = all[1:]
-			}
-			return nil
-		}, func(err error) { n.failed(to.Name, err, "it is tried again") })
-	}
-	switch {
-	case err != nil && ctx.Err() != nil: // cancelled: the message stays in the queue
-	case err != nil:
-		n.failed(to.Name, err, "it is not tried again")
-		n.change(func(m2 *record) { m2.done(to.Name, m.ID) })
-	default:
-		n.change(func(m2 *record) {
-			m2.done(to.Name, m.ID)
-			delete(m2.Failing, to.Name)
-		})
-	}
-}
-
-// failed reports that a receiver did not accept a message: as an event the first time in
-// a row and when it is given up, and in status until it accepts one.
-func (n *Notices) failed(name string, err error, next string) {
-	n.Log.Warn("notification failed", "receiver", name, "next", next, "error", err)
-	known := false
-	n.change(func(m *record) {
-		f, was := m.Failing[name]
-		known = was
-		if !was {
-			f.Since = time.Now()
-		}
-		f.Last, f.Error = time.Now(), replica.Cut(err.Error(), maxText)
-		if m.Failing == nil {
-			m.Failing = map[string]failure{}
-		}
-		m.Failing[name] = f
-	})
-	if !known || next != "it is tried again" {
-		n.Journal.Event("notification_failed", subjectOf(name), "%s was not notified, %s: %v", name, next, err)
-	}
-}
-
-// post sends a request to a receiver once.
-func (n *Notices) post(ctx context.Context, to *configs.Notification, id string, body []byte) (answer string, err error) {
-	m := outgoing.Message{ID: id, URL: to.URL, Body: body, Timeout: requestTimeout}
-	if to.Type == configs.Webhook && to.Key != "" {
-		if m.Keys, err = keysOf(to.Key); err != nil {
-			return "", err
-		}
-	}
-	answer, err = outgoing.Post(ctx, n.via, &m)
-	if err != nil {
-		n.sent.WithLabelValues(resultFailed).Inc()
-		return "", &hiddenError{hide(to, err.Error()), err}
-	}
-	n.sent.WithLabelValues(resultDone).Inc()
-	return hide(to, answer), nil
-}
-
-// Problems reports receivers that take no messages.
-func (n *Notices) Problems(l *current.Live, now time.Time) (out []api.Problem) {
-	if len(l.Service.Notifications) == 0 {
-		return nil
-	}
-	failing := n.record().Failing
-	for i := range l.Service.Notifications {
-		name := l.Service.Notifications[i].Name
-		if f, known := failing[name]; known && now.Sub(f.Last) < shownFor {
-			out = append(out, api.Problem{
-				Severity: "warning", Code: "notification_failing", Subject: subjectOf(name), Since: api.Instant(f.Since),
-				Text: fmt.Sprintf("%s is not notified of what happens: %s; once that is mended: meridian notify test %s", name, f.Error, name),
-			})
-		}
-	}
-	return out
 }

@@ -3,11 +3,13 @@ package notices
 import (
 	"context"
 	"crypto/rand"
+	"fmt"
 	"slices"
 	"time"
 
 	"meridian/admin/api"
 	"meridian/configs"
+	"meridian/node/current"
 )
 
 // Notifications lists the receivers of the plan.
@@ -72,4 +74,30 @@ func (n *Notices) TestNotification(ctx context.Context, name string) (api.Notifi
 		n.change(func(m *record) { delete(m.Failing, name) })
 	}
 	return out, nil
+}
+
+// testNotice is what a receiver gets to see whether it works.
+func testNotice(node string) Notice {
+	return Notice{
+		Event: "test", Kind: "test", State: begun, Severity: "info", Subject: "node/" + node, Incident: "test-" + node,
+		Text: "this is a test from node " + node + ": messages arrive here",
+	}
+}
+
+// Problems reports receivers that take no messages.
+func (n *Notices) Problems(l *current.Live, now time.Time) (out []api.Problem) {
+	if len(l.Service.Notifications) == 0 {
+		return nil
+	}
+	failing := n.record().Failing
+	for i := range l.Service.Notifications {
+		name := l.Service.Notifications[i].Name
+		if f, known := failing[name]; known && now.Sub(f.Last) < shownFor {
+			out = append(out, api.Problem{
+				Severity: "warning", Code: "notification_failing", Subject: subjectOf(name), Since: api.Instant(f.Since),
+				Text: fmt.Sprintf("%s is not notified of what happens: %s; once that is mended: meridian notify test %s", name, f.Error, name),
+			})
+		}
+	}
+	return out
 }

@@ -1,9 +1,9 @@
 package notices
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -14,7 +14,6 @@ import (
 	"meridian/intent"
 	"meridian/node/current"
 	"meridian/node/replica"
-	"meridian/routing"
 )
 
 const (
@@ -25,6 +24,37 @@ const (
 	// judgeAfter is how long after its end a drill is judged: late clients count too.
 	judgeAfter = 100 * time.Second
 )
+
+// snapshot is what compare has to know of the present.
+type snapshot struct {
+	now      time.Time
+	plan     plan
+	orders   []order
+	drills   []api.Drill       // newest first
+	problems []problem         // worst first
+	names    map[string]string // of locations for people, by id
+}
+
+// name returns the name of a location for people.
+func (s *snapshot) name(location string) string { return cmp.Or(s.names[location], location) }
+
+type plan struct {
+	serial uint32
+	text   string
+}
+
+// order is an order of an operator, or its end.
+type order struct {
+	id, subject, location, text string
+	at                          time.Time
+}
+
+// problem is a problem that status reports.
+type problem struct {
+	api.Problem
+	location string // that it concerns; empty: no single one
+	brief    bool   // it may be gone in a moment
+}
 
 // snapshot reads the state that notifications are about.
 func (n *Notices) snapshot(ctx context.Context, l *current.Live, now time.Time, shared []api.Problem) (*snapshot, error) {
@@ -157,54 +187,4 @@ func display(l *current.Live, id string) string {
 		}
 	}
 	return id
-}
-
-// settingText puts a setting into words.
-func settingText(name string, p intent.Property, text string) string {
-	name = strings.Replace(name, "/", " ", 1)
-	set := func(when, yes, no string) string {
-		if text == when {
-			return name + " " + yes
-		}
-		return name + " " + no
-	}
-	switch p {
-	case intent.DisableGateway:
-		return set("true", "is disabled", "is enabled")
-	case intent.EndpointStatus, intent.ProfileStatus, intent.BackendStatus:
-		return set("Disabled", "is disabled", "is enabled")
-	case intent.Frozen:
-		if text == "true" {
-			return "verdicts are frozen: probes change no answer"
-		}
-		return "verdicts are not frozen: probes change answers"
-	case intent.Forgotten:
-		return set("true", "is gone for good", "is not gone")
-	case intent.Removing:
-		return set("true", "leaves the plan when no more clients come", "stays in the plan")
-	case intent.Verdict:
-		if text == "" {
-			return name + " is what probes find"
-		}
-		return name + " counts as " + text
-	case intent.Shed:
-		if slots, _ := strconv.Atoi(text); slots > 0 {
-			return fmt.Sprintf("%s: %d %% of its clients are sent elsewhere", name, (100*slots+routing.Slots/2)/routing.Slots)
-		}
-		return name + " gets all of its clients again"
-	case intent.Breaker:
-		if text == "" {
-			return "the breaker of " + name + " follows its rule"
-		}
-		return "the breaker of " + name + " is held " + text
-	}
-	return fmt.Sprintf("%s of %s is %s", p, name, text)
-}
-
-// testNotice is what a receiver gets to see whether it works.
-func testNotice(node string) Notice {
-	return Notice{
-		Event: "test", Kind: "test", State: begun, Severity: "info", Subject: "node/" + node, Incident: "test-" + node,
-		Text: "this is a test from node " + node + ": messages arrive here",
-	}
 }

@@ -2,9 +2,12 @@ package notices
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 
 	"meridian/admin/api"
+	"meridian/intent"
+	"meridian/routing"
 )
 
 // nextOf returns a command that helps with a problem; empty if its text has one.
@@ -38,6 +41,78 @@ func overText(n *Notice, s *snapshot) string {
 	}
 	text, _, _ := strings.Cut(n.Text, ": meridian ") // a command that helped
 	return "over: " + text
+}
+
+// drillText says what became of a drill.
+func drillText(d *api.Drill, location, state string) string {
+	name := "drill of " + location
+	switch state {
+	case "running":
+		return fmt.Sprintf("a %s has begun, until %s at the latest, by %s%s", name, d.Until.UTC().Format("15:04 MST"), d.By, because(d.Reason))
+	case "ended":
+		return fmt.Sprintf("the %s has ended: %s%s", name, d.End, because(d.Why))
+	case "met":
+		return fmt.Sprintf("the %s showed what was expected", name)
+	case "not_met":
+		return fmt.Sprintf("the %s did not show what was expected", name)
+	}
+	return fmt.Sprintf("whether the %s showed what was expected could not be measured", name)
+}
+
+func drillNext(d *api.Drill, state string) string {
+	if state == "running" {
+		return "meridian drill status"
+	}
+	return "meridian drill report " + d.ID
+}
+
+// settingText puts a setting into words.
+func settingText(name string, p intent.Property, text string) string {
+	name = strings.Replace(name, "/", " ", 1)
+	set := func(when, yes, no string) string {
+		if text == when {
+			return name + " " + yes
+		}
+		return name + " " + no
+	}
+	switch p {
+	case intent.DisableGateway:
+		return set("true", "is disabled", "is enabled")
+	case intent.EndpointStatus, intent.ProfileStatus, intent.BackendStatus:
+		return set("Disabled", "is disabled", "is enabled")
+	case intent.Frozen:
+		if text == "true" {
+			return "verdicts are frozen: probes change no answer"
+		}
+		return "verdicts are not frozen: probes change answers"
+	case intent.Forgotten:
+		return set("true", "is gone for good", "is not gone")
+	case intent.Removing:
+		return set("true", "leaves the plan when no more clients come", "stays in the plan")
+	case intent.Verdict:
+		if text == "" {
+			return name + " is what probes find"
+		}
+		return name + " counts as " + text
+	case intent.Shed:
+		if slots, _ := strconv.Atoi(text); slots > 0 {
+			return fmt.Sprintf("%s: %d %% of its clients are sent elsewhere", name, (100*slots+routing.Slots/2)/routing.Slots)
+		}
+		return name + " gets all of its clients again"
+	case intent.Breaker:
+		if text == "" {
+			return "the breaker of " + name + " follows its rule"
+		}
+		return "the breaker of " + name + " is held " + text
+	}
+	return fmt.Sprintf("%s of %s is %s", p, name, text)
+}
+
+func because(reason string) string {
+	if reason == "" {
+		return ""
+	}
+	return ": " + reason
 }
 
 const (
