@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"time"
 
+	"meridian/cluster"
 	"meridian/configs"
 	"meridian/dnswire"
 	"meridian/healthprobe"
@@ -129,4 +130,17 @@ func Unanchored(path string, c *configs.Node) configs.Problems {
 		Message: "none are given: when this node loses its network it takes every target for down; " +
 			"list 1 to 16 addresses that answer, such as the name servers of the parent zone",
 	}}
+}
+
+// CallRelease releases a target that is down from its hold-down, at another
+// node.
+const CallRelease = "release"
+
+// releaseAsked releases a target here, after an operator's order at another
+// node.
+func (ob *Observer) releaseAsked(_ context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
+	if ob.Prober == nil {
+		return nil, nil
+	}
+	return nil, ob.Prober.Release(healthprobe.TargetID(body))
 }
