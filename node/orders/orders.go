@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"meridian/admin/api"
 	"meridian/node/base"
 	"meridian/node/current"
 	"meridian/node/delivery"
@@ -27,4 +28,22 @@ type Orders struct {
 // late clients could not be relayed.
 func New(d *delivery.Delivery, c *current.Publisher, relayable func(ctx context.Context, l *current.Live, off routing.LocationName) error) *Orders {
 	return &Orders{Base: d.Base, members: d.Members, delivery: d, current: c, relayable: relayable}
+}
+
+// Change returns a change, after waiting for as long as the terms demand.
+func (o *Orders) Change(ctx context.Context, id string, t api.Terms) (api.Change, error) {
+	c := o.delivery.Accepted(id)
+	if c == nil {
+		return api.Change{}, api.Errorf(api.NotFound, "change %q: node %s accepted no such change, or has restarted since", id, o.Config.Name)
+	}
+	return c.Await(ctx, t.Wait, t.Timeout), nil
+}
+
+// Changes lists the newest changes.
+func (o *Orders) Changes(_ context.Context, limit int) ([]api.Change, error) {
+	var out []api.Change
+	for _, c := range o.delivery.Newest(limit) {
+		out = append(out, c.View(api.WaitReachable))
+	}
+	return out, nil
 }

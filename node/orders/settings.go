@@ -1,6 +1,10 @@
 package orders
 
 import (
+	"context"
+	"strings"
+	"time"
+
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/intent"
@@ -52,4 +56,25 @@ func (o *Orders) Shown(h *intent.Held, l *current.Live) *api.Intent {
 		}
 	}
 	return out
+}
+
+// Until returns when the lease of a value in service ends; nil: it has none.
+func Until(h *intent.Held, l *current.Live) *time.Time {
+	if h.For == 0 {
+		return nil
+	}
+	return api.Instant(l.Folded.Add(h.Left()))
+}
+
+// layerName is a layer as the API has it.
+func layerName(l intent.Layer) string { return strings.ToLower(l.String()) }
+
+// ReadFreeze shows whether verdicts are frozen.
+func (o *Orders) ReadFreeze(context.Context) (api.Freeze, error) {
+	l := o.current.Load()
+	if l == nil {
+		return api.Freeze{}, nil
+	}
+	e := l.Outcome.At(intent.Target{Object: intent.ServiceObject, Property: intent.Frozen})
+	return api.Freeze{Frozen: e.Text == current.True, Intent: o.Shown(e.By, l)}, nil
 }

@@ -2,10 +2,8 @@ package orders
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"meridian/admin/api"
@@ -15,15 +13,6 @@ import (
 	"meridian/node/delivery"
 	"meridian/node/members"
 	"meridian/node/replica"
-	"meridian/routing"
-)
-
-// Rules that refuse a switch unless they are bypassed, beside those of intent.
-const (
-	RuleDegraded = "degraded" // enabling a location whose gateways are down
-	RuleRelay    = "relay"    // disabling a location whose late clients could not be relayed
-
-	RuleEmptyPool = "emptyPool" // disabling the last enabled member of a pool
 )
 
 // Switch carries out an operator's order.
@@ -162,53 +151,6 @@ func hasOrder(in intent.Input, o intent.Object) bool {
 	return slices.ContainsFunc(in.Values, func(h intent.Held) bool { return h.Object == o })
 }
 
-// admit refuses drafts that break a safety rule.
-func (o *Orders) admit(ctx context.Context, l *current.Live, commands []intent.Command, drafts []intent.Value, in intent.Input, id intent.ID) error {
-	var refused *intent.Refusal
-	switch err := intent.Admit(drafts, in, id); {
-	case errors.As(err, &refused):
-		return api.Errorf(api.Conflict, "%s: another location has to be enabled first, or say --bypass %s with a reason", refused.Why, refused.Rule)
-	case err != nil:
-		return api.Errorf(api.Invalid, "%v", err)
-	case len(drafts) == 0:
-		return nil
-	}
-	next := l.Wanting(in.With(drafts, id))
-	for _, c := range commands {
-		var err error
-		switch {
-		case c.Property == intent.DisableGateway && c.Object.Kind() == "location":
-			err = o.admitLocation(ctx, l, next, c)
-		case c.Property == intent.BackendStatus:
-			err = admitBackend(l, next, c)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// admitLocation refuses to enable a location whose gateways are down, and to
-// disable one whose late clients could not be relayed. The end of a drill is
-// never refused.
-func (o *Orders) admitLocation(ctx context.Context, l, next *current.Live, c intent.Command) error {
-	name := routing.LocationName(c.Object.Name())
-	at, known := l.Structure.LocationID(name)
-	if !known {
-		return nil
-	}
-	is := next.Location(at)
-	was, off := l.Off(name), is.Switch != routing.On
-	if was && !off && !c.Drill && l.Structure.StatusWith(name, is.Gateways) == routing.Degraded && !slices.Contains(c.Bypass, RuleDegraded) {
-		return api.Errorf(api.Conflict, "the gateways of %s are down: enabling it would send clients there all the same when nothing else is up; say --bypass %s with a reason to enable it", name, RuleDegraded)
-	}
-	if !was && off && !slices.Contains(c.Bypass, RuleRelay) {
-		return o.relayable(ctx, l, name)
-	}
-	return nil
-}
-
 // enter signs values, puts them into service here and delivers them.
 func (o *Orders) enter(values []intent.Value, ordered api.Change) (*delivery.Change, error) {
 	var messages [][]byte
@@ -246,42 +188,3 @@ func (o *Orders) Apply() error {
 func (o *Orders) preview(l *current.Live, in intent.Input) *api.AnswerChanges {
 	return current.CompareSnapshots(l, l.Generation, l.Wanting(in).Since(l, current.Changes{Nodes: true}))
 }
-
-// ReadFreeze shows whether verdicts are frozen.
-func (o *Orders) ReadFreeze(context.Context) (api.Freeze, error) {
-	l := o.current.Load()
-	if l == nil {
-		return api.Freeze{}, nil
-	}
-	e := l.Outcome.At(intent.Target{Object: intent.ServiceObject, Property: intent.Frozen})
-	return api.Freeze{Frozen: e.Text == current.True, Intent: o.Shown(e.By, l)}, nil
-}
-
-// Change returns a change, after waiting for as long as the terms demand.
-func (o *Orders) Change(ctx context.Context, id string, t api.Terms) (api.Change, error) {
-	c := o.delivery.Accepted(id)
-	if c == nil {
-		return api.Change{}, api.Errorf(api.NotFound, "change %q: node %s accepted no such change, or has restarted since", id, o.Config.Name)
-	}
-	return c.Await(ctx, t.Wait, t.Timeout), nil
-}
-
-// Changes lists the newest changes.
-func (o *Orders) Changes(_ context.Context, limit int) ([]api.Change, error) {
-	var out []api.Change
-	for _, c := range o.delivery.Newest(limit) {
-		out = append(out, c.View(api.WaitReachable))
-	}
-	return out, nil
-}
-
-// Until returns when the lease of a value in service ends; nil: it has none.
-func Until(h *intent.Held, l *current.Live) *time.Time {
-	if h.For == 0 {
-		return nil
-	}
-	return api.Instant(l.Folded.Add(h.Left()))
-}
-
-// layerName is a layer as the API has it.
-func layerName(l intent.Layer) string { return strings.ToLower(l.String()) }
