@@ -19,11 +19,6 @@ import (
 	"meridian/textfile"
 )
 
-// ShowVersion shows a version.
-func ShowVersion(v intent.PlanVersion) api.PlanVersion {
-	return api.PlanVersion{Term: v.Term, Seq: v.Seq, Hash: v.Hash, Text: fmt.Sprintf("%d.%d.%.12s", v.Term, v.Seq, v.Hash)}
-}
-
 // Plan shows the plan as the cluster has it.
 func (pl *Plans) Plan(context.Context) (api.PlanState, error) {
 	l, err := pl.current.Serving()

@@ -4,6 +4,10 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"meridian/configs"
+	"meridian/intent"
+	"meridian/node/replica"
 )
 
 // Wake has Follow check for a newer plan.
@@ -47,5 +51,82 @@ func (pl *Plans) leadOnce(ctx context.Context) {
 	}
 	if _, err := pl.Reload(ctx); err != nil && ctx.Err() == nil {
 		pl.Log.Debug("service document not reloaded", "error", err)
+	}
+}
+
+// TakeUp puts the newest known plan into service, unless it is already.
+func (pl *Plans) TakeUp(ctx context.Context) error {
+	if lesser := pl.members.Replicas.Fork.Swap(nil); lesser != nil {
+		pl.forkSeen(lesser.Version(), lesser.Writer)
+	}
+	h, known := pl.members.Replicas.Newest()
+	if !known || pl.serves(h.Version()) {
+		return nil
+	}
+	if err := pl.recentFailure(h); err != nil {
+		return err
+	}
+	if err := pl.take(ctx); err != nil {
+		return err
+	}
+	defer pl.give()
+	if h, _ = pl.members.Replicas.Newest(); pl.serves(h.Version()) {
+		return nil
+	}
+	before := pl.current.Load()
+	g, err := pl.fetched(ctx, h, before)
+	if err == nil {
+		err = pl.locksOut(g, h.Writer)
+	}
+	if err != nil {
+		pl.refuse(h, err)
+		return err
+	}
+	pl.Refused.Store(nil)
+	pl.replace(before, g)
+	pl.record(g, h)
+	_ = pl.members.Store(replica.KindPlan)
+	return nil
+}
+
+// retryCompile is how long after a failure to compile a plan here it is tried
+// again: secrets or files that it needs may have arrived.
+const retryCompile = 15 * time.Second
+
+// recentFailure returns why a plan failed to compile here a moment ago; nil: it was
+// not tried.
+func (pl *Plans) recentFailure(h replica.Head) error {
+	r := pl.Refused.Load()
+	if r == nil || !r.wrong || r.version != h.Version() || time.Since(r.at) > retryCompile {
+		return nil
+	}
+	return errors.New(r.why)
+}
+
+// serves reports whether a plan, or a newer one, is in service.
+func (pl *Plans) serves(v intent.PlanVersion) bool {
+	l := pl.current.Load()
+	return l != nil && l.Version.Compare(v) >= 0
+}
+
+// refusedPlan is a plan that this node cannot serve.
+type refusedPlan struct {
+	version intent.PlanVersion
+	why     string
+	wrong   bool // it does not compile; else it could not be fetched
+	at      time.Time
+}
+
+// refuse keeps the present plan in service and reports why.
+func (pl *Plans) refuse(h replica.Head, err error) {
+	var problems configs.Problems
+	if !errors.As(err, &problems) && pl.members.Replicas.NewestAge() < fetchTime { // this node may not know yet which nodes have the plan
+		pl.Log.Info("newest plan not fetched yet", "serial", h.Seq, "error", err)
+		return
+	}
+	before := pl.Refused.Swap(&refusedPlan{version: h.Version(), why: Reason(err), wrong: errors.As(err, &problems), at: time.Now()})
+	if before == nil || before.version != h.Version() || before.why != Reason(err) {
+		pl.Log.Error("newest plan not applied, keeping previous", "serial", h.Seq, "error", err)
+		pl.Journal.Event("plan_refused", "plan", "plan %d cannot be served here, the last one stays: %s", h.Seq, Reason(err))
 	}
 }

@@ -25,3 +25,11 @@ func (pl *Plans) PlanProblems(add base.Add) {
 		add("warning", "plan_provisional", "plan", "no node has written a plan yet: this one serves its own file")
 	}
 }
+
+// planHash is the hash of the plan in service; empty where there is none.
+func (pl *Plans) planHash() string {
+	if l := pl.current.Load(); l != nil {
+		return l.Version.Hash
+	}
+	return ""
+}

@@ -1,8 +1,11 @@
 package plans
 
 import (
+	"context"
+	"reflect"
 	"sync/atomic"
 
+	"meridian/configs"
 	"meridian/node/current"
 )
 
@@ -41,4 +44,38 @@ func (r *renewal) recentFailure(g *current.Generation) *failedRenewal {
 		return nil
 	}
 	return f
+}
+
+// recompile compiles the plan in service again, with the present gateways and
+// secrets.
+func (pl *Plans) recompile(ctx context.Context) {
+	if pl.take(ctx) != nil {
+		return
+	}
+	defer pl.give()
+	before := pl.current.Load()
+	if before == nil || pl.Compiler.Lists(before.Generation) || pl.Outdated.recentFailure(before.Generation) != nil || pl.over() {
+		return
+	}
+	with := pl.Compiler.Ingredients(before.Generation)
+	g, err := pl.Compiler.Compile(before.Bundle, before.Source, before.Version, before.Generation)
+	if err != nil { // it compiled before: a changed registry only causes warnings, but a secret may be missing now
+		if last := pl.Outdated.failed.Swap(&failedRenewal{with, current.Misfit(err)}); last == nil || last.why != current.Misfit(err) {
+			pl.Log.Error("plan not recompiled", "serial", before.Serial, "reason", current.Misfit(err))
+			pl.Journal.Event("plan_not_renewed", "plan", "plan %d stays as it was compiled: %s", before.Serial, current.Misfit(err))
+		}
+		return
+	}
+	pl.Outdated.failed.Store(nil)
+	pl.Serve(g, before.Durable, before.Rejected)
+}
+
+// FollowGateways compiles the plan again if the registered gateways have
+// changed.
+func (pl *Plans) FollowGateways(registered []configs.Gateway) {
+	before := pl.Compiler.Gateways()
+	if !reflect.DeepEqual(before, registered) && len(before)+len(registered) > 0 {
+		pl.Compiler.Registered.Store(&registered)
+		pl.Spawn(func() { pl.recompile(pl.Running()) })
+	}
 }

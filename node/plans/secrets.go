@@ -3,7 +3,6 @@ package plans
 import (
 	"context"
 	"errors"
-	"reflect"
 	"time"
 
 	"meridian/admin/api"
@@ -75,15 +74,5 @@ func (pl *Plans) reread() {
 		if !errors.As(err, &held) || len(held.Refusals) == 0 {
 			return
 		}
-	}
-}
-
-// FollowGateways compiles the plan again if the registered gateways have
-// changed.
-func (pl *Plans) FollowGateways(registered []configs.Gateway) {
-	before := pl.Compiler.Gateways()
-	if !reflect.DeepEqual(before, registered) && len(before)+len(registered) > 0 {
-		pl.Compiler.Registered.Store(&registered)
-		pl.Spawn(func() { pl.recompile(pl.Running()) })
 	}
 }

@@ -1,36 +1,11 @@
 package plans
 
 import (
-	"context"
 	"time"
 
+	"meridian/admin/api"
 	"meridian/cluster"
-	"meridian/node/current"
 )
-
-// recompile compiles the plan in service again, with the present gateways and
-// secrets.
-func (pl *Plans) recompile(ctx context.Context) {
-	if pl.take(ctx) != nil {
-		return
-	}
-	defer pl.give()
-	before := pl.current.Load()
-	if before == nil || pl.Compiler.Lists(before.Generation) || pl.Outdated.recentFailure(before.Generation) != nil || pl.over() {
-		return
-	}
-	with := pl.Compiler.Ingredients(before.Generation)
-	g, err := pl.Compiler.Compile(before.Bundle, before.Source, before.Version, before.Generation)
-	if err != nil { // it compiled before: a changed registry only causes warnings, but a secret may be missing now
-		if last := pl.Outdated.failed.Swap(&failedRenewal{with, current.Misfit(err)}); last == nil || last.why != current.Misfit(err) {
-			pl.Log.Error("plan not recompiled", "serial", before.Serial, "reason", current.Misfit(err))
-			pl.Journal.Event("plan_not_renewed", "plan", "plan %d stays as it was compiled: %s", before.Serial, current.Misfit(err))
-		}
-		return
-	}
-	pl.Outdated.failed.Store(nil)
-	pl.Serve(g, before.Durable, before.Rejected)
-}
 
 // Writer returns the node that writes the plan; empty if there is none yet.
 func (pl *Plans) Writer() cluster.NodeID {
@@ -82,4 +57,9 @@ func (pl *Plans) shouldPropose() bool {
 func (pl *Plans) committed() bool {
 	_, known := pl.members.Replicas.Newest()
 	return known
+}
+
+// notWriter refuses a change of the plan that another node has to make.
+func (pl *Plans) notWriter(writer cluster.NodeID) error {
+	return api.Errorf(api.Unavailable, "node %s does not write the plan: node %s does", pl.Config.Name, pl.members.NameOf(writer))
 }

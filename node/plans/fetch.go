@@ -1,0 +1,90 @@
+package plans
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"meridian/cluster"
+	"meridian/configs"
+	"meridian/node/current"
+	"meridian/node/replica"
+)
+
+// fetched returns the newest plan compiled: as it was compiled for its writer,
+// from the history on disk, or from another node.
+func (pl *Plans) fetched(ctx context.Context, h replica.Head, before *current.Live) (*current.Generation, error) {
+	if g := pl.tried.Swap(nil); g != nil && g.Version.Hash == h.Hash && g.Current() && pl.Compiler.Lists(g) {
+		return g.As(h.Version(), "cluster"), nil
+	}
+	if before != nil && before.Version.Hash == h.Hash {
+		return before.As(h.Version(), before.Source), nil
+	}
+	b, err := pl.fetch(ctx, h)
+	if err != nil {
+		return nil, fmt.Errorf("fetching plan %d: %w", h.Seq, err)
+	}
+	return pl.Compiler.Compile(b, "cluster", h.Version(), before.Lend())
+}
+
+// fetch gets a plan's bundle from a node that has it, its writer first.
+func (pl *Plans) fetch(ctx context.Context, h replica.Head) (*configs.Bundle, error) {
+	if kept, err := pl.past(h.Version()); err == nil && kept.bundle.Hash == h.Hash {
+		return kept.bundle, nil
+	}
+	var errs []error
+	sources := []cluster.NodeID{h.Writer}
+	for _, p := range append(pl.members.Reachable(), pl.members.Others()...) {
+		if !slices.Contains(sources, p.ID) {
+			sources = append(sources, p.ID)
+		}
+	}
+	for _, id := range sources {
+		b, err := pl.fetchFrom(ctx, id, h)
+		if err == nil {
+			return b, nil
+		}
+		errs = append(errs, fmt.Errorf("node %s: %w", pl.members.NameOf(id), err))
+	}
+	return nil, errors.Join(errs...)
+}
+
+// fetchTime is how long one node may take to send a plan.
+const fetchTime = 10 * time.Second
+
+func (pl *Plans) fetchFrom(ctx context.Context, id cluster.NodeID, h replica.Head) (*configs.Bundle, error) {
+	ctx, cancel := context.WithTimeout(ctx, fetchTime)
+	defer cancel()
+	body, err := pl.members.CallAlive(ctx, id, callPlan, []byte(h.Hash))
+	if err != nil {
+		return nil, err
+	}
+	b, err := configs.DecodeBundle(sentPlan, body)
+	if err != nil {
+		return nil, err
+	}
+	if b.Hash != h.Hash {
+		return nil, fmt.Errorf("plan with hash %.12s: want %.12s", b.Hash, h.Hash)
+	}
+	return b, nil
+}
+
+// handOver sends a plan's bundle to a node that requests it by its hash.
+func (pl *Plans) handOver(_ context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
+	hash := string(body)
+	if l := pl.current.Load(); l != nil && l.Version.Hash == hash {
+		return l.Bundle.Encode()
+	}
+	for _, p := range pl.history() {
+		if p.Hash == hash {
+			kept, err := pl.past(p.version())
+			if err != nil {
+				return nil, err
+			}
+			return kept.bundle.Encode()
+		}
+	}
+	return nil, fmt.Errorf("plan with hash %.12s: not here", hash)
+}

@@ -1,0 +1,58 @@
+package plans
+
+import (
+	"fmt"
+
+	"meridian/admin/api"
+	"meridian/cluster"
+	"meridian/intent"
+	"meridian/node/replica"
+)
+
+// ShowVersion shows a version.
+func ShowVersion(v intent.PlanVersion) api.PlanVersion {
+	return api.PlanVersion{Term: v.Term, Seq: v.Seq, Hash: v.Hash, Text: fmt.Sprintf("%d.%d.%.12s", v.Term, v.Seq, v.Hash)}
+}
+
+// NextVersion returns the version of the next plan that this node writes:
+// greater than that of any plan it has served or received.
+func (pl *Plans) NextVersion() intent.PlanVersion {
+	h, _ := pl.members.Replicas.Newest()
+	return pl.after(h)
+}
+
+func (pl *Plans) after(h replica.Head) intent.PlanVersion {
+	return intent.PlanVersion{Term: max(1, pl.last.Term, h.Term), Seq: max(pl.last.Seq, h.Seq) + 1}
+}
+
+// versionToCommit returns the version of the plan that this node commits next;
+// term is that of a promotion, else 0. It looks at the newest plan once: if this
+// node was suspended after it had found that it is the writer, another one may
+// have written plans that a greater version would replace.
+func (pl *Plans) versionToCommit(term uint64) (intent.PlanVersion, error) {
+	h, known := pl.members.Replicas.Newest()
+	if known && term == 0 && h.Writer != pl.members.Replicas.Id() {
+		return intent.PlanVersion{}, pl.notWriter(h.Writer)
+	}
+	v := pl.after(h)
+	v.Term = max(v.Term, term)
+	return v, nil
+}
+
+// fork returns the version that two different plans were written with, until a
+// newer plan is in service; nil: there is none.
+func (pl *Plans) fork() *intent.PlanVersion {
+	f, l := pl.forked.Load(), pl.current.Load()
+	if f != nil && l != nil && (l.Version.Term > f.Term || l.Version.Seq > f.Seq) {
+		return nil
+	}
+	return f
+}
+
+// forkSeen records that two plans were written with one version.
+func (pl *Plans) forkSeen(v intent.PlanVersion, other cluster.NodeID) {
+	if before := pl.forked.Swap(&v); before == nil || *before != v {
+		pl.Log.Error("conflicting plans have one version", "version", v.String(), "writer", pl.members.NameOf(other))
+		pl.Journal.Event("plan_fork", "plan", "two plans of version %s were written, one by node %s: the one with the greater hash is kept everywhere", v, pl.members.NameOf(other))
+	}
+}
