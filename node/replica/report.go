@@ -77,27 +77,6 @@ type Rejection struct {
 // nodes.
 const maxRejection = 1 << 10
 
-// Unreachable is an unresponsive backend of a gateway, as sent in reports.
-// Times are durations, so that they are right by other clocks too.
-type Unreachable struct {
-	Backend  string `json:"backend"`
-	SinceMs  int64  `json:"sinceMs"` // time since the first failed attempt in a row
-	LastMs   int64  `json:"lastMs"`  // time since the last one
-	Attempts int    `json:"attempts"`
-	Why      string `json:"why"` // of the last one, at most 96 bytes
-}
-
-// OwnProblem is a problem in the status of one node that the others do not have.
-type OwnProblem struct {
-	Severity string `json:"severity"`
-	Code     string `json:"code"`
-	Subject  string `json:"subject"`
-	Text     string `json:"text"` // at most MaxScalingText bytes
-}
-
-// MaxOwn is the most problems of its own that a node reports.
-const MaxOwn = 8
-
 // Short is r with its reason cut to the length that is sent to other nodes.
 func (r *Rejection) Short() *Rejection {
 	if r == nil || len(r.Why) <= maxRejection {
@@ -106,6 +85,16 @@ func (r *Rejection) Short() *Rejection {
 	out := *r
 	out.Why = Cut(r.Why, maxRejection) + " …"
 	return &out
+}
+
+// Unreachable is an unresponsive backend of a gateway, as sent in reports.
+// Times are durations, so that they are right by other clocks too.
+type Unreachable struct {
+	Backend  string `json:"backend"`
+	SinceMs  int64  `json:"sinceMs"` // time since the first failed attempt in a row
+	LastMs   int64  `json:"lastMs"`  // time since the last one
+	Attempts int    `json:"attempts"`
+	Why      string `json:"why"` // of the last one, at most 96 bytes
 }
 
 // Since returns when the first attempt in the row failed.
@@ -119,6 +108,37 @@ func (s *Unreachable) Text(now time.Time) string {
 	return fmt.Sprintf("%s has answered none of %d attempts since %s, last asked %v ago: %s",
 		strings.TrimSuffix(s.Backend, "/"), s.Attempts, s.Since(now).UTC().Format(time.RFC3339), last, s.Why)
 }
+
+// OwnProblem is a problem in the status of one node that the others do not have.
+type OwnProblem struct {
+	Severity string `json:"severity"`
+	Code     string `json:"code"`
+	Subject  string `json:"subject"`
+	Text     string `json:"text"` // at most MaxScalingText bytes
+}
+
+// MaxOwn is the most problems of its own that a node reports.
+const MaxOwn = 8
+
+// Scaling is what a node reports that can change the number of units of its
+// location.
+type Scaling struct {
+	Driver string `json:"driver"` // its kind, as kubernetes
+
+	Applied intent.ID `json:"applied,omitzero"`  // order that was carried out last, by whichever node
+	Units   *int      `json:"units,omitempty"`   // that the location is meant to have; only of the node that acts for it
+	Answer  string    `json:"answer,omitempty"`  // of the driver to the last order that it carried out, at most MaxScalingText bytes
+	Missing bool      `json:"missing,omitempty"` // a metric of the active profile is missing
+	Full    bool      `json:"full,omitempty"`    // a rule asks for more units than the profile allows
+
+	Attempts int       `json:"attempts,omitempty"` // that have failed since the last success
+	Order    intent.ID `json:"order,omitzero"`     // that they were for
+	Error    string    `json:"error,omitempty"`    // of the last one, at most MaxScalingText bytes
+	RetryMs  int64     `json:"retryMs,omitempty"`  // until the next one
+}
+
+// MaxScalingText is the most bytes of a text in Scaling: reports are small.
+const MaxScalingText = 160
 
 // Cut returns the start of s, whole characters in at most limit bytes.
 func Cut(s string, limit int) string {
