@@ -3,7 +3,6 @@ package scaling
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"meridian/admin/api"
@@ -75,22 +74,6 @@ func remarks(setting string, e *api.Evaluation, units int, cooled, now time.Time
 		fmt.Sprintf("autoscale will change it %s: %s", when, e.Text),
 		fmt.Sprintf("to keep it, set enabled: false in autoscale setting %s, or have rules and verdicts wait with meridian freeze", setting),
 	}
-}
-
-// able returns the node that can change the units of a location now.
-func (r *roster) able(location routing.LocationName) (members.Registration, error) {
-	n, known := r.acting(location)
-	if known {
-		return n, nil
-	}
-	var names []string
-	for _, n := range r.drivers(location) {
-		names = append(names, n.Name)
-	}
-	if len(names) == 0 {
-		return n, api.Errorf(api.Conflict, "no node of %s can change its number of units: want a section scaling in the node file of one", location)
-	}
-	return n, api.Errorf(api.Unavailable, "the nodes that can change the number of units of %s cannot be reached: %s", location, strings.Join(names, ", "))
 }
 
 // pollEvery is how often outcome reads the reports.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"meridian/admin/api"
@@ -80,6 +81,22 @@ func (r *roster) acting(location routing.LocationName) (n members.Registration, 
 	return slices.MinFunc(reporting, func(a, b members.Registration) int {
 		return cmp.Or(r.reports[a.ID].Started.Compare(r.reports[b.ID].Started), cmp.Compare(a.ID, b.ID))
 	}), true
+}
+
+// able returns the node that can change the units of a location now.
+func (r *roster) able(location routing.LocationName) (members.Registration, error) {
+	n, known := r.acting(location)
+	if known {
+		return n, nil
+	}
+	var names []string
+	for _, n := range r.drivers(location) {
+		names = append(names, n.Name)
+	}
+	if len(names) == 0 {
+		return n, api.Errorf(api.Conflict, "no node of %s can change its number of units: want a section scaling in the node file of one", location)
+	}
+	return n, api.Errorf(api.Unavailable, "the nodes that can change the number of units of %s cannot be reached: %s", location, strings.Join(names, ", "))
 }
 
 // applied reports whether any node of a location knows that an order was carried
