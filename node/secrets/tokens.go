@@ -14,12 +14,6 @@ import (
 	"meridian/secret"
 )
 
-// Changed applies the present tokens, and has the plan updated.
-func (st *Store) Changed() {
-	st.ReadTokens()
-	st.plans.FollowSecrets()
-}
-
 func (st *Store) ReadTokens() {
 	st.tokensMu.Lock() // else an older list could replace a newer one
 	defer st.tokensMu.Unlock()
