@@ -225,12 +225,6 @@ func (h *Names) last(name dnswire.Name) []netip.Addr {
 	return h.known[name]
 }
 
-// isLocalhost reports whether a host name stands for this machine.
-func isLocalhost(host string) bool {
-	host = strings.ToLower(strings.TrimSuffix(host, "."))
-	return host == "localhost" || strings.HasSuffix(host, ".localhost")
-}
-
 // nowhere is greater than any distance.
 const nowhere = 1 << 30
 
