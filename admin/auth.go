@@ -105,14 +105,19 @@ func (g *gate) authenticate(ctx context.Context, c *caller, bearer string) (Prin
 	}
 	p, err := g.tokens.Authenticate(ctx, bearer)
 	if err != nil {
-		var known *api.Error
-		if errors.As(err, &known) && known.Kind == api.Unauthorized {
+		if unauthorized(err) {
 			g.failures.take(c.source)
 		}
 		return Principal{}, err
 	}
 	p.Name = "token:" + p.Name
 	return p, nil
+}
+
+// unauthorized reports whether an Authenticator has found a token invalid.
+func unauthorized(err error) bool {
+	known, ok := errors.AsType[*api.Error](err)
+	return ok && known.Kind == api.Unauthorized
 }
 
 // certified returns the principal of a client certificate. It is verified

@@ -100,8 +100,7 @@ func (g *guard) deny(w http.ResponseWriter, r *http.Request, err error) (passes 
 
 // refusalOf turns an error of the gate into the answer, and sets its headers.
 func refusalOf(ctx context.Context, log *slog.Logger, w http.ResponseWriter, err error) *api.Fault {
-	var often *tooMany
-	if errors.As(err, &often) {
+	if often, ok := errors.AsType[*tooMany](err); ok {
 		w.Header().Set("Retry-After", strconv.Itoa(retryAfter(often.wait)))
 		return newFault(api.TooMany, often.text)
 	}

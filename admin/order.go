@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -82,9 +83,9 @@ func (o *ordered[O]) run(ctx context.Context, in *OrderInput) (out O, err error)
 
 // isRule reports whether a rule to bypass has the form of a name.
 func isRule(name string) bool {
-	return name != "" && len(name) <= 64 && strings.IndexFunc(name, func(r rune) bool {
+	return name != "" && len(name) <= 64 && !strings.ContainsFunc(name, func(r rune) bool {
 		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && r != '_'
-	}) < 0
+	})
 }
 
 // parseTimeout parses how long to wait for nodes.
@@ -247,12 +248,7 @@ func (r *replays) end(k replayKey, p *replay, out any, err error) {
 		return // it was dropped to make room for others
 	}
 	delete(r.kept, k)
-	for i := range r.keys {
-		if r.keys[i] == k {
-			r.keys = append(r.keys[:i:i], r.keys[i+1:]...)
-			break
-		}
-	}
+	r.keys = slices.DeleteFunc(r.keys, func(other replayKey) bool { return other == k })
 }
 
 // once carries an order out, or returns the outcome of the same order under the

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/http"
 	"reflect"
 	"strings"
@@ -172,9 +173,7 @@ func (r *routes) operation(s spec) huma.Operation {
 		op.MaxBodyBytes, op.BodyReadTimeout = r.limits.Plan, r.limits.Read
 		op.Middlewares = append(op.Middlewares, r.fewPlans)
 	}
-	for status, response := range s.responses {
-		op.Responses[status] = response
-	}
+	maps.Copy(op.Responses, s.responses)
 	restrict(&op, s.least())
 	return op
 }

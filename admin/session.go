@@ -4,7 +4,6 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
-	"errors"
 	"net/http"
 	"sync"
 	"time"
@@ -108,9 +107,8 @@ func (s *sessions) identify(r *http.Request, g *gate) (p Principal, found bool, 
 		return Principal{}, false, nil
 	}
 	p, err = g.tokens.Authenticate(r.Context(), one.bearer)
-	var known *api.Error
 	switch {
-	case errors.As(err, &known) && known.Kind == api.Unauthorized:
+	case unauthorized(err):
 		s.end(r)
 		return Principal{}, false, nil
 	case err != nil:

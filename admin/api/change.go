@@ -14,7 +14,7 @@ const (
 )
 
 // Terms are the parameters that all mutating calls have besides the change
-// itself. The server fills By and Origin; the rest comes from the caller.
+// itself. The server fills By and Names; the rest comes from the caller.
 type Terms struct {
 	By      string        // the caller: the name of a token, of a certificate, "socket:0"
 	Reason  string        // why

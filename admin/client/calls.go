@@ -305,7 +305,7 @@ func (c *Client) Records(ctx context.Context) (api.TextRecords, error) {
 // SetRecord sets a TXT record for a while.
 func (c *Client) SetRecord(ctx context.Context, name string, o api.RecordOrder, t api.Terms) (api.Change, error) {
 	o.Reason = t.Reason
-	return order[api.Change](ctx, c, call{method: http.MethodPut, path: "/v1/records/" + url.PathEscape(name), body: o}, t)
+	return c.change(ctx, http.MethodPut, "/v1/records/"+url.PathEscape(name), o, t)
 }
 
 // DeleteRecord deletes a TXT record; without a text, all at the name.

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -44,13 +45,8 @@ func New(o Options) (*Client, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	if o.Connect == 0 {
-		o.Connect = time.Second
-	}
-	c := &Client{timeout: o.Timeout}
-	if c.timeout == 0 {
-		c.timeout = 30 * time.Second
-	}
+	o.Connect = cmp.Or(o.Connect, time.Second)
+	c := &Client{timeout: cmp.Or(o.Timeout, 30*time.Second)}
 	secure, err := o.TLS.config()
 	if err != nil {
 		return nil, err

@@ -82,8 +82,7 @@ func readFault(server string, resp *http.Response) error {
 // KindOf returns the kind of an error answer anywhere in err's tree; "" when
 // there is none.
 func KindOf(err error) api.Kind {
-	var f *api.Fault
-	if errors.As(err, &f) {
+	if f, ok := errors.AsType[*api.Fault](err); ok {
 		return f.Code
 	}
 	return ""

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptrace"
@@ -175,9 +176,7 @@ func (s *server) request(ctx context.Context, what call) (*http.Request, error) 
 	if s.token != "" {
 		r.Header.Set("Authorization", "Bearer "+s.token)
 	}
-	for name, values := range what.header {
-		r.Header[name] = values
-	}
+	maps.Copy(r.Header, what.header)
 	return r, nil
 }
 
