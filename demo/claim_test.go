@@ -4,6 +4,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -41,8 +42,8 @@ func TestClaimTaken(t *testing.T) {
 	}
 	for _, want := range []string{
 		"--admin-port 0", // as it was asked for
-		"udp port " + decimal(o.DNSPort) + " of 127.0.2.1 is taken", "--dns-port ",
-		"tcp port " + decimal(o.GatewayPort) + " of 127.0.3.1 is taken", "--gateway-port ",
+		"udp port " + strconv.Itoa(o.DNSPort) + " of 127.0.2.1 is taken", "--dns-port ",
+		"tcp port " + strconv.Itoa(o.GatewayPort) + " of 127.0.3.1 is taken", "--gateway-port ",
 	} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("got %q, want it to say %q", err, want)

@@ -164,7 +164,7 @@ func Command(ctx context.Context, runtime string, dnsPort int, verb, location st
 	}
 	resp, err := transport.RoundTrip(req)
 	if err != nil {
-		return noEvents(err)
+		return unreached(err)
 	}
 	defer func() { _ = resp.Body.Close() }() // read only
 	return pass(resp, w)
@@ -180,10 +180,9 @@ func socketTransport(path string) *http.Transport {
 	}
 }
 
-// noEvents explains why a demo could not be reached.
-func noEvents(err error) error {
-	var dial *net.OpError
-	if errors.As(err, &dial) && dial.Op == "dial" {
+// unreached explains why a demo could not be reached.
+func unreached(err error) error {
+	if dial, ok := errors.AsType[*net.OpError](err); ok && dial.Op == "dial" {
 		return fmt.Errorf("%w (%w)", ErrNotRunning, err)
 	}
 	return fmt.Errorf("calling the demo: %w", err)

@@ -92,8 +92,8 @@ const (
 // Demo is a running demo.
 type Demo struct {
 	options  Options
-	dir      string // of the documents
-	docs     documents
+	dir      string  // of the documents
+	service  string  // path of the service document
 	sites    []*site // of places(), in order
 	control  *control
 	watching sync.WaitGroup
@@ -144,7 +144,7 @@ func (d *Demo) build() (err error) {
 		}
 		d.sites, backends = append(d.sites, s), append(backends, s.backend.addr)
 	}
-	d.docs, err = writeDocuments(d.dir, d.options, backends)
+	d.service, err = writeDocuments(d.dir, d.options, backends)
 	return err
 }
 

@@ -14,6 +14,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -118,7 +119,7 @@ func TestDemo(t *testing.T) {
 		var b strings.Builder
 		d.Guide(&b)
 		d.Ready(&b, time.Now())
-		for _, want := range []string{"dig @127.0.1.1 -p " + decimal(d.options.DNSPort), "stop westeurope --dns-port", "service.yaml", "ready after 0.0"} {
+		for _, want := range []string{"dig @127.0.1.1 -p " + strconv.Itoa(d.options.DNSPort), "stop westeurope --dns-port", "service.yaml", "ready after 0.0"} {
 			if !strings.Contains(b.String(), want) {
 				t.Errorf("got\n%swant it to say %q", b.String(), want)
 			}

@@ -10,12 +10,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"text/template"
 	"time"
 )
-
-func decimal(n int) string { return strconv.Itoa(n) }
 
 // Probe settings of the demo, as in its service document.
 const (
@@ -46,13 +43,6 @@ const togglePromise = time.Second
 //go:embed *.tmpl
 var templates embed.FS
 
-// documents are the files of the demo.
-type documents struct {
-	dir     string
-	service string
-	nodes   []string // of places(), in order
-}
-
 // facts are the values for the templates.
 type facts struct {
 	Options
@@ -74,30 +64,30 @@ func nodeFile(dir string, p place) string { return filepath.Join(dir, string(p.I
 func unitFile(dir string, p place) string { return filepath.Join(dir, string(p.ID)+"-unit.yaml") }
 
 // writeDocuments writes the service document, the node files and the keys into
-// dir; backends are those of places(), in order, as host:port.
-func writeDocuments(dir string, o Options, backends []string) (documents, error) {
+// dir; backends are those of places(), in order, as host:port. It returns the
+// path of the service document.
+func writeDocuments(dir string, o Options, backends []string) (string, error) {
 	t, err := template.New("").Funcs(template.FuncMap{"inc": func(i int) int { return i + 1 }}).ParseFS(templates, "*.tmpl")
 	if err != nil {
-		return documents{}, fmt.Errorf("reading templates: %w", err)
+		return "", fmt.Errorf("reading templates: %w", err)
 	}
 	f := facts{
 		Options: o, Places: places(), Tolerated: probeTolerated, GossipPort: o.gossipPort, PeerPort: o.peerPort,
 		Backends: backends, Interval: int(probeInterval.Seconds()), Timeout: int(probeTimeout.Seconds()), HoldDown: int(probeHoldDown.Seconds()),
 	}
-	d := documents{dir: dir, service: filepath.Join(dir, "service.yaml")}
-	if err := errors.Join(writeKey(dir, "gossip.key"), writeKey(dir, "secrets.key"), fill(t, "service.yaml.tmpl", d.service, f)); err != nil {
-		return documents{}, err
+	service := filepath.Join(dir, "service.yaml")
+	if err := errors.Join(writeKey(dir, "gossip.key"), writeKey(dir, "secrets.key"), fill(t, "service.yaml.tmpl", service, f)); err != nil {
+		return "", err
 	}
 	for i, p := range f.Places {
 		f.Place, f.Backend = p, backends[i]
 		f.Others = slices.DeleteFunc(places(), func(o place) bool { return o == p })
 		f.UnitCommand = append(slices.Clone(o.Program), "serve", "-c", unitFile(dir, p))
 		if err := errors.Join(fill(t, "node.yaml.tmpl", nodeFile(dir, p), f), fill(t, "unit.yaml.tmpl", unitFile(dir, p), f)); err != nil {
-			return documents{}, err
+			return "", err
 		}
-		d.nodes = append(d.nodes, nodeFile(dir, p))
 	}
-	return d, nil
+	return service, nil
 }
 
 // writeKey writes a key of 32 random octets.

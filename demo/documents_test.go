@@ -14,14 +14,15 @@ func TestDocuments(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("MERIDIAN_UNIT", "2") // that a further gateway of a location reads
 	o := Options{DNSPort: 5300, GatewayPort: 8080, AdminPort: 8053, gossipPort: 7946, peerPort: 7947, Program: []string{os.Getenv(programEnv)}}
-	d, err := writeDocuments(dir, o, []string{"127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"})
+	service, err := writeDocuments(dir, o, []string{"127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(d.nodes) != len(places()) {
-		t.Errorf("got %d node files, want %d", len(d.nodes), len(places()))
+	files := []string{service, unitFile(dir, places()[2])}
+	for _, p := range places() {
+		files = append(files, nodeFile(dir, p))
 	}
-	for _, file := range append(d.nodes, d.service, unitFile(dir, places()[2])) {
+	for _, file := range files {
 		out, err := exec.Command(os.Getenv(programEnv), "check", file).CombinedOutput()
 		if err != nil || bytes.Contains(out, []byte("warning")) {
 			t.Errorf("%s: got %v and\n%s", file, err, out)
@@ -32,7 +33,7 @@ func TestDocuments(t *testing.T) {
 			t.Errorf("%s: got %v, %v, want mode 0600", file, info, err)
 		}
 	}
-	text, err := os.ReadFile(d.service)
+	text, err := os.ReadFile(service)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ const reloadPatience = 20 * time.Second
 
 // edit takes Japan East out of the service document, and puts it back.
 func (t *tour) edit(ctx context.Context) error {
-	old, err := os.ReadFile(t.docs.service)
+	old, err := os.ReadFile(t.service)
 	if err != nil {
 		return err
 	}
@@ -25,7 +25,7 @@ func (t *tour) edit(ctx context.Context) error {
 	on := []byte("- name: " + place.Display + "\n    disableGateway: false")
 	off := bytes.Replace(on, []byte("false"), []byte("true"), 1)
 	if !bytes.Contains(old, on) {
-		return fmt.Errorf("%s does not say %q", t.docs.service, on)
+		return fmt.Errorf("%s does not say %q", t.service, on)
 	}
 	if err := t.replace(ctx, place, bytes.Replace(old, on, off, 1), "disableGateway: true"); err != nil {
 		return err
@@ -41,7 +41,7 @@ func (t *tour) replace(ctx context.Context, p place, document []byte, what strin
 		return err
 	}
 	start := time.Now()
-	if err := replaceFile(t.docs.service, document); err != nil {
+	if err := replaceFile(t.service, document); err != nil {
 		return err
 	}
 	if err := runAll(ctx, watches, start.Add(reloadPatience), func(s *site) known {
@@ -73,7 +73,7 @@ func (t *tour) printReload(w *watch, start time.Time) {
 		return
 	}
 	took := s.changed.Sub(start)
-	say(t.out, "    %-12s first changed answer after %.0f ms: %s now gets %s", s.server.Display, float64(took.Microseconds())/1000, w.clients[0].Country, at(s.after[0]))
+	say(t.out, "    %-12s first changed answer after %s: %s now gets %s", s.server.Display, millis(took), w.clients[0].Country, at(s.after[0]))
 }
 
 // printDifference writes what the new document changes, as reported by the
@@ -94,12 +94,12 @@ func (t *tour) printDifference(ctx context.Context, since time.Time) error {
 // breakDocument writes a wrong document, waits until it is refused, and restores the
 // right one.
 func (t *tour) breakDocument(ctx context.Context) error {
-	old, err := os.ReadFile(t.docs.service)
+	old, err := os.ReadFile(t.service)
 	if err != nil {
 		return err
 	}
 	start, before := time.Now(), t.traffic.counts()
-	if err := replaceFile(t.docs.service, append(bytes.Clone(old), "ttl: soon\n"...)); err != nil {
+	if err := replaceFile(t.service, append(bytes.Clone(old), "ttl: soon\n"...)); err != nil {
 		return err
 	}
 	refused, err := t.sites[0].refusal(ctx, start)
@@ -112,7 +112,7 @@ func (t *tour) breakDocument(ctx context.Context) error {
 		say(t.out, "  %s", refused)
 	}
 	say(t.out, "  meanwhile: %s", t.traffic.counts().less(before))
-	return replaceFile(t.docs.service, old)
+	return replaceFile(t.service, old)
 }
 
 // refusal waits until a node refuses a document and returns the reason.

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"time"
 )
 
@@ -15,7 +16,7 @@ func (d *Demo) Guide(w io.Writer) {
 	for _, s := range d.sites {
 		say(w, "  %-12s process %d   dns %s   gateway http://%s   admin http://%s", s.Display, s.node.pid(), s.dns, s.gateway, s.admin)
 	}
-	say(w, "documents  %s (edit it and save: the primary reads it again)", d.docs.service)
+	say(w, "documents  %s (edit it and save: the primary reads it again)", d.service)
 	say(w, "logs       %s", d.dir)
 	say(w, "\ntry, in another terminal:")
 	d.guideAnswers(w)
@@ -71,7 +72,7 @@ func (d *Demo) move() string {
 	if d.options.DNSPort == DefaultDNSPort {
 		return ""
 	}
-	return " --dns-port " + decimal(d.options.DNSPort)
+	return " --dns-port " + strconv.Itoa(d.options.DNSPort)
 }
 
 // Ready writes the line which reports that everything answers.

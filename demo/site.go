@@ -33,7 +33,7 @@ func newSite(p place, o Options, dir string) (*site, error) {
 		place: p,
 		dns:   hostPort(p.Addr, o.DNSPort), gateway: hostPort(p.Addr, o.GatewayPort), admin: hostPort(p.Admin, o.AdminPort),
 		node: &process{
-			command: append(o.Program[:len(o.Program):len(o.Program)], "serve", "--until-input-ends", "-c", nodeFile(dir, p)),
+			command: append(slices.Clip(o.Program), "serve", "--until-input-ends", "-c", nodeFile(dir, p)),
 			log:     filepath.Join(dir, string(p.ID)+".log"),
 			died:    func(err error) { say(o.Out, "%s  the node of %s has failed: %v", clock(time.Now()), p.Display, err) },
 		},
