@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/netip"
 	"reflect"
 	"slices"
@@ -102,11 +103,7 @@ func (c *Compiler) Lists(g *Generation) bool {
 func (c *Compiler) Ingredients(g *Generation) *Generation {
 	out := &Generation{Version: g.Version, registered: c.Gateways(), secrets: map[string][sha256.Size]byte{}}
 	for name := range g.secrets {
-		sum := [sha256.Size]byte{}
-		if value, ok := c.valueOf(name); ok {
-			sum = sha256.Sum256([]byte(value))
-		}
-		out.secrets[name] = sum
+		out.secrets[name] = c.sumOf(name)
 	}
 	return out
 }
@@ -333,10 +330,6 @@ func bindingsOf(s *configs.Service, structure *routing.Structure) map[routing.Lo
 		mixed[id] = mixed[id] || !g.TLS || seen && known.Port != g.Port
 		places[id] = dnsserver.ServiceBinding{ALPN: []string{"http/1.1"}, Port: g.Port}
 	}
-	for id := range mixed {
-		if mixed[id] {
-			delete(places, id)
-		}
-	}
+	maps.DeleteFunc(places, func(id routing.LocationID, _ dnsserver.ServiceBinding) bool { return mixed[id] })
 	return places
 }

@@ -90,7 +90,7 @@ func (p *Publisher) Do(c edit) {
 // Wait sends a change to the publisher and returns when it is published.
 func (p *Publisher) Wait(c edit) {
 	published := make(chan struct{})
-	p.Do(func(p *Publisher) { c(p) })
+	p.Do(c)
 	p.Do(func(p *Publisher) {
 		p.publish()
 		close(published)

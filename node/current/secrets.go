@@ -123,6 +123,14 @@ func (c *Compiler) valueOf(name string) (value string, ok bool) {
 	return "", false
 }
 
+// sumOf returns the checksum of a secret's present value; all zero if it is missing.
+func (c *Compiler) sumOf(name string) [sha256.Size]byte {
+	if value, ok := c.valueOf(name); ok {
+		return sha256.Sum256([]byte(value))
+	}
+	return [sha256.Size]byte{}
+}
+
 // Rejects returns why a document that compiles with another value of a secret
 // does not compile with this one; nil: it compiles.
 func (c *Compiler) Rejects(b *configs.Bundle, name, value string) error {
@@ -146,8 +154,8 @@ func (c *Compiler) Rejects(b *configs.Bundle, name, value string) error {
 // Misfit is the reason without text that could quote a secret: policies contain
 // its value.
 func Misfit(err error) string {
-	var problems configs.Problems
-	if !errors.As(err, &problems) {
+	problems, ok := errors.AsType[configs.Problems](err)
+	if !ok {
 		return "no requests could be served with it"
 	}
 	for _, p := range problems {
@@ -180,11 +188,7 @@ func (c *Compiler) Knows(g *Generation) bool {
 		return true
 	}
 	for name, sum := range g.secrets {
-		now := [sha256.Size]byte{}
-		if value, ok := c.valueOf(name); ok {
-			now = sha256.Sum256([]byte(value))
-		}
-		if now != sum {
+		if c.sumOf(name) != sum {
 			return false
 		}
 	}

@@ -1,10 +1,10 @@
 package plans
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -120,15 +120,11 @@ func (pl *Plans) planNodes(l *current.Live) []api.PlanNode {
 
 // bundleOf reads a plan from the API.
 func bundleOf(b api.Bundle) (*configs.Bundle, error) {
-	name := b.Name
-	if name == "" {
-		name = "service.yaml"
-	}
 	files := map[string][]byte{}
 	for _, f := range b.Files {
 		files[f.Path] = f.Data
 	}
-	out, err := configs.NewBundle(name, []byte(b.Document), func(path string) ([]byte, error) {
+	out, err := configs.NewBundle(cmp.Or(b.Name, "service.yaml"), []byte(b.Document), func(path string) ([]byte, error) {
 		if data, there := files[path]; there {
 			return textfile.Decode(data)
 		}
@@ -197,7 +193,7 @@ func (pl *Plans) hidden(l *current.Live, g *current.Generation) []api.HiddenSett
 // pastNamed finds a plan of the history by version or sequence number.
 func (pl *Plans) pastNamed(name string) (*keptPlan, error) {
 	for _, p := range slices.Backward(pl.history()) {
-		if v := p.version(); ShowVersion(v).Text == name || strconv.FormatUint(v.Seq, 10) == name {
+		if v := p.version(); isNamed(v, name) {
 			kept, err := pl.past(v)
 			if err != nil {
 				return nil, api.Errorf(api.Unavailable, "%v", err)
@@ -211,7 +207,7 @@ func (pl *Plans) pastNamed(name string) (*keptPlan, error) {
 // PlanDocument returns a plan; "" is the one in service.
 func (pl *Plans) PlanDocument(_ context.Context, version string) (api.Bundle, error) {
 	l := pl.current.Load()
-	if l != nil && (version == "" || version == ShowVersion(l.Version).Text || version == strconv.FormatUint(l.Version.Seq, 10)) {
+	if l != nil && (version == "" || isNamed(l.Version, version)) {
 		return showBundle(l.Bundle, l.Version), nil
 	}
 	if version == "" {
@@ -277,7 +273,7 @@ func (pl *Plans) PlanDiff(_ context.Context, from, to string) (api.PlanDiff, err
 
 // compiled returns a plan compiled; "" is the one in service.
 func (pl *Plans) compiled(name string, l *current.Live) (*current.Generation, error) {
-	if name == "" || name == ShowVersion(l.Version).Text || name == strconv.FormatUint(l.Version.Seq, 10) {
+	if name == "" || isNamed(l.Version, name) {
 		return l.Generation, nil
 	}
 	kept, err := pl.pastNamed(name)

@@ -119,12 +119,12 @@ type refusedPlan struct {
 
 // refuse keeps the present plan in service and reports why.
 func (pl *Plans) refuse(h replica.Head, err error) {
-	var problems configs.Problems
-	if !errors.As(err, &problems) && pl.members.Replicas.NewestAge() < fetchTime { // this node may not know yet which nodes have the plan
+	_, wrong := errors.AsType[configs.Problems](err)
+	if !wrong && pl.members.Replicas.NewestAge() < fetchTime { // this node may not know yet which nodes have the plan
 		pl.Log.Info("newest plan not fetched yet", "serial", h.Seq, "error", err)
 		return
 	}
-	before := pl.Refused.Swap(&refusedPlan{version: h.Version(), why: Reason(err), wrong: errors.As(err, &problems), at: time.Now()})
+	before := pl.Refused.Swap(&refusedPlan{version: h.Version(), why: Reason(err), wrong: wrong, at: time.Now()})
 	if before == nil || before.version != h.Version() || before.why != Reason(err) {
 		pl.Log.Error("newest plan not applied, keeping previous", "serial", h.Seq, "error", err)
 		pl.Journal.Event("plan_refused", "plan", "plan %d cannot be served here, the last one stays: %s", h.Seq, Reason(err))

@@ -57,11 +57,7 @@ func (pl *Plans) record(g *current.Generation, h replica.Head) {
 		Term: g.Version.Term, Seq: g.Version.Seq, Hash: g.Version.Hash, At: h.At, By: h.By, Reason: h.Reason,
 		Writer: pl.members.NameOf(h.Writer), Bytes: g.Bundle.Size(),
 	})
-	data, err := json.Marshal(all)
-	if err == nil {
-		err = pl.Disk.Save(historyIndexBlob, data)
-	}
-	if err != nil {
+	if err := pl.Save(historyIndexBlob, all); err != nil {
 		pl.Log.Warn("plan history not saved", "error", err)
 	}
 }

@@ -213,7 +213,7 @@ func (pl *Plans) reject(before *current.Live, err error) {
 	if now := time.Now(); before.Rejected == "" {
 		pl.rejectedAt.Store(&now)
 	}
-	if held := (*HeldPlan)(nil); !errors.As(err, &held) { // that is reported already
+	if _, held := errors.AsType[*HeldPlan](err); !held { // that is reported already
 		pl.Log.Error("service document rejected, keeping previous", "file", pl.path, "error", err)
 		pl.Journal.Event("plan_rejected", "plan", "%s cannot be used, nothing changes: %s", pl.path, why)
 	}

@@ -70,8 +70,7 @@ func (pl *Plans) reread() {
 			return
 		}
 		_, err := pl.Reload(context.Background()) // Reload reports the error itself
-		var held *HeldPlan
-		if !errors.As(err, &held) || len(held.Refusals) == 0 {
+		if held, ok := errors.AsType[*HeldPlan](err); !ok || len(held.Refusals) == 0 {
 			return
 		}
 	}

@@ -2,6 +2,7 @@ package plans
 
 import (
 	"fmt"
+	"strconv"
 
 	"meridian/admin/api"
 	"meridian/cluster"
@@ -12,6 +13,11 @@ import (
 // ShowVersion shows a version.
 func ShowVersion(v intent.PlanVersion) api.PlanVersion {
 	return api.PlanVersion{Term: v.Term, Seq: v.Seq, Hash: v.Hash, Text: fmt.Sprintf("%d.%d.%.12s", v.Term, v.Seq, v.Hash)}
+}
+
+// isNamed reports whether name is a version's text or its sequence number.
+func isNamed(v intent.PlanVersion, name string) bool {
+	return name == ShowVersion(v).Text || name == strconv.FormatUint(v.Seq, 10)
 }
 
 // NextVersion returns the version of the next plan that this node writes:

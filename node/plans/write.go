@@ -70,8 +70,7 @@ func (pl *Plans) ask(ctx context.Context, id cluster.NodeID, o writeOrder) (api.
 
 // unreached is the error of an order to which its node did not reply.
 func (pl *Plans) unreached(id cluster.NodeID, err error) error {
-	var remote *cluster.RemoteError
-	if errors.As(err, &remote) {
+	if _, remote := errors.AsType[*cluster.RemoteError](err); remote {
 		return api.Errorf(api.Internal, "node %s: %v", pl.members.NameOf(id), err)
 	}
 	return api.Errorf(api.Unavailable, "node %s writes the plan and cannot be reached (%v): gateways and answers go on as they are; "+
@@ -187,8 +186,7 @@ func (pl *Plans) submit(ctx context.Context, p proposal, t api.Terms) (api.Chang
 	if c == nil {
 		return out, err
 	}
-	out = c.Await(ctx, t.Wait, t.Timeout)
-	return out, nil
+	return c.Await(ctx, t.Wait, t.Timeout), nil
 }
 
 // submitted commits a plan; the caller holds the turn to load.

@@ -30,9 +30,7 @@ func (st *Store) Secrets(context.Context) ([]api.Secret, error) {
 
 func (st *Store) showSecret(s *secret.Secret) api.Secret {
 	out := api.Secret{Name: string(s.Name), Kind: "value", Version: int(s.Version), Created: s.Created.UTC(), By: s.By} //nolint:gosec // counts changes
-	if l := st.current.Load(); l != nil {
-		out.Used = l.Service.SecretPlaces[out.Name]
-	}
+	out.Used = st.placesOf(out.Name)
 	if st.ring.Load() == nil {
 		out.Fingerprint = "unknown: this node has no node.secretsKeyFile"
 		return out

@@ -51,12 +51,10 @@ func (st *Store) AnyToken() bool {
 // Tokens lists the tokens by name.
 func (st *Store) Tokens(context.Context) ([]api.Token, error) {
 	var out []api.Token
-	for _, e := range st.members.Replicas.Secrets.Entries() {
-		if t := e.Value.Token; t != nil && !t.Deleted {
-			out = append(out, api.Token{
-				Name: string(t.Name), Role: string(t.Role), Names: t.Names, Created: t.Created.UTC(), By: t.By, Expires: api.Instant(t.Expires),
-			})
-		}
+	for _, t := range st.liveTokens() {
+		out = append(out, api.Token{
+			Name: string(t.Name), Role: string(t.Role), Names: t.Names, Created: t.Created.UTC(), By: t.By, Expires: api.Instant(t.Expires),
+		})
 	}
 	slices.SortFunc(out, func(a, b api.Token) int { return cmp.Compare(a.Name, b.Name) })
 	return out, nil
