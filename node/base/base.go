@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -85,10 +86,10 @@ func (b *Base) Stop(ctx context.Context) error {
 	b.steps = nil
 	b.mu.Unlock()
 	var errs []error
-	for i := len(steps) - 1; i >= 0; i-- {
-		b.Log.Debug("stopping", "step", steps[i].name)
-		if err := steps[i].undo(ctx); err != nil {
-			errs = append(errs, fmt.Errorf("stopping %s: %w", steps[i].name, err))
+	for _, s := range slices.Backward(steps) {
+		b.Log.Debug("stopping", "step", s.name)
+		if err := s.undo(ctx); err != nil {
+			errs = append(errs, fmt.Errorf("stopping %s: %w", s.name, err))
 		}
 	}
 	return errors.Join(errs...)

@@ -1,6 +1,7 @@
 package base
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -52,9 +53,7 @@ func (b *Base) Forgo(subject, without string, err error) error {
 
 // lack reports a missing part in log, events and status.
 func (b *Base) lack(p Part, next string, err error) {
-	if p.Code == "" {
-		p.Code = "part_missing"
-	}
+	p.Code = cmp.Or(p.Code, "part_missing")
 	b.Log.Error("part failed to start", "part", p.Subject, "consequence", p.Without, "error", err)
 	b.Journal.Event(p.Code, p.Subject, "%s: %v", p.Without, err)
 	b.Problems.Put(api.Problem{

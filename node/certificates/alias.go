@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"strings"
 
 	"meridian/dnswire"
@@ -59,12 +60,7 @@ func (c *Certificates) zones() (out []dnswire.Name) {
 }
 
 func (c *Certificates) ours(name dnswire.Name) bool {
-	for _, zone := range c.zones() {
-		if name.IsSubdomainOf(zone) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.zones(), name.IsSubdomainOf)
 }
 
 // place returns the name of ours at which an authority finds the challenge record of a

@@ -1,6 +1,7 @@
 package certificates
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -133,9 +134,7 @@ func (c *Certificates) register(ctx context.Context, a *authority, p *configs.Ce
 		return fmt.Errorf("registering the account: %w", err)
 	}
 	next.PrivateKey = signer
-	if next.Location == "" { // an answer to a change need not repeat it
-		next.Location = known.URL
-	}
+	next.Location = cmp.Or(next.Location, known.URL) // an answer to a change need not repeat it
 	a.account = next
 	return c.write(name, account{Key: known.Key, URL: next.Location, Email: p.Email})
 }

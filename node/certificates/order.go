@@ -181,8 +181,7 @@ func (c *Certificates) fail(a *authority, p *configs.Certificates, host string, 
 			return
 		}
 	}
-	var refused acme.Problem
-	if errors.As(err, &refused) && refused.Type == acme.ProblemTypeAccountDoesNotExist {
+	if refused, ok := errors.AsType[acme.Problem](err); ok && refused.Type == acme.ProblemTypeAccountDoesNotExist {
 		err = errors.Join(err, c.forget(p))
 	}
 	next, kept := c.change(host, func(it *item) {

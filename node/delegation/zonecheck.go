@@ -260,8 +260,7 @@ func (c *delegation) compare(server netip.AddrPort, transport string, r *resolve
 }
 
 func (c *delegation) compareGlue(server netip.AddrPort, transport string, name dnswire.Name, got, want []netip.Addr) {
-	order := func(a, b netip.Addr) int { return a.Compare(b) }
-	got, want = slices.SortedFunc(slices.Values(got), order), slices.SortedFunc(slices.Values(want), order)
+	got, want = slices.SortedFunc(slices.Values(got), netip.Addr.Compare), slices.SortedFunc(slices.Values(want), netip.Addr.Compare)
 	if !slices.Equal(got, want) {
 		c.differs("parent %s (%s) has glue %v for %s, the plan lists %v", server, transport, got, name, want)
 	}

@@ -149,11 +149,7 @@ func (ed *Edge) judgeArrivals(l *current.Live, name routing.LocationName, last t
 }
 
 func newestNetworks(networks map[netip.Prefix]time.Time) []string {
-	var all []netip.Prefix
-	for p := range networks {
-		all = append(all, p)
-	}
-	slices.SortFunc(all, func(a, b netip.Prefix) int { return networks[b].Compare(networks[a]) })
+	all := slices.SortedFunc(maps.Keys(networks), func(a, b netip.Prefix) int { return networks[b].Compare(networks[a]) })
 	var out []string
 	for _, p := range all[:min(shownNetworks, len(all))] {
 		out = append(out, p.String())

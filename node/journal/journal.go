@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -185,18 +186,15 @@ func Unordered(p intent.Property, plan string) string {
 
 // Spell lists values of one key.
 func Spell(values []intent.Value) string {
-	out := ""
-	for i, v := range values {
-		if i > 0 {
-			out += ", "
-		}
+	var parts []string
+	for _, v := range values {
 		text := v.Text
 		if v.Clear {
 			text = "nothing"
 		}
-		out += text + " by " + v.By + " (" + v.ID.String() + ")"
+		parts = append(parts, text+" by "+v.By+" ("+v.ID.String()+")")
 	}
-	return out
+	return strings.Join(parts, ", ")
 }
 
 // ServingOf names what a profile of a tier answers.

@@ -110,7 +110,7 @@ func ask(r *http.Request) (*answer, error) {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return nil, errors.New("no answer in time")
 	}
-	if failed := new(url.Error); errors.As(err, &failed) {
+	if failed, ok := errors.AsType[*url.Error](err); ok {
 		return nil, failed.Err // without the URL, which is long
 	}
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -90,13 +91,10 @@ func (m *Members) KeyUse(ctx context.Context) []api.KeyUse {
 				u.Lacking = append(u.Lacking, name)
 			}
 		}
-		for name := range failed {
-			u.Unknown = append(u.Unknown, name)
-		}
+		u.Unknown = slices.Sorted(maps.Keys(failed))
 		slices.Sort(u.Nodes)
 		slices.Sort(u.Using)
 		slices.Sort(u.Lacking)
-		slices.Sort(u.Unknown)
 		out = append(out, *u)
 	}
 	slices.SortFunc(out, func(a, b api.KeyUse) int { return cmp.Compare(a.Fingerprint, b.Fingerprint) })

@@ -2,6 +2,7 @@ package notices
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -142,11 +143,7 @@ func (m *record) over(s *snapshot) (out []Notice) {
 // ordered returns the orders that are new.
 func (m *record) ordered(s *snapshot) (out []Notice) {
 	first := s.now.Add(-orderTime)
-	for id, at := range m.Orders {
-		if at.Before(first) {
-			delete(m.Orders, id)
-		}
-	}
+	maps.DeleteFunc(m.Orders, func(_ string, at time.Time) bool { return at.Before(first) })
 	for _, o := range s.orders {
 		if _, notified := m.Orders[o.id]; notified || o.at.Before(first) || o.at.Before(m.Since) {
 			continue
@@ -176,11 +173,7 @@ func (m *record) drillChanges(s *snapshot) (out []Notice) {
 			Text: drillText(d, s.name(d.Location), is), Next: drillNext(d, is),
 		})
 	}
-	for id := range m.Drills {
-		if !present[id] {
-			delete(m.Drills, id)
-		}
-	}
+	maps.DeleteFunc(m.Drills, func(id, _ string) bool { return !present[id] })
 	return out
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
+	"meridian/routing"
 )
 
 // down is a problem: an endpoint is down.
@@ -156,7 +157,7 @@ func TestBodies(t *testing.T) {
 		}
 	}
 	elsewhere := everything(configs.Slack)
-	elsewhere.Locations = []locationName{"westeurope"}
+	elsewhere.Locations = []routing.LocationName{"westeurope"}
 	if got, err := bodies("shop", elsewhere, m, nil); len(got) != 0 || err != nil {
 		t.Errorf("of another location: got %s, %v; want nothing", got, err)
 	}

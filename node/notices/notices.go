@@ -20,10 +20,7 @@ import (
 	"meridian/node/members"
 	"meridian/node/replica"
 	"meridian/outgoing"
-	"meridian/routing"
 )
-
-type locationName = routing.LocationName
 
 // Pace says how fast a node acts.
 type Pace struct {

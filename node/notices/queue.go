@@ -10,6 +10,7 @@ import (
 	"meridian/configs"
 	"meridian/node/replica"
 	"meridian/outgoing"
+	"meridian/routing"
 )
 
 // wants reports whether a receiver subscribes to something.
@@ -17,7 +18,7 @@ func wants(to *configs.Notification, n *Notice) bool {
 	if n.Subject == subjectOf(to.Name) { // a receiver is not notified of its own failure
 		return false
 	}
-	here := to.Locations == nil || n.Location == "" || slices.ContainsFunc(to.Locations, func(l locationName) bool { return string(l) == n.Location })
+	here := to.Locations == nil || n.Location == "" || slices.ContainsFunc(to.Locations, func(l routing.LocationName) bool { return string(l) == n.Location })
 	return here && slices.Contains(to.Events, n.Event)
 }
 

@@ -108,11 +108,11 @@ func PoolNamed(l *current.Live, o intent.Object, err error) error {
 		if !strings.EqualFold(p.Name, o.Name()) {
 			continue
 		}
-		var gossip []string
+		var names []string
 		for _, m := range p.Members {
-			gossip = append(gossip, m.Backend)
+			names = append(names, m.Backend)
 		}
-		return api.Errorf(api.NotFound, "%q is a pool: its members are %s", p.Name, strings.Join(gossip, ", "))
+		return api.Errorf(api.NotFound, "%q is a pool: its members are %s", p.Name, strings.Join(names, ", "))
 	}
 	return err
 }

@@ -180,8 +180,7 @@ func (o *Orders) Apply() error {
 	saved := make(chan error, 1)
 	o.Spawn(func() { saved <- o.members.Store(replica.KindIntent) })
 	o.current.Wait((*current.Publisher).IntentsChanged)
-	err := <-saved
-	return err
+	return <-saved
 }
 
 // preview returns how the answers would change.

@@ -19,7 +19,6 @@ type found struct {
 	in      autoscale.Input // what it was made from
 	at      time.Time
 	present int                        // units that the location is meant to have
-	covered *configs.Autoscale         // the setting
 	profile *autoscale.Profile         // that is active; nil: none is
 	waits   string                     // why rules change nothing now; empty: they may
 	failed  map[autoscale.Series]error // queries that failed
@@ -33,7 +32,7 @@ func (s *Scaling) evaluate(ctx context.Context, l *current.Live, is *situation) 
 	if covered == nil {
 		return nil
 	}
-	f := &found{at: time.Now(), present: is.present, covered: covered, waits: waits(l, covered, here, is.alone)}
+	f := &found{at: time.Now(), present: is.present, waits: waits(l, covered, here, is.alone)}
 	f.profile = covered.Setting.Active(f.at)
 	in := autoscale.Input{
 		Setting: &covered.Setting, Samples: autoscale.Samples{}, Since: s.back(), Begun: s.load.Since(here), Units: is.present,

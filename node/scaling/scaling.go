@@ -260,7 +260,7 @@ func (s *Scaling) note(a attempt, pause time.Duration, err error) {
 // pauseAfter returns the time until the next attempt, after one that failed like some
 // before it: what the other side asks for, else more each time.
 func pauseAfter(err error, before int) time.Duration {
-	if busy := (*outgoing.Busy)(nil); errors.As(err, &busy) && busy.After > 0 {
+	if busy, ok := errors.AsType[*outgoing.Busy](err); ok && busy.After > 0 {
 		return min(busy.After, longestWait)
 	}
 	return min(firstPause<<min(before, 10), longestPause)

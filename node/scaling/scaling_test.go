@@ -89,7 +89,7 @@ func TestWants(t *testing.T) {
 		"the same, carried out just now":   {3, 2, "", order(3), false, true, false},
 		"the same, changed by others":      {3, 2, "", order(3), false, false, true},
 	} {
-		f := &found{Decision: autoscale.Decision{Units: test.units}, present: test.present, waits: test.waits, covered: &configs.Autoscale{}}
+		f := &found{Decision: autoscale.Decision{Units: test.units}, present: test.present, waits: test.waits}
 		if got := f.wants(test.last, test.open, test.fresh); got != test.want {
 			t.Errorf("%s: got %t, want %t", name, got, test.want)
 		}
