@@ -19,6 +19,7 @@ import (
 // guard is everything a request passes before the mux.
 type guard struct {
 	limits  Limits
+	large   map[string]bool // of routes
 	metrics *metrics
 	log     *slog.Logger
 	slots   chan struct{} // one for each request handled at once
@@ -215,7 +216,10 @@ func (g *guard) limitBody(w http.ResponseWriter, r *http.Request) (passes bool) 
 	} else if err := http.NewResponseController(w).SetReadDeadline(time.Time{}); err != nil {
 		g.log.Debug("admin read deadline not cleared", "error", err)
 	}
-	most := g.limits.bodyOf(r)
+	most := g.limits.Body
+	if g.large[r.Method+" "+r.URL.Path] {
+		most = g.limits.Plan
+	}
 	if r.ContentLength > most {
 		return g.refuse(w, api.TooLarge, fmt.Sprintf("body of %d bytes: want at most %d", r.ContentLength, most))
 	}

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"fmt"
-	"net/http"
 	"time"
 )
 
@@ -63,14 +62,6 @@ func (l Limits) validate() error {
 		}
 	}
 	return nil
-}
-
-// bodyOf returns the most bytes of a request's body.
-func (l Limits) bodyOf(r *http.Request) int64 {
-	if r.Method == http.MethodPut && r.URL.Path == "/v1/plan" || r.Method == http.MethodPost && r.URL.Path == "/v1/plan/check" {
-		return l.Plan
-	}
-	return l.Body
 }
 
 // orElse sets *v to d where it is zero.

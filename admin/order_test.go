@@ -268,7 +268,10 @@ func TestLargePlan(t *testing.T) {
 	if resp, body := f.send(t, "PUT", "/v1/plan", large); resp.StatusCode != http.StatusOK || c.lines() != `put 5242880 bytes and 0 files if ""` {
 		t.Errorf("got %d %.200s", resp.StatusCode, body)
 	}
-	for _, line := range []string{"PUT /v1/plan", "POST /v1/plan/check", "PATCH /v1/locations/westus2", "POST /v1/drills"} {
+	if resp, body := f.send(t, "POST", "/v1/simulate", large); resp.StatusCode != http.StatusOK {
+		t.Errorf("a scenario with that plan: got %d %.200s", resp.StatusCode, body)
+	}
+	for _, line := range []string{"PUT /v1/plan", "POST /v1/plan/check", "POST /v1/simulate", "PATCH /v1/locations/westus2", "POST /v1/drills"} {
 		resp, body, _ := raw(t, f, line+" HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 16777217\r\n\r\n{")
 		if fault(t, resp, body).Code != api.TooLarge {
 			t.Errorf("%s of 16 MiB and more: got %d %s", line, resp.StatusCode, body)

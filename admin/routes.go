@@ -32,6 +32,7 @@ type routes struct {
 	probes  chan struct{}   // limits probes on demand
 	streams chan struct{}   // limits event streams
 	plans   chan struct{}   // limits plans that are being received
+	large   map[string]bool // operations whose body may be a plan, as "PUT /v1/plan"
 	replays *replays
 	trail   *trail
 	audit   *AuditLog // nil: none is kept
@@ -62,7 +63,7 @@ func newHandler(o Options, m *metrics, closing <-chan struct{}, gate *gate) (htt
 	}
 	mux.HandleFunc("/", noRoute(mux))
 	g := &guard{
-		limits: o.Limits, metrics: m, log: o.Logger, slots: make(chan struct{}, o.Limits.Requests),
+		limits: o.Limits, large: r.large, metrics: m, log: o.Logger, slots: make(chan struct{}, o.Limits.Requests),
 		gate: gate, trail: r.trail, rates: newRates(float64(o.Limits.Changes), o.Limits.ChangeBurst), resumed: o.Resumed,
 	}
 	return g.wrap(mux), nil
@@ -73,7 +74,7 @@ func newRoutes(o Options, m *metrics, closing <-chan struct{}, mux *http.ServeMu
 	r := &routes{
 		sources: o.Sources, limits: o.Limits, metrics: m, log: o.Logger, closing: closing,
 		probes: make(chan struct{}, o.Limits.Probes), streams: make(chan struct{}, o.Limits.Streams),
-		plans: make(chan struct{}, o.Limits.Plans), replays: newReplays(),
+		plans: make(chan struct{}, o.Limits.Plans), large: map[string]bool{}, replays: newReplays(),
 		huma: humago.New(mux, humaConfig()), audit: o.Audit, trail: newTrail(o.Audit, m),
 	}
 	r.huma.UseMiddleware(withPlainAccept, r.withRole)
@@ -170,6 +171,7 @@ func (r *routes) operation(s spec) huma.Operation {
 		}},
 	}
 	if s.large {
+		r.large[s.method+" "+s.path] = true
 		op.MaxBodyBytes, op.BodyReadTimeout = r.limits.Plan, r.limits.Read
 		op.Middlewares = append(op.Middlewares, r.fewPlans)
 	}
