@@ -186,11 +186,11 @@ func (c *compiler) proxy(d *ProxyDocument, p *path) *url.URL {
 // findBackend returns a backend or pool of the document by a reference to it: its
 // name, /backends/name or an Azure resource id that ends so.
 func (c *compiler) findBackend(reference string) (*BackendDocument, bool) {
-	name := reference
-	if i := strings.LastIndex(lower(reference), "/backends/"); i >= 0 {
-		name = reference[i+len("/backends/"):]
+	name := lower(reference)
+	if i := strings.LastIndex(name, "/backends/"); i >= 0 {
+		name = name[i+len("/backends/"):]
 	}
-	at, known := c.backendAt[lower(name)]
+	at, known := c.backendAt[name]
 	if !known {
 		return nil, false
 	}

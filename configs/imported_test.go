@@ -140,3 +140,34 @@ func TestParameters(t *testing.T) {
 		}
 	}
 }
+
+func importText(text string) *azure.Result {
+	return azure.Import([]azure.Source{{Name: "a.json", Data: []byte(text)}}, azure.Options{Check: configs.JudgeImport(configs.Options{})})
+}
+
+// TestLongerInLowerCase: Ⱥ has two octets and its lower case three, so a place in
+// the one text is none in the other.
+func TestLongerInLowerCase(t *testing.T) {
+	const long = "ȺȺȺȺȺȺȺȺȺȺȺȺ"
+	s := compileBare(t, strings.Replace(backendsDocument, "/subscriptions/s/", "/subscriptions/"+long+"/", 1), configs.Options{Secret: anySecret})
+	if got := s.Pools[0].Members[1].Backend; got != "full" {
+		t.Errorf("member of a pool: got %q, want full", got)
+	}
+	r := importText(`{"id": "/resourceGroups/` + long + `/Providers/Microsoft.ApiManagement/service/s/apis/chat",
+		"properties": {"path": "chat", "serviceUrl": "WSS://example.net/` + long + `"}}`)
+	if got, want := importReport(t, r), "https://example.net/"+long; r.APIs != 1 || !strings.Contains(got, want) {
+		t.Errorf("got\n%s\nwant an API for %s", got, want)
+	}
+}
+
+// TestImportSaysThatNotesAreLeftOut: a list that is cut does not pass for complete.
+func TestImportSaysThatNotesAreLeftOut(t *testing.T) {
+	var resources []string
+	for i := range 2500 {
+		resources = append(resources, fmt.Sprintf(`{"type": "x.y/z", "name": "n%d"}`, i))
+	}
+	r := importText(`{"resources": [` + strings.Join(resources, ",") + `]}`)
+	if n := len(r.Ignored); n != 2001 || !strings.Contains(r.Ignored[n-1].Message, "only the first 2000 notes") {
+		t.Errorf("got %d notes, want 2000 and one that says there are more", n)
+	}
+}

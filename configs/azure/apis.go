@@ -92,11 +92,11 @@ func serviceURL(im *importer, n node) any {
 	if im.hole(n) || n.text() == "" {
 		return nil
 	}
-	for from, to := range map[string]string{"wss://": "https://", "ws://": "http://"} {
-		if rest, cut := strings.CutPrefix(strings.ToLower(n.text()), from); cut {
-			im.change(n, "%s becomes %s: a WebSocket begins as an HTTP request", from, to)
-			return to + n.text()[len(n.text())-len(rest):]
-		}
+	scheme, rest, found := strings.Cut(n.text(), "://")
+	scheme = strings.ToLower(scheme)
+	if to := map[string]string{"wss": "https", "ws": "http"}[scheme]; found && to != "" {
+		im.change(n, "%s:// becomes %s://: a WebSocket begins as an HTTP request", scheme, to)
+		return to + "://" + rest
 	}
 	return n.text()
 }

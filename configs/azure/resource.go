@@ -78,11 +78,15 @@ func inherit(names []string, kind string, above *resource) []string {
 // identityOf splits a resource id into its parts; kind is empty if it is not
 // valid.
 func identityOf(id string) (kind string, names []string) {
-	at := strings.LastIndex(strings.ToLower(id), "/providers/")
+	const mark = "/providers/"
+	at := len(id) - len(mark) // not an index in the lower-case id, whose length may differ
+	for at >= 0 && !strings.EqualFold(id[at:at+len(mark)], mark) {
+		at--
+	}
 	if at < 0 {
 		return "", nil
 	}
-	parts := strings.Split(strings.Trim(id[at+len("/providers/"):], "/"), "/")
+	parts := strings.Split(strings.Trim(id[at+len(mark):], "/"), "/")
 	if len(parts) < 3 || len(parts)%2 == 0 {
 		return "", nil
 	}

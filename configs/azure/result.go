@@ -46,23 +46,21 @@ type Result struct {
 	Locations, Backends, APIs, Operations, Profiles, Autoscale int // in the document
 }
 
-// maxNotes is the most notes of one kind.
+// maxNotes is the most notes of one kind; one more says that there are others.
 const maxNotes = 2000
 
 // notes are those of one import.
 type notes struct {
 	changed, ignored, refused []Note
-	dropped                   int // notes beyond maxNotes
 }
 
 func (n *notes) add(list *[]Note, at node, format string, args []any) {
 	note := Note{at.file, at.path, fmt.Sprintf(format, args...)}
-	if slices.Contains((*list)[max(0, len(*list)-20):], note) {
+	if len(*list) > maxNotes || slices.Contains((*list)[max(0, len(*list)-20):], note) {
 		return
 	}
-	if len(*list) >= maxNotes {
-		n.dropped++
-		return
+	if len(*list) == maxNotes {
+		note = Note{File: at.file, Message: fmt.Sprintf("only the first %d notes of this kind are shown: import fewer resources at a time to see the others", maxNotes)}
 	}
 	*list = append(*list, note)
 }
