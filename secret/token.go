@@ -13,7 +13,6 @@ import (
 	"hash/crc32"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 )
 
@@ -38,7 +37,7 @@ func ParseRole(s string) (Role, error) {
 }
 
 // Token is one version of a token's record. It has only the SHA-256 of the
-// clear text. Each node records by itself when the token was last used.
+// clear text.
 type Token struct {
 	Name    Name      `json:"name"`
 	Role    Role      `json:"role"`
@@ -180,34 +179,4 @@ func (t Tokens) Lookup(clear string, now time.Time) (Token, error) {
 		return Token{}, fmt.Errorf("%w: %.80q on %s", ErrExpired, found.Name, found.Expires.Format(time.RFC3339))
 	}
 	return t.list[at], nil
-}
-
-// maxUses is how many tokens Uses has room for.
-const maxUses = 4096
-
-// Uses records when tokens were last used, on this node and since it started.
-// Its methods may be called by many goroutines at once. The zero value is
-// ready.
-type Uses struct {
-	mu   sync.Mutex
-	last map[Name]time.Time
-}
-
-// Note records that a token was used.
-func (u *Uses) Note(name Name, now time.Time) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	if u.last == nil {
-		u.last = map[Name]time.Time{}
-	}
-	if _, known := u.last[name]; known || len(u.last) < maxUses {
-		u.last[name] = now
-	}
-}
-
-// Last returns when a token was last used; the zero time: never.
-func (u *Uses) Last(name Name) time.Time {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	return u.last[name]
 }

@@ -137,26 +137,6 @@ func TestTokenTravels(t *testing.T) {
 	}
 }
 
-// TestUses: the last use is known, of so many tokens at most.
-func TestUses(t *testing.T) {
-	var u Uses
-	now := origin(1).At
-	if got := u.Last("a"); !got.IsZero() {
-		t.Errorf("never used: got %v", got)
-	}
-	u.Note("a", now)
-	u.Note("a", now.Add(time.Second))
-	if got := u.Last("a"); !got.Equal(now.Add(time.Second)) {
-		t.Errorf("got %v, want the last", got)
-	}
-	for i := range maxUses {
-		u.Note(Name(strings.Repeat("x", i+1)), now)
-	}
-	if got := len(u.last); got != maxUses {
-		t.Errorf("got %d names, want %d", got, maxUses)
-	}
-}
-
 // FuzzDecodeToken: no record ends the process, and what is read is written
 // again.
 func FuzzDecodeToken(f *testing.F) {

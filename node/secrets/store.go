@@ -32,7 +32,6 @@ type Store struct {
 	ring     atomic.Pointer[secret.Ring] // nil: this node cannot decrypt secrets
 	tokens   atomic.Pointer[secret.Tokens]
 	tokensMu sync.Mutex // held while tokens are replaced
-	used     secret.Uses
 }
 
 // Ring returns the keys that encrypt secrets; nil: this node has none.

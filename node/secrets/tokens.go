@@ -38,7 +38,6 @@ func (st *Store) Authenticate(_ context.Context, bearer string) (admin.Principal
 	if err != nil {
 		return admin.Principal{}, api.Errorf(api.Unauthorized, "%v", err)
 	}
-	st.used.Note(t.Name, time.Now())
 	return admin.Principal{Name: string(t.Name), Role: api.Role(t.Role), Names: strings.Join(t.Names, " ")}, nil
 }
 
