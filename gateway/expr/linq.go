@@ -27,7 +27,13 @@ func sequenceMembers() []member {
 		{"LastOrDefault(Func<E,bool> predicate = null) E", edgeOf(-1, false)},
 		{"Single(Func<E,bool> predicate = null) E", single(true)},
 		{"SingleOrDefault(Func<E,bool> predicate = null) E", single(false)},
-		{"ElementAt(int index) E", func(f *frame, a []Value) Value { return nth(items(f, a[0]), a[1].int(), null(), true) }},
+		{"ElementAt(int index) E", func(f *frame, a []Value) Value {
+			all, i := items(f, a[0]), a[1].int()
+			if i < 0 || i >= len(all) {
+				panic(indexError("index"))
+			}
+			return all[i]
+		}},
 		{"Contains(V value) bool", func(f *frame, a []Value) Value { return boolean(slices.ContainsFunc(items(f, a[0]), a[1].same)) }},
 		{"Contains(string value, StringComparer comparer) bool", func(f *frame, a []Value) Value {
 			return boolean(slices.ContainsFunc(items(f, a[0]), func(v Value) bool { return equalText(v, a[1], a[2]) }))

@@ -101,7 +101,7 @@ func mathMembers() []member {
 		return wrapped(a[0].k, max(a[0].n, -a[0].n))
 	})...)
 	rows = append(rows, kept("static Max(number a, number b) number", func(a []Value) Value {
-		if n := order(a[0], a[1]); n == -1 || n == unordered && math.IsNaN(a[0].double()) {
+		if n := order(a[0], a[1]); n == -1 || n == unordered && math.IsNaN(a[1].double()) {
 			return a[1]
 		}
 		return a[0]

@@ -42,6 +42,8 @@ func TestPatterns(t *testing.T) {
 
 func TestCollections(t *testing.T) {
 	table(t, false, [][2]string{
+		{`new[]{1, 2, 3}.ElementAt(2)`, "int 3"},
+		{`new[]{1, 2, 3}.ElementAt(-1)`, "error Index was out of range.…"},
 		{`new[] { 3, 1, 2 }.Max() + new List<int> { 1, 2 }.Sum()`, "int 6"},
 		{`new[] { 1, 2 }.Average() + new[] { "a", "bbb" }.Average(s => s.Length)`, "double 3.5"},
 		{`new[] { "a" }.Sum()`, "problem 1:15: Sum adds numbers, not string"},

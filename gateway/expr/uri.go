@@ -84,6 +84,9 @@ func uriMembers() []member {
 		{"GetLeftPart(UriPartial part) string", func(f *frame, a []Value) Value {
 			u := a[0].o.(uri)
 			parts := []string{u.Scheme + "://", authority(u.URL), u.EscapedPath(), queryOf(u.URL)}
+			if a[1].n < 0 || a[1].n >= int64(len(parts)) {
+				panic(rangeError("Specified argument was out of the range of valid values.", "part"))
+			}
 			return f.made(strings.Join(parts[:a[1].n+1], ""))
 		}},
 	}
@@ -111,10 +114,7 @@ func queryOf(u *url.URL) string {
 }
 
 func authority(u *url.URL) string {
-	if u.Port() == defaultPort(u.Scheme) {
-		return u.Hostname()
-	}
-	return u.Host
+	return strings.TrimSuffix(u.Host, ":"+defaultPort(u.Scheme))
 }
 
 // currentURL returns the request's URL with its current scheme and host.
