@@ -98,10 +98,10 @@ func (n *Notices) cancelExcept(to []configs.Notification) {
 // the next one after that, so that what ends never comes before what has begun.
 func (n *Notices) deliver(service string, all []configs.Notification) {
 	m := n.record()
-	for i := range m.Queue {
-		for _, name := range m.Queue[i].To {
+	for _, waiting := range m.Queue {
+		for _, name := range waiting.To {
 			if !slices.ContainsFunc(all, func(c configs.Notification) bool { return c.Name == name }) {
-				n.change(func(m *record) { m.done(name, m.Queue[i].ID) }) // it is gone from the plan
+				n.change(func(now *record) { now.done(name, waiting.ID) }) // it is gone from the plan
 				return
 			}
 		}
