@@ -24,7 +24,7 @@ func forwardKind() kind {
 			{name: "http-version", want: wantChoice, choices: []string{"1", "2or1", "2"}},
 			{name: "follow-redirects", code: true, want: wantBool},
 			{name: "buffer-request-body", code: true, want: wantBool},
-			{name: "buffer-response", code: true, want: wantBool},
+			{name: "buffer-response", code: true, want: wantBool}, // no effect: answers are streamed
 			{name: "fail-on-error-status-code", code: true, want: wantBool},
 		},
 		compile: compileForward,
@@ -48,7 +48,6 @@ func (o *forward) run(ctx context.Context, r *run) error {
 		HTTPVersion:       o.t["http-version"].constant(),
 		FollowRedirects:   o.t["follow-redirects"].isTrue(r, false),
 		BufferRequest:     o.t["buffer-request-body"].isTrue(r, false),
-		BufferResponse:    o.t["buffer-response"].isTrue(r, true),
 		FailOnErrorStatus: o.t["fail-on-error-status-code"].isTrue(r, false),
 	}
 	r.drop()

@@ -28,7 +28,6 @@ type Host interface {
 type Forward struct {
 	Timeout           time.Duration
 	BufferRequest     bool // the request's body is in memory and may be sent again
-	BufferResponse    bool // false: stream it
 	FollowRedirects   bool
 	FailOnErrorStatus bool   // handled by this package; Forward returns the response unchanged
 	HTTPVersion       string // "1", "2or1", "2"; "": the backend's own
