@@ -38,7 +38,6 @@ type Route struct {
 	Late     bool                 // it arrived at a disabled location or node
 	OffSince time.Time            // Late: since when it is disabled; zero if unknown
 	TTL      time.Duration        // TTL of the name's DNS answers
-	Direct   bool                 // the host is a direct name
 }
 
 // Reason is why a request was refused: the value of Meridian-Reason.

@@ -161,7 +161,6 @@ type Arrival struct {
 	ID     string     // of the request, in logs
 	Client netip.Addr // address of the client
 	Scheme string     // "http" or "https", as the client used it
-	From   string     // the node that relayed it; "": none
 }
 
 func (o Options) withDefaults() Options {

@@ -33,10 +33,10 @@ func (ed *Edge) Arrive(host string, client netip.Addr) gateway.Route {
 func (ed *Edge) arriveDirect(here routing.LocationName, client netip.Addr) gateway.Route {
 	for _, p := range ed.Config.Gateway.Direct {
 		if p.Contains(client) {
-			return gateway.Route{Location: here, Here: true, Direct: true}
+			return gateway.Route{Location: here, Here: true}
 		}
 	}
-	return gateway.Route{Refuse: true, Reason: gateway.ReasonDirectDenied, Direct: true}
+	return gateway.Route{Refuse: true, Reason: gateway.ReasonDirectDenied}
 }
 
 // elsewhere routes a request that arrived at a disabled location, as DNS would

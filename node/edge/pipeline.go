@@ -146,7 +146,7 @@ func (ed *Edge) FollowPlan(l *current.Live) {
 // arrivalOf returns what the gateway has recorded about a request.
 func arrivalOf(ctx context.Context) pipeline.Arrival {
 	a, _ := gateway.ArrivalOf(ctx)
-	return pipeline.Arrival{ID: a.ID, Client: a.Client.Addr(), Scheme: a.Scheme, From: a.From}
+	return pipeline.Arrival{ID: a.ID, Client: a.Client.Addr(), Scheme: a.Scheme}
 }
 
 // sessionKey returns the key of session cookies, which keep clients at one
