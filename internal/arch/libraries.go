@@ -44,7 +44,7 @@ func libraries() []library {
 		{path: "pgregory.net/rapid", tests: true},
 		{path: "github.com/maxmind/mmdbwriter", tests: true},
 		{path: "github.com/getkin/kin-openapi", tests: true},
-		{path: "github.com/rogpeppe/go-internal/diff", in: "node/orders"},
+		{path: "github.com/rogpeppe/go-internal/diff", in: "node/plans"},
 		{path: "github.com/rogpeppe/go-internal", tests: true},
 		{path: "github.com/chromedp", tests: true},
 	}

@@ -15,7 +15,6 @@ import (
 	"meridian/node/current"
 	"meridian/node/journal"
 	"meridian/node/members"
-	"meridian/node/orders"
 	"meridian/textfile"
 )
 
@@ -224,7 +223,7 @@ func showBundle(b *configs.Bundle, v intent.PlanVersion) api.Bundle {
 	shown := ShowVersion(v)
 	out := api.Bundle{Version: &shown, Document: string(b.Document), Name: "service.json"}
 	for _, f := range b.Files {
-		out.Files = append(out.Files, api.File{Path: f.Name, SHA256: orders.SumOf(f.Data), Data: f.Data})
+		out.Files = append(out.Files, api.File{Path: f.Name, SHA256: sumOf(f.Data), Data: f.Data})
 	}
 	return out
 }
@@ -267,7 +266,7 @@ func (pl *Plans) PlanDiff(_ context.Context, from, to string) (api.PlanDiff, err
 	former.Snapshot = former.Folding.Snapshot()
 	return api.PlanDiff{
 		From: ShowVersion(a.Version), To: ShowVersion(b.Version), Answers: *current.Compare(&former, b),
-		Document: orders.DocumentDiff(a.Bundle, b.Bundle),
+		Document: documentDiff(a.Bundle, b.Bundle),
 	}, nil
 }
 

@@ -1,4 +1,4 @@
-package orders
+package plans
 
 import (
 	"crypto/sha256"
@@ -9,21 +9,21 @@ import (
 	"meridian/configs"
 )
 
-// DocumentDiff compares two plans line by line: the documents, then the names and
+// documentDiff compares two plans line by line: the documents, then the names and
 // sums of the files.
-func DocumentDiff(a, b *configs.Bundle) string {
+func documentDiff(a, b *configs.Bundle) string {
 	return string(diff.Diff("from", planText(a), "to", planText(b)))
 }
 
 func planText(b *configs.Bundle) []byte {
 	out := append(b.Indented(), '\n')
 	for _, f := range b.Files {
-		out = append(out, (SumOf(f.Data) + "  " + f.Name + "\n")...)
+		out = append(out, (sumOf(f.Data) + "  " + f.Name + "\n")...)
 	}
 	return out
 }
 
-func SumOf(data []byte) string {
+func sumOf(data []byte) string {
 	sum := sha256.Sum256(data)
 	return hex.EncodeToString(sum[:])
 }
