@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"meridian/internal/longtest"
 )
 
 // extremes are sources of values at the edges of their types, by the name that
@@ -50,6 +52,7 @@ func extremes() map[string][]string {
 // by a seed. Each call has a result or an error: a panic of Go would end the request
 // without on-error.
 func TestExtremeArguments(t *testing.T) {
+	longtest.Mark(t)
 	values, random := extremes(), rand.New(rand.NewPCG(1, 1))
 	pick := func(from []string) string { return from[random.IntN(len(from))] }
 	argument := func(p param) string {

@@ -60,7 +60,7 @@ func uriMembers() []member {
 			return boolean(err == nil)
 		}},
 		{"Scheme string", text(func(u uri) string { return u.Scheme })},
-		{"Host string", text(uri.Hostname)},
+		{"Host string", text(func(u uri) string { return strings.TrimSuffix(u.Host, ":"+u.Port()) })},
 		{"DnsSafeHost string", text(uri.Hostname)},
 		{"AbsolutePath string", text(uri.EscapedPath)},
 		{"LocalPath string", text(func(u uri) string { return u.Path })},
