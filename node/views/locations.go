@@ -139,7 +139,7 @@ func (l shown) whyLocation(out *api.Location, s routing.Switch) (status, why str
 	}
 	why = fmt.Sprintf("%d of %d gateway addresses are up%s%s", up, all, l.wantedUp(out.ID), warming)
 	if left := len(out.Gateways) - all; left > 0 {
-		why += fmt.Sprintf(", not counting %d of nodes that were shut down", left)
+		why += fmt.Sprintf("; %s stopping or stopped", api.Counted(left, "other is", "others are"))
 	}
 	who := "the plan"
 	if len(out.Settings) > 0 && out.Settings[0].Intent != nil {
