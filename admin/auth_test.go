@@ -328,13 +328,15 @@ func TestPlanInScenario(t *testing.T) {
 		{"viewer-token", `{"disable":["westus2"]}`, 200},
 		{"viewer-token", `{"plan":{"document":"zone: a"}}`, 403},
 		{"operator-token", `{"plan":{"document":"zone: a"}}`, 200},
+		{"viewer-token", `{"plan":{"document":"` + strings.Repeat("x", 70_000) + `"}}`, 413},
+		{"operator-token", `{"plan":{"document":"` + strings.Repeat("x", 70_000) + `"}}`, 200},
 	} {
 		r := f.request(t, "POST", "/v1/simulate")
 		r.Header.Set("Authorization", "Bearer "+tt.token)
 		r.Header.Set("Content-Type", "application/json")
 		r.Body, r.ContentLength = io.NopCloser(strings.NewReader(tt.body)), int64(len(tt.body))
 		if resp, body := f.do(t, r); resp.StatusCode != tt.want {
-			t.Errorf("%s of %s: got %d %s, want %d", tt.body, tt.token, resp.StatusCode, body, tt.want)
+			t.Errorf("%.80s of %s: got %d %s, want %d", tt.body, tt.token, resp.StatusCode, body, tt.want)
 		}
 	}
 }

@@ -19,7 +19,7 @@ import (
 // guard is everything a request passes before the mux.
 type guard struct {
 	limits  Limits
-	large   map[string]bool // of routes
+	large   map[string]bool // operations whose body may be a plan, filled by routes
 	metrics *metrics
 	log     *slog.Logger
 	slots   chan struct{} // one for each request handled at once
