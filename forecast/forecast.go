@@ -18,13 +18,6 @@ type Input struct {
 	Loads         map[routing.LocationName]Load // now; locations without gateways that report it are absent
 }
 
-// Load is what the gateways of a location have to do, in per cent of what they can.
-type Load struct {
-	Now   float64
-	Limit float64 // 100, or more where there may be more gateways
-	Basis string  // what was measured, as in api.ForecastLoad
-}
-
 // Bounds of a forecast.
 const (
 	// ownClients is how many queries of its own a profile needs. Its clients are taken
@@ -64,11 +57,12 @@ func Make(in *Input) *api.Forecast {
 		all.add(t, share)
 		out.Profiles = append(out.Profiles, api.ForecastProfile{
 			Name: string(name), Share: rounded(share), Moved: rounded(t.moved), Unanswered: rounded(t.at(0).after),
-			Latency: t.latency(), Locations: m.locations(t, nil),
+			Latency: t.latency(), Locations: m.locations(t),
 		})
 		out.Warnings = append(out.Warnings, t.warnings(name)...)
 	}
-	out.Locations = m.locations(all, in.Loads)
+	out.Locations = m.locations(all)
+	addLoads(out.Locations, in.Loads)
 	out.Warnings = slices.Concat(overloads(out.Locations), out.Warnings, m.lastOnes(in.Profiles))
 	if more := len(out.Warnings) - maxWarnings; more > 0 {
 		out.Warnings = append(out.Warnings[:maxWarnings], fmt.Sprintf("and %d more of the kind", more))
@@ -170,35 +164,21 @@ func (m *maker) tally(profile routing.ProfileName, clients []Clients) *tally {
 }
 
 // locations shows the destinations of a tally, those with most clients first.
-func (m *maker) locations(t *tally, loads map[routing.LocationName]Load) []api.ForecastLocation {
+func (m *maker) locations(t *tally) []api.ForecastLocation {
 	var out []api.ForecastLocation
 	for n := 1; n < len(t.rows); n++ {
 		r, to := &t.rows[n], m.destinations.list[n]
 		if rounded(r.before) == 0 && rounded(r.after) == 0 {
 			continue
 		}
-		l := api.ForecastLocation{
+		out = append(out, api.ForecastLocation{
 			ID: to.id, Name: to.name, Before: rounded(r.before), After: rounded(r.after),
 			Latency: api.ForecastLatency{Before: r.msBefore.mean(), After: r.msAfter.mean()}, Gained: r.gained.mean(),
-		}
-		if load, known := loads[routing.LocationName(to.id)]; known {
-			l.Load = load.with(r.before, r.after)
-		}
-		out = append(out, l)
+		})
 	}
 	slices.SortStableFunc(out, func(a, b api.ForecastLocation) int {
 		return cmp.Or(cmp.Compare(b.Before, a.Before), cmp.Compare(b.After, a.After), cmp.Compare(a.ID, b.ID))
 	})
-	return out
-}
-
-// with returns the load after a change of the clients' share.
-func (l Load) with(before, after float64) *api.ForecastLoad {
-	out := &api.ForecastLoad{Before: tenths(l.Now), Limit: tenths(l.Limit), Basis: l.Basis}
-	if before > 0 {
-		then := tenths(l.Now * after / before)
-		out.After, out.Over = &then, then > out.Limit
-	}
 	return out
 }
 

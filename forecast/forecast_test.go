@@ -71,7 +71,7 @@ func TestForecast(t *testing.T) {
 	s := threePlaces(t, everywhere("shop"))
 	in := &Input{
 		Before: without(s, "asia"), After: without(s, "asia", "eu"), Profiles: []routing.ProfileName{"shop"},
-		Clients: []Clients{from("10.1.1.1", 2), from("20.1.1.1", 1)}, Loads: map[routing.LocationName]Load{"us": {Now: 40, Limit: 100}, "asia": {Now: 1, Limit: 100}},
+		Clients: []Clients{from("10.1.1.1", 2), from("20.1.1.1", 1)}, Loads: map[routing.LocationName]Load{"us": {Resources: 40, Limit: 100}, "asia": {Resources: 1, Limit: 100}},
 	}
 	f := Make(in)
 	if f.Text != "67 % of the clients go elsewhere, where a round trip takes 80 ms longer on average" {
@@ -93,7 +93,7 @@ func TestForecast(t *testing.T) {
 		t.Errorf("America: got %+v", us)
 	}
 
-	in.Loads["us"] = Load{Now: 40, Limit: 300}
+	in.Loads["us"] = Load{Resources: 40, Limit: 300}
 	if f := Make(in); !slices.Equal(f.Warnings, []string{only}) || f.Locations[1].Load.Over {
 		t.Errorf("where autoscale may add units: got the warnings %q, want %q", f.Warnings, only)
 	}

@@ -72,7 +72,11 @@ func overloads(all []api.ForecastLocation) (out []string) {
 		if l.Load == nil || !l.Load.Over {
 			continue
 		}
-		text := fmt.Sprintf("%s would get %.1f times its present clients: %.0f %% of its capacity", l.Name, l.After/l.Before, *l.Load.After)
+		clients := "its first clients"
+		if l.Before > 0 {
+			clients = fmt.Sprintf("%.1f times its present clients", l.After/l.Before)
+		}
+		text := fmt.Sprintf("%s would get %s: %.0f %% of its capacity", l.Name, clients, *l.Load.After)
 		if l.Load.Limit > 100 {
 			text += fmt.Sprintf(", which autoscale may raise to %.0f %% at most", l.Load.Limit)
 		}

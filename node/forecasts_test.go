@@ -83,9 +83,9 @@ func TestForecastLoad(t *testing.T) {
 	c := startRegions(t, plan, withGateways(threeRegions()[:2]))
 	us, eu := c.list[0], c.list[1]
 	source := forecasts.New(eu.members, eu.current, eu.orders, eu.plans, eu.load)
-	loads := map[string]api.ForecastLoad{}
+	loads, scenario := map[string]api.ForecastLoad{}, api.Scenario{}
 	read := func() {
-		for _, l := range must[api.Forecast](t)(source.Forecast(t.Context(), api.Scenario{})).Locations {
+		for _, l := range must[api.Forecast](t)(source.Forecast(t.Context(), scenario)).Locations {
 			if l.Load != nil {
 				loads[l.ID] = *l.Load
 			}
@@ -103,4 +103,9 @@ func TestForecastLoad(t *testing.T) {
 		read()
 		return loads["westus2"].Before > 100 && loads["westus2"].Over
 	})
+	scenario.Plan = &api.Bundle{Document: strings.Replace(plan, "requestsPerSecond: 1}", "requestsPerSecond: 1000000}", 1)}
+	read()
+	if got := loads["westus2"]; got.Before > 1 || got.Over {
+		t.Errorf("by a plan with larger gateways: got %+v, want next to no load", got)
+	}
 }

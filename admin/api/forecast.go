@@ -72,7 +72,7 @@ type ForecastLocation struct {
 // that run now can do.
 type ForecastLoad struct {
 	Before float64  `json:"before" example:"62"`
-	After  *float64 `json:"after,omitempty" doc:"Absent where it cannot be estimated: nobody is served there now" example:"130"`
+	After  *float64 `json:"after,omitempty" doc:"Absent where it cannot be estimated: nobody is served there now, and requests do not count" example:"130"`
 	Limit  float64  `json:"limit" doc:"What it can carry: 100, or more where autoscale may add units" example:"100"`
 	Over   bool     `json:"over" doc:"Whether it would be above the limit"`
 	Basis  string   `json:"basis" enum:"requests,resources" doc:"requests: those of clients, against the plan's unitCapacity; resources: use of processors or connections, which includes what a node does without clients"`

@@ -76,7 +76,9 @@ function forecast(f) {
     table("Forecast", ["Location", "Clients now#", "Then#", "Round trip then#", "Load then#"], moving.map((l) => [
       l.name, percent(l.before), percent(l.after), ms(l.latencyMs?.after),
       l.load?.after === undefined ? "–" : [`${Math.round(l.load.after)} %`, l.load.over && state("bad", "too much")],
-    ])));
+    ])),
+    moving.some((l) => l.load?.basis === "resources") &&
+      h("p", null, "Where the plan has no unitCapacity, load is the use of processors or connections, including what an idle node uses."));
 }
 
 // rehearsal is what a dry run found.

@@ -116,7 +116,7 @@ func writeForecast(w io.Writer, f *api.Forecast) {
 		}
 	}
 	if len(rough) > 0 {
-		say(w, "load of %s: use of processors or connections, with or without clients; set unitCapacity in the plan to count requests", strings.Join(rough, ", "))
+		say(w, "load of %s: use of processors or connections, including what an idle node uses; set unitCapacity in the plan to count requests", strings.Join(rough, ", "))
 	}
 }
 

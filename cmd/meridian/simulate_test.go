@@ -49,7 +49,7 @@ US        33% -> 100%  -           as now       40% -> 120% OVER
 shop/a    <0.1%        -           -            40% -> ?
 
 for the Internet users of all countries: only 1 query is known yet; no response from: eu-1
-load of US: use of processors or connections, with or without clients; set unitCapacity in the plan to count requests
+load of US: use of processors or connections, including what an idle node uses; set unitCapacity in the plan to count requests
 `
 	if got := b.String(); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)

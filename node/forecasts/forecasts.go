@@ -61,7 +61,7 @@ func (f *Forecasts) Forecast(ctx context.Context, s api.Scenario) (api.Forecast,
 	out := forecast.Make(&forecast.Input{
 		Before:   forecast.Side{Snapshot: l.Snapshot, Times: l.Times()},
 		After:    forecast.Side{Snapshot: after, Times: g.Times()},
-		Profiles: profiles, Clients: clients, Loads: f.loads(l, time.Now()),
+		Profiles: profiles, Clients: clients, Loads: f.loads(time.Now(), l.Service, g.Service),
 	})
 	out.Clients = about
 	out.Warnings = append(out.Warnings, notes...)
@@ -214,10 +214,10 @@ func referredTo(profiles []routing.Profile) map[routing.ProfileName]bool {
 	return out
 }
 
-// loads returns how much the gateways of each location have to do: their clients'
-// requests against what the plan says they can take, else the average use of
-// processors or connections. Memory does not follow the clients.
-func (f *Forecasts) loads(l *current.Live, now time.Time) map[routing.LocationName]forecast.Load {
+// loads returns how much the gateways of each location have to do, and what they
+// can by the last of the plans that has the location. Memory does not follow the
+// clients, so it does not count.
+func (f *Forecasts) loads(now time.Time, services ...*configs.Service) map[routing.LocationName]forecast.Load {
 	used, gateways := map[routing.LocationName]float64{}, map[routing.LocationName]float64{}
 	reports, rates := f.members.Reports(), f.load.ClientRates()
 	for _, r := range f.members.Registered() {
@@ -227,22 +227,21 @@ func (f *Forecasts) loads(l *current.Live, now time.Time) map[routing.LocationNa
 		}
 	}
 	out := map[routing.LocationName]forecast.Load{}
-	for _, region := range l.Service.Regions {
-		n := gateways[region.Name]
-		rate, counted := rates[region.Name]
-		if n == 0 || region.UnitRPS > 0 && !counted {
-			continue
-		}
-		here := forecast.Load{Now: used[region.Name] / n, Limit: 100, Basis: "resources"}
-		if region.UnitRPS > 0 {
-			here.Now, here.Basis = 100*rate/(n*float64(region.UnitRPS)), "requests"
-		}
-		if a := l.Service.Autoscale[region.Name]; a != nil {
-			if p := a.Setting.Active(now); p != nil {
-				here.Limit = max(100, 100*float64(p.Maximum)/n)
+	for _, plan := range services {
+		for _, region := range plan.Regions {
+			n := gateways[region.Name]
+			rate, counted := rates[region.Name]
+			if n == 0 || !counted {
+				continue
 			}
+			here := forecast.Load{Rate: rate, Capacity: n * float64(region.UnitRPS), Resources: used[region.Name] / n, Limit: 100}
+			if a := plan.Autoscale[region.Name]; a != nil {
+				if p := a.Setting.Active(now); p != nil {
+					here.Limit = max(100, 100*float64(p.Maximum)/n)
+				}
+			}
+			out[region.Name] = here
 		}
-		out[region.Name] = here
 	}
 	return out
 }
