@@ -85,6 +85,9 @@ func (n *Node) Start() error {
 	n.certs.Start()
 	n.notices.Start()
 	n.plans.Start()
+	if n.admin != nil { // last: it answers from all parts, and callers wait in its backlog until then
+		n.admin.Start()
+	}
 	return nil
 }
 
@@ -104,7 +107,7 @@ func (n *Node) serveFirst() error {
 	return nil
 }
 
-// startListeners starts to answer queries and requests.
+// startListeners starts to answer the queries and requests of clients.
 func (n *Node) startListeners() error {
 	n.dns.Start()
 	if n.edge.Gateway != nil {
@@ -114,9 +117,6 @@ func (n *Node) startListeners() error {
 		if err := n.edge.Gateway.Start(); err != nil {
 			return fmt.Errorf("starting the gateway: %w", err)
 		}
-	}
-	if n.admin != nil {
-		n.admin.Start()
 	}
 	return nil
 }

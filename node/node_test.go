@@ -55,6 +55,25 @@ func TestLifecycle(t *testing.T) {
 	}
 }
 
+// TestFirstRequest: a request that waits for the start is answered by a node that
+// has registered itself and made its first report.
+func TestFirstRequest(t *testing.T) {
+	n := must[*Node](t)(New(newWorld(t, plain("192.0.2.1")).options(t)))
+	t.Cleanup(func() { stop(t, n) })
+	c := must[net.Conn](t)(net.Dial("tcp", n.AdminAddr()))
+	defer c.Close()
+	must[int](t)(c.Write([]byte("GET /readyz HTTP/1.0\r\nHost: localhost\r\n\r\n")))
+	started := make(chan error, 1)
+	go func() { started <- n.Start() }()
+	must[int](t)(c.Read(make([]byte, 1)))
+	if nodes, reports := len(n.members.Registered()), len(n.members.Reports()); nodes != 1 || reports != 1 {
+		t.Errorf("at the first answer: got %d nodes and %d reports, want its own", nodes, reports)
+	}
+	if err := <-started; err != nil {
+		t.Error(err)
+	}
+}
+
 // TestNotStarted: a node that never served can be shut down, and cannot reload.
 func TestNotStarted(t *testing.T) {
 	n, err := New(newWorld(t, plain("192.0.2.1")).options(t))
