@@ -216,6 +216,10 @@ func testScalePaused(t *testing.T, c *regionSet, _ *fleet) {
 // testScaleFailing: an order that fails is tried again until it succeeds, and
 // every node knows why it failed.
 func testScaleFailing(t *testing.T, c *regionSet, f *fleet) {
+	wait(t, "the present units at the node that orders", func() bool {
+		is := c.list[2].units(t, "westeurope")
+		return is.Units == 4 && is.Wanted == 4
+	})
 	f.set(4, 100)
 	out := c.list[2].scale(t, "westeurope", 2)
 	if text := strings.Join(out.Notes, " "); !strings.Contains(text, "eu-1 could not carry it out, and tries again: quota exceeded") {
@@ -239,6 +243,7 @@ func testScaleHanging(t *testing.T, c *regionSet, f *fleet) {
 	terms.Wait = api.WaitNone
 	must[api.Change](t)(c.list[0].scaling.OrderUnits(t.Context(), "westeurope", 3, terms))
 	wait(t, "an action that hangs", func() bool { return len(f.since(before)) > 0 })
+	wait(t, "its order at the node that replaces it", func() bool { return c.list[2].units(t, "westeurope").Wanted == 3 })
 	if out := c.list[2].scale(t, "westeurope", 2); !slices.Contains(out.Notes, "carried out by eu-1") {
 		t.Errorf("got %+v, want it carried out by eu-1", out)
 	}
