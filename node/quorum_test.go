@@ -108,7 +108,7 @@ func TestDuplicateName(t *testing.T) {
 	twin := &member{name: "us-1", location: "westus2", display: "West US 2", roles: "dns"}
 	c.list = append(c.list, twin)
 	twin.world = newWorld(t, threePlaces)
-	twin.world.write(t, "gossip.key", strings.Repeat("0f", 32)+"\n")
+	twin.world.write(t, "gossip.key", c.key)
 	twin.world.write(t, "secrets.key", strings.Repeat("1e", 32)+"\n")
 	twin.backend = c.list[0].backend
 	c.up(t, twin)

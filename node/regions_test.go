@@ -2,6 +2,8 @@ package node
 
 import (
 	"context"
+	"crypto/rand"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -38,6 +40,7 @@ type member struct {
 type regionSet struct {
 	list []*member
 	join string // gossip address of the first node
+	key  string // for gossip; its own, or it would merge with the cluster of another test that gets the port of a stopped node
 }
 
 // threeRegions are the nodes of most tests: name servers without gateways.
@@ -82,14 +85,14 @@ profiles:
 // It returns when all serve the plan of term 1.
 func startRegions(t *testing.T, service string, list []*member) *regionSet {
 	t.Helper()
-	c := &regionSet{list: list, join: porttest.Reserve(t, "127.0.0.1").String()}
+	c := &regionSet{list: list, join: porttest.Reserve(t, "127.0.0.1").String(), key: randomKey()}
 	for i, r := range list {
 		text := ""
 		if i == 0 {
 			text = service
 		}
 		r.world = newWorld(t, text)
-		r.world.write(t, "gossip.key", strings.Repeat("0f", 32)+"\n")
+		r.world.write(t, "gossip.key", c.key)
 		r.world.write(t, "secrets.key", strings.Repeat("1e", 32)+"\n")
 		if i > 0 {
 			must[struct{}](t)(struct{}{}, os.Remove(r.world.path("service.yaml")))
@@ -106,6 +109,12 @@ func startRegions(t *testing.T, service string, list []*member) *regionSet {
 		wait(t, "all nodes at "+r.name, func() bool { return len(r.members.Registered()) == len(list) })
 	}
 	return c
+}
+
+func randomKey() string {
+	key := make([]byte, 32)
+	_, _ = rand.Read(key) // never fails
+	return hex.EncodeToString(key) + "\n"
 }
 
 // up starts a node that is not running.
