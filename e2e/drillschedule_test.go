@@ -16,14 +16,17 @@ import (
 const weekdays = "[Monday, Tuesday, Wednesday, Thursday, Friday, Saturday, Sunday]"
 
 // schedules are two drills whose windows have just opened; the second one's
-// days are blocked.
+// days are blocked. In their time zone it is about noon: a window that passed
+// midnight would reach into a day that is not blocked.
 func schedules(now time.Time) string {
+	ahead := 12 - now.UTC().Hour()
+	now = now.In(time.FixedZone(fmt.Sprintf("Etc/GMT%+d", -ahead), ahead*3600)) // these names have the sign reversed
 	today, tomorrow := now.Format(time.DateOnly), now.AddDate(0, 0, 1).Format(time.DateOnly)
 	return fmt.Sprintf(`
 drills:
-  - {name: weekly, location: West Europe, for: 2m, window: {days: %[1]s, start: "%[2]s", duration: 30m}}
-  - {name: frozen, location: Japan East, for: 2m, window: {days: %[1]s, start: "%[2]s", duration: 30m}, blocked: [{from: %[3]s, to: %[4]s}]}
-`, weekdays, now.Format("15:04"), today, tomorrow)
+  - {name: weekly, location: West Europe, for: 2m, window: {days: %[1]s, start: "%[2]s", duration: 30m, timeZone: %[5]s}}
+  - {name: frozen, location: Japan East, for: 2m, window: {days: %[1]s, start: "%[2]s", duration: 30m, timeZone: %[5]s}, blocked: [{from: %[3]s, to: %[4]s}]}
+`, weekdays, now.Format("15:04"), today, tomorrow, now.Location())
 }
 
 // TestDrillSchedule has a drill start by itself, once, although every region
@@ -31,7 +34,7 @@ drills:
 // the capacity for it.
 func TestDrillSchedule(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, clusterOptions{ttl: 1, extra: schedules(time.Now().UTC())})
+	c := newCluster(t, clusterOptions{ttl: 1, extra: schedules(time.Now())})
 	for _, r := range c.regions {
 		service := read(t, r.path("service.yaml"))
 		service = strings.ReplaceAll(service, "primary: true}", "primary: true, unitCapacity: {requestsPerSecond: 20}}")
