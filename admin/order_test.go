@@ -304,6 +304,9 @@ func TestLargePlan(t *testing.T) {
 	if resp, body := f.send(t, "POST", "/v1/simulate", `{"enable":["nowhere"]}`); fault(t, resp, body).Code != api.NotFound {
 		t.Errorf("a scenario meanwhile: got %d %s, want it handled", resp.StatusCode, body)
 	}
+	if resp, body := f.send(t, "POST", "/v1/simulate", `{"plan":{"document":"`+strings.Repeat("x", 70_000)+`"}}`); fault(t, resp, body).Code != api.Busy {
+		t.Errorf("a scenario with a large plan meanwhile: got %d %s, want busy", resp.StatusCode, body)
+	}
 	close(done)
 	for range 2 {
 		if got := <-ended; got != http.StatusOK {

@@ -173,30 +173,32 @@ func (r *routes) addPlanEdits() {
 }
 
 // fewPlans limits how many plans are in memory at once, before their bodies are
-// read. Viewers send no plans, and a small scenario is none: these take no slot, so
-// that they cannot keep a plan from being applied.
+// read.
 func (r *routes) fewPlans(ctx huma.Context, next func(huma.Context)) {
-	req, w := humago.Unwrap(ctx)
-	viewer := !visitOf(ctx.Context()).principal.Role.Allows(api.Operator)
-	small := req.ContentLength >= 0 && req.ContentLength <= r.limits.Body
-	if viewer || small && ctx.Operation().OperationID == "simulate" {
-		body, err := io.ReadAll(io.LimitReader(req.Body, r.limits.Body+1))
-		switch {
-		case err != nil:
-			writeFault(w, api.Invalid, "reading the body: "+err.Error())
-		case int64(len(body)) > r.limits.Body:
-			writeFault(w, api.TooLarge, fmt.Sprintf("body of more than %d bytes: want role operator, which a plan needs", r.limits.Body))
-		default:
-			req.Body = io.NopCloser(bytes.NewReader(body))
-			next(ctx)
-		}
-		return
-	}
 	select {
 	case r.plans <- struct{}{}:
 		defer func() { <-r.plans }()
 		next(ctx)
 	default:
+		_, w := humago.Unwrap(ctx)
 		writeFault(w, api.Busy, fmt.Sprintf("%d plans are being handled, no more are taken now", cap(r.plans)))
+	}
+}
+
+// fewPlansIfLarge is fewPlans for operations that viewers may call. Only a large
+// body counts as a plan, so that viewers cannot keep one from being applied.
+func (r *routes) fewPlansIfLarge(ctx huma.Context, next func(huma.Context)) {
+	req, w := humago.Unwrap(ctx)
+	head, err := io.ReadAll(io.LimitReader(req.Body, r.limits.Body+1))
+	req.Body = io.NopCloser(io.MultiReader(bytes.NewReader(head), req.Body))
+	switch {
+	case err != nil:
+		writeFault(w, api.Invalid, "reading the body: "+err.Error())
+	case int64(len(head)) <= r.limits.Body:
+		next(ctx)
+	case !visitOf(ctx.Context()).principal.Role.Allows(api.Operator):
+		writeFault(w, api.TooLarge, fmt.Sprintf("body of more than %d bytes: want role operator, which a plan needs", r.limits.Body))
+	default:
+		r.fewPlans(ctx, next)
 	}
 }

@@ -173,7 +173,11 @@ func (r *routes) operation(s spec) huma.Operation {
 	if s.large {
 		r.large[s.method+" "+s.path] = true
 		op.MaxBodyBytes, op.BodyReadTimeout = r.limits.Plan, r.limits.Read
-		op.Middlewares = append(op.Middlewares, r.fewPlans)
+		limit := r.fewPlans
+		if s.least() == api.Viewer {
+			limit = r.fewPlansIfLarge
+		}
+		op.Middlewares = append(op.Middlewares, limit)
 	}
 	maps.Copy(op.Responses, s.responses)
 	restrict(&op, s.least())
