@@ -86,40 +86,29 @@ func (s *screen) do(t *testing.T, actions ...chromedp.Action) {
 	}
 }
 
-// until waits for a script to return something true. Elements are found and used
-// in one script: the page may replace them between two calls of the browser.
-func (s *screen) until(t *testing.T, script string) {
-	t.Helper()
-	s.do(t, chromedp.Poll(script, nil, chromedp.WithPollingInterval(50*time.Millisecond), chromedp.WithPollingTimeout(0)))
-}
-
-// click waits until a pointer could hit an enabled element with a text or label,
-// and clicks it. The empty name fits all.
-func (s *screen) click(t *testing.T, selector, name string) {
-	t.Helper()
-	wanted, _ := json.Marshal(name) // a string has always a JSON form
-	s.until(t, fmt.Sprintf(`[...document.querySelectorAll(%q)].some((e) => {
-		if (e.disabled || !["", e.textContent.trim().replace(/\s+/g, " "), e.getAttribute("aria-label")].includes(%s)) return false;
-		e.scrollIntoView({block: "center", behavior: "instant"});
-		const box = e.getBoundingClientRect();
-		if (!e.contains(document.elementFromPoint(box.x + box.width / 2, box.y + box.height / 2))) return false;
-		e.focus();
-		e.click();
-		return true;
-	})`, selector, wanted))
+// afresh looks an element up again if the page has replaced it between finding and
+// using it. The browser says so before any click or key is sent.
+func afresh(action chromedp.Action) chromedp.ActionFunc {
+	return func(ctx context.Context) error {
+		for {
+			if err := action.Do(ctx); err == nil || !strings.Contains(err.Error(), "Could not find node with given id") {
+				return err
+			}
+		}
+	}
 }
 
 // shows waits until a part of the page has a text.
 func (s *screen) shows(t *testing.T, part, text string) {
 	t.Helper()
 	wanted, _ := json.Marshal(text) // a string has always a JSON form
-	s.until(t, fmt.Sprintf("document.querySelector(%q)?.innerText.includes(%s)", part, wanted))
+	s.do(t, chromedp.Poll(fmt.Sprintf("document.querySelector(%q)?.innerText.includes(%s)", part, wanted), nil, chromedp.WithPollingInterval(50*time.Millisecond), chromedp.WithPollingTimeout(0)))
 }
 
 // press presses a button by what it says.
 func (s *screen) press(t *testing.T, name string) {
 	t.Helper()
-	s.click(t, "button", name)
+	s.do(t, afresh(chromedp.Click(fmt.Sprintf(`//button[normalize-space()=%[1]q or @aria-label=%[1]q]`, name), chromedp.BySearch, chromedp.NodeVisible)))
 }
 
 // order gives the reason of the dialog that is open, waits until all nodes have
@@ -132,17 +121,14 @@ func (s *screen) order(t *testing.T, reason string) {
 
 func (s *screen) confirm(t *testing.T, reason string) {
 	t.Helper()
-	s.click(t, "#reason", "")
-	s.do(t, chromedp.KeyEvent(reason+"\r"))
+	s.do(t, afresh(chromedp.SendKeys("#reason", reason+"\r", chromedp.ByQuery)))
 	s.shows(t, "#order", "Applied at 3 of 3 nodes")
 	s.press(t, "Close")
 }
 
 func (s *screen) open(t *testing.T, view string) {
 	t.Helper()
-	link := `nav a[href="#` + view + `"]`
-	s.click(t, link, "")
-	s.shows(t, link+"[aria-current]", "")
+	s.do(t, afresh(chromedp.Click(`nav a[href="#`+view+`"]`, chromedp.ByQuery)), chromedp.WaitVisible(`nav a[href="#`+view+`"][aria-current]`, chromedp.ByQuery))
 }
 
 // accessible checks what is shown with axe.
@@ -213,6 +199,7 @@ func TestDashboard(t *testing.T) {
 
 	s.open(t, "drills")
 	s.press(t, "Start a drill")
+	s.shows(t, "#order .preview", "Where the plan has no unitCapacity")
 	s.order(t, "rehearsal")
 	s.shows(t, "main", "ends in")
 	s.open(t, "now")
@@ -239,7 +226,7 @@ func TestDashboard(t *testing.T) {
 	s.shows(t, "#notice", "is cut off from most locations") // after half a minute
 	c.regions[0].kill()
 	s.shows(t, "#notice", "does not answer")
-	s.shows(t, "body.old", "")
+	s.do(t, chromedp.WaitVisible("body.old", chromedp.ByQuery))
 }
 
 // look checks every view for people who use it by keyboard or ear, and that no

@@ -21,13 +21,11 @@ func TestGone(t *testing.T) {
 	const clients, last = 100, 12500 * time.Millisecond
 	c := startCluster(t, clusterOptions{regions: 2, ttl: 1})
 	off := c.regions[0]
-	ordered := time.Now()
 	off.reaching(t, off.mustFlip(t, off.id, true), len(c.regions))
 	begin := time.Now()
-	// A request arrives between its sending and its answer, the order between ordered and begin.
-	least, most := make([]time.Duration, clients), make([]time.Duration, clients)
+	ages := make([]time.Duration, clients)
 	var all sync.WaitGroup
-	for i := range clients {
+	for i := range ages {
 		after := time.Duration(math.Pow(float64(i+1)/clients, 3) * float64(last)) // most leave early
 		network := netip.MustParseAddr("127.0.77.1")
 		if after > 10*time.Second {
@@ -37,7 +35,7 @@ func TestGone(t *testing.T) {
 			<-time.After(time.Until(begin.Add(after)))
 			from := net.Dialer{LocalAddr: net.TCPAddrFromAddrPort(netip.AddrPortFrom(network, 0))}
 			h := http.Client{Timeout: startTime, Transport: &http.Transport{DisableKeepAlives: true, DialContext: from.DialContext}}
-			least[i] = time.Since(begin)
+			ages[i] = time.Since(begin)
 			req, err := http.NewRequestWithContext(context.Background(), http.MethodGet, off.url(), nil)
 			if err != nil {
 				t.Error(err)
@@ -49,7 +47,6 @@ func TestGone(t *testing.T) {
 				t.Errorf("a client %v after the location was disabled: %v", after, err)
 				return
 			}
-			most[i] = time.Since(ordered)
 			_ = resp.Body.Close()
 		})
 	}
@@ -58,15 +55,14 @@ func TestGone(t *testing.T) {
 	if err != nil || l.Arrivals == nil || l.Arrivals.T50 == nil {
 		t.Fatalf("got %+v, %v; want arrivals", l.Arrivals, err)
 	}
-	slices.Sort(least)
-	slices.Sort(most)
+	slices.Sort(ages)
 	for _, q := range []struct {
 		share float64
 		got   *float64
 	}{{0.5, l.Arrivals.T50}, {0.95, l.Arrivals.T95}, {0.99, l.Arrivals.T99}} {
-		i := int(q.share*clients) - 1
-		if low, high := least[i].Seconds(), most[i].Seconds(); *q.got < low-1 || *q.got > high+1 {
-			t.Errorf("%.0f %% of the late clients: got %.1f s, want %.1f to %.1f s within a second", 100*q.share, *q.got, low, high)
+		want := ages[int(q.share*clients)-1].Seconds()
+		if math.Abs(*q.got-want) > 1 {
+			t.Errorf("%.0f %% of the late clients: got %.1f s, want %.1f s within a second", 100*q.share, *q.got, want)
 		}
 	}
 	if l.Arrivals.PastTTL != 1 || !slices.Equal(l.Arrivals.PastFrom, []string{"127.0.88.0/24"}) {
