@@ -16,11 +16,13 @@ type Load struct {
 // addLoads adds to locations their load now and after the change. A load follows
 // the share of clients. Requests need not be spread as queries are, so a location
 // that gains clients gets at least its part of the requests that others lose.
+// Those of clients that are left without an answer go nowhere.
 func addLoads(all []api.ForecastLocation, loads map[routing.LocationName]Load) {
-	var moved, gained float64 // requests per second; share of clients
+	var moved, lost, gained float64 // requests per second; shares of clients
 	for i := range all {
 		if l := &all[i]; l.After < l.Before {
 			moved += loads[routing.LocationName(l.ID)].Rate * (1 - l.After/l.Before)
+			lost += l.Before - l.After
 		} else {
 			gained += l.After - l.Before
 		}
@@ -30,7 +32,7 @@ func addLoads(all []api.ForecastLocation, loads map[routing.LocationName]Load) {
 		if load, known := loads[routing.LocationName(l.ID)]; known {
 			more := 0.0
 			if l.After > l.Before {
-				more = moved * (l.After - l.Before) / gained
+				more = moved * (l.After - l.Before) / max(gained, lost)
 			}
 			l.Load = load.with(l.Before, l.After, more)
 		}

@@ -42,3 +42,16 @@ func TestAddLoads(t *testing.T) {
 		t.Errorf("got the warnings %q, want %q", got, want)
 	}
 }
+
+// TestLoadOfTheUnanswered: of a location's clients one in fifty moves, and the
+// others get no answer.
+func TestLoadOfTheUnanswered(t *testing.T) {
+	all := []api.ForecastLocation{{ID: "off", Before: 0.5}, {ID: "other", Before: 0.5, After: 0.51}}
+	addLoads(all, map[routing.LocationName]Load{
+		"off":   {Rate: 1000, Capacity: 1000, Limit: 100},
+		"other": {Rate: 400, Capacity: 1000, Limit: 100},
+	})
+	if got := all[1].Load; *got.After != 42 || got.Over {
+		t.Errorf("got %v %% (over: %t), want 42 %%", *got.After, got.Over)
+	}
+}
