@@ -2,7 +2,6 @@ package l4
 
 import (
 	"crypto/tls"
-	"slices"
 	"strings"
 )
 
@@ -28,16 +27,16 @@ func newListener(l Listener, a *account, certificates func(*tls.ClientHelloInfo)
 		}
 	}
 	if l.TLS == TLSTerminate {
-		out.secure = a.secured(l.ALPN, certificates)
+		out.secure = a.secured(certificates)
 	}
 	return out
 }
 
-// secured returns the configuration of TLS. It stays the same as long as the
-// protocols do, because it has the keys with which clients resume sessions.
-func (a *account) secured(protocols []string, certificates func(*tls.ClientHelloInfo) (*tls.Certificate, error)) *tls.Config {
-	if a.secure == nil || !slices.Equal(a.secure.NextProtos, protocols) {
-		a.secure = &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: certificates, NextProtos: protocols}
+// secured returns the configuration of TLS. It stays the same from plan to
+// plan, because it has the keys with which clients resume sessions.
+func (a *account) secured(certificates func(*tls.ClientHelloInfo) (*tls.Certificate, error)) *tls.Config {
+	if a.secure == nil {
+		a.secure = &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: certificates}
 	}
 	return a.secure
 }

@@ -74,7 +74,6 @@ type Listener struct {
 	Protocol    Protocol
 	Addresses   []netip.AddrPort // port 0: any free port
 	TLS         TLSMode
-	ALPN        []string      // with TLSTerminate: protocols that are offered, the preferred one first; none: whatever the client wants
 	Routes      []Route       // by server name
 	Target      string        // backend or pool for all others; "": they are refused
 	AcceptProxy bool          // connections begin with a PROXY header; only those of Options.Trusted are accepted

@@ -156,7 +156,7 @@ func TestTerminate(t *testing.T) {
 			}
 		},
 		l4.Listener{
-			Name: "l", Target: "a", TLS: l4.TLSTerminate, ALPN: []string{"mqtt"},
+			Name: "l", Target: "a", TLS: l4.TLSTerminate,
 			Routes: []l4.Route{{ServerNames: []string{"b.example.com"}, Target: "b"}},
 		})
 
@@ -171,8 +171,8 @@ func TestTerminate(t *testing.T) {
 	if got, err := io.ReadAll(c); string(got) != big || err != nil {
 		t.Errorf("got %d octets and %v, want %d", len(got), err, len(big))
 	}
-	if got := c.ConnectionState().NegotiatedProtocol; got != "mqtt" {
-		t.Errorf("got protocol %q, want mqtt", got)
+	if got := c.ConnectionState().NegotiatedProtocol; got != "" {
+		t.Errorf("got protocol %q, want none: what the backend speaks is not known", got)
 	}
 	if got := w.last(); got.Received != int64(len(big)) || got.Sent != int64(len(big)) || got.ServerName != "a.example.com" || got.Reason != "" {
 		t.Errorf("got %+v", got)
