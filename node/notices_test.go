@@ -173,3 +173,28 @@ notifications:
 		t.Errorf("well: asked %d times, want once", got)
 	}
 }
+
+// TestReceiverRemoved: what waits for a receiver goes when the plan no longer has
+// it, and what waits for another one stays.
+func TestReceiverRemoved(t *testing.T) {
+	t.Parallel()
+	old, kept := newReceiver(t), newReceiver(t)
+	old.refuse(true)
+	kept.refuse(true)
+	one := plain("192.0.2.1") + "\nnotifications:\n  - {name: kept, type: Webhook, url: \"" + kept.URL + "\", events: [orders]}\n"
+	both := one + "  - {name: old, type: Webhook, url: \"" + old.URL + "\", events: [orders]}\n"
+	w := newWorld(t, both)
+	n := w.start(t, func(o *Options) { o.notices = notices.Pace{Settle: time.Second, Gather: 100 * time.Millisecond} })
+	wait(t, "the record of what is known", func() bool { return len(n.members.Replicas.Notices.Entries()) == 1 })
+	must[api.Change](t)(n.orders.Switch(t.Context(), []api.Switch{{Object: "endpoint/shop/a", Property: "endpointStatus", Text: "Disabled"}}, api.Terms{By: "alice", Wait: api.WaitReachable, Timeout: patience}))
+	wait(t, "both have refused", func() bool { return len(old.with("shop/a")) > 0 && len(kept.with("shop/a")) > 0 })
+
+	w.write(t, "service.yaml", one)
+	must[api.AnswerChanges](t)(n.plans.Reload(t.Context()))
+	wait(t, "the message waits for the other one alone", func() bool {
+		return strings.Contains(string(n.members.Replicas.Notices.Entries()[0].Value.Data), `["kept"]`)
+	})
+	if got := must[[]api.Notification](t)(n.notices.Notifications(t.Context())); len(got) != 1 || got[0].Waiting != 1 {
+		t.Errorf("got %+v, want one receiver with one message waiting", got)
+	}
+}
