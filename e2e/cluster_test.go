@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/hex"
 	"fmt"
@@ -63,8 +64,8 @@ type clusterOptions struct {
 }
 
 func (o clusterOptions) withDefaults(t *testing.T) clusterOptions {
-	o.regions, o.interval, o.tolerated, o.ttl = orNumber(o.regions, 3), orNumber(o.interval, 1), orNumber(o.tolerated, 2), orNumber(o.ttl, 5)
-	o.planSource, o.trust, o.references = orText(o.planSource, "file"), orText(o.trust, "any"), orText(o.references, "[]")
+	o.regions, o.interval, o.tolerated, o.ttl = cmp.Or(o.regions, 3), cmp.Or(o.interval, 1), cmp.Or(o.tolerated, 2), cmp.Or(o.ttl, 5)
+	o.planSource, o.trust, o.references = cmp.Or(o.planSource, "file"), cmp.Or(o.trust, "any"), cmp.Or(o.references, "[]")
 	if o.net == nil && !o.first.IsValid() {
 		o.first = reserved(t)
 	}
@@ -91,20 +92,6 @@ func reserved(t *testing.T) netip.Addr {
 	}
 	t.Fatal("no loopback address is to be had in 100 attempts")
 	return netip.Addr{}
-}
-
-func orNumber(n, otherwise int) int {
-	if n == 0 {
-		return otherwise
-	}
-	return n
-}
-
-func orText(s, otherwise string) string {
-	if s == "" {
-		return otherwise
-	}
-	return s
 }
 
 // places are the locations, in the order of the regions.

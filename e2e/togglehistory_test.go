@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -97,7 +98,7 @@ func (h *history) send(t *testing.T) {
 
 // patch gives an order once: what breaks is not tried again.
 func (r *region) patch(t *testing.T, in order) (status int, change api.Change, err error) {
-	body := fmt.Sprintf(`{"disableGateway": %t, "reason": %q, "bypass": ["degraded", "relay"]}`, in.reason != on, orText(in.reason, "enable"))
+	body := fmt.Sprintf(`{"disableGateway": %t, "reason": %q, "bypass": ["degraded", "relay"]}`, in.reason != on, cmp.Or(in.reason, "enable"))
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodPatch, "http://localhost/v1/locations/"+in.location+"?timeout=5s", strings.NewReader(body))
 	if err != nil {
 		return 0, change, err
