@@ -73,6 +73,9 @@ func TestNotification(t *testing.T) {
 func TestVerification(t *testing.T) {
 	python, err := exec.LookPath("python3")
 	if err != nil {
+		if os.Getenv("CI") == "true" {
+			t.Fatal(err)
+		}
 		t.Skip("python3 is missing")
 	}
 	page, err := os.ReadFile("../../docs/scaling.md")
