@@ -67,7 +67,8 @@ const (
 
 // start records the present state, of which only the problems will be notified.
 func (m *record) start(s *snapshot) {
-	*m = record{Since: s.now, Plan: s.plan.serial, Orders: map[string]time.Time{}, Drills: map[string]string{}, Open: map[string]Notice{}, Failing: map[string]failure{}}
+	since := s.now.Truncate(time.Millisecond) // as the times of orders are
+	*m = record{Since: since, Plan: s.plan.serial, Orders: map[string]time.Time{}, Drills: map[string]string{}, Open: map[string]Notice{}, Failing: map[string]failure{}}
 	for i := range s.drills {
 		m.Drills[s.drills[i].ID] = stateOf(&s.drills[i])
 	}

@@ -113,6 +113,18 @@ func TestCompare(t *testing.T) {
 	}
 }
 
+// TestFirstOrder: an order is notified that is given in the millisecond in which the
+// record began. Its time has no finer parts.
+func TestFirstOrder(t *testing.T) {
+	now := time.Date(2026, 5, 4, 2, 0, 0, 0, time.UTC)
+	var m record
+	m.start(&snapshot{now: now.Add(300 * time.Microsecond)})
+	s := &snapshot{now: now.Add(time.Second), orders: []order{{id: "0", at: now.Add(-time.Millisecond), text: "before"}, {id: "1", at: now, text: "after"}}}
+	if got := texts(m.compare(s, "id")); got != "after" {
+		t.Errorf("got %q, want after", got)
+	}
+}
+
 // TestStorm: what is remembered of any number of problems is bounded, and none is lost.
 func TestStorm(t *testing.T) {
 	var m record
