@@ -66,6 +66,19 @@ func (r *receiver) with(text string) (out []delivered) {
 	return out
 }
 
+func notifySoon(o *Options) {
+	o.notices = notices.Pace{Settle: time.Second, Gather: 100 * time.Millisecond}
+}
+
+// startWithNews starts a node and disables shop/a, which its receivers are to hear of.
+func startWithNews(t *testing.T, w *world) *Node {
+	t.Helper()
+	n := w.start(t, notifySoon)
+	wait(t, "the record of what is known", func() bool { return len(n.members.Replicas.Notices.Entries()) == 1 })
+	must[api.Change](t)(n.orders.Switch(t.Context(), []api.Switch{{Object: "endpoint/shop/a", Property: "endpointStatus", Text: "Disabled"}}, api.Terms{By: "alice", Wait: api.WaitReachable, Timeout: patience}))
+	return n
+}
+
 // TestNotifications: one node of three tells what happens; another one goes on when it is
 // gone, with the same message.
 func TestNotifications(t *testing.T) {
@@ -73,7 +86,7 @@ func TestNotifications(t *testing.T) {
 	r := newReceiver(t)
 	list := threeRegions()
 	for _, m := range list {
-		m.edit = func(o *Options) { o.notices = notices.Pace{Settle: time.Second, Gather: 100 * time.Millisecond} }
+		m.edit = notifySoon
 	}
 	c := startRegions(t, threePlaces+"notifications: [{name: ops, type: Webhook, url: \""+r.URL+"/token-of-the-channel\", events: [orders, problems]}]\n", list)
 	eu, jp := c.list[1], c.list[2]
@@ -152,9 +165,7 @@ notifications:
   - {name: hangs, type: Webhook, url: "URL/hangs", events: [orders]}
   - {name: well, type: Webhook, url: "URL/well", events: [orders]}
 `, "URL", server.URL))
-	n := w.start(t, func(o *Options) { o.notices = notices.Pace{Settle: time.Second, Gather: 100 * time.Millisecond} })
-	wait(t, "the record of what is known", func() bool { return len(n.members.Replicas.Notices.Entries()) == 1 })
-	must[api.Change](t)(n.orders.Switch(t.Context(), []api.Switch{{Object: "endpoint/shop/a", Property: "endpointStatus", Text: "Disabled"}}, api.Terms{By: "alice", Wait: api.WaitReachable, Timeout: patience}))
+	n := startWithNews(t, w)
 	wait(t, "all are asked", func() bool { return len(times("/busy")) > 0 && len(times("/hangs")) > 0 && len(times("/well")) > 0 })
 	wait(t, "the busy one is asked again", func() bool { return len(times("/busy")) == 2 })
 	if got := times("/busy"); got[1].Sub(got[0]) < 12*time.Second {
@@ -184,9 +195,7 @@ func TestReceiverRemoved(t *testing.T) {
 	one := plain("192.0.2.1") + "\nnotifications:\n  - {name: kept, type: Webhook, url: \"" + kept.URL + "\", events: [orders]}\n"
 	both := one + "  - {name: old, type: Webhook, url: \"" + old.URL + "\", events: [orders]}\n"
 	w := newWorld(t, both)
-	n := w.start(t, func(o *Options) { o.notices = notices.Pace{Settle: time.Second, Gather: 100 * time.Millisecond} })
-	wait(t, "the record of what is known", func() bool { return len(n.members.Replicas.Notices.Entries()) == 1 })
-	must[api.Change](t)(n.orders.Switch(t.Context(), []api.Switch{{Object: "endpoint/shop/a", Property: "endpointStatus", Text: "Disabled"}}, api.Terms{By: "alice", Wait: api.WaitReachable, Timeout: patience}))
+	n := startWithNews(t, w)
 	wait(t, "both have refused", func() bool { return len(old.with("shop/a")) > 0 && len(kept.with("shop/a")) > 0 })
 
 	w.write(t, "service.yaml", one)

@@ -201,6 +201,26 @@ func TestTerminate(t *testing.T) {
 	}
 }
 
+// TestResume: a client resumes its session under the next plan.
+func TestResume(t *testing.T) {
+	t.Parallel()
+	cert := certificate(t, "a.example.com")
+	l := l4.Listener{Name: "l", Target: "a", TLS: l4.TLSTerminate}
+	w := start(t, map[string]string{"a": serve(t, func(*net.TCPConn) {})}, func(o *l4.Options) {
+		o.Certificates = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return cert, nil }
+	}, l)
+	config := trusting(cert, "a.example.com")
+	config.ClientSessionCache = tls.NewLRUClientSessionCache(1)
+	for _, want := range []bool{false, true} {
+		c := tls.Client(w.connect("l"), config)
+		if _, err := io.ReadAll(c); err != nil || c.ConnectionState().DidResume != want {
+			t.Fatalf("got resumed %t, %v; want %t", c.ConnectionState().DidResume, err, want)
+		}
+		l.Idle += time.Hour
+		w.Apply(anyPort([]l4.Listener{l}))
+	}
+}
+
 // Requests of PostgreSQL's clients.
 const (
 	sslRequest = 8<<32 | 80877103
