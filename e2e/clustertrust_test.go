@@ -134,9 +134,9 @@ func TestInsider(t *testing.T) {
 // TestStranger runs a node with another gossip key beside three, and sends these
 // packets and bytes that are no gossip, then 5,000 packets a second that only a
 // try of the key can tell from gossip: the members stay the same, the log stays
-// short, and the processor has other things to do.
+// short, and the processor has other things to do. It runs alone: the kernel drops
+// the packets for a node that waits for a core.
 func TestStranger(t *testing.T) {
-	t.Parallel()
 	c := startCluster(t, clusterOptions{})
 	evil := c.stranger(t, randomHex())
 	one := c.regions[0]
