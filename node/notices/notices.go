@@ -37,8 +37,9 @@ func UsualPace() Pace {
 const (
 	// pollEvery is how often the acting node looks for changes.
 	pollEvery = time.Second
-	// pauseFactor is the pause after a poll, in multiples of the time that it took.
-	pauseFactor = 20
+	// pauseFactor is the pause after a poll, in multiples of the time that it took,
+	// and longestPause its limit.
+	pauseFactor, longestPause = 20, 10 * time.Second
 	// keepTime is how long a message is repeated that a receiver does not take.
 	keepTime = time.Hour
 	// maxQueue is how many messages wait at most, and maxQueued how many bytes.
@@ -136,7 +137,7 @@ func (n *Notices) Step() {
 		if err := n.poll(l, m, now, acts); err != nil {
 			n.Log.Warn("status not read for notifications", "error", err)
 		}
-		n.pausedUntil = time.Now().Add(pauseFactor * time.Since(now))
+		n.pausedUntil = time.Now().Add(pauseAfter(time.Since(now)))
 		if acts {
 			n.deliver(l.Service.Name, to)
 		}
@@ -144,6 +145,10 @@ func (n *Notices) Step() {
 		n.change(func(m *record) { *m = record{} })
 	}
 }
+
+// pauseAfter keeps polls to a small share of a processor. The limit is for those that
+// were slow without working: they waited for other nodes, or the process was suspended.
+func pauseAfter(took time.Duration) time.Duration { return min(pauseFactor*took, longestPause) }
 
 // poll reads what is wrong. If this node acts, it puts a message into the queue when
 // something has changed for a while.
