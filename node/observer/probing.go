@@ -55,7 +55,7 @@ func (ob *Observer) Open(na *names.Names) (err error) {
 		return nil
 	}
 	for _, w := range Unanchored("", c) {
-		ob.Log.Warn("node file loaded with warning", "warning", w.Message)
+		ob.Log.Warn("node file loaded with warning", "warning", w.Path+": "+w.Message)
 	}
 	references := referencesOf(c)
 	ob.Prober, err = healthprobe.New(healthprobe.Options{
