@@ -62,7 +62,7 @@ func Make(in *Input) *api.Forecast {
 		out.Warnings = append(out.Warnings, t.warnings(name)...)
 	}
 	out.Locations = m.locations(all)
-	addLoads(out.Locations, in.Loads)
+	addLoads(out.Locations, m.stranded(all), in.Loads)
 	out.Warnings = slices.Concat(overloads(out.Locations), out.Warnings, m.lastOnes(in.Profiles))
 	if more := len(out.Warnings) - maxWarnings; more > 0 {
 		out.Warnings = append(out.Warnings[:maxWarnings], fmt.Sprintf("and %d more of the kind", more))
@@ -179,6 +179,16 @@ func (m *maker) locations(t *tally) []api.ForecastLocation {
 	slices.SortStableFunc(out, func(a, b api.ForecastLocation) int {
 		return cmp.Or(cmp.Compare(b.Before, a.Before), cmp.Compare(b.After, a.After), cmp.Compare(a.ID, b.ID))
 	})
+	return out
+}
+
+// stranded returns, by location, the share of clients that it serves now and that get
+// no answer after the change.
+func (m *maker) stranded(t *tally) map[string]float64 {
+	out := map[string]float64{}
+	for n := 1; n < len(t.rows); n++ {
+		out[m.destinations.list[n].id] = rounded(t.rows[n].stranded)
+	}
 	return out
 }
 

@@ -16,23 +16,31 @@ type Load struct {
 // addLoads adds to locations their load now and after the change. A load follows
 // the share of clients. Requests need not be spread as queries are, so a location
 // that gains clients gets at least its part of the requests that others lose.
-// Those of clients that are left without an answer go nowhere.
-func addLoads(all []api.ForecastLocation, loads map[routing.LocationName]Load) {
-	var moved, lost, gained float64 // requests per second; shares of clients
+// Those of stranded clients, which are left without an answer, go nowhere.
+func addLoads(all []api.ForecastLocation, stranded map[string]float64, loads map[routing.LocationName]Load) {
+	// gain is the share of clients that come from other locations, or go to them.
+	gain := func(l *api.ForecastLocation) float64 { return rounded(l.After - l.Before + stranded[l.ID]) }
+	// requests is the rate of a share of the clients that a location has now.
+	requests := func(l *api.ForecastLocation, share float64) float64 {
+		if l.Before == 0 {
+			return 0
+		}
+		return loads[routing.LocationName(l.ID)].Rate * share / l.Before
+	}
+	var moved, gained float64 // requests per second; share of clients
 	for i := range all {
-		if l := &all[i]; l.After < l.Before {
-			moved += loads[routing.LocationName(l.ID)].Rate * (1 - l.After/l.Before)
-			lost += l.Before - l.After
+		if g := gain(&all[i]); g < 0 {
+			moved += requests(&all[i], -g)
 		} else {
-			gained += l.After - l.Before
+			gained += g
 		}
 	}
 	for i := range all {
 		l := &all[i]
 		if load, known := loads[routing.LocationName(l.ID)]; known {
 			more := 0.0
-			if l.After > l.Before {
-				more = moved * (l.After - l.Before) / max(gained, lost)
+			if g := gain(l); g > 0 {
+				more = moved*g/gained - requests(l, stranded[l.ID])
 			}
 			l.Load = load.with(l.Before, l.After, more)
 		}

@@ -20,7 +20,7 @@ func TestAddLoads(t *testing.T) {
 		{ID: "unrated", After: 0.1},
 		{ID: "same", Before: 0.3, After: 0.3},
 	}
-	addLoads(all, map[routing.LocationName]Load{
+	addLoads(all, nil, map[routing.LocationName]Load{
 		"off":     {Rate: 1000, Resources: 30, Limit: 100},
 		"idle":    {Capacity: 1000, Resources: 55, Limit: 100},
 		"busy":    {Rate: 400, Capacity: 1000, Limit: 100},
@@ -43,15 +43,40 @@ func TestAddLoads(t *testing.T) {
 	}
 }
 
-// TestLoadOfTheUnanswered: of a location's clients one in fifty moves, and the
-// others get no answer.
+// TestLoadOfTheUnanswered: Europe and Asia are disabled. The 1000 requests a second
+// of Europe reach America as far as its clients do, whoever else gets no answer.
 func TestLoadOfTheUnanswered(t *testing.T) {
-	all := []api.ForecastLocation{{ID: "off", Before: 0.5}, {ID: "other", Before: 0.5, After: 0.51}}
-	addLoads(all, map[routing.LocationName]Load{
-		"off":   {Rate: 1000, Capacity: 1000, Limit: 100},
-		"other": {Rate: 400, Capacity: 1000, Limit: 100},
-	})
-	if got := all[1].Load; *got.After != 42 || got.Over {
-		t.Errorf("got %v %% (over: %t), want 42 %%", *got.After, got.Over)
+	names := []routing.ProfileName{"shop", "eu", "us", "asia"}
+	profiles := []routing.Profile{everywhere("shop")}
+	for i, name := range names[1:] { // each is served by its location alone
+		p := everywhere(string(name))
+		p.Endpoints = p.Endpoints[i : i+1]
+		profiles = append(profiles, p)
+	}
+	s := threePlaces(t, profiles...)
+	for _, c := range []struct {
+		what    string
+		queries [4]float64 // from Germany, by profile
+		want    float64
+	}{
+		{"all of Europe moves", [4]float64{1000, 0, 50000, 0}, 140},
+		{"one in fifty moves", [4]float64{1000, 49000, 50000, 0}, 42},
+		{"all of Europe moves, idle Asia gets no answer", [4]float64{1000, 0, 50000, 49000}, 140},
+		{"half of Europe moves, idle Asia gets no answer", [4]float64{1000, 1000, 50000, 49000}, 90},
+	} {
+		in := &Input{Before: without(s), After: without(s, "eu", "asia"), Profiles: names, Loads: map[routing.LocationName]Load{
+			"eu": {Rate: 1000, Capacity: 1000, Limit: 100},
+			"us": {Rate: 400, Capacity: 1000, Limit: 100},
+		}}
+		for i, queries := range c.queries {
+			clients := from("10.1.1.1", queries)
+			clients.Profile = names[i]
+			in.Clients = append(in.Clients, clients)
+		}
+		all := Make(in).Locations
+		us := all[slices.IndexFunc(all, func(l api.ForecastLocation) bool { return l.ID == "us" })].Load
+		if *us.After != c.want || us.Over != (c.want > 100) {
+			t.Errorf("%s: got %v %% (over: %t), want %v %%", c.what, *us.After, us.Over, c.want)
+		}
 	}
 }

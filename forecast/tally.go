@@ -14,6 +14,7 @@ type tally struct {
 // row is a destination.
 type row struct {
 	before, after     float64
+	stranded          float64 // served there before, and left without an answer
 	msBefore, msAfter mean
 	gained            mean // by those served there before
 }
@@ -47,8 +48,10 @@ func (t *tally) at(n int) *row {
 // that, because it deals clients out by consistent hashing.
 func (t *tally) count(was, is *portions, weight float64) {
 	later := mean{} // round trips of the queries that come to a destination
+	coming := 0.0   // their part of the client's queries
 	for _, n := range is.reached {
 		r := t.at(n)
+		coming += max(0, is.part[n]-was.partOf(n))
 		r.after += weight * is.part[n]
 		if is.ms[n] > 0 {
 			r.msAfter.add(is.ms[n], weight*is.part[n])
@@ -62,6 +65,9 @@ func (t *tally) count(was, is *portions, weight float64) {
 		if n > 0 {
 			t.moved += weight * leaving
 			t.elsewhere += weight * leaving * max(0, 1-is.failOpen-is.partOf(0))
+		}
+		if unanswered := is.partOf(0) - was.partOf(0); unanswered > 0 {
+			r.stranded += weight * leaving * unanswered / coming
 		}
 		if was.ms[n] == 0 {
 			continue
@@ -92,6 +98,7 @@ func (t *tally) add(other *tally, share float64) {
 	for n := range other.rows {
 		r, o := t.at(n), &other.rows[n]
 		r.before, r.after = r.before+o.before*share, r.after+o.after*share
+		r.stranded += o.stranded * share
 		r.msBefore.plus(o.msBefore, share)
 		r.msAfter.plus(o.msAfter, share)
 		r.gained.plus(o.gained, share)
