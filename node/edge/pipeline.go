@@ -98,7 +98,7 @@ func (ed *Edge) Start() {
 		return
 	}
 	if err := ed.APIs.probes.Start(); err != nil {
-		ed.Log.Error("backends not probed", "error", err)
+		ed.Log.Error("backend prober not started", "error", err)
 	}
 	ed.OnStop("last addresses of backends on disk", func(context.Context) error { return ed.APIs.Hosts.Save() })
 	ed.Every("addresses of backends on disk", base.SaveEvery, func() {
