@@ -1,6 +1,7 @@
 package node
 
 import (
+	"runtime"
 	"testing"
 	"time"
 )
@@ -25,5 +26,18 @@ func TestSettled(t *testing.T) {
 	wait("new plan")
 	if len(settled) != 0 {
 		t.Errorf("settled %d times more than there were plans", len(settled))
+	}
+}
+
+// TestAfterLast: a thousand calls of the trigger do not leave a goroutine each.
+func TestAfterLast(t *testing.T) {
+	n := newWorld(t, plain("192.0.2.1")).start(t, nil)
+	trigger := afterLast(n.Base, time.Hour, func() { t.Error("done before the delay was over") })
+	before := runtime.NumGoroutine()
+	for range 1000 {
+		trigger()
+	}
+	if more := runtime.NumGoroutine() - before; more > 100 {
+		t.Errorf("got %d more goroutines, want about one", more)
 	}
 }
