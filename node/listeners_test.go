@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"meridian/admin/api"
+	"meridian/internal/porttest"
 )
 
 // upper is a server that answers in upper case when its client has said all.
@@ -49,7 +50,7 @@ func saidTo(address, text string) (string, error) {
 // whoever has it lets go, and loses it with the plan.
 func TestListeners(t *testing.T) {
 	t.Parallel()
-	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	taken, err := net.Listen("tcp", porttest.Reserve(t, "127.0.0.1").String())
 	if err != nil {
 		t.Fatal(err)
 	}

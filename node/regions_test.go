@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -139,7 +140,8 @@ func (c *regionSet) up(t *testing.T, r *member) {
 // file is the node file of a region.
 func (c *regionSet) file(r *member) string {
 	number := slices.Index(c.list, r) + 1
-	bind := "127.0.0.1:0"
+	own := ownAddress() + ":0"
+	bind := own
 	if number == 1 {
 		bind = c.join // it is where the others look for it
 	}
@@ -150,9 +152,9 @@ func (c *regionSet) file(r *member) string {
 	if strings.Contains(r.roles, "dns") {
 		lines = append(lines, `dns: {listen: ["127.0.0.1:0"]}`)
 	}
-	gateway := `gateway: {peer: "127.0.0.1:0"}`
+	gateway := `gateway: {peer: "` + own + `"}`
 	if strings.Contains(r.roles, "gateway") {
-		gateway = fmt.Sprintf(`gateway: {listen: [{address: "127.0.1.%d:0"}], peer: "127.0.0.1:0", backend: "%s"}`, number, r.backend.URL)
+		gateway = fmt.Sprintf(`gateway: {listen: [{address: "127.0.1.%d:0"}], peer: "%s", backend: "%s"}`, number, own, r.backend.URL)
 	}
 	join := ""
 	if number > 1 {
@@ -163,6 +165,16 @@ func (c *regionSet) file(r *member) string {
 		lines = append(lines, "service: service.yaml")
 	}
 	return strings.Join(append(lines, r.lines...), "\n") + "\n"
+}
+
+// addressesGiven counts the calls of ownAddress.
+var addressesGiven atomic.Uint32
+
+// ownAddress returns a loopback address at which nothing else listens. The others go
+// on calling a node that has stopped, and would reach the test that has its port now.
+func ownAddress() string {
+	n := addressesGiven.Add(1)
+	return fmt.Sprintf("127.6.%d.%d", n/250%250, n%250+1)
 }
 
 // down stops nodes, all at once.
