@@ -80,3 +80,33 @@ func TestLoadOfTheUnanswered(t *testing.T) {
 		}
 	}
 }
+
+// TestLoadOfAnExchange: a location that loses half of its clients to no answer, and
+// gets as many from another, has their requests instead.
+func TestLoadOfAnExchange(t *testing.T) {
+	all := []api.ForecastLocation{{ID: "off", Before: 0.25}, {ID: "other", Before: 0.5, After: 0.5}}
+	addLoads(all, map[string]float64{"other": 0.25}, map[routing.LocationName]Load{
+		"off":   {Rate: 1000, Capacity: 1000, Limit: 100},
+		"other": {Rate: 400, Capacity: 1000, Limit: 100},
+	})
+	if got := *all[1].Load.After; got != 120 {
+		t.Errorf("got %v %%, want 120 %%", got)
+	}
+}
+
+// TestStrandedInPart: half of a client's queries leave a location, and half of these
+// get no answer.
+func TestStrandedInPart(t *testing.T) {
+	var was, is portions
+	was.clear(3)
+	is.clear(3)
+	was.add(1, 1, 0)
+	for n, part := range []float64{0.25, 0.5, 0.25} {
+		is.add(n, part, 0)
+	}
+	var all tally
+	all.count(&was, &is, 1)
+	if got := all.at(1).stranded; got != 0.25 {
+		t.Errorf("got %v stranded, want 0.25", got)
+	}
+}

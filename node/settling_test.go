@@ -4,6 +4,9 @@ import (
 	"runtime"
 	"testing"
 	"time"
+
+	"meridian/internal/clocktest"
+	"meridian/node/base"
 )
 
 // TestSettled: the owner of the process hears when the work of a plan is done,
@@ -29,15 +32,28 @@ func TestSettled(t *testing.T) {
 	}
 }
 
-// TestAfterLast: a thousand calls of the trigger do not leave a goroutine each.
+// TestAfterLast: a thousand calls of the trigger do not leave a goroutine each, and
+// the delay counts from the last one.
 func TestAfterLast(t *testing.T) {
-	n := newWorld(t, plain("192.0.2.1")).start(t, nil)
-	trigger := afterLast(n.Base, time.Hour, func() { t.Error("done before the delay was over") })
-	before := runtime.NumGoroutine()
-	for range 1000 {
+	clocktest.Bubble(t, func(t *testing.T) {
+		done := make(chan time.Time, 1001)
+		trigger := afterLast(&base.Base{Running: t.Context}, time.Minute, func() { done <- time.Now() })
+		before := runtime.NumGoroutine()
+		for range 1000 {
+			trigger()
+		}
+		if more := runtime.NumGoroutine() - before; more > 100 {
+			t.Errorf("got %d more goroutines, want about one", more)
+		}
+		time.Sleep(30 * time.Second)
+		last := time.Now()
 		trigger()
-	}
-	if more := runtime.NumGoroutine() - before; more > 100 {
-		t.Errorf("got %d more goroutines, want about one", more)
-	}
+		time.Sleep(time.Hour)
+		if len(done) != 1 {
+			t.Fatalf("done %d times, want once", len(done))
+		}
+		if got := (<-done).Sub(last); got != time.Minute {
+			t.Errorf("done %v after the last call, want a minute", got)
+		}
+	})
 }
