@@ -13,7 +13,8 @@ import (
 )
 
 func TestNodeDefaults(t *testing.T) {
-	got, err := configs.ParseNode("/etc/meridian/node.yaml", []byte("node: {name: West-1, location: West US 2}\nservice: service.yaml\n"), noEnv)
+	const first = "node: {name: West-1, location: West US 2}"
+	got, err := configs.ParseNode("/etc/meridian/node.yaml", []byte(first+"\nservice: service.yaml\n"), noEnv)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,6 +29,11 @@ func TestNodeDefaults(t *testing.T) {
 		Admin:      configs.NodeAdmin{Listen: "127.0.0.1:8053"},
 		Log:        configs.NodeLog{Level: slog.LevelInfo, Format: "text"},
 		PlanSource: "file", Service: "/etc/meridian/service.yaml",
+		Warnings: configs.Problems{{
+			File: "/etc/meridian/node.yaml", Line: 1, Column: 1, Path: "probe.references", Warning: true, Source: first,
+			Message: "none are given: when this node loses its network it takes every target for down; " +
+				"list 1 to 16 addresses that answer, such as the name servers of the parent zone",
+		}},
 	}
 	if diff := cmp.Diff(want, got, cmpAddr()); diff != "" {
 		t.Errorf("node (-want +got):\n%s", diff)

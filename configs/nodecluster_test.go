@@ -126,7 +126,7 @@ func TestRoles(t *testing.T) {
 		"the gateway left out":   {", roles: [dns]", gateway, configs.Roles{DNS: true}},
 		"the gateway among them": {", roles: [gateway, probe]", gateway, configs.Roles{Gateway: true, Probe: true}},
 	} {
-		n, err := configs.ParseNode("node.yaml", []byte("node: {name: a, location: b"+tt.roles+"}\nservice: s\n"+tt.text), noEnv)
+		n, err := configs.ParseNode("node.yaml", []byte("node: {name: a, location: b"+tt.roles+"}\nservice: s\nprobe: {references: [\"192.0.2.53:53\"]}\n"+tt.text), noEnv)
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}

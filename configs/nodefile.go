@@ -39,10 +39,14 @@ func ParseNode(name string, data []byte, env func(string) (string, bool)) (*Node
 	decode(r.root, &doc, r, env)
 	c := &nodeCompiler{doc: &doc, r: r, dir: filepath.Dir(name), env: env}
 	n := c.node()
-	n.Warnings = r.sorted()
-	if n.Warnings.Fatal() {
-		return nil, n.Warnings
+	if problems := r.sorted(); problems.Fatal() {
+		return nil, problems
 	}
+	if n.Roles.Probe && len(n.Probe.References) == 0 { // it cannot detect that it is isolated
+		r.warn(top("probe").key("references"), "none are given: when this node loses its network it takes every target for down; "+
+			"list 1 to 16 addresses that answer, such as the name servers of the parent zone")
+	}
+	n.Warnings = r.sorted()
 	return n, nil
 }
 

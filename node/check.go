@@ -13,7 +13,6 @@ import (
 	"meridian/node/current"
 	"meridian/node/edge"
 	"meridian/node/nameserver"
-	"meridian/node/observer"
 )
 
 // CheckReport is what Check found in a file that can be served.
@@ -42,10 +41,10 @@ func Check(path string) (CheckReport, error) {
 	}
 	c.Warnings = append(c.Warnings, nameserver.Occupied(path, c)...)
 	if c.Service == "" {
-		return CheckReport{Warnings: slices.Concat(c.Warnings, observer.Unanchored(path, c)), Summary: "node " + c.Name + ": its plan comes from the other nodes"}, nil
+		return CheckReport{Warnings: c.Warnings, Summary: "node " + c.Name + ": its plan comes from the other nodes"}, nil
 	}
 	r, err := checkService(c.Service, c)
-	r.Warnings = slices.Concat(c.Warnings, observer.Unanchored(path, c), r.Warnings)
+	r.Warnings = slices.Concat(c.Warnings, r.Warnings)
 	return r, err
 }
 

@@ -390,15 +390,6 @@ func TestHungReload(t *testing.T) {
 	}
 }
 
-// TestWarningOfTheNodeFile: the log names the key that it is about.
-func TestWarningOfTheNodeFile(t *testing.T) {
-	w := newWorld(t, plain("192.0.2.1"))
-	w.start(t, nil)
-	if got, want := w.log.String(), "probe.references: none are given"; !strings.Contains(got, want) {
-		t.Errorf("got %s, want %q", got, want)
-	}
-}
-
 // TestWarningsOfTheDocument: they are logged at start, and are no part of why a
 // document is rejected; one that can be used again is told.
 func TestWarningsOfTheDocument(t *testing.T) {

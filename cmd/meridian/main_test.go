@@ -313,6 +313,9 @@ func TestServe(t *testing.T) {
 	go func() { ended <- serve(context.Background(), node, &log) }()
 	var heard []string
 	heard = append(heard, s.next(t))
+	if got, want := log.String(), "node.yaml:1:1: warning: probe.references: none are given"; strings.Count(got, want) != 1 {
+		t.Errorf("got %s, want %q once", got, want)
+	}
 
 	write(t, dir, "service.yaml", strings.Replace(good, "192.0.2.1", "192.0.2.2", 1))
 	signalSelf(t, syscall.SIGHUP)

@@ -132,7 +132,7 @@ func savedKinds(t *testing.T) map[string]savedKind {
 		return func(file string) (string, error) { k, err := read(file); return fmt.Sprintf("%x", k), err }
 	}
 	return map[string]savedKind{
-		"node file": {"node.yaml", "# ä\nnode:\n  name: n1\n  location: West US 2\ndns:\n  listen: [\"127.0.0.1:5353\"]\nservice: service.yaml\n", func(file string) (string, error) {
+		"node file": {"node.yaml", "# ä\nnode:\n  name: n1\n  location: West US 2\ndns:\n  listen: [\"127.0.0.1:5353\"]\nprobe:\n  references: [\"192.0.2.53:53\"]\nservice: service.yaml\n", func(file string) (string, error) {
 			n, err := configs.LoadNode(file, os.LookupEnv)
 			if err != nil {
 				return "", err

@@ -54,9 +54,6 @@ func (ob *Observer) Open(na *names.Names) (err error) {
 	if !c.Roles.Probe {
 		return nil
 	}
-	for _, w := range Unanchored("", c) {
-		ob.Log.Warn("node file loaded with warning", "warning", w.Path+": "+w.Message)
-	}
 	references := referencesOf(c)
 	ob.Prober, err = healthprobe.New(healthprobe.Options{
 		Node: c.Name, Location: c.Location, Resolver: addrResolver{na.Resolver}, References: references,
@@ -117,20 +114,6 @@ func (ob *Observer) loadHealth() {
 }
 
 func (ob *Observer) saveHealth() error { return ob.Disk.Save(healthBlob, ob.Prober.Export()) }
-
-// Unanchored warns of a prober without references, which cannot detect that it
-// is isolated: if it is the only prober, its down verdicts take effect all the
-// same.
-func Unanchored(path string, c *configs.Node) configs.Problems {
-	if !c.Roles.Probe || len(c.Probe.References) > 0 {
-		return nil
-	}
-	return configs.Problems{{
-		File: path, Line: 1, Column: 1, Path: "probe.references", Warning: true,
-		Message: "none are given: when this node loses its network it takes every target for down; " +
-			"list 1 to 16 addresses that answer, such as the name servers of the parent zone",
-	}}
-}
 
 // CallRelease releases a target that is down from its hold-down, at another
 // node.
