@@ -105,10 +105,27 @@ func (s *screen) shows(t *testing.T, part, text string) {
 	s.do(t, chromedp.Poll(fmt.Sprintf("document.querySelector(%q)?.innerText.includes(%s)", part, wanted), nil, chromedp.WithPollingInterval(50*time.Millisecond), chromedp.WithPollingTimeout(0)))
 }
 
+// click clicks an element with the mouse. The page may move between aiming and
+// clicking: a click that lands elsewhere is kept from it, and the mouse aims again.
+func (s *screen) click(t *testing.T, xpath string) {
+	t.Helper()
+	watch := fmt.Sprintf(`window.hit = false; window.aim = new AbortController();
+		addEventListener("click", (e) => {
+			hit = !!document.evaluate(%q, document).iterateNext()?.contains(e.target);
+			if (!hit) { e.preventDefault(); e.stopPropagation(); }
+		}, {capture: true, signal: aim.signal})`, xpath)
+	s.do(t, chromedp.Evaluate(watch, nil), chromedp.ActionFunc(func(ctx context.Context) (err error) {
+		for hit := false; !hit && err == nil; {
+			err = chromedp.Run(ctx, afresh(chromedp.Click(xpath, chromedp.BySearch, chromedp.NodeVisible)), chromedp.Evaluate("hit", &hit))
+		}
+		return err
+	}), chromedp.Evaluate("aim.abort()", nil))
+}
+
 // press presses a button by what it says.
 func (s *screen) press(t *testing.T, name string) {
 	t.Helper()
-	s.do(t, afresh(chromedp.Click(fmt.Sprintf(`//button[normalize-space()=%[1]q or @aria-label=%[1]q]`, name), chromedp.BySearch, chromedp.NodeVisible)))
+	s.click(t, fmt.Sprintf(`//button[normalize-space()=%[1]q or @aria-label=%[1]q]`, name))
 }
 
 // order gives the reason of the dialog that is open, waits until all nodes have
@@ -128,7 +145,8 @@ func (s *screen) confirm(t *testing.T, reason string) {
 
 func (s *screen) open(t *testing.T, view string) {
 	t.Helper()
-	s.do(t, afresh(chromedp.Click(`nav a[href="#`+view+`"]`, chromedp.ByQuery)), chromedp.WaitVisible(`nav a[href="#`+view+`"][aria-current]`, chromedp.ByQuery))
+	s.click(t, `//nav/a[@href="#`+view+`"]`)
+	s.do(t, chromedp.WaitVisible(`nav a[href="#`+view+`"][aria-current]`, chromedp.ByQuery))
 }
 
 // accessible checks what is shown with axe.
