@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -92,23 +93,20 @@ type bubble struct {
 	*Monitor
 	*fakeNet
 	mu      sync.Mutex
-	reports []Report
+	reports []Row
+	changed []Transition
 }
 
 func (b *bubble) changes() []Transition {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	var all []Transition
-	for _, r := range b.reports {
-		all = append(all, r.Changes...)
-	}
-	return all
+	return slices.Clone(b.changed)
 }
 
 func (b *bubble) lastRow() Row {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.reports[len(b.reports)-1].Row
+	return b.reports[len(b.reports)-1]
 }
 
 // after returns the changes of one target that happened at or after a moment.
@@ -138,10 +136,15 @@ func run(t *testing.T, o Options, c Check, n int, test func(b *bubble)) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		b := &bubble{fakeNet: newFakeNet()}
 		o.Node, o.Location, o.Prober, o.ReferenceProber = "n1", "l1", b.fakeNet, b.fakeNet
-		o.Notify = func(r Report) {
+		o.Notify = func(r Row) {
 			b.mu.Lock()
 			defer b.mu.Unlock()
 			b.reports = append(b.reports, r)
+		}
+		o.Changed = func(c Transition) {
+			b.mu.Lock()
+			defer b.mu.Unlock()
+			b.changed = append(b.changed, c)
 		}
 		m, err := New(o)
 		if err != nil {

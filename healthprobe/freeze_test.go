@@ -28,11 +28,7 @@ func probeAsChild(address string) int {
 	}
 	target := httpTarget(at)
 	target.Check.Interval, target.Check.Timeout = time.Second, time.Second
-	m, err := New(Options{Node: "child", Location: "l", Notify: func(r Report) {
-		for _, c := range r.Changes {
-			fmt.Println(c.New, c.Reason)
-		}
-	}})
+	m, err := New(Options{Node: "child", Location: "l", Changed: func(c Transition) { fmt.Println(c.New, c.Reason) }})
 	if err != nil || m.SetTargets([]Target{target}) != nil || m.Start() != nil {
 		return 2
 	}

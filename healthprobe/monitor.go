@@ -148,8 +148,9 @@ func (m *Monitor) ProbeNow(ctx context.Context, id TargetID) (Description, error
 	return describer.Describe(ctx, w.target), nil
 }
 
-// announce queues a change for the notifier. The lock is held.
+// announce passes a change to the owner and queues it for the log. The lock is held.
 func (m *Monitor) announce(w *watch, change Transition) {
+	m.opt.Changed(change)
 	m.recount(w)
 	m.metrics.health(change.Target, change.New)
 	m.metrics.changes.WithLabelValues(change.New.String()).Inc()

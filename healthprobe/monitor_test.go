@@ -242,16 +242,18 @@ func TestReportsAreBatched(t *testing.T) {
 		pass(2 * time.Second)
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		changes := 0
-		for _, r := range b.reports[before:] {
-			changes += len(r.Changes)
+		down := 0
+		for _, e := range b.reports[len(b.reports)-1].Entries {
+			if e.Health == routing.Down {
+				down++
+			}
 		}
-		if n := len(b.reports) - before; n > 4 || changes != 2000 {
-			t.Errorf("got %d reports with %d changes in 2 s, want at most 4 with 2000 (A10)", n, changes)
+		if n := len(b.reports) - before; n > 4 || down != 2000 {
+			t.Errorf("got %d reports in 2 s, the last with %d targets down, want at most 4, and 2000", n, down)
 		}
 		for i := 1; i < len(b.reports); i++ {
-			if b.reports[i].Row.N <= b.reports[i-1].Row.N {
-				t.Errorf("got row %d after row %d", b.reports[i].Row.N, b.reports[i-1].Row.N)
+			if b.reports[i].N <= b.reports[i-1].N {
+				t.Errorf("got row %d after row %d", b.reports[i].N, b.reports[i-1].N)
 			}
 		}
 	})

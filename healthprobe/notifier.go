@@ -60,19 +60,19 @@ type reported struct {
 	epoch    uint64
 }
 
-// report logs the changes and passes them to the owner.
+// report logs the changes and passes the row to the owner.
 func (m *Monitor) report(seen *reported) {
 	m.mu.Lock()
-	r := Report{Row: m.row(time.Now()), Changes: m.pending}
+	row, changes := m.row(time.Now()), m.pending
 	m.pending = nil
 	now := reported{isolated: m.self.isolated, epoch: m.epoch}
 	m.mu.Unlock()
 	m.logSelf(*seen, now)
 	*seen = now
-	for _, c := range r.Changes {
+	for _, c := range changes {
 		m.logChange(c)
 	}
-	m.opt.Notify(r)
+	m.opt.Notify(row)
 }
 
 func (m *Monitor) logSelf(was, is reported) {

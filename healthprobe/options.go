@@ -39,16 +39,13 @@ type Options struct {
 	// Notify is called after changes of verdicts, of the anchor and of abstention,
 	// by one goroutine, in order, and at most twice a second while there are many.
 	// It may call the Monitor, but not Shutdown.
-	Notify func(Report)
+	Notify func(Row)
+	// Changed is called with each change of a verdict before any Row shows it. It
+	// must return at once and not call the Monitor.
+	Changed func(Transition)
 
 	Logger     *slog.Logger          // nil: none
 	Registerer prometheus.Registerer // nil: none
-}
-
-// Report is what a Monitor passes to Notify.
-type Report struct {
-	Row     Row
-	Changes []Transition // since the last report, in order
 }
 
 func (o *Options) validate() error {
@@ -78,7 +75,10 @@ func (o Options) orDefaults() Options {
 		o.ReferenceProber = NetReferenceProber{Resolver: o.Resolver}
 	}
 	if o.Notify == nil {
-		o.Notify = func(Report) {}
+		o.Notify = func(Row) {}
+	}
+	if o.Changed == nil {
+		o.Changed = func(Transition) {}
 	}
 	return o
 }

@@ -65,7 +65,7 @@ func TestTrackerScripts(t *testing.T) {
 		{"tolerated 0: first failure", tcpCheck(ten, ten, 0), "+5", "ud", routing.Down},
 		{"unchecked goes down by failures", tcpCheck(ten, ten, 2), "---", "d", routing.Down},
 		{"one success recovers (azure 1.5)", tcpCheck(ten, ten, 0), "+-+", "udu", routing.Up},
-		{"unknown is no failure (A9)", tcpCheck(ten, ten, 0), "+????????", "u", routing.Up},
+		{"unknown is no failure", tcpCheck(ten, ten, 0), "+????????", "u", routing.Up},
 		{"unknown does not break a streak", tcpCheck(ten, ten, 1), "+-?-", "ud", routing.Down},
 		{"unknown does not acquit", tcpCheck(ten, ten, 0), "-?", "d", routing.Down},
 		{"rise 3", with(tcpCheck(ten, ten, 0), func(c *Check) { c.Rise = 3 }), "-++", "d", routing.Down},

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
@@ -82,6 +83,7 @@ func TestFailover(t *testing.T) {
 	a.down()
 	stopped := time.Now()
 	wait(t, "the answer moves", func() bool { return addrs(t, n, "shop.gtm.test.") == "127.0.0.3" })
+	afterPublish(n)
 	h := targetHealth(t, n, "shop/a")
 	in := h.LastChange
 	if h.Verdict != "down" || h.Reason != "refused" || in == nil || in.From != "up" || in.To != "down" || in.Reason != "refused" {
@@ -124,6 +126,34 @@ func TestFailover(t *testing.T) {
 	wait(t, "a probe corrects it", func() bool { return addrs(t, n, "shop.gtm.test.") == "127.0.0.2" })
 	if h := targetHealth(t, n, "shop/a"); h.Warm || h.Verdict != "up" {
 		t.Errorf("corrected: got %+v", h)
+	}
+}
+
+// TestManyFailuresKeepTheirReasons: while the prober paces its reports, a verdict may
+// go into service with the next tick. Its event and timeline say why all the same.
+func TestManyFailuresKeepTheirReasons(t *testing.T) {
+	t.Parallel()
+	a := newTarget(t, "127.0.0.2")
+	var endpoints []string
+	for i := range 30 {
+		endpoints = append(endpoints, fmt.Sprintf("{name: e%d, target: 127.0.0.%d}", i, 100+i))
+	}
+	n := newWorld(t, head+`
+profiles:
+  - name: shop
+    trafficRoutingMethod: Priority
+    monitorConfig: {protocol: TCP, port: `+a.port()+`, intervalInSeconds: 2, timeoutInSeconds: 1, toleratedNumberOfFailures: 0}
+    endpoints: [`+strings.Join(endpoints, ", ")+`]
+`).start(t, nil)
+	for i := range endpoints {
+		id := fmt.Sprintf("shop/e%d", i)
+		wait(t, id+" is down", func() bool { return hasEvent(n, "target_down", id+" is down") })
+		if in := targetHealth(t, n, id).LastChange; in.Reason != "refused" || in.FirstProbe == nil {
+			t.Errorf("%s: got %+v, want refused, and the first probe", id, in)
+		}
+		if !hasEvent(n, "target_down", id+" is down: ") {
+			t.Errorf("%s: got an event without a reason", id)
+		}
 	}
 }
 

@@ -23,7 +23,7 @@ func (ed *Edge) openProbes(s *APIs) (err error) {
 	prober := healthprobe.NewNetProber(healthprobe.ProberOptions{Resolver: backendNames{s.Hosts}, Dialer: probeDialer{s.guard}})
 	s.probes, err = healthprobe.New(healthprobe.Options{
 		Node: ed.Config.Name, Location: ed.Config.Location, Logger: ed.Component("backend probes"),
-		Prober: prober, Notify: func(healthprobe.Report) { s.followProbes() },
+		Prober: prober, Notify: func(healthprobe.Row) { s.followProbes() },
 	})
 	if err == nil {
 		ed.OnStop("probes of backends", s.probes.Shutdown)

@@ -44,13 +44,11 @@ func (j *Journal) Event(kind, subject, format string, args ...any) {
 	j.Append(api.Event{At: time.Now().UTC(), Kind: kind, Subject: subject, Text: fmt.Sprintf(format, args...)})
 }
 
-// Observe keeps the changed verdicts of this node's prober for the timelines.
-func (j *Journal) Observe(changes []healthprobe.Transition) {
+// Observe keeps a changed verdict of this node's prober for the timeline.
+func (j *Journal) Observe(t healthprobe.Transition) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	for _, t := range changes {
-		j.transitions[t.Target] = t
-	}
+	j.transitions[t.Target] = t
 }
 
 // Published records what a publish changed.

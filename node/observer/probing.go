@@ -57,7 +57,7 @@ func (ob *Observer) Open(na *names.Names) (err error) {
 	references := referencesOf(c)
 	ob.Prober, err = healthprobe.New(healthprobe.Options{
 		Node: c.Name, Location: c.Location, Resolver: addrResolver{na.Resolver}, References: references,
-		Notify: ob.onReport, Logger: ob.Component("prober"), Registerer: ob.Registry,
+		Notify: ob.onRow, Changed: ob.Journal.Observe, Logger: ob.Component("prober"), Registerer: ob.Registry,
 	})
 	if err != nil {
 		return fmt.Errorf("configuring the prober: %w", err)
@@ -76,10 +76,9 @@ func referencesOf(c *configs.Node) []string {
 	return out
 }
 
-// onReport handles a report of the prober.
-func (ob *Observer) onReport(r healthprobe.Report) {
-	ob.Journal.Observe(r.Changes)
-	ob.current.Do(func(p *current.Publisher) { p.Observe(time.Now(), r.Row) })
+// onRow passes what the prober sees to the publisher.
+func (ob *Observer) onRow(row healthprobe.Row) {
+	ob.current.Do(func(p *current.Publisher) { p.Observe(time.Now(), row) })
 }
 
 // Start starts to probe and saves the verdicts to disk.
