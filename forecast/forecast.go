@@ -62,7 +62,7 @@ func Make(in *Input) *api.Forecast {
 		out.Warnings = append(out.Warnings, t.warnings(name)...)
 	}
 	out.Locations = m.locations(all)
-	addLoads(out.Locations, m.stranded(all), in.Loads)
+	addLoads(out.Locations, m.unanswered(all), in.Loads)
 	out.Warnings = slices.Concat(overloads(out.Locations), out.Warnings, m.lastOnes(in.Profiles))
 	if more := len(out.Warnings) - maxWarnings; more > 0 {
 		out.Warnings = append(out.Warnings[:maxWarnings], fmt.Sprintf("and %d more of the kind", more))
@@ -182,12 +182,11 @@ func (m *maker) locations(t *tally) []api.ForecastLocation {
 	return out
 }
 
-// stranded returns, by location, the share of clients that it serves now and that get
-// no answer after the change.
-func (m *maker) stranded(t *tally) map[string]float64 {
-	out := map[string]float64{}
+// unanswered returns, by location, the shares of clients that lose or get an answer.
+func (m *maker) unanswered(t *tally) map[string]unanswered {
+	out := map[string]unanswered{}
 	for n := 1; n < len(t.rows); n++ {
-		out[m.destinations.list[n].id] = rounded(t.rows[n].stranded)
+		out[m.destinations.list[n].id] = unanswered{rounded(t.rows[n].stranded), rounded(t.rows[n].regained)}
 	}
 	return out
 }

@@ -16,10 +16,13 @@ type Load struct {
 // addLoads adds to locations their load now and after the change. A load follows
 // the share of clients. Requests need not be spread as queries are, so a location
 // that gains clients gets at least its part of the requests that others lose.
-// Those of stranded clients, which are left without an answer, go nowhere.
-func addLoads(all []api.ForecastLocation, stranded map[string]float64, loads map[routing.LocationName]Load) {
+// Those of stranded clients, which are left without an answer, go nowhere, and
+// clients that had no answer take none from another location.
+func addLoads(all []api.ForecastLocation, without map[string]unanswered, loads map[routing.LocationName]Load) {
 	// gain is the share of clients that come from other locations, or go to them.
-	gain := func(l *api.ForecastLocation) float64 { return rounded(l.After - l.Before + stranded[l.ID]) }
+	gain := func(l *api.ForecastLocation) float64 {
+		return rounded(l.After - l.Before + without[l.ID].stranded - without[l.ID].regained)
+	}
 	// requests is the rate of a share of the clients that a location has now.
 	requests := func(l *api.ForecastLocation, share float64) float64 {
 		if l.Before == 0 {
@@ -38,18 +41,18 @@ func addLoads(all []api.ForecastLocation, stranded map[string]float64, loads map
 	for i := range all {
 		l := &all[i]
 		if load, known := loads[routing.LocationName(l.ID)]; known {
-			more := 0.0
-			if g := gain(l); g > 0 {
-				more = moved*g/gained - requests(l, stranded[l.ID])
+			least := 0.0
+			if g := gain(l); g > 0 && moved > 0 {
+				least = load.Rate - requests(l, without[l.ID].stranded) + moved*g/gained
 			}
-			l.Load = load.with(l.Before, l.After, more)
+			l.Load = load.with(l.Before, l.After, least)
 		}
 	}
 }
 
-// with returns the load after a change of the clients' share that brings more
-// requests per second.
-func (l Load) with(before, after, more float64) *api.ForecastLoad {
+// with returns the load after a change of the clients' share. least is a lower
+// bound of the requests per second then; 0: none is known.
+func (l Load) with(before, after, least float64) *api.ForecastLoad {
 	now, basis := l.Resources, "resources"
 	if l.Capacity > 0 {
 		now, basis = 100*l.Rate/l.Capacity, "requests"
@@ -59,8 +62,8 @@ func (l Load) with(before, after, more float64) *api.ForecastLoad {
 	if known {
 		then = now * after / before
 	}
-	if l.Capacity > 0 && more > 0 {
-		then, known = max(then, now+100*more/l.Capacity), true
+	if l.Capacity > 0 && least > 0 {
+		then, known = max(then, 100*least/l.Capacity), true
 	}
 	if known {
 		out.After, out.Over = new(tenths(then)), tenths(then) > out.Limit

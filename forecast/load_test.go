@@ -57,17 +57,22 @@ func TestLoadOfTheUnanswered(t *testing.T) {
 	for _, c := range []struct {
 		what    string
 		queries [4]float64 // from Germany, by profile
+		returns bool       // Asia is enabled, not disabled
 		want    float64
 	}{
-		{"all of Europe moves", [4]float64{1000, 0, 50000, 0}, 140},
-		{"one in fifty moves", [4]float64{1000, 49000, 50000, 0}, 42},
-		{"all of Europe moves, idle Asia gets no answer", [4]float64{1000, 0, 50000, 49000}, 140},
-		{"half of Europe moves, idle Asia gets no answer", [4]float64{1000, 1000, 50000, 49000}, 90},
+		{"all of Europe moves", [4]float64{1000, 0, 50000, 0}, false, 140},
+		{"one in fifty moves", [4]float64{1000, 49000, 50000, 0}, false, 42},
+		{"all of Europe moves, idle Asia gets no answer", [4]float64{1000, 0, 50000, 49000}, false, 140},
+		{"half of Europe moves, idle Asia gets no answer", [4]float64{1000, 1000, 50000, 49000}, false, 90},
+		{"all of Europe moves, Asia gets answers again", [4]float64{1000, 0, 50000, 49000}, true, 140},
 	} {
 		in := &Input{Before: without(s), After: without(s, "eu", "asia"), Profiles: names, Loads: map[routing.LocationName]Load{
 			"eu": {Rate: 1000, Capacity: 1000, Limit: 100},
 			"us": {Rate: 400, Capacity: 1000, Limit: 100},
 		}}
+		if c.returns {
+			in.Before, in.After = without(s, "asia"), without(s, "eu")
+		}
 		for i, queries := range c.queries {
 			clients := from("10.1.1.1", queries)
 			clients.Profile = names[i]
@@ -82,20 +87,22 @@ func TestLoadOfTheUnanswered(t *testing.T) {
 }
 
 // TestLoadOfAnExchange: a location that loses half of its clients to no answer, and
-// gets as many from another, has their requests instead.
+// gets a few from another, has their requests instead, be they more or fewer.
 func TestLoadOfAnExchange(t *testing.T) {
-	all := []api.ForecastLocation{{ID: "off", Before: 0.25}, {ID: "other", Before: 0.5, After: 0.5}}
-	addLoads(all, map[string]float64{"other": 0.25}, map[routing.LocationName]Load{
-		"off":   {Rate: 1000, Capacity: 1000, Limit: 100},
-		"other": {Rate: 400, Capacity: 1000, Limit: 100},
-	})
-	if got := *all[1].Load.After; got != 120 {
-		t.Errorf("got %v %%, want 120 %%", got)
+	for rate, want := range map[float64]float64{1000: 120, 200: 40, 150: 35} {
+		all := []api.ForecastLocation{{ID: "off", Before: 0.01}, {ID: "other", Before: 0.5, After: 0.26}}
+		addLoads(all, map[string]unanswered{"other": {stranded: 0.25}}, map[routing.LocationName]Load{
+			"off":   {Rate: rate, Capacity: 1000, Limit: 100},
+			"other": {Rate: 400, Capacity: 1000, Limit: 100},
+		})
+		if got := *all[1].Load.After; got != want {
+			t.Errorf("%v requests a second come: got %v %%, want %v %%", rate, got, want)
+		}
 	}
 }
 
 // TestStrandedInPart: half of a client's queries leave a location, and half of these
-// get no answer.
+// get no answer. Then the change is taken back.
 func TestStrandedInPart(t *testing.T) {
 	var was, is portions
 	was.clear(3)
@@ -106,7 +113,8 @@ func TestStrandedInPart(t *testing.T) {
 	}
 	var all tally
 	all.count(&was, &is, 1)
-	if got := all.at(1).stranded; got != 0.25 {
-		t.Errorf("got %v stranded, want 0.25", got)
+	all.count(&is, &was, 1)
+	if got, want := all.at(1).unanswered, (unanswered{stranded: 0.25, regained: 0.25}); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

@@ -13,10 +13,17 @@ type tally struct {
 
 // row is a destination.
 type row struct {
+	unanswered
 	before, after     float64
-	stranded          float64 // served there before, and left without an answer
 	msBefore, msAfter mean
 	gained            mean // by those served there before
+}
+
+// unanswered is the clients of a destination that have no answer on one side of the
+// change.
+type unanswered struct {
+	stranded float64 // served there before, and left without an answer
+	regained float64 // without an answer before, and served there
 }
 
 // mean is an average over clients of which something is known.
@@ -58,6 +65,12 @@ func (t *tally) count(was, is *portions, weight float64) {
 			later.add(is.ms[n], max(0, is.part[n]-was.partOf(n)))
 		}
 	}
+	lost := is.partOf(0) - was.partOf(0) // the part that loses its answer; negative: gets one
+	if lost < 0 && coming > 0 {
+		for _, n := range is.reached {
+			t.at(n).regained += weight * max(0, is.part[n]-was.partOf(n)) * -lost / coming
+		}
+	}
 	for _, n := range was.reached {
 		r := t.at(n)
 		r.before += weight * was.part[n]
@@ -66,8 +79,8 @@ func (t *tally) count(was, is *portions, weight float64) {
 			t.moved += weight * leaving
 			t.elsewhere += weight * leaving * max(0, 1-is.failOpen-is.partOf(0))
 		}
-		if unanswered := is.partOf(0) - was.partOf(0); unanswered > 0 {
-			r.stranded += weight * leaving * unanswered / coming
+		if lost > 0 {
+			r.stranded += weight * leaving * lost / coming
 		}
 		if was.ms[n] == 0 {
 			continue
@@ -98,7 +111,7 @@ func (t *tally) add(other *tally, share float64) {
 	for n := range other.rows {
 		r, o := t.at(n), &other.rows[n]
 		r.before, r.after = r.before+o.before*share, r.after+o.after*share
-		r.stranded += o.stranded * share
+		r.stranded, r.regained = r.stranded+o.stranded*share, r.regained+o.regained*share
 		r.msBefore.plus(o.msBefore, share)
 		r.msAfter.plus(o.msAfter, share)
 		r.gained.plus(o.gained, share)
