@@ -15,7 +15,8 @@
 //
 // Tracker, Decide and Quorum are pure: now is an argument, changes are return
 // values. Monitor is the shell around them; it owns every goroutine and waits
-// for each in Shutdown, and never calls other code while it holds its lock.
+// for each in Shutdown, and while it holds its lock calls no other code but
+// Options.Changed.
 //
 // Three rules apply everywhere. Every failure has a named cause (Reason). An
 // unknown result is never a failure: a lookup that fails, or a fault of this

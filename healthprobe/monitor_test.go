@@ -259,6 +259,24 @@ func TestReportsAreBatched(t *testing.T) {
 	})
 }
 
+// TestChangesComeBeforeRows: while reports are paced, no row shows a verdict whose
+// change has not been passed on.
+func TestChangesComeBeforeRows(t *testing.T) {
+	run(t, Options{}, tcpCheck(time.Second, time.Second, 0), 50, func(b *bubble) {
+		for range 20 {
+			pass(100 * time.Millisecond)
+			for _, e := range b.Row().Entries {
+				if e.Health == routing.Up && len(b.after(e.Target, time.Time{})) == 0 {
+					t.Errorf("%s: got it up in the row, and no change", e.Target)
+				}
+			}
+		}
+		if got := len(b.changes()); got != 50 {
+			t.Errorf("got %d changes, want 50", got)
+		}
+	})
+}
+
 func TestMonitorRelease(t *testing.T) {
 	check := with(tcpCheck(10*time.Second, time.Second, 0), func(c *Check) { c.Failback = FailbackManual })
 	run(t, Options{}, check, 1, func(b *bubble) {

@@ -40,8 +40,9 @@ type Options struct {
 	// by one goroutine, in order, and at most twice a second while there are many.
 	// It may call the Monitor, but not Shutdown.
 	Notify func(Row)
-	// Changed is called with each change of a verdict before any Row shows it. It
-	// must return at once and not call the Monitor.
+	// Changed is called with each change of a verdict before any Row shows it, and
+	// so with the Monitor's lock held: it must return at once, and wait for nobody
+	// who calls the Monitor.
 	Changed func(Transition)
 
 	Logger     *slog.Logger          // nil: none

@@ -44,7 +44,8 @@ func (j *Journal) Event(kind, subject, format string, args ...any) {
 	j.Append(api.Event{At: time.Now().UTC(), Kind: kind, Subject: subject, Text: fmt.Sprintf(format, args...)})
 }
 
-// Observe keeps a changed verdict of this node's prober for the timeline.
+// Observe keeps a changed verdict of this node's prober for the timeline. It runs under
+// the prober's lock, so nothing that holds mu may call the prober.
 func (j *Journal) Observe(t healthprobe.Transition) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
