@@ -110,7 +110,7 @@ func TestNotifications(t *testing.T) {
 	r.refuse(false)
 	wait(t, "another node goes on", func() bool {
 		all := r.with(second)
-		return all[len(all)-1].accepted
+		return len(all) > 0 && all[len(all)-1].accepted
 	})
 	if all := r.with(second); all[0].id == "" || all[0].id != all[len(all)-1].id {
 		t.Errorf("got %+v, want one id", all)

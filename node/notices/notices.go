@@ -121,7 +121,7 @@ func (n *Notices) acts(now time.Time) bool {
 // Step looks for changes and sends what is due, when it is this node's turn.
 func (n *Notices) Step() {
 	now, l := time.Now(), n.current.Load()
-	if l == nil || now.Before(n.pausedUntil) {
+	if l == nil {
 		return
 	}
 	to, acts := l.Service.Notifications, n.acts(now)
@@ -131,17 +131,17 @@ func (n *Notices) Step() {
 	} else {
 		n.cancelExcept(to)
 	}
-	m := n.record()
-	switch {
-	case len(to) > 0:
-		if err := n.poll(l, m, now, acts); err != nil {
+	if len(to) > 0 && !now.Before(n.pausedUntil) {
+		if err := n.poll(l, n.record(), now, acts); err != nil {
 			n.Log.Warn("status not read for notifications", "error", err)
 		}
 		n.pausedUntil = time.Now().Add(pauseAfter(time.Since(now)))
-		if acts {
-			n.deliver(l.Service.Name, to)
-		}
-	case acts && !m.Since.IsZero(): // no receivers are left: the record is cleared
+	}
+	switch {
+	case !acts:
+	case len(to) > 0:
+		n.deliver(l.Service.Name, to)
+	case !n.record().Since.IsZero(): // no receivers are left: the record is cleared
 		n.change(func(m *record) { *m = record{} })
 	}
 }
