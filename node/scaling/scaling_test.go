@@ -290,6 +290,27 @@ func TestActing(t *testing.T) {
 	}
 }
 
+// TestInformed: after its start a node waits for the others, also for one that was
+// leaving when it stopped.
+func TestInformed(t *testing.T) {
+	now := time.Now()
+	for _, test := range []struct {
+		other         intent.NodeState
+		runs          time.Duration
+		inTouch, want bool
+	}{
+		{intent.Leaving, time.Second, false, false},
+		{intent.Leaving, time.Second, true, true},
+		{intent.Active, time.Second, true, false},
+		{intent.Active, settleTime, false, true},
+	} {
+		r := roster{nodes: []members.Registration{{ID: "b", Place: "eu", Node: intent.Node{State: test.other}}}, now: now, began: now.Add(-test.runs)}
+		if got := r.informed("eu", test.inTouch); got != test.want {
+			t.Errorf("%+v: got %t", test, got)
+		}
+	}
+}
+
 // TestLacking: a metric that is missing for a moment is no problem.
 func TestLacking(t *testing.T) {
 	begin := time.Now()
