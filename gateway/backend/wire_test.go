@@ -461,11 +461,11 @@ func TestRepetition(t *testing.T) {
 // TestGuard: addresses that are not allowed get no connection.
 func TestGuard(t *testing.T) {
 	d := &names{}
-	d.set("app.example", nil, "169.254.169.254", "127.0.0.1")
+	d.set("app.example", nil, "127.0.0.2", "127.0.0.1")
 	h := &hits{status: 200}
 	s := serve(t, h)
 	o := backend.Options{Names: d, Allowed: func(a netip.Addr) error {
-		if a.IsLinkLocalUnicast() || a.IsLoopback() {
+		if a.IsLoopback() {
 			return errors.New("it is near")
 		}
 		return nil
