@@ -121,11 +121,12 @@ func (n *Node) applyPush(ctx context.Context, kind cluster.Kind, news bool) deli
 		if err := n.plans.TakeUp(ctx); err != nil {
 			return delivery.Reply{Why: plans.Reason(err)}
 		}
+		n.current.Flush() // it may have come by gossip too, and be on its way to the gateway
 		l := n.current.Load()
 		return delivery.Reply{Applied: true, Durable: l != nil && l.Durable}
 	case replica.KindRegistry:
 		n.roster.Update()
-		n.current.Wait(func(*current.Publisher) {})
+		n.current.Flush()
 		return delivery.Reply{Applied: true, Durable: n.members.Store(replica.KindRegistry) == nil}
 	case replica.KindSecret:
 		if news {
@@ -136,6 +137,7 @@ func (n *Node) applyPush(ctx context.Context, kind cluster.Kind, news bool) deli
 		if !reply.Applied {
 			reply.Why = "the plan is not yet compiled with it"
 		}
+		n.current.Flush()
 		return reply
 	case replica.KindChallenge:
 		n.challenges.Publish()

@@ -45,8 +45,8 @@ func TestWithoutGossipKey(t *testing.T) {
 	if us.members.Cluster.Load() != nil {
 		t.Fatal("got a cluster without a key")
 	}
-	us.world.write(t, "service.yaml", strings.Replace(threePlaces, "ttl: 1", "ttl: 2", 1))
 	before := us.seq()
+	us.world.write(t, "service.yaml", strings.Replace(threePlaces, "ttl: 1", "ttl: 2", 1))
 	must[api.AnswerChanges](t)(us.plans.Reload(t.Context()))
 	if got := us.seq(); got != before+1 {
 		t.Errorf("plan in service: got %d, want %d", got, before+1)

@@ -83,7 +83,7 @@ func TestFailover(t *testing.T) {
 	a.down()
 	stopped := time.Now()
 	wait(t, "the answer moves", func() bool { return addrs(t, n, "shop.gtm.test.") == "127.0.0.3" })
-	afterPublish(n)
+	n.current.Flush()
 	h := targetHealth(t, n, "shop/a")
 	in := h.LastChange
 	if h.Verdict != "down" || h.Reason != "refused" || in == nil || in.From != "up" || in.To != "down" || in.Reason != "refused" {
@@ -124,6 +124,7 @@ func TestFailover(t *testing.T) {
 		t.Errorf("after a restart: shop/a was told to have gone down: %v", kinds(n))
 	}
 	wait(t, "a probe corrects it", func() bool { return addrs(t, n, "shop.gtm.test.") == "127.0.0.2" })
+	n.current.Flush()
 	if h := targetHealth(t, n, "shop/a"); h.Warm || h.Verdict != "up" {
 		t.Errorf("corrected: got %+v", h)
 	}

@@ -223,8 +223,12 @@ func testRollback(t *testing.T, c *regionSet) {
 		t.Errorf("got %+v and version %+v, want the second plan as %d", out, after, before.Seq+1)
 	}
 	for _, r := range c.list {
-		history := must[[]api.PlanEntry](t)(r.Node.plans.PlanHistory(t.Context(), 100))
-		if len(history) != int(after.Seq) || !history[0].Serving || history[0].Version != after || history[0].Reason != "test" {
+		var history []api.PlanEntry
+		wait(t, "the whole history at "+r.name, func() bool {
+			history = must[[]api.PlanEntry](t)(r.Node.plans.PlanHistory(t.Context(), 100))
+			return len(history) == int(after.Seq)
+		})
+		if !history[0].Serving || history[0].Version != after || history[0].Reason != "test" {
 			t.Errorf("%s: history of %d, first %+v", r.name, len(history), history[0])
 		}
 		diff := must[api.PlanDiff](t)(r.Node.plans.PlanDiff(t.Context(), "1", "2"))
@@ -249,7 +253,7 @@ func testSeedFile(t *testing.T, c *regionSet) {
 	if got := serial(t, c.list[1].Node); uint64(got) != before {
 		t.Errorf("got serial %d, want %d", got, before)
 	}
-	wait(t, "both in reach", func() bool { return len(writer.members.Reachable()) == 1 && len(c.list[1].members.Reachable()) == 1 })
+	c.inReach(t)
 }
 
 // testPromote: another node becomes the writer, under the next term; the old one

@@ -106,7 +106,7 @@ func startRegions(t *testing.T, service string, list []*member) *regionSet {
 	t.Cleanup(func() { c.down(t, list...) })
 	for _, r := range list {
 		wait(t, "the first plan at "+r.name, func() bool { return r.seq() >= 1 })
-		r.current.Wait(func(*current.Publisher) {}) // its gateway follows a moment later
+		r.current.Flush() // its gateway follows a moment later
 		wait(t, "all nodes at "+r.name, func() bool { return len(r.members.Registered()) == len(list) })
 	}
 	return c

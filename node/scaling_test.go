@@ -410,11 +410,12 @@ autoscale:
 	}
 
 	broken.Store(true)
+	wait(t, "an evaluation with the error of the server", func() bool {
+		e := us.units(t, "westus2").Evaluation
+		return e != nil && len(e.Rules) == 1 && strings.Contains(e.Rules[0].Error, "502")
+	})
 	wait(t, "status telling of the server", func() bool {
 		s := must[api.Status](t)(n.views.Status(t.Context()))
 		return slices.ContainsFunc(s.Problems, func(p api.Problem) bool { return p.Code == "scaling_metrics_missing" })
 	})
-	if e := us.units(t, "westus2").Evaluation; e == nil || len(e.Rules) != 1 || !strings.Contains(e.Rules[0].Error, "502") {
-		t.Errorf("got %+v, want the error of the server", e)
-	}
 }

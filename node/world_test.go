@@ -281,13 +281,9 @@ func kinds(n *Node) []string {
 	return out
 }
 
-// afterPublish waits for the end of a publish in progress: answers change first, and
-// the journal follows.
-func afterPublish(n *Node) { n.current.Wait(func(*current.Publisher) {}) }
-
 // hasEvent reports whether an event of a kind has a text.
 func hasEvent(n *Node, kind, text string) bool {
-	afterPublish(n)
+	n.current.Flush() // answers change first, and the journal follows
 	events, _ := n.Journal.Since("", journal.MaxEvents)
 	for _, e := range events {
 		if e.Kind == kind && strings.Contains(e.Text, text) {

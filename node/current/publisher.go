@@ -101,6 +101,10 @@ func (p *Publisher) Wait(c edit) {
 	}
 }
 
+// Flush returns when all changes so far are published, and Published has returned for
+// them. Current shows a change a moment earlier.
+func (p *Publisher) Flush() { p.Wait(func(*Publisher) {}) }
+
 // Run applies all waiting changes at once, and publishes. When idle it has the
 // ECS scopes refined in the background, so that changes never wait for that.
 func (p *Publisher) Run() {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/node/replica"
 )
@@ -57,7 +56,7 @@ func (r *Roster) closeGateway(ctx context.Context) {
 // from here are not sent back.
 func (r *Roster) announce(ctx context.Context) {
 	r.Update()
-	r.current.Wait(func(*current.Publisher) {})
+	r.current.Flush()
 	r.members.Register()
 	r.Update()
 	if r.members.Cluster.Load() == nil {
