@@ -343,6 +343,12 @@ profiles:
 // last returns the last octet of an address.
 func last(address string) string { return address[strings.LastIndexByte(address, '.'):] }
 
+// running reports whether any goroutine is in a function.
+func running(function string) bool {
+	stacks := make([]byte, 4<<20)
+	return bytes.Contains(stacks[:runtime.Stack(stacks, true)], []byte(function))
+}
+
 // TestHungReload: a reload that hangs in reading holds up neither those who do
 // not want to wait for it nor the end; when it comes back nothing changes.
 func TestHungReload(t *testing.T) {
@@ -381,10 +387,7 @@ func TestHungReload(t *testing.T) {
 		t.Errorf("waiting reload: got %v, want %v", err, plans.ErrNotServing)
 	}
 	close(release)
-	wait(t, "the hung one is over", func() bool {
-		stacks := make([]byte, 4<<20)
-		return !bytes.Contains(stacks[:runtime.Stack(stacks, true)], []byte("(*Plans).Reload"))
-	})
+	wait(t, "the hung one is over", func() bool { return !running("(*Plans).Reload") })
 	if hasEvent(n, "plan_rejected", "") {
 		t.Errorf("a reload after the end was told: %v", kinds(n))
 	}

@@ -287,6 +287,34 @@ func testPromote(t *testing.T, c *regionSet) {
 	wait(t, "the old writer stepping down", func() bool { return !eu.plans.Writes() && eu.term() == 3 && eu.seq() == us.seq() })
 }
 
+// TestPromoteDuringNewPlan: a node that is promoted while it takes up a new plan keeps
+// that plan. The test runs alone, since it looks at all goroutines.
+func TestPromoteDuringNewPlan(t *testing.T) {
+	c := startRegions(t, threePlaces, byAPI())
+	c.inReach(t)
+	us, eu := c.list[0], c.list[1]
+	held := make(chan struct{})
+	release := sync.OnceFunc(func() { close(held) })
+	defer release()
+	eu.current.Do(func(*current.Publisher) { <-held })
+	must[api.Change](t)(us.put(t, "", "192.0.2.10", "192.0.2.14", api.Terms{By: "alice", Wait: api.WaitNone}))
+	want := us.plan(t).Version.Hash
+	wait(t, "eu-1 taking up the plan", func() bool { return running("(*Plans).replace") })
+	promoted := make(chan error, 1)
+	go func() {
+		_, err := eu.plans.Promote(t.Context(), "eu-1", asked())
+		promoted <- err
+	}()
+	wait(t, "the promotion waiting for its turn", func() bool { return running("(*Plans).submit") })
+	release()
+	if err := <-promoted; err != nil {
+		t.Fatal(err)
+	}
+	if got := eu.plan(t).Version; got.Term != 2 || got.Hash != want {
+		t.Errorf("got %+v, want plan %s in term 2", got, want)
+	}
+}
+
 // TestPlanByFile: the first node's file is the plan; those of others count for
 // nothing, also when one of them is promoted.
 func TestPlanByFile(t *testing.T) {

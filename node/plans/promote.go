@@ -6,6 +6,8 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
+	"meridian/configs"
+	"meridian/node/current"
 )
 
 // promote makes this node the writer: the same plan, under the next term.
@@ -17,7 +19,9 @@ func (pl *Plans) promote(ctx context.Context, t api.Terms) (api.Change, error) {
 	pl.proposed.Store(true) // its own file is read when it changes, not now
 	h, _ := pl.members.Replicas.Newest()
 	term := max(l.Version.Term, h.Term) + 1
-	return pl.submit(ctx, proposal{bundle: l.Bundle, source: cmp.Or(h.Source, l.Source), by: t.By, reason: t.Reason, term: term}, t)
+	// A newer plan may go into service while this waits for its turn.
+	same := func(serving *current.Live) (*configs.Bundle, error) { return serving.Bundle, nil }
+	return pl.submit(ctx, proposal{amend: same, source: cmp.Or(h.Source, l.Source), by: t.By, reason: t.Reason, term: term}, t)
 }
 
 // Promote makes another node the writer of the plan.
