@@ -120,14 +120,20 @@ func (r *roster) superseded(location routing.LocationName, o *ordered) bool {
 // acts reports whether this node acts for its location now.
 func (s *Scaling) acts(r *roster) bool {
 	n, known := r.acting(s.Config.Location)
-	return known && n.ID == s.members.Replicas.Id() && r.informed(n.Place, s.inTouch())
+	return known && n.ID == s.members.Replicas.Id() && r.informed(n.Place)
 }
 
 // informed reports whether this node knows what the others of a location have done, or
-// has waited long enough for it. Until it is in touch with most locations its registry
-// is that of its last run, where nodes that are back may be listed as leaving.
-func (r *roster) informed(location routing.LocationName, inTouch bool) bool {
-	return inTouch && r.complete(location) || r.now.Sub(r.began) >= settleTime
+// has waited long enough for it. Until it has heard most nodes its registry is that
+// of its last run, where nodes that are back may be listed as leaving.
+func (r *roster) informed(location routing.LocationName) bool {
+	heard := 0
+	for _, n := range r.nodes {
+		if report, known := r.reports[n.ID]; known && !report.LastSeen.Before(r.began) {
+			heard++
+		}
+	}
+	return 2*heard > len(r.nodes) && r.complete(location) || r.now.Sub(r.began) >= settleTime
 }
 
 // cutOff reports whether this node may be the one that is cut off: another one of

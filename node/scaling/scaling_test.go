@@ -294,19 +294,31 @@ func TestActing(t *testing.T) {
 // leaving when it stopped.
 func TestInformed(t *testing.T) {
 	now := time.Now()
+	node := func(id cluster.NodeID, place routing.LocationName, state intent.NodeState) members.Registration {
+		return members.Registration{ID: id, Place: place, Node: intent.Node{State: state}}
+	}
+	self, far := node("self", "eu", intent.Active), node("far", "us", intent.Active)
+	leaving, active := node("near", "eu", intent.Leaving), node("near", "eu", intent.Active)
 	for _, test := range []struct {
-		other         intent.NodeState
-		runs          time.Duration
-		inTouch, want bool
+		name           string
+		heard, unheard []members.Registration
+		runs           time.Duration
+		want           bool
 	}{
-		{intent.Leaving, time.Second, false, false},
-		{intent.Leaving, time.Second, true, true},
-		{intent.Active, time.Second, true, false},
-		{intent.Active, settleTime, false, true},
+		{"alone", nil, nil, time.Second, true},
+		{"one location, nobody heard", nil, []members.Registration{leaving}, time.Second, false},
+		{"two locations, nobody heard", nil, []members.Registration{leaving, far}, time.Second, false},
+		{"most are heard, and it still leaves", []members.Registration{far}, []members.Registration{leaving}, time.Second, true},
+		{"most are heard, and it is back", []members.Registration{far}, []members.Registration{active}, time.Second, false},
+		{"waited long enough", nil, []members.Registration{active, far}, settleTime, true},
 	} {
-		r := roster{nodes: []members.Registration{{ID: "b", Place: "eu", Node: intent.Node{State: test.other}}}, now: now, began: now.Add(-test.runs)}
-		if got := r.informed("eu", test.inTouch); got != test.want {
-			t.Errorf("%+v: got %t", test, got)
+		r := roster{nodes: append(test.heard, self), reports: map[cluster.NodeID]members.Report{}, now: now, began: now.Add(-test.runs)}
+		for _, n := range r.nodes {
+			r.reports[n.ID] = members.Report{LastSeen: now}
+		}
+		r.nodes = append(r.nodes, test.unheard...)
+		if got := r.informed("eu"); got != test.want {
+			t.Errorf("%s: got %t, want %t", test.name, got, test.want)
 		}
 	}
 }
