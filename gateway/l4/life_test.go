@@ -78,7 +78,7 @@ func TestIdleWhileDialling(t *testing.T) {
 			return target.Dial(ctx, client)
 		}
 	}, l4.Listener{Name: "l", Target: "echo", Idle: 100 * time.Millisecond})
-	wantReset(t, w.connect("l"))
+	wantRefused(w, "l")
 	close(connect)
 	if got := w.last(); got.Reason != l4.ReasonIdle {
 		t.Errorf("got %+v", got)

@@ -68,9 +68,8 @@ func (b *plainClients) connect(s *session, to *backend.Conn) (backendSocket, err
 	socket, _ := to.Datagrams()
 	b.running.Go(func() {
 		err := receive(socket, func(_ udp.Peer, datagram []byte) {
-			if udp.Write(b.c, datagram, &s.peer) == nil {
-				s.moved(&s.sent, len(datagram))
-			}
+			s.moved(&s.sent, len(datagram))       // first: the session may end as soon as the client has it
+			_ = udp.Write(b.c, datagram, &s.peer) // clients of UDP expect losses
 		})
 		s.port.mu.Lock()
 		defer s.port.mu.Unlock()
