@@ -222,8 +222,14 @@ func checkTurns(t *testing.T, d *Demo, out *record) {
 			t.Errorf("%s: got a report after %v, want it within %v", step.verb, took, failPromise+answerDelay+grace)
 		}
 	}
-	if text := out.String(); !strings.Contains(text, "is down") || !strings.Contains(text, "is up") {
-		t.Errorf("the demo told\n%swant the verdicts", text)
+	bounded, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	printed := func() (bool, error) {
+		text := out.String()
+		return strings.Contains(text, "is down") && strings.Contains(text, "is up"), nil
+	}
+	if err := until(bounded, 10*time.Millisecond, printed); err != nil {
+		t.Errorf("the demo told\n%swant the verdicts", out.String())
 	}
 }
 

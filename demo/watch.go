@@ -98,6 +98,7 @@ func (w *watch) run(ctx context.Context) error {
 	round := 0
 	err := until(ctx, sweepEvery, func() (bool, error) {
 		round++
+		swept := time.Now() // answers may change while the node is asked
 		if err := w.sweep(); err != nil {
 			return false, err
 		}
@@ -106,7 +107,7 @@ func (w *watch) run(ctx context.Context) error {
 				return false, err
 			}
 		}
-		return w.over(time.Now()), nil
+		return w.over(swept), nil
 	})
 	if ctx.Err() == nil {
 		return err
