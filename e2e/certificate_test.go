@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"crypto/tls"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"io/fs"
 	"net"
@@ -105,7 +106,7 @@ func (r *region) presented(name string) (serial string, names []string, err erro
 // the middle another one finishes the order. No key can be read anywhere.
 func TestCertificates(t *testing.T) {
 	t.Parallel()
-	a := startAuthority(t, time.Minute, 33)
+	a := startAuthority(t, time.Minute, 10)
 	c := newCluster(t, clusterOptions{regions: 2, extra: fmt.Sprintf(`
 hostnames: [{name: www.customer.test, dns: cname}]
 certificates: {directory: %q, roots: ca.pem, termsAgreed: true, email: ops@gtm.test, hosts: ["*.shop.gtm.test", blocked.gtm.test]}
@@ -182,6 +183,9 @@ func (n *node) written(t *testing.T, do func(where string, data []byte)) {
 			return err
 		}
 		data, err := os.ReadFile(path)
+		if errors.Is(err, fs.ErrNotExist) { // the node was saving: the file has its final name now
+			return nil
+		}
 		do(path, data)
 		return err
 	})

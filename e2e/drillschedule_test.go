@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"fmt"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -61,7 +62,10 @@ func TestDrillSchedule(t *testing.T) {
 	}
 	run(t, "meridian", "--server", of.server(), "drill", "abort", "--reason", "seen enough")
 	c.on(t, of, converge)
-	pause(t, 2*time.Second) // in which it is noted on disk
+	eventually(t, startTime, "the end of the drill being on disk", func() (bool, string) {
+		data, err := os.ReadFile(c.regions[0].path("state/drills.current"))
+		return strings.Contains(string(data), `"ended":`), fmt.Sprint(err)
+	})
 	// The window is open and the primary is anew: it has had its drill all the same.
 	c.regions[0].kill()
 	c.regions[0].start(t)
