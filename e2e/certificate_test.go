@@ -106,7 +106,7 @@ func (r *region) presented(name string) (serial string, names []string, err erro
 // the middle another one finishes the order. No key can be read anywhere.
 func TestCertificates(t *testing.T) {
 	t.Parallel()
-	a := startAuthority(t, time.Minute, 10)
+	a := startAuthority(t, time.Minute, 33)
 	c := newCluster(t, clusterOptions{regions: 2, extra: fmt.Sprintf(`
 hostnames: [{name: www.customer.test, dns: cname}]
 certificates: {directory: %q, roots: ca.pem, termsAgreed: true, email: ops@gtm.test, hosts: ["*.shop.gtm.test", blocked.gtm.test]}
@@ -178,20 +178,21 @@ certificates: {directory: %q, roots: ca.pem, termsAgreed: true, email: ops@gtm.t
 func (n *node) written(t *testing.T, do func(where string, data []byte)) {
 	t.Helper()
 	do("the log", []byte(n.log.String()))
-	err := filepath.WalkDir(n.path("state"), func(path string, d fs.DirEntry, err error) error {
+	visit := func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !d.Type().IsRegular() {
 			return err
 		}
 		data, err := os.ReadFile(path)
-		if errors.Is(err, fs.ErrNotExist) { // the node was saving: the file has its final name now
-			return nil
-		}
 		do(path, data)
 		return err
-	})
-	if err != nil {
-		t.Error(err)
 	}
+	eventually(t, startTime, "a reading of the data folder during which no file is renamed", func() (bool, string) {
+		err := filepath.WalkDir(n.path("state"), visit)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			t.Fatal(err)
+		}
+		return err == nil, fmt.Sprint(err)
+	})
 }
 
 // noKeys reports a private key in PEM form, as it is or in base64.

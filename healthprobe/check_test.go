@@ -51,7 +51,7 @@ func TestChecksAreChecked(t *testing.T) {
 		{"header that splits the request", func(c *Check) { c.Headers[0].Value = "1\r\nX: y" }, `value "1\r\nX: y"`},
 		{"ranges", func(c *Check) { c.Ranges = make([]StatusRange, 9) }, "9 status ranges: want at most 8"},
 		{"range", func(c *Check) { c.Ranges[0] = StatusRange{200, 99} }, "status range 200-99: want 100 to 999"},
-		{"wildcard host (azure 1.2)", func(c *Check) { c.Host = "*.example.com" }, `host header "*.example.com"`},
+		{"wildcard host, as in Azure", func(c *Check) { c.Host = "*.example.com" }, `host header "*.example.com"`},
 		{"server name", func(c *Check) { c.ServerName = "a:1" }, `server name "a:1"`},
 		{"TCP with a path", func(c *Check) { c.Protocol = TCP }, "protocol TCP with path"},
 	} {

@@ -234,7 +234,7 @@ func TestReportsAreBatched(t *testing.T) {
 	run(t, Options{}, tcpCheck(time.Second, time.Second, 0), 2000, func(b *bubble) {
 		pass(5 * time.Second)
 		b.mu.Lock()
-		before := len(b.reports)
+		before, earlier := len(b.reports), len(b.changed)
 		b.mu.Unlock()
 		for i := range 2000 {
 			b.set(ReasonRefused, target(i))
@@ -250,6 +250,9 @@ func TestReportsAreBatched(t *testing.T) {
 		}
 		if n := len(b.reports) - before; n > 4 || down != 2000 {
 			t.Errorf("got %d reports in 2 s, the last with %d targets down, want at most 4, and 2000", n, down)
+		}
+		if got := len(b.changed) - earlier; got != 2000 {
+			t.Errorf("got %d changes, want 2000", got)
 		}
 		for i := 1; i < len(b.reports); i++ {
 			if b.reports[i].N <= b.reports[i-1].N {

@@ -58,13 +58,13 @@ func TestTrackerScripts(t *testing.T) {
 		want    routing.Health
 	}{
 		{"no result, no verdict", tcpCheck(ten, ten, 3), "", "", routing.Unchecked},
-		{"first success is up (azure 1.5)", tcpCheck(ten, ten, 3), "+", "u", routing.Up},
+		{"first success is up, as in Azure", tcpCheck(ten, ten, 3), "+", "u", routing.Up},
 		{"tolerated failures are not down", tcpCheck(ten, ten, 3), "+---", "u", routing.Up},
 		{"tolerated+1 failures are down", tcpCheck(ten, ten, 3), "+----", "ud", routing.Down},
 		{"failures must be consecutive", tcpCheck(ten, ten, 1), "+-+-+-+-", "u", routing.Up},
 		{"tolerated 0: first failure", tcpCheck(ten, ten, 0), "+5", "ud", routing.Down},
 		{"unchecked goes down by failures", tcpCheck(ten, ten, 2), "---", "d", routing.Down},
-		{"one success recovers (azure 1.5)", tcpCheck(ten, ten, 0), "+-+", "udu", routing.Up},
+		{"one success recovers, as in Azure", tcpCheck(ten, ten, 0), "+-+", "udu", routing.Up},
 		{"unknown is no failure", tcpCheck(ten, ten, 0), "+????????", "u", routing.Up},
 		{"unknown does not break a streak", tcpCheck(ten, ten, 1), "+-?-", "ud", routing.Down},
 		{"unknown does not acquit", tcpCheck(ten, ten, 0), "-?", "d", routing.Down},

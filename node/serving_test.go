@@ -212,15 +212,19 @@ func (s *gatewayNode) lastMember(t *testing.T) {
 func TestGuard(t *testing.T) {
 	t.Parallel()
 	good, other := at(t, "127.0.0.1:0", "good", 200), at(t, "127.0.0.1:0", "other", 200)
+	near := at(t, "127.0.0.2:0", "near", 200)
 	plan := head + `
-backends: [{name: other, url: "` + other.URL + `"}, {name: same, url: "` + good.URL + `"}]
-apis: [{name: other, path: /other, backend: other}, {name: same, path: /same, backend: same}]
+backends: [{name: other, url: "` + other.URL + `"}, {name: near, url: "` + near.URL + `"}, {name: same, url: "` + good.URL + `"}]
+apis: [{name: other, path: /other, backend: other}, {name: near, path: /near, backend: near}, {name: same, path: /same, backend: same}]
 `
 	s := startServed(t, newWorld(t, plan), `, backend: "`+good.URL+`"`, nil)
 	s.want(t, "/page", 200, "good /page")
 	s.want(t, "/same/x", 200, "good /x")
-	if status, _, header, err := s.get("/other/x"); err != nil || status != 502 || header.Get("Meridian-Reason") != "backend_connect" {
-		t.Errorf("another port: got %d %v %v, want 502 backend_connect", status, header, err)
+	for _, path := range []string{"/other/x", "/near/x"} {
+		status, _, header, err := s.get(path)
+		if err != nil || status != 502 || header.Get("Meridian-Reason") != "backend_connect" {
+			t.Errorf("%s: got %d %v %v, want 502 backend_connect", path, status, header, err)
+		}
 	}
 	for text, want := range map[string]string{
 		"127.0.0.1": "loopback", "::1": "loopback", "::ffff:127.0.0.1": "loopback", "169.254.169.254": "link-local", "fe80::1%eth0": "link-local",

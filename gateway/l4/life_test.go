@@ -49,6 +49,9 @@ func wantRefused(w *world, name string) {
 	c, err := net.Dial("tcp", w.address(name))
 	if err == nil {
 		defer c.Close()
+		err = c.SetDeadline(time.Now().Add(soon))
+	}
+	if err == nil {
 		_, err = io.ReadAll(c)
 	}
 	if !errors.Is(err, syscall.ECONNRESET) {
