@@ -132,6 +132,9 @@ func (t *Timeline) notes() []string {
 	if len(t.Nodes) == 0 {
 		say("No node gave a log: nothing was measured.")
 	}
+	for _, node := range slices.Sorted(slices.Values(t.Missing)) {
+		say("The log of node %s could not be read: what it measured is in no figure and not in the verdict.", node)
+	}
 	marks := 0
 	for _, l := range t.Nodes {
 		marks += len(l.Marks)

@@ -20,12 +20,23 @@ var errOtherDrill = errors.New("the log is of another drill")
 
 // Timeline has the measurements of one drill from all nodes.
 type Timeline struct {
-	Spec  Spec      `json:"spec"`
-	Nodes []NodeLog `json:"nodes"` // by node, each once
+	Spec    Spec      `json:"spec"`
+	Nodes   []NodeLog `json:"nodes"`             // by node, each once
+	Missing []string  `json:"missing,omitempty"` // nodes whose log could not be read
 }
 
 // NewTimeline returns a timeline without measurements.
 func NewTimeline(s Spec) *Timeline { return &Timeline{Spec: s} }
+
+// ClockOffset returns how far a node's clock is ahead of the reader's, and how far
+// that may be wrong. The node's clock showed read at some moment of a call that
+// lasted from sent to answered by the reader's. Of the offsets that this allows,
+// the one nearest to zero is taken: a slow call is no evidence of a wrong clock.
+func ClockOffset(sent, read, answered Stamp) (ahead, doubt time.Duration) {
+	least, most := read.Since(answered), read.Since(sent)
+	ahead = max(least, min(0, most))
+	return ahead, max(ahead-least, most-ahead)
+}
 
 // Add merges the log of a node. ahead is how far the node's clock is ahead of
 // the reader's: its instants are moved back by it; doubt is how far that may be

@@ -479,6 +479,35 @@ func TestClocks(t *testing.T) {
 	}
 }
 
+// TestClockOffset: however slow the call in either direction, a clock is corrected by
+// no more than it is wrong, and the doubt covers the rest.
+func TestClockOffset(t *testing.T) {
+	const ms = time.Millisecond
+	for _, c := range []struct {
+		name                 string
+		sent, read, answered Stamp
+		ahead, doubt         time.Duration
+	}{
+		{"same clock, slow request", 1000, 1012, 1012, 0, 12 * ms},
+		{"same clock, slow reply", 1000, 1001, 1400, 0, 399 * ms},
+		{"ahead", 1000, 8010, 1020, 6990 * ms, 20 * ms},
+		{"behind", 5000, 2010, 5020, -2990 * ms, 20 * ms},
+	} {
+		if ahead, doubt := ClockOffset(c.sent, c.read, c.answered); ahead != c.ahead || doubt != c.doubt {
+			t.Errorf("%s: got %v ± %v, want %v ± %v", c.name, ahead, doubt, c.ahead, c.doubt)
+		}
+	}
+	rapid.Check(t, func(t *rapid.T) {
+		wrong := Stamp(rapid.Int64Range(-10_000, 10_000).Draw(t, "wrong"))
+		there, back := Stamp(rapid.Int64Range(0, 5000).Draw(t, "there")), Stamp(rapid.Int64Range(0, 5000).Draw(t, "back"))
+		sent := StampOf(worldZero)
+		ahead, doubt := ClockOffset(sent, sent+there+wrong, sent+there+back)
+		if want := wrong.Since(0); ahead < min(0, want) || ahead > max(0, want) || (want-ahead).Abs() > doubt {
+			t.Errorf("got %v ± %v of a clock that is %v ahead", ahead, doubt, want)
+		}
+	})
+}
+
 func TestAddRefuses(t *testing.T) {
 	tl := NewTimeline(exampleSpec())
 	good := NewRecorder(tl.Spec.ID, "n", "westus2", nil, worldZero)

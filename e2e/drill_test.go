@@ -47,7 +47,6 @@ type drillReport struct {
 	Nodes []struct {
 		Node, Location  string
 		Applied, Lifted moment
-		Doubt           time.Duration
 	}
 	Shares []struct {
 		Location          string
@@ -60,15 +59,6 @@ type drillReport struct {
 	}
 	Failures struct{ Requests, Errors, Refused uint64 }
 	Verdict  string
-}
-
-// doubt is how far the clocks of the report's nodes may be off each other.
-func (r drillReport) doubt() time.Duration {
-	most := 10 * time.Millisecond
-	for _, n := range r.Nodes {
-		most = max(most, 2*n.Doubt)
-	}
-	return most
 }
 
 // startDrill starts a drill at a region and returns its id.
@@ -163,7 +153,7 @@ func (w drillWorld) conduct(t *testing.T, mode string, of, at *region) (string, 
 	for _, r := range w.regions {
 		r.drillEnds(t, 30*time.Second, id)
 	}
-	pause(t, 3*time.Second) // of answers after the drill, however much the clocks are in doubt
+	pause(t, 3*time.Second) // of answers after the drill
 	w.drillClients.stop()
 	pause(t, settleTime)
 	if n, examples := w.drillClients.failed(); n > 0 {
@@ -194,19 +184,18 @@ func (w drillWorld) refused() (n uint64) {
 // checkMoments compares a report's moments with the answers that were given.
 func (w drillWorld) checkMoments(t *testing.T, of, at *region, got drillReport) {
 	t.Helper()
-	doubt := got.doubt()
-	in := span{got.LastApplied.time(), got.FirstRestored.time(), doubt}
+	in := span{got.LastApplied.time(), got.FirstRestored.time()}
 	for _, r := range w.regions {
 		if n := seen(w.drillClients.answers[r], in, leads(of)); n.least > 0 {
 			t.Errorf("%s answered the location %v times while every node had the drill", r.name, n)
 		}
-		if n := seen(w.drillClients.answers[r], span{got.LastRestored.time(), got.LastRestored.time().Add(time.Hour), doubt}, leads(of)); n.least == 0 {
+		if n := seen(w.drillClients.answers[r], span{got.LastRestored.time(), got.LastRestored.time().Add(time.Hour)}, leads(of)); n.least == 0 {
 			t.Errorf("%s never answered the location after it was restored", r.name)
 		}
 	}
 	ordered := []moment{got.Decided, got.FirstApplied, got.LastApplied, got.FirstRestored, got.LastRestored}
 	order := func(a, b moment) int {
-		if a.At < b.At-(10*time.Millisecond+doubt).Milliseconds() {
+		if a.At < b.At-(20*time.Millisecond).Milliseconds() {
 			return -1
 		}
 		return 0
@@ -258,7 +247,7 @@ func (w drillWorld) checkShares(t *testing.T, of *region, got drillReport) {
 func (w drillWorld) spans(got drillReport) map[string]span {
 	out := map[string]span{}
 	for _, n := range got.Nodes {
-		out[n.Node] = span{n.Applied.time(), n.Lifted.time(), n.Doubt}
+		out[n.Node] = span{n.Applied.time(), n.Lifted.time()}
 	}
 	return out
 }

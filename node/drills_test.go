@@ -1,11 +1,13 @@
 package node
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 	"time"
 
 	"meridian/admin/api"
+	"meridian/drill"
 	"meridian/node/current"
 	"meridian/node/drills"
 )
@@ -57,6 +59,15 @@ func (r *member) drill(t *testing.T, id string) api.Drill {
 	return must[api.Drill](t)(r.Node.drills.Drill(t.Context(), id))
 }
 
+// drillReport returns the report of a drill as a node makes it.
+func (r *member) drillReport(t *testing.T, id string) (out drill.Report) {
+	t.Helper()
+	if err := json.Unmarshal(must[api.DrillReport](t)(r.Node.drills.DrillReport(t.Context(), id, "json")).Body, &out); err != nil {
+		t.Fatal(err)
+	}
+	return out
+}
+
 // over waits until a drill has ended at a node.
 func (r *member) over(t *testing.T, id string) api.Drill {
 	t.Helper()
@@ -88,8 +99,16 @@ func testDrillExpires(t *testing.T, c *regionSet) {
 		}
 		report := must[api.DrillReport](t)(r.Node.drills.DrillReport(t.Context(), id, "markdown"))
 		for _, node := range []string{"us-1", "eu-1", "jp-1"} {
-			if !strings.Contains(string(report.Body), node) {
+			if !strings.Contains(string(report.Body), "| "+node+" |") {
 				t.Errorf("report of %s: %s is not in it", r.name, node)
+			}
+		}
+	}
+	want := c.list[0].drillReport(t, id)
+	for range 20 { // the nodes have one clock, however long a call takes
+		for _, r := range c.list {
+			if got := r.drillReport(t, id); got.FirstApplied != want.FirstApplied || got.LastApplied != want.LastApplied {
+				t.Fatalf("report of %s: applied from %+v to %+v, want %+v to %+v", r.name, got.FirstApplied, got.LastApplied, want.FirstApplied, want.LastApplied)
 			}
 		}
 	}
@@ -168,7 +187,8 @@ func testDrillRestart(t *testing.T, c *regionSet) {
 	c.inReach(t)
 }
 
-// testDrillStarterGone: a drill whose starter is gone ends at the others.
+// testDrillStarterGone: a drill whose starter is gone ends at the others, and
+// their reports name the node that is missing.
 func testDrillStarterGone(t *testing.T, c *regionSet) {
 	eu := c.list[1]
 	id := eu.drilled(t, "japaneast", "6s")
@@ -176,6 +196,10 @@ func testDrillStarterGone(t *testing.T, c *regionSet) {
 	for _, r := range []*member{c.list[0], c.list[2]} {
 		if d := r.over(t, id); d.End != "expired" || !inTime(d) {
 			t.Errorf("%s: got %+v", r.name, d)
+		}
+		notes := strings.Join(r.drillReport(t, id).Notes, "\n")
+		if !strings.Contains(notes, "node eu-1 could not be read") || strings.Count(notes, "could not be read") != 1 {
+			t.Errorf("%s: got the notes %q, want eu-1 alone missing", r.name, notes)
 		}
 	}
 	c.up(t, eu)

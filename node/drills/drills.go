@@ -375,7 +375,7 @@ func gone(err error) bool {
 // drillAsked returns this node's measurements of a drill, with its clock.
 func (d *Drills) drillAsked(_ context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
 	log, known := d.drillLog(string(body))
-	out := drillReply{Now: time.Now().UnixMilli()}
+	out := drillReply{Now: drill.StampOf(time.Now())}
 	if known {
 		var err error
 		if out.Log, err = log.Encode(); err != nil {
@@ -387,7 +387,7 @@ func (d *Drills) drillAsked(_ context.Context, _ cluster.NodeID, body []byte) ([
 
 // drillReply are a node's measurements; Log is empty if there are none.
 type drillReply struct {
-	Now int64           `json:"now"` // its wall clock, ms since 1970
+	Now drill.Stamp     `json:"now"` // its wall clock
 	Log json.RawMessage `json:"log,omitempty"`
 }
 

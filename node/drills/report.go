@@ -3,9 +3,9 @@ package drills
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -171,7 +171,8 @@ func (d *Drills) drillReport(ctx context.Context, id string) (*drill.Report, err
 			if err == nil {
 				err = t.Add(log, ahead, doubt)
 			}
-			if err != nil {
+			if err != nil && !errors.Is(err, errUnmeasured) {
+				t.Missing = append(t.Missing, peer.Name)
 				d.Log.Debug("drill measurements not received", "peer", peer.Name, "drill", id, "error", err)
 			}
 		})
@@ -183,24 +184,28 @@ func (d *Drills) drillReport(ctx context.Context, id string) (*drill.Report, err
 // drillTime is how long one node may take to return its measurements.
 const drillTime = 5 * time.Second
 
+// errUnmeasured is the reply of a node that took no part in a drill.
+var errUnmeasured = errors.New("node measured nothing of the drill")
+
 // drillFrom requests a node's measurements, and estimates how far its clock is
-// ahead of ours: it is taken to have read its clock at the middle of the call.
+// ahead of ours.
 func (d *Drills) drillFrom(ctx context.Context, from cluster.NodeID, id string) (log drill.NodeLog, ahead, doubt time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, drillTime)
 	defer cancel()
-	start := time.Now()
+	sent := drill.StampOf(time.Now())
 	body, err := d.members.Call(ctx, from, callDrill, []byte(id))
 	if err != nil {
 		return log, 0, 0, err
 	}
-	took := time.Since(start)
+	answered := drill.StampOf(time.Now())
 	var reply drillReply
 	if err := json.Unmarshal(body, &reply); err != nil {
 		return log, 0, 0, err
 	}
 	if len(reply.Log) == 0 {
-		return log, 0, 0, fmt.Errorf("node %s measured nothing of drill %s", d.members.NameOf(from), strings.TrimSpace(id))
+		return log, 0, 0, errUnmeasured
 	}
 	log, err = drill.DecodeLog(reply.Log)
-	return log, time.UnixMilli(reply.Now).Sub(start.Add(took / 2)), took / 2, err
+	ahead, doubt = drill.ClockOffset(sent, reply.Now, answered)
+	return log, ahead, doubt, err
 }
