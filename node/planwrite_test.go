@@ -315,6 +315,29 @@ func TestPromoteDuringNewPlan(t *testing.T) {
 	}
 }
 
+// TestPromoteOverRefusedPlan: a node that cannot serve the newest plan says, when it is
+// promoted, that this plan is given up, and no longer reports it as a problem.
+func TestPromoteOverRefusedPlan(t *testing.T) {
+	t.Parallel()
+	c := startRegions(t, threePlaces, byAPI())
+	c.inReach(t)
+	us, eu := c.list[0], c.list[1]
+	c.down(t, eu)
+	terms := api.Terms{By: "alice", Wait: api.WaitNone}
+	lost := must[api.Change](t)(us.plans.EditPlan(t.Context(), api.PlanEdit{Add: &api.LocationOrder{Name: "Brazil South"}}, "", terms)).Value
+	c.up(t, eu)
+	wait(t, "half of the 10 s before a plan counts as refused", func() bool { return eu.members.Replicas.NewestAge() > 5*time.Second })
+	wait(t, "eu-1 refusing the plan", func() bool { return statusOf(t, eu.Node, "plan_refused") != "" })
+	c.down(t, us)
+	out := must[api.Change](t)(eu.plans.Promote(t.Context(), "eu-1", terms))
+	if notes := strings.Join(out.Notes, "\n"); !strings.Contains(notes, "plan "+lost+" is given up") {
+		t.Errorf("got the notes %q, want that plan %s is given up", notes, lost)
+	}
+	if got := statusOf(t, eu.Node, "plan_refused"); got != "" {
+		t.Errorf("got the problem %q, want none", got)
+	}
+}
+
 // TestPlanByFile: the first node's file is the plan; those of others count for
 // nothing, also when one of them is promoted.
 func TestPlanByFile(t *testing.T) {

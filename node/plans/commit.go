@@ -54,6 +54,7 @@ func (pl *Plans) commit(ctx context.Context, before *current.Live, p proposal) (
 		}
 	}
 	pl.held.Store(nil)
+	pl.Refused.Store(nil)
 	h := replica.Head{
 		Term: g.Version.Term, Seq: g.Version.Seq, Hash: g.Version.Hash, Writer: pl.members.Replicas.Id(),
 		At: time.Now().UTC(), By: p.by, Reason: p.reason, Source: p.source,

@@ -70,7 +70,13 @@ func (pl *Plans) TakeUp(ctx context.Context) error {
 		return err
 	}
 	defer pl.give()
-	if h, _ = pl.members.Replicas.Newest(); pl.serves(h.Version()) {
+	return pl.applyNewest(ctx)
+}
+
+// applyNewest is TakeUp for a caller that holds the turn to load.
+func (pl *Plans) applyNewest(ctx context.Context) error {
+	h, known := pl.members.Replicas.Newest()
+	if !known || pl.serves(h.Version()) {
 		return nil
 	}
 	before := pl.current.Load()

@@ -3,6 +3,8 @@ package plans
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"time"
 
 	"meridian/admin/api"
 	"meridian/cluster"
@@ -22,6 +24,23 @@ func (pl *Plans) promote(ctx context.Context, t api.Terms) (api.Change, error) {
 	// A newer plan may go into service while this waits for its turn.
 	same := func(serving *current.Live) (*configs.Bundle, error) { return serving.Bundle, nil }
 	return pl.submit(ctx, proposal{amend: same, source: cmp.Or(h.Source, l.Source), by: t.By, reason: t.Reason, term: term}, t)
+}
+
+// catchUpTime is how long a promotion tries to fetch a plan: a part of the time
+// that the operator's call waits by default.
+const catchUpTime = 5 * time.Second
+
+// catchUp applies the newest known plan before a promotion, whose higher term
+// would undo it. If that fails the promotion goes on, since the plan may be lost
+// with its writer, and the notes say so.
+func (pl *Plans) catchUp(ctx context.Context) (notes []string) {
+	ctx, cancel := context.WithTimeout(ctx, catchUpTime)
+	defer cancel()
+	if err := pl.applyNewest(ctx); err != nil {
+		h, _ := pl.members.Replicas.Newest()
+		return []string{fmt.Sprintf("plan %s is given up, since node %s cannot serve it: %s", ShowVersion(h.Version()).Text, pl.Config.Name, Reason(err))}
+	}
+	return nil
 }
 
 // Promote makes another node the writer of the plan.

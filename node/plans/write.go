@@ -191,10 +191,13 @@ func (pl *Plans) submit(ctx context.Context, p proposal, t api.Terms) (api.Chang
 
 // submitted commits a plan; the caller holds the turn to load.
 func (pl *Plans) submitted(ctx context.Context, p proposal, t api.Terms) (c *delivery.Change, out api.Change, err error) {
-	before := pl.current.Load()
 	out = api.Change{
 		Kind: "plan", Object: "plan", By: t.By, Reason: t.Reason, Node: pl.Config.Name, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
 	}
+	if p.term != 0 {
+		out.Notes = pl.catchUp(ctx)
+	}
+	before := pl.current.Load()
 	if p.amend != nil {
 		if p.bundle, err = p.amend(before); err != nil {
 			return nil, out, err
