@@ -145,10 +145,10 @@ func (c *conn) expel(reason *atomic.Uint64) {
 	if !c.end() {
 		return
 	}
-	reason.Add(1)
 	if !c.trusted { // a proxy has other clients too
 		c.listener.all.add(c.client.Addr(), time.Now())
 	}
+	reason.Add(1)
 	_ = c.Conn.Close() // this also ends the other requests on it
 }
 
