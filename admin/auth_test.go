@@ -328,8 +328,8 @@ func TestPlanInScenario(t *testing.T) {
 		{"viewer-token", `{"disable":["westus2"]}`, 200},
 		{"viewer-token", `{"plan":{"document":"zone: a"}}`, 403},
 		{"operator-token", `{"plan":{"document":"zone: a"}}`, 200},
-		{"viewer-token", `{"plan":{"document":"` + strings.Repeat("x", 70_000) + `"}}`, 413},
-		{"operator-token", `{"plan":{"document":"` + strings.Repeat("x", 70_000) + `"}}`, 200},
+		{"viewer-token", largeScenario(), 413},
+		{"operator-token", largeScenario(), 200},
 	} {
 		r := f.request(t, "POST", "/v1/simulate")
 		r.Header.Set("Authorization", "Bearer "+tt.token)

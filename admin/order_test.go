@@ -304,7 +304,7 @@ func TestLargePlan(t *testing.T) {
 	if resp, body := f.send(t, "POST", "/v1/simulate", `{"enable":["nowhere"]}`); fault(t, resp, body).Code != api.NotFound {
 		t.Errorf("a scenario meanwhile: got %d %s, want it handled", resp.StatusCode, body)
 	}
-	if resp, body := f.send(t, "POST", "/v1/simulate", `{"plan":{"document":"`+strings.Repeat("x", 70_000)+`"}}`); fault(t, resp, body).Code != api.Busy {
+	if resp, body := f.send(t, "POST", "/v1/simulate", largeScenario()); fault(t, resp, body).Code != api.Busy {
 		t.Errorf("a scenario with a large plan meanwhile: got %d %s, want busy", resp.StatusCode, body)
 	}
 	close(done)
@@ -477,4 +477,11 @@ func TestAuditRecordsOrders(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
+}
+
+// largeScenario is one byte over the limit of a body. So the server reads all of
+// it, and its refusal is not overtaken by a reset.
+func largeScenario() string {
+	const head, tail = `{"plan":{"document":"`, `"}}`
+	return head + strings.Repeat("x", 64<<10+1-len(head+tail)) + tail
 }

@@ -1,6 +1,7 @@
 package dnsserver
 
 import (
+	"net"
 	"testing"
 	"time"
 
@@ -18,10 +19,19 @@ func TestReceiveOverflow(t *testing.T) {
 	}
 	s.Publish(newWorld(t).view)
 	query := mustQuery(t, "A single.gtm.test.")
+	conn, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(s.Addrs()[0]))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
 	for range 100 {
-		if _, err := dnstest.UDP(s.Addrs()[0], query, time.Microsecond); err == nil {
-			t.Fatal("a server that was not started answers")
+		if _, err := conn.Write(query); err != nil {
+			t.Fatal(err)
 		}
+	}
+	_ = conn.SetReadDeadline(time.Now().Add(10 * time.Millisecond))
+	if _, err := conn.Read(make([]byte, 512)); err == nil {
+		t.Fatal("a server that was not started answers")
 	}
 	s.Start()
 	defer func() {

@@ -244,7 +244,7 @@ func TestHTTP2Abuse(t *testing.T) {
 			}
 			return h.framer.WriteRSTStream(h.stream-2, http2.ErrCodeCancel)
 		}, math.MaxInt64, func(c Counts) uint64 { return c.ResetsClosed }},
-		"pings": {many(func(h *h2raw) error { return h.framer.WritePing(false, [8]byte{}) }), maxDebt / 8, chatterClosed},
+		"pings": {many(func(h *h2raw) error { return h.framer.WritePing(false, [8]byte{}) }), maxDebt / 32, chatterClosed}, // fewer than net/http queues replies for
 		"unknown frames": {many(func(h *h2raw) error {
 			return h.framer.WriteRawFrame(0xee, 0, 0, make([]byte, 1000))
 		}), maxDebt / 8, chatterClosed},

@@ -134,7 +134,7 @@ func TestOrderUnknown(t *testing.T) {
 		}
 	}
 	unresponsive := serve(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second) // with time to connect
 	defer cancel()
 	_, err := dial(t, unresponsive.URL).Thaw(ctx, api.Terms{})
 	var unknown *client.UnknownError

@@ -26,13 +26,13 @@ func clients() map[string]func(backend.TransportOptions) http.RoundTripper {
 	return map[string]func(backend.TransportOptions) http.RoundTripper{
 		"standard": func(o backend.TransportOptions) http.RoundTripper {
 			c := backend.NewTransport(o)
-			c.ExpectContinueTimeout, c.MaxResponseHeaderBytes = 200*time.Millisecond, 64<<10
+			c.ExpectContinueTimeout, c.MaxResponseHeaderBytes = continueTime, 64<<10
 			return c
 		},
 		"h1": func(o backend.TransportOptions) http.RoundTripper {
 			return h1.New(h1.Options{
 				Dial: o.Dial, MaxIdle: o.MaxIdle, IdleTimeout: o.Idle,
-				ResponseHeaderTimeout: o.Header, ExpectContinueTimeout: 200 * time.Millisecond, MaxHeaderBytes: 64 << 10,
+				ResponseHeaderTimeout: o.Header, ExpectContinueTimeout: continueTime, MaxHeaderBytes: 64 << 10,
 			})
 		},
 	}
@@ -42,7 +42,7 @@ func clients() map[string]func(backend.TransportOptions) http.RoundTripper {
 func TestH1(t *testing.T) {
 	t.Parallel()
 	conform(t, func(dial func(context.Context) (net.Conn, error)) http.RoundTripper {
-		return h1.New(h1.Options{Dial: dial, ExpectContinueTimeout: 200 * time.Millisecond, ResponseHeaderTimeout: 3 * time.Second})
+		return h1.New(h1.Options{Dial: dial, ExpectContinueTimeout: continueTime, ResponseHeaderTimeout: 3 * time.Second})
 	})
 }
 
@@ -54,7 +54,7 @@ func TestStandard(t *testing.T) {
 			DialContext:            func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx) },
 			DisableCompression:     true,
 			MaxIdleConnsPerHost:    16,
-			ExpectContinueTimeout:  200 * time.Millisecond,
+			ExpectContinueTimeout:  continueTime,
 			ResponseHeaderTimeout:  3 * time.Second,
 			MaxResponseHeaderBytes: 64 << 10,
 		}

@@ -11,9 +11,12 @@ import (
 // patience bounds every wait of a test.
 const patience = 10 * time.Second
 
+// continueTime is how long a client waits for 100 Continue.
+const continueTime = 200 * time.Millisecond
+
 // Factory makes a RoundTripper whose connections, to the backend of a test, dial
 // opens; with these settings: no compression, at least 4 idle connections, heads of answers up to
-// 64 KiB, 200 ms for a 100 Continue, 3 s for the head of an answer.
+// 64 KiB, continueTime for a 100 Continue, 3 s for the head of an answer.
 type Factory func(dial func(ctx context.Context) (net.Conn, error)) http.RoundTripper
 
 // closer is what every RoundTripper here also has.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 )
 
 // testContinue looks at bodies that wait to be asked for.
@@ -43,12 +44,13 @@ func (w watched) Read(p []byte) (int, error) {
 
 func asked(w *world) {
 	r, body, read := w.expecting()
+	sent := time.Now()
 	call := w.send(r)
 	l := w.next()
 	if head := l.head(); !strings.Contains(head, "\r\nExpect: 100-continue\r\n") {
 		w.Errorf("got head %q", head)
 	}
-	if read.Load() {
+	if read.Load() && time.Since(sent) < continueTime {
 		w.Error("the body was read before it was asked for")
 	}
 	l.write("HTTP/1.1 100 Continue\r\n\r\n")

@@ -2,6 +2,7 @@ package conformance
 
 import (
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -36,9 +37,10 @@ func (w *world) warm() *link {
 // closedIdle closes a kept connection, long before a POST: it must not notice.
 func closedIdle(w *world) {
 	l := w.warm()
+	_ = l.c.(*net.TCPConn).CloseWrite()
+	_ = l.c.SetReadDeadline(time.Now().Add(time.Second))
+	_, _ = l.in.Peek(1) // a client that watches idle connections closes it too
 	l.c.Close()
-	<-pause() // the end arrives
-	<-pause()
 	call := w.send(w.request(http.MethodPost, "/", strings.NewReader("hello")))
 	l = w.next()
 	l.head()
