@@ -181,14 +181,14 @@ func TestScalingSurvives(t *testing.T) {
 			t.Errorf("stopping %s: %v", r.name, err)
 		}
 	}
-	write(t, europe.dir, "units", "2\n") // by other means
+	write(t, europe.dir, "units", "4\n") // by other means
 	for _, r := range c.regions {
 		r.start(t)
 	}
 	for _, r := range c.regions {
 		r.ready(t)
 	}
-	if got := us.scaled(t, "westeurope", 2); len(got.History) != 1 || got.History[0].Reason != "sale" {
+	if got := us.scaled(t, "westeurope", 4); len(got.History) != 1 || got.History[0].Reason != "sale" {
 		t.Errorf("after a restart of all: got %+v, want the history", got)
 	}
 

@@ -80,7 +80,7 @@ func remarks(setting string, e *api.Evaluation, units int, cooled, now time.Time
 const pollEvery = 100 * time.Millisecond
 
 // outcome waits until a node has tried to carry out an order, and describes how
-// that went.
+// that went. n acted for the location when it was given; another may take over.
 func (s *Scaling) outcome(ctx context.Context, n members.Registration, order intent.ID, until time.Time) string {
 	ctx, cancel := context.WithDeadline(ctx, until)
 	defer cancel()
@@ -88,6 +88,9 @@ func (s *Scaling) outcome(ctx context.Context, n members.Registration, order int
 	defer ticker.Stop()
 	for {
 		r := s.roster(time.Now())
+		if acting, known := r.acting(n.Place); known {
+			n = acting
+		}
 		if r.applied(n.Place, order) {
 			return "carried out by " + n.Name
 		}
