@@ -137,7 +137,6 @@ func (n *Node) applyPush(ctx context.Context, kind cluster.Kind, news bool) deli
 		if !reply.Applied {
 			reply.Why = "the plan is not yet compiled with it"
 		}
-		n.current.Flush()
 		return reply
 	case replica.KindChallenge:
 		n.challenges.Publish()

@@ -51,12 +51,13 @@ func (pl *Plans) FollowSecrets() {
 }
 
 // Renew compiles the plan in service with the present secrets, and reports
-// whether it is compiled with them. It returns early when ctx ends.
+// whether it is compiled with them. It does not wait for another load beyond ctx.
 func (pl *Plans) Renew(ctx context.Context) bool {
 	if l := pl.current.Load(); l != nil && !pl.Compiler.Knows(l.Generation) {
 		pl.recompile(ctx)
 	}
 	l := pl.current.Load()
+	pl.current.Flush() // FollowSecrets may have compiled it, and it may be on its way to the gateway
 	return l == nil || pl.Compiler.Knows(l.Generation)
 }
 
