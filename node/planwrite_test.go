@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -22,12 +23,19 @@ import (
 )
 
 // pickyAtlas is an atlas that makes no table of more than three places.
-type pickyAtlas struct{ geotest.Atlas }
+type pickyAtlas struct {
+	geotest.Atlas
+	lenient *atomic.Bool // it makes them after all
+}
+
+func (a pickyAtlas) install(o *Options) {
+	o.atlas = func(geo.Options) (current.Atlas, error) { return a, nil }
+}
 
 var errFarAway = errors.New("too many places")
 
 func (a pickyAtlas) Table(places []geo.Place, l *geo.LatencyTable) (*routing.ClientTable, error) {
-	if len(places) > 3 {
+	if len(places) > 3 && !a.lenient.Load() {
 		return nil, errFarAway
 	}
 	return a.Atlas.Table(places, l)
@@ -40,7 +48,7 @@ func byAPI() []*member {
 	for _, r := range list {
 		r.lines = []string{"planSource: api"}
 	}
-	list[1].edit = func(o *Options) { o.atlas = func(geo.Options) (current.Atlas, error) { return pickyAtlas{}, nil } }
+	list[1].edit = pickyAtlas{lenient: new(atomic.Bool)}.install
 	return list
 }
 
@@ -315,26 +323,42 @@ func TestPromoteDuringNewPlan(t *testing.T) {
 	}
 }
 
-// TestPromoteOverRefusedPlan: a node that cannot serve the newest plan says, when it is
-// promoted, that this plan is given up, and no longer reports it as a problem.
+// TestPromoteOverRefusedPlan: a node that is promoted tries the newest plan once more,
+// and says if it gives it up. Either way it no longer reports it as a problem.
 func TestPromoteOverRefusedPlan(t *testing.T) {
 	t.Parallel()
-	c := startRegions(t, threePlaces, byAPI())
-	c.inReach(t)
-	us, eu := c.list[0], c.list[1]
-	c.down(t, eu)
-	terms := api.Terms{By: "alice", Wait: api.WaitNone}
-	lost := must[api.Change](t)(us.plans.EditPlan(t.Context(), api.PlanEdit{Add: &api.LocationOrder{Name: "Brazil South"}}, "", terms)).Value
-	c.up(t, eu)
-	wait(t, "half of the 10 s before a plan counts as refused", func() bool { return eu.members.Replicas.NewestAge() > 5*time.Second })
-	wait(t, "eu-1 refusing the plan", func() bool { return statusOf(t, eu.Node, "plan_refused") != "" })
-	c.down(t, us)
-	out := must[api.Change](t)(eu.plans.Promote(t.Context(), "eu-1", terms))
-	if notes := strings.Join(out.Notes, "\n"); !strings.Contains(notes, "plan "+lost+" is given up") {
-		t.Errorf("got the notes %q, want that plan %s is given up", notes, lost)
-	}
-	if got := statusOf(t, eu.Node, "plan_refused"); got != "" {
-		t.Errorf("got the problem %q, want none", got)
+	for name, usable := range map[string]bool{"usable by now": true, "given up": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			list, atlas := byAPI(), pickyAtlas{lenient: new(atomic.Bool)}
+			list[1].edit = atlas.install
+			c := startRegions(t, threePlaces, list)
+			c.inReach(t)
+			us, eu := c.list[0], c.list[1]
+			c.down(t, eu)
+			terms := api.Terms{By: "alice", Wait: api.WaitNone}
+			older := us.plan(t).Version
+			must[api.Change](t)(us.plans.EditPlan(t.Context(), api.PlanEdit{Add: &api.LocationOrder{Name: "Brazil South"}}, "", terms))
+			newest := us.plan(t).Version
+			c.up(t, eu)
+			wait(t, "eu-1 refusing the plan", func() bool { return strings.Contains(statusOf(t, eu.Node, "plan_refused"), errFarAway.Error()) })
+			atlas.lenient.Store(usable)
+
+			out := must[api.Change](t)(eu.plans.Promote(t.Context(), "eu-1", terms))
+			want := older
+			if usable {
+				want = newest
+			}
+			if got := eu.plan(t).Version; got.Term != 2 || got.Hash != want.Hash {
+				t.Errorf("got %+v, want plan %s in term 2", got, want.Hash)
+			}
+			if told := strings.Contains(strings.Join(out.Notes, "\n"), "plan "+newest.Text+" is given up"); told == usable {
+				t.Errorf("got the notes %q", out.Notes)
+			}
+			if got := statusOf(t, eu.Node, "plan_refused"); got != "" {
+				t.Errorf("got the problem %q, want none", got)
+			}
+		})
 	}
 }
 

@@ -13,6 +13,9 @@ import (
 	"meridian/node/replica"
 )
 
+// errFetching tells a plan that no node has sent from one that does not compile.
+var errFetching = errors.New("fetching plan")
+
 // fetched returns the newest plan compiled: as it was compiled for its writer,
 // from the history on disk, or from another node.
 func (pl *Plans) fetched(ctx context.Context, h replica.Head, before *current.Live) (*current.Generation, error) {
@@ -24,7 +27,7 @@ func (pl *Plans) fetched(ctx context.Context, h replica.Head, before *current.Li
 	}
 	b, err := pl.fetch(ctx, h)
 	if err != nil {
-		return nil, fmt.Errorf("fetching plan %d: %w", h.Seq, err)
+		return nil, fmt.Errorf("%w %d: %w", errFetching, h.Seq, err)
 	}
 	return pl.Compiler.Compile(b, "cluster", h.Version(), before.Lend())
 }

@@ -70,13 +70,14 @@ func (pl *Plans) TakeUp(ctx context.Context) error {
 		return err
 	}
 	defer pl.give()
-	return pl.applyNewest(ctx)
+	h, _ = pl.members.Replicas.Newest()
+	return pl.applyHead(ctx, h)
 }
 
-// applyNewest is TakeUp for a caller that holds the turn to load.
-func (pl *Plans) applyNewest(ctx context.Context) error {
-	h, known := pl.members.Replicas.Newest()
-	if !known || pl.serves(h.Version()) {
+// applyHead puts the plan of a head into service, unless it is already. The caller
+// holds the turn to load.
+func (pl *Plans) applyHead(ctx context.Context, h replica.Head) error {
+	if pl.serves(h.Version()) {
 		return nil
 	}
 	before := pl.current.Load()
@@ -125,7 +126,8 @@ type refusedPlan struct {
 
 // refuse keeps the present plan in service and reports why.
 func (pl *Plans) refuse(h replica.Head, err error) {
-	_, wrong := errors.AsType[configs.Problems](err)
+	_, invalid := errors.AsType[configs.Problems](err)
+	wrong := invalid || !errors.Is(err, errFetching)
 	if !wrong && pl.members.Replicas.NewestAge() < fetchTime { // this node may not know yet which nodes have the plan
 		pl.Log.Info("newest plan not fetched yet", "serial", h.Seq, "error", err)
 		return

@@ -12,7 +12,8 @@ import (
 	"meridian/node/current"
 )
 
-// promote makes this node the writer: the same plan, under the next term.
+// promote makes this node the writer: the newest plan that it can serve, under the
+// next term.
 func (pl *Plans) promote(ctx context.Context, t api.Terms) (api.Change, error) {
 	l, err := pl.current.Serving()
 	if err != nil {
@@ -36,11 +37,14 @@ const catchUpTime = 5 * time.Second
 func (pl *Plans) catchUp(ctx context.Context) (notes []string) {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTime)
 	defer cancel()
-	if err := pl.applyNewest(ctx); err != nil {
-		h, _ := pl.members.Replicas.Newest()
-		return []string{fmt.Sprintf("plan %s is given up, since node %s cannot serve it: %s", ShowVersion(h.Version()).Text, pl.Config.Name, Reason(err))}
+	h, _ := pl.members.Replicas.Newest()
+	err := pl.applyHead(ctx, h)
+	if err == nil {
+		return nil
 	}
-	return nil
+	version := ShowVersion(h.Version()).Text
+	pl.Log.Warn("promoting without newest plan", "version", version, "error", err)
+	return []string{fmt.Sprintf("plan %s is given up, and nodes that serve it go back to the plan of %s, which cannot serve it: %s", version, pl.Config.Name, Reason(err))}
 }
 
 // Promote makes another node the writer of the plan.
