@@ -24,6 +24,7 @@ type Report struct {
 	LastRestored  Moment `json:"lastRestored"`
 
 	Nodes    []NodeLine `json:"nodes"`
+	Missing  []string   `json:"missing,omitempty"` // nodes whose log could not be read
 	Answers  Curves     `json:"answers"`
 	Arrivals Curves     `json:"arrivals"`
 	Failed   Curves     `json:"failed"`
@@ -76,7 +77,7 @@ type Event struct {
 
 // NewReport makes the report. It depends only on the timeline.
 func NewReport(t *Timeline) *Report {
-	r := &Report{Spec: t.Spec}
+	r := &Report{Spec: t.Spec, Missing: slices.Sorted(slices.Values(t.Missing))}
 	spans := t.spans()
 	r.moments(t)
 	r.Outcome = t.outcome()
@@ -90,7 +91,7 @@ func NewReport(t *Timeline) *Report {
 	r.Latency = t.phases(spans)
 	r.Verdict, r.Clauses = judge(r)
 	r.Events = t.events()
-	r.Notes = t.notes()
+	r.Notes = t.notes(r.Missing)
 	return r
 }
 
@@ -126,13 +127,13 @@ func (t *Timeline) events() []Event {
 }
 
 // notes lists the limits of the figures.
-func (t *Timeline) notes() []string {
+func (t *Timeline) notes(missing []string) []string {
 	var out []string
 	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	if len(t.Nodes) == 0 {
 		say("No node gave a log: nothing was measured.")
 	}
-	for _, node := range slices.Sorted(slices.Values(t.Missing)) {
+	for _, node := range missing {
 		say("The log of node %s could not be read: what it measured is in no figure and not in the verdict.", node)
 	}
 	marks := 0

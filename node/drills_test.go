@@ -2,6 +2,7 @@ package node
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -194,12 +195,11 @@ func testDrillStarterGone(t *testing.T, c *regionSet) {
 	id := eu.drilled(t, "japaneast", "6s")
 	c.down(t, eu)
 	for _, r := range []*member{c.list[0], c.list[2]} {
-		if d := r.over(t, id); d.End != "expired" || !inTime(d) {
-			t.Errorf("%s: got %+v", r.name, d)
+		if d := r.over(t, id); d.End != "expired" || !inTime(d) || !slices.Equal(d.Missing, []string{"eu-1"}) {
+			t.Errorf("%s: got %+v, want it expired in time, and eu-1 missing", r.name, d)
 		}
-		notes := strings.Join(r.drillReport(t, id).Notes, "\n")
-		if !strings.Contains(notes, "node eu-1 could not be read") || strings.Count(notes, "could not be read") != 1 {
-			t.Errorf("%s: got the notes %q, want eu-1 alone missing", r.name, notes)
+		if notes := strings.Join(r.drillReport(t, id).Notes, "\n"); !strings.Contains(notes, "node eu-1 could not be read") {
+			t.Errorf("%s: got the notes %q, want eu-1 missing", r.name, notes)
 		}
 	}
 	c.up(t, eu)

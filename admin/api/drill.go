@@ -58,6 +58,7 @@ type Drill struct {
 	Signals    List[SignalState] `json:"signals" nullable:"false"`
 	Findings   List[Finding]     `json:"findings" nullable:"false" doc:"What the precheck found"`
 	Nodes      List[Applied]     `json:"nodes" nullable:"false" doc:"Nodes that have it in what they serve"`
+	Missing    List[string]      `json:"missing,omitempty" nullable:"false" doc:"Nodes whose measurements could not be read, and are in neither curve nor verdict; only of one drill"`
 	Curve      List[DrillPoint]  `json:"curve,omitempty" nullable:"false" doc:"Share of answers and arrivals of the location over time; only of one drill"`
 	Arrivals   *Arrivals         `json:"arrivals,omitempty" doc:"Only of one drill"`
 	Verdict    string            `json:"verdict,omitempty" enum:"met,not_met,not_measurable" doc:"Of the hypothesis, once ended; only of one drill"`

@@ -99,6 +99,9 @@ func writeDrill(w io.Writer, d *api.Drill) {
 	if d.Verdict != "" {
 		fmt.Fprintln(w, "hypothesis: "+d.Verdict)
 	}
+	if len(d.Missing) > 0 {
+		say(w, "warning: without the measurements of %s, which could not be read", strings.Join(d.Missing, ", "))
+	}
 }
 
 func writeDrills(w io.Writer, all *api.Drills) {

@@ -21,3 +21,12 @@ func TestWriteDrill(t *testing.T) {
 		}
 	}
 }
+
+// TestWriteDrillMissing: a verdict is not shown without the nodes that it leaves out.
+func TestWriteDrillMissing(t *testing.T) {
+	var b strings.Builder
+	writeDrill(&b, &api.Drill{ID: "d1", State: "ended", Verdict: "met", Missing: []string{"eu-1", "jp-1"}})
+	if got, want := b.String(), "hypothesis: met\nwarning: without the measurements of eu-1, jp-1,"; !strings.Contains(got, want) {
+		t.Errorf("got\n%swant %q", got, want)
+	}
+}

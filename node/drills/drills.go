@@ -374,13 +374,13 @@ func gone(err error) bool {
 
 // drillAsked returns this node's measurements of a drill, with its clock.
 func (d *Drills) drillAsked(_ context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
-	log, known := d.drillLog(string(body))
+	log, err := d.drillLog(string(body))
 	out := drillReply{Now: drill.StampOf(time.Now())}
-	if known {
-		var err error
-		if out.Log, err = log.Encode(); err != nil {
-			return nil, err
-		}
+	if err == nil {
+		out.Log, err = log.Encode()
+	}
+	if err != nil && !errors.Is(err, errUnmeasured) {
+		return nil, err
 	}
 	return json.Marshal(out)
 }

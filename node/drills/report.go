@@ -84,7 +84,7 @@ func (d *Drills) Drill(ctx context.Context, id string) (api.Drill, error) {
 	if err != nil {
 		return out, nil //nolint:nilerr // what is known without measurements is worth showing
 	}
-	out.Curve = curveOf(report, location)
+	out.Curve, out.Missing = curveOf(report, location), report.Missing
 	if out.End == "" {
 		out.Curve = withoutFirstStep(out.Curve)
 	}
@@ -156,25 +156,25 @@ func (d *Drills) drillReport(ctx context.Context, id string) (*drill.Report, err
 		return nil, api.Errorf(api.NotFound, "drill %q: node %s knows no such drill", id, d.Config.Name)
 	}
 	t := drill.NewTimeline(r.spec)
-	if log, known := d.drillLog(id); known {
-		if err := t.Add(log, 0, 0); err != nil {
-			return nil, err
+	var mu sync.Mutex
+	add := func(node string, log drill.NodeLog, ahead, doubt time.Duration, err error) {
+		mu.Lock()
+		defer mu.Unlock()
+		if err == nil {
+			err = t.Add(log, ahead, doubt)
+		}
+		if err != nil && !errors.Is(err, errUnmeasured) {
+			t.Missing = append(t.Missing, node)
+			d.Log.Debug("drill measurements not read", "of", node, "drill", id, "error", err)
 		}
 	}
-	var mu sync.Mutex
+	own, err := d.drillLog(id)
+	add(d.Config.Name, own, 0, 0, err)
 	var all sync.WaitGroup
 	for _, peer := range d.members.Others() {
 		all.Go(func() {
 			log, ahead, doubt, err := d.drillFrom(ctx, peer.ID, id)
-			mu.Lock()
-			defer mu.Unlock()
-			if err == nil {
-				err = t.Add(log, ahead, doubt)
-			}
-			if err != nil && !errors.Is(err, errUnmeasured) {
-				t.Missing = append(t.Missing, peer.Name)
-				d.Log.Debug("drill measurements not received", "peer", peer.Name, "drill", id, "error", err)
-			}
+			add(peer.Name, log, ahead, doubt, err)
 		})
 	}
 	all.Wait()
@@ -183,9 +183,6 @@ func (d *Drills) drillReport(ctx context.Context, id string) (*drill.Report, err
 
 // drillTime is how long one node may take to return its measurements.
 const drillTime = 5 * time.Second
-
-// errUnmeasured is the reply of a node that took no part in a drill.
-var errUnmeasured = errors.New("node measured nothing of the drill")
 
 // drillFrom requests a node's measurements, and estimates how far its clock is
 // ahead of ours.

@@ -2,6 +2,7 @@ package drills
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
@@ -93,17 +94,19 @@ func (d *Drills) storedLog(id string) (drill.NodeLog, error) {
 	return drill.DecodeLog(g.Data)
 }
 
+// errUnmeasured is the error of a node that took no part in a drill.
+var errUnmeasured = errors.New("node measured nothing of the drill")
+
 // drillLog returns this node's measurements of a drill.
-func (d *Drills) drillLog(id string) (drill.NodeLog, bool) {
+func (d *Drills) drillLog(id string) (drill.NodeLog, error) {
 	d.mu.Lock()
 	r := d.find(id)
 	d.mu.Unlock()
 	switch {
 	case r == nil:
-		return drill.NodeLog{}, false
+		return drill.NodeLog{}, errUnmeasured
 	case r.recorder != nil:
-		return r.recorder.Log(), true
+		return r.recorder.Log(), nil
 	}
-	log, err := d.storedLog(id)
-	return log, err == nil
+	return d.storedLog(id)
 }
