@@ -32,7 +32,7 @@ func newWorld(t *testing.T, factory Factory) *world {
 		t.Fatal(err)
 	}
 	w := &world{T: t, listener: l, address: l.Addr().String(), accepted: make(chan *link, 1024)}
-	w.tripper = factory(w.dial)
+	w.tripper = factory(w.dial, 200*time.Millisecond)
 	var wg sync.WaitGroup
 	wg.Go(w.accept)
 	t.Cleanup(func() {

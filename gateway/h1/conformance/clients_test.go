@@ -21,18 +21,19 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(leaktest.Settled(m)) }
 
-// clients are the RoundTrippers towards one backend.
-func clients() map[string]func(backend.TransportOptions) http.RoundTripper {
+// clients are the RoundTrippers towards one backend; they wait for 100 Continue as
+// long as expect.
+func clients(expect time.Duration) map[string]func(backend.TransportOptions) http.RoundTripper {
 	return map[string]func(backend.TransportOptions) http.RoundTripper{
 		"standard": func(o backend.TransportOptions) http.RoundTripper {
 			c := backend.NewTransport(o)
-			c.ExpectContinueTimeout, c.MaxResponseHeaderBytes = continueTime, 64<<10
+			c.ExpectContinueTimeout, c.MaxResponseHeaderBytes = expect, 64<<10
 			return c
 		},
 		"h1": func(o backend.TransportOptions) http.RoundTripper {
 			return h1.New(h1.Options{
 				Dial: o.Dial, MaxIdle: o.MaxIdle, IdleTimeout: o.Idle,
-				ResponseHeaderTimeout: o.Header, ExpectContinueTimeout: continueTime, MaxHeaderBytes: 64 << 10,
+				ResponseHeaderTimeout: o.Header, ExpectContinueTimeout: expect, MaxHeaderBytes: 64 << 10,
 			})
 		},
 	}
@@ -41,20 +42,20 @@ func clients() map[string]func(backend.TransportOptions) http.RoundTripper {
 // TestH1: the client of gateway/h1 alone.
 func TestH1(t *testing.T) {
 	t.Parallel()
-	conform(t, func(dial func(context.Context) (net.Conn, error)) http.RoundTripper {
-		return h1.New(h1.Options{Dial: dial, ExpectContinueTimeout: continueTime, ResponseHeaderTimeout: 3 * time.Second})
+	conform(t, func(dial func(context.Context) (net.Conn, error), expect time.Duration) http.RoundTripper {
+		return h1.New(h1.Options{Dial: dial, ExpectContinueTimeout: expect, ResponseHeaderTimeout: 3 * time.Second})
 	})
 }
 
 // TestStandard: the client of the standard library alone.
 func TestStandard(t *testing.T) {
 	t.Parallel()
-	conform(t, func(dial func(context.Context) (net.Conn, error)) http.RoundTripper {
+	conform(t, func(dial func(context.Context) (net.Conn, error), expect time.Duration) http.RoundTripper {
 		return &http.Transport{
 			DialContext:            func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx) },
 			DisableCompression:     true,
 			MaxIdleConnsPerHost:    16,
-			ExpectContinueTimeout:  continueTime,
+			ExpectContinueTimeout:  expect,
 			ResponseHeaderTimeout:  3 * time.Second,
 			MaxResponseHeaderBytes: 64 << 10,
 		}
@@ -64,9 +65,11 @@ func TestStandard(t *testing.T) {
 // TestBackend: either client with everything of gateway/backend around it.
 func TestBackend(t *testing.T) {
 	t.Parallel()
-	for name, client := range clients() {
+	for name := range clients(0) {
 		t.Run(name, func(t *testing.T) {
-			conform(t, func(dial func(context.Context) (net.Conn, error)) http.RoundTripper { return newWhole(t, dial, client) })
+			conform(t, func(dial func(context.Context) (net.Conn, error), expect time.Duration) http.RoundTripper {
+				return newWhole(t, dial, clients(expect)[name])
+			})
 		})
 	}
 }
@@ -111,6 +114,17 @@ func newWhole(t *testing.T, dial func(context.Context) (net.Conn, error), client
 	}
 	w.target, _ = set.Find("a")
 	return w
+}
+
+// isStandard reports whether the client in use is that of the standard library.
+func isStandard(client http.RoundTripper) bool {
+	if w, ok := client.(*whole); ok {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		client = w.under[0]
+	}
+	_, ok := client.(*http.Transport)
+	return ok
 }
 
 // RoundTrip implements http.RoundTripper. The error is what the transport said.

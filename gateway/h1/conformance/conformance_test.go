@@ -11,13 +11,10 @@ import (
 // patience bounds every wait of a test.
 const patience = 10 * time.Second
 
-// continueTime is how long a client waits for 100 Continue.
-const continueTime = 200 * time.Millisecond
-
 // Factory makes a RoundTripper whose connections, to the backend of a test, dial
 // opens; with these settings: no compression, at least 4 idle connections, heads of answers up to
-// 64 KiB, continueTime for a 100 Continue, 3 s for the head of an answer.
-type Factory func(dial func(ctx context.Context) (net.Conn, error)) http.RoundTripper
+// 64 KiB, expect for a 100 Continue, 3 s for the head of an answer.
+type Factory func(dial func(ctx context.Context) (net.Conn, error), expect time.Duration) http.RoundTripper
 
 // closer is what every RoundTripper here also has.
 type closer interface{ CloseIdleConnections() }

@@ -8,13 +8,15 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 )
 
 // testContinue looks at bodies that wait to be asked for.
 func testContinue(t *testing.T, factory Factory) {
 	play(t, factory, []scenario{
-		{"asked", asked},
+		{"asked", func(w *world) {
+			w.tripper = factory(w.dial, patience) // only the backend's word lets the body go
+			asked(w)
+		}},
 		{"refused", notAsked},
 		{"not answered", unasked},
 		{"asked after a hint", hintedFirst},
@@ -44,13 +46,12 @@ func (w watched) Read(p []byte) (int, error) {
 
 func asked(w *world) {
 	r, body, read := w.expecting()
-	sent := time.Now()
 	call := w.send(r)
 	l := w.next()
 	if head := l.head(); !strings.Contains(head, "\r\nExpect: 100-continue\r\n") {
 		w.Errorf("got head %q", head)
 	}
-	if read.Load() && time.Since(sent) < continueTime {
+	if read.Load() {
 		w.Error("the body was read before it was asked for")
 	}
 	l.write("HTTP/1.1 100 Continue\r\n\r\n")

@@ -37,10 +37,13 @@ func (w *world) warm() *link {
 // closedIdle closes a kept connection, long before a POST: it must not notice.
 func closedIdle(w *world) {
 	l := w.warm()
-	_ = l.c.(*net.TCPConn).CloseWrite()
-	_ = l.c.SetReadDeadline(time.Now().Add(time.Second))
-	_, _ = l.in.Peek(1) // a client that watches idle connections closes it too
+	if isStandard(w.tripper) { // it learns of the end on another goroutine, and then closes too
+		_ = l.c.(*net.TCPConn).CloseWrite()
+		l.rest()
+	}
 	l.c.Close()
+	<-pause() // the end arrives
+	<-pause()
 	call := w.send(w.request(http.MethodPost, "/", strings.NewReader("hello")))
 	l = w.next()
 	l.head()
