@@ -3,6 +3,8 @@ package demo
 import (
 	"errors"
 	"fmt"
+	"io"
+	"math/rand/v2"
 	"net"
 	"net/netip"
 	"runtime"
@@ -40,10 +42,12 @@ func sockets(o *Options) []socket {
 // what to do.
 func claim(o *Options) error {
 	var refused []refusal
-	var flags []string // that a demo at other ports needs
+	var flags []string        // that a demo at other ports needs
+	n := rand.IntN(portCount) //nolint:gosec // no secret: it keeps two demos apart
+	next := func() int { n++; return firstPort + n%portCount }
 	for _, s := range sockets(o) {
 		asked := *s.port
-		bad := s.claim()
+		bad := s.claim(next)
 		refused = append(refused, bad...)
 		switch {
 		case s.flag == "":
@@ -72,52 +76,52 @@ type refusal struct {
 	err     error
 }
 
+// Where any free port will do, it is one of these: below those that the kernel
+// gives out by itself, which another program could get while a node is not running.
+const firstPort, portCount = 25000, 5000
+
 // claimTries is how many ports are tried if any free one is allowed.
 const claimTries = 20
 
-// claim binds the port at all addresses and closes it again; port 0 becomes one
-// that is free at all of them.
-func (s socket) claim() []refusal {
-	port, bad := s.try(*s.port)
-	for i := 1; i < claimTries && *s.port == 0 && len(bad) > 0; i++ {
-		port, bad = s.try(0)
+// claim checks whether the port can be bound at all addresses; port 0 becomes the
+// first from next that can.
+func (s socket) claim(next func() int) (bad []refusal) {
+	if *s.port != 0 {
+		return s.try(*s.port)
 	}
-	if len(bad) == 0 {
-		*s.port = port
+	for range claimTries {
+		port := next()
+		if bad = s.try(port); len(bad) == 0 {
+			*s.port = port
+			break
+		}
 	}
 	return bad
 }
 
-func (s socket) try(port int) (int, []refusal) {
-	var bad []refusal
+func (s socket) try(port int) (bad []refusal) {
 	for _, addr := range s.addrs {
 		for _, network := range s.networks {
-			closer, bound, err := bind(network, hostPort(addr, port))
-			if err != nil {
+			if err := bind(network, hostPort(addr, port)); err != nil {
 				bad = append(bad, refusal{network, addr, port, err})
-				continue
 			}
-			defer func() { _ = closer() }()
-			port = bound
 		}
 	}
-	return port, bad
+	return bad
 }
 
-// bind binds a socket and returns a function that closes it, and its port.
-func bind(network, address string) (closer func() error, port int, err error) {
+// bind binds a socket and closes it again.
+func bind(network, address string) (err error) {
+	var c io.Closer
 	if network == "udp" {
-		c, err := net.ListenPacket(network, address)
-		if err != nil {
-			return nil, 0, err
-		}
-		return c.Close, c.LocalAddr().(*net.UDPAddr).Port, nil
+		c, err = net.ListenPacket(network, address)
+	} else {
+		c, err = net.Listen(network, address)
 	}
-	l, err := net.Listen(network, address)
 	if err != nil {
-		return nil, 0, err
+		return err
 	}
-	return l.Close, l.Addr().(*net.TCPAddr).Port, nil
+	return c.Close()
 }
 
 // advice explains what to do about sockets that cannot be bound; flags are

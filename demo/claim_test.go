@@ -4,6 +4,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -15,10 +16,10 @@ func TestClaimPicksPorts(t *testing.T) {
 	if err := claim(&o); err != nil {
 		t.Fatal(err)
 	}
-	for name, port := range map[string]int{"dns": o.DNSPort, "gateway": o.GatewayPort, "admin": o.AdminPort} {
-		if port < 1 || port > 65535 {
-			t.Errorf("%s port: got %d, want one that is free", name, port)
-		}
+	ports := []int{o.DNSPort, o.GatewayPort, o.AdminPort, o.gossipPort, o.peerPort}
+	slices.Sort(ports)
+	if ports[0] < 1024 || ports[4] >= 32768 || len(slices.Compact(slices.Clone(ports))) != 5 {
+		t.Errorf("got ports %v, want five that the kernel gives to no other program", ports)
 	}
 }
 

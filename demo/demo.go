@@ -157,9 +157,9 @@ func (d *Demo) Start(ctx context.Context) error {
 			return err
 		}
 	}
-	var g errgroup.Group
+	g, starting := errgroup.WithContext(ctx) // without one node the others never settle
 	for _, s := range d.sites {
-		g.Go(func() error { return s.await(ctx, readyTime, "waiting for the first verdicts", s.settled) })
+		g.Go(func() error { return s.await(starting, readyTime, "waiting for the first verdicts", s.settled) })
 	}
 	if err := g.Wait(); err != nil {
 		return err

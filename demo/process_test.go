@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"strings"
@@ -64,14 +65,20 @@ func TestProcessDies(t *testing.T) {
 	}
 }
 
-// TestStartFails: a node that cannot run is told with the end of its log, and
-// nothing stays.
+// TestStartFails: a node that cannot run is told with the end of its log, without
+// waiting for the others, and nothing stays.
 func TestStartFails(t *testing.T) {
-	d, err := New(Options{Runtime: filepath.Join(t.TempDir(), "run"), Program: []string{"/bin/sh", "-c", "echo bad luck; exit 7"}})
+	const oneFails = `case "$*" in *westeurope*) echo bad luck; exit 7;; esac; exec cat`
+	d, err := New(Options{Runtime: filepath.Join(t.TempDir(), "run"), Program: []string{"/bin/sh", "-c", oneFails}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = d.Start(t.Context())
+	ctx, cancel := context.WithTimeout(t.Context(), readyTime/4)
+	defer cancel()
+	err = d.Start(ctx)
+	if ctx.Err() != nil {
+		t.Error("it waited for the nodes that run")
+	}
 	if err == nil || !strings.Contains(err.Error(), "bad luck") || !strings.Contains(err.Error(), "exit status 7") {
 		t.Errorf("got %v, want the status and the end of the log", err)
 	}
