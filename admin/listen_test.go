@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
 	"meridian/admin"
+	"meridian/internal/porttest"
 )
 
 func options(t *testing.T) admin.Options {
@@ -133,15 +134,8 @@ func TestSocket(t *testing.T) {
 
 // TestFailedNewLeavesNothingBound: the socket fails after the address is bound.
 func TestFailedNewLeavesNothingBound(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
 	o := options(t)
-	o.Listen, o.Socket = l.Addr().String(), filepath.Join(t.TempDir(), "absent", "s")
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
+	o.Listen, o.Socket = porttest.Reserve(t, "127.0.0.1").String(), filepath.Join(t.TempDir(), "absent", "s")
 	if _, err := admin.New(o); err == nil {
 		t.Fatal("got no error")
 	}

@@ -5,6 +5,7 @@ package rig
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"net/netip"
 	"os"
@@ -320,12 +321,17 @@ func (p Place) logTail() string {
 	return string(data[max(0, len(data)-2000):])
 }
 
+// FreeAddr's ports are below those that the kernel gives out by itself, which another
+// program could get before the server binds them.
+const firstPort, portCount = 25000, 7768
+
 // FreeAddr returns a loopback address with a port that is free for UDP and TCP.
 func FreeAddr() (netip.AddrPort, error) {
 	for range 32 {
-		l, err := net.Listen("tcp4", "127.0.0.1:0")
+		port := firstPort + rand.IntN(portCount) //nolint:gosec // no secret
+		l, err := net.Listen("tcp4", fmt.Sprint("127.0.0.1:", port))
 		if err != nil {
-			return netip.AddrPort{}, err
+			continue
 		}
 		addr := l.Addr().(*net.TCPAddr).AddrPort()
 		u, err := net.ListenUDP("udp4", net.UDPAddrFromAddrPort(addr))
