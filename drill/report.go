@@ -77,7 +77,7 @@ type Event struct {
 
 // NewReport makes the report. It depends only on the timeline.
 func NewReport(t *Timeline) *Report {
-	r := &Report{Spec: t.Spec, Missing: slices.Sorted(slices.Values(t.Missing))}
+	r := &Report{Spec: t.Spec, Missing: t.Missing}
 	spans := t.spans()
 	r.moments(t)
 	r.Outcome = t.outcome()
@@ -91,7 +91,7 @@ func NewReport(t *Timeline) *Report {
 	r.Latency = t.phases(spans)
 	r.Verdict, r.Clauses = judge(r)
 	r.Events = t.events()
-	r.Notes = t.notes(r.Missing)
+	r.Notes = t.notes()
 	return r
 }
 
@@ -127,13 +127,13 @@ func (t *Timeline) events() []Event {
 }
 
 // notes lists the limits of the figures.
-func (t *Timeline) notes(missing []string) []string {
+func (t *Timeline) notes() []string {
 	var out []string
 	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	if len(t.Nodes) == 0 {
 		say("No node gave a log: nothing was measured.")
 	}
-	for _, node := range missing {
+	for _, node := range t.Missing {
 		say("The log of node %s could not be read: what it measured is in no figure and not in the verdict.", node)
 	}
 	marks := 0

@@ -352,6 +352,7 @@ func TestPromoteOverRefusedPlan(t *testing.T) {
 			if got := eu.plan(t).Version; got.Term != 2 || got.Hash != want.Hash {
 				t.Errorf("got %+v, want plan %s in term 2", got, want.Hash)
 			}
+			wait(t, "us-1 serving that plan too", func() bool { return us.plan(t).Version == eu.plan(t).Version })
 			if told := strings.Contains(strings.Join(out.Notes, "\n"), "plan "+newest.Text+" is given up"); told == usable {
 				t.Errorf("got the notes %q", out.Notes)
 			}

@@ -178,6 +178,7 @@ func (d *Drills) drillReport(ctx context.Context, id string) (*drill.Report, err
 		})
 	}
 	all.Wait()
+	slices.Sort(t.Missing)
 	return drill.NewReport(t), nil
 }
 

@@ -8,8 +8,6 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
-	"meridian/configs"
-	"meridian/node/current"
 )
 
 // promote makes this node the writer: the newest plan that it can serve, under the
@@ -22,9 +20,7 @@ func (pl *Plans) promote(ctx context.Context, t api.Terms) (api.Change, error) {
 	pl.proposed.Store(true) // its own file is read when it changes, not now
 	h, _ := pl.members.Replicas.Newest()
 	term := max(l.Version.Term, h.Term) + 1
-	// A newer plan may go into service while this waits for its turn.
-	same := func(serving *current.Live) (*configs.Bundle, error) { return serving.Bundle, nil }
-	return pl.submit(ctx, proposal{amend: same, source: cmp.Or(h.Source, l.Source), by: t.By, reason: t.Reason, term: term}, t)
+	return pl.submit(ctx, proposal{source: cmp.Or(h.Source, l.Source), by: t.By, reason: t.Reason, term: term}, t)
 }
 
 // catchUpTime is how long a promotion tries to fetch a plan: a part of the time

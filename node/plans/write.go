@@ -194,8 +194,9 @@ func (pl *Plans) submitted(ctx context.Context, p proposal, t api.Terms) (c *del
 	out = api.Change{
 		Kind: "plan", Object: "plan", By: t.By, Reason: t.Reason, Node: pl.Config.Name, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
 	}
-	if p.term != 0 {
+	if p.term != 0 { // a promotion has no plan of its own
 		out.Notes = pl.catchUp(ctx)
+		p.bundle = pl.current.Load().Bundle
 	}
 	before := pl.current.Load()
 	if p.amend != nil {
