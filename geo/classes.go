@@ -82,6 +82,7 @@ func (c *classList) add(v viewpoint) (routing.ClassID, bool) {
 	info.Rank, info.Ties = c.ranker.rank(v.at, v.located, c.latency.times(v.geo, v.latency))
 	c.limitTies(&info)
 	name := append([]byte(info.Geo), 0)
+	name = binary.AppendUvarint(name, uint64(len(info.Rank))) // where the ties begin
 	for _, place := range info.Rank {
 		name = binary.BigEndian.AppendUint16(name, uint16(place))
 	}
