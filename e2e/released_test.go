@@ -15,6 +15,8 @@ func TestReleased(t *testing.T) {
 	t.Parallel()
 	need(t, "curl")
 	need(t, "jq")
+	need(t, "dig")
+	need(t, "openssl")
 	checks, err := filepath.Glob("released/*/[io]*.sh")
 	if err != nil || len(checks) == 0 {
 		t.Fatalf("got %v, error %v, want the checks of at least one release", checks, err)
