@@ -74,6 +74,7 @@ func assemble(o Options, s *streams) (*Cluster, error) {
 	c := &Cluster{o: o, keys: keys, transport: t, gossip: newGossip(o), streams: s, stop: make(chan struct{})}
 	c.gossip.address, c.gossip.call = c.GossipAddr, s.call
 	s.calls.add(callRecords, c.gossip.proved)
+	s.calls.add(callPull, c.gossip.servePull)
 	t.refused, t.received = c.refused, c.gossip.members.received
 	t.sent = func(kind byte, body []byte) {
 		c.gossip.metrics.sent.WithLabelValues(messageType(kind)).Inc()

@@ -4,6 +4,7 @@
 //
 //	Ledger.Write ─► record ─► broadcast ┐
 //	digests, every second ─► deltas ────┴─► Ledger.Merge ─► Options.Changed     on every node
+//	Cluster.Pull ─► one node's deltas, on request ─► the same              on the caller
 //	Cluster.Call ─► TLS stream, both ends authenticated ─► Handler              from node to node
 //
 // Membership (SWIM, by memberlist, which only this package imports) is a hint:

@@ -41,9 +41,10 @@ type gossip struct {
 	sums  atomic.Pointer[[]item] // of all digests, as of the last hello
 	state atomic.Pointer[[]byte] // the envelope for exchanges of states
 
-	changedLock sync.Mutex
-	changed     map[Kind]bool
-	changedWake chan struct{}
+	changedLock  sync.Mutex
+	changed      map[Kind]bool
+	changedWake  chan struct{}
+	changedFlush chan chan struct{} // each is closed when Changed has returned for all earlier changes
 
 	turn         []NodeID // members to send a hello to, in a random order
 	refusals     logLimiter
@@ -56,7 +57,7 @@ func newGossip(o Options) *gossip {
 	g := &gossip{
 		o: o, self: o.Identity.ID(), kinds: slices.Sorted(maps.Keys(o.States)),
 		members: newMembers(o.Identity.ID()), in: newReceiveQueue(), out: newBroadcastQueue(),
-		changed: map[Kind]bool{}, changedWake: make(chan struct{}, 1),
+		changed: map[Kind]bool{}, changedWake: make(chan struct{}, 1), changedFlush: make(chan chan struct{}),
 	}
 	g.streamQueues = newSendQueues(g.sendStream)
 	g.metrics = newMetrics(g)
@@ -255,10 +256,12 @@ func (g *gossip) notify(k Kind) {
 // runChanged calls Changed.
 func (g *gossip) runChanged(stop <-chan struct{}) {
 	for {
+		var flushed chan struct{}
 		select {
 		case <-stop:
 			return
 		case <-g.changedWake:
+		case flushed = <-g.changedFlush:
 		}
 		g.changedLock.Lock()
 		news := slices.Sorted(maps.Keys(g.changed))
@@ -266,6 +269,9 @@ func (g *gossip) runChanged(stop <-chan struct{}) {
 		g.changedLock.Unlock()
 		for _, k := range news {
 			g.o.Changed(k)
+		}
+		if flushed != nil {
+			close(flushed)
 		}
 	}
 }
@@ -302,7 +308,7 @@ func (g *gossip) readDigests(d digests) {
 			differ, theirs = append(differ, i.kind), append(theirs, i)
 		}
 	}
-	send, proved := g.missing(theirs)
+	send, proved := g.missing(theirs, deltaBytes)
 	if len(send) > 0 {
 		g.send(d.from, "", recordsEnvelope(send...))
 	}
@@ -314,10 +320,10 @@ func (g *gossip) readDigests(d digests) {
 	}
 }
 
-// missing returns records that a node with other digests may lack, as many as
-// one envelope takes: those that any node may send, and those of proved kinds.
-func (g *gossip) missing(theirs []item) (send, proved []item) {
-	left := deltaBytes
+// missing returns records that a node with other digests may lack, about limit
+// bytes at most: those that any node may send, and those of proved kinds.
+func (g *gossip) missing(theirs []item, limit int) (send, proved []item) {
+	left := limit
 	for _, i := range theirs {
 		if left <= 0 {
 			break

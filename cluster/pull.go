@@ -1,0 +1,54 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+)
+
+// callPull is the method by which a node requests the records that it lacks. The
+// request holds its digests, and the response the records.
+const callPull = "cluster.pull"
+
+// pullBytes limits the records in one response. Gossip delivers the rest.
+const pullBytes = MaxBody / 2
+
+// Pull fetches the records that another node has and this node lacks, of the
+// given kinds or, if none are given, of all kinds. Unlike gossip it tells the
+// caller when that is done: it returns nil after Options.Changed has returned
+// for everything that was merged.
+func (c *Cluster) Pull(ctx context.Context, from NodeID, kinds ...Kind) error {
+	g := c.gossip
+	if len(kinds) == 0 {
+		kinds = g.kinds
+	}
+	response, err := g.call(ctx, from, callPull, g.digests(kinds, false)[1:])
+	if err != nil {
+		return err
+	}
+	if !g.readRecords(response, nil) {
+		return fmt.Errorf("reading the records of node %s: %w", from, ErrMalformed)
+	}
+	notified := make(chan struct{})
+	select {
+	case g.changedFlush <- notified:
+		<-notified
+		return nil
+	case <-c.stop:
+		return ErrStopped
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// servePull returns the records that differ from the caller's digests. The
+// stream is authenticated, so records of proved kinds are included.
+func (g *gossip) servePull(_ context.Context, _ NodeID, request []byte) ([]byte, error) {
+	d, ok := parseDigests(request)
+	if !ok {
+		return nil, ErrMalformed
+	}
+	known := slices.DeleteFunc(d.all, func(i item) bool { return g.o.States[i.kind] == nil })
+	records, proved := g.missing(known, pullBytes)
+	return recordsEnvelope(append(proved, records...)...)[1:], nil
+}

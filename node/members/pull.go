@@ -1,0 +1,83 @@
+package members
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"meridian/cluster"
+)
+
+const (
+	// pullTimeout limits the wait for other nodes' records. It allows for a new
+	// connection around the world.
+	pullTimeout = 1500 * time.Millisecond
+	// catchUpGrace is how much longer CatchUp waits once a node of another
+	// location has responded.
+	catchUpGrace = 250 * time.Millisecond
+)
+
+// CatchUp fetches the records that the registered nodes have and this node
+// lacks. Nodes that do not respond delay it only briefly.
+func (m *Members) CatchUp(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, pullTimeout)
+	defer cancel()
+	grace := time.AfterFunc(pullTimeout, cancel)
+	defer grace.Stop()
+	others, shortened := m.Others(), false
+	results := m.pull(ctx, others)
+	for range others {
+		// A node of this location may have been away for the same reason as this one.
+		if r := <-results; r.err == nil && r.node.Place != m.Config.Location && !shortened {
+			grace.Reset(catchUpGrace)
+			shortened = true
+		}
+	}
+}
+
+// Refresh fetches the records of one kind from all registered nodes. It returns
+// the sorted names of the nodes that did not respond, and so may hold records
+// that this node has not seen.
+func (m *Members) Refresh(ctx context.Context, kind cluster.Kind) (missing []string) {
+	ctx, cancel := context.WithTimeout(ctx, pullTimeout)
+	defer cancel()
+	gossip := m.Gossip()
+	var reachable []Registration
+	for _, node := range m.Others() {
+		if gossip[node.ID].State.Live() {
+			reachable = append(reachable, node)
+		} else {
+			missing = append(missing, node.Name)
+		}
+	}
+	results := m.pull(ctx, reachable, kind)
+	for range reachable {
+		if r := <-results; r.err != nil {
+			missing = append(missing, r.node.Name)
+		}
+	}
+	slices.Sort(missing)
+	return missing
+}
+
+// pullResult is the outcome of fetching one node's records.
+type pullResult struct {
+	node Registration
+	err  error
+}
+
+// pull fetches records from nodes concurrently. The caller must receive one
+// result for each node.
+func (m *Members) pull(ctx context.Context, nodes []Registration, kinds ...cluster.Kind) <-chan pullResult {
+	results := make(chan pullResult)
+	for _, node := range nodes {
+		go func() {
+			err := m.Cluster.Load().Pull(ctx, node.ID, kinds...)
+			if err != nil {
+				m.Log.Debug("records not fetched", "peer", node.Name, "error", err)
+			}
+			results <- pullResult{node, err}
+		}()
+	}
+	return results
+}
