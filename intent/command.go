@@ -1,6 +1,7 @@
 package intent
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ type Command struct {
 	Reset    bool          // clear what was set, whatever it was; with Drill: end the drill
 	For      time.Duration // into the timed layer, or with Drill the length of the drill
 	Drill    bool          // into the drill layer
+	Repeat   bool          // write a value that disables even if it is set already, so that it wins over values not seen yet
 	By       string
 	Reason   string
 	Bypass   []string
@@ -147,7 +149,8 @@ const (
 
 // Drafts returns the values to write so that a command takes effect, complete
 // but for an id (Stamp). There are none if operators have already set the same;
-// a value with a lease, and a number of units, is always written again.
+// a value with a lease, and a number of units, is always written again, and so
+// is one that disables if Repeat is set.
 //
 //	off                        sets the standing layer; clears the timed one if it differs
 //	not off                    clears the standing layer, or sets it where the plan differs; the timed one as above
@@ -208,6 +211,13 @@ func (d *drafting) stand(plan string, now Outcome) {
 	v, ok, conflict := Resolve(d.heads[Standing])
 	if !ok || conflict != nil || v.Text != c.Text || now.holds(v.Value) || c.Property.once() {
 		d.set(Standing)
+	} else if c.Repeat && v.Off() {
+		repeated := c.value(Standing)
+		if len(c.Bypass) == 0 { // without its bypass, the new value could be held
+			repeated.Bypass = v.Bypass
+		}
+		repeated.Reason = cmp.Or(c.Reason, v.Reason)
+		d.write(repeated)
 	}
 }
 
@@ -227,5 +237,11 @@ func (d *drafting) clear(l Layer, keep string) {
 
 func (d *drafting) write(v Value) {
 	v.Seen = seenOf(d.heads[v.Layer])
+	if v.Layer == Timed && !v.Clear {
+		v.Over = Seen{}
+		for _, h := range d.heads[Standing] {
+			v.Over.add(h.Value)
+		}
+	}
 	d.out = append(d.out, v)
 }

@@ -41,6 +41,8 @@ func TestDrafts(t *testing.T) {
 	}{
 		"disable":                                {disable, "", nil, []string{"standing true"}, NoteNone},
 		"disable again":                          {disable, "", []Held{standing}, nil, NoteUnchanged},
+		"repeat a disable":                       {Command{Text: "true", Repeat: true}, "", []Held{standing}, []string{"standing true"}, NoteNone},
+		"repeat an enable":                       {Command{Text: "false", Repeat: true}, "true", []Held{enabled}, nil, NoteUnchanged},
 		"disable where the plan does":            {disable, "true", nil, []string{"standing true"}, NoteNone},
 		"disable over what is timed":             {disable, "", []Held{timedOn}, []string{"standing true", "timed cleared"}, NoteNone},
 		"disable, which is timed already":        {disable, "", []Held{timedOff}, []string{"standing true"}, NoteNone},

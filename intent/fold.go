@@ -98,6 +98,7 @@ type folding struct {
 // resolve finds the value in force of each key, and records conflicts and the
 // next end of a lease. It keeps pointers into sorted.
 func (f *folding) resolve(sorted []Held) {
+	var previous *Held // the value in force of the previous key that has one
 	for len(sorted) > 0 {
 		n := 1
 		for n < len(sorted) && sorted[n].Key == sorted[0].Key {
@@ -110,8 +111,15 @@ func (f *folding) resolve(sorted []Held) {
 			}
 		}
 		v, ok, conflict := Resolve(heads)
+		if ok && previous != nil && v.yieldsTo(previous.Value) {
+			ok = false
+			if conflict == nil {
+				heads, conflict = []Held{*previous, v}, []ID{previous.ID, v.ID}
+				slices.SortFunc(heads, func(a, b Held) int { return byID(&a, &b) })
+			}
+		}
 		if ok && v.Layer < layers {
-			sorted[0] = v
+			sorted[0], previous = v, &sorted[0]
 			if v.Off() {
 				f.off = append(f.off, &sorted[0])
 			} else {
@@ -123,6 +131,13 @@ func (f *folding) resolve(sorted []Held) {
 		}
 		sorted = sorted[n:]
 	}
+}
+
+// yieldsTo reports whether a timed value has no effect, because its author had
+// not seen a standing value of the same target that disables more.
+func (v Value) yieldsTo(standing Value) bool {
+	return v.Layer == Timed && v.Over != nil && v.Target() == standing.Target() &&
+		standing.offness() > v.offness() && !v.Over.Has(standing.ID)
 }
 
 func (f *folding) disputed(key Key, heads []Held) {

@@ -58,7 +58,12 @@ func slowFold(in Input) summary {
 		if ids := dispute(rivals); ids != nil {
 			s.Conflicts[h.Key] = ids
 		}
-		if !h.Clear {
+		standing := livingOf(in.Values, Key{h.Object, h.Property, Standing})
+		if h.Layer == Timed && h.Over != nil && len(standing) > 0 && slowOff(standing[0]) > slowOff(h) && !h.Over.Has(standing[0].ID) {
+			if s.Conflicts[h.Key] == nil {
+				s.Conflicts[h.Key] = slices.SortedFunc(slices.Values([]ID{h.ID, standing[0].ID}), ID.Compare)
+			}
+		} else if !h.Clear {
 			counted = append(counted, h)
 		}
 	}

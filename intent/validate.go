@@ -2,6 +2,7 @@ package intent
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -53,18 +54,25 @@ func (v Value) checkID() error {
 	if v.ID.Time == 0 {
 		return fmt.Errorf("id %s: want a time after 1970", v.ID)
 	}
-	if len(v.Seen) > maxSeen {
-		return fmt.Errorf("seen of %d nodes: want at most %d", len(v.Seen), maxSeen)
-	}
-	for node, t := range v.Seen {
-		if err := node.validate(); err != nil || t == 0 {
-			return fmt.Errorf("seen %.40q at %s: want a node id and a time after 1970", node, t)
-		}
+	if err := errors.Join(v.Seen.validate(), v.Over.validate()); err != nil {
+		return err
 	}
 	if v.Seen.Has(v.ID) {
 		return fmt.Errorf("id %s: the author had already written a value at %s", v.ID, v.Seen[v.ID.Node])
 	}
 	return v.ID.Node.validate()
+}
+
+func (s Seen) validate() error {
+	if len(s) > maxSeen {
+		return fmt.Errorf("seen of %d nodes: want at most %d", len(s), maxSeen)
+	}
+	for node, t := range s {
+		if err := node.validate(); err != nil || t == 0 {
+			return fmt.Errorf("seen %.40q at %s: want a node id and a time after 1970", node, t)
+		}
+	}
+	return nil
 }
 
 func (v Value) checkText() error {

@@ -197,6 +197,11 @@ type Value struct {
 	Reason string          `json:"reason,omitempty"` // why
 	Bypass []string        `json:"bypass,omitempty"` // safety rules that it overrides, such as BypassMinEnabled
 	Detail json.RawMessage `json:"detail,omitempty"` // data of the writer, such as a drill's plan
+
+	// Over is set in the timed layer: the standing values that the author had
+	// seen. Only those are overridden if they disable more. If it is nil, as in
+	// values of older versions, every standing value is overridden.
+	Over Seen `json:"over,omitzero"`
 }
 
 // Off reports whether the value disables its object, wholly or in part. In the

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"meridian/admin/api"
@@ -44,18 +45,38 @@ func (o *Orders) stays(commands []intent.Command) []intent.Command {
 
 // Order carries out commands: all of them, as one change, or none.
 func (o *Orders) Order(ctx context.Context, commands []intent.Command, t api.Terms) (api.Change, error) {
-	o.ordering.Lock()
 	c, out, err := o.accept(ctx, commands, t)
-	o.ordering.Unlock()
+	if err == nil && out.Noop {
+		c, out, err = o.reconsider(ctx, commands, t)
+	}
 	if c == nil {
 		return out, err
 	}
 	return c.Await(ctx, t.Wait, t.Timeout), nil
 }
 
+// reconsider handles commands that change nothing as far as this node knows.
+// Another node may hold a newer override, so it fetches theirs and decides again.
+// If one does not respond, a disable is written again: it then wins over any
+// enable that this node has not seen.
+func (o *Orders) reconsider(ctx context.Context, commands []intent.Command, t api.Terms) (*delivery.Change, api.Change, error) {
+	missing := o.members.Refresh(ctx, replica.KindIntent)
+	commands = slices.Clone(commands)
+	for i := range commands {
+		commands[i].Repeat = len(missing) > 0
+	}
+	c, out, err := o.accept(ctx, commands, t)
+	if err == nil && out.Noop && len(missing) > 0 {
+		out.Notes = append(out.Notes, "could not check with "+strings.Join(missing, ", ")+"; an override that was set there in the meantime still applies")
+	}
+	return c, out, err
+}
+
 // accept decides about commands and, if they are accepted, writes and delivers
 // them. If c is nil nothing was written, and out is what would change.
 func (o *Orders) accept(ctx context.Context, commands []intent.Command, t api.Terms) (c *delivery.Change, out api.Change, err error) {
+	o.ordering.Lock()
+	defer o.ordering.Unlock()
 	l, err := o.current.Serving()
 	if err != nil {
 		return nil, out, err
