@@ -82,6 +82,26 @@ func (n *Node) joinCluster() error {
 	return nil
 }
 
+// catchUpPlanTimeout limits how long a starting node waits for a newer plan.
+const catchUpPlanTimeout = 2 * time.Second
+
+// catchUp applies what has changed while this node was stopped, so that its first
+// answers are current. Queries and connections wait in their sockets meanwhile.
+// If no other node responds, this node serves what it has stored.
+func (n *Node) catchUp() error {
+	if len(n.members.Others()) == 0 {
+		return nil
+	}
+	n.members.CatchUp(n.Running())
+	ctx, cancel := context.WithTimeout(n.Running(), catchUpPlanTimeout)
+	defer cancel()
+	if err := n.plans.TakeUp(ctx); err != nil {
+		n.Log.Warn("newest plan not applied before serving", "error", err)
+	}
+	n.current.Flush()
+	return nil
+}
+
 // stateChanged is notified when records of a kind have changed. The cluster's
 // single worker calls it, so it hands all work on.
 func (n *Node) stateChanged(kind cluster.Kind) {

@@ -60,9 +60,9 @@ type Node struct {
 	}
 }
 
-// Start publishes the first plan and serves. When it returns, queries are
-// answered, or refused if the plan comes from other nodes and has not arrived
-// yet.
+// Start publishes the first plan, catches up with the other nodes, and serves.
+// When it returns, queries are answered, or refused if the plan comes from other
+// nodes and has not arrived yet.
 func (n *Node) Start() error {
 	go n.current.Run()
 	n.OnStop("publisher", func(context.Context) error {
@@ -75,7 +75,7 @@ func (n *Node) Start() error {
 	if err := n.serveFirst(); err != nil {
 		return err
 	}
-	for _, start := range []func() error{n.startListeners, n.startCluster, n.observer.Start} {
+	for _, start := range []func() error{n.startCluster, n.catchUp, n.startListeners, n.observer.Start} {
 		if err := start(); err != nil {
 			return err
 		}
@@ -96,6 +96,9 @@ func (n *Node) serveFirst() error {
 	first := n.plans.First()
 	if first.Generation == nil {
 		n.Log.Info("node started without a plan")
+		if n.edge.Gateway != nil {
+			n.edge.Gateway.Apply(gateway.State{Off: true, Bare: true, Since: n.Started})
+		}
 		return nil
 	}
 	n.serve(first.Generation, first.Durable, first.Rejected)
@@ -111,9 +114,6 @@ func (n *Node) serveFirst() error {
 func (n *Node) startListeners() error {
 	n.dns.Start()
 	if n.edge.Gateway != nil {
-		if n.current.Load() == nil {
-			n.edge.Gateway.Apply(gateway.State{Off: true, Bare: true, Since: n.Started})
-		}
 		if err := n.edge.Gateway.Start(); err != nil {
 			return fmt.Errorf("starting the gateway: %w", err)
 		}
