@@ -16,7 +16,7 @@ func (x *exchange) answerDynamic(n *node, o owner, hop int) bool {
 		return x.answerOff(n)
 	case x.decision.Reason == routing.ReasonNoAddress:
 		return x.answerNoAddress(n)
-	case answers.CNAME:
+	case answers.CNAME && (n.literal == nil || n.literal.set(rrtype) == nil):
 		x.answerDecided(o, hop, func(a *answer) *rrset { return a.name })
 	case rrtype == dns.TypeA && answers.IPv4:
 		x.answerDecided(o, hop, func(a *answer) *rrset { return a.addrs[routing.IPv4] })

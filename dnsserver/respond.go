@@ -66,6 +66,8 @@ func (x *exchange) stepOpcode() bool {
 	switch x.query.flags >> 11 & 15 {
 	case dns.OpcodeQuery:
 		return false
+	case dns.OpcodeUpdate: // isUpdate has taken those that can be applied
+		x.worker.server.logUnverified(x.peer, nil, refused(dns.RcodeNotImplemented, "the plan defines no keys under updates"))
 	case opDSO:
 		x.buf = x.buf[:x.from+headerSize]
 		x.query.question = nil

@@ -123,7 +123,7 @@ func (s *Server) serve(c *connection, w *worker) closeReason {
 			if err := s.writeReplies(c, replies, now); err != nil { // they must not wait
 				return closeUnread
 			}
-			reply := s.answerUpdate(query.Bytes(), TCP)
+			reply := s.answerUpdate(query.Bytes(), Peer{c.addr, TCP})
 			replies, now = append(binary.BigEndian.AppendUint16(replies[:0], uint16(len(reply))), reply...), time.Now()
 		} else {
 			replies = w.respondTCP(replies, query.Bytes(), c.addr, now)

@@ -84,6 +84,8 @@ func (t *tree) overlay(base *tree, z *zone, name []byte) *node {
 	if exists {
 		*n = *old
 		n.sets = slices.Clip(old.sets) // appending copies: they are the other node's
+	} else if encloser, _ := base.find(name); encloser.wildcard != nil {
+		n.inherit(encloser.wildcard)
 	}
 	t.names[string(name)] = n
 	t.depth = max(t.depth, countLabels(name))
@@ -99,9 +101,31 @@ func (t *tree) overlay(base *tree, z *zone, name []byte) *node {
 	return n
 }
 
+// inherit keeps a wildcard in effect at and below a name that the overlay creates.
+// A wildcard does not match a name that exists or anything below it (RFC 4592 §2.2.2),
+// so a record at _acme-challenge.www would otherwise take away the address of www.
+//
+// A name with an underscore label is not a host (RFC 8552) and gets none of the
+// wildcard's data, because an inherited CNAME would lead resolvers away from the
+// challenge.
+func (n *node) inherit(wildcard *node) {
+	n.wildcard = wildcard
+	for name := n.name; len(name) > len(n.zone.origin); name = parentName(name) {
+		if name[1] == '_' {
+			return
+		}
+	}
+	n.literal = &node{zone: n.zone, name: n.name}
+	n.sets, n.alias = slices.Clip(wildcard.sets), wildcard.alias
+	n.dynamic, n.profile = wildcard.dynamic, wildcard.profile
+}
+
 // addText adds a text to a node of an overlay. All records of a set have one TTL
 // (RFC 2181 §5.2): the shortest.
 func (n *node) addText(t *Text) {
+	if n.literal != nil {
+		n.literal.addText(t)
+	}
 	data := textData(t.Text)
 	set := rrset{rrtype: dns.TypeTXT, ttl: t.TTL}
 	at := slices.IndexFunc(n.sets, func(s *rrset) bool { return s.rrtype == dns.TypeTXT })

@@ -3,6 +3,7 @@ package dnsserver
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -26,7 +27,8 @@ func textNames() []string {
 
 // TestTextsAreRecords compares the answers of a view with texts to those of a
 // view that has the same as static records, the slow way: for every name, also
-// above and below them, and several types.
+// above and below them, and several types. The static zone repeats the wildcard's
+// records wherever a text would otherwise hide them.
 func TestTextsAreRecords(t *testing.T) {
 	world := newWorld(t)
 	rapid.Check(t, func(rt *rapid.T) {
@@ -45,7 +47,8 @@ func TestTextsAreRecords(t *testing.T) {
 				parts = append(parts, rest[:min(255, len(rest))])
 			}
 			rr := &dns.TXT{Hdr: dns.RR_Header{Name: string(name), Rrtype: dns.TypeTXT, Class: dns.ClassINET, Ttl: 300}, Txt: parts}
-			zone.Records = append(zone.Records[:len(zone.Records):len(zone.Records)], dnswire.Record{Name: name, Type: dns.TypeTXT, TTL: 300, RR: rr})
+			zone.Records = append(slices.Clip(zone.Records), wildcardCopies(t, name)...)
+			zone.Records = append(zone.Records, dnswire.Record{Name: name, Type: dns.TypeTXT, TTL: 300, RR: rr})
 		}
 		static.Zones = []Zone{zone}
 		want, err := Build(static, nil)
@@ -54,7 +57,7 @@ func TestTextsAreRecords(t *testing.T) {
 		}
 		slow, fast := newTestWorker(t, unlimited(), want), newTestWorker(t, unlimited(), world.view.WithTexts(texts))
 		name := rapid.SampledFrom([]string{"", "x.", "*.", "_acme-challenge.", "a.b."}).Draw(rt, "below") + rapid.SampledFrom(textNames()).Draw(rt, "asked")
-		for _, rrtype := range []string{"TXT", "A", "ANY", "NS", "CNAME"} {
+		for _, rrtype := range []string{"TXT", "A", "MX", "ANY", "NS", "CNAME"} {
 			query := mustQuery(t, rrtype+" "+name+" +subnet=81.0.0.0/24")
 			now := time.Unix(1000, 0)
 			if got, want := fast.respond(nil, query, someClient(TCP), now), slow.respond(nil, query, someClient(TCP), now); string(got) != string(want) {
@@ -62,6 +65,68 @@ func TestTextsAreRecords(t *testing.T) {
 			}
 		}
 	})
+}
+
+// wildcardCopies returns the records that keep *.wild in effect around a text at one
+// of textNames.
+func wildcardCopies(t *testing.T, name dnswire.Name) []dnswire.Record {
+	t.Helper()
+	var text string
+	for _, owner := range map[dnswire.Name][]string{
+		"x.wild.gtm.test.":                 {"x.wild", "*.x.wild"},
+		"_acme-challenge.y.wild.gtm.test.": {"y.wild", "*.y.wild", "*._acme-challenge.y.wild"},
+	}[name] {
+		text += owner + " TXT \"wild\"\n" + owner + " MX 10 mail\n"
+	}
+	records, problems := dnswire.ParseRecords(text, testZone, 300)
+	if len(problems) > 0 {
+		t.Fatal(problems)
+	}
+	return records
+}
+
+// TestTextsKeepWildcards: with each kind of wildcard, temporary records are answered
+// and change no other answer for a host.
+func TestTextsKeepWildcards(t *testing.T) {
+	for _, kind := range []struct{ records, profile string }{
+		{records: "* A 192.0.2.7\n* MX 10 mail"}, {records: "* CNAME www.example.net."}, {profile: "single"}, {profile: "alias"},
+	} {
+		content := newWorld(t).content
+		zone := &content.Zones[0]
+		if kind.profile != "" {
+			zone.Profiles["*.gtm.test."] = zone.Profiles[dnswire.Name(kind.profile)+".gtm.test."]
+		}
+		records, problems := dnswire.ParseRecords(kind.records, testZone, 300)
+		zone.Records = append(zone.Records, records...)
+		before, err := Build(content, nil)
+		if err != nil || len(problems) > 0 {
+			t.Fatal(err, problems)
+		}
+		texts := []Text{{"_acme-challenge.shop.eu.gtm.test.", "a", 5}, {"host.gtm.test.", "b", 5}, {"*.new.gtm.test.", "c", 5}}
+		after := before.WithTexts(texts)
+		ask := func(v *View, name dnswire.Name, rrtype uint16) string {
+			reply, err := v.Ask(Question{Name: name, Type: rrtype, Resolver: someClient(TCP).Addr})
+			if err != nil {
+				t.Fatal(err)
+			}
+			return fmt.Sprint(reply.Rcode, reply.Answers)
+		}
+		for _, host := range []dnswire.Name{"shop.eu", "eu", "other.eu", "a.b.shop.eu", "host", "a.host", "new", "a.new"} {
+			for _, rrtype := range []uint16{dns.TypeA, dns.TypeAAAA, dns.TypeMX, dns.TypeCNAME} {
+				if got, want := ask(after, host+".gtm.test.", rrtype), ask(before, host+".gtm.test.", rrtype); got != want {
+					t.Errorf("%v: %s %s: got %s, want %s", kind, host, dns.Type(rrtype), got, want)
+				}
+			}
+		}
+		for _, text := range texts {
+			if got, want := ask(after, text.Name, dns.TypeTXT), fmt.Sprintf("NOERROR[{%s TXT 5 %q}]", text.Name, text.Text); strings.Replace(got, " [", "[", 1) != want {
+				t.Errorf("%v: got %s, want %s", kind, got, want)
+			}
+		}
+		if got := ask(after, texts[0].Name, dns.TypeCNAME); strings.Contains(got, "CNAME") {
+			t.Errorf("%v: got %s, want no CNAME at the challenge", kind, got)
+		}
+	}
 }
 
 func unpacked(reply []byte) string {

@@ -166,6 +166,10 @@ type node struct {
 	name     []byte // wire form, lower case
 	alias    []byte // target of the CNAME among sets: wire form, lower case
 	wildcard *node  // the name "*" below
+
+	// literal is set on a name that exists only because of temporary TXT records and
+	// has inherited the data of a wildcard. It holds the records of the name itself.
+	literal *node
 }
 
 // set returns the node's static RRset of a type, nil if there is none.

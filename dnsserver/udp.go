@@ -13,7 +13,7 @@ func (w *worker) answerUDP(dst, query []byte, from netip.AddrPort, now time.Time
 		return dst
 	}
 	if w.server.isUpdate(query) {
-		w.updateLater(query)
+		w.updateLater(query, Peer{from.Addr(), UDP})
 		return dst
 	}
 	return w.respond(dst, query, Peer{from.Addr(), UDP}, now)
@@ -21,11 +21,12 @@ func (w *worker) answerUDP(dst, query []byte, from netip.AddrPort, now time.Time
 
 // updateLater has an update carried out while the worker goes on, and answered
 // then.
-func (w *worker) updateLater(query []byte) {
+func (w *worker) updateLater(query []byte, peer Peer) {
 	if len(w.server.updates) == cap(w.server.updates) {
 		w.counters.dropped[dropLimited].Add(1)
+		w.server.logUnverified(peer, nil, tooManyUpdates())
 		return
 	}
 	query, send := bytes.Clone(query), w.later()
-	w.server.running.Go(func() { send(w.server.answerUpdate(query, UDP)) })
+	w.server.running.Go(func() { send(w.server.answerUpdate(query, peer)) })
 }

@@ -2,10 +2,6 @@ package dnsserver
 
 import (
 	"context"
-	"encoding/binary"
-	"encoding/hex"
-	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -31,7 +27,6 @@ const (
 	maxUpdates = 64              // that are carried out at once
 	updateTime = 5 * time.Second // for one update to reach all name servers
 	maxEdits   = 100             // records of one update
-	fudge      = 300             // seconds that clocks may differ (RFC 8945 §10)
 )
 
 // isUpdate reports whether a message is an update (RFC 2136) that the View in
@@ -46,29 +41,40 @@ func (s *Server) isUpdate(msg []byte) bool {
 
 // answerUpdate carries out an update and returns the reply. It may take
 // updateTime.
-func (s *Server) answerUpdate(msg []byte, transport Transport) (reply []byte) {
+func (s *Server) answerUpdate(msg []byte, peer Peer) (reply []byte) {
 	defer func() {
 		if p := recover(); p != nil {
-			s.panicked(p, transport, time.Now())
+			s.panicked(p, peer.Transport, time.Now())
 			reply = bareReply(msg, dns.RcodeServerFailure)
 		}
 	}()
+	reject := func(r *refusal) []byte {
+		s.logUnverified(peer, nil, r)
+		return bareReply(msg, r.code)
+	}
 	select {
 	case s.updates <- struct{}{}:
 		defer func() { <-s.updates }()
 	default:
-		return bareReply(msg, dns.RcodeServerFailure)
+		return reject(tooManyUpdates())
 	}
 	var m dns.Msg
 	if err := m.Unpack(msg); err != nil {
-		return bareReply(msg, dns.RcodeFormatError)
+		return reject(refused(dns.RcodeFormatError, "the message is malformed: %v", err))
 	}
 	signature := m.IsTsig()
 	if signature == nil {
-		return bareReply(msg, dns.RcodeRefused)
+		return reject(refused(dns.RcodeRefused, "the update has no TSIG signature; configure the client with a key listed under updates"))
 	}
 	view, answer := s.view.Load(), new(dns.Msg).SetReply(&m)
-	return view.sign(msg, signature, answer, func(key Key) { answer.Rcode = s.carryOut(view, key, &m) })
+	key, invalid := view.verify(msg, signature)
+	if invalid != nil {
+		s.logUnverified(peer, signature, invalid)
+	} else if r := s.applyUpdate(view, key, &m); r != nil {
+		s.logRefusal(peer, signature, r, 0)
+		answer.Rcode = r.code
+	}
+	return sign(msg, signature, answer, key, invalid)
 }
 
 // bareReply is a reply without a signature or any record.
@@ -79,117 +85,53 @@ func bareReply(msg []byte, code int) []byte {
 	return reply
 }
 
-// signReply signs the reply to a query that is signed itself, as those of
-// nsupdate are that look for the zone (RFC 8945 §5.3).
-func (x *exchange) signReply(msg, reply []byte) []byte {
-	var asked, answer dns.Msg
-	if asked.Unpack(msg) != nil || asked.IsTsig() == nil || answer.Unpack(reply) != nil {
-		return reply
+// applyUpdate checks and applies an update with a valid signature. It returns nil
+// on success.
+func (s *Server) applyUpdate(view *View, key Key, m *dns.Msg) *refusal {
+	z, r := view.zoneOfUpdate(m)
+	if r != nil {
+		return r
 	}
-	answer.Compress = true
-	signed := x.view.sign(msg, asked.IsTsig(), &answer, func(Key) {})
-	if len(signed) <= x.limit {
-		return signed
-	}
-	answer.Answer, answer.Ns, answer.Extra, answer.Truncated = nil, nil, nil, true
-	return x.view.sign(msg, asked.IsTsig(), &answer, func(Key) {})
-}
-
-// sign signs the answer to a signed message, after do has completed it. If the
-// message's own signature is wrong, the answer says so instead.
-func (v *View) sign(msg []byte, signature *dns.TSIG, answer *dns.Msg, do func(Key)) []byte {
-	key := v.key(signature)
-	own := replySignature(answer.Id, signature)
-	if own.Error = verify(msg, key); own.Error == dns.RcodeSuccess {
-		do(key)
-	} else {
-		answer.Rcode, answer.Answer, answer.Ns, answer.Extra = dns.RcodeNotAuth, nil, nil, nil
-	}
-	if own.Error == dns.RcodeBadTime { // with the client's time, and ours beside it (RFC 8945 §5.2.3)
-		own.OtherLen, own.OtherData = 6, hex.EncodeToString(binary.BigEndian.AppendUint64(nil, own.TimeSigned)[2:])
-		own.TimeSigned = signature.TimeSigned
-	}
-	answer.Extra = append(answer.Extra, own)
-	var reply []byte
-	var err error
-	if own.Error == dns.RcodeBadKey || own.Error == dns.RcodeBadSig { // these are not signed (RFC 8945 §5.3.2)
-		reply, err = answer.Pack()
-	} else {
-		reply, _, err = dns.TsigGenerate(answer, key.Secret, signature.MAC, false)
-	}
-	if err != nil {
-		return bareReply(msg, dns.RcodeServerFailure)
-	}
-	return reply
-}
-
-// key returns the key of a signature, without a secret if it is not known.
-func (v *View) key(t *dns.TSIG) Key {
-	name, err := dnswire.ParseName(t.Hdr.Name)
-	strong := slices.Contains([]string{dns.HmacSHA256, dns.HmacSHA384, dns.HmacSHA512}, dns.CanonicalName(t.Algorithm))
-	at := slices.IndexFunc(v.content.Keys, func(k Key) bool { return k.Name == name })
-	if err != nil || !strong || at < 0 {
-		return Key{}
-	}
-	return v.content.Keys[at]
-}
-
-// verify returns the TSIG error of a message (RFC 8945 §5.2).
-func verify(msg []byte, key Key) uint16 {
-	if key.Secret == "" {
-		return dns.RcodeBadKey
-	}
-	switch err := dns.TsigVerify(slices.Clone(msg), key.Secret, "", false); {
-	case errors.Is(err, dns.ErrTime):
-		return dns.RcodeBadTime
-	case err != nil:
-		return dns.RcodeBadSig
-	}
-	return dns.RcodeSuccess
-}
-
-// replySignature is the signature of a reply, before it is made.
-func replySignature(id uint16, asked *dns.TSIG) *dns.TSIG {
-	return &dns.TSIG{
-		Hdr:       dns.RR_Header{Name: asked.Hdr.Name, Rrtype: dns.TypeTSIG, Class: dns.ClassANY},
-		Algorithm: asked.Algorithm, TimeSigned: uint64(time.Now().Unix()), Fudge: fudge, OrigId: id, //nolint:gosec // after 1970
-	}
-}
-
-// carryOut checks an update and has it carried out. It returns the response
-// code.
-func (s *Server) carryOut(view *View, key Key, m *dns.Msg) int {
-	if len(m.Question) != 1 || m.Question[0].Qtype != dns.TypeSOA {
-		return dns.RcodeFormatError
-	}
-	origin, err := dnswire.ParseName(m.Question[0].Name)
-	n, exact := view.find(origin.AppendWire(nil))
-	if err != nil || m.Question[0].Qclass != dns.ClassINET || !exact || len(n.name) != len(n.zone.origin) {
-		return dns.RcodeNotAuth
-	}
-	u := update{view: view, zone: n.zone, key: key}
-	if code := u.require(m.Answer); code != dns.RcodeSuccess {
-		return code
+	u := update{view: view, zone: z, key: key}
+	if r := u.require(m.Answer); r != nil {
+		return r
 	}
 	if len(m.Ns) > maxEdits {
-		return dns.RcodeRefused
+		return refused(dns.RcodeRefused, "the update has %d records; at most %d are allowed", len(m.Ns), maxEdits)
 	}
 	for _, rr := range m.Ns {
-		if code := u.read(rr); code != dns.RcodeSuccess {
-			s.options.Logger.Warn("dns update refused", "key", key.Name.String(), "record", fmt.Sprintf("%.200s", rr), "rcode", dns.RcodeToString[code])
-			return code
+		if r := u.read(rr); r != nil {
+			return refused(r.code, "%s: %s", describeRecord(rr), r.reason)
 		}
 	}
 	if len(u.edits) == 0 {
-		return dns.RcodeSuccess
+		return nil
 	}
 	ctx, done := s.untilStopped(updateTime)
 	defer done()
 	if err := s.options.Update(ctx, key.Name, u.edits); err != nil {
-		s.options.Logger.Warn("dns update refused", "key", key.Name.String(), "error", err)
-		return dns.RcodeRefused
+		return refused(dns.RcodeRefused, "%v", err)
 	}
-	return dns.RcodeSuccess
+	return nil
+}
+
+// zoneOfUpdate returns the zone that an update names (RFC 2136 §3.1).
+func (v *View) zoneOfUpdate(m *dns.Msg) (*zone, *refusal) {
+	if len(m.Question) != 1 || m.Question[0].Qtype != dns.TypeSOA {
+		return nil, refused(dns.RcodeFormatError, "the zone section must have exactly one entry of type SOA")
+	}
+	q := m.Question[0]
+	if origin, err := dnswire.ParseName(q.Name); err == nil && q.Qclass == dns.ClassINET {
+		if n, exact := v.find(origin.AppendWire(nil)); exact && len(n.name) == len(n.zone.origin) {
+			return n.zone, nil
+		}
+	}
+	return nil, refused(dns.RcodeNotAuth, "%.255s (class %s) is not a zone of this service", q.Name, dns.Class(q.Qclass))
+}
+
+// describeRecord returns the name and type of a record, for the log.
+func describeRecord(rr dns.RR) string {
+	return rr.Header().Name + " " + dns.Type(rr.Header().Rrtype).String()
 }
 
 // untilStopped returns a context that ends after a time, or when the server
@@ -232,6 +174,8 @@ func (u *update) node(rr dns.RR) (name dnswire.Name, n *node, inside bool) {
 	}
 	if !exact {
 		n = nil
+	} else if n.literal != nil { // wildcards do not apply to updates (RFC 2136 §1.1.3)
+		n = n.literal
 	}
 	return name, n, true
 }
@@ -243,15 +187,14 @@ type setKey struct {
 }
 
 // require checks the prerequisites (RFC 2136 §3.2).
-func (u *update) require(list []dns.RR) int {
+func (u *update) require(list []dns.RR) *refusal {
 	exact := map[setKey]*rrset{} // sets that must be there just so
 	for _, rr := range list {
 		_, n, inside := u.node(rr)
-		if !inside {
-			return dns.RcodeNotZone
-		}
 		code := dns.RcodeFormatError
 		switch h := rr.Header(); {
+		case !inside:
+			code = dns.RcodeNotZone
 		case h.Ttl != 0:
 		case h.Class == dns.ClassANY, h.Class == dns.ClassNONE:
 			code = u.requireUse(h, n)
@@ -259,15 +202,15 @@ func (u *update) require(list []dns.RR) int {
 			code = u.requireRecord(rr, n, exact)
 		}
 		if code != dns.RcodeSuccess {
-			return code
+			return refused(code, "the prerequisite for %s is not met", describeRecord(rr))
 		}
 	}
 	for key, want := range exact {
 		if !key.at.set(key.rrtype).equal(want) {
-			return dns.RcodeNXRrset
+			return refused(dns.RcodeNXRrset, "the existing %s records differ from those in the prerequisites", dns.Type(key.rrtype))
 		}
 	}
-	return dns.RcodeSuccess
+	return nil
 }
 
 // requireUse checks that a name or a set is there (class ANY), or that it is not
@@ -317,37 +260,55 @@ func (u *update) has(n *node, rrtype uint16) bool {
 }
 
 // read adds a record of the update section to the edits (RFC 2136 §3.4).
-func (u *update) read(rr dns.RR) int {
+func (u *update) read(rr dns.RR) *refusal {
 	h := rr.Header()
 	name, _, inside := u.node(rr)
 	switch {
 	case !inside:
-		return dns.RcodeNotZone
-	case h.Class != dns.ClassINET && (h.Ttl != 0 || h.Class == dns.ClassANY && h.Rdlength != 0):
-		return dns.RcodeFormatError
-	case h.Rrtype != dns.TypeTXT, !dnswire.MatchesAny(u.key.Names, name):
-		return dns.RcodeRefused
-	}
-	switch h.Class {
-	case dns.ClassANY:
-		u.edits = slices.DeleteFunc(u.edits, func(e TextEdit) bool { return e.Name == name })
-		for _, t := range u.view.content.Texts {
-			if t.Name == name {
-				u.edits = append(u.edits, TextEdit{t, true})
-			}
-		}
-		return dns.RcodeSuccess
-	case dns.ClassINET, dns.ClassNONE:
-	default:
-		return dns.RcodeFormatError
+		return refused(dns.RcodeNotZone, "the name is outside the zone of the update")
+	case !wellFormed(h):
+		return refused(dns.RcodeFormatError, "this combination of class, type, TTL and data is not allowed (RFC 2136 section 2.5)")
+	case h.Rrtype != dns.TypeTXT && h.Rrtype != dns.TypeANY:
+		return refused(dns.RcodeRefused, "only TXT records can be updated")
+	case !dnswire.MatchesAny(u.key.Names, name):
+		return refused(dns.RcodeRefused, "the name does not match the names of this key under updates")
+	case h.Class == dns.ClassANY:
+		u.deleteAll(name)
+		return nil
 	}
 	text, ok := textOf(rr)
-	if !ok || h.Class == dns.ClassINET && u.view.CheckText(name) != nil {
-		return dns.RcodeRefused
+	if !ok {
+		return refused(dns.RcodeRefused, "the text must be one string, or be split after every %d bytes", maxString)
+	}
+	if err := u.view.CheckText(name); err != nil && h.Class == dns.ClassINET {
+		return refused(dns.RcodeRefused, "%v", err)
 	}
 	u.edits = slices.DeleteFunc(u.edits, func(e TextEdit) bool { return e.Name == name && e.Text.Text == text })
 	u.edits = append(u.edits, TextEdit{Text{name, text, h.Ttl}, h.Class == dns.ClassNONE})
-	return dns.RcodeSuccess
+	return nil
+}
+
+// wellFormed checks the header of a record in the update section (RFC 2136 §3.4.1.2).
+func wellFormed(h *dns.RR_Header) bool {
+	switch h.Class {
+	case dns.ClassINET: // add a record
+		return h.Rrtype != dns.TypeANY
+	case dns.ClassNONE: // delete a record
+		return h.Rrtype != dns.TypeANY && h.Ttl == 0
+	case dns.ClassANY: // delete all records of a type, or of all types
+		return h.Ttl == 0 && h.Rdlength == 0
+	}
+	return false
+}
+
+// deleteAll deletes the temporary TXT records at a name. Records of the plan stay.
+func (u *update) deleteAll(name dnswire.Name) {
+	u.edits = slices.DeleteFunc(u.edits, func(e TextEdit) bool { return e.Name == name })
+	for _, t := range u.view.content.Texts {
+		if t.Name == name {
+			u.edits = append(u.edits, TextEdit{t, true})
+		}
+	}
 }
 
 // textOf returns the text of a TXT record. It reports false where textData would

@@ -3,6 +3,7 @@ package dnsserver
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -12,6 +13,7 @@ import (
 	"github.com/miekg/dns"
 
 	"meridian/dnswire"
+	"meridian/internal/clocktest"
 )
 
 const (
@@ -25,6 +27,27 @@ type updater struct {
 	server *Server
 	texts  []Text
 	err    error
+	log    logBuffer
+}
+
+// logBuffer collects log output.
+type logBuffer struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (b *logBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.Write(p)
+}
+
+// take returns what was logged since the previous call.
+func (b *logBuffer) take() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	defer b.text.Reset()
+	return b.text.String()
 }
 
 func (u *updater) update(_ context.Context, key dnswire.Name, edits []TextEdit) error {
@@ -48,7 +71,7 @@ func startUpdated(t *testing.T) *updater {
 	t.Helper()
 	u := &updater{}
 	o := testOptions()
-	o.Update = u.update
+	o.Update, o.Logger = u.update, slog.New(slog.NewTextHandler(&u.log, nil))
 	content := newWorld(t).content
 	challenges, err := dnswire.ParsePattern("_acme-challenge.*")
 	if err != nil {
@@ -131,11 +154,20 @@ func TestUpdates(t *testing.T) {
 				{"another zone", func(m *dns.Msg, _ func(string) []dns.RR) { m.Question[0].Name = "example.com." }, dns.RcodeNotAuth, "b d"},
 				{"no zone but a name", func(m *dns.Msg, _ func(string) []dns.RR) { m.Question[0].Name = "single.gtm.test." }, dns.RcodeNotAuth, "b d"},
 				{"a question", func(m *dns.Msg, _ func(string) []dns.RR) { m.Question[0].Qtype = dns.TypeA }, dns.RcodeFormatError, "b d"},
+				{"delete a name that the key may not set", func(m *dns.Msg, rr func(string) []dns.RR) { m.RemoveName(rr(`www.gtm.test. 0 TXT "x"`)) }, dns.RcodeRefused, "b d"},
+				{"delete the name and add", func(m *dns.Msg, rr func(string) []dns.RR) {
+					m.Insert(rr(name + `60 TXT "e"`))
+					m.RemoveName(rr(name + `0 TXT "x"`))
+					m.Insert(rr(name + `60 TXT "f"`))
+				}, dns.RcodeSuccess, "f"},
 				{"delete all", func(m *dns.Msg, rr func(string) []dns.RR) { m.RemoveRRset(rr(name + `0 TXT "x"`)) }, dns.RcodeSuccess, ""},
 			} {
 				reply, err := u.send(t, network, string(testKey), testKeyB64, 0, updateOf(t, c.do))
 				if err != nil && c.want != dns.RcodeNotAuth || reply == nil || reply.Rcode != c.want || reply.IsTsig() == nil {
 					t.Fatalf("%s: got %v, %v, want %s, signed", c.what, reply, err, dns.RcodeToString[c.want])
+				}
+				if log := u.log.take(); strings.Contains(log, "rcode="+dns.RcodeToString[c.want]+" reason=") != (c.want != dns.RcodeSuccess) {
+					t.Errorf("%s: got log %q, want a reason for every refusal", c.what, log)
 				}
 				if got := u.left(t); got != c.left {
 					t.Errorf("%s: got %q, want %q", c.what, got, c.left)
@@ -187,6 +219,75 @@ func TestUpdateSignatures(t *testing.T) {
 		}
 		if got := u.left(t); got != "" {
 			t.Errorf("%s: got %q, want nothing set", c.what, got)
+		}
+	}
+}
+
+// TestSignatureErrorsAreLogged: the log explains each TSIG error, both for an update
+// and for the signed query with which nsupdate looks for the zone.
+func TestSignatureErrorsAreLogged(t *testing.T) {
+	u := startUpdated(t)
+	for _, c := range []struct {
+		key, algorithm, secret string
+		skew                   time.Duration
+		want                   string
+	}{
+		{"certbot.", dns.HmacSHA1, testKeyB64, 0, `rcode=BADKEY reason="TSIG algorithm hmac-sha1 is not supported; configure the client to use hmac-sha256`},
+		{"nobody.", dns.HmacSHA256, testKeyB64, 0, `rcode=BADKEY reason="the plan has no key`},
+		{"elsewhere.", dns.HmacSHA256, testKeyB64, 0, "check node.secretsKeyFile"},
+		{"certbot.", dns.HmacSHA512, "YWJjZGVmZ2hpamtsbW5vcA==", 0, `rcode=BADSIG reason="the signature does not match`},
+		{"certbot.", dns.HmacSHA256, testKeyB64, time.Hour, "check both clocks"},
+	} {
+		for _, m := range []*dns.Msg{new(dns.Msg).SetUpdate(string(testZone)), new(dns.Msg).SetQuestion(string(testZone), dns.TypeSOA)} {
+			m.SetTsig(c.key, c.algorithm, 300, time.Now().Add(c.skew).Unix())
+			client := dns.Client{Timeout: 10 * time.Second, TsigSecret: map[string]string{c.key: c.secret}}
+			reply, _, _ := client.Exchange(m, u.server.Addrs()[0].String()) // the client rejects the reply too
+			log := u.log.take()
+			if reply == nil || reply.Rcode != dns.RcodeNotAuth || !strings.Contains(log, c.want) || !strings.Contains(log, "client=127.0.0.1 key="+c.key) {
+				t.Errorf("opcode %d: got %v and log %q, want NOTAUTH and %q", m.Opcode, reply, log, c.want)
+			}
+		}
+	}
+}
+
+// TestUnverifiedRefusalsAreLimited: updates without a key are logged, but cannot flood the log.
+func TestUnverifiedRefusalsAreLimited(t *testing.T) {
+	msg, err := new(dns.Msg).SetUpdate(string(testZone)).Pack()
+	if err != nil {
+		t.Fatal(err)
+	}
+	view := newWorld(t).view
+	clocktest.Bubble(t, func(t *testing.T) {
+		var log logBuffer
+		o := unlimited()
+		o.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		w := newTestWorker(t, o, view)
+		for range logsPerMinute + 7 {
+			w.respond(nil, msg, someClient(UDP), time.Now())
+		}
+		if got := strings.Count(log.take(), "the plan defines no keys"); got != logsPerMinute {
+			t.Errorf("got %d lines, want %d", got, logsPerMinute)
+		}
+		time.Sleep(time.Minute)
+		w.respond(nil, msg, someClient(UDP), time.Now())
+		if got := log.take(); !strings.Contains(got, "suppressed=7") {
+			t.Errorf("a minute later: got %q, want suppressed=7", got)
+		}
+	})
+}
+
+// TestPrerequisitesIgnoreWildcards: data that a name inherits from a wildcard does not
+// put the name in use.
+func TestPrerequisitesIgnoreWildcards(t *testing.T) {
+	u := startUpdated(t)
+	for _, do := range []func(m *dns.Msg, rr func(string) []dns.RR){
+		func(m *dns.Msg, rr func(string) []dns.RR) {
+			m.Insert(rr(`_acme-challenge.y.wild.gtm.test. 60 TXT "a"`))
+		},
+		func(m *dns.Msg, rr func(string) []dns.RR) { m.NameNotUsed(rr(`y.wild.gtm.test. 0 TXT "x"`)) },
+	} {
+		if reply, err := u.send(t, "udp", string(testKey), testKeyB64, 0, updateOf(t, do)); err != nil || reply.Rcode != dns.RcodeSuccess {
+			t.Errorf("got %v, %v, want success", reply, err)
 		}
 	}
 }
@@ -256,7 +357,7 @@ func FuzzUpdate(f *testing.F) {
 		if len(msg) < headerSize {
 			return
 		}
-		if reply := w.server.answerUpdate(msg, UDP); len(reply) < headerSize || w.server.lastPanic.Load() != 0 {
+		if reply := w.server.answerUpdate(msg, someClient(UDP)); len(reply) < headerSize || w.server.lastPanic.Load() != 0 {
 			t.Errorf("%x: got %x", msg, reply)
 		}
 	})
