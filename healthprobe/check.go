@@ -276,6 +276,8 @@ const (
 //
 //   - A target that goes down within Memory of its last way up has flapped; its
 //     level rises by one. After more than Memory of being up the level is 0.
+//   - A clean shutdown, the time before a target is first up, and an outage that
+//     the other observers did not see are ignored.
 //   - At level 0 there is no hold-down: `rise` successes bring a target back.
 //   - At level k > 0 its successes must also have lasted, without a failure
 //     between them, for Start × 2^(k-1), at most Most.

@@ -11,12 +11,19 @@ import (
 type Vote struct {
 	Location routing.LocationName
 	Health   routing.Health // Unchecked: no opinion
+	Holding  bool           // Health is up, but the node delays the target's return
+	InForce  routing.Health // the health status at that node; Unchecked if it is unknown or may be outdated
 	Failing  bool           // no verdict yet, but every probe has failed
 	Anchored bool           // its references answered in this round, or the target itself did
 	Abstains bool
 	RowAge   time.Duration // since its row arrived, on the receiver's monotonic clock
 	Age      time.Duration // since the probe behind it, transit included
 	Since    time.Time     // of Health, on the receiver's clock
+}
+
+// current reports whether the vote is based on a recent probe.
+func (v Vote) current(fresh time.Duration) bool {
+	return v.Age >= 0 && v.Age < fresh && v.RowAge < fresh
 }
 
 // Elector is a location with at least one registered probing node.
@@ -48,9 +55,11 @@ type Decision struct {
 // Cause is the reason for a Decision.
 type Cause string
 
-// The causes. All but the first keep the previous verdict.
+// The causes. All but the first three keep the previous health status.
 const (
 	CauseMajority   Cause = "majority"    // enough electors agree
+	CauseHeld       Cause = "held"        // the target responds, but enough electors delay its return
+	CauseAdopted    Cause = "adopted"     // the votes do not decide, and most locations have this status
 	CauseTie        Cause = "tie"         // as many up as down
 	CauseTooFew     Cause = "too_few"     // fewer electors than a quorum agree
 	CauseUnanchored Cause = "unanchored"  // the only vote is unanchored: its prober may be isolated
@@ -117,7 +126,7 @@ func onlyFailures(e Electorate, votes []Vote) bool {
 // find it up, the earlier of two. So all nodes agree, and an observer that was
 // restarted or has missed a moment changes nothing. It alters the votes.
 func upSince(votes []Vote) time.Time {
-	up := slices.DeleteFunc(votes, func(v Vote) bool { return v.Health != routing.Up })
+	up := slices.DeleteFunc(votes, func(v Vote) bool { return v.Health != routing.Up || v.Holding })
 	if len(up) == 0 {
 		return time.Time{}
 	}
@@ -152,7 +161,7 @@ func locationVote(location routing.LocationName, fresh time.Duration, votes []Vo
 	var count [routing.Down + 1]int
 	var anchored [routing.Down + 1]bool
 	for _, b := range votes {
-		if b.Location != location || b.Abstains || b.Age < 0 || b.Age >= fresh || b.RowAge >= fresh {
+		if b.Location != location || b.Abstains || !b.current(fresh) {
 			continue
 		}
 		count[b.Health]++

@@ -11,7 +11,12 @@
 //
 //	schedule ─► Prober.Probe ─► Result ─► Tracker.Observe ─► Transition    on this node
 //	trackers + references ─► Row ─► (gossip) ─► Quorum.Receive             between nodes
-//	rows ─► Votes ─► Decide ─► Decision                                    what answers follow
+//	rows ─► Votes ─► Decide, resolve ─► Decision                           what answers follow
+//
+// A vote is what the probes find now. An observer that delays the return of a
+// target (rise, hold-down, manual failback) votes up and sets Entry.Holding.
+// Monitor.Follow is the only feedback from the quorum to the trackers: it ends
+// holds and discards flap history that the other observers do not share.
 //
 // Tracker, Decide and Quorum are pure: now is an argument, changes are return
 // values. Monitor is the shell around them; it owns every goroutine and waits

@@ -121,6 +121,39 @@ func (m *Monitor) Release(id TargetID) error {
 	return nil
 }
 
+// Follow reconciles this node's holds and flap history with the quorum, which
+// must have received row and decided since. Without it, an observer that was cut
+// off would treat healthy targets as flapping.
+func (m *Monitor) Follow(row Row, q *Quorum) {
+	now := time.Now()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for i := range row.Entries {
+		e := &row.Entries[i]
+		w, ok := m.watches[e.Target]
+		if !ok || e.Health != routing.Up {
+			continue
+		}
+		w.tracker.discountOutage(q.times[e.Target].steady)
+		if !e.Holding || q.held[e.Target] != routing.Up {
+			continue
+		}
+		if change, ok := w.tracker.endHold(now); ok {
+			m.announce(w, change)
+		}
+	}
+}
+
+// SetStopping sets whether a target's node is shutting down. An outage that begins
+// meanwhile does not count as flapping.
+func (m *Monitor) SetStopping(id TargetID, stopping bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if w, ok := m.watches[id]; ok {
+		w.tracker.stopping = stopping
+	}
+}
+
 // Distrust sets whether this process is slow, so that failures may be its own
 // fault: the Monitor then abstains.
 func (m *Monitor) Distrust(slow bool) {

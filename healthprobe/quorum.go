@@ -18,6 +18,14 @@ const MaxObservers = 4096
 // sends its row once a second.
 const rowGrace = 3 * time.Second
 
+// longSilence is the gap between two rows after which their observer is assumed
+// to have been cut off, even if its location was not found down.
+const longSilence = 10 * time.Second
+
+// spreadTime is how long a change of a health status takes to appear in the rows
+// of all nodes.
+const spreadTime = 2 * time.Second
+
 // ErrTooManyObservers is returned for a row that would exceed MaxObservers.
 var ErrTooManyObservers = errors.New("too many observers")
 
@@ -33,14 +41,34 @@ type Subject struct {
 // an argument, changes are return values; one goroutine at a time may use it.
 // The zero Quorum is empty and ready.
 type Quorum struct {
-	rows map[string]received
-	held map[TargetID]routing.Health
+	rows  map[string]received
+	held  map[TargetID]routing.Health
+	times map[TargetID]targetTimes
+	lost  map[routing.LocationName]bool // as of the last decision
+}
+
+// targetTimes is what a Quorum remembers about a target besides its status.
+type targetTimes struct {
+	changed time.Time // when the status last changed at this node; zero if it never did
+	steady  time.Time // see steadySince
 }
 
 // received is a row with the time it was received.
 type received struct {
-	row Row
-	at  time.Time
+	row         Row
+	at          time.Time
+	reconnected time.Time // when rows resumed after the observer was cut off; zero if it never was
+}
+
+// predatesReconnect reports whether a failure may be a leftover of the time when
+// the observer was cut off: it began before the observer reconnected, and no
+// probe that certainly started afterwards has confirmed it.
+func (h *received) predatesReconnect(e *Entry, interval time.Duration) bool {
+	if e.Health != routing.Down || e.First.IsZero() || h.reconnected.IsZero() {
+		return false
+	}
+	began, probed := h.at.Add(-h.row.At.Sub(e.First)), h.at.Add(-e.Age)
+	return began.Before(h.reconnected) && probed.Before(h.reconnected.Add(interval+rowGrace))
 }
 
 // Receive stores a row. It reports whether the row was new: an older or
@@ -59,7 +87,11 @@ func (q *Quorum) Receive(now time.Time, r Row) (bool, error) {
 	if q.rows == nil {
 		q.rows = make(map[string]received)
 	}
-	q.rows[r.Observer] = received{row: r, at: now}
+	next := received{row: r, at: now, reconnected: old.reconnected}
+	if gap := now.Sub(old.at); gap > rowGrace && q.lost[r.Location] || known && gap >= longSilence {
+		next.reconnected = now
+	}
+	q.rows[r.Observer] = next
 	return true, nil
 }
 
@@ -81,7 +113,7 @@ func (q *Quorum) Stamp(r *Row) {
 // its gateways among the subjects were down before this call. A subject without
 // a verdict starts with the one that most rows contain.
 func (q *Quorum) Decide(now time.Time, locations []routing.LocationName, references bool, subjects []Subject) []Decision {
-	lost := everyGateway(subjects, func(s *Subject) bool { return q.held[s.Target] == routing.Down })
+	lost := q.lostLocations(subjects)
 	electorate := Electorate{Electors: make([]Elector, 0, len(locations)), References: references}
 	for _, s := range locations {
 		electorate.Electors = append(electorate.Electors, Elector{Location: s, Lost: lost[s]})
@@ -93,17 +125,23 @@ func (q *Quorum) Decide(now time.Time, locations []routing.LocationName, referen
 	observers = slices.DeleteFunc(observers, func(h received) bool { return gone[h.row.Location] })
 	decisions := make([]Decision, 0, len(subjects))
 	held := make(map[TargetID]routing.Health, len(subjects))
+	times := make(map[TargetID]targetTimes, len(subjects))
 	votes := make([]Vote, 0, len(observers))
 	for _, s := range subjects {
 		electorate.Own, electorate.Fresh = s.Own, FreshFor(s.Interval)
 		var adopted routing.Health
-		votes, adopted = votesOn(votes[:0], now, observers, s.Target, electorate.Fresh)
+		changed := q.times[s.Target].changed
+		votes, adopted = votesOn(votes[:0], now, observers, s, changed)
 		before, known := q.held[s.Target]
 		if !known {
 			before = s.begin(adopted)
 		}
-		decision := Decide(before, electorate, votes)
+		decision := resolve(before, electorate, votes)
 		decision.Target = s.Target
+		if decision.Health != before {
+			changed = now
+		}
+		times[s.Target] = targetTimes{changed: changed, steady: electorate.steadySince(votes)}
 		switch decision.Health {
 		case routing.Unchecked:
 			decision.Failing = onlyFailures(electorate, votes)
@@ -114,8 +152,14 @@ func (q *Quorum) Decide(now time.Time, locations []routing.LocationName, referen
 		held[s.Target] = decision.Health
 		decisions = append(decisions, decision)
 	}
-	q.held = held
+	q.held, q.times = held, times
+	q.lost = q.lostLocations(subjects)
 	return decisions
+}
+
+// lostLocations returns the locations all of whose gateways are down.
+func (q *Quorum) lostLocations(subjects []Subject) map[routing.LocationName]bool {
+	return everyGateway(subjects, func(s *Subject) bool { return q.held[s.Target] == routing.Down })
 }
 
 // begin is the first verdict on a subject: the one in other nodes' rows, else
@@ -168,14 +212,19 @@ func foundDown(id TargetID, speaking map[routing.LocationName][]Row) bool {
 }
 
 // votesOn adds the votes on a target to a list, and returns the verdict that
-// most fresh rows contain; a tie is none.
-func votesOn(votes []Vote, now time.Time, observers []received, id TargetID, fresh time.Duration) ([]Vote, routing.Health) {
-	balance := 0
+// most fresh rows contain; a tie is none. changed is when the target's status
+// last changed at this node.
+func votesOn(votes []Vote, now time.Time, observers []received, s Subject, changed time.Time) ([]Vote, routing.Health) {
+	balance, fresh := 0, FreshFor(s.Interval)
 	for i := range observers {
 		h := &observers[i]
 		b := Vote{Location: h.row.Location, Abstains: h.row.Abstains, RowAge: now.Sub(h.at), Age: -1}
-		if e, ok := h.row.Entry(id); ok {
-			b.Health, b.Anchored = e.Health, e.anchored(h.row.Anchor)
+		if e, ok := h.row.Entry(s.Target); ok {
+			b.Health, b.Holding, b.Anchored = e.Health, e.Holding, e.anchored(h.row.Anchor)
+			b.Abstains = b.Abstains || h.predatesReconnect(&e, s.Interval)
+			if b.RowAge < rowGrace && h.at.Sub(changed) >= spreadTime {
+				b.InForce = e.Held
+			}
 			b.Failing = e.Health == routing.Unchecked && e.Reason.Failure()
 			b.Since = h.at.Add(-h.row.At.Sub(e.Since))
 			if e.Age >= 0 {

@@ -28,7 +28,8 @@ type Row struct {
 // Entry is an observer's verdict on one target. Entries are sorted by Target.
 type Entry struct {
 	Target   TargetID
-	Health   routing.Health // the observer's own verdict: its vote
+	Health   routing.Health // what the observer's probes find: its vote
+	Holding  bool           // Health is up, but the observer delays the return: rise, hold-down or manual failback
 	Held     routing.Health // the quorum's verdict at the observer; a joining node adopts it
 	Since    time.Time      // of Health
 	Reason   Reason
@@ -99,6 +100,14 @@ const (
 	maxEntry = 8 + 1 + 1 + 3*binary.MaxVarintLen64
 )
 
+// The flags of an encoded entry. Bits 0 to 3 are Health and Held.
+const (
+	flagAnswered = 1 << 4
+	// An entry with flagHolding is encoded as down, so that older nodes, which
+	// ignore the flag, also keep the target out of their answers.
+	flagHolding = 1 << 5
+)
+
 // TargetHash is the hash that stands for a target in an encoded row.
 func TargetHash(id TargetID) uint64 {
 	h := fnv.New64a()
@@ -159,10 +168,14 @@ func appendText(b []byte, s string) []byte {
 }
 
 func (r Row) encodeEntry(e *Entry, reasons []Reason) []byte {
-	flags := byte(e.Health)&3 | byte(e.Held)&3<<2
+	health, flags := e.Health, byte(e.Held)&3<<2
 	if e.Answered {
-		flags |= 1 << 4
+		flags |= flagAnswered
 	}
+	if e.Holding {
+		health, flags = routing.Down, flags|flagHolding
+	}
+	flags |= byte(health) & 3
 	b := binary.BigEndian.AppendUint64(make([]byte, 0, maxEntry), TargetHash(e.Target))
 	b = append(b, flags, byte(max(0, slices.Index(reasons, e.Reason))))
 	b = appendAgo(b, r.At, e.Since)
@@ -273,7 +286,10 @@ func (d *rowDecoder) ago(at time.Time) time.Time {
 func (d *rowDecoder) entry(at time.Time, reasons []Reason) (hash uint64, e Entry) {
 	hash = binary.BigEndian.Uint64(d.take(8))
 	flags, reason := d.octet(), int(d.octet())
-	e.Health, e.Held, e.Answered = routing.Health(flags&3), routing.Health(flags>>2&3), flags>>4&1 != 0
+	e.Health, e.Held, e.Answered = routing.Health(flags&3), routing.Health(flags>>2&3), flags&flagAnswered != 0
+	if flags&flagHolding != 0 {
+		e.Health, e.Holding = routing.Up, true
+	}
 	if reason < len(reasons) {
 		e.Reason = reasons[reason]
 	}

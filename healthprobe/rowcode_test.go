@@ -29,6 +29,8 @@ func drawRow(t *rapid.T) Row {
 			Reason: rapid.SampledFrom([]Reason{ReasonOK, ReasonPanic, "timeout_connect"}).Draw(t, "reason"),
 			Since:  ago("since"), First: ago("first"), Age: time.Duration(rapid.Int64Range(0, 1e6).Draw(t, "age")) * time.Millisecond,
 		})
+		e := &r.Entries[i]
+		e.Holding = e.Health == routing.Up && rapid.Bool().Draw(t, "holding")
 	}
 	return r
 }

@@ -14,6 +14,9 @@ import (
 //   - rise successes in a row, the hold-down's quiet time, and with manual
 //     failback a Release: up again.
 //   - An unknown result changes nothing: no verdict, no counter.
+//
+// Between its first successful probe and its return, a target is on hold. A hold
+// is reported separately from the vote, which shows only what the probes find.
 type Tracker struct {
 	id    TargetID
 	check Check
@@ -23,12 +26,24 @@ type Tracker struct {
 	reason   Reason    // reason of the verdict
 	answered bool      // the reason came from the target itself: some packet of it arrived
 	proven   bool      // the verdict is based on probes, not on the initial state
+	storedUp bool      // the target was up before a restart, and no probe has confirmed or changed that
 
-	streak streak
-	down   time.Time // first failed probe of the way down; zero when not down
-	wentUp time.Time // when it last came back from down
-	level  int       // of hold-down
-	freed  bool      // an operator has lifted hold-down and manual failback
+	streak   streak
+	down     time.Time // first failed probe of the way down; zero when not down
+	holding  bool      // the target is down, but responds again
+	freed    bool      // an operator has lifted hold-down and manual failback
+	stopping bool      // the target's node has announced that it is shutting down
+	expected bool      // the last outage is not a flap: the target was stopped, had never been up, or was up for others
+
+	flapHistory
+	lastOutage   time.Time   // first failed probe of the last outage that counted as a flap
+	beforeOutage flapHistory // restored if that outage turns out to be this observer's alone
+}
+
+// flapHistory determines the hold-down of a target.
+type flapHistory struct {
+	wentUp time.Time // when the target last recovered from an unexpected outage
+	level  int       // hold-down level
 }
 
 // streak is the run of equal outcomes that is going on.
@@ -75,7 +90,7 @@ func (t *Tracker) Drops(r Result) bool {
 // extend adds r to the streak or begins a new one.
 func (t *Tracker) extend(r Result) {
 	if t.streak.first.IsZero() || t.streak.ok != r.OK() {
-		t.streak = streak{ok: r.OK(), first: r.At, leaving: r.Leaving}
+		t.streak = streak{ok: r.OK(), first: r.At, leaving: r.Leaving || t.stopping}
 	}
 	t.streak.count++
 }
@@ -84,10 +99,16 @@ func (t *Tracker) fail(now time.Time, r Result) (Transition, bool) {
 	if t.health != routing.Up {
 		t.reason, t.answered = r.Reason, r.Answered
 	}
-	if t.health == routing.Down || t.streak.count <= t.check.Tolerated+t.streak.excused {
+	if t.streak.count <= t.check.Tolerated+t.streak.excused {
 		return Transition{}, false
 	}
-	if !t.streak.leaving { // a target that is stopped has not flapped
+	t.holding = false
+	if t.health == routing.Down {
+		return Transition{}, false
+	}
+	t.expected = t.streak.leaving || t.stopping || !t.proven
+	if !t.expected {
+		t.lastOutage, t.beforeOutage = t.streak.first, t.flapHistory
 		t.level = t.check.HoldDown.next(t.level, t.wentUp, now)
 	}
 	t.down, t.freed = t.streak.first, false
@@ -97,11 +118,12 @@ func (t *Tracker) fail(now time.Time, r Result) (Transition, bool) {
 func (t *Tracker) succeed(now time.Time, r Result) (Transition, bool) {
 	switch {
 	case t.health == routing.Up:
-		t.reason, t.answered = r.Reason, true
+		t.reason, t.answered, t.storedUp = r.Reason, true, false
 		return Transition{}, false
 	case !t.proven:
 		return t.turn(now, routing.Up, r), true
 	case !t.mayRise(r):
+		t.holding = true
 		return Transition{}, false
 	}
 	return t.rise(now, r), true
@@ -116,12 +138,33 @@ func (t *Tracker) mayRise(r Result) bool {
 	if t.freed {
 		return true
 	}
-	return t.check.Failback == FailbackAuto && r.At.Sub(t.streak.first) >= t.check.HoldDown.quiet(t.level)
+	return t.check.Failback == FailbackAuto && (t.expected || r.At.Sub(t.streak.first) >= t.check.HoldDown.quiet(t.level))
 }
 
 func (t *Tracker) rise(now time.Time, r Result) Transition {
-	t.wentUp, t.down, t.freed = now, time.Time{}, false
+	if !t.expected {
+		t.wentUp = now
+	}
+	t.down, t.holding, t.freed = time.Time{}, false, false
 	return t.turn(now, routing.Up, r)
+}
+
+// endHold ends a hold, because the quorum has the target up.
+func (t *Tracker) endHold(now time.Time) (Transition, bool) {
+	if !t.holding {
+		return Transition{}, false
+	}
+	return t.rise(now, Result{Reason: ReasonOK, Answered: true}), true
+}
+
+// discountOutage removes the last outage from the flap history if it is over and
+// other observers have reached the target without interruption since upSince.
+// The fault was then in this observer's network, not in the target.
+func (t *Tracker) discountOutage(upSince time.Time) {
+	over := t.health == routing.Up || t.holding
+	if over && !upSince.IsZero() && upSince.Before(t.lastOutage) {
+		t.flapHistory, t.lastOutage, t.expected = t.beforeOutage, time.Time{}, true
+	}
 }
 
 // turn changes the verdict.
@@ -131,6 +174,7 @@ func (t *Tracker) turn(now time.Time, to routing.Health, r Result) Transition {
 		First: t.streak.first, Count: t.streak.count, At: now,
 	}
 	t.health, t.since, t.reason, t.answered, t.proven = to, now, r.Reason, r.Answered || r.OK(), true
+	t.storedUp = false
 	return change
 }
 
@@ -178,7 +222,7 @@ func (t *Tracker) excused() bool { return t.streak.excused > 0 && !t.streak.ok }
 // again, and so does the hold-down: changes under the former check, which may
 // have been wrong, do not count as flapping under this one.
 func (t *Tracker) Rebase(c Check) {
-	t.check, t.level, t.wentUp = c, 0, time.Time{}
+	t.check, t.flapHistory, t.lastOutage = c, flapHistory{}, time.Time{}
 	t.Interrupt()
 }
 

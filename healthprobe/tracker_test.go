@@ -130,8 +130,19 @@ func TestRestartsAreNoFlaps(t *testing.T) {
 	if got := healths(feed(&tr, now, time.Second, "+LLL--+LLL--+LLL--+")); got != "udududu" {
 		t.Errorf("three restarts: got %s, want udududu", got)
 	}
-	if got := healths(feed(&tr, now.Add(time.Minute), time.Second, "---L--+++")); got != "d" {
+	if got := healths(feed(&tr, now.Add(time.Minute), time.Second, "---+")); got != "du" {
+		t.Errorf("first crash after the restarts: got %s, want du", got)
+	}
+	if got := healths(feed(&tr, now.Add(2*time.Minute), time.Second, "---L--+++")); got != "d" {
 		t.Errorf("failing before it is stopped: got %s, want d and a hold-down", got)
+	}
+}
+
+// A target that is probed before it has started has not flapped when it first fails.
+func TestLateStartIsNoFlap(t *testing.T) {
+	tr := NewTracker("t", tcpCheck(time.Second, time.Second, 0), epochStart())
+	if got := healths(feed(&tr, epochStart(), time.Second, "--+-+-+")); got != "dudud" {
+		t.Errorf("got %s, want dudud", got)
 	}
 }
 

@@ -16,6 +16,7 @@ type Verdict struct {
 	Reason   Reason    // reason of Health
 	First    time.Time // first failed probe of the way down; zero when not down
 	Waiting  string    // what a target that is down but answers waits for: rise, hold_down, release
+	Holding  bool      // the target is down here, but responds again
 	Level    int       // of hold-down
 	Last     Result    // the last conclusive probe; reason unchecked before
 	Trouble  Result    // the last probe, if inconclusive (Reason.Unknown); else zero
@@ -31,7 +32,7 @@ func (m *Monitor) Verdicts() []Verdict {
 		t := &w.tracker
 		all = append(all, Verdict{
 			Target: w.target.ID, Health: t.health, Since: t.since, Reason: t.reason, First: t.down,
-			Waiting: t.Waiting(), Level: t.level, Last: w.last, Trouble: w.trouble, Observed: w.observed,
+			Waiting: t.Waiting(), Holding: t.holding, Level: t.level, Last: w.last, Trouble: w.trouble, Observed: w.observed,
 		})
 	}
 	slices.SortFunc(all, func(a, b Verdict) int { return cmp.Compare(a.Target, b.Target) })
@@ -67,6 +68,9 @@ func (w *watch) entry(now time.Time) Entry {
 	e := Entry{
 		Target: w.target.ID, Health: t.health, Since: t.since, Reason: t.reason,
 		Answered: t.answered, First: t.down, Age: -1,
+	}
+	if t.holding {
+		e.Health, e.Reason, e.Holding = routing.Up, ReasonOK, true
 	}
 	if w.observed.IsZero() {
 		e.Held = t.health

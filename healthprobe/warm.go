@@ -37,7 +37,8 @@ type warmTarget struct {
 	BackFor  time.Duration `json:"back,omitempty"`  // since it last came back from down
 	Level    int           `json:"level,omitempty"` // of hold-down
 	Freed    bool          `json:"freed,omitempty"`
-	Gone     time.Duration `json:"-"` // age of the file, added by Import
+	Expected bool          `json:"expected,omitempty"` // the last outage is not a flap
+	Gone     time.Duration `json:"-"`                  // age of the file, added by Import
 }
 
 // Export returns the verdicts in a form that Import reads. It holds no header
@@ -64,7 +65,7 @@ func (w *watch) export(now time.Time) warmTarget {
 	return warmTarget{
 		ID: t.id, Place: w.target.place(), Health: t.health.String(), Reason: t.reason, Answered: t.answered,
 		Stood: now.Sub(t.since), Age: ago(now, w.known), Down: ago(now, t.down), BackFor: ago(now, t.wentUp),
-		Level: t.level, Freed: t.freed,
+		Level: t.level, Freed: t.freed, Expected: t.expected,
 	}
 }
 
@@ -161,10 +162,14 @@ func (w *watch) restore(warm warmTarget, now time.Time) {
 // restore adopts an exported verdict. Its times move by the age of the file.
 func (t *Tracker) restore(w warmTarget, now time.Time) {
 	t.health = w.health()
+	t.storedUp = t.health == routing.Up
 	t.reason, t.answered, t.proven, t.level, t.freed = w.Reason, w.Answered, true, w.Level, w.Freed
-	t.since = now.Add(-w.Stood - w.Gone)
+	t.since, t.expected = now.Add(-w.Stood-w.Gone), w.Expected
 	if w.Down > 0 {
 		t.down = now.Add(-w.Down - w.Gone)
+		if !t.expected {
+			t.lastOutage = t.down
+		}
 	}
 	if w.BackFor > 0 {
 		t.wentUp = now.Add(-w.BackFor - w.Gone)

@@ -150,11 +150,16 @@ func (m *Monitor) settle(w *watch, r Result, epoch uint64, anchor Anchor) {
 		// interval.
 		w.tracker.Excuse(r)
 	}
-	w.observed, w.known = now, now
+	holding := w.tracker.holding
 	change, changed := w.tracker.Observe(now, r)
+	if !w.tracker.storedUp { // a tolerated failure must not turn a stored status into a vote
+		w.observed, w.known = now, now
+	}
 	m.recount(w)
 	if changed {
 		m.announce(w, change)
+	} else if holding != w.tracker.holding {
+		m.wake() // the vote has changed
 	}
 }
 

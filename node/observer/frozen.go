@@ -36,8 +36,8 @@ func (ob *Observer) loadFrozen() {
 	ob.current.Do(func(p *current.Publisher) { p.Verdicts, p.Frozen = verdicts, true })
 }
 
-// Follow saves the frozen verdicts when a freeze begins or the targets change.
-func (ob *Observer) Follow(prev, next *current.Live) {
+// followFreeze saves the frozen verdicts when a freeze begins or the targets change.
+func (ob *Observer) followFreeze(prev, next *current.Live) {
 	if !current.Frozen(next.Outcome) || prev != nil && current.Frozen(prev.Outcome) && len(prev.Verdicts) == len(next.Verdicts) {
 		return
 	}

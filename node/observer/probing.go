@@ -78,7 +78,25 @@ func referencesOf(c *configs.Node) []string {
 
 // onRow passes what the prober sees to the publisher.
 func (ob *Observer) onRow(row healthprobe.Row) {
-	ob.current.Do(func(p *current.Publisher) { p.Observe(time.Now(), row) })
+	ob.current.Do(func(p *current.Publisher) {
+		p.Observe(time.Now(), row)
+		ob.Prober.Follow(row, &p.Quorum)
+	})
+}
+
+// Follow is called after each publish.
+func (ob *Observer) Follow(prev, next *current.Live) {
+	ob.followFreeze(prev, next)
+	if ob.Prober == nil {
+		return
+	}
+	// A gateway can shut down between two probes, so the prober cannot rely on its
+	// status page to tell a restart from a crash.
+	for _, gateways := range next.Index.Gateways {
+		for _, gw := range gateways {
+			ob.Prober.SetStopping(gw.Target, next.Leaving(gw.Name))
+		}
+	}
 }
 
 // Start starts to probe and saves the verdicts to disk.

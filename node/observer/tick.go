@@ -34,8 +34,7 @@ func (ob *Observer) Tick(now time.Time) (moved bool) {
 	ob.followClock(now)
 	if ob.Prober != nil {
 		ob.doubtSelf(now)
-		row := ob.Prober.Row()
-		ob.current.Do(func(p *current.Publisher) { p.Observe(now, row) })
+		ob.onRow(ob.Prober.Row())
 	}
 	alone := ob.Alone(now)
 	ob.current.Do(func(p *current.Publisher) { p.SetAlone(alone) })

@@ -67,7 +67,7 @@ func (vw *Views) target(l *current.Live, m *configs.Monitor, v *healthprobe.Verd
 	if a := firstValid(m, v); a != "" {
 		t.Address = a
 	}
-	t.AwaitsRelease = v.Waiting == "release"
+	t.AwaitsRelease = v.Waiting == "release" && verdict.Health != routing.Up
 	last := v.Last
 	if !v.Trouble.At.IsZero() {
 		last = v.Trouble
@@ -94,8 +94,11 @@ func firstValid(m *configs.Monitor, v *healthprobe.Verdict) string {
 // vote is the vote of this node's own location.
 func vote(v *healthprobe.Verdict, row *healthprobe.Row) api.Vote {
 	out := api.Vote{Location: string(row.Location), Verdict: v.Health.String(), At: api.Instant(v.Observed)}
-	if row.Abstains {
+	switch {
+	case row.Abstains:
 		out.Verdict = "abstains"
+	case v.Holding:
+		out.Verdict = routing.Up.String()
 	}
 	return out
 }

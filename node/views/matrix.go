@@ -94,7 +94,22 @@ func (l shown) matrixTarget(id healthprobe.TargetID, locations []routing.Locatio
 		}
 	}
 	out.Conclusion, out.Text = conclude(up, down)
+	if out.Conclusion == "ok" && !out.Forced && l.Health(id) == routing.Down && onHold(id, rows) {
+		out.Text = "its probes succeed, but its return is delayed by rise, hold-down or manual failback; to end a hold-down or fail back, run: meridian health release " + string(id)
+	}
 	return out
+}
+
+// onHold reports whether any observer delays the return of a target.
+func onHold(id healthprobe.TargetID, rows map[routing.LocationName][]seenRow) bool {
+	for _, seen := range rows {
+		for i := range seen {
+			if e, _ := seen[i].row.Entry(id); e.Holding {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // conclude interprets how many observers find a target up, and how many down.

@@ -1,0 +1,165 @@
+package healthprobe
+
+import (
+	"slices"
+	"time"
+
+	"meridian/routing"
+)
+
+// resolve determines the health status of a target. It counts the votes with
+// Decide and then applies the rules that make all nodes agree:
+//
+//   - A single vote does not take a target down if there is evidence against it.
+//   - The target's own location breaks a tie in favor of up, because more than
+//     half of all locations then reach the target.
+//   - A target that responds stays down while electors hold it.
+//   - If the votes do not decide, the status that most locations have applies.
+func resolve(previous routing.Health, e Electorate, votes []Vote) Decision {
+	d := Decide(previous, e, votes)
+	switch {
+	case d.Cause == CauseMajority && d.Health == routing.Down:
+		if d.Down < d.Needed && e.disputed(votes) {
+			d.Health, d.Cause = previous, CauseTooFew
+		}
+	case d.Cause == CauseMajority, d.Cause == CauseTie && 2*d.Up == d.Electors && e.reachesItself(votes):
+		d.Health, d.Cause = e.applyHolds(previous, &d, votes)
+	}
+	if d.Cause == CauseMajority || d.Cause == CauseHeld {
+		return d
+	}
+	if common := e.commonStatus(votes); common != routing.Unchecked && common != previous {
+		d.Health, d.Cause = common, CauseAdopted
+	}
+	return d
+}
+
+// disputed reports whether the only vote of two electors, which is down, must not
+// decide. That is so if the other elector abstains but reaches the target: a node
+// abstains because its failures are doubtful, not its successes. It is also so
+// if the vote comes from a location that is down itself while another location
+// still sends rows, as in a one-way partition.
+func (e Electorate) disputed(votes []Vote) bool {
+	electors := e.deciding(votes)
+	voter := electors[0]
+	if health, _ := locationVote(voter, e.Fresh, votes); health != routing.Down {
+		voter = electors[1]
+	}
+	lost := e.lost(voter)
+	return slices.ContainsFunc(votes, func(v Vote) bool {
+		if v.Location == voter {
+			return false
+		}
+		reaches := v.Abstains && v.Health == routing.Up && v.current(e.Fresh) && slices.Contains(electors, v.Location)
+		return reaches || lost && v.RowAge < rowGrace
+	})
+}
+
+// reachesItself reports whether the target is a gateway that its own location
+// finds up.
+func (e Electorate) reachesItself(votes []Vote) bool {
+	health, _ := locationVote(e.Own, e.Fresh, votes)
+	return health == routing.Up
+}
+
+// applyHolds returns the status of a target that enough electors reach. It is up
+// if enough of them do not hold it, and down if a quorum does. That includes nodes
+// that missed the outage. Holds of a location that is down can only keep a target
+// down, because they may stem from a partition.
+func (e Electorate) applyHolds(previous routing.Health, d *Decision, votes []Vote) (routing.Health, Cause) {
+	holding, trusted := 0, 0
+	for _, location := range e.deciding(votes) {
+		if !e.holds(location, votes) {
+			continue
+		}
+		holding++
+		if !e.lost(location) {
+			trusted++
+		}
+	}
+	switch {
+	case holding == 0, d.Up-holding >= d.Needed:
+		return routing.Up, CauseMajority
+	case trusted >= d.Needed:
+		return routing.Down, CauseHeld
+	}
+	return previous, CauseTooFew
+}
+
+// holds reports whether a location votes up, but does not have a majority of nodes
+// that would let the target return.
+func (e Electorate) holds(location routing.LocationName, votes []Vote) bool {
+	balance, holding := 0, false
+	for _, v := range votes {
+		switch {
+		case v.Location != location || v.Abstains || !v.current(e.Fresh):
+		case v.Holding:
+			balance, holding = balance-1, true
+		default:
+			balance += weigh(v.Health)
+		}
+	}
+	if !holding || balance > 0 {
+		return false
+	}
+	health, _ := locationVote(location, e.Fresh, votes)
+	return health == routing.Up
+}
+
+// lost reports whether the quorum has declared a location down.
+func (e Electorate) lost(location routing.LocationName) bool {
+	return slices.Contains(e.Electors, Elector{Location: location, Lost: true})
+}
+
+// commonStatus returns the status that is in force at more than half of all
+// locations, or Unchecked if there is none.
+func (e Electorate) commonStatus(votes []Vote) routing.Health {
+	var count [routing.Down + 1]int
+	for _, elector := range e.Electors {
+		balance := 0
+		for _, v := range votes {
+			if v.Location == elector.Location {
+				balance += weigh(v.InForce)
+			}
+		}
+		status := Tipped(balance)
+		if count[status]++; 2*count[status] > len(e.Electors) {
+			return status
+		}
+	}
+	return routing.Unchecked
+}
+
+// steadySince returns the time since which at least half of the electors have found
+// the target up without interruption, so that no majority can have found it down.
+// It returns the zero time if fewer than half find it up.
+func (e Electorate) steadySince(votes []Vote) time.Time {
+	electors := e.deciding(votes)
+	times := make([]time.Time, 0, len(electors))
+	for _, location := range electors {
+		if since, ok := e.locationUpSince(location, votes); ok {
+			times = append(times, since)
+		}
+	}
+	half := (len(electors) + 1) / 2
+	if half == 0 || len(times) < half {
+		return time.Time{}
+	}
+	slices.SortFunc(times, time.Time.Compare)
+	return times[half-1]
+}
+
+// locationUpSince returns the time since which all nodes of a location that have a
+// current result find the target up.
+func (e Electorate) locationUpSince(location routing.LocationName, votes []Vote) (since time.Time, ok bool) {
+	for _, v := range votes {
+		switch {
+		case v.Location != location || !v.current(e.Fresh):
+		case v.Health != routing.Up || v.Holding:
+			return time.Time{}, false
+		case !ok || v.Since.After(since):
+			since, ok = v.Since, true
+		}
+	}
+	return since, ok
+}
