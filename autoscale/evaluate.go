@@ -2,12 +2,37 @@ package autoscale
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
 // State is what Evaluate has to remember.
 type State struct {
-	Until time.Time // end of the last action's cooldown
+	LastAction time.Time // when a rule last changed the number of units; zero if none has
+}
+
+// CooldownEnd returns the time from which a rule may act. Each rule waits for its
+// own cooldown, whichever rule caused the last action.
+func (s State) CooldownEnd(r *Rule) time.Time { return s.LastAction.Add(r.Action.Cooldown) }
+
+// NextAction returns the earliest time at which the rules of a profile may change
+// the number of units. One rule is enough to scale out, but scaling in needs all.
+func (s State) NextAction(p *Profile) time.Time {
+	var out, in []time.Time
+	for i := range p.Rules {
+		if r := &p.Rules[i]; r.Action.Direction == Increase {
+			out = append(out, s.CooldownEnd(r))
+		} else {
+			in = append(in, s.CooldownEnd(r))
+		}
+	}
+	if len(in) > 0 {
+		out = append(out, slices.MaxFunc(in, time.Time.Compare))
+	}
+	if len(out) == 0 {
+		return time.Time{}
+	}
+	return slices.MinFunc(out, time.Time.Compare)
 }
 
 // Input is what an evaluation is made from.
@@ -16,6 +41,7 @@ type Input struct {
 	Samples Samples
 	Since   time.Time            // samples count from here on: a rule waits until they fill its window
 	Begun   map[Series]time.Time // the same for some series, where it is later
+	Partial map[Series]bool      // series whose source reported that samples may be missing
 	Units   int                  // that the location has
 	State   State
 	Now     time.Time
@@ -28,6 +54,7 @@ type Decision struct {
 	Why      string    // one sentence for people, with the figures
 	Readings []Reading // of the active profile's rules, in their order
 	State    State     // for the next evaluation, if this one is acted on
+	Rule     *Rule     // that changed the number of units; nil if no rule did
 }
 
 // Evaluate decides how many units a location needs now: first the limits of the
@@ -64,7 +91,10 @@ type ruleReading struct {
 
 // decide has the precedence: its cases are in order.
 func (e *evaluation) decide() Decision {
-	p, out, unknown := e.profile, e.scaleOut(), e.first(func(s *ruleReading) bool { return s.Missing || s.Collecting })
+	p := e.profile
+	out, waiting := e.scaleOut()
+	full := e.first(func(s *ruleReading) bool { return s.Action.Direction == Increase && s.Fires })
+	unknown := e.first(func(s *ruleReading) bool { return s.Missing || s.Collecting })
 	missing := e.first(func(s *ruleReading) bool { return s.Missing })
 	switch {
 	case e.Units < p.Minimum:
@@ -73,55 +103,72 @@ func (e *evaluation) decide() Decision {
 		return e.correct(p.Maximum, "that is the maximum")
 	case len(e.rules) == 0:
 		return e.stay("the profile has no rules")
-	case out != nil && e.target(out) > e.Units && !e.cooling():
+	case out != nil:
 		return e.act(out, e.target(out), out.String())
 	case missing != nil && e.Units < p.Default:
 		return e.correct(p.Default, missing.String()+"; that is the default until there are")
-	case out != nil && e.target(out) > e.Units:
-		return e.stay(out.String() + ", but " + e.cooldown())
-	case out != nil:
-		return e.stay(out.String() + ", but no more are allowed")
+	case waiting != nil:
+		return e.stay(e.cooldown(waiting))
+	case full != nil:
+		return e.stay(full.String() + ", but no more are allowed")
 	case unknown != nil:
 		return e.stay(unknown.String())
 	}
 	return e.scaleIn()
 }
 
-// scaleOut returns the rule that wants the most units of those that fire; nil if
-// none does.
-func (e *evaluation) scaleOut() (best *ruleReading) {
+// scaleOut looks at the rules that fire and would add units. Of those that may act
+// now, best adds the most. Of those still in their cooldown, waiting may act first.
+func (e *evaluation) scaleOut() (best, waiting *ruleReading) {
 	for i := range e.rules {
-		s := &e.rules[i]
-		if s.Action.Direction == Increase && s.Fires && (best == nil || e.target(s) > e.target(best)) {
+		switch s := &e.rules[i]; {
+		case s.Action.Direction != Increase || !s.Fires || e.target(s) <= e.Units:
+		case e.cooling(s):
+			if waiting == nil || s.Action.Cooldown < waiting.Action.Cooldown {
+				waiting = s
+			}
+		case best == nil || e.target(s) > e.target(best):
 			best = s
 		}
 	}
-	return best
+	return best, waiting
 }
 
-// scaleIn removes what the most cautious rule says, if all agree. It removes less,
-// or nothing, if the units that are left would have so much to do that a rule
-// scaled out again.
+// scaleIn applies the most cautious scale-in rule, if all of them fire, all their
+// cooldowns have passed and no rule has partial data.
 func (e *evaluation) scaleIn() Decision {
-	var in *ruleReading
+	var in, slowest *ruleReading
 	for i := range e.rules {
 		s := &e.rules[i]
-		switch {
-		case s.Action.Direction != Decrease:
-		case !s.Fires:
+		if s.Action.Direction != Decrease {
+			continue
+		}
+		if !s.Fires {
 			return e.stay(e.quiet(s))
-		case in == nil || e.target(s) > e.target(in):
+		}
+		if in == nil || e.target(s) > e.target(in) {
 			in = s
 		}
+		if slowest == nil || s.Action.Cooldown > slowest.Action.Cooldown {
+			slowest = s
+		}
 	}
-	switch {
+	switch partial := e.first(func(s *ruleReading) bool { return s.Partial }); {
 	case in == nil:
 		return e.stay(e.quiet(&e.rules[0]))
 	case e.target(in) >= e.Units:
 		return e.stay(in.String() + ", but no fewer are allowed")
-	case e.cooling():
-		return e.stay(in.String() + ", but " + e.cooldown())
+	case partial != nil:
+		return e.stay(in.String() + ", but scale-in is suspended because the data of " + partial.Series.name() + " may be incomplete")
+	case e.cooling(slowest):
+		return e.stay(e.cooldown(slowest))
 	}
+	return e.removeUnits(in)
+}
+
+// removeUnits applies a scale-in rule. It removes fewer units, or none, if the load
+// on the remaining ones would make a rule scale out again.
+func (e *evaluation) removeUnits(in *ruleReading) Decision {
 	why := in.String()
 	for n := e.target(in); n < e.Units; n += e.Setting.multiple() {
 		again := e.first(func(s *ruleReading) bool {
@@ -150,12 +197,12 @@ func (e *evaluation) target(s *ruleReading) int {
 	return min(max(s.Action.target(e.Units, e.Setting.multiple()), e.profile.Minimum), e.profile.Maximum)
 }
 
-func (e *evaluation) cooling() bool { return e.Now.Before(e.State.Until) }
+func (e *evaluation) cooling(s *ruleReading) bool { return e.Now.Before(e.State.CooldownEnd(s.Rule)) }
 
-// act changes the number of units by a rule, whose cooldown begins.
+// act changes the number of units by a rule, which restarts the cooldowns of all rules.
 func (e *evaluation) act(s *ruleReading, n int, why string) Decision {
 	d := e.correct(n, why)
-	d.State.Until = e.Now.Add(s.Action.Cooldown)
+	d.State.LastAction, d.Rule = e.Now, s.Rule
 	return d
 }
 

@@ -79,7 +79,11 @@ func TestWorkedValues(t *testing.T) {
 			if got.Units != c.want || !strings.HasSuffix(got.Why, c.why) {
 				t.Errorf("got %d, %q; want %d, %q", got.Units, got.Why, c.want, c.why)
 			}
-			if cools := max(0, got.State.Until.Sub(now)); cools != c.cools {
+			var cools time.Duration
+			if got.Rule != nil {
+				cools = got.State.CooldownEnd(got.Rule).Sub(now)
+			}
+			if cools != c.cools {
 				t.Errorf("got a cooldown of %s, want %s", cools, c.cools)
 			}
 		})
@@ -99,7 +103,7 @@ func TestRestartIsNoLackOfMetrics(t *testing.T) {
 
 // TestCooldown: limits and missing metrics do not wait for it, rules do.
 func TestCooldown(t *testing.T) {
-	state := State{Until: now.Add(time.Minute)}
+	state := State{LastAction: now.Add(-59 * time.Minute)}
 	for _, c := range []struct {
 		name         string
 		units        int
@@ -107,8 +111,8 @@ func TestCooldown(t *testing.T) {
 		grains, want int
 		why          string
 	}{
-		{"scale-out", 2, 90, 30, 2, "above 70, but the last change has its cooldown until 2026-12-21 12:01:00Z"},
-		{"scale-in", 3, 10, 30, 3, "below 35, but the last change has its cooldown until 2026-12-21 12:01:00Z"},
+		{"scale-out", 2, 90, 30, 2, "above 70, but the rule's cooldown lasts until 2026-12-21 12:01:00Z"},
+		{"scale-in", 3, 10, 30, 3, "below 35, but the rule's cooldown lasts until 2026-12-21 12:31:00Z"},
 		{"limits", 7, 10, 30, 4, "that is the maximum"},
 		{"no metrics", 1, 10, 0, 2, "that is the default until there are"},
 	} {
@@ -117,7 +121,7 @@ func TestCooldown(t *testing.T) {
 		if got.Units != c.want || !strings.HasSuffix(got.Why, c.why) || got.State != state {
 			t.Errorf("%s: got %d, %q, %v; want %d, %q and the same cooldown", c.name, got.Units, got.Why, got.State, c.want, c.why)
 		}
-		in.Now, in.Samples = state.Until, Samples{capacity: in.Samples[capacity]}
+		in.State.LastAction = now.Add(-90 * time.Minute)
 		if got := Evaluate(in); got.Units == c.units {
 			t.Errorf("%s: got %q at the end of the cooldown, want a change", c.name, got.Why)
 		}
@@ -212,6 +216,44 @@ func TestProjection(t *testing.T) {
 		}
 		if got := Evaluate(Input{Setting: s, Samples: steady(capacity, value, 2, 30), Units: 2, Now: now}); got.Units != want {
 			t.Errorf("for each unit %v: got %d, %q; want %d", perUnit, got.Units, got.Why, want)
+		}
+	}
+}
+
+// TestEachRuleHasItsOwnCooldown checks rules with different cooldowns, ten minutes
+// after the last action.
+func TestEachRuleHasItsOwnCooldown(t *testing.T) {
+	const short, long = 5 * time.Minute, time.Hour
+	for _, c := range []struct {
+		name  string
+		rules []Rule
+		value float64
+		want  int
+		next  time.Duration // after the last action
+	}{
+		{"scale-out does not wait for scale-in", []Rule{rule(Increase, GreaterThan, 70, 1, short), rule(Decrease, LessThan, 30, 1, long)}, 95, 3, short},
+		{"scale-in waits for its own", []Rule{rule(Increase, GreaterThan, 70, 1, short), rule(Decrease, LessThan, 30, 1, long)}, 10, 2, short},
+		{"the smaller step is ready first", []Rule{rule(Increase, GreaterThan, 70, 2, long), rule(Increase, GreaterThan, 70, 1, short)}, 95, 3, short},
+		{"scale-in needs all its rules", []Rule{rule(Decrease, LessThan, 30, 1, short), rule(Decrease, LessThan, 30, 1, long)}, 10, 2, long},
+		{"a waiting scale-out prevents scale-in", []Rule{rule(Increase, GreaterThan, 5, 1, long), rule(Decrease, LessThan, 30, 1, short)}, 10, 2, short},
+	} {
+		s, state := setting(c.rules...), State{LastAction: now.Add(-10 * time.Minute)}
+		got := Evaluate(Input{Setting: s, Samples: steady(capacity, c.value, 2, 30), Units: 2, Now: now, State: state})
+		if got.Units != c.want {
+			t.Errorf("%s: got %q, want %d units", c.name, got.Why, c.want)
+		}
+		if next := state.NextAction(&s.Profiles[0]).Sub(state.LastAction); next != c.next {
+			t.Errorf("%s: got the next action after %s, want %s", c.name, next, c.next)
+		}
+	}
+}
+
+// TestPartialData checks that incomplete data can add units but never removes any.
+func TestPartialData(t *testing.T) {
+	for value, want := range map[float64]int{10: 3, 90: 4} {
+		got := Evaluate(Input{Setting: recommended(), Samples: steady(capacity, value, 3, 30), Partial: map[Series]bool{capacity: true}, Units: 3, Now: now})
+		if got.Units != want || want == 3 && !strings.Contains(got.Why, "scale-in is suspended") {
+			t.Errorf("at %v: got %q, want %d units", value, got.Why, want)
 		}
 	}
 }

@@ -11,13 +11,14 @@ type Reading struct {
 	Grains     int  // of the window that have samples
 	Collecting bool // samples have been collected for less than the window: it says nothing yet
 	Missing    bool // fewer than half of the grains have samples
+	Partial    bool // the source reported that samples may be missing
 	Fires      bool // the comparison holds
 }
 
 // read returns what a rule sees now.
 func (r *Rule) read(in *Input) Reading {
 	values := r.values(in.Samples[r.Series], in.Now)
-	out := Reading{Grains: len(values)}
+	out := Reading{Grains: len(values), Partial: in.Partial[r.Series]}
 	switch {
 	case in.Now.Sub(in.since(r.Series)) < r.Window:
 		out.Collecting = true

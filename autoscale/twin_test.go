@@ -37,7 +37,7 @@ func randomInput(t *testing.T, r *rand.Rand) Input {
 	in := Input{Setting: s, Samples: Samples{}, Units: r.IntN(12), Now: at(changes).Add(time.Duration(r.IntN(2880)-1440) * time.Minute)}
 	in.Since = in.Now.Add(-pick(r, 5*time.Minute, 48*time.Hour, 48*time.Hour))
 	if r.IntN(4) == 0 {
-		in.State.Until = in.Now.Add(time.Duration(r.IntN(3)-1) * time.Minute)
+		in.State.LastAction = in.Now.Add(-time.Duration(r.IntN(3)) * time.Minute)
 	}
 	for range 1 + r.IntN(4) {
 		p := Profile{Minimum: m * (1 + r.IntN(2)), Maximum: m * (2 + r.IntN(8))}
@@ -81,6 +81,7 @@ func randomRule(r *rand.Rand, multiple int) Rule {
 		Threshold:   float64(30 + r.IntN(70)),
 		Action:      Action{Change: pick(r, ChangeCount, PercentChangeCount, ExactCount), Value: multiple * (1 + r.IntN(4)), Cooldown: time.Minute},
 	}
+	rule.Action.Cooldown *= time.Duration(r.IntN(3))
 	rule.PerUnit = r.IntN(4) == 0 || rule.Statistic == Total && r.IntN(4) > 0
 	if rule.Action.Change == PercentChangeCount {
 		rule.Action.Value = 10 + r.IntN(80)
@@ -130,26 +131,26 @@ func twin(in Input) int {
 		anyUnknown = anyUnknown || state != "known"
 		anyMissing = anyMissing || state == "missing"
 		fires := state == "known" && twinHolds(r, value)
+		ready := in.Now.Sub(in.State.LastAction) >= r.Action.Cooldown
 		switch r.Action.Direction {
 		case Increase:
 			anyOut = anyOut || fires
-			if fires {
+			if fires && ready {
 				most = max(most, min(p.Maximum, twinTarget(in, r)))
 			}
 		case Decrease:
 			ins++
-			allIn = allIn && fires
+			allIn = allIn && fires && ready
 			least = max(least, p.Minimum, twinTarget(in, r))
 		}
 	}
-	cooling := in.State.Until.After(in.Now)
-	if most > in.Units && !cooling {
+	if most > in.Units {
 		return most
 	}
 	if anyMissing && in.Units < p.Default {
 		return p.Default
 	}
-	if anyOut || anyUnknown || cooling || !allIn || ins == 0 {
+	if anyOut || anyUnknown || !allIn || ins == 0 {
 		return in.Units
 	}
 	for n := least; n < in.Units; n++ {

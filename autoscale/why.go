@@ -37,8 +37,9 @@ func (e *evaluation) quiet(s *ruleReading) string {
 	return text
 }
 
-func (e *evaluation) cooldown() string {
-	return "the last change has its cooldown until " + e.State.Until.UTC().Format("2006-01-02 15:04:05Z")
+// cooldown describes a rule that fires but has to wait.
+func (e *evaluation) cooldown(s *ruleReading) string {
+	return s.String() + ", but the rule's cooldown lasts until " + e.State.CooldownEnd(s.Rule).UTC().Format("2006-01-02 15:04:05Z")
 }
 
 // name returns the name of a metric, or the beginning of a query.

@@ -121,8 +121,14 @@ func (v *view) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(n), labels...)
 	}
 	states := map[MemberState]int{Alive: 0, Suspect: 0, Dead: 0, Left: 0}
+	registered := map[NodeID]bool{}
+	for _, p := range v.g.o.Roster() {
+		registered[p.ID] = true
+	}
 	for _, m := range v.g.members.list() {
-		states[m.State]++
+		if m.State.Live() || registered[m.ID] { // the others were forgotten or scaled away
+			states[m.State]++
+		}
 		if m.UDP == udpUnreachable || m.UDP == udpOneWay {
 			gauge(v.broken, 1, string(m.ID), m.UDP)
 		}

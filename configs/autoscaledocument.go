@@ -153,7 +153,7 @@ type AutoscaleActionDocument struct {
 	Type string `json:"type,omitempty" rule:"enum=ChangeCount|PercentChangeCount|ExactCount,later=ServiceAllowedNextValue"`
 	// Units or percent. Default: 1.
 	Value int `json:"value,omitempty" rule:"min=1,max=10000"`
-	// How long nothing else is done after it, 0 to 7 days. Default: 5m.
+	// Time since the last action of any rule before this rule may act, 0 to 7 days. Default: 5m.
 	Cooldown *Duration `json:"cooldown,omitempty"`
 }
 

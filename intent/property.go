@@ -24,6 +24,7 @@ const (
 	BackendStatus  Property = "backendStatus"  // of backends: "Enabled" or "Disabled"
 	Breaker        Property = "breaker"        // of backends: "open" or "closed", in place of the state by the breaker's rule
 	Units          Property = "units"          // of locations: how many gateways they are to have, "0" .. "512"
+	RemovedUnits   Property = "removedUnits"   // of locations: the number of scaled-away nodes that the detail lists
 )
 
 const (
@@ -70,7 +71,7 @@ func (p Property) definition() (d definition, ok bool) {
 		d = definition{kinds: nodeKind, normal: "false", texts: "true false", off: "true"}
 	case Breaker:
 		d = definition{kinds: backendKind, texts: "open closed", off: "open"}
-	case Units:
+	case Units, RemovedUnits:
 		d = definition{kinds: locationKind, most: MaxUnits, once: true}
 	}
 	return d, d.kinds != ""

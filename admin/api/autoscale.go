@@ -49,7 +49,9 @@ type RuleReading struct {
 	Holds     bool     `json:"holds" doc:"Whether the value passes the threshold"`
 	Action    string   `json:"action" doc:"What the rule does then" example:"+1"`
 	Cooldown  float64  `json:"cooldownSeconds" example:"3600"`
-	Error     string   `json:"error,omitempty" doc:"Why the metric is missing, where that is known"`
+	Error     string   `json:"error,omitempty" doc:"Why the metric is missing or may be incomplete, if known"`
+
+	CooldownUntil *time.Time `json:"cooldownUntil,omitempty" doc:"End of this rule's cooldown; absent if the rule may act now"`
 }
 
 // Scaling is a change of the number of units of a location.

@@ -134,7 +134,11 @@ func writeEvaluation(w io.Writer, setting string, e *api.Evaluation) {
 		case r.Value != nil:
 			value = fmt.Sprintf("%.4g", *r.Value)
 		}
-		return []any{r.Metric, length(r.Window), value, fmt.Sprintf("%s %g", r.Operator, r.Threshold), r.Holds, r.Action, length(r.Cooldown), dash(r.Error)}
+		cooldown := length(r.Cooldown)
+		if r.CooldownUntil != nil {
+			cooldown += ", until " + moment(r.CooldownUntil)
+		}
+		return []any{r.Metric, length(r.Window), value, fmt.Sprintf("%s %g", r.Operator, r.Threshold), r.Holds, r.Action, cooldown, dash(r.Error)}
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"meridian/autoscale"
@@ -26,10 +27,15 @@ const (
 	maxFault = 400
 )
 
+// ErrPartial marks a result that may lack series or samples, for example because
+// one store behind the server did not respond.
+var ErrPartial = errors.New("the result may be incomplete")
+
 // Query asks a Prometheus server for the cells of a series in the window that
 // ends at now, without the grain in progress. The query is evaluated at the end
 // of each grain, and each series of the answer is a unit. Only the node that
-// acts on a location asks for it.
+// acts on a location asks for it. If the server reports that the result may be
+// incomplete, Query returns the cells together with an error that wraps ErrPartial.
 func (l *Load) Query(ctx context.Context, s autoscale.Series, window time.Duration, now time.Time) ([]autoscale.Cell, error) {
 	ctx, cancel := context.WithTimeout(ctx, queryTime)
 	defer cancel()
@@ -43,7 +49,7 @@ func (l *Load) Query(ctx context.Context, s autoscale.Series, window time.Durati
 	if err != nil {
 		return nil, fmt.Errorf("asking the Prometheus server %s: %w", r.URL.Host, err)
 	}
-	return found.cells(first, end, s.Grain), nil
+	return found.cells(first, end, s.Grain), found.partial()
 }
 
 // request makes a request for the values of a query from first to end.
@@ -77,10 +83,23 @@ type answer struct {
 	Status    string
 	ErrorType string
 	Error     string
+	Warnings  []string
+	IsPartial bool // set by VictoriaMetrics instead of a warning
 	Data      struct {
 		ResultType string
 		Result     []struct{ Values []point }
 	}
+}
+
+// partial returns an error if the server reports that the result may be incomplete.
+func (a *answer) partial() error {
+	switch {
+	case len(a.Warnings) > 0:
+		return fmt.Errorf("%w: the server warns: %s", ErrPartial, cut(strings.Join(a.Warnings, "; ")))
+	case a.IsPartial:
+		return ErrPartial
+	}
+	return nil
 }
 
 // point is a value at a time, in JSON [1700000000.5,"12.5"].

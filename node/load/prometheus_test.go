@@ -2,6 +2,7 @@ package load
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -41,6 +42,7 @@ func times(t *testing.T, form url.Values) (out []string) {
 func newServer(t *testing.T) *server {
 	t.Helper()
 	s := &server{}
+	extra := map[string]string{"warned": `,"warnings":["store eu did not respond"]`, "partial": `,"isPartial":true`, "two": `,"warnings":[]`}
 	matrix := func(w http.ResponseWriter, form url.Values, units ...[]string) {
 		var series []string
 		for i, values := range units {
@@ -52,7 +54,7 @@ func newServer(t *testing.T) *server {
 			}
 			series = append(series, fmt.Sprintf(`{"metric":{"instance":"%d"},"values":[%s]}`, i, strings.Join(points, ",")))
 		}
-		_, _ = fmt.Fprintf(w, `{"status":"success","data":{"resultType":"matrix","result":[%s]},"warnings":["a warning"]}`, strings.Join(series, ","))
+		_, _ = fmt.Fprintf(w, `{"status":"success","data":{"resultType":"matrix","result":[%s]},"infos":["a hint"]%s}`, strings.Join(series, ","), extra[form.Get("query")])
 	}
 	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		form := r.URL.Query()
@@ -63,7 +65,7 @@ func newServer(t *testing.T) *server {
 		}
 		w.Header().Set("Content-Type", "application/json")
 		switch q := form.Get("query"); q {
-		case "scalar(1)":
+		case "scalar(1)", "warned", "partial":
 			matrix(w, form, []string{"1"})
 		case "two":
 			matrix(w, form, []string{"1", "2", "3"}, []string{"10", "NaN", "+Inf"})
@@ -187,5 +189,17 @@ func TestQuerySlow(t *testing.T) {
 	_, err := new(Load).Query(ctx, autoscale.Series{URL: s.URL, Query: "up", Grain: time.Minute}, time.Minute, time.Now())
 	if err == nil || !strings.Contains(err.Error(), "no answer in time") {
 		t.Errorf("got %v, want that there was no answer", err)
+	}
+}
+
+// TestPartialResult checks that a result with warnings is returned, and marked.
+func TestPartialResult(t *testing.T) {
+	t.Parallel()
+	s := newServer(t)
+	for query, want := range map[string]string{"warned": "store eu did not respond", "partial": "may be incomplete"} {
+		got, err := s.query(t, autoscale.Series{Query: query})
+		if len(got) != 3 || !errors.Is(err, ErrPartial) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %d cells and %v, want 3 and %q", query, len(got), err, want)
+		}
 	}
 }

@@ -48,7 +48,8 @@ type Set struct {
 	Certificates *cluster.Ledger[secret.Secret]
 	Notices      *cluster.Ledger[Notices]
 
-	Forgets atomic.Pointer[time.Time] // until then unreachable nodes are forgotten that may be; nil: none is
+	Forgets atomic.Pointer[time.Time]                          // until then unreachable nodes are forgotten that may be; nil: none is
+	removed atomic.Pointer[map[cluster.NodeID]cluster.Version] // registrations of nodes that were scaled away
 
 	Fork atomic.Pointer[Head] // the lesser of two plans with one version; nil: there was none
 
@@ -88,6 +89,9 @@ func (e enrolment) Renewal() time.Duration { return e.ForgetAfter / 4 }
 // lifetime is how long a registration is kept here now: that of an active node for
 // ever while this one may be what is cut off.
 func (r *Set) lifetime(e enrolment) time.Duration {
+	if cluster.NodeID(e.ID) != r.Id() && r.isRemoved(e) {
+		return time.Nanosecond
+	}
 	if until := r.Forgets.Load(); e.State == intent.Active && (until == nil || time.Now().After(*until)) {
 		return 0
 	}

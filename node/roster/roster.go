@@ -13,6 +13,7 @@ import (
 	"meridian/node/edge"
 	"meridian/node/members"
 	"meridian/node/plans"
+	"meridian/node/replica"
 	"meridian/routing"
 )
 
@@ -71,6 +72,20 @@ func (r *Roster) Update() {
 // at whichever node they did it.
 func (r *Roster) Follow(prev, next *current.Live) {
 	if prev != nil && !slices.Equal(forgottenIn(prev.Outcome), forgottenIn(next.Outcome)) {
+		r.members.Spawn(r.Update)
+	}
+	r.followRemovals(next.Outcome)
+}
+
+// followRemovals drops the registrations of nodes that were scaled away. If this
+// node is among them, it was only unreachable and registers again.
+func (r *Roster) followRemovals(o *intent.Outcome) {
+	dropped, self := r.members.Replicas.ApplyRemovals(o)
+	if self && r.joined.Load() {
+		r.members.Spawn(r.members.Register)
+	}
+	if dropped {
+		r.members.StoreLater(replica.KindRegistry)
 		r.members.Spawn(r.Update)
 	}
 }

@@ -61,6 +61,7 @@ func (s *Scaling) act(ctx context.Context, d driver.Driver, l *current.Live, r *
 		return 0, err
 	}
 	s.count(is.present)
+	s.removeScaledAway(l, r, &is)
 	if !is.open || a.failed >= failing {
 		f := s.evaluate(ctx, l, &is)
 		s.mu.Lock()
@@ -128,7 +129,7 @@ func (s *Scaling) give(f *found, is *situation) error {
 		return nil
 	}
 	why := sentence(f.Why)
-	c, err := command(here, f.present, f.Units, f.State.Until.Sub(f.at), byRules, why, is.order.past(is.open))
+	c, err := command(here, f.present, f.Units, is.order.nextCooldowns(f.Rule, f.at), byRules, why, is.order.past(is.open))
 	if err != nil {
 		return err
 	}

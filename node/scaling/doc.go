@@ -5,8 +5,8 @@
 //	meridian scale NAME N ─────────────────────────┴► order ─► all nodes, on their disks
 //	order that is not carried out yet ─► driver of the acting node ─► its report: done, or the error
 //
-// What is wanted is an order like any other (intent.Units), with the cooldown and
-// the latest changes in its detail: any node can go on from there. It is carried
+// What is wanted is an order like any other (intent.Units), with the time of the last
+// rule action and the latest changes in its detail: any node can go on from there. It is carried
 // out once. After that the driver's own count is the present number, so that what
 // others change (kubectl scale) stays until a rule acts or a limit is broken.
 //
@@ -16,6 +16,9 @@
 // in the middle, the next one sees that the order is open, and carries it out. An
 // attempt that fails is repeated with growing pauses until it succeeds. A newer order
 // ends what is under way.
+//
+// After a scale-in, the acting node removes the units that have stopped from the
+// registry (removal.go).
 //
 // Orders of people are always carried out, and rules replace one that is open only
 // after it has failed a few times. Rules wait while

@@ -7,6 +7,7 @@ import (
 	"time"
 	"unicode"
 
+	"meridian/autoscale"
 	"meridian/intent"
 	"meridian/node/current"
 	"meridian/node/replica"
@@ -31,9 +32,19 @@ type change struct {
 
 // detail is what an order carries beside the number, for the next evaluation.
 type detail struct {
-	From     int           `json:"from"`               // units before it
-	Cooldown time.Duration `json:"cooldown,omitempty"` // since the order: no rule acts before its end
-	Earlier  []change      `json:"earlier,omitempty"`  // changes before this one, newest first
+	From int `json:"from"` // units before it
+	cooldowns
+	Earlier []change `json:"earlier,omitempty"` // changes before this one, newest first
+}
+
+// cooldowns is the state of the rules, relative to the time of an order.
+type cooldowns struct {
+	// SinceAction is the time from the last action of a rule to the order. It is nil
+	// in orders of older nodes.
+	SinceAction *time.Duration `json:"sinceAction,omitempty"`
+	// Cooldown is what remains of the cooldown of the rule that acted last. Only older
+	// nodes use it, and apply it to all rules.
+	Cooldown time.Duration `json:"cooldown,omitempty"`
 }
 
 // ordered is the latest order for the units of a location.
@@ -73,12 +84,43 @@ func (o *ordered) origin() string {
 	return o.By + ": " + o.Reason
 }
 
-// cooled returns the end of the cooldown; the zero time without an order.
-func (o *ordered) cooled() time.Time {
-	if o == nil {
-		return time.Time{}
+// state returns the state of the rules after this order.
+func (o *ordered) state() autoscale.State {
+	switch {
+	case o == nil:
+		return autoscale.State{}
+	case o.SinceAction != nil:
+		return autoscale.State{LastAction: o.at.Add(-*o.SinceAction)}
 	}
-	return o.at.Add(o.Cooldown)
+	for _, c := range o.changes() {
+		if c.byRule() {
+			return autoscale.State{LastAction: o.timeOf(c)}
+		}
+	}
+	return autoscale.State{}
+}
+
+// byRule reports whether a change that an older node recorded was made by a rule,
+// and not by a person, a limit or the default for missing metrics.
+func (c change) byRule() bool {
+	return c.By == byRules && !strings.Contains(c.Why, ": that is the m") && !strings.Contains(c.Why, " is missing, as ")
+}
+
+// timeOf returns the time of one of the order's changes by this node's clock.
+func (o *ordered) timeOf(c change) time.Time { return o.at.Add(c.At.Sub(o.ID.Time.Wall())) }
+
+// nextCooldowns returns the cooldowns for an order that follows this one. rule is the
+// rule that causes it; with nil, the running cooldowns continue.
+func (o *ordered) nextCooldowns(rule *autoscale.Rule, now time.Time) cooldowns {
+	if rule != nil {
+		return cooldowns{SinceAction: new(time.Duration), Cooldown: rule.Action.Cooldown}
+	}
+	since := min(now.Sub(o.state().LastAction), autoscale.MaxCooldown)
+	out := cooldowns{SinceAction: &since}
+	if o != nil {
+		out.Cooldown = max(0, o.at.Add(o.Cooldown).Sub(now))
+	}
+	return out
 }
 
 // changes lists the changes up to this order, newest first.
@@ -101,8 +143,8 @@ func (o *ordered) past(open bool) []change {
 }
 
 // command orders a number of units after earlier changes.
-func command(location routing.LocationName, from, to int, cooldown time.Duration, by, why string, earlier []change) (intent.Command, error) {
-	d := detail{From: from, Cooldown: max(cooldown, 0), Earlier: earlier}
+func command(location routing.LocationName, from, to int, c cooldowns, by, why string, earlier []change) (intent.Command, error) {
+	d := detail{From: from, cooldowns: c, Earlier: earlier}
 	d.Earlier = d.Earlier[:min(len(d.Earlier), maxChanges-1)]
 	data, err := json.Marshal(d)
 	for err == nil && len(data) > intent.MaxDetail && len(d.Earlier) > 0 {

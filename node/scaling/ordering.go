@@ -3,9 +3,12 @@ package scaling
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"meridian/admin/api"
+	"meridian/autoscale"
 	"meridian/configs"
 	"meridian/intent"
 	"meridian/node/members"
@@ -38,7 +41,7 @@ func (s *Scaling) OrderUnits(ctx context.Context, location string, units int, t 
 			By: t.By, Reason: t.Reason, Node: s.Config.Name, Wait: t.Wait, DryRun: t.DryRun, Reached: true, Noop: true,
 		}, nil
 	}
-	c, err := command(name, is.Units, units, last.cooled().Sub(r.now), t.By, t.Reason, last.past(!r.applied(name, last.id())))
+	c, err := command(name, is.Units, units, last.nextCooldowns(nil, r.now), t.By, t.Reason, last.past(!r.applied(name, last.id())))
 	if err != nil {
 		return api.Change{}, err
 	}
@@ -47,7 +50,7 @@ func (s *Scaling) OrderUnits(ctx context.Context, location string, units int, t 
 		return out, err
 	}
 	if covered := l.Service.Autoscale[name]; covered != nil {
-		out.Notes = append(out.Notes, remarks(covered.Setting.Name, s.evaluationAt(ctx, n.ID, units), units, last.cooled(), r.now)...)
+		out.Notes = append(out.Notes, remarks(covered.Setting.Name, s.evaluationAt(ctx, n.ID, units), units, last.state(), r.now)...)
 	}
 	if id, err := intent.ParseID(out.ID); err == nil && t.Wait != api.WaitNone {
 		out.Notes = append(out.Notes, s.outcome(ctx, n, id, r.now.Add(t.Timeout)))
@@ -56,8 +59,8 @@ func (s *Scaling) OrderUnits(ctx context.Context, location string, units int, t 
 }
 
 // remarks describes what will become of a number that a person has ordered, by what the
-// rules of a setting find with it. None of them acts before the end of the last cooldown.
-func remarks(setting string, e *api.Evaluation, units int, cooled, now time.Time) []string {
+// rules of a setting find with it.
+func remarks(setting string, e *api.Evaluation, units int, state autoscale.State, now time.Time) []string {
 	switch {
 	case e == nil || e.Waits != "":
 		return nil
@@ -67,13 +70,32 @@ func remarks(setting string, e *api.Evaluation, units int, cooled, now time.Time
 		return nil
 	}
 	when := "at once"
-	if cooled.After(now) {
+	if cooled := state.LastAction.Add(cooldownOf(e, units)); cooled.After(now) {
 		when = "after the cooldown, at " + cooled.UTC().Format("15:04:05Z")
 	}
 	return []string{
 		fmt.Sprintf("autoscale will change it %s: %s", when, e.Text),
 		fmt.Sprintf("to keep it, set enabled: false in autoscale setting %s, or have rules and verdicts wait with meridian freeze", setting),
 	}
+}
+
+// cooldownOf returns the cooldown that delays the change that an evaluation asks
+// for: the shortest of the scale-out rules that hold, or the longest of the scale-in
+// rules.
+func cooldownOf(e *api.Evaluation, units int) time.Duration {
+	var seconds []float64
+	for _, r := range e.Rules {
+		if r.Holds && (e.Wanted < units || !strings.HasPrefix(r.Action, "-")) {
+			seconds = append(seconds, r.Cooldown)
+		}
+	}
+	switch {
+	case len(seconds) == 0:
+		return 0
+	case e.Wanted < units:
+		return time.Duration(slices.Max(seconds) * float64(time.Second))
+	}
+	return time.Duration(slices.Min(seconds) * float64(time.Second))
 }
 
 // pollEvery is how often outcome reads the reports.

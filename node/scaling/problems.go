@@ -32,7 +32,7 @@ func (s *Scaling) Problems(l *current.Live) (out []api.Problem) {
 				region.Display, covered.Setting.Name, region.Name)
 		}
 		if report.Missing && covered.Acts() {
-			add("warning", "scaling_metrics_missing", subject, "a metric of autoscale setting %s is missing in %s, so that it gets no fewer units: meridian autoscale show %s",
+			add("warning", "scaling_metrics_missing", subject, "a metric of autoscale setting %s is missing or incomplete in %s, so scale-in is suspended: meridian autoscale show %s",
 				covered.Setting.Name, region.Display, region.Name)
 		}
 	}

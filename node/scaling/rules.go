@@ -2,6 +2,7 @@ package scaling
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -10,6 +11,7 @@ import (
 	"meridian/autoscale"
 	"meridian/configs"
 	"meridian/node/current"
+	"meridian/node/load"
 	"meridian/routing"
 )
 
@@ -36,7 +38,7 @@ func (s *Scaling) evaluate(ctx context.Context, l *current.Live, is *situation) 
 	f.profile = covered.Setting.Active(f.at)
 	in := autoscale.Input{
 		Setting: &covered.Setting, Samples: autoscale.Samples{}, Since: s.back(), Begun: s.load.Since(here), Units: is.present,
-		State: autoscale.State{Until: is.order.cooled()}, Now: f.at,
+		State: is.order.state(), Partial: map[autoscale.Series]bool{}, Now: f.at,
 	}
 	maps.Copy(in.Samples, s.load.Samples(here))
 	f.failed = s.query(ctx, f.profile, &in)
@@ -93,7 +95,7 @@ func (s *Scaling) query(ctx context.Context, p *autoscale.Profile, in *autoscale
 			cells, err := s.load.Query(ctx, series, window, in.Now)
 			mu.Lock()
 			defer mu.Unlock()
-			in.Samples[series] = cells
+			in.Samples[series], in.Partial[series] = cells, errors.Is(err, load.ErrPartial)
 			if err != nil {
 				failed[series] = err
 			}
@@ -107,10 +109,10 @@ func (s *Scaling) query(ctx context.Context, p *autoscale.Profile, in *autoscale
 // be late.
 const lackTime = 10 * time.Second
 
-// follow notes since when a metric of the active profile is missing. last is the
+// follow notes since when a metric of the active profile is missing or partial. last is the
 // result of the evaluation before.
 func (f *found) follow(last *found) {
-	if f == nil || f.waits != "" || !slices.ContainsFunc(f.Readings, func(r autoscale.Reading) bool { return r.Missing }) {
+	if f == nil || f.waits != "" || !slices.ContainsFunc(f.Readings, func(r autoscale.Reading) bool { return r.Missing || r.Partial }) {
 		return
 	}
 	f.lacking = f.at

@@ -28,7 +28,7 @@ func TestHistoryIsBounded(t *testing.T) {
 	for name, why := range map[string]string{"short": "Capacity is 82 %", "long": strings.Repeat("<💥>", 60), "none": ""} {
 		var last *ordered
 		for i := range 2 * maxChanges {
-			c, err := command("westus2", i, i+1, time.Hour, "autoscale", sentence(why), last.past(false))
+			c, err := command("westus2", i, i+1, cooldowns{Cooldown: time.Hour}, "autoscale", sentence(why), last.past(false))
 			if err == nil {
 				err = c.Validate()
 			}
@@ -52,7 +52,7 @@ func TestHistoryIsBounded(t *testing.T) {
 
 // TestLargestOrder: what a setting allows can be ordered.
 func TestLargestOrder(t *testing.T) {
-	c, err := command("westus2", 1, autoscale.MaxUnits, 0, "autoscale", "", nil)
+	c, err := command("westus2", 1, autoscale.MaxUnits, cooldowns{}, "autoscale", "", nil)
 	if err == nil {
 		err = c.Validate()
 	}
@@ -133,24 +133,24 @@ func TestRemarks(t *testing.T) {
 		Action: autoscale.Action{Direction: autoscale.Decrease, Value: 1, Cooldown: time.Hour},
 	}}}
 	f := &found{profile: &profile, in: autoscale.Input{
-		Setting: &autoscale.Setting{Name: "gateways", Profiles: []autoscale.Profile{profile}}, Units: 1, Now: now, State: autoscale.State{Until: now.Add(time.Hour)},
+		Setting: &autoscale.Setting{Name: "gateways", Profiles: []autoscale.Profile{profile}}, Units: 1, Now: now, State: autoscale.State{LastAction: now},
 		Samples: autoscale.Samples{series: {{Start: now.Add(-time.Minute), Sum: 20, Min: 20, Max: 20, Count: 1}}},
 	}}
 	s := &Scaling{found: f}
 	for name, test := range map[string]struct {
-		units  int
-		waits  string
-		cooled time.Time
-		want   string
+		units int
+		waits string
+		acted time.Time
+		want  string
 	}{
 		"a rule":             {3, "", time.Time{}, "autoscale will change it at once: from 3 to 2 units: Capacity (average of 1m) is 20, below 35"},
-		"after the cooldown": {3, "", now.Add(time.Minute), "autoscale will change it after the cooldown, at 12:01:00Z: from 3 to 2"},
+		"after the cooldown": {3, "", now.Add(-59 * time.Minute), "autoscale will change it after the cooldown, at 12:01:00Z: from 3 to 2"},
 		"the minimum":        {1, "", time.Time{}, ""},
 		"a limit":            {5, "", time.Time{}, "profile default allows 1 to 4 units"},
 		"rules that wait":    {3, "disabled", time.Time{}, ""},
 	} {
 		f.waits = test.waits
-		got := strings.Join(remarks("gateways", s.evaluation(test.units), test.units, test.cooled, now), "\n")
+		got := strings.Join(remarks("gateways", s.evaluation(test.units), test.units, autoscale.State{LastAction: test.acted}, now), "\n")
 		if !strings.HasPrefix(got, test.want) || (got == "") != (test.want == "") {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}

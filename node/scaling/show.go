@@ -100,9 +100,7 @@ func overview(l *current.Live, r *roster, region *configs.Region) api.Autoscale 
 	if order == nil {
 		return out
 	}
-	if until := order.cooled(); until.After(r.now) {
-		out.CooldownUntil = api.Instant(until)
-	}
+	out.CooldownUntil = cooldownUntil(l.Service.Autoscale[region.Name], order.state(), r.now)
 	out.Why = "ordered by " + order.origin()
 	switch {
 	case !r.applied(region.Name, order.ID):
@@ -117,6 +115,18 @@ func overview(l *current.Live, r *roster, region *configs.Region) api.Autoscale 
 		})
 	}
 	return out
+}
+
+// cooldownUntil returns the time before which no rule of the active profile acts,
+// or nil if a rule may act now.
+func cooldownUntil(a *configs.Autoscale, state autoscale.State, now time.Time) *time.Time {
+	if a == nil {
+		return nil
+	}
+	if p := a.Setting.Active(now); p != nil && state.NextAction(p).After(now) {
+		return api.Instant(state.NextAction(p))
+	}
+	return nil
 }
 
 // callEvaluation has a node return what its rules found last, or would find with the
@@ -176,7 +186,11 @@ func (s *Scaling) evaluation(units int) *api.Evaluation {
 	}
 	out.Minimum, out.Maximum, out.Default = p.Minimum, p.Maximum, p.Default
 	for i := range min(len(p.Rules), len(d.Readings)) {
-		out.Rules = append(out.Rules, reading(&p.Rules[i], d.Readings[i], f.failed[p.Rules[i].Series]))
+		read := reading(&p.Rules[i], d.Readings[i], f.failed[p.Rules[i].Series])
+		if end := f.in.State.CooldownEnd(&p.Rules[i]); end.After(f.at) {
+			read.CooldownUntil = api.Instant(end)
+		}
+		out.Rules = append(out.Rules, read)
 	}
 	return out
 }

@@ -21,6 +21,9 @@ func (vw *Views) Cluster(ctx context.Context) (api.Cluster, error) {
 	}
 	out.Awareness = vw.Members.Cluster.Load().Awareness()
 	for _, m := range vw.Members.Cluster.Load().Members() {
+		if m.Name == "" && !m.State.Live() { // not registered any more: forgotten or scaled away
+			continue
+		}
 		out.Members = append(out.Members, api.Member{
 			ID: string(m.ID), Name: vw.Members.NameOf(m.ID), Address: m.Address, State: string(m.State), Since: m.Since.UTC(), UDP: m.UDP, RTTMs: api.Millis(m.RTT),
 		})

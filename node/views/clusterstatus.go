@@ -1,6 +1,7 @@
 package views
 
 import (
+	"strconv"
 	"strings"
 	"time"
 
@@ -178,8 +179,12 @@ func (vw *Views) nodeCountProblems(l *current.Live, add base.Add) {
 	}
 	for _, r := range l.Service.Regions {
 		scaled := l.Service.Autoscale[r.Name].Acts() // then rules say how many it should have
-		if have := live[string(r.Name)]; vw.Members.Cluster.Load() != nil && have < r.Capacity && !scaled {
-			add("warning", "capacity", "location/"+string(r.Name), "%d of %d nodes of %s are alive", have, r.Capacity, r.Display)
+		wanted := r.Capacity
+		if n, err := strconv.Atoi(l.Outcome.At(intent.Target{Object: intent.LocationObject(string(r.Name)), Property: intent.Units}).Text); err == nil {
+			wanted = min(wanted, n) // the location was scaled in
+		}
+		if have := live[string(r.Name)]; vw.Members.Cluster.Load() != nil && have < wanted && !scaled {
+			add("warning", "capacity", "location/"+string(r.Name), "%d of %d nodes of %s are alive", have, wanted, r.Display)
 		}
 	}
 	for _, u := range l.Service.Unassigned {

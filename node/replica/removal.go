@@ -1,0 +1,57 @@
+package replica
+
+import (
+	"encoding/json"
+	"time"
+
+	"meridian/cluster"
+	"meridian/intent"
+)
+
+// Removal takes a node that was scaled away out of the registry. It applies to the
+// node's registrations up to one version, so unlike a forgotten node it can come
+// back with the same data directory.
+type Removal struct {
+	ID       cluster.NodeID  `json:"id"`
+	Version  cluster.Version `json:"version"`
+	LastSeen time.Time       `json:"lastSeen"`
+}
+
+// RemovalsIn returns the removals in an intent.RemovedUnits setting, newest first.
+func RemovalsIn(e *intent.Effective) (out []Removal) {
+	if h := e.Layers[intent.Standing]; h == nil || json.Unmarshal(h.Detail, &out) != nil {
+		return nil
+	}
+	return out
+}
+
+// ApplyRemovals drops the registrations that the removals of all locations name, and
+// keeps them from being merged again. It reports whether it dropped any, and whether
+// this node's own registration is named, which is never dropped.
+func (r *Set) ApplyRemovals(o *intent.Outcome) (dropped, self bool) {
+	versions := map[cluster.NodeID]cluster.Version{}
+	for t, e := range o.Effective {
+		if t.Property != intent.RemovedUnits {
+			continue
+		}
+		for _, removal := range RemovalsIn(&e) {
+			if versions[removal.ID].Less(removal.Version) {
+				versions[removal.ID] = removal.Version
+			}
+		}
+	}
+	r.removed.Store(&versions)
+	for _, e := range r.Registry.Of(string(r.Id())) {
+		self = r.isRemoved(e.Value)
+	}
+	return len(versions) > 0 && r.Registry.Expire(), self
+}
+
+func (r *Set) isRemoved(e enrolment) bool {
+	versions := r.removed.Load()
+	if versions == nil {
+		return false
+	}
+	last, listed := (*versions)[cluster.NodeID(e.ID)]
+	return listed && !last.Less(e.version)
+}
