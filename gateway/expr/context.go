@@ -31,6 +31,8 @@ type Context struct {
 	Draw         func() uint64     // nil: math/rand/v2
 	Tracing      bool              // context.Tracing
 	Trace        func(text string) // nil: context.Trace does nothing
+
+	static *Static // set only by EvalStatic
 }
 
 // The strings of these structs are the properties of the same names; see
@@ -119,7 +121,7 @@ func claimed(k kind, o any, none bool) Value {
 
 func contextMembers() []member {
 	return []member{
-		{"Request IRequest", func(f *frame, _ []Value) Value { return pointer(kRequest, f.x.Request) }},
+		{"Request IRequest", func(f *frame, _ []Value) Value { return pointer(kRequest, f.x.perRequest().Request) }},
 		{"Response IResponse", func(f *frame, _ []Value) Value { return pointer(kResponse, f.x.Response) }},
 		{"LastError ILastError", func(f *frame, _ []Value) Value { return pointer(kLastError, f.x.LastError) }},
 		{"Product IProduct", func(f *frame, _ []Value) Value { return pointer(kProduct, f.x.Product) }},
@@ -129,14 +131,14 @@ func contextMembers() []member {
 		{"Api IApi", func(f *frame, _ []Value) Value { return claimed(kAPI, &f.x.API, f.x.NoAPI) }},
 		{"Operation IOperation", func(f *frame, _ []Value) Value { return claimed(kOperation, &f.x.Operation, f.x.NoOperation) }},
 		{"Deployment IDeployment", func(f *frame, _ []Value) Value { return object(kDeployment, &f.x.Deployment) }},
-		{"Backend IBackend", func(f *frame, _ []Value) Value { return object(kBackend, &f.x.Backend) }},
+		{"Backend IBackend", func(f *frame, _ []Value) Value { return object(kBackend, &f.x.perRequest().Backend) }},
 		{"RequestId Guid", func(f *frame, _ []Value) Value {
-			if v := maybe(func() Value { return parse(f.x.RequestID, kGUID) }); v.k != kNull {
+			if v := maybe(func() Value { return parse(f.x.perRequest().RequestID, kGUID) }); v.k != kNull {
 				return v
 			}
 			return object(kGUID, f.x.RequestID)
 		}},
-		{"Timestamp DateTime", func(f *frame, _ []Value) Value { return dateOf(f.x.Timestamp) }},
+		{"Timestamp DateTime", func(f *frame, _ []Value) Value { return dateOf(f.x.perRequest().Timestamp) }},
 		{"Elapsed TimeSpan", func(f *frame, _ []Value) Value { return spanOf(f.now() - ticksOf(f.x.Timestamp)) }},
 		{"Tracing bool", func(f *frame, _ []Value) Value { return boolean(f.x.Tracing) }},
 		{"Trace(string message) void", func(f *frame, a []Value) Value {
@@ -182,7 +184,7 @@ func userMembers() []member {
 
 func variablesMembers() []member {
 	or := func(f *frame, key Value, t Type, otherwise Value) Value {
-		if v, ok := f.x.Variables[key.s]; ok {
+		if v, ok := f.x.variable(key.s); ok {
 			return unbox(v, t) // a cast error if it is of another type
 		}
 		return otherwise

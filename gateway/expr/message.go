@@ -230,8 +230,7 @@ func entry(x Value, name string) (Value, bool) {
 		s, ok := o[name]
 		return Text(s), ok
 	case *Context:
-		v, ok := o.Variables[name]
-		return v, ok
+		return o.variable(name)
 	}
 	got, ok := valuesOf(x, name)
 	return stringsOf(got), ok
@@ -284,7 +283,7 @@ func contextPairs(v Value) []Value {
 	case map[string]string:
 		return pairsOf(o, Text)
 	case *Context:
-		return pairsOf(o.Variables, func(v Value) Value { return v })
+		return pairsOf(o.perRequest().Variables, func(v Value) Value { return v })
 	}
 	return nil
 }

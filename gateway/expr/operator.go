@@ -49,12 +49,16 @@ func both(t Type, x, y typed, do func(a, b Value) Value) typed {
 // logical compiles && and ||. The right side is not evaluated if the left side
 // is stop.
 func logical(stop bool, x, y typed) (typed, bool) {
-	return x.then(Bool, func(f *frame, v Value) Value {
-		if v.bool() == stop { // null is not true
+	left, right := x.run, y.run
+	return typed{t: Bool, run: func(f *frame) Value {
+		switch {
+		case f.x.static != nil:
+			return f.staticLogical(stop, left, right)
+		case left(f).bool() == stop: // null is not true
 			return boolean(stop)
 		}
-		return y.run(f)
-	}), x.t.plain() == Bool && y.t.plain() == Bool
+		return right(f)
+	}}, x.t.plain() == Bool && y.t.plain() == Bool
 }
 
 // coalesced compiles x ?? y.

@@ -168,7 +168,7 @@ func (f *frame) made(s string) Value {
 
 // Uint64 returns a random number.
 func (f *frame) Uint64() uint64 {
-	if f.x.Draw != nil {
+	if f.x.perRequest().Draw != nil {
 		return f.x.Draw()
 	}
 	return rand.Uint64()

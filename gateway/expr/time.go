@@ -147,7 +147,7 @@ func timeMembers(k kind) []member {
 // now returns the time in the ticks of a DateTimeOffset.
 func (f *frame) now() int64 {
 	now := time.Now
-	if f.x.Now != nil {
+	if f.x.perRequest().Now != nil {
 		now = f.x.Now
 	}
 	return ticksOf(now())

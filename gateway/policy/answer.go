@@ -30,7 +30,7 @@ func compileReturn(c *compiler, e *element, t terms) runner {
 	outer := c.response
 	c.response = true
 	o := &answer{variable: t["response-variable-name"].constant(), steps: c.steps(e.children)}
-	c.response = outer
+	c.response, c.flow = outer, endFlow
 	return o.run
 }
 
@@ -78,6 +78,7 @@ func mockKind() kind {
 func compileMock(c *compiler, e *element, t terms) runner {
 	c.warn(e.src, e.at, "<mock-response> answers without a body, as operations have no examples here; <return-response> with <set-body> answers with one")
 	code, form := t["status-code"], t["content-type"]
+	c.flow = endFlow
 	return func(_ context.Context, r *run) error {
 		status := code.number(r, http.StatusOK)
 		into := NewResponse(&r.x.Context, status)

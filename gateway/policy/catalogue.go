@@ -15,7 +15,8 @@ type kind struct {
 	content    content
 	once       bool // allowed once per document
 	// compile returns the runner of the element; nil on an error, which it has
-	// reported.
+	// reported. If the element can affect the choice of a backend, compile also
+	// sets c.flow.
 	compile func(c *compiler, e *element, t terms) runner
 }
 

@@ -47,6 +47,7 @@ func compileChoose(c *compiler, e *element, _ terms) runner {
 	if len(out.branches) == 0 {
 		c.refuse(e.src, e.at, "<choose> has no <when>; want at least one")
 	}
+	c.flow = out.flow
 	return out.run
 }
 

@@ -28,6 +28,7 @@ type compiler struct {
 	bases     []BaseURL
 	asked     []string // parts of context that enclosing elements compare with null
 	missing   string   // a named value that the element needs and that is not set
+	flow      flow     // set by the compile function of the current element, after it has compiled its children
 }
 
 func (c *compiler) where() string {
@@ -86,8 +87,9 @@ func (c *compiler) step(e *element) (step, bool) {
 	if ok {
 		s.run = k.compile(c, e, t)
 	}
+	s.flow, c.flow = c.flow, nil
 	if c.missing != "" {
-		s.run = refuseWithout(c.missing)
+		s.run, s.flow = refuseWithout(c.missing), endFlow
 	}
 	return s, s.run != nil
 }

@@ -13,7 +13,8 @@
 // per scope → Link → Program. Read rejects every error that can be detected
 // without a request, with file, line and column. A Program is immutable and
 // serves any number of requests at once. The state of a request is in its
-// Exchange.
+// Exchange. Program.Destinations finds the backends that a Program can choose,
+// without a request.
 //
 // Each element of the language is one entry of the catalogue with its
 // attributes and its behaviour, in the same file as related elements. If a

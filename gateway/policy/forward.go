@@ -39,6 +39,7 @@ func compileForward(c *compiler, e *element, t terms) runner {
 		c.refuse(e.src, t["timeout-ms"].at, "timeout and timeout-ms; want one of them")
 		return nil
 	}
+	c.flow = forwardFlow
 	return (&forward{t: t}).run
 }
 

@@ -41,6 +41,7 @@ func compileInclude(c *compiler, e *element, t terms) runner {
 	c.includes = append(c.includes, id)
 	steps := c.steps(root.children)
 	c.includes = c.includes[:len(c.includes)-1]
+	c.flow = nestedFlow(steps)
 	note := "fragment " + id
 	return func(ctx context.Context, r *run) error {
 		_ = r.did(note)
@@ -82,7 +83,10 @@ func (c *compiler) fragment(id string, d Document) *element {
 
 // outerKind is <base />: the same section of the next outer scope.
 func outerKind() kind {
-	return kind{name: "base", in: everywhere, compile: func(*compiler, *element, terms) runner { return runOuter }}
+	return kind{name: "base", in: everywhere, compile: func(c *compiler, _ *element, _ terms) runner {
+		c.flow = outerFlow
+		return runOuter
+	}}
 }
 
 func runOuter(ctx context.Context, r *run) error {

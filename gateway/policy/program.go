@@ -16,6 +16,7 @@ type step struct {
 	plain bool // the default forward-request
 	outer bool // <base />
 	run   runner
+	flow  flow // nil if the element does not affect the choice of a backend
 }
 
 // Tree is one compiled document: the steps of each section.

@@ -60,6 +60,7 @@ func compileRate(c *compiler, e *element, t terms) runner {
 		return nil
 	}
 	c.warn(e.src, e.at, "<rate-limit> counts for each subscription, and there are none yet: it counts for each address of clients; <rate-limit-by-key> counts for what its counter-key says")
+	c.flow = rateFlow(t)
 	o := &rate{t: t, limits: []limit{limitOf(t)}}
 	if !c.only(e, "api") {
 		return nil
@@ -191,7 +192,8 @@ func rateByKeyKind() kind {
 			attr{name: "increment-condition", code: true, want: wantBool},
 			attr{name: "increment-count", code: true, want: wantNumber, min: 0, max: 1 << 30},
 		),
-		compile: func(_ *compiler, e *element, t terms) runner {
+		compile: func(c *compiler, _ *element, t terms) runner {
+			c.flow = rateFlow(t)
 			return (&rateByKey{t: t, later: t["increment-condition"].unsettled() || t["increment-count"].unsettled()}).run
 		},
 	}

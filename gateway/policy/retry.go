@@ -45,7 +45,9 @@ func compileRetry(c *compiler, e *element, t terms) runner {
 	if n, err := strconv.Atoi(t["count"].constant()); err == nil && n > maxImmediateRetries && unpaused {
 		c.warn(e.src, t["count"].at, "count %d without a pause: a backend that fails is asked up to %d times at once for each request, unless safety.retryBudget bounds it; want an interval, or a count of at most %d", n, n+1, maxImmediateRetries)
 	}
-	return (&retry{t: t, steps: c.steps(e.children)}).run
+	o := &retry{t: t, steps: c.steps(e.children)}
+	c.flow = nestedFlow(o.steps)
+	return o.run
 }
 
 func (o *retry) run(ctx context.Context, r *run) error {

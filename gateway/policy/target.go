@@ -34,6 +34,7 @@ func compileTarget(c *compiler, e *element, t terms) runner {
 		c.refuse(e.src, e.at, "<set-backend-service> has both or neither of base-url and backend-id; want one")
 		return nil
 	}
+	c.flow = o.flow
 	if o.id != nil {
 		id := o.id.constant()
 		if id != "" && c.o.Backend != nil && !c.o.Backend(id) {

@@ -15,8 +15,9 @@ func variableKind() kind {
 			{name: "name", required: true, want: wantName},
 			{name: "value", required: true, code: true},
 		},
-		compile: func(_ *compiler, _ *element, t terms) runner {
+		compile: func(c *compiler, _ *element, t terms) runner {
 			name, term := t["name"].constant(), t["value"]
+			c.flow = variableFlow(name, term)
 			return func(_ context.Context, r *run) error {
 				value := expr.Text(term.literal)
 				if term.program != nil {

@@ -1,0 +1,75 @@
+package expr
+
+// Static is the part of a Context that is known before any request arrives.
+type Static struct {
+	API        API
+	Operation  Operation
+	Deployment Deployment
+	Variables  map[string]*Value // nil for a variable that is set to a value that depends on the request
+}
+
+// needsRequest is the panic that ends a static evaluation. It is not an *Error,
+// so an expression cannot catch it.
+type needsRequest struct{}
+
+// EvalStatic evaluates the expression without a request, as it would be before
+// anything was sent to a backend. known is false if the result depends on the
+// request, the time or a random number, or if the evaluation fails.
+func (p *Program) EvalStatic(s *Static) (v Value, known bool) {
+	x := &Context{API: s.API, Operation: s.Operation, Deployment: s.Deployment, Unanswered: true, static: s}
+	var err error
+	known = withoutRequest(func() { v, err = p.Eval(x) })
+	return v, known && err == nil
+}
+
+// IsTrue reports whether v is the boolean true.
+func (v Value) IsTrue() bool { return v.k == kBool && v.bool() }
+
+// withoutRequest runs fn, and reports whether it finished without needing a
+// request.
+func withoutRequest(fn func()) (finished bool) {
+	defer func() { _, _ = recovered[needsRequest](recover()) }()
+	fn()
+	return true
+}
+
+// perRequest returns x for reading something that differs between requests. It
+// ends a static evaluation.
+func (x *Context) perRequest() *Context {
+	if x.static != nil {
+		panic(needsRequest{})
+	}
+	return x
+}
+
+// variable returns context.Variables[name].
+func (x *Context) variable(name string) (Value, bool) {
+	if x.static == nil {
+		v, ok := x.Variables[name]
+		return v, ok
+	}
+	switch v, ok := x.static.Variables[name]; {
+	case !ok:
+		return Value{}, false
+	case v != nil:
+		return *v, true
+	}
+	panic(needsRequest{})
+}
+
+// staticLogical evaluates x || y (stop is true) or x && y without a request.
+// Either operand can decide the result, even if the other one is not known.
+func (f *frame) staticLogical(stop bool, x, y code) Value {
+	var left Value
+	depth := len(f.stack)
+	known := withoutRequest(func() { left = x(f) })
+	f.stack = f.stack[:depth]
+	if known && left.bool() == stop {
+		return boolean(stop)
+	}
+	right := y(f)
+	if !known && right.bool() != stop {
+		panic(needsRequest{})
+	}
+	return right
+}
