@@ -20,6 +20,8 @@ type adhoc struct {
 	uses    uint64
 	counts  *counts
 	circuit *circuit // without rule and orders: it admits everything
+
+	location location // never avoided or lost
 }
 
 // passing is the origin of such a URL.
@@ -64,7 +66,7 @@ func (s *Set) Bare(u *url.URL) *Target {
 	if err != nil {
 		return s.owner.broken(u, err)
 	}
-	e := &endpoint{circuit: s.owner.adhoc.circuit, origin: o, counts: s.owner.adhoc.counts}
+	e := &endpoint{circuit: s.owner.adhoc.circuit, origin: o, counts: s.owner.adhoc.counts, location: &s.owner.adhoc.location}
 	e.point(u)
 	return &Target{name: e.url, only: e, counts: e.counts}
 }

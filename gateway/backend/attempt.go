@@ -58,6 +58,9 @@ func (x *exchange) attempt(e *endpoint, p breaker.Permit, now time.Time) (*http.
 // send tries addresses until a connection succeeds, and returns the result of
 // the request on it.
 func (x *exchange) send(e *endpoint, did *Attempt, now time.Time) (*http.Response, error) {
+	if err := e.simulatedFailure(); err != nil {
+		return nil, err
+	}
 	list, err := e.origin.roster(x.r.Context(), now)
 	if err != nil {
 		return nil, &ConnectError{Err: err}

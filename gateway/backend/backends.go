@@ -31,20 +31,27 @@ type Backends struct {
 	orders  map[string]Order // by name in lower case
 	ordered uint64           // changes of orders and parts
 	adhoc   adhoc
+
+	locations Locations
+	activity  map[activityKey]*activitySample
 }
 
 // parts are the parts that Sets share, by identity.
 type parts struct {
-	circuits map[string]*circuit
-	origins  map[string]*origin
-	rotors   map[string]*rotor
-	budgets  map[string]*budget
-	counts   map[string]*counts
-	probes   map[string]*probes
+	circuits  map[string]*circuit
+	origins   map[string]*origin
+	rotors    map[string]*rotor
+	budgets   map[string]*budget
+	counts    map[string]*counts
+	probes    map[string]*probes
+	locations map[string]*location // by region
 }
 
 func newParts() parts {
-	return parts{map[string]*circuit{}, map[string]*origin{}, map[string]*rotor{}, map[string]*budget{}, map[string]*counts{}, map[string]*probes{}}
+	return parts{
+		map[string]*circuit{}, map[string]*origin{}, map[string]*rotor{}, map[string]*budget{},
+		map[string]*counts{}, map[string]*probes{}, map[string]*location{},
+	}
 }
 
 // New returns Backends without a plan. They maintain addresses and breakers
@@ -53,7 +60,7 @@ func New(o Options) (*Backends, error) {
 	if o.Logger == nil {
 		return nil, errors.New("options of backends: Logger is missing")
 	}
-	b := &Backends{options: o.orDefaults(), parts: newParts(), renewed: make(chan struct{}, 1)}
+	b := &Backends{options: o.orDefaults(), parts: newParts(), renewed: make(chan struct{}, 1), activity: map[activityKey]*activitySample{}}
 	n := &counts{}
 	b.adhoc = adhoc{known: map[string]*passing{}, counts: n, circuit: newCircuit("", nil, n, nil)}
 	b.current.Store(&Set{owner: b})
@@ -88,7 +95,9 @@ func (b *Backends) Build(c Config) (*Set, error) {
 		b.mu.Unlock()
 		return nil, err
 	}
+	b.sampleActivity(time.Now())
 	b.parts = next
+	b.trackActivity(s)
 	b.current.Store(s)
 	b.ordered++
 	b.mu.Unlock()
@@ -204,7 +213,6 @@ func (b *Backends) assemble(c Config, near map[string]int, before, next parts) (
 	for _, one := range c.Pools {
 		key := strings.ToLower(one.Name)
 		p := b.pool(one, ends, near, before, next)
-		s.pools = append(s.pools, p)
 		s.targets[key] = &Target{name: one.Name, kind: p.members[0].origin.way.kind, pool: p, repeat: budgetOf(key, c.RetryBudget, before, next), counts: kept(key, before.counts, next.counts, func() *counts { return &counts{} })}
 	}
 	slices.SortFunc(s.ends, func(a, b *endpoint) int { return cmp.Compare(a.name, b.name) })
@@ -221,12 +229,14 @@ func (b *Backends) endpoint(one Backend, before, next parts) (*endpoint, error) 
 	rule, _ := json.Marshal(one.Breaker) // numbers and names can always be encoded
 	e := &endpoint{
 		name: one.Name, region: one.Region, version: one.HTTPVersion, header: one.Credentials.Header, extra: one.Credentials.Query, counts: n,
-		probes: kept(name, before.probes, next.probes, func() *probes { return &probes{} }),
-		origin: kept(identity, before.origins, next.origins, func() *origin { return b.newOrigin(w, one, n) }),
+		probes:   kept(name, before.probes, next.probes, func() *probes { return &probes{} }),
+		location: kept(one.Region, before.locations, next.locations, func() *location { return &location{} }),
+		origin:   kept(identity, before.origins, next.origins, func() *origin { return b.newOrigin(w, one, n) }),
 		circuit: kept(fmt.Sprintf("%q %q %s", name, one.URL.Redacted(), rule), before.circuits, next.circuits, func() *circuit {
 			return newCircuit(one.Name, one.Breaker, n, b.options.Changed)
 		}),
 	}
+	e.location.set(one.Region, b.locations)
 	e.point(one.URL)
 	return e, nil
 }
@@ -272,7 +282,7 @@ func (b *Backends) newOrigin(w way, one Backend, n *counts) *origin {
 // weighted ones, and by nearness if that is preferred.
 func (b *Backends) pool(one Pool, ends map[string]*endpoint, near map[string]int, before, next parts) *pool {
 	p := &pool{
-		deep: one.HealthOfLocation, status: one.FailureStatus, cookie: one.SessionCookie,
+		status: one.FailureStatus, cookie: one.SessionCookie,
 		sessions: map[string]*member{},
 	}
 	weighted := map[int]bool{} // by priority: some member has a weight

@@ -22,6 +22,7 @@ type circuit struct {
 	last  atomic.Pointer[breaker.Failure]
 
 	unresponsive atomic.Pointer[Unresponsive] // nil: the last attempt had a response, or there was none
+	drilled      atomic.Bool                  // it has recorded failures that a drill simulated
 
 	mu sync.Mutex
 	b  *breaker.Breaker
@@ -134,6 +135,16 @@ func (c *circuit) apply(o *Order, now time.Time) {
 	c.mu.Unlock()
 	c.report(t, turned)
 	c.report(u, forced)
+}
+
+// reset forgets all failures and closes the breaker, unless an operator has forced
+// its state.
+func (c *circuit) reset(cause string, now time.Time) {
+	c.unresponsive.Store(nil)
+	c.mu.Lock()
+	t, turned := c.b.Reset(cause, now)
+	c.mu.Unlock()
+	c.report(t, turned)
 }
 
 // report reports a transition. No lock is held here.

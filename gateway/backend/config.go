@@ -29,7 +29,7 @@ type Config struct {
 type Backend struct {
 	Name          string
 	URL           *url.URL      // http, https: its path is put before the request's, its query is added; tcp, tls, udp: host and port
-	Region        string        // location id, for PreferRegion; "": unknown
+	Region        string        // location id, for PreferRegion and Locations; "": unknown
 	Breaker       *breaker.Rule // nil: none
 	Credentials   Credentials
 	TLS           TLS
@@ -77,7 +77,7 @@ type Pool struct {
 	PreferRegion     bool          // nearer members first, inside a priority group
 	PreferLatency    bool          // members with quick probes first, inside a priority group
 	Sensitivity      time.Duration // PreferLatency: by how much others may be slower than the quickest and still share its requests
-	HealthOfLocation bool          // it is included in Share
+	HealthOfLocation bool          // the health of gateways that use it depends on its Share
 	FailureStatus    int           // when no member admits; 0: 503
 	SessionCookie    string        // name of the cookie that binds a client to a member; "": none
 }

@@ -106,6 +106,9 @@ func (e *endpoint) dial(ctx context.Context, client Client, p breaker.Permit, pa
 
 // reach tries addresses until a connection succeeds.
 func (e *endpoint) reach(ctx context.Context, client Client, patient bool, now time.Time) (net.Conn, *address, error) {
+	if err := e.simulatedFailure(); err != nil {
+		return nil, nil, err
+	}
 	list, err := e.origin.roster(ctx, now)
 	if err != nil {
 		return nil, nil, &ConnectError{Err: err}

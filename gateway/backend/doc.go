@@ -11,6 +11,10 @@
 //
 // Target.Dial takes the same way and ends with a Conn in place of an answer.
 //
+// Backends.SetLocations names the locations that pools should avoid, and those
+// whose loss a drill simulates. Backends.Activity reports what is still sent to a
+// location.
+//
 // A Set is one immutable generation. It refers to parts that are kept, by
 // identity, when the plan changes: the circuit (breaker, orders), the origin
 // (addresses, ejections, connections), the rotor of a pool's schedule.

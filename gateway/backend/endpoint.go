@@ -24,6 +24,8 @@ type endpoint struct {
 	origin  *origin
 	counts  *counts
 	probes  *probes
+
+	location *location
 }
 
 // point sets the URL of e.

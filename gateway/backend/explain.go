@@ -28,8 +28,8 @@ type MemberExplanation struct {
 	Priority int
 	Weight   int
 	Rank     int    // rank of its region, with PreferRegion
-	Why      string // chosen, next, standby, probesFail, refused, open, halfOpen, forcedOpen, disabled
-	Refused  string // why none of its addresses is allowed; "": one is, or none is known yet
+	Why      string // chosen, next, standby, probesFail, locationDisabled, locationLost, refused, open, halfOpen, forcedOpen, disabled
+	Refused  string // why no connection would be made: no address is allowed, or its location is lost
 	Wait     time.Duration
 	Status   Status
 }
@@ -75,6 +75,9 @@ const (
 	refused = "refused" // none of its addresses is allowed
 
 	probesFail = "probesFail" // used only when no other member admits
+
+	locationDisabled = "locationDisabled" // used only when no healthy member in another location admits
+	locationLost     = "locationLost"     // attempts fail because of a drill
 )
 
 // refuse replaces the chosen one if none of its addresses is allowed, by the
@@ -86,7 +89,10 @@ func (out *Explanation) refuse() {
 	}
 	out.Refused = out.Members[first].Refused
 	out.Members[first].Why = refused
-	for _, why := range []string{next, standby, probesFail} {
+	if out.Members[first].Status.Lost {
+		out.Members[first].Why = locationLost
+	}
+	for _, why := range []string{next, standby, locationDisabled, probesFail} {
 		at := slices.IndexFunc(out.Members, func(m MemberExplanation) bool { return m.Why == why && m.Refused == "" })
 		if at >= 0 {
 			out.Members[at].Why, out.Refused = chosen, ""
@@ -115,15 +121,21 @@ func (t *Target) enter(out *Explanation, i int, now time.Time) {
 
 // explain returns why a backend alone would be passed over, or "".
 func (e *endpoint) explain(now time.Time) MemberExplanation {
-	wait := e.circuit.wait(now)
-	return MemberExplanation{Backend: e.name, Why: e.circuit.why(now), Wait: wait, Status: e.status(now), Refused: e.origin.refused()}
+	out := MemberExplanation{Backend: e.name, Why: e.circuit.why(now), Wait: e.circuit.wait(now), Status: e.status(now), Refused: e.origin.refused()}
+	if out.Status.Lost {
+		out.Refused = ErrLost.Error()
+	}
+	return out
 }
 
-// first returns the member that is next, without those in skip, and its group.
-func (p *pool) first(skip uint64, now time.Time) (*member, *group) {
-	for _, g := range p.groups {
-		if _, m := g.ahead(g.rotor.at.Load(), skip, now); m != nil {
-			return m, g
+// first returns the member that is next, and its group.
+func (p *pool) first(now time.Time) (*member, *group) {
+	all, n := p.exclusions()
+	for _, skip := range all[:n] {
+		for _, g := range p.groups {
+			if _, m := g.ahead(g.rotor.at.Load(), skip, now); m != nil {
+				return m, g
+			}
 		}
 	}
 	return nil, nil
@@ -131,10 +143,7 @@ func (p *pool) first(skip uint64, now time.Time) (*member, *group) {
 
 // explain describes the members in the order in which they would be tried.
 func (p *pool) explain(now time.Time) []MemberExplanation {
-	first, its := p.first(p.unhealthy(), now)
-	if first == nil {
-		first, its = p.first(0, now)
-	}
+	first, its := p.first(now)
 	out := make([]MemberExplanation, len(p.members))
 	for i, m := range p.members {
 		out[i] = m.endpoint.explain(now)
@@ -143,8 +152,12 @@ func (p *pool) explain(now time.Time) []MemberExplanation {
 		case out[i].Why != "":
 		case m == first:
 			out[i].Why = chosen
+		case out[i].Status.Lost:
+			out[i].Why = locationLost
 		case m.probes.failing.Load():
 			out[i].Why = probesFail
+		case out[i].Status.Avoided:
+			out[i].Why = locationDisabled
 		case its != nil && slices.Contains(its.turns, m):
 			out[i].Why = next
 		default:

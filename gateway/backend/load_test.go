@@ -93,7 +93,7 @@ func TestLoad(t *testing.T) {
 				if code, err := ask(t, target, &backend.Call{Retry: true, Timeout: 20 * time.Second}); code != 200 {
 					t.Errorf("got %d %v", code, err)
 				}
-				s.Share()
+				find(t, s, "p").Share(time.Now())
 			}
 		})
 	}

@@ -12,7 +12,6 @@ import (
 type pool struct {
 	members  []*member // in the order of groups
 	groups   []*group
-	deep     bool // HealthOfLocation
 	status   int
 	cookie   string
 	sessions map[string]*member // by value of the session cookie
@@ -98,15 +97,43 @@ func (p *pool) pick(session string, tried uint64, now time.Time) (*member, break
 	return m, permit
 }
 
-// other chooses among the members that are not in tried. One whose probes fail
-// is chosen only if no other admits.
+// other chooses among the members that are not in tried, in the order of
+// exclusions.
 func (p *pool) other(session string, tried uint64, now time.Time) (*member, breaker.Permit) {
-	if unhealthy := p.unhealthy(); unhealthy&^tried != 0 {
-		if m, permit := p.without(tried|unhealthy, session, now); m != nil {
+	all, n := p.exclusions()
+	for _, skip := range all[:n] {
+		if m, permit := p.without(tried|skip, session, now); m != nil {
 			return m, permit
 		}
 	}
-	return p.without(tried, session, now)
+	return nil, breaker.Permit{}
+}
+
+// exclusions returns n sets of members to leave out, to be tried in order until a
+// member admits. Healthy members in enabled locations come first, then healthy
+// ones in avoided locations, and then those whose probes fail.
+func (p *pool) exclusions() (sets [4]uint64, n int) {
+	switch failing, avoided := p.impaired(); {
+	case failing|avoided == 0:
+		return sets, 1
+	case failing == 0 || avoided == 0:
+		return [4]uint64{failing | avoided, 0}, 2
+	default:
+		return [4]uint64{failing | avoided, failing, avoided, 0}, 4
+	}
+}
+
+// impaired returns the members whose probes fail, and those in avoided locations.
+func (p *pool) impaired() (failing, avoided uint64) {
+	for _, m := range p.members {
+		if m.probes.failing.Load() {
+			failing |= m.bit
+		}
+		if m.location.avoided.Load() {
+			avoided |= m.bit
+		}
+	}
+	return failing, avoided
 }
 
 // without chooses among the members that are not in skip.

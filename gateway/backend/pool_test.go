@@ -332,8 +332,8 @@ func TestOrders(t *testing.T) {
 		check("a", "- -")
 		b.Order(map[string]backend.Order{"a": {Disabled: true, DisabledUntil: time.Now().Add(time.Minute)}, "b": {Breaker: breaker.ForceOpen, Reason: "test"}})
 		check("p", "- -")
-		if healthy, all := s.Share(); all != 0 {
-			t.Errorf("share without healthOf: got %d of %d", healthy, all)
+		if healthy, all := find(t, s, "p").Share(time.Now()); healthy != 0 || all != 2 {
+			t.Errorf("share: got %d of %d, want 0 of 2", healthy, all)
 		}
 		time.Sleep(time.Minute)
 		check("p", "a200 a200")
@@ -353,14 +353,13 @@ func TestOrders(t *testing.T) {
 func TestShare(t *testing.T) {
 	f := newFarm(t, rule(1, time.Hour), "a", "b", "c", "d")
 	f.answers["192.0.2.2"] = status(500)
-	f.config.Pools = []backend.Pool{pool("good", "a", "c", "d"), pool("bad", "a", "b"), pool("silent", "b")}
-	f.config.Pools[0].HealthOfLocation, f.config.Pools[1].HealthOfLocation = true, true
+	f.config.Pools = []backend.Pool{pool("bad", "a", "b")}
 	s := build(t, start(t, f.options()), f.config)
-	if healthy, all := s.Share(); healthy != all || all == 0 {
+	if healthy, all := find(t, s, "bad").Share(time.Now()); healthy != all || all == 0 {
 		t.Errorf("before: got %d of %d, want all", healthy, all)
 	}
 	calls(t, find(t, s, "b"), 1)
-	if healthy, all := s.Share(); healthy != 1 || all != 2 {
+	if healthy, all := find(t, s, "bad").Share(time.Now()); healthy != 1 || all != 2 {
 		t.Errorf("with b open: got %d of %d, want 1 of 2", healthy, all)
 	}
 }

@@ -53,16 +53,6 @@ func (b *Backends) Probed(results map[string]Probe) {
 	}
 }
 
-// unhealthy returns the members whose probes fail.
-func (p *pool) unhealthy() (members uint64) {
-	for _, m := range p.members {
-		if m.probes.failing.Load() {
-			members |= m.bit
-		}
-	}
-	return members
-}
-
 // slower returns the members of a group by latency that take longer than the
 // fastest one that admits, and by more than is tolerated. Those in skip do not
 // count.

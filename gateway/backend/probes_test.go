@@ -53,7 +53,7 @@ func TestProbes(t *testing.T) {
 		if diff := cmp.Diff(x.want, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", x.what, diff)
 		}
-		if healthy, of := s.Share(); healthy != x.healthy || of != 3 {
+		if healthy, of := target.Share(time.Now()); healthy != x.healthy || of != 3 {
 			t.Errorf("%s: got %d of %d healthy, want %d", x.what, healthy, of, x.healthy)
 		}
 	}

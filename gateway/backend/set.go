@@ -15,7 +15,6 @@ type Set struct {
 	owner   *Backends
 	targets map[string]*Target // by name in lower case
 	ends    []*endpoint        // by name
-	pools   []*pool
 }
 
 // Find returns the backend or pool of a name, without regard to case.
@@ -40,6 +39,7 @@ func (e *endpoint) status(now time.Time) Status {
 	out := Status{
 		Backend: e.name, URL: e.url,
 		Breaker: e.circuit.status(now), InFlight: int(e.counts.inFlight.Load()),
+		Avoided: e.location.avoided.Load(), Lost: e.location.lost.Load(),
 	}
 	out.Addresses, out.Lookup = e.origin.status(now)
 	return out
@@ -83,34 +83,14 @@ func (s *Set) Breakers(now time.Time) []breaker.Entry {
 	return out
 }
 
-// Share returns how many members admit requests and have no failing probes, and
-// of how many, for the worst of the pools with HealthOfLocation; 0, 0 without
-// such a pool.
-func (s *Set) Share() (healthy, all int) {
-	now := time.Now()
-	for _, p := range s.pools {
-		if !p.deep {
-			continue
-		}
-		n := 0
-		for _, m := range p.members {
-			if m.circuit.wait(now) == 0 && !m.probes.failing.Load() {
-				n++
-			}
-		}
-		if all == 0 || n*all < healthy*len(p.members) {
-			healthy, all = n, len(p.members)
-		}
-	}
-	return healthy, all
-}
-
 // Status is the state of a backend at one time.
 type Status struct {
 	Backend   string
 	URL       string // without user and query
 	Breaker   breaker.Status
 	InFlight  int
+	Avoided   bool // its location is in Locations.Avoided
+	Lost      bool // its location is in Locations.Lost
 	Addresses []AddressStatus
 	Lookup    string // error of the last lookup; "": none
 }

@@ -39,6 +39,9 @@ func (b *Backends) pass(ctx context.Context) {
 	for _, o := range origins {
 		b.tend(ctx, o, now)
 	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.sampleActivity(now)
 }
 
 // Renew has the addresses of every host read again in the background, because

@@ -193,6 +193,20 @@ func (b *Breaker) Force(f Forced, until time.Time, reason string, now time.Time)
 	return b.become(to, until, reason), true
 }
 
+// Reset forgets all failures and closes the breaker, unless its state is forced.
+// It reports whether the state has changed.
+func (b *Breaker) Reset(cause string, now time.Time) (Transition, bool) {
+	b.Advance(now)
+	switch b.state {
+	case ForcedOpen, ForcedClosed:
+		return Transition{}, false
+	case Closed:
+		b.window.clear()
+		return Transition{}, false
+	}
+	return b.become(Closed, time.Time{}, cause), true
+}
+
 // release clears an order, if there is one.
 func (b *Breaker) release(reason string) (Transition, bool) {
 	if b.state != ForcedOpen && b.state != ForcedClosed {

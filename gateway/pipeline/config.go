@@ -13,11 +13,21 @@ import (
 // Config is the part of a plan that concerns requests served here. It must not
 // be modified after it was passed on.
 type Config struct {
-	Deployment expr.Deployment // Region is the display name ("West US")
+	Deployment expr.Deployment // Region is the display name ("West US"), GatewayID the id of the location
 	APIs       []API
 	Backends   backend.Config
 	Program    *policy.Program // policies of the scope around all APIs: its on-error runs for requests that match no API; nil: none
 	Default    string          // backend for requests that match no API, with the client's Host; "": none
+
+	// These decide which pools the health of this gateway depends on.
+	Listened []string // backends and pools of the TCP and UDP listeners in this location
+	Others   []Site   // all other locations of the service
+}
+
+// Site is what distinguishes the gateways of one location from those of others.
+type Site struct {
+	Deployment expr.Deployment
+	Listened   []string
 }
 
 // API is a set of operations under one path.

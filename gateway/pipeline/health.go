@@ -1,9 +1,12 @@
 package pipeline
 
 import (
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"meridian/gateway/backend"
 )
 
 // Thresholds for the share of a pool's members that take requests: below
@@ -44,14 +47,67 @@ func (w *watch) observe(healthy, all int, now time.Time) (down bool) {
 	return down
 }
 
-// Observe checks the pools with HealthOfLocation. It is called about once a
-// second.
+const (
+	// trafficWindow is roughly how many of the latest requests decide whether a pool
+	// is in use.
+	trafficWindow = 1000
+	// trafficShare is the share of these requests from which a pool is in use.
+	trafficShare = 0.1
+)
+
+// traffic finds out which pools are in use where the plan does not show it.
+// Requests are forgotten as newer ones arrive and not with time, so a gateway
+// that is withdrawn from DNS keeps being judged by the pools that it last used.
+type traffic struct {
+	mu    sync.Mutex
+	pools map[string]poolTraffic // by name in lower case
+}
+
+type poolTraffic struct {
+	total  uint64  // Target.Requests at the last call
+	recent float64 // exponentially weighted
+}
+
+// used returns the pools that the health of the gateway depends on now.
+func (t *traffic) used(g *generation) (out []*backend.Target) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	targets, added := make([]*backend.Target, len(g.health)), make([]float64, len(g.health))
+	next, allAdded, allRecent := make(map[string]poolTraffic, len(g.health)), 0.0, 0.0
+	for i, p := range g.health {
+		targets[i], _ = g.set.Find(p.name)
+		total := targets[i].Requests()
+		added[i] = float64(total - min(total, t.pools[p.name].total))
+		allAdded += added[i]
+		next[p.name] = poolTraffic{total: total}
+	}
+	for i, p := range g.health {
+		recent := t.pools[p.name].recent*math.Exp(-allAdded/trafficWindow) + added[i]
+		next[p.name] = poolTraffic{next[p.name].total, recent}
+		allRecent += recent
+	}
+	t.pools = next
+	for i, p := range g.health {
+		if !p.byTraffic || next[p.name].recent > trafficShare*allRecent {
+			out = append(out, targets[i])
+		}
+	}
+	return out
+}
+
+// Observe checks the pools with HealthOfLocation that this gateway uses. It is
+// called about once a second.
 func (p *Pipeline) Observe(now time.Time) {
 	g := p.live.Load()
 	if g == nil {
 		return
 	}
-	healthy, all := g.set.Share()
+	healthy, all := 0, 0 // of the worst pool
+	for _, pool := range p.traffic.used(g) {
+		if h, n := pool.Share(now); all == 0 || h*all < healthy*n {
+			healthy, all = h, n
+		}
+	}
 	up := 1.0
 	if p.watch.observe(healthy, all, now) {
 		up = 0
@@ -60,6 +116,6 @@ func (p *Pipeline) Observe(now time.Time) {
 }
 
 // Healthy reports whether enough members take requests in the worst of the
-// pools with HealthOfLocation: false after 10 s below 50 %, true again after 10
-// s at 75 % or more.
+// pools with HealthOfLocation that this gateway uses: false after 10 s below
+// 50 %, true again after 10 s at 75 % or more.
 func (p *Pipeline) Healthy() bool { return !p.watch.down.Load() }

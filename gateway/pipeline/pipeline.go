@@ -25,6 +25,7 @@ type Pipeline struct {
 	live     atomic.Pointer[generation]
 	metrics  *metrics
 	watch    watch
+	traffic  traffic
 }
 
 // New returns a Pipeline without a generation; Apply sets the first one.
@@ -92,6 +93,14 @@ func (p *Pipeline) Order(orders map[string]backend.Order) { p.backends.Order(ord
 // Probed sets the results of this gateway's probes of backends, by name.
 // Backends that are missing are not probed.
 func (p *Pipeline) Probed(results map[string]backend.Probe) { p.backends.Probed(results) }
+
+// SetLocations sets which locations pools avoid, and which are lost in a drill.
+func (p *Pipeline) SetLocations(all backend.Locations) { p.backends.SetLocations(all) }
+
+// Activity returns this gateway's use of the backends in a location.
+func (p *Pipeline) Activity(location string, now time.Time) []backend.Activity {
+	return p.backends.Activity(location, now)
+}
 
 // Renew starts to resolve the names of backends again, without waiting for the
 // result.
@@ -185,6 +194,7 @@ type generation struct {
 	unclaimed *backend.Target // nil: requests that match no API get a 404
 	number    uint64
 	urls      map[string]*url.URL // of backends, by name in lower case
+	health    []healthPool
 }
 
 // newGeneration creates a generation from a Config that was checked.
@@ -212,6 +222,7 @@ func newGeneration(c Config, t *table, set *backend.Set) *generation {
 			a.about.ServiceURL = a.serviceURL.String()
 		}
 	}
+	g.health = c.healthPools(t)
 	return g
 }
 

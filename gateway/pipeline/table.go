@@ -97,8 +97,13 @@ func newOperation(c *Operation) (*operation, error) {
 	}
 	return &operation{
 		name: c.Name, method: strings.ToUpper(c.Method), text: c.URLTemplate, template: t, program: c.Program,
-		about: expr.Operation{ID: c.Name, Name: cmp.Or(c.DisplayName, c.Name), Method: strings.ToUpper(c.Method), URLTemplate: c.URLTemplate},
+		about: c.about(),
 	}, nil
+}
+
+// about returns the operation as expressions see it.
+func (c *Operation) about() expr.Operation {
+	return expr.Operation{ID: c.Name, Name: cmp.Or(c.DisplayName, c.Name), Method: strings.ToUpper(c.Method), URLTemplate: c.URLTemplate}
 }
 
 // add enters an API under its hosts.

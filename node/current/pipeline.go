@@ -9,6 +9,7 @@ import (
 	"meridian/gateway/backend"
 	"meridian/gateway/expr"
 	"meridian/gateway/pipeline"
+	"meridian/routing"
 )
 
 // DnsPrefix marks hosts that are looked up in DNS even if they are in one of
@@ -26,6 +27,13 @@ func PipelineOf(s *configs.Service, c *configs.Node) pipeline.Config {
 		Deployment: deploymentOf(s, c), Program: s.Policies, APIs: slices.Clone(s.APIs),
 		Backends: backend.Config{Backends: slices.Clip(s.Backends), Pools: s.Pools, RetryBudget: s.RetryBudget},
 	}
+	out.Listened = listenedAt(s, c.Location)
+	for _, r := range s.Regions {
+		if r.Name != c.Location {
+			other := &configs.Node{Location: r.Name}
+			out.Others = append(out.Others, pipeline.Site{Deployment: deploymentOf(s, other), Listened: listenedAt(s, r.Name)})
+		}
+	}
 	if u := c.Gateway.Backend; u != nil {
 		out.Default = UnclaimedBackend
 		out.Backends.Backends = append(out.Backends.Backends, backend.Backend{Name: UnclaimedBackend, URL: u})
@@ -36,6 +44,23 @@ func PipelineOf(s *configs.Service, c *configs.Node) pipeline.Config {
 		}
 	}
 	return out
+}
+
+// listenedAt lists the backends and pools of the listeners in a location.
+func listenedAt(s *configs.Service, location routing.LocationName) (names []string) {
+	for i := range s.Listeners {
+		l := &s.Listeners[i]
+		if !l.At(location) {
+			continue
+		}
+		if l.Backend != "" {
+			names = append(names, l.Backend)
+		}
+		for _, r := range l.Routes {
+			names = append(names, r.Backend)
+		}
+	}
+	return names
 }
 
 // deploymentOf is what policies see as context.Deployment.

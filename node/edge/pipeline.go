@@ -139,6 +139,7 @@ func (ed *Edge) FollowPlan(l *current.Live) {
 		ed.followListeners(l.Service)
 	}
 	s.Order(ordersOf(l))
+	s.SetLocations(backendLocations(l, ed.Config.Location))
 	s.Renew() // names in our zones may have other answers now
 	ed.breakersTurned()
 }

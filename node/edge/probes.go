@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
+	"time"
 
 	"meridian/admin/api"
 	"meridian/gateway/backend"
@@ -23,7 +25,7 @@ func (ed *Edge) openProbes(s *APIs) (err error) {
 	prober := healthprobe.NewNetProber(healthprobe.ProberOptions{Resolver: backendNames{s.Hosts}, Dialer: probeDialer{s.guard}})
 	s.probes, err = healthprobe.New(healthprobe.Options{
 		Node: ed.Config.Name, Location: ed.Config.Location, Logger: ed.Component("backend probes"),
-		Prober: prober, Notify: func(healthprobe.Row) { s.followProbes() },
+		Prober: backendProber{prober, s}, Notify: func(healthprobe.Row) { s.followProbes() },
 	})
 	if err == nil {
 		ed.OnStop("probes of backends", s.probes.Shutdown)
@@ -60,7 +62,8 @@ func (s *APIs) probed() map[string]*api.BackendProbe {
 }
 
 // FailingBackends reports backends that fail the probes of this gateway, except
-// those that operators have disabled.
+// those that operators have disabled and those in disabled locations, whose
+// machines may have been stopped.
 func (ed *Edge) FailingBackends(l *current.Live) (out []api.Problem) {
 	if ed.APIs == nil {
 		return nil
@@ -68,7 +71,7 @@ func (ed *Edge) FailingBackends(l *current.Live) (out []api.Problem) {
 	for _, v := range ed.APIs.probes.Verdicts() {
 		name := string(v.Target)
 		status := intent.Target{Object: intent.BackendObject(strings.ToLower(name)), Property: intent.BackendStatus}
-		if v.Health != routing.Down || l.Outcome.At(status).Text == current.Disabled {
+		if v.Health != routing.Down || l.Outcome.At(status).Text == current.Disabled || inDisabledLocation(l, name) {
 			continue
 		}
 		out = append(out, api.Problem{
@@ -77,6 +80,27 @@ func (ed *Edge) FailingBackends(l *current.Live) (out []api.Problem) {
 		})
 	}
 	return out
+}
+
+// inDisabledLocation reports whether a backend is in a disabled location.
+func inDisabledLocation(l *current.Live, name string) bool {
+	return slices.ContainsFunc(l.Service.Backends, func(b backend.Backend) bool {
+		return b.Name == name && l.Off(routing.LocationName(b.Region))
+	})
+}
+
+// backendProber fails the probes of backends whose location is lost in a drill.
+type backendProber struct {
+	next healthprobe.Prober
+	apis *APIs
+}
+
+// Probe implements healthprobe.Prober.
+func (p backendProber) Probe(ctx context.Context, t healthprobe.Target) healthprobe.Result {
+	if p.apis.Backends().Lost(string(t.ID)) {
+		return healthprobe.Result{At: time.Now(), Reason: healthprobe.ReasonRefused, Detail: backend.ErrLost.Error()}
+	}
+	return p.next.Probe(ctx, t)
 }
 
 // backendNames looks up the hosts of backends for probes.

@@ -1,0 +1,144 @@
+package pipeline
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"sync"
+
+	"meridian/gateway/backend"
+	"meridian/gateway/expr"
+	"meridian/gateway/policy"
+)
+
+// usage is how a gateway uses a pool, as far as the plan shows it.
+type usage uint8
+
+const (
+	never     usage = iota
+	sometimes       // the choice between it and other destinations depends on the request
+	always          // it is the only destination of an API, an operation or a listener
+)
+
+// usageAt returns how a site's gateways use the backends and pools, by name in
+// lower case.
+func (c *Config) usageAt(site Site, t *table) map[string]usage {
+	out := map[string]usage{}
+	for _, name := range site.Listened {
+		out[strings.ToLower(name)] = always
+	}
+	for _, a := range t.apis {
+		s := expr.Static{API: a.about, Deployment: site.Deployment}
+		if len(a.config.Operations) == 0 {
+			c.addUsage(out, a.program.Destinations(s), a.config.Backend)
+		}
+		for i := range a.config.Operations {
+			op := &a.config.Operations[i]
+			s.Operation = op.about()
+			c.addUsage(out, op.Program.Destinations(s), a.config.Backend)
+		}
+	}
+	return out
+}
+
+// addUsage adds the destinations of one operation, whose API has the given
+// backend.
+func (c *Config) addUsage(all map[string]usage, d policy.Destinations, apiBackend string) {
+	names := d.Backends
+	if name := strings.ToLower(apiBackend); d.Default && !slices.Contains(names, name) {
+		names = append(names, name)
+	}
+	use := always
+	if len(names) > 1 || d.URL || d.Any {
+		use = sometimes
+	}
+	if d.Any {
+		names = append(names, c.requestPools()...)
+	}
+	for _, name := range names {
+		all[name] = max(all[name], use)
+	}
+}
+
+// requestPools returns the names, in lower case, of the pools that policies can
+// choose.
+func (c *Config) requestPools() (names []string) {
+	for i := range c.Backends.Pools {
+		p := &c.Backends.Pools[i]
+		if b := c.backend(p.Members[0].Backend); b.Kind() == backend.Requests {
+			names = append(names, strings.ToLower(p.Name))
+		}
+	}
+	return names
+}
+
+// backend returns a member of a pool. The Config must have been checked.
+func (c *Config) backend(name string) *backend.Backend {
+	all := c.Backends.Backends
+	return &all[slices.IndexFunc(all, func(b backend.Backend) bool { return strings.EqualFold(b.Name, name) })]
+}
+
+// placement reports whether one of the members with a pool's best priority is in
+// this gateway's location, and whether all of them are known to be in other
+// locations.
+func (c *Config) placement(p *backend.Pool) (local, remote bool) {
+	best := slices.MinFunc(p.Members, func(a, b backend.Member) int { return cmp.Compare(a.Priority, b.Priority) }).Priority
+	remote = true
+	for _, m := range p.Members {
+		if m.Priority != best {
+			continue
+		}
+		region := c.backend(m.Backend).Region
+		here := region != "" && region == c.Deployment.GatewayID
+		local, remote = local || here, remote && region != "" && !here
+	}
+	return local, remote
+}
+
+// healthPool is a pool with HealthOfLocation on which this gateway's health can
+// depend.
+type healthPool struct {
+	name      string // in lower case
+	remote    bool   // it is in other locations, and the plan does not assign it to this one
+	byTraffic bool   // it counts only while this gateway sends requests to it
+}
+
+// healthPools returns the pools by which this gateway is judged. The plan decides
+// that where it can, so that the result does not depend on traffic.
+//
+// A pool that this gateway never uses is left out. So is a pool in other
+// locations that all gateways use alike, if this gateway has a pool of its own:
+// its failure would otherwise mark every location down.
+func (c *Config) healthPools(t *table) (out []healthPool) {
+	here := sync.OnceValue(func() map[string]usage { return c.usageAt(Site{c.Deployment, c.Listened}, t) })
+	others := sync.OnceValue(func() (all []map[string]usage) {
+		for _, site := range c.Others {
+			all = append(all, c.usageAt(site, t))
+		}
+		return all
+	})
+	hasOwn := false
+	for i := range c.Backends.Pools {
+		p := &c.Backends.Pools[i]
+		name := strings.ToLower(p.Name)
+		if !p.HealthOfLocation || here()[name] == never {
+			continue
+		}
+		local, remote := c.placement(p)
+		use := here()[name]
+		own := local || use == always && !remote || assigned(name, use, others())
+		hasOwn = hasOwn || own
+		out = append(out, healthPool{name: name, remote: remote && !own, byTraffic: use == sometimes && !own})
+	}
+	return slices.DeleteFunc(out, func(p healthPool) bool { return p.remote && hasOwn })
+}
+
+// assigned reports whether the plan assigns a pool to this location in
+// particular: this location always uses it and another one does not, or no other
+// location can use it.
+func assigned(name string, here usage, others []map[string]usage) bool {
+	if here == always {
+		return slices.ContainsFunc(others, func(other map[string]usage) bool { return other[name] != always })
+	}
+	return !slices.ContainsFunc(others, func(other map[string]usage) bool { return other[name] != never })
+}
