@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"net/http"
+	"slices"
 
 	"meridian/admin/api"
 )
@@ -17,6 +18,7 @@ func (r *routes) foreseen(o ordered[api.Change], s api.Scenario) ordered[api.Cha
 			return c, err
 		}
 		if f, err := r.sources.Forecasts.Forecast(ctx, s); err == nil {
+			f.Warnings = slices.DeleteFunc(f.Warnings, func(w string) bool { return slices.Contains(c.Notes, w) })
 			c.Forecast = &f
 		}
 		return c, nil

@@ -24,25 +24,17 @@ func parseAddr(text string) (netip.Addr, error) {
 	return a, nil
 }
 
-// addressesOnce returns a parseAddr that refuses addresses in taken, with the
-// error of twice, and records the others for owner.
-func addressesOnce(taken map[netip.Addr]string, owner string, twice func(a netip.Addr, other string) error) func(string) (netip.Addr, error) {
-	return func(text string) (netip.Addr, error) {
-		a, err := parseAddr(text)
-		if other, held := taken[a]; err == nil && held {
-			return a, twice(a, other)
-		}
-		taken[a] = owner
-		return a, err
-	}
-}
-
 // distinctAddrs parses a list that has each address once.
 func distinctAddrs(r *report, texts []string, p *path) []netip.Addr {
-	once := addressesOnce(map[netip.Addr]string{}, "", func(a netip.Addr, _ string) error {
-		return fmt.Errorf("%s is there twice: want each address once", a)
+	taken := map[netip.Addr]bool{}
+	return parseEach(r, texts, p, func(text string) (netip.Addr, error) {
+		a, err := parseAddr(text)
+		if err == nil && taken[a] {
+			return a, fmt.Errorf("%s is there twice: want each address once", a)
+		}
+		taken[a] = true
+		return a, err
 	})
-	return parseEach(r, texts, p, once)
 }
 
 func appendOnce(addrs []netip.Addr, a netip.Addr) []netip.Addr {

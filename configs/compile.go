@@ -28,6 +28,9 @@ type compiler struct {
 	listed  []*path                                      // places of gateways in the document, by position in out.Gateways; nil: registered
 	inside  map[routing.LocationName][]routing.AddrRange // client networks of Internal locations
 
+	hosts     map[routing.LocationName]hostUse // of locations whose listed gateways have host names
+	addressed map[routing.ProfileName]bool     // profiles that must answer addresses
+
 	backendAt   map[string]int    // position in doc.Backends, by name in lower case
 	namedValues map[string]string // by name
 	hidden      map[string]string // names of secrets behind named values, by name
@@ -55,9 +58,11 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 		places: map[routing.LocationName]int{},
 		byName: map[routing.ProfileName]int{},
 		inside: map[routing.LocationName][]routing.AddrRange{},
+		hosts:  map[routing.LocationName]hostUse{},
 
 		backendAt: map[string]int{}, namedValues: map[string]string{}, hidden: map[string]string{},
 	}
+	c.out.Derived = map[routing.ProfileName]bool{}
 	c.out.Name = lower(b.doc.Name)
 	c.r.check(top("name"), checkLabel(c.out.Name))
 	c.zone = parsed(c.r, b.doc.Zone, top("zone"), dnswire.ParseHostName)
@@ -83,6 +88,7 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 	c.certificates()
 	c.notifications()
 	c.check()
+	c.unbound()
 	if b.doc.Geo.Latency != "" {
 		c.out.Latency = b.file(b.doc.Geo.Latency)
 	}

@@ -18,7 +18,7 @@ func (c *compiler) implied() {
 			Name: name, Method: routing.Performance, TTL: defaultTTL, Endpoints: c.locationEndpoints(),
 		}, origin{at: top("locations")})
 	}
-	fallback := c.fallback()
+	c.chooseHostAnswers()
 	ttl := c.out.Plan.Profiles[c.byName[name]].TTL
 	gateways := map[routing.LocationName][]int{}
 	for i := range c.out.Gateways {
@@ -31,22 +31,28 @@ func (c *compiler) implied() {
 			continue
 		}
 		id := c.doc.Locations[i].id()
-		own := func(word string, endpoints ...routing.Endpoint) {
-			if c.nameable(c.locationName(id, word), p.key("name")) {
-				c.addImplied(c.ownProfile(id, c.locationName(id, word), ttl, endpoints), p.key("name"))
+		own := func(word string, serve routing.Serve) {
+			name := c.locationName(id, word)
+			endpoints := []routing.Endpoint{locationEndpoint(id, serve)}
+			endpoints[0].Target.ByHost = c.hosts[id] == onlyHosts && !c.addressed[name]
+			if word == "regional" {
+				endpoints = c.withFallback(endpoints[0])
+			}
+			if c.nameable(name, p.key("name")) {
+				c.addImplied(c.ownProfile(id, name, ttl, endpoints), p.key("name"))
 			}
 		}
-		own("regional", append([]routing.Endpoint{locationEndpoint(id, routing.ServeAlways)}, fallback...)...)
-		own("direct", locationEndpoint(id, routing.ServePinned))
+		own("regional", routing.ServeAlways)
+		own("direct", routing.ServePinned)
 		if c.internal(id) {
-			own("internal", locationEndpoint(id, routing.ServeProbed))
+			own("internal", routing.ServeProbed)
 		}
-		c.impliedGateways(gateways[id], ttl, fallback)
+		c.impliedGateways(gateways[id], ttl)
 	}
 }
 
 // impliedGateways adds a profile for each of a location's gateways.
-func (c *compiler) impliedGateways(gateways []int, ttl uint32, fallback []routing.Endpoint) {
+func (c *compiler) impliedGateways(gateways []int, ttl uint32) {
 	for _, i := range gateways {
 		g, at := &c.out.Gateways[i], c.listed[i]
 		if at != nil && c.r.broken(at.key("name")) {
@@ -54,11 +60,11 @@ func (c *compiler) impliedGateways(gateways []int, ttl uint32, fallback []routin
 		}
 		own := routing.Endpoint{
 			Name:     routing.EndpointName(g.Name),
-			Target:   routing.Target{Kind: routing.TargetGateway, Location: g.Location, Node: g.Name},
+			Target:   routing.Target{Kind: routing.TargetGateway, Location: g.Location, Node: g.Name, ByHost: len(g.Hosts) > 0 && c.hosts[g.Location] == onlyHosts},
 			Location: g.Location,
 		}
 		name := routing.ProfileName(g.Name + ".node")
-		profile := c.ownProfile(g.Location, name, ttl, append([]routing.Endpoint{own}, fallback...))
+		profile := c.ownProfile(g.Location, name, ttl, c.withFallback(own))
 		switch {
 		case at == nil:
 			c.addRegistered(profile, g)
@@ -107,15 +113,19 @@ func (c *compiler) ownProfile(id routing.LocationName, name routing.ProfileName,
 	return out
 }
 
-// fallback returns the endpoint with the answers of the gateway profile. There
-// is none if the gateway profile answers names: a tree has only names or only
-// addresses.
-func (c *compiler) fallback() []routing.Endpoint {
+// withFallback returns own, followed by an endpoint with the answers of the
+// gateway profile. A tree has only names or only addresses, so own is flattened
+// if that profile answers addresses, and has no fallback if own answers addresses
+// and that profile answers names.
+func (c *compiler) withFallback(own routing.Endpoint) []routing.Endpoint {
 	name := c.gatewayName()
-	if c.answersNames(name, map[routing.ProfileName]bool{}) {
-		return nil
+	switch {
+	case !c.answersNames(name, map[routing.ProfileName]bool{}):
+		own.Target.ByHost = false
+	case !own.Target.ByHost:
+		return []routing.Endpoint{own}
 	}
-	return []routing.Endpoint{{
+	return []routing.Endpoint{own, {
 		Name:   "gateways",
 		Target: routing.Target{Kind: routing.TargetProfile, Profile: name},
 	}}
@@ -163,7 +173,11 @@ func (c *compiler) answersNames(name routing.ProfileName, visited map[routing.Pr
 			if c.answersNames(target.Profile, visited) {
 				return true
 			}
-		case routing.TargetAddress, routing.TargetLocation, routing.TargetGateway:
+		case routing.TargetLocation, routing.TargetGateway:
+			if target.ByHost {
+				return true
+			}
+		case routing.TargetAddress:
 		}
 	}
 	return false

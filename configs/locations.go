@@ -13,8 +13,8 @@ import (
 
 // locations converts the locations of the document and their gateways.
 func (c *compiler) locations() {
-	names := map[string]string{} // of the location of each gateway
-	addrs := map[netip.Addr]string{}
+	names := map[string]string{}         // of the location of each gateway
+	addrs := map[routing.Target]string{} // the gateway of each address and host name
 	primary := -1
 	for i := range c.doc.Locations {
 		l, p := &c.doc.Locations[i], top("locations").item(i)
@@ -155,9 +155,10 @@ func (c *compiler) addPlace(place Place, display string, p *path) {
 // gateways converts the gateways that the document lists under a location, the
 // last place. names and addrs are those of all gateways so far. The location's
 // families are those of these gateways: registered ones neither add nor remove
-// one before they are up.
-func (c *compiler) gateways(l *LocationDocument, id routing.LocationName, p *path, names map[string]string, addrs map[netip.Addr]string) {
+// one before they are up. With a host name among them the families are unknown.
+func (c *compiler) gateways(l *LocationDocument, id routing.LocationName, p *path, names map[string]string, addrs map[routing.Target]string) {
 	families := &c.out.Plan.Locations[len(c.out.Plan.Locations)-1].Families
+	anyHost := false
 	for j := range l.Gateways {
 		g, at := &l.Gateways[j], p.key("gateways").item(j)
 		name := lower(g.Name)
@@ -168,17 +169,22 @@ func (c *compiler) gateways(l *LocationDocument, id routing.LocationName, p *pat
 		if len(g.Addresses) == 0 {
 			c.r.fail(at.key("addresses"), "gateway %s has no address: want 1 .. 8", quote(g.Name))
 		}
-		once := addressesOnce(addrs, g.Name, func(a netip.Addr, other string) error {
-			return fmt.Errorf("%s is an address of gateway %s already: want each address once", a, quote(other))
-		})
 		gateway := Gateway{Location: id, Name: name, Port: cmp.Or(uint16(g.Port), httpPort(g.TLS)), TLS: g.TLS}
-		gateway.Addrs = parseEach(c.r, g.Addresses, at.key("addresses"), once)
+		c.gatewayAddresses(&gateway, g, at.key("addresses"), addrs)
+		anyHost = anyHost || len(gateway.Hosts) > 0
 		for _, a := range gateway.Addrs {
 			families.IPv4 = families.IPv4 || a.Is4()
 			families.IPv6 = families.IPv6 || a.Is6()
 		}
 		c.out.Gateways = append(c.out.Gateways, gateway)
 		c.listed = append(c.listed, at)
+	}
+	switch {
+	case !anyHost:
+	case *families == routing.Answers{}:
+		c.hosts[id] = onlyHosts
+	default:
+		c.hosts[id], *families = someHosts, routing.Answers{}
 	}
 }
 
@@ -188,7 +194,9 @@ func (c *compiler) gateways(l *LocationDocument, id routing.LocationName, p *pat
 func (c *compiler) staffed() {
 	total := map[routing.LocationName]int{}
 	for i := range c.out.Gateways {
-		total[c.out.Gateways[i].Location]++
+		if g := &c.out.Gateways[i]; !g.Behind {
+			total[g.Location]++
+		}
 	}
 	for i := range c.doc.Locations {
 		l, p := &c.doc.Locations[i], top("locations").item(i)
@@ -198,8 +206,12 @@ func (c *compiler) staffed() {
 		}
 		c.out.Plan.Locations[at].MinHealthyGateways = l.MinHealthyGateways
 		meant := max(total[l.id()], l.SKU.Capacity)
+		if c.hosts[l.id()] != noHosts { // nodes behind a load balancer do not count as gateways that are up
+			meant = total[l.id()]
+		}
 		switch {
 		case c.r.brokenBelow(p.key("sku")):
+		case meant == 0 && l.DisableGateway: // a location that only runs name servers
 		case meant == 0:
 			c.r.warn(p, "%s has no gateways: its names have no answer until a node registers one; want gateways with addresses, or sku", quote(l.Name))
 		case l.MinHealthyGateways > meant:

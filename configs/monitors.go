@@ -72,8 +72,8 @@ func (c *compiler) endpointMonitor(profile *routing.Profile, d *ProfileDocument,
 	}, true
 }
 
-// gatewayMonitors lists the addresses of gateways, with the probe settings of
-// the gateway profile.
+// gatewayMonitors lists the addresses and host names of gateways, with the probe
+// settings of the gateway profile.
 func (c *compiler) gatewayMonitors() {
 	doc := MonitorDocument{}
 	if at, ok := c.byName[c.gatewayName()]; ok && c.origins[at].doc != nil {
@@ -83,18 +83,23 @@ func (c *compiler) gatewayMonitors() {
 	for i := range c.out.Gateways {
 		g := &c.out.Gateways[i]
 		check := gatewayCheck(doc, g, host)
+		add := func(address string, t healthprobe.Target) {
+			t.ID, t.Check = healthprobe.TargetID("@"+string(g.Location)+"/"+g.Name+"/"+address), check
+			c.out.Monitors = append(c.out.Monitors, Monitor{Target: t, Location: g.Location, Gateway: g.Name})
+		}
 		for _, a := range g.Addrs {
-			id := healthprobe.TargetID("@" + string(g.Location) + "/" + g.Name + "/" + a.String())
-			c.out.Monitors = append(c.out.Monitors, Monitor{
-				Target:   healthprobe.Target{ID: id, Addr: a, Check: check},
-				Location: g.Location, Gateway: g.Name,
-			})
+			add(a.String(), healthprobe.Target{Addr: a})
+		}
+		for _, name := range g.Hosts {
+			bare := strings.TrimSuffix(string(name), ".")
+			add(bare, healthprobe.Target{Host: bare})
 		}
 	}
 }
 
-// gatewayCheck sets the defaults of a gateway. Its certificate is for a name,
-// not for its address, so probes send the name of the service.
+// gatewayCheck sets the defaults of a gateway. Its certificate is for the name
+// that clients use, not for its address or the host name of its load balancer, so
+// probes send the name of the service.
 func gatewayCheck(doc MonitorDocument, g *Gateway, host string) healthprobe.Check {
 	if doc.Protocol == "" {
 		doc.Protocol = "HTTP"

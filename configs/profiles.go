@@ -47,6 +47,8 @@ func (c *compiler) addProfile(profile routing.Profile, o origin) {
 	var d ProfileDocument
 	if o.doc != nil {
 		d = *o.doc
+	} else if profile.Name != c.gatewayName() {
+		c.out.Derived[profile.Name] = true
 	}
 	o.endpoints = make(map[routing.EndpointName]*path, len(profile.Endpoints))
 	for i, e := range profile.Endpoints {

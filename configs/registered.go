@@ -49,6 +49,7 @@ func (c *compiler) registered() {
 		for _, a := range g.Addrs {
 			r.addrs[a] = g.Name
 		}
+		g.Behind = c.hosts[g.Location] != noHosts && !r.replacesListed(&g)
 		accepted = append(accepted, g)
 	}
 	r.supersede()
@@ -90,6 +91,8 @@ func (r *registration) unfit(g *Gateway) string {
 		return fmt.Sprintf("location %s has %d registered gateways already: want at most as many", g.Location, maxRegistered)
 	case r.names[g.Name]:
 		return fmt.Sprintf("another node has registered the name %s: want a name of its own", quote(g.Name))
+	case slices.ContainsFunc(r.out.Gateways, func(listed Gateway) bool { return listed.Name == g.Name && len(listed.Hosts) > 0 }):
+		return fmt.Sprintf("the document has a gateway %s with a host name: the node must have a different name", quote(g.Name))
 	case label != nil:
 		return label.Error()
 	case len(g.Addrs) == 0 || len(g.Addrs) > maxGatewayAddrs:
@@ -100,6 +103,14 @@ func (r *registration) unfit(g *Gateway) string {
 		return fmt.Sprintf("status path %s: want a path that begins with one slash", quote(g.Status))
 	}
 	return ""
+}
+
+// replacesListed reports whether the document lists a registered gateway's name
+// or one of its addresses.
+func (r *registration) replacesListed(g *Gateway) bool {
+	return slices.ContainsFunc(r.out.Gateways, func(listed Gateway) bool {
+		return listed.Name == g.Name || slices.ContainsFunc(listed.Addrs, func(a netip.Addr) bool { return slices.Contains(g.Addrs, a) })
+	})
 }
 
 // supersede removes gateways of the document whose name a node has registered,
@@ -121,7 +132,7 @@ func (r *registration) supersede() {
 			}
 			return taken
 		})
-		if len(g.Addrs) > 0 || before == 0 {
+		if len(g.Addrs)+len(g.Hosts) > 0 || before == 0 {
 			r.out.Gateways, r.listed = append(r.out.Gateways, *g), append(r.listed, at)
 		}
 	}

@@ -41,6 +41,10 @@ type Service struct {
 	Aliases    []dnswire.Name                                  // hostnames with dns: cname, in their order
 	HTTPS      map[routing.EndpointID]dnsserver.ServiceBinding // endpoints whose gateways all have TLS
 
+	Unbound []Unbound // endpoints and records that stay in the answers when their location is disabled
+
+	Derived map[routing.ProfileName]bool // the own names of locations and gateways
+
 	Overrides []geo.Override
 	Latency   *File // geo.latency; nil: none
 
@@ -98,10 +102,16 @@ type Place struct {
 // has registered.
 type Gateway struct {
 	Location routing.LocationName
-	Name     string       // a DNS label, unique in the service
-	Addrs    []netip.Addr // unmapped
+	Name     string         // a DNS label, unique in the service
+	Addrs    []netip.Addr   // unmapped
+	Hosts    []dnswire.Name // host names; only gateways of the document have any
 	Port     uint16
 	TLS      bool
+
+	// Behind is set for a registered gateway in a location that lists a host name.
+	// Clients reach it through that load balancer, so it is not in the location's
+	// answers.
+	Behind bool
 
 	Status string // path of probes unless the document sets another; empty: the default
 }

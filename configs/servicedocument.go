@@ -166,7 +166,7 @@ type NodeKeyDocument struct {
 type GatewayDocument struct {
 	// Name of the gateway: a DNS label, unique in the service.
 	Name string `json:"name" rule:"required,length=63"`
-	// Its IP addresses: what DNS answers and what is probed.
+	// Its IP addresses or host names, such as that of a load balancer. They are probed and answered in DNS; a host name is answered as a CNAME where possible, and otherwise flattened.
 	Addresses []string `json:"addresses" rule:"required,items=8"`
 	// Port it serves and is probed at. Default: 443 with tls, else 80.
 	Port int `json:"port,omitempty" rule:"min=1,max=65535"`

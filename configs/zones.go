@@ -31,6 +31,7 @@ func (c *compiler) zones() {
 		}
 	}
 	c.selfTargets(&zone)
+	c.selfHosts(&zone)
 	if id, steered := zone.Profiles[zone.Origin]; steered && c.namesAt(id) {
 		c.r.fail(c.origins[id].at.key("name"), "%s answers names, which the apex of a zone cannot: want flatten: true", quote(apexProfile))
 	}
@@ -251,6 +252,11 @@ func (c *compiler) otherNames(zone *dnsserver.Zone) (taken, cuts map[dnswire.Nam
 			if t := &c.out.Plan.Profiles[i].Endpoints[j].Target; t.Kind == routing.TargetName {
 				taken[dnswire.Name(t.Name)] = true
 			}
+		}
+	}
+	for i := range c.out.Gateways {
+		for _, host := range c.out.Gateways[i].Hosts {
+			taken[host] = true
 		}
 	}
 	return taken, cuts

@@ -80,6 +80,7 @@ func newAnswer(set routing.AnswerSet, c *Content) (answer, error) {
 		a.ensure(routing.IPv6, dns.TypeAAAA).add(addr.AsSlice(), -1, nil)
 	}
 	a.https = newBinding(set, c)
+	a.lasts = c.LocationLifetimes[set.Location]
 	if len(set.Endpoints) == 1 { // addresses of a flattened name never share a set
 		a.lasts = c.Lifetimes[set.Endpoints[0]]
 	}

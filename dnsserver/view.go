@@ -25,6 +25,8 @@ type Content struct {
 	// Lifetimes has the endpoints whose addresses are those of a name: they limit
 	// the TTL of answers.
 	Lifetimes map[routing.EndpointID]Lifetime
+	// LocationLifetimes does the same for locations whose gateways have host names.
+	LocationLifetimes map[routing.LocationID]Lifetime
 	// Unwrap returns the IPv4 address inside a resolver's 6to4 or Teredo address,
 	// and other addresses as they are. Nil: none is unwrapped.
 	Unwrap func(netip.Addr) netip.Addr

@@ -2,6 +2,7 @@ package dnswire
 
 import (
 	"fmt"
+	"net/netip"
 	"strings"
 
 	"github.com/miekg/dns"
@@ -14,6 +15,17 @@ type Record struct {
 	TTL  uint32 // seconds; 0 .. MaxTTL
 	Line int    // in the text it was read from, from 1
 	RR   dns.RR // the same record, owner as in Name; names in its data may have upper-case letters
+}
+
+// Addr returns the address of an A or AAAA record; ok is false for other types.
+func (r *Record) Addr() (a netip.Addr, ok bool) {
+	switch rr := r.RR.(type) {
+	case *dns.A:
+		return netip.AddrFromSlice(rr.A.To4())
+	case *dns.AAAA:
+		return netip.AddrFromSlice(rr.AAAA)
+	}
+	return netip.Addr{}, false
 }
 
 // Target returns the name a CNAME, DNAME, NS, PTR, MX, SRV, SVCB or HTTPS

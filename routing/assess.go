@@ -1,6 +1,9 @@
 package routing
 
-import "net/netip"
+import (
+	"net/netip"
+	"slices"
+)
 
 // placeState is the state of a set of gateways in a Snapshot.
 type placeState struct {
@@ -12,22 +15,24 @@ type placeState struct {
 
 // assessPlace finds out which gateways of a place are answered: the addresses
 // that are not down or, if all of a family are, that whole family. Up to
-// MaxAnswer addresses of each family are one answer, more are a ring.
+// MaxAnswer addresses of each family are one answer, more are a ring. A CNAME
+// has one target, so host names are a ring of single answers.
 func (p *publisher) assessPlace(id nodeID) {
 	pl := p.next.nodes[id].place
 	st := &placeState{}
 	p.next.place[int(id)-len(p.next.plan.Profiles)] = st
 	st.rings = rings{size: MaxAnswer, location: pl.location}
-	gateways := p.next.locations[pl.location].Gateways
+	if pl.byHost {
+		st.rings.size = 1
+	}
+	gateways := pl.answerable(&p.next.locations[pl.location])
 	st.status, st.failed = pl.status(gateways)
 	var up, failing, every [2][]member
 	var succeeded [2]bool
 	for _, g := range gateways {
-		if !pl.has(&g) {
-			continue
-		}
-		f := familyOf(g.Addr)
-		m := member{addr: g.Addr, hash: hashString(g.Addr.String()), warmup: g.Warmup}
+		m := member{addr: g.Addr, host: g.Host, warmup: g.Warmup}
+		m.hash = hashString(m.label())
+		f := m.family()
 		every[f] = append(every[f], m)
 		switch g.Health {
 		case Down:
@@ -45,9 +50,13 @@ func (p *publisher) assessPlace(id nodeID) {
 		if len(up[f]) == 0 {
 			up[f] = every[f]
 		}
-		st.rings.ring[f] = newRing(up[f])
+		// Two host names may resolve to the same address.
+		st.rings.ring[f] = slices.CompactFunc(newRing(up[f]), func(a, b member) bool { return a.addr == b.addr && a.host == b.host })
 	}
 	st.answers = Answers{IPv4: len(every[IPv4]) > 0, IPv6: len(every[IPv6]) > 0}
+	if pl.byHost {
+		st.answers = Answers{CNAME: true}
+	}
 	w := &windows{}
 	for f := range w.ids {
 		w.ids[f] = st.rings.intern(&p.next.dynamic, Family(f))
@@ -61,7 +70,25 @@ func better(a, b Health) bool {
 	return rank[a] > rank[b]
 }
 
-func (pl *place) has(g *Gateway) bool { return pl.gateway == "" || g.Node == pl.gateway }
+func (pl *place) has(g *Gateway) bool { return pl.gateway == "" && !g.Behind || g.Node == pl.gateway }
+
+// answerable lists the place's gateways in the form in which it answers them. If
+// it answers addresses, a host name is replaced by one entry for each of its
+// addresses, and is left out while none is known.
+func (pl *place) answerable(l *LocationState) (out []Gateway) {
+	for _, g := range l.Gateways {
+		switch {
+		case !pl.has(&g):
+		case pl.byHost == (g.Host != ""):
+			out = append(out, g)
+		case !pl.byHost:
+			for _, a := range l.HostAddrs[g.Host] {
+				out = append(out, Gateway{Node: g.Node, Addr: a, Health: g.Health, Warmup: g.Warmup})
+			}
+		}
+	}
+	return out
+}
 
 // status applies the rule of nested profiles, with gateways as endpoints. A
 // node has the health of its best address. failed reports whether the place

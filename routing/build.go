@@ -28,6 +28,7 @@ type Structure struct {
 type placeKey struct {
 	location LocationID
 	gateway  string
+	byHost   bool
 }
 
 // Build compiles a plan. The error is the Issues of Check that are not
@@ -150,14 +151,14 @@ func (s *Structure) addPlaces(n *profileNode) {
 		}
 		s.places[key] = nodeID(len(s.nodes))
 		s.nodes = append(s.nodes, node{place: &place{
-			location: key.location, gateway: key.gateway, minimum: minimum,
+			location: key.location, gateway: key.gateway, byHost: key.byHost, minimum: minimum,
 			seed: hashString(string(t.Location)),
 		}})
 	}
 }
 
 func (s *Structure) placeKey(t *Target) placeKey {
-	key := placeKey{location: s.location[t.Location]}
+	key := placeKey{location: s.location[t.Location], byHost: t.ByHost}
 	if t.Kind == TargetGateway {
 		key.gateway = t.Node
 	}
@@ -250,7 +251,7 @@ func (s *Structure) answersNames(n *profileNode) bool {
 		if e.Target.Kind == TargetProfile {
 			return s.nodes[s.profiles[e.Target.Profile]].profile.name
 		}
-		return e.Target.Kind == TargetName && !n.Flatten
+		return e.Target.ByHost || e.Target.Kind == TargetName && !n.Flatten
 	})
 }
 

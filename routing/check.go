@@ -221,6 +221,9 @@ type answered struct {
 
 // answeredBy returns what the leaves of an endpoint answer.
 func (c *checker) answeredBy(p *Profile, e *Endpoint) answered {
+	if e.Target.ByHost {
+		return answered{name: true}
+	}
 	switch e.Target.Kind {
 	case TargetName:
 		return answered{name: !p.Flatten, address: p.Flatten}

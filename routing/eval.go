@@ -35,7 +35,7 @@ func (s *Snapshot) evalPlace(id nodeID, k *key, t *Step) option {
 	t.note("drew %d of its %d answers", i+1, n)
 	for _, m := range st.rings.ring[f] {
 		if m.warmup > 0 {
-			t.note("%s is warming up: it is in %d/%d of them", m.addr, m.warmup, WarmupSteps)
+			t.note("%s is warming up: it is in %d/%d of them", m.label(), m.warmup, WarmupSteps)
 		}
 	}
 	set := st.rings.set(f, i)

@@ -16,7 +16,7 @@ func modelKey(p *Profile) (key string, ok bool) {
 		if e.Target.Kind == TargetAddress || e.Target.Kind == TargetName {
 			return "", false
 		}
-		b = append(b, byte(e.Target.Kind), byte(e.Serve))
+		b = append(b, byte(e.Target.Kind), flag(e.Target.ByHost), byte(e.Serve))
 		b = appendText(b, string(e.Name), string(e.Target.Location), e.Target.Node, string(e.Target.Profile), string(e.Location))
 		b = appendNumbers(b, e.Weight, e.Unit, e.Priority, e.MinChild, e.MinChildIPv4, e.MinChildIPv6, len(e.Geo), len(e.Subnets))
 		for _, code := range e.Geo {

@@ -53,6 +53,7 @@ func (nd *node) seed() uint64 {
 type place struct {
 	location LocationID
 	gateway  string // the node's name; empty: all
+	byHost   bool   // as in Target
 	minimum  int    // nodes that must be up
 	seed     uint64
 }

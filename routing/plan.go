@@ -28,7 +28,7 @@ type Location struct {
 	MinHealthyGateways int    // nodes with a gateway up for the location to be up; 0 means 1
 
 	// Families are those of the gateways that the plan itself lists; neither if it
-	// lists none.
+	// lists none, or a host name.
 	Families Answers
 }
 
@@ -67,8 +67,9 @@ type Endpoint struct {
 // TargetKind is what an endpoint points at.
 type TargetKind uint8
 
-// The kinds of target. A tree of profiles has either only TargetName leaves
-// (answered as CNAME) or none, unless names are flattened.
+// The kinds of target. The leaves of a tree of profiles are either all answered
+// as a CNAME (TargetName unless it is flattened, and targets with ByHost), or
+// none of them is.
 const (
 	TargetName     TargetKind = iota // a host name
 	TargetAddress                    // one IP address
@@ -85,6 +86,10 @@ type Target struct {
 	Location LocationName // TargetLocation, TargetGateway
 	Node     string       // TargetGateway: the node's name
 	Profile  ProfileName  // TargetProfile
+
+	// ByHost answers a TargetLocation or TargetGateway with a CNAME to the host
+	// name of a gateway. Otherwise such gateways are answered by their addresses.
+	ByHost bool
 }
 
 // Serve is what may take an endpoint out of the answer.

@@ -2,6 +2,7 @@ package routing
 
 import (
 	"maps"
+	"net/netip"
 	"slices"
 )
 
@@ -170,7 +171,7 @@ func (p *publisher) setEndpoint(id ProfileID, i int, e *EndpointState) {
 
 func (p *publisher) setLocation(id LocationID, l *LocationState) {
 	old := &p.next.locations[id]
-	same := slices.Equal(old.Gateways, l.Gateways)
+	same := slices.Equal(old.Gateways, l.Gateways) && maps.EqualFunc(old.HostAddrs, l.HostAddrs, slices.Equal[[]netip.Addr])
 	if same && old.Switch == l.Switch && old.Shed == l.Shed && old.Units == l.Units {
 		return
 	}
@@ -178,7 +179,10 @@ func (p *publisher) setLocation(id LocationID, l *LocationState) {
 		p.moved = append(p.moved, id)
 	}
 	*old = *l
-	old.Gateways = slices.Clone(l.Gateways)
+	old.Gateways, old.HostAddrs = slices.Clone(l.Gateways), maps.Clone(l.HostAddrs)
+	for host, addrs := range old.HostAddrs {
+		old.HostAddrs[host] = slices.Clone(addrs)
+	}
 	for _, profile := range p.next.dependents[id] {
 		p.touch(profile)
 	}

@@ -21,13 +21,13 @@ func (a *AnswerSet) answers() Answers {
 	return Answers{CNAME: a.Name != "", IPv4: len(a.IPv4) > 0, IPv6: len(a.IPv6) > 0}
 }
 
-// key is equal for equal sets of addresses; sets that depend on a State are
-// never names.
+// key is equal for equal sets.
 func (a *AnswerSet) key() string {
 	b := binary.BigEndian.AppendUint16(nil, uint16(a.Location))
 	for _, e := range a.Endpoints {
 		b = binary.BigEndian.AppendUint32(b, uint32(e))
 	}
+	b = append(b, a.Name...) // a set with a name has no addresses
 	b = append(b, byte(len(a.IPv4)))
 	for _, addr := range a.IPv4 {
 		b = append(b, addr.AsSlice()...)
@@ -64,12 +64,30 @@ func (t *setTable) intern(set AnswerSet) SetID {
 	return id
 }
 
-// member is one address of a ring and the endpoint it comes from.
+// member is one address or host name of a ring and the endpoint it comes from.
 type member struct {
 	addr     netip.Addr
+	host     string // set instead of addr
 	endpoint EndpointID
 	hash     uint64
 	warmup   uint8 // as in Gateway
+}
+
+// family returns the ring that m belongs to. Host names serve both families, and
+// are kept in the first ring.
+func (m *member) family() Family {
+	if m.host != "" {
+		return IPv4
+	}
+	return familyOf(m.addr)
+}
+
+// label returns the host name or the address.
+func (m *member) label() string {
+	if m.host != "" {
+		return m.host
+	}
+	return m.addr.String()
 }
 
 // ring is the addresses of one family in a fixed shuffled order.
@@ -119,7 +137,11 @@ func (r ring) window(set *AnswerSet, i, size int) {
 		if size--; size < 0 {
 			return
 		}
-		set.add(m.addr)
+		if m.host != "" {
+			set.Name = m.host
+		} else {
+			set.add(m.addr)
+		}
 		if set.Location == NoLocation && !slices.Contains(set.Endpoints, m.endpoint) {
 			set.Endpoints = append(set.Endpoints, m.endpoint)
 		}

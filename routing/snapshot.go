@@ -162,9 +162,11 @@ func (s *Snapshot) LocationStatus(name LocationName) Status {
 // StatusWith returns the status that a location would have with these gateways.
 func (s *Structure) StatusWith(name LocationName, gateways []Gateway) Status {
 	id, known := s.location[name]
-	if at, named := s.places[placeKey{location: id}]; known && named {
-		status, _ := s.nodes[at].place.status(gateways)
-		return status
+	for _, byHost := range []bool{false, true} {
+		if at, named := s.places[placeKey{location: id, byHost: byHost}]; known && named {
+			status, _ := s.nodes[at].place.status(gateways)
+			return status
+		}
 	}
 	return Stopped
 }

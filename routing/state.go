@@ -79,17 +79,21 @@ type LocationState struct {
 	Shed     uint16 // of Slots: the share of clients sent elsewhere; 0 none
 	Gateways []Gateway
 	Units    int // WeightByCapacity: the gateways that count, in WarmupSteps of one; 0 means one gateway
+
+	HostAddrs map[string][]netip.Addr // the present addresses of the gateways' host names
 }
 
 // WarmupSteps is the number of steps in which a gateway that has just come up
 // gets its share of a location's answers.
 const WarmupSteps = 16
 
-// Gateway is one address of one node's gateway. A node with several addresses
+// Gateway is one address or host name of one node's gateway. A node with several
 // has several entries.
 type Gateway struct {
 	Node   string
 	Addr   netip.Addr
+	Host   string // set instead of Addr: fully qualified, lower case, with trailing dot
+	Behind bool   // it is behind the location's load balancer, so only its own name answers it
 	Health Health
 	Warmup uint8 // of WarmupSteps: the part of the answers that have it while it warms up; 0: all
 }

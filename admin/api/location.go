@@ -28,7 +28,8 @@ type Location struct {
 // Gateway is one address of one node's gateway.
 type Gateway struct {
 	Node         string `json:"node"`
-	Address      string `json:"address"`
+	Address      string `json:"address" doc:"IP address or host name"`
+	Behind       bool   `json:"behind,omitempty" doc:"The node is behind the location's load balancer, so its address is not in the location's DNS answers"`
 	Verdict      string `json:"verdict" enum:"unchecked,up,down"`
 	Warmup       int    `json:"warmup,omitempty" minimum:"1" maximum:"15" doc:"While it warms up (slowStart): sixteenths of the location's answers that have it"`
 	State        string `json:"state,omitempty" enum:"active,leaving,left" doc:"What the node says of itself"`

@@ -30,7 +30,18 @@ func TestInitFlags(t *testing.T) {
 		{
 			"host names", append(two, "--target", "West US 2=shop.example.net", "--plan-source", "API", "--port", "8443", "--protocol", "TCP"),
 			[]string{"gossip.key", "secrets.key", "service.yaml", "westeurope-1.yaml", "westus2-1.yaml"},
-			[]string{`target: "shop.example.net", endpointLocation: West US 2`, "protocol: TCP, port: 8443,", "planSource: api"},
+			[]string{`addresses: ["shop.example.net"], port: 8443}`, "disableGateway: true", "{name: westus2, location: West US 2}", "protocol: TCP,", "planSource: api"},
+		},
+		{
+			"load balancers", append(two, "--target", "West US 2=us.alb.example", "--target", "West Europe=eu.alb.example", "--routing-method", "Priority", "--protocol", "HTTPS"),
+			[]string{"gossip.key", "secrets.key", "service.yaml", "westeurope-1.yaml", "westus2-1.yaml"},
+			[]string{`addresses: ["us.alb.example"], port: 443, tls: true}`, `addresses: ["eu.alb.example"]`, "trafficRoutingMethod: Priority"},
+		},
+		{
+			"host names and addresses outside the clouds",
+			append(two, "--target", "West US 2=us.alb.example", "--target", "West US 2=203.0.113.20", "--target", "Lab=lab.example.net", "--coordinates", "Lab=50.1,8.7"),
+			[]string{"gossip.key", "secrets.key", "service.yaml", "westeurope-1.yaml", "westus2-1.yaml"},
+			[]string{`addresses: ["lab.example.net"]`, `addresses: ["203.0.113.20"]`, "latitude: 50.1"},
 		},
 		{
 			"two nodes in one location",

@@ -222,12 +222,6 @@ func usualPort(protocol string) string {
 // together.
 func (s *setup) settle() error {
 	s.Zone = strings.TrimSuffix(s.Zone, ".")
-	for _, at := range s.Sites {
-		if at.Coordinates != nil && len(at.Targets) > 0 && s.Method == "Performance" && !s.Located() {
-			return fmt.Errorf("location %q: want a cloud region near it, such as \"Germany West Central\", "+
-				"where a target is a host name or a location has none; or another --routing-method", at.Name)
-		}
-	}
 	if !s.Clustered() && s.PlanSource == "api" {
 		return errors.New("--plan-source api with one node: want file, or one more --node; a node that is alone serves its service.yaml")
 	}
@@ -242,17 +236,15 @@ func (s *setup) settle() error {
 // Clustered reports whether there are several nodes.
 func (s *setup) Clustered() bool { return len(s.Machines) > 1 }
 
-// Located reports whether every location has addresses of the service: clients
-// are then routed by locations, and by endpoints otherwise.
-func (s *setup) Located() bool {
-	return !slices.ContainsFunc(s.Sites, func(at *site) bool { return len(at.Targets) == 0 }) &&
-		!slices.ContainsFunc(s.targets(), func(t string) bool { return !isAddr(t) })
+// Serving returns the locations that have targets. The others only run name
+// servers.
+func (s *setup) Serving() []*site {
+	return slices.DeleteFunc(slices.Clone(s.Sites), func(at *site) bool { return len(at.Targets) == 0 })
 }
 
-// Mixed reports whether some targets are addresses and some are names.
-func (s *setup) Mixed() bool {
-	all := s.targets()
-	return slices.ContainsFunc(all, isAddr) && slices.ContainsFunc(all, func(t string) bool { return !isAddr(t) })
+// HasHosts reports whether some target is a host name.
+func (s *setup) HasHosts() bool {
+	return slices.ContainsFunc(s.targets(), func(t string) bool { return !isAddr(t) })
 }
 
 // Meaning describes the routing method.
@@ -267,17 +259,9 @@ func (s *setup) Meaning() string {
 // Probe returns the settings of probes, as keys of monitorConfig: for gateways,
 // port and TLS are known.
 func (s *setup) Probe() (string, error) {
-	path, err := plainOrQuoted(s.ProbePath)
-	out := "path: " + path
 	if s.Protocol == "TCP" {
-		out = "protocol: TCP"
+		return "protocol: TCP", nil
 	}
-	switch {
-	case s.Located():
-	case s.Protocol == "TCP":
-		out += fmt.Sprintf(", port: %d", s.Port)
-	default:
-		out = fmt.Sprintf("protocol: %s, port: %d, %s", s.Protocol, s.Port, out)
-	}
-	return out, err
+	path, err := plainOrQuoted(s.ProbePath)
+	return "path: " + path, err
 }

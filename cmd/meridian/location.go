@@ -83,6 +83,9 @@ func writeLocation(w io.Writer, l *api.Location) {
 
 // gatewayVerdict is the verdict on a gateway, with how far it has warmed up.
 func gatewayVerdict(g *api.Gateway) string {
+	if g.Behind {
+		return g.Verdict + ", behind the load balancer"
+	}
 	if g.Warmup == 0 {
 		return g.Verdict
 	}

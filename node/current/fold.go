@@ -1,6 +1,7 @@
 package current
 
 import (
+	"net/netip"
 	"strings"
 	"time"
 
@@ -111,7 +112,13 @@ func (f *Folding) Location(id routing.LocationID) routing.LocationState {
 		if f.leaving[gw.Name] {
 			found = routing.Down
 		}
-		l.Gateways = append(l.Gateways, routing.Gateway{Node: gw.Name, Addr: gw.Addr, Health: found})
+		l.Gateways = append(l.Gateways, routing.Gateway{Node: gw.Name, Addr: gw.Addr, Host: string(gw.Host), Behind: gw.Behind, Health: found})
+		if gw.Host != "" {
+			if l.HostAddrs == nil {
+				l.HostAddrs = map[string][]netip.Addr{}
+			}
+			l.HostAddrs[string(gw.Host)] = f.Addresses[gw.Host].Addrs
+		}
 	}
 	f.warmUp(id, &l)
 	if o, ordered := f.orders.locations[id]; ordered {
@@ -161,6 +168,9 @@ func (f *Folding) change(before *orders, n Changes) *routing.Change {
 	for _, name := range n.names {
 		for _, id := range f.Index.ByName[name] {
 			c.Endpoints[id] = f.endpoint(id)
+		}
+		if id, isGateway := f.Structure.LocationID(f.Index.hostLocation[name]); isGateway {
+			c.Locations[id] = f.Location(id)
 		}
 	}
 	for _, id := range n.locations {

@@ -215,7 +215,7 @@ func (g *Generation) checkSize() error {
 	if n := len(g.Service.Monitors); n > healthprobe.MaxTargets {
 		return fmt.Errorf("%d targets to probe: want at most %d", n, healthprobe.MaxTargets)
 	}
-	if n := len(g.FlattenedNames()); n > MaxFlattened {
+	if n := len(g.ResolvedNames()); n > MaxFlattened {
 		return fmt.Errorf("%d names of endpoints to look up (flatten): want at most %d", n, MaxFlattened)
 	}
 	return nil

@@ -16,18 +16,20 @@ const MaxFlattened = 1 << 15
 // index holds what is derived from a document alone and read often: by every
 // publish, every verdict, every view of the API.
 type index struct {
-	Monitor    map[healthprobe.TargetID]*configs.Monitor
-	byEndpoint map[routing.EndpointID][]healthprobe.TargetID
-	byLocation map[routing.LocationName][]healthprobe.TargetID
-	byGateway  map[string][]healthprobe.TargetID
-	hashes     map[uint64]healthprobe.TargetID // by healthprobe.TargetHash
-	subjects   []healthprobe.Subject           // what the quorum decides about
-	Gateways   map[routing.LocationName][]gatewayAddr
-	Flattened  map[routing.EndpointID]dnswire.Name // endpoints answered by the addresses of their names
-	ByName     map[dnswire.Name][]routing.EndpointID
-	Unprobed   map[dnswire.Name]routing.EndpointID // names answered as they are, without a probe that could find them gone; one endpoint each
-	LargestTTL time.Duration                       // of the names that answer locations
-	byCapacity bool                                // some weights follow from the number of gateways
+	Monitor      map[healthprobe.TargetID]*configs.Monitor
+	byEndpoint   map[routing.EndpointID][]healthprobe.TargetID
+	byLocation   map[routing.LocationName][]healthprobe.TargetID
+	byGateway    map[string][]healthprobe.TargetID
+	hashes       map[uint64]healthprobe.TargetID // by healthprobe.TargetHash
+	subjects     []healthprobe.Subject           // what the quorum decides about
+	Gateways     map[routing.LocationName][]gatewayAddr
+	hostLocation map[dnswire.Name]routing.LocationName // host names of gateways
+	flatHosts    map[dnswire.Name]bool                 // those that some profile answers by their addresses
+	Flattened    map[routing.EndpointID]dnswire.Name   // endpoints answered by the addresses of their names
+	ByName       map[dnswire.Name][]routing.EndpointID
+	Unprobed     map[dnswire.Name]routing.EndpointID // names answered as they are, without a probe that could find them gone; one endpoint each
+	LargestTTL   time.Duration                       // of the names that answer locations
+	byCapacity   bool                                // some weights follow from the number of gateways
 }
 
 func newIndex(s *configs.Service) index {
@@ -42,6 +44,7 @@ func newIndex(s *configs.Service) index {
 		Unprobed: map[dnswire.Name]routing.EndpointID{},
 	}
 	x.addProfiles(s.Plan.Profiles)
+	x.addHosts(s)
 	for i := range s.Monitors {
 		m := &s.Monitors[i]
 		x.Monitor[m.ID], x.hashes[healthprobe.TargetHash(m.ID)] = m, m.ID
@@ -74,6 +77,28 @@ func (x *index) addProfiles(profiles []routing.Profile) {
 				x.Unprobed[name] = id
 			}
 			id++
+		}
+	}
+}
+
+// addHosts indexes the host names of gateways.
+func (x *index) addHosts(s *configs.Service) {
+	flattened := map[routing.LocationName]bool{}
+	for i := range s.Plan.Profiles {
+		for j := range s.Plan.Profiles[i].Endpoints {
+			if t := &s.Plan.Profiles[i].Endpoints[j].Target; t.Kind == routing.TargetLocation && !t.ByHost {
+				flattened[t.Location] = true
+			}
+		}
+	}
+	x.hostLocation, x.flatHosts = map[dnswire.Name]routing.LocationName{}, map[dnswire.Name]bool{}
+	for i := range s.Gateways {
+		g := &s.Gateways[i]
+		for _, host := range g.Hosts {
+			x.hostLocation[host] = g.Location
+			if flattened[g.Location] {
+				x.flatHosts[host] = true
+			}
 		}
 	}
 }

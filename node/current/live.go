@@ -53,6 +53,7 @@ func (l *Live) viewAfter(prev *Live, lifetimes map[dnswire.Name]*Lifetime) (*dns
 			c.Lifetimes[id] = lasts
 		}
 	}
+	c.LocationLifetimes = l.locationLifetimes(lifetimes)
 	return dnsserver.Build(c, before)
 }
 

@@ -296,8 +296,8 @@ func (p *Publisher) Adopt(g *Generation, durable bool, rejected string) bool {
 		return false
 	}
 	p.Wanted, p.Rejected, p.Durable, p.dirty, p.news.plan = g, rejected, durable, true, true
-	addrs, lasting := map[dnswire.Name]resolver.Answer{}, map[dnswire.Name]*Lifetime{} // of the names that the generation flattens
-	for _, name := range g.FlattenedNames() {
+	addrs, lasting := map[dnswire.Name]resolver.Answer{}, map[dnswire.Name]*Lifetime{} // of the names that the generation looks up
+	for _, name := range g.ResolvedNames() {
 		if a, known := p.Addresses[name]; known {
 			addrs[name] = a
 		}

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"meridian/configs"
 	"meridian/dnswire"
@@ -12,12 +13,22 @@ import (
 	"meridian/routing"
 )
 
-// gatewayAddr is one address of one gateway, with the target whose verdict is
-// its health.
+// gatewayAddr is one address or host name of one gateway, with the target whose
+// verdict is its health.
 type gatewayAddr struct {
 	Name   string
 	Addr   netip.Addr
+	Host   dnswire.Name         // set instead of Addr
+	Behind bool                 // as in configs.Gateway
 	Target healthprobe.TargetID // empty: not probed
+}
+
+// Address returns the IP address or the host name.
+func (g *gatewayAddr) Address() string {
+	if g.Host != "" {
+		return strings.TrimSuffix(string(g.Host), ".")
+	}
+	return g.Addr.String()
 }
 
 // gatewaysOf lists the addresses of the gateways of each location, in document
@@ -26,25 +37,45 @@ func gatewaysOf(s *configs.Service) map[routing.LocationName][]gatewayAddr {
 	type place struct {
 		name string
 		addr netip.Addr
+		host string
 	}
 	targets := map[place]healthprobe.TargetID{}
 	for i := range s.Monitors {
 		if m := &s.Monitors[i]; m.Gateway != "" {
-			targets[place{m.Gateway, m.Addr}] = m.ID
+			targets[place{m.Gateway, m.Addr, m.Host}] = m.ID
 		}
 	}
 	out := map[routing.LocationName][]gatewayAddr{}
-	for _, gw := range s.Gateways {
+	for i := range s.Gateways {
+		gw := &s.Gateways[i]
 		for _, a := range gw.Addrs {
-			out[gw.Location] = append(out[gw.Location], gatewayAddr{gw.Name, a, targets[place{gw.Name, a}]})
+			out[gw.Location] = append(out[gw.Location], gatewayAddr{Name: gw.Name, Addr: a, Behind: gw.Behind, Target: targets[place{name: gw.Name, addr: a}]})
+		}
+		for _, host := range gw.Hosts {
+			named := gatewayAddr{Name: gw.Name, Host: host}
+			named.Target = targets[place{name: gw.Name, host: named.Address()}]
+			out[gw.Location] = append(out[gw.Location], named)
 		}
 	}
 	return out
 }
 
-// FlattenedNames lists the names that are looked up continuously, each once.
+// FlattenedNames lists the names that are answered by their addresses, each once.
 func (g *Generation) FlattenedNames() []dnswire.Name {
-	return slices.Sorted(maps.Keys(g.Index.ByName))
+	return sortedNames(g.Index.ByName, g.Index.flatHosts)
+}
+
+// ResolvedNames lists the names that are looked up continuously, each once: the
+// flattened ones, and all host names of gateways, so that a plan that starts to
+// flatten them has their addresses immediately.
+func (g *Generation) ResolvedNames() []dnswire.Name {
+	return sortedNames(g.Index.ByName, g.Index.hostLocation)
+}
+
+func sortedNames[A, B any](a map[dnswire.Name]A, b map[dnswire.Name]B) []dnswire.Name {
+	names := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // Targets lists what is probed. Gateways are also asked for the state of a pool

@@ -80,10 +80,13 @@ func (f *Folding) warmUp(id routing.LocationID, l *routing.LocationState) {
 		return
 	}
 	addresses := f.Index.Gateways[f.Service.Plan.Locations[id].Name]
+	// If nodes are behind a load balancer, they are the capacity and it is not.
+	fronted := slices.ContainsFunc(addresses, func(a gatewayAddr) bool { return a.Behind })
+	counts := func(i int) bool { return l.Gateways[i].Health != routing.Down && (!fronted || addresses[i].Host == "") }
 	nodes := map[string]time.Time{} // those that are up, and since when
 	for i := range addresses {
 		since := f.upSince(&addresses[i])
-		if known, up := nodes[addresses[i].Name]; l.Gateways[i].Health != routing.Down && (!up || since.Before(known)) {
+		if known, up := nodes[addresses[i].Name]; counts(i) && (!up || since.Before(known)) {
 			nodes[addresses[i].Name] = since
 		}
 	}
@@ -93,7 +96,7 @@ func (f *Folding) warmUp(id routing.LocationID, l *routing.LocationState) {
 	}
 	slices.SortFunc(all, time.Time.Compare)
 	for i := range addresses {
-		if l.Gateways[i].Health == routing.Down {
+		if !counts(i) {
 			continue
 		}
 		if steps := r.steps(all[0], f.upSince(&addresses[i]), f.Folded); steps < routing.WarmupSteps {

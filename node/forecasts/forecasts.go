@@ -65,6 +65,11 @@ func (f *Forecasts) Forecast(ctx context.Context, s api.Scenario) (api.Forecast,
 	})
 	out.Clients = about
 	out.Warnings = append(out.Warnings, notes...)
+	for i := range g.Service.Regions {
+		if after.LocationState(routing.LocationID(i)).Switch != routing.On {
+			out.Warnings = append(out.Warnings, g.StillAnswered(after, g.Service.Regions[i].Name)...)
+		}
+	}
 	if left > 0 {
 		out.Warnings = append(out.Warnings, "left out: "+api.Counted(left, "profile")+" that fewer clients ask for")
 	}

@@ -50,7 +50,7 @@ func New(b *base.Base, c *current.Publisher) (*Names, error) {
 // Follow replaces the names that are looked up by those of a plan.
 func (na *Names) Follow(g *current.Generation) error {
 	unprobed := slices.Sorted(maps.Keys(g.Index.Unprobed))
-	return errors.Join(na.flat.Set(g.FlattenedNames()), na.unprobed.Set(unprobed))
+	return errors.Join(na.flat.Set(g.ResolvedNames()), na.unprobed.Set(unprobed))
 }
 
 // Start starts the lookups, and saves addresses to disk.

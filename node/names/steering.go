@@ -3,9 +3,7 @@ package names
 import (
 	"context"
 	"fmt"
-	"maps"
 	"net/netip"
-	"slices"
 	"strings"
 	"time"
 
@@ -92,7 +90,7 @@ func steeredText(name dnswire.Name) string {
 func (na *Names) steeredNames(l *current.Live) []api.Problem {
 	var out []api.Problem
 	known := na.steering()
-	for _, name := range slices.Sorted(maps.Keys(l.Index.ByName)) {
+	for _, name := range l.FlattenedNames() {
 		if known[name].found {
 			out = append(out, api.Problem{Severity: "warning", Code: "name_steered", Subject: "name/" + string(name), Text: steeredText(name)})
 		}

@@ -90,7 +90,7 @@ func (o *Orders) accept(ctx context.Context, commands []intent.Command, t api.Te
 	if err != nil {
 		return nil, out, PoolNamed(l, commands[0].Object, err)
 	}
-	out.Notes = notes
+	out.Notes = slices.Concat(notes, stillAnswered(l, commands))
 	now := time.Now()
 	id := intent.ID{Time: o.members.Tick(now), Node: intent.NodeID(o.members.Replicas.Id())}
 	if err := o.admit(ctx, l, commands, drafts, before, id); err != nil {

@@ -105,7 +105,7 @@ func (vw *Views) addNodes(l *current.Live, out *api.Location, gateways []routing
 	for i, gw := range l.Index.Gateways[routing.LocationName(out.ID)] {
 		out.Gateways = append(out.Gateways, api.Gateway{
 			Warmup: int(gateways[i].Warmup),
-			Node:   gw.Name, Address: gw.Addr.String(), Verdict: l.Health(gw.Target).String(), HealthTarget: string(gw.Target),
+			Node:   gw.Name, Address: gw.Address(), Behind: gw.Behind, Verdict: l.Health(gw.Target).String(), HealthTarget: string(gw.Target),
 			State: states[gw.Name],
 		})
 	}
@@ -124,8 +124,12 @@ func (l shown) wantedUp(location string) string {
 
 // whyLocation returns a location's status and the reason for it.
 func (l shown) whyLocation(out *api.Location, s routing.Switch) (status, why string) {
-	up, all, warming := 0, 0, ""
+	up, all, behind, warming := 0, 0, 0, ""
 	for _, g := range out.Gateways {
+		if g.Behind {
+			behind++
+			continue
+		}
 		if l.Leaving(g.Node) {
 			continue
 		}
@@ -138,7 +142,7 @@ func (l shown) whyLocation(out *api.Location, s routing.Switch) (status, why str
 		}
 	}
 	why = fmt.Sprintf("%d of %d gateway addresses are up%s%s", up, all, l.wantedUp(out.ID), warming)
-	if left := len(out.Gateways) - all; left > 0 {
+	if left := len(out.Gateways) - all - behind; left > 0 {
 		why += fmt.Sprintf("; %s stopping or stopped", api.Counted(left, "other is", "others are"))
 	}
 	who := "the plan"

@@ -32,6 +32,9 @@ func (l shown) unserved() []api.Problem {
 		if l.Snapshot.ProfileSwitch(id) == routing.Off || l.follows(name, tier) || tier != routing.TierOff && tier != routing.TierDegraded {
 			continue
 		}
+		if l.ownNameOnly(&l.Snapshot.Plan().Profiles[i]) {
+			continue
+		}
 		r := reserve{shown: l, gateways: gateways}
 		r.search(id, 0)
 		c := cause{code: "serving_best_effort", remedies: strings.Join(r.remedies, "; ")}
@@ -52,6 +55,22 @@ func (l shown) unserved() []api.Problem {
 		out = append(out, l.together(c, alike[c])...)
 	}
 	return out
+}
+
+// ownNameOnly reports whether a profile is the own name of a location or a node
+// whose failure tells nothing new: the name has no fallback, and its location is
+// disabled or the node is one of several behind a load balancer.
+func (l shown) ownNameOnly(p *routing.Profile) bool {
+	if len(p.Endpoints) != 1 || !l.Service.Derived[p.Name] {
+		return false
+	}
+	t := &p.Endpoints[0].Target
+	for _, gw := range l.Index.Gateways[t.Location] {
+		if gw.Behind && gw.Name == t.Node {
+			return true
+		}
+	}
+	return l.SwitchedOff(t.Location)
 }
 
 // together returns the problems of profiles with one cause.
@@ -136,7 +155,7 @@ func (l shown) display(name routing.LocationName) string {
 // dead reports whether a location has gateways, and all of them are down.
 func (l shown) dead(name routing.LocationName) bool {
 	for _, gw := range l.Index.Gateways[name] {
-		if l.Health(gw.Target) != routing.Down {
+		if !gw.Behind && l.Health(gw.Target) != routing.Down {
 			return false
 		}
 	}

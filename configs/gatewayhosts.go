@@ -1,0 +1,118 @@
+package configs
+
+import (
+	"fmt"
+	"slices"
+
+	"meridian/dnsserver"
+	"meridian/dnswire"
+	"meridian/routing"
+)
+
+// hostUse says whether the gateways that a location lists have host names.
+type hostUse uint8
+
+const (
+	noHosts   hostUse = iota
+	someHosts         // host names and IP addresses
+	onlyHosts         // the location can be answered with a CNAME
+)
+
+// gatewayAddresses parses the IP addresses and host names of a gateway. taken
+// has the gateway of each one so far.
+func (c *compiler) gatewayAddresses(out *Gateway, d *GatewayDocument, p *path, taken map[routing.Target]string) {
+	once := func(text string) (routing.Target, error) {
+		t, err := parseTarget(text)
+		if err != nil {
+			return t, err
+		}
+		if other, twice := taken[t]; twice {
+			return t, fmt.Errorf("%s is already an address of gateway %s: each address must be listed once", text, quote(other))
+		}
+		taken[t] = d.Name
+		return t, nil
+	}
+	for _, t := range parseEach(c.r, d.Addresses, p, once) {
+		if t.Kind == routing.TargetName {
+			out.Hosts = append(out.Hosts, dnswire.Name(t.Name))
+		} else {
+			out.Addrs = append(out.Addrs, t.Addr)
+		}
+	}
+}
+
+// chooseHostAnswers decides, for the profiles so far, whether locations with host
+// names are answered with a CNAME or flattened. Only the document decides, so a
+// node that registers never changes the type of an answer.
+func (c *compiler) chooseHostAnswers() {
+	if len(c.hosts) == 0 {
+		return
+	}
+	c.addressed = c.addressedProfiles()
+	for i := range c.out.Plan.Profiles {
+		profile := &c.out.Plan.Profiles[i]
+		for j := range profile.Endpoints {
+			t := &profile.Endpoints[j].Target
+			t.ByHost = t.Kind == routing.TargetLocation && c.hosts[t.Location] == onlyHosts && !c.addressed[profile.Name]
+		}
+	}
+}
+
+// addressedProfiles returns the profiles that cannot answer a CNAME. A tree of
+// profiles answers only names or only addresses, so that extends to every profile
+// that is connected to such a profile by nesting.
+func (c *compiler) addressedProfiles() map[routing.ProfileName]bool {
+	todo := []routing.ProfileName{apexProfile}
+	if slices.ContainsFunc(c.doc.Hostnames, func(h HostnameDocument) bool { return h.DNS == "zone" }) {
+		todo = append(todo, c.gatewayName())
+	}
+	for _, r := range c.out.Regions { // their own profiles are added later, but may be nested already
+		if c.hosts[r.Name] != onlyHosts {
+			todo = append(todo, c.locationName(r.Name, "regional"), c.locationName(r.Name, "direct"), c.locationName(r.Name, "internal"))
+		}
+	}
+	connected := map[routing.ProfileName][]routing.ProfileName{}
+	for i := range c.out.Plan.Profiles {
+		profile := &c.out.Plan.Profiles[i]
+		if profile.Flatten || slices.ContainsFunc(profile.Endpoints, c.hasAddresses) {
+			todo = append(todo, profile.Name)
+		}
+		for j := range profile.Endpoints {
+			if t := &profile.Endpoints[j].Target; t.Kind == routing.TargetProfile {
+				connected[profile.Name] = append(connected[profile.Name], t.Profile)
+				connected[t.Profile] = append(connected[t.Profile], profile.Name)
+			}
+		}
+	}
+	found := map[routing.ProfileName]bool{}
+	for ; len(todo) > 0; todo = todo[1:] {
+		if name := todo[0]; !found[name] {
+			found[name], todo = true, append(todo, connected[name]...)
+		}
+	}
+	return found
+}
+
+// hasAddresses reports whether an endpoint is an IP address, or a location whose
+// gateways have or will register some.
+func (c *compiler) hasAddresses(e routing.Endpoint) bool {
+	return e.Target.Kind == routing.TargetAddress || e.Target.Kind == routing.TargetLocation && c.hosts[e.Target.Location] != onlyHosts
+}
+
+// selfHosts reports host names of gateways that lead back to this service, where
+// they would form a loop.
+func (c *compiler) selfHosts(zone *dnsserver.Zone) {
+	own := map[dnswire.Name]bool{}
+	for _, d := range c.doc.Hostnames {
+		if name, err := dnswire.ParseHostName(d.Name); err == nil {
+			own[name] = true
+		}
+	}
+	for i := range c.out.Gateways {
+		for _, host := range c.out.Gateways[i].Hosts {
+			if _, isProfile := zone.Profiles[host]; isProfile || own[host] {
+				c.r.fail(c.listed[i].key("addresses"), "%s is a name of this service: must be the host name of a gateway or its load balancer", quote(string(host)))
+			}
+		}
+	}
+}

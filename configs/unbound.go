@@ -1,0 +1,166 @@
+package configs
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"meridian/dnsserver"
+	"meridian/dnswire"
+	"meridian/routing"
+)
+
+// Unbound is an endpoint or a static record that sends clients to a location, and
+// that stays in the answers when the location is disabled.
+type Unbound struct {
+	Location routing.LocationName
+	Subject  string // such as: endpoint shop/us (target 192.0.2.1)
+	Remedy   string // how to take it out of the answers
+
+	IsEndpoint bool
+	Endpoint   routing.EndpointID
+}
+
+// locator finds out which location of the document a target is in.
+type locator struct {
+	*compiler
+	gateways map[routing.Target]routing.LocationName      // by address and host name
+	direct   map[routing.ProfileName]routing.LocationName // direct names are answered even while disabled
+	unplaced map[routing.ProfileName]bool                 // results of hasUnplaced
+}
+
+// unbound lists the endpoints and records that disabling a location leaves in the
+// answers, and warns of each.
+func (c *compiler) unbound() {
+	if len(c.out.Regions) == 0 || c.r.problems.Fatal() { // nesting may have loops
+		return
+	}
+	l := locator{c, map[routing.Target]routing.LocationName{}, map[routing.ProfileName]routing.LocationName{}, map[routing.ProfileName]bool{}}
+	for i := range c.out.Gateways {
+		g := &c.out.Gateways[i]
+		for _, a := range g.Addrs {
+			l.gateways[routing.Target{Kind: routing.TargetAddress, Addr: a}] = g.Location
+		}
+		for _, host := range g.Hosts {
+			l.gateways[routing.Target{Kind: routing.TargetName, Name: string(host)}] = g.Location
+		}
+	}
+	for i := range c.out.Regions {
+		l.direct[c.locationName(c.out.Regions[i].Name, "direct")] = c.out.Regions[i].Name
+	}
+	l.listEndpoints()
+	for i := range c.out.Zones {
+		l.listRecords(&c.out.Zones[i])
+	}
+}
+
+func (l *locator) listEndpoints() {
+	next := routing.EndpointID(0)
+	for i := range l.out.Plan.Profiles {
+		profile := &l.out.Plan.Profiles[i]
+		for j := range profile.Endpoints {
+			e, id := &profile.Endpoints[j], next
+			next++
+			location, why := l.endpointIn(e)
+			if location == "" {
+				continue
+			}
+			path := string(profile.Name) + "/" + string(e.Name)
+			u := Unbound{
+				Location: location, IsEndpoint: true, Endpoint: id, Subject: fmt.Sprintf("endpoint %s (%s)", path, why),
+				Remedy: "take it out with: meridian endpoint disable " + shellWord(path),
+			}
+			if profile.Method != routing.MultiValue { // which takes only addresses
+				u.Remedy = fmt.Sprintf("to bind it, use location: %s as the endpoint; until then, %s", location, u.Remedy)
+			}
+			l.out.Unbound = append(l.out.Unbound, u)
+			if l.out.Switches.Profiles[i] == routing.On && l.out.Switches.Endpoints[id] == routing.On {
+				l.r.warn(l.origins[i].endpoints[e.Name], "%s", u.warning())
+			}
+		}
+	}
+}
+
+func (u *Unbound) warning() string {
+	return fmt.Sprintf("%s stays in DNS answers when location %s is disabled; %s", u.Subject, u.Location, u.Remedy)
+}
+
+// endpointIn returns the location that an endpoint leads to without being bound to
+// it, and how that is known. The location is empty if there is none.
+func (l *locator) endpointIn(e *routing.Endpoint) (location routing.LocationName, why string) {
+	t := &e.Target
+	if location := l.gateways[*t]; location != "" {
+		return location, "its target is a gateway there"
+	}
+	switch t.Kind {
+	case routing.TargetLocation, routing.TargetGateway:
+		return "", ""
+	case routing.TargetProfile:
+		if location := l.direct[t.Profile]; location != "" {
+			return location, "it nests the direct name"
+		}
+		if !l.hasUnplaced(t.Profile) { // the endpoints below it are bound, or are listed themselves
+			return "", ""
+		}
+	case routing.TargetName, routing.TargetAddress:
+	}
+	if at, known := l.places[e.Location]; known && l.out.Places[at].Declared {
+		return e.Location, "endpointLocation alone does not bind it"
+	}
+	return "", ""
+}
+
+// hasUnplaced reports whether a profile leads to an address or host name that has
+// no location of its own, and so is wherever the endpoint that nests it is.
+func (l *locator) hasUnplaced(name routing.ProfileName) bool {
+	found, known := l.unplaced[name]
+	if known {
+		return found
+	}
+	l.unplaced[name] = false
+	found = slices.ContainsFunc(l.out.Plan.Profiles[l.byName[name]].Endpoints, func(e routing.Endpoint) bool {
+		return e.Location == "" && l.gateways[e.Target] == "" && (e.Target.Kind != routing.TargetProfile || l.hasUnplaced(e.Target.Profile))
+	})
+	l.unplaced[name] = found
+	return found
+}
+
+// listRecords lists the static records that point at a gateway or a direct name.
+// Name servers are left out, because a disabled location keeps answering DNS.
+func (l *locator) listRecords(zone *dnsserver.Zone) {
+	for i := range zone.Records {
+		r := &zone.Records[i]
+		location := l.recordIn(r)
+		if location == "" || slices.ContainsFunc(zone.NameServers, func(s dnsserver.NameServer) bool { return s.Name == r.Name }) {
+			continue
+		}
+		u := Unbound{
+			Location: location, Subject: fmt.Sprintf("static record %s %s", r.Name, dnswire.TypeName(r.Type)),
+			Remedy: "to take it out, replace it with a profile or point it at " + string(l.locationName(location, "regional")),
+		}
+		l.out.Unbound = append(l.out.Unbound, u)
+		l.recordProblem(r.Line, 1, true, u.warning())
+	}
+}
+
+func (l *locator) recordIn(r *dnswire.Record) routing.LocationName {
+	if a, ok := r.Addr(); ok {
+		return l.gateways[routing.Target{Kind: routing.TargetAddress, Addr: a}]
+	}
+	if dnswire.TypeName(r.Type) == "NS" {
+		return ""
+	}
+	target, _ := r.Target()
+	if id, isProfile := l.out.Zones[0].Profiles[target]; isProfile {
+		return l.direct[l.out.Plan.Profiles[id].Name]
+	}
+	return l.gateways[routing.Target{Kind: routing.TargetName, Name: string(target)}]
+}
+
+// shellWord quotes a text, if necessary, so that a shell reads it as one word.
+func shellWord(text string) string {
+	if strings.Trim(lower(text), "abcdefghijklmnopqrstuvwxyz0123456789-_./@") == "" {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
