@@ -119,6 +119,10 @@ func (c *fakeCluster) EditPlan(ctx context.Context, e api.PlanEdit, _ string, t 
 	return c.take(ctx, t, "edit remove %q now %t scale %q to %d", e.Remove, e.Now, e.Scale, e.To)
 }
 
+func (c *fakeCluster) DismissPlan(ctx context.Context, version string, t api.Terms) (api.Change, error) {
+	return c.take(ctx, t, "dismiss %s", version)
+}
+
 func (c *fakeCluster) RollbackPlan(ctx context.Context, to string, t api.Terms) (api.Change, error) {
 	return c.take(ctx, t, "rollback %s", to)
 }

@@ -86,6 +86,7 @@ func orderRequests() []orderRequest {
 		{"PUT", "/v1/plan", `{"plan":{"document":"name: x","files":[{"path":"a.xml","data":"PGEvPg=="}]}}`, 200, false, `put 7 bytes and 1 files if ""`},
 		{"PUT", "/v1/plan", `{"plan":{"document":""}}`, 422, true, ""},
 		{"POST", "/v1/plan/rollback", `{"to":"41","reason":"worse"}`, 200, false, "rollback 41"},
+		{"POST", "/v1/plan/dismiss", `{"version":"41"}`, 200, false, "dismiss 41"},
 		{"POST", "/v1/locations", `{"name":"Brazil South","capacity":2}`, 200, false, "add Brazil South capacity 2 disabled true"},
 		{"POST", "/v1/locations", `{"name":"Brazil South","disableGateway":false}`, 200, false, "add Brazil South capacity 0 disabled false"},
 		{"POST", "/v1/locations", `{"name":"--"}`, 422, false, ""},

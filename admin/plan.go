@@ -95,6 +95,15 @@ func (r *routes) addPlanWrites() {
 			return writer.RollbackPlan(ctx, b.To, t)
 		}}
 	})
+	order(r, spec{
+		method: http.MethodPost, path: "/v1/plan/dismiss", id: "dismissPlan", summary: "Stop reporting a superseded plan", role: api.Admin, needs: plan,
+		detail: "Keeps the current plan under a new version and ends the problem plan_superseded on all nodes. The superseded plan stays in the history.",
+	}, func(in *orderOf[api.DismissRequest]) ordered[api.Change] {
+		b := in.Body
+		return ordered[api.Change]{"plan", b.Reason, nil, func(ctx context.Context, t api.Terms) (api.Change, error) {
+			return writer.DismissPlan(ctx, b.Version, t)
+		}}
+	})
 }
 
 func etag(v *api.PlanVersion) string {

@@ -222,6 +222,8 @@ type PlanWriter interface {
 	PutPlan(ctx context.Context, b api.Bundle, ifMatch string, t api.Terms) (api.Change, error)
 	EditPlan(ctx context.Context, e api.PlanEdit, ifMatch string, t api.Terms) (api.Change, error)
 	RollbackPlan(ctx context.Context, to string, t api.Terms) (api.Change, error)
+	// DismissPlan stops nodes from reporting a superseded plan.
+	DismissPlan(ctx context.Context, version string, t api.Terms) (api.Change, error)
 }
 
 // PlanArchive keeps all plans (api.NotFound). Versions are written as

@@ -112,10 +112,11 @@ func TestPrimaryDead(t *testing.T) {
 	if p.Writer.Here || p.Writer.Name != "n2" || p.Version.Term != 2 {
 		t.Errorf("the old primary: got writer %+v, version %+v, want n2 and term 2", p.Writer, p.Version)
 	}
+	next := p.Version.Seq + 1
 	one.mustPut(t, c.marked("third")) // handed to n2
 	serving(t, converge, "third", c.regions...)
-	if p := one.plan(t); p.Version.Term != 2 || p.Version.Seq != 5 {
-		t.Errorf("got version %+v, want term 2, sequence 5: the file, first, promotion, second, third", p.Version)
+	if p := one.plan(t); p.Version.Term != 2 || p.Version.Seq != next {
+		t.Errorf("got version %+v, want term 2, sequence %d", p.Version, next)
 	}
 	t.Logf("the old primary serves the new plan %v after it is ready", took.Round(time.Millisecond))
 }

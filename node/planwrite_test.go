@@ -398,10 +398,11 @@ func TestPlanByFile(t *testing.T) {
 		t.Errorf("got plans %d and %d, want the second still", us.seq(), eu.seq())
 	}
 	must[api.Change](t)(us.Node.views.Promote(t.Context(), "eu-1", asked()))
+	promoted := eu.seq()
 	us.world.write(t, "service.yaml", strings.ReplaceAll(threePlaces, "192.0.2.10", "192.0.2.13"))
 	wait(t, "the file of who does not write", func() bool { return hasEvent(us.Node, "plan_file_ignored", "eu-1 writes the plan") })
-	if us.term() != 2 || us.seq() != 3 {
-		t.Errorf("got term %d and plan %d, want 2 and 3", us.term(), us.seq())
+	if us.term() != 2 || us.seq() != promoted {
+		t.Errorf("got term %d and plan %d, want 2 and %d", us.term(), us.seq(), promoted)
 	}
 }
 

@@ -5,7 +5,7 @@ import "time"
 // PlanVersion names one plan.
 type PlanVersion struct {
 	Term uint64 `json:"term" doc:"Raised by each promotion of another writer; 0: provisional"`
-	Seq  uint64 `json:"seq" doc:"Never resets: the serial of the zone"`
+	Seq  uint64 `json:"seq" doc:"SOA serial of the zone. It rises with each plan, and jumps at a promotion"`
 	Hash string `json:"hash" doc:"SHA-256 over document and files, hexadecimal"`
 	Text string `json:"text" doc:"term.seq.hash12, also the ETag" example:"1.42.0123456789ab"`
 }
@@ -126,6 +126,10 @@ type PlanEntry struct {
 	Writer  string      `json:"writer,omitempty" doc:"Name of the node that wrote it"`
 	Serving bool        `json:"serving" doc:"Whether this node serves it"`
 	Bytes   int         `json:"bytes" doc:"Size of document and files"`
+
+	Parent     *PlanVersion `json:"parent,omitempty" doc:"The plan that this one replaced; absent for the first plan and for plans written by earlier releases"`
+	Superseded bool         `json:"superseded,omitempty" doc:"Whether the plan was accepted and then dropped, because a promoted node continued from an earlier plan"`
+	Restore    string       `json:"restore,omitempty" doc:"Command that restores a superseded plan; absent once it is restored or dismissed"`
 }
 
 // PlanHistory lists plans, newest first.
@@ -153,6 +157,12 @@ type RollbackOrder struct {
 	To     string       `json:"to" minLength:"1" maxLength:"64" doc:"Version, as term.seq.hash12 or seq" example:"41"`
 	Reason string       `json:"reason" minLength:"1" maxLength:"1024"`
 	Bypass List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8"`
+}
+
+// DismissRequest stops nodes from reporting a superseded plan.
+type DismissRequest struct {
+	Version string `json:"version" minLength:"1" maxLength:"64" doc:"Version of the superseded plan, as term.seq.hash12 or seq" example:"41"`
+	Reason  string `json:"reason,omitempty" maxLength:"1024"`
 }
 
 // PlanEdit is one change of the plan, made by the node that writes it, in place

@@ -359,6 +359,11 @@ func (c *Client) RollbackPlan(ctx context.Context, to string, t api.Terms) (api.
 	return c.change(ctx, http.MethodPost, "/v1/plan/rollback", api.RollbackOrder{To: to, Reason: t.Reason, Bypass: t.Bypass}, t)
 }
 
+// DismissPlan stops nodes from reporting a superseded plan.
+func (c *Client) DismissPlan(ctx context.Context, version string, t api.Terms) (api.Change, error) {
+	return c.change(ctx, http.MethodPost, "/v1/plan/dismiss", api.DismissRequest{Version: version, Reason: t.Reason}, t)
+}
+
 // AddLocation adds a location to the plan.
 func (c *Client) AddLocation(ctx context.Context, o api.LocationOrder, t api.Terms) (api.Change, error) {
 	o.Reason = t.Reason

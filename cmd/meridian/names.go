@@ -65,7 +65,7 @@ func namings() map[string]naming {
 		"profile": profiles, "resolve": profiles, "endpoint list": profiles, "--profile": profiles,
 		"backend": backends, "breaker": backends,
 		"nodes": nodes, "management": nodes,
-		"plan rollback": plans, "plan diff": plans,
+		"plan rollback": plans, "plan dismiss": plans, "plan diff": plans,
 		"endpoint":    endpointNames,
 		"health":      listing(targets, "targets[].id"),
 		"change":      listing(newest((*client.Client).Changes), "changes[].id"),

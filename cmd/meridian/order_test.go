@@ -124,6 +124,7 @@ func TestOrderVerbs(t *testing.T) {
 		"health force shop/us auto":                                                          `PATCH /v1/targets/shop%2Fus?wait=reachable {"verdict":null}`,
 		"freeze --for 30m --reason works":                                                    `POST /v1/freeze?wait=reachable {"for":"30m","reason":"works"}`,
 		"freeze --off":                                                                       `DELETE /v1/freeze?wait=reachable`,
+		"plan dismiss 41":                                                                    `POST /v1/plan/dismiss?wait=reachable {"version":"41"}`,
 		"plan rollback 41 --reason worse":                                                    `POST /v1/plan/rollback?wait=reachable {"to":"41","reason":"worse"}`,
 		"management promote b-1 --reason lost":                                               `POST /v1/management/promote?wait=reachable {"node":"b-1","reason":"lost"}`,
 		"nodes forget b-1":                                                                   `DELETE /v1/nodes/b-1?wait=reachable`,

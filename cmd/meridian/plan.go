@@ -36,8 +36,11 @@ func newPlan(a *adminAccess) *cobra.Command {
 				return c.CheckPlan(ctx, b)
 			}, writePlanCheck, func(found *api.PlanCheck) bool { return found.OK })),
 		a.orderReasoned(&cobra.Command{
-			Use: "rollback VERSION --reason WHY", Short: "Make an older plan the newest", Args: cobra.ExactArgs(1),
+			Use: "rollback VERSION --reason WHY", Short: "Roll back to an earlier plan, or restore a superseded one", Args: cobra.ExactArgs(1),
 		}, orderNamed((*client.Client).RollbackPlan)),
+		a.order(&cobra.Command{
+			Use: "dismiss VERSION", Short: "Keep the current plan and stop reporting a superseded one", Args: cobra.ExactArgs(1),
+		}, orderNamed((*client.Client).DismissPlan)),
 	)
 	return cmd
 }
@@ -162,9 +165,21 @@ func writeProblem(w io.Writer, p *api.PlanProblem) {
 }
 
 func writePlans(w io.Writer, all *api.PlanHistory) {
-	tableOf(w, []any{"PLAN", "COMMITTED", "WRITER", "BY", "SERVING", "REASON"}, all.Plans, func(p *api.PlanEntry) []any {
-		return []any{p.Version.Text, moment(&p.At), p.Writer, p.By, p.Serving, p.Reason}
+	tableOf(w, []any{"PLAN", "COMMITTED", "WRITER", "BY", "SERVING", "PARENT", "REASON"}, all.Plans, func(p *api.PlanEntry) []any {
+		parent := "-"
+		if p.Parent != nil {
+			parent = fmt.Sprintf("%d.%d", p.Parent.Term, p.Parent.Seq)
+		}
+		return []any{p.Version.Text, moment(&p.At), p.Writer, p.By, p.Serving, parent, p.Reason}
 	})
+	for i := range all.Plans {
+		switch p := &all.Plans[i]; {
+		case p.Restore != "":
+			say(w, "plan %s was superseded. To restore it, run: %s", p.Version.Text, p.Restore)
+		case p.Superseded:
+			say(w, "plan %s was superseded", p.Version.Text)
+		}
+	}
 }
 
 func writePlanDiff(w io.Writer, d *api.PlanDiff) {

@@ -1,14 +1,15 @@
 package members
 
 import (
+	"errors"
 	"slices"
 
 	"meridian/admin/api"
 	"meridian/cluster"
 )
 
-// ruleStored refuses an order that would be lost after a restart.
-const ruleStored = "stored"
+// RuleStored refuses a change that would be lost after a restart.
+const RuleStored = "stored"
 
 // Draft is a record that is about to be written.
 type Draft struct {
@@ -17,29 +18,44 @@ type Draft struct {
 	Body    []byte
 }
 
-// KeepFirst writes records to disk before they take effect if no other node is
-// reachable: an accepted order must survive a restart. With reachable nodes,
-// which store it too, it need not wait for this disk.
+// KeepFirst prepares records for Ledger.Write. It refuses them if the ledger
+// would not accept all of them, so that a change never takes effect in part. If
+// MustStore is true it also writes them to disk.
 func KeepFirst[V any](m *Members, blob string, l *cluster.Ledger[V], bypass []string, drafts ...Draft) error {
-	if len(m.Reachable()) > 0 || slices.Contains(bypass, ruleStored) {
-		return nil
-	}
 	var messages [][]byte
 	for _, d := range drafts {
 		message, err := l.Sign(m.Replicas.Self, d.Key, d.Version, d.Body)
 		if err != nil {
-			return err
+			return api.Errorf(api.Invalid, "nothing has changed: %v", err)
 		}
 		messages = append(messages, message)
 	}
+	switch err := l.Check(messages...); {
+	case errors.Is(err, cluster.ErrSuperseded):
+		return api.Errorf(api.Conflict, "nothing has changed because a newer change has just arrived; check it and try again (%v)", err)
+	case errors.Is(err, cluster.ErrFull):
+		return api.Errorf(api.Conflict, "nothing has changed: %v", err)
+	case err != nil:
+		return api.Errorf(api.Invalid, "nothing has changed: %v", err)
+	case !m.MustStore(bypass):
+		return nil
+	}
 	if err := m.Disk.Save(blob, l.ExportWith(messages...)); err != nil {
+		_ = m.Disk.Save(blob, l.Export()) // a save that fails at its last step leaves the refused records in place
 		return NotStored(err)
 	}
 	return nil
 }
 
+// MustStore reports whether a change has to be on this node's disk before it
+// takes effect. An accepted change must survive a restart, but if other nodes
+// are reachable they store it too.
+func (m *Members) MustStore(bypass []string) bool {
+	return len(m.Reachable()) == 0 && !slices.Contains(bypass, RuleStored)
+}
+
 // NotStored is the refusal of an order that this node cannot write to its disk.
 func NotStored(err error) error {
 	return api.Errorf(api.Unavailable, "nothing has changed: no other node can be reached, and the order cannot be stored here, so that it would be gone after a restart: %v; "+
-		"make room on the disk of node.dataDir; a switch can be made all the same with --bypass %s and a reason", err, ruleStored)
+		"make room on the disk of node.dataDir; a switch can be made all the same with --bypass %s and a reason", err, RuleStored)
 }

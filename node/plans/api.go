@@ -56,7 +56,7 @@ func (pl *Plans) showWriter() api.PlanWriter {
 	case known:
 		w.Why = fmt.Sprintf("it writes term %d", h.Term)
 	default:
-		w.Why = "it was the first to register in the primary location"
+		w.Why = "it is the first node with a service document, preferring the primary location"
 	}
 	if pl.members.Gossip()[id].State != cluster.Alive {
 		w.Reachable, w.Why = false, w.Why+", and cannot be reached"
@@ -189,22 +189,8 @@ func (pl *Plans) hidden(l *current.Live, g *current.Generation) []api.HiddenSett
 	return out
 }
 
-// pastNamed finds a plan of the history by version or sequence number.
-func (pl *Plans) pastNamed(name string) (*keptPlan, error) {
-	for _, p := range slices.Backward(pl.history()) {
-		if v := p.version(); isNamed(v, name) {
-			kept, err := pl.past(v)
-			if err != nil {
-				return nil, api.Errorf(api.Unavailable, "%v", err)
-			}
-			return kept, nil
-		}
-	}
-	return nil, api.Errorf(api.NotFound, "plan %q: not in the history of node %s", name, pl.Config.Name)
-}
-
 // PlanDocument returns a plan; "" is the one in service.
-func (pl *Plans) PlanDocument(_ context.Context, version string) (api.Bundle, error) {
+func (pl *Plans) PlanDocument(ctx context.Context, version string) (api.Bundle, error) {
 	l := pl.current.Load()
 	if l != nil && (version == "" || isNamed(l.Version, version)) {
 		return showBundle(l.Bundle, l.Version), nil
@@ -212,7 +198,7 @@ func (pl *Plans) PlanDocument(_ context.Context, version string) (api.Bundle, er
 	if version == "" {
 		return api.Bundle{}, api.Errorf(api.Unavailable, "no plan is in service yet")
 	}
-	kept, err := pl.pastNamed(version)
+	kept, err := pl.pastNamed(ctx, version)
 	if err != nil {
 		return api.Bundle{}, err
 	}
@@ -231,21 +217,29 @@ func showBundle(b *configs.Bundle, v intent.PlanVersion) api.Bundle {
 // PlanHistory lists the plans, newest first.
 func (pl *Plans) PlanHistory(_ context.Context, limit int) ([]api.PlanEntry, error) {
 	l := pl.current.Load()
+	lost := pl.lost()
 	var out []api.PlanEntry
 	for _, p := range slices.Backward(pl.history()) {
 		if len(out) == limit {
 			break
 		}
-		out = append(out, api.PlanEntry{
+		e := api.PlanEntry{
 			Version: ShowVersion(p.version()), At: p.At, By: p.By, Reason: p.Reason, Writer: p.Writer, Bytes: p.Bytes,
-			Serving: l != nil && l.Version == p.version(),
-		})
+			Serving: l != nil && l.Version == p.version(), Superseded: p.Superseded,
+		}
+		if p.Parent.Hash != "" {
+			e.Parent = new(ShowVersion(p.Parent))
+		}
+		if slices.ContainsFunc(lost, func(o pastPlan) bool { return o.version() == p.version() }) {
+			e.Restore = restoreCommand(p.version())
+		}
+		out = append(out, e)
 	}
 	return out, nil
 }
 
 // PlanDiff compares the answers of two plans, both with the present health.
-func (pl *Plans) PlanDiff(_ context.Context, from, to string) (api.PlanDiff, error) {
+func (pl *Plans) PlanDiff(ctx context.Context, from, to string) (api.PlanDiff, error) {
 	l, err := pl.current.Serving()
 	if err != nil {
 		return api.PlanDiff{}, err
@@ -253,11 +247,11 @@ func (pl *Plans) PlanDiff(_ context.Context, from, to string) (api.PlanDiff, err
 	if from == "" {
 		from = pl.planBefore(l)
 	}
-	a, err := pl.compiled(from, l)
+	a, err := pl.compiled(ctx, from, l)
 	if err != nil {
 		return api.PlanDiff{}, err
 	}
-	b, err := pl.compiled(to, l)
+	b, err := pl.compiled(ctx, to, l)
 	if err != nil {
 		return api.PlanDiff{}, err
 	}
@@ -271,11 +265,11 @@ func (pl *Plans) PlanDiff(_ context.Context, from, to string) (api.PlanDiff, err
 }
 
 // compiled returns a plan compiled; "" is the one in service.
-func (pl *Plans) compiled(name string, l *current.Live) (*current.Generation, error) {
+func (pl *Plans) compiled(ctx context.Context, name string, l *current.Live) (*current.Generation, error) {
 	if name == "" || isNamed(l.Version, name) {
 		return l.Generation, nil
 	}
-	kept, err := pl.pastNamed(name)
+	kept, err := pl.pastNamed(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -291,7 +285,7 @@ func (pl *Plans) compiled(name string, l *current.Live) (*current.Generation, er
 func (pl *Plans) planBefore(l *current.Live) string {
 	before := ""
 	for _, p := range pl.history() {
-		if p.version().Compare(l.Version) < 0 {
+		if !p.Superseded && p.version().Compare(l.Version) < 0 {
 			before = ShowVersion(p.version()).Text
 		}
 	}

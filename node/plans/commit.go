@@ -3,7 +3,7 @@ package plans
 import (
 	"context"
 	"encoding/json"
-	"fmt"
+	"strings"
 	"time"
 
 	"meridian/admin/api"
@@ -23,7 +23,13 @@ type proposal struct {
 	reason string
 	bypass []string // rules of dangers that are overridden
 	term   uint64   // of a promotion; 0: the present term
+
+	fileHash string        // of this node's file, to be remembered with the plan; may be empty
+	dismiss  *replica.Span // superseded plans that are dismissed
 }
+
+// byFile is the author of plans that were read from the primary's file.
+const byFile = "file"
 
 // commit makes a plan the newest of the service. The caller holds the turn to
 // load, and this node writes the plan. Everything that can fail is done before
@@ -42,33 +48,87 @@ func (pl *Plans) commit(ctx context.Context, before *current.Live, p proposal) (
 		held.Refusals = pl.askOthers(ctx, g)
 	}
 	if err := ctx.Err(); err != nil { // refusals may be missing
-		return api.AnswerChanges{}, fmt.Errorf("checking the plan at other nodes: %w", err)
+		return api.AnswerChanges{}, api.Errorf(api.Unavailable, "nothing has changed: checking the plan at other nodes: %v", err)
 	}
 	if len(held.Dangers)+len(held.Refusals) > 0 {
 		pl.hold(held)
 		return api.AnswerChanges{}, held
 	}
-	if p.source == "api" && len(pl.members.Reachable()) == 0 { // a plan from a file is read again after a restart
-		if err := pl.write(g); err != nil {
-			return api.AnswerChanges{}, members.NotStored(err)
-		}
+	previous, _ := pl.members.Replicas.Newest()
+	h := pl.headFor(g, before, previous, p)
+	if p.term != 0 && p.fileHash != "" { // first, so that a crash cannot leave a primary without this record
+		pl.rememberFile(p.fileHash, p.term)
+	}
+	if err := pl.writeHead(g, h, p); err != nil {
+		return api.AnswerChanges{}, err
 	}
 	pl.held.Store(nil)
 	pl.Refused.Store(nil)
-	h := replica.Head{
-		Term: g.Version.Term, Seq: g.Version.Seq, Hash: g.Version.Hash, Writer: pl.members.Replicas.Id(),
-		At: time.Now().UTC(), By: p.by, Reason: p.reason, Source: p.source,
+	if p.term != 0 {
+		pl.proposed.Store(true) // the promotion has looked at the file
 	}
 	diff := pl.replace(before, g)
 	if after := pl.current.Load(); before != nil && after != nil {
 		pl.shifts.Note(h.At, current.Shift(before, after.Snapshot, g))
 	}
 	pl.record(g, h)
-	return diff, pl.announce(h)
+	if pl.Clustered() && previous.Version().Compare(h.Parent) > 0 { // this node could not serve it
+		pl.recordSuperseded(pl.entryFor(previous))
+	}
+	pl.noteFile(p.fileHash, g)
+	pl.members.Broadcast(replica.KindPlan, pl.headMessages()...)
+	return diff, nil
 }
 
-// announce sends the head of the plan in service to the other nodes.
-func (pl *Plans) announce(h replica.Head) error {
+// noteFile remembers the content of this node's file after a commit, and reports
+// it if it differs from the new plan.
+func (pl *Plans) noteFile(hash string, g *current.Generation) {
+	switch {
+	case hash == g.Version.Hash:
+		pl.rememberFile(hash, g.Version.Term)
+		pl.ignored.Store(nil)
+	case hash != "" && hash == pl.known.Hash:
+		pl.ignore(hash)
+	}
+}
+
+// headFor makes the head of g, which replaces the plan before. previous is the
+// newest head so far.
+func (pl *Plans) headFor(g *current.Generation, before *current.Live, previous replica.Head, p proposal) replica.Head {
+	h := replica.Head{
+		Term: g.Version.Term, Seq: g.Version.Seq, Hash: g.Version.Hash, Writer: pl.members.Replicas.Id(), At: time.Now().UTC(),
+		By: headText(p.by), Reason: headText(p.reason), Source: headText(p.source), Resolved: pl.resolvedBy(previous, p),
+	}
+	if before != nil && !before.Provisional() {
+		h.Parent = before.Version
+		parent := previous
+		if parent.Version() != h.Parent {
+			entry, _ := pl.entryOf(h.Parent)
+			parent = replica.Head{Term: h.Parent.Term, Seq: h.Parent.Seq, Writer: entry.WriterID, Lineage: entry.Lineage}
+		}
+		h.Lineage = parent.Ancestry()
+	}
+	h.Lineage = h.Lineage.With(replica.Span{Term: h.Term, Writer: h.Writer, First: h.Seq, Last: h.Seq})
+	return h
+}
+
+// headText makes a text fit into a head.
+func headText(s string) string {
+	return replica.Cut(strings.ToValidUTF8(s, "\uFFFD"), replica.MaxHeadText)
+}
+
+// checkReason refuses a reason that does not fit into a head.
+func checkReason(reason string) error {
+	if len(reason) > replica.MaxHeadText {
+		return api.Errorf(api.Invalid, "reason %.20q…: has %d bytes in UTF-8, must have at most %d", reason, len(reason), replica.MaxHeadText)
+	}
+	return nil
+}
+
+// writeHead makes h the newest head, which commits the plan g. If it fails,
+// nothing has changed. The document is saved first, so that a node that crashes
+// afterwards finds it by the head.
+func (pl *Plans) writeHead(g *current.Generation, h replica.Head, p proposal) error {
 	if !pl.Clustered() {
 		return nil
 	}
@@ -76,33 +136,53 @@ func (pl *Plans) announce(h replica.Head) error {
 	if err != nil {
 		return err
 	}
-	message, _, err := pl.members.Replicas.Plans.Write(pl.members.Replicas.Self, replica.HeadKey, cluster.Version{Major: h.Term, Minor: h.Seq}, body)
-	if err != nil {
-		return fmt.Errorf("signing the plan: %w", err)
+	bypass := p.bypass
+	if p.by == byFile { // the file is read again after a restart
+		bypass = []string{members.RuleStored}
 	}
-	_ = pl.members.Store(replica.KindPlan)
-	pl.members.Broadcast(replica.KindPlan, message)
+	if err := pl.archive(g); err != nil && pl.members.MustStore(bypass) {
+		return members.NotStored(err)
+	}
+	r := pl.members.Replicas
+	draft := members.Draft{Key: replica.HeadKey, Version: cluster.Version{Major: h.Term, Minor: h.Seq}, Body: body}
+	if err := members.KeepFirst(pl.members, replica.HeadBlob, r.Plans, bypass, draft); err != nil {
+		return err
+	}
+	_, _, err = r.Plans.Write(r.Self, draft.Key, draft.Version, draft.Body)
+	_ = pl.members.Store(replica.KindPlan) // after an error, this removes the draft from disk
+	if err != nil {
+		return api.Errorf(api.Conflict, "nothing has changed because another node was promoted meanwhile; try again (%v)", err)
+	}
 	return nil
 }
 
-// announceAgain sends it again at start: this node may have written the plan
-// and stopped before it could announce it.
+// announceAgain writes the head of the plan in service if this node wrote that
+// plan and its head is not on disk.
 func (pl *Plans) announceAgain(ctx context.Context) {
-	h, known := pl.members.Replicas.Newest()
-	l := pl.current.Load()
-	if !known || l == nil || h.Writer != pl.members.Replicas.Id() || l.Version.Compare(h.Version()) <= 0 || pl.take(ctx) != nil {
+	if _, _, missing := pl.headMissing(); !missing || pl.take(ctx) != nil {
 		return
 	}
 	defer pl.give()
-	h, _ = pl.members.Replicas.Newest()
-	if l = pl.current.Load(); l.Version.Compare(h.Version()) <= 0 {
+	previous, l, missing := pl.headMissing()
+	if !missing {
 		return
 	}
-	next := replica.Head{
-		Term: l.Version.Term, Seq: l.Version.Seq, Hash: l.Version.Hash, Writer: h.Writer, At: time.Now().UTC(), By: "restart", Source: l.Source,
-	}
-	pl.record(l.Generation, next)
-	if err := pl.announce(next); err != nil {
+	p := proposal{bundle: l.Bundle, source: l.Source, by: "restart", bypass: []string{members.RuleStored}}
+	h := pl.headFor(l.Generation, nil, previous, p)
+	h.Parent = previous.Version()
+	h.Lineage = previous.Ancestry().With(replica.Span{Term: h.Term, Writer: h.Writer, First: previous.Seq + 1, Last: h.Seq})
+	if err := pl.writeHead(l.Generation, h, p); err != nil {
 		pl.Log.Error("plan not announced to peers", "error", err)
+		return
 	}
+	pl.record(l.Generation, h)
+	pl.members.Broadcast(replica.KindPlan, pl.headMessages()...)
+}
+
+// headMissing reports whether the plan in service is newer than the newest head
+// and belongs to this node's term as primary.
+func (pl *Plans) headMissing() (h replica.Head, l *current.Live, missing bool) {
+	l = pl.current.Load() // before the head, which a commit writes first
+	h, known := pl.members.Replicas.Newest()
+	return h, l, known && l != nil && h.Writer == pl.members.Replicas.Id() && l.Version.Term == h.Term && l.Version.Seq > h.Seq
 }

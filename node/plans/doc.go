@@ -6,4 +6,11 @@
 // term. A plan that cannot be used, or would do something that must not happen
 // by accident, changes nothing: the last good plan stays in service without
 // limit, also after a restart.
+//
+// Writing the head commits a plan (commit.go): whatever can fail happens before.
+// The head names the plan's ancestors, so a node can tell that a plan in its
+// history was superseded by a promotion; all nodes then copy and report that plan
+// (superseded.go). Sequence numbers are SOA serials, and each promoted node takes
+// them from its own range (serial.go). The primary applies its file only when the
+// file changes (file.go).
 package plans

@@ -1,6 +1,7 @@
 package plans
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,11 +35,14 @@ func (pl *Plans) fetched(ctx context.Context, h replica.Head, before *current.Li
 
 // fetch gets a plan's bundle from a node that has it, its writer first.
 func (pl *Plans) fetch(ctx context.Context, h replica.Head) (*configs.Bundle, error) {
-	if kept, err := pl.past(h.Version()); err == nil && kept.bundle.Hash == h.Hash {
+	if kept, err := pl.past(h.Version()); err == nil {
 		return kept.bundle, nil
 	}
 	var errs []error
-	sources := []cluster.NodeID{h.Writer}
+	var sources []cluster.NodeID
+	if h.Writer != "" && h.Writer != pl.members.Replicas.Id() {
+		sources = append(sources, h.Writer)
+	}
 	for _, p := range append(pl.members.Reachable(), pl.members.Others()...) {
 		if !slices.Contains(sources, p.ID) {
 			sources = append(sources, p.ID)
@@ -51,7 +55,7 @@ func (pl *Plans) fetch(ctx context.Context, h replica.Head) (*configs.Bundle, er
 		}
 		errs = append(errs, fmt.Errorf("node %s: %w", pl.members.NameOf(id), err))
 	}
-	return nil, errors.Join(errs...)
+	return nil, cmp.Or(errors.Join(errs...), errors.New("there is no other node to fetch it from"))
 }
 
 // fetchTime is how long one node may take to send a plan.
@@ -80,12 +84,12 @@ func (pl *Plans) handOver(_ context.Context, _ cluster.NodeID, body []byte) ([]b
 	if l := pl.current.Load(); l != nil && l.Version.Hash == hash {
 		return l.Bundle.Encode()
 	}
-	for _, p := range pl.history() {
-		if p.Hash == hash {
-			kept, err := pl.past(p.version())
-			if err != nil {
-				return nil, err
-			}
+	newest, _ := pl.members.Replicas.Newest() // it is on disk before it is in service
+	for _, p := range append([]pastPlan{pl.entryFor(newest)}, pl.history()...) {
+		if p.Hash != hash {
+			continue
+		}
+		if kept, err := pl.past(p.version()); err == nil {
 			return kept.bundle.Encode()
 		}
 	}

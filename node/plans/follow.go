@@ -49,9 +49,30 @@ func (pl *Plans) leadOnce(ctx context.Context) {
 	if !pl.shouldPropose() {
 		return
 	}
-	if _, err := pl.Reload(ctx); err != nil && ctx.Err() == nil {
+	if err := pl.propose(ctx); err != nil && ctx.Err() == nil {
 		pl.Log.Debug("service document not reloaded", "error", err)
 	}
+}
+
+// propose writes the first plan, or applies a file that was edited while this
+// node was stopped.
+func (pl *Plans) propose(ctx context.Context) error {
+	pl.syncWith(ctx, pl.members.Others()) // another node may have been promoted meanwhile
+	_ = pl.TakeUp(ctx)                    // it reports its own errors
+	if pl.path != "" {
+		_, err := pl.Reload(ctx)
+		return err
+	}
+	if err := pl.take(ctx); err != nil {
+		return err
+	}
+	defer pl.give()
+	l := pl.current.Load()
+	if l == nil || pl.committed() {
+		return nil
+	}
+	_, err := pl.commit(ctx, l, proposal{bundle: l.Bundle, source: l.Source, by: "restart"}) // the plan on disk takes the place of a file
+	return err
 }
 
 // TakeUp puts the newest known plan into service, unless it is already.
@@ -90,9 +111,9 @@ func (pl *Plans) applyHead(ctx context.Context, h replica.Head) error {
 		return err
 	}
 	pl.Refused.Store(nil)
+	_ = pl.members.Store(replica.KindPlan) // first, so that after a crash this node knows who wrote its plan
 	pl.replace(before, g)
 	pl.record(g, h)
-	_ = pl.members.Store(replica.KindPlan)
 	return nil
 }
 

@@ -1,12 +1,17 @@
 package plans
 
 import (
-	"encoding/json"
+	"cmp"
+	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
+	"meridian/admin/api"
+	"meridian/cluster"
 	"meridian/intent"
+	"meridian/node/base"
 	"meridian/node/current"
 	"meridian/node/replica"
 )
@@ -18,6 +23,12 @@ const historyIndexBlob = "plans"
 // historyBlob is the state file of a plan in the history.
 func historyBlob(v intent.PlanVersion) string { return fmt.Sprintf("plan-%d-%d", v.Term, v.Seq) }
 
+// supersededBlob is the state file of a superseded plan that may share its term
+// and sequence number with another plan.
+func supersededBlob(v intent.PlanVersion) string {
+	return fmt.Sprintf("%s-%.12s", historyBlob(v), v.Hash)
+}
+
 // pastPlan is an entry of the history.
 type pastPlan struct {
 	Term   uint64    `json:"term"`
@@ -28,49 +39,239 @@ type pastPlan struct {
 	Reason string    `json:"reason,omitempty"`
 	Writer string    `json:"writer,omitempty"`
 	Bytes  int       `json:"bytes"`
+
+	WriterID   cluster.NodeID     `json:"writerId,omitempty"`
+	Parent     intent.PlanVersion `json:"parent,omitzero"`
+	Lineage    replica.Spans      `json:"lineage,omitempty"`    // kept only for the plan that was applied last
+	Standalone bool               `json:"standalone,omitempty"` // written before the node joined a cluster
+	Superseded bool               `json:"superseded,omitempty"` // the newest plan does not descend from it
+	Resolved   bool               `json:"resolved,omitempty"`   // an operator has restored or dismissed it
 }
 
 func (p pastPlan) version() intent.PlanVersion {
 	return intent.PlanVersion{Term: p.Term, Seq: p.Seq, Hash: p.Hash}
 }
 
-// history reads the list of plans, newest last.
-func (pl *Plans) history() []pastPlan {
-	g, err := pl.Disk.Load(historyIndexBlob)
-	if err != nil {
-		return nil
-	}
-	var out []pastPlan
-	if err := json.Unmarshal(g.Data, &out); err != nil {
-		pl.Log.Error("plan history not readable", "error", err)
-	}
-	return out
+// historyIndex is the content of historyIndexBlob. Its entries are replaced as a
+// whole and never modified, so readers need the lock only to get the slice.
+type historyIndex struct {
+	mu       sync.Mutex
+	entries  []pastPlan
+	unsaved  bool               // the last save failed
+	reviewed intent.PlanVersion // the head against which entries were last compared
+	lost     []pastPlan         // the result of lostChanges for that head
 }
 
-// record adds a plan to the list.
-func (pl *Plans) record(g *current.Generation, h replica.Head) {
-	all := pl.history()
-	if slices.ContainsFunc(all, func(p pastPlan) bool { return p.version() == g.Version }) {
-		return
+// loadHistory reads the index at start-up.
+func (pl *Plans) loadHistory() {
+	var entries []pastPlan
+	if pl.Restore(historyIndexBlob, "older plans cannot be rolled back to here", base.Into(&entries)) {
+		pl.index.entries = entries
 	}
-	all = append(all, pastPlan{
-		Term: g.Version.Term, Seq: g.Version.Seq, Hash: g.Version.Hash, At: h.At, By: h.By, Reason: h.Reason,
-		Writer: pl.members.NameOf(h.Writer), Bytes: g.Bundle.Size(),
+}
+
+// history returns the list of plans, newest last. It must not be modified.
+func (pl *Plans) history() []pastPlan {
+	pl.index.mu.Lock()
+	defer pl.index.mu.Unlock()
+	return pl.index.entries
+}
+
+// entryOf returns the history entry with version v.
+func (pl *Plans) entryOf(v intent.PlanVersion) (pastPlan, bool) {
+	for _, p := range slices.Backward(pl.history()) {
+		if p.version() == v {
+			return p, true
+		}
+	}
+	return pastPlan{}, false
+}
+
+// entryFor makes the history entry for a head.
+func (pl *Plans) entryFor(h replica.Head) pastPlan {
+	return pastPlan{
+		Term: h.Term, Seq: h.Seq, Hash: h.Hash, At: h.At, By: h.By, Reason: h.Reason, Writer: pl.members.NameOf(h.Writer),
+		WriterID: h.Writer, Parent: h.Parent, Standalone: !pl.Clustered(),
+	}
+}
+
+// record adds a plan that was put into service to the history.
+func (pl *Plans) record(g *current.Generation, h replica.Head) {
+	entry := pl.entryFor(h)
+	entry.Bytes, entry.Lineage = g.Bundle.Size(), h.Lineage
+	pl.updateHistory(func(all []pastPlan) []pastPlan {
+		all = slices.DeleteFunc(all, func(p pastPlan) bool { return p.version() == g.Version })
+		for i := range all {
+			all[i].Lineage = nil
+		}
+		return append(all, entry)
 	})
-	if err := pl.Save(historyIndexBlob, all); err != nil {
+}
+
+// recordSuperseded adds superseded plans that this node has never served.
+func (pl *Plans) recordSuperseded(plans ...pastPlan) {
+	pl.updateHistory(func(all []pastPlan) []pastPlan {
+		for _, p := range plans {
+			if slices.ContainsFunc(all, func(o pastPlan) bool { return o.version() == p.version() }) {
+				continue
+			}
+			at := slices.IndexFunc(all, func(o pastPlan) bool { return !o.Standalone && o.version().Compare(p.version()) > 0 })
+			if at < 0 {
+				at = len(all)
+			}
+			p.Superseded, p.Lineage = true, nil
+			all = slices.Insert(all, at, p)
+		}
+		return all
+	})
+}
+
+// updateHistory applies change to a copy of the entries, compares the result
+// with the newest head, saves it and reports newly superseded plans.
+func (pl *Plans) updateHistory(change func([]pastPlan) []pastPlan) {
+	x := &pl.index
+	x.mu.Lock()
+	before, lostBefore := x.entries, x.lost
+	x.entries = change(slices.Clone(before))
+	if h, known := pl.members.Replicas.Newest(); known && pl.Clustered() {
+		markSuperseded(x.entries, h)
+		x.reviewed, x.lost = h.Version(), lostChanges(x.entries, h)
+	}
+	var err error
+	if x.unsaved || !slices.EqualFunc(before, x.entries, sameState) {
+		err = pl.Save(historyIndexBlob, x.entries) // under the lock, so that an older list never replaces a newer one
+	}
+	lost, failedBefore := x.lost, x.unsaved
+	x.unsaved = err != nil
+	x.mu.Unlock()
+	if err != nil && !failedBefore {
 		pl.Log.Warn("plan history not saved", "error", err)
 	}
+	pl.reportLost(lostBefore, lost)
 }
 
-// past reads a plan of the history.
+func sameState(a, b pastPlan) bool {
+	return a.version() == b.version() && a.Superseded == b.Superseded && a.Resolved == b.Resolved
+}
+
+// reviewHistory compares the history with the newest head if that has changed,
+// and repeats a save that failed.
+func (pl *Plans) reviewHistory() {
+	h, _ := pl.members.Replicas.Newest()
+	pl.index.mu.Lock()
+	due := pl.index.unsaved || pl.Clustered() && pl.index.reviewed != h.Version()
+	pl.index.mu.Unlock()
+	if due {
+		pl.updateHistory(func(all []pastPlan) []pastPlan { return all })
+	}
+}
+
+// archive saves a plan's document in the history. The caller holds the turn to
+// load.
+func (pl *Plans) archive(g *current.Generation) error {
+	if g.Provisional() || pl.archived == g.Version {
+		return nil
+	}
+	for _, p := range pl.history() {
+		if !p.version().Forks(g.Version) {
+			continue
+		}
+		if other, err := pl.past(p.version()); err == nil { // its file is about to be overwritten
+			pl.saveSuperseded(other)
+		}
+	}
+	data, err := encodePlan(g.Version, g.Source, g.Bundle)
+	if err == nil {
+		err = pl.Disk.Save(historyBlob(g.Version), data)
+	}
+	if err == nil {
+		pl.archived = g.Version
+	}
+	return err
+}
+
+// saveSuperseded saves the document of a superseded plan.
+func (pl *Plans) saveSuperseded(p *keptPlan) {
+	data, err := encodePlan(p.version, p.source, p.bundle)
+	if err == nil {
+		err = pl.Disk.Save(supersededBlob(p.version), data)
+	}
+	pl.Saved(supersededBlob(p.version), err)
+}
+
+// past reads a plan of the history from disk.
 func (pl *Plans) past(v intent.PlanVersion) (*keptPlan, error) {
-	saved, err := pl.Disk.Load(historyBlob(v))
+	kept, err := pl.readPlan(historyBlob(v), v)
+	if err == nil {
+		return kept, nil
+	}
+	if kept, otherErr := pl.readPlan(supersededBlob(v), v); otherErr == nil {
+		return kept, nil
+	}
+	return nil, fmt.Errorf("reading plan %d of term %d: %w", v.Seq, v.Term, err)
+}
+
+func (pl *Plans) readPlan(blob string, v intent.PlanVersion) (*keptPlan, error) {
+	saved, err := pl.Disk.Load(blob)
 	if err != nil {
-		return nil, fmt.Errorf("reading plan %d of term %d: %w", v.Seq, v.Term, err)
+		return nil, err
 	}
 	_, kept, err := decodePlan(saved.Data)
 	if err != nil {
-		return nil, fmt.Errorf("reading plan %d of term %d: %w", v.Seq, v.Term, err)
+		return nil, err
+	}
+	if kept.version.Hash != v.Hash {
+		return nil, fmt.Errorf("the stored plan has hash %.12s instead of %.12s", kept.version.Hash, v.Hash)
 	}
 	return kept, nil
+}
+
+// entryNamed finds a plan of the history by its version or sequence number. If
+// this node does not know the plan, it asks the others for superseded ones.
+func (pl *Plans) entryNamed(ctx context.Context, name string) (pastPlan, error) {
+	find := func() (pastPlan, bool) {
+		for _, p := range slices.Backward(pl.history()) {
+			if isNamed(p.version(), name) {
+				return p, true
+			}
+		}
+		return pastPlan{}, false
+	}
+	pl.reviewHistory()
+	if p, found := find(); found {
+		return p, nil
+	}
+	pl.syncWith(ctx, pl.members.Reachable())
+	if p, found := find(); found {
+		return p, nil
+	}
+	return pastPlan{}, api.Errorf(api.NotFound, "plan %q: not in the history of node %s", name, pl.Config.Name)
+}
+
+// document returns the document of a history entry, from disk or else from
+// another node.
+func (pl *Plans) document(ctx context.Context, p pastPlan) (*keptPlan, error) {
+	kept, diskErr := pl.past(p.version())
+	if diskErr == nil {
+		return kept, nil
+	}
+	b, err := pl.fetch(ctx, replica.Head{Term: p.Term, Seq: p.Seq, Hash: p.Hash, Writer: p.WriterID})
+	if err != nil {
+		return nil, api.Errorf(api.Unavailable, "no reachable node has the document of plan %s, which node %s wrote: %v",
+			ShowVersion(p.version()).Text, cmp.Or(p.Writer, "(unknown)"), diskErr)
+	}
+	kept = &keptPlan{version: p.version(), source: "cluster", bundle: b}
+	if p.Superseded {
+		pl.saveSuperseded(kept)
+	}
+	return kept, nil
+}
+
+// pastNamed returns the document of a plan by its version or sequence number.
+func (pl *Plans) pastNamed(ctx context.Context, name string) (*keptPlan, error) {
+	p, err := pl.entryNamed(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return pl.document(ctx, p)
 }

@@ -11,6 +11,7 @@ import (
 	"meridian/intent"
 	"meridian/node/base"
 	"meridian/node/current"
+	"meridian/node/replica"
 )
 
 // storedPlan is a plan as it is kept on disk.
@@ -77,7 +78,7 @@ func (pl *Plans) revive(kept *keptPlan) (*current.Generation, error) {
 	}
 	for _, p := range slices.Backward(pl.history()) {
 		older, err := pl.past(p.version())
-		if err != nil || kept != nil && older.version == kept.version {
+		if err != nil || p.Superseded || kept != nil && older.version == kept.version {
 			continue
 		}
 		if g, err := pl.Compiler.Compile(older.bundle, "disk", older.version, nil); err == nil {
@@ -107,37 +108,41 @@ func (pl *Plans) Keep(g *current.Generation) bool {
 // write saves a plan in the history, unless it is provisional, and then as the
 // last good plan. If it fails, the plan is lost at a restart.
 func (pl *Plans) write(g *current.Generation) error {
-	data, err := encodePlan(g)
-	if err != nil {
+	if err := pl.archive(g); err != nil {
 		return err
 	}
-	if !g.Provisional() {
-		if err := pl.Disk.Save(historyBlob(g.Version), data); err != nil {
-			return err
-		}
+	data, err := encodePlan(g.Version, g.Source, g.Bundle)
+	if err != nil {
+		return err
 	}
 	return pl.Disk.Save(base.PlanBlob, data)
 }
 
-func encodePlan(g *current.Generation) ([]byte, error) {
-	bundle, err := g.Bundle.Encode()
+func encodePlan(v intent.PlanVersion, source string, b *configs.Bundle) ([]byte, error) {
+	bundle, err := b.Encode()
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(storedPlan{Term: g.Version.Term, Serial: g.Serial, Source: g.Source, Bundle: bundle})
+	return json.Marshal(storedPlan{Term: v.Term, Serial: uint32(v.Seq), Source: source, Bundle: bundle})
 }
 
-// SaveAgain saves the plan in service if it is not yet durable.
+// SaveAgain repeats failed saves of the plan in service and of the known file.
 func (pl *Plans) SaveAgain() {
 	if pl.take(context.Background()) != nil { // the node is stopping
 		return
 	}
 	defer pl.give()
+	if pl.known.unsaved && !pl.over() {
+		pl.rememberFile(pl.known.Hash, pl.known.Term)
+	}
 	live := pl.current.Load()
 	if pl.over() || live == nil || live.Durable || pl.write(live.Generation) != nil {
 		return
 	}
 	pl.saved = live.Version
+	if pl.Clustered() {
+		_ = pl.members.Store(replica.KindPlan) // it probably failed together with the plan
+	}
 	pl.current.Wait(func(p *current.Publisher) { p.Annotate(p.Wanted.Source, p.Rejected, true) })
 	pl.noteDurable(live, true)
 }

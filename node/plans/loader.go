@@ -28,7 +28,8 @@ type First struct {
 // Open reads the plan that the node starts with: the service document, else the
 // last good plan.
 func (pl *Plans) Open() error {
-	pl.Restore(historyIndexBlob, "older plans cannot be rolled back to here", base.Into(&[]pastPlan{}))
+	pl.loadHistory()
+	pl.loadKnownFile()
 	kept, keptErr := pl.lastGood()
 	if keptErr != nil {
 		pl.Log.Error("last known good plan not usable", "error", keptErr)
@@ -118,7 +119,7 @@ func (pl *Plans) open(good *current.Generation) (*current.Generation, error) {
 // Reload reads the service document and, if it can be compiled, serves it. It
 // returns the difference in answers, most changed profiles first. On an error
 // no answer changes. One load runs at a time: ctx ends the wait for another.
-// The file is ignored if another node writes the plan.
+// The file is ignored if another node writes the plan, or if it has not changed.
 func (pl *Plans) Reload(ctx context.Context) (api.AnswerChanges, error) {
 	if err := pl.take(ctx); err != nil {
 		return api.AnswerChanges{}, err
@@ -157,10 +158,10 @@ func (pl *Plans) unchanged(before *current.Live, b *configs.Bundle) bool {
 func (pl *Plans) offer(ctx context.Context, before *current.Live, b *configs.Bundle) (api.AnswerChanges, error) {
 	switch {
 	case pl.seeded():
-		pl.ignore(b, "planSource is api: plans come by the API")
-		return api.AnswerChanges{}, nil
+	case pl.Writes() && pl.fileUnchanged(b):
+		pl.clearRejection(before)
 	case pl.Writes():
-		return pl.commit(ctx, before, proposal{bundle: b, source: pl.path, by: "file"})
+		return pl.commit(ctx, before, proposal{bundle: b, source: pl.path, by: byFile, fileHash: b.Hash})
 	case before == nil || before.Provisional():
 		g, err := pl.Compiler.Compile(b, pl.path, intent.PlanVersion{}, before.Lend())
 		if err != nil {
@@ -168,7 +169,7 @@ func (pl *Plans) offer(ctx context.Context, before *current.Live, b *configs.Bun
 		}
 		return pl.replace(before, g), nil
 	}
-	pl.ignore(b, "node "+pl.members.NameOf(pl.Writer())+" writes the plan")
+	pl.ignore(b.Hash)
 	return api.AnswerChanges{}, nil
 }
 
@@ -178,18 +179,22 @@ func (pl *Plans) seeded() bool {
 	return pl.Clustered() && pl.Config.PlanSource == "api" && pl.committed()
 }
 
-// ignore reports, once for each document, why it is ignored.
-func (pl *Plans) ignore(b *configs.Bundle, why string) {
-	if last := pl.ignored.Swap(&b.Hash); last != nil && *last == b.Hash {
-		return
+// clearRejection ends the report of a rejected or held document when the file
+// has its earlier content again.
+func (pl *Plans) clearRejection(before *current.Live) {
+	if before != nil && before.Rejected != "" {
+		pl.held.Store(nil)
+		pl.current.Wait(func(p *current.Publisher) { p.Annotate(before.Source, "", p.Durable) })
 	}
-	pl.Log.Warn("service document ignored", "file", pl.path, "reason", why)
-	pl.Journal.Event("plan_file_ignored", "plan", "%s differs from the plan and counts for nothing: %s", pl.path, why)
 }
 
 // confirm handles the load of a document that is already in service.
 func (pl *Plans) confirm(before *current.Live) {
 	pl.held.Store(nil)
+	pl.ignored.Store(nil)
+	if pl.Writes() {
+		pl.rememberFile(before.Version.Hash, before.Version.Term)
+	}
 	pl.loads.WithLabelValues("unchanged").Inc()
 	if before.Rejected != "" {
 		pl.Log.Info("service document accepted, unchanged", "file", pl.path, "serial", before.Serial)
@@ -258,11 +263,17 @@ func (pl *Plans) files() []string {
 	if pl.path == "" {
 		return nil
 	}
-	out := []string{pl.path}
 	if live := pl.current.Load(); live != nil {
-		for _, f := range live.Bundle.Files {
-			out = append(out, filepath.Join(filepath.Dir(pl.path), filepath.FromSlash(f.Name)))
-		}
+		return pl.pathsOf(live.Bundle)
+	}
+	return []string{pl.path}
+}
+
+// pathsOf lists the service document and the files that b names.
+func (pl *Plans) pathsOf(b *configs.Bundle) []string {
+	out := []string{pl.path}
+	for _, f := range b.Files {
+		out = append(out, filepath.Join(filepath.Dir(pl.path), filepath.FromSlash(f.Name)))
 	}
 	return out
 }
@@ -282,4 +293,5 @@ func (pl *Plans) Start() {
 		})
 	}
 	pl.Every("plan on disk", durableEvery, pl.SaveAgain)
+	pl.Every("superseded plans", collectEvery, pl.collectSuperseded)
 }

@@ -58,18 +58,26 @@ type Plans struct {
 	last         intent.PlanVersion                 // greatest version of any plan that this node has had
 	saved        intent.PlanVersion                 // version of the plan on disk; zero: none, or a damaged one
 	held         atomic.Pointer[HeldPlan]           // the last plan that was not put into service, and why; nil: none
-	ignored      atomic.Pointer[string]             // hash of the last file that was not read because another node writes the plan
+	ignored      atomic.Pointer[string]             // hash of this node's file, if it is not applied
 	rejectedAt   atomic.Pointer[time.Time]          // since when the document cannot be used; valid only if the plan in service has a rejection
 	tried        atomic.Pointer[current.Generation] // the last plan compiled for a writer
+	archived     intent.PlanVersion                 // the plan that was saved in the history last
+	known        knownFile
+
+	index        historyIndex
+	collected    map[intent.PlanVersion]bool // superseded plans copied from other nodes; owned by collectSuperseded
+	standInSince atomic.Pointer[time.Time]   // see noteStandIn
 
 	first First
 }
 
 // Methods that nodes call at each other about plans.
 const (
-	callCompile = "compile" // compile a plan
-	callPlan    = "plan"    // send a plan, by its hash
-	callWrite   = "write"   // change the plan, as its writer
+	callCompile = "compile"   // compile a plan
+	callPlan    = "plan"      // send a plan, by its hash
+	callWrite   = "write"     // change the plan, as its writer
+	callDismiss = "dismiss"   // callWrite for a dismissal, which earlier releases must refuse
+	callSync    = "plan.sync" // send the newest head and the superseded plans
 )
 
 // New makes the plans of a node.
@@ -78,6 +86,7 @@ func New(o *orders.Orders, d *delivery.Delivery, c *current.Publisher, compiler 
 		Base: d.Base, path: d.Config.Service, members: d.Members, delivery: d, current: c, orders: o, Hooks: h, Compiler: compiler,
 		Outdated: renewal{compiler: compiler, current: &c.Current}, planNews: make(chan struct{}, 1),
 		turn: make(chan struct{}, 1), closed: make(chan struct{}), ReadDocument: configs.LoadBundle,
+		collected: map[intent.PlanVersion]bool{},
 		loads: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meridian_plan_loads_total", Help: "Service documents read, by outcome.",
 		}, []string{"outcome"}),
@@ -85,6 +94,8 @@ func New(o *orders.Orders, d *delivery.Delivery, c *current.Publisher, compiler 
 	d.Handle(callCompile, pl.compileAsked)
 	d.Handle(callPlan, pl.handOver)
 	d.Handle(callWrite, pl.writeAsked)
+	d.Handle(callDismiss, pl.writeAsked)
+	d.Handle(callSync, pl.serveSync)
 	return pl, d.Registry.Register(pl.loads)
 }
 

@@ -6,8 +6,8 @@ import (
 	"meridian/node/base"
 )
 
-// PlanProblems reports plans that are held, refused, ignored, forked or
-// provisional.
+// PlanProblems reports plans that are held, refused, ignored, superseded,
+// forked or provisional.
 func (pl *Plans) PlanProblems(add base.Add) {
 	if h := pl.held.Load(); h != nil {
 		add("warning", "plan_held", "plan", "%s", h.Error())
@@ -16,7 +16,10 @@ func (pl *Plans) PlanProblems(add base.Add) {
 		add("critical", "plan_refused", "plan", "plan %d cannot be served here, the last one stays: %s", r.version.Seq, r.why)
 	}
 	if hash := pl.ignored.Load(); hash != nil && pl.planHash() != *hash {
-		add("info", "plan_file_ignored", "plan", "%s differs from the plan and counts for nothing: node %s writes the plan", pl.path, pl.members.NameOf(pl.Writer()))
+		add("info", "plan_file_ignored", "plan", "%s differs from the plan: %s", pl.path, pl.whyIgnored())
+	}
+	for _, p := range pl.lost() {
+		add("warning", "plan_superseded", "plan/"+ShowVersion(p.version()).Text, "%s", describeLost(p))
 	}
 	if f := pl.fork(); f != nil {
 		add("critical", "plan_fork", "plan", "two plans of version %s were written: two nodes took themselves for the writer; the one with the greater hash is kept everywhere", f)

@@ -10,40 +10,8 @@ import (
 	"meridian/cluster"
 )
 
-// promote makes this node the writer: the newest plan that it can serve, under the
-// next term.
-func (pl *Plans) promote(ctx context.Context, t api.Terms) (api.Change, error) {
-	l, err := pl.current.Serving()
-	if err != nil {
-		return api.Change{}, err
-	}
-	pl.proposed.Store(true) // its own file is read when it changes, not now
-	h, _ := pl.members.Replicas.Newest()
-	term := max(l.Version.Term, h.Term) + 1
-	return pl.submit(ctx, proposal{source: cmp.Or(h.Source, l.Source), by: t.By, reason: t.Reason, term: term}, t)
-}
-
-// catchUpTime is how long a promotion tries to fetch a plan: a part of the time
-// that the operator's call waits by default.
-const catchUpTime = 5 * time.Second
-
-// catchUp applies the newest known plan before a promotion, whose higher term
-// would undo it. If that fails the promotion goes on, since the plan may be lost
-// with its writer, and the notes say so.
-func (pl *Plans) catchUp(ctx context.Context) (notes []string) {
-	ctx, cancel := context.WithTimeout(ctx, catchUpTime)
-	defer cancel()
-	h, _ := pl.members.Replicas.Newest()
-	err := pl.applyHead(ctx, h)
-	if err == nil {
-		return nil
-	}
-	version := ShowVersion(h.Version()).Text
-	pl.Log.Warn("promoting without newest plan", "version", version, "error", err)
-	return []string{fmt.Sprintf("plan %s is given up, and nodes that serve it go back to the plan of %s, which cannot serve it: %s", version, pl.Config.Name, Reason(err))}
-}
-
-// Promote makes another node the writer of the plan.
+// Promote makes a node the primary. That node executes the request, also if it
+// is a dry run, because only it knows its file and the plans that it can serve.
 func (pl *Plans) Promote(ctx context.Context, node string, t api.Terms) (api.Change, error) {
 	r, err := pl.members.Find(node)
 	if err != nil {
@@ -52,11 +20,63 @@ func (pl *Plans) Promote(ctx context.Context, node string, t api.Terms) (api.Cha
 	if !pl.Clustered() {
 		return api.Change{}, api.Errorf(api.Conflict, "this node has no cluster block: it writes its plan alone")
 	}
-	if pl.Writer() == cluster.NodeID(r.ID) {
-		return api.Change{Kind: "plan", Object: "plan", Node: pl.Config.Name, Noop: true, Reached: true, By: t.By, Wait: t.Wait}, nil
+	if err := checkReason(t.Reason); err != nil {
+		return api.Change{}, err
 	}
-	if t.DryRun {
-		return api.Change{Kind: "plan", Object: "plan", Value: "writer " + r.Name, Node: pl.Config.Name, DryRun: true, Reached: true, By: t.By, Wait: t.Wait}, nil
+	id := cluster.NodeID(r.ID)
+	if err := pl.reach(ctx, id); err != nil {
+		return api.Change{}, api.Errorf(api.Unavailable, "node %s cannot be promoted because node %s cannot reach it (%v). "+
+			"Nothing has changed. Start it, or promote a node that meridian nodes lists as alive", r.Name, pl.Config.Name, err)
 	}
-	return pl.ask(ctx, cluster.NodeID(r.ID), writeOrder{Promote: true, Terms: t})
+	if pl.Writer() == id && pl.committed() {
+		return pl.noChange(t), nil
+	}
+	out, err := pl.send(ctx, id, writeOrder{Promote: true, Terms: t})
+	if err == nil && t.DryRun {
+		out.Value = "writer " + r.Name
+	}
+	return out, err
+}
+
+// promote makes this node the primary. It commits the newest plan that it can
+// serve under the next term.
+func (pl *Plans) promote(ctx context.Context, t api.Terms) (api.Change, error) {
+	pl.syncWith(ctx, pl.members.Others())
+	l := pl.current.Load()
+	if l == nil {
+		return api.Change{}, api.Errorf(api.Unavailable, "node %s cannot be promoted because it has no plan yet", pl.Config.Name)
+	}
+	h, _ := pl.members.Replicas.Newest()
+	term := max(l.Version.Term, h.Term) + 1
+	return pl.submit(ctx, proposal{source: cmp.Or(h.Source, l.Source), by: t.By, reason: t.Reason, bypass: t.Bypass, term: term}, t)
+}
+
+// catchUpTime is how long a promotion tries to fetch a plan: a part of the time
+// that the operator's call waits by default.
+const catchUpTime = 5 * time.Second
+
+// catchUp applies the newest known plan before a promotion, whose higher term
+// would undo it. If that fails the promotion continues, since the plan may be
+// lost with the old primary. It adds to out what is or may be given up.
+func (pl *Plans) catchUp(ctx context.Context, out *api.Change) {
+	ctx, cancel := context.WithTimeout(ctx, catchUpTime)
+	defer cancel()
+	h, known := pl.members.Replicas.Newest()
+	if !known {
+		return
+	}
+	version := ShowVersion(h.Version()).Text
+	if err := pl.applyHead(ctx, h); err != nil {
+		if !out.DryRun {
+			pl.Log.Warn("promoting without newest plan", "version", version, "error", err)
+		}
+		out.Findings = append(out.Findings, warning("plan_given_up", "this promotion supersedes plan %s. To restore it afterwards, run: %s",
+			version, restoreCommand(h.Version()))...)
+		out.Notes = append(out.Notes, fmt.Sprintf("plan %s is given up, and nodes that serve it go back to the plan of %s, which cannot serve it: %s",
+			version, pl.Config.Name, Reason(err)))
+	}
+	if pl.members.Gossip()[h.Writer].State != cluster.Alive {
+		out.Findings = append(out.Findings, warning("primary_unreachable", "the current primary %s is unreachable. If it accepted plans after %s, "+
+			"they are given up, and status reports them as plan_superseded when it returns", pl.members.NameOf(h.Writer), version)...)
+	}
 }

@@ -76,4 +76,8 @@ func (pl *Plans) ReportPlan(r *replica.Report, l *current.Live) {
 	if f := pl.Refused.Load(); f != nil {
 		r.Refused, r.RefusedSeq = f.why, f.version.Seq
 	}
+	lost := pl.lost()
+	for _, p := range lost[:min(len(lost), maxReportedLost)] {
+		r.Superseded = append(r.Superseded, p.version())
+	}
 }

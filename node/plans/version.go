@@ -1,6 +1,7 @@
 package plans
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 
@@ -15,20 +16,25 @@ func ShowVersion(v intent.PlanVersion) api.PlanVersion {
 	return api.PlanVersion{Term: v.Term, Seq: v.Seq, Hash: v.Hash, Text: fmt.Sprintf("%d.%d.%.12s", v.Term, v.Seq, v.Hash)}
 }
 
-// isNamed reports whether name is a version's text or its sequence number.
+// isNamed reports whether name is a version's text, with or without its hash,
+// or its sequence number.
 func isNamed(v intent.PlanVersion, name string) bool {
-	return name == ShowVersion(v).Text || name == strconv.FormatUint(v.Seq, 10)
+	return name == ShowVersion(v).Text || name == v.String() || name == strconv.FormatUint(v.Seq, 10)
 }
 
-// NextVersion returns the version of the next plan that this node writes:
-// greater than that of any plan it has served or received.
+// NextVersion returns the version that the primary gives to the next plan. It
+// is greater than that of any plan this node has served or received.
 func (pl *Plans) NextVersion() intent.PlanVersion {
 	h, _ := pl.members.Replicas.Newest()
-	return pl.after(h)
+	return pl.after(h, cmp.Or(h.Writer, pl.members.Replicas.Id()), 0)
 }
 
-func (pl *Plans) after(h replica.Head) intent.PlanVersion {
-	return intent.PlanVersion{Term: max(1, pl.last.Term, h.Term), Seq: max(pl.last.Seq, h.Seq) + 1}
+// after returns the version that writer uses after h. term is that of a
+// promotion, or 0.
+func (pl *Plans) after(h replica.Head, writer cluster.NodeID, term uint64) intent.PlanVersion {
+	v := intent.PlanVersion{Term: max(1, pl.last.Term, h.Term, term)}
+	v.Seq = nextSeq(max(pl.last.Seq, h.Seq), v.Term, blockOf(writer, pl.members.Directory().Nodes()), term != 0)
+	return v
 }
 
 // versionToCommit returns the version of the plan that this node commits next;
@@ -40,9 +46,7 @@ func (pl *Plans) versionToCommit(term uint64) (intent.PlanVersion, error) {
 	if known && term == 0 && h.Writer != pl.members.Replicas.Id() {
 		return intent.PlanVersion{}, pl.notWriter(h.Writer)
 	}
-	v := pl.after(h)
-	v.Term = max(v.Term, term)
-	return v, nil
+	return pl.after(h, pl.members.Replicas.Id(), term), nil
 }
 
 // fork returns the version that two different plans were written with, until a

@@ -58,7 +58,7 @@ func TestVersionToCommit(t *testing.T) {
 	if v, err := one.versionToCommit(0); err == nil || !strings.Contains(err.Error(), "node n1 does not write the plan") {
 		t.Errorf("after a promotion: got %+v, %v, want a refusal", v, err)
 	}
-	if v, err := one.versionToCommit(3); err != nil || v != (intent.PlanVersion{Term: 3, Seq: 8}) {
-		t.Errorf("promoted again: got %+v, %v, want 3.8", v, err)
+	if v, err := one.versionToCommit(3); err != nil || v.Term != 3 || v.Seq/roundSize != 3 {
+		t.Errorf("promoted again: got %+v, %v, want term 3 and a number in the third million", v, err)
 	}
 }

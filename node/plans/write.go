@@ -1,6 +1,7 @@
 package plans
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -25,6 +26,11 @@ type writeOrder struct {
 	To      string        `json:"to,omitempty"` // version to go back to
 	IfMatch string        `json:"ifMatch,omitempty"`
 	Terms   api.Terms     `json:"terms"`
+
+	// Restore is set if To is a superseded plan. Bundle may accompany To in any
+	// case, for a primary that does not have that plan.
+	Restore bool          `json:"restore,omitempty"`
+	Dismiss *replica.Span `json:"dismiss,omitempty"` // superseded plans to dismiss
 }
 
 // PutPlan replaces the plan.
@@ -37,26 +43,49 @@ func (pl *Plans) EditPlan(ctx context.Context, e api.PlanEdit, ifMatch string, t
 	return pl.ask(ctx, pl.Writer(), writeOrder{Edit: &e, IfMatch: ifMatch, Terms: t})
 }
 
-// RollbackPlan makes an older plan the newest.
-func (pl *Plans) RollbackPlan(ctx context.Context, to string, t api.Terms) (api.Change, error) {
-	return pl.ask(ctx, pl.Writer(), writeOrder{To: to, Terms: t})
+// ask has the primary execute a change, locally or over a stream.
+func (pl *Plans) ask(ctx context.Context, id cluster.NodeID, o writeOrder) (api.Change, error) {
+	if err := checkReason(o.Terms.Reason); err != nil {
+		return api.Change{}, err
+	}
+	if id == "" {
+		return api.Change{}, api.Errorf(api.Unavailable, "no node writes the plan yet: none of the primary location has registered")
+	}
+	if err := pl.reach(ctx, id); err != nil {
+		return api.Change{}, api.Errorf(api.Unavailable, "node %s writes the plan and cannot be reached (%v). Nothing has changed. "+
+			"If it is gone, make another node the primary: meridian management promote NODE --reason ...", pl.members.NameOf(id), err)
+	}
+	return pl.send(ctx, id, o)
 }
 
-// ask has a node carry out an order: here, or over a stream.
-func (pl *Plans) ask(ctx context.Context, id cluster.NodeID, o writeOrder) (api.Change, error) {
-	switch {
-	case id == pl.members.Replicas.Id():
+// reach checks that a node responds before a change is sent to it. Only then is
+// it certain that a change that is refused as undeliverable was not applied.
+func (pl *Plans) reach(ctx context.Context, id cluster.NodeID) error {
+	if id == pl.members.Replicas.Id() {
+		return nil
+	}
+	if m, known := pl.members.Gossip()[id]; known && !m.State.Live() {
+		return fmt.Errorf("it has been down or unreachable since %s", m.Since.UTC().Format(time.RFC3339))
+	}
+	return pl.syncFrom(ctx, id)
+}
+
+// send has a node execute a change.
+func (pl *Plans) send(ctx context.Context, id cluster.NodeID, o writeOrder) (api.Change, error) {
+	if id == pl.members.Replicas.Id() {
 		return pl.carryOut(ctx, o)
-	case id == "":
-		return api.Change{}, api.Errorf(api.Unavailable, "no node writes the plan yet: none of the primary location has registered")
 	}
 	body, err := json.Marshal(o)
 	if err != nil {
 		return api.Change{}, err
 	}
-	answer, err := pl.members.CallAlive(ctx, id, callWrite, body)
+	method := callWrite
+	if o.Dismiss != nil {
+		method = callDismiss
+	}
+	answer, err := pl.members.CallAlive(ctx, id, method, body)
 	if err != nil {
-		return api.Change{}, pl.unreached(id, err)
+		return api.Change{}, callError(pl.members.NameOf(id), o.Terms.DryRun, err)
 	}
 	var reply writeReply
 	if err := json.Unmarshal(answer, &reply); err != nil {
@@ -68,13 +97,27 @@ func (pl *Plans) ask(ctx context.Context, id cluster.NodeID, o writeOrder) (api.
 	return reply.Change, nil
 }
 
-// unreached is the error of an order to which its node did not reply.
-func (pl *Plans) unreached(id cluster.NodeID, err error) error {
-	if _, remote := errors.AsType[*cluster.RemoteError](err); remote {
-		return api.Errorf(api.Internal, "node %s: %v", pl.members.NameOf(id), err)
+// callError is the error for a change that was sent to a node and got no
+// writeReply. Clients treat api.Timeout and api.Internal as an unknown outcome,
+// and all other kinds as a refusal.
+func callError(node string, dryRun bool, err error) error {
+	remote, responded := errors.AsType[*cluster.RemoteError](err)
+	switch {
+	case errors.Is(err, cluster.ErrTooLarge):
+		return api.Errorf(api.TooLarge, "nothing has changed: %v", err)
+	case !responded && dryRun, responded && remote.Kind == cluster.RemoteBusy:
+		return api.Errorf(api.Unavailable, "nothing has changed: node %s: %v", node, err)
+	case !responded:
+		return api.Errorf(api.Timeout, "the change was sent to node %s, which did not respond (%v). Check meridian plan history before retrying", node, err)
+	case remote.Kind == cluster.RemoteUnknown:
+		return api.Errorf(api.Conflict, "nothing has changed: node %s runs a release that does not support this command; upgrade it first", node)
 	}
-	return api.Errorf(api.Unavailable, "node %s writes the plan and cannot be reached (%v): gateways and answers go on as they are; "+
-		"if it is gone, make another node the writer: meridian management promote NODE --reason ...", pl.members.NameOf(id), err)
+	return api.Errorf(api.Internal, "node %s: %v", node, err)
+}
+
+// noChange is the result of a request that is already fulfilled.
+func (pl *Plans) noChange(t api.Terms) api.Change {
+	return api.Change{Kind: "plan", Object: "plan", Node: pl.Config.Name, Noop: true, Reached: true, By: t.By, Wait: t.Wait}
 }
 
 // writeReply is the reply to a writeOrder.
@@ -113,7 +156,10 @@ func (pl *Plans) carryOut(ctx context.Context, o writeOrder) (api.Change, error)
 	if e := o.Edit; e != nil && e.Remove != "" && !e.Now {
 		return pl.retire(ctx, l, routing.LocationName(e.Remove), o.Terms)
 	}
-	p := proposal{source: "api", by: o.Terms.By, reason: o.Terms.Reason, bypass: o.Terms.Bypass}
+	p := proposal{source: "api", by: o.Terms.By, reason: o.Terms.Reason, bypass: o.Terms.Bypass, dismiss: o.Dismiss}
+	if pl.Config.PlanSource == "file" {
+		p.source = cmp.Or(pl.path, p.source)
+	}
 	if o.Edit != nil && o.Edit.Now { // Now is the order to override this rule
 		p.bypass = append(slices.Clone(p.bypass), current.RuleLive)
 	}
@@ -121,13 +167,14 @@ func (pl *Plans) carryOut(ctx context.Context, o writeOrder) (api.Change, error)
 		if err := pl.writable(l, o); err != nil { // this may have changed while waiting for the turn
 			return nil, err
 		}
-		return pl.ordered(l, o)
+		return pl.ordered(ctx, l, o)
 	}
 	return pl.submit(ctx, p, o.Terms)
 }
 
 // writable refuses an order that this node may not carry out, or that was made
-// for another plan.
+// for another plan. If plans come from a file, it allows only what editing the
+// file cannot do: resolving a superseded plan, and applying the unchanged file.
 func (pl *Plans) writable(l *current.Live, o writeOrder) error {
 	switch {
 	case l == nil:
@@ -136,23 +183,30 @@ func (pl *Plans) writable(l *current.Live, o writeOrder) error {
 		return pl.notWriter(pl.Writer())
 	case o.IfMatch != "" && o.IfMatch != ShowVersion(l.Version).Text:
 		return api.Errorf(api.Precondition, "the plan is %s by now, not %s: read it again", ShowVersion(l.Version).Text, o.IfMatch)
-	case pl.Config.PlanSource == "file":
+	case pl.Config.PlanSource == "file" && !o.Restore && o.Dismiss == nil && (o.To != "" || !pl.isIgnoredFile(o.Bundle)):
 		return api.Errorf(api.Conflict, "the plan comes from the file %s of node %s (planSource: file): change that file", pl.path, pl.Config.Name)
 	}
 	return nil
 }
 
 // ordered makes the plan that results from an order.
-func (pl *Plans) ordered(l *current.Live, o writeOrder) (*configs.Bundle, error) {
+func (pl *Plans) ordered(ctx context.Context, l *current.Live, o writeOrder) (*configs.Bundle, error) {
 	switch {
-	case o.Bundle != nil:
-		return bundleOf(*o.Bundle)
+	case o.Dismiss != nil:
+		return l.Bundle, nil
 	case o.To != "":
-		past, err := pl.pastNamed(o.To)
-		if err != nil {
+		past, err := pl.pastNamed(ctx, o.To)
+		if err == nil {
+			return past.bundle, nil
+		}
+		if o.Bundle == nil {
 			return nil, err
 		}
-		return past.bundle, nil
+		return bundleOf(*o.Bundle)
+	case o.Bundle != nil:
+		return bundleOf(*o.Bundle)
+	case o.Edit == nil:
+		return nil, api.Errorf(api.Invalid, "the request contains no change")
 	}
 	b, err := edited(l.Bundle, o.Edit)
 	if err != nil {
@@ -195,7 +249,7 @@ func (pl *Plans) submitted(ctx context.Context, p proposal, t api.Terms) (c *del
 		Kind: "plan", Object: "plan", By: t.By, Reason: t.Reason, Node: pl.Config.Name, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
 	}
 	if p.term != 0 { // a promotion has no plan of its own
-		out.Notes = pl.catchUp(ctx)
+		pl.catchUp(ctx, &out)
 		p.bundle = pl.current.Load().Bundle
 	}
 	before := pl.current.Load()
@@ -204,10 +258,13 @@ func (pl *Plans) submitted(ctx context.Context, p proposal, t api.Terms) (c *del
 			return nil, out, err
 		}
 	}
-	if p.term == 0 && before != nil && p.bundle.Hash == before.Version.Hash {
+	if p.changesNothing(before) {
 		out.Noop = true
 		return nil, out, nil
 	}
+	var warnings []api.Finding
+	p.fileHash, warnings = pl.fileWarnings(p.bundle)
+	out.Findings = append(out.Findings, warnings...)
 	if t.DryRun {
 		out.Value, out.Answers, err = pl.rehearse(before, p)
 		return nil, out, err
@@ -222,12 +279,14 @@ func (pl *Plans) submitted(ctx context.Context, p proposal, t api.Terms) (c *del
 	for _, h := range pl.hidden(after, after.Generation) {
 		out.Notes = append(out.Notes, fmt.Sprintf("%s of %s stays %s: ordered by %s", h.Property, h.Object, h.Intent.Value, h.Intent.By))
 	}
-	var messages [][]byte
-	for _, e := range pl.members.Replicas.Plans.Entries() {
-		messages = append(messages, e.Message())
-	}
-	c, err = pl.delivery.Deliver(replica.KindPlan, messages, out, after.Durable)
+	c, err = pl.delivery.Deliver(replica.KindPlan, pl.headMessages(), out, after.Durable)
 	return c, out, err
+}
+
+// changesNothing reports whether committing p would only renumber the plan in
+// service.
+func (p proposal) changesNothing(before *current.Live) bool {
+	return p.term == 0 && p.dismiss == nil && before != nil && p.bundle.Hash == before.Version.Hash
 }
 
 // rehearse returns the version a plan would get, and what it would change.

@@ -1,10 +1,12 @@
 package plans
 
 import (
+	"slices"
 	"time"
 
 	"meridian/admin/api"
 	"meridian/cluster"
+	"meridian/intent"
 )
 
 // Writer returns the node that writes the plan; empty if there is none yet.
@@ -15,15 +17,33 @@ func (pl *Plans) Writer() cluster.NodeID {
 	if h, known := pl.members.Replicas.Newest(); known {
 		return h.Writer
 	}
+	id, _ := pl.firstPrimary()
+	return id
+}
+
+// firstPrimary returns the node that writes the first plan. That is the node
+// named by primaryNode, or else the first one that registered in the primary
+// location, among the nodes that have a service document. If only other nodes
+// have one, the first of those stands in.
+func (pl *Plans) firstPrimary() (id cluster.NodeID, standIn bool) {
 	l := pl.current.Load()
 	if l == nil {
-		return ""
+		return "", false
 	}
-	r, known := pl.members.Directory().Primary(string(l.Service.Primary), l.Service.PrimaryNode)
+	dir := pl.members.Directory()
+	designated, known := dir.Primary(string(l.Service.Primary), l.Service.PrimaryNode)
 	if !known {
-		return ""
+		return "", false
 	}
-	return cluster.NodeID(r.ID)
+	reports := pl.members.Reports()
+	for _, n := range slices.Concat([]intent.Node{designated}, dir.Members(string(l.Service.Primary)), dir.Nodes()) {
+		id := cluster.NodeID(n.ID)
+		// A node that has not reported yet may have a document, and is waited for.
+		if r, reported := reports[id]; id == pl.members.Replicas.Id() || !reported || r.Hash != "" {
+			return id, n.ID != designated.ID && n.Location != string(l.Service.Primary)
+		}
+	}
+	return "", false
 }
 
 // Writes reports whether this node writes the plan.
@@ -40,17 +60,35 @@ func (pl *Plans) settled() bool {
 		return true
 	}
 	joined := pl.joined.Load()
-	return joined != nil && time.Since(*joined) > settleTime
-}
-
-// shouldPropose reports whether this node has to write the first plan, or the
-// plan in its file, which changed while the node was not running.
-func (pl *Plans) shouldPropose() bool {
-	if pl.proposed.Load() || pl.path == "" || !pl.Writes() {
+	if joined == nil || time.Since(*joined) <= settleTime {
 		return false
 	}
-	pl.proposed.Store(true)
-	return true
+	_, standIn := pl.firstPrimary()
+	since := pl.standInSince.Load()
+	return !standIn || since != nil && time.Since(*since) > standInTime
+}
+
+// standInTime is how long a node outside the primary location waits for a node
+// with a service document to start there, before it writes the first plan.
+const standInTime = 10 * time.Second
+
+// noteStandIn records since when this node is the stand-in for the first plan.
+func (pl *Plans) noteStandIn() {
+	if pl.committed() {
+		return
+	}
+	if id, standIn := pl.firstPrimary(); standIn && id == pl.members.Replicas.Id() {
+		pl.standInSince.CompareAndSwap(nil, new(time.Now()))
+		return
+	}
+	pl.standInSince.Store(nil)
+}
+
+// shouldPropose reports whether this node has to write the first plan, or to
+// check whether its file changed while the node was not running.
+func (pl *Plans) shouldPropose() bool {
+	pl.noteStandIn()
+	return !pl.proposed.Load() && pl.Writes() && !pl.proposed.Swap(true)
 }
 
 // committed reports whether this node has ever received a plan of this cluster.

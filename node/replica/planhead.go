@@ -27,6 +27,12 @@ type Head struct {
 	By     string         `json:"by"`
 	Reason string         `json:"reason,omitempty"`
 	Source string         `json:"source"`
+
+	// Earlier releases do not write the following fields, and ignore them.
+
+	Parent   intent.PlanVersion `json:"parent,omitzero"`    // the plan that it replaced
+	Lineage  Spans              `json:"lineage,omitempty"`  // the plan and its ancestors
+	Resolved Spans              `json:"resolved,omitempty"` // superseded plans that were restored or dismissed
 }
 
 func (h Head) Version() intent.PlanVersion {
@@ -46,8 +52,8 @@ func (r *Set) Newer(a, b Head) bool {
 	return a.displaces(b)
 }
 
-// maxHeadText bounds each text of a head.
-const maxHeadText = 1024
+// MaxHeadText is the maximum length of each text in a head, in bytes.
+const MaxHeadText = 1024
 
 func parseHead(r cluster.Record) (h Head, err error) {
 	if err := json.Unmarshal(r.Body, &h); err != nil {
@@ -56,8 +62,8 @@ func parseHead(r cluster.Record) (h Head, err error) {
 	switch {
 	case r.Key != HeadKey, h.Term == 0, h.Term > 1<<32-1, h.Seq == 0, h.Seq > 1<<32-1, len(h.Hash) != 64:
 		return h, fmt.Errorf("plan head %s (%d, %d, %.70q): want a term and a sequence of 1 .. %d and a hash", r.Key, h.Term, h.Seq, h.Hash, uint32(1<<32-1))
-	case max(len(h.By), len(h.Reason), len(h.Source)) > maxHeadText:
-		return h, fmt.Errorf("plan head (%d, %d): want texts of at most %d bytes", h.Term, h.Seq, maxHeadText)
+	case max(len(h.By), len(h.Reason), len(h.Source)) > MaxHeadText:
+		return h, fmt.Errorf("plan head (%d, %d): want texts of at most %d bytes", h.Term, h.Seq, MaxHeadText)
 	case h.Writer != cluster.IDOf(r.Author):
 		return h, fmt.Errorf("plan head (%d, %d) of writer %s: written by node %s", h.Term, h.Seq, h.Writer, cluster.IDOf(r.Author))
 	}

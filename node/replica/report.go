@@ -31,6 +31,8 @@ type Report struct {
 	Unresponsive []Unreachable     `json:"silent,omitempty"`   // unresponsive backends; at most edge.MaxUnresponsive
 	Scaling      *Scaling          `json:"scaling,omitempty"`  // absent without a driver
 
+	Superseded []intent.PlanVersion `json:"superseded,omitempty"` // superseded plans that are neither restored nor dismissed
+
 	Certificates bool `json:"certificates,omitempty"` // it can order certificates
 	Notifies     bool `json:"notifies,omitempty"`     // it can send notifications
 

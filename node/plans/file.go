@@ -1,0 +1,157 @@
+package plans
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/configs"
+	"meridian/node/base"
+)
+
+// fileBlob is the state file that holds the knownFile.
+const fileBlob = "planfile"
+
+// knownFile is the content that this node's service document had when the node,
+// as the primary, last applied it or was promoted. The primary proposes its file
+// only if it differs from this: comparing it with the plan would undo every
+// change that did not come from the file.
+type knownFile struct {
+	Hash string `json:"hash"`
+	Term uint64 `json:"term"` // in which it was recorded
+
+	unsaved bool
+}
+
+// loadKnownFile reads the knownFile at start-up.
+func (pl *Plans) loadKnownFile() {
+	var known knownFile
+	if pl.Restore(fileBlob, "the modification time decides whether the service document has changed", base.Into(&known)) {
+		pl.known = known
+	}
+}
+
+// rememberFile records the content of this node's file. The caller holds the
+// turn to load.
+func (pl *Plans) rememberFile(hash string, term uint64) {
+	known := knownFile{Hash: hash, Term: term}
+	if !pl.Clustered() || pl.known == known {
+		return
+	}
+	err := pl.Save(fileBlob, known)
+	pl.Saved(fileBlob, err)
+	known.unsaved = err != nil
+	pl.known = known
+}
+
+// fileUnchanged reports whether b, read from the primary's file, is the document
+// that the file held before. The caller holds the turn to load.
+func (pl *Plans) fileUnchanged(b *configs.Bundle) bool {
+	head, committed := pl.members.Replicas.Newest()
+	switch {
+	case !pl.Clustered() || !committed || b.Document == nil:
+		return false
+	case b.Hash == pl.known.Hash:
+		return true
+	case pl.known.Term >= head.Term, head.By == byFile:
+		return false
+	}
+	// There is no record of this term, as in the data directory of an earlier
+	// release, and the plan did not come from the file. Deployment tools renew
+	// modification times, so a document that was a plan before counts as old too.
+	wasPlan := slices.ContainsFunc(pl.history(), func(p pastPlan) bool { return p.Hash == b.Hash })
+	if !wasPlan && pl.modifiedAfter(b, head.At) {
+		return false
+	}
+	pl.rememberFile(b.Hash, head.Term)
+	return true
+}
+
+// modifiedAfter reports whether the service document or a file that it names
+// was modified after t.
+func (pl *Plans) modifiedAfter(b *configs.Bundle, t time.Time) bool {
+	return slices.ContainsFunc(pl.pathsOf(b), func(path string) bool {
+		info, err := os.Stat(path)
+		return err == nil && info.ModTime().After(t)
+	})
+}
+
+// fileHash reads this node's service document and returns its hash.
+func (pl *Plans) fileHash() (string, error) {
+	if pl.path == "" {
+		return "", errNoDocument
+	}
+	b, err := pl.ReadDocument(pl.path)
+	if err != nil {
+		return "", err
+	}
+	if b.Document == nil {
+		return "", fmt.Errorf("%s has errors; see meridian check", pl.path)
+	}
+	return b.Hash, nil
+}
+
+// fileWarnings compares this node's file with a plan that it is about to write
+// as the primary. It also returns the hash of the file, which is empty if plans
+// do not come from files or the file is unusable.
+func (pl *Plans) fileWarnings(plan *configs.Bundle) (hash string, warnings []api.Finding) {
+	if pl.Config.PlanSource != "file" {
+		return "", nil
+	}
+	hash, err := pl.fileHash()
+	switch {
+	case pl.path == "":
+		warnings = warning("plan_file_missing", "node %s has no service document (service in its node file), "+
+			"so the plan cannot be changed until it has one. Export the plan with: meridian plan show --out DIR", pl.Config.Name)
+	case err != nil:
+		warnings = warning("plan_file_missing", "node %s cannot use its service document: %s", pl.Config.Name, Reason(err))
+	case hash != plan.Hash:
+		warnings = warning("plan_file_differs", "%s on node %s differs from the plan: %s", pl.path, pl.Config.Name, staleFileAdvice)
+	}
+	return hash, warnings
+}
+
+// staleFileAdvice explains what happens to a file of the primary that differs
+// from the plan and has not changed.
+const staleFileAdvice = "it is ignored until it changes, and the next edit replaces the whole plan. " +
+	"Update it first (meridian plan show --out DIR), or apply it as it is with meridian plan apply FILE"
+
+func warning(rule, format string, args ...any) []api.Finding {
+	return []api.Finding{{Rule: rule, Severity: "warning", Text: fmt.Sprintf(format, args...)}}
+}
+
+// isIgnoredFile reports whether b is the content of this node's file and differs
+// from the plan in service.
+func (pl *Plans) isIgnoredFile(in *api.Bundle) bool {
+	if in == nil {
+		return false
+	}
+	b, err := bundleOf(*in)
+	if err != nil || b.Hash == pl.planHash() {
+		return false
+	}
+	hash, err := pl.fileHash()
+	return err == nil && hash == b.Hash
+}
+
+// ignore reports, once for each document, that this node's file is not applied.
+func (pl *Plans) ignore(hash string) {
+	if last := pl.ignored.Swap(&hash); last != nil && *last == hash {
+		return
+	}
+	pl.Log.Warn("service document ignored", "file", pl.path, "reason", pl.whyIgnored())
+	pl.Journal.Event("plan_file_ignored", "plan", "%s differs from the plan: %s", pl.path, pl.whyIgnored())
+}
+
+func (pl *Plans) whyIgnored() string {
+	switch primary := pl.Writer(); {
+	case pl.seeded():
+		return "it is ignored because planSource is api"
+	case primary == pl.members.Replicas.Id():
+		return staleFileAdvice
+	default:
+		return "it is ignored because node " + pl.members.NameOf(primary) + " writes the plan"
+	}
+}

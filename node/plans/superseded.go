@@ -1,0 +1,185 @@
+package plans
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/cluster"
+	"meridian/intent"
+	"meridian/node/replica"
+)
+
+// newestFirst returns the indexes of the cluster's plans that are not newer
+// than head, by descending version.
+func newestFirst(all []pastPlan, head replica.Head) []int {
+	var order []int
+	for i := range all {
+		if !all[i].Standalone && all[i].version().Compare(head.Version()) <= 0 {
+			order = append(order, i)
+		}
+	}
+	slices.SortFunc(order, func(a, b int) int { return all[b].version().Compare(all[a].version()) })
+	return order
+}
+
+// markSuperseded flags the entries from which head does not descend, and those
+// among them that head lists as resolved.
+func markSuperseded(all []pastPlan, head replica.Head) {
+	ancestry := head.Ancestry()
+	lowest := uint64(math.MaxUint64) // lowest sequence number of the ancestors so far
+	for _, i := range newestFirst(all, head) {
+		p := &all[i]
+		switch v := p.version(); {
+		case v == head.Version():
+			p.Superseded = false
+		case p.Seq >= min(lowest, head.Seq): // in every release a plan has a higher number than its parent
+			p.Superseded = true
+		case ancestry.ReachesBackTo(v):
+			p.Superseded = !ancestry.Contains(v, p.WriterID)
+		}
+		if !p.Superseded {
+			lowest = p.Seq
+		}
+		p.Resolved = p.Superseded && (p.Resolved || head.Resolved.Contains(p.version(), p.WriterID))
+	}
+}
+
+// lostChanges returns the superseded plans that an operator has to decide about,
+// newest first. Of several plans that one node wrote in one term it returns only
+// the last, which includes the changes of the others. It leaves out plans that
+// changed nothing, and those whose document has been applied again.
+func lostChanges(all []pastPlan, head replica.Head) []pastPlan {
+	var lost []pastPlan
+	var covered replica.Spans
+	applied := map[string]bool{head.Hash: true}
+	for _, i := range newestFirst(all, head) {
+		switch p := all[i]; {
+		case !p.Superseded:
+			applied[p.Hash] = true
+		case p.Hash == p.Parent.Hash, covered.Contains(p.version(), p.WriterID):
+		default:
+			covered = append(covered, p.branch())
+			if !p.Resolved && !applied[p.Hash] {
+				lost = append(lost, p)
+			}
+		}
+	}
+	return lost
+}
+
+// branch is the plan and all that its writer wrote before it in the same term.
+func (p pastPlan) branch() replica.Span {
+	return replica.Span{Term: p.Term, Writer: p.WriterID, Last: p.Seq}
+}
+
+// lost returns the superseded plans that are neither restored nor dismissed.
+func (pl *Plans) lost() []pastPlan {
+	pl.index.mu.Lock()
+	defer pl.index.mu.Unlock()
+	return pl.index.lost
+}
+
+// reportLost logs the plans that are in now and were not in before.
+func (pl *Plans) reportLost(before, now []pastPlan) {
+	for _, p := range now {
+		if !slices.ContainsFunc(before, func(o pastPlan) bool { return o.version() == p.version() }) {
+			pl.Log.Warn("plan superseded", "version", ShowVersion(p.version()).Text, "restore", restoreCommand(p.version()))
+			pl.Journal.Event("plan_superseded", "plan", "%s", describeLost(p))
+		}
+	}
+}
+
+// restoreCommand is the command that applies a superseded plan again.
+func restoreCommand(v intent.PlanVersion) string {
+	return "meridian plan rollback " + ShowVersion(v).Text + " --reason restore"
+}
+
+func describeLost(p pastPlan) string {
+	version, reason := ShowVersion(p.version()).Text, ""
+	if p.Reason != "" {
+		reason = fmt.Sprintf(", %.80q", p.Reason)
+	}
+	return fmt.Sprintf("plan %s (accepted by node %s at %s%s) was superseded by a plan that lacks its changes. "+
+		"To keep the current plan, run: meridian plan dismiss %s. To restore it, run: %s",
+		version, p.Writer, p.At.UTC().Format(time.RFC3339), reason, version, restoreCommand(p.version()))
+}
+
+// maxReportedLost limits the superseded plans that a node's report names.
+const maxReportedLost = 4
+
+// collectEvery is how often the reports of other nodes are checked for
+// superseded plans.
+const collectEvery = time.Second
+
+// collectSuperseded copies the superseded plans that other nodes report, so that
+// every node reports them and can restore them after their writer is gone.
+func (pl *Plans) collectSuperseded() {
+	pl.reviewHistory()
+	reports := pl.members.Reports()
+	for _, peer := range pl.members.Reachable() {
+		for _, v := range reports[peer.ID].Superseded {
+			if !pl.collected[v] && pl.collect(pl.Running(), peer.ID, v) {
+				pl.collected[v] = true
+			}
+		}
+	}
+}
+
+// collect copies one superseded plan, and reports whether this node now has it.
+func (pl *Plans) collect(ctx context.Context, from cluster.NodeID, v intent.PlanVersion) bool {
+	if pl.syncFrom(ctx, from) != nil {
+		return false
+	}
+	p, known := pl.entryOf(v)
+	if !known {
+		return false
+	}
+	_, err := pl.document(ctx, p)
+	return err == nil
+}
+
+// RollbackPlan applies an earlier or superseded plan again.
+func (pl *Plans) RollbackPlan(ctx context.Context, to string, t api.Terms) (api.Change, error) {
+	o := writeOrder{To: to, Terms: t}
+	if p, err := pl.entryNamed(ctx, to); err == nil { // otherwise the primary may still know it
+		o.To, o.Restore = ShowVersion(p.version()).Text, p.Superseded
+		if kept, err := pl.document(ctx, p); err == nil { // the primary may have missed the plan
+			o.Bundle = new(showBundle(kept.bundle, kept.version))
+		}
+	}
+	return pl.ask(ctx, pl.Writer(), o)
+}
+
+// DismissPlan stops all nodes from reporting a superseded plan. The plan stays
+// in the history.
+func (pl *Plans) DismissPlan(ctx context.Context, version string, t api.Terms) (api.Change, error) {
+	p, err := pl.entryNamed(ctx, version)
+	switch {
+	case err != nil:
+		return api.Change{}, err
+	case !p.Superseded:
+		return api.Change{}, api.Errorf(api.Conflict, "plan %s is not superseded, so there is nothing to dismiss", ShowVersion(p.version()).Text)
+	case p.Resolved:
+		return pl.noChange(t), nil
+	}
+	return pl.ask(ctx, pl.Writer(), writeOrder{Dismiss: new(p.branch()), Terms: t})
+}
+
+// resolvedBy returns the superseded plans that are resolved once a proposal is
+// committed on top of head.
+func (pl *Plans) resolvedBy(head replica.Head, p proposal) replica.Spans {
+	resolved := head.Resolved
+	if p.dismiss != nil {
+		resolved = resolved.With(*p.dismiss)
+	}
+	for _, past := range pl.history() {
+		if past.Superseded && !past.Resolved && past.Hash == p.bundle.Hash {
+			resolved = resolved.With(past.branch())
+		}
+	}
+	return resolved
+}

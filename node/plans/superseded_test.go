@@ -1,0 +1,82 @@
+package plans
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"meridian/admin/api"
+	"meridian/cluster"
+	"meridian/node/replica"
+)
+
+func TestLostChanges(t *testing.T) {
+	plan := func(term, seq uint64, writer cluster.NodeID, hash, parentHash string) pastPlan {
+		p := pastPlan{Term: term, Seq: seq, WriterID: writer, Hash: hash}
+		p.Parent.Hash = parentHash
+		return p
+	}
+	span := func(term uint64, writer cluster.NodeID, first, last uint64) replica.Span {
+		return replica.Span{Term: term, Writer: writer, First: first, Last: last}
+	}
+	base := plan(1, 1, "a", "A", "")
+	flagged := plan(1, 2, "a", "B", "A")
+	flagged.Superseded = true
+	afterPromotion := replica.Head{Term: 2, Seq: 2005, Hash: "Z", Writer: "b", Lineage: replica.Spans{span(1, "a", 1, 1), span(2, "b", 2000, 2005)}}
+	for _, tt := range []struct {
+		name    string
+		history []pastPlan
+		head    replica.Head
+		want    string
+	}{
+		{"ancestors and missed plans", []pastPlan{base, plan(2, 2001, "b", "B", "A")}, afterPromotion, ""},
+		{"the last plan of a branch", []pastPlan{base, plan(1, 2, "a", "B", "A"), plan(1, 3, "a", "C", "B")}, afterPromotion, "1.3"},
+		{"a concurrent promotion alone", []pastPlan{base, plan(2, 1000, "c", "A", "A")}, afterPromotion, ""},
+		{"plans on two branches", []pastPlan{base, plan(1, 2, "a", "B", "A"), plan(2, 1001, "c", "C", "A")}, afterPromotion, "2.1001 1.2"},
+		{"applied again", []pastPlan{base, plan(1, 2, "a", "B", "A"), plan(2, 2001, "b", "B", "A")}, afterPromotion, ""},
+		{"a lost rollback", []pastPlan{base, plan(1, 2, "a", "A", "X")}, afterPromotion, "1.2"},
+		{"two first plans", []pastPlan{plan(1, 1, "c", "C", "")}, afterPromotion, "1.1"},
+		{"an entry of an earlier release", []pastPlan{plan(1, 1, "", "A", ""), plan(1, 2, "", "B", "")}, afterPromotion, "1.2"},
+		{"a promotion by an earlier release", []pastPlan{base, plan(1, 2, "a", "B", "A")}, replica.Head{Term: 2, Seq: 2, Hash: "A", Writer: "b"}, "1.2"},
+		{"a lossless one", []pastPlan{base, plan(1, 2, "a", "B", "A")}, replica.Head{Term: 2, Seq: 4, Hash: "Z", Writer: "b"}, ""},
+		{"a head without lineage keeps the flag", []pastPlan{base, flagged}, replica.Head{Term: 3, Seq: 2006, Hash: "Z", Writer: "c"}, "1.2"},
+		{
+			"the branch wins after all",
+			[]pastPlan{base, flagged},
+			replica.Head{Term: 3, Seq: 3000, Hash: "Z", Writer: "c", Lineage: replica.Spans{span(1, "a", 1, 2), span(3, "c", 3000, 3000)}},
+			"",
+		},
+	} {
+		markSuperseded(tt.history, tt.head)
+		var got []string
+		for _, p := range lostChanges(tt.history, tt.head) {
+			got = append(got, p.version().String())
+		}
+		if strings.Join(got, " ") != tt.want {
+			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
+		}
+	}
+}
+
+// TestCallError checks that a forwarded change that may have been applied is
+// never reported as refused.
+func TestCallError(t *testing.T) {
+	lost := errors.New("connection reset")
+	for _, tt := range []struct {
+		err    error
+		dryRun bool
+		want   api.Kind
+	}{
+		{lost, false, api.Timeout},
+		{lost, true, api.Unavailable},
+		{&cluster.RemoteError{Kind: cluster.RemoteExpired}, false, api.Internal},
+		{&cluster.RemoteError{Kind: cluster.RemoteBusy}, false, api.Unavailable},
+		{&cluster.RemoteError{Kind: cluster.RemoteUnknown}, false, api.Conflict},
+		{fmt.Errorf("calling: %w", cluster.ErrTooLarge), false, api.TooLarge},
+	} {
+		if got, _ := errors.AsType[*api.Error](callError("a", tt.dryRun, tt.err)); got == nil || got.Kind != tt.want {
+			t.Errorf("%v, dry run %t: got %+v, want %s", tt.err, tt.dryRun, got, tt.want)
+		}
+	}
+}
