@@ -28,7 +28,7 @@ type BackendDocument struct {
 	Probe *BackendProbeDocument `json:"probe,omitempty"`
 	// Pool: its members, all with urls for requests, for connections or for datagrams, and how they share them.
 	Pool *PoolDocument `json:"pool,omitempty"`
-	// Single: where it is, as "West US 2" or westus2: for prefer: region and context.Backend.
+	// Single: its location, such as "West US 2" or westus2. Pools avoid it while that location is disabled. Also used by prefer: region, healthOf and context.Backend.
 	AzureRegion string `json:"azureRegion,omitempty" rule:"length=255"`
 	// Single: dns looks up a host in our own zone too, as Azure does; without, such a host is decided for the gateway's own location and follows a change at once.
 	Resolve string `json:"resolve,omitempty" rule:"enum=dns"`
@@ -207,7 +207,7 @@ type PoolDocument struct {
 	Prefer string `json:"prefer,omitempty" rule:"enum=region|latency"`
 	// prefer: latency: by how much a member may be slower than the quickest one and still share its requests, up to 10s. Default: 10ms.
 	LatencySensitivity Duration `json:"latencySensitivity,omitempty"`
-	// location reports this gateway as down while too few members take requests, so that DNS
+	// location reports a gateway that uses this pool as down while too few members take requests, so that DNS
 	// sends its clients elsewhere.
 	HealthOf string `json:"healthOf,omitempty" rule:"enum=location"`
 	// Ties clients to members.

@@ -40,6 +40,9 @@ type Counts struct {
 	Panics      uint64
 	InFlight    int64 // requests being handled now, tunnels included
 
+	RelayedStreams int64     // connections of listeners that peers have relayed here and that are open; Tunnels includes them
+	ServedWhileOff time.Time // when a client was last served here although the location was disabled; zero if never
+
 	ConnectionShare float64 // open connections of the listener with the most, as a share of Limits.Connections
 
 	ChatterClosed uint64 // connections closed for sending much without making requests
@@ -91,6 +94,9 @@ type account struct {
 	tunnelsEver atomic.Uint64
 	closes      atomic.Uint64
 	panics      atomic.Uint64
+
+	relayedStreams atomic.Int64
+	servedWhileOff atomic.Pointer[time.Time]
 }
 
 type outcomeAccount struct {
@@ -107,6 +113,15 @@ func newAccount() *account {
 }
 
 func (a *account) relayedTo(l routing.LocationName) { a.relayed.add(l) }
+
+// NoteServed records that a request or connection is served here, for
+// Counts.ServedWhileOff. A disabled location still serves its direct name, and
+// what peers relay to it.
+func (g *Gateway) NoteServed() {
+	if s := g.presence.now.Load(); s != nil && s.Off {
+		g.account.servedWhileOff.Store(new(time.Now()))
+	}
+}
 
 // count adds a finished exchange; broken: its answer was interrupted.
 func (x *exchange) count(broken bool) {
@@ -147,7 +162,10 @@ func (g *Gateway) Counts() Counts {
 		Connections: a.conns.open.Load(), Rejected: a.conns.rejected.Load(),
 		Tunnels: a.tunnels.Load(), TunnelsEver: a.tunnelsEver.Load(), Relays: g.relaying.Load(),
 		Closes: a.closes.Load(), Panics: a.panics.Load(), InFlight: g.under.Load(),
-		ChatterClosed: a.conns.chatter.Load(), ResetsClosed: a.conns.resets.Load(),
+		ChatterClosed: a.conns.chatter.Load(), ResetsClosed: a.conns.resets.Load(), RelayedStreams: a.relayedStreams.Load(),
+	}
+	if at := a.servedWhileOff.Load(); at != nil {
+		c.ServedWhileOff = *at
 	}
 	for _, f := range g.all() {
 		c.ConnectionShare = max(c.ConnectionShare, float64(f.listener.own.Load())/float64(g.o.Limits.Connections))

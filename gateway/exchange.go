@@ -124,6 +124,7 @@ func (x *exchange) decide() bool {
 }
 
 func (x *exchange) local() {
+	x.g.NoteServed()
 	x.prepare(x.arrival.Scheme, x.r.Host)
 	x.pass(passage{next: x.g.o.Local, failure: ReasonLocalFailed, slow: ReasonLocalFailed})
 }

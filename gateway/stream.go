@@ -145,6 +145,9 @@ func (g *Gateway) takeStream(w http.ResponseWriter, r *http.Request) {
 	g.account.tunnels.Add(1)
 	g.account.tunnelsEver.Add(1)
 	defer g.account.tunnels.Add(-1)
+	g.account.relayedStreams.Add(1)
+	defer g.account.relayedStreams.Add(-1)
+	g.NoteServed()
 	_, err = io.WriteString(c, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: "+protocolStream+"\r\n\r\n")
 	if err == nil {
 		err = front.Conn.SetDeadline(time.Time{}) // from now on the listener says how long nothing may happen

@@ -4,14 +4,15 @@ import "time"
 
 // Backend is one backend of the plan, with its state at each gateway.
 type Backend struct {
-	Name     string             `json:"name" example:"test1"`
-	URL      string             `json:"url" doc:"Without user and query" example:"http://10.0.0.5/api/test"`
-	Region   string             `json:"region,omitempty" doc:"Id of its location, where the plan says it"`
-	Disabled bool               `json:"disabled" doc:"Whether operators keep it out of service"`
-	Rule     string             `json:"rule,omitempty" doc:"What trips its breaker, in a sentence; absent: it has none, and only operators do" example:"3 failures in 5m0s, open for 10m0s"`
-	Settings List[Setting]      `json:"settings" nullable:"false" doc:"backendStatus and breaker: what counts, and what operators ordered"`
-	Pools    List[PoolMember]   `json:"pools" nullable:"false" doc:"The pools it is a member of"`
-	Nodes    List[BackendState] `json:"nodes" nullable:"false" doc:"What each gateway sees of it, by location and name; of nodes not seen lately, their last report"`
+	Name          string             `json:"name" example:"test1"`
+	URL           string             `json:"url" doc:"Without user and query" example:"http://10.0.0.5/api/test"`
+	Region        string             `json:"region,omitempty" doc:"Id of its location, where the plan says it"`
+	Disabled      bool               `json:"disabled" doc:"Whether operators keep it out of service"`
+	LocationState string             `json:"locationState,omitempty" enum:"disabled,lost" doc:"disabled: its location is disabled, so pools use it only if no other member is available. lost: a drill simulates the loss of its location, so attempts to reach it fail. Absent otherwise"`
+	Rule          string             `json:"rule,omitempty" doc:"What trips its breaker, in a sentence; absent: it has none, and only operators do" example:"3 failures in 5m0s, open for 10m0s"`
+	Settings      List[Setting]      `json:"settings" nullable:"false" doc:"backendStatus and breaker: what counts, and what operators ordered"`
+	Pools         List[PoolMember]   `json:"pools" nullable:"false" doc:"The pools it is a member of"`
+	Nodes         List[BackendState] `json:"nodes" nullable:"false" doc:"What each gateway sees of it, by location and name; of nodes not seen lately, their last report"`
 }
 
 // PoolMember is a backend's place in a pool.

@@ -75,7 +75,11 @@ type Arrivals struct {
 	T50        *float64     `json:"t50Seconds,omitempty" doc:"Half of the late requests came within this time after the location went off"`
 	T95        *float64     `json:"t95Seconds,omitempty"`
 	T99        *float64     `json:"t99Seconds,omitempty"`
-	SafeToStop bool         `json:"safeToStop" doc:"Off, and no late client for 10 minutes"`
-	Text       string       `json:"text" doc:"The same for people" example:"safe to stop: no late client for 10 min"`
+	SafeToStop bool         `json:"safeToStop" doc:"The location is disabled, nothing is open at its gateways or from other gateways to its backends, neither has had traffic for 10 minutes, and no counts are missing"`
+	Text       string       `json:"text" doc:"Whether it is safe to stop, and if not, why" example:"not yet safe to stop: open at its gateways: 2 WebSockets"`
 	Unknown    List[string] `json:"unknown,omitempty" nullable:"false" doc:"Nodes whose counts are not in: they could not be asked"`
+
+	Open     *OpenTraffic         `json:"open,omitempty" doc:"Open at the location's gateways, except those in unknown and outdated"`
+	Backends List[BackendTraffic] `json:"backends,omitempty" nullable:"false" doc:"While the location is disabled: its backends that other gateways have open or have used in the last 10 minutes"`
+	Outdated List[string]         `json:"outdated,omitempty" nullable:"false" doc:"Nodes that run an older version, which does not report open traffic"`
 }

@@ -80,7 +80,7 @@ type RequestMember struct {
 	Priority   int     `json:"priority"`
 	Weight     int     `json:"weight"`
 	Rank       int     `json:"rank,omitempty" doc:"Of its region, with prefer: region; lower is nearer"`
-	Why        string  `json:"why" doc:"chosen, next, standby, probesFail, disabled, or the state of its breaker" example:"open"`
+	Why        string  `json:"why" doc:"chosen, next, standby, probesFail, locationDisabled, locationLost, refused, disabled, or the state of its breaker" example:"open"`
 	RetryAfter float64 `json:"retryAfterSeconds,omitempty"`
 	Breaker    Breaker `json:"breaker"`
 }

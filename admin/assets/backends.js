@@ -39,8 +39,9 @@ export function render({ backends, listeners, certificates }, page) {
 
 function backend(b, place, page) {
   const ill = troubles(b);
-  const kind = b.disabled ? "off" : ill.length === 0 ? "good" : ill.length === b.nodes.length ? "bad" : "warn";
-  const word = b.disabled ? "disabled" : ill.length === 0 ? "in service" : `trouble at ${ill.length} of ${count(b.nodes.length, "gateway")}`;
+  const out = b.disabled ? "disabled" : { disabled: "avoided: its location is disabled", lost: "lost in a drill" }[b.locationState];
+  const kind = out ? "off" : ill.length === 0 ? "good" : ill.length === b.nodes.length ? "bad" : "warn";
+  const word = out ?? (ill.length === 0 ? "in service" : `trouble at ${ill.length} of ${count(b.nodes.length, "gateway")}`);
   return h("article", { class: "backend" },
     h("div", { class: "heading" }, h("h3", null, b.name), state(kind, word),
       page.can && h("span", { class: "buttons" }, toggleBackend(b, page), b.nodes.some((n) => !closed(n)) && resetBreaker(b.name, page))),

@@ -187,7 +187,7 @@ function route({ request, url }) {
     request.policies?.length > 0 && h("details", null, h("summary", null, count(request.policies.length, "policy step")),
       h("ol", null, request.policies.map((p) => h("li", null, `${p.section}, ${p.element}: ${p.text}`)))),
     request.forwards.map((f) => f.members?.length > 0 && table(`Members of ${f.target}`, ["Backend", "Outcome", "Priority#", "Weight#", "Breaker"], f.members.map((m) => [
-      m.backend, state({ chosen: "good", next: "plain", standby: "plain" }[m.why] ?? "bad", m.why), number(m.priority), number(m.weight), m.breaker.state,
+      m.backend, state({ chosen: "good", next: "plain", standby: "plain", locationDisabled: "off" }[m.why] ?? "bad", m.why), number(m.priority), number(m.weight), m.breaker.state,
     ]))),
   ]);
 }

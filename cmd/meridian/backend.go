@@ -49,6 +49,19 @@ func writeBackends(w io.Writer, all *api.Backends) {
 		}
 	}
 	rows(w, header, lines)
+	for i := range all.Backends {
+		writeLocationState(w, &all.Backends[i])
+	}
+}
+
+// writeLocationState explains why a backend is avoided or lost, if it is.
+func writeLocationState(w io.Writer, b *api.Backend) {
+	switch b.LocationState {
+	case "disabled":
+		say(w, "%s: location %s is disabled, so pools use it only if no other member is available", b.Name, b.Region)
+	case "lost":
+		say(w, "%s: a drill simulates the loss of location %s, so attempts to reach it fail", b.Name, b.Region)
+	}
 }
 
 func isProbed(b api.Backend) bool {
@@ -69,8 +82,13 @@ func probeText(p *api.BackendProbe) string {
 // backendLines are a backend's lines of the list: one for each gateway, or one.
 func backendLines(b *api.Backend) (lines [][]any) {
 	name, effective := b.Name, "Enabled"
-	if b.Disabled {
+	switch {
+	case b.Disabled:
 		effective = "Disabled"
+	case b.LocationState == "disabled":
+		effective = "Avoided"
+	case b.LocationState == "lost":
+		effective = "Lost"
 	}
 	for i := range b.Nodes {
 		n := &b.Nodes[i]
@@ -103,6 +121,7 @@ func writeBackend(w io.Writer, b *api.Backend) {
 		fmt.Fprintf(w, " in %s", b.Region)
 	}
 	fmt.Fprintln(w)
+	writeLocationState(w, b)
 	fmt.Fprintf(w, "breaker rule: %s\n", cmp.Or(b.Rule, "none; operators can trip it"))
 	for _, p := range b.Pools {
 		fmt.Fprintf(w, "member of %s, priority %d, weight %d\n", p.Pool, p.Priority, p.Weight)

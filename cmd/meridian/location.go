@@ -77,6 +77,7 @@ func writeLocation(w io.Writer, l *api.Location) {
 		if n.PastTTL > 0 {
 			fmt.Fprintf(w, "%s kept DNS answers for longer than the TTL: %s\n", api.Counted(n.PastTTL, "network"), strings.Join(n.PastFrom, " "))
 		}
+		writeOpenTraffic(w, n)
 		fmt.Fprintln(w, n.Text)
 	}
 }

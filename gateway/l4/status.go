@@ -47,6 +47,25 @@ func (p *Proxy) Status() []ListenerStatus {
 	return out
 }
 
+// Open returns the number of open TCP connections and UDP sessions, including
+// those of listeners that have been removed from the plan.
+func (p *Proxy) Open() (connections, sessions int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, a := range p.accounts {
+		a.mu.Lock()
+		for f := range a.open {
+			if f.listener.Protocol == UDP {
+				sessions++
+			} else {
+				connections++
+			}
+		}
+		a.mu.Unlock()
+	}
+	return connections, sessions
+}
+
 // status returns the state of an address. The caller holds the mutex of the
 // Proxy.
 func (f *front) status() AddressStatus {

@@ -52,8 +52,9 @@ func (ed *Edge) showBackend(l *current.Live, b *backend.Backend, seen []map[stri
 	object := intent.BackendObject(strings.ToLower(b.Name))
 	out := api.Backend{
 		Name: b.Name, URL: b.URL.Redacted(), Region: b.Region, Rule: RuleText(b.Breaker),
-		Settings: ed.Orders.Settings(l, object, intent.BackendStatus, intent.Breaker),
-		Disabled: l.Outcome.At(intent.Target{Object: object, Property: intent.BackendStatus}).Text == current.Disabled,
+		Settings:      ed.Orders.Settings(l, object, intent.BackendStatus, intent.Breaker),
+		Disabled:      l.Outcome.At(intent.Target{Object: object, Property: intent.BackendStatus}).Text == current.Disabled,
+		LocationState: locationStateOf(l, b),
 	}
 	for i := range l.Service.Pools {
 		for _, m := range l.Service.Pools[i].Members {

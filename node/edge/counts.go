@@ -16,7 +16,6 @@ import (
 	"meridian/intent"
 	"meridian/node/current"
 	"meridian/node/members"
-	"meridian/node/plans"
 	"meridian/routing"
 )
 
@@ -26,24 +25,25 @@ const arrivalTime = time.Second
 // callArrive requests the counts of requests that arrived at a node's gateway.
 const callArrive = "arrive"
 
-// arriveAsked returns these counts of this node's gateway.
-func (ed *Edge) arriveAsked(context.Context, cluster.NodeID, []byte) ([]byte, error) {
+// arriveAsked returns the counts of this node's gateway. The body is the location
+// whose backends the caller is interested in; older versions send none.
+func (ed *Edge) arriveAsked(_ context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
 	if ed.Gateway == nil {
 		return nil, fmt.Errorf("node %s has no gateway", ed.Config.Name)
 	}
-	return json.Marshal(ed.arrivedHere())
+	out := &arrived{Counts: ed.Gateway.Counts(), Now: time.Now()}
+	out.Activity = ed.activityHere(&out.Counts, string(body), out.Now)
+	out.Streams = out.Activity.Open.TCPConnections + out.Activity.Open.UDPSessions
+	return json.Marshal(out)
 }
 
 // arrived are the counts of a gateway, with its node's time when they were
 // read.
 type arrived struct {
 	gateway.Counts
-	Now     time.Time
-	Streams int // connections of listeners that are open
-}
-
-func (ed *Edge) arrivedHere() *arrived {
-	return &arrived{Counts: ed.Gateway.Counts(), Now: time.Now(), Streams: ed.openStreams()}
+	Now      time.Time
+	Streams  int       // open connections of listeners, for older versions
+	Activity *activity // nil if the node runs an older version
 }
 
 // at converts the times in the counts to our clock, which shows now.
@@ -60,18 +60,32 @@ func (a *arrived) at(now time.Time) *arrived {
 	return a
 }
 
-// countsAt requests the counts of every gateway of a location; missing are the
-// nodes that did not respond.
-func (ed *Edge) countsAt(ctx context.Context, name routing.LocationName) (all []*arrived, missing []string) {
+// gatewayReport is the response of one gateway to callArrive.
+type gatewayReport struct {
+	node     string
+	location routing.LocationName
+	counts   *arrived // nil if the node did not respond
+}
+
+// askGateways requests the counts of the gateways in a location, and those of all
+// other gateways too if everywhere is set. The result is sorted by node.
+func (ed *Edge) askGateways(ctx context.Context, name routing.LocationName, everywhere bool) (out []gatewayReport) {
 	gateways := slices.DeleteFunc(ed.members.Registered(), func(r members.Registration) bool {
-		return r.Place != name || !r.Has(intent.RoleGateway)
+		return !r.Has(intent.RoleGateway) || r.Place != name && !everywhere
 	})
-	counts, failed := members.AskAll[*arrived](ctx, ed.members, gateways, callArrive, nil, arrivalTime, ed.arriveAsked)
+	counts, _ := members.AskAll[*arrived](ctx, ed.members, gateways, callArrive, []byte(name), arrivalTime, ed.arriveAsked)
 	now := time.Now()
-	for _, c := range counts {
-		all = append(all, c.at(now))
+	for _, g := range gateways {
+		r := gatewayReport{node: g.Name, location: g.Place}
+		if c := counts[g.Name]; c != nil {
+			r.counts = c.at(now)
+		} else if g.State == intent.Leaving && g.Place != name {
+			continue // it has shut down, so it has nothing open to backends
+		}
+		out = append(out, r)
 	}
-	return all, slices.Sorted(maps.Keys(failed))
+	slices.SortFunc(out, func(a, b gatewayReport) int { return strings.Compare(a.node, b.node) })
+	return out
 }
 
 // ttlGrace is how much later than the TTL allows a client may come: browsers and
@@ -81,16 +95,37 @@ const ttlGrace = 10 * time.Second
 // shownNetworks is how many networks of late clients are listed.
 const shownNetworks = 20
 
-// ArrivalsOf combines the counts of a location's nodes.
+// ArrivalsOf combines the counts of a location's nodes. For a disabled location it
+// also asks the other gateways, and decides whether it is safe to stop.
 func (ed *Edge) ArrivalsOf(ctx context.Context, l *current.Live, name routing.LocationName) *api.Arrivals {
-	counts, missing := ed.countsAt(ctx, name)
-	out := &api.Arrivals{Unknown: missing}
+	off, since := l.Off(name), ed.OffSince(l, name)
+	reports := ed.askGateways(ctx, name, off)
+	out := sumArrivals(l, name, reports)
+	check := newStopCheck(l, name, reports, since, time.Now())
+	out.Open, out.Backends, out.Unknown, out.Outdated = &check.open, check.backends, check.unknown, check.outdated
+	if !off {
+		out.Text = api.Counted(out.Served, "request") + " served"
+		return out
+	}
+	out.OffSince, out.Mode = api.Instant(since), "relay"
+	if l.LossDrill(name) {
+		out.Mode = "refuse"
+	}
+	out.SafeToStop, out.Text = check.result()
+	return out
+}
+
+// sumArrivals adds up the requests that have arrived at the gateways of a location.
+func sumArrivals(l *current.Live, name routing.LocationName, reports []gatewayReport) *api.Arrivals {
+	out := &api.Arrivals{}
 	var ages gateway.Histogram
 	var last time.Time
-	streams := 0
 	networks, keep := map[netip.Prefix]time.Time{}, map[netip.Prefix]time.Time{}
-	for _, c := range counts {
-		streams += c.Streams
+	for _, r := range reports {
+		c := r.counts
+		if c == nil || r.location != name {
+			continue
+		}
 		out.Served += c.Outcomes[gateway.OutcomeHere].Requests
 		out.Relayed += c.Outcomes[gateway.OutcomeRelayed].Requests
 		out.Refused += c.Outcomes[gateway.OutcomeRefused].Requests
@@ -116,36 +151,7 @@ func (ed *Edge) ArrivalsOf(ctx context.Context, l *current.Live, name routing.Lo
 			*q.into = &age
 		}
 	}
-	ed.judgeArrivals(l, name, last, streams, out)
 	return out
-}
-
-// judgeArrivals decides whether a location is safe to stop. It has so many open
-// connections of listeners.
-func (ed *Edge) judgeArrivals(l *current.Live, name routing.LocationName, last time.Time, streams int, out *api.Arrivals) {
-	if !l.Off(name) {
-		out.Text = api.Counted(out.Served, "request") + " served"
-		return
-	}
-	since := ed.OffSince(l, name)
-	out.OffSince, out.Mode = api.Instant(since), "relay"
-	if l.LossDrill(name) {
-		out.Mode = "refuse"
-	}
-	if last.Before(since) {
-		last = since
-	}
-	quiet := time.Since(last)
-	switch {
-	case len(out.Unknown) > 0:
-		out.Text = "not known whether it is safe to stop: " + strings.Join(out.Unknown, ", ") + " cannot be asked"
-	case streams > 0 && time.Since(since) < longestDrain(l.Service, name):
-		out.Text = "not yet safe to stop: listeners have " + api.Counted(streams, "open connection")
-	case quiet >= plans.SafeQuiet:
-		out.SafeToStop, out.Text = true, "safe to stop: no late client for 10 min"
-	default:
-		out.Text = fmt.Sprintf("not yet safe to stop: the last late client, or the switch, was %s ago", quiet.Round(time.Second))
-	}
 }
 
 func newestNetworks(networks map[netip.Prefix]time.Time) []string {

@@ -17,7 +17,6 @@ import (
 	"meridian/gateway"
 	"meridian/gateway/backend"
 	"meridian/gateway/l4"
-	"meridian/routing"
 )
 
 // callListeners requests the state of a gateway's listeners.
@@ -141,6 +140,9 @@ func (ed *Edge) arriveStream(serverName string, client netip.Addr) l4.Decision {
 	r := ed.Arrive(serverName, client)
 	if r.Late {
 		ed.Gateway.ArrivedLate(r, client)
+	}
+	if r.Here {
+		ed.Gateway.NoteServed()
 	}
 	if r.Here || r.Refuse {
 		return l4.Decision{Here: r.Here, Reason: l4.Reason(r.Reason)}
@@ -280,23 +282,4 @@ func (ed *Edge) listenersHere(now time.Time) map[string]api.ListenerState {
 		out[l.Name] = state
 	}
 	return out
-}
-
-// openStreams returns how many connections of listeners are open.
-func (ed *Edge) openStreams() (open int) {
-	for _, l := range ed.Proxy.Status() {
-		open += l.Open
-	}
-	return open
-}
-
-// longestDrain returns how long connections stay open after their location was
-// disabled.
-func longestDrain(s *configs.Service, location routing.LocationName) (longest time.Duration) {
-	for i := range s.Listeners {
-		if l := &s.Listeners[i]; l.At(location) {
-			longest = max(longest, l.Drain)
-		}
-	}
-	return longest
 }

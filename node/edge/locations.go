@@ -20,3 +20,14 @@ func backendLocations(l *current.Live, here routing.LocationName) backend.Locati
 	}
 	return out
 }
+
+// locationStateOf returns api.Backend.LocationState.
+func locationStateOf(l *current.Live, b *backend.Backend) string {
+	switch name := routing.LocationName(b.Region); {
+	case l.LossDrill(name):
+		return "lost"
+	case l.Off(name):
+		return "disabled"
+	}
+	return ""
+}

@@ -1,0 +1,216 @@
+package edge
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/gateway"
+	"meridian/gateway/backend"
+	"meridian/node/current"
+	"meridian/node/plans"
+	"meridian/routing"
+)
+
+// activity is what a gateway reports about the traffic that stopping a location
+// would affect. It has ages instead of times, because the clocks of nodes differ.
+type activity struct {
+	Open     api.OpenTraffic
+	Uptime   time.Duration  // nothing is known about earlier traffic
+	Served   *time.Duration // since it last served a client while its location was disabled
+	Backends []backendActivity
+}
+
+// backendActivity is a gateway's use of a backend in the location that was asked
+// about.
+type backendActivity struct {
+	Backend string
+	Open    api.OpenTraffic
+	Used    *time.Duration // since the last attempt
+}
+
+// ageOf returns the time since t, or nil if t is zero.
+func ageOf(t, now time.Time) *time.Duration {
+	if t.IsZero() {
+		return nil
+	}
+	return new(now.Sub(t))
+}
+
+// activityHere returns the activity of this gateway, with its use of the backends
+// in a location.
+func (ed *Edge) activityHere(c *gateway.Counts, location string, now time.Time) *activity {
+	out := &activity{Uptime: now.Sub(ed.Started), Served: ageOf(c.ServedWhileOff, now)}
+	// The counts are read one after the other, so their differences can be negative.
+	// Connections that peers relay are tunnels of the gateway, and also connections
+	// of a listener.
+	out.Open.Requests = int(max(0, c.InFlight-c.Tunnels))
+	out.Open.WebSockets = int(max(0, c.Tunnels-c.RelayedStreams))
+	out.Open.TCPConnections, out.Open.UDPSessions = ed.Proxy.Open()
+	for _, a := range ed.APIs.Activity(location, now) {
+		b := backendActivity{Backend: a.Backend, Used: ageOf(a.Last, now)}
+		switch a.Kind {
+		case backend.Requests:
+			b.Open.Requests = a.Open
+		case backend.Connections:
+			b.Open.TCPConnections = a.Open
+		case backend.Datagrams:
+			b.Open.UDPSessions = a.Open
+		}
+		if a.Open > 0 || b.Used != nil && *b.Used < plans.SafeQuiet {
+			out.Backends = append(out.Backends, b)
+		}
+	}
+	return out
+}
+
+// stopCheck collects the evidence on whether a location is safe to stop.
+type stopCheck struct {
+	location    routing.LocationName
+	hasBackends bool     // the plan has backends in the location, so every gateway has to report
+	unmeasured  bool     // clients reach the location without passing a gateway that reports
+	answered    []string // DNS answers that still lead to the location
+	now         time.Time
+
+	open     api.OpenTraffic
+	backends []api.BackendTraffic
+	unknown  []string // nodes that did not respond
+	outdated []string // nodes that responded without an activity
+
+	quietSince time.Time // the latest event that restarts the waiting period
+	quietEvent string    // describes that event
+}
+
+// newStopCheck evaluates the reports of gateways about a location that was
+// disabled at offSince.
+func newStopCheck(l *current.Live, name routing.LocationName, reports []gatewayReport, offSince, now time.Time) *stopCheck {
+	c := &stopCheck{location: name, answered: l.StillAnswered(l.Snapshot, name), now: now}
+	c.hasBackends = slices.ContainsFunc(l.Service.Backends, func(b backend.Backend) bool { return b.Region == string(name) })
+	if !slices.ContainsFunc(reports, func(r gatewayReport) bool { return r.location == name }) {
+		id, _ := l.Structure.LocationID(name)
+		c.unmeasured = !c.hasBackends || len(l.Snapshot.LocationState(id).Gateways) > 0
+	}
+	c.addAll(reports, offSince)
+	return c
+}
+
+func (c *stopCheck) addAll(reports []gatewayReport, offSince time.Time) {
+	c.event(offSince, "the location was disabled")
+	for _, r := range reports {
+		c.add(r)
+	}
+	slices.SortStableFunc(c.backends, func(a, b api.BackendTraffic) int { return cmp.Compare(a.Backend, b.Backend) })
+}
+
+func (c *stopCheck) add(r gatewayReport) {
+	inside := r.location == c.location
+	needed := inside || c.hasBackends
+	if r.counts == nil || r.counts.Activity == nil {
+		if needed && r.counts == nil {
+			c.unknown = append(c.unknown, r.node)
+		} else if needed {
+			c.outdated = append(c.outdated, r.node)
+		}
+		return
+	}
+	a := r.counts.Activity
+	if needed {
+		c.event(c.now.Add(-a.Uptime), "node "+r.node+" started counting")
+	}
+	if !inside {
+		c.addBackends(r, a.Backends)
+		return
+	}
+	c.open.Add(a.Open)
+	c.event(r.counts.Late.Last, "the last late client arrived")
+	if a.Served != nil {
+		c.event(c.now.Add(-*a.Served), "node "+r.node+" last served a client")
+	}
+}
+
+func (c *stopCheck) addBackends(r gatewayReport, all []backendActivity) {
+	for _, b := range all {
+		t := api.BackendTraffic{Backend: b.Backend, Node: r.node, Location: string(r.location), Open: b.Open}
+		if b.Used != nil {
+			t.LastUsed = api.Instant(c.now.Add(-*b.Used))
+			c.event(c.now.Add(-*b.Used), "node "+r.node+" last used backend "+b.Backend)
+		}
+		c.backends = append(c.backends, t)
+	}
+}
+
+// event restarts the waiting period, unless a later event has.
+func (c *stopCheck) event(at time.Time, description string) {
+	if at.After(c.quietSince) {
+		c.quietSince, c.quietEvent = at, description
+	}
+}
+
+// gaps lists the figures that are missing.
+func (c *stopCheck) gaps() (out []string) {
+	if len(c.unknown) > 0 {
+		out = append(out, "no response from "+strings.Join(c.unknown, ", "))
+	}
+	if len(c.outdated) > 0 {
+		out = append(out, "an older version that does not report open traffic runs on "+strings.Join(c.outdated, ", "))
+	}
+	if c.unmeasured {
+		out = append(out, "no Meridian gateway runs in the location, so its clients are not counted")
+	}
+	return out
+}
+
+// obstacles lists the known reasons not to stop the location.
+func (c *stopCheck) obstacles() (out []string) {
+	if len(c.answered) > 0 {
+		out = append(out, c.answered[0])
+	}
+	if len(c.answered) > 1 {
+		out = append(out, "other endpoints or records also lead there (meridian check lists them)")
+	}
+	if !c.open.IsZero() {
+		out = append(out, "open at its gateways: "+c.open.String())
+	}
+	var open api.OpenTraffic
+	names := map[string]bool{}
+	for _, b := range c.backends {
+		if !b.Open.IsZero() {
+			open.Add(b.Open)
+			names[b.Backend] = true
+		}
+	}
+	if !open.IsZero() {
+		out = append(out, fmt.Sprintf("open from other gateways to its backends (%s): %s", strings.Join(slices.Sorted(maps.Keys(names)), ", "), open))
+	}
+	if quiet := c.now.Sub(c.quietSince); quiet < plans.SafeQuiet {
+		out = append(out, fmt.Sprintf("%s %s ago (%.0f min without traffic are required)", c.quietEvent, quiet.Round(time.Second), plans.SafeQuiet.Minutes()))
+	}
+	return out
+}
+
+// result reports whether the location is safe to stop, and explains why.
+func (c *stopCheck) result() (safe bool, text string) {
+	switch gaps, obstacles := c.gaps(), c.obstacles(); {
+	case len(gaps) > 0:
+		return false, "not known whether it is safe to stop: " + strings.Join(append(gaps, obstacles...), "; ")
+	case len(obstacles) > 0:
+		return false, "not yet safe to stop: " + strings.Join(obstacles, "; ")
+	}
+	return true, fmt.Sprintf("safe to stop: nothing is open, and there has been no traffic for %.0f min", plans.SafeQuiet.Minutes())
+}
+
+// Drained reports whether the gateways of a disabled location have no clients
+// left, so that it can be removed from the plan. Its backends do not matter,
+// because they stay in the plan.
+func (ed *Edge) Drained(ctx context.Context, l *current.Live, name routing.LocationName) bool {
+	reports := ed.askGateways(ctx, name, false)
+	c := &stopCheck{location: name, now: time.Now()}
+	c.addAll(reports, ed.OffSince(l, name))
+	safe, _ := c.result()
+	return safe && l.Off(name)
+}
