@@ -7,5 +7,6 @@
 //
 //	Setting ─► Check ─► Issues
 //	Setting, State, Units, Samples, now ─► Evaluate ─► Decision: wanted number, reason, next State
+//	table ─► ReadMeasurements ─► Measurements, warnings
 //	Setting, Measurements of the past ─► Play ─► Playback: all changes that Evaluate would have made
 package autoscale

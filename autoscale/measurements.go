@@ -1,211 +1,242 @@
 package autoscale
 
 import (
-	"bytes"
-	"cmp"
-	"encoding/csv"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
-)
 
-// ReadMeasurements reads a table as people save it: a header with "time", the
-// names of the measures, and "units" if their number was recorded; columns are
-// separated by comma, semicolon or tab. Other columns, and lines above the header,
-// are ignored. Times without an offset are UTC.
-func ReadMeasurements(text []byte, measures []string) ([]Measurement, error) {
-	for _, separator := range "\t;," {
-		t := &table{csv: csv.NewReader(bytes.NewReader(text)), measures: measures}
-		t.csv.Comma, t.csv.FieldsPerRecord, t.csv.LazyQuotes = separator, -1, true
-		if t.findHeader() {
-			return t.read()
-		}
-	}
-	return nil, errors.New(`no header: want a line with "time" and the names of metrics, separated by comma, semicolon or tab`)
-}
+	"meridian/calendar"
+	"meridian/textfile/table"
+)
 
 // maxMeasurements is nearly a year of minutes.
 const maxMeasurements = 500_000
 
-// table is a table that is being read.
-type table struct {
-	csv      *csv.Reader
-	measures []string
-	header   []string
-	point    string // of the first number with decimals: a point or a comma
-	layout   string // of the last time
+// ReadMeasurements reads a table with a time, the measures, and "units" if their
+// number was recorded. Times without an offset are UTC. order says how to read dates
+// such as 01/02/2026; if it is empty, the dates themselves must show it. The warnings
+// are about cells and columns that were left out or may mean something else.
+func ReadMeasurements(text []byte, measures []string, order calendar.DateOrder) (out []Measurement, warnings []*table.Problem, err error) {
+	rows, err := openMeasurements(text, measures)
+	if err != nil {
+		return nil, nil, err
+	}
+	r := &measurementReader{rows: rows, times: newTimeReader(rows.Header)}
+	for _, step := range []func() error{func() error { return r.findColumns(measures) }, r.readRows, r.checkValues} {
+		if err := step(); err != nil {
+			return nil, nil, err
+		}
+	}
+	times, err := r.times.resolve(order)
+	if err != nil {
+		return nil, nil, err
+	}
+	for i := range r.out {
+		r.out[i].At = times[i]
+	}
+	slices.SortFunc(r.out, func(a, b Measurement) int { return a.At.Compare(b.At) })
+	return r.out, slices.Concat(r.times.warnings(), r.warnings), nil
+}
+
+// openMeasurements finds the header: the first row with a time and all measures. If
+// there is none, the first row with a time serves to report what is missing.
+func openMeasurements(text []byte, measures []string) (*table.Reader, error) {
+	for _, required := range [][]string{measures, nil} {
+		rows := table.Open(text, table.Options{IsHeader: func(row table.Row) bool {
+			return len(row) > 1 && slices.ContainsFunc(row, isTimeColumn) && !slices.ContainsFunc(required, func(name string) bool {
+				columns, _ := row.Find(name)
+				return len(columns) == 0
+			})
+		}})
+		if rows.Header != nil {
+			return rows, nil
+		}
+	}
+	return nil, errors.New(`no header: the table must have a row with "time" and the names of the metrics, separated by commas, semicolons or tabs`)
+}
+
+// measurementReader holds the state of ReadMeasurements.
+type measurementReader struct {
+	rows     *table.Reader
+	times    *timeReader
+	units    valueColumn
+	measures []valueColumn
+
+	mark      byte        // the decimal mark of the table; 0 until a number has one
+	confirmed bool        // some number shows that mark is no thousands separator
+	ambiguous *table.Cell // the first number that depends on that
+
 	out      []Measurement
-	lines    map[time.Time]int
+	warnings []*table.Problem
 }
 
-// findHeader looks for a header among the first lines.
-func (t *table) findHeader() bool {
-	const most = 20
-	for range most {
-		names, err := t.csv.Read()
+// valueColumn is a column of numbers.
+type valueColumn struct {
+	name       string
+	index      int // -1 if the table does not have it
+	values     int
+	errors     int // cells with an error value
+	firstError table.Cell
+}
+
+func (r *measurementReader) warn(at table.Cell, format string, args ...any) {
+	r.warnings = append(r.warnings, at.Problemf(format, args...))
+}
+
+func (r *measurementReader) findColumns(measures []string) (err error) {
+	header := r.rows.Header
+	for _, name := range measures {
+		c, err := r.findColumn(name)
 		if err != nil {
-			return false
+			return err
 		}
-		for i := range names {
-			names[i] = strings.ToLower(strings.TrimSpace(names[i]))
+		if c.index < 0 {
+			var names []string
+			for _, cell := range header {
+				names = append(names, cell.Name())
+			}
+			return fmt.Errorf("line %d: no column %q, which the rules compare: there are %q", header[0].Line, name, names)
 		}
-		if t.header = names; t.timeColumn() >= 0 && len(names) > 1 {
-			return true
+		r.measures = append(r.measures, c)
+	}
+	if r.units, err = r.findColumn("units"); err != nil || r.units.index >= 0 {
+		return err
+	}
+	var ignored []int
+	for i, cell := range header {
+		if cell.Text != "" && !isTimeColumn(cell) && !slices.ContainsFunc(r.measures, func(c valueColumn) bool { return c.index == i }) {
+			ignored = append(ignored, i)
 		}
 	}
-	return false
-}
-
-func (t *table) timeColumn() int {
-	return slices.IndexFunc(t.header, func(name string) bool { return strings.HasPrefix(name, "time") || strings.HasPrefix(name, "date") })
-}
-
-// column returns the column of a measure, whose name may be followed by its unit
-// in brackets; -1 if there is none.
-func (t *table) column(measure string) int {
-	measure = strings.ToLower(strings.TrimSpace(measure))
-	return slices.IndexFunc(t.header, func(name string) bool {
-		rest, found := strings.CutPrefix(name, measure)
-		rest = strings.TrimSpace(rest)
-		return found && (rest == "" || rest[0] == '(' || rest[0] == '[')
-	})
-}
-
-// read reads the lines below the header.
-func (t *table) read() ([]Measurement, error) {
-	at, units := t.timeColumn(), slices.Index(t.header, "units")
-	columns := make([]int, len(t.measures))
-	for i, measure := range t.measures {
-		if columns[i] = t.column(measure); columns[i] < 0 {
-			line, _ := t.csv.FieldPos(0)
-			return nil, fmt.Errorf("line %d: no column %q, which the rules compare: there are %q", line, measure, t.header)
-		}
+	if len(ignored) > 0 {
+		r.warn(header[ignored[0]], `no column is named "units", so the same number of units is assumed in all rows; ignored: %s`, header.Describe(ignored...))
 	}
-	t.lines = map[time.Time]int{}
+	return nil
+}
+
+func (r *measurementReader) findColumn(name string) (valueColumn, error) {
+	header := r.rows.Header
+	columns, certain := header.Find(name)
+	switch {
+	case len(columns) == 0:
+		return valueColumn{name: name, index: -1}, nil
+	case !certain:
+		return valueColumn{}, header[columns[1]].Problemf("%q could be any of %s; keep only one, or name exactly one of them %[1]q", name, header.Describe(columns...))
+	case len(columns) > 1:
+		r.warn(header[columns[1]], "using %s and ignoring %s", header.Describe(columns[0]), header.Describe(columns[1:]...))
+	}
+	cell := header[columns[0]]
+	qualifier := strings.Trim(strings.TrimPrefix(cell.Name(), strings.ToLower(name)), " ()[].")
+	if slices.Contains([]string{"min", "minimum", "max", "maximum", "sum", "total", "count"}, qualifier) {
+		r.warn(cell, "%s is read as if it were the average", header.Describe(columns[0]))
+	}
+	return valueColumn{name: name, index: columns[0]}, nil
+}
+
+func (r *measurementReader) readRows() error {
 	for {
-		row, err := t.csv.Read()
-		if errors.Is(err, io.EOF) {
-			break
+		row, err := r.rows.Next()
+		switch {
+		case err != nil:
+			return err
+		case row == nil && len(r.out) == 0:
+			return errors.New("no measurements below the header")
+		case row == nil:
+			return nil
+		case len(r.out) == maxMeasurements:
+			return row[0].Problemf("more than %d measurements; use a shorter period or a longer interval", maxMeasurements)
 		}
-		if err != nil {
-			return nil, err // it has the place
-		}
-		if strings.TrimSpace(strings.Join(row, "")) == "" {
-			continue
-		}
-		if len(t.out) == maxMeasurements {
-			return nil, t.wrong(0, "want at most %d measurements: a shorter time, or fewer of them", maxMeasurements)
-		}
-		if err := t.add(row, at, units, columns); err != nil {
-			return nil, err
+		if err := r.add(row); err != nil {
+			return err
 		}
 	}
-	if len(t.out) == 0 {
-		return nil, errors.New("no measurements below the header: want at least one line")
-	}
-	slices.SortFunc(t.out, func(a, b Measurement) int { return a.At.Compare(b.At) })
-	return t.out, nil
 }
 
-// add reads a line.
-func (t *table) add(row []string, at, units int, columns []int) error {
-	if extra := row[min(len(row), len(t.header)):]; strings.TrimSpace(strings.Join(extra, "")) != "" {
-		return t.wrong(len(t.header), "%d columns, but the header has %d: want decimals with a point, or in quotes", len(row), len(t.header))
+func (r *measurementReader) add(row table.Row) error {
+	if width := len(r.rows.Header); len(row.Trimmed()) > width {
+		return row[width].Problemf("%d columns, but the header has %d; put quotes around numbers and dates that contain %q", len(row), width, r.rows.Separator)
+	}
+	if err := r.times.add(row); err != nil {
+		return err
 	}
 	m := Measurement{Values: map[string]float64{}}
-	var err error
-	if m.At, err = t.moment(row, at); err != nil {
+	n, known, err := r.number(row, &r.units)
+	if err != nil {
 		return err
 	}
-	line, _ := t.csv.FieldPos(at)
-	if first, twice := t.lines[m.At]; twice {
-		return t.wrong(at, "%s is in line %d already: want each time once", row[at], first)
+	if known && (n != math.Trunc(n) || n < 1 || n > MaxUnits) {
+		return row[r.units.index].Invalid(fmt.Sprintf("a whole number of units between 1 and %d", MaxUnits))
 	}
-	t.lines[m.At] = line
-	if n, known, err := t.number(row, units); err != nil {
-		return err
-	} else if known {
-		if n != math.Trunc(n) || n < 1 || n > MaxUnits {
-			return t.wrong(units, "%s units: want 1 .. %d", row[units], MaxUnits)
-		}
-		m.Units = int(n)
-	}
-	for i, measure := range t.measures {
-		v, known, err := t.number(row, columns[i])
+	m.Units = int(n)
+	for i := range r.measures {
+		v, known, err := r.number(row, &r.measures[i])
 		if err != nil {
 			return err
 		}
 		if known {
-			m.Values[measure] = v
+			m.Values[r.measures[i].name] = v
 		}
 	}
-	t.out = append(t.out, m)
+	r.out = append(r.out, m)
 	return nil
 }
 
-func (t *table) wrong(column int, format string, args ...any) error {
-	line, at := t.csv.FieldPos(column)
-	return fmt.Errorf("line %d, column %d: %s", line, at, fmt.Sprintf(format, args...))
-}
-
-// number reads a number with a point or a comma before its decimals; known is false
-// if the cell is empty.
-func (t *table) number(row []string, column int) (v float64, known bool, err error) {
-	if column < 0 || column >= len(row) {
+// number reads a cell of a column. known is false if it is empty or an error value.
+func (r *measurementReader) number(row table.Row, c *valueColumn) (v float64, known bool, err error) {
+	cell := row.At(c.index)
+	if cell.IsError() {
+		if c.errors++; c.errors == 1 {
+			c.firstError = cell
+		}
 		return 0, false, nil
 	}
-	text := strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(row[column]), "%"))
-	if slices.Contains([]string{"", "-", "null", "nan", "n/a"}, strings.ToLower(text)) {
+	text := strings.TrimSpace(strings.TrimSuffix(cell.Text, "%"))
+	if slices.Contains([]string{"", "-", "--", "null", "nan", "n/a", "na"}, strings.ToLower(text)) {
 		return 0, false, nil
 	}
-	plain := text
-	if i := strings.IndexAny(text, ".,"); i >= 0 {
-		mark, decimals := text[i:i+1], text[i+1:]
-		t.point = cmp.Or(t.point, mark)
-		switch plain = strings.Replace(text, mark, ".", 1); {
-		case mark != t.point:
-			return 0, false, t.wrong(column, "%q: numbers above have %q before their decimals: want the same in all", text, t.point)
-		case mark == "," && t.csv.Comma == ',' && len(decimals) == 3:
-			return 0, false, t.wrong(column, "%q may be 1000 times as much: want a number such as 71.5", text)
-		}
+	n, ok := table.ParseNumber(text)
+	switch {
+	case !ok:
+		return 0, false, cell.Invalid("a number such as 71.5")
+	case n.Mark == 0:
+	case r.mark != 0 && n.Mark != r.mark:
+		return 0, false, cell.Problemf("%q: numbers above have %q before their decimals; use one decimal mark and no thousands separators", text, string(r.mark))
+	case !n.Ambiguous:
+		r.mark, r.confirmed = n.Mark, true
+	case r.ambiguous == nil:
+		r.mark, r.ambiguous = n.Mark, &cell
 	}
-	if v, err = strconv.ParseFloat(plain, 64); err != nil || math.IsInf(v, 0) {
-		return 0, false, t.wrong(column, "%q: want a number such as 71.5", text)
-	}
-	return v, true, nil
+	c.values++
+	return n.Value, true, nil
 }
 
-// moment reads a time: a date and a time of the day, or seconds or milliseconds
-// since 1970.
-func (t *table) moment(row []string, column int) (time.Time, error) {
-	if column >= len(row) {
-		return time.Time{}, t.wrong(0, "no time: want one in each line")
+// checkValues reports what only the whole table shows.
+func (r *measurementReader) checkValues() error {
+	// Spreadsheets separate cells with semicolons where the decimal mark is a comma.
+	if r.ambiguous != nil && !r.confirmed && (r.mark == ',') != (r.rows.Separator == ';') {
+		return r.ambiguous.Problemf("%q may be 1000 times as much; save the table without thousands separators, and with fewer than three decimals", r.ambiguous.Text)
 	}
-	text := strings.TrimSpace(row[column])
-	const second, milli = 1e8, 1e11 // the least numbers that are taken for them
-	if n, err := strconv.ParseFloat(text, 64); err == nil && n >= second && n < milli*100 {
-		if n < milli {
-			n *= 1000
+	measured := slices.ContainsFunc(r.measures, func(c valueColumn) bool { return c.values > 0 })
+	for _, c := range append(slices.Clip(r.measures), r.units) {
+		if c.index < 0 {
+			continue
 		}
-		return time.UnixMilli(int64(n)).UTC(), nil
-	}
-	if at, err := time.Parse(t.layout, text); err == nil && t.layout != "" {
-		return at.UTC(), nil
-	}
-	for _, date := range []string{"2006-1-2", "2006/1/2", "2.1.2006", "2 Jan 2006"} {
-		for _, clock := range []string{"T15:04:05", "T15:04", " 15:04:05", " 15:04", ""} {
-			for _, zone := range []string{"Z07:00", " Z07:00", " -0700", " UTC", ""} {
-				t.layout = date + clock + zone
-				if at, err := time.Parse(t.layout, text); err == nil {
-					return at.UTC(), nil
-				}
-			}
+		name, cause := r.rows.Header[c.index], ""
+		if c.errors > 0 {
+			cause = ": " + c.firstError.ErrorCause()
+		}
+		switch {
+		case !measured && c.index != r.units.index:
+			return name.Problemf("column %q has no values%s", name.Text, cause)
+		case c.values == 0:
+			r.warn(name, "column %q has no values%s", name.Text, cause)
+		case c.errors > 0:
+			r.warn(c.firstError, "%s; treating %d of the %d cells of column %q as missing", c.firstError.ErrorCause(), c.errors, len(r.out), name.Text)
+		case c.index == r.units.index && c.values < len(r.out):
+			r.warn(name, "column %q is empty in %d of %d rows, where the initial number of units is assumed", name.Text, len(r.out)-c.values, len(r.out))
 		}
 	}
-	return time.Time{}, t.wrong(column, "%q: want a time such as 2026-12-21 08:00 or 2026-12-21T08:00:00+01:00", text)
+	return nil
 }

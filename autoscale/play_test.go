@@ -118,7 +118,7 @@ func TestReadMeasurements(t *testing.T) {
 		"seconds, backwards": "time,capacity,units\n1797840120,48,3\n1797840060,,2\n1797840000000,71.5,2\n",
 		"quotes":             "\"time\",\"capacity\",\"units\"\n\"21 Dec 2026 08:00\",\"71,5\",\"2\"\n\"2026/12/21 08:01:00\",\"\",\"2\"\n\"2026/12/21 08:02:00\",\"48\",\"3\"\n",
 	} {
-		got, err := ReadMeasurements([]byte(text), []string{Capacity})
+		got, _, err := ReadMeasurements([]byte(text), []string{Capacity}, "")
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
@@ -136,19 +136,19 @@ func TestWrongMeasurements(t *testing.T) {
 		"a,b\n1,2\n":                          "no header",
 		"time,capacity\n":                     "no measurements below the header",
 		"\ntime,cpu\n1,2\n":                   `line 2: no column "Capacity", which the rules compare: there are ["time" "cpu"]`,
-		"time,capacity\n8 o'clock,2\n":        `line 2, column 1: "8 o'clock": want a time such as 2026-12-21 08:00`,
-		"time,capacity\n01/02/2026 08:00,2\n": `"01/02/2026 08:00": want a time`,
-		"time,capacity\n46377.33,2\n":         `"46377.33": want a time`,
-		"time,capacity\n2026-12-21 08:00 CET,2\n":                     `CET": want a time`,
-		"time,capacity,units\n2026-12-21,71,5,2\n":                    `line 2, column 17: 4 columns, but the header has 3: want decimals with a point, or in quotes`,
-		"time,capacity\n2026-12-21,high\n":                            `line 2, column 12: "high": want a number such as 71.5`,
-		"time,capacity\n2026-12-21,\"1,234\"\n":                       `"1,234" may be 1000 times as much: want a number`,
+		"time,capacity\n8 o'clock,2\n":        `line 2, column 1: "8 o'clock": must be a date and time such as 2026-12-21 08:00`,
+		"time,capacity\n01/02/2026 08:00,2\n": `"01/02/2026 08:00" is ambiguous`,
+		"time,capacity\n4637.33,2\n":          `"4637.33": must be a date and time`,
+		"time,capacity\n2026-12-21 08:00 CET,2\n":                     `CET": must be a date and time`,
+		"time,capacity,units\n2026-12-21,71,5,2\n":                    `line 2, column 17: 4 columns, but the header has 3; put quotes around numbers`,
+		"time,capacity\n2026-12-21,high\n":                            `line 2, column 12: "high": must be a number such as 71.5`,
+		"time,capacity\n2026-12-21,\"1,234\"\n":                       `"1,234" may be 1000 times as much`,
 		"time;capacity\n2026-12-21;71,5\n2026-12-22;1.234\n":          `line 3, column 12: "1.234": numbers above have "," before their decimals`,
-		"time;capacity\n2026-12-21;1.234,5\n":                         `"1.234,5": want a number`,
-		"time,capacity,units\n2026-12-21,1,0\n":                       `line 2, column 14: 0 units: want 1 .. 512`,
-		"time,capacity\n2026-12-21 08:00,1\n2026-12-21T08:00:00Z,2\n": `line 3, column 1: 2026-12-21T08:00:00Z is in line 2 already: want each time once`,
+		"time;capacity\n2026-12-21;1.23,5\n":                          `"1.23,5": must be a number`,
+		"time,capacity,units\n2026-12-21,1,0\n":                       `line 2, column 14: "0": must be a whole number of units between 1 and 512`,
+		"time,capacity\n2026-12-21 08:00,1\n2026-12-21T08:00:00Z,2\n": `line 3, column 1: 2026-12-21T08:00:00Z is in line 2 already; each time must occur once`,
 	} {
-		if got, err := ReadMeasurements([]byte(text), []string{Capacity}); err == nil || !strings.Contains(err.Error(), want) {
+		if got, _, err := ReadMeasurements([]byte(text), []string{Capacity}, ""); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, %v; want %q", text, got, err, want)
 		}
 	}
@@ -159,7 +159,7 @@ func FuzzReadMeasurements(f *testing.F) {
 	f.Add("time,units,Capacity\n2026-12-21T08:00:00Z,2,71.5\n2026-12-21 08:05,2,\n")
 	f.Add("sep=;\nTime;Capacity (%);Units\n21.12.2026 08:00;71,5 %;3\n1797840120;1e3;1\n")
 	f.Fuzz(func(t *testing.T, text string) {
-		load, err := ReadMeasurements([]byte(text), []string{Capacity})
+		load, _, err := ReadMeasurements([]byte(text), []string{Capacity}, "")
 		if err != nil {
 			return
 		}

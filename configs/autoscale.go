@@ -194,13 +194,21 @@ func (c *compiler) fixedDate(d *AutoscaleDateDocument, p *path) *autoscale.Date 
 }
 
 // parseMoment reads what the clocks of a time zone show. Azure adds a UTC offset
-// of zero that has no meaning.
+// of zero that has no meaning. Any other offset must be the zone's own at that time.
 func parseMoment(text string, zone *time.Location) (time.Time, error) {
 	clock := strings.TrimSuffix(strings.TrimSuffix(text, "Z"), "+00:00")
 	for _, layout := range []string{"2006-01-02T15:04:05", "2006-01-02T15:04"} {
 		if t, err := time.Parse(layout, clock); err == nil {
 			minute := time.Duration(t.Hour())*time.Hour + time.Duration(t.Minute())*time.Minute
 			return calendar.DayOf(t, time.UTC).At(minute, zone).Add(time.Duration(t.Second()) * time.Second), nil
+		}
+	}
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00"} {
+		if t, err := time.Parse(layout, text); err == nil {
+			if own := t.In(zone).Format("-07:00"); own != t.Format("-07:00") {
+				return time.Time{}, fmt.Errorf("%s: timeZone has the offset %s at that time; use that offset or none", quote(text), own)
+			}
+			return t.In(zone), nil
 		}
 	}
 	return time.Time{}, fmt.Errorf("%s: want a time by the clocks of timeZone, such as 2026-12-24T18:00", quote(text))

@@ -25,11 +25,11 @@ func decode(root *value, doc any, r *report, env func(string) (string, bool)) {
 // value fills v from n.
 func (d *decoder) value(n *value, v reflect.Value, rule *rule, p *path) {
 	if text, ok := v.Addr().Interface().(textual); ok {
-		d.textual(n, text, p)
+		d.textual(n, text, rule, p)
 		return
 	}
 	if n.tag == "!!null" {
-		d.r.fail(p, "is blank: want %s, or leave the key out", rule.want(v.Type()))
+		d.blank(rule.want(v.Type()), rule, p)
 		return
 	}
 	switch v.Kind() {
@@ -47,6 +47,17 @@ func (d *decoder) value(n *value, v reflect.Value, rule *rule, p *path) {
 	}
 }
 
+// blank reports a key or a list entry without a value.
+func (d *decoder) blank(allowed string, rule *rule, p *path) {
+	switch {
+	case p != nil && p.name == "":
+		allowed += ", or remove the entry"
+	case !rule.required:
+		allowed += ", or leave the key out"
+	}
+	d.r.fail(p, "is blank: want %s", allowed)
+}
+
 // shaped reports whether n has the shape that the field requires, and reports
 // an error if not.
 func (d *decoder) shaped(n *value, want shape, wants string, p *path) bool {
@@ -61,12 +72,12 @@ func (d *decoder) shaped(n *value, want shape, wants string, p *path) bool {
 	return false
 }
 
-func (d *decoder) textual(n *value, text textual, p *path) {
+func (d *decoder) textual(n *value, text textual, rule *rule, p *path) {
 	if _, ignored := text.(*Ignored); ignored || !d.shaped(n, scalar, text.want(), p) {
 		return
 	}
 	if n.tag == "!!null" || n.text == "" {
-		d.r.fail(p, "is blank: want %s, or leave the key out", text.want())
+		d.blank(text.want(), rule, p)
 		return
 	}
 	if err := text.set(n.tag, n.text); err != nil {
@@ -145,6 +156,7 @@ func (d *decoder) named(n *value, v reflect.Value, rule *rule, p *path) {
 	v.Set(reflect.MakeMap(v.Type()))
 	for i, k := range n.keys {
 		item := reflect.New(v.Type().Elem()).Elem()
+		d.r.warnPasted(k.name, p.key(k.name))
 		d.value(n.items[i], item, rule, p.key(k.name))
 		v.SetMapIndex(reflect.ValueOf(k.name), item)
 	}
@@ -213,6 +225,7 @@ func (d *decoder) text(n *value, v reflect.Value, rule *rule, p *path) {
 		d.enum(text, v, rule, p)
 	default:
 		v.SetString(text)
+		d.r.warnPasted(n.text, p)
 	}
 }
 

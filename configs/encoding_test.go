@@ -1,6 +1,7 @@
 package configs_test
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -44,6 +45,49 @@ func TestOddSpaces(t *testing.T) {
 		}
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v; want %q in it", text, err, want)
+		}
+	}
+}
+
+// TestPastedText checks that a character from a word processor is named, whether it
+// causes an error or leaves a valid document with another meaning.
+func TestPastedText(t *testing.T) {
+	const clean = `name: contoso
+zone: gtm.example.com # the “test” zone
+nameServers:
+  - name: ns1.example.com
+profiles:
+  - name: shop
+    ttl: 30
+    monitorConfig: {protocol: HTTP, port: 80, path: /health-check}
+    endpoints: [{name: a, target: 192.0.2.1}]
+records: |
+  mail TXT "v=spf1 -all" ; the “strict” policy
+`
+	for _, c := range [][3]string{
+		{"name: contoso", "name: “contoso”", "f:1:7: .*a curly quote"},
+		{"zone: ", "zone：", "f:2:5: .*a full-width character"},
+		{"  - name: ns1", "  \u2013 name: ns1", "f:4:.*a typographic dash"},
+		{"ttl: 30", "ttl: ３０", "f:7:.*a full-width character"},
+		{"ttl: 30", "ttl\u200b: 30", "f:7:.*an invisible character"},
+		{"HTTP, port", "HTTP，port", "f:8:.*a full-width character"},
+		{"health-check", "health\u2011check", "f:8:.*a typographic dash"},
+		{"192.0.2.1", "192.0.2.1\u00a0", "f:9:.*a no-break space"},
+		{`"v=spf1 -all"`, "“v=spf1 -all”", "f:11:12: warning: .*a curly quote"},
+		{"ttl: 30", "ttl:", "f:7:.*or leave the key out"},
+		{"name: shop", "name:", "(?m)f:6:.*is blank: want a string$"},
+		{"", "", ""},
+	} {
+		b, err := configs.NewBundle("f", []byte(strings.Replace(clean, c[0], c[1], 1)), nil)
+		var s *configs.Service
+		if err == nil {
+			s, err = b.Compile(configs.Options{})
+		}
+		if err == nil {
+			err = s.Warnings
+		}
+		if got := err.Error(); !regexp.MustCompile(c[2]).MatchString(got) || c[2] == "" && strings.Contains(got, "pasted") {
+			t.Errorf("%q: got %v; want %q in it", c[1], got, c[2])
 		}
 	}
 }

@@ -146,6 +146,9 @@ func syntaxProblem(e *yaml.LoadError, r *report) {
 	if e.ContextMsg != "" {
 		message += ", " + e.ContextMsg
 	}
+	if where, c, found := r.src.pastedCause(at, e.ContextMark.Line); found {
+		at, message = where, message+"; the line has "+c.String()
+	}
 	r.add(at, "", false, message)
 }
 

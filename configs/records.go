@@ -33,6 +33,7 @@ func (c *compiler) records() {
 	for _, e := range errs {
 		c.recordProblem(e.Line, e.Column, false, e.Problem)
 	}
+	c.warnPastedRecords()
 	origins := make([]dnswire.Name, len(c.out.Zones))
 	for i := range c.out.Zones {
 		origins[i] = c.out.Zones[i].Origin

@@ -189,6 +189,9 @@ func (r *report) span(d, least, most time.Duration, p *path) {
 
 // add reports a problem without looking for others at the same path.
 func (r *report) add(at pos, name string, warning bool, message string) {
+	if !warning {
+		message += pastedHint(message, r.src.line(at.line), at.column)
+	}
 	r.addProblem(Problem{
 		File: r.src.name, Line: at.line, Column: at.column,
 		Path: name, Message: message, Warning: warning, Source: r.src.line(at.line),

@@ -2,18 +2,15 @@ package geo
 
 import (
 	"bytes"
-	"cmp"
-	"encoding/csv"
 	"errors"
 	"fmt"
-	"io"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
 	"meridian/routing"
+	"meridian/textfile/table"
 )
 
 // Limits of a latency table file.
@@ -29,6 +26,7 @@ type LatencyTable struct {
 	codes    map[routing.GeoCode]times
 	networks map[netip.Prefix]times
 	mentions []Mention
+	warnings []*table.Problem
 }
 
 // Mention is the first cell of a latency table that names a certain location.
@@ -43,8 +41,8 @@ type times map[routing.LocationName]float64
 
 // ParseLatency reads a latency table as spreadsheets save it: rows of client,
 // location and ms between commas, semicolons or tabs, in which client is a
-// geographic code or a network. A first row may name the columns, in any order
-// and with others between them. Empty rows and everything after a # are
+// geographic code or a network. A header may name the columns, in any order
+// and with others between them, and have a title above it. Empty rows and everything after a # are
 // skipped. If several rows apply to a client and a location, the longest prefix
 // wins, then the most specific code. Every fault is reported as
 // name:line:column, up to 50 of them. Locations are found in places, by id or
@@ -53,10 +51,12 @@ func ParseLatency(name string, data []byte, places routing.LocationNames) (*Late
 	if len(data) > maxLatencyBytes {
 		return nil, fmt.Errorf("%s: %d bytes: want at most %d", name, len(data), maxLatencyBytes)
 	}
-	p := latencyParser{name: name, places: places, rows: newLatencyRows(data), seen: map[routing.LocationName]bool{}, table: &LatencyTable{
+	rows := table.Open(uncommentHeader(data), table.Options{IsHeader: isLatencyHeader, IsData: isLatencyRow, Comments: true})
+	p := latencyParser{name: name, places: places, rows: rows, columns: [3]int{0, 1, 2}, seen: map[routing.LocationName]bool{}, table: &LatencyTable{
 		codes:    make(map[routing.GeoCode]times),
 		networks: make(map[netip.Prefix]times),
 	}}
+	p.findColumns()
 	for p.next() {
 		if p.count > maxLatencyRows {
 			return nil, fmt.Errorf("%s:%d: more than %d rows", name, p.line, maxLatencyRows)
@@ -69,6 +69,9 @@ func ParseLatency(name string, data []byte, places routing.LocationNames) (*Late
 	if len(p.errs) > 0 {
 		return nil, errors.Join(p.errs...)
 	}
+	if len(p.table.mentions) == 0 {
+		p.warn(table.Cell{Line: 1, Column: 1}, "the table has no rows, so latency is estimated from distance only")
+	}
 	return p.table, nil
 }
 
@@ -76,120 +79,152 @@ func ParseLatency(name string, data []byte, places routing.LocationNames) (*Late
 // of the file.
 func (t *LatencyTable) Mentions() []Mention { return t.mentions }
 
+// Warnings lists what was ignored or may mean something else. These are not errors,
+// because stored plans may contain such tables.
+func (t *LatencyTable) Warnings() []*table.Problem { return t.warnings }
+
 type latencyParser struct {
 	name    string
 	places  routing.LocationNames
-	rows    *csv.Reader
-	line    int      // of the present row
-	count   int      // rows that are not empty
-	columns []string // names in the first row; nil: client, location, ms
+	rows    *table.Reader
+	line    int    // of the present row
+	count   int    // rows that are not empty
+	columns [3]int // of client, location and ms
 	seen    map[routing.LocationName]bool
 	table   *LatencyTable
 	errs    []error
 }
 
-// fault reports what is wrong at a column of the row, counted from 1.
-func (p *latencyParser) fault(column int, format string, args ...any) {
-	p.errs = append(p.errs, fmt.Errorf("%s:%d:%d: %s", p.name, p.line, column, fmt.Sprintf(format, args...)))
+// fault reports an error at a cell.
+func (p *latencyParser) fault(at table.Cell, format string, args ...any) {
+	p.report(at.Problemf(format, args...))
 }
 
-// cell is a cell of a row, trimmed, and the column it begins at, from 1.
-type cell struct {
-	text string
-	at   int
+func (p *latencyParser) report(problem *table.Problem) {
+	p.line = problem.Line
+	p.errs = append(p.errs, fmt.Errorf("%s:%d:%d: %s", p.name, problem.Line, problem.Column, problem.Message))
+}
+
+func (p *latencyParser) warn(at table.Cell, format string, args ...any) {
+	if len(p.table.warnings) < maxLatencyErrors {
+		p.table.warnings = append(p.table.warnings, at.Problemf(format, args...))
+	}
+}
+
+// findColumns takes the positions of the columns from the header, if there is one.
+func (p *latencyParser) findColumns() {
+	header := p.rows.Header
+	if header == nil {
+		return
+	}
+	for i, name := range strings.Split(latencyColumns, ",") {
+		columns, certain := header.Find(name)
+		switch p.columns[i] = columns[0]; {
+		case !certain && header[columns[0]].Name() != name:
+			p.fault(header[columns[1]], "%q could be any of %s; keep only one, or name exactly one of them %[1]q", name, header.Describe(columns...))
+		case len(columns) > 1:
+			p.warn(header[columns[1]], "using %s and ignoring %s", header.Describe(columns[0]), header.Describe(columns[1:]...))
+		}
+	}
 }
 
 // next reads a row; false at the end.
 func (p *latencyParser) next() bool {
-	row, err := p.rows.Read()
-	if errors.Is(err, io.EOF) {
-		return false
-	}
-	if broken, ok := errors.AsType[*csv.ParseError](err); ok {
-		p.line = broken.Line
-		p.fault(broken.Column, "%v", broken.Err)
+	row, err := p.rows.Next()
+	if problem, ok := errors.AsType[*table.Problem](err); ok {
+		p.report(problem)
 		return true
 	}
-	cells := make([]cell, len(row))
-	for i, text := range row {
-		line, at := p.rows.FieldPos(i)
-		trimmed := strings.TrimSpace(text)
-		cells[i], p.line = cell{trimmed, at + strings.Index(text, trimmed)}, line
+	if row == nil {
+		return false
 	}
-	foreign := slices.IndexFunc(cells, func(c cell) bool { return !utf8.ValidString(c.text) })
-	switch {
+	p.count++
+	p.line = row[0].Line
+	switch foreign := slices.IndexFunc(row, func(c table.Cell) bool { return !utf8.ValidString(c.Text) }); {
 	case foreign >= 0:
-		p.fault(cells[foreign].at, "not UTF-8: want the table saved as UTF-8, not in a code page such as Windows-1252")
-	case slices.ContainsFunc(cells, func(c cell) bool { return c.text != "" }):
-		p.count++
-		p.row(cells)
+		p.report(row[foreign].Invalid("text"))
+	case row[0].IsError() && strings.HasPrefix(row[0].Raw, "#"): // it could also be a comment
+		p.warn(row[0], "%s; ignoring the row", row[0].ErrorCause())
+	case p.fits(row):
+		p.row(row[p.columns[0]], row[p.columns[1]], row[p.columns[2]])
 	}
 	return true
 }
 
-func (p *latencyParser) row(cells []cell) {
-	if p.count == 1 && p.header(cells) {
-		return
+// fits reports whether a row has the columns of the table, and an error if not.
+func (p *latencyParser) fits(row table.Row) bool {
+	header, start := p.rows.Header, row.At(-1)
+	least, most := max(len(header.Trimmed()), 3), max(len(header), 3)
+	for len(row) > most && (row[len(row)-1].Text == "" || row[len(row)-1].IsError()) {
+		row = row[:len(row)-1]
 	}
-	width := max(len(p.columns), 3)
-	for len(cells) > width && cells[len(cells)-1].text == "" {
-		cells = cells[:len(cells)-1]
+	switch first := header == nil && p.count == 1; {
+	case first && latencyColumnsIn(row) > 0:
+		var names []string
+		for _, c := range row {
+			names = append(names, c.Name())
+		}
+		p.fault(start, "columns %q: the header must have client, location and ms", strings.Join(names, ", "))
+	case first && len(row.Trimmed()) == 1:
+		p.fault(start, "%.80q: a title must be followed by a header with client, location and ms", row[0].Text)
+	case len(row) < least || len(row) > most:
+		p.fault(start, "%d columns: must be %d, separated by %q", len(row), least, p.rows.Separator)
+	default:
+		return true
 	}
-	if len(cells) != width {
-		p.fault(1, "%d columns: want %d, %s", len(cells), width, cmp.Or(strings.Join(p.columns, ","), latencyColumns))
-		return
-	}
-	client, place, took := cells[0], cells[1], cells[2]
-	if p.columns != nil {
-		client, place, took = cells[slices.Index(p.columns, "client")], cells[slices.Index(p.columns, "location")], cells[slices.Index(p.columns, "ms")]
+	return false
+}
+
+func (p *latencyParser) row(client, place, took table.Cell) {
+	for _, c := range []table.Cell{client, place, took} {
+		if c.IsError() {
+			p.fault(c, "%s; correct the cell or delete the row", c.ErrorCause())
+			return
+		}
 	}
 	location := p.location(place)
-	ms, err := milliseconds(took.text)
-	if err != nil {
-		p.fault(took.at, "round-trip time %q: %v", took.text, err)
-	}
-	p.enter(client, location, ms)
+	p.enter(client, location, p.milliseconds(took))
 }
 
 // location reads the name of a location and records where it first occurs.
-func (p *latencyParser) location(c cell) routing.LocationName {
-	name, _ := p.places.Find(c.text)
+func (p *latencyParser) location(c table.Cell) routing.LocationName {
+	name, _ := p.places.Find(c.Raw)
 	if name == "" {
-		p.fault(c.at, "location %q: want a name with a letter or digit", c.text)
+		p.fault(c, "location %q: want a name with a letter or digit", c.Text)
 	}
 	if !p.seen[name] {
 		p.seen[name] = true
-		p.table.mentions = append(p.table.mentions, Mention{name, c.text, p.line, c.at})
+		p.table.mentions = append(p.table.mentions, Mention{name, c.Raw, c.Line, c.Column})
 	}
 	return name
 }
 
 // enter stores a time for its client.
-func (p *latencyParser) enter(client cell, location routing.LocationName, ms float64) {
-	if strings.Contains(client.text, "/") {
+func (p *latencyParser) enter(client table.Cell, location routing.LocationName, ms float64) {
+	if strings.Contains(client.Text, "/") {
 		p.enterNetwork(client, location, ms)
 		return
 	}
-	code, err := routing.ParseGeoCode(strings.ToUpper(client.text))
+	code, err := routing.ParseGeoCode(strings.ToUpper(client.Text))
 	if err != nil {
-		p.fault(client.at, "client: want a network (198.51.100.0/24) or a code: %v", err)
+		p.fault(client, "client: want a network (198.51.100.0/24) or a code: %v", err)
 		return
 	}
 	if !enter(p.table.codes, code, location, ms) {
-		p.fault(client.at, "client %q has a time to %s already", client.text, location)
+		p.fault(client, "client %q has a time to %s already", client.Text, location)
 	}
 }
 
-func (p *latencyParser) enterNetwork(client cell, location routing.LocationName, ms float64) {
-	prefix, err := netip.ParsePrefix(client.text)
+func (p *latencyParser) enterNetwork(client table.Cell, location routing.LocationName, ms float64) {
+	prefix, err := netip.ParsePrefix(client.Text)
 	if err == nil {
 		err = checkPrefix(prefix)
 	}
 	switch {
 	case err != nil:
-		p.fault(client.at, "client %q: %v", client.text, err)
+		p.fault(client, "client %q: %v", client.Text, err)
 	case !enter(p.table.networks, prefix, location, ms):
-		p.fault(client.at, "client %q has a time to %s already", client.text, location)
+		p.fault(client, "client %q has a time to %s already", client.Text, location)
 	}
 }
 
@@ -208,106 +243,55 @@ func enter[K comparable](in map[K]times, client K, location routing.LocationName
 // latencyColumns are the columns of a latency table in their usual order.
 const latencyColumns = "client,location,ms"
 
-// newLatencyRows returns the rows of a latency table without its comments.
-func newLatencyRows(data []byte) *csv.Reader {
-	data = bytes.TrimPrefix(data, []byte("\ufeff"))
-	if bytes.IndexByte(data, '\n') < 0 {
-		data = bytes.ReplaceAll(data, []byte("\r"), []byte("\n"))
-	}
-	plain := make([]byte, 0, len(data))
-	separator := byte(0)
-	for line := range bytes.Lines(data) {
-		if separator == 0 {
-			line = heading(line)
+// latencyColumnsIn counts the columns of a latency table that a row names.
+func latencyColumnsIn(row table.Row) (n int) {
+	for name := range strings.SplitSeq(latencyColumns, ",") {
+		if columns, _ := row.Find(name); len(columns) > 0 {
+			n++
 		}
-		line = withoutComment(line)
-		if content := bytes.TrimSpace(line); separator == 0 && len(content) > 0 {
-			separator = separatorOf(content)
-			if bytes.HasPrefix(content, []byte("sep=")) { // written by Excel
-				line = []byte("\n")
-			}
-		}
-		plain = append(plain, line...)
 	}
-	r := csv.NewReader(bytes.NewReader(plain))
-	r.Comma = rune(max(separator, '\t'))
-	r.FieldsPerRecord, r.ReuseRecord = -1, true
-	r.TrimLeadingSpace = r.Comma != '\t'
-	return r
+	return n
 }
 
-// heading returns a line without its first # where that hides the names of the
-// columns.
-func heading(line []byte) []byte {
-	rest, marked := bytes.CutPrefix(bytes.TrimSpace(line), []byte("#"))
-	names := strings.FieldsFunc(strings.ToLower(string(rest)), func(r rune) bool { return strings.ContainsRune(",;\t \"", r) })
-	slices.Sort(names)
-	if marked && strings.Join(names, ",") == latencyColumns {
-		return append([]byte(" "), append(rest, '\n')...)
-	}
-	return line
+func isLatencyHeader(row table.Row) bool { return latencyColumnsIn(row) == 3 }
+
+// isLatencyRow reports whether a row looks like a measurement and not like a title.
+func isLatencyRow(row table.Row) bool {
+	_, err := routing.ParseGeoCode(strings.ToUpper(row[0].Text))
+	_, timed := table.ParseNumber(row.At(2).Text)
+	return timed && (err == nil || strings.Contains(row[0].Text, "/"))
 }
 
-// withoutComment returns a line without what follows a # outside quotes.
-func withoutComment(line []byte) []byte {
-	quoted := false
-	for i, c := range line {
-		switch {
-		case c == '"':
-			quoted = !quoted
-		case c == '#' && !quoted:
-			return append(slices.Clip(line[:i]), '\n')
+// uncommentHeader removes the # from a leading comment that consists of the names of
+// the columns.
+func uncommentHeader(data []byte) []byte {
+	offset := len(data) - len(bytes.TrimPrefix(data, []byte("\ufeff")))
+	for line := range bytes.SplitAfterSeq(bytes.ReplaceAll(data[offset:], []byte("\r"), []byte("\n")), []byte("\n")) {
+		rest, comment := bytes.CutPrefix(bytes.TrimSpace(line), []byte("#"))
+		if !comment && len(rest) > 0 {
+			break
 		}
+		names := strings.FieldsFunc(strings.ToLower(string(rest)), func(r rune) bool { return strings.ContainsRune(",;\t \"", r) })
+		if slices.Sort(names); strings.Join(names, ",") == latencyColumns {
+			data = bytes.Clone(data)
+			data[offset+bytes.IndexByte(line, '#')] = ' '
+			break
+		}
+		offset += len(line)
 	}
-	return line
+	return data
 }
 
-// separatorOf returns the separator of a line's cells: the most frequent of
-// comma, semicolon and tab.
-func separatorOf(line []byte) byte {
-	best, most := byte(','), bytes.Count(line, []byte(","))
-	for _, c := range []byte(";\t") {
-		if n := bytes.Count(line, []byte{c}); n > most {
-			best, most = c, n
-		}
+// milliseconds parses a round-trip time, with a decimal point or comma.
+func (p *latencyParser) milliseconds(c table.Cell) float64 {
+	n, ok := table.ParseNumber(strings.TrimSpace(strings.TrimSuffix(c.Text, "ms")))
+	switch {
+	case !ok || n.Value <= 0 || n.Value > maxLatencyMs:
+		p.fault(c, "round-trip time %q: want ms, above 0 and at most %d", c.Text, maxLatencyMs)
+	case n.Ambiguous && n.Mark == ',':
+		p.fault(c, "round-trip time %q: a comma before three digits may mean thousands: want a decimal point, or none", c.Text)
+	case n.Ambiguous && p.rows.Separator == ';':
+		p.warn(c, "round-trip time %q is read as %v ms; if the point separates thousands, remove it", c.Text, n.Value)
 	}
-	return best
-}
-
-// header reads the names of the columns; false if the row has none of them.
-func (p *latencyParser) header(cells []cell) bool {
-	names := make([]string, len(cells))
-	for i, c := range cells {
-		names[i] = strings.TrimLeft(strings.ToLower(c.text), "# ")
-	}
-	there := 0
-	for want := range strings.SplitSeq(latencyColumns, ",") {
-		if slices.Contains(names, want) {
-			there++
-		}
-	}
-	if there == 0 {
-		return false
-	}
-	if there < 3 {
-		p.fault(1, "columns %s: want client, location and ms among them", strings.Join(names, ", "))
-		names = strings.Split(latencyColumns, ",")
-	}
-	p.columns = names
-	return true
-}
-
-// milliseconds parses a round-trip time, also with a decimal comma.
-func milliseconds(text string) (float64, error) {
-	if whole, fraction, comma := strings.Cut(text, ","); comma {
-		if len(fraction) == 3 {
-			return 0, errors.New("a comma before three digits may mean thousands: want a decimal point, or none")
-		}
-		text = whole + "." + fraction
-	}
-	ms, err := strconv.ParseFloat(text, 64)
-	if err != nil || !(ms > 0 && ms <= maxLatencyMs) {
-		return 0, fmt.Errorf("want ms, above 0 and at most %d", maxLatencyMs)
-	}
-	return ms, nil
+	return n.Value
 }

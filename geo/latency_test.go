@@ -52,19 +52,23 @@ US-WA,westus2,8   # near
 func TestParseLatencySpreadsheets(t *testing.T) {
 	want := mustParseLatency(t, "DE,West Europe,12.5\nUS,westus2,8")
 	for name, data := range map[string]string{
-		"byte-order mark":       "\ufeffclient,location,ms\nDE,West Europe,12.5\nUS,westus2,8\n",
-		"quotes":                "\"client\",\"location\",\"ms\"\r\n\"DE\",\"West Europe\",\"12.5\"\r\n\"US\", \"westus2\",8\r\n",
-		"semicolons":            "client;location;ms\nDE;West Europe;12,5\nUS;westus2;8\n",
-		"tabs":                  "client\tlocation\tms\nDE\tWest Europe\t12.5\nUS\twestus2\t8\n",
-		"a line for the mark":   "sep=;\nclient;location;ms\nDE;West Europe;12,5\nUS;westus2;8\n",
-		"another order":         "ms,note,location,client\n12.5,\"near, by\",West Europe,DE\n8,,westus2,US\n",
-		"a header in a comment": "# ms,location,client\n12.5,West Europe,DE\n8,westus2,US\n",
-		"header in capitals":    "CLIENT, Location ,MS\nDE,West Europe,12.5\nUS,westus2,8\n",
-		"empty last rows":       "DE,West Europe,12.5\nUS,westus2,8\n,,\n  \n",
-		"empty columns":         "DE,West Europe,12.5,,\nUS,westus2,8,,\n",
-		"codes in lower case":   "de,West Europe,12.5\nus,westus2,8\n",
-		"line ends of old Macs": "client,location,ms\rDE,West Europe,12.5\rUS,westus2,8\r",
-		"comments":              "# client;location\nDE,West Europe,12.5 # \"by hand\", once\nUS,westus2,8#\n",
+		"byte-order mark":            "\ufeffclient,location,ms\nDE,West Europe,12.5\nUS,westus2,8\n",
+		"quotes":                     "\"client\",\"location\",\"ms\"\r\n\"DE\",\"West Europe\",\"12.5\"\r\n\"US\", \"westus2\",8\r\n",
+		"semicolons":                 "client;location;ms\nDE;West Europe;12,5\nUS;westus2;8\n",
+		"tabs":                       "client\tlocation\tms\nDE\tWest Europe\t12.5\nUS\twestus2\t8\n",
+		"a line for the mark":        "sep=;\nclient;location;ms\nDE;West Europe;12,5\nUS;westus2;8\n",
+		"another order":              "ms,note,location,client\n12.5,\"near, by\",West Europe,DE\n8,,westus2,US\n",
+		"a header in a comment":      "# ms,location,client\n12.5,West Europe,DE\n8,westus2,US\n",
+		"header in capitals":         "CLIENT, Location ,MS\nDE,West Europe,12.5\nUS,westus2,8\n",
+		"empty last rows":            "DE,West Europe,12.5\nUS,westus2,8\n,,\n  \n",
+		"empty columns":              "DE,West Europe,12.5,,\nUS,westus2,8,,\n",
+		"codes in lower case":        "de,West Europe,12.5\nus,westus2,8\n",
+		"line ends of old Macs":      "client,location,ms\rDE,West Europe,12.5\rUS,westus2,8\r",
+		"a title":                    "Latency in December,,\nLocation,all,\n\nclient,location,ms\nDE,West Europe,12.5\nUS,westus2,8\n",
+		"a title and semicolons":     "Latency, by country, in ms\nclient;location;ms (avg)\nDE;West Europe;12,5 ms\nUS;westus2;8\n",
+		"pasted text":                "client\u200b,location,ms\n“ＤＥ”,“West\u00a0Europe”,１２．５\nUS\u200b,ｗｅｓｔｕｓ２,\u00a08\n",
+		"an error in another column": "client,p95,location,ms\nDE,#N/A,West Europe,12.5\nUS,9,westus2,8\n",
+		"comments":                   "# client;location\nDE,West Europe,12.5 # \"by hand\", once\nUS,westus2,8#\n",
 	} {
 		t.Run(name, func(t *testing.T) {
 			if diff := cmp.Diff(want.codes, mustParseLatency(t, data).codes); diff != "" {
@@ -76,8 +80,8 @@ func TestParseLatencySpreadsheets(t *testing.T) {
 
 func TestParseLatencyFaults(t *testing.T) {
 	tests := []struct{ name, data, want string }{
-		{"two columns", "DE,westeurope", "f:1:1: 2 columns: want 3"},
-		{"four columns", "DE,westeurope,1,2", "f:1:1: 4 columns: want 3"},
+		{"two columns", "DE,westeurope", "f:1:1: 2 columns: must be 3"},
+		{"four columns", "DE,westeurope,1,2", "f:1:1: 4 columns: must be 3"},
 		{"no location", "DE, - ,1", `f:1:5: location "-": want a name`},
 		{"time is text", "\nDE,westeurope,fast", `f:2:15: round-trip time "fast": want ms, above 0 and at most 60000`},
 		{"time is zero", "DE,westeurope,0", `"0": want ms, above 0`},
@@ -87,8 +91,12 @@ func TestParseLatencyFaults(t *testing.T) {
 		{"time is infinite", "DE,westeurope,Inf", `"Inf": want ms`},
 		{"an unknown code", "dx,westeurope,1", `geographic code "DX"`},
 		{"a comma that may mean thousands", "DE;westeurope;1,234", `f:1:15: round-trip time "1,234": a comma before three digits`},
-		{"a header without a column", "client,place,ms\nDE,westeurope,1", `f:1:1: columns client, place, ms: want client, location and ms among them`},
+		{"a header without a column", "client,place,ms\nDE,westeurope,1", `f:1:1: columns "client, place, ms": the header must have client, location and ms`},
 		{"a quote without end", "DE,\"West Europe,1\n", `f:1:`},
+		{"an error value", "DE,westeurope,#DIV/0!", `f:1:15: "#DIV/0!" is a spreadsheet error value`},
+		{"a narrow column", "DE,westeurope,####", "too narrow"},
+		{"two candidates", "client,location,ms (min),ms (avg)\nDE,westeurope,1,2", `"ms (min)" (column 3), "ms (avg)" (column 4)`},
+		{"a title without a header", "December,,\nDE,westeurope,1", "a title must be followed by a header"},
 		{"a code page", "DE,M\xfcnchen,1", "f:1:4: not UTF-8"},
 		{"code of the United Kingdom", "  UK,westeurope,1", "f:1:3: client: want a network (198.51.100.0/24) or a code"},
 		{"address without length", "198.51.100.1,westeurope,1", "want a network (198.51.100.0/24) or a code"},
@@ -114,6 +122,21 @@ func TestParseLatencyFaults(t *testing.T) {
 	_, err = ParseLatency("f", []byte(strings.Repeat("?\n", 1000)), nil)
 	if got := strings.Count(err.Error(), "\n") + 1; got != maxLatencyErrors+1 {
 		t.Errorf("got %d lines of errors, want %d", got, maxLatencyErrors+1)
+	}
+}
+
+// TestParseLatencyWarnings checks tables that stored plans may contain: they are
+// accepted, but not silently.
+func TestParseLatencyWarnings(t *testing.T) {
+	for data, want := range map[string]string{
+		"": "has no rows", "client,location,ms\n": "has no rows",
+		"client,location,ms,ms\nDE,westeurope,1,2": `using "ms" (column 3) and ignoring "ms" (column 4)`,
+		"DE,westeurope,1\n#N/A,westeurope,2":       `line 2, column 1: "#N/A" is a spreadsheet error value`,
+		"DE;westeurope;1.234":                      "is read as 1.234 ms",
+	} {
+		if got := mustParseLatency(t, data).Warnings(); len(got) != 1 || !strings.Contains(got[0].Error(), want) {
+			t.Errorf("%q: got %v, want one warning with %q", data, got, want)
+		}
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/autoscale"
+	"meridian/calendar"
 	"meridian/configs"
 	"meridian/textfile"
 )
@@ -23,7 +24,7 @@ const maxMeasurements = 64 << 20
 
 // simulation has the flags of meridian autoscale simulate.
 type simulation struct {
-	metrics, setting, location string
+	metrics, setting, location, dateOrder string
 	units                      int
 }
 
@@ -50,6 +51,7 @@ func newAutoscaleSimulate(a *adminAccess) *cobra.Command {
 	f.StringVar(&s.setting, "setting", "", "name of the setting, if the document has several")
 	f.StringVar(&s.location, "location", "", "location whose setting is played")
 	f.IntVar(&s.units, "units", 0, "units at the beginning (default: those of the table, else the default of the profile)")
+	f.StringVar(&s.dateOrder, "date-order", "", "order of day, month and year in dates such as 01/02/2026: dmy, mdy or ymd")
 	_ = cmd.MarkFlagRequired("metrics")
 	return cmd
 }
@@ -83,13 +85,9 @@ func (s *simulation) run(cmd *cobra.Command, a *adminAccess, file string) error 
 	if err != nil {
 		return err
 	}
-	text, err := textfile.ReadGiven(s.metrics, maxMeasurements)
+	load, err := s.read(cmd.ErrOrStderr(), setting)
 	if err != nil {
-		return fmt.Errorf("reading measurements: %w", err)
-	}
-	load, err := autoscale.ReadMeasurements(text, setting.Measures())
-	if err != nil {
-		return fmt.Errorf("%s: %w", s.metrics, err)
+		return err
 	}
 	if s.units < 0 || s.units > autoscale.MaxUnits {
 		return fmt.Errorf("--units %d: want 1 .. %d", s.units, autoscale.MaxUnits)
@@ -104,6 +102,26 @@ func (s *simulation) run(cmd *cobra.Command, a *adminAccess, file string) error 
 	}
 	result := summarize(setting.Name, played)
 	return a.show(cmd.OutOrStdout(), result, func(w io.Writer) { writeSimulated(w, result, played) })
+}
+
+// read returns the measurements of the table, and writes its warnings to w.
+func (s *simulation) read(w io.Writer, setting *autoscale.Setting) ([]autoscale.Measurement, error) {
+	order := calendar.DateOrder(strings.ToLower(s.dateOrder))
+	if order != "" && !slices.Contains(calendar.DateOrders(), order) {
+		return nil, fmt.Errorf("--date-order %q: must be dmy, mdy or ymd", s.dateOrder)
+	}
+	text, err := textfile.ReadGiven(s.metrics, maxMeasurements)
+	if err != nil {
+		return nil, fmt.Errorf("reading measurements: %w", err)
+	}
+	load, warnings, err := autoscale.ReadMeasurements(text, setting.Measures(), order)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", s.metrics, err)
+	}
+	for _, warning := range warnings {
+		fmt.Fprintf(w, "warning: %s: %v\n", s.metrics, warning)
+	}
+	return load, nil
 }
 
 // find returns the setting to play. What is wrong with the settings of the document

@@ -269,7 +269,7 @@ func resourceID(c *call) any {
 			continue
 		}
 		id := "/providers/" + namespace
-		for j, one := range strings.Split(types, "/") {
+		for j, one := range strings.Split(strings.TrimRight(types, "/"), "/") {
 			name := hole("a name is missing in resourceId()")
 			if i+1+j < len(c.args) {
 				name = c.text(i + 1 + j)

@@ -104,6 +104,7 @@ func Import(sources []Source, o Options) *Result {
 			im.refuse(n, "%v; want a document of Resource Manager (for Bicep: az bicep build)", err)
 			continue
 		}
+		im.checkText(n, s.Data)
 		if isParameters(n) {
 			im.parametersOf(n)
 		}

@@ -2,6 +2,7 @@ package azure
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -56,10 +57,10 @@ func parse(data []byte) (any, error) {
 	decoder.UseNumber()
 	var out any
 	if err := decoder.Decode(&out); err != nil {
-		return nil, notJSON(plain, err)
+		return nil, cmp.Or(pastedCause(data, plain, err), notJSON(plain, err))
 	}
 	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
-		return nil, errors.New("something follows the JSON value: want one value")
+		return nil, cmp.Or(pastedCause(data, plain, err), errors.New("something follows the JSON value: want one value"))
 	}
 	return out, nil
 }

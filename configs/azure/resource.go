@@ -37,6 +37,9 @@ func resourceOf(n node, above *resource) *resource {
 	kind, names := "", []string(nil)
 	if n.get("id").text() != "" && above == nil {
 		kind, names = identityOf(n.get("id").text())
+		if name := n.get("name").text(); strings.Contains(name, "/") && strings.HasSuffix(n.get("id").text(), "/"+name) && n.get("type").text() != "" {
+			kind = "" // the id has the slashes of the name, so only the type says where the name begins
+		}
 	}
 	if kind == "" {
 		kind = strings.Trim(strings.ToLower(n.get("type").text()), "/")
@@ -64,6 +67,9 @@ func propertiesOf(n node) node {
 // the first ones from the resource around it, or unknown.
 func inherit(names []string, kind string, above *resource) []string {
 	want := strings.Count(kind, "/")
+	if want == 1 { // it has no parent, so a slash is part of its name
+		return []string{strings.Join(names, "/")}
+	}
 	if len(names) >= want {
 		return names[len(names)-want:]
 	}

@@ -36,12 +36,13 @@ func scopeOf(n node, given map[string]any, b *budget) *scope {
 	}
 	for _, name := range declared.keys() {
 		key := strings.ToLower(name)
-		if v, there := given[key]; there {
-			s.parameters[key] = v
-		} else if _, fallback := lookup(declared.get(name).v, "defaultValue"); fallback != nil {
+		v, there := given[key]
+		_, fallback := lookup(declared.get(name).v, "defaultValue")
+		switch {
+		case v == nil && fallback != nil: // null takes the default, too
 			s.parameters[key] = s.evaluate(fallback)
-		} else if declared.get(name).get("nullable").yes() {
-			s.parameters[key] = nil
+		case there || declared.get(name).get("nullable").yes():
+			s.parameters[key] = v
 		}
 	}
 	return s

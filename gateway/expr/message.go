@@ -219,6 +219,14 @@ func headersMembers() []member {
 			}
 			return f.made(strings.Join(got, ","))
 		},
+	}, member{
+		"GetValueOrDefault(string key, string[] defaultValue) string[]",
+		func(_ *frame, a []Value) Value {
+			if got, ok := valuesOf(a[0], a[1].s); ok {
+				return stringsOf(got)
+			}
+			return a[2]
+		},
 	})
 }
 

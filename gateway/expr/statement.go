@@ -115,9 +115,33 @@ func (p *parser) statement() statement {
 			return s
 		}
 	}
+	if p.atFunction() {
+		failAt(t.pos, "local functions are not supported in a policy expression; write the function's body where it is called")
+	}
 	s := p.simple()
 	p.expect(";")
 	return s
+}
+
+// atFunction reports whether the declaration of a local function follows.
+func (p *parser) atFunction() bool {
+	defer func(start int) { p.i = start }(p.i)
+	for p.isWord("static") || p.isWord("async") {
+		p.next()
+	}
+	if p.isWord("new") || p.isWord("await") {
+		return false
+	}
+	if p.isWord("void") {
+		p.next()
+	} else if _, ok := p.tryType(); !ok {
+		return false
+	}
+	name, after := p.peek(), p.peekAt(1)
+	if name.kind != tokName || level(name) != 0 {
+		return false
+	}
+	return after.is("(") || after.is("<")
 }
 
 // keyword parses a statement that starts with a keyword; nil if none does.

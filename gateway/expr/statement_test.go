@@ -77,6 +77,11 @@ func TestStatements(t *testing.T) {
 	table(t, true, [][2]string{
 		{`int a = 1, b = a + 1, c; c = 3; return a + b + c;`, "int 6"},
 		{`var s = ""; for (int i = 0, n = 3; i < n; i++) { s += i; } return s;`, "string 012"},
+		{`int Twice(int x) { return 2 * x; } return Twice(2);`, "problem 1:1: local functions are not supported in a policy expression; write the function's body where it is called"},
+		{`static void Log<T>(T x) { } return 1;`, "problem 1:1: local functions are not supported in a policy expression; write the function's body where it is called"},
+		{`return context.Request.Headers.GetValueOrDefault("X-Many", new string[0])[1];`, "string b"},
+		{`return context.Request.Headers.GetValueOrDefault("X-Absent", new [] {"x", "y"}).Length;`, "int 2"},
+		{`string s = context.Request.Headers.GetValueOrDefault("X-Many", null); return s;`, "string a,b"},
 		{`var a = 1, b = 2; return a;`, "problem 1:10: var declares one variable: write the type, or var again"},
 		{`switch (context.Request.Method) { case "GET": case "POST": return "known"; default: return "other"; }`, "string known"},
 		{`var s = ""; switch (7 % 4) { case 1: s = "one"; break; case 3: { s = "three"; break; } } return s;`, "string three"},

@@ -93,6 +93,9 @@ func readMarkup(src *source, r *report, limit int) (root *element, m *markup) {
 	}
 	m.closeTo(0, len(src.text))
 	m.named(root)
+	if !r.fatal {
+		m.warnPasted(root)
+	}
 	return root, m
 }
 
