@@ -78,6 +78,7 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 	c.bindings()
 	c.overrides()
 	c.safety()
+	c.allowedRemovals()
 	c.drills()
 	c.updates()
 	c.named()

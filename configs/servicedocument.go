@@ -184,6 +184,8 @@ type SafetyDocument struct {
 	// built-in second attempt and for retry of policies. Default: 20% for the first, no limit
 	// for the second.
 	RetryBudget Percent `json:"retryBudget,omitempty"`
+	// Parts of the previous plan that this plan may remove even though they receive traffic, such as api/orders. The message of a held plan gives the entries to add.
+	AllowRemoval []string `json:"allowRemoval,omitempty" rule:"items=1000,length=600"`
 }
 
 // DrillDocument is a drill that starts by itself: a location is taken out of

@@ -25,6 +25,7 @@ type Unbound struct {
 type locator struct {
 	*compiler
 	gateways map[routing.Target]routing.LocationName      // by address and host name
+	nodes    map[routing.Target]bool                      // addresses of registered gateways; the document gets no warning for these
 	direct   map[routing.ProfileName]routing.LocationName // direct names are answered even while disabled
 	unplaced map[routing.ProfileName]bool                 // results of hasUnplaced
 }
@@ -35,11 +36,15 @@ func (c *compiler) unbound() {
 	if len(c.out.Regions) == 0 || c.r.problems.Fatal() { // nesting may have loops
 		return
 	}
-	l := locator{c, map[routing.Target]routing.LocationName{}, map[routing.ProfileName]routing.LocationName{}, map[routing.ProfileName]bool{}}
+	l := locator{
+		compiler: c, gateways: map[routing.Target]routing.LocationName{}, nodes: map[routing.Target]bool{},
+		direct: map[routing.ProfileName]routing.LocationName{}, unplaced: map[routing.ProfileName]bool{},
+	}
 	for i := range c.out.Gateways {
 		g := &c.out.Gateways[i]
 		for _, a := range g.Addrs {
-			l.gateways[routing.Target{Kind: routing.TargetAddress, Addr: a}] = g.Location
+			t := routing.Target{Kind: routing.TargetAddress, Addr: a}
+			l.gateways[t], l.nodes[t] = g.Location, c.listed[i] == nil
 		}
 		for _, host := range g.Hosts {
 			l.gateways[routing.Target{Kind: routing.TargetName, Name: string(host)}] = g.Location
@@ -74,7 +79,7 @@ func (l *locator) listEndpoints() {
 				u.Remedy = fmt.Sprintf("to bind it, use location: %s as the endpoint; until then, %s", location, u.Remedy)
 			}
 			l.out.Unbound = append(l.out.Unbound, u)
-			if l.out.Switches.Profiles[i] == routing.On && l.out.Switches.Endpoints[id] == routing.On {
+			if l.out.Switches.Profiles[i] == routing.On && l.out.Switches.Endpoints[id] == routing.On && !l.nodes[e.Target] {
 				l.r.warn(l.origins[i].endpoints[e.Name], "%s", u.warning())
 			}
 		}
@@ -139,7 +144,9 @@ func (l *locator) listRecords(zone *dnsserver.Zone) {
 			Remedy: "to take it out, replace it with a profile or point it at " + string(l.locationName(location, "regional")),
 		}
 		l.out.Unbound = append(l.out.Unbound, u)
-		l.recordProblem(r.Line, 1, true, u.warning())
+		if a, _ := r.Addr(); !l.nodes[routing.Target{Kind: routing.TargetAddress, Addr: a}] {
+			l.recordProblem(r.Line, 1, true, u.warning())
+		}
 	}
 }
 

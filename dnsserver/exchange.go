@@ -127,6 +127,9 @@ func (x *exchange) add(section int, s *rrset, o owner, ttl uint32, required bool
 	}
 	x.buf = s.appendTo(x.buf, o, ttl, x.originPointer())
 	x.counts[section] += uint16(s.count)
+	if x.worker.counters.asked != nil { // a client's query, not one of View.Ask
+		markUsed(&s.used)
+	}
 	return true
 }
 

@@ -3,6 +3,7 @@ package dnsserver
 import (
 	"bytes"
 	"encoding/binary"
+	"sync/atomic"
 
 	"github.com/miekg/dns"
 
@@ -17,7 +18,8 @@ const recordHead = 10
 // query (wildcards) or a pointer into the question.
 type rrset struct {
 	rrtype uint16
-	ttl    uint32 // seconds
+	ttl    uint32      // seconds
+	used   atomic.Bool // for View.TakeUsed
 	count  int
 	bodies []byte
 	// pointers are the offsets in bodies of compression pointers to the zone's

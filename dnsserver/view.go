@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"sync/atomic"
 	"time"
 
 	"meridian/dnswire"
@@ -93,6 +94,7 @@ type View struct {
 	overlay *tree // names that Texts add or change; nil: none
 	answers answers
 	secure  []bool        // by ProfileID: some endpoint has a TLS listener
+	used    []atomic.Bool // by ProfileID, for TakeUsed; shared by the Views of one plan
 	counts  *answerCounts // shared by the Views of one plan
 }
 
@@ -101,6 +103,9 @@ type View struct {
 func Build(c Content, prev *View) (*View, error) {
 	v := &View{content: c}
 	v.counts = newAnswerCounts(v.plan(), prev)
+	if plan := v.plan(); plan != nil {
+		v.used = make([]atomic.Bool, len(plan.Profiles))
+	}
 	if err := v.checkProfiles(); err != nil {
 		return nil, err
 	}

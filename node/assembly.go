@@ -29,6 +29,7 @@ import (
 	"meridian/node/roster"
 	"meridian/node/scaling"
 	"meridian/node/secrets"
+	"meridian/node/usage"
 	"meridian/node/views"
 	"meridian/routing"
 )
@@ -94,6 +95,7 @@ func (n *assembly) newBasics() (err error) {
 	planApplied := afterLast(n.Base, planWorkTime, n.options.Settled)
 	n.current.Published = func(prev, next *current.Live) {
 		n.Journal.Published(prev, next)
+		n.usage.Follow(prev, next)
 		n.edge.FollowLocation(next)
 		n.edge.FollowPlan(next)
 		n.certs.Follow(prev, next)
@@ -128,6 +130,7 @@ func (n *assembly) newMembers() (err error) {
 		return err
 	}
 	n.edge = edge.New(n.members, n.current, n.spreadReport)
+	n.usage = usage.New(n.members, usage.Sources{Live: n.current.Load, APIs: n.edge.TakeUsedAPIs, Listeners: n.edge.ListenerCounts})
 	n.observer = observer.New(n.members, n.current)
 	n.delivery = delivery.New(n.members, n.applyPush)
 	n.orders = orders.New(n.delivery, n.current, n.edge.Relayable)

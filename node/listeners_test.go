@@ -79,6 +79,10 @@ listeners: [{name: loud, port: %s, backend: upper}]
 		t.Errorf("got state %+v; want 5 bytes each way and one bound address", n)
 	}
 	s.write(t, "service.yaml", head)
+	if _, err := s.Reload(t.Context()); err == nil || !strings.Contains(err.Error(), "removes listener loud") {
+		t.Fatalf("removing a listener that has traffic: got %v, want the plan held", err)
+	}
+	s.write(t, "service.yaml", head+"safety: {allowRemoval: [listener/loud]}\n")
 	if _, err := s.Reload(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -28,6 +28,7 @@ import (
 	"meridian/node/roster"
 	"meridian/node/scaling"
 	"meridian/node/secrets"
+	"meridian/node/usage"
 	"meridian/node/views"
 )
 
@@ -48,6 +49,7 @@ type Node struct {
 	notices    *notices.Notices
 	observer   *observer.Observer
 	edge       *edge.Edge
+	usage      *usage.Tracker
 	views      *views.Views
 	names      *names.Names
 	roster     *roster.Roster
@@ -81,6 +83,7 @@ func (n *Node) Start() error {
 		}
 	}
 	n.names.Keep()
+	n.usage.Start()
 	n.edge.Start()
 	n.certs.Start()
 	n.notices.Start()

@@ -94,6 +94,8 @@ type AnswerChanges struct {
 	Profiles List[ProfileChange] `json:"profiles" nullable:"false" doc:"Profiles with another answer for somebody"`
 	Skipped  int                 `json:"skipped,omitempty" doc:"Profiles that were not compared"`
 	Zone     List[string]        `json:"zone" nullable:"false" doc:"Records that come (+) and go (-)"`
+	Gateway  List[string]        `json:"gateway,omitempty" nullable:"false" doc:"APIs, listeners, backends, policies and certificate settings that are added (+), removed (-) or changed (~)"`
+	Other    List[string]        `json:"other,omitempty" nullable:"false" doc:"Other settings that are added (+), removed (-) or changed (~), such as drills and notifications"`
 	Text     string              `json:"text,omitempty" doc:"The same for people"`
 }
 

@@ -43,6 +43,7 @@ func (x *exchange) serve() (*http.Response, error) {
 		return x.ask(x.g.unclaimed, x.in)
 	}
 	x.named()
+	x.markUsed()
 	resp, err := x.run()
 	x.api.counts.note(resp, err)
 	return resp, err

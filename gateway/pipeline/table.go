@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"meridian/gateway/backend"
 	"meridian/gateway/expr"
@@ -29,6 +30,8 @@ type api struct {
 	target     *backend.Target // nil: policies must set the backend
 	serviceURL *url.URL        // URL of target; nil for a pool or without a target
 	counts     *counts
+	operations []*operation
+	used       atomic.Bool // for TakeUsed
 }
 
 // operation is one of an API's operations, ready to serve.
@@ -37,6 +40,7 @@ type operation struct {
 	template           *template
 	program            *policy.Program
 	about              expr.Operation
+	used               atomic.Bool // for TakeUsed
 }
 
 // rank orders operations with the same path: those with more conditions on the
@@ -83,6 +87,7 @@ func newAPI(c *API) (*api, error) {
 		if err != nil {
 			return nil, fmt.Errorf("operation %q: %w", c.Operations[i].Name, err)
 		}
+		a.operations = append(a.operations, op)
 		if clash := a.trie.insert(op); clash != nil {
 			return nil, fmt.Errorf("operations %q and %q match the same requests: %s %s", clash.name, op.name, clash.method, clash.text)
 		}

@@ -17,6 +17,7 @@ const (
 	RuleEmpty      = "emptyAnswer"
 	RuleLive       = "liveLocation"
 	RuleShift      = "maxShiftPerMinute"
+	RuleTraffic    = "liveTraffic"
 )
 
 // Danger is a rule that a plan breaks, and how.

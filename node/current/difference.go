@@ -16,7 +16,7 @@ const (
 	maxGroups   = 400  // client groups compared
 	maxProfiles = 2000 // profiles compared
 	maxExamples = 3    // changes shown of one profile
-	maxLines    = 20   // records shown of the zone
+	maxLines    = 20   // lines shown of each list of changes
 )
 
 // Compare compares the answers in service with those of a generation, with the
@@ -48,6 +48,7 @@ func CompareSnapshots(before *Live, g *Generation, after *routing.Snapshot) *api
 		}
 	}
 	d.Zone = zoneDifference(before.Service.Zones, g.Service.Zones)
+	d.Gateway, d.Other = before.Bundle.GatewayChanges(g.Bundle), before.Bundle.OtherChanges(g.Bundle)
 	slices.SortStableFunc(d.Profiles, func(a, b api.ProfileChange) int { return cmp.Compare(b.Groups, a.Groups) })
 	d.Text = textOf(d)
 	return d
@@ -148,6 +149,12 @@ func textOf(d *api.AnswerChanges) string {
 	if len(d.Zone) > 0 {
 		parts = append(parts, api.Counted(len(d.Zone), "record of the zone changes", "records of the zone change"))
 	}
+	if len(d.Gateway) > 0 {
+		parts = append(parts, api.Counted(len(d.Gateway), "gateway change"))
+	}
+	if len(d.Other) > 0 {
+		parts = append(parts, api.Counted(len(d.Other), "other change"))
+	}
 	if d.Skipped > 0 {
 		parts = append(parts, api.Counted(d.Skipped, "profile")+" not compared")
 	}
@@ -157,11 +164,17 @@ func textOf(d *api.AnswerChanges) string {
 			lines = append(lines, fmt.Sprintf("  %s: %s (%s): %s -> %s", p.Name, e.Client, e.Geo, e.Before, e.After))
 		}
 	}
-	for _, line := range d.Zone[:min(len(d.Zone), maxLines)] {
-		lines = append(lines, "  "+line)
-	}
-	if more := len(d.Zone) - maxLines; more > 0 {
-		lines = append(lines, "  and "+api.Counted(more, "more record"))
-	}
+	lines = slices.Concat(lines, firstLines(d.Zone, "more record"), firstLines(d.Gateway, "more gateway change"), firstLines(d.Other, "more change"))
 	return strings.Join(lines, "\n")
+}
+
+// firstLines indents the first of some lines, and counts the rest.
+func firstLines(all []string, rest string) (out []string) {
+	for _, line := range all[:min(len(all), maxLines)] {
+		out = append(out, "  "+line)
+	}
+	if more := len(all) - maxLines; more > 0 {
+		out = append(out, "  and "+api.Counted(more, rest))
+	}
+	return out
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"meridian/configs"
 	"meridian/intent"
 	"meridian/node/current"
+	"meridian/node/usage"
 )
 
 // HeldPlan is the error of a plan that compiles here and is still not put into
@@ -84,7 +86,11 @@ func (pl *Plans) hold(h *HeldPlan) {
 
 // dangers lists what a plan would do now that must not happen by accident.
 func (pl *Plans) dangers(before *current.Live, g *current.Generation, bypass []string) []current.Danger {
-	return current.Dangers(before, g, pl.members.Replicas.Held(), pl.shifts.Lately(time.Now()), bypass)
+	dangers := current.Dangers(before, g, pl.members.Replicas.Held(), pl.shifts.Lately(time.Now()), bypass)
+	if before == nil || before.Provisional() || slices.Contains(bypass, current.RuleTraffic) {
+		return dangers
+	}
+	return append(dangers, usage.Check(pl.Running(), pl.members, before.Generation, g)...)
 }
 
 // askOthers has every reachable node compile a plan, and returns the problems

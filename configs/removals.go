@@ -1,0 +1,220 @@
+package configs
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"meridian/dnswire"
+	"meridian/routing"
+)
+
+// TrafficKey identifies something whose traffic nodes keep track of. Nodes store
+// these keys and send them to each other.
+type TrafficKey string
+
+// AnyAPITraffic is the key of the requests to all APIs.
+const AnyAPITraffic TrafficKey = "apis"
+
+// APITraffic returns the key of an API, or of one of its operations.
+func APITraffic(api, operation string) TrafficKey {
+	if operation == "" {
+		return TrafficKey("api/" + api)
+	}
+	return TrafficKey("operation/" + api + "/" + operation)
+}
+
+// ListenerTraffic returns the key of a listener.
+func ListenerTraffic(name string) TrafficKey { return TrafficKey("listener/" + name) }
+
+// ProfileTraffic returns the key of a profile.
+func ProfileTraffic(name routing.ProfileName) TrafficKey { return TrafficKey("profile/" + name) }
+
+// RecordTraffic returns the key of a set of static records.
+func RecordTraffic(name dnswire.Name, rrtype uint16) TrafficKey {
+	return TrafficKey("record/" + string(name) + "/" + dnswire.TypeName(rrtype))
+}
+
+// Removal is something that clients can use with one plan and not with the next.
+type Removal struct {
+	Entry   string     // of safety.allowRemoval that permits it
+	Text    string     // for people, such as "API orders"
+	Traffic TrafficKey // shows whether clients use it
+}
+
+// Compiled is a Service with the Bundle that it was compiled from.
+type Compiled struct {
+	*Service
+	Bundle *Bundle
+}
+
+// allowedRemovals checks the form of the entries of safety.allowRemoval. What they
+// name is in the previous plan, so it cannot be checked here.
+func (c *compiler) allowedRemovals() {
+	for i, entry := range c.doc.Safety.AllowRemoval {
+		kind, name, _ := strings.Cut(entry, "/")
+		named := name != "" && slices.Contains([]string{"api", "operation", "policies", "listener", "name"}, kind)
+		if !named && entry != "policies" && entry != "certificates" {
+			c.r.fail(top("safety").key("allowRemoval").item(i), "%s: must be api/NAME, operation/API/NAME, policies, policies/API, "+
+				"policies/API/OPERATION, listener/NAME, name/DNSNAME or certificates", quote(entry))
+		}
+	}
+}
+
+// RemovedBy lists what clients lose if next replaces s, except what next permits
+// in safety.allowRemoval. Renaming something without changing how clients reach it
+// is not a removal.
+func (s Compiled) RemovedBy(next Compiled) []Removal {
+	var out []Removal
+	for i := range s.Bundle.doc.APIs {
+		out = append(out, removedOfAPI(&s.Bundle.doc.APIs[i], next.Bundle.doc.APIs)...)
+	}
+	if s.Bundle.doc.Policies != nil && next.Bundle.doc.Policies == nil {
+		out = append(out, Removal{"policies", "the policies of all APIs", AnyAPITraffic})
+	}
+	if s.Bundle.doc.Certificates != nil && next.Bundle.doc.Certificates == nil {
+		out = append(out, Removal{"certificates", "the certificates", AnyAPITraffic})
+	}
+	out = slices.Concat(out, s.removedListeners(next), s.removedNames(next))
+	allowed := map[string]bool{}
+	for _, entry := range next.Bundle.doc.Safety.AllowRemoval {
+		allowed[lower(strings.TrimSuffix(entry, "."))] = true
+	}
+	return slices.DeleteFunc(out, func(r Removal) bool { return allowed[lower(r.Entry)] })
+}
+
+// removedOfAPI compares an API with the one that takes its requests next.
+func removedOfAPI(a *APIDocument, all []APIDocument) (out []Removal) {
+	traffic := APITraffic(a.Name, "")
+	next := successor(a, all)
+	switch {
+	case next == nil && slices.ContainsFunc(all, func(n APIDocument) bool { return n.Name == a.Name }):
+		return []Removal{{"api/" + a.Name, "the path or a host of API " + a.Name, traffic}}
+	case next == nil:
+		return []Removal{{"api/" + a.Name, "API " + a.Name, traffic}}
+	case a.Backend+a.ServiceURL != "" && next.Backend+next.ServiceURL == "" && next.Policies == nil:
+		out = append(out, Removal{"api/" + a.Name, "the backend of API " + a.Name, traffic})
+	}
+	if a.Policies != nil && next.Policies == nil {
+		out = append(out, Removal{"policies/" + a.Name, "the policies of API " + a.Name, traffic})
+	}
+	return append(out, removedOperations(a, next)...)
+}
+
+// successor returns the API with the path and all hosts of a, preferably the one
+// with its name; nil if there is none.
+func successor(a *APIDocument, all []APIDocument) (found *APIDocument) {
+	for i := range all {
+		n := &all[i]
+		hosts := len(n.Hosts) == 0 || len(a.Hosts) > 0 && containsAll(n.Hosts, a.Hosts)
+		if !hosts || !strings.EqualFold(strings.Trim(a.Path, "/"), strings.Trim(n.Path, "/")) {
+			continue
+		}
+		if found == nil || n.Name == a.Name {
+			found = n
+		}
+	}
+	return found
+}
+
+// containsAll reports whether have has all host names of want.
+func containsAll(have, want []string) bool {
+	return !slices.ContainsFunc(want, func(w string) bool {
+		return !slices.ContainsFunc(have, func(h string) bool { return strings.EqualFold(strings.TrimSuffix(h, "."), strings.TrimSuffix(w, ".")) })
+	})
+}
+
+func removedOperations(a, next *APIDocument) (out []Removal) {
+	for _, op := range a.Operations {
+		path, traffic := a.Name+"/"+op.Name, APITraffic(a.Name, op.Name)
+		at := slices.IndexFunc(next.Operations, func(n OperationDocument) bool {
+			return n.URLTemplate == op.URLTemplate && (strings.EqualFold(n.Method, op.Method) || n.Method == "*" && n.Name == op.Name)
+		})
+		switch {
+		case at < 0:
+			out = append(out, Removal{"operation/" + path, "operation " + path, traffic})
+		case op.Policies != nil && next.Operations[at].Policies == nil:
+			out = append(out, Removal{"policies/" + path, "the policies of operation " + path, traffic})
+		}
+	}
+	return out
+}
+
+// removedListeners lists the listeners whose port is closed, or that lose a route.
+func (s Compiled) removedListeners(next Compiled) (out []Removal) {
+	for i := range s.Listeners {
+		l := &s.Listeners[i]
+		samePort := func(n Listener) bool {
+			return n.Protocol == l.Protocol && n.Port == l.Port && (n.Name == l.Name || maps.Equal(n.Locations, l.Locations))
+		}
+		switch at := slices.IndexFunc(next.Listeners, samePort); {
+		case at < 0:
+			out = append(out, Removal{"listener/" + l.Name, "listener " + l.Name, ListenerTraffic(l.Name)})
+		case !containsAll(next.Listeners[at].serverNames(), l.serverNames()) || l.Backend != "" && next.Listeners[at].Backend == "":
+			out = append(out, Removal{"listener/" + l.Name, "a route of listener " + l.Name, ListenerTraffic(l.Name)})
+		}
+	}
+	return out
+}
+
+func (l *Listener) serverNames() (all []string) {
+	for _, r := range l.Routes {
+		all = append(all, r.ServerNames...)
+	}
+	return all
+}
+
+// nameUse is what a plan answers at a name.
+type nameUse struct {
+	types     []uint16 // of static records
+	addresses bool     // something there leads clients to an address
+	replaces  bool     // a profile, a CNAME or a delegation, which can take the place of address records
+}
+
+func (s *Service) nameUses() map[dnswire.Name]nameUse {
+	out := map[dnswire.Name]nameUse{}
+	for i := range s.Zones {
+		for name := range s.Zones[i].Profiles {
+			out[name] = nameUse{addresses: true, replaces: true}
+		}
+		for j := range s.Zones[i].Records {
+			r := &s.Zones[i].Records[j]
+			use, kind := out[r.Name], dnswire.TypeName(r.Type)
+			use.types = append(use.types, r.Type)
+			use.replaces = use.replaces || kind == "CNAME" || kind == "NS"
+			use.addresses = use.addresses || use.replaces || isAddress(kind)
+			out[r.Name] = use
+		}
+	}
+	return out
+}
+
+// keeps reports whether clients that used a record still get an answer.
+func (u nameUse) keeps(r *dnswire.Record) bool {
+	kind := dnswire.TypeName(r.Type)
+	return slices.Contains(u.types, r.Type) || u.replaces && answered(kind) || u.addresses && kind == "CNAME"
+}
+
+// removedNames lists the profiles and static records that are no longer answered.
+// The own names of locations and nodes come and go with them, and are left out.
+func (s Compiled) removedNames(next Compiled) (out []Removal) {
+	uses := next.nameUses()
+	add := func(name dnswire.Name, text string, traffic TrafficKey) {
+		bare := strings.TrimSuffix(string(name), ".")
+		out = append(out, Removal{"name/" + bare, text + " " + bare, traffic})
+	}
+	for i := range s.Zones {
+		zone := &s.Zones[i]
+		for _, name := range slices.Sorted(maps.Keys(zone.Profiles)) {
+			if profile := s.Plan.Profiles[zone.Profiles[name]].Name; !uses[name].addresses && !s.Derived[profile] {
+				add(name, "name", ProfileTraffic(profile))
+			}
+		}
+		for j := range zone.Records {
+			if r := &zone.Records[j]; !uses[r.Name].keeps(r) {
+				add(r.Name, dnswire.TypeName(r.Type)+" record", RecordTraffic(r.Name, r.Type))
+			}
+		}
+	}
+	return slices.Compact(out)
+}

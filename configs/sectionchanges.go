@@ -1,0 +1,108 @@
+package configs
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// section is a top-level key of the document, with the word for one of its entries.
+type section struct{ key, word string }
+
+// GatewayChanges lists how the configuration of gateways differs in next: "- " and
+// "+ " for what is removed and added, "~ " for what changes, with the keys that do.
+// Values are left out, because they may be confidential.
+func (b *Bundle) GatewayChanges(next *Bundle) []string {
+	out := b.changesOf(next, []section{
+		{"apis", "API"}, {"listeners", "listener"}, {"backends", "backend"}, {"policies", "policies"},
+		{"fragments", "fragment"}, {"namedValues", "named value"}, {"certificates", "certificates"},
+	})
+	for _, f := range next.Files {
+		if was := b.file(f.Name); was != nil && f.Name != next.doc.Geo.Latency && !bytes.Equal(was.Data, f.Data) {
+			out = append(out, "~ policy file "+f.Name)
+		}
+	}
+	return out
+}
+
+// OtherChanges does the same for the settings that affect neither gateways nor DNS
+// answers directly.
+func (b *Bundle) OtherChanges(next *Bundle) []string {
+	return b.changesOf(next, []section{
+		{"hostnames", "hostname"}, {"updates", "update key"}, {"primaryNode", "primaryNode"}, {"nodeKeys", "node key"}, {"safety", "safety"},
+		{"drills", "drill"}, {"autoscale", "autoscale setting"}, {"notifications", "notification"},
+	})
+}
+
+func (b *Bundle) changesOf(next *Bundle, sections []section) (out []string) {
+	if b.Hash == next.Hash {
+		return nil
+	}
+	before, after := fieldsOf(b.Document), fieldsOf(next.Document)
+	for _, s := range sections {
+		out = append(out, entryChanges(entriesOf(before[s.key], s.word), entriesOf(after[s.key], s.word))...)
+	}
+	return out
+}
+
+// jsonFields are JSON values by name.
+type jsonFields map[string]json.RawMessage
+
+// fieldsOf returns the fields of a JSON object; nil for any other value.
+func fieldsOf(value json.RawMessage) (fields jsonFields) {
+	if json.Unmarshal(value, &fields) != nil {
+		return nil
+	}
+	return fields
+}
+
+// entriesOf returns the entries of a list by word and name, or any other value as
+// the only entry.
+func entriesOf(value json.RawMessage, word string) jsonFields {
+	if value == nil {
+		return nil
+	}
+	var list []json.RawMessage
+	if json.Unmarshal(value, &list) != nil {
+		return jsonFields{word: value}
+	}
+	out := jsonFields{}
+	for _, entry := range list {
+		var name string
+		_ = json.Unmarshal(fieldsOf(entry)["name"], &name) // every entry of a valid document has one
+		out[word+" "+name] = entry
+	}
+	return out
+}
+
+// differing lists the names whose values differ, sorted.
+func differing(before, after jsonFields) []string {
+	names := slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after))
+	slices.Sort(names)
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return bytes.Equal(before[name], after[name]) })
+}
+
+func entryChanges(before, after jsonFields) (out []string) {
+	for _, name := range differing(before, after) {
+		was, is := fieldsOf(before[name]), fieldsOf(after[name])
+		switch {
+		case after[name] == nil:
+			out = append(out, "- "+name)
+		case before[name] == nil:
+			out = append(out, "+ "+name)
+		case is == nil:
+			out = append(out, "~ "+name)
+		default:
+			keys := differing(was, is)
+			if at := slices.Index(keys, "operations"); at >= 0 {
+				if ops := entryChanges(entriesOf(was["operations"], "operation"), entriesOf(is["operations"], "operation")); len(ops) > 0 {
+					keys = slices.Replace(keys, at, at+1, ops...)
+				}
+			}
+			out = append(out, "~ "+name+": "+strings.Join(keys, ", "))
+		}
+	}
+	return out
+}

@@ -1,0 +1,19 @@
+package edge
+
+import "meridian/gateway/l4"
+
+// TakeUsedAPIs reports the APIs and operations that have received requests since
+// the last call.
+func (ed *Edge) TakeUsedAPIs(used func(api, operation string)) {
+	if ed.APIs != nil {
+		ed.APIs.TakeUsed(used)
+	}
+}
+
+// ListenerCounts returns the counters of this node's TCP and UDP listeners.
+func (ed *Edge) ListenerCounts() []l4.ListenerStatus {
+	if ed.Proxy == nil {
+		return nil
+	}
+	return ed.Proxy.Status()
+}

@@ -1,0 +1,68 @@
+package node
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"meridian/admin/api"
+	"meridian/dnswire"
+	"meridian/node/current"
+)
+
+// TestRemovingWhatHasTraffic: a plan is held if it removes something that has had
+// traffic at any node, even if that node has restarted since.
+func TestRemovingWhatHasTraffic(t *testing.T) {
+	t.Parallel()
+	const (
+		idle    = "  - {name: idle, path: /idle}\n"
+		page    = "  - {name: page, path: /page}\n"
+		shop    = "  - {name: shop, trafficRoutingMethod: Priority, endpoints: [{name: a, target: 192.0.2.1, alwaysServe: Enabled}]}\n"
+		asking  = "  asked TXT a\n"
+		unasked = "  unasked TXT b\n"
+	)
+	whole := ownGateways + shop + "apis:\n  - {name: rest, path: /rest}\n" + idle + page + "records: |\n" + asking + unasked + "  rest TXT c\n"
+	list := withGateways(threeRegions()[:2])
+	for _, r := range list {
+		r.lines = []string{"planSource: api"}
+	}
+	c := startRegions(t, whole, list)
+	us, eu := list[0], list[1]
+	without := func(terms api.Terms, lines ...string) (api.Change, error) {
+		text := whole
+		for _, line := range lines {
+			text = strings.Replace(text, line, "", 1)
+		}
+		us.calm(t)
+		return us.plans.PutPlan(t.Context(), api.Bundle{Document: text}, "", terms)
+	}
+	eu.visit(t, "contoso.gtm.test")
+	ask(t, eu.Node, "asked.gtm.test.", must[uint16](t)(dnswire.ParseType("TXT")))
+	ask(t, us.Node, "shop.gtm.test.", dnswire.TypeA)
+	must[api.ResolveResult](t)(us.views.Resolve(t.Context(), api.ResolveRequest{Name: "unasked", Type: "TXT"})) // an operator's question is no traffic
+	c.down(t, us)
+	c.up(t, us)
+	wait(t, "the other node's traffic", func() bool {
+		check := must[api.PlanCheck](t)(us.plans.CheckPlan(t.Context(), api.Bundle{Document: strings.Replace(whole, page, "", 1)}))
+		return strings.Contains(strings.Join(check.Rules, ""), "API page, which had traffic")
+	})
+	for line, want := range map[string]string{page: "API page", shop: "name shop.gtm.test", asking: "TXT record asked.gtm.test"} {
+		_, err := without(asked(), line, idle)
+		refused(t, want, err, api.Conflict, "removes "+want+", which had traffic")
+	}
+
+	terms := asked()
+	terms.DryRun = true
+	dry := must[api.Change](t)(without(terms, page))
+	if !slices.Equal(dry.Answers.Gateway, []string{"- API page"}) || !strings.Contains(dry.Answers.Text, "- API page") {
+		t.Errorf("dry run: got %+v, want the API that is removed", dry.Answers)
+	}
+	if _, err := without(asked(), idle, unasked); err != nil {
+		t.Errorf("removing what has no traffic: got %v", err)
+	}
+	terms = asked()
+	terms.Bypass = []string{current.RuleTraffic}
+	if _, err := without(terms, idle, unasked, page); err != nil {
+		t.Errorf("bypassed: got %v", err)
+	}
+}
