@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -182,6 +183,45 @@ notifications:
 	})
 	if got := len(times("/well")); got != 1 {
 		t.Errorf("well: asked %d times, want once", got)
+	}
+}
+
+// TestRejectedNotification: a message that is rejected with a permanent status is sent
+// once and does not delay the next one. The loss stays visible until a test succeeds.
+func TestRejectedNotification(t *testing.T) {
+	t.Parallel()
+	var requests atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if got, want := r.Header.Get("Content-Type"), "application/cloudevents+json; charset=utf-8"; got != want {
+			t.Errorf("got Content-Type %q, want %q", got, want)
+		}
+		if requests.Add(1) == 1 {
+			http.Error(w, "invalid payload", http.StatusBadRequest)
+		}
+	}))
+	t.Cleanup(server.Close)
+	n := startWithNews(t, newWorld(t, plain("192.0.2.1")+"\nnotifications: [{name: ops, type: Webhook, url: \""+server.URL+"\", events: [orders]}]\n"))
+	ops := func() api.Notification { return must[[]api.Notification](t)(n.notices.Notifications(t.Context()))[0] }
+	warning := func() string {
+		return problem(must[api.Status](t)(n.views.Status(t.Context())), "notification_dropped")
+	}
+	wait(t, "the queue is empty after the first request", func() bool { return requests.Load() > 0 && ops().Waiting == 0 })
+	if got := requests.Load(); got != 1 {
+		t.Fatalf("got %d requests, want 1", got)
+	}
+
+	must[api.Change](t)(n.orders.Switch(t.Context(), []api.Switch{{Object: "endpoint/shop/a", Property: "endpointStatus", Text: "Enabled"}}, api.Terms{By: "bob", Wait: api.WaitReachable, Timeout: patience}))
+	wait(t, "the next message is accepted", func() bool { return requests.Load() > 1 && ops().Error == "" })
+	if d := ops().Dropped; d == nil || d.Count != 1 || !strings.Contains(d.Text, "alice") || !strings.Contains(d.Reason, "400 Bad Request: invalid payload") {
+		t.Errorf("got %+v, want the first message and the response to it", d)
+	}
+	if got := warning(); !strings.Contains(got, "ops missed 1 message") {
+		t.Errorf("got status problem %q, want the dropped message", got)
+	}
+
+	must[api.NotificationTest](t)(n.notices.TestNotification(t.Context(), "ops"))
+	if got := warning(); got != "" || ops().Dropped != nil {
+		t.Errorf("after a test: got %q and %+v, want both cleared", got, ops().Dropped)
 	}
 }
 

@@ -1,5 +1,5 @@
 // Package outgoing sends requests to external servers that are notified of events:
-// signed, and repeated until they are accepted.
+// signed, and repeated until they are accepted or permanently rejected.
 //
 //	Message ─► Post ─► answer, or an error and when to try again
 //	            ▲                          │

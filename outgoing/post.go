@@ -2,6 +2,7 @@ package outgoing
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -20,6 +21,7 @@ type Message struct {
 	URL     string   // http or https; may hold a secret
 	Keys    [][]byte // sign the message; none: it is not signed
 	Body    []byte
+	Type    string        // Content-Type of the body; application/json if empty
 	Timeout time.Duration // until there is an answer
 }
 
@@ -32,10 +34,10 @@ func Post(ctx context.Context, via http.RoundTripper, m *Message) (answer string
 	}
 	a, err := Send(via, r, m.Timeout)
 	switch {
+	case a != nil && !a.OK(): // the status decides even if the body could not be read
+		return "", a.Refused(fmt.Errorf("%s answered %v", r.URL.Host, a))
 	case err != nil:
 		return "", err
-	case !a.OK():
-		return "", a.Refused(fmt.Errorf("%s answered %v", r.URL.Host, a))
 	}
 	return a.String(), nil
 }
@@ -52,7 +54,7 @@ func (m *Message) request(ctx context.Context, now time.Time) (*http.Request, er
 		r.SetBasicAuth(user.Username(), password)
 	}
 	id, at := messageID(m.ID), strconv.FormatInt(now.Unix(), 10)
-	r.Header.Set("Content-Type", "application/json; charset=utf-8")
+	r.Header.Set("Content-Type", cmp.Or(m.Type, "application/json")+"; charset=utf-8")
 	r.Header.Set("User-Agent", "meridian")
 	r.Header.Set("Webhook-Id", id)
 	r.Header.Set("Webhook-Timestamp", at)

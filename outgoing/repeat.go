@@ -11,8 +11,9 @@ import (
 const firstPause, longestPause = 10 * time.Second, 10 * time.Minute
 
 // Repeat calls send until it succeeds, with growing pauses, and longer ones where the
-// other side says so. It returns the last error when the next call would be later than
-// limit allows, or ctx ends. failed gets each error before it; nil: nobody does.
+// other side says so. It returns the last error if that is permanent, if the next call
+// would be later than limit allows, or if ctx ends. failed, which may be nil, is called
+// with each error that is followed by a pause.
 func Repeat(ctx context.Context, limit time.Duration, send func(context.Context) error, failed func(error)) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -23,7 +24,7 @@ func Repeat(ctx context.Context, limit time.Duration, send func(context.Context)
 		if busy, ok := errors.AsType[*Busy](err); ok {
 			wait = max(wait, busy.After)
 		}
-		if err == nil || !time.Now().Add(wait).Before(end) {
+		if err == nil || IsPermanent(err) || !time.Now().Add(wait).Before(end) {
 			return err
 		}
 		if failed != nil {

@@ -3,7 +3,10 @@ package outgoing
 import (
 	"context"
 	"errors"
+	"io"
+	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -41,6 +44,47 @@ func TestRepeat(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// transportFunc is an http.RoundTripper.
+type transportFunc func(*http.Request) (*http.Response, error)
+
+func (f transportFunc) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
+
+// TestRepeatByStatus: a permanent 4xx ends the attempts, whatever the size of its body.
+// Any other failure is retried, after the time in Retry-After where that applies.
+func TestRepeatByStatus(t *testing.T) {
+	const asked = 90 * time.Second
+	for status, pause := range map[int]time.Duration{
+		400: 0, 401: 0, 403: 0, 404: 0, 410: 0, 413: 0, 422: 0,
+		408: asked, 425: asked, 429: asked, 503: asked, 500: firstPause, 502: firstPause,
+	} {
+		retried := pause > 0
+		for _, size := range []int{10, MaxAnswer + 1} {
+			clocktest.Bubble(t, func(t *testing.T) {
+				var calls []time.Duration
+				began := time.Now()
+				via := transportFunc(func(*http.Request) (*http.Response, error) {
+					if calls = append(calls, time.Since(began)); len(calls) > 1 {
+						return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, nil
+					}
+					body := io.NopCloser(strings.NewReader(strings.Repeat("x", size)))
+					return &http.Response{StatusCode: status, Header: http.Header{"Retry-After": {"90"}}, Body: body}, nil
+				})
+				err := Repeat(t.Context(), time.Hour, func(ctx context.Context) error {
+					_, err := Post(ctx, via, &Message{URL: "http://receiver.test/", Timeout: time.Second})
+					return err
+				}, nil)
+				want := []time.Duration{0}
+				if retried {
+					want = append(want, pause)
+				}
+				if !slices.Equal(calls, want) || (err == nil) != retried {
+					t.Errorf("status %d, %d bytes: got calls after %v and error %v, want calls after %v", status, size, calls, err, want)
+				}
+			})
+		}
 	}
 }
 

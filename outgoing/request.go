@@ -2,6 +2,7 @@ package outgoing
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -33,7 +34,8 @@ type Answer struct {
 }
 
 // Send sends a request and reads the answer, within a time. Redirects are
-// answers like others.
+// answers like others. If only reading the body fails, it returns the status and
+// headers together with the error.
 func Send(via http.RoundTripper, r *http.Request, limit time.Duration) (*Answer, error) {
 	ctx, cancel := context.WithTimeoutCause(r.Context(), limit, fmt.Errorf("no answer within %v", limit))
 	defer cancel()
@@ -42,14 +44,16 @@ func Send(via http.RoundTripper, r *http.Request, limit time.Duration) (*Answer,
 		return nil, fmt.Errorf("asking %s: %w", r.URL.Host, Cause(ctx, err))
 	}
 	defer func() { _ = resp.Body.Close() }() // read only
+	a := &Answer{Status: resp.StatusCode, Header: resp.Header}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, MaxAnswer+1))
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("reading the answer of %s: %w", r.URL.Host, Cause(ctx, err))
+		return a, fmt.Errorf("reading the answer of %s: %w", r.URL.Host, Cause(ctx, err))
 	case len(body) > MaxAnswer:
-		return nil, fmt.Errorf("reading the answer of %s: more than %d octets", r.URL.Host, MaxAnswer)
+		return a, fmt.Errorf("reading the answer of %s: more than %d octets", r.URL.Host, MaxAnswer)
 	}
-	return &Answer{resp.StatusCode, resp.Header, body}, nil
+	a.Body = body
+	return a, nil
 }
 
 // Cause returns why a context has ended, if it has, else err.
@@ -90,10 +94,24 @@ func Excerpt(text string) string {
 	return string(line)
 }
 
-// Refused returns the error of an answer; it is a Busy one if the server says
-// when to try again.
+// PermanentStatus reports whether an HTTP status means that repeating the same
+// request will not help. That is any 4xx except 408, 425 and 429.
+func PermanentStatus(status int) bool {
+	switch status {
+	case http.StatusRequestTimeout, http.StatusTooEarly, http.StatusTooManyRequests:
+		return false
+	}
+	return status/100 == 4
+}
+
+// Refused classifies err, the error for an unsuccessful response. The result satisfies
+// IsPermanent after a permanent status, and is a Busy after another 4xx or a 503 with
+// Retry-After.
 func (a *Answer) Refused(err error) error {
-	if a.Status != http.StatusTooManyRequests && a.Status != http.StatusServiceUnavailable {
+	if PermanentStatus(a.Status) {
+		return &permanentError{err}
+	}
+	if a.Status/100 != 4 && a.Status != http.StatusServiceUnavailable {
 		return err
 	}
 	now := time.Now()
@@ -124,3 +142,14 @@ type Busy struct {
 func (b *Busy) Error() string { return b.Err.Error() }
 
 func (b *Busy) Unwrap() error { return b.Err }
+
+// permanentError is the error for a response with a permanent status.
+type permanentError struct{ error }
+
+func (p *permanentError) Unwrap() error { return p.error }
+
+// IsPermanent reports whether the server rejected a request with a permanent status.
+func IsPermanent(err error) bool {
+	var permanent *permanentError
+	return errors.As(err, &permanent)
+}

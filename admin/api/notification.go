@@ -11,6 +11,16 @@ type Notification struct {
 	Waiting   int          `json:"waiting" doc:"Messages that it does not have yet"`
 	Since     *time.Time   `json:"failingSince,omitempty" doc:"Since when it accepts none"`
 	Error     string       `json:"error,omitempty" doc:"Of the last attempt"`
+
+	Dropped *DroppedNotifications `json:"dropped,omitempty" doc:"Undelivered messages. Shown until 24 hours after the last one, or until a test message is accepted"`
+}
+
+// DroppedNotifications summarizes the messages that a receiver will never get.
+type DroppedNotifications struct {
+	Count  int       `json:"count" doc:"Number of dropped messages"`
+	Last   time.Time `json:"lastAt" doc:"Time of the most recent drop"`
+	Text   string    `json:"text" doc:"Start of the most recently dropped message"`
+	Reason string    `json:"reason" doc:"Reason for the most recent drop" example:"hooks.example.com answered 404 Not Found"`
 }
 
 // Notifications lists the receivers in the order of the plan.

@@ -34,6 +34,11 @@ func writeNotifications(w io.Writer, all *api.Notifications) {
 			n.Name, n.Type, strings.Join(n.Events, ", "), dash(strings.Join(n.Locations, ", ")), n.Waiting, moment(n.Since), dash(n.Error),
 		}
 	})
+	for i := range all.Notifications {
+		if d := all.Notifications[i].Dropped; d != nil {
+			say(w, "%s missed %s, most recently at %s (%s): %s", all.Notifications[i].Name, api.Counted(d.Count, "message"), moment(&d.Last), d.Reason, d.Text)
+		}
+	}
 }
 
 func writeNotificationTest(w io.Writer, t *api.NotificationTest) {

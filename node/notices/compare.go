@@ -46,6 +46,7 @@ type record struct {
 	Open    map[string]Notice    `json:"open"`   // problems that were notified and are not over, by code and subject
 	Queue   []Message            `json:"queue"`  // oldest first
 	Failing map[string]failure   `json:"failing"`
+	Dropped map[string]drops     `json:"dropped,omitempty"` // by receiver
 }
 
 // failure is the last error of a receiver that takes no messages.
@@ -53,6 +54,8 @@ type failure struct {
 	Since time.Time `json:"since"`
 	Last  time.Time `json:"last"`
 	Error string    `json:"error"`
+
+	RetryAt time.Time `json:"retryAt,omitzero"` // from Retry-After; it also applies to later messages and other nodes
 }
 
 const (

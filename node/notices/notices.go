@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"sync"
@@ -43,7 +44,7 @@ const (
 	// keepTime is how long a message is repeated that a receiver does not take.
 	keepTime = time.Hour
 	// maxQueue is how many messages wait at most, and maxQueued how many bytes.
-	maxQueue, maxQueued = 50, 150 << 10
+	maxQueue, maxQueued = 50, 128 << 10
 	// requestTimeout is how long a receiver may take to answer.
 	requestTimeout = 10 * time.Second
 	// shownFor is how long status has the failure of a receiver after its last attempt.
@@ -69,6 +70,7 @@ type Notices struct {
 	pace    Pace
 	via     http.RoundTripper
 	sent    *prometheus.CounterVec
+	dropped prometheus.Counter
 
 	changed     time.Time            // when the present first differed from the record; zero: it does not. Owned by Step
 	pausedUntil time.Time            // no poll before then. Owned by Step
@@ -96,11 +98,14 @@ func New(m *members.Members, c *current.Publisher, from Sources, pace Pace) (*No
 		sent: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meridian_notifications_total", Help: "Attempts of this node to notify a receiver, by result.",
 		}, []string{"result"}),
+		dropped: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "meridian_notifications_dropped_total", Help: "Messages that this node gave up delivering, counted once per receiver.",
+		}),
 	}
 	for _, result := range []string{resultDone, resultFailed} {
 		n.sent.WithLabelValues(result)
 	}
-	if err := m.Registry.Register(n.sent); err != nil {
+	if err := errors.Join(m.Registry.Register(n.sent), m.Registry.Register(n.dropped)); err != nil {
 		return nil, fmt.Errorf("registering metrics: %w", err)
 	}
 	return n, nil
@@ -187,8 +192,7 @@ func (n *Notices) poll(l *current.Live, m *record, now time.Time, acts bool) err
 		n.change(func(m *record) {
 			m.enqueue(id, now, m.compare(s, id), l.Service.Notifications)
 			for len(m.Queue) > maxQueue || len(m.Queue) > 1 && sizeOf(m.Queue) > maxQueued {
-				n.dropped(&m.Queue[0])
-				m.Queue = m.Queue[1:]
+				n.dropOldest(m, l.Service.Notifications)
 			}
 		})
 	}

@@ -3,8 +3,10 @@ package notices
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"meridian/configs"
@@ -76,10 +78,20 @@ func sizeOf(q []Message) int {
 	return len(data)
 }
 
-// dropped reports a message that had no room any more.
-func (n *Notices) dropped(m *Message) {
-	n.Log.Warn("notification dropped", "notification", m.ID, "receivers", m.To, "reason", "too many others wait")
-	n.Journal.Event("notification_failed", "notification/"+m.To[0], "%d receivers were not notified of %s: too many other messages wait", len(m.To), m.Notices[0].Text)
+// dropOldest makes room in a full queue.
+func (n *Notices) dropOldest(r *record, all []configs.Notification) {
+	oldest := r.Queue[0]
+	r.Queue = r.Queue[1:]
+	for i := range all {
+		if slices.Contains(oldest.To, all[i].Name) {
+			n.drop(r, all[i].Name, oldest.ID, oldest.textFor(&all[i]), "too many messages are queued")
+		}
+	}
+}
+
+// textFor returns the receiver's part of a message as one line.
+func (m *Message) textFor(to *configs.Notification) string {
+	return strings.Join(linesOf(m.part(to), m.More), "; ")
 }
 
 // cancelExcept ends the deliveries to all receivers but these: the others have
@@ -108,9 +120,10 @@ func (n *Notices) deliver(service string, all []configs.Notification) {
 	}
 	n.jobs.Lock()
 	defer n.jobs.Unlock()
+	m = n.record() // a job may have finished since the first read, and its message must not be sent again
 	for i := range all {
 		to, next := &all[i], m.next(all[i].Name)
-		if next == nil || n.busy[to.Name] != nil {
+		if next == nil || n.busy[to.Name] != nil || time.Now().Before(m.Failing[to.Name].RetryAt) {
 			continue
 		}
 		ctx, cancel := context.WithCancel(n.Running())
@@ -125,58 +138,73 @@ func (n *Notices) deliver(service string, all []configs.Notification) {
 	}
 }
 
-// send sends a message until the receiver accepts it, for keepTime at most.
+// send sends a message until the receiver accepts it or rejects it permanently, for
+// keepTime at most.
 func (n *Notices) send(ctx context.Context, service string, to *configs.Notification, m *Message, open map[string]Notice) {
 	all, err := bodies(service, to, m, open)
 	if err == nil {
+		var rejected error
 		err = outgoing.Repeat(ctx, max(time.Second, keepTime-time.Since(m.At)), func(ctx context.Context) error {
-			for len(all) > 0 {
-				if _, err := n.post(ctx, to, m.ID, all[0]); err != nil {
+			for ; len(all) > 0; all = all[1:] {
+				if _, err := n.post(ctx, to, m.ID, all[0]); outgoing.IsPermanent(err) {
+					rejected = err // the other requests are still sent, since they may resolve alerts
+				} else if err != nil {
 					return err
 				}
-				all = all[1:]
 			}
-			return nil
-		}, func(err error) { n.failed(to.Name, err, "it is tried again") })
+			return rejected
+		}, func(err error) { n.retrying(to.Name, err) })
 	}
 	switch {
-	case err != nil && ctx.Err() != nil: // cancelled: the message stays in the queue
-	case err != nil:
-		n.failed(to.Name, err, "it is not tried again")
-		n.change(func(m2 *record) { m2.done(to.Name, m.ID) })
-	default:
-		n.change(func(m2 *record) {
-			m2.done(to.Name, m.ID)
-			delete(m2.Failing, to.Name)
+	case err == nil:
+		n.change(func(r *record) {
+			r.done(to.Name, m.ID)
+			delete(r.Failing, to.Name)
+		})
+	case ctx.Err() == nil: // if it was cancelled, the message stays in the queue
+		n.change(func(r *record) {
+			r.fail(to.Name, err)
+			n.drop(r, to.Name, m.ID, m.textFor(to), err.Error())
 		})
 	}
 }
 
-// failed reports that a receiver did not accept a message: as an event the first time in
-// a row and when it is given up, and in status until it accepts one.
-func (n *Notices) failed(name string, err error, next string) {
-	n.Log.Warn("notification failed", "receiver", name, "next", next, "error", err)
-	known := false
-	n.change(func(m *record) {
-		f, was := m.Failing[name]
-		known = was
-		if !was {
-			f.Since = time.Now()
-		}
-		f.Last, f.Error = time.Now(), replica.Cut(err.Error(), maxText)
-		if m.Failing == nil {
-			m.Failing = map[string]failure{}
-		}
-		m.Failing[name] = f
-	})
-	if !known || next != "it is tried again" {
-		n.Journal.Event("notification_failed", subjectOf(name), "%s was not notified, %s: %v", name, next, err)
+// retrying reports a failed attempt that will be repeated. Only the first of a series
+// is written to the journal.
+func (n *Notices) retrying(name string, err error) {
+	n.Log.Warn("notification failed", "receiver", name, "error", err)
+	first := false
+	n.change(func(r *record) { first = r.fail(name, err) })
+	if first {
+		n.Journal.Event("notification_failed", subjectOf(name), "%s was not notified, retrying: %v", name, err)
 	}
+}
+
+// fail records a failed attempt, which status shows until the receiver accepts a
+// message. It reports whether the receiver was working until now.
+func (m *record) fail(name string, err error) (first bool) {
+	now := time.Now()
+	f, known := m.Failing[name]
+	if !known {
+		f.Since = now
+	}
+	f.Last, f.Error, f.RetryAt = now, replica.Cut(err.Error(), maxText), time.Time{}
+	if busy, ok := errors.AsType[*outgoing.Busy](err); ok {
+		f.RetryAt = now.Add(busy.After)
+	}
+	if m.Failing == nil {
+		m.Failing = map[string]failure{}
+	}
+	m.Failing[name] = f
+	return !known
 }
 
 // post sends a request to a receiver once.
 func (n *Notices) post(ctx context.Context, to *configs.Notification, id string, body []byte) (answer string, err error) {
 	m := outgoing.Message{ID: id, URL: to.URL, Body: body, Timeout: requestTimeout}
+	if to.Type == configs.Webhook {
+		m.Type = "application/cloudevents+json" // structured mode of the CloudEvents HTTP binding
+	}
 	if to.Type == configs.Webhook && to.Key != "" {
 		if m.Keys, err = keysOf(to.Key); err != nil {
 			return "", err

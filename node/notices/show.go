@@ -34,6 +34,9 @@ func (n *Notices) Notifications(context.Context) ([]api.Notification, error) {
 		if f, failing := m.Failing[c.Name]; failing {
 			one.Since, one.Error = api.Instant(f.Since), f.Error
 		}
+		if d, ok := m.recentDrops(c.Name, time.Now()); ok {
+			one.Dropped = &api.DroppedNotifications{Count: d.Count, Last: d.Last.UTC(), Text: d.Text, Reason: d.Reason}
+		}
 		out = append(out, one)
 	}
 	return out, nil
@@ -70,8 +73,11 @@ func (n *Notices) TestNotification(ctx context.Context, name string) (api.Notifi
 		}
 	}
 	out.Accepted = true
-	if _, failing := n.record().Failing[name]; failing {
-		n.change(func(m *record) { delete(m.Failing, name) })
+	if r := n.record(); !r.Failing[name].Last.IsZero() || r.Dropped[name].Count > 0 {
+		n.change(func(r *record) {
+			delete(r.Failing, name)
+			delete(r.Dropped, name)
+		})
 	}
 	return out, nil
 }
@@ -84,19 +90,22 @@ func testNotice(node string) Notice {
 	}
 }
 
-// Problems reports receivers that take no messages.
+// Problems reports receivers that accept no messages or have missed some.
 func (n *Notices) Problems(l *current.Live, now time.Time) (out []api.Problem) {
 	if len(l.Service.Notifications) == 0 {
 		return nil
 	}
-	failing := n.record().Failing
+	r := n.record()
 	for i := range l.Service.Notifications {
 		name := l.Service.Notifications[i].Name
-		if f, known := failing[name]; known && now.Sub(f.Last) < shownFor {
+		if f, known := r.Failing[name]; known && now.Sub(f.Last) < shownFor {
 			out = append(out, api.Problem{
 				Severity: "warning", Code: "notification_failing", Subject: subjectOf(name), Since: api.Instant(f.Since),
 				Text: fmt.Sprintf("%s is not notified of what happens: %s; once that is mended: meridian notify test %s", name, f.Error, name),
 			})
+		}
+		if d, ok := r.recentDrops(name, now); ok {
+			out = append(out, d.problem(name))
 		}
 	}
 	return out
