@@ -60,19 +60,26 @@ func (r *routes) addChallenges() {
 	store := source{"records", records != nil}
 	order(r, spec{
 		method: http.MethodPost, path: "/v1/httpreq/present", id: "presentChallenge", summary: "Set the record of an ACME challenge", role: api.RecordWriter, needs: store,
-		detail: "For clients that speak the protocol of lego's provider httpreq.",
-	}, func(in *orderOf[api.Challenge]) ordered[api.Change] {
-		return ordered[api.Change]{"record/" + strings.TrimSuffix(in.Body.FQDN, "."), "", nil, func(ctx context.Context, t api.Terms) (api.Change, error) {
-			return records.SetRecord(ctx, in.Body.FQDN, api.RecordOrder{Text: in.Body.Value, TTL: new(challengeTTL)}, t)
+		detail: "For clients that speak the protocol of lego's httpreq provider or Caddy's acmeproxy module.",
+	}, func(in *orderOf[api.Challenge]) ordered[api.ChallengeChange] {
+		return ordered[api.ChallengeChange]{"record/" + strings.TrimSuffix(in.Body.FQDN, "."), "", nil, func(ctx context.Context, t api.Terms) (api.ChallengeChange, error) {
+			change, err := records.SetRecord(ctx, in.Body.FQDN, api.RecordOrder{Text: in.Body.Value, TTL: new(challengeTTL)}, t)
+			return challengeChange(change, in.Body), err
 		}}
 	})
 	order(r, spec{
 		method: http.MethodPost, path: "/v1/httpreq/cleanup", id: "cleanUpChallenge", summary: "Delete the record of an ACME challenge", role: api.RecordWriter, needs: store,
-	}, func(in *orderOf[api.Challenge]) ordered[api.Change] {
-		return ordered[api.Change]{"record/" + strings.TrimSuffix(in.Body.FQDN, "."), "", nil, func(ctx context.Context, t api.Terms) (api.Change, error) {
-			return records.DeleteRecord(ctx, in.Body.FQDN, in.Body.Value, t)
+	}, func(in *orderOf[api.Challenge]) ordered[api.ChallengeChange] {
+		return ordered[api.ChallengeChange]{"record/" + strings.TrimSuffix(in.Body.FQDN, "."), "", nil, func(ctx context.Context, t api.Terms) (api.ChallengeChange, error) {
+			change, err := records.DeleteRecord(ctx, in.Body.FQDN, in.Body.Value, t)
+			return challengeChange(change, in.Body), err
 		}}
 	})
+}
+
+func challengeChange(change api.Change, c api.Challenge) api.ChallengeChange {
+	change.Value = c.Value
+	return api.ChallengeChange{Change: change, FQDN: c.FQDN}
 }
 
 // challengeTTL is the TTL of challenges in seconds: nobody keeps an old one.

@@ -2,6 +2,7 @@ package admin_test
 
 import (
 	"context"
+	"encoding/json"
 	"net/http"
 	"slices"
 	"strings"
@@ -47,8 +48,13 @@ func TestRecordRole(t *testing.T) {
 		}
 		r.Header.Set("Content-Type", "application/json")
 		r.SetBasicAuth("lego", "record-token")
-		if resp, body := f.do(t, r); resp.StatusCode != tt.status {
+		resp, body := f.do(t, r)
+		if resp.StatusCode != tt.status {
 			t.Errorf("%s %s: got %d %s, want %d", tt.method, tt.path, resp.StatusCode, body, tt.status)
+		}
+		var echo api.Challenge // Caddy's acmeproxy module requires it
+		if tt.body == challenge && (json.Unmarshal([]byte(body), &echo) != nil || echo != api.Challenge{FQDN: "_acme-challenge.a.test.", Value: "v"}) {
+			t.Errorf("%s: got %s, want the name and value of the request", tt.path, body)
 		}
 	}
 	want := []string{

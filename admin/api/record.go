@@ -24,6 +24,13 @@ type RecordOrder struct {
 	Reason string `json:"reason,omitempty" maxLength:"1024"`
 }
 
+// ChallengeChange is the response to a Challenge. It repeats the name and the value,
+// because Caddy's acmeproxy module checks them.
+type ChallengeChange struct {
+	Change
+	FQDN string `json:"fqdn" doc:"Record name from the request" example:"_acme-challenge.www.example.com."`
+}
+
 // Challenge is what lego's provider httpreq and its like send.
 type Challenge struct {
 	FQDN  string `json:"fqdn" minLength:"1" maxLength:"1024" example:"_acme-challenge.www.example.com."`
