@@ -100,10 +100,31 @@ groups:
           summary: "the parent zone or a name server disagrees about the delegation"
           description: "See how: meridian zone check"
           runbook: docs/operating.md#delegating-the-zone
+      # Less than 7 days and less than a fifth of the lifetime are left.
       - alert: MeridianCertificateExpires
-        expr: min by (job, host) (meridian_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
+        expr: |
+          min by (job, host) (
+            meridian_certificate_expiry_timestamp_seconds - time() < 7 * 86400
+              unless meridian_certificate_expiry_timestamp_seconds - time()
+                > (meridian_certificate_expiry_timestamp_seconds - meridian_certificate_not_before_timestamp_seconds) / 5
+          )
         for: 1h
         labels: {severity: warning}
+        annotations:
+          summary: "the certificate for {{ $labels.host }} expires in {{ $value | humanizeDuration }}"
+          description: "See why it is not renewed: meridian certificate show {{ $labels.host }}"
+          runbook: docs/certificates.md#when-it-fails
+      # Less than a day and less than a tenth of the lifetime are left. The short "for" suits
+      # certificates that are valid for only a few hours.
+      - alert: MeridianCertificateExpiryImminent
+        expr: |
+          min by (job, host) (
+            meridian_certificate_expiry_timestamp_seconds - time() < 86400
+              unless meridian_certificate_expiry_timestamp_seconds - time()
+                > (meridian_certificate_expiry_timestamp_seconds - meridian_certificate_not_before_timestamp_seconds) / 10
+          )
+        for: 1m
+        labels: {severity: critical}
         annotations:
           summary: "the certificate for {{ $labels.host }} expires in {{ $value | humanizeDuration }}"
           description: "See why it is not renewed: meridian certificate show {{ $labels.host }}"
@@ -159,6 +180,14 @@ groups:
         annotations:
           summary: "nobody is notified of what happens"
           description: "See why: meridian notify list"
+          runbook: docs/notifications.md#delivery
+      - alert: MeridianNotificationsDropped
+        expr: sum by (job) (increase(meridian_notifications_dropped_total[1h])) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "notifications were dropped in the last hour"
+          description: "See the receiver and the reason: meridian notify list"
           runbook: docs/notifications.md#delivery
       - alert: MeridianFilesRunOut
         expr: process_open_fds{job="meridian"} / process_max_fds{job="meridian"} > 0.8

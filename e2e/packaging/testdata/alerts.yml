@@ -74,3 +74,48 @@ tests:
               summary: 'nobody is notified of what happens'
               description: 'See why: meridian notify list'
               runbook: docs/notifications.md#delivery
+  - interval: 1m
+    input_series: # lifetimes of 6 days (3 left, 1 left), 90 days (10 left, 6 left) and 1 hour
+      - {series: 'meridian_certificate_not_before_timestamp_seconds{job="meridian", instance="a", host="fresh.test", source="acme"}', values: '-259200x130'}
+      - {series: 'meridian_certificate_expiry_timestamp_seconds{job="meridian", instance="a", host="fresh.test", source="acme"}', values: '259200x130'}
+      - {series: 'meridian_certificate_not_before_timestamp_seconds{job="meridian", instance="a", host="late.test", source="acme"}', values: '-432000x130'}
+      - {series: 'meridian_certificate_expiry_timestamp_seconds{job="meridian", instance="a", host="late.test", source="acme"}', values: '86400x130'}
+      - {series: 'meridian_certificate_not_before_timestamp_seconds{job="meridian", instance="a", host="long.test", source="acme"}', values: '-6912000x130'}
+      - {series: 'meridian_certificate_expiry_timestamp_seconds{job="meridian", instance="a", host="long.test", source="acme"}', values: '864000x130'}
+      - {series: 'meridian_certificate_not_before_timestamp_seconds{job="meridian", instance="a", host="long-late.test", source="acme"}', values: '-7257600x130'}
+      - {series: 'meridian_certificate_expiry_timestamp_seconds{job="meridian", instance="a", host="long-late.test", source="acme"}', values: '518400x130'}
+      - {series: 'meridian_certificate_not_before_timestamp_seconds{job="meridian", instance="a", host="hour.test", source="acme"}', values: '1800x130'}
+      - {series: 'meridian_certificate_expiry_timestamp_seconds{job="meridian", instance="a", host="hour.test", source="acme"}', values: '5400x130'}
+      - {series: 'meridian_notifications_dropped_total{job="meridian", instance="a"}', values: '0x20 1x110'}
+    alert_rule_test:
+      - eval_time: 60m
+        alertname: MeridianCertificateExpires
+        exp_alerts:
+          - exp_labels: {severity: warning, job: meridian, host: late.test}
+            exp_annotations:
+              summary: 'the certificate for late.test expires in 23h 0m 0s'
+              description: 'See why it is not renewed: meridian certificate show late.test'
+              runbook: docs/certificates.md#when-it-fails
+          - exp_labels: {severity: warning, job: meridian, host: long-late.test}
+            exp_annotations:
+              summary: 'the certificate for long-late.test expires in 5d 23h 0m 0s'
+              description: 'See why it is not renewed: meridian certificate show long-late.test'
+              runbook: docs/certificates.md#when-it-fails
+      - {eval_time: 80m, alertname: MeridianCertificateExpiryImminent}
+      - eval_time: 86m
+        alertname: MeridianCertificateExpiryImminent
+        exp_alerts:
+          - exp_labels: {severity: critical, job: meridian, host: hour.test}
+            exp_annotations:
+              summary: 'the certificate for hour.test expires in 4m 0s'
+              description: 'See why it is not renewed: meridian certificate show hour.test'
+              runbook: docs/certificates.md#when-it-fails
+      - {eval_time: 15m, alertname: MeridianNotificationsDropped}
+      - eval_time: 25m
+        alertname: MeridianNotificationsDropped
+        exp_alerts:
+          - exp_labels: {severity: warning, job: meridian}
+            exp_annotations:
+              summary: 'notifications were dropped in the last hour'
+              description: 'See the receiver and the reason: meridian notify list'
+              runbook: docs/notifications.md#delivery
