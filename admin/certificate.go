@@ -21,6 +21,12 @@ type renewInput struct {
 	Body *api.Reason
 }
 
+type revokeInput struct {
+	OrderInput
+	HostPath
+	Body *api.Revocation
+}
+
 func (r *routes) addCertificates() {
 	certificates := r.sources.Certificates
 	needs := source{"certificates", certificates != nil}
@@ -51,6 +57,20 @@ func (r *routes) addCertificates() {
 	}, func(in *renewInput) ordered[api.Change] {
 		return ordered[api.Change]{"certificate/" + in.host(), orNone(in.Body).Reason, nil, func(ctx context.Context, t api.Terms) (api.Change, error) {
 			return certificates.RenewCertificate(ctx, in.host(), t)
+		}}
+	})
+	order(r, spec{
+		method: http.MethodPost, path: "/v1/certificates/{host}/revoke", id: "revokeCertificate", summary: "Revoke a certificate and order a replacement", role: api.Operator, needs: needs,
+		detail: "Returns when the authority has confirmed the revocation. Gateways present the revoked certificate until its replacement is issued.",
+	}, func(in *revokeInput) ordered[api.Change] {
+		body := orNone(in.Body)
+		return ordered[api.Change]{"certificate/" + in.host(), body.Reason, nil, func(ctx context.Context, t api.Terms) (api.Change, error) {
+			change, err := certificates.RevokeCertificate(ctx, in.host(), body, t)
+			if err == nil { // the first note identifies the certificate
+				entry := auditOf(ctx)
+				entry.Set, entry.Note = change.Property+"="+change.Value, strings.Join(change.Notes[:min(1, len(change.Notes))], "")
+			}
+			return change, err
 		}}
 	})
 }

@@ -20,6 +20,10 @@ func (c *fakeCluster) RenewCertificate(ctx context.Context, host string, t api.T
 	return c.take(ctx, t, "renew %s", host)
 }
 
+func (c *fakeCluster) RevokeCertificate(ctx context.Context, host string, r api.Revocation, t api.Terms) (api.Change, error) {
+	return c.take(ctx, t, "revoke %s %q %q", host, r.ReasonCode, r.Serial)
+}
+
 // certificateRequests are those about certificates.
 func certificateRequests() []orderRequest {
 	return []orderRequest{
@@ -28,5 +32,7 @@ func certificateRequests() []orderRequest {
 		{"GET", "/v1/certificates/nowhere.test", "", 404, false, ""},
 		{"POST", "/v1/certificates/www.customer.test./renew", `{"reason":"the CNAME record is set"}`, 200, false, "renew www.customer.test"},
 		{"POST", "/v1/certificates/*.shop.gtm.test/renew", "", 200, false, "renew *.shop.gtm.test"},
+		{"POST", "/v1/certificates/WWW.customer.test/revoke", `{"reasonCode":"keyCompromise","serial":"1f"}`, 200, false, `revoke www.customer.test "keyCompromise" "1f"`},
+		{"POST", "/v1/certificates/*.shop.gtm.test/revoke", "", 200, false, `revoke *.shop.gtm.test "" ""`},
 	}
 }

@@ -301,10 +301,11 @@ type AutoscaleSource interface {
 	OrderUnits(ctx context.Context, location string, units int, t api.Terms) (api.Change, error)
 }
 
-// CertificateSource lists the certificates that gateways present, and has the one for
-// a host ordered now (api.NotFound: the service orders none for it; api.Conflict: it
-// cannot from this node).
+// CertificateSource lists the certificates that gateways present, and renews or revokes
+// the one for a host. The error is api.NotFound if the service orders none for the host,
+// and api.Conflict if this node or the authority refuses.
 type CertificateSource interface {
 	Certificates(ctx context.Context) ([]api.Certificate, error)
 	RenewCertificate(ctx context.Context, host string, t api.Terms) (api.Change, error)
+	RevokeCertificate(ctx context.Context, host string, r api.Revocation, t api.Terms) (api.Change, error)
 }

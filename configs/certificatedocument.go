@@ -26,6 +26,6 @@ type CertificateDocument struct {
 type ExternalAccountDocument struct {
 	// Key identifier that the authority gave you.
 	KeyID string `json:"keyId" rule:"required"`
-	// Secret with the MAC key that the authority gave you, in base64url form.
+	// Secret with the MAC key that the authority gave you, in base64url or base64, with or without padding.
 	Secret string `json:"secret" rule:"required,length=64"`
 }

@@ -58,6 +58,7 @@ func startAuthority(t *testing.T, life time.Duration, rejected int) *authority {
 	write(t, dir, "pebble.json", fmt.Sprintf(`{"pebble": {
 		"listenAddress": %q, "certificate": "%[2]s/cert.pem", "privateKey": "%[2]s/key.pem", "httpPort": 1, "tlsPort": 1,
 		"domainBlocklist": ["blocked.gtm.test"], "retryAfter": {"authz": 1, "order": 2}, "keyAlgorithm": "ecdsa",
+		"externalAccountMACKeys": {"kid": "-_-_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmM"},
 		"profiles": {"default": {"description": "short", "validityPeriod": %d}}}}`, address, source+"/test/certs/localhost", int(life.Seconds())))
 	p := start(t, []string{fmt.Sprintf("PEBBLE_WFE_NONCEREJECT=%d", rejected), "PEBBLE_VA_NOSLEEP=1", "PEBBLE_AUTHZREUSE=0"},
 		"pebble", "-config", filepath.Join(dir, "pebble.json"), "-dnsserver", a.resolver.String())

@@ -1,7 +1,10 @@
 package main
 
 import (
+	"context"
 	"io"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -20,7 +23,34 @@ func newCertificate(a *adminAccess) *cobra.Command {
 				"or when its key may be known to others. The old one stays in use until the new one\n" +
 				"is there.",
 		}, orderNamed((*client.Client).RenewCertificate)),
+		newCertificateRevoke(a),
 	)
+	return cmd
+}
+
+func newCertificateRevoke(a *adminAccess) *cobra.Command {
+	var r api.Revocation
+	cmd := a.order(&cobra.Command{
+		Use: "revoke HOST", Short: "Revoke a certificate and order a replacement", Args: cobra.ExactArgs(1),
+		Long: "Asks the issuing authority to revoke the current certificate for HOST, then orders a\n" +
+			"replacement with a new key. Gateways present the revoked certificate until the\n" +
+			"replacement is issued. A revocation cannot be undone.",
+		Example: "  meridian certificate revoke www.example.com --reason-code keyCompromise",
+	}, func(ctx context.Context, c *client.Client, args []string, t api.Terms) (api.Change, error) {
+		if _, err := api.RevocationCode(r.ReasonCode); err != nil {
+			return api.Change{}, err
+		}
+		return c.RevokeCertificate(ctx, args[0], r, t)
+	})
+	cmd.PreRun = func(cmd *cobra.Command, _ []string) {
+		// Other ACME clients take the code in --reason, so that must not revoke as unspecified.
+		if reason := cmd.Flag("reason").Value.String(); !cmd.Flag("reason-code").Changed && slices.Contains(api.RevocationReasons(), reason) {
+			r.ReasonCode = reason
+		}
+	}
+	cmd.Flags().StringVar(&r.ReasonCode, "reason-code", "unspecified", "revocation reason sent to the authority: "+strings.Join(api.RevocationReasons(), ", "))
+	cmd.Flags().StringVar(&r.Serial, "serial", "", "revoke only if the current certificate has this hexadecimal serial number")
+	_ = cmd.RegisterFlagCompletionFunc("reason-code", cobra.FixedCompletions(api.RevocationReasons(), cobra.ShellCompDirectiveNoFileComp))
 	return cmd
 }
 

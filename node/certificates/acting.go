@@ -41,7 +41,7 @@ func (c *Certificates) Step() {
 		}
 		if it.due(p, now) {
 			c.work(host, now, func() { c.attempt(p, host) })
-		} else if it.cert != nil {
+		} else if !it.needsRenewal(p, now) {
 			c.work("renewal of "+host, now, func() { c.ask(p, host) })
 		}
 	}
@@ -114,12 +114,24 @@ func (c *Certificates) RenewCertificate(_ context.Context, host string, t api.Te
 		return out, api.Errorf(api.Conflict, "the plan orders no certificates: give certificates in the service document first")
 	case !slices.Contains(p.Hosts, host):
 		return out, api.Errorf(api.NotFound, "certificate %q: the service orders none of that name; see meridian certificate list", host)
-	case c.sources.Ring() == nil:
-		return out, api.Errorf(api.Conflict, "node %s cannot open certificates: give node.secretsKeyFile in its node file, or ask another node", c.Config.Name)
-	case t.DryRun:
-		return out, nil
+	}
+	if err := c.checkReadable(host); err != nil || t.DryRun {
+		return out, err
 	}
 	out.Notes = []string{"ordered in the background: meridian certificate show " + host}
-	_, err := c.change(host, func(it *item) { it.RenewAt, it.Retry, it.Failed, it.Error = out.At, time.Time{}, 0, "" })
+	_, err := c.change(host, func(it *item) { it.requestRenewal(out.At) })
 	return out, err
+}
+
+// checkReadable returns an error if this node cannot decrypt the record of a host.
+// Changing the record would then overwrite its certificate.
+func (c *Certificates) checkReadable(host string) error {
+	c.Refresh()
+	if versions := c.members.Replicas.Certificates.Of(string(hostName(host))); c.Able() && len(versions) > 0 && versions[0].Value.Deleted {
+		return nil
+	}
+	if err := c.open(hostName(host), &item{}); err != nil {
+		return api.Errorf(api.Conflict, "node %s cannot open certificates (%v); check node.secretsKeyFile in its node file, or use another node", c.Config.Name, err)
+	}
+	return nil
 }

@@ -5,16 +5,19 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
+	"strings"
 	"time"
 
 	"github.com/mholt/acmez/v3/acme"
 
 	"meridian/configs"
+	"meridian/node/replica"
 	"meridian/outgoing"
+	"meridian/secret"
 )
 
 const (
@@ -49,37 +52,52 @@ func newAuthority(p *configs.Certificates, version string) *authority {
 }
 
 // limitedTransport limits the size of an authority's responses, and records their
-// Retry-After.
+// status and Retry-After. The ACME client reports neither unless the response is a
+// problem document.
 type limitedTransport struct {
 	*http.Transport
-	until time.Time
+	until  time.Time
+	status int // of the last response; 0 if the last request got none
 }
 
 // RoundTrip implements http.RoundTripper.
 func (p *limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	p.status = 0
 	res, err := p.Transport.RoundTrip(r)
 	if err != nil {
 		return nil, err
 	}
+	p.status = res.StatusCode
 	res.Body = http.MaxBytesReader(nil, res.Body, maxAnswer)
-	if res.StatusCode == http.StatusTooManyRequests || res.StatusCode == http.StatusServiceUnavailable {
+	if res.StatusCode >= 400 && !outgoing.PermanentStatus(res.StatusCode) {
 		p.until = outgoing.RetryAfter(res.Header, time.Now())
 	}
 	return res, nil
 }
 
-// transient reports whether an error says nothing about an order: the authority could
-// not be reached, or was overloaded.
-func transient(err error) bool {
-	var unreachable *url.Error
-	var refused acme.Problem
-	switch {
-	case errors.As(err, &refused):
-		return refused.Status >= 500 || refused.Type == acme.ProblemTypeRateLimited
-	case errors.As(err, &unreachable):
-		return true
+// rejected reports whether err, the result of the last call, is a definite refusal by
+// the authority. Anything else, such as a 5xx, a timeout or a truncated response, says
+// nothing about the order or certificate that the call was about.
+func (a *authority) rejected(err error) bool {
+	if err == nil || a.http.status >= 400 && !outgoing.PermanentStatus(a.http.status) {
+		return false
 	}
-	return errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
+	if problem, ok := errors.AsType[acme.Problem](err); ok {
+		return problem.Type != acme.ProblemTypeRateLimited && problem.Type != acme.ProblemTypeBadNonce
+	}
+	return outgoing.PermanentStatus(a.http.status)
+}
+
+// hasProblem reports whether err is a problem document of a type.
+func hasProblem(err error, problemType string) bool {
+	problem, ok := errors.AsType[acme.Problem](err)
+	return ok && problem.Type == problemType
+}
+
+// errorLine returns an error as one line of limited length. It may contain a whole
+// HTML page from a proxy in front of the authority.
+func errorLine(err error) string {
+	return replica.Cut(strings.Join(strings.Fields(err.Error()), " "), maxError)
 }
 
 // account is the service's account at an authority. It is replicated like an item.
@@ -89,13 +107,16 @@ type account struct {
 	Email string `json:"email,omitempty"`
 }
 
+// accountName is the name of the record for an account.
+func accountName(directory, keyID string) secret.Name { return named("account", directory+"\n"+keyID) }
+
 // register finds the service's account at the authority, and makes one if there is
 // none. Its key is kept before it is used: whoever goes on gets the same account.
 func (c *Certificates) register(ctx context.Context, a *authority, p *configs.Certificates) error {
 	c.registering.Lock()
 	defer c.registering.Unlock()
 	defer c.store()
-	name := named("account", p.Directory+"\n"+p.KeyID)
+	name := accountName(p.Directory, p.KeyID)
 	var known account
 	if err := c.open(name, &known); err != nil {
 		return fmt.Errorf("reading the account: %w", err)
@@ -148,10 +169,23 @@ func (c *Certificates) bind(ctx context.Context, a *authority, p *configs.Certif
 	if !known {
 		return fmt.Errorf("the secret %s with the key of the external account is missing: meridian secret set %s", p.Secret, p.Secret)
 	}
+	key, ok := normalizeMACKey(key)
+	if !ok {
+		return fmt.Errorf("the secret %s is not a valid external account key: it must be base64url or base64", p.Secret)
+	}
 	if err := next.SetExternalAccountBinding(ctx, a.Client, acme.EAB{KeyID: p.KeyID, MACKey: key}); err != nil {
 		return fmt.Errorf("using the external account %s: %w", p.KeyID, err)
 	}
 	return nil
+}
+
+// normalizeMACKey converts the key of an external account to unpadded base64url, which
+// the ACME client requires. Authorities also hand out padded and standard base64.
+func normalizeMACKey(text string) (key string, ok bool) {
+	key = strings.TrimRight(strings.Join(strings.Fields(text), ""), "=")
+	key = strings.NewReplacer("+", "-", "/", "_").Replace(key)
+	_, err := base64.RawURLEncoding.DecodeString(key)
+	return key, err == nil && key != ""
 }
 
 // forget has the next attempt register the account again: the authority does not
@@ -159,7 +193,7 @@ func (c *Certificates) bind(ctx context.Context, a *authority, p *configs.Certif
 func (c *Certificates) forget(p *configs.Certificates) error {
 	c.registering.Lock()
 	defer c.registering.Unlock()
-	name := named("account", p.Directory+"\n"+p.KeyID)
+	name := accountName(p.Directory, p.KeyID)
 	var known account
 	if err := c.open(name, &known); err != nil {
 		return err

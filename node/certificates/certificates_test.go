@@ -8,10 +8,7 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"encoding/pem"
-	"errors"
-	"fmt"
 	"math/big"
-	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -168,21 +165,66 @@ func TestTurn(t *testing.T) {
 	}
 }
 
-// TestPassing: an order outlives an authority that is busy or cannot be reached, and
-// nothing else.
-func TestPassing(t *testing.T) {
-	for _, c := range []struct {
-		err  error
-		want bool
+// TestReschedule: renewal information moves a renewal, but never postpones one that is due.
+func TestReschedule(t *testing.T) {
+	now := time.Now()
+	const day = 24 * time.Hour
+	current, replaced := certified(t, "a.test", now, 90*day), certified(t, "a.test", now, 90*day)
+	for name, c := range map[string]struct {
+		about                    *item
+		renewAt, suggested, want time.Duration
 	}{
-		{&url.Error{Op: "Post", URL: "https://ca.test", Err: errors.New("refused")}, true},
-		{acme.Problem{Status: 503}, true},
-		{acme.Problem{Status: 429, Type: acme.ProblemTypeRateLimited}, true},
-		{acme.Problem{Status: 403, Type: acme.ProblemTypeUnauthorized}, false},
-		{errors.New("no TXT record"), false},
+		"later":                            {current, 30 * day, 59 * day, 59 * day},
+		"earlier":                          {current, 30 * day, -time.Hour, -time.Hour},
+		"requested":                        {current, -time.Second, 59 * day, -time.Second},
+		"requested at a node that is fast": {current, 5 * time.Second, 59 * day, 5 * time.Second},
+		"about a replaced certificate":     {replaced, 30 * day, -time.Hour, 30 * day},
 	} {
-		if got := transient(fmt.Errorf("placing the order: %w", c.err)); got != c.want {
-			t.Errorf("%v: got %t, want %t", c.err, got, c.want)
+		it := *current
+		it.RenewAt = now.Add(c.renewAt)
+		it.reschedule(c.about.cert.Leaf, now.Add(c.suggested), now)
+		if got := it.RenewAt.Sub(now); got != c.want {
+			t.Errorf("%s: got a renewal in %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+// TestReport: status warns in proportion to the lifetime, and about revoked certificates.
+func TestReport(t *testing.T) {
+	now := time.Now()
+	const day = 24 * time.Hour
+	for _, c := range []struct {
+		life, left time.Duration
+		revoked    time.Time
+		err, want  string
+	}{
+		{life: 90 * day, left: 20 * day},
+		{life: 90 * day, left: 13 * day, want: "warning certificate_expires"},
+		{life: 6 * day, left: 2 * day},
+		{life: 6 * day, left: day, want: "warning certificate_expires"},
+		{life: time.Hour, left: 10 * time.Minute, want: "warning certificate_expires"},
+		{life: 6 * day, left: 2 * day, err: "HTTP 503", want: "warning certificate_not_renewed"},
+		{life: 6 * day, left: -time.Hour, want: "critical certificate_expired"},
+		{life: 6 * day, left: 5 * day, revoked: now, want: "warning certificate_revoked"},
+		{life: 6 * day, left: 5 * day, revoked: now, err: "HTTP 503", want: "critical certificate_revoked"},
+	} {
+		it := certified(t, "a.test", now.Add(c.left-c.life), c.life)
+		it.RenewAt, it.Revoked, it.Error = now.Add(-time.Minute), c.revoked, c.err
+		got := ""
+		it.report(now, func(severity, code, _, _ string, _ ...any) { got += severity + " " + code })
+		if got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
+
+// TestNormalizeMACKey: all common encodings of an external account key are accepted.
+func TestNormalizeMACKey(t *testing.T) {
+	for text, want := range map[string]string{
+		"-_-_YQ": "-_-_YQ", "-_-_YQ==": "-_-_YQ", "+/+/YQ==": "-_-_YQ", " +/+/\r\nYQ==\n": "-_-_YQ", "": "", "==": "", "a=b": "", "no key!": "",
+	} {
+		if got, ok := normalizeMACKey(text); ok != (want != "") || ok && got != want {
+			t.Errorf("%q: got %q, %t, want %q", text, got, ok, want)
 		}
 	}
 }

@@ -14,6 +14,9 @@
 // begins. After a failed attempt the next one has its turn, since it may be that only
 // one of them cannot reach the authority.
 //
+// A revocation is sent by the node that receives the request. It then marks the record
+// as due, and the replacement is ordered like any other renewal.
+//
 // Records are encrypted with the keys of node.secretsKeyFile before they leave this
 // package. What others see of them is in admin/api: no key, and nothing of an order.
 package certificates

@@ -27,7 +27,32 @@ func (it *item) due(p *configs.Certificates, now time.Time) bool {
 	if it.Settings == settingsOf(p) && now.Before(it.Retry) {
 		return false
 	}
+	return it.needsRenewal(p, now)
+}
+
+// needsRenewal reports whether a new certificate is needed, even if the next attempt
+// has to wait after a failure.
+func (it *item) needsRenewal(p *configs.Certificates, now time.Time) bool {
 	return it.cert == nil || it.Terms != termsOf(p) || !now.Before(it.RenewAt)
+}
+
+// requestRenewal makes the certificate due and ends the pause after a failure.
+func (it *item) requestRenewal(now time.Time) {
+	it.RenewAt, it.Retry, it.Failed, it.Error = now, time.Time{}, 0, ""
+}
+
+// clockSkew is how far the clock of the node that took a request may be ahead.
+const clockSkew = time.Minute
+
+// reschedule applies a renewal time that the authority suggested for leaf. A renewal
+// that is already due is never postponed, because an operator may have requested it.
+// It reports whether the time changed.
+func (it *item) reschedule(leaf *x509.Certificate, at, now time.Time) bool {
+	if it.cert == nil || !it.cert.Leaf.Equal(leaf) || at.After(it.RenewAt) && it.RenewAt.Before(now.Add(clockSkew)) {
+		return false
+	}
+	it.RenewAt = at
+	return true
 }
 
 // left is how long the certificate in use is valid; 0: there is none.
@@ -88,6 +113,9 @@ func (c *Certificates) ask(p *configs.Certificates, host string) {
 	a := newAuthority(p, c.Version)
 	defer a.http.CloseIdleConnections()
 	it, task := c.item(host), "renewal of "+host
+	if it.cert == nil {
+		return
+	}
 	info, err := a.GetRenewalInfo(ctx, it.cert.Leaf)
 	wait := askEvery + rand.N(askEvery/10)
 	if err == nil && info.RetryAfter != nil {
@@ -105,9 +133,13 @@ func (c *Certificates) ask(p *configs.Certificates, host string) {
 	if !suggested {
 		return
 	}
-	if _, err := c.change(host, func(it *item) { it.RenewAt = at }); err != nil {
+	// The record is checked again, since it may have changed during the request.
+	leaf, changed := it.cert.Leaf, false
+	if _, err := c.change(host, func(it *item) { changed = it.reschedule(leaf, at, time.Now()) }); err != nil {
 		c.Log.Warn("renewal time not stored", "host", host, "error", err)
 		return
 	}
-	c.Log.Info("renewal time changed", "host", host, "renew_at", at, "explanation", info.ExplanationURL)
+	if changed {
+		c.Log.Info("renewal time changed", "host", host, "renew_at", at, "explanation", info.ExplanationURL)
+	}
 }

@@ -23,6 +23,7 @@ type item struct {
 	Key     string    `json:"key,omitempty"`   // PEM
 	Terms   terms     `json:"terms,omitzero"`  // it was ordered with
 	RenewAt time.Time `json:"renewAt,omitzero"`
+	Revoked time.Time `json:"revoked,omitzero"` // when an operator revoked the certificate in use
 
 	Order *order `json:"order,omitempty"` // that was begun; nil: none is
 

@@ -6,19 +6,28 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// gauge is when certificates expire, read when metrics are.
+// gauge is the validity period of certificates, read when metrics are.
 type gauge struct {
 	*Certificates
-	expires *prometheus.Desc
+	expires, notBefore *prometheus.Desc
 }
 
 func newGauge(c *Certificates) gauge {
-	return gauge{c, prometheus.NewDesc("meridian_certificate_expiry_timestamp_seconds",
-		"When a certificate that this node presents expires, in seconds since 1970.", []string{"host", "source"}, nil)}
+	labels := []string{"host", "source"}
+	return gauge{
+		Certificates: c,
+		expires: prometheus.NewDesc("meridian_certificate_expiry_timestamp_seconds",
+			"When a certificate that this node presents expires, in seconds since 1970.", labels, nil),
+		notBefore: prometheus.NewDesc("meridian_certificate_not_before_timestamp_seconds",
+			"Start of the validity period of a certificate that this node presents, in seconds since 1970.", labels, nil),
+	}
 }
 
 // Describe implements prometheus.Collector.
-func (g gauge) Describe(ch chan<- *prometheus.Desc) { ch <- g.expires }
+func (g gauge) Describe(ch chan<- *prometheus.Desc) {
+	ch <- g.expires
+	ch <- g.notBefore
+}
 
 // Collect implements prometheus.Collector.
 func (g gauge) Collect(ch chan<- prometheus.Metric) {
@@ -29,6 +38,9 @@ func (g gauge) Collect(ch chan<- prometheus.Metric) {
 		if id := [2]string{a.Host, a.Source}; a.NotAfter != nil && !seen[id] {
 			seen[id] = true
 			ch <- prometheus.MustNewConstMetric(g.expires, prometheus.GaugeValue, float64(a.NotAfter.Unix()), a.Host, a.Source)
+			if a.NotBefore != nil {
+				ch <- prometheus.MustNewConstMetric(g.notBefore, prometheus.GaugeValue, float64(a.NotBefore.Unix()), a.Host, a.Source)
+			}
 		}
 	}
 }

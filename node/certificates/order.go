@@ -12,7 +12,6 @@ import (
 
 	"meridian/configs"
 	"meridian/dnswire"
-	"meridian/node/replica"
 )
 
 const (
@@ -20,7 +19,12 @@ const (
 	attemptTime = 10 * time.Minute
 	// challengeLifetime is how long a TXT record stays if nobody deletes it.
 	challengeLifetime = 2 * attemptTime
+	// longestPoll is the longest pause between two checks of an order that is being processed.
+	longestPoll = 30 * time.Second
 )
+
+// errUnusable marks errors after which resuming the order cannot succeed.
+var errUnusable = errors.New("the order cannot be completed")
 
 // attempt goes on with the certificate for a host until it is there, and records
 // how that ended.
@@ -61,20 +65,57 @@ func (c *Certificates) obtain(ctx context.Context, a *authority, p *configs.Cert
 			return fmt.Errorf("reading the order: %w", err)
 		}
 	}
-	if placed.Status != acme.StatusValid {
-		csr, err := request(host, begun.Key)
-		if err != nil {
-			return err
-		}
-		if placed, err = a.FinalizeOrder(ctx, a.account, placed, csr); err != nil {
-			return fmt.Errorf("finishing the order: %w", err)
-		}
+	if placed, err = a.finalize(ctx, placed, host, begun.Key); err != nil {
+		return fmt.Errorf("finishing the order: %w", err)
 	}
 	chains, err := a.GetCertificateChain(ctx, a.account, placed.Certificate)
 	if err != nil {
 		return fmt.Errorf("fetching the certificate: %w", err)
 	}
 	return c.keep(host, begun, &chains[0])
+}
+
+// submitted reports whether the authority has accepted the signing request of an order.
+func submitted(o acme.Order) bool {
+	return o.Status == acme.StatusProcessing || o.Status == acme.StatusValid
+}
+
+// finalize submits the signing request unless the authority already has it, and waits
+// until the certificate is issued.
+func (a *authority) finalize(ctx context.Context, o acme.Order, host, key string) (acme.Order, error) {
+	if !submitted(o) {
+		csr, err := request(host, key)
+		if err != nil {
+			return o, err
+		}
+		finished, refusal := a.FinalizeOrder(ctx, a.account, o, csr)
+		if !a.rejected(refusal) {
+			return finished, refusal
+		}
+		// The client repeats the request after a 5xx. If the first one did reach the
+		// authority, the second is refused although the certificate is being issued.
+		if o, err = a.GetOrder(ctx, a.account, o); err != nil {
+			return o, err
+		}
+		if !submitted(o) {
+			return o, fmt.Errorf("%w: %w", errUnusable, refusal)
+		}
+	}
+	for wait := a.PollInterval; o.Status == acme.StatusProcessing; wait = min(2*wait, longestPoll) {
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return o, ctx.Err()
+		}
+		var err error
+		if o, err = a.GetOrder(ctx, a.account, o); err != nil {
+			return o, err
+		}
+	}
+	if o.Status != acme.StatusValid {
+		return o, fmt.Errorf("%w: its status is %.40q (%v)", errUnusable, o.Status, o.Error)
+	}
+	return o, nil
 }
 
 // begin returns the order for a host: the one that was begun, or a new one, which is
@@ -86,8 +127,10 @@ func (c *Certificates) begin(ctx context.Context, a *authority, p *configs.Certi
 		if err != nil {
 			return nil, placed, fmt.Errorf("reading the order: %w", err)
 		}
-		c.Log.Info("certificate order resumed", "host", host, "status", placed.Status)
-		return o, placed, nil
+		if resumable(placed, time.Now()) {
+			c.Log.Info("certificate order resumed", "host", host, "status", placed.Status)
+			return o, placed, nil
+		}
 	}
 	key, err := newKey(p.KeyType)
 	if err != nil {
@@ -98,8 +141,7 @@ func (c *Certificates) begin(ctx context.Context, a *authority, p *configs.Certi
 		wanted.Replaces, _ = acme.ARIUniqueIdentifier(it.cert.Leaf) // without it the order is one like any other
 	}
 	placed, err := a.NewOrder(ctx, a.account, wanted)
-	var refused acme.Problem
-	if wanted.Replaces != "" && errors.As(err, &refused) && !transient(err) { // as it was replaced already, or by another account
+	if wanted.Replaces != "" && a.rejected(err) { // as it was replaced already, or by another account
 		wanted.Replaces = ""
 		placed, err = a.NewOrder(ctx, a.account, wanted)
 	}
@@ -112,6 +154,12 @@ func (c *Certificates) begin(ctx context.Context, a *authority, p *configs.Certi
 	}
 	c.Log.Info("certificate order placed", "host", host, "directory", p.Directory)
 	return begun, placed, nil
+}
+
+// resumable reports whether an order can still lead to a certificate.
+func resumable(o acme.Order, now time.Time) bool {
+	expired := !o.Expires.IsZero() && now.After(o.Expires)
+	return o.Status == acme.StatusValid || o.Status != acme.StatusInvalid && !expired
 }
 
 // prove shows the authority that the name is ours, by a TXT record (RFC 8555 §8.4).
@@ -153,10 +201,13 @@ func (c *Certificates) prove(ctx context.Context, a *authority, url string, at d
 func (c *Certificates) keep(host string, o *order, issued *acme.Certificate) error {
 	cert, err := tls.X509KeyPair(issued.ChainPEM, []byte(o.Key))
 	if err != nil {
-		return fmt.Errorf("reading the certificate for %s: %w", host, err)
+		return fmt.Errorf("%w: reading the certificate for %s: %w", errUnusable, host, err)
 	}
 	if !slices.Contains(cert.Leaf.DNSNames, host) {
-		return fmt.Errorf("the authority gave a certificate for %.200q, not for %s", cert.Leaf.DNSNames, host)
+		return fmt.Errorf("%w: the authority gave a certificate for %.200q, not for %s", errUnusable, cert.Leaf.DNSNames, host)
+	}
+	if time.Now().After(cert.Leaf.NotAfter) { // a short-lived one can expire during an outage of the authority
+		return fmt.Errorf("%w: its certificate expired at %s", errUnusable, cert.Leaf.NotAfter.UTC().Format(time.RFC3339))
 	}
 	renewal := renewAt(cert.Leaf, issued.RenewalInfo)
 	_, err = c.change(host, func(it *item) {
@@ -170,28 +221,30 @@ func (c *Certificates) keep(host string, o *order, issued *acme.Certificate) err
 	return nil
 }
 
-// fail records a failed attempt, and when the next one may be.
+// fail records a failed attempt, and when the next one may be. The order and its key
+// are kept unless the order is certainly lost, because its certificate may have been issued.
 func (c *Certificates) fail(a *authority, p *configs.Certificates, host string, err error) {
 	c.orders.WithLabelValues(resultFailed).Inc()
 	now := time.Now()
 	var unset *aliasError
 	if errors.As(err, &unset) { // no authority was asked: it costs nothing to look again
 		c.postpone(host, now.Add(aliasEvery))
-		if c.item(host).Error == err.Error() {
+		if c.item(host).Error == errorLine(err) {
 			return
 		}
 	}
-	if refused, ok := errors.AsType[acme.Problem](err); ok && refused.Type == acme.ProblemTypeAccountDoesNotExist {
+	lost := a.rejected(err) || errors.Is(err, errUnusable)
+	if hasProblem(err, acme.ProblemTypeAccountDoesNotExist) {
 		err = errors.Join(err, c.forget(p))
 	}
 	next, kept := c.change(host, func(it *item) {
-		if it.Error = replica.Cut(err.Error(), maxError); unset != nil {
+		if it.Error = errorLine(err); unset != nil {
 			return
 		}
 		it.Failed++
 		it.Settings = settingsOf(p)
 		it.Retry = later(now.Add(pause(it.Failed, it.left(now))), a.http.until)
-		if it.Order != nil && !transient(err) {
+		if lost {
 			it.Order = nil
 		} else if it.Order != nil {
 			o := *it.Order
@@ -207,7 +260,7 @@ func (c *Certificates) fail(a *authority, p *configs.Certificates, host string, 
 		c.Log.Warn("challenge cname record not found", "host", host, "name", string(unset.name), "target", string(unset.want))
 		return
 	}
-	c.Log.Warn("certificate not obtained", "host", host, "attempts", next.Failed, "retry_at", next.Retry, "error", err)
+	c.Log.Warn("certificate not obtained", "host", host, "attempts", next.Failed, "retry_at", next.Retry, "error", next.Error)
 	if next.Failed <= 1 {
 		c.Journal.Event("certificate_failed", "certificate/"+host, "no new certificate for %s yet, it is tried again: %s", host, next.Error)
 	}

@@ -1,6 +1,7 @@
 package certificates
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"strings"
@@ -38,6 +39,7 @@ const (
 	stateFailing = "failing"
 	stateExpired = "expired"
 	stateMissing = "missing"
+	stateRevoked = "revoked"
 )
 
 func stateOf(notAfter time.Time, problem string, now time.Time) string {
@@ -65,6 +67,9 @@ func (c *Certificates) show(host string, nodes []cluster.NodeID, now time.Time) 
 		out.State, out.NotBefore, out.NotAfter = stateOf(leaf.NotAfter, it.Error, now), api.Instant(leaf.NotBefore), api.Instant(leaf.NotAfter)
 		out.Renewal, out.Issuer, out.Serial = api.Instant(it.RenewAt), issuerOf(leaf), leaf.SerialNumber.Text(16)
 		out.Directory = it.Terms.Directory
+		if !it.Revoked.IsZero() && out.State != stateExpired {
+			out.State = stateRevoked
+		}
 	}
 	return out
 }
@@ -93,18 +98,32 @@ func (c *Certificates) Problems(now time.Time) (out []api.Problem) {
 		add("critical", "certificates_locked", "node.secretsKeyFile", "certificates of the service cannot be opened here: %v; put the keys of the other nodes into the file", locked)
 	}
 	for _, host := range p.Hosts {
-		it, subject := c.item(host), "certificate/"+host
-		left := it.left(now)
-		switch {
-		case it.Error == "" && (it.cert == nil || left > 0):
-		case it.cert == nil:
-			add("critical", "certificate_missing", subject, "there is no certificate for %s yet, so that clients are refused: %s", host, it.Error)
-		case left == 0:
-			add("critical", "certificate_expired", subject, "not valid since %s, and not renewed: %s", it.cert.Leaf.NotAfter.UTC().Format(time.RFC3339), it.Error)
-		default:
-			add("warning", "certificate_not_renewed", subject, "valid until %s, and not renewed yet after %s: %s",
-				it.cert.Leaf.NotAfter.UTC().Format(time.RFC3339), api.Counted(it.Failed, "attempt"), it.Error)
-		}
+		c.item(host).report(now, add)
 	}
 	return out
+}
+
+// report adds the problem that the certificate for a host has, if any.
+func (it *item) report(now time.Time, add base.Add) {
+	subject := "certificate/" + it.Host
+	if it.cert == nil {
+		if it.Error != "" {
+			add("critical", "certificate_missing", subject, "there is no certificate for %s yet, so that clients are refused: %s", it.Host, it.Error)
+		}
+		return
+	}
+	leaf, left := it.cert.Leaf, it.left(now)
+	expiry, cause := leaf.NotAfter.UTC().Format(time.RFC3339), cmp.Or(it.Error, "no renewal attempt has finished")
+	switch {
+	case left == 0:
+		add("critical", "certificate_expired", subject, "not valid since %s, and not renewed: %s", expiry, cause)
+	case !it.Revoked.IsZero() && it.Error != "":
+		add("critical", "certificate_revoked", subject, "gateways still present the revoked certificate because ordering a replacement failed: %s", it.Error)
+	case !it.Revoked.IsZero():
+		add("warning", "certificate_revoked", subject, "gateways present the revoked certificate while a replacement is ordered")
+	case it.Error != "":
+		add("warning", "certificate_not_renewed", subject, "valid until %s, and not renewed yet after %s: %s", expiry, api.Counted(it.Failed, "attempt"), it.Error)
+	case now.After(it.RenewAt) && left < min(base.ExpiresSoon, leaf.NotAfter.Sub(leaf.NotBefore)/5):
+		add("warning", "certificate_expires", subject, "valid until %s, and its renewal is overdue: %s", expiry, cause)
+	}
 }
