@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -182,9 +183,17 @@ func TestFailuresMoveAnswers(t *testing.T) {
 	n := serve(t, "", plainNode, document)
 	n.allUp(t)
 	at := n.dns(t)
-	for i, o := range outages {
-		n.moves(t, at, o, fmt.Sprintf("127.0.9.%d", i+1))
+	// Two outages run at a time. The prober reports that many changes without delay.
+	const workers = 2
+	var all sync.WaitGroup
+	for w := range workers {
+		all.Go(func() {
+			for i := w; i < len(outages); i += workers {
+				t.Run(outages[i].name, func(t *testing.T) { n.moves(t, at, outages[i], fmt.Sprintf("127.0.9.%d", i+1)) })
+			}
+		})
 	}
+	all.Wait()
 }
 
 // moves measures one outage.

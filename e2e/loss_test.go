@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 )
@@ -14,20 +15,27 @@ import (
 // live there: what is left soon answers without them, as if one had died.
 func TestRegionsLost(t *testing.T) {
 	t.Parallel()
+	var all sync.WaitGroup // the clusters mostly wait, so they share this test's parallel slot
 	for _, regions := range []int{5, 3} {
-		took := timely(t, "answers without the dead regions", promise+3*time.Second, func() time.Duration {
-			c := startCluster(t, clusterOptions{regions: regions})
-			defer func() {
-				for _, r := range c.regions {
-					r.kill()
-				}
-			}()
-			took := c.lose(t, 2)
-			c.oneLineEach(t, 2)
-			return took
-		})
-		t.Logf("2 of %d killed: no answer names them after %v", regions, took.Round(time.Millisecond))
+		all.Go(func() { t.Run(fmt.Sprintf("2 of %d", regions), func(t *testing.T) { loseTwo(t, regions) }) })
 	}
+	all.Wait()
+}
+
+// loseTwo measures the loss of two regions, each time in a new cluster.
+func loseTwo(t *testing.T, regions int) {
+	took := timely(t, "answers without the dead regions", promise+3*time.Second, func() time.Duration {
+		c := startCluster(t, clusterOptions{regions: regions})
+		defer func() {
+			for _, r := range c.regions {
+				r.kill()
+			}
+		}()
+		took := c.lose(t, 2)
+		c.oneLineEach(t, 2)
+		return took
+	})
+	t.Logf("2 of %d killed: no answer names them after %v", regions, took.Round(time.Millisecond))
 }
 
 // lose kills the first regions and returns when the last answer came that named

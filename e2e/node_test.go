@@ -18,22 +18,45 @@ import (
 // startTime is how long a node may take until it is ready, on a busy machine.
 const startTime = time.Minute
 
-// attempts is how often something may be late before it is taken for slow: on a
-// busy machine everything is late now and then, what is slow is late each time.
-const attempts = 3
-
-// timely measures something until it takes no longer than the limit, a few times
-// at most, and returns the best time.
+// timely checks that the median of three measurements is within a limit: a busy
+// machine may delay one of them, but not two. The third is skipped if the first two
+// are on the same side of the limit, because it cannot change the result. timely
+// returns the median, or the longer of two measurements.
 func timely(t *testing.T, what string, limit time.Duration, measure func() time.Duration) time.Duration {
 	t.Helper()
-	best := measure()
-	for i := 1; best > limit && i < attempts; i++ {
-		best = min(best, measure())
+	took := []time.Duration{measure(), measure()}
+	if (took[0] > limit) != (took[1] > limit) {
+		took = append(took, measure())
 	}
-	if best > limit {
-		t.Errorf("%s: got %v at best of %d, want at most %v", what, best, attempts, limit)
+	m := median(took)
+	if m > limit {
+		t.Errorf("%s: got %v, want a median of at most %v", what, took, limit)
 	}
-	return best
+	return m
+}
+
+// median returns the middle value, or the greater of the two middle values.
+func median(values []time.Duration) time.Duration {
+	return slices.Sorted(slices.Values(values))[len(values)/2]
+}
+
+// TestTimely checks how many measurements timely takes, and which one it returns.
+func TestTimely(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		took []time.Duration
+		want time.Duration
+	}{
+		{[]time.Duration{2, 1}, 2},
+		{[]time.Duration{9, 1, 3}, 3},
+		{[]time.Duration{1, 9, 3}, 3},
+	} {
+		taken := 0
+		got := timely(t, "example", 5, func() time.Duration { taken++; return tc.took[taken-1] })
+		if got != tc.want || taken != len(tc.took) {
+			t.Errorf("%v: got %v after %d measurements, want %v after %d", tc.took, got, taken, tc.want, len(tc.took))
+		}
+	}
 }
 
 // node is a running meridian with its documents in a folder: node.yaml,

@@ -81,7 +81,7 @@ func TestObservers(t *testing.T) {
 		extra: fmt.Sprintf(`  - name: shop
     trafficRoutingMethod: Priority
     ttl: 5
-    monitorConfig: {protocol: HTTP, port: 80, path: /, intervalInSeconds: 1, timeoutInSeconds: 1, toleratedNumberOfFailures: %d}
+    monitorConfig: {protocol: HTTP, port: 80, path: /, intervalInSeconds: 1, timeoutInSeconds: 1, toleratedNumberOfFailures: %d, holdDown: 0s}
     endpoints: [{name: r1, target: %s}, {name: r2, target: %s}]
 `, tolerated, first, second),
 	})

@@ -112,7 +112,7 @@ func TestRestartAlone(t *testing.T) {
 	like := newNode(t, "", loneNode(at.String()), loneService("192.0.2.81")) // never started
 	remove(t, n.path("service.yaml"))
 	var took []time.Duration
-	for i := range attempts {
+	for i := range 3 {
 		if i%2 == 0 {
 			n.kill()
 		} else if err := n.stop(t, syscall.SIGTERM); err != nil {
@@ -120,8 +120,8 @@ func TestRestartAlone(t *testing.T) {
 		}
 		took = append(took, like.beyond(t, restarted(t, n, at, "192.0.2.81")))
 	}
-	if best := slices.Min(took); best > time.Second {
-		t.Errorf("first right answer after exec, beyond the machine's: got %v at best, want at most 1 s", best)
+	if median(took) > time.Second {
+		t.Errorf("first right answer after exec, beyond the machine's: got %v, want a median of at most 1 s", took)
 	}
 	n.ready(t)
 	s := n.status(t)
