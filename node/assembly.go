@@ -52,7 +52,7 @@ func New(o Options) (*Node, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	common, err := base.New(o.Config, o.Version, o.Logger, o.Registry)
+	common, err := base.New(o.Config, *o.system, o.Version, o.Logger, o.Registry)
 	if err != nil {
 		return nil, err
 	}

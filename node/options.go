@@ -9,6 +9,7 @@ import (
 	"meridian/autoscale/driver"
 	"meridian/configs"
 	"meridian/geo"
+	"meridian/node/base"
 	"meridian/node/current"
 	"meridian/node/notices"
 )
@@ -28,6 +29,7 @@ type Options struct {
 	driver func(*driver.Options, *slog.Logger) (driver.Driver, error) // changes the number of units; nil: driver.New
 
 	notices notices.Pace // how soon notifications are sent; zero: notices.UsualPace
+	system  *base.System // network and file events; nil means base.OperatingSystem
 }
 
 func (o *Options) validate() error {
@@ -45,6 +47,9 @@ func (o *Options) validate() error {
 	}
 	if o.atlas == nil {
 		o.atlas = current.OpenAtlas
+	}
+	if o.system == nil {
+		o.system = new(base.OperatingSystem())
 	}
 	if o.driver == nil {
 		o.driver = driver.New

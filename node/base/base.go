@@ -19,6 +19,7 @@ import (
 // Base is what all parts of one node share.
 type Base struct {
 	Config   *configs.Node
+	System   System
 	Version  string // of the program
 	Log      *slog.Logger
 	Registry *prometheus.Registry
@@ -45,8 +46,8 @@ type step struct {
 }
 
 // New opens the data directory. After an error there is nothing to stop.
-func New(c *configs.Node, version string, log *slog.Logger, r *prometheus.Registry) (*Base, error) {
-	b := &Base{Config: c, Version: version, Log: log, Registry: r, Started: time.Now()}
+func New(c *configs.Node, system System, version string, log *slog.Logger, r *prometheus.Registry) (*Base, error) {
+	b := &Base{Config: c, System: system, Version: version, Log: log, Registry: r, Started: time.Now()}
 	var err error
 	if b.Journal, err = journal.New(b.Started, log); err != nil {
 		return nil, fmt.Errorf("making the event log: %w", err)

@@ -32,13 +32,15 @@ const (
 // once at the beginning, because the files may have changed since they were
 // read.
 type Watcher struct {
-	watcher *fsnotify.Watcher
-	files   func() []string
-	changed func()
-	log     *slog.Logger
-	seen    [sha256.Size]byte
-	logged  string // the last error of follow
-	done    sync.WaitGroup
+	watcher  *fsnotify.Watcher // nil if the files are only polled
+	quit     chan struct{}
+	quitOnce sync.Once
+	files    func() []string
+	changed  func()
+	log      *slog.Logger
+	seen     [sha256.Size]byte
+	logged   string // the last error of follow
+	done     sync.WaitGroup
 }
 
 func New(files func() []string, changed func(), log *slog.Logger) (*Watcher, error) {
@@ -46,14 +48,25 @@ func New(files func() []string, changed func(), log *slog.Logger) (*Watcher, err
 	if err != nil {
 		return nil, fmt.Errorf("watching files: %w", err)
 	}
-	w := &Watcher{watcher: watcher, files: files, changed: changed, log: log}
-	w.done.Go(w.run)
+	w := &Watcher{watcher: watcher, quit: make(chan struct{}), files: files, changed: changed, log: log}
+	w.done.Go(func() { w.run(watcher.Events, watcher.Errors) })
 	return w, nil
+}
+
+// Poll returns a Watcher that only compares the files periodically. It waits
+// on nothing but timers, so it also works with a fake clock.
+func Poll(files func() []string, changed func(), log *slog.Logger) *Watcher {
+	w := &Watcher{quit: make(chan struct{}), files: files, changed: changed, log: log}
+	w.done.Go(func() { w.run(nil, nil) })
+	return w
 }
 
 // follow watches the folders of all files, and those that symbolic links among
 // them lead to. It reports whether all could be watched.
 func (w *Watcher) follow() bool {
+	if w.watcher == nil {
+		return true
+	}
 	var errs []error
 	for _, f := range w.files() {
 		dirs := []string{filepath.Dir(f)}
@@ -76,13 +89,15 @@ func (w *Watcher) follow() bool {
 	return err == nil
 }
 
-func (w *Watcher) run() {
+func (w *Watcher) run(events <-chan fsnotify.Event, failures <-chan error) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	var first time.Time // first event since the last comparison
 	for {
 		select {
-		case _, open := <-w.watcher.Events:
+		case <-w.quit:
+			return
+		case _, open := <-events:
 			if !open {
 				return
 			}
@@ -90,7 +105,7 @@ func (w *Watcher) run() {
 				first = time.Now()
 			}
 			timer.Reset(min(debounce, time.Until(first.Add(longest))))
-		case err, open := <-w.watcher.Errors:
+		case err, open := <-failures:
 			if !open {
 				return
 			}
@@ -142,7 +157,11 @@ func Digest(names []string) (out [sha256.Size]byte) {
 func (w *Watcher) Close(ctx context.Context) error {
 	closed := make(chan error, 1)
 	go func() {
-		err := w.watcher.Close()
+		w.quitOnce.Do(func() { close(w.quit) })
+		var err error
+		if w.watcher != nil {
+			err = w.watcher.Close()
+		}
 		w.done.Wait()
 		closed <- err
 	}()

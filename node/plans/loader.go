@@ -12,7 +12,6 @@ import (
 	"meridian/intent"
 	"meridian/node/base"
 	"meridian/node/current"
-	"meridian/node/filewatch"
 )
 
 // durableEvery is how often it is tried to save a plan that is not durable.
@@ -282,7 +281,7 @@ func (pl *Plans) pathsOf(b *configs.Bundle) []string {
 // again that is not durable. If files cannot be watched, a signal still
 // reloads.
 func (pl *Plans) Start() {
-	w, err := filewatch.New(pl.files, func() { _, _ = pl.Reload(context.Background()) }, pl.Component("loader"))
+	w, err := pl.System.WatchFiles(pl.files, func() { _, _ = pl.Reload(context.Background()) }, pl.Component("loader"))
 	if err != nil {
 		pl.Log.Warn("service document not watched", "error", err)
 	} else {
