@@ -67,13 +67,13 @@ func (pl *Plans) commit(ctx context.Context, before *current.Live, p proposal) (
 	if p.term != 0 {
 		pl.proposed.Store(true) // the promotion has looked at the file
 	}
-	diff := pl.replace(before, g)
-	if after := pl.current.Load(); before != nil && after != nil {
-		pl.shifts.Note(h.At, current.Shift(before, after.Snapshot, g))
-	}
 	pl.record(g, h)
 	if pl.Clustered() && previous.Version().Compare(h.Parent) > 0 { // this node could not serve it
 		pl.recordSuperseded(pl.entryFor(previous))
+	}
+	diff := pl.replace(before, g)
+	if after := pl.current.Load(); before != nil && after != nil {
+		pl.shifts.Note(h.At, current.Shift(before, after.Snapshot, g))
 	}
 	pl.noteFile(p.fileHash, g)
 	pl.members.Broadcast(replica.KindPlan, pl.headMessages()...)

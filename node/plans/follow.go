@@ -112,8 +112,8 @@ func (pl *Plans) applyHead(ctx context.Context, h replica.Head) error {
 	}
 	pl.Refused.Store(nil)
 	_ = pl.members.Store(replica.KindPlan) // first, so that after a crash this node knows who wrote its plan
-	pl.replace(before, g)
 	pl.record(g, h)
+	pl.replace(before, g)
 	return nil
 }
 

@@ -95,8 +95,11 @@ func (pl *Plans) entryFor(h replica.Head) pastPlan {
 	}
 }
 
-// record adds a plan that was put into service to the history.
+// record adds a plan to the history. It is called before the plan is served, so
+// that a node that crashes in between can still report it as superseded. The
+// caller holds the turn to load.
 func (pl *Plans) record(g *current.Generation, h replica.Head) {
+	_ = pl.archive(g) // Keep tries again, and reports a failure
 	entry := pl.entryFor(h)
 	entry.Bytes, entry.Lineage = g.Bundle.Size(), h.Lineage
 	pl.updateHistory(func(all []pastPlan) []pastPlan {
