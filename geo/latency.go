@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -51,8 +52,7 @@ func ParseLatency(name string, data []byte, places routing.LocationNames) (*Late
 	if len(data) > maxLatencyBytes {
 		return nil, fmt.Errorf("%s: %d bytes: want at most %d", name, len(data), maxLatencyBytes)
 	}
-	rows := table.Open(uncommentHeader(data), table.Options{IsHeader: isLatencyHeader, IsData: isLatencyRow, Comments: true})
-	p := latencyParser{name: name, places: places, rows: rows, columns: [3]int{0, 1, 2}, seen: map[routing.LocationName]bool{}, table: &LatencyTable{
+	p := latencyParser{name: name, places: places, rows: openLatency(data), columns: [3]int{0, 1, 2}, seen: map[routing.LocationName]bool{}, table: &LatencyTable{
 		codes:    make(map[routing.GeoCode]times),
 		networks: make(map[netip.Prefix]times),
 	}}
@@ -262,24 +262,28 @@ func isLatencyRow(row table.Row) bool {
 	return timed && (err == nil || strings.Contains(row[0].Text, "/"))
 }
 
-// uncommentHeader removes the # from a leading comment that consists of the names of
-// the columns.
-func uncommentHeader(data []byte) []byte {
-	offset := len(data) - len(bytes.TrimPrefix(data, []byte("\ufeff")))
-	for line := range bytes.SplitAfterSeq(bytes.ReplaceAll(data[offset:], []byte("\r"), []byte("\n")), []byte("\n")) {
-		rest, comment := bytes.CutPrefix(bytes.TrimSpace(line), []byte("#"))
-		if !comment && len(rest) > 0 {
-			break
-		}
-		names := strings.FieldsFunc(strings.ToLower(string(rest)), func(r rune) bool { return strings.ContainsRune(",;\t \"", r) })
-		if slices.Sort(names); strings.Join(names, ",") == latencyColumns {
-			data = bytes.Clone(data)
-			data[offset+bytes.IndexByte(line, '#')] = ' '
-			break
-		}
-		offset += len(line)
+// openLatency finds the header of a table, also if it is written as a comment:
+// "# client,location,ms". A comment that names more columns is the header only if the
+// first row has as many.
+func openLatency(data []byte) *table.Reader {
+	options := table.Options{IsHeader: isLatencyHeader, IsData: isLatencyRow, Comments: true}
+	rows := table.Open(data, options)
+	if rows.Header != nil {
+		return rows
 	}
-	return data
+	const leading = 64 << 10 // bytes in which the header must be
+	marked := regexp.MustCompile(`(?i)#[ \t"]*(client|location|ms)[^\r\n#]*`)
+	for _, at := range marked.FindAllIndex(data[:min(len(data), leading)], 4) {
+		uncommented := bytes.Clone(data)
+		uncommented[at[0]] = ' '
+		r := table.Open(uncommented, options)
+		peek := *r
+		first, _ := peek.Next()
+		if width := len(r.Header.Trimmed()); width == 3 || width > 3 && width == len(first.Trimmed()) {
+			return r
+		}
+	}
+	return rows
 }
 
 // milliseconds parses a round-trip time, with a decimal point or comma.
