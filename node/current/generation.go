@@ -143,8 +143,8 @@ func (c *Compiler) Compile(b *configs.Bundle, source string, v intent.PlanVersio
 	return g, nil
 }
 
-// unmeasured warns of each location of a latency table that the service does
-// not have: its rows have no effect.
+// unmeasured returns the warnings of a latency table, and one for each location that
+// the service does not have: its rows have no effect.
 func unmeasured(file string, t *geo.LatencyTable, places []configs.Place) configs.Problems {
 	known := map[routing.LocationName]bool{}
 	var names []string
@@ -153,6 +153,9 @@ func unmeasured(file string, t *geo.LatencyTable, places []configs.Place) config
 		names = append(names, string(p.Name))
 	}
 	var out configs.Problems
+	for _, w := range t.Warnings() {
+		out = append(out, configs.Problem{File: file, Line: w.Line, Column: w.Column, Warning: true, Message: w.Message})
+	}
 	for _, m := range t.Mentions() {
 		if known[m.Location] || len(out) >= configs.MaxWarnings {
 			continue
