@@ -3,6 +3,7 @@ package node
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -26,5 +27,16 @@ func TestCheckNamesUnmeasured(t *testing.T) {
 	const want = `times.csv:3:4: warning: location: "westsu2" is no location of this service (did you mean "westus2"?): its rows count for nobody`
 	if len(r.Warnings) != 1 || r.Warnings[0].String() != want {
 		t.Errorf("got %v; want %s", r.Warnings, want)
+	}
+}
+
+// TestCheckWarnsOfEmptyLatencyTable checks that the warnings of the table reach the
+// operator.
+func TestCheckWarnsOfEmptyLatencyTable(t *testing.T) {
+	w := newWorld(t, threePlaces+"geo: {latency: times.csv}\n")
+	w.write(t, "times.csv", "")
+	r := must[CheckReport](t)(Check(w.path("service.yaml")))
+	if got := r.Warnings.Error(); !strings.Contains(got, "times.csv:1:1: warning: the table has no rows") {
+		t.Errorf("got %q; want a warning that the table has no rows", got)
 	}
 }
