@@ -31,7 +31,6 @@ import (
 	"meridian/node/secrets"
 	"meridian/node/usage"
 	"meridian/node/views"
-	"meridian/routing"
 )
 
 // assembly is a node whose parts are being made, with what is needed only to
@@ -152,9 +151,7 @@ func (n *assembly) newPlans() (err error) {
 	n.current.Texts = n.challenges.Texts
 	n.plans, err = plans.New(n.orders, n.delivery, n.current, compiler, plans.Hooks{
 		Serve: n.serve, Report: n.report,
-		SafeToRemove: func(ctx context.Context, l *current.Live, name routing.LocationName) bool {
-			return n.edge.ArrivalsOf(ctx, l, name).SafeToStop
-		},
+		SafeToRemove: n.edge.Drained,
 	})
 	if err != nil {
 		return fmt.Errorf("registering metrics: %w", err)
