@@ -149,6 +149,10 @@ func (pl *Plans) carryOut(ctx context.Context, o writeOrder) (api.Change, error)
 	if o.Promote {
 		return pl.promote(ctx, o.Terms)
 	}
+	if o.To != "" && !o.Restore { // nodes of earlier releases do not set it
+		past, err := pl.entryNamed(ctx, o.To)
+		o.Restore = err == nil && past.Superseded
+	}
 	l := pl.current.Load()
 	if err := pl.writable(l, o); err != nil {
 		return api.Change{}, err
