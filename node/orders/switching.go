@@ -45,9 +45,10 @@ func (o *Orders) stays(commands []intent.Command) []intent.Command {
 
 // Order carries out commands: all of them, as one change, or none.
 func (o *Orders) Order(ctx context.Context, commands []intent.Command, t api.Terms) (api.Change, error) {
-	c, out, err := o.accept(ctx, commands, t)
+	received := time.Now()
+	c, out, err := o.accept(ctx, commands, t, time.Time{})
 	if err == nil && out.Noop {
-		c, out, err = o.reconsider(ctx, commands, t)
+		c, out, err = o.reconsider(ctx, commands, t, received)
 	}
 	if c == nil {
 		return out, err
@@ -59,22 +60,37 @@ func (o *Orders) Order(ctx context.Context, commands []intent.Command, t api.Ter
 // Another node may hold a newer override, so it fetches theirs and decides again.
 // If one does not respond, a disable is written again: it then wins over any
 // enable that this node has not seen.
-func (o *Orders) reconsider(ctx context.Context, commands []intent.Command, t api.Terms) (*delivery.Change, api.Change, error) {
+func (o *Orders) reconsider(ctx context.Context, commands []intent.Command, t api.Terms, received time.Time) (*delivery.Change, api.Change, error) {
 	missing := o.members.Refresh(ctx, replica.KindIntent)
 	commands = slices.Clone(commands)
 	for i := range commands {
 		commands[i].Repeat = len(missing) > 0
 	}
-	c, out, err := o.accept(ctx, commands, t)
+	c, out, err := o.accept(ctx, commands, t, received)
 	if err == nil && out.Noop && len(missing) > 0 {
 		out.Notes = append(out.Notes, "could not check with "+strings.Join(missing, ", ")+"; an override that was set there in the meantime still applies")
 	}
 	return c, out, err
 }
 
+// checkNotOvertaken refuses commands that would undo an override that was set
+// while they were waiting for other nodes. Their operator cannot have known it.
+func checkNotOvertaken(commands []intent.Command, values []intent.Held, waited time.Duration) error {
+	for _, c := range commands {
+		for _, h := range values {
+			if !c.Drill && h.Layer != intent.Drill && h.Object == c.Object && h.Property == c.Property && h.Text != c.Text && h.Age <= waited {
+				return api.Errorf(api.Conflict, "nothing has changed: %s changed %s of %s while this request was in progress. "+
+					"Check the current setting, and repeat the command if it is still needed", h.By, h.Property, h.Object)
+			}
+		}
+	}
+	return nil
+}
+
 // accept decides about commands and, if they are accepted, writes and delivers
 // them. If c is nil nothing was written, and out is what would change.
-func (o *Orders) accept(ctx context.Context, commands []intent.Command, t api.Terms) (c *delivery.Change, out api.Change, err error) {
+// waitingSince is set for commands that have waited for other nodes.
+func (o *Orders) accept(ctx context.Context, commands []intent.Command, t api.Terms, waitingSince time.Time) (c *delivery.Change, out api.Change, err error) {
 	o.ordering.Lock()
 	defer o.ordering.Unlock()
 	l, err := o.current.Serving()
@@ -86,12 +102,17 @@ func (o *Orders) accept(ctx context.Context, commands []intent.Command, t api.Te
 		By: t.By, Reason: t.Reason, Node: o.Config.Name, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
 	}
 	before := o.inputFor(l.Generation, commands)
+	now := time.Now()
 	drafts, notes, err := draft(l.Generation, before, commands)
 	if err != nil {
 		return nil, out, PoolNamed(l, commands[0].Object, err)
 	}
 	out.Notes = slices.Concat(notes, stillAnswered(l, commands))
-	now := time.Now()
+	if len(drafts) > 0 && !waitingSince.IsZero() {
+		if err := checkNotOvertaken(commands, before.Values, now.Sub(waitingSince)); err != nil {
+			return nil, out, err
+		}
+	}
 	id := intent.ID{Time: o.members.Tick(now), Node: intent.NodeID(o.members.Replicas.Id())}
 	if err := o.admit(ctx, l, commands, drafts, before, id); err != nil {
 		return nil, out, err
