@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"meridian/cluster"
@@ -38,7 +39,6 @@ func (pl *Plans) fetch(ctx context.Context, h replica.Head) (*configs.Bundle, er
 	if kept, err := pl.past(h.Version()); err == nil {
 		return kept.bundle, nil
 	}
-	var errs []error
 	var sources []cluster.NodeID
 	if h.Writer != "" && h.Writer != pl.members.Replicas.Id() {
 		sources = append(sources, h.Writer)
@@ -48,13 +48,52 @@ func (pl *Plans) fetch(ctx context.Context, h replica.Head) (*configs.Bundle, er
 			sources = append(sources, p.ID)
 		}
 	}
-	for _, id := range sources {
-		b, err := pl.fetchFrom(ctx, id, h)
-		if err == nil {
-			return b, nil
-		}
-		errs = append(errs, fmt.Errorf("node %s: %w", pl.members.NameOf(id), err))
+	return pl.fetchFromAny(ctx, sources, h)
+}
+
+const (
+	// hedgeDelay is how long a fetch waits for a node before it asks the next one
+	// as well. A starting node cannot wait until gossip gives up on a lost primary.
+	hedgeDelay = 300 * time.Millisecond
+	// maxFetches limits how many nodes send one plan at the same time.
+	maxFetches = 4
+)
+
+// fetchFromAny asks nodes for a plan in the given order, and returns the first
+// bundle that arrives.
+func (pl *Plans) fetchFromAny(ctx context.Context, sources []cluster.NodeID, h replica.Head) (*configs.Bundle, error) {
+	type result struct {
+		bundle *configs.Bundle
+		err    error
 	}
+	var fetches sync.WaitGroup
+	defer fetches.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	results := make(chan result, len(sources))
+	var errs []error
+	for started := 0; len(errs) < len(sources); {
+		if started < len(sources) && started-len(errs) < maxFetches {
+			id := sources[started]
+			started++
+			fetches.Go(func() {
+				b, err := pl.fetchFrom(ctx, id, h)
+				if err != nil {
+					err = fmt.Errorf("node %s: %w", pl.members.NameOf(id), err)
+				}
+				results <- result{b, err}
+			})
+		}
+		select {
+		case r := <-results:
+			if r.err == nil {
+				return r.bundle, nil
+			}
+			errs = append(errs, r.err)
+		case <-time.After(hedgeDelay):
+		}
+	}
+	slices.SortFunc(errs, func(a, b error) int { return cmp.Compare(a.Error(), b.Error()) }) // a changed text is logged again
 	return nil, cmp.Or(errors.Join(errs...), errors.New("there is no other node to fetch it from"))
 }
 
