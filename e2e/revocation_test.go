@@ -154,7 +154,10 @@ service: service.yaml
 	// renewal information again.
 	proxy.fail("/order-plz")
 	certificate(0, host, "renew", host)
-	await(host, "failing", failed)
+	eventually(t, issueTime, "the third failure being stored", func() (bool, string) { // it is logged after that
+		log := n.log.String()
+		return strings.Count(log, `msg="certificate not obtained"`) == 3, tail(log)
+	})
 	n.kill()
 	asked := len(proxy.seen("renewalInfo"))
 	startNode()
