@@ -81,7 +81,7 @@ function listenerTable(listeners) {
 }
 
 function certificateTable(certificates) {
-  const kinds = { valid: "good", failing: "warn", expired: "bad", missing: "bad" };
+  const kinds = { valid: "good", failing: "warn", expired: "bad", missing: "bad", revoked: "bad" };
   return table("Certificates", ["Host", "State", "Expires", "Renewal", "Issuer"], certificates.map((c) => [
     c.host, [state(kinds[c.state], c.state), c.error && small(c.error)], c.notAfter ? [`in ${until(c.notAfter)}`, small(clock(c.notAfter))] : "–",
     c.renewal ? clock(c.renewal) : "–", c.issuer ?? "–",

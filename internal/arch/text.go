@@ -59,7 +59,7 @@ func selector(expr ast.Node) string {
 // for equality.
 func written() []string {
 	return []string{
-		"dnsserver/optreply.go", "dnsserver/respond.go", "dnsserver/update.go", "dnsserver/worker.go",
+		"dnsserver/optreply.go", "dnsserver/respond.go", "dnsserver/tsig.go", "dnsserver/worker.go",
 		"drill/stamp.go", "gateway/accesslog.go",
 		"gateway/expr/time.go", "healthprobe/options.go", "healthprobe/row.go", "healthprobe/schedule.go",
 		"intent/clock.go", "node/certificates/metrics.go", "node/members/members.go", "node/drills/drills.go", "node/journal/journal.go", "outgoing/post.go", "resolver/resolvconf.go", "store/header.go",
