@@ -50,7 +50,6 @@ func newSample() *sample {
 
 // note counts a query, and seldom keeps it: the more there have been, the less.
 func (s *sample) note(x *exchange) {
-	markUsed(&x.view.used[x.question.Profile])
 	n := s.seen.Add(1)
 	at := n - 1
 	if n > sampled {

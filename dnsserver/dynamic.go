@@ -117,6 +117,7 @@ func (x *exchange) countDecision() {
 	x.worker.counters.decisions[method][x.decision.Reason].Add(1)
 	if s := x.worker.counters.asked; s != nil {
 		s.note(x)
+		markUsed(&x.view.used[x.question.Profile])
 	}
 }
 
