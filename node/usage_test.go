@@ -66,3 +66,20 @@ func TestRemovingWhatHasTraffic(t *testing.T) {
 		t.Errorf("bypassed: got %v", err)
 	}
 }
+
+// TestStartWithHalfADocument: a single node that restarts with a truncated document
+// keeps serving the names that had traffic.
+func TestStartWithHalfADocument(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, plain("192.0.2.1"))
+	n := w.start(t, nil)
+	addrs(t, n, "shop.gtm.test.")
+	stop(t, n)
+	w.write(t, "service.yaml", head)
+	n = w.start(t, nil)
+	if got := addrs(t, n, "shop.gtm.test."); got != "192.0.2.1" || !strings.Contains(statusOf(t, n, "plan_held"), current.RuleTraffic) {
+		t.Errorf("got answer %q and status %q, want the saved plan served and the document held", got, statusOf(t, n, "plan_held"))
+	}
+	w.write(t, "service.yaml", head+"safety: {allowRemoval: [name/shop.gtm.test]}\n")
+	must[api.AnswerChanges](t)(n.plans.Reload(t.Context()))
+}

@@ -93,6 +93,21 @@ func (pl *Plans) dangers(before *current.Live, g *current.Generation, bypass []s
 	return append(dangers, usage.Check(pl.Running(), pl.members, before.Generation, g)...)
 }
 
+// holdAtStart holds the document that a node without a cluster starts with, if it
+// removes something that had traffic under the saved plan. saved may be nil.
+func (pl *Plans) holdAtStart(saved, g *current.Generation) error {
+	if saved == nil || pl.Clustered() { // a cluster checks the document when its primary commits it
+		return nil
+	}
+	dangers := usage.Check(pl.Running(), pl.members, saved, g)
+	if len(dangers) == 0 {
+		return nil
+	}
+	held := &HeldPlan{At: time.Now(), Version: g.Version, Dangers: dangers}
+	pl.hold(held)
+	return held
+}
+
 // askOthers has every reachable node compile a plan, and returns the problems
 // of those that cannot. Nodes keep the compiled plan, so that applying it is
 // quick.

@@ -43,6 +43,9 @@ func (pl *Plans) Open() error {
 		return pl.nothing(good)
 	}
 	if err == nil {
+		err = pl.holdAtStart(good, g)
+	}
+	if err == nil {
 		pl.warn(g)
 		pl.first = First{Generation: g, Durable: pl.Keep(g)}
 		pl.loads.WithLabelValues("loaded").Inc()
