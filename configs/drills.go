@@ -39,6 +39,9 @@ func (c *compiler) drills() {
 		if !c.r.broken(p.key("location")) {
 			out.Spec.Location = c.declared(d.Location, p.key("location"))
 		}
+		if out.Spec.Mode == drill.Outage && out.Spec.Portion() < 1 {
+			c.r.fail(p.key("share"), "%d%% is not allowed in outage mode, which affects all clients of the location", d.Share)
+		}
 		if d.For != nil {
 			c.r.span(out.Spec.For, minDrill, min(maxDrill, out.Window.Duration), p.key("for"))
 		}

@@ -11,7 +11,7 @@
 //	Watcher: abort signals ─► Abort ─► (the value is cleared)
 //	Yields: nothing else is up ─► (the value is cleared)
 //	Counts ─► Recorder ─► NodeLog   on each node
-//	NodeLogs ─► Timeline ─► NewReport ─► Markdown, HTML
+//	NodeLogs ─► Timeline ─► NewReport ─► Markdown, HTML, Encode
 //
 // Everything but Watcher is pure or guarded memory: now is an argument. Watcher
 // owns its goroutines and waits for them in Shutdown.

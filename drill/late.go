@@ -35,7 +35,7 @@ func (t *Timeline) late(spans []span) Late {
 	var ages piles
 	relayed, refused := map[string]bool{}, map[string]bool{}
 	for i, l := range t.Nodes {
-		if l.Location != t.Spec.Location || !spans[i].known {
+		if l.Location != t.Spec.Location || !spans[i].known || !l.fromGateway() {
 			continue
 		}
 		out.Known = true

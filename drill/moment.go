@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 )
@@ -18,7 +19,7 @@ func (r *Report) moments(t *Timeline) {
 	s, ok = t.firstLast(Lifted)
 	r.FirstRestored = at(s, ok, "when the node published its first snapshot without the drill", "no node marked it")
 	s, ok = t.latest(Lifted)
-	r.LastRestored = at(s, ok && t.allLifted(), "when the last node published its first snapshot without the drill", t.unlifted())
+	r.LastRestored = at(s, ok && t.allLifted(), "when the last node published its first snapshot without the drill", cmp.Or(t.unlifted(), "no node marked it"))
 }
 
 func (t *Timeline) decided() Moment {
@@ -39,18 +40,21 @@ func since(decided Moment, s sighting, ok bool, how, why string) Moment {
 }
 
 // firstChanged is the first sample with an answer from a node that had applied
-// the drill.
+// the drill or, in outage mode, had detected the outage.
 func (t *Timeline) firstChanged(decided Moment) Moment {
 	var best sighting
-	found := false
+	found, kind, event := false, Applied, "applied the drill"
+	if t.Spec.Mode == Outage {
+		kind, event = Detected, "detected the outage"
+	}
 	for _, l := range t.Nodes {
-		m, applied := l.first(Applied)
+		m, applied := l.first(kind)
 		at, ok := l.answeredAfter(m.At)
 		if applied && ok && (!found || at < best.at.At) {
 			best, found = sighting{node: l.Node, at: Mark{At: at}}, true
 		}
 	}
-	return since(decided, best, found, "no later than this: the first sample with answers after the node had applied the drill", "no node gave an answer after it had applied the drill")
+	return since(decided, best, found, "no later than this: the first sample with answers after the node had "+event, "no node gave an answer after it had "+event)
 }
 
 // answeredAfter returns the first sample with more answers after t.

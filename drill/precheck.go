@@ -40,11 +40,12 @@ type Inquiry struct {
 	Running    []Standing      // drills that have not ended; the spec's own id is skipped
 	Blocked    []Interval      // times without drills
 	Signals    []Reading       // the blocking signals, just read
+	Outage     OutageInquiry
 }
 
 // Precheck lists what should keep a drill from starting, refusals first. With
-// Spec.Force all but a missing location and minEnabledLocations only warn; the
-// latter has its own bypass.
+// Spec.Force most only warn. The exceptions are a missing location, an outage that
+// cannot be simulated, and minEnabledLocations, which has its own bypass.
 func Precheck(in Inquiry) []Finding {
 	own := slices.IndexFunc(in.Locations, func(l LocationState) bool { return l.Name == in.Spec.Location })
 	if own < 0 {
@@ -57,7 +58,7 @@ func Precheck(in Inquiry) []Finding {
 		}
 	}
 	for _, check := range []func(*inquiry){
-		(*inquiry).location, (*inquiry).minEnabled, (*inquiry).others, (*inquiry).health,
+		(*inquiry).location, (*inquiry).outage, (*inquiry).minEnabled, (*inquiry).others, (*inquiry).health,
 		(*inquiry).capacity, (*inquiry).signals, (*inquiry).windows,
 	} {
 		check(&c)
@@ -262,6 +263,8 @@ const (
 	RuleMinEnabled = "minEnabledLocations" // the safety rule of the plan
 	RuleSignal     = "blockingSignal"      // a blocking signal is red
 	RuleWindow     = "blockedWindow"       // no drills at this time
+	RuleVersion    = "nodeVersion"         // a node runs a release without the drill's mode
+	RuleDetection  = "detection"           // health checks might not detect an outage
 )
 
 // Finding is one result of the precheck.

@@ -177,6 +177,8 @@ const (
 	Over      Kind = "over"       // it was ended early; Cause has the reason
 	SignalRed Kind = "signal_red" // a reading was red
 	Gap       Kind = "gap"        // this node recorded nothing for a while
+	Detected  Kind = "detected"   // outage mode: this node published the location as down
+	Recovered Kind = "recovered"  // outage mode: this node published the location as up again
 )
 
 // Mark is an event at a node.
@@ -191,7 +193,7 @@ type Mark struct {
 
 func (k Kind) known() bool {
 	switch k {
-	case Decided, Applied, Lifted, Over, SignalRed, Gap:
+	case Decided, Applied, Lifted, Over, SignalRed, Gap, Detected, Recovered:
 		return true
 	}
 	return false
@@ -199,7 +201,9 @@ func (k Kind) known() bool {
 
 // pins reports whether the counters of that moment are kept when samples are
 // thinned.
-func (k Kind) pins() bool { return k == Applied || k == Lifted || k == Decided || k == Over }
+func (k Kind) pins() bool {
+	return k == Applied || k == Lifted || k == Decided || k == Over || k == Detected
+}
 
 // Counts are a node's counters since its process started. They only grow; a
 // smaller value means that the process was restarted.

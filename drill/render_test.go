@@ -27,6 +27,7 @@ func story(t testing.TB, mode Mode, with func(*Spec)) *Timeline {
 	spec.Mode, spec.For = mode, 2*time.Minute
 	with(&spec)
 	tl := NewTimeline(spec)
+	tl.Monitors = exampleMonitors()
 	for i, n := range []struct {
 		name     string
 		location routing.LocationName

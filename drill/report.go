@@ -33,6 +33,9 @@ type Report struct {
 	Failures Failures   `json:"failures"`
 	Latency  []Phase    `json:"latency"` // before, during, after
 
+	Detection  Detection `json:"detection"`
+	Incomplete []string  `json:"incomplete,omitempty"` // why some requests were not counted
+
 	Verdict Verdict  `json:"verdict"`
 	Clauses []Clause `json:"clauses,omitempty"`
 	Events  []Event  `json:"events,omitempty"`
@@ -89,6 +92,8 @@ func NewReport(t *Timeline) *Report {
 	r.Late = t.late(spans)
 	r.Failures = t.failures(spans)
 	r.Latency = t.phases(spans)
+	r.Detection = t.detection(r.Decided, spans)
+	r.Incomplete = t.incomplete(spans)
 	r.Verdict, r.Clauses = judge(r)
 	r.Events = t.events()
 	r.Notes = t.notes()

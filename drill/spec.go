@@ -17,13 +17,17 @@ import (
 // a value.
 const MaxSpec = 16 << 10
 
-// Mode is what happens to requests that still arrive at the drilled location.
+// Mode is how a drill takes its location out of service.
 type Mode string
 
 // The modes.
 const (
 	Drain Mode = "drain" // late requests are relayed to the location that DNS answers now
 	Loss  Mode = "loss"  // late requests are refused with 503, as if the region were lost
+
+	// Outage does not withdraw the location from DNS. Its probes and requests fail,
+	// and the health checks have to detect that, as after a real loss.
+	Outage Mode = "outage"
 )
 
 // Spec is the specification of one drill.
@@ -126,7 +130,8 @@ func (s Spec) Validate() error {
 		p.label("schedule", s.Schedule)
 	}
 	p.add(!isLocation(s.Location), "location: %q is no location's id: lower case letters and digits, at most 63", clip(string(s.Location), 80))
-	p.add(s.Mode != Drain && s.Mode != Loss, "mode: %q, want %q or %q", clip(string(s.Mode), 80), Drain, Loss)
+	p.add(s.Mode != Drain && s.Mode != Loss && s.Mode != Outage, "mode: %q, must be %q, %q or %q", clip(string(s.Mode), 80), Drain, Loss, Outage)
+	p.add(s.Mode == Outage && s.Portion() < 1, "share: %s is not allowed in outage mode, which affects all clients of the location", percent(s.Share))
 	p.span("for", s.For, minFor, maxFor)
 	p.number("share", &s.Share, 0, 1)
 	p.text("reason", s.Reason, maxReason)

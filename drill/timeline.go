@@ -23,6 +23,24 @@ type Timeline struct {
 	Spec    Spec      `json:"spec"`
 	Nodes   []NodeLog `json:"nodes"`             // by node, each once
 	Missing []string  `json:"missing,omitempty"` // nodes whose log could not be read
+
+	Participants []Participant `json:"participants,omitempty"`
+	Monitors     []Monitor     `json:"monitors,omitempty"` // of the profiles that depend on the location's health
+}
+
+// Tail returns how far the shortest log extends past the end of the drill. Logs without
+// the end are ignored.
+func (t *Timeline) Tail() time.Duration {
+	var tails []time.Duration
+	for _, l := range t.Nodes {
+		if lifted, ok := l.last(Lifted); ok {
+			tails = append(tails, l.end().Since(lifted.At))
+		}
+	}
+	if len(tails) == 0 {
+		return 0
+	}
+	return slices.Min(tails)
 }
 
 // NewTimeline returns a timeline without measurements.

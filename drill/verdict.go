@@ -34,10 +34,13 @@ const signalBy = "signal "
 // if one is not, else met.
 func judge(r *Report) (Verdict, []Clause) {
 	list := []Clause{}
-	for _, claim := range []func(*Report) (Clause, bool){rateClause, errorsClause, shiftClause, p99Clause, signalClause} {
+	for _, claim := range []func(*Report) (Clause, bool){rateClause, errorsClause, shiftClause, p99Clause} {
 		if c, stated := claim(r); stated {
-			list = append(list, r.early(c))
+			list = append(list, r.early(r.unconfirmed(c)))
 		}
+	}
+	if c, stated := signalClause(r); stated {
+		list = append(list, r.early(c))
 	}
 	if len(list) == 0 {
 		return NoHypothesis, nil
@@ -49,6 +52,15 @@ func judge(r *Report) (Verdict, []Clause) {
 		}
 	}
 	return verdict, list
+}
+
+// unconfirmed makes a clause about requests not measurable if it is met only by the
+// requests that were counted. A violation stands.
+func (r *Report) unconfirmed(c Clause) Clause {
+	if c.Verdict == Met && len(r.Incomplete) > 0 {
+		c.Verdict, c.Measured, c.Why = NotMeasurable, "", strings.Join(r.Incomplete, "; ")
+	}
+	return c
 }
 
 // early makes a clause that is met so far not measurable if the drill was ended
@@ -79,7 +91,7 @@ func rateClause(r *Report) (Clause, bool) {
 	c := Clause{Claim: "at most " + percent(*limit) + " of the requests fail", How: r.Failures.How}
 	rate, any := Part{N: r.Failures.Failed(), Of: r.Failures.Requests}.Share()
 	if !any {
-		c.Verdict, c.Why = NotMeasurable, "no request came during the drill"
+		c.Verdict, c.Why = NotMeasurable, r.whyNoRequests()
 		return c, true
 	}
 	c.Measured, c.Verdict = percent(rate), verdictOf(rate <= *limit)
@@ -93,11 +105,18 @@ func errorsClause(r *Report) (Clause, bool) {
 	}
 	c := Clause{Claim: fmt.Sprintf("at most %d requests fail", *limit), How: r.Failures.How}
 	if r.Failures.Requests == 0 {
-		c.Verdict, c.Why = NotMeasurable, "no request came during the drill"
+		c.Verdict, c.Why = NotMeasurable, r.whyNoRequests()
 		return c, true
 	}
 	c.Measured, c.Verdict = fmt.Sprint(r.Failures.Failed()), verdictOf(r.Failures.Failed() <= *limit)
 	return c, true
+}
+
+func (r *Report) whyNoRequests() string {
+	if len(r.Nodes) > 0 && len(r.Incomplete) > 0 {
+		return strings.Join(r.Incomplete, "; ")
+	}
+	return "no request came during the drill"
 }
 
 func shiftClause(r *Report) (Clause, bool) {
@@ -184,7 +203,7 @@ func (f Failures) Failed() uint64 { return f.Errors + f.Refused }
 func (t *Timeline) failures(spans []span) Failures {
 	out := Failures{How: "no gateway gave a log"}
 	for i, l := range t.Nodes {
-		if !spans[i].known {
+		if !spans[i].known || !l.fromGateway() {
 			continue
 		}
 		d := l.between(spans[i].settled())

@@ -3,6 +3,7 @@ package drill
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,6 +17,10 @@ func (r *Report) lead() []string {
 		r.Outcome.sentence(),
 		"Verdict: " + string(r.Verdict) + ".",
 		r.Late.sentence(s.Mode),
+		r.Detection.sentence(s.Mode),
+	}
+	if len(r.Incomplete) > 0 {
+		out = slices.Insert(out, 3, "Some requests were not counted, so more may have failed than this report shows: "+strings.Join(r.Incomplete, "; ")+".")
 	}
 	if s.By != "" {
 		out[0] += " Asked for by " + s.By + "."
@@ -58,7 +63,7 @@ func (l Late) sentence(m Mode) string {
 		return "How many clients came late is not known: " + l.How + "."
 	}
 	out := fmt.Sprintf("Relayed %s from %s: they would have failed in a real loss.", count(l.Relayed, "request"), networks(l.Networks, l.More))
-	if m == Loss || l.Refused > 0 {
+	if m != Drain || l.Refused > 0 {
 		out = fmt.Sprintf("Refused %s from %s: they did fail. %s", count(l.Refused, "request"), networks(l.Cut, l.More), out)
 	}
 	return out
@@ -101,11 +106,17 @@ func (r *Report) timesSection() section {
 		{"Decided", r.Decided},
 		{"First node applied", r.FirstApplied},
 		{"Last node applied", r.LastApplied},
+		{"First node detected the outage", r.Detection.First},
+		{"Last node detected the outage", r.Detection.Last},
 		{"First changed answer", r.FirstChanged},
 		{"Last answer with the location", r.LastOld},
 		{"First node restored", r.FirstRestored},
 		{"Last node restored", r.LastRestored},
+		{"Location up again", r.Detection.Recovered},
 	} {
+		if m.at == (Moment{}) { // it does not occur in this mode
+			continue
+		}
 		if !m.at.Known {
 			t.add(m.name, none, none, none, m.at.How)
 			continue
@@ -259,7 +270,7 @@ func (r *Report) plotMarks() []plotMark {
 	for _, m := range []struct {
 		name string
 		at   Moment
-	}{{"applied", r.LastApplied}, {"restored", r.FirstRestored}} {
+	}{{"applied", r.LastApplied}, {"detected", r.Detection.Last}, {"restored", r.FirstRestored}} {
 		if m.at.Known {
 			out = append(out, plotMark{Name: m.name, At: m.at.After.Seconds()})
 		}

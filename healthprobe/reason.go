@@ -59,6 +59,7 @@ const (
 const (
 	ReasonTimeoutConnect Reason = "timeout_connect"
 	ReasonUnreachable    Reason = "unreachable" // reported by a router
+	ReasonDrill          Reason = "drill"       // a timeout that an outage drill simulates
 )
 
 // The result is unknown: these never count, in either direction.
@@ -91,7 +92,7 @@ func (r Reason) Failure() bool { return r != ReasonOK && !r.Unknown() }
 // prove it: a resolver nearby may answer from its cache.
 func (r Reason) Answered() bool {
 	switch r {
-	case ReasonTimeoutConnect, ReasonUnreachable, ReasonNXDomain, ReasonNoData, ReasonAliasLoop:
+	case ReasonTimeoutConnect, ReasonUnreachable, ReasonDrill, ReasonNXDomain, ReasonNoData, ReasonAliasLoop:
 		return false
 	}
 	return !r.Unknown()

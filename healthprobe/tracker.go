@@ -96,6 +96,10 @@ func (t *Tracker) extend(r Result) {
 }
 
 func (t *Tracker) fail(now time.Time, r Result) (Transition, bool) {
+	simulated := r.Reason == ReasonDrill
+	if t.reason == ReasonDrill && !simulated { // the target really failed during the drill
+		t.freed = false
+	}
 	if t.health != routing.Up {
 		t.reason, t.answered = r.Reason, r.Answered
 	}
@@ -106,12 +110,12 @@ func (t *Tracker) fail(now time.Time, r Result) (Transition, bool) {
 	if t.health == routing.Down {
 		return Transition{}, false
 	}
-	t.expected = t.streak.leaving || t.stopping || !t.proven
+	t.expected = t.streak.leaving || t.stopping || !t.proven || simulated
 	if !t.expected {
 		t.lastOutage, t.beforeOutage = t.streak.first, t.flapHistory
 		t.level = t.check.HoldDown.next(t.level, t.wentUp, now)
 	}
-	t.down, t.freed = t.streak.first, false
+	t.down, t.freed = t.streak.first, simulated // a drill needs no release
 	return t.turn(now, routing.Down, r), true
 }
 

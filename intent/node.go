@@ -32,6 +32,8 @@ type Node struct {
 	State       NodeState   `json:"state"`
 	Plan        PlanVersion `json:"plan"` // in service there
 
+	Features []Feature `json:"features,omitempty"` // absent in registrations of earlier releases
+
 	// ForgetAfter is how long the node may be unreachable before the others forget it; 0:
 	// for ever. Where it is set, a new node may have its name as soon as it is unreachable.
 	ForgetAfter time.Duration `json:"forgetAfter,omitempty"`
@@ -80,6 +82,9 @@ func DecodeNode(data []byte) (n Node, err error) {
 	}
 	if len(n.Gateways) == 0 {
 		n.Gateways = nil
+	}
+	if len(n.Features) == 0 {
+		n.Features = nil
 	}
 	return n, nil
 }

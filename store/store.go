@@ -242,3 +242,19 @@ func (e *SaveError) Error() string {
 
 // Unwrap returns the error of the file system.
 func (e *SaveError) Unwrap() error { return e.Err }
+
+// Remove deletes all files of a blob. It is not an error if there are none.
+func (s *Store) Remove(name string) error {
+	if err := checkName(name); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	// The current file goes last, so that a crash cannot bring back an older generation.
+	for _, file := range []string{newFile(name), keptFile(name), previousFile(name), currentFile(name)} {
+		if err := s.disk.remove(file); err != nil {
+			return fmt.Errorf("removing state %q: %w", name, err)
+		}
+	}
+	return nil
+}

@@ -6,7 +6,7 @@ import "time"
 // and the effect is measured.
 type DrillOrder struct {
 	Location   string            `json:"location" minLength:"1" maxLength:"255" doc:"Id or name"`
-	Mode       string            `json:"mode,omitempty" enum:"drain,loss" default:"drain" doc:"drain: late clients are carried elsewhere; loss: they are refused, as a dead region would"`
+	Mode       string            `json:"mode,omitempty" enum:"drain,loss,outage" default:"drain" doc:"drain: DNS changes immediately and late requests are relayed. loss: DNS changes immediately and late requests are refused. outage: probes and requests fail, and health checks have to detect it"`
 	For        string            `json:"for" minLength:"1" maxLength:"32" doc:"How long, PT10M or 10m" example:"10m"`
 	Share      string            `json:"share,omitempty" maxLength:"16" doc:"Take only this share of the clients away" example:"20%"`
 	Hypothesis *DrillHypothesis  `json:"hypothesis,omitempty" doc:"What is expected; the report says whether it was so"`
@@ -42,7 +42,7 @@ type DrillSignal struct {
 type Drill struct {
 	ID         string            `json:"id"`
 	Location   string            `json:"location"`
-	Mode       string            `json:"mode" enum:"drain,loss"`
+	Mode       string            `json:"mode" enum:"drain,loss,outage"`
 	State      string            `json:"state" enum:"running,ended"`
 	End        string            `json:"end,omitempty" enum:"expired,aborted,yielded,superseded" doc:"How it ended"`
 	Why        string            `json:"why,omitempty" doc:"Why it is blocked, or ended, for people"`
@@ -61,7 +61,11 @@ type Drill struct {
 	Missing    List[string]      `json:"missing,omitempty" nullable:"false" doc:"Nodes whose measurements could not be read, and are in neither curve nor verdict; only of one drill"`
 	Curve      List[DrillPoint]  `json:"curve,omitempty" nullable:"false" doc:"Share of answers and arrivals of the location over time; only of one drill"`
 	Arrivals   *Arrivals         `json:"arrivals,omitempty" doc:"Only of one drill"`
-	Verdict    string            `json:"verdict,omitempty" enum:"met,not_met,not_measurable" doc:"Of the hypothesis, once ended; only of one drill"`
+	Verdict    string            `json:"verdict,omitempty" enum:"met,not_met,not_measurable" doc:"Result of the hypothesis, once the drill has ended"`
+
+	Provisional      bool         `json:"provisional,omitempty" doc:"The drill has just ended, and requests in progress can still change the result"`
+	Incomplete       List[string] `json:"incomplete,omitempty" nullable:"false" doc:"Reasons why some requests were not counted, which makes the error counts lower bounds. Not included in lists"`
+	DetectionSeconds *float64     `json:"detectionSeconds,omitempty" doc:"Outage mode: time until the last node marked the location as down. Not included in lists"`
 }
 
 // SignalState is the state of a signal.
@@ -91,7 +95,7 @@ type Drills struct {
 type DrillSchedule struct {
 	Name     string     `json:"name"`
 	Location string     `json:"location"`
-	Mode     string     `json:"mode" enum:"drain,loss"`
+	Mode     string     `json:"mode" enum:"drain,loss,outage"`
 	Window   string     `json:"window" doc:"For people" example:"Tue 10:00 to 11:00 Europe/Berlin"`
 	Next     *time.Time `json:"next,omitempty"`
 	Blocked  string     `json:"blocked,omitempty" doc:"Why the next one will not start"`

@@ -36,9 +36,16 @@ export function render({ drills, schedules, locations, latest, available }, page
   ];
 }
 
-const modes = { drain: "late clients are carried elsewhere", loss: "late clients are refused" };
+const modes = { drain: "late clients are carried elsewhere", loss: "late clients are refused", outage: "probes and requests fail until health checks detect it" };
 const how = (d) => [d.mode, small(modes[d.mode], d.share && `, ${d.share} of the clients`)];
-const hypothesis = (d) => (d.hypothesis ? "see report" : "–");
+const results = { met: ["good", "met"], not_met: ["bad", "not met"], not_measurable: ["warn", "not measurable"] };
+const hypothesis = (d) => (results[d.verdict] ? state(...results[d.verdict]) : d.hypothesis ? "pending" : "–");
+
+// failures describes the failed requests. If some were not counted, the count is a lower bound.
+function failures(failed, complete) {
+  if (complete) return `${count(failed, "request")} failed`;
+  return failed > 0 ? `at least ${count(failed, "request")} failed` : "number of failed requests unknown";
+}
 
 const reports = (d) => ["html", "markdown", "json"].map((format, i) => [
   i > 0 && " ", h("a", { href: `${path("drills", d.id)}/report?format=${format}`, target: "_blank", rel: "noopener" }, format),
@@ -48,21 +55,25 @@ const reports = (d) => ["html", "markdown", "json"].map((format, i) => [
 function course(d, name, page) {
   const running = d.state === "running";
   const curve = d.curve ?? [];
-  const failed = curve.filter((p) => p.second > 0).reduce((sum, p) => sum + p.errors, 0);
+  const complete = !d.incomplete?.length;
+  const failed = failures(curve.filter((p) => p.second > 0).reduce((sum, p) => sum + p.errors, 0), complete);
   const last = curve.at(-1);
   return section(running ? `Running in ${name(d.location)}` : `Latest, in ${name(d.location)}`, [
     h("p", null, state(running ? "busy" : "plain", running ? `ends in ${until(d.until)}` : d.end ?? "ended"),
       ` ${d.mode}, since ${clock(d.startedAt)}`, d.endedAt && `, for ${span((new Date(d.endedAt) - new Date(d.startedAt)) / 1000)}`,
       `, by ${who(d.by)}`, d.reason && `: ${d.reason}`, d.why && `; ${d.why}`),
+    d.verdict && h("p", null, "Hypothesis: ", hypothesis(d)),
+    d.detectionSeconds !== undefined && h("p", null, `Health checks detected the outage after ${number(d.detectionSeconds)} s.`),
+    !complete && h("p", null, state("warn", "incomplete"), ` Some requests were not counted: ${d.incomplete.join("; ")}.`),
     findings(d.findings),
     curve.length > 1 && chart({
       title: "Share of the location", format: percent, from: `${number(curve[0].second)} s`, to: `${number(last.second)} s`,
-      series: [{ colour: 0, values: thin(curve, "answers") }, { colour: 1, values: thin(curve, "arrivals") }],
+      series: [{ colour: 0, values: thin(curve, "answers") }, ...(complete ? [{ colour: 1, values: thin(curve, "arrivals") }] : [])],
       marks: [thinned(curve).findIndex((p) => p.second >= 0)].filter((i) => i > 0),
-      label: `At ${number(last.second)} s ${percent(last.answers)} of the answers name it and ${percent(last.arrivals)} of the requests arrive there; ${count(failed, "request")} failed.`,
+      label: `At ${number(last.second)} s ${percent(last.answers)} of the answers name it${complete ? ` and ${percent(last.arrivals)} of the requests arrive there` : ""}; ${failed}.`,
     }),
     curve.length > 1 && h("p", { class: "legend" }, h("span", null, h("span", { class: "swatch c0" }), `answers ${percent(last.answers)}`),
-      h("span", null, h("span", { class: "swatch c1" }), `arriving requests ${percent(last.arrivals)}`), h("span", null, `${count(failed, "request")} failed`)),
+      complete && h("span", null, h("span", { class: "swatch c1" }), `arriving requests ${percent(last.arrivals)}`), h("span", null, failed)),
     d.arrivals && h("p", null, d.arrivals.text, d.arrivals.t95Seconds !== undefined && `; 95 % of the late clients came within ${number(d.arrivals.t95Seconds)} s`),
     d.signals.length > 0 && h("ul", { class: "plain" }, d.signals.map((s) => h("li", null, state(s.good ? "good" : "bad", s.good ? "good" : "bad"), ` ${s.name} ${s.value ?? ""}`))),
   ], running && page.can && stopDrill(d, name(d.location), page, { class: "danger" }));

@@ -9,6 +9,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -82,16 +83,13 @@ func writeDrill(w io.Writer, d *api.Drill) {
 		fmt.Fprintf(w, "%s signal %s: good %t, %s\n", s.Kind, s.Name, s.Good, dash(s.Value))
 	}
 	if n := len(d.Curve); n > 0 && d.Curve[n-1].Second > 0 {
-		var failed uint64
-		for _, p := range d.Curve {
-			if p.Second > 0 {
-				failed += p.Errors
-			}
-		}
 		p := d.Curve[n-1]
-		fmt.Fprintf(w, "after %.0f s: %.1f %% of answers, %.1f %% of arrivals, %s since the start\n", p.Second, 100*p.Answers, 100*p.Arrivals, api.Counted(failed, "error"))
+		fmt.Fprintf(w, "after %.0f s: %.1f %% of answers, %s\n", p.Second, 100*p.Answers, drillRequests(d))
 	} else if d.State == "running" {
 		fmt.Fprintln(w, "nothing is measured yet")
+	}
+	if d.DetectionSeconds != nil {
+		fmt.Fprintf(w, "health checks detected the outage after %.1f s\n", *d.DetectionSeconds)
 	}
 	if d.Arrivals != nil {
 		fmt.Fprintln(w, "its gateways: "+d.Arrivals.Text)
@@ -102,15 +100,42 @@ func writeDrill(w io.Writer, d *api.Drill) {
 	if len(d.Missing) > 0 {
 		say(w, "warning: without the measurements of %s, which could not be read", strings.Join(d.Missing, ", "))
 	}
+	if len(d.Incomplete) > 0 {
+		say(w, "warning: some requests were not counted: %s", strings.Join(d.Incomplete, "; "))
+	}
+}
+
+// drillRequests describes the request counts of a drill that has a curve.
+func drillRequests(d *api.Drill) string {
+	var failed uint64
+	for _, p := range d.Curve {
+		if p.Second > 0 {
+			failed += p.Errors
+		}
+	}
+	switch {
+	case len(d.Incomplete) == 0:
+		return fmt.Sprintf("%.1f %% of arrivals, %s since the start", 100*d.Curve[len(d.Curve)-1].Arrivals, api.Counted(failed, "error"))
+	case failed > 0:
+		return "at least " + api.Counted(failed, "error") + " since the start"
+	}
+	return "number of errors unknown"
+}
+
+// drillResult is the result of a drill's hypothesis for a table.
+func drillResult(d *api.Drill) string {
+	switch {
+	case d.Verdict != "":
+		return strings.ReplaceAll(d.Verdict, "_", " ")
+	case d.Hypothesis != nil:
+		return "pending"
+	}
+	return "-"
 }
 
 func writeDrills(w io.Writer, all *api.Drills) {
 	tableOf(w, []any{"DRILL", "LOCATION", "MODE", "STATE", "END", "STARTED", "HYPOTHESIS", "BY", "REASON"}, all.Drills, func(d *api.Drill) []any {
-		hypothesis := "-"
-		if d.Hypothesis != nil {
-			hypothesis = "see report"
-		}
-		return []any{d.ID, place(d.Location), d.Mode, d.State, dash(d.End), moment(&d.At), hypothesis, d.By, d.Reason}
+		return []any{d.ID, place(d.Location), d.Mode, d.State, dash(d.End), moment(&d.At), drillResult(d), d.By, d.Reason}
 	})
 	for i := range all.Schedules {
 		s := &all.Schedules[i]
@@ -130,41 +155,98 @@ func newDrillAbort(a *adminAccess) *cobra.Command {
 	})
 }
 
+// drillReport holds the flags of drill report.
+type drillReport struct {
+	format, out string
+	check       bool
+}
+
 func newDrillReport(a *adminAccess) *cobra.Command {
-	var format, out string
+	r := &drillReport{}
 	cmd := &cobra.Command{
-		Use: "report [ID]", Short: "What a drill measured; without ID the newest", Args: cobra.MaximumNArgs(1),
+		Use: "report [ID]", Short: "Show the report of a drill (default: the newest)", Args: cobra.MaximumNArgs(1),
 		RunE: a.with(func(cmd *cobra.Command, args []string, c *client.Client) error {
 			id, err := drillID(cmd.Context(), c, args, false)
 			if err != nil {
 				return err
 			}
-			programs := a.forPrograms() && !cmd.Flags().Changed("format")
-			if programs {
-				format = "json"
+			if !r.check {
+				return r.write(cmd, a, c, id)
 			}
-			r, err := c.DrillReport(cmd.Context(), id, format)
+			d, err := settledDrill(cmd.Context(), c, id)
 			if err != nil {
 				return err
 			}
-			if out == "" && programs {
-				return a.show(cmd.OutOrStdout(), json.RawMessage(r.Body), nil)
-			}
-			if out == "" {
-				_, err = cmd.OutOrStdout().Write(r.Body)
+			if err := r.write(cmd, a, c, id); err != nil {
 				return err
 			}
-			if err := os.WriteFile(out, r.Body, 0o644); err != nil {
-				return fmt.Errorf("writing report: %w", err)
+			if problem := drillProblem(&d); problem != "" {
+				say(cmd.ErrOrStderr(), "drill %s: %s", id, problem)
+				return exitError(exitRefused)
 			}
-			return a.show(cmd.OutOrStdout(), map[string]string{"drill": id, "file": out}, func(w io.Writer) {
-				fmt.Fprintf(w, "report of %s written to %s\n", id, out)
-			})
+			return nil
 		}),
 	}
-	cmd.Flags().StringVar(&format, "format", "markdown", "markdown, html or json; -o json implies json")
-	cmd.Flags().StringVar(&out, "out", "", "write it to this file")
+	cmd.Flags().StringVar(&r.format, "format", "markdown", "markdown, html or json; -o json implies json")
+	cmd.Flags().StringVar(&r.out, "out", "", "write it to this file")
+	cmd.Flags().BoolVar(&r.check, "check", false, "exit 1 unless the drill has ended and its hypothesis is met")
 	return cmd
+}
+
+// write prints the report of a drill, or writes it to a file.
+func (r *drillReport) write(cmd *cobra.Command, a *adminAccess, c *client.Client, id string) error {
+	format, programs := r.format, a.forPrograms() && !cmd.Flags().Changed("format")
+	if programs {
+		format = "json"
+	}
+	report, err := c.DrillReport(cmd.Context(), id, format)
+	if err != nil {
+		return err
+	}
+	if r.out == "" && programs {
+		return a.show(cmd.OutOrStdout(), json.RawMessage(report.Body), nil)
+	}
+	if r.out == "" {
+		_, err = cmd.OutOrStdout().Write(report.Body)
+		return err
+	}
+	if err := os.WriteFile(r.out, report.Body, 0o644); err != nil {
+		return fmt.Errorf("writing report: %w", err)
+	}
+	return a.show(cmd.OutOrStdout(), map[string]string{"drill": id, "file": r.out}, func(w io.Writer) {
+		fmt.Fprintf(w, "report of %s written to %s\n", id, r.out)
+	})
+}
+
+// settledDrill returns a drill. If it has just ended, it waits the few seconds until the
+// result is no longer provisional.
+func settledDrill(ctx context.Context, c *client.Client, id string) (api.Drill, error) {
+	for {
+		d, err := c.Drill(ctx, id)
+		if err != nil || !d.Provisional {
+			return d, err
+		}
+		select {
+		case <-time.After(500 * time.Millisecond):
+		case <-ctx.Done():
+			return d, fmt.Errorf("waiting for the result of drill %s: %w", id, ctx.Err())
+		}
+	}
+}
+
+// drillProblem returns why a drill fails drill report --check, or "" if it passes.
+func drillProblem(d *api.Drill) string {
+	switch {
+	case d.State != "ended":
+		return "it is still running, so it has no result yet"
+	case d.Verdict == "met":
+		return ""
+	case d.Verdict == "not_met":
+		return "the hypothesis is not met"
+	case d.Verdict == "":
+		return "it has no hypothesis to check; start drills with a limit such as --max-errors"
+	}
+	return "the hypothesis could not be verified; the report says why"
 }
 
 // drillStart holds the flags of drill start.
@@ -201,7 +283,7 @@ func newDrillStart(a *adminAccess) *cobra.Command {
 func (s *drillStart) addFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&s.body.For, "for", "", "how long, such as 10m")
-	f.StringVar(&s.body.Mode, "mode", "drain", "drain: late clients are carried elsewhere; loss: they are refused, as a dead region would")
+	f.StringVar(&s.body.Mode, "mode", "drain", "drain (relay late requests), loss (refuse them), or outage (fail probes and requests, and let health checks detect it)")
 	f.StringVar(&s.body.Share, "share", "", "take only this share of the clients away, such as 20%")
 	f.BoolVar(&s.body.Force, "force", false, "start although the precheck refuses")
 	f.Float64Var(&s.errorRate, "max-error-rate", 0, "hypothesis: at most this share of requests fails (0 to 1)")

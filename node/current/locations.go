@@ -42,16 +42,29 @@ func (l *Live) LocationTier(id routing.LocationID) routing.Tier {
 	}
 }
 
-// LossDrill reports whether a drill simulates the loss of a location.
+// LossDrill reports whether a drill simulates the loss of a location, in loss or
+// outage mode. In outage mode the location is not Off: the failure has to be detected.
 func (l *Live) LossDrill(name routing.LocationName) bool {
-	e, ordered := l.Outcome.Effective[intent.Target{Object: intent.LocationObject(string(name)), Property: intent.DisableGateway}]
-	if !ordered || e.Drill == nil {
-		return false
+	mode := l.DrillMode(name)
+	return mode == drill.Loss || mode == drill.Outage
+}
+
+// DrillMode returns the mode of the drill that takes a whole location out of service,
+// or "" if there is none.
+func (l *Live) DrillMode(name routing.LocationName) drill.Mode {
+	if len(l.Outcome.Effective) == 0 {
+		return ""
 	}
-	var d struct {
-		Mode string `json:"mode"`
+	return drillModeOf(l.Outcome.Effective[intent.Target{Object: intent.LocationObject(string(name)), Property: intent.DisableGateway}].Drill)
+}
+
+// drillModeOf returns the mode of a drill's override, or "" if h is nil.
+func drillModeOf(h *intent.Held) drill.Mode {
+	var detail struct{ Mode drill.Mode }
+	if h == nil || json.Unmarshal(h.Detail, &detail) != nil {
+		return ""
 	}
-	return json.Unmarshal(e.Drill.Detail, &d) == nil && d.Mode == "loss"
+	return detail.Mode
 }
 
 // Drilled reports whether a drill has been in the register, even if this node

@@ -111,12 +111,13 @@ func statusText(off bool) string {
 }
 
 // switchOf returns the switch of an object: off by an operator takes precedence
-// over a drill.
+// over a drill. An outage drill leaves the switch on, so that only health checks
+// withdraw the location.
 func switchOf(e *intent.Effective, off string) routing.Switch {
 	switch {
 	case e.Text == off:
 		return routing.Off
-	case e.Drill != nil:
+	case e.Drill != nil && drillModeOf(e.Drill) != drill.Outage:
 		return routing.Drill
 	default:
 		return routing.On

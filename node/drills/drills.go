@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"meridian/admin/api"
@@ -50,9 +51,16 @@ type Drills struct {
 	watcher  *drill.Watcher
 	before   drill.Counts // counters just before the snapshot in service was published; owned by the publisher
 
-	mu    sync.Mutex
-	runs  []*drillRun        // oldest first
-	tried map[string]attempt // the last one, by schedule
+	maintaining atomic.Bool             // maintainReports is running
+	fetched     time.Time               // last periodic fetch of reports; owned by maintainReports
+	synced      map[cluster.NodeID]bool // peers that have stayed reachable since a fetch; owned by maintainReports
+
+	saving sync.Mutex // held while state files are accessed, and taken before mu
+
+	mu      sync.Mutex
+	runs    []*drillRun        // oldest first
+	evicted []string           // ids of drills whose files are still to be removed
+	tried   map[string]attempt // the last one, by schedule
 }
 
 // drillRun is one drill as this node sees it.
@@ -60,6 +68,7 @@ type drillRun struct {
 	spec     drill.Spec
 	node     string // that started it
 	began    time.Time
+	applied  time.Time // by this node's clock; zero after a restart
 	ended    time.Time // zero: it is running
 	cause    drill.Cause
 	by, why  string
@@ -68,6 +77,15 @@ type drillRun struct {
 	saved    time.Time
 	settled  bool                     // its final state is on disk
 	readings map[string]drill.Reading // the last of each abort signal
+	detected bool                     // outage mode: the location is down in this node's answers
+
+	participants []drill.Participant // nil if an earlier release recorded the drill
+	monitors     []drill.Monitor     // as they were at the start
+
+	summary    *summary // of the stored report; nil if there is none
+	unsaved    []byte   // the stored record, if it could not be written to disk
+	rebuild    rebuildSchedule
+	refreshing sync.Mutex // held by refresh, and taken before the locks of Drills
 }
 
 // New loads the drills that this node has recorded. arrivals returns the
@@ -76,8 +94,14 @@ func New(
 	m *members.Members, l *load.Load, c *current.Publisher, o *orders.Orders, p *plans.Plans,
 	arrivals func(context.Context, *current.Live, routing.LocationName) *api.Arrivals,
 ) (*Drills, error) {
-	d := &Drills{Base: m.Base, members: m, load: l, current: c, orders: o, plans: p, arrivals: arrivals, tried: map[string]attempt{}}
+	d := &Drills{
+		Base: m.Base, members: m, load: l, current: c, orders: o, plans: p, arrivals: arrivals,
+		tried: map[string]attempt{}, synced: map[cluster.NodeID]bool{},
+	}
 	m.Handle(callDrill, d.drillAsked)
+	m.Handle(callIndex, d.serveIndex)
+	m.Handle(callGet, d.serveGet)
+	m.Handle(callPut, d.servePut)
 	var err error
 	d.watcher, err = drill.NewWatcher(drill.WatcherOptions{
 		Reader: d.reader(),
@@ -91,6 +115,7 @@ func New(
 		return nil, err
 	}
 	d.OnStop("drill signals", d.watcher.Shutdown)
+	d.OnStop("drill measurements on disk", d.saveUnsettled)
 	return d, d.loadDrills()
 }
 
@@ -107,6 +132,27 @@ func (d *Drills) find(id string) *drillRun {
 		}
 	}
 	return nil
+}
+
+// known is find for callers that do not hold the lock.
+func (d *Drills) known(id string) *drillRun {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.find(id)
+}
+
+// add inserts a run in the order of start times, and evicts the oldest one that has
+// ended if there are too many. The lock is held.
+func (d *Drills) add(r *drillRun) {
+	at := len(d.runs)
+	for !r.ended.IsZero() && at > 0 && d.runs[at-1].began.After(r.began) {
+		at--
+	}
+	d.runs = slices.Insert(d.runs, at, r)
+	if oldest := slices.IndexFunc(d.runs, func(r *drillRun) bool { return !r.ended.IsZero() }); len(d.runs) > maxDrills && oldest >= 0 {
+		d.evicted = append(d.evicted, d.runs[oldest].spec.ID)
+		d.runs = slices.Delete(d.runs, oldest, oldest+1)
+	}
 }
 
 // CountBefore reads the counters before a snapshot goes into service, so that
@@ -127,13 +173,14 @@ func (d *Drills) Follow(next *current.Live) {
 	defer d.mu.Unlock()
 	for id, h := range is {
 		if r := d.find(id); r == nil || !r.ended.IsZero() {
-			d.beginDrill(h, now, d.before)
+			d.beginDrill(h, next, now, d.before)
 		}
 	}
 	for _, r := range d.runs {
 		if _, on := is[r.spec.ID]; !on && r.ended.IsZero() {
 			d.drillOver(r, next, now, d.drillCounts(next))
 		}
+		d.noteDetection(r, next, now)
 	}
 	d.yields(next)
 	d.watcher.Set(d.specs())
@@ -151,16 +198,18 @@ func (d *Drills) specs() []drill.Spec {
 }
 
 // beginDrill starts to measure. The lock is held.
-func (d *Drills) beginDrill(h *intent.Held, now time.Time, counts drill.Counts) {
+func (d *Drills) beginDrill(h *intent.Held, l *current.Live, now time.Time, counts drill.Counts) {
 	spec, err := drill.DecodeSpec(h.Detail)
 	if err != nil {
 		return
 	}
 	spec.By = h.By
 	r := &drillRun{
-		spec: spec, node: d.members.NameOf(cluster.NodeID(h.ID.Node)), began: h.ID.Time.Wall(),
+		spec: spec, node: d.members.NameOf(cluster.NodeID(h.ID.Node)), began: h.ID.Time.Wall(), applied: now.Add(-h.Age),
 		recorder: drill.NewRecorder(spec.ID, d.Config.Name, d.Config.Location, &d.baseline, now),
+		monitors: monitorsOf(l, spec.Location),
 	}
+	d.noteParticipants(r)
 	// A node that was started since then did not decide about the drill.
 	if h.ID.Node == intent.NodeID(d.members.Replicas.Id()) && now.Add(-h.Age).After(d.Started) {
 		decided := r.began // not now: other nodes may have put it in service before it was on this disk
@@ -170,10 +219,7 @@ func (d *Drills) beginDrill(h *intent.Held, now time.Time, counts drill.Counts) 
 		r.recorder.Mark(decided, drill.Mark{Kind: drill.Decided, By: h.By, Text: h.Reason}, counts)
 	}
 	r.recorder.Mark(now, drill.Mark{Kind: drill.Applied}, counts)
-	d.runs = append(d.runs, r)
-	if extra := len(d.runs) - maxDrills; extra > 0 {
-		d.runs = slices.Delete(d.runs, 0, extra)
-	}
+	d.add(r)
 	d.Journal.Event("drill_started", "drill/"+spec.ID, "%s of %s for %s, by %s%s", spec.Mode, spec.Location, spec.For, h.By, because(h.Reason))
 }
 
@@ -205,6 +251,7 @@ func (d *Drills) drillOver(r *drillRun, l *current.Live, now time.Time, counts d
 // drillEnd is stored with the value that ends a drill.
 type drillEnd struct {
 	Drill string      `json:"drill"`
+	Mode  drill.Mode  `json:"mode,omitempty"`
 	Cause drill.Cause `json:"cause"`
 	Why   string      `json:"why,omitempty"`
 }
@@ -242,16 +289,7 @@ func (d *Drills) Measure() {
 	d.mu.Lock()
 	var toSave []*drillRun
 	for _, r := range d.runs {
-		over := !r.ended.IsZero() && now.Sub(r.ended) > afterDrill
-		if r.recorder == nil || r.settled {
-			continue
-		}
-		if !over {
-			r.recorder.Sample(now, counts)
-			d.noteNetworks(r)
-		}
-		if over || now.Sub(r.saved) > drillSaveEvery {
-			r.saved, r.settled = now, over
+		if r.recorder != nil && !r.settled && d.sample(r, now, counts) {
 			toSave = append(toSave, r)
 		}
 	}
@@ -260,6 +298,31 @@ func (d *Drills) Measure() {
 		d.saveDrills(toSave)
 	}
 	d.StartDue(now)
+	if d.maintaining.CompareAndSwap(false, true) {
+		d.Spawn(func() {
+			defer d.maintaining.Store(false)
+			d.maintainReports(d.Running())
+		})
+	}
+}
+
+// sample adds the counters to the log of a drill, and reports whether the log is to be
+// saved. The lock is held.
+func (d *Drills) sample(r *drillRun, now time.Time, counts drill.Counts) (save bool) {
+	running := r.ended.IsZero()
+	r.settled = !running && now.Sub(r.ended) > afterDrill
+	if !r.settled {
+		r.recorder.Sample(now, counts)
+		d.noteNetworks(r)
+	}
+	if running {
+		d.noteParticipants(r)
+	}
+	progressed := !running && stageOf(now.Sub(r.ended)) != stageOf(r.saved.Sub(r.ended))
+	if save = r.settled || progressed || now.Sub(r.saved) > drillSaveEvery; save {
+		r.saved = now
+	}
+	return save
 }
 
 // noteNetworks records the networks of clients that still arrive at this node's
@@ -270,8 +333,11 @@ func (d *Drills) noteNetworks(r *drillRun) {
 	}
 	var list []drill.Network
 	for _, w := range d.Gateway.Counts().Late.Networks {
+		if w.Last.Before(r.applied) { // from an earlier time out of service
+			continue
+		}
 		x := drill.Network{Prefix: w.Prefix.String(), Relayed: w.Requests}
-		if r.spec.Mode == drill.Loss {
+		if r.spec.Mode != drill.Drain {
 			x.Relayed, x.Refused = 0, w.Requests
 		}
 		list = append(list, x)

@@ -131,6 +131,9 @@ func (d *Drills) precheck(ctx context.Context, l *current.Live, spec drill.Spec,
 	for id, h := range current.Drills(l.Outcome) {
 		in.Running = append(in.Running, drill.Standing{ID: id, Location: routing.LocationName(h.Object.Name())})
 	}
+	if spec.Mode == drill.Outage {
+		in.Outage = d.outageInquiry(l, spec.Location)
+	}
 	in.Signals = d.reader().ReadAll(ctx, spec.Signals.Block)
 	return drill.Precheck(in)
 }
@@ -141,7 +144,7 @@ func (d *Drills) locationState(
 	name := l.Service.Places[id].Name
 	tier := l.LocationTier(id)
 	out := drill.LocationState{
-		Name: name, Enabled: l.Snapshot.LocationState(id).Switch != routing.Off, Drilled: l.Snapshot.LocationState(id).Switch == routing.Drill,
+		Name: name, Enabled: l.Snapshot.LocationState(id).Switch != routing.Off, Drilled: l.DrillMode(name) != "",
 		Healthy: tier == routing.TierAvailable || tier == routing.TierDrill,
 	}
 	out.Load, out.LoadKnown = loads[name]
@@ -192,7 +195,7 @@ func (d *Drills) clearDrill(ctx context.Context, id string, cause drill.Cause, w
 	if h == nil {
 		return api.Change{}, api.Errorf(api.NotFound, "drill %q: no such drill is running", id)
 	}
-	detail, err := json.Marshal(drillEnd{Drill: id, Cause: cause, Why: why})
+	detail, err := json.Marshal(drillEnd{Drill: id, Mode: l.DrillMode(routing.LocationName(h.Object.Name())), Cause: cause, Why: why})
 	if err != nil {
 		return api.Change{}, err
 	}

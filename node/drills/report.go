@@ -3,20 +3,17 @@ package drills
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"meridian/admin/api"
-	"meridian/cluster"
 	"meridian/drill"
 	"meridian/routing"
 )
 
-// Drills lists the drills that this node has recorded, newest first. They have no
-// verdicts: those take the measurements of all nodes.
+// Drills lists the drills that this node knows, newest first, with the results of their
+// stored reports.
 func (d *Drills) Drills(_ context.Context, limit int) (api.Drills, error) {
 	var out api.Drills
 	d.mu.Lock()
@@ -45,6 +42,10 @@ func (d *Drills) showDrill(r *drillRun) api.Drill {
 	}
 	if !r.ended.IsZero() {
 		out.State, out.End = string(drill.Ended), string(r.cause)
+		out.Provisional = expectedStage(r.ended, time.Now()) == stageEnded
+	}
+	if r.summary != nil {
+		out.Verdict = showVerdict(r.summary.Verdict)
 	}
 	for _, g := range s.Signals.Block {
 		out.Signals = append(out.Signals, api.SignalState{Name: g.Name, Kind: "block", Good: true})
@@ -70,19 +71,25 @@ func showHypothesis(h drill.Hypothesis) *api.DrillHypothesis {
 	return out
 }
 
+// showVerdict returns the result of a drill as the API spells it, or "" if the drill had
+// no hypothesis.
+func showVerdict(v drill.Verdict) string {
+	return map[drill.Verdict]string{drill.Met: "met", drill.NotMet: "not_met", drill.NotMeasurable: "not_measurable"}[v]
+}
+
 // Drill shows one drill, with the measurements so far.
 func (d *Drills) Drill(ctx context.Context, id string) (api.Drill, error) {
-	d.mu.Lock()
-	r := d.find(id)
-	if r == nil {
-		d.mu.Unlock()
-		return api.Drill{}, api.Errorf(api.NotFound, "drill %q: node %s knows no such drill", id, d.Config.Name)
-	}
-	out, location := d.showDrill(r), r.spec.Location
-	d.mu.Unlock()
-	report, err := d.drillReport(ctx, id)
+	r, err := d.lookup(ctx, id)
 	if err != nil {
-		return out, nil //nolint:nilerr // what is known without measurements is worth showing
+		return api.Drill{}, err
+	}
+	d.mu.Lock()
+	out, location := d.showDrill(r), r.spec.Location // before the report is read, so that the report is at least as recent
+	d.mu.Unlock()
+	report := d.reportOf(ctx, r)
+	out.Incomplete = report.Incomplete
+	if detected := report.Detection.Last; detected.Known {
+		out.DetectionSeconds = new(detected.After.Seconds())
 	}
 	out.Curve, out.Missing = curveOf(report, location), report.Missing
 	if out.End == "" {
@@ -97,7 +104,7 @@ func (d *Drills) Drill(ctx context.Context, id string) (api.Drill, error) {
 		out.Arrivals = d.arrivals(ctx, l, location)
 	}
 	if out.End != "" {
-		out.Verdict = map[drill.Verdict]string{drill.Met: "met", drill.NotMet: "not_met", drill.NotMeasurable: "not_measurable"}[report.Verdict]
+		out.Verdict = showVerdict(report.Verdict)
 	}
 	return out, nil
 }
@@ -130,10 +137,11 @@ func withoutFirstStep(curve []api.DrillPoint) []api.DrillPoint {
 
 // DrillReport returns the report of a drill as a document.
 func (d *Drills) DrillReport(ctx context.Context, id, format string) (api.DrillReport, error) {
-	r, err := d.drillReport(ctx, id)
+	run, err := d.lookup(ctx, id)
 	if err != nil {
 		return api.DrillReport{}, err
 	}
+	r := d.reportOf(ctx, run)
 	out := api.DrillReport{ContentType: "application/json"}
 	switch format {
 	case "markdown":
@@ -145,65 +153,4 @@ func (d *Drills) DrillReport(ctx context.Context, id, format string) (api.DrillR
 		out.Body, err = json.Marshal(r)
 	}
 	return out, err
-}
-
-// drillReport combines the measurements of all nodes.
-func (d *Drills) drillReport(ctx context.Context, id string) (*drill.Report, error) {
-	d.mu.Lock()
-	r := d.find(id)
-	d.mu.Unlock()
-	if r == nil {
-		return nil, api.Errorf(api.NotFound, "drill %q: node %s knows no such drill", id, d.Config.Name)
-	}
-	t := drill.NewTimeline(r.spec)
-	var mu sync.Mutex
-	add := func(node string, log drill.NodeLog, ahead, doubt time.Duration, err error) {
-		mu.Lock()
-		defer mu.Unlock()
-		if err == nil {
-			err = t.Add(log, ahead, doubt)
-		}
-		if err != nil && !errors.Is(err, errUnmeasured) {
-			t.Missing = append(t.Missing, node)
-			d.Log.Debug("drill measurements not read", "of", node, "drill", id, "error", err)
-		}
-	}
-	own, err := d.drillLog(id)
-	add(d.Config.Name, own, 0, 0, err)
-	var all sync.WaitGroup
-	for _, peer := range d.members.Others() {
-		all.Go(func() {
-			log, ahead, doubt, err := d.drillFrom(ctx, peer.ID, id)
-			add(peer.Name, log, ahead, doubt, err)
-		})
-	}
-	all.Wait()
-	slices.Sort(t.Missing)
-	return drill.NewReport(t), nil
-}
-
-// drillTime is how long one node may take to return its measurements.
-const drillTime = 5 * time.Second
-
-// drillFrom requests a node's measurements, and estimates how far its clock is
-// ahead of ours.
-func (d *Drills) drillFrom(ctx context.Context, from cluster.NodeID, id string) (log drill.NodeLog, ahead, doubt time.Duration, err error) {
-	ctx, cancel := context.WithTimeout(ctx, drillTime)
-	defer cancel()
-	sent := drill.StampOf(time.Now())
-	body, err := d.members.Call(ctx, from, callDrill, []byte(id))
-	if err != nil {
-		return log, 0, 0, err
-	}
-	answered := drill.StampOf(time.Now())
-	var reply drillReply
-	if err := json.Unmarshal(body, &reply); err != nil {
-		return log, 0, 0, err
-	}
-	if len(reply.Log) == 0 {
-		return log, 0, 0, errUnmeasured
-	}
-	log, err = drill.DecodeLog(reply.Log)
-	ahead, doubt = drill.ClockOffset(sent, reply.Now, answered)
-	return log, ahead, doubt, err
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"meridian/drill"
 	"meridian/gateway"
 	"meridian/intent"
 	"meridian/node/current"
@@ -22,6 +23,9 @@ func (ed *Edge) Arrive(host string, client netip.Addr) gateway.Route {
 	}
 	if l.DirectHost(host, here) {
 		return ed.arriveDirect(here, client)
+	}
+	if l.DrillMode(here) == drill.Outage { // whether or not DNS still sends clients here
+		return gateway.Route{Refuse: true, Reason: gateway.ReasonDrillLoss, Late: true, OffSince: ed.OffSince(l, here)}
 	}
 	if !l.Off(here) && !ed.members.Departing.Load() && !ed.Unassigned(l.Generation) {
 		return gateway.Route{Location: here, Here: true}

@@ -86,10 +86,10 @@ func (n *Notices) snapshot(ctx context.Context, l *current.Live, now time.Time, 
 	out.drills = drills.Drills
 	for i := range out.drills {
 		d := &out.drills[i]
-		if d.Hypothesis != nil && d.Ended != nil && now.Sub(*d.Ended) > judgeAfter && now.Sub(*d.Ended) < 2*judgeAfter {
-			if whole, err := n.sources.Drills.Drill(ctx, d.ID); err == nil {
-				d.Verdict = whole.Verdict
-			}
+		// The result is announced only in this window: before it a missing log may still
+		// arrive, and after it the result is no longer news.
+		if d.Hypothesis == nil || d.Ended == nil || now.Sub(*d.Ended) <= judgeAfter || now.Sub(*d.Ended) >= 2*judgeAfter {
+			d.Verdict = ""
 		}
 	}
 	return out, nil

@@ -54,9 +54,10 @@ func (ob *Observer) Open(na *names.Names) (err error) {
 	if !c.Roles.Probe {
 		return nil
 	}
-	references := referencesOf(c)
+	references, lookup := referencesOf(c), addrResolver{na.Resolver}
 	ob.Prober, err = healthprobe.New(healthprobe.Options{
-		Node: c.Name, Location: c.Location, Resolver: addrResolver{na.Resolver}, References: references,
+		Node: c.Name, Location: c.Location, Resolver: lookup, References: references,
+		Prober: outageProber{real: healthprobe.NewNetProber(healthprobe.ProberOptions{Resolver: lookup}), outageOf: ob.outageOf},
 		Notify: ob.onRow, Changed: ob.Journal.Observe, Logger: ob.Component("prober"), Registerer: ob.Registry,
 	})
 	if err != nil {

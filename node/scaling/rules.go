@@ -61,7 +61,7 @@ func waits(l *current.Live, a *configs.Autoscale, here routing.LocationName, alo
 		return "the acting node reaches neither all others of the location nor most locations: it may be cut off"
 	case a.Disabled:
 		return "the setting is not enabled"
-	case l.Off(here):
+	case l.Off(here), l.LossDrill(here):
 		return "the location is disabled: it keeps its units for the clients that come back"
 	case current.Frozen(l.Outcome):
 		return "verdicts are frozen: only operators change what clients get"

@@ -23,7 +23,7 @@ func (s *Scaling) Watch(now time.Time) {
 	if l == nil {
 		return
 	}
-	if l.Off(s.Config.Location) {
+	if l.Off(s.Config.Location) || l.LossDrill(s.Config.Location) {
 		s.mu.Lock()
 		s.off = now
 		s.mu.Unlock()

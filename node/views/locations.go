@@ -79,6 +79,7 @@ func (vw *Views) location(l *current.Live, id routing.LocationID) api.Location {
 	zone := "." + string(l.Service.Zones[0].Origin)
 	out.Regional, out.Direct = stem+".regional"+zone, stem+".direct"+zone
 	out.Status, out.Why = shown{l}.whyLocation(&out, st.Switch)
+	out.Why += shown{l}.outageDrillNote(l.TargetsOfGateways(routing.LocationName(out.ID))...)
 	return out
 }
 

@@ -118,7 +118,7 @@ func (l shown) endpoint(profile routing.ProfileID, i int) api.Endpoint {
 	for _, t := range l.TargetsOf(profile, i) {
 		out.HealthTargets = append(out.HealthTargets, string(t))
 	}
-	out.Why = l.whyEndpoint(&out, id, e)
+	out.Why = l.whyEndpoint(&out, id, e) + l.outageDrillNote(l.TargetsOf(profile, i)...)
 	return out
 }
 

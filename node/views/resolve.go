@@ -62,6 +62,7 @@ func (vw *Views) explain(l *current.Live, out api.ResolveResult, q *routing.Quer
 		trace.Outcome.TTL = out.TTL // for a flattened name it may be less than the profile's
 	}
 	vw.Names.NoteSteering(l, trace)
+	shown{l}.noteOutageDrills(q.Profile, trace)
 	out.Profile, out.Block = string(trace.Profile), trace.Block
 	out.TTL, out.Reason = trace.Outcome.TTL, trace.Outcome.Reason.String()
 	out.Endpoints = trace.Outcome.Endpoints

@@ -256,7 +256,11 @@ func (l shown) problems() []api.Problem {
 		if l.SwitchedOff(m.Location) || m.Location == "" && l.Off(gateways[m.Addr].location) || l.Leaving(m.Gateway) {
 			severity = "info"
 		}
-		add(severity, "target_down", "target/"+string(id), "%s is down", id)
+		drill := l.outageDrillNote(id)
+		if drill != "" {
+			severity = "info"
+		}
+		add(severity, "target_down", "target/"+string(id), "%s is down%s", id, drill)
 	}
 	for _, name := range l.lost() {
 		effect := ""
@@ -274,10 +278,10 @@ func (l shown) problems() []api.Problem {
 // locationLost is the code of a problem: a location has no gateway that is up.
 const locationLost = "location_lost"
 
-// lost lists the enabled locations without a gateway that is up.
+// lost lists the enabled locations without a gateway that is up, unless a drill is the cause.
 func (l shown) lost() (out []routing.LocationName) {
 	for name := range l.Index.Gateways {
-		if l.dead(name) && !l.Off(name) {
+		if l.dead(name) && !l.Off(name) && l.outageDrillOf(l.TargetsOfGateways(name)...) == "" {
 			out = append(out, name)
 		}
 	}

@@ -1,0 +1,117 @@
+package drill
+
+import (
+	"fmt"
+	"math"
+	"time"
+)
+
+// Monitor holds the settings that determine how soon one profile stops sending
+// clients to a lost location.
+type Monitor struct {
+	Profile   string        `json:"profile"`
+	Interval  time.Duration `json:"interval"`
+	Timeout   time.Duration `json:"timeout"`
+	Tolerated int           `json:"toleratedFailures"`
+	TTL       time.Duration `json:"ttl"`
+}
+
+// Fastest is the detection time if connections are refused and the location is lost
+// just before a probe.
+func (m Monitor) Fastest() time.Duration { return time.Duration(m.Tolerated) * m.Interval }
+
+// Slowest is the detection time if probes time out and the location is lost just after
+// a probe.
+func (m Monitor) Slowest() time.Duration { return m.Fastest() + m.Interval + m.Timeout }
+
+// DetectionRange returns the shortest and the longest detection time of the monitors.
+func DetectionRange(monitors []Monitor) (fastest, slowest time.Duration) {
+	for i, m := range monitors {
+		if i == 0 || m.Fastest() < fastest {
+			fastest = m.Fastest()
+		}
+		slowest = max(slowest, m.Slowest())
+	}
+	return fastest, slowest
+}
+
+// Detection describes how long health checks take to notice that the location is lost.
+// The expected values follow from the monitor settings. Only an outage drill has
+// measured values.
+type Detection struct {
+	Monitors    []Monitor     `json:"monitors,omitempty"` // empty if the location is not probed
+	ExpectedMin time.Duration `json:"expectedMin"`
+	ExpectedMax time.Duration `json:"expectedMax"`
+	RequestRate float64       `json:"requestRate,omitempty"` // per second at the location just before the drill
+
+	First     Moment `json:"first,omitzero"`     // the first node marked the location as down
+	Last      Moment `json:"last,omitzero"`      // the last node did
+	Recovered Moment `json:"recovered,omitzero"` // the last node marked it as up again
+}
+
+// rateWindow is the time before a drill over which the request rate is averaged.
+const rateWindow = 10 * time.Second
+
+func (t *Timeline) detection(decided Moment, spans []span) Detection {
+	out := Detection{Monitors: t.Monitors}
+	out.ExpectedMin, out.ExpectedMax = DetectionRange(t.Monitors)
+	for i, l := range t.Nodes {
+		if l.Location == t.Spec.Location && spans[i].known {
+			out.RequestRate += l.rateBefore(spans[i].from)
+		}
+	}
+	if t.Spec.Mode != Outage {
+		return out
+	}
+	const undetected = "no node marked the location as down"
+	s, ok := t.earliest(Detected)
+	out.First = since(decided, s, ok, "when the first node published a snapshot with the location down", undetected)
+	s, ok = t.lastFirst(Detected)
+	out.Last = since(decided, s, ok, "when the last of the nodes that detected the outage published such a snapshot", undetected)
+	s, ok = t.latest(Recovered)
+	out.Recovered = since(decided, s, ok, "when the last of the nodes that saw the recovery published a snapshot with the location up", "no node saw it while measuring")
+	return out
+}
+
+// rateBefore returns the requests per second that arrived in the rateWindow up to end.
+func (l NodeLog) rateBefore(end Stamp) float64 {
+	first, last := l.at(max(l.start(), end-Stamp(rateWindow.Milliseconds()))), l.at(end)
+	if last.At <= first.At {
+		return 0
+	}
+	return float64(last.Arrivals-first.Arrivals) / last.At.Since(first.At).Seconds()
+}
+
+// sentence states the measured detection time, or what detection would add to a drill
+// that skipped it.
+func (d Detection) sentence(mode Mode) string {
+	expected := duration(d.ExpectedMin) + " to " + duration(d.ExpectedMax)
+	switch {
+	case mode == Outage && d.Last.Known:
+		return fmt.Sprintf("Detection time: %s at the first node and %s at the last. The monitor settings predict %s.", precise(d.First.After), precise(d.Last.After), expected)
+	case mode == Outage:
+		return "Detection time: health checks have not detected the outage. The monitor settings predict " + expected + "."
+	case len(d.Monitors) == 0:
+		return "This drill skipped failure detection. No profile probes the location, so a real loss would not be detected."
+	}
+	out := "This drill skipped failure detection. With the monitor settings, detection would add " + expected + " before DNS answers change"
+	if d.RequestRate > 0 {
+		out += fmt.Sprintf(", and about %s to %s more requests would fail (at %v requests per second)",
+			group(math.Floor(d.RequestRate*d.ExpectedMin.Seconds())), group(math.Ceil(d.RequestRate*d.ExpectedMax.Seconds())), round3(d.RequestRate))
+	}
+	return out + ". A drill in outage mode measures this."
+}
+
+func (r *Report) detectionSection() section {
+	t := &table{
+		Caption: "Detection time by profile",
+		Head:    []string{"Profile", "Probe interval", "Timeout", "Tolerated failures", "Expected detection time", "TTL", "Cached answers expire within"},
+	}
+	for _, m := range r.Detection.Monitors {
+		t.add(m.Profile, duration(m.Interval), duration(m.Timeout), fmt.Sprint(m.Tolerated),
+			duration(m.Fastest())+" to "+duration(m.Slowest()), duration(m.TTL), duration(m.Slowest()+m.TTL))
+	}
+	return section{Title: "Failure detection", Table: t, Text: []string{
+		"Detection takes at least interval × tolerated failures, and at most one more interval plus the timeout.",
+	}}
+}

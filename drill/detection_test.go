@@ -1,0 +1,95 @@
+package drill
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+func exampleMonitors() []Monitor {
+	return []Monitor{{Profile: "contoso", Interval: 5 * time.Second, Timeout: 3 * time.Second, Tolerated: 2, TTL: 30 * time.Second}}
+}
+
+func TestReportStatesDetectionTime(t *testing.T) {
+	for _, c := range []struct {
+		name string
+		mode Mode
+		with func(*Timeline)
+		want string
+	}{
+		{"drain", Drain, func(*Timeline) {}, "detection would add 10 s to 18 s before DNS answers change, and about 598 to 1,078 more requests would fail"},
+		{"loss", Loss, func(*Timeline) {}, "detection would add 10 s to 18 s"},
+		{"not probed", Loss, func(tl *Timeline) { tl.Monitors = nil }, "a real loss would not be detected"},
+		{"undetected", Outage, func(*Timeline) {}, "health checks have not detected the outage"},
+		{"detected", Outage, func(tl *Timeline) {
+			for i := range tl.Nodes {
+				tl.Nodes[i].Marks = append(tl.Nodes[i].Marks, Mark{At: world0(Stamp(74_000 + 250*i)), Kind: Detected})
+			}
+		}, "Detection time: 14 s at the first node and 14.25 s at the last. The monitor settings predict 10 s to 18 s."},
+	} {
+		tl := story(t, c.mode, func(*Spec) {})
+		c.with(tl)
+		r := NewReport(tl)
+		if got := string(r.Markdown()); !strings.Contains(got, c.want) {
+			t.Errorf("%s: got\n%.1200s\nwant %q", c.name, got, c.want)
+		}
+		if c.mode == Outage && r.FirstChanged.Known && r.FirstChanged.After < 14*time.Second {
+			t.Errorf("%s: got the first changed answer after %v, want it after the detection", c.name, r.FirstChanged.After)
+		}
+	}
+}
+
+func TestOutagePrecheck(t *testing.T) {
+	for _, c := range []struct {
+		name  string
+		force bool
+		with  func(*OutageInquiry)
+		want  string // in the refusal; empty if there is none
+	}{
+		{"ready", false, func(*OutageInquiry) {}, ""},
+		{"old node", true, func(o *OutageInquiry) { o.Unsupported = []string{"eu-1"} }, "release running on eu-1"},
+		{"not probed", true, func(o *OutageInquiry) { o.Monitors = nil }, "cannot be detected"},
+		{"no prober", true, func(o *OutageInquiry) { o.Probing = false }, "probe role"},
+		{"paused", false, func(o *OutageInquiry) { o.Frozen = true }, "failover is paused"},
+		{"paused, forced", true, func(o *OutageInquiry) { o.Frozen = true }, ""},
+		{"forced up", false, func(o *OutageInquiry) { o.ForcedUp = []string{"shop/us"} }, "shop/us is forced to up"},
+	} {
+		in := Inquiry{
+			Spec:      Spec{Location: "us", Mode: Outage, For: time.Minute, Force: c.force},
+			Locations: []LocationState{{Name: "us", Enabled: true, Healthy: true}, {Name: "eu", Enabled: true, Healthy: true}},
+			Outage:    OutageInquiry{Monitors: exampleMonitors(), Probing: true, Counted: true},
+		}
+		c.with(&in.Outage)
+		if got, refused := Refusal(Precheck(in)); refused != (c.want != "") || !strings.Contains(got.Text, c.want) {
+			t.Errorf("%s: got refusal %q, want %q", c.name, got.Text, c.want)
+		}
+	}
+}
+
+// TestMissingDataIsNotMet checks that a hypothesis is met only if all requests were counted.
+func TestMissingDataIsNotMet(t *testing.T) {
+	const drilled = 1 // index of the log of westus2
+	for _, c := range []struct {
+		name      string
+		maxErrors uint64
+		with      func(*Timeline)
+		want      Verdict
+	}{
+		{"complete", 1000, func(*Timeline) {}, Met},
+		{"gateway unavailable", 1000, func(tl *Timeline) { tl.Missing = []string{"jp-1"} }, NotMeasurable},
+		{"violated without one gateway", 1, func(tl *Timeline) { tl.Missing = []string{"jp-1"} }, NotMet},
+		{"name server unavailable", 1000, func(tl *Timeline) { tl.Missing, tl.Participants = []string{"ns-1"}, []Participant{{Name: "ns-1"}} }, Met},
+		{"gateway without a log", 1000, func(tl *Timeline) { tl.Participants = []Participant{{Name: "jp-1", Gateway: true}} }, NotMeasurable},
+		{"no gateway in the location", 1000, func(tl *Timeline) { tl.Nodes = slices.Delete(tl.Nodes, drilled, drilled+1) }, NotMeasurable},
+		{"gateway restarted", 1000, func(tl *Timeline) {
+			tl.Nodes[drilled].Marks = append(tl.Nodes[drilled].Marks, Mark{At: world0(90_000), Kind: Gap})
+		}, NotMeasurable},
+	} {
+		tl := story(t, Loss, func(s *Spec) { s.Hypothesis, s.Signals = Hypothesis{MaxErrors: &c.maxErrors}, Signals{} })
+		c.with(tl)
+		if r := NewReport(tl); r.Verdict != c.want || (len(r.Incomplete) == 0) != (c.want == Met) {
+			t.Errorf("%s: got %s, incomplete %q, want %s", c.name, r.Verdict, r.Incomplete, c.want)
+		}
+	}
+}

@@ -1,0 +1,43 @@
+package drill
+
+import "strings"
+
+// OutageInquiry is the input of the prechecks that apply only to outage mode.
+type OutageInquiry struct {
+	Unsupported []string  // nodes of a release without this mode
+	Monitors    []Monitor // of the profiles that depend on the location's health
+	Probing     bool      // some node has the probe role
+	Frozen      bool      // automatic failover is paused
+	ForcedUp    []string  // targets in the location whose health status is overridden to up
+	Counted     bool      // the location has Meridian gateways
+}
+
+// outage checks that every node can simulate the outage and that health checks can
+// detect it.
+func (c *inquiry) outage() {
+	if c.Spec.Mode != Outage {
+		return
+	}
+	o, name := &c.Outage, c.own.Name.Label()
+	if len(o.Unsupported) > 0 {
+		c.refuse(false, RuleVersion, "outage mode is not supported by the release running on %s; upgrade all nodes first, or use loss mode", strings.Join(o.Unsupported, ", "))
+	}
+	if len(o.Monitors) == 0 {
+		c.refuse(false, RuleDetection, "no profile probes the gateways of %s, so an outage cannot be detected", name)
+	}
+	if !o.Probing {
+		c.refuse(false, RuleDetection, "no node has the probe role, so an outage cannot be detected")
+	}
+	if o.Frozen {
+		c.refuse(c.Spec.Force, RuleDetection, "automatic failover is paused, so clients would stay at %s for the whole drill; resume it with meridian freeze --off", name)
+	}
+	if len(o.ForcedUp) > 0 {
+		c.refuse(c.Spec.Force, RuleDetection, "failed probes would be ignored, because the health status of %s is forced to up", strings.Join(o.ForcedUp, ", "))
+	}
+	if _, slowest := DetectionRange(o.Monitors); c.Spec.For <= slowest {
+		c.warn(RuleDetection, "detection can take up to %s, so a drill of %s may end before it", duration(slowest), duration(c.Spec.For))
+	}
+	if !o.Counted {
+		c.warn(RuleDetection, "%s has no Meridian gateway: its probes will fail, but its servers will keep serving requests, and those are not counted", name)
+	}
+}

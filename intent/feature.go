@@ -1,0 +1,19 @@
+package intent
+
+import "slices"
+
+// Feature names something that nodes of earlier releases cannot do. A node lists its
+// features in its registration, and unknown ones are ignored.
+type Feature string
+
+// The features.
+const (
+	FeatureOutageDrills Feature = "outageDrills" // it runs drills in outage mode
+	FeatureDrillReports Feature = "drillReports" // it stores and replicates drill reports
+)
+
+// Features returns the features of this build.
+func Features() []Feature { return []Feature{FeatureOutageDrills, FeatureDrillReports} }
+
+// Supports reports whether a node has a feature.
+func (n Node) Supports(f Feature) bool { return slices.Contains(n.Features, f) }

@@ -1,0 +1,95 @@
+package current
+
+import (
+	"encoding/json"
+	"slices"
+	"time"
+
+	"meridian/configs"
+	"meridian/drill"
+	"meridian/healthprobe"
+	"meridian/intent"
+	"meridian/routing"
+)
+
+// TargetsOfGateways lists the probed targets of a location's gateways.
+func (g *Generation) TargetsOfGateways(location routing.LocationName) []healthprobe.TargetID {
+	return g.Index.byLocation[location]
+}
+
+// TargetsIn lists the probed targets that fail when a location is lost.
+func (g *Generation) TargetsIn(location routing.LocationName) []healthprobe.TargetID {
+	var out []healthprobe.TargetID
+	for i := range g.Service.Monitors {
+		if m := &g.Service.Monitors[i]; g.isIn(m, location) {
+			out = append(out, m.ID)
+		}
+	}
+	return out
+}
+
+// isIn reports whether a target is a gateway of a location, or an endpoint with the
+// address or host name of such a gateway.
+func (g *Generation) isIn(m *configs.Monitor, location routing.LocationName) bool {
+	if m.Location != "" {
+		return m.Location == location
+	}
+	return slices.ContainsFunc(g.Index.byLocation[location], func(id healthprobe.TargetID) bool {
+		gateway := g.Index.Monitor[id]
+		return gateway.Addr == m.Addr && (m.Addr.IsValid() || gateway.Host == m.Host)
+	})
+}
+
+// OutageOf returns the id of the running outage drill that makes the probes of a target
+// fail, or "" if there is none.
+func (l *Live) OutageOf(target healthprobe.TargetID) string {
+	m := l.Index.Monitor[target]
+	if m == nil {
+		return ""
+	}
+	for t, e := range l.Outcome.Effective {
+		if id := outageID(e.Drill); id != "" && l.isIn(m, routing.LocationName(t.Object.Name())) {
+			return id
+		}
+	}
+	return ""
+}
+
+// DownForDrill returns the id of the outage drill that explains why a target is down, or
+// "" if there is none. The drill is running, or has ended so recently that probes cannot
+// have brought the target back.
+func (l *Live) DownForDrill(target healthprobe.TargetID, now time.Time) string {
+	m := l.Index.Monitor[target]
+	if m == nil {
+		return ""
+	}
+	if id := l.OutageOf(target); id != "" {
+		return id
+	}
+	recovery := time.Duration(max(1, m.Check.Rise)+1)*m.Check.Interval + m.Check.Timeout
+	for i := range l.Intents {
+		h := &l.Intents[i]
+		if h.Layer != intent.Drill || !h.Clear && !h.Ended() || h.Age-h.For+now.Sub(l.Folded) > recovery {
+			continue
+		}
+		if id := outageID(h); id != "" && l.isIn(m, routing.LocationName(h.Object.Name())) {
+			return id
+		}
+	}
+	return ""
+}
+
+// outageID returns the id of the outage drill that an override starts or ends, or "".
+func outageID(h *intent.Held) string {
+	var detail struct {
+		ID, Drill string
+		Mode      drill.Mode
+	}
+	if h == nil || json.Unmarshal(h.Detail, &detail) != nil || detail.Mode != drill.Outage {
+		return ""
+	}
+	if h.Clear {
+		return detail.Drill
+	}
+	return detail.ID
+}
