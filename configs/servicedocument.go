@@ -195,8 +195,8 @@ type DrillDocument struct {
 	Name string `json:"name" rule:"required,length=63"`
 	// The location that is taken out.
 	Location string `json:"location" rule:"required,length=255"`
-	// What becomes of clients that still come: drain relays them to another location, loss refuses them, as a dead region would. Default: drain.
-	Mode string `json:"mode,omitempty" rule:"enum=drain|loss"`
+	// How the location is taken out: drain and loss change DNS answers immediately, and relay or refuse late requests; outage fails its probes and requests, so that health checks have to detect it. Default: drain.
+	Mode string `json:"mode,omitempty" rule:"enum=drain|loss|outage"`
 	// How long the drill lasts, 1m to 24h, at most as long as its window.
 	For *Duration `json:"for" rule:"required"`
 	// Share of the clients it takes away, 1% .. 100%. Default: 100%.

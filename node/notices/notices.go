@@ -56,7 +56,6 @@ type Sources struct {
 	Status func(context.Context) (api.Status, error)
 	Drills interface {
 		Drills(ctx context.Context, limit int) (api.Drills, error)
-		Drill(ctx context.Context, id string) (api.Drill, error)
 	}
 }
 
