@@ -151,7 +151,8 @@ func orders(l *current.Live) (out []order) {
 	}
 	for i := range l.Intents {
 		h := &l.Intents[i]
-		if h.Layer == intent.Drill || h.Property == intent.Units || h.Clear && h.Property == intent.Shed && more[part{h.ID, h.Object}] {
+		scaling := h.Property == intent.Units || h.Property == intent.RemovedUnits
+		if h.Layer == intent.Drill || scaling || h.Clear && h.Property == intent.Shed && more[part{h.ID, h.Object}] {
 			continue
 		}
 		o := order{id: h.ID.String() + " " + h.Key.String(), subject: string(h.Object), at: h.ID.Time.Wall()}
