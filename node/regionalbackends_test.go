@@ -58,6 +58,7 @@ apis:
   - {name: regional, path: /regional, policies: {file: regional.xml}}
 `, usApp.URL, euApp.URL, usApp.Listener.Addr(), silentUDP(t), port)
 	list := withGateways(threeRegions())
+	list[2].roles += ", probe" // outage drills need a node that probes
 	for _, r := range list {
 		r.edit = func(o *Options) {
 			r.world.write(t, "regional.xml", `<policies><inbound><set-backend-service backend-id="@("pool-" + context.Deployment.GatewayId)"/></inbound></policies>`)
@@ -159,10 +160,19 @@ func testOpenTraffic(t *testing.T, c *regionSet, port uint16) {
 // location, at the gateway of another one.
 func testLostBackends(t *testing.T, c *regionSet) {
 	eu := c.list[1]
-	for mode, pinned := range map[string]int{"drain": http.StatusOK, "loss": http.StatusBadGateway} {
-		out := must[api.Change](t)(eu.Node.drills.StartDrill(t.Context(), api.DrillOrder{Location: "westus2", Mode: mode, For: "10m", Force: true}, asked()))
+	for _, test := range []struct {
+		mode    string
+		pinned  int  // status of a request that only the location's backend can serve
+		avoided bool // pools are told in advance
+	}{{"drain", http.StatusOK, true}, {"loss", http.StatusBadGateway, true}, {"outage", http.StatusBadGateway, false}} {
+		out := must[api.Change](t)(eu.Node.drills.StartDrill(t.Context(), api.DrillOrder{Location: "westus2", Mode: test.mode, For: "10m", Force: true}, asked()))
 		eu.asGateway().want(t, "/page", http.StatusOK, "eu")
-		eu.asGateway().want(t, "/pinned", pinned, "")
+		eu.asGateway().want(t, "/pinned", test.pinned, "")
+		for _, s := range eu.edge.APIs.Backends().Status(time.Now()) {
+			if s.Backend == "us" && s.Avoided != test.avoided {
+				t.Errorf("%s: got avoided %t, want %t", test.mode, s.Avoided, test.avoided)
+			}
+		}
 		must[api.Change](t)(eu.Node.drills.AbortDrill(t.Context(), strings.TrimPrefix(out.Object, "drill/"), asked()))
 		eu.asGateway().want(t, "/page", http.StatusOK, "us")
 		c.calm(t)
