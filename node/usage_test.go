@@ -57,6 +57,9 @@ func TestRemovingWhatHasTraffic(t *testing.T) {
 	if !slices.Equal(dry.Answers.Gateway, []string{"- API page"}) || !strings.Contains(dry.Answers.Text, "- API page") {
 		t.Errorf("dry run: got %+v, want the API that is removed", dry.Answers)
 	}
+	if notes := strings.Join(dry.Notes, "\n"); !strings.Contains(notes, "would be held by "+current.RuleTraffic) {
+		t.Errorf("dry run: got notes %q, want the rule that would hold the plan", notes)
+	}
 	if _, err := without(asked(), idle, unasked); err != nil {
 		t.Errorf("removing what has no traffic: got %v", err)
 	}

@@ -270,7 +270,7 @@ func (pl *Plans) submitted(ctx context.Context, p proposal, t api.Terms) (c *del
 	p.fileHash, warnings = pl.fileWarnings(p.bundle)
 	out.Findings = append(out.Findings, warnings...)
 	if t.DryRun {
-		out.Value, out.Answers, err = pl.rehearse(before, p)
+		err = pl.rehearse(before, p, &out)
 		return nil, out, err
 	}
 	out.At = time.Now().UTC()
@@ -293,13 +293,18 @@ func (p proposal) changesNothing(before *current.Live) bool {
 	return p.term == 0 && p.dismiss == nil && before != nil && p.bundle.Hash == before.Version.Hash
 }
 
-// rehearse returns the version a plan would get, and what it would change.
-func (pl *Plans) rehearse(before *current.Live, p proposal) (version string, answers *api.AnswerChanges, err error) {
+// rehearse sets in out the version a plan would get, what it would change, and
+// the safety checks that would hold it.
+func (pl *Plans) rehearse(before *current.Live, p proposal, out *api.Change) error {
 	g, err := pl.Compiler.Compile(p.bundle, p.source, pl.NextVersion(), before.Lend())
 	if err != nil {
-		return "", nil, api.Errorf(api.Invalid, "%s", Reason(err))
+		return api.Errorf(api.Invalid, "%s", Reason(err))
 	}
-	return ShowVersion(g.Version).Text, current.Compare(before, g), nil
+	out.Value, out.Answers = ShowVersion(g.Version).Text, current.Compare(before, g)
+	for _, d := range pl.dangers(before, g, p.bypass) {
+		out.Notes = append(out.Notes, fmt.Sprintf("this plan would be held by %s: %s", d.Rule, d.Text))
+	}
+	return nil
 }
 
 func refusedPlanError(err error) error {
