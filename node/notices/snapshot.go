@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -151,7 +152,7 @@ func orders(l *current.Live) (out []order) {
 	}
 	for i := range l.Intents {
 		h := &l.Intents[i]
-		scaling := h.Property == intent.Units || h.Property == intent.RemovedUnits
+		scaling := slices.Contains([]intent.Property{intent.Units, intent.RemovedUnits}, h.Property)
 		if h.Layer == intent.Drill || scaling || h.Clear && h.Property == intent.Shed && more[part{h.ID, h.Object}] {
 			continue
 		}
