@@ -55,10 +55,12 @@ func (ob *Observer) Open(na *names.Names) (err error) {
 		return nil
 	}
 	references, lookup := referencesOf(c), addrResolver{na.Resolver}
+	prober := healthprobe.NewNetProber(healthprobe.ProberOptions{Resolver: lookup, Dialer: ob.System.ProbeDialer})
 	ob.Prober, err = healthprobe.New(healthprobe.Options{
-		Node: c.Name, Location: c.Location, Resolver: lookup, References: references,
-		Prober: outageProber{real: healthprobe.NewNetProber(healthprobe.ProberOptions{Resolver: lookup}), outageOf: ob.outageOf},
-		Notify: ob.onRow, Changed: ob.Journal.Observe, Logger: ob.Component("prober"), Registerer: ob.Registry,
+		Node: c.Name, Location: c.Location, References: references,
+		Prober:          outageProber{real: prober, outageOf: ob.outageOf},
+		ReferenceProber: healthprobe.NetReferenceProber{Resolver: lookup, Dialer: ob.System.ProbeDialer},
+		Notify:          ob.onRow, Changed: ob.Journal.Observe, Logger: ob.Component("prober"), Registerer: ob.Registry,
 	})
 	if err != nil {
 		return fmt.Errorf("configuring the prober: %w", err)
