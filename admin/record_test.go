@@ -53,7 +53,7 @@ func TestRecordRole(t *testing.T) {
 			t.Errorf("%s %s: got %d %s, want %d", tt.method, tt.path, resp.StatusCode, body, tt.status)
 		}
 		var echo api.Challenge // Caddy's acmeproxy module requires it
-		if tt.body == challenge && (json.Unmarshal([]byte(body), &echo) != nil || echo != api.Challenge{FQDN: "_acme-challenge.a.test.", Value: "v"}) {
+		if tt.body == challenge && (json.Unmarshal(body, &echo) != nil || echo != api.Challenge{FQDN: "_acme-challenge.a.test.", Value: "v"}) {
 			t.Errorf("%s: got %s, want the name and value of the request", tt.path, body)
 		}
 	}

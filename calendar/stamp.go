@@ -201,6 +201,8 @@ func eraStart(word string) int {
 }
 
 // monthNames are in English, German, French, Spanish, Italian, Portuguese and Dutch.
+//
+//nolint:misspell // not English
 const monthNames = ` january januar jänner janvier enero gennaio janeiro januari
  february februar février fevrier febrero febbraio fevereiro februari
  march märz maerz mrz mars marzo março maart mrt

@@ -16,8 +16,13 @@ type section struct{ key, word string }
 // Values are left out, because they may be confidential.
 func (b *Bundle) GatewayChanges(next *Bundle) []string {
 	out := b.changesOf(next, []section{
-		{"apis", "API"}, {"listeners", "listener"}, {"backends", "backend"}, {"policies", "policies"},
-		{"fragments", "fragment"}, {"namedValues", "named value"}, {"certificates", "certificates"},
+		{"apis", "API"},
+		{"listeners", "listener"},
+		{"backends", "backend"},
+		{"policies", "policies"},
+		{"fragments", "fragment"},
+		{"namedValues", "named value"},
+		{"certificates", "certificates"},
 	})
 	for _, f := range next.Files {
 		if was := b.file(f.Name); was != nil && f.Name != next.doc.Geo.Latency && !bytes.Equal(was.Data, f.Data) {
@@ -31,8 +36,14 @@ func (b *Bundle) GatewayChanges(next *Bundle) []string {
 // answers directly.
 func (b *Bundle) OtherChanges(next *Bundle) []string {
 	return b.changesOf(next, []section{
-		{"hostnames", "hostname"}, {"updates", "update key"}, {"primaryNode", "primaryNode"}, {"nodeKeys", "node key"}, {"safety", "safety"},
-		{"drills", "drill"}, {"autoscale", "autoscale setting"}, {"notifications", "notification"},
+		{"hostnames", "hostname"},
+		{"updates", "update key"},
+		{"primaryNode", "primaryNode"},
+		{"nodeKeys", "node key"},
+		{"safety", "safety"},
+		{"drills", "drill"},
+		{"autoscale", "autoscale setting"},
+		{"notifications", "notification"},
 	})
 }
 

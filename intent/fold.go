@@ -105,11 +105,7 @@ func (f *folding) resolve(sorted []Held) {
 			n++
 		}
 		heads := undisplaced(sorted[:n])
-		for _, h := range heads {
-			if left := h.Left(); left > 0 && (f.out.Next == 0 || left < f.out.Next) {
-				f.out.Next = left
-			}
-		}
+		f.noteLeases(heads)
 		v, ok, conflict := Resolve(heads)
 		if ok && previous != nil && v.yieldsTo(previous.Value) {
 			ok = false
@@ -130,6 +126,15 @@ func (f *folding) resolve(sorted []Held) {
 			f.disputed(v.Key, heads)
 		}
 		sorted = sorted[n:]
+	}
+}
+
+// noteLeases keeps the time until the next lease ends.
+func (f *folding) noteLeases(heads []Held) {
+	for _, h := range heads {
+		if left := h.Left(); left > 0 && (f.out.Next == 0 || left < f.out.Next) {
+			f.out.Next = left
+		}
 	}
 }
 

@@ -25,7 +25,7 @@ const maxMeasurements = 64 << 20
 // simulation has the flags of meridian autoscale simulate.
 type simulation struct {
 	metrics, setting, location, dateOrder string
-	units                      int
+	units                                 int
 }
 
 func newAutoscaleSimulate(a *adminAccess) *cobra.Command {

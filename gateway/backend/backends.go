@@ -49,8 +49,13 @@ type parts struct {
 
 func newParts() parts {
 	return parts{
-		map[string]*circuit{}, map[string]*origin{}, map[string]*rotor{}, map[string]*budget{},
-		map[string]*counts{}, map[string]*probes{}, map[string]*location{},
+		map[string]*circuit{},
+		map[string]*origin{},
+		map[string]*rotor{},
+		map[string]*budget{},
+		map[string]*counts{},
+		map[string]*probes{},
+		map[string]*location{},
 	}
 }
 

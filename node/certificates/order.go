@@ -113,7 +113,7 @@ func (a *authority) finalize(ctx context.Context, o acme.Order, host, key string
 		}
 	}
 	if o.Status != acme.StatusValid {
-		return o, fmt.Errorf("%w: its status is %.40q (%v)", errUnusable, o.Status, o.Error)
+		return o, fmt.Errorf("%w: its status is %.40q (%v)", errUnusable, o.Status, o.Error) //nolint:errorlint // it may be nil, and must not make the error look temporary
 	}
 	return o, nil
 }
