@@ -55,7 +55,11 @@ func (p pastPlan) version() intent.PlanVersion {
 // historyIndex is the content of historyIndexBlob. Its entries are replaced as a
 // whole and never modified, so readers need the lock only to get the slice.
 type historyIndex struct {
-	mu       sync.Mutex
+	// updating serializes updates, so that an older list never replaces a newer one on
+	// disk. Readers do not take it: the node's report must not wait for a slow disk.
+	updating sync.Mutex
+
+	mu       sync.Mutex // the fields are written with both locks held
 	entries  []pastPlan
 	unsaved  bool               // the last save failed
 	reviewed intent.PlanVersion // the head against which entries were last compared
@@ -133,19 +137,20 @@ func (pl *Plans) recordSuperseded(plans ...pastPlan) {
 // with the newest head, saves it and reports newly superseded plans.
 func (pl *Plans) updateHistory(change func([]pastPlan) []pastPlan) {
 	x := &pl.index
-	x.mu.Lock()
-	before, lostBefore := x.entries, x.lost
-	x.entries = change(slices.Clone(before))
+	x.updating.Lock()
+	defer x.updating.Unlock()
+	lostBefore, failedBefore := x.lost, x.unsaved
+	entries, reviewed, lost := change(slices.Clone(x.entries)), x.reviewed, x.lost
 	if h, known := pl.members.Replicas.Newest(); known && pl.Clustered() {
-		markSuperseded(x.entries, h)
-		x.reviewed, x.lost = h.Version(), lostChanges(x.entries, h)
+		markSuperseded(entries, h)
+		reviewed, lost = h.Version(), lostChanges(entries, h)
 	}
 	var err error
-	if x.unsaved || !slices.EqualFunc(before, x.entries, sameState) {
-		err = pl.Save(historyIndexBlob, x.entries) // under the lock, so that an older list never replaces a newer one
+	if failedBefore || !slices.EqualFunc(x.entries, entries, sameState) {
+		err = pl.Save(historyIndexBlob, entries)
 	}
-	lost, failedBefore := x.lost, x.unsaved
-	x.unsaved = err != nil
+	x.mu.Lock()
+	x.entries, x.reviewed, x.lost, x.unsaved = entries, reviewed, lost, err != nil
 	x.mu.Unlock()
 	if err != nil && !failedBefore {
 		pl.Log.Warn("plan history not saved", "error", err)
