@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"meridian/dnswire"
+	"meridian/drill"
 	"meridian/healthprobe"
 	"meridian/intent"
 	"meridian/resolver"
@@ -23,6 +24,8 @@ type Folding struct {
 	Addresses map[dnswire.Name]resolver.Answer
 	leaving   map[string]bool
 	Folded    time.Time // at which the ages of orders and gateways were taken
+
+	drillModes map[routing.LocationName]drill.Mode
 }
 
 // orders are the operators' orders for the objects of a plan.
@@ -46,7 +49,7 @@ func (g *Generation) Fold(
 ) *Folding {
 	f := &Folding{Generation: g, Verdicts: verdicts, Addresses: addrs, leaving: leaving, Folded: now}
 	if o != nil {
-		f.orders = g.ordersOf(o)
+		f.orders, f.drillModes = g.ordersOf(o), drillModesOf(o)
 	}
 	return f
 }

@@ -51,11 +51,17 @@ func (l *Live) LossDrill(name routing.LocationName) bool {
 
 // DrillMode returns the mode of the drill that takes a whole location out of service,
 // or "" if there is none.
-func (l *Live) DrillMode(name routing.LocationName) drill.Mode {
-	if len(l.Outcome.Effective) == 0 {
-		return ""
+func (l *Live) DrillMode(name routing.LocationName) drill.Mode { return l.drillModes[name] }
+
+// drillModesOf decodes the modes for DrillMode, which every request calls.
+func drillModesOf(o *intent.Outcome) map[routing.LocationName]drill.Mode {
+	modes := map[routing.LocationName]drill.Mode{}
+	for t, e := range o.Effective {
+		if t.Property == intent.DisableGateway && e.Drill != nil {
+			modes[routing.LocationName(t.Object.Name())] = drillModeOf(e.Drill)
+		}
 	}
-	return drillModeOf(l.Outcome.Effective[intent.Target{Object: intent.LocationObject(string(name)), Property: intent.DisableGateway}].Drill)
+	return modes
 }
 
 // drillModeOf returns the mode of a drill's override, or "" if h is nil.

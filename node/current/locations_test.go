@@ -1,0 +1,24 @@
+package current
+
+import (
+	"testing"
+
+	"meridian/drill"
+	"meridian/intent"
+	"meridian/routing"
+)
+
+// TestDrillModeDoesNotAllocate: gateways call DrillMode for every request.
+func TestDrillModeDoesNotAllocate(t *testing.T) {
+	l := served(t, compiled(t, shares, nil))
+	l = l.Wanting(l.WantedOf([]intent.Held{{Value: intent.Value{
+		Key:  intent.Key{Object: intent.LocationObject("westus2"), Property: intent.DisableGateway, Layer: intent.Drill},
+		Text: True, For: intent.MaxFor, Detail: []byte(`{"mode":"outage"}`),
+	}}}))
+	for name, want := range map[routing.LocationName]drill.Mode{"westus2": drill.Outage, "westeurope": ""} {
+		var got drill.Mode
+		if allocs := testing.AllocsPerRun(100, func() { got = l.DrillMode(name) }); got != want || allocs != 0 {
+			t.Errorf("%s: got %q with %v allocations, want %q with none", name, got, allocs, want)
+		}
+	}
+}
