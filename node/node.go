@@ -116,6 +116,7 @@ func (n *Node) serveFirst() error {
 // startListeners starts to answer the queries and requests of clients.
 func (n *Node) startListeners() error {
 	n.dns.Start()
+	n.edge.AdmitConnections()
 	if n.edge.Gateway != nil {
 		if err := n.edge.Gateway.Start(); err != nil {
 			return fmt.Errorf("starting the gateway: %w", err)

@@ -31,12 +31,13 @@ type Edge struct {
 	listeners *survey[api.ListenerState]
 	Proxy     *l4.Proxy                                 // TCP and UDP listeners of the plan; nil without the role
 	turned    chan struct{}                             // a breaker has changed
+	admitting chan struct{}                             // closed by AdmitConnections
 	NodeIDs   atomic.Pointer[map[string]cluster.NodeID] // ids of registered nodes by name, for relays
 }
 
 // New makes the edge of a node, which does not serve yet.
 func New(m *members.Members, c *current.Publisher, report func()) *Edge {
-	ed := &Edge{Base: m.Base, members: m, current: c, report: report, turned: make(chan struct{}, 1)}
+	ed := &Edge{Base: m.Base, members: m, current: c, report: report, turned: make(chan struct{}, 1), admitting: make(chan struct{})}
 	ed.backends = newSurvey(m, callBackends, ed.backendsHere)
 	ed.listeners = newSurvey(m, callListeners, ed.listenersHere)
 	ed.NodeIDs.Store(&map[string]cluster.NodeID{})

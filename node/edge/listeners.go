@@ -134,9 +134,18 @@ func (ed *Edge) dialBackend(ctx context.Context, target string, client backend.C
 	return t.Dial(ctx, client)
 }
 
+// AdmitConnections starts to serve the clients of TCP and UDP listeners. These are
+// bound with the first plan, which may be outdated, so their clients wait until then.
+// It must be called only once.
+func (ed *Edge) AdmitConnections() { close(ed.admitting) }
+
 // arriveStream decides where a connection is served: as a request for its server
 // name would be, or for the service if it has none.
 func (ed *Edge) arriveStream(serverName string, client netip.Addr) l4.Decision {
+	select {
+	case <-ed.admitting:
+	case <-ed.Running().Done(): // Start has failed, or the node is stopping
+	}
 	r := ed.Arrive(serverName, client)
 	if r.Late {
 		ed.Gateway.ArrivedLate(r, client)
