@@ -81,8 +81,11 @@ plain: tools ## tests that need no race detector: those without goroutines, and 
 race: need-race tools ## all other tests but e2e, with the race detector
 	CGO_ENABLED=1 $(gotestsum) --hide-summary=skipped -- -race -short -vet=off -shuffle=on -p=4 -parallel=4 -timeout=20m meridian/node meridian/demo $$(grep -vE '$(sequential)' <<< "$(unit_packages)")
 
-simulate: need-go ## 200 simulated clusters with faults, each from its seed; in `make test` 20
-	$(GO) test -count=1 -timeout=20m ./cluster -run TestSimulation -seeds 200
+# A simulation uses one core, so the seeds of the slower one are split between two
+# processes.
+simulate: need-go ## 200 seeds of both cluster simulations; `make test` runs a few
+	$(GO) test -count=1 -timeout=20m ./cluster -run 'TestSimulation$$' -seeds 200
+	printf '%s\n' 1 101 | xargs -P 2 -I FIRST $(GO) test -count=1 -timeout=20m ./node -run 'TestSimulation$$' -seed FIRST -seeds 100
 
 fuzz: need-go ## every fuzz target for FUZZTIME (12s), two at a time; in `make test` five for 2s
 	GO=$(GO) .ci/fuzz $(FUZZTIME) $(FUZZTARGETS)

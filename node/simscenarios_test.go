@@ -1,0 +1,58 @@
+package node
+
+import (
+	"testing"
+	"time"
+)
+
+// These tests replay faults that the simulation has found, with fixed steps.
+
+// A primary that crashes right after it has begun to serve a plan must still know
+// that plan afterwards, or it cannot report that a promotion has superseded it.
+func TestPlanSupersededAfterCrashIsReported(t *testing.T) {
+	simulate(t, 1, "file", func(s *simulation) {
+		primary, other := s.regions[0], s.regions[1]
+		s.partition(only(primary))
+		s.promoteAt(other, other)
+		s.crashAtNextChange(primary)
+		c := s.editFile(primary, s.document(len(s.changes)))
+		s.pass(15 * time.Second)
+		if !c.served || primary.process != nil {
+			s.failf("the primary has not crashed while serving %v", c)
+		}
+	})
+}
+
+// An enable that seems to change nothing first asks the other nodes. It must not
+// undo a disable that is acknowledged while it waits for one of them.
+func TestWaitingEnableDoesNotUndoLaterDisable(t *testing.T) {
+	simulate(t, 1, "api", func(s *simulation) {
+		r, location := s.regions[0], s.regions[1]
+		s.partition(only(s.regions[2]))
+		s.override(r, location, false)
+		s.pass(500 * time.Millisecond)
+		s.override(r, location, true)
+		s.pass(5 * time.Second)
+		if !r.process.answers.disabled.has(location) {
+			s.failf("%s is not disabled", location.name)
+		}
+	})
+}
+
+// A returning node must get the newest plan from a reachable peer before it
+// serves, also if the primary does not respond.
+func TestReturningNodeFetchesPlanWithoutPrimary(t *testing.T) {
+	simulate(t, 1, "file", func(s *simulation) {
+		primary, r := s.regions[0], s.regions[2]
+		s.crash(r)
+		c := s.editFile(primary, s.document(len(s.changes)))
+		s.pass(10 * time.Second)
+		s.partition(only(primary))
+		s.pass(2 * time.Second)
+		s.start(r) // checks the first answers
+		s.pass(5 * time.Second)
+		if r.process.answers.plan != c {
+			s.failf("%s does not serve %v", r.name, c)
+		}
+	})
+}
