@@ -75,7 +75,7 @@ func (s Compiled) RemovedBy(next Compiled) []Removal {
 	if s.Bundle.doc.Certificates != nil && next.Bundle.doc.Certificates == nil {
 		out = append(out, Removal{"certificates", "the certificates", AnyAPITraffic})
 	}
-	out = slices.Concat(out, s.removedListeners(next), s.removedNames(next))
+	out = slices.Concat(out, s.removedListeners(next), s.removedNames(next), s.removedCertificates(next))
 	allowed := map[string]bool{}
 	for _, entry := range next.Bundle.doc.Safety.AllowRemoval {
 		allowed[lower(strings.TrimSuffix(entry, "."))] = true
@@ -217,4 +217,31 @@ func (s Compiled) removedNames(next Compiled) (out []Removal) {
 		}
 	}
 	return slices.Compact(out)
+}
+
+// removedCertificates lists the entries of hostnames and certificates.hosts that
+// gateways would no longer present a certificate for. Traffic is not recorded by
+// host, so a request to any API counts. Other hosts are removed together with
+// their API, listener or zone.
+func (s Compiled) removedCertificates(next Compiled) (out []Removal) {
+	if s.Certificates == nil || next.Certificates == nil {
+		return nil
+	}
+	hosts := slices.Clone(s.Bundle.doc.Certificates.Hosts)
+	for _, alias := range s.Aliases {
+		hosts = append(hosts, string(alias))
+	}
+	for _, host := range hosts {
+		host = lower(strings.TrimSuffix(host, "."))
+		if s.Certificates.covers(host) && !next.Certificates.covers(host) {
+			out = append(out, Removal{"name/" + host, "the certificate for " + host, AnyAPITraffic})
+		}
+	}
+	return out
+}
+
+// covers reports whether a certificate is ordered for a host or its wildcard.
+func (c *Certificates) covers(host string) bool {
+	_, parent, _ := strings.Cut(host, ".")
+	return slices.Contains(c.Hosts, host) || slices.Contains(c.Hosts, "*."+parent)
 }

@@ -85,3 +85,37 @@ func TestSectionChanges(t *testing.T) {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
+
+// TestRemovedCertificates checks that a document that ends in the middle of a list of
+// hosts counts as removing their certificates.
+func TestRemovedCertificates(t *testing.T) {
+	const whole = `name: www
+zone: gtm.example.com
+nameServers: [{name: ns1.example.net}, {name: ns2.example.net}]
+locations: [{name: westus2}]
+certificates:
+  termsAgreed: true
+  hosts:
+    - a.example.org
+    - B.example.org
+hostnames:
+  - {name: shop.example.net, dns: cname}
+`
+	cut := func(before string) string { return whole[:strings.Index(whole, before)] }
+	before := compiled(t, whole, "")
+	for next, want := range map[string]string{
+		whole:                                    "",
+		cut("hostnames:"):                        "name/shop.example.net",
+		cut("    - B"):                           "name/b.example.org name/shop.example.net",
+		cut("    - a") + `    - "*.example.org"`: "name/shop.example.net",
+		cut("hostnames:") + "safety: {allowRemoval: [name/shop.example.net]}": "",
+	} {
+		var got []string
+		for _, r := range before.RemovedBy(compiled(t, next, "")) {
+			got = append(got, r.Entry)
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("%s\ngot %v, want %q", next, got, want)
+		}
+	}
+}
