@@ -76,7 +76,7 @@ func (l *locator) listEndpoints() {
 				Remedy: "take it out with: meridian endpoint disable " + shellWord(path),
 			}
 			if profile.Method != routing.MultiValue { // which takes only addresses
-				u.Remedy = fmt.Sprintf("to bind it, use location: %s as the endpoint; until then, %s", location, u.Remedy)
+				u.Remedy = fmt.Sprintf("to bind it, %s; until then, %s", l.bindingAdvice(e, location), u.Remedy)
 			}
 			l.out.Unbound = append(l.out.Unbound, u)
 			if l.out.Switches.Profiles[i] == routing.On && l.out.Switches.Endpoints[id] == routing.On && !l.nodes[e.Target] {
@@ -84,6 +84,18 @@ func (l *locator) listEndpoints() {
 			}
 		}
 	}
+}
+
+// bindingAdvice says how to bind an endpoint to a location without changing the
+// servers that it leads to.
+func (l *locator) bindingAdvice(e *routing.Endpoint, location routing.LocationName) string {
+	switch t := &e.Target; {
+	case l.gateways[*t] != "", l.direct[t.Profile] != "":
+		return fmt.Sprintf(`use "location: %s" in the endpoint`, location)
+	case t.Kind == routing.TargetProfile:
+		return fmt.Sprintf(`list the targets of profile %s under the location's gateways and use "location: %s" in that profile`, t.Profile, location)
+	}
+	return fmt.Sprintf(`list its target under the location's gateways and use "location: %s" in the endpoint`, location)
 }
 
 func (u *Unbound) warning() string {

@@ -48,6 +48,11 @@ records: |
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
+	for i, advice := range map[int]string{0: "list its target under", 2: "targets of profile targets", 3: `it, use "location: westus2"`, 4: `it, use "location: westeurope"`} {
+		if u := s.Unbound[i]; !strings.Contains(u.Remedy, advice) {
+			t.Errorf("%s: got %q, want %q in it", u.Subject, u.Remedy, advice)
+		}
+	}
 	if text := s.Warnings.Error(); len(s.Warnings) != len(want)-1 || !strings.Contains(text, `meridian endpoint disable 'shop/it'\''s us'`) {
 		t.Errorf("got warnings\n%s\nwant one for each that is enabled, with a command that a shell reads correctly", text)
 	}
