@@ -68,6 +68,8 @@ records: |
 		{"name: contoso", "name: “contoso”", "f:1:7: .*a curly quote"},
 		{"zone: ", "zone：", "f:2:5: .*a full-width character"},
 		{"  - name: ns1", "  \u2013 name: ns1", "f:4:.*a typographic dash"},
+		{"  - name: shop", "  • name: shop", "f:6:3: .*a bullet"},
+		{"ttl: 30\n", "ttl: 30\v", "f:7:12: .*control characters"},
 		{"ttl: 30", "ttl: ３０", "f:7:.*a full-width character"},
 		{"ttl: 30", "ttl\u200b: 30", "f:7:.*an invisible character"},
 		{"HTTP, port", "HTTP，port", "f:8:.*a full-width character"},

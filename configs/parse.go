@@ -2,6 +2,7 @@ package configs
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -132,6 +133,9 @@ func syntaxProblems(err error, r *report) {
 
 func syntaxProblem(e *yaml.LoadError, r *report) {
 	at := pos{max(e.Mark.Line, 1), max(e.Mark.Column, 1)}
+	if strings.Contains(e.Message, "control characters") { // the parser gives no position
+		at = cmp.Or(r.src.firstControl(), at)
+	}
 	for _, line := range []int{at.line, at.line - 1} { // an unterminated value is detected one line later
 		if space, column := separation(r.src.line(line)); space != "" {
 			r.add(pos{line, column}, "", false, space+" before a key or a value: want plain spaces")

@@ -3,6 +3,7 @@ package configs
 import (
 	"slices"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"meridian/textfile/pasted"
@@ -67,6 +68,18 @@ func (s *source) pastedCause(failed pos, began int) (pos, pasted.Char, bool) {
 		}
 	}
 	return pos{}, pasted.Char{}, false
+}
+
+// firstControl returns the position of the first control character that YAML does not
+// allow, such as the manual line break of a word processor. It is zero if there is none.
+func (s *source) firstControl() pos {
+	text := string(s.data)
+	i := strings.IndexFunc(text, func(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune("\t\n\r\u0085", r) })
+	if i < 0 {
+		return pos{}
+	}
+	start := strings.LastIndexByte(text[:i], '\n') + 1
+	return pos{strings.Count(text[:i], "\n") + 1, utf8.RuneCountInString(text[start:i]) + 1}
 }
 
 // byteOffset returns the offset of a column, which counts characters from 1.

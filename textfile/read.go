@@ -1,6 +1,7 @@
 package textfile
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -74,11 +75,26 @@ func text(f *os.File, name string, limit int64) ([]byte, error) {
 	}
 	if int64(len(data)) > limit {
 		err = fmt.Errorf("more than %d octets: want at most that", limit)
-	} else {
+	} else if err = checkNotOffice(data); err == nil {
 		data, err = Decode(data)
 	}
 	if err != nil {
 		return nil, &fs.PathError{Op: "read", Path: name, Err: err}
 	}
 	return data, nil
+}
+
+// checkNotOffice returns an error for the native formats of spreadsheets and word
+// processors, which would otherwise cause confusing syntax errors.
+func checkNotOffice(data []byte) error {
+	for signature, format := range map[string]string{
+		"PK\x03\x04":       "a ZIP archive, such as an .xlsx, .ods or .docx file",
+		"\xd0\xcf\x11\xe0": "an .xls or .doc file",
+		`{\rtf`:            "rich text (RTF)",
+	} {
+		if bytes.HasPrefix(data, []byte(signature)) {
+			return fmt.Errorf("the file is %s; save it as plain text or CSV", format)
+		}
+	}
+	return nil
 }

@@ -138,3 +138,13 @@ func TestCertificatesBehindEachOther(t *testing.T) {
 		}
 	}
 }
+
+func TestOfficeFilesAreNamed(t *testing.T) {
+	for data, want := range map[string]string{
+		"PK\x03\x04\x14\x00": ".xlsx", "\xd0\xcf\x11\xe0\xa1\xb1": ".xls or", `{\rtf1\ansi name: shop}`: "RTF",
+	} {
+		if _, err := textfile.Read(save(t, data), 100); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q in it", data, err, want)
+		}
+	}
+}

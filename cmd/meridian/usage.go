@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"meridian/configs"
+	"meridian/textfile/pasted"
 )
 
 // strict makes every command below cmd report what is wrong with its arguments.
@@ -33,13 +34,23 @@ func strict(cmd *cobra.Command) {
 			}
 		}
 		if err != nil {
-			return fmt.Errorf("%w\nusage: %s", err, cmd.UseLine())
+			return fmt.Errorf("%w%s\nusage: %s", err, pastedHint(strings.Join(args, " ")), cmd.UseLine())
 		}
 		return nil
 	}
 	for _, c := range cmd.Commands() {
 		strict(c)
 	}
+}
+
+// pastedHint returns an addition to a usage error if the arguments contain a
+// character such as the dash that a word processor makes of two hyphens.
+func pastedHint(args string) string {
+	c, found := pasted.Suspect(args)
+	if !found {
+		return ""
+	}
+	return fmt.Sprintf("; the command line has %q (%U), perhaps from pasted text; retype its dashes, quotes and spaces", c.Rune, c.Rune)
 }
 
 // missingFlag returns an error if a required flag is missing.
@@ -120,6 +131,9 @@ func flagError(cmd *cobra.Command, err error) error {
 	var unknown *pflag.NotExistError
 	if !errors.As(err, &unknown) {
 		return err
+	}
+	if hint := pastedHint(unknown.GetSpecifiedShortnames()); hint != "" { // pflag would show only its first byte
+		return fmt.Errorf("unknown flag: -%s%s", unknown.GetSpecifiedShortnames(), hint)
 	}
 	if strings.Contains(cmd.Use, "KEY=VALUE") && unknown.GetSpecifiedShortnames() == "" {
 		err = fmt.Errorf("%w: keys of the document have no dashes, as %s=VALUE", err, unknown.GetSpecifiedName())

@@ -61,7 +61,7 @@ func layers() []layer {
 		{path: "node", allow: []string{"*"}, only: "cmd/meridian e2e bench"},
 		{path: "node/...", allow: []string{"*"}},
 		{path: "demo", allow: []string{"admin/client", "admin/api", "dnswire", "routing", "subprocess"}, only: "cmd/meridian e2e"},
-		{path: "cmd/meridian", allow: []string{"demo", "node", "configs", "configs/azure", "admin/client", "admin/api", "gateway/policy", "textfile", "duration", "calendar", "autoscale"}},
+		{path: "cmd/meridian", allow: []string{"demo", "node", "configs", "configs/azure", "admin/client", "admin/api", "gateway/policy", "textfile", "textfile/pasted", "duration", "calendar", "autoscale"}},
 		{path: "e2e", allow: []string{"node", "configs", "admin/client", "admin/api"}},
 		{path: "e2e/...", allow: []string{"node", "configs", "admin/client", "admin/api"}},
 		{path: "bench", allow: []string{"node", "configs", "admin/client", "admin/api", "dnswire"}},

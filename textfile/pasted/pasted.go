@@ -39,6 +39,8 @@ func classify(r rune) (Char, bool) {
 		c.name, c.plain = "a curly quote", "'"
 	case in("\u2010\u2011\u2012\u2013\u2014\u2015\u2212"):
 		c.name, c.plain = "a typographic dash", "-"
+	case in("•◦▪\uf0b7"): // the last is the bullet of Word's Symbol font
+		c.name, c.plain = "a bullet", "-"
 	case r == '…':
 		c.name, c.plain = "an ellipsis", "..."
 	case in("\u00a0\u2007\u202f"):
