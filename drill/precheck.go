@@ -59,7 +59,7 @@ func Precheck(in Inquiry) []Finding {
 	}
 	for _, check := range []func(*inquiry){
 		(*inquiry).location, (*inquiry).outage, (*inquiry).minEnabled, (*inquiry).others, (*inquiry).health,
-		(*inquiry).capacity, (*inquiry).signals, (*inquiry).windows,
+		(*inquiry).capacity, (*inquiry).signals, (*inquiry).windows, (*inquiry).measurable,
 	} {
 		check(&c)
 	}
@@ -94,6 +94,14 @@ func (c *inquiry) location() {
 		c.refuse(c.Spec.Force, RuleLocation, "%s is switched off already: a drill would show nothing", c.own.Name.Label())
 	case !c.own.Healthy:
 		c.refuse(c.Spec.Force, RuleLocation, "%s is down already: a drill would show nothing", c.own.Name.Label())
+	}
+}
+
+// measurable warns of a hypothesis about requests that no gateway will count.
+func (c *inquiry) measurable() {
+	if c.own.Nodes == 0 && c.Spec.Hypothesis != (Hypothesis{}) {
+		c.warn(RuleMeasurable, "no Meridian gateway is running in %s to count requests, so the hypothesis cannot be met; "+
+			"use --abort-unless with a URL or a metric instead", c.own.Name.Label())
 	}
 }
 
@@ -265,6 +273,7 @@ const (
 	RuleWindow     = "blockedWindow"       // no drills at this time
 	RuleVersion    = "nodeVersion"         // a node runs a release without the drill's mode
 	RuleDetection  = "detection"           // health checks might not detect an outage
+	RuleMeasurable = "measurable"          // no gateway counts the requests that the hypothesis is about
 )
 
 // Finding is one result of the precheck.

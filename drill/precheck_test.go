@@ -43,6 +43,11 @@ func TestPrecheck(t *testing.T) {
 		}, []Finding{{Severity: Warn, Rule: RuleCapacity, Text: "east alone could not take what moves: 800 rps > its 500 rps"}}},
 		{"capacity not declared", func(in *Inquiry) { in.Locations[2].UnitRPS = 0 }, []Finding{{Severity: Warn, Rule: RuleCapacity, Text: "capacity cannot be checked: the capacity of europe is not known"}}},
 		{"load not known", func(in *Inquiry) { in.Locations[0].LoadKnown = false }, []Finding{{Severity: Warn, Rule: RuleCapacity, Text: "capacity cannot be checked: the load of west is not known"}}},
+		{"no gateway counts requests", func(in *Inquiry) { in.Locations[0].Nodes = 0 }, []Finding{{
+			Severity: Warn, Rule: RuleMeasurable,
+			Text: "no Meridian gateway is running in west to count requests, so the hypothesis cannot be met; use --abort-unless with a URL or a metric instead",
+		}}},
+		{"no gateway, no hypothesis", func(in *Inquiry) { in.Locations[0].Nodes, in.Spec.Hypothesis = 0, Hypothesis{} }, nil},
 		{"another drill", func(in *Inquiry) { in.Running = []Standing{{"d-2", "east"}, {in.Spec.ID, "west"}} }, []Finding{{Severity: Refuse, Rule: RuleOther, Text: "drill d-2 of east is on its way"}}},
 		{"one remaining is ill", func(in *Inquiry) { in.Locations[1].Healthy = false }, []Finding{
 			{Severity: Refuse, Rule: RuleHealth, Text: "east is not healthy"},

@@ -91,7 +91,7 @@ func writeDrill(w io.Writer, d *api.Drill) {
 	if d.DetectionSeconds != nil {
 		fmt.Fprintf(w, "health checks detected the outage after %.1f s\n", *d.DetectionSeconds)
 	}
-	if d.Arrivals != nil {
+	if d.Arrivals != nil && d.State == "running" { // these are current counts, not those of the drill
 		fmt.Fprintln(w, "its gateways: "+d.Arrivals.Text)
 	}
 	if d.Verdict != "" {

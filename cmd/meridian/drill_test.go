@@ -81,3 +81,15 @@ func TestDrillResultAndCheck(t *testing.T) {
 		}
 	}
 }
+
+// TestWriteDrillArrivals checks that the current counts of the gateways, which are zero
+// while they are down, are not shown as a result of an ended drill.
+func TestWriteDrillArrivals(t *testing.T) {
+	for state, want := range map[string]bool{"running": true, "ended": false} {
+		var b strings.Builder
+		writeDrill(&b, &api.Drill{ID: "d1", State: state, Arrivals: &api.Arrivals{Text: "0 requests served"}})
+		if strings.Contains(b.String(), "0 requests served") != want {
+			t.Errorf("%s: got\n%swant the counts: %t", state, &b, want)
+		}
+	}
+}
