@@ -29,7 +29,7 @@ func (c *compiler) records() {
 			delegated = append(delegated, name)
 		}
 	}
-	records, errs := dnswire.ParseRecords(c.doc.Records, c.zone, recordTTL, delegated...)
+	records, errs := dnswire.ParseRecordsBeside(c.generatedNames(), c.doc.Records, c.zone, recordTTL, delegated...)
 	for _, e := range errs {
 		c.recordProblem(e.Line, e.Column, false, e.Problem)
 	}
@@ -56,6 +56,21 @@ func (c *compiler) records() {
 		c.clashes(&c.out.Zones[i])
 		c.delegations(&c.out.Zones[i])
 	}
+}
+
+// generatedNames lists the names that exist without a static record: those of profiles
+// and of name servers with addresses.
+func (c *compiler) generatedNames() (names []dnswire.Name) {
+	for i := range c.out.Zones {
+		zone := &c.out.Zones[i]
+		names = slices.AppendSeq(names, maps.Keys(zone.Profiles))
+		for _, server := range zone.NameServers {
+			if len(server.Addresses) > 0 {
+				names = append(names, server.Name)
+			}
+		}
+	}
+	return names
 }
 
 // maxMinimum is the longest that a negative answer may be cached, in seconds

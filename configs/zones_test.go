@@ -143,3 +143,19 @@ func TestNamesThatAreNotAnswered(t *testing.T) {
 		})
 	}
 }
+
+// TestWildcardAlias checks that a wildcard may point at a profile or a name server, which
+// it does not match, and is a loop if it points at a name that does not exist.
+func TestWildcardAlias(t *testing.T) {
+	for target, loop := range map[string]bool{"www": false, "www-westus2-01.regional": false, "ns1": false, "missing": true} {
+		_, err := compileText(t, `name: www
+zone: gtm.test
+nameServers: [{name: ns1.gtm.test, addresses: [192.0.2.1]}, {name: ns2.example.net}]
+locations: [{name: westus2}]
+records: "* CNAME `+target+`"
+`)
+		if (err != nil) != loop || loop && !strings.Contains(err.Error(), "CNAME loop") {
+			t.Errorf("* CNAME %s: got %v, want a loop: %t", target, err, loop)
+		}
+	}
+}

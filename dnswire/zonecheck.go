@@ -42,7 +42,7 @@ func (n *zoneNode) set(rrtype uint16) []*Record {
 
 // checkZones reports what is wrong with the records of several zones as a whole,
 // in no order.
-func checkZones(zones []Name, records []Record) []RecordError {
+func checkZones(zones []Name, records []Record, existing []Name) []RecordError {
 	var errs []RecordError
 	byZone := map[Name][]*Record{}
 	for i := range records {
@@ -55,7 +55,7 @@ func checkZones(zones []Name, records []Record) []RecordError {
 		byZone[zone] = append(byZone[zone], r)
 	}
 	for zone, own := range byZone {
-		errs = append(errs, checkZone(zone, own)...)
+		errs = append(errs, checkZone(zone, own, existing)...)
 	}
 	return errs
 }
@@ -80,9 +80,14 @@ func list(names []Name) string {
 }
 
 // checkZone reports what is wrong with the records of a zone.
-func checkZone(zone Name, records []*Record) []RecordError {
+func checkZone(zone Name, records []*Record, existing []Name) []RecordError {
 	z := &zoneCheck{
 		zone: zone, nodes: map[Name]*zoneNode{}, exists: map[Name]bool{zone: true}, hosts: map[Name]bool{},
+	}
+	for _, name := range existing {
+		if name.IsSubdomainOf(zone) {
+			z.markExisting(name)
+		}
 	}
 	for _, r := range records {
 		z.place(r)
@@ -126,15 +131,20 @@ func (z *zoneCheck) place(r *Record) {
 		node = &zoneNode{}
 		z.nodes[r.Name] = node
 		z.names = append(z.names, r.Name)
-		for name := r.Name; !z.exists[name]; name = name.Parent() {
-			z.exists[name] = true
-		}
+		z.markExisting(r.Name)
 	}
 	i := slices.IndexFunc(node.sets, func(s zoneSet) bool { return s.rrtype == r.Type })
 	if i < 0 {
 		i, node.sets = len(node.sets), append(node.sets, zoneSet{rrtype: r.Type})
 	}
 	node.sets[i].records = append(node.sets[i].records, r)
+}
+
+// markExisting records that a name in the zone exists, and so all names above it.
+func (z *zoneCheck) markExisting(name Name) {
+	for ; !z.exists[name]; name = name.Parent() {
+		z.exists[name] = true
+	}
 }
 
 // refusedType returns why records of a type are not allowed in the text.

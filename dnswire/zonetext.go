@@ -46,12 +46,18 @@ type setKey struct {
 // there is one, the returned records are those that could be read and must not
 // be served.
 func ParseRecords(text string, origin Name, defaultTTL uint32, others ...Name) ([]Record, []RecordError) {
+	return ParseRecordsBeside(nil, text, origin, defaultTTL, others...)
+}
+
+// ParseRecordsBeside is ParseRecords for zones in which further names exist, such as
+// those with dynamic answers. Wildcards do not match these names.
+func ParseRecordsBeside(existing []Name, text string, origin Name, defaultTTL uint32, others ...Name) ([]Record, []RecordError) {
 	if len(text) > MaxTextOctets {
 		return nil, []RecordError{{Line: 1, Problem: fmt.Sprintf("text of %d octets: want at most %d", len(text), MaxTextOctets)}}
 	}
 	z := &zoneText{zones: append([]Name{origin}, others...), origin: origin, ttl: defaultTTL, buf: make([]byte, 66<<10), sets: map[setKey]uint32{}}
 	if z.read(text) {
-		z.errs = append(z.errs, checkZones(z.zones, z.records)...)
+		z.errs = append(z.errs, checkZones(z.zones, z.records, existing)...)
 	}
 	return z.records, tidy(z.errs)
 }
