@@ -214,6 +214,11 @@ func (c *Cluster) Reaches(id NodeID) bool {
 	return live
 }
 
+// Alone reports whether this node has tried to join the others and has met none.
+func (c *Cluster) Alone() bool {
+	return c.gossip.joinTried.Load() && len(c.gossip.members.others()) == 0
+}
+
 // Awareness is memberlist's health score of this node: 0 is healthy.
 func (c *Cluster) Awareness() int { return c.gossip.awareness() }
 

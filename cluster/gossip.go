@@ -46,7 +46,8 @@ type gossip struct {
 	changedWake  chan struct{}
 	changedFlush chan chan struct{} // each is closed when Changed has returned for all earlier changes
 
-	turn         []NodeID // members to send a hello to, in a random order
+	joinTried    atomic.Bool // the first round of joining is over
+	turn         []NodeID    // members to send a hello to, in a random order
 	refusals     logLimiter
 	joinFailures logLimiter
 	address      func() string

@@ -33,6 +33,7 @@ func (g *gossip) rejoin(stop <-chan struct{}) {
 		targets := g.absent(stop)
 		rand.Shuffle(len(targets), func(i, j int) { targets[i], targets[j] = targets[j], targets[i] })
 		joined := g.join(targets[:min(len(targets), rejoinRound)])
+		g.joinTried.Store(true)
 		switch {
 		case joined && len(targets) <= 1:
 			wait = maxRejoin

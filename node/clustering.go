@@ -89,7 +89,7 @@ const catchUpPlanTimeout = 2 * time.Second
 // answers are current. Queries and connections wait in their sockets meanwhile.
 // If no other node responds, this node serves what it has stored.
 func (n *Node) catchUp() error {
-	if len(n.members.Others()) == 0 {
+	if n.members.Cluster.Load() == nil {
 		return nil
 	}
 	n.members.CatchUp(n.Running())

@@ -39,6 +39,27 @@ func TestReturningNodeIsCurrent(t *testing.T) {
 	}
 }
 
+// TestRebuiltNodeIsCurrent: a node with a service document and an empty data
+// directory knows no other node yet, and still does not answer from its file alone.
+func TestRebuiltNodeIsCurrent(t *testing.T) {
+	t.Parallel()
+	c := startRegions(t, threePlaces, threeRegions()[:1])
+	us := c.list[0]
+	stale := us.contoso(t)
+	us.switched(t, locationOf(stale), true)
+
+	eu := threeRegions()[1]
+	eu.world, eu.backend, eu.lines = newWorld(t, threePlaces), us.backend, []string{"service: service.yaml"}
+	eu.world.write(t, "gossip.key", c.key)
+	eu.world.write(t, "secrets.key", strings.Repeat("1e", 32)+"\n")
+	c.list = append(c.list, eu)
+	c.up(t, eu)
+	defer c.down(t, eu)
+	if got, want := eu.contoso(t), us.contoso(t); got != want || got == stale {
+		t.Errorf("first answer: got %s, want %s", got, want)
+	}
+}
+
 // TestRepeatedDisableWins: a disable that changes nothing at its node still wins
 // over an enable which that node cannot see, and the conflict is reported.
 func TestRepeatedDisableWins(t *testing.T) {

@@ -15,24 +15,45 @@ const (
 	// catchUpGrace is how much longer CatchUp waits once a node of another
 	// location has responded.
 	catchUpGrace = 250 * time.Millisecond
+	// catchUpRetry is the pause between attempts to catch up.
+	catchUpRetry = 25 * time.Millisecond
 )
 
-// CatchUp fetches the records that the registered nodes have and this node
-// lacks. Nodes that do not respond delay it only briefly.
+// CatchUp fetches the records that the other nodes have and this node lacks. It
+// keeps trying until one responds, because a new node first has to join and
+// register, and the stored addresses may be outdated. It gives up after
+// pullTimeout, or as soon as it is clear that no other node is running.
 func (m *Members) CatchUp(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, pullTimeout)
+	defer cancel()
+	for !m.pullAll(ctx) && !m.Cluster.Load().Alone() {
+		select {
+		case <-time.After(catchUpRetry):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// pullAll fetches the records of all registered nodes, and reports whether any
+// of them responded.
+func (m *Members) pullAll(ctx context.Context) (responded bool) {
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	grace := time.AfterFunc(pullTimeout, cancel)
 	defer grace.Stop()
 	others, shortened := m.Others(), false
 	results := m.pull(ctx, others)
 	for range others {
+		r := <-results
+		responded = responded || r.err == nil
 		// A node of this location may have been away for the same reason as this one.
-		if r := <-results; r.err == nil && r.node.Place != m.Config.Location && !shortened {
+		if r.err == nil && r.node.Place != m.Config.Location && !shortened {
 			grace.Reset(catchUpGrace)
 			shortened = true
 		}
 	}
+	return responded
 }
 
 // Refresh fetches the records of one kind from all registered nodes. It returns
