@@ -68,6 +68,10 @@ func TestRemovingWhatHasTraffic(t *testing.T) {
 	if _, err := without(terms, idle, unasked, page); err != nil {
 		t.Errorf("bypassed: got %v", err)
 	}
+	c.down(t, eu)
+	if _, err := without(asked(), idle, unasked, page, "  - {name: rest, path: /rest}\n", "apis:\n"); err != nil {
+		t.Errorf("removing what has no traffic, after a node was shut down: got %v", err)
+	}
 }
 
 // TestStartWithHalfADocument: a single node that restarts with a truncated document

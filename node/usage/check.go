@@ -22,7 +22,8 @@ const (
 
 // Check returns the danger of replacing one plan with the next if that removes
 // something that has traffic at any node. A node that does not reply may have
-// traffic, so it holds the plan too. m must have a Tracker.
+// traffic, so it holds the plan too, unless it was shut down cleanly. m must have
+// a Tracker.
 func Check(ctx context.Context, m *members.Members, before, next *current.Generation) []current.Danger {
 	removals := configs.Compiled{Service: before.Service, Bundle: before.Bundle}.RemovedBy(configs.Compiled{Service: next.Service, Bundle: next.Bundle})
 	if len(removals) == 0 {
@@ -48,11 +49,16 @@ func ask(ctx context.Context, m *members.Members, removals []configs.Removal) (u
 	}
 	body, _ := json.Marshal(keys) // strings always encode
 	nodes := slices.DeleteFunc(m.Others(), func(r members.Registration) bool {
-		return r.State == intent.Left || !r.Has(intent.RoleDNS) && !r.Has(intent.RoleGateway)
+		return !r.Has(intent.RoleDNS) && !r.Has(intent.RoleGateway)
 	})
 	self := members.Registration{ID: m.Replicas.Id()}
 	self.Name = m.Config.Name
 	replies, failed := members.AskAll[[]configs.TrafficKey](ctx, m, append(nodes, self), callUsed, body, askTimeout, m.Handlers()[callUsed])
+	for _, node := range nodes {
+		if node.State != intent.Active { // it stays registered for a day, and its clients have moved
+			delete(failed, node.Name)
+		}
+	}
 	used = map[configs.TrafficKey]bool{}
 	for _, reply := range replies {
 		for _, key := range reply {
