@@ -92,7 +92,9 @@ func (pl *Plans) revive(kept *keptPlan) (*current.Generation, error) {
 
 // Keep writes a plan to disk and reports whether it is durable.
 func (pl *Plans) Keep(g *current.Generation) bool {
+	pl.lastMu.Lock()
 	pl.last.Term, pl.last.Seq = max(pl.last.Term, g.Version.Term), max(pl.last.Seq, g.Version.Seq)
+	pl.lastMu.Unlock()
 	if g.Version == pl.saved {
 		return true
 	}

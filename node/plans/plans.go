@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -55,6 +56,7 @@ type Plans struct {
 	turn         chan struct{} // one load at a time: whoever has put a value in holds the turn
 	closed       chan struct{} // closed at the end: there are no loads after that
 	ReadDocument func(path string) (*configs.Bundle, error)
+	lastMu       sync.Mutex                         // guards last after the start
 	last         intent.PlanVersion                 // greatest version of any plan that this node has had
 	saved        intent.PlanVersion                 // version of the plan on disk; zero: none, or a damaged one
 	held         atomic.Pointer[HeldPlan]           // the last plan that was not put into service, and why; nil: none
@@ -64,9 +66,10 @@ type Plans struct {
 	archived     intent.PlanVersion                 // the plan that was saved in the history last
 	known        knownFile
 
-	index        historyIndex
-	collected    map[intent.PlanVersion]bool // superseded plans copied from other nodes; owned by collectSuperseded
-	standInSince atomic.Pointer[time.Time]   // see noteStandIn
+	index         historyIndex
+	collected     map[intent.PlanVersion]bool // superseded plans copied from other nodes; owned by collectSuperseded
+	collectFailed time.Time                   // when a copy last failed; owned by collectSuperseded
+	standInSince  atomic.Pointer[time.Time]   // see noteStandIn
 
 	first First
 }

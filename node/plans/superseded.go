@@ -119,15 +119,25 @@ const collectEvery = time.Second
 // every node reports them and can restore them after their writer is gone.
 func (pl *Plans) collectSuperseded() {
 	pl.reviewHistory()
+	if time.Since(pl.collectFailed) < collectRetry {
+		return
+	}
 	reports := pl.members.Reports()
 	for _, peer := range pl.members.Reachable() {
 		for _, v := range reports[peer.ID].Superseded {
-			if !pl.collected[v] && pl.collect(pl.Running(), peer.ID, v) {
-				pl.collected[v] = true
+			if !pl.collected[v] {
+				pl.collected[v] = pl.collect(pl.Running(), peer.ID, v)
+				if !pl.collected[v] {
+					pl.collectFailed = time.Now()
+				}
 			}
 		}
 	}
 }
+
+// collectRetry is the pause after a superseded plan could not be copied. Each
+// attempt asks every node for the document.
+const collectRetry = 5 * time.Second
 
 // collect copies one superseded plan, and reports whether this node now has it.
 func (pl *Plans) collect(ctx context.Context, from cluster.NodeID, v intent.PlanVersion) bool {

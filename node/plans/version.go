@@ -32,8 +32,11 @@ func (pl *Plans) NextVersion() intent.PlanVersion {
 // after returns the version that writer uses after h. term is that of a
 // promotion, or 0.
 func (pl *Plans) after(h replica.Head, writer cluster.NodeID, term uint64) intent.PlanVersion {
-	v := intent.PlanVersion{Term: max(1, pl.last.Term, h.Term, term)}
-	v.Seq = nextSeq(max(pl.last.Seq, h.Seq), v.Term, blockOf(writer, pl.members.Directory().Nodes()), term != 0)
+	pl.lastMu.Lock()
+	last := pl.last
+	pl.lastMu.Unlock()
+	v := intent.PlanVersion{Term: max(1, last.Term, h.Term, term)}
+	v.Seq = nextSeq(max(last.Seq, h.Seq), v.Term, blockOf(writer, pl.members.Directory().Nodes()), term != 0)
 	return v
 }
 
