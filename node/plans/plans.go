@@ -67,9 +67,9 @@ type Plans struct {
 	known        knownFile
 
 	index         historyIndex
-	collected     map[intent.PlanVersion]bool // superseded plans copied from other nodes; owned by collectSuperseded
-	collectFailed time.Time                   // when a copy last failed; owned by collectSuperseded
-	standInSince  atomic.Pointer[time.Time]   // see noteStandIn
+	collected     map[supersededReport]bool // superseded plans copied from other nodes; owned by collectSuperseded
+	collectFailed time.Time                 // when a copy last failed; owned by collectSuperseded
+	standInSince  atomic.Pointer[time.Time] // see noteStandIn
 
 	first First
 }
@@ -89,7 +89,7 @@ func New(o *orders.Orders, d *delivery.Delivery, c *current.Publisher, compiler 
 		Base: d.Base, path: d.Config.Service, members: d.Members, delivery: d, current: c, orders: o, Hooks: h, Compiler: compiler,
 		Outdated: renewal{compiler: compiler, current: &c.Current}, planNews: make(chan struct{}, 1),
 		turn: make(chan struct{}, 1), closed: make(chan struct{}), ReadDocument: configs.LoadBundle,
-		collected: map[intent.PlanVersion]bool{},
+		collected: map[supersededReport]bool{},
 		loads: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meridian_plan_loads_total", Help: "Service documents read, by outcome.",
 		}, []string{"outcome"}),

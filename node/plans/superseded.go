@@ -115,6 +115,13 @@ const maxReportedLost = 4
 // superseded plans.
 const collectEvery = time.Second
 
+// supersededReport is one node's report of a superseded plan. Every reporting node
+// is asked, because one that missed earlier plans of that branch cannot list them.
+type supersededReport struct {
+	node    cluster.NodeID
+	version intent.PlanVersion
+}
+
 // collectSuperseded copies the superseded plans that other nodes report, so that
 // every node reports them and can restore them after their writer is gone.
 func (pl *Plans) collectSuperseded() {
@@ -125,11 +132,12 @@ func (pl *Plans) collectSuperseded() {
 	reports := pl.members.Reports()
 	for _, peer := range pl.members.Reachable() {
 		for _, v := range reports[peer.ID].Superseded {
-			if !pl.collected[v] {
-				pl.collected[v] = pl.collect(pl.Running(), peer.ID, v)
-				if !pl.collected[v] {
-					pl.collectFailed = time.Now()
-				}
+			switch report := (supersededReport{peer.ID, v}); {
+			case pl.collected[report]:
+			case pl.collect(pl.Running(), peer.ID, v):
+				pl.collected[report] = true
+			default:
+				pl.collectFailed = time.Now()
 			}
 		}
 	}
