@@ -95,7 +95,7 @@ func writeDrill(w io.Writer, d *api.Drill) {
 		fmt.Fprintln(w, "its gateways: "+d.Arrivals.Text)
 	}
 	if d.Verdict != "" {
-		fmt.Fprintln(w, "hypothesis: "+d.Verdict)
+		fmt.Fprintln(w, "hypothesis: "+strings.ReplaceAll(d.Verdict, "_", " "))
 	}
 	if len(d.Missing) > 0 {
 		say(w, "warning: without the measurements of %s, which could not be read", strings.Join(d.Missing, ", "))

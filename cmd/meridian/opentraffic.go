@@ -11,10 +11,9 @@ import (
 
 // writeOpenTraffic shows what stopping a location would cut off.
 func writeOpenTraffic(w io.Writer, a *api.Arrivals) {
-	if a.Open == nil { // the node runs an older version
-		return
+	if a.Open != nil {
+		fmt.Fprintf(w, "open at its gateways: %s\n", a.Open)
 	}
-	fmt.Fprintf(w, "open at its gateways: %s\n", a.Open)
 	if missing := slices.Concat(a.Unknown, a.Outdated); len(missing) > 0 {
 		say(w, "not counted: %s", strings.Join(missing, ", "))
 	}

@@ -102,7 +102,10 @@ func (ed *Edge) ArrivalsOf(ctx context.Context, l *current.Live, name routing.Lo
 	reports := ed.askGateways(ctx, name, off)
 	out := sumArrivals(l, name, reports)
 	check := newStopCheck(l, name, reports, since, time.Now())
-	out.Open, out.Backends, out.Unknown, out.Outdated = &check.open, check.backends, check.unknown, check.outdated
+	out.Backends, out.Unknown, out.Outdated = check.backends, check.unknown, check.outdated
+	if !check.unmeasured {
+		out.Open = &check.open
+	}
 	if !off {
 		out.Text = api.Counted(out.Served, "request") + " served"
 		return out
