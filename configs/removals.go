@@ -35,6 +35,11 @@ func RecordTraffic(name dnswire.Name, rrtype uint16) TrafficKey {
 	return TrafficKey("record/" + string(name) + "/" + dnswire.TypeName(rrtype))
 }
 
+// IsDNS reports whether name servers see this traffic. Otherwise gateways do.
+func (k TrafficKey) IsDNS() bool {
+	return strings.HasPrefix(string(k), "profile/") || strings.HasPrefix(string(k), "record/")
+}
+
 // Removal is something that clients can use with one plan and not with the next.
 type Removal struct {
 	Entry   string     // of safety.allowRemoval that permits it

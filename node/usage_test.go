@@ -90,3 +90,21 @@ func TestStartWithHalfADocument(t *testing.T) {
 	w.write(t, "service.yaml", head+"safety: {allowRemoval: [name/shop.gtm.test]}\n")
 	must[api.AnswerChanges](t)(n.plans.Reload(t.Context()))
 }
+
+// TestRemovalDuringOutage: a node that does not reply holds a removal only if no
+// other node could have seen the traffic.
+func TestRemovalDuringOutage(t *testing.T) {
+	t.Parallel()
+	const apis, record = "apis: [{name: page, path: /page}]\n", "records: unasked TXT b\n"
+	list := threeRegions()[:2]
+	withGateways(list[1:])
+	list[0].lines = []string{"planSource: api"}
+	c := startRegions(t, ownGateways+apis+record, list)
+	us := list[0]
+	c.down(t, list[1])
+	_, err := us.plans.PutPlan(t.Context(), api.Bundle{Document: ownGateways + record}, "", noWait())
+	refused(t, "removing an API without any gateway", err, api.Conflict, "API page, whose traffic is unknown")
+	if _, err := us.plans.PutPlan(t.Context(), api.Bundle{Document: ownGateways + apis}, "", noWait()); err != nil {
+		t.Errorf("removing a record that no running name server was asked for: got %v", err)
+	}
+}

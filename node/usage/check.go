@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -21,51 +20,79 @@ const (
 )
 
 // Check returns the danger of replacing one plan with the next if that removes
-// something that has traffic at any node. A node that does not reply may have
-// traffic, so it holds the plan too, unless it was shut down cleanly. m must have
-// a Tracker.
+// something that has traffic at any node that replies. Other nodes do not hold the
+// plan, because it must be possible to change it during an outage, unless no node
+// that could have seen the traffic replies. m must have a Tracker.
 func Check(ctx context.Context, m *members.Members, before, next *current.Generation) []current.Danger {
 	removals := configs.Compiled{Service: before.Service, Bundle: before.Bundle}.RemovedBy(configs.Compiled{Service: next.Service, Bundle: next.Bundle})
 	if len(removals) == 0 {
 		return nil
 	}
-	used, silent := ask(ctx, m, removals)
-	live := slices.DeleteFunc(slices.Clone(removals), func(r configs.Removal) bool { return !used[r.Traffic] })
-	switch {
-	case len(live) > 0:
+	t := ask(ctx, m, removals)
+	if live := slices.DeleteFunc(slices.Clone(removals), func(r configs.Removal) bool { return !t.used[r.Traffic] }); len(live) > 0 {
 		return danger(live, "which had traffic in the last hour")
-	case len(silent) > 0:
-		return danger(removals, "whose traffic is unknown because "+strings.Join(silent, ", ")+" did not report it")
+	}
+	if unknown := slices.DeleteFunc(removals, t.known); len(unknown) > 0 {
+		return danger(unknown, "whose traffic is unknown because no node that serves it replied")
 	}
 	return nil
 }
 
-// ask returns the keys that have traffic, and the names of the nodes that did not
-// reply.
-func ask(ctx context.Context, m *members.Members, removals []configs.Removal) (used map[configs.TrafficKey]bool, silent []string) {
+// traffic is what the nodes have reported.
+type traffic struct {
+	used         map[configs.TrafficKey]bool
+	dns, gateway replyCount
+}
+
+// replyCount counts the nodes with one role.
+type replyCount struct{ asked, replied int }
+
+func (c *replyCount) add(hasRole, replied bool) {
+	if !hasRole {
+		return
+	}
+	c.asked++
+	if replied {
+		c.replied++
+	}
+}
+
+// known reports whether a node that could have seen a removal's traffic has
+// replied, or there is no such node.
+func (t traffic) known(r configs.Removal) bool {
+	c := t.gateway
+	if r.Traffic.IsDNS() {
+		c = t.dns
+	}
+	return c.asked == 0 || c.replied > 0
+}
+
+// ask asks this node, and all name servers and gateways, about the removals.
+func ask(ctx context.Context, m *members.Members, removals []configs.Removal) traffic {
 	keys := make([]configs.TrafficKey, len(removals))
 	for i, r := range removals {
 		keys[i] = r.Traffic
 	}
 	body, _ := json.Marshal(keys) // strings always encode
-	nodes := slices.DeleteFunc(m.Others(), func(r members.Registration) bool {
+	others := slices.DeleteFunc(m.Others(), func(r members.Registration) bool {
 		return !r.Has(intent.RoleDNS) && !r.Has(intent.RoleGateway)
 	})
 	self := members.Registration{ID: m.Replicas.Id()}
 	self.Name = m.Config.Name
-	replies, failed := members.AskAll[[]configs.TrafficKey](ctx, m, append(nodes, self), callUsed, body, askTimeout, m.Handlers()[callUsed])
-	for _, node := range nodes {
-		if node.State != intent.Active { // it stays registered for a day, and its clients have moved
-			delete(failed, node.Name)
-		}
+	replies, failed := members.AskAll[[]configs.TrafficKey](ctx, m, append(others, self), callUsed, body, askTimeout, m.Handlers()[callUsed])
+	t := traffic{used: map[configs.TrafficKey]bool{}}
+	t.dns.add(m.Config.Roles.DNS, failed[self.Name] == nil)
+	t.gateway.add(m.Config.Roles.Gateway, failed[self.Name] == nil)
+	for _, node := range others {
+		t.dns.add(node.Has(intent.RoleDNS), failed[node.Name] == nil)
+		t.gateway.add(node.Has(intent.RoleGateway), failed[node.Name] == nil)
 	}
-	used = map[configs.TrafficKey]bool{}
 	for _, reply := range replies {
 		for _, key := range reply {
-			used[key] = true
+			t.used[key] = true
 		}
 	}
-	return used, slices.Sorted(maps.Keys(failed))
+	return t
 }
 
 func danger(removals []configs.Removal, why string) []current.Danger {
