@@ -103,6 +103,19 @@ func TestDiskFullSwitch(t *testing.T) {
 	if change := two.reaching(t, two.mustFlip(t, one.id, false), 3); change.Durable != 3 {
 		t.Errorf("a switch with room on the disk: got %+v, want it on three disks", change)
 	}
+
+	// As soon as the other nodes are suspected, an override that would be on no disk is refused.
+	fill(t, two.path("state/ballast"))
+	one.kill()
+	three.kill()
+	eventually(t, startTime, "the other nodes being suspected", func() (bool, string) {
+		text, _ := cli(t, two.server(), "nodes", "-o", "json", "--query", "length(nodes[?member=='alive'])")
+		return strings.TrimSpace(text) == "1", text
+	})
+	enable := api.LocationPatch{DisableGateway: new(false)}
+	if change, err := two.api.PatchLocation(t.Context(), three.id, enable, api.Terms{Reason: "test", Bypass: []string{"degraded"}}); client.KindOf(err) != api.Unavailable || !strings.Contains(err.Error(), "--bypass stored") {
+		t.Errorf("alone on a full disk: got %+v, %v, want a refusal that names the rule", change, err)
+	}
 }
 
 // end ends the region, so that its disk can go.

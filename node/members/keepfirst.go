@@ -48,10 +48,14 @@ func KeepFirst[V any](m *Members, blob string, l *cluster.Ledger[V], bypass []st
 }
 
 // MustStore reports whether a change has to be on this node's disk before it
-// takes effect. An accepted change must survive a restart, but if other nodes
-// are reachable they store it too.
+// takes effect. An accepted change must survive a restart, but if another node
+// is alive it stores the change too. A node that gossip suspects may be gone.
 func (m *Members) MustStore(bypass []string) bool {
-	return len(m.Reachable()) == 0 && !slices.Contains(bypass, RuleStored)
+	if slices.Contains(bypass, RuleStored) {
+		return false
+	}
+	gossip := m.Gossip()
+	return !slices.ContainsFunc(m.Others(), func(r Registration) bool { return gossip[r.ID].State == cluster.Alive })
 }
 
 // NotStored is the refusal of an order that this node cannot write to its disk.
