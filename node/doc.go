@@ -19,6 +19,7 @@
 //	delivery     delivers accepted changes to all nodes
 //	orders       operators' orders
 //	challenges   TXT records that live for a while
+//	usage        which APIs, listeners and names receive traffic
 //	plans        plans: read, checked, put into service, kept and distributed
 //	forecasts    what a change would do to clients
 //	secrets      secrets that plans name, and tokens of the admin API
