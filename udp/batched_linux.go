@@ -53,6 +53,11 @@ func openBatched(o Options) (Socket, error) {
 	if s.fd, err = Detach(conn); err != nil {
 		return nil, err
 	}
+	if o.Addr.Port() == 0 {
+		if err := shareAfterBinding(s.fd); err != nil {
+			return nil, fmt.Errorf("sharing the port: %w", errors.Join(err, s.Close()))
+		}
+	}
 	timeout := unix.NsecToTimeval(int64(sendPatience))
 	if err := errors.Join(unix.SetNonblock(s.fd, false), unix.SetsockoptTimeval(s.fd, unix.SOL_SOCKET, unix.SO_SNDTIMEO, &timeout)); err != nil {
 		return nil, fmt.Errorf("making the socket wait: %w", errors.Join(err, s.Close()))

@@ -51,8 +51,16 @@ func control(o Options) func(string, string, syscall.RawConn) error {
 	}
 }
 
+// shareAfterBinding lets further sockets bind to the port that the kernel has chosen
+// for fd. With SO_REUSEPORT set before binding, the kernel may choose the port of an
+// unrelated socket that has the option too, and each would get some of the other's
+// datagrams.
+func shareAfterBinding(fd int) error {
+	return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEPORT, 1)
+}
+
 func setOptions(fd int, six bool, o Options) error {
-	if !o.alone {
+	if !o.alone && o.Addr.Port() != 0 { // see shareAfterBinding
 		if err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEPORT, 1); err != nil {
 			return err
 		}
