@@ -65,11 +65,11 @@ func (v Value) checkID() error {
 
 func (s Seen) validate() error {
 	if len(s) > maxSeen {
-		return fmt.Errorf("seen of %d nodes: want at most %d", len(s), maxSeen)
+		return fmt.Errorf("version vector lists %d nodes: must list at most %d", len(s), maxSeen)
 	}
 	for node, t := range s {
 		if err := node.validate(); err != nil || t == 0 {
-			return fmt.Errorf("seen %.40q at %s: want a node id and a time after 1970", node, t)
+			return fmt.Errorf("version vector entry %.40q at %s: must have a node id and a time after 1970", node, t)
 		}
 	}
 	return nil

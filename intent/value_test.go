@@ -93,7 +93,7 @@ func TestValidate(t *testing.T) {
 		"node id":              func(v *Value) { v.ID.Node = "x" },
 		"lower case":           func(v *Value) { v.ID.Node = NodeID(strings.Repeat("A", 32)) },
 		"already written":      func(v *Value) { v.Seen[v.ID.Node] = v.ID.Time },
-		"seen \"x\"":           func(v *Value) { v.Seen["x"] = 1 },
+		"vector entry \"x\"":   func(v *Value) { v.Seen["x"] = 1 },
 		"at 0000000000000000":  func(v *Value) { v.Seen[nodeID(3)] = 0 },
 		"at most 512": func(v *Value) {
 			for i := range maxSeen + 1 {

@@ -58,8 +58,8 @@ func (m *Members) MustStore(bypass []string) bool {
 	return !slices.ContainsFunc(m.Others(), func(r Registration) bool { return gossip[r.ID].State == cluster.Alive })
 }
 
-// NotStored is the refusal of an order that this node cannot write to its disk.
+// NotStored is the refusal of a change that this node cannot write to its disk.
 func NotStored(err error) error {
-	return api.Errorf(api.Unavailable, "nothing has changed: no other node can be reached, and the order cannot be stored here, so that it would be gone after a restart: %v; "+
-		"make room on the disk of node.dataDir; a switch can be made all the same with --bypass %s and a reason", err, RuleStored)
+	return api.Errorf(api.Unavailable, "nothing has changed: no other node is reachable and this node cannot store the change, so a restart would lose it (%v). "+
+		"Free space in node.dataDir. An override or a promotion can be applied anyway with --bypass %s and a reason", err, RuleStored)
 }

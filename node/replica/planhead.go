@@ -63,7 +63,7 @@ func parseHead(r cluster.Record) (h Head, err error) {
 	case r.Key != HeadKey, h.Term == 0, h.Term > 1<<32-1, h.Seq == 0, h.Seq > 1<<32-1, len(h.Hash) != 64:
 		return h, fmt.Errorf("plan head %s (%d, %d, %.70q): want a term and a sequence of 1 .. %d and a hash", r.Key, h.Term, h.Seq, h.Hash, uint32(1<<32-1))
 	case max(len(h.By), len(h.Reason), len(h.Source)) > MaxHeadText:
-		return h, fmt.Errorf("plan head (%d, %d): want texts of at most %d bytes", h.Term, h.Seq, MaxHeadText)
+		return h, fmt.Errorf("plan head (%d, %d): each text field must be at most %d bytes", h.Term, h.Seq, MaxHeadText)
 	case h.Writer != cluster.IDOf(r.Author):
 		return h, fmt.Errorf("plan head (%d, %d) of writer %s: written by node %s", h.Term, h.Seq, h.Writer, cluster.IDOf(r.Author))
 	}
