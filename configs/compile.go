@@ -77,6 +77,7 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 	c.monitors()
 	c.bindings()
 	c.overrides()
+	c.learning()
 	c.safety()
 	c.allowedRemovals()
 	c.drills()

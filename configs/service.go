@@ -47,6 +47,7 @@ type Service struct {
 
 	Overrides []geo.Override
 	Latency   *File // geo.latency; nil: none
+	Learning  Learning
 
 	// Unassigned are the registered gateways that are not used, with the reasons.
 	Unassigned []Unassigned

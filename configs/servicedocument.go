@@ -91,6 +91,14 @@ type GeoDocument struct {
 	Overrides []OverrideDocument `json:"overrides,omitempty" rule:"items=10000"`
 	// File of measured round-trip times, lines client,location,ms, relative to this document and inside its folder.
 	Latency string `json:"latency,omitempty" rule:"length=1024"`
+	// Whether to measure the round-trip times of clients (observe), and also route by them (apply). Default: observe.
+	Learn string `json:"learn,omitempty" rule:"enum=off|observe|apply"`
+	// With learn: apply, the percentage of answers that go to a location that may be faster for a client but has not been measured. 0 turns exploration off. Default: 2.
+	ExplorationPercent *float64 `json:"explorationPercent,omitempty" rule:"min=0,max=50"`
+	// How often the learned table is updated, 1s to 1h. A large table is updated less often. Default: 15s.
+	LearnInterval Duration `json:"learnInterval,omitempty"`
+	// Whether gateways serve the script that makes browsers contact every location. Default: false.
+	Beacon bool `json:"beacon,omitempty"`
 }
 
 // OverrideDocument says where the addresses of a prefix are: by code, by

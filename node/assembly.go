@@ -18,6 +18,7 @@ import (
 	"meridian/node/drills"
 	"meridian/node/edge"
 	"meridian/node/forecasts"
+	"meridian/node/latency"
 	"meridian/node/load"
 	"meridian/node/members"
 	"meridian/node/names"
@@ -128,6 +129,7 @@ func (n *assembly) newMembers() (err error) {
 	if n.load, err = load.New(n.members, func(name string) (string, bool) { return n.secrets.Value(name) }); err != nil {
 		return err
 	}
+	n.samples = latency.NewCollector(n.Config.Location)
 	n.edge = edge.New(n.members, n.current, n.spreadReport)
 	n.usage = usage.New(n.members, usage.Sources{Live: n.current.Load, APIs: n.edge.TakeUsedAPIs, Listeners: n.edge.ListenerCounts})
 	n.observer = observer.New(n.members, n.current)

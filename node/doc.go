@@ -20,6 +20,7 @@
 //	orders       operators' orders
 //	challenges   TXT records that live for a while
 //	usage        which APIs, listeners and names receive traffic
+//	latency      round-trip times of clients, and the table that is learned from them
 //	plans        plans: read, checked, put into service, kept and distributed
 //	forecasts    what a change would do to clients
 //	secrets      secrets that plans name, and tokens of the admin API

@@ -17,6 +17,7 @@ import (
 	"meridian/node/current"
 	"meridian/node/drills"
 	"meridian/node/edge"
+	"meridian/node/latency"
 	"meridian/node/load"
 	"meridian/node/members"
 	"meridian/node/names"
@@ -50,6 +51,7 @@ type Node struct {
 	observer   *observer.Observer
 	edge       *edge.Edge
 	usage      *usage.Tracker
+	samples    *latency.Collector
 	views      *views.Views
 	names      *names.Names
 	roster     *roster.Roster

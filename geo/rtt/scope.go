@@ -1,0 +1,55 @@
+package rtt
+
+import (
+	"math"
+	"net/netip"
+
+	"meridian/routing"
+)
+
+// Prefix lengths of a client network. Nothing more precise is ever stored.
+const (
+	NetworkBitsIPv4 = 24
+	NetworkBitsIPv6 = 48
+)
+
+// Network returns the /24 or /48 that contains an address, or the zero prefix if
+// the address is not valid.
+func Network(a netip.Addr) netip.Prefix {
+	a = a.Unmap().WithZone("")
+	bits := NetworkBitsIPv6
+	if a.Is4() {
+		bits = NetworkBitsIPv4
+	}
+	network, _ := a.Prefix(bits) // the length is valid for the family
+	return network
+}
+
+// Cell is a cell of a grid on the globe. The zero Cell means no cell.
+type Cell uint16
+
+// cellDegrees is the width and height of a Cell.
+const cellDegrees = 3
+
+// CellAt returns the cell that contains a point.
+func CellAt(latitude, longitude float64) Cell {
+	const rows, columns = 180 / cellDegrees, 360 / cellDegrees
+	row := min(max(math.Floor((latitude+90)/cellDegrees), 0), rows-1)
+	column := min(max(math.Floor((longitude+180)/cellDegrees), 0), columns-1)
+	return Cell(1 + row*columns + column)
+}
+
+// Area is a geographic group of clients: those with one code and, if their
+// coordinates are known, in one cell. The zero Area means that the clients'
+// position is unknown.
+type Area struct {
+	Code routing.GeoCode
+	Cell Cell
+}
+
+// Scope is a group of clients: those in a network, those in an area, or, if both
+// are set, those of the network that are in the area.
+type Scope struct {
+	Network netip.Prefix
+	Area    Area
+}
