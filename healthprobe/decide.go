@@ -29,7 +29,8 @@ func (v Vote) current(fresh time.Duration) bool {
 // Elector is a location with at least one registered probing node.
 type Elector struct {
 	Location routing.LocationName
-	Lost     bool // a quorum has declared it down
+	Lost     bool      // a quorum has declared it down
+	Returned time.Time // when it was last found up again after being lost; zero if it never was
 }
 
 // Electorate is the set of locations that decide about one target.

@@ -44,7 +44,9 @@ type Quorum struct {
 	rows  map[string]received
 	held  map[TargetID]routing.Health
 	times map[TargetID]targetTimes
-	lost  map[routing.LocationName]bool // as of the last decision
+
+	lost     map[routing.LocationName]bool      // as of the last decision
+	returned map[routing.LocationName]time.Time // see Elector.Returned
 }
 
 // targetTimes is what a Quorum remembers about a target besides its status.
@@ -116,7 +118,7 @@ func (q *Quorum) Decide(now time.Time, locations []routing.LocationName, referen
 	lost := q.lostLocations(subjects)
 	electorate := Electorate{Electors: make([]Elector, 0, len(locations)), References: references}
 	for _, s := range locations {
-		electorate.Electors = append(electorate.Electors, Elector{Location: s, Lost: lost[s]})
+		electorate.Electors = append(electorate.Electors, Elector{Location: s, Lost: lost[s], Returned: q.returned[s]})
 	}
 	gone := q.gone(now, subjects)
 	observers := slices.SortedFunc(maps.Values(q.rows), func(a, b received) int {
@@ -153,8 +155,21 @@ func (q *Quorum) Decide(now time.Time, locations []routing.LocationName, referen
 		decisions = append(decisions, decision)
 	}
 	q.held, q.times = held, times
-	q.lost = q.lostLocations(subjects)
+	q.updateLost(now, subjects)
 	return decisions
+}
+
+// updateLost records which locations are lost, and when the others returned.
+func (q *Quorum) updateLost(now time.Time, subjects []Subject) {
+	lost := q.lostLocations(subjects)
+	returned := make(map[routing.LocationName]time.Time, len(lost))
+	for location, isLost := range lost {
+		returned[location] = q.returned[location]
+		if q.lost[location] && !isLost {
+			returned[location] = now
+		}
+	}
+	q.lost, q.returned = lost, returned
 }
 
 // lostLocations returns the locations all of whose gateways are down.

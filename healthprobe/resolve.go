@@ -45,7 +45,7 @@ func (e Electorate) disputed(votes []Vote) bool {
 	if health, _ := locationVote(voter, e.Fresh, votes); health != routing.Down {
 		voter = electors[1]
 	}
-	lost := e.lost(voter)
+	lost := e.elector(voter).Lost
 	return slices.ContainsFunc(votes, func(v Vote) bool {
 		if v.Location == voter {
 			return false
@@ -64,8 +64,8 @@ func (e Electorate) reachesItself(votes []Vote) bool {
 
 // applyHolds returns the status of a target that enough electors reach. It is up
 // if enough of them do not hold it, and down if a quorum does. That includes nodes
-// that missed the outage. Holds of a location that is down can only keep a target
-// down, because they may stem from a partition.
+// that missed the outage. Holds that may stem from a partition can only keep a
+// target down.
 func (e Electorate) applyHolds(previous routing.Health, d *Decision, votes []Vote) (routing.Health, Cause) {
 	holding, trusted := 0, 0
 	for _, location := range e.deciding(votes) {
@@ -73,7 +73,7 @@ func (e Electorate) applyHolds(previous routing.Health, d *Decision, votes []Vot
 			continue
 		}
 		holding++
-		if !e.lost(location) {
+		if !e.heldWhileCutOff(location, votes) {
 			trusted++
 		}
 	}
@@ -106,9 +106,23 @@ func (e Electorate) holds(location routing.LocationName, votes []Vote) bool {
 	return health == routing.Up
 }
 
-// lost reports whether the quorum has declared a location down.
-func (e Electorate) lost(location routing.LocationName) bool {
-	return slices.Contains(e.Electors, Elector{Location: location, Lost: true})
+// heldWhileCutOff reports whether a location's holds may stem from a partition: it is
+// down, or it saw the outage begin before it last returned.
+func (e Electorate) heldWhileCutOff(location routing.LocationName, votes []Vote) bool {
+	elector := e.elector(location)
+	return elector.Lost || slices.ContainsFunc(votes, func(v Vote) bool {
+		return v.Location == location && v.Holding && v.Since.Before(elector.Returned)
+	})
+}
+
+// elector returns the elector for a location, or the zero Elector if there is none.
+func (e Electorate) elector(location routing.LocationName) Elector {
+	for _, elector := range e.Electors {
+		if elector.Location == location {
+			return elector
+		}
+	}
+	return Elector{}
 }
 
 // commonStatus returns the status that is in force at more than half of all

@@ -85,6 +85,18 @@ func TestFailuresFromBeforeReconnecting(t *testing.T) {
 	})
 }
 
+// With two locations, each is the only elector of the other. A hold that one acquired
+// while it was cut off must not withdraw the other when it returns.
+func TestHoldFromBeforeReturning(t *testing.T) {
+	runCluster(t, 2, manualCheck(), func(c *testCluster) {
+		c.keepUp(1)
+		c.outage(1, c.isolate, c.reconnect)
+		c.release(1)
+		c.run(c.detection())
+		c.expect("after the second location has returned", "uu", 0)
+	})
+}
+
 // A node that can send but not receive finds everything down, and its rows arrive.
 func TestOneWayPartition(t *testing.T) {
 	runCluster(t, 3, fastCheck(), func(c *testCluster) {
