@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"meridian/gateway/sampling"
 )
 
 // census counts connections.
@@ -30,6 +32,7 @@ type limitedListener struct {
 	net.Listener
 	limits  Limits
 	trusted []netip.Prefix
+	samples sampling.Sink
 	own     atomic.Int64 // open connections of this listener
 	all     *census
 	debt    int64 // greatest debt of a connection
@@ -38,7 +41,7 @@ type limitedListener struct {
 }
 
 func newLimitedListener(l net.Listener, o Options, all *census) *limitedListener {
-	return &limitedListener{Listener: l, limits: o.Limits, trusted: o.Trusted, all: all, debt: maxDebt}
+	return &limitedListener{Listener: l, limits: o.Limits, trusted: o.Trusted, samples: o.Samples, all: all, debt: maxDebt}
 }
 
 // Accept implements net.Listener.
@@ -105,6 +108,8 @@ type conn struct {
 	resets       resets
 	side         readSide
 	bounded      atomic.Bool // by a write deadline that Write did not set
+	sampled      atomic.Bool // it comes directly from a client, so its round-trip time is measured
+	schedule     sampling.Schedule
 }
 
 // cachedElement is the element of Forwarded for all requests of a connection.
@@ -146,6 +151,7 @@ func (c *conn) Read(p []byte) (int, error) {
 func (c *conn) Write(p []byte) (int, error) {
 	stall := c.listener.limits.Stall
 	age := time.Since(c.opened)
+	c.resample(age)
 	if last := c.armed.Load(); (last == 0 || age-time.Duration(last) > stall/4) && !c.bounded.Load() {
 		c.armed.Store(int64(max(1, age)))
 		if err := c.Conn.SetWriteDeadline(c.opened.Add(age + stall)); err != nil {

@@ -50,6 +50,7 @@ func (g *Gateway) steps() []step {
 	return []step{
 		(*exchange).aimed,
 		(*exchange).status,
+		(*exchange).sample,
 		(*exchange).misdirected,
 		(*exchange).loop,
 		(*exchange).acceptRelayed,

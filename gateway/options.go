@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"meridian/gateway/sampling"
 )
 
 // Options is what a Gateway needs.
@@ -43,6 +45,8 @@ type Options struct {
 
 	Trusted   []netip.Prefix // front ends whose Forwarded and X-Forwarded-* fields are trusted; those of all others are replaced
 	AccessLog io.Writer      // receives lines of JSON, one per Write; nil: no access log. If it blocks, lines are dropped and no request waits
+
+	Samples sampling.Sink // receives the round-trip times of clients; if nil, nothing is measured
 
 	// Bind opens a listener, by calling bind or in its place; nil: bind is called.
 	// With RetryCertificates, New succeeds even if certificates cannot be read: TLS

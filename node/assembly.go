@@ -98,6 +98,7 @@ func (n *assembly) newBasics() (err error) {
 		n.usage.Follow(prev, next)
 		n.edge.FollowLocation(next)
 		n.edge.FollowPlan(next)
+		n.samples.SetEnabled(n.Config.Gateway != nil && next.Service.Learning.Mode != configs.LearnOff)
 		n.certs.Follow(prev, next)
 		n.drills.Follow(next)
 		if prev == nil || prev.Service != next.Service {
@@ -130,6 +131,9 @@ func (n *assembly) newMembers() (err error) {
 		return err
 	}
 	n.samples = latency.NewCollector(n.Config.Location)
+	if err := n.Registry.Register(n.samples); err != nil {
+		return fmt.Errorf("registering metrics: %w", err)
+	}
 	n.edge = edge.New(n.members, n.current, n.spreadReport)
 	n.usage = usage.New(n.members, usage.Sources{Live: n.current.Load, APIs: n.edge.TakeUsedAPIs, Listeners: n.edge.ListenerCounts})
 	n.observer = observer.New(n.members, n.current)
@@ -221,11 +225,11 @@ func (n *assembly) newNames() (err error) {
 }
 
 func (n *assembly) newGateway() error {
-	if err := n.edge.OpenGateway(); err != nil {
+	if err := n.edge.OpenGateway(n.samples); err != nil {
 		return err
 	}
 	n.load.Gateway, n.drills.Gateway = n.edge.Gateway, n.edge.Gateway
-	return n.edge.OpenListeners()
+	return n.edge.OpenListeners(n.samples)
 }
 
 func (n *assembly) newDNS() (err error) {

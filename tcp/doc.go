@@ -6,6 +6,8 @@
 // window that stays closed, and a single lost probe, like a missing response.
 // So Watch sets that option only while sent data is unacknowledged.
 //
-// It does not depend on what connections carry, and imports nothing else of
+// RoundTrip reads the kernel's round-trip time of a connection.
+//
+// The package does not depend on what connections carry, and imports nothing else of
 // this module.
 package tcp

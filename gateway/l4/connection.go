@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"meridian/gateway/backend"
+	"meridian/gateway/sampling"
 	"meridian/tcp"
 )
 
@@ -18,6 +19,9 @@ type connection struct {
 	p      *Proxy
 	record Connection // for Options.Done; its own goroutine fills it in
 	opening
+
+	accepted net.Conn // the client's socket; nil if another node relays the connection
+	schedule sampling.Schedule
 
 	mu         sync.Mutex
 	client     net.Conn
@@ -35,6 +39,9 @@ type connection struct {
 func (p *Proxy) serve(client net.Conn, l *listener, relayed *opening) {
 	c := &connection{flow: flow{listener: l, opened: time.Now()}, p: p, client: client}
 	c.owner = c
+	if relayed == nil {
+		c.accepted = client
+	}
 	if !l.enter(&c.flow) {
 		reset(client)
 		return
@@ -201,6 +208,7 @@ func (c *connection) watch() {
 
 // cut breaks the connection off. Only the first reason counts.
 func (c *connection) cut(why Reason, err error) {
+	c.sample(time.Now())
 	c.mu.Lock()
 	if c.over {
 		c.mu.Unlock()
@@ -225,6 +233,7 @@ func (c *connection) cut(why Reason, err error) {
 
 // finish closes and reports a connection that has ended.
 func (c *connection) finish() {
+	c.sample(time.Now())
 	c.mu.Lock()
 	c.over = true
 	c.mu.Unlock()

@@ -3,10 +3,10 @@
 // the copying in both directions, the end of idle and of drained connections,
 // and the counts of all this.
 //
-// It imports gateway/backend for the type of a connection to a backend, tcp and
-// udp. Connections to backends (Options.Dial), the decision where a connection is
-// served (Options.Route), the way to other locations (Options.Relay) and
-// certificates are passed in.
+// It imports gateway/backend for the type of a connection to a backend,
+// gateway/sampling, tcp and udp. Connections to backends (Options.Dial), the
+// decision where a connection is served (Options.Route), the way to other
+// locations (Options.Relay) and certificates are passed in.
 //
 //	Apply ─► front: one address, bound as soon as it is free
 //	          └► connection: PROXY header ─► TLS ─► Route ─► Dial, or Relay to a node
@@ -24,7 +24,8 @@
 //
 // All that is open, a connection or a UDP session, is a flow. One loop looks at
 // all flows every second: it adds up what they have moved, and ends those that
-// are idle, or that have stayed too long after the location was disabled.
+// are idle, or that have stayed too long after the location was disabled. It
+// also samples the round-trip times of TCP clients (Options.Samples).
 //
 // An end of the stream is passed on while the other direction goes on. Whatever
 // else ends a connection resets both sides, so that nobody takes a part of a

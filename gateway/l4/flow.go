@@ -32,8 +32,9 @@ type flow struct {
 // owner is the connection or session of a flow. Its methods are called by the
 // sweep and must not block.
 type owner interface {
-	end(why Reason) // ends it at once, unless it has ended
-	watch()         // from now on, notices if one side vanishes
+	end(why Reason)       // ends it at once, unless it has ended
+	watch()               // from now on, notices if one side vanishes
+	sample(now time.Time) // measures the client's round-trip time if a sample is due
 }
 
 // account has the open flows of a listener, and counts what they did. It outlives
@@ -96,7 +97,10 @@ func (a *account) count(f *flow) bool {
 // sweep ends the flows whose time is over. Flows on which nothing has moved for the
 // time quiet get watched: most end before.
 func (a *account) sweep(now time.Time, off locationState, quiet time.Duration) {
-	over, still := a.due(now, off, quiet)
+	over, still, active := a.due(now, off, quiet)
+	for _, f := range active {
+		f.owner.sample(now)
+	}
 	for f, why := range over {
 		f.owner.end(why)
 	}
@@ -105,13 +109,14 @@ func (a *account) sweep(now time.Time, off locationState, quiet time.Duration) {
 	}
 }
 
-func (a *account) due(now time.Time, off locationState, quiet time.Duration) (over map[*flow]Reason, still []*flow) {
+func (a *account) due(now time.Time, off locationState, quiet time.Duration) (over map[*flow]Reason, still, active []*flow) {
 	over = map[*flow]Reason{}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for f := range a.open {
 		if a.count(f) {
 			f.moved = now
+			active = append(active, f)
 		}
 		if why := f.due(now, off); why != "" {
 			over[f] = why
@@ -120,7 +125,7 @@ func (a *account) due(now time.Time, off locationState, quiet time.Duration) (ov
 			still = append(still, f)
 		}
 	}
-	return over, still
+	return over, still, active
 }
 
 // due returns why a flow has to end now; "": it may stay.

@@ -11,8 +11,9 @@ type noting struct {
 	watches int
 }
 
-func (w *noting) end(why Reason) { w.ended = why }
-func (w *noting) watch()         { w.watches++ }
+func (w *noting) end(why Reason)   { w.ended = why }
+func (w *noting) watch()           { w.watches++ }
+func (w *noting) sample(time.Time) {}
 
 // TestSweep: what ends a flow, and when its sides are watched.
 func TestSweep(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/gateway/backend"
+	"meridian/gateway/sampling"
 )
 
 // Options is what a Proxy needs. All functions are called from many goroutines.
@@ -32,6 +33,7 @@ type Options struct {
 	Certificates func(*tls.ClientHelloInfo) (*tls.Certificate, error) // for listeners with TLSTerminate; nil: their handshakes fail
 	Trusted      []netip.Prefix                                       // front ends whose PROXY header is accepted
 	Done         func(Connection)                                     // called when a connection or session has ended; must not block; may be nil
+	Samples      sampling.Sink                                        // receives the round-trip times of TCP clients; if nil, nothing is measured
 
 	Limits     Limits
 	Logger     *slog.Logger          // nil: no log

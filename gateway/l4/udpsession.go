@@ -120,6 +120,9 @@ func (s *session) end(why Reason) {
 // watch implements owner. There is nothing to do: a client that vanishes is idle.
 func (s *session) watch() {}
 
+// sample implements owner. UDP has no round-trip time.
+func (s *session) sample(time.Time) {}
+
 // stop ends a session; only the first reason counts. The caller holds the port's
 // mutex.
 func (s *session) stop(why Reason, err error) {

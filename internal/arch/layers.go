@@ -50,6 +50,7 @@ func layers() []layer {
 		{path: "gateway/...", allow: words},
 		{path: "gateway/policy", allow: []string{"routing", "textfile/pasted"}},
 		{path: "gateway/backend", allow: []string{"routing", "tcp"}},
+		{path: "gateway/sampling", allow: []string{"tcp"}},
 		{path: "gateway/l4", allow: []string{"tcp", "udp"}},
 		{path: "cluster", allow: []string{"tcp"}},
 		{path: "cluster/..."},

@@ -9,20 +9,21 @@ import (
 	"meridian/cluster"
 	"meridian/gateway"
 	"meridian/gateway/l4"
+	"meridian/gateway/sampling"
 	"meridian/intent"
 	"meridian/node/current"
 )
 
 // OpenGateway binds the gateway with the settings of the node file.
-func (ed *Edge) OpenGateway() (err error) {
+func (ed *Edge) OpenGateway(samples sampling.Sink) (err error) {
 	c := ed.Config.Gateway
 	if c == nil {
 		return nil
 	}
 	o := gateway.Options{
 		Local: ed.APIs, Deep: ed.APIs.Healthy, Claims: ed.APIs.Claims, Router: ed, Peers: &relays{Edge: ed, transports: map[cluster.NodeID]*http.Transport{}},
-		Streams: ed.streamsOf,
-		Node:    ed.Config.Name, Location: string(ed.Config.Location),
+		Streams: ed.streamsOf, Samples: samples,
+		Node: ed.Config.Name, Location: string(ed.Config.Location),
 		Limits: c.Limits, Trusted: c.TrustedProxies,
 		Logger: ed.Component("gateway"), Registerer: ed.Registry, Issued: ed.Issued,
 	}

@@ -17,20 +17,21 @@ import (
 	"meridian/gateway"
 	"meridian/gateway/backend"
 	"meridian/gateway/l4"
+	"meridian/gateway/sampling"
 )
 
 // callListeners requests the state of a gateway's listeners.
 const callListeners = "listeners"
 
 // OpenListeners makes what serves the TCP and UDP listeners of the plan.
-func (ed *Edge) OpenListeners() (err error) {
+func (ed *Edge) OpenListeners(samples sampling.Sink) (err error) {
 	c := ed.Config.Gateway
 	if c == nil {
 		return nil
 	}
 	ed.Proxy, err = l4.New(l4.Options{
 		Dial: ed.dialBackend, Route: ed.arriveStream, Relay: ed.relayStream, Certificates: ed.Gateway.GetCertificate,
-		Trusted: c.TrustedProxies, Done: ed.logStream, Limits: l4.Limits{Connections: c.Limits.Connections},
+		Trusted: c.TrustedProxies, Done: ed.logStream, Samples: samples, Limits: l4.Limits{Connections: c.Limits.Connections},
 		Logger: ed.Component("listeners"), Registerer: ed.Registry,
 	})
 	if err != nil {

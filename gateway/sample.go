@@ -1,0 +1,72 @@
+package gateway
+
+import (
+	"net/http"
+	"strings"
+	"time"
+
+	"meridian/gateway/sampling"
+)
+
+// sample measures the client's round-trip time at the first request of a connection,
+// and again when the next sample is due. It must run before forwarding headers are
+// removed from the request.
+func (x *exchange) sample() bool {
+	c, sink := x.conn, x.g.o.Samples
+	if !c.schedule.Due(sink, x.start.Sub(c.opened)) {
+		return false
+	}
+	reason, skip := x.skipReason()
+	c.sampled.Store(!skip)
+	if skip {
+		sink.Skip(reason)
+	} else {
+		sampling.Take(sink, c.client.Addr(), c.Conn)
+	}
+	return false
+}
+
+// skipReason reports why the connection of a request says nothing about a client.
+func (x *exchange) skipReason() (reason sampling.Reason, skip bool) {
+	switch {
+	case x.arrival.Relayed:
+		return sampling.Relay, true
+	case isHealthProbe(x.in):
+		return sampling.Probe, true
+	}
+	return sampling.Proxy, x.proxied()
+}
+
+// proxied reports whether a request comes from a trusted proxy, or has a header that
+// proxies add.
+func (x *exchange) proxied() bool {
+	for name := range x.in.Header {
+		if name == "Via" || name == "Cdn-Loop" || forwarding(name) || identifying(name) {
+			return true
+		}
+	}
+	return x.conn.trusted
+}
+
+// isHealthProbe recognises our own probes, and those of common load balancers and
+// orchestrators, at paths other than the status paths.
+func isHealthProbe(r *http.Request) bool {
+	agent := r.UserAgent()
+	for _, prefix := range [...]string{
+		"ELB-HealthChecker", "Amazon-Route53-Health-Check", "GoogleHC", "kube-probe", "Envoy/HC", "Consul Health Check",
+		"Azure Traffic Manager", "Edge Health Probe", "Load Balancer Agent",
+	} {
+		if strings.HasPrefix(agent, prefix) {
+			return true
+		}
+	}
+	return agent == "Meridian" || r.URL.Path == "/grpc.health.v1.Health/Check"
+}
+
+// resample measures a connection that is still in use without new requests, such as
+// a WebSocket or a gRPC stream.
+func (c *conn) resample(age time.Duration) {
+	if c.sampled.Load() && c.schedule.Due(c.listener.samples, age) {
+		sampling.Take(c.listener.samples, c.client.Addr(), c.Conn)
+	}
+}

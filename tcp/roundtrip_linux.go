@@ -1,0 +1,50 @@
+package tcp
+
+import (
+	"math"
+	"net"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// HasRoundTrip reports whether RoundTrip works on this system.
+const HasRoundTrip = true
+
+// RoundTrip returns the lowest round-trip time that the kernel has seen on an
+// accepted connection in the last few minutes. Unlike the average, it includes
+// neither queueing nor delayed acknowledgements. The result is false if the kernel
+// has no reliable measurement.
+func RoundTrip(c *net.TCPConn) (time.Duration, bool) {
+	raw, err := c.SyscallConn()
+	if err != nil {
+		return 0, false
+	}
+	var roundTrip time.Duration
+	_ = raw.Control(func(fd uintptr) { // fails only if the connection is closed
+		if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
+			roundTrip = roundTripOf(info)
+		}
+	})
+	return roundTrip, roundTrip > 0
+}
+
+// roundTripOf returns 0 if info has no reliable measurement.
+func roundTripOf(info *unix.TCPInfo) time.Duration {
+	micros := info.Min_rtt
+	if micros == 0 { // kernels before 4.6 and gVisor have only the average
+		micros = info.Rtt
+	}
+	if micros == math.MaxUint32 { // nothing has been timed yet
+		return 0
+	}
+	// Until data is acknowledged, the handshake is the only measurement. If the
+	// SYN-ACK was retransmitted, it is unknown which copy the client answered. With a
+	// SYN cookie, the kernel derives the time from a TCP timestamp whose low bits
+	// hold options, so it is up to 127 ms too high. Such a time can be recognised
+	// because it is a whole number of milliseconds.
+	if info.Bytes_acked <= 1 && (info.Total_retrans > 0 || micros%1000 == 0) {
+		return 0
+	}
+	return time.Duration(micros) * time.Microsecond
+}

@@ -1,0 +1,14 @@
+//go:build !linux
+
+package tcp
+
+import (
+	"net"
+	"time"
+)
+
+// HasRoundTrip reports whether RoundTrip works on this system.
+const HasRoundTrip = false
+
+// RoundTrip has no measurement on this system.
+func RoundTrip(*net.TCPConn) (time.Duration, bool) { return 0, false }
