@@ -2,6 +2,7 @@ package geo
 
 import (
 	"math"
+	"slices"
 
 	"meridian/routing"
 )
@@ -83,6 +84,37 @@ func (l factList) merger(others []fact, rule func(under, over fact) fact) func(u
 	}
 }
 
+// refiner returns the same function as merger with the rule refine, but is faster
+// for city databases. Nearly all their facts have coordinates and a code without
+// subdivisions, so they replace whatever is under them and need no lookup by pair.
+func (l factList) refiner(others []fact) func(under, over uint32) uint32 {
+	const dependsOnUnder = math.MaxUint32
+	merge := l.merger(others, refine)
+	results := make([]uint32, len(others)) // by over; 0 until it is first used
+	isLeaf := make(map[routing.GeoCode]bool)
+	result := func(f fact) uint32 {
+		leaf, known := isLeaf[f.geo]
+		if !known {
+			leaf = f.geo != "" && len(routing.GeoChildren(f.geo)) == 0
+			isLeaf[f.geo] = leaf
+		}
+		if !leaf || !f.located {
+			return dependsOnUnder
+		}
+		l.list = append(l.list, f) // the facts of a layer differ from each other and from those of other layers
+		return uint32(len(l.list) - 1)
+	}
+	return func(under, over uint32) uint32 {
+		if results[over] == 0 {
+			results[over] = result(others[over])
+		}
+		if id := results[over]; id != dependsOnUnder {
+			return id
+		}
+		return merge(under, over)
+	}
+}
+
 // layer is one source of facts. Its steps hold positions in facts, of which the
 // first is the empty fact.
 type layer struct {
@@ -100,20 +132,35 @@ type folded struct {
 // fold merges databases over the embedded table, and overrides over these.
 func fold(sources []string, databases []*layer, overrides *layer) *folded {
 	facts := newFactList()
+	size := 0
+	for _, l := range databases {
+		size += len(l.facts)
+	}
+	facts.list = slices.Grow(facts.list, size)
 	ipv4, ipv6 := steps{}.all(), steps{}.all()
 	for _, l := range databases {
-		merge := facts.merger(l.facts, refine)
-		ipv4, ipv6 = overlay(ipv4, l.ipv4.all(), merge), overlay(ipv6, l.ipv6.all(), merge)
+		merge := facts.refiner(l.facts)
+		ipv4, ipv6 = addLayer(ipv4, l.ipv4, merge), addLayer(ipv6, l.ipv6, merge)
 	}
-	known := stepsOf(withoutSpecial(ipv4, specialIPv4))
-	ipv6 = tunnel(withoutSpecial(ipv6, specialIPv6), majority(known).all())
+	f := &folded{sources: sources, ipv4: stepsOf(withoutSpecial(ipv4, specialIPv4))}
+	ipv6 = tunnel(withoutSpecial(ipv6, specialIPv6), majority(f.ipv4).all())
 
 	merge := facts.merger(overrides.facts, override)
-	f := &folded{sources: sources, ipv4: stepsOf(overlay(known.all(), overrides.ipv4.all(), merge))}
-	ipv6 = overlay(ipv6, tunnel(steps{}.all(), overrides.ipv4.all()), merge)
-	f.ipv6 = stepsOf(overlay(ipv6, overrides.ipv6.all(), merge))
+	if !overrides.ipv4.empty() {
+		f.ipv4 = stepsOf(overlay(f.ipv4.all(), overrides.ipv4.all(), merge))
+		ipv6 = overlay(ipv6, tunnel(steps{}.all(), overrides.ipv4.all()), merge)
+	}
+	f.ipv6 = stepsOf(addLayer(ipv6, overrides.ipv6, merge))
 	f.facts = facts.list
 	return f
+}
+
+// addLayer is overlay for a merge that keeps under where over has no data.
+func addLayer(under walk, over steps, merge func(under, over uint32) uint32) walk {
+	if over.empty() {
+		return under
+	}
+	return overlay(under, over.all(), merge)
 }
 
 // interned numbers different values in the order in which they come. The zero
@@ -123,9 +170,13 @@ type interned[T comparable] struct {
 	ids  map[T]uint32
 }
 
-func newInterned[T comparable]() *interned[T] {
-	var zero T
-	return &interned[T]{list: []T{zero}, ids: map[T]uint32{zero: 0}}
+func newInterned[T comparable]() *interned[T] { return newInternedFor[T](0) }
+
+// newInternedFor reserves space for n values.
+func newInternedFor[T comparable](n int) *interned[T] {
+	l := &interned[T]{list: make([]T, 1, n+1), ids: make(map[T]uint32, n)}
+	l.ids[l.list[0]] = 0
+	return l
 }
 
 func (l *interned[T]) id(v T) uint32 {

@@ -336,17 +336,12 @@ func TestRecordSizes(t *testing.T) {
 		if _, err := w.WriteTo(&file); err != nil {
 			t.Fatal(err)
 		}
-		db, err := maxminddb.OpenBytes(file.Bytes())
-		if err != nil {
-			t.Fatal(err)
-		}
-		tr := tree{file.Bytes(), uint64(db.Metadata.NodeCount), uint(bits)}
-		if err := tr.check(); err != nil || tr.ipv4() == 0 || tr.ipv4() >= tr.nodes {
-			t.Errorf("%d bits: got %v, IPv4 at node %d of %d", bits, err, tr.ipv4(), tr.nodes)
-		}
-		l, _, err := readDatabase(file.Bytes(), 1)
+		l, about, err := readDatabase(file.Bytes(), 1)
 		if err != nil {
 			t.Fatalf("%d bits: %v", bits, err)
+		}
+		if about.networks != 3 || !l.ipv6.empty() {
+			t.Errorf("%d bits: got %d networks and IPv6 steps %v, want 3 networks and no aliases", bits, about.networks, listed(l.ipv6))
 		}
 		if got := l.facts[l.ipv4.find(keyOf(addr("11.49.1.1")))].geo; got != "DE" {
 			t.Errorf("%d bits: got %q", bits, got)

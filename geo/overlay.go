@@ -9,45 +9,77 @@ import (
 // overlay returns the step function that has merge(under, over) everywhere.
 // merge(0, 0) must be 0. Steps are computed on demand and not stored.
 func overlay(under, over walk, merge func(under, over uint32) uint32) walk {
-	u, o := newFront(under), newFront(over)
-	var last uint32
-	return func() (step, bool) {
-		for u.more || o.more {
-			at := u.next.start
-			if !u.more || o.more && o.next.start.less(at) {
-				at = o.next.start
-			}
-			u.reach(at)
-			o.reach(at)
-			if v := merge(u.value, o.value); v != last {
-				last = v
-				return step{at, v}, true
-			}
-		}
-		return step{}, false
-	}
+	o := &overlayWalk{under: front{rest: under}, over: front{rest: over}, merge: merge}
+	return o.next
+}
+
+// overlayWalk is the state of the walk that overlay returns.
+type overlayWalk struct {
+	under, over front
+	merge       func(under, over uint32) uint32
+	last        uint32 // the value of the last step returned
+	buffer      [chunkSteps]step
 }
 
 // front is the position of a walk.
 type front struct {
 	value uint32 // at this position
-	next  step   // the next different one
-	more  bool
-	rest  walk
+	ahead []step // the next steps
+	rest  walk   // nil after its end
 }
 
-func newFront(w walk) *front {
-	f := &front{rest: w}
-	f.next, f.more = w()
-	return f
-}
-
-// reach moves to a key that is not beyond the next step.
-func (f *front) reach(at key) {
-	for f.more && f.next.start == at {
-		f.value = f.next.value
-		f.next, f.more = f.rest()
+// fill reports whether there are steps ahead, fetching more if necessary.
+func (f *front) fill() bool {
+	if len(f.ahead) == 0 && f.rest != nil {
+		if f.ahead = f.rest(); len(f.ahead) == 0 {
+			f.rest = nil
+		}
 	}
+	return len(f.ahead) > 0
+}
+
+func (o *overlayWalk) next() []step {
+	for {
+		moreUnder, moreOver := o.under.fill(), o.over.fill()
+		if !moreUnder && !moreOver {
+			return nil
+		}
+		if batch := o.mergeAhead(); len(batch) > 0 {
+			return batch
+		}
+	}
+}
+
+// mergeAhead merges steps until the buffer is full or a front must fetch more.
+func (o *overlayWalk) mergeAhead() []step {
+	under, over := o.under.ahead, o.over.ahead
+	underValue, overValue, last := o.under.value, o.over.value, o.last
+	i, j, n := 0, 0, 0
+	for n < len(o.buffer) {
+		var at key
+		switch {
+		case i < len(under) && (len(over) == 0 || under[i].start.less(over[j].start)):
+			at, underValue = under[i].start, under[i].value
+			i++
+		case len(under) > 0 && under[i].start == over[j].start:
+			underValue = under[i].value
+			i++
+			fallthrough
+		default:
+			at, overValue = over[j].start, over[j].value
+			j++
+		}
+		if v := o.merge(underValue, overValue); v != last {
+			o.buffer[n], last = step{at, v}, v
+			n++
+		}
+		if i == len(under) && i > 0 || j == len(over) && j > 0 {
+			break
+		}
+	}
+	o.under.ahead, o.over.ahead = under[i:], over[j:]
+	o.under.value, o.over.value, o.last = underValue, overValue, last
+	return o.buffer[:n]
 }
 
 // area gives a value to the keys first to last. Two areas of one list either do

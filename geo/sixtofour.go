@@ -26,34 +26,22 @@ func tunnel(ipv6, ipv4 walk) walk {
 // embed returns the data of ipv4 as steps of 2002::/16. Their values are one
 // higher, because 0 stands for everything outside.
 func embed(ipv4 walk) walk {
-	begin, end := step{key{hi: sixToFour << 48}, 1}, step{start: key{hi: (sixToFour + 1) << 48}}
-	next := begin
-	return func() (step, bool) {
-		now := next
-		if now == (step{}) {
-			return now, false
-		}
-		s, more := ipv4()
-		switch {
-		case more:
-			next = step{key{hi: begin.start.hi | s.start.hi>>16}, s.value + 1}
-		case now != end:
-			next = end
-		default:
-			next = step{}
-		}
-		return now, true
+	var w stepWriter
+	w.push(key{hi: sixToFour << 48}, 1)
+	for s := range ipv4.each() {
+		w.push(key{hi: sixToFour<<48 | s.start.hi>>16}, s.value+1)
 	}
+	w.push(key{hi: (sixToFour + 1) << 48}, 0)
+	return w.close().all()
 }
 
 // majority returns the step function in which every block of 16 bits has the
 // value of most of its keys in s. 6to4 is hardly used any more (RFC 7526): this
 // keeps it from doubling the client table.
 func majority(s steps) steps {
-	t := tally{counts: make(map[uint32]uint64)}
+	var t tally
 	var now step
-	next := s.all()
-	for s, more := next(); more; s, more = next() {
+	for s := range s.all().each() {
 		if s.start != now.start {
 			t.add(now.start.hi, s.start.previous().hi, now.value)
 		}
@@ -68,7 +56,8 @@ func majority(s steps) steps {
 type tally struct {
 	out    stepWriter
 	block  uint64
-	counts map[uint32]uint64
+	counts []uint64 // by value
+	values []uint32 // those that were counted in this block
 }
 
 const blockShift = 64 - 16
@@ -94,14 +83,23 @@ func (t *tally) count(block, n uint64, value uint32) {
 		t.close()
 		t.block = block
 	}
+	if int(value) >= len(t.counts) {
+		t.counts = append(t.counts, make([]uint64, int(value)+1)...)
+	}
+	if t.counts[value] == 0 {
+		t.values = append(t.values, value)
+	}
 	t.counts[value] += n
 }
 
 // close ends the block: most keys win, the smaller value if there are as many.
 func (t *tally) close() {
-	if len(t.counts) > 0 {
+	if len(t.values) > 0 {
 		t.out.push(key{hi: t.block << blockShift}, t.winner())
-		clear(t.counts)
+		for _, value := range t.values {
+			t.counts[value] = 0
+		}
+		t.values = t.values[:0]
 	}
 }
 
@@ -110,8 +108,8 @@ func (t *tally) close() {
 func (t *tally) winner() uint32 {
 	var winner uint32
 	var most uint64
-	for value, n := range t.counts {
-		if n > most || n == most && value < winner {
+	for _, value := range t.values {
+		if n := t.counts[value]; n > most || n == most && value < winner {
 			winner, most = value, n
 		}
 	}

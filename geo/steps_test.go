@@ -116,12 +116,7 @@ func TestOverlayMergesEverywhere(t *testing.T) {
 
 // listed returns the steps in a list.
 func listed(s steps) []step {
-	var out []step
-	next := s.all()
-	for s, more := next(); more; s, more = next() {
-		out = append(out, s)
-	}
-	return out
+	return slices.Collect(s.all().each())
 }
 
 // TestStepsAreKept: what is written is read again, from any step on.
@@ -130,7 +125,7 @@ func TestStepsAreKept(t *testing.T) {
 		var want []step
 		var w stepWriter
 		at, value := key{}, uint32(0)
-		for range rapid.IntRange(0, 4*markEvery).Draw(t, "steps") {
+		for range rapid.IntRange(0, 3*chunkSteps).Draw(t, "steps") {
 			bits := rapid.IntRange(0, 127).Draw(t, "bits")
 			size := hostBits(bits)
 			next := key{at.hi + size.hi, at.lo + size.lo}.without(bits)

@@ -1,0 +1,92 @@
+package geo
+
+import (
+	"encoding/binary"
+	"math/bits"
+)
+
+// chunkSteps is the maximum number of steps in a chunk.
+const chunkSteps = 256
+
+// chunk stores consecutive steps compactly. A table of the whole Internet has up
+// to millions of steps and is kept as long as the node runs, so a step takes 3 to
+// 7 bytes here instead of 24. All steps of a chunk have the same size, which makes
+// them fast to read and allows a binary search.
+type chunk struct {
+	first         key // the start of the first step
+	data          []byte
+	hi, lo, value column // starts are stored as their difference (XOR) from first
+	count         uint16
+}
+
+// column describes how one number of each step is stored: without the leading
+// bytes and the trailing bits that are zero in all steps of the chunk.
+type column struct{ shift, bytes uint8 }
+
+// columnFor returns the column for numbers whose bitwise OR is all.
+func columnFor(all uint64) column {
+	shift := bits.TrailingZeros64(all) & 63
+	return column{uint8(shift), uint8((bits.Len64(all>>shift) + 7) / 8)}
+}
+
+// put writes a number. It overwrites 8 bytes, so numbers must be written in order.
+func (c column) put(b []byte, v uint64) { binary.LittleEndian.PutUint64(b, v>>(c.shift&63)) }
+
+// mask selects the bytes of a number from the 8 that get reads.
+func (c column) mask() uint64 { return 1<<(8*c.bytes) - 1 }
+
+func (c column) get(b []byte, mask uint64) uint64 {
+	return binary.LittleEndian.Uint64(b) & mask << (c.shift & 63)
+}
+
+// offsets returns where lo and value are within a step, and the size of a step.
+func (c *chunk) offsets() (lo, value, size int) {
+	lo = int(c.hi.bytes)
+	value = lo + int(c.lo.bytes)
+	return lo, value, value + int(c.value.bytes)
+}
+
+// pack stores between 1 and chunkSteps steps.
+func pack(list []step) chunk {
+	first := list[0].start
+	var his, los, values uint64
+	for i := range list {
+		s := &list[i]
+		his, los, values = his|(s.start.hi^first.hi), los|(s.start.lo^first.lo), values|uint64(s.value)
+	}
+	c := chunk{first: first, hi: columnFor(his), lo: columnFor(los), value: columnFor(values), count: uint16(len(list))}
+	lo, value, size := c.offsets()
+	c.data = make([]byte, len(list)*size+8) // put and get access 8 bytes
+	for i := range list {
+		s, b := &list[i], c.data[i*size:]
+		c.hi.put(b, s.start.hi^first.hi)
+		c.lo.put(b[lo:], s.start.lo^first.lo)
+		c.value.put(b[value:], uint64(s.value))
+	}
+	return c
+}
+
+// read fills out with the steps from position from on.
+func (c *chunk) read(out []step, from int) {
+	lo, value, size := c.offsets()
+	hiMask, loMask, valueMask := c.hi.mask(), c.lo.mask(), c.value.mask()
+	for i := range out {
+		s, b := &out[i], c.data[(from+i)*size:]
+		s.start.hi = c.first.hi ^ c.hi.get(b, hiMask)
+		s.start.lo = c.first.lo ^ c.lo.get(b[lo:], loMask)
+		s.value = uint32(c.value.get(b[value:], valueMask))
+	}
+}
+
+// unpack returns all steps, in buffer.
+func (c *chunk) unpack(buffer *[chunkSteps]step) []step {
+	c.read(buffer[:c.count], 0)
+	return buffer[:c.count]
+}
+
+// at returns one step.
+func (c *chunk) at(i int) step {
+	var one [1]step
+	c.read(one[:], i)
+	return one[0]
+}

@@ -1,0 +1,168 @@
+package mmdbfile
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+)
+
+// tree is the search tree: a list of nodes with two pointers each. A pointer
+// below nodes leads to another node, one equal to it means no data, and a higher
+// one leads into the data section.
+type tree struct {
+	bytes []byte
+	nodes uint32
+	bits  uint // of a pointer: 24, 28 or 32
+}
+
+// children returns the two pointers of a node.
+func (t *tree) children(node uint32) (left, right uint32) {
+	b := t.bytes[int(node)*int(t.bits/4):]
+	switch t.bits {
+	case 24:
+		return binary.BigEndian.Uint32(b) >> 8, binary.BigEndian.Uint32(b[2:]) & 0xffffff
+	case 28:
+		return binary.BigEndian.Uint32(b)>>8 | uint32(b[3]>>4)<<24, binary.BigEndian.Uint32(b[3:]) & 0xfffffff
+	}
+	return binary.BigEndian.Uint32(b), binary.BigEndian.Uint32(b[4:])
+}
+
+// offset returns the position in the data section that a pointer leads to.
+func (t *tree) offset(pointer uint32) int { return int(pointer-t.nodes) - separatorSize }
+
+// recordOffsets returns all positions that the tree points to in a data section
+// of the given size.
+func (t *tree) recordOffsets(size int) (bitset, error) {
+	offsets := newBitset(size)
+	for node := range t.nodes {
+		left, right := t.children(node)
+		for _, pointer := range [2]uint32{left, right} {
+			if pointer <= t.nodes {
+				continue
+			}
+			offset := t.offset(pointer)
+			if offset < 0 || offset >= size {
+				return nil, fmt.Errorf("node %d of the search tree points outside the data section", node)
+			}
+			offsets.add(offset)
+		}
+	}
+	return offsets, nil
+}
+
+// ipv4 returns the pointer for ::/96, where an IPv6 tree keeps IPv4. If a larger
+// network covers ::/96, it returns the pointer of that network.
+func (t *tree) ipv4() uint32 {
+	pointer := uint32(0)
+	for depth := 0; depth < 96 && pointer < t.nodes; depth++ {
+		pointer, _ = t.children(pointer)
+	}
+	return pointer
+}
+
+// Network is a leaf of the search tree. It ends where the next one begins.
+type Network struct {
+	Hi, Lo uint64 // its first address; an IPv4 address is in the upper half of Hi
+	Value  uint32 // what Visitor.Record returned for its record, or 0 if it has none
+}
+
+// Visitor receives the contents of a file.
+type Visitor struct {
+	// Record is called once for each record, before the first network that has it.
+	Record func(Value) uint32
+
+	// IPv4 and IPv6 are called in address order, also for networks without a
+	// record. In IPv6, ::/96 and its aliases (IPv4-mapped, 6to4, Teredo) have none.
+	IPv4, IPv6 func(Network)
+}
+
+// Walk visits the whole file and returns the number of networks that have a
+// record. It fails if the search tree is damaged.
+func (f *File) Walk(v Visitor) (networks int, err error) {
+	w := walker{File: f, record: v.Record, values: make([]uint32, f.records.count), visited: newBitset(int(f.tree.nodes))}
+	if f.ipv6 {
+		err = w.bothFamilies(v)
+	} else {
+		err = w.family(0, 32, f.tree.nodes, v.IPv4)
+	}
+	if err == nil && w.decoded < f.records.count {
+		err = errors.New("the search tree is damaged: some records belong to no network")
+	}
+	return w.networks, err
+}
+
+// walker is the state of a Walk.
+type walker struct {
+	*File
+	record   func(Value) uint32
+	values   []uint32 // by record number: its value plus 1, or 0 if it was not decoded yet
+	decoded  int
+	visited  bitset // nodes
+	networks int
+}
+
+func (w *walker) bothFamilies(v Visitor) error {
+	ipv4 := w.tree.ipv4()
+	if ipv4 >= w.tree.nodes { // one network covers all of IPv4, and is counted with IPv6
+		v.IPv4(Network{Value: w.value(ipv4)})
+		w.networks = 0
+		return w.family(0, 128, w.tree.nodes, v.IPv6)
+	}
+	if ipv4 == 0 {
+		return errors.New("the search tree is damaged: it leads back to its root")
+	}
+	if err := w.family(ipv4, 32, w.tree.nodes, v.IPv4); err != nil {
+		return err
+	}
+	return w.family(0, 128, ipv4, v.IPv6)
+}
+
+// branch is a subtree that has not been visited yet.
+type branch struct {
+	hi, lo  uint64
+	pointer uint32
+	depth   uint32
+}
+
+// family visits the networks below root, whose addresses have width bits. The
+// pointer skip is treated as a network without a record.
+func (w *walker) family(root, width, skip uint32, visit func(Network)) error {
+	stack := append(make([]branch, 0, width+1), branch{pointer: root})
+	for len(stack) > 0 {
+		b := stack[len(stack)-1]
+		stack = stack[:len(stack)-1]
+		for b.pointer < w.tree.nodes && b.pointer != skip {
+			// A small tree with shared nodes could have 2^128 networks.
+			if w.visited.has(int(b.pointer)) {
+				return fmt.Errorf("node %d of the search tree is in two branches: they must not share nodes", b.pointer)
+			}
+			if b.depth == width {
+				return fmt.Errorf("node %d of the search tree is deeper than the %d bits of an address", b.pointer, width)
+			}
+			w.visited.add(int(b.pointer))
+			left, right := w.tree.children(b.pointer)
+			// A shift by 64 or more gives 0, so exactly one half gets the bit.
+			stack = append(stack, branch{b.hi | 1<<63>>b.depth, b.lo | 1<<(127-b.depth), right, b.depth + 1})
+			b.pointer = left
+			b.depth++
+		}
+		visit(Network{b.hi, b.lo, w.value(b.pointer)})
+	}
+	return nil
+}
+
+// value counts a network and returns the value of its record.
+func (w *walker) value(pointer uint32) uint32 {
+	if pointer <= w.tree.nodes {
+		return 0
+	}
+	w.networks++
+	offset := w.tree.offset(pointer)
+	known := &w.values[w.records.number(offset)]
+	if *known == 0 {
+		value, _ := valueAt(w.data, offset)
+		*known = w.record(value) + 1
+		w.decoded++
+	}
+	return *known - 1
+}
