@@ -38,4 +38,7 @@ func (c *compiler) learning() {
 		Interval:    c.within(d.LearnInterval, defaultLearnInterval, time.Second, time.Hour, top("geo").key("learnInterval")),
 		Beacon:      d.Beacon,
 	}
+	if c.out.Learning.Mode == LearnApply {
+		c.out.Plan.Exploration = c.out.Learning.Exploration
+	}
 }

@@ -36,7 +36,7 @@ func TestDecideIsEval(t *testing.T) {
 func spelled(s *Snapshot, q *Query) Outcome {
 	var d Decision
 	s.Decide(q, &d)
-	o := Outcome{TTL: d.TTL, Scope: d.Scope, Reason: d.Reason}
+	o := Outcome{TTL: d.TTL, Scope: d.Scope, Reason: d.Reason, Explored: d.Explored}
 	if d.Set != NoSet {
 		s.describe(&o, s.Set(d.Set))
 	}
@@ -192,9 +192,13 @@ func (w *world) maximal(t *testing.T, snap *Snapshot, id ProfileID) {
 	t.Helper()
 	p := snap.picks[id]
 	proj := snap.proj[p.proj]
-	blocks, picked := make([]netip.Prefix, snap.clients.Len()), make([]uint16, snap.clients.Len())
+	blocks, picked := make([]netip.Prefix, snap.clients.Len()), make([][2]uint16, snap.clients.Len())
 	for b := range blocks {
-		blocks[b], picked[b] = snap.clients.Prefix(BlockID(b)), proj.win[snap.clients.class[b]]
+		class := snap.clients.class[b]
+		blocks[b], picked[b] = snap.clients.Prefix(BlockID(b)), [2]uint16{proj.win[class]}
+		if proj.explore != nil {
+			picked[b][1] = proj.explore[class]
+		}
 	}
 	for b, block := range blocks {
 		bits := int(proj.bits[b])

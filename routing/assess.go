@@ -11,6 +11,8 @@ type placeState struct {
 	failed  bool // as in endpointState
 	answers Answers
 	rings   rings
+
+	failsOpen bool // all addresses of a family are down, and are answered anyway
 }
 
 // assessPlace finds out which gateways of a place are answered: the addresses
@@ -49,6 +51,7 @@ func (p *publisher) assessPlace(id nodeID) {
 		}
 		if len(up[f]) == 0 {
 			up[f] = every[f]
+			st.failsOpen = st.failsOpen || len(every[f]) > 0
 		}
 		// Two host names may resolve to the same address.
 		st.rings.ring[f] = slices.CompactFunc(newRing(up[f]), func(a, b member) bool { return a.addr == b.addr && a.host == b.host })

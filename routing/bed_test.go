@@ -167,7 +167,7 @@ func (b *bed) ask(profile, where string) string {
 func (b *bed) query(s *Snapshot, q Query) string {
 	b.Helper()
 	o := spelled(s, &q)
-	k := &key{class: s.clients.Class(s.clients.Find(q.Client.Addr)), addr: q.Client.Addr, subnet: q.Client.Bits > 0, draw: q.Draw, family: q.Family}
+	k := &key{class: s.clients.Class(s.clients.Find(q.Client.Addr)), addr: q.Client.Addr, subnet: q.Client.Bits > 0, draw: q.Draw, family: q.Family, explore: s.explores(&q)}
 	if k.subnet {
 		k.block = blockOf(k.addr)
 	}

@@ -9,7 +9,8 @@ import (
 // Structure is a compiled plan and client table: everything that does not
 // depend on health. It is immutable.
 type Structure struct {
-	plan       Plan
+	plan       *Plan
+	exploring  uint64 // Plan.Exploration as a number of draws
 	clients    *ClientTable
 	nodes      []node
 	order      []ProfileID   // children before parents
@@ -37,12 +38,28 @@ func Build(p *Plan, clients *ClientTable) (*Structure, error) {
 	if issues := Check(p).Errors(); len(issues) > 0 {
 		return nil, issues
 	}
+	return build(p, clients), nil
+}
+
+// WithClients returns the Structure of the same plan for another client table.
+// Plan returns the same pointer for both, and ids of profiles, endpoints and
+// locations are the same.
+func (s *Structure) WithClients(clients *ClientTable) *Structure {
+	out := build(s.plan, clients)
+	out.plan = s.plan
+	return out
+}
+
+// build compiles a plan that has been checked.
+func build(p *Plan, clients *ClientTable) *Structure {
 	s := &Structure{
-		clients:  clients,
-		profiles: map[ProfileName]ProfileID{},
-		places:   map[placeKey]nodeID{},
-		location: map[LocationName]LocationID{},
-		chains:   chainsOf(clients),
+		plan:      &Plan{Exploration: p.Exploration},
+		exploring: explorationThreshold(p.Exploration),
+		clients:   clients,
+		profiles:  map[ProfileName]ProfileID{},
+		places:    map[placeKey]nodeID{},
+		location:  map[LocationName]LocationID{},
+		chains:    chainsOf(clients),
 	}
 	s.plan.Locations = slices.Clone(p.Locations)
 	for i, l := range p.Locations {
@@ -65,7 +82,7 @@ func Build(p *Plan, clients *ClientTable) (*Structure, error) {
 	}
 	s.order = postOrder(s)
 	s.connect()
-	return s, nil
+	return s
 }
 
 // connect records dependencies: changes are followed along these lists.
@@ -266,7 +283,7 @@ func (s *Structure) NewState() *State {
 }
 
 // Plan returns the plan the structure was built from. It must not be changed.
-func (s *Structure) Plan() *Plan { return &s.plan }
+func (s *Structure) Plan() *Plan { return s.plan }
 
 // Clients returns the client table.
 func (s *Structure) Clients() *ClientTable { return s.clients }

@@ -3,10 +3,10 @@ package routing
 import "slices"
 
 // Changed lists the profiles of which some client gets another answer than in
-// prev, a snapshot of the same Structure, or the same for another reason. It
+// prev, a snapshot of the same Plan, or the same for another reason. It
 // compares tables, without any queries.
 func (s *Snapshot) Changed(prev *Snapshot) []ProfileID {
-	if s.generation != prev.generation {
+	if s.Structure != prev.Structure || s.generation != prev.generation {
 		return slices.Sorted(slices.Values(s.order)) // ids cannot be compared
 	}
 	changed := make([]bool, len(s.nodes))
@@ -61,7 +61,7 @@ func (s *Snapshot) samePick(prev *Snapshot, a, b *pick) bool {
 func (s *Snapshot) sameDeal(prev *Snapshot, a, b *pick) bool {
 	switch a.kind {
 	case pickByClass:
-		return slices.Equal(s.proj[a.proj].win, prev.proj[b.proj].win)
+		return slices.Equal(s.proj[a.proj].win, prev.proj[b.proj].win) && slices.Equal(s.proj[a.proj].explore, prev.proj[b.proj].explore)
 	case pickWeighted:
 		return a.weights.mask == b.weights.mask && slices.Equal(a.weights.slots.weight, b.weights.slots.weight)
 	case pickSpread:

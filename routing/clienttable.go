@@ -23,6 +23,9 @@ type ClassInfo struct {
 	Geo  GeoCode      // the most specific known code; World if there is none
 	Rank []LocationID // nearest first, by expected round-trip time; may leave locations out (unknown distance)
 	Ties []uint16     // ascending places in Rank: as near as the one before; never 0
+
+	Explore  LocationID // gets the share Plan.Exploration of the answers, if Explores is set
+	Explores bool
 }
 
 // Groups returns the locations of Rank nearest first, equally near ones together.

@@ -21,7 +21,11 @@ type Query struct {
 	Profile ProfileID
 	Family  Family // used only by MultiValue and by locations with many gateways
 	Client  Client
-	Draw    uint64 // uniformly random; used if there is no client subnet, and by rings
+	Draw    uint64 // uniformly random; used if there is no client subnet, by rings, and for exploration
+
+	// NoExploration asks for the client's usual answer, whatever the draw is. A
+	// query with Draw 0 never explores either.
+	NoExploration bool
 }
 
 // SetID names an AnswerSet of a Snapshot. Ids stay the same from one Publish to
@@ -37,6 +41,8 @@ type Decision struct {
 	TTL    uint32 // seconds
 	Scope  uint8  // ECS SCOPE PREFIX-LENGTH around Client.Addr; 0 where Client.Bits is 0
 	Reason Reason
+
+	Explored bool // exploration has replaced the client's usual answer
 }
 
 // Reason is the reason for a decision.
@@ -89,15 +95,27 @@ const maxNegativeTTL = 10
 // Decide makes a decision. It only reads tables: it does not allocate or lock,
 // and cannot fail.
 func (s *Snapshot) Decide(q *Query, d *Decision) {
-	k := key{addr: q.Client.Addr, subnet: q.Client.Bits > 0, draw: q.Draw, family: q.Family}
+	k := key{addr: q.Client.Addr, subnet: q.Client.Bits > 0, draw: q.Draw, family: q.Family, explore: s.explores(q)}
 	if k.subnet {
 		k.block = blockOf(k.addr)
 	}
-	at := nodeID(q.Profile)
+	s.follow(nodeID(q.Profile), &k, d)
+	if k.subnet && k.forks {
+		// The scopes of a name must not overlap (RFC 7871 §7.2.1), so a client gets
+		// the same one whether its query explores or not.
+		var other Decision
+		k.explore = !k.explore
+		s.follow(nodeID(q.Profile), &k, &other)
+		d.Scope = max(d.Scope, other.Scope)
+	}
+}
+
+// follow reads the tables from a profile to an answer.
+func (s *Snapshot) follow(at nodeID, k *key, d *Decision) {
 	p := s.picks[at]
 	d.TTL, d.Scope, d.Reason = p.ttl, 0, ReasonAvailable
 	for {
-		o, scope := s.step(at, p, &k)
+		o, scope := s.step(at, p, k)
 		d.Scope = max(d.Scope, scope)
 		d.Reason = max(d.Reason, o.reason)
 		id, isNode := o.choice.node()
@@ -111,6 +129,7 @@ func (s *Snapshot) Decide(q *Query, d *Decision) {
 			at, p = id, s.picks[id]
 		}
 	}
+	d.Explored = k.explored
 	if !k.subnet {
 		d.Scope = 0
 	}
@@ -129,7 +148,12 @@ func (s *Snapshot) step(at nodeID, p *pick, k *key) (o option, scope uint8) {
 		if proj.bits != nil {
 			scope = proj.bits[block]
 		}
-		return p.options[proj.win[s.clients.class[block]]], scope
+		class := s.clients.class[block]
+		o = p.options[proj.win[class]]
+		if proj.explore != nil {
+			o = k.either(o, p.options[proj.explore[class]])
+		}
+		return o, scope
 	case pickWeighted:
 		return p.weighted(s.seeds[at], k), blockBits(k.addr)
 	case pickSpread:

@@ -19,6 +19,9 @@
 // lock. A Structure and a Snapshot are immutable once returned and may be read
 // by any number of goroutines.
 //
+// A Performance profile may answer a small share of some clients' queries with
+// another location than their nearest, so that it gets measured (explore.go).
+//
 // To add a routing method: a constant and a row in algorithms (method.go), and
 // a file with what the row names, as priority.go. It has to be expressed over a
 // finite key space (class of clients, slot, range), or it does not fit. Then

@@ -13,7 +13,7 @@ func (s *Snapshot) Explain(q *Query) *Trace {
 	block := s.clients.Find(q.Client.Addr)
 	k := key{
 		class: s.clients.Class(block), addr: q.Client.Addr, subnet: q.Client.Bits > 0,
-		draw: q.Draw, family: q.Family,
+		draw: q.Draw, family: q.Family, explore: s.explores(q),
 	}
 	t := &Trace{
 		Profile: s.plan.Profiles[q.Profile].Name,
@@ -29,7 +29,7 @@ func (s *Snapshot) Explain(q *Query) *Trace {
 	s.Decide(q, &d)
 	t.Outcome = Outcome{TTL: d.TTL, Scope: d.Scope}
 	set, reason := s.walk(choose(nodeID(q.Profile)), &k, t)
-	t.Outcome.Reason = reason
+	t.Outcome.Reason, t.Outcome.Explored = reason, k.explored
 	if set != NoSet {
 		s.describe(&t.Outcome, s.Set(set))
 	}
@@ -152,6 +152,7 @@ type Outcome struct {
 	Scope     uint8    `json:"scope"` // ECS SCOPE PREFIX-LENGTH
 	Reason    Reason   `json:"reason"`
 	Endpoints []string `json:"endpoints,omitempty"` // profile/endpoint of the leaves, or the location
+	Explored  bool     `json:"explored,omitempty"`  // exploration has replaced the client's usual answer
 }
 
 // Step is one node on the way to the answer.

@@ -63,6 +63,8 @@ const (
 	saltSlot = 0x736c6f74
 	saltShed = 0x73686564
 	saltRing = 0x72696e67
+
+	saltExplore = 0x9e3779b97f4a7c15 // a factor, so that draw 0 stays 0
 )
 
 // key is the input of a decision besides the Snapshot.
@@ -73,6 +75,10 @@ type key struct {
 	block  uint64 // the /24 or /48 around addr
 	draw   uint64
 	family Family
+
+	explore  bool // the query is one of those that may explore
+	explored bool // exploration has changed a step of the decision
+	forks    bool // further steps depend on whether the query explores
 }
 
 // deal returns a number for the client and a purpose: the same for its whole

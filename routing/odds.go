@@ -18,7 +18,17 @@ func (s *Snapshot) Odds(q *Query, yield func(Chance)) {
 	}
 	o := odds{s, &k, yield}
 	at := nodeID(q.Profile)
-	o.read(at, s.picks[at], slots{0, Slots}, Chance{Of: 1})
+	share := 0.0
+	if s.exploring != 0 && !q.NoExploration && s.clients.info[s.clients.Class(s.clients.Find(k.addr))].Explores {
+		share = min(s.plan.Exploration, 1)
+	}
+	if share < 1 {
+		o.read(at, s.picks[at], slots{0, Slots}, Chance{Of: 1 - share})
+	}
+	if share > 0 {
+		k.explore = true
+		o.read(at, s.picks[at], slots{0, Slots}, Chance{Of: share})
+	}
 }
 
 // odds walks all ways of a decision.

@@ -25,11 +25,11 @@ func (c *contest) performance(k *key, t *Step) option {
 		}
 		rank += len(near)
 	}
-	if nearest != nil {
-		return c.equal(nearest, top)
+	if nearest == nil {
+		t.note("no distance is known for this client: dealt evenly over all candidates")
+		nearest = c.n.everyone
 	}
-	t.note("no distance is known for this client: dealt evenly over all candidates")
-	return c.equal(c.n.everyone, top)
+	return c.explore(&info, c.equal(nearest, top), k, t)
 }
 
 // noteNearest adds to the nearest candidates why they were chosen.
@@ -53,6 +53,7 @@ func (p *publisher) performancePick(c *contest) *pick {
 	top := c.top()
 	out := &pick{kind: pickByClass, options: make([]option, 0, len(c.n.byPlace)+1)}
 	available := make([]LocationID, 0, len(c.n.byPlace))
+	var explorable []LocationID
 	candidates := 0
 	for _, e := range c.n.byPlace {
 		if c.endpoints[e].tier != top {
@@ -62,18 +63,25 @@ func (p *publisher) performancePick(c *contest) *pick {
 		if l := c.n.where[e]; l != NoLocation && !slices.Contains(available, l) {
 			available = append(available, l)
 			out.options = append(out.options, c.equal(c.n.peers[e], top))
+			if c.endpoints[e].explorable && c.canExplore(c.n.peers[e]) {
+				explorable = append(explorable, l)
+			}
 		}
 	}
 	everyone := c.equal(c.n.everyone, top)
 	if candidates == 1 || len(available) == 0 {
 		return fixedPick(everyone)
 	}
-	key := append(make([]byte, 0, 1+2*len(available)), 'P')
+	key := append(make([]byte, 0, 1+3*len(available)), 'P')
 	for _, l := range available {
-		key = binary.BigEndian.AppendUint16(key, uint16(l))
+		key = append(binary.BigEndian.AppendUint16(key, uint16(l)), flag(slices.Contains(explorable, l)))
 	}
 	out.options = append(out.options, everyone)
-	out.proj = p.intern(key, func() *projection { return p.next.nearest(available) })
+	out.proj = p.intern(key, func() *projection {
+		proj := p.next.nearest(available)
+		p.next.addExploration(proj, available, explorable)
+		return proj
+	})
 	for _, near := range p.next.proj[out.proj].ties {
 		out.options = append(out.options, c.equal(c.n.in(near), top))
 	}

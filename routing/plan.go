@@ -19,6 +19,10 @@ type Plan struct {
 	// place an endpoint names as its endpointLocation.
 	Locations []Location
 	Profiles  []Profile
+
+	// Exploration is the share, from 0 to 1, of a client's queries that a
+	// Performance profile answers with the location in ClassInfo.Explore.
+	Exploration float64
 }
 
 // Location is a place: a region of the service, or just where an endpoint is.

@@ -13,6 +13,8 @@ type projection struct {
 	win  []uint16       // by ClassID: place in pick.options
 	ties [][]LocationID // Performance: equally near ones of which several are available
 	bits []uint8        // by BlockID: the minimal scope; nil until Exact
+
+	explore []uint16 // Performance: replaces win for queries that explore; nil if no class explores
 }
 
 // project fills a projection from the data of each class.
@@ -76,7 +78,7 @@ func (s *Snapshot) Exact() *Snapshot {
 		}
 		if s.proj[i].bits == nil {
 			next := *s.proj[i]
-			next.bits = s.clients.minimal(next.win)
+			next.bits = s.clients.minimal(next.outcomes())
 			out.proj[i] = &next
 		}
 	}

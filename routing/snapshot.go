@@ -57,6 +57,8 @@ type endpointState struct {
 	shed   uint16 // its own share or its location's
 	status Status
 	tier   Tier
+
+	explorable bool // see markExplorable; false if the plan does not explore
 }
 
 // summary is the part of a profile's state that its parents depend on.
@@ -67,6 +69,8 @@ type summary struct {
 	answers Answers
 	// Endpoints by how available they are, for the rule of nested profiles.
 	online, checking, drilled, failed counts
+
+	explorable bool // every client gets an endpoint that is explorable
 }
 
 // counts are numbers of endpoints: all, and those that have a family. There are

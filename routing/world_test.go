@@ -25,12 +25,23 @@ func newWorld(t testing.TB, seed uint64) *world {
 	w := &world{Rand: rand.New(rand.NewPCG(seed, 1))}
 	w.plan = w.randomPlan()
 	w.clients = w.randomClients(len(w.plan.Locations))
+	w.addExploration(seed)
 	s, err := Build(w.plan, w.clients)
 	if err != nil {
 		t.Fatalf("seed %d: building a random plan: %v", seed, err)
 	}
 	w.s = s
 	return w
+}
+
+// addExploration makes two of three worlds explore, in half of their classes.
+func (w *world) addExploration(seed uint64) {
+	rng := rand.New(rand.NewPCG(seed, 2))
+	w.plan.Exploration = []float64{0, 0.1, 0.5}[rng.IntN(3)]
+	for i := range w.clients.info {
+		info := &w.clients.info[i]
+		info.Explore, info.Explores = LocationID(rng.IntN(len(w.plan.Locations)+1)), rng.IntN(2) == 0 // one is not in the plan
+	}
 }
 
 func (w *world) randomClients(locations int) *ClientTable {
@@ -228,7 +239,7 @@ func (w *world) randomQuery() *Query {
 func (w *world) oracle(s *Snapshot, q *Query) (SetID, Reason) {
 	k := &key{
 		class: s.clients.Class(s.clients.Find(q.Client.Addr)), addr: q.Client.Addr,
-		subnet: q.Client.Bits > 0, draw: q.Draw, family: q.Family,
+		subnet: q.Client.Bits > 0, draw: q.Draw, family: q.Family, explore: s.explores(q),
 	}
 	if k.subnet {
 		k.block = blockOf(k.addr)
