@@ -47,7 +47,7 @@ func BenchmarkTable(b *testing.B) {
 			b.ReportAllocs()
 			var table *routing.ClientTable
 			for b.Loop() {
-				if table, err = s.Table(places, nil); err != nil {
+				if table, err = s.Table(places, nil, nil); err != nil {
 					b.Fatal(err)
 				}
 			}

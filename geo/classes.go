@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 
 	"meridian/routing"
 )
@@ -37,10 +39,13 @@ type viewpoint struct {
 	latency uint32 // the set of times measured for its network, 0 none
 }
 
+// code returns the code of the clients with fact f, or World if it is unknown.
+func (f *fact) code() routing.GeoCode { return cmp.Or(f.geo, routing.World) }
+
 // where returns the viewpoint of clients with fact f: their coordinates in a
 // grid, or else those of their code. Negative degrees ignore coordinates.
 func (f *fact) where(latency uint32, degrees float64) viewpoint {
-	v := viewpoint{geo: cmp.Or(f.geo, routing.World), latency: latency}
+	v := viewpoint{geo: f.code(), latency: latency}
 	if f.located && degrees >= 0 {
 		v.at, v.located = snap(f.at.coordinates(), degrees), true
 		return v
@@ -80,8 +85,21 @@ func (c *classList) add(v viewpoint) (routing.ClassID, bool) {
 	}
 	info := routing.ClassInfo{Geo: v.geo}
 	info.Rank, info.Ties = c.ranker.rank(v.at, v.located, c.latency.times(v.geo, v.latency))
+	id, ok := c.intern(info)
+	if ok {
+		c.seen[v] = id
+	}
+	return id, ok
+}
+
+// intern returns the class with the given data, and false if there are too many.
+func (c *classList) intern(info routing.ClassInfo) (routing.ClassID, bool) {
 	c.limitTies(&info)
-	name := append([]byte(info.Geo), 0)
+	name := append(make([]byte, 0, 64), info.Geo...)
+	if info.Explores {
+		name = binary.BigEndian.AppendUint16(append(name, 1), uint16(info.Explore))
+	}
+	name = append(name, 0)
 	name = binary.AppendUvarint(name, uint64(len(info.Rank))) // where the ties begin
 	for _, place := range info.Rank {
 		name = binary.BigEndian.AppendUint16(name, uint16(place))
@@ -98,8 +116,12 @@ func (c *classList) add(v viewpoint) (routing.ClassID, bool) {
 		c.info = append(c.info, info)
 		c.ids[string(name)] = id
 	}
-	c.seen[v] = id
 	return id, true
+}
+
+// clone returns a list with the same classes, to which intern can add others.
+func (c *classList) clone() *classList {
+	return &classList{limit: c.limit, info: slices.Clone(c.info), ids: maps.Clone(c.ids), ties: maps.Clone(c.ties)}
 }
 
 // joint is a fact together with the times measured for a network.
@@ -126,9 +148,10 @@ func (c *classList) limitTies(info *routing.ClassInfo) {
 
 // grouping is the result of classify.
 type grouping struct {
-	class   []routing.ClassID // by position in the joints
+	class   []routing.ClassID // by position in the joints, or in the variants of a learned table
 	info    []routing.ClassInfo
-	degrees float64 // the grid's width; negative: countries and states only
+	degrees float64    // the grid's width; negative: countries and states only
+	list    *classList // the classes of info
 }
 
 // limits are the limits of classify.
@@ -143,7 +166,7 @@ func classify(facts []fact, joints []joint, places []Place, latency *measured, m
 		}
 		list := newClassList(places, latency, most.classes)
 		if class, ok := list.addAll(facts, joints, degrees); ok {
-			return &grouping{class, list.info, degrees}, nil
+			return &grouping{class, list.info, degrees, list}, nil
 		}
 	}
 	return nil, fmt.Errorf("geo: the latency table tells more than %d groups of clients apart: want fewer networks in it", most.classes)

@@ -21,10 +21,7 @@ func measure(t *LatencyTable, places []Place) *measured {
 	if t == nil {
 		return m
 	}
-	ids := make(map[routing.LocationName]routing.LocationID, len(places))
-	for i, p := range places {
-		ids[p.Name] = routing.LocationID(i)
-	}
+	ids := placeIDs(places)
 	for code, to := range t.codes {
 		m.codes[code] = to.resolve(ids)
 	}
@@ -43,6 +40,14 @@ func measure(t *LatencyTable, places []Place) *measured {
 	m.ipv4 = paint(painted.ipv4, inherit)
 	m.ipv6 = m.overSixToFour(paint(painted.ipv6, inherit), inherit)
 	return m
+}
+
+func placeIDs(places []Place) map[routing.LocationName]routing.LocationID {
+	ids := make(map[routing.LocationName]routing.LocationID, len(places))
+	for i, p := range places {
+		ids[p.Name] = routing.LocationID(i)
+	}
+	return ids
 }
 
 // overSixToFour merges the times of IPv6 networks over those of IPv4 networks

@@ -31,7 +31,7 @@ func mustOpen(t testing.TB, o Options) *Source {
 // mustTable makes a table that is expected to be right.
 func mustTable(t testing.TB, s *Source, places []Place, latency *LatencyTable) *routing.ClientTable {
 	t.Helper()
-	table, err := s.Table(places, latency)
+	table, err := s.Table(places, latency, nil)
 	if err != nil {
 		t.Fatalf("Table: %v", err)
 	}

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"math/bits"
 
+	"meridian/geo/rtt"
 	"meridian/routing"
 )
 
@@ -29,13 +30,16 @@ func (p Place) validate() error {
 const maxPlaces = 1 << 16
 
 // Table makes the client table for places, which are in the order of
-// Plan.Locations, and measured latencies, which may be nil. Class 0 is that of
-// clients without known location.
-func (s *Source) Table(places []Place, latency *LatencyTable) (*routing.ClientTable, error) {
+// Plan.Locations, the operator's latency table and a learned table. Both tables
+// may be nil. Class 0 is that of clients about which nothing is known.
+//
+// A learned table never causes an error or coarser locations. If its routes need
+// more classes than there is room for, less of each route is used.
+func (s *Source) Table(places []Place, latency *LatencyTable, learned *rtt.Table) (*routing.ClientTable, error) {
 	if err := checkPlaces(places); err != nil {
 		return nil, err
 	}
-	blocks, group, err := s.current.Load().table(places, measure(latency, places), limits{maxPoints, routing.MaxClasses})
+	blocks, group, err := s.current.Load().table(places, measure(latency, places), learned, limits{maxPoints, routing.MaxClasses})
 	if err != nil {
 		return nil, err
 	}
@@ -58,19 +62,35 @@ func checkPlaces(places []Place) error {
 	return errors.Join(errs...)
 }
 
+// classification assigns a class to every address.
+type classification struct {
+	ipv4, ipv6 steps   // positions in grouping.class
+	joints     []joint // by the same positions; nil with a learned table
+	*grouping
+}
+
 // table returns the blocks and classes of a client table. The blocks of class 0
 // are left out.
-func (f *folded) table(places []Place, latency *measured, most limits) (iter.Seq[routing.Block], *grouping, error) {
-	joints := newInterned[joint]()
-	ipv4, ipv6 := join(joints, f.ipv4, latency.ipv4), join(joints, f.ipv6, latency.ipv6)
-	group, err := classify(f.facts, joints.list, places, latency, most)
+func (f *folded) table(places []Place, latency *measured, learned *rtt.Table, most limits) (iter.Seq[routing.Block], *grouping, error) {
+	c, err := f.classify(places, latency, most)
 	if err != nil {
 		return nil, nil, err
 	}
-	class := func(joint uint32) uint32 { return uint32(group.class[joint]) }
+	if learned.Len() > 0 {
+		c = f.withLearned(c, places, latency, learned)
+	}
+	class := func(value uint32) uint32 { return uint32(c.class[value]) }
 	return func(yield func(routing.Block) bool) {
-		_ = yieldBlocks(ipv4, true, class, yield) && yieldBlocks(ipv6, false, class, yield)
-	}, group, nil
+		_ = yieldBlocks(c.ipv4, true, class, yield) && yieldBlocks(c.ipv6, false, class, yield)
+	}, c.grouping, nil
+}
+
+// classify returns the classes of all addresses without a learned table.
+func (f *folded) classify(places []Place, latency *measured, most limits) (*classification, error) {
+	joints := newInterned[joint]()
+	ipv4, ipv6 := join(joints, f.ipv4, latency.ipv4), join(joints, f.ipv6, latency.ipv6)
+	group, err := classify(f.facts, joints.list, places, latency, most)
+	return &classification{ipv4, ipv6, joints.list, group}, err
 }
 
 // join returns the step function whose values are numbers in joints.

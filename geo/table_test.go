@@ -256,7 +256,7 @@ func TestTableIsTheOracle(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		o := drawOracle(t)
 		f, latency := o.fold(t)
-		blocks, group, err := f.table(o.places, measure(latency, o.places), limits{maxPoints, routing.MaxClasses})
+		blocks, group, err := f.table(o.places, measure(latency, o.places), nil, limits{maxPoints, routing.MaxClasses})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -303,7 +303,7 @@ func TestEmbeddedTableIsTheSource(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	blocks, _, err := s.current.Load().table(nil, measure(nil, nil), limits{maxPoints, routing.MaxClasses})
+	blocks, _, err := s.current.Load().table(nil, measure(nil, nil), nil, limits{maxPoints, routing.MaxClasses})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -354,7 +354,7 @@ func TestCoarseningKeepsTheLimits(t *testing.T) {
 		{limits{1000, 2}, -1},
 	}
 	for _, tt := range tests {
-		blocks, group, err := f.table(places, measure(nil, places), tt.most)
+		blocks, group, err := f.table(places, measure(nil, places), nil, tt.most)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -365,7 +365,7 @@ func TestCoarseningKeepsTheLimits(t *testing.T) {
 			t.Errorf("%+v: got %s", tt.most, got)
 		}
 	}
-	if _, _, err := f.table(places, measure(nil, places), limits{1000, 1}); err == nil {
+	if _, _, err := f.table(places, measure(nil, places), nil, limits{1000, 1}); err == nil {
 		t.Error("got no error for too many classes at the coarsest")
 	}
 }
@@ -398,10 +398,10 @@ func TestSnap(t *testing.T) {
 func TestTableRefusesWrongPlaces(t *testing.T) {
 	longtest.Mark(t)
 	s := mustOpen(t, Options{})
-	if _, err := s.Table([]Place{{"x", &Coordinates{91, 0}}, {"y", &Coordinates{0, 999}}}, nil); err == nil || !strings.Contains(err.Error(), `"x": latitude 91`) || !strings.Contains(err.Error(), `"y": longitude 999`) {
+	if _, err := s.Table([]Place{{"x", &Coordinates{91, 0}}, {"y", &Coordinates{0, 999}}}, nil, nil); err == nil || !strings.Contains(err.Error(), `"x": latitude 91`) || !strings.Contains(err.Error(), `"y": longitude 999`) {
 		t.Errorf("got %v, want both faults", err)
 	}
-	if _, err := s.Table(make([]Place, maxPlaces+1), nil); err == nil {
+	if _, err := s.Table(make([]Place, maxPlaces+1), nil, nil); err == nil {
 		t.Error("got no error for too many places")
 	}
 }

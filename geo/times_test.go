@@ -24,7 +24,7 @@ func TestTimes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	times, table := s.Times(places, latency), mustTable(t, s, places, latency)
+	times, table := s.Times(places, latency, nil), mustTable(t, s, places, latency)
 	if got := times(addr("193.99.144.80")); got[2] != 7.5 || got[3] != 0 || got[1] <= 0 || got[1] > got[0] {
 		t.Errorf("a client in Germany: got %v, want 7.5 ms to Japan, as measured, and less to Europe than to America", got)
 	}

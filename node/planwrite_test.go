@@ -15,6 +15,7 @@ import (
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/geo"
+	"meridian/geo/rtt"
 	"meridian/internal/geotest"
 	"meridian/node/current"
 	"meridian/node/orders"
@@ -34,11 +35,11 @@ func (a pickyAtlas) install(o *Options) {
 
 var errFarAway = errors.New("too many places")
 
-func (a pickyAtlas) Table(places []geo.Place, l *geo.LatencyTable) (*routing.ClientTable, error) {
+func (a pickyAtlas) Table(places []geo.Place, l *geo.LatencyTable, learned *rtt.Table) (*routing.ClientTable, error) {
 	if len(places) > 3 && !a.lenient.Load() {
 		return nil, errFarAway
 	}
-	return a.Atlas.Table(places, l)
+	return a.Atlas.Table(places, l, learned)
 }
 
 // byAPI are two nodes whose plans come by the API; the second cannot compile

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"meridian/geo"
+	"meridian/geo/rtt"
 	"meridian/routing"
 )
 
@@ -34,7 +35,7 @@ func (Atlas) Describe(netip.Addr) (out geo.Description) { return out }
 
 // Table ranks the places by how far they are from each country, over a flat
 // earth.
-func (Atlas) Table(places []geo.Place, _ *geo.LatencyTable) (*routing.ClientTable, error) {
+func (Atlas) Table(places []geo.Place, _ *geo.LatencyTable, _ *rtt.Table) (*routing.ClientTable, error) {
 	classes := []routing.ClassInfo{{Geo: routing.World, Rank: ranked(places, geo.Coordinates{})}}
 	var blocks []routing.Block
 	for _, p := range pocket() {
@@ -46,7 +47,7 @@ func (Atlas) Table(places []geo.Place, _ *geo.LatencyTable) (*routing.ClientTabl
 }
 
 // Times returns a millisecond for each degree.
-func (Atlas) Times(places []geo.Place, _ *geo.LatencyTable) func(netip.Addr) []float64 {
+func (Atlas) Times(places []geo.Place, _ *geo.LatencyTable, _ *rtt.Table) func(netip.Addr) []float64 {
 	return func(client netip.Addr) []float64 {
 		var from geo.Coordinates
 		for _, p := range pocket() {

@@ -122,7 +122,7 @@ func TestOneOfAKind(t *testing.T) {
 // TestRepresentatives: one client for each class, which is in that class.
 func TestRepresentatives(t *testing.T) {
 	world := must[Atlas](t)(OpenAtlas(geo.Options{}))
-	table := must[*routing.ClientTable](t)(world.Table(compiled(t, shares, nil).places, nil))
+	table := must[*routing.ClientTable](t)(world.Table(compiled(t, shares, nil).places, nil, nil))
 	clients := representatives(table)
 	if len(clients) != min(table.Classes(), maxGroups) || len(clients) < 100 {
 		t.Fatalf("got %d clients of %d classes", len(clients), table.Classes())

@@ -18,6 +18,7 @@ import (
 	"meridian/configs"
 	"meridian/dnsserver"
 	"meridian/geo"
+	"meridian/geo/rtt"
 	"meridian/healthprobe"
 	"meridian/intent"
 	"meridian/routing"
@@ -63,8 +64,8 @@ type Atlas interface {
 
 // charts is the data of an atlas.
 type charts interface {
-	Table(places []geo.Place, latency *geo.LatencyTable) (*routing.ClientTable, error)
-	Times(places []geo.Place, latency *geo.LatencyTable) func(client netip.Addr) []float64
+	Table(places []geo.Place, latency *geo.LatencyTable, learned *rtt.Table) (*routing.ClientTable, error)
+	Times(places []geo.Place, latency *geo.LatencyTable, learned *rtt.Table) func(client netip.Addr) []float64
 	Describe(a netip.Addr) geo.Description
 	Databases() []geo.Database
 }
@@ -266,7 +267,7 @@ func (g *Generation) clients(prev *Generation) (*routing.ClientTable, error) {
 	if same {
 		return prev.Structure.Clients(), nil
 	}
-	return g.Geo.Table(g.places, g.latency)
+	return g.Geo.Table(g.places, g.latency, nil)
 }
 
 func samePlace(a, b geo.Place) bool {
@@ -290,7 +291,7 @@ func (g *Generation) Retabled() (*Generation, error) {
 // Times returns the round-trip times by which Performance ranks locations, as
 // geo.Source does.
 func (g *Generation) Times() func(client netip.Addr) []float64 {
-	return g.Geo.Times(g.places, g.latency)
+	return g.Geo.Times(g.places, g.latency, nil)
 }
 
 // Weighing returns g with other weights of endpoints.
