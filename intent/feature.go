@@ -10,10 +10,14 @@ type Feature string
 const (
 	FeatureOutageDrills Feature = "outageDrills" // it runs drills in outage mode
 	FeatureDrillReports Feature = "drillReports" // it stores and replicates drill reports
+
+	FeatureLearnedLatency Feature = "learnedLatency" // it collects latency samples and keeps the learned table
 )
 
 // Features returns the features of this build.
-func Features() []Feature { return []Feature{FeatureOutageDrills, FeatureDrillReports} }
+func Features() []Feature {
+	return []Feature{FeatureOutageDrills, FeatureDrillReports, FeatureLearnedLatency}
+}
 
 // Supports reports whether a node has a feature.
 func (n Node) Supports(f Feature) bool { return slices.Contains(n.Features, f) }

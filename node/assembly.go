@@ -62,6 +62,7 @@ func New(o Options) (*Node, error) {
 		n.checkFiles,
 		n.newMembers,
 		n.newPlans,
+		n.newLatency,
 		n.newCertificates,
 		func() error { return n.secrets.Open() },
 		n.newDrills,
@@ -243,7 +244,7 @@ func (n *assembly) newDNS() (err error) {
 func (n *assembly) newViews() error {
 	n.views = &views.Views{
 		Base: n.Base, Current: n.current, Members: n.members, Orders: n.orders, Plans: n.plans, Secrets: n.secrets, Observer: n.observer,
-		Edge: n.edge, Names: n.names, Zone: n.dns.Delegation, Scaling: n.scaling, Certs: n.certs, Notices: n.notices, DNS: n.dns.Server, AdminAddr: n.AdminAddr,
+		Edge: n.edge, Names: n.names, Zone: n.dns.Delegation, Scaling: n.scaling, Certs: n.certs, Notices: n.notices, Latency: n.latency, DNS: n.dns.Server, AdminAddr: n.AdminAddr,
 	}
 	return nil
 }

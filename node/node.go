@@ -52,6 +52,7 @@ type Node struct {
 	edge       *edge.Edge
 	usage      *usage.Tracker
 	samples    *latency.Collector
+	latency    *latency.Service
 	views      *views.Views
 	names      *names.Names
 	roster     *roster.Roster
@@ -79,7 +80,7 @@ func (n *Node) Start() error {
 	if err := n.serveFirst(); err != nil {
 		return err
 	}
-	for _, start := range []func() error{n.startCluster, n.catchUp, n.startListeners, n.observer.Start} {
+	for _, start := range []func() error{n.startCluster, n.catchUp, n.startLatency, n.startListeners, n.observer.Start} {
 		if err := start(); err != nil {
 			return err
 		}

@@ -64,7 +64,7 @@ func (n *Node) report() replica.Report {
 	r := replica.Report{
 		Started: n.Since(now).UTC(), Alone: n.current.AloneNow.Load(),
 		Breakers: n.edge.BreakerRow(now), Unresponsive: n.edge.OwnUnresponsive(now), Load: n.load.Own(), Scaling: n.scaling.Report(now),
-		Certificates: n.certs.Able(), Notifies: n.current.Load() != nil, Own: n.notices.Own(),
+		Certificates: n.certs.Able(), Notifies: n.current.Load() != nil, Own: n.notices.Own(), Latency: n.latency.Report(),
 	}
 	l := n.current.Load()
 	if l == nil {

@@ -36,6 +36,8 @@ type Report struct {
 	Certificates bool `json:"certificates,omitempty"` // it can order certificates
 	Notifies     bool `json:"notifies,omitempty"`     // it can send notifications
 
+	Latency Latency `json:"latency,omitzero"` // absent in reports of earlier releases
+
 	Own []OwnProblem `json:"own,omitempty"` // what only this node knows to be wrong; at most MaxOwn
 
 	// Started is when the node started, or went on after it was suspended, by its own

@@ -7,6 +7,7 @@ import (
 	"meridian/node/current"
 	"meridian/node/delegation"
 	"meridian/node/edge"
+	"meridian/node/latency"
 	"meridian/node/members"
 	"meridian/node/names"
 	"meridian/node/notices"
@@ -33,6 +34,7 @@ type Views struct {
 	Scaling  *scaling.Scaling
 	Certs    *certificates.Certificates
 	Notices  *notices.Notices
+	Latency  *latency.Service
 	DNS      *dnsserver.Server // nil without the role
 
 	AdminAddr func() string

@@ -1,0 +1,91 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"meridian/cluster"
+	"meridian/geo/rtt"
+	"meridian/intent"
+	"meridian/node/current"
+	"meridian/node/latency"
+	"meridian/node/members"
+	"meridian/node/replica"
+)
+
+// catchUpTableTimeout limits how long a starting node waits for a newer learned table.
+const catchUpTableTimeout = 250 * time.Millisecond
+
+// newLatency makes the service that keeps the learned table. It must run before the
+// first plan is compiled, so that the first answers use the stored table.
+func (n *assembly) newLatency() (err error) {
+	n.latency, err = latency.New(latency.Options{
+		Self: n.members.Replicas.Id(), Cluster: latencyCluster{n.members}, Samples: n.samples,
+		NewEstimator: func(previous *rtt.Table) latency.Estimator { return rtt.NewEstimator(previous) },
+		Settings:     n.learningSettings, Conditions: n.learningConditions, Apply: func(*rtt.Table) {}, Announce: n.spreadReport,
+		Disk: n.Disk, Restore: n.Restore,
+		Now: time.Now, Event: n.Journal.Event, Logger: n.Component("latency"), Registerer: n.Registry,
+	})
+	if err != nil {
+		return err
+	}
+	for method, handler := range n.latency.Handlers() {
+		n.members.Handle(method, handler)
+	}
+	return nil
+}
+
+// startLatency starts learning. It waits briefly for a table that was published while
+// this node was stopped.
+func (n *Node) startLatency() error {
+	ctx, cancel := context.WithTimeout(n.Running(), catchUpTableTimeout)
+	defer cancel()
+	n.Spawn(func() {
+		n.latency.CatchUp(n.Running())
+		cancel()
+		n.latency.Run(n.Running())
+	})
+	<-ctx.Done()
+	return nil
+}
+
+func (n *Node) learningSettings() latency.Settings {
+	l := n.current.Load()
+	if l == nil {
+		return latency.Settings{}
+	}
+	return latency.Settings{Learning: l.Service.Learning, Paused: current.Frozen(l.Outcome) || len(current.Drills(l.Outcome)) > 0}
+}
+
+func (n *Node) learningConditions(now time.Time) (rtt.Conditions, bool) {
+	l := n.current.Load()
+	if l == nil {
+		return rtt.Conditions{}, false
+	}
+	return rtt.Conditions{Now: now}, true
+}
+
+// latencyCluster implements latency.Cluster with the registry and the reports.
+type latencyCluster struct{ members *members.Members }
+
+func (c latencyCluster) Nodes() []latency.Node {
+	var nodes []latency.Node
+	reports := c.members.Reports()
+	for _, r := range c.members.Registered() {
+		report, known := reports[r.ID]
+		nodes = append(nodes, latency.Node{
+			ID: r.ID, Name: r.Name, Location: r.Place, NameServer: r.Has(intent.RoleDNS),
+			Supported: r.Supports(intent.FeatureLearnedLatency), Leaving: r.State != intent.Active,
+			Reachable: known && time.Since(report.LastSeen) < members.ContactTime, Latency: report.Latency,
+		})
+	}
+	return nodes
+}
+
+func (c latencyCluster) Seniority() []cluster.NodeID {
+	return c.members.Able(time.Now(), func(r *replica.Report) bool { return r.Hash != "" })
+}
+
+func (c latencyCluster) Call(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error) {
+	return c.members.CallAlive(ctx, to, method, body)
+}
