@@ -3,7 +3,6 @@ package geo
 import (
 	"math"
 	"slices"
-	"sort"
 	"sync"
 
 	"meridian/geo/rtt"
@@ -178,23 +177,6 @@ func (v vector) plus(w vector, weight float64) vector {
 func (v vector) direction() Coordinates {
 	const degrees = 180 / math.Pi
 	return pointOf(Coordinates{math.Atan2(v.z, math.Hypot(v.x, v.y)) * degrees, math.Atan2(v.y, v.x) * degrees}).coordinates()
-}
-
-// within calls visit for the runs that make up the keys from first to last,
-// including those with value 0.
-func (s steps) within(first, last key, visit func(run)) {
-	open := run{first: first, last: last}
-	if len(s.marks) > 0 {
-		next := s.from(max(0, sort.Search(len(s.marks), func(i int) bool { return first.less(s.marks[i].start) })-1))
-		for at, more := next(); more && !last.less(at.start); at, more = next() {
-			if first.less(at.start) {
-				visit(run{open.first, at.start.previous(), open.value})
-				open.first = at.start
-			}
-			open.value = at.value
-		}
-	}
-	visit(open)
 }
 
 // size returns the share of all keys that a run has, to a precision of 64 bits.

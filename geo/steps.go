@@ -51,14 +51,40 @@ func (s steps) all() walk {
 	}
 }
 
+// search returns the value at k and the position of the first step after k. The
+// step may be one past the end of its chunk.
+func (s steps) search(k key) (value uint32, chunk, step int) {
+	chunk = sort.Search(len(s.chunks), func(i int) bool { return k.less(s.chunks[i].first) }) - 1
+	if chunk < 0 {
+		return 0, 0, 0
+	}
+	c := &s.chunks[chunk]
+	step = sort.Search(int(c.count), func(i int) bool { return k.less(c.at(i).start) })
+	return c.at(step - 1).value, chunk, step
+}
+
 // find returns the value at k.
 func (s steps) find(k key) uint32 {
-	after := sort.Search(len(s.chunks), func(i int) bool { return k.less(s.chunks[i].first) })
-	if after == 0 {
-		return 0
+	value, _, _ := s.search(k)
+	return value
+}
+
+// within calls visit for the runs that make up the keys from first to last,
+// including those with value 0.
+func (s steps) within(first, last key, visit func(run)) {
+	value, chunk, i := s.search(first)
+	for ; chunk < len(s.chunks); chunk, i = chunk+1, 0 {
+		for c := &s.chunks[chunk]; i < int(c.count); i++ {
+			next := c.at(i)
+			if last.less(next.start) {
+				visit(run{first, last, value})
+				return
+			}
+			visit(run{first, next.start.previous(), value})
+			first, value = next.start, next.value
+		}
 	}
-	c := &s.chunks[after-1]
-	return c.at(sort.Search(int(c.count), func(i int) bool { return k.less(c.at(i).start) }) - 1).value
+	visit(run{first, last, value})
 }
 
 // run is a longest stretch of keys of one value.
