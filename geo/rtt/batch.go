@@ -1,55 +1,230 @@
 package rtt
 
 import (
-	"encoding/json"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
 	"net/netip"
 
 	"meridian/routing"
 )
 
+// Limits of a Batch. A full batch takes about 15 MiB of memory, and at most 7 MiB
+// when it is encoded.
+const (
+	maxRecords        = 1 << 17
+	maxBatchLocations = 1024
+
+	// A single operator can send from all the 65,536 networks of an IPv6 /32. When
+	// a batch has crowdedBatch records, it accepts only blockQuota more for each /32.
+	crowdedBatch = maxRecords / 4
+	blockQuota   = 256
+)
+
+// MaxMs is the longest round-trip time that is accepted as a sample.
+const MaxMs = 6000
+
+// sampleValue is a round-trip time in tenths of a millisecond.
+type sampleValue uint16
+
+func toSample(ms float64) sampleValue { return sampleValue(min(max(math.Round(ms*10), 1), MaxMs*10)) }
+func (v sampleValue) ms() float32     { return float32(v) / 10 }
+
 // Batch collects samples until an Estimator takes them. Its size is limited. The
 // zero Batch is empty and ready to use.
 type Batch struct {
-	content struct {
-		Samples   []sample
-		Resolvers [][2]netip.Prefix
+	locations nameList
+	records   []sampleRecord
+	index     map[recordKey]int32 // position in records
+	uses      []resolverUse
+	useSet    map[resolverUse]bool
+	perBlock  map[prefixKey]int // records that count against blockQuota
+}
+
+// recordKey is a client, which is either a prefix or a code, and a location.
+type recordKey struct {
+	prefix   prefixKey
+	code     areaKey
+	location locationID
+}
+
+// sampleRecord counts the samples of one client and location, and keeps an evenly
+// distributed selection of them.
+type sampleRecord struct {
+	recordKey
+	count  uint32
+	values [windowSize]sampleValue
+}
+
+func (r *sampleRecord) kept() []sampleValue { return r.values[:min(r.count, windowSize)] }
+
+// add is reservoir sampling, with a hash in place of a random number.
+func (r *sampleRecord) add(v sampleValue) {
+	if r.count == math.MaxUint32 {
+		return
+	}
+	slot := uint64(r.count)
+	r.count++
+	if slot >= windowSize {
+		slot = mixBits(uint64(r.prefix)+mixBits(slot)) % uint64(r.count)
+	}
+	if slot < windowSize {
+		r.values[slot] = v
 	}
 }
 
-type sample struct {
-	Client   Scope
-	Location routing.LocationName
-	Ms       float64
+// mixBits is the output function of SplitMix64.
+func mixBits(x uint64) uint64 {
+	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
+	x = (x ^ x>>27) * 0x94d049bb133111eb
+	return x ^ x>>31
 }
 
-const maxBatch = 1 << 16
+// resolverUse says that a client network uses a resolver.
+type resolverUse struct{ client, resolver prefixKey }
 
 // Add records a round-trip time from a client to a location. The client is either
-// a network or a geographic code. It reports false if the batch has no room for
-// another client.
+// a network or a geographic code. Prefixes are shortened to /24 or /48, and invalid
+// samples are ignored. Add reports false if the batch has no room for another
+// client, which never happens to an empty batch.
 func (b *Batch) Add(client Scope, location routing.LocationName, ms float64) bool {
-	if b.Len() >= maxBatch {
+	key := recordKey{prefix: packPrefix(client.Network)}
+	if key.prefix == 0 {
+		if !isGeoCode(client.Area.Code) {
+			return true
+		}
+		key.code = packArea(Area{Code: client.Area.Code})
+	}
+	if !(ms > 0 && ms <= MaxMs) { // true for NaN as well
+		return true
+	}
+	if len(b.locations.names) >= maxBatchLocations && b.locations.ids[location] == 0 {
 		return false
 	}
-	b.content.Samples = append(b.content.Samples, sample{client, location, ms})
+	if key.location = b.locations.id(location); key.location == 0 {
+		return true
+	}
+	i, ok := b.index[key]
+	if !ok {
+		if !b.reserve(key.prefix) {
+			return false
+		}
+		i = b.insert(sampleRecord{recordKey: key})
+	}
+	b.records[i].add(toSample(ms))
 	return true
 }
+
+func isGeoCode(code routing.GeoCode) bool { return code == routing.World || code.Parent() != "" }
 
 // AddResolver records that a client network uses a resolver that sends no client
-// subnet. Both are networks as Network returns them.
+// subnet. Both are networks as Network returns them. It reports false if the batch
+// has no room.
 func (b *Batch) AddResolver(client, resolver netip.Prefix) bool {
-	if b.Len() >= maxBatch {
+	use := resolverUse{packPrefix(client), packPrefix(resolver)}
+	if !use.client.isNetwork() || !use.resolver.isNetwork() || b.useSet[use] {
+		return true
+	}
+	// The use without a resolver marks a client that has been seen. Its other
+	// resolvers may only take room while there is plenty.
+	marker := resolverUse{client: use.client}
+	if b.useSet[marker] && b.Len() >= crowdedBatch || !b.reserve(use.client) {
 		return false
 	}
-	b.content.Resolvers = append(b.content.Resolvers, [2]netip.Prefix{client, resolver})
+	b.insertUse(use)
 	return true
 }
 
-// Len returns the number of records in the batch.
-func (b *Batch) Len() int { return len(b.content.Samples) + len(b.content.Resolvers) }
+// reserve reports whether there is room for another record of a client.
+func (b *Batch) reserve(client prefixKey) bool {
+	switch {
+	case b.Len() >= maxRecords:
+		return false
+	case b.Len() < crowdedBatch || client == 0 || client.is4():
+		return true
+	case b.perBlock[client.block()] >= blockQuota:
+		return false
+	case b.perBlock == nil:
+		b.perBlock = map[prefixKey]int{}
+	}
+	b.perBlock[client.block()]++
+	return true
+}
+
+func (b *Batch) insert(r sampleRecord) int32 {
+	if b.index == nil {
+		b.index = map[recordKey]int32{}
+	}
+	i := int32(len(b.records))
+	b.index[r.recordKey], b.records = i, append(b.records, r)
+	return i
+}
+
+func (b *Batch) insertUse(use resolverUse) {
+	if b.useSet == nil {
+		b.useSet = map[resolverUse]bool{}
+	}
+	b.useSet[use], b.useSet[resolverUse{client: use.client}] = true, true
+	b.uses = append(b.uses, use)
+}
+
+// Len returns the number of records in the batch. All samples of one client and
+// location share a record.
+func (b *Batch) Len() int { return len(b.records) + len(b.uses) }
+
+const batchMagic = "MRTB"
 
 // MarshalBinary encodes the batch for another node.
-func (b *Batch) MarshalBinary() ([]byte, error) { return json.Marshal(b.content) }
+func (b *Batch) MarshalBinary() ([]byte, error) {
+	data := appendNumber(appendHeader(nil, batchMagic, &b.locations), len(b.records))
+	for i := range b.records {
+		r := &b.records[i]
+		if data = appendPrefix(data, r.prefix); r.prefix == 0 {
+			data = appendNumber(data, r.code)
+		}
+		data = appendNumber(appendNumber(data, r.location), r.count)
+		for _, v := range r.kept() {
+			data = binary.BigEndian.AppendUint16(data, uint16(v))
+		}
+	}
+	data = appendNumber(data, len(b.uses))
+	for _, use := range b.uses {
+		data = appendPrefix(appendPrefix(data, use.client), use.resolver)
+	}
+	return data, nil
+}
 
 // UnmarshalBinary replaces the batch with an encoded one.
-func (b *Batch) UnmarshalBinary(data []byte) error { return json.Unmarshal(data, &b.content) }
+func (b *Batch) UnmarshalBinary(data []byte) error {
+	d := decoder{data: data}
+	out := Batch{locations: d.header(batchMagic)}
+	for n := d.count("number of records", maxRecords); n > 0 && d.err == nil; n-- {
+		out.insert(d.sampleRecord(&out.locations))
+	}
+	for n := d.count("number of resolvers", maxRecords-out.Len()); n > 0 && d.err == nil; n-- {
+		out.insertUse(resolverUse{d.network(), d.network()})
+	}
+	if err := d.finish(); err != nil {
+		return fmt.Errorf("decoding latency samples: %w", err)
+	}
+	*b = out
+	return nil
+}
+
+func (d *decoder) sampleRecord(locations *nameList) (r sampleRecord) {
+	if r.prefix = d.prefix(); r.prefix == 0 {
+		if r.code = d.area().code(); !isGeoCode(r.code.unpack().Code) {
+			d.fail(fmt.Errorf("unknown geographic code %q", r.code.unpack().Code))
+		}
+	}
+	r.location = d.location(locations, 1)
+	r.count = uint32(d.number("number of samples", 1, math.MaxUint32))
+	for i := range r.kept() {
+		r.values[i] = sampleValue(binary.BigEndian.Uint16(d.bytes(2)))
+		if r.values[i] == 0 || r.values[i].ms() > MaxMs {
+			d.fail(errors.New("round-trip time out of range"))
+		}
+	}
+	return r
+}

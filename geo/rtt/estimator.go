@@ -1,14 +1,171 @@
 package rtt
 
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+)
+
+const (
+	// maxNetworks is the number of networks that remain after an eviction. An
+	// eviction takes place when there are evictionBatch more.
+	maxNetworks   = 1 << 17
+	evictionBatch = maxNetworks / 16
+
+	// republishAfter is how often a table is made only to show that traffic has faded.
+	republishAfter = time.Hour
+)
+
 // Estimator turns samples into tables. One goroutine at a time may use it.
-type Estimator struct{ table *Table }
+type Estimator struct {
+	locations nameList
+	parents   map[areaKey]areaKey // of the geographic codes
+	index     map[scopeKey]*clients
+	networks  []*clients // including posted ranges
+	groups    []*clients
+	shifts    shiftLimiter
+	faded     timestamp // when the numbers of samples last faded
+
+	table     *Table
+	published timestamp
+	outdated  bool // table no longer matches the state
+}
 
 // NewEstimator returns an estimator that continues from a table, which may be nil.
-func NewEstimator(previous *Table) *Estimator { return &Estimator{table: previous} }
+func NewEstimator(previous *Table) *Estimator {
+	e := &Estimator{parents: codeParents(), index: map[scopeKey]*clients{}, table: previous}
+	for entry := range previous.All() {
+		e.restore(entry)
+	}
+	return e
+}
 
-// Add takes the samples of a batch.
-func (e *Estimator) Add(Conditions, *Batch) {}
+// Add takes the samples of a batch. It ignores those for unknown locations.
+func (e *Estimator) Add(c Conditions, b *Batch) {
+	if b == nil {
+		return
+	}
+	now := toTimestamp(c.Now)
+	e.advance(now)
+	ids := make([]locationID, len(b.locations.names)+1) // by the batch's IDs
+	for _, l := range c.Locations {
+		if id := b.locations.ids[l.Name]; id != 0 {
+			ids[id] = e.locations.id(l.Name)
+		}
+	}
+	for i := range b.records {
+		if r := &b.records[i]; ids[r.location] != 0 {
+			n := e.network(scopeKey{prefix: r.prefix, area: r.code}, now)
+			n.open(ids[r.location]).add(r.kept(), r.count, now)
+		}
+	}
+	for _, use := range b.uses {
+		e.network(scopeKey{prefix: use.client}, now).useResolver(use.resolver, now)
+	}
+}
 
 // Step decides which clients move and which explore, and returns the next table.
 // The caller must put each table into service, because the limit on moves assumes so.
-func (e *Estimator) Step(Conditions) *Table { return e.table }
+// If nothing has changed, Step returns the same table as before.
+func (e *Estimator) Step(c Conditions) *Table {
+	if len(c.Locations) == 0 {
+		return e.table
+	}
+	s := newStep(e, c)
+	e.advance(s.now)
+	s.refresh()
+	s.weigh()
+	s.regroup()
+	s.decide()
+	if e.outdated || e.table.Len() > 0 && s.now.since(e.published) >= republishAfter {
+		e.table, e.published, e.outdated = e.publish(), s.now, false
+	}
+	return e.table
+}
+
+// advance lets the numbers of samples fade, at most once a minute.
+func (e *Estimator) advance(now timestamp) {
+	if e.faded == 0 {
+		e.start(now)
+	}
+	elapsed := now.since(e.faded)
+	if elapsed < time.Minute {
+		e.faded = min(e.faded, now)
+		return
+	}
+	factor := float32(math.Exp2(-elapsed.Hours() / halfLife.Hours()))
+	for _, n := range e.networks {
+		for i := range n.times {
+			n.times[i].count *= factor
+		}
+	}
+	e.faded = now
+}
+
+// network returns the state of a network that there is news of.
+func (e *Estimator) network(key scopeKey, now timestamp) *clients {
+	n := e.index[key]
+	if n == nil {
+		if len(e.networks) >= maxNetworks+evictionBatch {
+			e.evict(now)
+		}
+		n = e.insert(key)
+	}
+	n.seen = now
+	return n
+}
+
+func (e *Estimator) insert(key scopeKey) *clients {
+	c := &clients{key: key, area: key.area, changed: true}
+	e.index[key] = c
+	if c.isGroup() {
+		e.groups = append(e.groups, c)
+	} else {
+		e.networks = append(e.networks, c)
+	}
+	return c
+}
+
+// remove deletes the clients for which drop returns true, and returns the rest.
+func (e *Estimator) remove(list []*clients, drop func(*clients) bool) []*clients {
+	return slices.DeleteFunc(list, func(c *clients) bool {
+		if !drop(c) {
+			return false
+		}
+		delete(e.index, c.key)
+		e.outdated = true
+		return true
+	})
+}
+
+// evict removes the least useful networks. A network is useful if it has a route
+// of its own or many samples, and was seen recently. Samples beyond one window per
+// location do not count, and the networks of a crowded IPv6 block count for less, so
+// a flood cannot displace the other networks.
+func (e *Estimator) evict(now timestamp) {
+	const fairShare = 256 // networks in a block, as in IPv4
+	perBlock := map[prefixKey]int{}
+	for _, n := range e.networks {
+		perBlock[n.key.prefix.block()]++
+	}
+	type candidate struct {
+		network *clients
+		value   float64
+	}
+	candidates := make([]candidate, len(e.networks))
+	for i, n := range e.networks {
+		value := float64(n.samples())
+		if !n.prefer.empty() {
+			value += 4 * windowSize
+		}
+		value /= 1 + now.since(n.seen).Hours()/24
+		crowding := max(1, float64(perBlock[n.key.prefix.block()])/fairShare)
+		candidates[i] = candidate{n, value / crowding}
+	}
+	slices.SortFunc(candidates, func(a, b candidate) int { return cmp.Compare(a.value, b.value) })
+	for _, c := range candidates[:len(candidates)-maxNetworks] {
+		delete(e.index, c.network.key)
+	}
+	e.networks = e.remove(e.networks, func(n *clients) bool { return e.index[n.key] == nil })
+}

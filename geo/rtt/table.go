@@ -1,8 +1,8 @@
 package rtt
 
 import (
-	"encoding/json"
 	"iter"
+	"math/bits"
 	"net/netip"
 	"slices"
 	"time"
@@ -26,7 +26,8 @@ const (
 // Estimate is the measured round-trip time to a location.
 type Estimate struct {
 	Location routing.LocationName
-	Ms       float64
+	Ms       float64 // the median
+	LowMs    float64 // the time that another location must clearly beat; 0 means Ms
 	Samples  int       // that have not faded yet
 	Networks int       // that the samples came from
 	Updated  time.Time // of the newest sample
@@ -44,24 +45,72 @@ type Entry struct {
 	// Explore is the location that gets a small share of the answers so that it can
 	// be measured. It is empty if none needs to be.
 	Explore routing.LocationName
+	// Waiting is set while the limit on moves keeps these clients from following the
+	// less specific entries. Only the ranking by distance then follows Prefer.
+	Waiting bool
 
 	Times   []Estimate
 	Traffic float64 // recent samples per hour, counting those that were not kept
+
+	// Resolvers are the networks of the resolvers without client subnet that these
+	// clients use.
+	Resolvers []netip.Prefix
 }
 
 // Table is an immutable set of entries. A nil Table is empty.
+//
+// Every name server holds a table, so the entries stay encoded. Only the fields
+// that Route needs are also kept in an index.
 type Table struct {
-	entries []Entry
-	byScope map[Scope][]int
+	locations nameList
+	body      []byte     // the encoded entries
+	rows      []tableRow // sorted by key
+
+	areaRows      int // the number of rows without a prefix, which come first
+	lengths       prefixLengths
+	parents       map[areaKey]areaKey // nil unless samples were posted for a code
+	groupExplores bool                // some entry explores that may cover another
 }
 
-// NewTable makes a table. A scope may have one entry of each kind.
+// tableRow is the index record of an entry.
+type tableRow struct {
+	prefix  prefixKey
+	area    areaKey
+	offset  uint32 // in Table.body
+	prefer  ranking
+	explore locationID
+	kind    Kind
+	waiting bool
+}
+
+func (r *tableRow) key() scopeKey { return scopeKey{r.prefix, r.area, r.kind} }
+
+// NewTable makes a table. A scope may have one entry of each kind. Times are
+// rounded to 0.01 ms, and dates to seconds.
 func NewTable(entries []Entry) *Table {
-	t := &Table{entries: entries, byScope: map[Scope][]int{}}
-	for i, e := range entries {
-		t.byScope[e.Scope] = append(t.byScope[e.Scope], i)
+	key := func(e Entry) scopeKey { return packScope(e.Scope, e.Kind) }
+	entries = slices.Clone(entries)
+	slices.SortStableFunc(entries, func(a, b Entry) int { return key(a).compare(key(b)) })
+	t := &Table{}
+	for _, e := range slices.CompactFunc(entries, func(a, b Entry) bool { return key(a) == key(b) }) {
+		t.appendEntry(key(e), &e)
 	}
 	return t
+}
+
+// appendRow adds a row that sorts after all the others.
+func (t *Table) appendRow(r tableRow) {
+	t.rows = append(t.rows, r)
+	t.lengths.add(r.prefix)
+	if r.prefix == 0 {
+		t.areaRows++
+	}
+	if r.prefix == 0 && r.kind == KindNetwork && t.parents == nil {
+		t.parents = codeParents()
+	}
+	if r.explore != 0 && !(r.kind == KindNetwork && r.prefix.isNetwork()) {
+		t.groupExplores = true
+	}
 }
 
 // Len returns the number of entries.
@@ -69,55 +118,101 @@ func (t *Table) Len() int {
 	if t == nil {
 		return 0
 	}
-	return len(t.entries)
+	return len(t.rows)
 }
 
-// All returns every entry.
+// All returns every entry: those without a network first, then by address.
 func (t *Table) All() iter.Seq[Entry] {
-	if t == nil {
-		t = &Table{}
+	return func(yield func(Entry) bool) {
+		for i := range t.Len() {
+			if !yield(t.entry(&t.rows[i])) {
+				return
+			}
+		}
 	}
-	return slices.Values(t.entries)
+}
+
+// nextRouted returns the position of the first row from i on that can affect a
+// route, or Len. A row with nothing but times still can, by exempting its clients
+// from the exploration of their group.
+func (t *Table) nextRouted(i int) int {
+	for ; i < t.Len(); i++ {
+		if r := &t.rows[i]; t.groupExplores || !r.prefer.empty() || r.explore != 0 || r.waiting {
+			break
+		}
+	}
+	return i
 }
 
 // Boundaries returns each network at whose edges Route may change, once.
 func (t *Table) Boundaries() iter.Seq[netip.Prefix] {
 	return func(yield func(netip.Prefix) bool) {
-		seen := map[netip.Prefix]bool{{}: true}
-		for e := range t.All() {
-			if !seen[e.Scope.Network] && !yield(e.Scope.Network) {
+		var last prefixKey
+		for i := t.nextRouted(0); i < t.Len(); i = t.nextRouted(i + 1) {
+			prefix := t.rows[i].prefix
+			if prefix != last && !yield(prefix.unpack()) {
 				return
 			}
-			seen[e.Scope.Network] = true
+			last = prefix
 		}
 	}
 }
 
 // Lookup returns the entries that cover a network in an area, the most specific
 // first. The network may be the zero prefix.
+//
+// An entry for a block or an area covers only the clients in exactly its area. An
+// entry with samples that were posted for a code also covers the codes within it.
 func (t *Table) Lookup(network netip.Prefix, area Area) (entries []Entry) {
-	if t == nil {
-		return nil
-	}
-	add := func(s Scope) {
-		for _, i := range t.byScope[s] {
-			entries = append(entries, t.entries[i])
-		}
-	}
-	for bits := network.Bits(); bits >= 0; bits-- {
-		outer, _ := network.Addr().Prefix(bits) // the length is valid for the family
-		add(Scope{Network: outer})
-		if area != (Area{}) {
-			add(Scope{Network: outer, Area: area})
-		}
-	}
-	if area.Cell != 0 {
-		add(Scope{Area: area})
-	}
-	for code := area.Code; code != ""; code = code.Parent() {
-		add(Scope{Area: Area{Code: code}})
-	}
+	t.visit(packPrefix(network), packArea(area), func(r *tableRow) { entries = append(entries, t.entry(r)) })
 	return entries
+}
+
+// visit calls f with the rows of the entries that Lookup returns.
+func (t *Table) visit(prefix prefixKey, area areaKey, f func(*tableRow)) {
+	if t == nil {
+		return
+	}
+	for lengths := t.lengths.upTo(prefix); lengths != 0; {
+		length := bits.Len64(lengths) - 1
+		lengths &^= 1 << length
+		outer := prefix.truncate(length)
+		for i := searchRows(t.rows, outer, 0); i < len(t.rows) && t.rows[i].prefix == outer; i++ {
+			if r := &t.rows[i]; r.area == area || r.area == 0 && r.kind != KindBlock {
+				f(r)
+			}
+		}
+	}
+	if area != 0 {
+		t.visitArea(area, KindArea, f)
+	}
+	for code := area.code(); code != 0 && t.parents != nil; code = t.parents[code] {
+		t.visitArea(code, KindNetwork, f)
+	}
+}
+
+func (t *Table) visitArea(area areaKey, kind Kind, f func(*tableRow)) {
+	rows := t.rows[:t.areaRows]
+	for i := searchRows(rows, 0, area); i < len(rows) && rows[i].area == area; i++ {
+		if rows[i].kind == kind {
+			f(&rows[i])
+		}
+	}
+}
+
+// searchRows returns the position of the first row that does not sort before a
+// prefix and an area.
+func searchRows(rows []tableRow, prefix prefixKey, area areaKey) int {
+	low, high := 0, len(rows)
+	for low < high {
+		middle := (low + high) / 2
+		if r := &rows[middle]; r.prefix < prefix || r.prefix == prefix && r.area < area {
+			low = middle + 1
+		} else {
+			high = middle
+		}
+	}
+	return low
 }
 
 // Route is the effect of a table on some clients. Routes can be compared.
@@ -126,34 +221,44 @@ type Route struct {
 	Explore routing.LocationName
 }
 
-// Route combines the entries that Lookup returns.
-func (t *Table) Route(network netip.Prefix, area Area) (r Route) {
-	n := 0
-	for i, e := range t.Lookup(network, area) {
-		if i == 0 {
-			r.Explore = e.Explore
+// Route combines the entries that Lookup returns. The most specific entry alone
+// decides about exploration. Route does not allocate.
+func (t *Table) Route(network netip.Prefix, area Area) Route {
+	var sum tableRow
+	found := false
+	t.visit(packPrefix(network), packArea(area), func(r *tableRow) {
+		if !found {
+			sum.explore, found = r.explore, true
 		}
-		for _, l := range e.Prefer {
-			if n < MaxPreferred && !slices.Contains(r.Prefer[:n], l) {
-				r.Prefer[n] = l
-				n++
-			}
+		if !sum.waiting {
+			sum.prefer, sum.waiting = sum.prefer.then(r.prefer), r.waiting
 		}
+	})
+	if !found {
+		return Route{}
 	}
-	return r
+	return t.routeOf(&sum)
+}
+
+func (t *Table) routeOf(r *tableRow) Route {
+	route := Route{Explore: t.locations.name(r.explore)}
+	for i, id := range r.prefer {
+		route.Prefer[i] = t.locations.name(id)
+	}
+	return route
 }
 
 // SameRoutes reports whether two tables are certain to route all clients alike.
-func (t *Table) SameRoutes(other *Table) bool { return t == other }
-
-// MarshalBinary encodes the table for the disk and for other nodes.
-func (t *Table) MarshalBinary() ([]byte, error) { return json.Marshal(slices.Collect(t.All())) }
-
-// ParseTable decodes what MarshalBinary returned.
-func ParseTable(data []byte) (*Table, error) {
-	var entries []Entry
-	if err := json.Unmarshal(data, &entries); err != nil {
-		return nil, err
+func (t *Table) SameRoutes(other *Table) bool {
+	if t == other {
+		return true
 	}
-	return NewTable(entries), nil
+	i, j := t.nextRouted(0), other.nextRouted(0)
+	for ; i < t.Len() && j < other.Len(); i, j = t.nextRouted(i+1), other.nextRouted(j+1) {
+		a, b := &t.rows[i], &other.rows[j]
+		if a.key() != b.key() || a.waiting != b.waiting || t.routeOf(a) != other.routeOf(b) {
+			return false
+		}
+	}
+	return i == t.Len() && j == other.Len()
 }

@@ -1,0 +1,112 @@
+package rtt
+
+import (
+	"cmp"
+	"slices"
+)
+
+const (
+	maxSeries    = 16 // locations that are measured for one network
+	maxResolvers = 2  // resolvers that one network counts for
+)
+
+// clients is the estimator's state for one entry of the table. It is either a
+// network, which has samples of its own, or a group of other clients.
+type clients struct {
+	key  scopeKey
+	area areaKey   // where the clients are
+	seen timestamp // when there was last news of them
+
+	times   []series
+	changed bool // times have changed since the last step
+
+	members   []*clients                    // of a group
+	restored  bool                          // a group from a table that has had no members yet
+	resolvers [maxResolvers]resolverContact // of a network, the most recent first
+
+	traffic float32 // recent samples, limited by weigh
+	weight  float32 // the traffic that counts against the limit on moves
+
+	prefer  ranking
+	waiting bool
+	route   ranking // prefer, followed by what the clients inherit
+	routed  bool    // route is set
+
+	moves, reorders damper     // changes of the first location, and of the others
+	left            locationID // the first location before the last move
+	leftAt          timestamp
+
+	exploration exploration
+}
+
+// resolverContact is a resolver that a network has used.
+type resolverContact struct {
+	network prefixKey
+	seen    timestamp
+}
+
+func (c *clients) isGroup() bool { return c.key.kind != KindNetwork }
+
+// isPostedRange reports whether the clients are a code or a prefix larger than a
+// network. Only posted samples can name those.
+func (c *clients) isPostedRange() bool { return !c.isGroup() && !c.key.prefix.isNetwork() }
+
+// active reports whether the clients have an entry in the table.
+func (c *clients) active() bool {
+	if !c.prefer.empty() || c.waiting {
+		return true
+	}
+	return len(c.times) > 0 && (!c.isGroup() || c.restored || len(c.members) >= minMembers)
+}
+
+// to returns the series for a location, or nil.
+func (c *clients) to(location locationID) *series {
+	for i := range c.times {
+		if c.times[i].location == location {
+			return &c.times[i]
+		}
+	}
+	return nil
+}
+
+// open returns the series for a location. A new one replaces the slowest if there
+// is no room.
+func (c *clients) open(location locationID) *series {
+	if s := c.to(location); s != nil {
+		return s
+	}
+	if len(c.times) == maxSeries {
+		slowest := slices.MaxFunc(c.times, func(a, b series) int { return cmp.Compare(a.ms, b.ms) })
+		s := c.to(slowest.location)
+		*s = series{location: location}
+		return s
+	}
+	c.times = slices.Concat(c.times, []series{{location: location}}) // append would reserve spare room
+	return &c.times[len(c.times)-1]
+}
+
+// count returns the number of a network's recent samples.
+func (c *clients) count() (n float32) {
+	for i := range c.times {
+		n += c.times[i].count
+	}
+	return n
+}
+
+// samples returns the number of samples that the times are computed from.
+func (c *clients) samples() (n int) {
+	for i := range c.times {
+		n += int(c.times[i].samples)
+	}
+	return n
+}
+
+// useResolver makes a resolver the most recent one of a network.
+func (c *clients) useResolver(network prefixKey, now timestamp) {
+	i := slices.IndexFunc(c.resolvers[:], func(r resolverContact) bool { return r.network == network })
+	if i < 0 {
+		i, c.changed = maxResolvers-1, true
+	}
+	copy(c.resolvers[1:], c.resolvers[:i])
+	c.resolvers[0] = resolverContact{network, now}
+}

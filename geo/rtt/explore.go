@@ -1,0 +1,223 @@
+package rtt
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// kmPerMs is the distance that light in fibre covers there and back in 1 ms.
+	kmPerMs = 100
+
+	// Thresholds for the recent samples of a network. Four are about one an hour.
+	idleTraffic = 0.25 // below this, it does not explore
+	soloTraffic = 4    // from this on, it explores even if it is in no group
+	busyTraffic = 200  // from this on, it does not rely on its group's times
+
+	// dismissSamples is the number of slow samples that end an exploration.
+	dismissSamples = 2
+	// settledMembers is the number of members at which a group stops exploring a
+	// location that is faster for only some of them.
+	settledMembers = 8
+
+	// A location is measured again after recheckAfter, plus recheckPerMs for each
+	// millisecond by which it was slower, and at the latest after maxRecheck.
+	recheckAfter = 6 * time.Hour
+	recheckPerMs = time.Hour
+	maxRecheck   = lifetime / 2
+	// The location that clients have just left may recover soon. It is measured
+	// after firstRecheck, and then at doubling intervals.
+	firstRecheck = 5 * time.Minute
+
+	// An exploration pauses for backoff if it should have given expectedSamples by now.
+	expectedSamples = 5
+	backoff         = 12 * time.Hour
+)
+
+// exploration is the state of an entry's exploration.
+type exploration struct {
+	location locationID
+	since    timestamp
+	paused   []pausedLocation
+}
+
+type pausedLocation struct {
+	location locationID
+	since    timestamp
+}
+
+func (s *step) setExploration(c *clients, location locationID) {
+	if x := &c.exploration; x.location != location {
+		x.location, x.since, s.outdated = location, s.now, true
+	}
+}
+
+// explore chooses the first location in the clients' ranking that is worth
+// measuring, if there is one.
+func (v *viewpoint) explore() {
+	c := v.c
+	current := v.current()
+	if v.Exploration <= 0 || current == nil || c.isPostedRange() || !v.hasTraffic() {
+		v.setExploration(c, 0)
+		return
+	}
+	v.backOff()
+	x := explorer{v, current, v.slowestInUse(current), v.misplaced()}
+	v.setExploration(c, v.firstInRanking(x.worthMeasuring))
+}
+
+// firstInRanking returns the first location in the clients' ranking that matches.
+func (v *viewpoint) firstInRanking(match func(locationID) bool) locationID {
+	for _, id := range v.c.route {
+		if id != 0 && match(id) {
+			return id
+		}
+	}
+	for _, position := range v.prior.Rank {
+		if id := v.idAt(position); match(id) {
+			return id
+		}
+	}
+	if len(v.prior.Rank) < len(v.Locations) {
+		if i := slices.IndexFunc(v.candidates, match); i >= 0 {
+			return v.candidates[i]
+		}
+	}
+	return 0
+}
+
+// current returns the time to the first measured location that the clients can be
+// sent to, or nil.
+func (v *viewpoint) current() *series {
+	return v.c.to(v.firstInRanking(func(id locationID) bool {
+		l := v.location(id)
+		return l.Candidate && l.Available && v.c.to(id) != nil
+	}))
+}
+
+// hasTraffic reports whether exploring can give enough samples, alone or together
+// with the other members of a group.
+func (v *viewpoint) hasTraffic() bool {
+	count := max(v.c.traffic, v.c.count())
+	return count >= soloTraffic || count >= idleTraffic && slices.ContainsFunc(v.outer, (*clients).isGroup)
+}
+
+// slowestInUse returns the time that another location must be able to beat. It is
+// not the current one if a network also uses a profile that lacks that location.
+func (v *viewpoint) slowestInUse(current *series) float32 {
+	ms := current.low
+	for i := range v.c.times {
+		t := &v.c.times[i]
+		if t.count >= max(current.count/4, windowSize) && t.location != v.c.left && v.location(t.location).Candidate {
+			ms = max(ms, t.low)
+		}
+	}
+	return ms
+}
+
+// floor returns the time that light needs to a location and back, or 0.
+func (v *viewpoint) floor(id locationID) float32 {
+	if i := int(v.positions[id]); i < len(v.prior.Km) {
+		return float32(max(v.prior.Km[i], 0) / kmPerMs)
+	}
+	return 0
+}
+
+// misplaced reports whether a time is impossible from the clients' supposed position.
+func (v *viewpoint) misplaced() bool {
+	for i := range v.c.times {
+		if t := &v.c.times[i]; clearlyBelow(t.ms, v.floor(t.location)) {
+			return true
+		}
+	}
+	return false
+}
+
+// backOff pauses an exploration that gives no samples. This happens if the clients'
+// resolver sends no subnet, or if their profile does not include the location.
+func (v *viewpoint) backOff() {
+	x := &v.c.exploration
+	x.paused = slices.DeleteFunc(x.paused, func(p pausedLocation) bool { return v.now.since(p.since) >= backoff })
+	if x.location == 0 {
+		return
+	}
+	since := x.since
+	if t := v.c.to(x.location); t != nil && !v.c.isGroup() {
+		since = max(since, t.updated)
+	}
+	// Resolvers cache answers, so even a busy network may get only one a minute.
+	answers := v.now.since(since).Hours() * min(perHour(v.c.traffic), 60)
+	if answers*v.Exploration >= expectedSamples {
+		x.paused = append(x.paused, pausedLocation{x.location, v.now})
+	}
+}
+
+// explorer decides which locations an entry needs to measure.
+type explorer struct {
+	*viewpoint
+	current   *series
+	toBeat    float32
+	misplaced bool
+}
+
+func (x *explorer) worthMeasuring(id locationID) bool {
+	l := x.location(id)
+	if id == x.current.location || !l.Candidate || !l.Available || !l.Measurable {
+		return false
+	}
+	floor := x.floor(id)
+	if x.misplaced {
+		floor = 0
+	}
+	paused := func(p pausedLocation) bool { return p.location == id }
+	if !clearlyBelow(floor, x.toBeat) || slices.ContainsFunc(x.c.exploration.paused, paused) {
+		return false
+	}
+	return x.unsettled(id)
+}
+
+// unsettled reports whether more samples could show that a location is faster.
+func (x *explorer) unsettled(id locationID) bool {
+	t := x.c.to(id)
+	switch {
+	case t == nil:
+		return len(x.c.times) < maxSeries && !x.ruledOut(id)
+	case x.promising(t):
+		return true
+	case t.samples < dismissSamples || x.c.isGroup() && !t.known() || x.due(x.c, t, x.current):
+		return !x.ruledOut(id)
+	}
+	return false
+}
+
+// promising reports whether the latest evidence says that a location is faster.
+func (x *explorer) promising(t *series) bool {
+	if x.c.isGroup() {
+		return int(t.members) < min(settledMembers, len(x.c.members)) && clearlyBelow(t.low, x.current.low)
+	}
+	latest := slices.Min(t.window[:min(t.samples, dismissSamples)]).ms()
+	return clearlyBelow(latest, x.current.low) || !t.known() && clearlyBelow(latest, x.toBeat)
+}
+
+// due reports whether it is time for c to measure a location again.
+func (x *explorer) due(c *clients, t, current *series) bool {
+	interval := min(recheckAfter+time.Duration(max(t.ms-current.ms, 0))*recheckPerMs, maxRecheck)
+	if t.location == c.left {
+		interval = min(interval, max(firstRecheck, t.checked.since(c.leftAt)))
+	}
+	return x.now.since(t.checked) >= interval
+}
+
+// ruledOut reports whether a group of the clients has recently found a location to
+// be too slow for them. Busy networks and resolvers find out for themselves.
+func (x *explorer) ruledOut(id locationID) bool {
+	if x.c.key.kind == KindResolver || x.c.count() >= busyTraffic || x.misplaced {
+		return false
+	}
+	for _, g := range x.outer {
+		if t := g.to(id); t.known() {
+			return !clearlyBelow(t.low, x.toBeat) && !x.due(g, t, &g.times[0])
+		}
+	}
+	return false
+}

@@ -1,0 +1,231 @@
+package rtt
+
+import (
+	"cmp"
+	"slices"
+)
+
+const (
+	minMembers = 3  // the fewest members that can move a group
+	maxMembers = 32 // the most members that a time is computed from
+
+	maxResolverGroups = 1 << 14
+)
+
+// memberLists collects the members of groups. It remembers the order of the
+// groups, so that results do not depend on the iteration order of a map.
+type memberLists struct {
+	keys    []scopeKey
+	members map[scopeKey][]*clients
+}
+
+func (l *memberLists) add(group scopeKey, member *clients) {
+	if l.members == nil {
+		l.members = map[scopeKey][]*clients{}
+	}
+	list := l.members[group]
+	if list == nil {
+		l.keys = append(l.keys, group)
+	}
+	l.members[group] = append(list, member)
+}
+
+// regroup assigns the networks to blocks and resolvers, and the blocks to areas,
+// and computes the times of these groups.
+func (s *step) regroup() {
+	var blocks, resolvers, areas memberLists
+	for _, n := range s.networks {
+		if n.isPostedRange() || len(n.times) == 0 {
+			continue
+		}
+		blocks.add(scopeKey{n.key.prefix.block(), n.area, KindBlock}, n)
+		for _, r := range n.resolvers {
+			if r.network != 0 {
+				resolvers.add(scopeKey{r.network, 0, KindResolver}, n)
+			}
+		}
+	}
+	for _, key := range blocks.keys {
+		members := blocks.members[key]
+		block := members[0] // a single network stands for its block
+		if len(members) > 1 || s.index[key] != nil {
+			block = s.setMembers(key, members)
+		}
+		if key.area != 0 {
+			areas.add(scopeKey{0, key.area, KindArea}, block)
+		}
+	}
+	for _, key := range areas.keys {
+		s.setMembers(key, areas.members[key])
+	}
+	s.regroupResolvers(&resolvers)
+
+	s.groups = s.remove(s.groups, func(g *clients) bool {
+		if g.restored {
+			return s.now.since(g.seen) > lifetime
+		}
+		return blocks.members[g.key] == nil && areas.members[g.key] == nil && resolvers.members[g.key] == nil
+	})
+	for _, g := range s.groups {
+		s.lengths.add(g.key.prefix)
+		if g.key.kind == KindResolver {
+			g.area = packArea(s.Prior(g.key.unpack()).Area)
+		}
+	}
+}
+
+func (s *step) regroupResolvers(resolvers *memberLists) {
+	room := maxResolverGroups
+	for _, g := range s.groups {
+		if g.key.kind == KindResolver {
+			room--
+		}
+	}
+	for _, key := range resolvers.keys {
+		members := independent(resolvers.members[key])
+		if s.index[key] == nil {
+			if len(members) < minMembers || room <= 0 {
+				continue
+			}
+			room--
+		}
+		g := s.setMembers(key, members)
+		g.weight = g.traffic // all its clients move with it
+	}
+}
+
+// independent drops all but a few networks of each IPv6 block, because they may
+// belong to one client, which could otherwise outvote the others.
+func independent(networks []*clients) []*clients {
+	perBlock := map[prefixKey]int{}
+	return slices.DeleteFunc(networks, func(n *clients) bool {
+		if n.key.prefix.is4() {
+			return false
+		}
+		perBlock[n.key.prefix.block()]++
+		return perBlock[n.key.prefix.block()] > minMembers
+	})
+}
+
+// setMembers creates or updates a group.
+//
+// A member's own move counts against the limit on moves. A group also moves
+// networks that have not been seen yet, and its weight estimates their traffic from
+// the networks that were seen only once.
+func (s *step) setMembers(key scopeKey, members []*clients) *clients {
+	g := s.index[key]
+	if g == nil {
+		g = s.insert(key)
+	}
+	g.changed = g.changed || len(members) != len(g.members)
+	g.members, g.restored, g.traffic, g.weight = members, false, 0, 0
+	for _, m := range members {
+		g.changed = g.changed || m.changed
+		g.traffic += m.traffic
+		if m.isGroup() || m.samples() == 1 {
+			g.weight += m.weight
+		}
+	}
+	if g.changed {
+		g.combine()
+	}
+	return g
+}
+
+// combine computes the times of a group from its members, which count once each.
+//
+// Which members are measured at which location depends on where they are sent, so
+// plain medians would compare different clients. Instead, the first series is the
+// location that most members use, and each other location is compared with it within
+// the members that have measured both.
+func (g *clients) combine() {
+	reference := mostUsed(g.members)
+	var pairs []seriesPair
+	var others []locationID
+	for _, m := range g.members {
+		if m.to(reference) == nil {
+			continue
+		}
+		for i := range m.times {
+			if id := m.times[i].location; id != reference && len(others) < maxSeries-1 && !slices.Contains(others, id) {
+				others = append(others, id)
+			}
+		}
+	}
+
+	pairs = pairUp(pairs, g.members, reference, reference)
+	base := summarizePairs(pairs, 0, func(p seriesPair) float32 { return p.other.ms })
+	base.low, base.high = base.ms, base.ms
+	g.times = append(slices.Grow(g.times[:0], 1+len(others)), base)
+	for _, id := range others {
+		pairs = pairUp(pairs, g.members, reference, id)
+		g.times = append(g.times, summarizePairs(pairs, base.ms, seriesPair.difference))
+	}
+}
+
+// mostUsed returns the location that is the busiest one of the most members.
+func mostUsed(members []*clients) (best locationID) {
+	votes := map[locationID]int{}
+	for _, m := range members {
+		busiest := &m.times[0] // a group has no counts, and this is its reference
+		for i := range m.times {
+			if m.times[i].count > busiest.count {
+				busiest = &m.times[i]
+			}
+		}
+		if votes[busiest.location]++; votes[busiest.location] > votes[best] {
+			best = busiest.location
+		}
+	}
+	return best
+}
+
+// seriesPair holds a member's times to the reference location and to another one.
+type seriesPair struct{ reference, other *series }
+
+// difference returns how much slower the other location is. For a network it uses
+// the lower quartiles, which outliers and brief slowdowns do not affect.
+func (p seriesPair) difference() float32 {
+	if p.other.members == 0 {
+		return p.other.low - p.reference.low
+	}
+	return p.other.ms - p.reference.ms
+}
+
+// pairUp returns the times of the most recently seen members that have measured
+// both locations. It reuses buffer.
+func pairUp(buffer []seriesPair, members []*clients, reference, other locationID) []seriesPair {
+	pairs := buffer[:0]
+	for _, m := range members {
+		if p := (seriesPair{m.to(reference), m.to(other)}); p.reference != nil && p.other != nil {
+			pairs = append(pairs, p)
+		}
+	}
+	if len(pairs) > maxMembers {
+		slices.SortFunc(pairs, func(a, b seriesPair) int {
+			return cmp.Compare(max(b.reference.updated, b.other.updated), max(a.reference.updated, a.other.updated))
+		})
+	}
+	return pairs[:min(len(pairs), maxMembers)]
+}
+
+// summarizePairs returns a group's series from one value for each member. At least
+// minMembers and two thirds of the members are at or below its high, and as many are
+// at or above its low.
+func summarizePairs(pairs []seriesPair, offset float32, value func(seriesPair) float32) series {
+	n := len(pairs)
+	out := series{location: pairs[0].other.location, members: uint16(n)}
+	values, dates := make([]float32, 0, maxMembers), make([]timestamp, 0, maxMembers)
+	for _, p := range pairs {
+		values, dates = append(values, max(offset+value(p), sampleValue(1).ms())), append(dates, p.other.checked)
+		out.samples += p.other.samples
+		out.networks += p.other.networks
+		out.updated = max(out.updated, p.other.updated)
+	}
+	slices.Sort(values)
+	slices.Sort(dates)
+	quorum := min(n, max(minMembers, (2*n+2)/3))
+	out.ms, out.low, out.high = values[(n-1)/2], values[n-quorum], values[quorum-1]
+	out.checked = dates[n/2]
+	return out
+}

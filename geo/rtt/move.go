@@ -1,0 +1,266 @@
+package rtt
+
+import (
+	"cmp"
+	"slices"
+)
+
+// decide sets the route of every entry and the location that it explores. It goes
+// from the least specific entries to the most specific, so each sees the final
+// routes of those that it inherits from.
+func (s *step) decide() {
+	var levels [levelNetwork + 1][]*clients
+	var covering []*clients
+	for _, c := range slices.Concat(s.groups, s.networks) {
+		c.changed = false
+		if !c.active() {
+			c.routed = false
+			continue
+		}
+		if !c.routed {
+			covering = s.covering(covering[:0], c)
+			c.route, c.routed = c.follow(inheritedRoute(covering)), true
+		}
+		level := s.level(c)
+		levels[level] = append(levels[level], c)
+	}
+	s.shifts.begin(s.Now, s.MaxShift)
+	for _, level := range &levels {
+		s.decideLevel(level)
+	}
+}
+
+// follow returns the route of clients that inherit the given one.
+func (c *clients) follow(inherited ranking) ranking {
+	if c.waiting {
+		return c.prefer
+	}
+	return c.prefer.then(inherited)
+}
+
+func inheritedRoute(covering []*clients) (route ranking) {
+	for _, outer := range covering {
+		if route = route.then(outer.prefer); outer.waiting {
+			break
+		}
+	}
+	return route
+}
+
+// decideLevel makes the changes that move no traffic, and then as many moves as the
+// limit allows, those with the largest gain first.
+func (s *step) decideLevel(level []*clients) {
+	var moves []proposal
+	v := viewpoint{step: s}
+	for _, c := range level {
+		v.load(c)
+		if !s.Apply || v.prior.Fixed {
+			s.setRoute(c, ranking{}, false, ranking{})
+			s.setExploration(c, 0)
+			continue
+		}
+		if p := v.propose(); p.moves {
+			moves = append(moves, p)
+		} else {
+			s.setRoute(c, p.prefer, false, v.inherited)
+			v.explore()
+		}
+	}
+	slices.SortFunc(moves, func(a, b proposal) int {
+		return cmp.Or(cmp.Compare(b.gain, a.gain), a.clients.key.compare(b.clients.key))
+	})
+	for _, p := range moves {
+		v.load(p.clients)
+		if s.total == 0 || s.shifts.allow(float64(p.clients.weight/s.total)) {
+			v.accept(p)
+		} else {
+			v.postpone()
+		}
+		v.explore()
+	}
+}
+
+func (s *step) setRoute(c *clients, prefer ranking, waiting bool, inherited ranking) {
+	s.outdated = s.outdated || prefer != c.prefer || waiting != c.waiting
+	c.prefer, c.waiting = prefer, waiting
+	c.route = c.follow(inherited)
+}
+
+// viewpoint is everything that the decisions about one entry depend on.
+type viewpoint struct {
+	*step
+	c         *clients
+	prior     Prior
+	outer     []*clients // the entries that c inherits from
+	inherited ranking
+	nearest   ranking // the first candidates without learning
+	tied      bool    // without learning, the clients do not all use nearest[0]
+}
+
+func (v *viewpoint) load(c *clients) {
+	v.c = c
+	if !v.Apply {
+		return
+	}
+	v.prior = v.Prior(c.key.unpack())
+	v.outer = v.covering(v.outer[:0], c)
+	v.inherited = v.onlyCandidates(inheritedRoute(v.outer))
+	v.nearest = ranking{}
+	for _, position := range v.prior.Rank {
+		if v.nearest[MaxPreferred-1] != 0 {
+			break
+		}
+		if id := v.idAt(position); v.location(id).Candidate {
+			v.nearest = v.nearest.add(id)
+		}
+	}
+	v.tied = v.nearest.empty() || c.key.kind == KindArea || c.isPostedRange() || v.equallyNear(v.nearest[0], v.nearest[1])
+	v.addUnranked()
+}
+
+func (v *viewpoint) equallyNear(a, b locationID) bool {
+	i, j := int(v.positions[a]), int(v.positions[b])
+	return max(i, j) < len(v.prior.Ms) && v.prior.Ms[i] > 0 && v.prior.Ms[i] == v.prior.Ms[j]
+}
+
+// addUnranked fills nearest with measured locations that have no distance. Clients
+// may be sent to any of those, so it assumes the worst and lists the slowest first.
+func (v *viewpoint) addUnranked() {
+	for i := range v.nearest {
+		if v.nearest[i] != 0 {
+			continue
+		}
+		var slowest float32
+		for j := range v.c.times {
+			t := &v.c.times[j]
+			if t.known() && t.ms > slowest && v.location(t.location).Candidate && !slices.Contains(v.nearest[:i], t.location) {
+				v.nearest[i], slowest = t.location, t.ms
+			}
+		}
+	}
+}
+
+func (v *viewpoint) onlyCandidates(r ranking) (out ranking) {
+	for _, id := range r {
+		if v.location(id).Candidate {
+			out = out.add(id)
+		}
+	}
+	return out
+}
+
+// own returns the locations that the entry prefers because of its own times.
+func (v *viewpoint) own() ranking {
+	if v.c.waiting {
+		return ranking{}
+	}
+	return v.onlyCandidates(v.c.prefer)
+}
+
+// proposal is the route that an entry should have.
+type proposal struct {
+	clients *clients
+	prefer  ranking
+	moves   bool       // it changes the clients' ranking
+	from    locationID // the first location so far, if that changes
+	gain    float32    // in ms
+	damper  *damper    // nil if the entry only follows those that it inherits from
+}
+
+// propose starts with the ranking that the clients get if the entry stays as it is,
+// and moves up the locations that their own times show to be clearly faster.
+func (v *viewpoint) propose() proposal {
+	c, p := v.c, proposal{clients: v.c}
+	before := v.onlyCandidates(c.route).then(v.nearest)
+	start := v.own().then(v.inherited).then(v.nearest)
+	if c.to(before[0]).known() && c.to(start[0]).known() && !(v.tied && c.route.empty()) {
+		start = before.head(1).then(start) // the clients can judge this move of their group
+	}
+	after := v.promote(start)
+	if after != start && after != before {
+		if p.damper = &c.reorders; after[0] != before[0] {
+			p.damper = &c.moves
+		}
+		if !p.damper.ready(v.now) {
+			after, p.damper = start, nil
+		}
+	}
+	p.prefer = v.preferFor(after)
+	p.moves = after != before || v.tied && v.onlyCandidates(c.route).empty() != p.prefer.then(v.inherited).empty()
+	if after[0] != before[0] {
+		p.from, p.gain = before[0], v.gain(before[0], after[0])
+	}
+	return p
+}
+
+// promote gives each place in a ranking to the fastest location that beats the one
+// that has it.
+func (v *viewpoint) promote(r ranking) ranking {
+	for place := range r {
+		holder := v.c.to(r[place])
+		var best *series
+		for i := range v.c.times {
+			t := &v.c.times[i]
+			if t.beats(holder) && (best == nil || t.ms < best.ms) &&
+				v.location(t.location).Candidate && !slices.Contains(r[:place], t.location) {
+				best = t
+			}
+		}
+		if best != nil {
+			r = r.head(place).add(best.location).then(r)
+		}
+	}
+	return r
+}
+
+// preferFor returns the shortest list of preferred locations that results in a
+// ranking. An entry that prefers nothing keeps following its group.
+func (v *viewpoint) preferFor(r ranking) ranking {
+	n := 0
+	for n < MaxPreferred && r.head(n).then(v.inherited).then(v.nearest) != r {
+		n++
+	}
+	// If only some of the clients use the first location by default, it is named.
+	if n == 0 && (v.tied && v.inherited.empty() || v.c.isPostedRange()) {
+		if v.own()[0] == r[0] || v.c.to(r[0]).beats(v.c.to(r[1])) {
+			n = 1
+		}
+	}
+	return r.head(n)
+}
+
+// gain returns the time that a move saves, according to the most specific entry
+// that has measured both locations.
+func (v *viewpoint) gain(from, to locationID) float32 {
+	for i := -1; i < len(v.outer); i++ {
+		c := v.c
+		if i >= 0 {
+			c = v.outer[i]
+		}
+		if a, b := c.to(from), c.to(to); a.known() && b.known() {
+			return a.ms - b.ms
+		}
+	}
+	return 0
+}
+
+func (v *viewpoint) accept(p proposal) {
+	if p.damper != nil {
+		p.damper.record(v.now)
+	}
+	if p.from != 0 {
+		v.c.left, v.c.leftAt = p.from, v.now
+	}
+	v.setRoute(v.c, p.prefer, false, v.inherited)
+}
+
+// postpone keeps the clients where they are. If the entries that they inherit from
+// have moved, they stop following those for now.
+func (v *viewpoint) postpone() {
+	own, route := v.own(), v.onlyCandidates(v.c.route)
+	if own.empty() && route != v.inherited {
+		v.setRoute(v.c, route, true, v.inherited)
+	} else {
+		v.setRoute(v.c, own, false, v.inherited)
+	}
+}

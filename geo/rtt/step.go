@@ -1,0 +1,166 @@
+package rtt
+
+import (
+	"math/bits"
+	"slices"
+
+	"meridian/routing"
+)
+
+// step holds what one call of Estimator.Step works with.
+type step struct {
+	*Estimator
+	Conditions
+	now timestamp
+
+	ids        []locationID         // by routing.LocationID
+	positions  []routing.LocationID // by locationID; NoLocation if the service has no such location
+	candidates []locationID
+
+	total       float32       // the traffic of all networks
+	lengths     prefixLengths // of the groups and posted ranges
+	postedCodes bool          // there are samples for a geographic code
+}
+
+func newStep(e *Estimator, c Conditions) *step {
+	s := &step{Estimator: e, Conditions: c, now: toTimestamp(c.Now)}
+	if s.Prior == nil {
+		s.Prior = func(Scope) Prior { return Prior{} }
+	}
+	for _, l := range c.Locations {
+		s.ids = append(s.ids, e.locations.id(l.Name))
+	}
+	s.positions = slices.Repeat([]routing.LocationID{routing.NoLocation}, len(e.locations.names)+1)
+	for i, id := range s.ids {
+		if id == 0 {
+			continue
+		}
+		s.positions[id] = routing.LocationID(i)
+		if c.Locations[i].Candidate {
+			s.candidates = append(s.candidates, id)
+		}
+	}
+	return s
+}
+
+// location returns the state of a location, which is zero if it has been removed.
+func (s *step) location(id locationID) Location {
+	if s.positions[id] == routing.NoLocation {
+		return Location{}
+	}
+	return s.Locations[s.positions[id]]
+}
+
+// idAt returns the ID of the location at a position in the plan, or zero.
+func (s *step) idAt(position routing.LocationID) locationID {
+	if int(position) >= len(s.ids) {
+		return 0
+	}
+	return s.ids[position]
+}
+
+// refresh removes what has expired, and computes the times and the area of each
+// network.
+func (s *step) refresh() {
+	s.networks = s.remove(s.networks, func(n *clients) bool { return s.now.since(n.seen) > lifetime })
+	for _, n := range s.networks {
+		s.expire(n)
+		for i := range n.times {
+			n.changed = n.times[i].update(s.now) || n.changed
+		}
+		if n.key.prefix == 0 {
+			s.postedCodes = true
+		} else if area := packArea(s.Prior(Scope{Network: n.key.prefix.unpack()}).Area); area != n.area {
+			n.area, n.changed = area, n.changed || n.routed
+		}
+		if n.isPostedRange() {
+			s.lengths.add(n.key.prefix)
+		}
+		s.outdated = s.outdated || n.changed
+	}
+}
+
+// expire removes old times and resolvers, and the times to removed locations.
+func (s *step) expire(c *clients) {
+	before := len(c.times)
+	c.times = slices.DeleteFunc(c.times, func(t series) bool {
+		return s.now.since(t.updated) > lifetime || s.positions[t.location] == routing.NoLocation
+	})
+	c.changed = c.changed || len(c.times) != before
+	for i, r := range c.resolvers {
+		if r.network != 0 && s.now.since(r.seen) > lifetime {
+			c.resolvers[i], c.changed = resolverContact{}, true
+		}
+	}
+}
+
+// weigh sets the traffic of each network. The busiest one counts at most twice as
+// much as the next, so a flood neither uses up the limit on moves nor raises it.
+func (s *step) weigh() {
+	var first, second float32
+	for _, n := range s.networks {
+		n.traffic = n.count()
+		first, second = max(first, n.traffic), max(second, min(first, n.traffic))
+	}
+	for _, n := range s.networks {
+		if second > 0 {
+			n.traffic = min(n.traffic, 2*second)
+		}
+		n.weight = n.traffic
+		s.total += n.traffic
+	}
+}
+
+// covering appends the entries that c inherits from, in the order of Table.Lookup.
+func (s *step) covering(list []*clients, c *clients) []*clients {
+	add := func(key scopeKey) {
+		if outer := s.index[key]; outer != nil && outer.active() && s.level(outer) < s.level(c) {
+			list = append(list, outer)
+		}
+	}
+	for lengths := s.lengths.upTo(c.key.prefix); lengths != 0; {
+		length := bits.Len64(lengths) - 1
+		lengths &^= 1 << length
+		outer := c.key.prefix.truncate(length)
+		if outer.isNetwork() {
+			add(scopeKey{outer, 0, KindResolver})
+			continue
+		}
+		add(scopeKey{outer, 0, KindNetwork})
+		add(scopeKey{outer, c.area, KindBlock})
+	}
+	add(scopeKey{0, c.area, KindArea})
+	for code := c.area.code(); code != 0 && s.postedCodes; code = s.parents[code] {
+		add(scopeKey{0, code, KindNetwork})
+	}
+	return list
+}
+
+// The levels order the entries from the least specific to the most specific. The
+// levels below levelArea are the depths of the geographic codes.
+const (
+	levelArea = 4 + iota
+	levelPrefix
+	levelResolver = levelPrefix + 2*NetworkBitsIPv6
+	levelNetwork  = levelResolver + 1
+)
+
+func (s *step) level(c *clients) int {
+	switch prefix := c.key.prefix; {
+	case prefix.isNetwork() && c.isGroup():
+		return levelResolver
+	case prefix.isNetwork():
+		return levelNetwork
+	case prefix != 0 && c.isGroup():
+		return levelPrefix + 2*prefix.bits()
+	case prefix != 0:
+		return levelPrefix + 2*prefix.bits() + 1
+	case c.isGroup():
+		return levelArea
+	}
+	depth := 0
+	for code := s.parents[c.key.area]; code != 0; code = s.parents[code] {
+		depth++
+	}
+	return depth
+}
