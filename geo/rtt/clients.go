@@ -85,6 +85,19 @@ func (c *clients) open(location locationID) *series {
 	return &c.times[len(c.times)-1]
 }
 
+// busiest returns the series of the location that the clients use most. They must
+// have a series.
+func (c *clients) busiest() *series {
+	best := &c.times[0]
+	for i := 1; i < len(c.times) && !c.isGroup(); i++ { // a group has it first
+		t := &c.times[i]
+		if cmp.Or(cmp.Compare(t.count, best.count), cmp.Compare(t.updated, best.updated), cmp.Compare(best.ms, t.ms)) > 0 {
+			best = t
+		}
+	}
+	return best
+}
+
 // count returns the number of a network's recent samples.
 func (c *clients) count() (n float32) {
 	for i := range c.times {

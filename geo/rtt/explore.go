@@ -87,8 +87,13 @@ func (v *viewpoint) firstInRanking(match func(locationID) bool) locationID {
 }
 
 // current returns the time to the first measured location that the clients can be
-// sent to, or nil.
+// sent to, or nil. If several come first, it takes the one that is in use.
 func (v *viewpoint) current() *series {
+	if v.tied && v.c.route.empty() && len(v.c.times) > 0 {
+		if t := v.c.busiest(); v.location(t.location).Candidate {
+			return t
+		}
+	}
 	return v.c.to(v.firstInRanking(func(id locationID) bool {
 		l := v.location(id)
 		return l.Candidate && l.Available && v.c.to(id) != nil
@@ -216,7 +221,7 @@ func (x *explorer) ruledOut(id locationID) bool {
 	}
 	for _, g := range x.outer {
 		if t := g.to(id); t.known() {
-			return !clearlyBelow(t.low, x.toBeat) && !x.due(g, t, &g.times[0])
+			return !clearlyBelow(t.low, x.toBeat) && !x.due(g, t, g.busiest())
 		}
 	}
 	return false

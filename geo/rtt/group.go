@@ -167,14 +167,9 @@ func (g *clients) combine() {
 func mostUsed(members []*clients) (best locationID) {
 	votes := map[locationID]int{}
 	for _, m := range members {
-		busiest := &m.times[0] // a group has no counts, and this is its reference
-		for i := range m.times {
-			if m.times[i].count > busiest.count {
-				busiest = &m.times[i]
-			}
-		}
-		if votes[busiest.location]++; votes[busiest.location] > votes[best] {
-			best = busiest.location
+		id := m.busiest().location
+		if votes[id]++; votes[id] > votes[best] {
+			best = id
 		}
 	}
 	return best

@@ -26,8 +26,8 @@ const (
 // Estimate is the measured round-trip time to a location.
 type Estimate struct {
 	Location routing.LocationName
-	Ms       float64 // the median
-	LowMs    float64 // the time that another location must clearly beat; 0 means Ms
+	Ms       float64   // the median
+	LowMs    float64   // the time that another location must clearly beat; 0 means Ms
 	Samples  int       // that have not faded yet
 	Networks int       // that the samples came from
 	Updated  time.Time // of the newest sample

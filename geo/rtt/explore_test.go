@@ -1,0 +1,111 @@
+package rtt
+
+import (
+	"net/netip"
+	"testing"
+	"time"
+
+	"meridian/routing"
+)
+
+func TestExplorationTarget(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		samples int
+		times   pathTimes
+		change  func(*testService)
+		want    routing.LocationName
+	}{
+		{name: "the runner-up", samples: 10, times: pathTimes{"near": 50}, want: "second"},
+		{name: "the next unknown one", samples: 10, times: pathTimes{"near": 50, "second": 60}, want: "third"},
+		{name: "all plausible ones are known", samples: 10, times: pathTimes{"near": 50, "second": 60, "third": 70}},
+		{name: "light is too slow", samples: 10, times: pathTimes{"near": 13}},
+		{name: "another continent", samples: 10, times: pathTimes{"near": 250, "second": 260, "third": 270}, want: "far"},
+		{name: "an impossible time", samples: 10, times: pathTimes{"near": 30, "second": 40, "third": 9}, want: "far"},
+		{name: "loopback", samples: 10, times: pathTimes{"near": 0.05}},
+		{name: "too little traffic", samples: 2, times: pathTimes{"near": 50}},
+		{name: "turned off", samples: 10, times: pathTimes{"near": 50}, change: func(s *testService) { s.Exploration = 0 }},
+		{name: "unavailable", samples: 10, times: pathTimes{"near": 50}, change: func(s *testService) { s.Locations[1].Available = false }, want: "third"},
+		{name: "not measurable", samples: 10, times: pathTimes{"near": 50}, change: func(s *testService) { s.Locations[1].Measurable = false }, want: "third"},
+		{name: "no candidate", samples: 10, times: pathTimes{"near": 50}, change: func(s *testService) { s.Locations[1].Candidate = false }, want: "third"},
+		{name: "a second profile", samples: 50, times: pathTimes{"near": 10, "second": 90}, want: "third"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := newTestService(t)
+			if c.change != nil {
+				c.change(s)
+			}
+			s.measure(testNetwork(1, 1), c.samples, c.times)
+			s.step(interval)
+			s.wantExplore(testNetwork(1, 1), c.want)
+		})
+	}
+}
+
+func TestExplorationStopsAndResumes(t *testing.T) {
+	s, n := newTestService(t), netip.MustParsePrefix("10.1.1.0/24")
+	s.setLocations("near", "second")
+	s.measure(n, 100, pathTimes{"second": 50})
+	for range dismissSamples {
+		s.step(interval)
+		s.wantExplore(n, "near")
+		s.measure(n, 1, pathTimes{"near": 60})
+	}
+	for range 15 {
+		s.measure(n, 100, pathTimes{"second": 50})
+		s.step(time.Hour)
+		s.wantExplore(n, "")
+	}
+	s.step(time.Hour)
+	for range minSamples - dismissSamples {
+		s.wantExplore(n, "near")
+		s.measure(n, 1, pathTimes{"near": 20, "second": 50})
+		s.step(interval)
+	}
+	s.wantFirst(n, "near")
+	s.wantExplore(n, "")
+}
+
+func TestSlowdownResumesExploration(t *testing.T) {
+	s, n := newTestService(t), testNetwork(1, 1)
+	s.measure(n, 100, pathTimes{"near": 10})
+	s.step(interval)
+	s.wantExplore(n, "")
+	s.measure(n, 100, pathTimes{"near": 90})
+	s.step(interval)
+	s.step(riseDelay)
+	s.wantExplore(n, "second")
+}
+
+func TestExplorationWithoutSamplesBacksOff(t *testing.T) {
+	s, n := newTestService(t), testNetwork(1, 1)
+	var targets []routing.LocationName
+	for range 20 {
+		s.measure(n, 1000, pathTimes{"near": 50})
+		s.step(time.Hour)
+		if target := s.route(n).Explore; len(targets) == 0 || target != targets[len(targets)-1] {
+			targets = append(targets, target)
+		}
+	}
+	if len(targets) != 4 || targets[0] != "second" || targets[1] != "third" || targets[2] != "" || targets[3] != "second" {
+		t.Errorf("got the targets %q, want second, third, none and second", targets)
+	}
+}
+
+func TestGroupExploresForSparseMembers(t *testing.T) {
+	s := newTestService(t)
+	for i := range 10 {
+		s.measure(testNetwork(1, i), 2, pathTimes{"near": 50})
+	}
+	s.step(interval)
+	s.wantExplore(testNetwork(1, 9), "second")
+	s.wantExplore(testNetwork(1, 99), "second")
+	for i := range 5 {
+		s.measure(testNetwork(1, i), 1, pathTimes{"second": 70})
+	}
+	s.measure(testNetwork(1, 10), 2*busyTraffic, pathTimes{"near": 50})
+	s.step(interval)
+	s.wantExplore(testNetwork(1, 9), "third")
+	s.wantExplore(testNetwork(1, 99), "third")
+	s.wantExplore(testNetwork(1, 10), "second")
+}
