@@ -21,7 +21,7 @@ func randomPlaces(n int) []Place {
 
 func BenchmarkDecode(b *testing.B) {
 	for b.Loop() {
-		if _, err := readCountries([]byte(countryTable), 0); err != nil {
+		if _, err := Regions.layer(); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -174,3 +174,12 @@ func stateCode(country routing.GeoCode, s string) (routing.GeoCode, bool) {
 	}
 	return "", false
 }
+
+// State returns the code of a state of Australia, Canada or the United States,
+// given its ISO 3166-2 suffix or its English name.
+func State(country routing.GeoCode, name string) (routing.GeoCode, bool) {
+	if country != "AU" && country != "CA" && country != "US" {
+		return "", false
+	}
+	return stateCode(country, name)
+}

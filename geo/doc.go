@@ -3,14 +3,17 @@
 //
 // The data for an address comes in layers, each over the one before:
 //
-//	embedded country table  (iptoasn, public domain; country.bin, made by geo/gen)
+//	built-in table          (regions.bin or country.bin, made by geo/gen)
 //	mmdb files              (MaxMind, DB-IP and IPinfo layouts, in the order given)
 //	special-purpose ranges  (private, reserved, Teredo: location unknown)
 //	6to4                    (2002::/16 repeats the data of IPv4, by /16)
 //	overrides by CIDR       (the operator's; the longest prefix wins)
 //
-// The embedded table has countries only: better databases may not be shipped,
-// and a first installation must work without a download.
+// A table is built in because a first installation must work without a download.
+// The default, Regions, is DB-IP City Lite (CC BY 4.0) reduced to countries and,
+// in large countries, to states and coarse cells. Countries is the iptoasn table
+// (public domain) of earlier releases, for operators who are not ready to let
+// traffic move. Only one of them is read.
 //
 // Open folds them into one step function per address family (steps), whose
 // values are interned facts. Table joins that with measured latencies, ranks

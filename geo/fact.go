@@ -33,10 +33,12 @@ func (p point) coordinates() Coordinates {
 // refine merges the data of a database, over, into what was known before,
 // under. The later data wins, but a less specific code that agrees with a more
 // specific one does not replace it, and coordinates are kept as long as their
-// code is.
+// code is. A state from the built-in table is not kept if the database has its
+// own coordinates, which may be in another state.
 func refine(under, over fact) fact {
 	out := over
-	if over.geo == "" || over.geo == under.geo.Parent() {
+	keepState := over.geo == under.geo.Parent() && (!over.located || under.geoFrom != builtInSource)
+	if over.geo == "" || keepState {
 		out.geo, out.geoFrom = under.geo, under.geoFrom
 	}
 	if !over.located && out.geo == under.geo {

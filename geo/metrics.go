@@ -16,7 +16,7 @@ type metrics struct {
 }
 
 // newMetrics makes the metrics and registers them where there is a registerer.
-func newMetrics(s *Source, r prometheus.Registerer) (*metrics, error) {
+func newMetrics(s *Source, builtIn BuiltIn, r prometheus.Registerer) (*metrics, error) {
 	m := &metrics{
 		loads: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meridian_geo_db_loads_total", Help: "Database files read, by result: loaded, unchanged, error.",
@@ -30,7 +30,7 @@ func newMetrics(s *Source, r prometheus.Registerer) (*metrics, error) {
 		return m, nil
 	}
 	var errs []error
-	for _, c := range []prometheus.Collector{m.loads, m.blocks, m.classes, m.grid, newAges(s)} {
+	for _, c := range []prometheus.Collector{m.loads, m.blocks, m.classes, m.grid, newAges(s, builtIn)} {
 		errs = append(errs, r.Register(c))
 	}
 	return m, errors.Join(errs...)
@@ -50,12 +50,13 @@ func (m *metrics) setTable(blocks, classes int, degrees float64) {
 
 // ages calculates the age of each database when metrics are read.
 type ages struct {
-	source *Source
-	desc   *prometheus.Desc
+	source  *Source
+	builtIn BuiltIn
+	desc    *prometheus.Desc
 }
 
-func newAges(s *Source) *ages {
-	return &ages{s, prometheus.NewDesc("meridian_geo_db_age_seconds",
+func newAges(s *Source, builtIn BuiltIn) *ages {
+	return &ages{s, builtIn, prometheus.NewDesc("meridian_geo_db_age_seconds",
 		"Time since the loaded database was built.", []string{"database"}, nil)}
 }
 
@@ -69,7 +70,7 @@ func (a *ages) Collect(ch chan<- prometheus.Metric) {
 			ch <- prometheus.MustNewConstMetric(a.desc, prometheus.GaugeValue, time.Since(built).Seconds(), name)
 		}
 	}
-	if origin, err := Embedded(); err == nil {
+	if origin, err := a.builtIn.Origin(); err == nil {
 		observe(sourceEmbedded, origin.Built)
 	}
 	for _, d := range a.source.Databases() {

@@ -137,7 +137,7 @@ func TestStatesByName(t *testing.T) {
 		networks = append(networks, network{fmt.Sprintf("11.0.%d.0/24", i), record})
 	}
 	file := write(t, t.TempDir(), "lite.mmdb", mmdb(t, "DBIP-City-Lite", time.Now(), networks...))
-	s := mustOpen(t, Options{Databases: []string{file}})
+	s := mustOpen(t, Options{BuiltIn: Countries, Databases: []string{file}}) // so that states come from the file only
 	for i, tt := range tests {
 		if got := s.Describe(addr(fmt.Sprintf("11.0.%d.1", i))).Geo; string(got) != tt.want {
 			t.Errorf("%s in %s: got %s, want %s", tt.name, tt.country, got, tt.want)
@@ -187,7 +187,8 @@ func TestRefine(t *testing.T) {
 		{"nothing under", fact{}, fact{geo: "DE", at: p, located: true}, fact{geo: "DE", at: p, located: true}},
 		{"only coordinates over", fact{geo: "DE"}, fact{at: p, located: true}, fact{geo: "DE", at: p, located: true}},
 		{"the same code without coordinates", fact{geo: "DE", at: p, located: true}, fact{geo: "DE"}, fact{geo: "DE", at: p, located: true}},
-		{"better coordinates of the country", fact{geo: "US-WA", at: p, located: true}, fact{geo: "US", at: q, located: true}, fact{geo: "US-WA", at: q, located: true}},
+		{"better coordinates of the country", fact{geo: "US-WA", geoFrom: 1, at: p, located: true}, fact{geo: "US", at: q, located: true}, fact{geo: "US-WA", geoFrom: 1, at: q, located: true}},
+		{"coordinates over a built-in state", fact{geo: "US-WA", geoFrom: builtInSource, at: p, located: true}, fact{geo: "US", at: q, located: true}, fact{geo: "US", at: q, located: true}},
 		{"a state over its country", fact{geo: "US", at: p, located: true}, fact{geo: "US-WA"}, fact{geo: "US-WA"}},
 		{"another state", fact{geo: "US-WA", at: p, located: true}, fact{geo: "US-OR"}, fact{geo: "US-OR"}},
 		{"another country", fact{geo: "US-WA", at: p, located: true}, fact{geo: "CA"}, fact{geo: "CA"}},
@@ -280,7 +281,7 @@ func TestDatabaseThatCannotBeRead(t *testing.T) {
 			t.Errorf("got %+v", d)
 		}
 	}
-	if got := s.Describe(addr("8.8.8.8")); got.Geo != "US" {
+	if got := s.Describe(addr("8.8.8.8")); got.Geo != "US-CA" {
 		t.Errorf("the embedded table does not serve: %s", got)
 	}
 }

@@ -21,6 +21,7 @@ const maxDatabases = 16
 
 // Options are the parameters of Open.
 type Options struct {
+	BuiltIn   BuiltIn    // the table below the databases
 	Databases []string   // paths of mmdb files; a later one takes precedence where it has data
 	Overrides []Override // over all databases
 
@@ -96,11 +97,11 @@ func Open(o Options) (*Source, error) {
 	if s.overrides, err = overrideLayer(o.Overrides, source(len(s.names)-1)); err != nil {
 		return nil, err
 	}
-	if s.embedded, err = readCountries([]byte(countryTable), 0); err != nil {
+	if s.embedded, err = o.BuiltIn.layer(); err != nil {
 		return nil, err
 	}
 	s.databases.Store(&slots)
-	if s.metrics, err = newMetrics(s, o.Registerer); err != nil {
+	if s.metrics, err = newMetrics(s, o.BuiltIn, o.Registerer); err != nil {
 		return nil, fmt.Errorf("geo: registering metrics: %w", err)
 	}
 	// Errors of databases are in their states and in the log.

@@ -299,7 +299,7 @@ func checkClasses(t *rapid.T, classes []routing.ClassInfo) {
 func TestEmbeddedTableIsTheSource(t *testing.T) {
 	longtest.Mark(t)
 	s := mustOpen(t, Options{})
-	l, err := readCountries([]byte(countryTable), 0)
+	l, err := Regions.layer()
 	if err != nil {
 		t.Fatal(err)
 	}

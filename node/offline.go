@@ -41,8 +41,16 @@ func NamesLocation(text, name, id string) bool {
 	return named
 }
 
-// EmbeddedGeo describes the embedded table of client locations and its licence.
+// EmbeddedGeo describes the built-in tables of client locations and their
+// licences, one table per line.
 func EmbeddedGeo() (string, error) {
-	o, err := geo.Embedded()
-	return fmt.Sprintf("countries of clients: %s, built %s, licence %s", o.Source, o.Built.Format(time.DateOnly), o.Licence), err
+	regions, err := geo.Regions.Origin()
+	if err != nil {
+		return "", err
+	}
+	countries, err := geo.Countries.Origin()
+	describe := func(o *geo.Origin) string {
+		return fmt.Sprintf("%s, built %s, licence %s", o.Source, o.Built.Format(time.DateOnly), o.Licence)
+	}
+	return fmt.Sprintf("regions of clients: %s; %s\ncountries of clients: %s", describe(&regions), regions.Note, describe(&countries)), err
 }

@@ -172,7 +172,7 @@ type build struct {
 	Version  string `json:"version"`
 	Go       string `json:"go"`
 	Platform string `json:"platform"`
-	Geo      string `json:"geo"` // the embedded table of client locations
+	Geo      string `json:"geo"` // the built-in tables of client locations
 }
 
 func newVersion(a *adminAccess) *cobra.Command {

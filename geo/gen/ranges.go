@@ -1,18 +1,24 @@
 package main
 
-import "meridian/geo/internal/compact"
+import (
+	"cmp"
+	"maps"
+	"slices"
 
-// merger joins networks into ranges, with ranges of no country between them.
+	"meridian/geo/internal/compact"
+)
+
+// merger joins networks into ranges, with ranges without an area between them.
 type merger struct {
 	ranges []compact.Range
 	end    uint64 // where the last network ended; 0 also after the last address
 }
 
-func (m *merger) add(start uint64, bits int, country uint8) {
+func (m *merger) add(start uint64, bits int, area uint16) {
 	if len(m.ranges) > 0 && start != m.end {
 		m.ranges = push(m.ranges, m.end, 0)
 	}
-	m.ranges = push(m.ranges, start, country)
+	m.ranges = push(m.ranges, start, area)
 	m.end = start + 1<<(64-bits)
 }
 
@@ -23,14 +29,14 @@ func (m *merger) close() []compact.Range {
 	return m.ranges
 }
 
-// push appends a range unless it has the same country as the last one, which
+// push appends a range unless it has the same area as the last one, which
 // then includes it.
-func push(ranges []compact.Range, start uint64, country uint8) []compact.Range {
+func push(ranges []compact.Range, start uint64, area uint16) []compact.Range {
 	last := len(ranges) - 1
-	if last < 0 && country == 0 || last >= 0 && ranges[last].Country == country {
+	if last < 0 && area == 0 || last >= 0 && ranges[last].Area == area {
 		return ranges
 	}
-	return append(ranges, compact.Range{Start: start, Country: country})
+	return append(ranges, compact.Range{Start: start, Area: area})
 }
 
 // fillGaps gives unrouted space a country, which makes the table a third
@@ -40,12 +46,12 @@ func push(ranges []compact.Range, start uint64, country uint8) []compact.Range {
 func fillGaps(ranges []compact.Range, between, inside int) []compact.Range {
 	var out []compact.Range
 	for i, r := range ranges {
-		if r.Country != 0 || i == 0 || i+1 == len(ranges) {
-			out = push(out, r.Start, r.Country)
+		if r.Area != 0 || i == 0 || i+1 == len(ranges) {
+			out = push(out, r.Start, r.Area)
 			continue
 		}
 		before, next := ranges[i-1], ranges[i+1]
-		if before.Country == next.Country && next.Start-r.Start <= 1<<(64-between) {
+		if before.Area == next.Area && next.Start-r.Start <= 1<<(64-between) {
 			continue
 		}
 		out = fillGap(out, r.Start, next, 1<<(64-inside))
@@ -65,5 +71,46 @@ func fillGap(out []compact.Range, start uint64, next compact.Range, block uint64
 	if first < last {
 		out = push(out, first, 0)
 	}
-	return push(out, last, next.Country)
+	return push(out, last, next.Area)
+}
+
+// blockMerger is a merger whose ranges consist of whole blocks, such as /24
+// networks. A block that is divided among areas gets the one with the most
+// addresses.
+type blockMerger struct {
+	bits   int // the prefix length of a block
+	whole  merger
+	block  uint64            // the start of the divided block that is being read
+	shares map[uint16]uint64 // its addresses so far, by area
+}
+
+func newBlockMerger(bits int) *blockMerger {
+	return &blockMerger{bits: bits, shares: make(map[uint16]uint64)}
+}
+
+func (m *blockMerger) add(start uint64, bits int, area uint16) {
+	if block := start &^ (1<<(64-m.bits) - 1); block != m.block {
+		m.flush()
+		m.block = block
+	}
+	if bits <= m.bits {
+		m.whole.add(start, bits, area)
+	} else {
+		m.shares[area] += 1 << (64 - bits)
+	}
+}
+
+// flush adds the divided block, if there is one.
+func (m *blockMerger) flush() {
+	if len(m.shares) == 0 {
+		return
+	}
+	largest := slices.MaxFunc(slices.Sorted(maps.Keys(m.shares)), func(a, b uint16) int { return cmp.Compare(m.shares[a], m.shares[b]) })
+	m.whole.add(m.block, m.bits, largest)
+	clear(m.shares)
+}
+
+func (m *blockMerger) close() []compact.Range {
+	m.flush()
+	return m.whole.close()
 }

@@ -41,6 +41,7 @@ func layers() []layer {
 		{path: "calendar", pure: true},
 		{path: "geo", allow: []string{"routing", "textfile", "textfile/table"}},
 		{path: "geo/...", allow: words},
+		{path: "geo/gen", allow: []string{"geo", "routing"}},
 		{path: "geo/rtt", allow: words, pure: true},
 		{path: "healthprobe", allow: words},
 		{path: "healthprobe/...", allow: words},

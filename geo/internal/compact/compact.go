@@ -2,106 +2,114 @@ package compact
 
 import (
 	"bytes"
-	"compress/gzip"
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
-	"io"
+	"hash/crc32"
+	"iter"
 	"time"
 )
 
+// magic is the first line of a file.
+const magic = "meridian location table 2\n"
+
 // Header describes the content of a file and its source.
 type Header struct {
-	Source    string    `json:"source"`  // the data set
-	Package   string    `json:"package"` // the package it was taken from
-	Version   string    `json:"version"` // of that package
-	Licence   string    `json:"licence"`
-	Note      string    `json:"note"`      // what was done to the data
-	Built     time.Time `json:"built"`     // when the source was built
-	IPv4      int       `json:"ipv4"`      // ranges, those of no country among them
-	IPv6      int       `json:"ipv6"`      // ranges, those of no country among them
-	Countries []string  `json:"countries"` // ISO 3166-1 alpha-2; ranges refer to them from 1
+	Source  string    `json:"source"`  // the data set
+	Package string    `json:"package"` // the package it was taken from
+	Version string    `json:"version"` // of that package
+	Licence string    `json:"licence"`
+	Note    string    `json:"note"`  // how the data was changed
+	Built   time.Time `json:"built"` // when the source was built
+	IPv4    int       `json:"ipv4"`  // number of ranges, including those without an area
+	IPv6    int       `json:"ipv6"`  // number of ranges, including those without an area
 }
 
-// Range begins at Start and ends before the next range of its family.
+// Area is a country, a state, or a part of one.
+type Area struct {
+	Code  string `json:"code"`           // such as "DE" or "US-WA"
+	Point Point  `json:"point,omitzero"` // zero if the area is a whole country
+}
+
+// Point is a latitude and a longitude in hundredths of a degree.
+type Point [2]int16
+
+// Range begins at Start and ends before the next range of its family. Addresses
+// before the first range have no area.
 type Range struct {
-	Start   uint64 // the first 64 bits of the address; IPv4 in the upper 32 of them
-	Country uint8  // 0 none, else Header.Countries[Country-1]
+	Start uint64 // the first 64 bits of the address; IPv4 uses the upper 32
+	Area  uint16 // 0 for no area, otherwise the position in the list of areas plus 1
 }
 
-// Table is a decoded file. Ranges are sorted, and no two neighbours have the
-// same country; what lies before the first has none.
+// units are the two granularities, as shift counts, in which the distances
+// between the ranges of a family are stored. Most distances are multiples of the
+// coarse unit, which takes fewer bytes; all are multiples of the fine one.
+type units struct{ coarse, fine uint }
+
+func unitsIPv4() units { return units{coarse: 64 - 24, fine: 64 - 32} }
+func unitsIPv6() units { return units{coarse: 64 - 48, fine: 0} }
+
+// Table is an opened file. Its ranges are sorted, and neighbours have different
+// areas.
 type Table struct {
-	Header
-	IPv4, IPv6 []Range
+	Areas      []Area
+	IPv4, IPv6 iter.Seq[Range]
 }
 
-// unit is the granularity at which most ranges begin: /24 and /48. Distances
-// that are whole multiples take fewer bytes.
-type unit uint
-
-const (
-	unitIPv4 unit = 64 - 24
-	unitIPv6 unit = 64 - 48
-	// fineIPv4 is what every IPv4 distance is a multiple of.
-	fineIPv4 unit = 64 - 32
-	fineIPv6 unit = 0
-)
-
-// ParseHeader reads the header of a file and returns what follows it.
-func ParseHeader(file []byte) (h Header, packed []byte, err error) {
-	line, packed, _ := bytes.Cut(bytes.TrimPrefix(file, []byte(magic)), []byte("\n"))
-	if err = json.Unmarshal(line, &h); err != nil {
-		err = fmt.Errorf("reading the header of the country table: %w", err)
-	}
-	return h, packed, err
+// ParseHeader reads the header of a file.
+func ParseHeader(file []byte) (h Header, err error) {
+	_, err = readLine(bytes.TrimPrefix(file, []byte(magic)), &h)
+	return h, err
 }
 
-// Decode reads a file that Encode wrote: it is part of the program, and gzip has
-// a checksum.
+// Decode opens a file that Encode wrote. The table refers to file, which must
+// not change. Files are part of the program, so only the checksum is verified.
 func Decode(file []byte) (*Table, error) {
-	h, packed, err := ParseHeader(file)
+	end := len(file) - crc32.Size
+	if end < len(magic) || crc32.ChecksumIEEE(file[:end]) != binary.BigEndian.Uint32(file[end:]) {
+		return nil, errors.New("reading a built-in location table: wrong checksum")
+	}
+	_, rest, _ := bytes.Cut(file[len(magic):end], []byte("\n")) // skips the header
+	t := &Table{}
+	rest, err := readLine(rest, &t.Areas)
 	if err != nil {
 		return nil, err
 	}
-	payload, err := unpack(packed)
-	if err != nil {
-		return nil, fmt.Errorf("unpacking the country table: %w", err)
-	}
-	t := &Table{Header: h, IPv4: make([]Range, h.IPv4), IPv6: make([]Range, h.IPv6)}
-	payload = readStarts(payload, t.IPv4, unitIPv4, fineIPv4)
-	payload = readStarts(payload, t.IPv6, unitIPv6, fineIPv6)
-	for i := range t.IPv4 {
-		t.IPv4[i].Country = payload[i]
-	}
-	for i := range t.IPv6 {
-		t.IPv6[i].Country = payload[h.IPv4+i]
-	}
+	size, n := binary.Uvarint(rest)
+	rest = rest[n:]
+	t.IPv4, t.IPv6 = readRanges(rest[:size], unitsIPv4()), readRanges(rest[size:], unitsIPv6())
 	return t, nil
 }
 
-func unpack(packed []byte) ([]byte, error) {
-	r, err := gzip.NewReader(bytes.NewReader(packed))
-	if err != nil {
-		return nil, err
+// readLine decodes a line of JSON into v and returns what follows the line.
+func readLine(b []byte, v any) ([]byte, error) {
+	line, rest, _ := bytes.Cut(b, []byte("\n"))
+	if err := json.Unmarshal(line, v); err != nil {
+		return nil, fmt.Errorf("reading a built-in location table: %w", err)
 	}
-	return io.ReadAll(r)
+	return rest, nil
 }
 
-// readStarts reads what appendStarts wrote and returns the rest.
-func readStarts(b []byte, ranges []Range, coarse, fine unit) []byte {
-	var start uint64
-	for i := range ranges {
-		d, n := binary.Uvarint(b)
-		b = b[n:]
-		if d&1 == 0 {
-			start += d >> 1 << coarse
-		} else {
-			d, n = binary.Uvarint(b)
+// readRanges yields the ranges that encodeRanges wrote.
+func readRanges(section []byte, u units) iter.Seq[Range] {
+	return func(yield func(Range) bool) {
+		b := section
+		next := func() uint64 {
+			v, n := binary.Uvarint(b)
 			b = b[n:]
-			start += d << fine
+			return v
 		}
-		ranges[i].Start = start
+		var start uint64
+		for len(b) > 0 {
+			if d := next(); d&1 == 0 {
+				start += d >> 1 << u.coarse
+			} else {
+				start += next() << u.fine
+			}
+			if !yield(Range{start, uint16(next())}) {
+				return
+			}
+		}
 	}
-	return b
 }

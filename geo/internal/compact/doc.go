@@ -1,9 +1,18 @@
-// Package compact is the file format of the country table that is built into
-// the program: which country every network belongs to, in a few hundred
-// kilobytes.
+// Package compact is the file format of the client location tables that are
+// built into the program.
 //
-// A file is a magic line, a line of JSON (Header: source, licence, build date,
-// counts) and a gzip stream. The stream has four columns: for IPv4
-// and then for IPv6 the distances between the starts of the ranges, then their
-// countries. It imports nothing of ours.
+// A file consists of:
+//
+//	a magic line
+//	a line of JSON: the Header, with source, licence and counts
+//	a line of JSON: the list of areas
+//	the size of the IPv4 section in bytes, as a varint
+//	the IPv4 ranges, then the IPv6 ranges
+//	a CRC-32 of all the above
+//
+// A range is stored as its distance from the previous range and the number of
+// its area. The file is not compressed, because every node reads it at startup:
+// ranges are decoded in place, without allocating memory for them.
+//
+// The package imports no other package of this module.
 package compact

@@ -2,56 +2,44 @@ package compact
 
 import (
 	"bytes"
-	"compress/gzip"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
+	"slices"
 )
 
-// magic is the first line of a file.
-const magic = "meridian country table 1\n"
-
-// Encode writes t as a file. It fills in the counts of the header.
-func Encode(t *Table) ([]byte, error) {
-	payload := appendStarts(nil, t.IPv4, unitIPv4, fineIPv4)
-	payload = appendStarts(payload, t.IPv6, unitIPv6, fineIPv6)
-	for _, ranges := range [][]Range{t.IPv4, t.IPv6} {
-		for _, r := range ranges {
-			payload = append(payload, r.Country)
-		}
+// Encode returns a file with the given areas and ranges. It fills in the counts
+// of the header.
+func Encode(h Header, areas []Area, ipv4, ipv6 []Range) ([]byte, error) {
+	h.IPv4, h.IPv6 = len(ipv4), len(ipv6)
+	text := bytes.NewBufferString(magic)
+	lines := json.NewEncoder(text)
+	if err := errors.Join(lines.Encode(h), lines.Encode(areas)); err != nil {
+		return nil, fmt.Errorf("writing a location table: %w", err)
 	}
-	h := t.Header
-	h.IPv4, h.IPv6 = len(t.IPv4), len(t.IPv6)
-	header, err := json.Marshal(h)
-	if err != nil {
-		return nil, fmt.Errorf("writing the header of the country table: %w", err)
-	}
-	file := bytes.NewBufferString(magic + string(header) + "\n")
-	w, err := gzip.NewWriterLevel(file, gzip.BestCompression)
-	if err == nil {
-		_, err = w.Write(payload)
-		err = errors.Join(err, w.Close())
-	}
-	if err != nil {
-		return nil, fmt.Errorf("packing the country table: %w", err)
-	}
-	return file.Bytes(), nil
+	first := encodeRanges(ipv4, unitsIPv4())
+	file := slices.Concat(binary.AppendUvarint(text.Bytes(), uint64(len(first))), first, encodeRanges(ipv6, unitsIPv6()))
+	return binary.BigEndian.AppendUint32(file, crc32.ChecksumIEEE(file)), nil
 }
 
-// appendStarts writes the distances between starts: twice the count of coarse
-// with a 0 bit below it, or of fine ones with a 1 bit.
-func appendStarts(b []byte, ranges []Range, coarse, fine unit) []byte {
-	var before uint64
+// encodeRanges writes the distance and the area of each range as varints. A
+// distance is either twice its number of coarse units, or a 1 followed by its
+// number of fine units.
+func encodeRanges(ranges []Range, u units) []byte {
+	var b []byte
+	var previous uint64
 	for _, r := range ranges {
-		d := r.Start - before
-		before = r.Start
-		if d&(1<<coarse-1) == 0 {
-			b = binary.AppendUvarint(b, d>>coarse<<1)
+		d := r.Start - previous
+		previous = r.Start
+		if d&(1<<u.coarse-1) == 0 {
+			b = binary.AppendUvarint(b, d>>u.coarse<<1)
 		} else {
 			b = binary.AppendUvarint(b, 1)
-			b = binary.AppendUvarint(b, d>>fine)
+			b = binary.AppendUvarint(b, d>>u.fine)
 		}
+		b = binary.AppendUvarint(b, uint64(r.Area))
 	}
 	return b
 }

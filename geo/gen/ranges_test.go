@@ -15,7 +15,7 @@ func TestMergerLeavesGapsAndJoinsNeighbours(t *testing.T) {
 	m.add(5<<40, 24, 2)  // after a gap
 	m.add(6<<40, 24, 0)  // of no country
 	m.add(255<<56, 8, 3) // the end of the space
-	want := []compact.Range{{Start: 1 << 40, Country: 1}, {Start: 3 << 40}, {Start: 5 << 40, Country: 2}, {Start: 6 << 40}, {Start: 255 << 56, Country: 3}}
+	want := []compact.Range{{Start: 1 << 40, Area: 1}, {Start: 3 << 40}, {Start: 5 << 40, Area: 2}, {Start: 6 << 40}, {Start: 255 << 56, Area: 3}}
 	if diff := cmp.Diff(want, m.close()); diff != "" {
 		t.Errorf("ranges (-want +got):\n%s", diff)
 	}
@@ -25,7 +25,7 @@ func TestMergerLeavesGapsAndJoinsNeighbours(t *testing.T) {
 func ranges(pairs ...uint64) []compact.Range {
 	var out []compact.Range
 	for i := 0; i < len(pairs); i += 2 {
-		out = append(out, compact.Range{Start: pairs[i], Country: uint8(pairs[i+1])})
+		out = append(out, compact.Range{Start: pairs[i], Area: uint16(pairs[i+1])})
 	}
 	return out
 }
@@ -51,11 +51,5 @@ func TestFillGaps(t *testing.T) {
 				t.Errorf("ranges (-want +got):\n%s", diff)
 			}
 		})
-	}
-}
-
-func TestConvertRefusesWhatIsNoDatabase(t *testing.T) {
-	if _, err := convert([]byte("nonsense")); err == nil {
-		t.Error("got no error")
 	}
 }
