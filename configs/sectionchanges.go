@@ -32,14 +32,15 @@ func (b *Bundle) GatewayChanges(next *Bundle) []string {
 	return out
 }
 
-// OtherChanges does the same for the settings that affect neither gateways nor DNS
-// answers directly.
+// OtherChanges does the same for the remaining settings, whose effect a comparison
+// of DNS answers may not show.
 func (b *Bundle) OtherChanges(next *Bundle) []string {
 	return b.changesOf(next, []section{
 		{"hostnames", "hostname"},
 		{"updates", "update key"},
 		{"primaryNode", "primaryNode"},
 		{"nodeKeys", "node key"},
+		{"geo", "geo"},
 		{"safety", "safety"},
 		{"drills", "drill"},
 		{"autoscale", "autoscale setting"},

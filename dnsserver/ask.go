@@ -41,7 +41,8 @@ type ReplyRecord struct {
 }
 
 // Ask answers a question exactly as a server would over TCP: with the same
-// steps and the same octets.
+// steps and the same octets. It never explores, so that it gives the client's usual
+// answer.
 func (v *View) Ask(q Question) (Reply, error) {
 	msg, err := q.pack()
 	if err != nil {
@@ -79,6 +80,7 @@ func (v *View) asker(draw uint64) *worker {
 	s.view.Store(&shadow)
 	w := s.newWorker(newCounters())
 	w.rng = rand.NewPCG(draw, draw)
+	w.exchange.question.NoExploration = true
 	return w
 }
 

@@ -95,6 +95,7 @@ type counters struct {
 	dropped   [dropReasons]atomic.Uint64
 	limited   [limitActions]atomic.Uint64
 	closed    [closeReasons]atomic.Uint64
+	explored  atomic.Uint64
 	truncated atomic.Uint64
 	panics    atomic.Uint64
 	octets    [2]atomic.Uint64 // of replies, by Transport

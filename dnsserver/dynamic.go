@@ -115,6 +115,9 @@ func (x *exchange) ttl() uint32 {
 func (x *exchange) countDecision() {
 	method := x.view.plan().Profiles[x.question.Profile].Method
 	x.worker.counters.decisions[method][x.decision.Reason].Add(1)
+	if x.decision.Explored {
+		x.worker.counters.explored.Add(1)
+	}
 	if s := x.worker.counters.asked; s != nil {
 		s.note(x)
 		markUsed(&x.view.used[x.question.Profile])

@@ -24,6 +24,7 @@ func descs() map[string]*prometheus.Desc {
 		{"reply_bytes_total", "Octets of replies.", []string{"transport"}},
 		{"ecs_scope_bits", "Scope prefix lengths of replies with a client subnet.", []string{"family"}},
 		{"decisions_total", "Routing decisions, by method and by why they came out as they did.", []string{"method", "reason"}},
+		{"explored_decisions_total", "Routing decisions that sent a client to another location than usual in order to measure it.", nil},
 		{"dropped_total", "Queries without a reply.", []string{"reason"}},
 		{"rate_limited_total", "Replies over the rate limit of their network.", []string{"action"}},
 		{"truncated_total", "Replies that say to come over TCP.", nil},
@@ -142,6 +143,7 @@ func (s *scrape) simple() {
 	for r := range closeReasons {
 		s.count("connections_closed_total", s.sum(func(c *counters) *atomic.Uint64 { return &c.closed[r] }), r.String())
 	}
+	s.count("explored_decisions_total", s.sum(func(c *counters) *atomic.Uint64 { return &c.explored }))
 	s.count("truncated_total", s.sum(func(c *counters) *atomic.Uint64 { return &c.truncated }))
 	s.count("panics_total", s.sum(func(c *counters) *atomic.Uint64 { return &c.panics }))
 }

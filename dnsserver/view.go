@@ -118,13 +118,13 @@ func Build(c Content, prev *View) (*View, error) {
 	return v, v.addAnswers()
 }
 
-// With returns v with another snapshot of the same Structure, and marked as
+// With returns v with another snapshot of the same Plan, and marked as
 // possibly out of date or not. The cost depends on the number of new answers,
 // not on the number of names.
 func (v *View) With(s *routing.Snapshot, stale bool) (*View, error) {
 	next := *v
 	next.content.Snapshot, next.content.Stale = s, stale
-	if s.Generation() != v.content.Snapshot.Generation() {
+	if old := v.content.Snapshot; s.Structure != old.Structure || s.Generation() != old.Generation() {
 		next.answers = nil // SetIDs were assigned again
 	}
 	return &next, next.addAnswers()

@@ -107,7 +107,7 @@ func (n *assembly) newBasics() (err error) {
 		}
 		n.roster.Follow(prev, next)
 		n.observer.Follow(prev, next)
-		if prev == nil || prev.Structure != next.Structure {
+		if next.Recompiled(prev) {
 			planApplied()
 		}
 	}
@@ -148,8 +148,8 @@ func (n *assembly) newMembers() (err error) {
 func (n *assembly) newPlans() (err error) {
 	compiler := &current.Compiler{
 		Atlas: n.options.atlas, Databases: n.Config.Geo.Databases, Log: n.Component("geo"),
-		Changed: func() { n.current.Do(n.retable) },
-		Node:    n.Config, Secret: func(name string) (string, bool) { return n.secrets.Value(name) },
+		Changed: n.current.CheckClientTable, Learned: n.current.Learned,
+		Node: n.Config, Secret: func(name string) (string, bool) { return n.secrets.Value(name) },
 	}
 	gateways := n.members.RegisteredGateways() // from the last run, so that the first plan answers them at once
 	compiler.Registered.Store(&gateways)

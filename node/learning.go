@@ -22,7 +22,7 @@ func (n *assembly) newLatency() (err error) {
 	n.latency, err = latency.New(latency.Options{
 		Self: n.members.Replicas.Id(), Cluster: latencyCluster{n.members}, Samples: n.samples,
 		NewEstimator: func(previous *rtt.Table) latency.Estimator { return rtt.NewEstimator(previous) },
-		Settings:     n.learningSettings, Conditions: n.learningConditions, Apply: func(*rtt.Table) {}, Announce: n.spreadReport,
+		Settings:     n.learningSettings, Conditions: n.learningConditions, Apply: n.applyLearned, Announce: n.spreadReport,
 		Disk: n.Disk, Restore: n.Restore,
 		Now: time.Now, Event: n.Journal.Event, Logger: n.Component("latency"), Registerer: n.Registry,
 	})
@@ -62,7 +62,7 @@ func (n *Node) learningConditions(now time.Time) (rtt.Conditions, bool) {
 	if l == nil {
 		return rtt.Conditions{}, false
 	}
-	return rtt.Conditions{Now: now}, true
+	return l.Conditions(now), true
 }
 
 // latencyCluster implements latency.Cluster with the registry and the reports.

@@ -11,6 +11,7 @@ import (
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/gateway"
+	"meridian/geo/rtt"
 	"meridian/node/base"
 	"meridian/node/certificates"
 	"meridian/node/challenges"
@@ -176,9 +177,6 @@ func (n *Node) serve(g *current.Generation, durable bool, rejected string) {
 		return
 	}
 	n.trust(g.Service)
-	if !g.Current() { // a geo database was replaced while g was compiled
-		n.current.Do(n.retable)
-	}
 	if err := n.names.Follow(g); err != nil {
 		n.Log.Error("endpoint names not watched", "error", err)
 	}
@@ -214,18 +212,9 @@ func (n *Node) follow(before *current.Live, g *current.Generation) {
 	}
 }
 
-// retable rebuilds the client table after a geo database was replaced.
-func (n *Node) retable(p *current.Publisher) {
-	if p.Wanted == nil {
-		return
-	}
-	next, err := p.Wanted.Retabled()
-	if err != nil {
-		n.Log.Error("geo table not rebuilt, keeping previous", "error", err)
-		return
-	}
-	p.Adopt(next, p.Durable, p.Rejected)
-}
+// applyLearned puts a learned table, which may be nil, into service in the
+// background. It may be called before the first plan is compiled.
+func (n *Node) applyLearned(t *rtt.Table) { n.current.SetLearned(t) }
 
 // Reload reads the service document and, if it can be compiled, serves it. It
 // returns the difference in answers. On an error no answer changes.

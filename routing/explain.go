@@ -157,10 +157,11 @@ type Outcome struct {
 
 // Step is one node on the way to the answer.
 type Step struct {
-	Name       string      `json:"name"` // profile, group of equals, or location
-	Method     string      `json:"method"`
-	Candidates []Candidate `json:"candidates,omitempty"`
-	Notes      []string    `json:"notes,omitempty"`
+	Name       string       `json:"name"` // profile, group of equals, or location
+	Method     string       `json:"method"`
+	Candidates []Candidate  `json:"candidates,omitempty"`
+	Notes      []string     `json:"notes,omitempty"`
+	Explore    LocationName `json:"explore,omitempty"` // gets the share Plan.Exploration of the client's queries
 }
 
 // Candidate is an endpoint and why it was chosen or not.

@@ -64,7 +64,7 @@ func (p *publisher) targetExplorable(target Choice) bool {
 	case !isNode:
 		return true
 	case p.next.nodes[id].place != nil:
-		return !p.next.placeAt(id).failsOpen
+		return !p.next.placeAt(id).failsOpen && !p.next.locations[p.next.nodes[id].place.location].InDrill
 	}
 	return p.next.profile[id].explorable
 }
@@ -95,13 +95,14 @@ func (c *contest) explore(info *ClassInfo, usual option, k *key, t *Step) option
 		return usual
 	}
 	t.note("%.3g%% of this client's queries explore %s", 100*c.snapshot.plan.Exploration, name)
+	if t != nil {
+		t.Explore = name
+		for i := range t.Candidates {
+			t.Candidates[i].Chosen = t.Candidates[i].Chosen && !k.explore
+		}
+	}
 	if !k.explore {
 		return usual
-	}
-	if t != nil {
-		for i := range t.Candidates {
-			t.Candidates[i].Chosen = false
-		}
 	}
 	t.choose(c.at(TierAvailable, members)[0], "chosen because this query explores")
 	k.explored = true

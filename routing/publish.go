@@ -172,7 +172,7 @@ func (p *publisher) setEndpoint(id ProfileID, i int, e *EndpointState) {
 func (p *publisher) setLocation(id LocationID, l *LocationState) {
 	old := &p.next.locations[id]
 	same := slices.Equal(old.Gateways, l.Gateways) && maps.EqualFunc(old.HostAddrs, l.HostAddrs, slices.Equal[[]netip.Addr])
-	if same && old.Switch == l.Switch && old.Shed == l.Shed && old.Units == l.Units {
+	if same && old.Switch == l.Switch && old.Shed == l.Shed && old.Units == l.Units && old.InDrill == l.InDrill {
 		return
 	}
 	if !same && p.prev != nil { // else all are there already

@@ -77,6 +77,7 @@ func (e *EndpointState) equal(o *EndpointState) bool {
 type LocationState struct {
 	Switch   Switch
 	Shed     uint16 // of Slots: the share of clients sent elsewhere; 0 none
+	InDrill  bool   // prevents exploration, even in a drill that leaves Switch on so that probes must detect the outage
 	Gateways []Gateway
 	Units    int // WeightByCapacity: the gateways that count, in WarmupSteps of one; 0 means one gateway
 

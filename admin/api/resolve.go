@@ -3,6 +3,7 @@ package api
 import (
 	"encoding/json"
 	"net/netip"
+	"time"
 )
 
 // ResolveRequest asks for the answer that a client would get.
@@ -42,6 +43,38 @@ type ResolveResult struct {
 
 	Trace     json.RawMessage `json:"trace,omitempty" doc:"The decision step by step, as routing writes it; only with explain=true"`
 	TraceText string          `json:"traceText,omitempty" doc:"The same for people; only with explain=true"`
+	Latency   *ResolveLatency `json:"latency,omitempty" doc:"Round-trip times of the client; only with explain=true, if a Performance profile took part in the decision"`
+}
+
+// ResolveLatency explains how a Performance profile ranks the locations for a client.
+type ResolveLatency struct {
+	Learn              string                 `json:"learn" enum:"off,observe,apply" doc:"Value of geo.learn"`
+	Fixed              bool                   `json:"fixed" doc:"Whether geo.latency or geo.overrides covers the client, so that measured times are not used"`
+	Locations          List[ResolveRoundTrip] `json:"locations" nullable:"false" doc:"Round-trip time to each location, in the order of the client's ranking"`
+	Explore            string                 `json:"explore,omitempty" doc:"Location that gets a share of the client's answers so that it is measured"`
+	ExplorationPercent float64                `json:"explorationPercent,omitempty" doc:"Size of that share" example:"2"`
+	Text               string                 `json:"text" doc:"Whether measured times are in use, as a sentence"`
+}
+
+// ResolveRoundTrip is the round-trip time between a client and a location.
+type ResolveRoundTrip struct {
+	Location string              `json:"location" doc:"Location ID" example:"westus2"`
+	Ms       float64             `json:"ms" doc:"Round-trip time that applies to the client, in milliseconds; 0 if unknown"`
+	Source   string              `json:"source" enum:"measured,table,distance,unknown" doc:"Source of that time: measurements, the geo.latency table, or an estimate from the distance"`
+	Measured *ResolveMeasurement `json:"measured,omitempty" doc:"Measured time, whether it is in use or not"`
+	Text     string              `json:"text" doc:"Source of the time, as text"`
+}
+
+// ResolveMeasurement is a measured round-trip time and the origin of its samples.
+type ResolveMeasurement struct {
+	Ms       float64    `json:"ms" doc:"Measured round-trip time in milliseconds"`
+	InUse    bool       `json:"inUse" doc:"Whether routing uses the measurement; false if it is only observed"`
+	Samples  int        `json:"samples" doc:"Number of samples that have not faded yet"`
+	Networks int        `json:"networks" doc:"Number of client networks that the samples came from"`
+	From     string     `json:"from" enum:"network,resolver,block,area" doc:"Origin of the samples: the client's network, the clients of the resolvers in that network, or the networks in its block or area"`
+	Network  string     `json:"network,omitempty" doc:"That network or block" example:"203.0.113.0/24"`
+	Geo      string     `json:"geo,omitempty" doc:"Geographic code of that block or area" example:"US-WA"`
+	Updated  *time.Time `json:"updated,omitempty" doc:"Time of the newest sample"`
 }
 
 // Record is one resource record.

@@ -91,7 +91,7 @@ export function render(data) {
       h("button", { class: "primary" }, "Ask")),
     places.length > 0 && section("Where", [whereabouts(data), small("Click a place to ask as a client there.")]),
     data.fault && h("p", { class: "bad", role: "alert" }, data.fault),
-    data.reply && [answered(data), ...(data.reply.trace?.steps ?? []).map((one) => step(one, data)), route(data)],
+    data.reply && [answered(data), ...(data.reply.trace?.steps ?? []).map((one) => step(one, data)), roundTrips(data.reply), route(data)],
   ];
 }
 
@@ -171,6 +171,16 @@ function step(one, data) {
     ])),
     (one.notes ?? []).map((n) => small(n)),
   ], h("span", { class: "quiet" }, one.method));
+}
+
+// roundTrips lists the times by which a Performance profile ranks the locations.
+function roundTrips({ latency }) {
+  return latency && section("Round-trip times", [
+    table("Round-trip times of the client, in the order of its ranking", ["Location", "Milliseconds#", "Source"], latency.locations.map((t) => [
+      t.location, t.source === "unknown" ? "unknown" : t.ms.toFixed(1), t.text,
+    ])),
+    small(latency.text),
+  ]);
 }
 
 // route is the way of the request from the gateway to the backend.

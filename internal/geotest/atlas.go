@@ -35,7 +35,10 @@ func (Atlas) Describe(netip.Addr) (out geo.Description) { return out }
 
 // Table ranks the places by how far they are from each country, over a flat
 // earth.
-func (Atlas) Table(places []geo.Place, _ *geo.LatencyTable, _ *rtt.Table) (*routing.ClientTable, error) {
+func (Atlas) Table(places []geo.Place, _ *geo.LatencyTable, learned *rtt.Table) (*routing.ClientTable, error) {
+	if learned.Len() > 0 {
+		return learnedTable(places, learned)
+	}
 	classes := []routing.ClassInfo{{Geo: routing.World, Rank: ranked(places, geo.Coordinates{})}}
 	var blocks []routing.Block
 	for _, p := range pocket() {
@@ -49,20 +52,19 @@ func (Atlas) Table(places []geo.Place, _ *geo.LatencyTable, _ *rtt.Table) (*rout
 // Times returns a millisecond for each degree.
 func (Atlas) Times(places []geo.Place, _ *geo.LatencyTable, _ *rtt.Table) func(netip.Addr) []float64 {
 	return func(client netip.Addr) []float64 {
-		var from geo.Coordinates
-		for _, p := range pocket() {
-			if netip.MustParsePrefix(p.prefix).Contains(client) {
-				from, _ = geo.Country(p.code)
-			}
-		}
-		out := make([]float64, len(places))
-		for i := range places {
-			if ms := degrees(&places[i], from); !math.IsInf(ms, 1) {
-				out[i] = ms
-			}
-		}
-		return out
+		_, from := locate(client)
+		return timesFrom(places, from)
 	}
+}
+
+func timesFrom(places []geo.Place, from geo.Coordinates) []float64 {
+	out := make([]float64, len(places))
+	for i := range places {
+		if ms := degrees(&places[i], from); !math.IsInf(ms, 1) {
+			out[i] = ms
+		}
+	}
+	return out
 }
 
 func degrees(to *geo.Place, from geo.Coordinates) float64 {

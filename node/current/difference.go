@@ -30,7 +30,11 @@ func Compare(before *Live, g *Generation) *api.AnswerChanges {
 // CompareSnapshots compares the answers in service with those of a generation's
 // snapshot.
 func CompareSnapshots(before *Live, g *Generation, after *routing.Snapshot) *api.AnswerChanges {
-	clients := representatives(g.Structure.Clients())
+	table := g.Structure.Clients()
+	if before.routes().Len() > 0 && g.routes() == nil { // only the old table tells the learned networks apart
+		table = before.Structure.Clients()
+	}
+	clients := representatives(table)
 	d := &api.AnswerChanges{Groups: len(clients)}
 	for i := range g.Service.Plan.Profiles {
 		if i >= maxProfiles {

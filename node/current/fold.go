@@ -110,6 +110,7 @@ func (f *Folding) endpoint(id routing.EndpointID) routing.EndpointState {
 
 func (f *Folding) Location(id routing.LocationID) routing.LocationState {
 	l := routing.LocationState{Switch: f.Service.Switches.Locations[id]}
+	_, l.InDrill = f.drillModes[f.Service.Plan.Locations[id].Name]
 	for _, gw := range f.Index.Gateways[f.Service.Plan.Locations[id].Name] {
 		found := f.Health(gw.Target)
 		if f.leaving[gw.Name] {

@@ -32,6 +32,8 @@ type Generation struct {
 	Source     string // where the document came from
 	Applied    time.Time
 	latency    *geo.LatencyTable
+	Learned    *rtt.Table // may be nil; the structure follows it only with geo.learn: apply
+	priors     func(rtt.Scope) rtt.Prior
 	places     []geo.Place
 	Geo        *geoSource
 	databases  []geo.Database // what the structure was made from
@@ -66,6 +68,8 @@ type Atlas interface {
 type charts interface {
 	Table(places []geo.Place, latency *geo.LatencyTable, learned *rtt.Table) (*routing.ClientTable, error)
 	Times(places []geo.Place, latency *geo.LatencyTable, learned *rtt.Table) func(client netip.Addr) []float64
+	RoundTrips(places []geo.Place, latency *geo.LatencyTable, learned *rtt.Table, client netip.Addr) geo.RoundTrips
+	Priors(places []geo.Place, latency *geo.LatencyTable) func(rtt.Scope) rtt.Prior
 	Describe(a netip.Addr) geo.Description
 	Databases() []geo.Database
 }
@@ -79,6 +83,7 @@ type Compiler struct {
 	Databases []string
 	Log       *slog.Logger
 	Changed   func()                                    // called when a geo database was replaced
+	Learned   func() *rtt.Table                         // returns the learned table for the first plan; may be nil
 	Node      *configs.Node                             // nil: of no node
 	Secret    func(name string) (value string, ok bool) // nil: every secret is taken to be there
 
@@ -123,6 +128,7 @@ func (c *Compiler) Compile(b *configs.Bundle, source string, v intent.PlanVersio
 		Bundle: b, Service: service, Source: source, registered: registered, secrets: secrets.sums, Lacks: secrets.lacks,
 		Version: v, Serial: uint32(v.Seq), Applied: time.Now(), Index: newIndex(service),
 	}
+	g.Learned = c.learned(prev)
 	if f := service.Latency; f != nil {
 		if g.latency, err = geo.ParseLatency(f.Name, f.Data, service.Names); err != nil {
 			return nil, err
@@ -142,6 +148,19 @@ func (c *Compiler) Compile(b *configs.Bundle, source string, v intent.PlanVersio
 		return nil, err
 	}
 	return g, nil
+}
+
+// learned returns the learned table for a new generation. It is that of prev, so
+// that a comparison of the two shows only what the document changes. The publisher
+// catches up with newer tables.
+func (c *Compiler) learned(prev *Generation) *rtt.Table {
+	switch {
+	case prev != nil:
+		return prev.Learned
+	case c.Learned != nil:
+		return c.Learned()
+	}
+	return nil
 }
 
 // unmeasured returns the warnings of a latency table, and one for each location that
@@ -260,14 +279,18 @@ func (g *Generation) build(prev *Generation) error {
 	return nil
 }
 
-// clients makes the client table.
+// clients makes the client table and the priors, or takes them from prev.
 func (g *Generation) clients(prev *Generation) (*routing.ClientTable, error) {
 	same := prev != nil && prev.Geo == g.Geo && prev.Current() && g.latency == nil && prev.latency == nil &&
 		slices.EqualFunc(prev.places, g.places, samePlace)
+	g.priors = g.Geo.Priors(g.places, g.latency)
 	if same {
+		g.priors = prev.priors // with its cache
+	}
+	if same && g.routes().SameRoutes(prev.routes()) {
 		return prev.Structure.Clients(), nil
 	}
-	return g.Geo.Table(g.places, g.latency, nil)
+	return g.Geo.Table(g.places, g.latency, g.routes())
 }
 
 func samePlace(a, b geo.Place) bool {
@@ -278,20 +301,10 @@ func samePlace(a, b geo.Place) bool {
 }
 
 // Current reports whether the structure was made from the present databases.
-func (g *Generation) Current() bool {
-	return slices.EqualFunc(g.databases, g.Geo.Databases(), func(a, b geo.Database) bool { return a.SHA256 == b.SHA256 })
-}
+func (g *Generation) Current() bool { return sameDatabases(g.databases, g.Geo.Databases()) }
 
-// Retabled returns g with a new client table.
-func (g *Generation) Retabled() (*Generation, error) {
-	next := *g
-	return &next, next.build(nil)
-}
-
-// Times returns the round-trip times by which Performance ranks locations, as
-// geo.Source does.
-func (g *Generation) Times() func(client netip.Addr) []float64 {
-	return g.Geo.Times(g.places, g.latency, nil)
+func sameDatabases(a, b []geo.Database) bool {
+	return slices.EqualFunc(a, b, func(a, b geo.Database) bool { return a.SHA256 == b.SHA256 })
 }
 
 // Weighing returns g with other weights of endpoints.

@@ -12,6 +12,7 @@ import (
 	"meridian/admin/api"
 	"meridian/dnsserver"
 	"meridian/dnswire"
+	"meridian/geo/rtt"
 	"meridian/healthprobe"
 	"meridian/intent"
 	"meridian/resolver"
@@ -24,8 +25,8 @@ const ruleEvery = time.Second
 // edit changes the publisher's state. It runs in the publisher's goroutine.
 type edit func(*Publisher)
 
-// Publisher owns what is published. All its fields but current belong to its
-// one goroutine, run.
+// Publisher owns what is published. All its fields but the atomic ones belong to
+// its one goroutine, Run.
 type Publisher struct {
 	log       *slog.Logger
 	metrics   *publishing
@@ -61,6 +62,10 @@ type Publisher struct {
 	exact     bool                   // the snapshot's scopes are minimal
 	refining  *Live                  // what is being refined
 	refined   chan *routing.Snapshot // receives the refined snapshot; nil: nothing is being refined
+
+	learned    atomic.Pointer[rtt.Table] // the newest learned table
+	checkTable chan struct{}             // requests a check whether the client table is out of date
+	rebuilt    chan rebuild              // receives the result of the running rebuild; nil if none is running
 }
 
 func NewPublisher(log *slog.Logger, r prometheus.Registerer) (*Publisher, error) {
@@ -70,7 +75,7 @@ func NewPublisher(log *slog.Logger, r prometheus.Registerer) (*Publisher, error)
 	}
 	return &Publisher{
 		log: log, metrics: m,
-		inbox: make(chan edit, 256), Quit: make(chan struct{}), Done: make(chan struct{}),
+		inbox: make(chan edit, 256), Quit: make(chan struct{}), Done: make(chan struct{}), checkTable: make(chan struct{}, 1),
 		Prepare: func(*intent.Outcome) {}, Swap: func(*dnsserver.View) {}, Published: func(_, _ *Live) {}, Intents: func() []intent.Held { return nil },
 		Texts:     func() []dnsserver.Text { return nil },
 		lease:     time.NewTimer(time.Hour),
@@ -125,12 +130,19 @@ func (p *Publisher) Run() {
 			p.publish()
 		case s := <-p.refined:
 			p.refine(s)
+		case <-p.tableChecks():
+			p.startRebuild()
+		case r := <-p.rebuilt:
+			p.finishRebuild(r)
 		case <-p.lease.C:
 			p.dirty = true
 			p.publish()
 		case <-p.Quit:
 			if p.refined != nil {
 				<-p.refined
+			}
+			if p.rebuilt != nil {
+				<-p.rebuilt
 			}
 			return
 		}
@@ -146,9 +158,14 @@ func (p *Publisher) drain() {
 
 // publish puts the wanted plan, with orders and verdicts, into service.
 func (p *Publisher) publish() {
-	if !p.dirty || p.Wanted == nil {
-		return
+	if p.dirty && p.Wanted != nil {
+		p.publishFrom(p.Current.Load())
 	}
+}
+
+// publishFrom publishes by updating the snapshot and the view of base, which is
+// what is in service or the result of a rebuild.
+func (p *Publisher) publishFrom(base *Live) {
 	p.dirty = false
 	start := time.Now()
 	prev := p.Current.Load()
@@ -160,8 +177,10 @@ func (p *Publisher) publish() {
 	next := &Live{
 		Folding: p.Wanted.Fold(&outcome, p.Verdicts, p.Addresses, p.leaving, now), Intents: orders, Outcome: &outcome, Texts: p.Texts(), news: p.news,
 	}
-	next.Snapshot = next.Since(prev, p.news)
-	if !p.put(prev, next) {
+	changes := p.news
+	changes.plan = changes.plan || base != prev // anything may have changed during a rebuild
+	next.Snapshot = next.Since(base, changes)
+	if !p.put(base, next) {
 		return
 	}
 	p.exact, p.news = false, Changes{}
@@ -187,15 +206,15 @@ func (p *Publisher) freeze(frozen bool, now time.Time) {
 	}
 }
 
-// put builds the view of a snapshot and puts it into service. It reports
-// whether that succeeded; otherwise the previous view stays.
-func (p *Publisher) put(prev, next *Live) bool {
+// put builds the view of a snapshot from that of base, and puts it into service. It
+// reports whether that succeeded; otherwise the previous view stays.
+func (p *Publisher) put(base, next *Live) bool {
 	next.Number, next.At = 1, time.Now()
 	next.Alone, next.Rejected, next.Durable = p.alone, p.Rejected, p.Durable
-	if prev != nil {
+	if prev := p.Current.Load(); prev != nil {
 		next.Number = prev.Number + 1
 	}
-	view, err := next.viewAfter(prev, p.lasting)
+	view, err := next.viewAfter(base, p.lasting)
 	if err != nil { // compile has built these answers before, so this is a defect; the previous view stays in service
 		p.log.Error("dns answers not built, keeping previous", "error", err)
 		return false
@@ -307,6 +326,7 @@ func (p *Publisher) Adopt(g *Generation, durable bool, rejected string) bool {
 	}
 	p.Addresses, p.lasting = addrs, lasting
 	p.rule(time.Now())
+	p.CheckClientTable() // a learned table or a database may have arrived while g was compiled
 	return true
 }
 

@@ -54,6 +54,7 @@ func (ed *Edge) elsewhere(l *current.Live, host string, client netip.Addr, here 
 	var d routing.Decision
 	l.Snapshot.Decide(&routing.Query{
 		Profile: profile, Family: routing.IPv4, Client: routing.Client{Addr: client, Bits: bits}, Draw: rand.Uint64(),
+		NoExploration: true, // a relayed request is not measured
 	}, &d)
 	out := gateway.Route{Late: true, OffSince: ed.OffSince(l, here), TTL: time.Duration(d.TTL) * time.Second}
 	if d.Set == routing.NoSet {

@@ -61,7 +61,7 @@ func (j *Journal) Published(prev, next *current.Live) {
 	}
 	j.orderEvents(prev, next)
 	var changed []routing.ProfileID
-	if prev.Structure == next.Structure {
+	if !next.Recompiled(prev) {
 		changed = next.Snapshot.Changed(prev.Snapshot)
 	} else {
 		j.Event("plan_published", "plan", "plan %d of %s is in service (%.12s)", next.Serial, next.Source, next.Service.Hash)

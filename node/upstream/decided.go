@@ -2,6 +2,7 @@ package upstream
 
 import (
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -44,10 +45,11 @@ func (h *Names) decide(name dnswire.Name) (answer current.OwnAnswer, ours bool) 
 	return answer, true
 }
 
-// placement is a client network at this node's location, according to a client
-// table.
+// placement is a client network at this node's location. It is kept across new
+// client tables as long as the plan and its ranking stay the same.
 type placement struct {
-	table  *routing.ClientTable
+	plan   *routing.Plan
+	rank   []routing.LocationID // of the client, when it was picked
 	client netip.Prefix
 }
 
@@ -55,12 +57,15 @@ type placement struct {
 // resolved as for a client there.
 func (h *Names) client(l *current.Live) netip.Prefix {
 	table := l.Structure.Clients()
-	if p := h.placed.Load(); p != nil && p.table == table {
+	rankOf := func(client netip.Prefix) []routing.LocationID {
+		return table.Info(table.Class(table.Find(client.Addr()))).Rank
+	}
+	if p := h.placed.Load(); p != nil && p.plan == l.Structure.Plan() && slices.Equal(p.rank, rankOf(p.client)) {
 		return p.client
 	}
-	p := &placement{table, h.clientFor(l, table)}
-	h.placed.Store(p)
-	return p.client
+	client := h.clientFor(l, table)
+	h.placed.Store(&placement{l.Structure.Plan(), rankOf(client), client})
+	return client
 }
 
 // clientFor picks the block of the table that ranks the locations as seen from

@@ -1,0 +1,114 @@
+package current
+
+import (
+	"fmt"
+
+	"meridian/geo/rtt"
+)
+
+// The client table has to be rebuilt when a learned table changes some route, and
+// when a geo database is replaced. That takes up to seconds, so it happens in the
+// background, one rebuild at a time, from the plan in service and the newest
+// inputs. If the plan has changed by the end, the result is dropped and the rebuild
+// starts again.
+
+// rebuild is the result of a rebuild.
+type rebuild struct {
+	from *Generation // that was in service at the start
+	next *Live       // has not been published
+	err  error
+}
+
+// SetLearned makes a table, which may be nil, the learned table of this node. It
+// returns immediately, and may be called from any goroutine, even before Run.
+func (p *Publisher) SetLearned(t *rtt.Table) {
+	p.learned.Store(t)
+	p.CheckClientTable()
+}
+
+// Learned returns the table of the last SetLearned. It may not be in service yet.
+func (p *Publisher) Learned() *rtt.Table { return p.learned.Load() }
+
+// CheckClientTable has the client table rebuilt if it is out of date. It returns
+// immediately, and may be called from any goroutine.
+func (p *Publisher) CheckClientTable() {
+	select {
+	case p.checkTable <- struct{}{}:
+	default: // a check is pending already
+	}
+}
+
+// tableChecks returns the channel on which checks are requested, or nil during a
+// rebuild, so that a request stays pending until the rebuild has ended.
+func (p *Publisher) tableChecks() <-chan struct{} {
+	if p.rebuilt != nil {
+		return nil
+	}
+	return p.checkTable
+}
+
+// startRebuild starts a rebuild if the generation in service is out of date.
+func (p *Publisher) startRebuild() {
+	l, learned := p.Current.Load(), p.learned.Load()
+	if l == nil || l.Generation != p.Wanted || l.Learned == learned && l.Current() {
+		return // Adopt requests another check
+	}
+	done := make(chan rebuild, 1)
+	p.rebuilt = done
+	go func() {
+		next, err := l.withLearned(learned)
+		done <- rebuild{l.Generation, next, err}
+	}()
+}
+
+// withLearned returns l with a learned table and the present databases. It also
+// computes the snapshot with its minimal scopes and the view, so that the publisher
+// only has to apply the changes of health and overrides since l.
+func (l *Live) withLearned(learned *rtt.Table) (*Live, error) {
+	g, f, next := *l.Generation, *l.Folding, *l
+	g.Learned, f.Generation, next.Folding = learned, &g, &f
+	if l.Current() && g.routes().SameRoutes(l.routes()) {
+		return &next, nil
+	}
+	if !l.Current() {
+		g.databases = g.Geo.Databases()
+		g.priors = g.Geo.Priors(g.places, g.latency)
+	}
+	table, err := g.Geo.Table(g.places, g.latency, g.routes())
+	if err != nil {
+		return nil, fmt.Errorf("making the client table: %w", err)
+	}
+	g.Structure = g.Structure.WithClients(table)
+	next.Snapshot = f.Snapshot().Exact()
+	if next.View, err = l.View.With(next.Snapshot, l.Alone); err != nil {
+		return nil, fmt.Errorf("building answers: %w", err)
+	}
+	return &next, nil
+}
+
+// finishRebuild puts the result of a rebuild into service, unless the plan has
+// changed in the meantime.
+func (p *Publisher) finishRebuild(r rebuild) {
+	p.rebuilt = nil
+	l := p.Current.Load()
+	switch {
+	case r.from != p.Wanted || r.from != l.Generation:
+		p.CheckClientTable()
+	case r.err != nil:
+		p.log.Error("geo table not rebuilt, keeping previous", "error", r.err)
+	case r.next.Structure == l.Structure: // only the measured times are new, so no answer changes
+		f, next := *l.Folding, *l
+		f.Generation, next.Folding = r.next.Generation, &f
+		p.Wanted = f.Generation
+		p.Current.Store(&next)
+	default:
+		p.Wanted = r.next.Generation
+		p.publishFrom(r.next)
+	}
+}
+
+// Recompiled reports whether l has another compiled plan or other geo databases
+// than prev, which may be nil. A new learned table does not count.
+func (l *Live) Recompiled(prev *Live) bool {
+	return prev == nil || prev.Structure.Plan() != l.Structure.Plan() || !sameDatabases(prev.databases, l.databases)
+}
