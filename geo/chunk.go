@@ -70,11 +70,16 @@ func pack(list []step) chunk {
 func (c *chunk) read(out []step, from int) {
 	lo, value, size := c.offsets()
 	hiMask, loMask, valueMask := c.hi.mask(), c.lo.mask(), c.value.mask()
+	first, hiColumn, loColumn, valueColumn := c.first, c.hi, c.lo, c.value // copies stay in registers
+	data := c.data[from*size:]
 	for i := range out {
-		s, b := &out[i], c.data[(from+i)*size:]
-		s.start.hi = c.first.hi ^ c.hi.get(b, hiMask)
-		s.start.lo = c.first.lo ^ c.lo.get(b[lo:], loMask)
-		s.value = uint32(c.value.get(b[value:], valueMask))
+		s := &out[i]
+		s.start = key{first.hi ^ hiColumn.get(data, hiMask), first.lo}
+		if loMask != 0 { // only networks smaller than a /64 differ here
+			s.start.lo ^= loColumn.get(data[lo:], loMask)
+		}
+		s.value = uint32(valueColumn.get(data[value:], valueMask))
+		data = data[size:]
 	}
 }
 

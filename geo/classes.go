@@ -61,7 +61,6 @@ type classList struct {
 	limit   int // classes
 	info    []routing.ClassInfo
 	ids     map[string]routing.ClassID
-	seen    map[viewpoint]routing.ClassID
 	ties    map[string]bool // groups of equally near places
 }
 
@@ -71,7 +70,6 @@ func newClassList(places []Place, latency *measured, limit int) *classList {
 		latency: latency,
 		limit:   limit,
 		ids:     make(map[string]routing.ClassID),
-		seen:    make(map[viewpoint]routing.ClassID),
 		ties:    make(map[string]bool),
 	}
 	c.add(viewpoint{geo: routing.World})
@@ -80,16 +78,9 @@ func newClassList(places []Place, latency *measured, limit int) *classList {
 
 // add returns the class of a viewpoint; false when there are too many.
 func (c *classList) add(v viewpoint) (routing.ClassID, bool) {
-	if id, ok := c.seen[v]; ok {
-		return id, true
-	}
 	info := routing.ClassInfo{Geo: v.geo}
 	info.Rank, info.Ties = c.ranker.rank(v.at, v.located, c.latency.times(v.geo, v.latency))
-	id, ok := c.intern(info)
-	if ok {
-		c.seen[v] = id
-	}
-	return id, ok
+	return c.intern(info)
 }
 
 // intern returns the class with the given data, and false if there are too many.
@@ -161,38 +152,82 @@ type limits struct{ points, classes int }
 // limits.
 func classify(facts []fact, joints []joint, places []Place, latency *measured, most limits) (*grouping, error) {
 	for _, degrees := range append(grids(), -1) {
-		if degrees >= 0 && !fewPoints(facts, joints, degrees, most.points) {
+		limit := most.points
+		if degrees < 0 {
+			limit = len(joints)
+		}
+		views, viewOf, ok := viewpoints(facts, joints, degrees, limit)
+		if !ok {
 			continue
 		}
 		list := newClassList(places, latency, most.classes)
-		if class, ok := list.addAll(facts, joints, degrees); ok {
+		if class, ok := list.addAll(views, viewOf); ok {
 			return &grouping{class, list.info, degrees, list}, nil
 		}
 	}
 	return nil, fmt.Errorf("geo: the latency table tells more than %d groups of clients apart: want fewer networks in it", most.classes)
 }
 
-// addAll returns the classes of joints; false when there are too many.
-func (c *classList) addAll(facts []fact, joints []joint, degrees float64) ([]routing.ClassID, bool) {
-	out := make([]routing.ClassID, len(joints))
-	for i, j := range joints {
-		class, ok := c.add(facts[j.fact].where(j.latency, degrees))
-		if !ok {
+// addAll returns the class of views[i] for each i in viewOf, and false if there
+// are too many classes.
+func (c *classList) addAll(views []viewpoint, viewOf []uint32) ([]routing.ClassID, bool) {
+	byView := make([]routing.ClassID, len(views))
+	for i, v := range views {
+		var ok bool
+		if byView[i], ok = c.add(v); !ok {
 			return nil, false
 		}
-		out[i] = class
+	}
+	out := make([]routing.ClassID, len(viewOf))
+	for i, view := range viewOf {
+		out[i] = byView[view]
 	}
 	return out, true
 }
 
-// fewPoints reports whether clients are at no more than limit different points.
-func fewPoints(facts []fact, joints []joint, degrees float64, limit int) bool {
-	seen := make(map[viewpoint]bool)
-	for _, j := range joints {
-		seen[facts[j.fact].where(j.latency, degrees)] = true
-		if len(seen) > limit {
-			return false
-		}
+// viewpointKey identifies a viewpoint within one grid, and is quicker to hash.
+type viewpointKey struct {
+	code     [8]byte // no code is longer
+	latency  uint32
+	lat, lon int16 // the cell, or math.MinInt16 for the point of the code
+}
+
+// viewpointKey returns the key of f.where(latency, degrees).
+func (f *fact) viewpointKey(latency uint32, degrees float64) viewpointKey {
+	k := viewpointKey{latency: latency, lat: math.MinInt16}
+	copy(k.code[:], f.code())
+	switch {
+	case !f.located || degrees < 0:
+	case degrees == 0:
+		k.lat, k.lon = f.at.lat, f.at.lon
+	default:
+		at := f.at.coordinates()
+		k.lat, k.lon = int16(math.Floor(at.Latitude/degrees)), int16(math.Floor(at.Longitude/degrees))
 	}
-	return true
+	return k
+}
+
+// viewpoints returns the different viewpoints of joints in a grid, and for each
+// joint the position of its own. It returns false if there are more than limit.
+func viewpoints(facts []fact, joints []joint, degrees float64, limit int) (views []viewpoint, viewOf []uint32, ok bool) {
+	ids := make(map[viewpointKey]uint32, min(len(joints), limit, maxPoints))
+	var examples []joint // by viewpoint
+	viewOf = make([]uint32, len(joints))
+	for i, j := range joints {
+		k := facts[j.fact].viewpointKey(j.latency, degrees)
+		id, known := ids[k]
+		if !known {
+			if len(examples) == limit {
+				return nil, nil, false
+			}
+			id, examples = uint32(len(examples)), append(examples, j)
+			ids[k] = id
+		}
+		viewOf[i] = id
+	}
+	views = make([]viewpoint, len(examples))
+	for i, j := range examples {
+		views[i] = facts[j.fact].where(j.latency, degrees)
+	}
+	return views, viewOf, true
 }

@@ -13,10 +13,21 @@ func overlay(under, over walk, merge func(under, over uint32) uint32) walk {
 	return o.next
 }
 
+// patch is overlay for a merge that returns under wherever over is 0. Steps of
+// under in those places are passed on without calling merge.
+func patch(under walk, over steps, merge func(under, over uint32) uint32) walk {
+	if over.empty() {
+		return under
+	}
+	o := &overlayWalk{under: front{rest: under}, over: front{rest: over.all()}, merge: merge, keepsUnder: true}
+	return o.next
+}
+
 // overlayWalk is the state of the walk that overlay returns.
 type overlayWalk struct {
 	under, over front
 	merge       func(under, over uint32) uint32
+	keepsUnder  bool   // merge(under, 0) is under
 	last        uint32 // the value of the last step returned
 	buffer      [chunkSteps]step
 }
@@ -43,6 +54,12 @@ func (o *overlayWalk) next() []step {
 		moreUnder, moreOver := o.under.fill(), o.over.fill()
 		if !moreUnder && !moreOver {
 			return nil
+		}
+		if batch := o.under.ahead; o.keepsUnder && moreUnder && o.over.value == 0 {
+			if end := batch[len(batch)-1]; !moreOver || end.start.less(o.over.ahead[0].start) {
+				o.under.ahead, o.under.value, o.last = nil, end.value, end.value
+				return batch
+			}
 		}
 		if batch := o.mergeAhead(); len(batch) > 0 {
 			return batch

@@ -95,7 +95,7 @@ func (r *ranker) expect(client Coordinates, located bool, measured []measurement
 		r.sites[i] = s
 	}
 	bias := r.measure(measured)
-	known := r.sites[:0:0]
+	known := make([]site, 0, len(r.sites))
 	for _, s := range r.sites {
 		if !s.known && s.modeled {
 			s.ms, s.known = s.model(bias), true
@@ -112,6 +112,7 @@ func order(known []site) (ranking []routing.LocationID, ties []uint16) {
 	slices.SortFunc(known, func(a, b site) int {
 		return cmp.Or(cmp.Compare(a.micros(), b.micros()), cmp.Compare(a.id, b.id))
 	})
+	ranking = slices.Grow(ranking, len(known))
 	for i, s := range known {
 		ranking = append(ranking, s.id)
 		if i > 0 && s.micros() == known[i-1].micros() {

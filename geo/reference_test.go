@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -210,7 +211,7 @@ func TestOverlayOfManyChunks(t *testing.T) {
 		}
 		return w.close(), values
 	}
-	for _, oneIn := range [][2]int{{1, 1}, {1, 3}, {3, 1}, {1, 900}, {900, 1}, {2, 1 << 30}} {
+	for _, oneIn := range [][2]int{{1, 1}, {1, 3}, {3, 1}, {1, 300}, {1, 900}, {900, 1}, {2, 1 << 30}} {
 		under, underValues := random(oneIn[0])
 		over, overValues := random(oneIn[1])
 		for _, merge := range []func(u, o uint32) uint32{
@@ -223,6 +224,12 @@ func TestOverlayOfManyChunks(t *testing.T) {
 					t.Fatalf("densities %v, key %d: got %d, want %d", oneIn, i, got, want)
 				}
 			}
+		}
+		// Half of sparse is 0, where patch takes its shortcut.
+		sparse := stepsOf(overlay(over.all(), steps{}.all(), func(v, _ uint32) uint32 { return v % 2 }))
+		merge := func(u, o uint32) uint32 { return u + 50*o }
+		if !slices.Equal(listed(stepsOf(patch(under.all(), sparse, merge))), listed(stepsOf(overlay(under.all(), sparse.all(), merge)))) {
+			t.Errorf("densities %v: patch and overlay differ", oneIn)
 		}
 	}
 }

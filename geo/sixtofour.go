@@ -15,7 +15,7 @@ const (
 // addresses embedded there. A network of n bits becomes one of 16+n, so that
 // the ECS scope of an answer is right.
 func tunnel(ipv6, ipv4 walk) walk {
-	return overlay(ipv6, embed(ipv4), func(known, embedded uint32) uint32 {
+	return patch(ipv6, embed(ipv4), func(known, embedded uint32) uint32 {
 		if embedded == 0 {
 			return known
 		}
@@ -25,14 +25,14 @@ func tunnel(ipv6, ipv4 walk) walk {
 
 // embed returns the data of ipv4 as steps of 2002::/16. Their values are one
 // higher, because 0 stands for everything outside.
-func embed(ipv4 walk) walk {
+func embed(ipv4 walk) steps {
 	var w stepWriter
 	w.push(key{hi: sixToFour << 48}, 1)
 	for s := range ipv4.each() {
 		w.push(key{hi: sixToFour<<48 | s.start.hi>>16}, s.value+1)
 	}
 	w.push(key{hi: (sixToFour + 1) << 48}, 0)
-	return w.close().all()
+	return w.close()
 }
 
 // majority returns the step function in which every block of 16 bits has the

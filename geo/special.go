@@ -34,7 +34,7 @@ func withoutSpecial(s walk, list string) walk {
 		areas = append(areas, area{first, last, 1})
 	}
 	inner := func(_, inner uint32) uint32 { return inner }
-	return overlay(s, paint(areas, inner).all(), func(known, special uint32) uint32 {
+	return patch(s, paint(areas, inner), func(known, special uint32) uint32 {
 		if special != 0 {
 			return 0
 		}

@@ -93,26 +93,6 @@ type run struct {
 	value       uint32
 }
 
-// runs yields the runs of the values mapped by value, except those of value 0.
-func (s steps) runs(value func(uint32) uint32) iter.Seq[run] {
-	return func(yield func(run) bool) {
-		var open run // without its last key
-		for s := range s.all().each() {
-			v := value(s.value)
-			if v == open.value {
-				continue
-			}
-			if open.value != 0 && !yield(run{open.first, s.start.previous(), open.value}) {
-				return
-			}
-			open = run{first: s.start, value: v}
-		}
-		if open.value != 0 {
-			yield(run{open.first, lastKey(), open.value})
-		}
-	}
-}
-
 // stepWriter makes steps. The zero value is ready.
 type stepWriter struct {
 	out     steps

@@ -1,12 +1,14 @@
 package geo
 
 import (
+	"iter"
 	"net/netip"
 	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
 
+	"meridian/geo/rtt"
 	"meridian/routing"
 )
 
@@ -194,8 +196,39 @@ func TestBlocksAreTheFewest(t *testing.T) {
 	})
 }
 
+// blocksOf returns the blocks of a client table in which one family has the steps
+// s, whose values must be below 100.
 func blocksOf(s steps, ipv4 bool, class func(uint32) uint32) []routing.Block {
-	return slices.Collect(func(yield func(routing.Block) bool) { yieldBlocks(s, ipv4, class, yield) })
+	classes := make([]routing.ClassID, 100)
+	for value := range classes {
+		classes[value] = routing.ClassID(class(uint32(value)))
+	}
+	runs4, runs6 := classRuns(s, classes), classRuns(steps{}, nil)
+	if !ipv4 {
+		runs4, runs6 = runs6, runs4
+	}
+	table, err := routing.NewClientTableFromRuns(runs4, runs6, make([]routing.ClassInfo, len(classes)))
+	if err != nil {
+		panic(err)
+	}
+	return slices.Collect(knownBlocks(table))
+}
+
+// knownBlocks yields the blocks of a table, except those of class 0.
+func knownBlocks(table *routing.ClientTable) iter.Seq[routing.Block] {
+	return func(yield func(routing.Block) bool) {
+		for b := range routing.BlockID(table.Len()) {
+			if table.Class(b) != 0 && !yield(routing.Block{Prefix: table.Prefix(b), Class: table.Class(b)}) {
+				return
+			}
+		}
+	}
+}
+
+// table is clientTable with the result as a list of blocks.
+func (f *folded) table(places []Place, latency *measured, learned *rtt.Table, most limits) (iter.Seq[routing.Block], *grouping, error) {
+	table, group, err := f.clientTable(places, latency, learned, most)
+	return knownBlocks(table), group, err
 }
 
 // blockClass is the class of the block around an address, 0 without one.

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"math/bits"
 
 	"meridian/geo/rtt"
 	"meridian/routing"
@@ -39,13 +38,9 @@ func (s *Source) Table(places []Place, latency *LatencyTable, learned *rtt.Table
 	if err := checkPlaces(places); err != nil {
 		return nil, err
 	}
-	blocks, group, err := s.current.Load().table(places, measure(latency, places), learned, limits{maxPoints, routing.MaxClasses})
+	table, group, err := s.current.Load().clientTable(places, measure(latency, places), learned, limits{maxPoints, routing.MaxClasses})
 	if err != nil {
 		return nil, err
-	}
-	table, err := routing.NewClientTable(blocks, group.info)
-	if err != nil {
-		return nil, fmt.Errorf("making the client table: %w", err)
 	}
 	s.metrics.setTable(table.Len(), len(group.info), group.degrees)
 	return table, nil
@@ -69,9 +64,8 @@ type classification struct {
 	*grouping
 }
 
-// table returns the blocks and classes of a client table. The blocks of class 0
-// are left out.
-func (f *folded) table(places []Place, latency *measured, learned *rtt.Table, most limits) (iter.Seq[routing.Block], *grouping, error) {
+// clientTable returns a client table and its classes.
+func (f *folded) clientTable(places []Place, latency *measured, learned *rtt.Table, most limits) (*routing.ClientTable, *grouping, error) {
 	c, err := f.classify(places, latency, most)
 	if err != nil {
 		return nil, nil, err
@@ -79,56 +73,62 @@ func (f *folded) table(places []Place, latency *measured, learned *rtt.Table, mo
 	if learned.Len() > 0 {
 		c = f.withLearned(c, places, latency, learned)
 	}
-	class := func(value uint32) uint32 { return uint32(c.class[value]) }
-	return func(yield func(routing.Block) bool) {
-		_ = yieldBlocks(c.ipv4, true, class, yield) && yieldBlocks(c.ipv6, false, class, yield)
-	}, c.grouping, nil
+	table, err := routing.NewClientTableFromRuns(classRuns(c.ipv4, c.class), classRuns(c.ipv6, c.class), c.info)
+	if err != nil {
+		return nil, nil, fmt.Errorf("making the client table: %w", err)
+	}
+	return table, c.grouping, nil
 }
 
 // classify returns the classes of all addresses without a learned table.
 func (f *folded) classify(places []Place, latency *measured, most limits) (*classification, error) {
-	joints := newInterned[joint]()
-	ipv4, ipv6 := join(joints, f.ipv4, latency.ipv4), join(joints, f.ipv6, latency.ipv6)
-	group, err := classify(f.facts, joints.list, places, latency, most)
-	return &classification{ipv4, ipv6, joints.list, group}, err
+	c := f.join(latency)
+	var err error
+	c.grouping, err = classify(f.facts, c.joints, places, latency, most)
+	return c, err
 }
 
-// join returns the step function whose values are numbers in joints.
-func join(joints *interned[joint], facts, latency steps) steps {
-	return stepsOf(overlay(facts.all(), latency.all(), func(fact, latency uint32) uint32 { return joints.id(joint{fact, latency}) }))
-}
-
-// yieldBlocks splits the runs of a class into the fewest CIDR blocks. It
-// returns false if yield did.
-func yieldBlocks(s steps, ipv4 bool, class func(uint32) uint32, yield func(routing.Block) bool) bool {
-	for r := range s.runs(class) {
-		for first := r.first; ; {
-			size := blockBits(first, r.last)
-			if !yield(routing.Block{Prefix: first.prefix(128-size, ipv4), Class: routing.ClassID(r.value)}) {
-				return false
+// join returns the joints of all addresses, without classes. A joint without
+// measured times has the position of its fact, so a family without measured networks
+// keeps its steps. Positions that no address has hold the zero joint.
+func (f *folded) join(latency *measured) *classification {
+	withTimes := newInterned[joint]()
+	position := func(fact, times uint32) uint32 {
+		if times == 0 {
+			return fact
+		}
+		return uint32(len(f.facts)) + withTimes.id(joint{fact, times})
+	}
+	family := func(facts, times steps) steps {
+		if times.empty() {
+			return facts
+		}
+		return stepsOf(overlay(facts.all(), times.all(), position))
+	}
+	c := &classification{ipv4: family(f.ipv4, latency.ipv4), ipv6: family(f.ipv6, latency.ipv6)}
+	c.joints = append(make([]joint, len(f.facts), len(f.facts)+len(withTimes.list)), withTimes.list...)
+	for _, s := range []steps{c.ipv4, c.ipv6} {
+		for at := range s.all().each() {
+			if int(at.value) < len(f.facts) {
+				c.joints[at.value].fact = at.value
 			}
-			host := hostBits(size)
-			next, more := key{first.hi | host.hi, first.lo | host.lo}.next()
-			if !more || r.last.less(next) {
-				break
-			}
-			first = next
 		}
 	}
-	return true
+	return c
 }
 
-// blockBits returns the number of host bits of the largest block that begins at
-// first and does not reach beyond last.
-func blockBits(first, last key) int {
-	lo, borrow := bits.Sub64(last.lo, first.lo, 0)
-	size, more := key{last.hi - first.hi - borrow, lo}.next()
-	if !more {
-		return 128
+// classRuns yields steps as runs; class is indexed by the steps' values.
+func classRuns(s steps, class []routing.ClassID) iter.Seq[[]routing.Run] {
+	return func(yield func([]routing.Run) bool) {
+		var runs [chunkSteps]routing.Run
+		next := s.all()
+		for batch := next(); len(batch) > 0; batch = next() {
+			for i, at := range batch {
+				runs[i] = routing.Run{Hi: at.start.hi, Lo: at.start.lo, Class: class[at.value]}
+			}
+			if !yield(runs[:len(batch)]) {
+				return
+			}
+		}
 	}
-	length := bits.Len64(size.lo)
-	if size.hi != 0 {
-		length = 64 + bits.Len64(size.hi)
-	}
-	return min(first.trailingZeros(), length-1)
 }

@@ -71,24 +71,35 @@ type ClientTable struct {
 // first, and disjoint. Addresses no block covers get class 0. It walks the
 // blocks twice, so that nothing grows while it is filled, and keeps classes.
 func NewClientTable(blocks iter.Seq[Block], classes []ClassInfo) (*ClientTable, error) {
-	if len(classes) == 0 || len(classes) > MaxClasses {
-		return nil, fmt.Errorf("client table: %d classes: want 1 to %d", len(classes), MaxClasses)
+	if err := checkClassCount(len(classes)); err != nil {
+		return nil, err
 	}
 	var size tableSize
 	if err := cover(blocks, len(classes), size.add); err != nil {
 		return nil, err
 	}
-	t := size.table()
-	t.info, t.ties = classes, tiesOf(classes)
-	if len(t.ties) > MaxTies {
-		return nil, fmt.Errorf("client table: %d groups of equally near locations: want at most %d", len(t.ties), MaxTies)
+	t, err := size.table(classes)
+	if err != nil {
+		return nil, err
 	}
 	if err := cover(blocks, len(classes), t.append); err != nil {
 		return nil, err
 	}
+	t.index()
+	return t, nil
+}
+
+func checkClassCount(n int) error {
+	if n == 0 || n > MaxClasses {
+		return fmt.Errorf("client table: %d classes: want 1 to %d", n, MaxClasses)
+	}
+	return nil
+}
+
+// index completes a table after its blocks were appended.
+func (t *ClientTable) index() {
 	t.index4 = indexOf(len(t.start4), func(i int) uint64 { return uint64(t.start4[i] >> 16) })
 	t.index6 = indexOf(len(t.start6.hi), func(i int) uint64 { return t.start6.hi[i] >> 48 })
-	return t, nil
 }
 
 // tiesOf returns the different groups of locations that are equally near to
@@ -123,11 +134,17 @@ func (s *tableSize) add(_ word128, prefixBits int, _ ClassID, width int) {
 	s.long = s.long || prefixBits > 64
 }
 
-func (s *tableSize) table() *ClientTable {
+// table returns a table without blocks that has room for all of them.
+func (s *tableSize) table(classes []ClassInfo) (*ClientTable, error) {
+	ties := tiesOf(classes)
+	if len(ties) > MaxTies {
+		return nil, fmt.Errorf("client table: %d groups of equally near locations: want at most %d", len(ties), MaxTies)
+	}
 	return &ClientTable{
+		info: classes, ties: ties,
 		start4: make([]uint32, 0, s.ipv4), start6: newWordList(s.ipv6, s.long),
 		bits: make([]uint8, 0, s.ipv4+s.ipv6), class: make([]ClassID, 0, s.ipv4+s.ipv6),
-	}
+	}, nil
 }
 
 func (t *ClientTable) append(first word128, prefixBits int, class ClassID, width int) {
