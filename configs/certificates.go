@@ -99,11 +99,15 @@ func (c *compiler) certified(further []string, public bool, p *path) []string {
 }
 
 // answeredHosts lists the names that gateways answer for over TLS: the service's own,
-// hostnames, hosts of APIs, and server names of listeners that end TLS.
+// hostnames, hosts of APIs, server names of listeners that end TLS, and the regional
+// names if the beacon sends browsers to them.
 func (c *compiler) answeredHosts() (all []string) {
 	if c.zone != "" {
 		if own, err := c.zone.Child(c.out.Name); err == nil {
 			all = append(all, string(own))
+		}
+		if c.out.Learning.ServesBeacon() {
+			all = append(all, "*.regional."+string(c.zone))
 		}
 	}
 	for _, h := range c.doc.Hostnames {

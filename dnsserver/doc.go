@@ -17,8 +17,9 @@
 // A worker belongs to one socket loop or to one connection. It loads the
 // current View once per query and runs the steps listed in respond.go over one
 // exchange; no step waits, locks or does I/O, so a reply leaves as soon as its
-// query has been read. The exception is a rate-limited log line for a refused
-// update or signature.
+// query has been read. The exceptions are a rate-limited log line for a refused
+// update or signature, and Options.UnknownLabel, through which the beacon learns the
+// resolvers of clients. It is called only for names that do not exist.
 //
 // Messages are parsed and written here without a library: a server of miekg/dns
 // starts a goroutine for each packet without a limit, and its messages

@@ -29,12 +29,16 @@ type Options struct {
 	NSID string
 	// Update makes edits that a key of the View has signed, and returns when all
 	// name servers answer them or ctx ends. nil: there are no updates.
-	Update     func(ctx context.Context, key dnswire.Name, edits []TextEdit) error
-	Cookies    CookieSecrets // a zero Current: a random one
-	Limits     Limits
-	RateLimit  RateLimit
-	Logger     *slog.Logger          // nil: none
-	Registerer prometheus.Registerer // nil: none
+	Update func(ctx context.Context, key dnswire.Name, edits []TextEdit) error
+	// UnknownLabel is called for a query without a client subnet whose name is directly
+	// below the apex of a zone and has no records of its own. The label is in lower case
+	// and valid only during the call. The function must not block, and may be nil.
+	UnknownLabel func(label []byte, resolver netip.Addr, now time.Time)
+	Cookies      CookieSecrets // a zero Current: a random one
+	Limits       Limits
+	RateLimit    RateLimit
+	Logger       *slog.Logger          // nil: none
+	Registerer   prometheus.Registerer // nil: none
 }
 
 // Limits bound the resources that clients can use. Zero values are defaults.

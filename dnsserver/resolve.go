@@ -23,8 +23,23 @@ func (x *exchange) stepName() bool {
 	if x.view.content.Stale {
 		x.extend(edeStale())
 	}
+	if !exact {
+		x.reportUnknownLabel()
+	}
 	x.resolve(n, exact)
 	return true
+}
+
+// reportUnknownLabel calls Options.UnknownLabel if the query is one that it is for.
+func (x *exchange) reportUnknownLabel() {
+	report, name := x.worker.server.options.UnknownLabel, x.query.name
+	end := 1 + int(name[0])
+	if report == nil || len(name)-end != len(x.zone.origin) {
+		return
+	}
+	if client := x.query.edns.subnet.client(x.view.resolver(x.peer.Addr)); client.Bits == 0 {
+		report(name[1:end], client.Addr, x.now)
+	}
 }
 
 // resolve answers a name, following CNAME records inside the zone. The RCODE is

@@ -165,7 +165,7 @@ const (
 // logAccess logs an exchange that has ended.
 func (x *exchange) logAccess(ended time.Time, took time.Duration) {
 	l := x.g.access
-	if l == nil || x.outcome == OutcomeStatus {
+	if l == nil || !x.outcome.isTraffic() {
 		return
 	}
 	s := &l.calm

@@ -20,7 +20,12 @@ const (
 	OutcomeRelayed   Outcome = "relayed"    // served by a peer
 	OutcomeRefused   Outcome = "refused"    // answered by this gateway with a Reason
 	OutcomeStatus    Outcome = "status"     // a status path
+	OutcomeBeacon    Outcome = "beacon"     // a path of the beacon
 )
+
+// isTraffic reports whether requests with this outcome use the service. The others
+// only check or measure the gateway.
+func (o Outcome) isTraffic() bool { return o != OutcomeStatus && o != OutcomeBeacon }
 
 // Counts are the counters of a gateway since it was made. They only grow,
 // except for Late, which is about one period during which the location was
@@ -106,7 +111,7 @@ type outcomeAccount struct {
 
 func newAccount() *account {
 	a := &account{outcomes: map[Outcome]*outcomeAccount{}}
-	for _, o := range []Outcome{OutcomeHere, OutcomeRelayedIn, OutcomeRelayed, OutcomeRefused, OutcomeStatus} {
+	for _, o := range []Outcome{OutcomeHere, OutcomeRelayedIn, OutcomeRelayed, OutcomeRefused, OutcomeStatus, OutcomeBeacon} {
 		a.outcomes[o] = &outcomeAccount{}
 	}
 	return a
@@ -136,7 +141,7 @@ func (x *exchange) count(broken bool) {
 		a.tunnels.Add(-1)
 	case (broken || x.w.failed) && x.gone():
 		o.aborted.Add(1)
-	case broken, x.w.status >= http.StatusInternalServerError && x.outcome != OutcomeStatus:
+	case broken, x.w.status >= http.StatusInternalServerError && x.outcome.isTraffic():
 		o.errors.Add(1)
 	}
 	if !x.w.tunnel {
@@ -145,7 +150,7 @@ func (x *exchange) count(broken bool) {
 	if x.outcome == OutcomeRefused {
 		a.refused.add(x.reason)
 	}
-	if x.outcome != OutcomeStatus {
+	if x.outcome.isTraffic() {
 		a.series.of(x.seriesKey()).count(x, took)
 	}
 	x.period.ended(x.outcome)

@@ -7,11 +7,15 @@
 // the transport to other nodes (Peers) and the service of requests here
 // (Options.Local) are passed in.
 //
-// A request passes the steps of Gateway.steps, in order: status path, is it for
-// another name?, does it loop?, relayed by a peer?, client and id, decision,
-// and then it is served here, relayed, or refused. A relayed request is served
-// where it arrives, whatever the state of the location, so that no loop is
-// possible.
+// A request passes the steps of Gateway.steps, in order: status path, round-trip
+// sample, beacon, is it for another name?, does it loop?, relayed by a peer?,
+// client and id, decision, and then it is served here, relayed, or refused. A
+// relayed request is served where it arrives, whatever the state of the location,
+// so that no loop is possible.
+//
+// The round-trip times of clients that connect directly go to Options.Samples.
+// Requests for the beacon (Options.Beacon) are never relayed, and like those for
+// the status paths they do not count as traffic.
 //
 // An exchange is one request and its answer, made at once with room for all it
 // needs:

@@ -51,6 +51,7 @@ func (g *Gateway) steps() []step {
 		(*exchange).aimed,
 		(*exchange).status,
 		(*exchange).sample,
+		(*exchange).beacon,
 		(*exchange).misdirected,
 		(*exchange).loop,
 		(*exchange).acceptRelayed,

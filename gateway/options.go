@@ -47,6 +47,7 @@ type Options struct {
 	AccessLog io.Writer      // receives lines of JSON, one per Write; nil: no access log. If it blocks, lines are dropped and no request waits
 
 	Samples sampling.Sink // receives the round-trip times of clients; if nil, nothing is measured
+	Beacon  Beacon        // if nil, the paths of the beacon are served like any other
 
 	// Bind opens a listener, by calling bind or in its place; nil: bind is called.
 	// With RetryCertificates, New succeeds even if certificates cannot be read: TLS

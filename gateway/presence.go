@@ -118,9 +118,7 @@ func (x *exchange) status() bool {
 	x.outcome = OutcomeStatus
 	h := x.w.Header()
 	h.Set("Cache-Control", "no-store")
-	if x.r.Method != http.MethodGet && x.r.Method != http.MethodHead {
-		h.Set("Allow", "GET, HEAD")
-		x.w.plain(http.StatusMethodNotAllowed, "GET and HEAD are allowed\n")
+	if !x.requireGet() {
 		return true
 	}
 	switch word := x.g.presence.headerValue(); {
@@ -134,4 +132,14 @@ func (x *exchange) status() bool {
 		x.w.plain(http.StatusOK, "Service Operational\n")
 	}
 	return true
+}
+
+// requireGet reports whether the method is GET or HEAD, and responds with 405 if not.
+func (x *exchange) requireGet() bool {
+	if x.r.Method == http.MethodGet || x.r.Method == http.MethodHead {
+		return true
+	}
+	x.w.Header().Set("Allow", "GET, HEAD")
+	x.w.plain(http.StatusMethodNotAllowed, "GET and HEAD are allowed\n")
+	return false
 }

@@ -11,6 +11,7 @@ import (
 	"meridian/configs"
 	"meridian/dnswire"
 	"meridian/node/base"
+	"meridian/node/beacon"
 	"meridian/node/certificates"
 	"meridian/node/challenges"
 	"meridian/node/current"
@@ -41,6 +42,7 @@ type assembly struct {
 	options   Options
 	delivery  *delivery.Delivery
 	forecasts *forecasts.Forecasts
+	beacon    *beacon.Beacon
 }
 
 // New makes a node and binds its sockets: port 0 picks one. Nothing is served
@@ -61,6 +63,7 @@ func New(o Options) (*Node, error) {
 		n.newBasics,
 		n.checkFiles,
 		n.newMembers,
+		n.newBeacon,
 		n.newPlans,
 		n.newLatency,
 		n.newCertificates,
@@ -99,6 +102,7 @@ func (n *assembly) newBasics() (err error) {
 		n.usage.Follow(prev, next)
 		n.edge.FollowLocation(next)
 		n.edge.FollowPlan(next)
+		n.beacon.Follow(next)
 		n.samples.SetEnabled(n.Config.Gateway != nil && next.Service.Learning.Mode != configs.LearnOff)
 		n.certs.Follow(prev, next)
 		n.drills.Follow(next)
@@ -226,7 +230,7 @@ func (n *assembly) newNames() (err error) {
 }
 
 func (n *assembly) newGateway() error {
-	if err := n.edge.OpenGateway(n.samples); err != nil {
+	if err := n.edge.OpenGateway(n.samples, n.beacon); err != nil {
 		return err
 	}
 	n.load.Gateway, n.drills.Gateway = n.edge.Gateway, n.edge.Gateway
@@ -234,7 +238,7 @@ func (n *assembly) newGateway() error {
 }
 
 func (n *assembly) newDNS() (err error) {
-	if n.dns, err = nameserver.New(n.Base, n.current, n.challenges, n.names.Resolver); err != nil {
+	if n.dns, err = nameserver.New(n.Base, n.current, n.challenges, n.names.Resolver, n.beacon.Lookup); err != nil {
 		return err
 	}
 	n.forecasts.DNS = n.dns.Server

@@ -26,6 +26,7 @@ type Edge struct {
 
 	Gateway   *gateway.Gateway   // nil without the role
 	APIs      *APIs              // nil without the role
+	beacon    Beacon             // nil without the role
 	Relayed   *base.LateListener // accepts relays of the cluster
 	backends  *survey[api.BackendState]
 	listeners *survey[api.ListenerState]

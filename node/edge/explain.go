@@ -118,6 +118,9 @@ func (ed *Edge) predict(ctx context.Context, o requestOrder) (api.RequestResult,
 	}
 	route := ed.Arrive(gateway.HostOf(r.Host), a.Client)
 	switch {
+	case ed.Gateway.ServesBeacon(r.URL.Path):
+		out.Text = "served by the gateway itself, because geo.beacon is enabled"
+		return out, nil
 	case o.Relayed || route.Here:
 		e := ed.APIs.Explain(ctx, r, a)
 		return explainedRequest(out, &e, o.Query.Explain), nil

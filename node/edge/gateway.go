@@ -15,14 +15,15 @@ import (
 )
 
 // OpenGateway binds the gateway with the settings of the node file.
-func (ed *Edge) OpenGateway(samples sampling.Sink) (err error) {
+func (ed *Edge) OpenGateway(samples sampling.Sink, beacon Beacon) (err error) {
 	c := ed.Config.Gateway
 	if c == nil {
 		return nil
 	}
+	ed.beacon = beacon
 	o := gateway.Options{
 		Local: ed.APIs, Deep: ed.APIs.Healthy, Claims: ed.APIs.Claims, Router: ed, Peers: &relays{Edge: ed, transports: map[cluster.NodeID]*http.Transport{}},
-		Streams: ed.streamsOf, Samples: samples,
+		Streams: ed.streamsOf, Samples: samples, Beacon: beacon,
 		Node: ed.Config.Name, Location: string(ed.Config.Location),
 		Limits: c.Limits, Trusted: c.TrustedProxies,
 		Logger: ed.Component("gateway"), Registerer: ed.Registry, Issued: ed.Issued,

@@ -3,6 +3,7 @@ package nameserver
 import (
 	"fmt"
 	"net/netip"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -22,9 +23,12 @@ type NameServer struct {
 	base *base.Base
 }
 
+// UnknownLabel is dnsserver.Options.UnknownLabel.
+type UnknownLabel func(label []byte, resolver netip.Addr, now time.Time)
+
 // New binds the DNS addresses of the node file, and has the publisher hand its
 // values to the server.
-func New(b *base.Base, p *current.Publisher, txt *challenges.Challenges, r *resolver.Resolver) (*NameServer, error) {
+func New(b *base.Base, p *current.Publisher, txt *challenges.Challenges, r *resolver.Resolver, unknown UnknownLabel) (*NameServer, error) {
 	agrees := prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "meridian_zone_delegation_ok", Help: "1 when parent and name servers agree about the delegation, 0 when not, -1 before the first check.",
 	})
@@ -40,25 +44,26 @@ func New(b *base.Base, p *current.Publisher, txt *challenges.Challenges, r *reso
 	if !b.Config.Roles.DNS {
 		return s, nil
 	}
-	if err := s.bind(txt); err != nil {
+	if err := s.bind(txt, unknown); err != nil {
 		return nil, err
 	}
 	p.Swap = s.Server.Publish
 	return s, nil
 }
 
-func (s *NameServer) bind(txt *challenges.Challenges) (err error) {
+func (s *NameServer) bind(txt *challenges.Challenges, unknown UnknownLabel) (err error) {
 	b, c := s.base, &s.base.Config.DNS
 	s.Server, err = dnsserver.New(dnsserver.Options{
 		Listen: c.Listen, NSID: c.NSID,
 		Bind: func(address string, bind func() error) error {
 			return b.Spare(base.Listening(address, func() error { return explainBinding(address, bind()) }))
 		},
-		Update:     txt.Update,
-		Limits:     c.TCP,
-		RateLimit:  c.RateLimit,
-		Logger:     b.Component("dns"),
-		Registerer: b.Registry,
+		Update:       txt.Update,
+		UnknownLabel: unknown,
+		Limits:       c.TCP,
+		RateLimit:    c.RateLimit,
+		Logger:       b.Component("dns"),
+		Registerer:   b.Registry,
 	})
 	if err != nil {
 		return fmt.Errorf("binding the dns server: %w", err)

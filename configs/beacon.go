@@ -1,0 +1,4 @@
+package configs
+
+// ServesBeacon reports whether gateways serve the beacon.
+func (l Learning) ServesBeacon() bool { return l.Beacon && l.Mode != LearnOff }

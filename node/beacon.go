@@ -1,0 +1,18 @@
+package node
+
+import (
+	"meridian/configs"
+	"meridian/node/beacon"
+)
+
+// newBeacon makes the beacon, which the gateway and the name server share.
+func (n *assembly) newBeacon() (err error) {
+	o := beacon.Options{Location: n.Config.Location, Gateways: n.members.RegisteredGateways, Resolver: n.samples.RecordResolver}
+	if c := n.Config.Cluster; c != nil {
+		// If the file is unreadable, newCluster reports it. The other name servers then
+		// ignore this node's tokens.
+		o.Keys, _ = configs.ReadGossipKeys(c.KeyFile)
+	}
+	n.beacon, err = beacon.New(o)
+	return err
+}
