@@ -157,7 +157,7 @@ func (l *learner) step(c rtt.Conditions, current *rtt.Table) (next *rtt.Table, d
 		return nil, false
 	}
 	next = m.estimator.Step(c)
-	if next.Len() == 0 && current.Len() == 0 {
+	if next == current || next.Len() == 0 && current.Len() == 0 {
 		return nil, false
 	}
 	changed := m.sampled || next.Len() != current.Len()

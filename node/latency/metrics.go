@@ -16,8 +16,8 @@ func (s *Service) registerMetrics() error {
 			Name: "meridian_latency_table_version", Help: "Version of the learned latency table on this node, or 0 if there is none.",
 		}, func(c *snapshot) float64 { return float64(c.Version.Number) }),
 		gauge(prometheus.GaugeOpts{
-			Name: "meridian_latency_table_entries", Help: "Networks, blocks and areas in the learned latency table.",
-		}, func(c *snapshot) float64 { return float64(c.table.Len()) }),
+			Name: "meridian_latency_table_networks", Help: "Client networks that have samples in the learned latency table.",
+		}, func(c *snapshot) float64 { return float64(c.networks()) }),
 		gauge(prometheus.GaugeOpts{
 			Name: "meridian_latency_table_bytes", Help: "Size of the learned latency table on disk and between nodes.",
 		}, func(c *snapshot) float64 { return float64(c.Version.Size) }),

@@ -462,7 +462,7 @@ func TestMetrics(t *testing.T) {
 		for _, f := range families {
 			got[f.GetName()] = f.GetMetric()[0].GetGauge().GetValue()
 		}
-		for name, want := range map[string]float64{"table_version": 1, "table_entries": 3, "table_age_seconds": 7, "learner": 1} {
+		for name, want := range map[string]float64{"table_version": 1, "table_networks": 3, "table_age_seconds": 7, "learner": 1} {
 			if value := got["meridian_latency_"+name]; value != want {
 				t.Errorf("%s: got %v, want %v", name, value, want)
 			}

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"meridian/cluster"
@@ -14,11 +15,14 @@ import (
 	"meridian/node/replica"
 )
 
-// snapshot is one version of the table. It is immutable.
+// snapshot is one version of the table. Its content never changes.
 type snapshot struct {
 	snapshotHeader
 	table   *rtt.Table // nil if it is empty
 	encoded []byte     // header and table, for the disk and for other nodes
+
+	counting     sync.Once
+	networkCount int
 }
 
 type snapshotHeader struct {
@@ -62,6 +66,18 @@ func parseSnapshot(data []byte) (*snapshot, error) {
 		}
 	}
 	return s, nil
+}
+
+// networks returns the number of client networks that have samples of their own.
+func (s *snapshot) networks() int {
+	s.counting.Do(func() {
+		for e := range s.table.All() {
+			if e.Kind == rtt.KindNetwork && e.Scope.Network.IsValid() {
+				s.networkCount++
+			}
+		}
+	})
+	return s.networkCount
 }
 
 func hashOf(payload []byte) string {
