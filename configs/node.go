@@ -10,6 +10,7 @@ import (
 	"meridian/autoscale/driver"
 	"meridian/dnsserver"
 	"meridian/gateway"
+	"meridian/geo"
 	"meridian/routing"
 )
 
@@ -87,9 +88,10 @@ type NodeAdmin struct {
 // KeyPair names the PEM files of a certificate and of its private key.
 type KeyPair struct{ Certificate, Key string }
 
-// NodeGeo lists the mmdb files that are merged over the embedded table; later
-// ones take precedence.
+// NodeGeo selects the built-in location table and lists the mmdb files that are
+// merged over it; later ones take precedence.
 type NodeGeo struct {
+	BuiltIn   geo.BuiltIn
 	Databases []string
 }
 

@@ -19,6 +19,7 @@ func TestNodeDefaults(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := &configs.Node{
+		Geo:  configs.NodeGeo{BuiltIn: "regions"},
 		Name: "west-1", Location: "westus2", Display: "West US 2",
 		Roles: configs.Roles{DNS: true, Probe: true, Admin: true}, DataDir: "/var/lib/meridian",
 		DNS: configs.NodeDNS{
@@ -56,7 +57,7 @@ dns:
 probe: {references: ["192.0.2.53:5353", "[2001:db8::53]:53"]}
 resolver: {servers: [192.0.2.1, "2001:db8::1", "192.0.2.2:5300"]}
 admin: {listen: "[::1]:9000", socket: run/admin.sock}
-geo: {databases: [/srv/a.mmdb, b.mmdb]}
+geo: {builtIn: countries, databases: [/srv/a.mmdb, b.mmdb]}
 log: {level: debug, format: json}
 planSource: file
 service: ../service.yaml
@@ -76,7 +77,7 @@ service: ../service.yaml
 			netip.MustParseAddrPort("192.0.2.1:53"), netip.MustParseAddrPort("[2001:db8::1]:53"), netip.MustParseAddrPort("192.0.2.2:5300"),
 		}},
 		Admin: configs.NodeAdmin{Listen: "[::1]:9000", Socket: "conf/run/admin.sock"},
-		Geo:   configs.NodeGeo{Databases: []string{"/srv/a.mmdb", "conf/b.mmdb"}},
+		Geo:   configs.NodeGeo{BuiltIn: "countries", Databases: []string{"/srv/a.mmdb", "conf/b.mmdb"}},
 		Log:   configs.NodeLog{Level: slog.LevelDebug, Format: "json"}, PlanSource: "file", Service: "service.yaml",
 	}
 	if diff := cmp.Diff(want, got, cmp.Comparer(func(a, b netip.AddrPort) bool { return a == b })); diff != "" {

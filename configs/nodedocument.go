@@ -120,7 +120,9 @@ type AdminTLSSection struct {
 
 // NodeGeoSection says where clients are.
 type NodeGeoSection struct {
-	// Files in mmdb format laid over the embedded country table, relative to the node file; where two know an address the later one counts.
+	// Built-in table of client locations. regions also knows states and regions within large countries; countries gives the same answers as earlier releases. Use the same value on all nodes. Default: regions.
+	BuiltIn string `json:"builtIn,omitempty" rule:"enum=regions|countries"`
+	// Files in mmdb format laid over the built-in table, relative to the node file; where two know an address the later one counts.
 	Databases []string `json:"databases,omitempty" rule:"items=16,env,length=4096"`
 }
 

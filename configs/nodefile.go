@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"meridian/dnsserver"
+	"meridian/geo"
 	"meridian/routing"
 )
 
@@ -83,6 +84,7 @@ func (c *nodeCompiler) node() *Node {
 		c.r.distinct(d.Node.Roles, p.key("roles"), "it")
 		c.forgetting(n.ForgetAfter, p.key("forgetAfter"))
 	}
+	n.Geo.BuiltIn = cmp.Or(geo.BuiltIn(d.Geo.BuiltIn), geo.Regions)
 	for _, name := range d.Geo.Databases {
 		n.Geo.Databases = append(n.Geo.Databases, c.file(name))
 	}

@@ -39,7 +39,7 @@ func clients() map[string]string {
 	return map[string]string{
 		"Germany": "141.20.1.1", "Germany, another /24": "81.169.145.1", "USA": "8.8.8.1", "USA, neighbour": "8.8.8.77", "USA, next /24": "8.8.9.1",
 		"Japan": "133.11.0.1", "office": "203.0.113.1",
-		"Germany v6": "2003:0:1::1", "USA v6": "2001:4860:4860::1",
+		"Germany v6": "2003:0:1::1", "USA v6": "2607:f140::1",
 	}
 }
 

@@ -34,6 +34,10 @@ type Node struct {
 
 	Features []Feature `json:"features,omitempty"` // absent in registrations of earlier releases
 
+	// GeoBuiltIn is the node's built-in table of client locations. It is absent in
+	// registrations of earlier releases, which have the country table.
+	GeoBuiltIn string `json:"geoBuiltIn,omitempty"`
+
 	// ForgetAfter is how long the node may be unreachable before the others forget it; 0:
 	// for ever. Where it is set, a new node may have its name as soon as it is unreachable.
 	ForgetAfter time.Duration `json:"forgetAfter,omitempty"`
@@ -144,6 +148,8 @@ func (n Node) checkNames() error {
 		return fmt.Errorf("zone %.40q: want at most %d bytes of printable text", n.Zone, maxZone)
 	case len(n.Version) > maxVersion || !printable(n.Version):
 		return fmt.Errorf("version %.70q: want at most %d bytes of printable text", n.Version, maxVersion)
+	case n.GeoBuiltIn != "" && !label(n.GeoBuiltIn):
+		return fmt.Errorf("geoBuiltIn %.70q: must be at most %d lower-case letters, digits and hyphens", n.GeoBuiltIn, maxLabel)
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 
 // Bounds of what is compared.
 const (
-	maxGroups   = 400  // client groups compared
+	maxGroups   = 2000 // client groups compared; more than the built-in table has
 	maxProfiles = 2000 // profiles compared
 	maxExamples = 3    // changes shown of one profile
 	maxLines    = 20   // lines shown of each list of changes

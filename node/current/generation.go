@@ -252,6 +252,9 @@ func (c *Compiler) open(g, prev *Generation) (*geoSource, error) {
 	}
 	s := &geoSource{overrides: overrides, Registry: prometheus.NewRegistry()}
 	o := geo.Options{Databases: c.Databases, Overrides: overrides, Logger: c.Log, Registerer: s.Registry, Changed: c.Changed}
+	if c.Node != nil {
+		o.BuiltIn = c.Node.Geo.BuiltIn
+	}
 	var err error
 	if s.Atlas, err = c.Atlas(o); err != nil {
 		return nil, fmt.Errorf("reading client locations: %w", err)

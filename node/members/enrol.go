@@ -45,6 +45,7 @@ func (m *Members) enrol() error {
 		ID: intent.NodeID(id), Name: c.Name, Location: string(c.Location), Display: c.Display, Zone: c.Zone,
 		Roles: RolesOf(m.Config), Key: m.Replicas.Self.Public(), Version: m.Version, State: state,
 		Registered: m.firstRegistered(id), ForgetAfter: m.ForgetAfter(), Features: intent.Features(),
+		GeoBuiltIn: string(c.Geo.BuiltIn),
 	}
 	if m.Cluster.Load() != nil {
 		me.Gossip = advertised(c.Cluster.Advertise, m.Cluster.Load().GossipAddr())

@@ -36,6 +36,7 @@ func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 	}
 	if vw.Members.Cluster.Load() != nil {
 		vw.memberProblems(add)
+		geoTableProblem(vw.Members.Registered(), add)
 		if _, known := vw.Members.Directory().Node(intent.NodeID(vw.Members.Replicas.Id())); !known {
 			add("critical", "forgotten", "node/"+vw.Config.Name,
 				"this node was forgotten, or another has its name: the others do not count it; stop it, or start it with an empty data directory or another name")

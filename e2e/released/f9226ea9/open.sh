@@ -15,8 +15,19 @@ for n in $all; do
   "$meridian" audit verify --dir "$nodes/data-$n/audit" --head "$(cat "$here/expected/head-$n")" > "$nodes/out" 2>&1 || fail "audit log of $n: $(tail -1 "$nodes/out")"
 done
 
+# The release located clients by country. A program that also has the region table must give the same answers with
+# "builtIn: countries" (first start), and by default must change only those in moved-answers.txt (second start).
+has_regions() { "$1" version | grep -q '^regions of clients'; }
+answers=$here/expected/timed-answers.txt
+if has_regions "$meridian"; then echo 'geo: {builtIn: countries}' >> "$nodes/japaneast-1.yaml"; fi
+use_regions() {
+  sed -i '/^geo:/d' "$nodes/japaneast-1.yaml"
+  awk -F'"' 'NR == FNR {moved[$4 $12] = $0; next} {print ($4 $12) in moved ? moved[$4 $12] : $0}' "$here/moved-answers.txt" "$answers" > "$nodes/answers.txt"
+  answers=$nodes/answers.txt
+}
+
 compare() { # compare ROUND
-  local f
+  local f want
   values "$nodes/got" 2> "$nodes/errors" || true
   while read -r f; do
     case $f in timed*|left.txt|*/timed*) [ "${AS_IS:-}" ] && continue;; esac
@@ -26,13 +37,15 @@ compare() { # compare ROUND
         [ "$now" ] && [ "$now" != none ] && [ $(( minutes - now )) -le 10 ] && [ $(( now - minutes )) -le 1 ] || fail "$1: what was said for a while of $name: $minutes minutes were left, now ${now:-none}"
       done < "$here/expected/left.txt"; continue;;
     esac
-    diff -u --label "f9226ea9 $f" --label "now $f" "$here/expected/$f" "$nodes/got/$f" > "$nodes/diff" 2>&1 || { fail "$1: $f differs"; head -40 "$nodes/diff"; }
+    want=$here/expected/$f; [ "$f" = timed-answers.txt ] && want=$answers
+    diff -u --label "f9226ea9 $f" --label "now $f" "$want" "$nodes/got/$f" > "$nodes/diff" 2>&1 || { fail "$1: $f differs"; head -40 "$nodes/diff"; }
   done < <(cd "$here/expected" && find . -type f | sed 's,^\./,,' | sort)
   [ -s "$nodes/errors" ] && [ $lost = 1 ] && head -5 "$nodes/errors"
   rm -rf "$nodes/got"
 }
 start && compare "first start"
 end
+if has_regions "$meridian"; then use_regions; fi
 [ $lost = 1 ] || { start && compare "second start"; }
 end
 [ $lost = 0 ] && echo "ok: $(find "$here/expected" -type f | wc -l) files of expected values hold" || { echo "FAILED: stored state of f9226ea9 is lost, see above"; exit 1; }

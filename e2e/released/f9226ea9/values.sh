@@ -42,7 +42,7 @@ values() {
     done
   } > "$out/token-use.txt"
   newer "$out"
-  # the networks of clients: who gets which answer is the same in every release
+  # the networks of clients: with the country table, who gets which answer is the same in every release
   for c in 2.16.0.0 5.9.0.0 24.48.0.0 31.13.64.0 41.0.0.0 61.135.0.0 81.2.69.0 103.4.16.0 126.0.0.0 133.11.1.0 141.20.1.0 177.8.0.0 190.2.0.0 196.25.1.0 200.1.1.0 203.0.113.0; do
     for n in contoso shop; do ask japaneast-1 resolve $n --client $c/24 --query '{client:client,name:name,data:answers[].data,ttl:ttl,scope:scope,reason:reason}' | tr -d ' \n'; echo; done
   done > "$out/timed-answers.txt"
