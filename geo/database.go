@@ -2,9 +2,10 @@ package geo
 
 import (
 	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"io"
+	"os"
+	"sync"
 	"time"
 
 	"meridian/geo/internal/mmdbfile"
@@ -41,25 +42,59 @@ type slot struct {
 // load reads the file again and returns the slot that replaces s. If the file
 // is unchanged or cannot be used, the layer stays; changed reports whether
 // there is a new one.
-func (s slot) load() (next slot, changed bool, err error) {
-	file, err := readFile(s.Path, maxDatabaseBytes)
+func (s slot) load(c *cache) (next slot, changed bool, err error) {
+	digest, err := digestFile(s.Path)
 	if err != nil {
 		return s.failed(err)
 	}
-	sum := sha256.Sum256(file)
-	digest := hex.EncodeToString(sum[:])
 	if s.layer != nil && digest == s.SHA256 {
 		s.Error = ""
 		return s, false, nil
 	}
-	l, about, err := readDatabase(file, s.from)
-	if err != nil {
-		return s.failed(err)
+	l, about := c.load(digest, s.from)
+	if l == nil {
+		file, err := readFile(s.Path, maxDatabaseBytes)
+		if err != nil {
+			return s.failed(err)
+		}
+		if l, about, err = readDatabase(file, s.from); err != nil {
+			return s.failed(err)
+		}
+		digest = fmt.Sprintf("%x", sha256.Sum256(file)) // the file may have been replaced since digestFile read it
+		c.save(digest, l, about)
 	}
 	s.layer = l
 	s.Type, s.Layout, s.Built, s.Networks = about.kind, about.layout.String(), about.built, about.networks
 	s.SHA256, s.Error = digest, ""
 	return s, true, nil
+}
+
+// parallelLoads is how many databases are read at the same time. Each is held in
+// memory while it is read, and most installations have one for each family.
+const parallelLoads = 2
+
+// loadResult is what slot.load returned.
+type loadResult struct {
+	slot
+	changed bool
+	err     error
+}
+
+// loadAll loads all slots and returns the results in their order.
+func loadAll(slots []slot, c *cache) []loadResult {
+	results := make([]loadResult, len(slots))
+	running := make(chan struct{}, parallelLoads)
+	var wg sync.WaitGroup
+	for i := range slots {
+		running <- struct{}{}
+		wg.Go(func() {
+			r := &results[i]
+			r.slot, r.changed, r.err = slots[i].load(c)
+			<-running
+		})
+	}
+	wg.Wait()
+	return results
 }
 
 func (s slot) failed(err error) (slot, bool, error) {
@@ -68,23 +103,45 @@ func (s slot) failed(err error) (slot, bool, error) {
 	return s, false, err
 }
 
+// openFile opens a regular file of at most limit bytes and returns its size.
+func openFile(path string, limit int64) (*os.File, int64, error) {
+	f, err := textfile.Open(path)
+	if err != nil {
+		return nil, 0, err
+	}
+	info, err := f.Stat()
+	if err == nil && info.Size() > limit {
+		err = fmt.Errorf("%d bytes: want at most %d", info.Size(), limit)
+	}
+	if err != nil {
+		f.Close()
+		return nil, 0, err
+	}
+	return f, info.Size(), nil
+}
+
 // readFile returns the contents of a regular file of at most limit bytes.
 func readFile(path string, limit int64) ([]byte, error) {
-	f, err := textfile.Open(path)
+	f, size, err := openFile(path, limit)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	info, err := f.Stat()
-	switch {
-	case err != nil:
-		return nil, err
-	case info.Size() > limit:
-		return nil, fmt.Errorf("%d bytes: want at most %d", info.Size(), limit)
-	}
-	file := make([]byte, info.Size())
+	file := make([]byte, size)
 	_, err = io.ReadFull(f, file)
 	return file, err
+}
+
+// digestFile returns the SHA-256 of a database without holding it in memory.
+func digestFile(path string) (string, error) {
+	f, size, err := openFile(path, maxDatabaseBytes)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	sum := sha256.New()
+	_, err = io.CopyN(sum, f, size)
+	return fmt.Sprintf("%x", sum.Sum(nil)), err
 }
 
 // maxDatabaseBytes is the maximum size of a database file.

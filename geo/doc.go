@@ -21,5 +21,9 @@
 // the runs of equal class into CIDR blocks. Files are watched: a good new one
 // is folded in and Options.Changed called, a bad one changes nothing.
 //
+// A city database has millions of networks, and a node does not answer before it
+// has read them. internal/mmdbfile reads a file in one pass, and the resulting layer
+// is cached in the data directory (cache.go), so that a restart only has to fold.
+//
 // It does not depend on DNS or on documents. It alone imports maxminddb.
 package geo

@@ -142,27 +142,19 @@ func fold(sources []string, databases []*layer, overrides *layer) *folded {
 	ipv4, ipv6 := steps{}.all(), steps{}.all()
 	for _, l := range databases {
 		merge := facts.refiner(l.facts)
-		ipv4, ipv6 = addLayer(ipv4, l.ipv4, merge), addLayer(ipv6, l.ipv6, merge)
+		ipv4, ipv6 = patch(ipv4, l.ipv4, merge), patch(ipv6, l.ipv6, merge)
 	}
 	f := &folded{sources: sources, ipv4: stepsOf(withoutSpecial(ipv4, specialIPv4))}
 	ipv6 = tunnel(withoutSpecial(ipv6, specialIPv6), majority(f.ipv4).all())
 
 	merge := facts.merger(overrides.facts, override)
 	if !overrides.ipv4.empty() {
-		f.ipv4 = stepsOf(overlay(f.ipv4.all(), overrides.ipv4.all(), merge))
-		ipv6 = overlay(ipv6, tunnel(steps{}.all(), overrides.ipv4.all()), merge)
+		f.ipv4 = stepsOf(patch(f.ipv4.all(), overrides.ipv4, merge))
+		ipv6 = patch(ipv6, stepsOf(tunnel(steps{}.all(), overrides.ipv4.all())), merge)
 	}
-	f.ipv6 = stepsOf(addLayer(ipv6, overrides.ipv6, merge))
+	f.ipv6 = stepsOf(patch(ipv6, overrides.ipv6, merge))
 	f.facts = facts.list
 	return f
-}
-
-// addLayer is overlay for a merge that keeps under where over has no data.
-func addLayer(under walk, over steps, merge func(under, over uint32) uint32) walk {
-	if over.empty() {
-		return under
-	}
-	return overlay(under, over.all(), merge)
 }
 
 // interned numbers different values in the order in which they come. The zero

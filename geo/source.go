@@ -25,6 +25,11 @@ type Options struct {
 	Databases []string   // paths of mmdb files; a later one takes precedence where it has data
 	Overrides []Override // over all databases
 
+	// CacheDir holds decoded databases, which makes the next Open faster. Nothing
+	// else may use the directory. If it is empty, there is no cache.
+	CacheDir      string
+	CacheReadOnly bool // use the cache, but do not create, change or remove files
+
 	Logger     *slog.Logger          // nil: no log
 	Registerer prometheus.Registerer // nil: no metrics
 
@@ -68,6 +73,7 @@ type Source struct {
 	overrides *layer
 	names     []string // by source
 	metrics   *metrics
+	cache     cache
 
 	reload    sync.Mutex // held while the fields below are replaced
 	databases atomic.Pointer[[]slot]
@@ -87,6 +93,7 @@ func Open(o Options) (*Source, error) {
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
+	s.cache = cache{o.CacheDir, o.CacheReadOnly, s.log}
 	var slots []slot
 	for _, path := range o.Databases {
 		slots = append(slots, slot{Database: Database{Path: filepath.Clean(path)}, from: source(len(s.names))})
@@ -128,13 +135,13 @@ func (s *Source) load() (changed bool, err error) {
 	defer s.reload.Unlock()
 	var slots []slot
 	var errs []error
-	for _, before := range *s.databases.Load() {
-		next, isNew, err := before.load()
-		s.report(&next.Database, isNew, err)
-		slots = append(slots, next)
-		changed = changed || isNew
-		errs = append(errs, err)
+	for _, r := range loadAll(*s.databases.Load(), &s.cache) {
+		s.report(&r.Database, r.changed, r.err)
+		slots = append(slots, r.slot)
+		changed = changed || r.changed
+		errs = append(errs, r.err)
 	}
+	s.cache.prune(slots)
 	s.databases.Store(&slots)
 	if changed || s.current.Load() == nil {
 		s.current.Store(s.fold(slots))

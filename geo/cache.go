@@ -1,0 +1,89 @@
+package geo
+
+import (
+	"errors"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// CacheDir returns the directory for Options.CacheDir in a node's data directory.
+func CacheDir(dataDir string) string { return filepath.Join(dataDir, "geo-cache") }
+
+// cache keeps the layers of databases on disk, so that a restart need not verify
+// and decode them again. A file is named after the SHA-256 of its database. The
+// cache is never required: every failure only means that the database is read.
+type cache struct {
+	dir      string // empty if there is no cache
+	readOnly bool
+	log      *slog.Logger
+}
+
+// cacheSuffix ends the names of cache files. Temporary files have more after it.
+const cacheSuffix = ".layer"
+
+func (c *cache) path(digest string) string { return filepath.Join(c.dir, digest+cacheSuffix) }
+
+// load returns the layer of the database with a digest, or nil if it is not cached.
+func (c *cache) load(digest string, from source) (*layer, contents) {
+	if c.dir == "" {
+		return nil, contents{}
+	}
+	var l *layer
+	var about contents
+	file, err := readFile(c.path(digest), maxDatabaseBytes)
+	if err == nil {
+		l, about, err = decodeLayer(file, digest, from)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		c.log.Info("geo cache file ignored", "file", c.path(digest), "error", err)
+	}
+	return l, about
+}
+
+// save stores the layer of the database with a digest.
+func (c *cache) save(digest string, l *layer, about contents) {
+	if c.dir == "" || c.readOnly {
+		return
+	}
+	if err := c.write(digest, l, about); err != nil {
+		c.log.Warn("geo cache not written, the next start will be slower", "file", c.path(digest), "error", err)
+	}
+}
+
+// write does not sync the file: if a crash damages it, its checksum shows that.
+func (c *cache) write(digest string, l *layer, about contents) error {
+	if err := os.Mkdir(c.dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	f, err := os.CreateTemp(c.dir, digest+cacheSuffix+".*")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(f.Name())
+	if err := errors.Join(encodeLayer(f, digest, l, about), f.Close()); err != nil {
+		return err
+	}
+	return os.Rename(f.Name(), c.path(digest))
+}
+
+// prune removes the files of databases that are no longer used, temporary files
+// that a crash left, and the directory if it is then empty.
+func (c *cache) prune(used []slot) {
+	if c.dir == "" || c.readOnly {
+		return
+	}
+	entries, _ := os.ReadDir(c.dir) // it does not exist if no database was ever used
+	for _, e := range entries {
+		inUse := slices.ContainsFunc(used, func(s slot) bool { return e.Name() == s.SHA256+cacheSuffix })
+		if !inUse && strings.Contains(e.Name(), cacheSuffix) {
+			_ = os.Remove(filepath.Join(c.dir, e.Name())) // tried again at the next load
+		}
+	}
+	if len(used) == 0 && len(entries) > 0 {
+		_ = os.Remove(c.dir) // fails if it holds other files
+	}
+}

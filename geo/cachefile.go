@@ -1,0 +1,203 @@
+package geo
+
+import (
+	"bufio"
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"time"
+
+	"meridian/routing"
+)
+
+// cacheVersion must be raised when the format of cache files changes, or when a
+// database is read into different facts. TestCacheVersion is a reminder.
+const cacheVersion = 1
+
+// cacheKey begins a cache file. It names everything that the layer was computed
+// from: the database, the code that read it, and the known codes and state names.
+func cacheKey(digest string) []byte {
+	names := sha256.Sum256([]byte(countryPoints + statePoints))
+	return fmt.Appendf(nil, "meridian geo cache %d %x %s\n", cacheVersion, names[:8], digest)
+}
+
+// encodeLayer writes a cache file: the key, the description of the database, the
+// facts, the chunks of both families, and a CRC-32 of all that.
+func encodeLayer(to io.Writer, digest string, l *layer, about contents) error {
+	sum := crc32.NewIEEE()
+	w := cacheWriter{bufio.NewWriterSize(io.MultiWriter(to, sum), 1<<16)}
+	w.bytes(cacheKey(digest))
+	w.bytes([]byte(about.kind))
+	w.numbers(uint64(about.layout), uint64(about.built.Unix()), uint64(about.networks), uint64(len(l.facts)-1))
+	for _, f := range l.facts[1:] {
+		w.bytes([]byte(f.geo))
+		var at uint64
+		if f.located {
+			at = 1<<32 | uint64(uint16(f.at.lat))<<16 | uint64(uint16(f.at.lon))
+		}
+		w.numbers(at)
+	}
+	for _, family := range []steps{l.ipv4, l.ipv6} {
+		w.numbers(uint64(len(family.chunks)))
+		for _, c := range family.chunks {
+			w.numbers(c.first.hi, c.first.lo, uint64(c.count))
+			w.bytes([]byte{c.hi.shift, c.hi.bytes, c.lo.shift, c.lo.bytes, c.value.shift, c.value.bytes})
+			w.bytes(c.data)
+		}
+	}
+	if err := w.out.Flush(); err != nil {
+		return err
+	}
+	_, err := to.Write(sum.Sum(nil))
+	return err
+}
+
+// cacheWriter writes the fields of a cache file. Errors are reported by Flush.
+type cacheWriter struct{ out *bufio.Writer }
+
+func (w cacheWriter) numbers(numbers ...uint64) {
+	for _, n := range numbers {
+		_, _ = w.out.Write(binary.AppendUvarint(w.out.AvailableBuffer(), n))
+	}
+}
+
+func (w cacheWriter) bytes(b []byte) {
+	w.numbers(uint64(len(b)))
+	_, _ = w.out.Write(b)
+}
+
+var errCacheDamaged = errors.New("the file is damaged")
+
+// decodeLayer reads a cache file. The layer refers to the file's bytes. It is
+// validated in full, because check may read a file that another user wrote.
+func decodeLayer(file []byte, digest string, from source) (*layer, contents, error) {
+	end := len(file) - crc32.Size
+	if end < 0 || crc32.ChecksumIEEE(file[:end]) != binary.BigEndian.Uint32(file[end:]) {
+		return nil, contents{}, errCacheDamaged
+	}
+	r := cacheReader{rest: file[:end]}
+	if !bytes.Equal(r.bytes(), cacheKey(digest)) {
+		return nil, contents{}, errors.New("the file was written by another release or for another database")
+	}
+	about := contents{kind: string(r.bytes())}
+	about.layout = layout(r.atMost(uint64(layoutIPinfo)))
+	about.built = time.Unix(int64(r.number()), 0).UTC()
+	about.networks = int(r.number())
+	l := &layer{facts: r.facts(from)}
+	l.ipv4 = r.steps()
+	l.ipv6 = r.steps()
+	if r.failed || len(r.rest) > 0 || !validSteps(l.ipv4, 32, len(l.facts)) || !validSteps(l.ipv6, 128, len(l.facts)) {
+		return nil, contents{}, errCacheDamaged
+	}
+	return l, about, nil
+}
+
+// cacheReader reads the fields of a cache file. After a failure they are all zero.
+type cacheReader struct {
+	rest   []byte
+	failed bool
+}
+
+func (r *cacheReader) fail() { r.rest, r.failed = nil, true }
+
+func (r *cacheReader) number() uint64 {
+	v, n := binary.Uvarint(r.rest)
+	if n <= 0 {
+		r.fail()
+		return 0
+	}
+	r.rest = r.rest[n:]
+	return v
+}
+
+func (r *cacheReader) atMost(limit uint64) uint64 {
+	v := r.number()
+	if v > limit {
+		r.fail()
+		return 0
+	}
+	return v
+}
+
+// count reads the length of a list whose items take at least size bytes each.
+func (r *cacheReader) count(size int) int {
+	n := r.number()
+	if n > uint64(len(r.rest)/size) {
+		r.fail()
+		return 0
+	}
+	return int(n)
+}
+
+func (r *cacheReader) bytes() []byte {
+	n := r.count(1)
+	b := r.rest[:n:n]
+	r.rest = r.rest[n:]
+	return b
+}
+
+func (r *cacheReader) facts(from source) []fact {
+	facts := make([]fact, 1+r.count(2))
+	codes := map[string]routing.GeoCode{"": ""}
+	for i := 1; i < len(facts) && !r.failed; i++ {
+		name, at := r.bytes(), r.number()
+		code, known := codes[string(name)]
+		if !known {
+			var err error
+			if code, err = routing.ParseGeoCode(string(name)); err != nil {
+				r.fail()
+			}
+			codes[string(code)] = code
+		}
+		facts[i] = fact{geo: code, at: point{int16(at >> 16), int16(at)}, located: at != 0, geoFrom: from, atFrom: from}
+		if facts[i].at.coordinates().Validate() != nil {
+			r.fail()
+		}
+	}
+	return facts
+}
+
+func (r *cacheReader) steps() steps {
+	chunks := make([]chunk, r.count(16))
+	for i := range chunks {
+		c := chunk{first: key{r.number(), r.number()}, count: uint16(r.atMost(chunkSteps))}
+		columns := r.bytes()
+		if len(columns) != 6 {
+			r.fail()
+			break
+		}
+		c.hi, c.lo, c.value = column{columns[0], columns[1]}, column{columns[2], columns[3]}, column{columns[4], columns[5]}
+		c.data = r.bytes()
+		if _, _, size := c.offsets(); c.count == 0 || len(c.data) != int(c.count)*size+8 {
+			r.fail()
+		}
+		chunks[i] = c
+	}
+	return steps{chunks}
+}
+
+// validSteps reports whether s is a proper step function over addresses of width
+// bits, with values below limit.
+func validSteps(s steps, width, limit int) bool {
+	host := hostBits(128 - width)
+	var buffer [chunkSteps]step
+	var before step
+	for i := range s.chunks {
+		batch := s.chunks[i].unpack(&buffer)
+		if batch[0].start != s.chunks[i].first {
+			return false
+		}
+		for _, now := range batch {
+			inOrder := before == step{} || before.start.less(now.start)
+			if !inOrder || now.value == before.value || uint64(now.value) >= uint64(limit) || now.start.hi&host.hi|now.start.lo&host.lo != 0 {
+				return false
+			}
+			before = now
+		}
+	}
+	return true
+}
