@@ -1,0 +1,297 @@
+package rtt
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"meridian/routing"
+)
+
+const (
+	// ComparableSamples is the number of samples that a time needs to count in a saving.
+	ComparableSamples = minSamples
+	// topSavings is the length of the lists of savings.
+	topSavings = 10
+)
+
+// Summary describes a table and its benefit. Shares are of the traffic of all measured
+// networks, and times are means weighted by that traffic. It assumes that all locations
+// are available, so that an outage or a drill does not count as a saving.
+type Summary struct {
+	Networks, Samples int
+
+	SavedMs    float64 // by the clients that have moved, averaged over all traffic
+	PossibleMs float64 // in addition, if the others moved to their fastest location
+
+	MovedShare      float64 // routed to another location than without learning
+	MovableShare    float64 // has a clearly faster location, but has not moved
+	UncomparedShare float64 // lacks enough samples for its default location and another one
+	FixedShare      float64 // the operator's latency table or overrides decide
+
+	Locations      []GroupSummary // by routing.LocationID
+	Countries      []GroupSummary // the busiest first
+	CountrySavings []Saving       // the largest first
+	NetworkSavings []Saving
+}
+
+// GroupSummary describes the clients of a location or a country.
+type GroupSummary struct {
+	Country           routing.GeoCode      // World if it is unknown; empty for a location
+	Location          routing.LocationName // for a country, the one with most of its traffic
+	Networks, Samples int
+	Share             float64
+	Ms                float64 // 0 if no traffic is routed there
+}
+
+// Move is a change from a client's default location to another one.
+type Move struct {
+	Country  routing.GeoCode
+	From, To routing.LocationName
+	Applied  bool
+}
+
+// Saving is the effect of a move on a network or a country.
+type Saving struct {
+	Move
+	Client       Scope
+	FromMs, ToMs float64
+	Share        float64
+}
+
+// Summarize describes a table. Only entries of KindNetwork count as traffic, because all
+// other entries are made from them.
+func Summarize(t *Table, c Conditions) Summary {
+	s := summarizer{
+		table: t, conditions: c,
+		ids:       map[routing.LocationName]int{},
+		locations: make([]groupTotals, len(c.Locations)),
+		countries: map[routing.GeoCode]*countryTotals{},
+		moves:     map[Move]*Saving{},
+	}
+	for id, l := range c.Locations {
+		s.ids[l.Name] = id
+	}
+	for e := range t.All() {
+		if e.Kind == KindNetwork {
+			s.add(&e)
+		}
+	}
+	return s.result()
+}
+
+// summarizer adds up a Summary. Until result divides them, shares are sums of traffic
+// and times are sums of traffic × ms.
+type summarizer struct {
+	table      *Table
+	conditions Conditions
+	ids        map[routing.LocationName]int
+
+	sum       Summary
+	traffic   float64
+	locations []groupTotals
+	countries map[routing.GeoCode]*countryTotals
+	moves     map[Move]*Saving
+}
+
+type groupTotals struct {
+	networks, samples   int
+	traffic, weightedMs float64
+}
+
+func (g *groupTotals) summary(allTraffic float64) GroupSummary {
+	out := GroupSummary{Networks: g.networks, Samples: g.samples}
+	if g.traffic > 0 {
+		out.Share, out.Ms = g.traffic/allTraffic, g.weightedMs/g.traffic
+	}
+	return out
+}
+
+type countryTotals struct {
+	groupTotals
+	byLocation []float64 // traffic
+}
+
+func (s *summarizer) add(e *Entry) {
+	prior := s.conditions.Prior(e.Scope)
+	from, to := s.conditions.FirstChoices(s.table, e.Scope, prior)
+	used, samples := s.countSamples(e, to)
+	if samples == 0 {
+		return
+	}
+	const idle = 1e-9 // a network without recent traffic still counts if all others are idle too
+	traffic, code := max(e.Traffic, idle), prior.Area.Country()
+	s.sum.Networks++
+	s.sum.Samples += samples
+	s.traffic += traffic
+
+	country := s.countries[code]
+	if country == nil {
+		country = &countryTotals{byLocation: make([]float64, len(s.locations))}
+		s.countries[code] = country
+	}
+	country.networks++
+	country.samples += samples
+	id := s.ids[used.Location]
+	country.byLocation[id] += traffic
+	for _, g := range [...]*groupTotals{&country.groupTotals, &s.locations[id]} {
+		g.traffic += traffic
+		g.weightedMs += traffic * used.Ms
+	}
+
+	if prior.Fixed {
+		s.sum.FixedShare += traffic
+		return
+	}
+	s.addSaving(e, prior.Area, Move{Country: code, From: from, To: to, Applied: from != to}, traffic)
+}
+
+// countSamples counts an entry's samples for the locations of the plan. It returns the
+// time to the routed location. If there is none, the clients reach the service in another
+// way, such as a Priority profile, and it returns the time with the most samples.
+func (s *summarizer) countSamples(e *Entry, routed routing.LocationName) (used Estimate, samples int) {
+	for _, m := range e.Times {
+		id, known := s.ids[m.Location]
+		if !known || m.Samples == 0 {
+			continue
+		}
+		s.locations[id].networks++
+		s.locations[id].samples += m.Samples
+		if samples == 0 || m.Location == routed || used.Location != routed && m.Samples > used.Samples {
+			used = m
+		}
+		samples += m.Samples
+	}
+	return used, samples
+}
+
+// addSaving counts the move of a network, or the best move that it could make.
+func (s *summarizer) addSaving(e *Entry, area Area, move Move, traffic float64) {
+	if move.Applied {
+		s.sum.MovedShare += traffic
+	}
+	from, to, found := s.compare(e, move)
+	if !found { // a sparse network follows its block or area
+		for _, group := range s.table.Lookup(e.Scope.Network, area) {
+			if group.Kind == KindResolver { // those clients are in other networks
+				continue
+			}
+			if from, to, found = s.compare(&group, move); found {
+				break
+			}
+		}
+	}
+	switch {
+	case !found:
+		s.sum.UncomparedShare += traffic
+		return
+	case move.Applied:
+		s.sum.SavedMs += traffic * (from.Ms - to.Ms)
+	case clearlyBelow(float32(to.Ms), float32(cmp.Or(from.LowMs, from.Ms))):
+		s.sum.PossibleMs += traffic * (from.Ms - to.Ms)
+		s.sum.MovableShare += traffic
+	default:
+		return
+	}
+	move.To = to.Location
+	s.sum.NetworkSavings = keepLargestSavings(s.sum.NetworkSavings, Saving{move, e.Scope, from.Ms, to.Ms, traffic})
+	total := s.moves[move]
+	if total == nil {
+		total = &Saving{Move: move, Client: Scope{Area: Area{Code: move.Country}}}
+		s.moves[move] = total
+	}
+	total.Share += traffic
+	total.FromMs += traffic * from.Ms
+	total.ToMs += traffic * to.Ms
+}
+
+// compare returns the times before and after a move. If the clients have not moved, it
+// takes the fastest other candidate. Both times come from one entry, because the times of
+// different groups of clients differ for other reasons.
+func (s *summarizer) compare(e *Entry, move Move) (from, to Estimate, found bool) {
+	for _, m := range e.Times {
+		id, known := s.ids[m.Location]
+		switch {
+		case !known || !s.conditions.Locations[id].Candidate || m.Samples < ComparableSamples:
+		case e.Kind != KindNetwork && m.Networks < minMembers:
+		case m.Location == move.From:
+			from = m
+		case move.Applied && m.Location != move.To:
+		case to.Location == "" || m.Ms < to.Ms:
+			to = m
+		}
+	}
+	return from, to, from.Location != "" && to.Location != ""
+}
+
+// keepLargestSavings inserts a saving into a sorted list of at most topSavings.
+func keepLargestSavings(list []Saving, s Saving) []Saving {
+	i, _ := slices.BinarySearchFunc(list, s, func(a, b Saving) int {
+		return cmp.Or(cmp.Compare(b.Share*(b.FromMs-b.ToMs), a.Share*(a.FromMs-a.ToMs)),
+			a.Client.Network.Compare(b.Client.Network), cmp.Compare(a.Client.Area.Code, b.Client.Area.Code),
+			cmp.Compare(a.From, b.From), cmp.Compare(a.To, b.To))
+	})
+	list = slices.Insert(list, i, s)
+	return list[:min(len(list), topSavings)]
+}
+
+func (s *summarizer) result() Summary {
+	out, all := s.sum, cmp.Or(s.traffic, 1)
+	for _, sum := range []*float64{&out.SavedMs, &out.PossibleMs, &out.MovedShare, &out.MovableShare, &out.UncomparedShare, &out.FixedShare} {
+		*sum /= all
+	}
+	for id, l := range s.conditions.Locations {
+		group := s.locations[id].summary(all)
+		group.Location = l.Name
+		out.Locations = append(out.Locations, group)
+	}
+	for _, code := range slices.Sorted(maps.Keys(s.countries)) {
+		c := s.countries[code]
+		group := c.summary(all)
+		group.Country, group.Location = code, s.conditions.Locations[slices.Index(c.byLocation, slices.Max(c.byLocation))].Name
+		out.Countries = append(out.Countries, group)
+	}
+	slices.SortStableFunc(out.Countries, func(a, b GroupSummary) int { return cmp.Compare(b.Share, a.Share) })
+	for i := range out.NetworkSavings {
+		out.NetworkSavings[i].Share /= all
+	}
+	for _, m := range s.moves {
+		out.CountrySavings = keepLargestSavings(out.CountrySavings, Saving{m.Move, m.Client, m.FromMs / m.Share, m.ToMs / m.Share, m.Share / all})
+	}
+	return out
+}
+
+// FirstChoices returns the candidate location that ranks first for some clients without
+// learning, and the one that ranks first now. A name is empty if no candidate is ranked.
+func (c Conditions) FirstChoices(t *Table, clients Scope, prior Prior) (byDefault, routed routing.LocationName) {
+	if i := slices.IndexFunc(prior.Rank, func(id routing.LocationID) bool { return c.Locations[id].Candidate }); i >= 0 {
+		byDefault = c.Locations[prior.Rank[i]].Name
+	}
+	if !c.Apply || prior.Fixed {
+		return byDefault, byDefault
+	}
+	for _, name := range t.Route(clients.Network, prior.Area).Prefer {
+		if slices.ContainsFunc(c.Locations, func(l Location) bool { return l.Candidate && l.Name == name }) {
+			return byDefault, name
+		}
+	}
+	return byDefault, byDefault
+}
+
+// Country returns the country of an area, or World if it is not within one country.
+func (a Area) Country() routing.GeoCode {
+	if country, _, _ := strings.Cut(string(a.Code), "-"); len(country) == len("US") {
+		return routing.GeoCode(country)
+	}
+	return routing.World
+}
+
+// Client returns a scope as the client column of a latency table: its network if it has
+// one, and otherwise its code.
+func (s Scope) Client() string {
+	if s.Network.IsValid() {
+		return s.Network.String()
+	}
+	return string(s.Area.Code)
+}
