@@ -49,30 +49,19 @@ type times map[routing.LocationName]float64
 // name:line:column, up to 50 of them. Locations are found in places, by id or
 // name.
 func ParseLatency(name string, data []byte, places routing.LocationNames) (*LatencyTable, error) {
-	if len(data) > maxLatencyBytes {
-		return nil, fmt.Errorf("%s: %d bytes: want at most %d", name, len(data), maxLatencyBytes)
+	t := &LatencyTable{codes: make(map[routing.GeoCode]times), networks: make(map[netip.Prefix]times)}
+	p := latencyParser{name: name, places: places, isRow: isLatencyRow, maxMs: maxLatencyMs}
+	err := p.parse(data, func(client table.Cell, location routing.LocationName, ms float64) {
+		p.enter(t, client, location, ms)
+	})
+	if err != nil {
+		return nil, err
 	}
-	p := latencyParser{name: name, places: places, rows: openLatency(data), columns: [3]int{0, 1, 2}, seen: map[routing.LocationName]bool{}, table: &LatencyTable{
-		codes:    make(map[routing.GeoCode]times),
-		networks: make(map[netip.Prefix]times),
-	}}
-	p.findColumns()
-	for p.next() {
-		if p.count > maxLatencyRows {
-			return nil, fmt.Errorf("%s:%d: more than %d rows", name, p.line, maxLatencyRows)
-		}
-		if len(p.errs) >= maxLatencyErrors {
-			p.errs = append(p.errs, fmt.Errorf("%s:%d: too many faults, the rest is not read", name, p.line))
-			break
-		}
-	}
-	if len(p.errs) > 0 {
-		return nil, errors.Join(p.errs...)
-	}
-	if len(p.table.mentions) == 0 {
+	if len(p.mentions) == 0 {
 		p.warn(table.Cell{Line: 1, Column: 1}, "the table has no rows, so latency is estimated from distance only")
 	}
-	return p.table, nil
+	t.mentions, t.warnings = p.mentions, p.warnings
+	return t, nil
 }
 
 // Mentions lists the locations the table has times to, each once, in the order
@@ -83,16 +72,45 @@ func (t *LatencyTable) Mentions() []Mention { return t.mentions }
 // because stored plans may contain such tables.
 func (t *LatencyTable) Warnings() []*table.Problem { return t.warnings }
 
+// latencyParser reads the rows of a latency table or of a file of samples.
 type latencyParser struct {
-	name    string
-	places  routing.LocationNames
-	rows    *table.Reader
-	line    int    // of the present row
-	count   int    // rows that are not empty
-	columns [3]int // of client, location and ms
-	seen    map[routing.LocationName]bool
-	table   *LatencyTable
-	errs    []error
+	name      string
+	places    routing.LocationNames
+	isRow     func(table.Row) bool // tells a measurement from a title
+	maxMs     float64
+	knownOnly bool // a location that is not in places is an error
+
+	take     rowFunc
+	rows     *table.Reader
+	line     int    // of the present row
+	count    int    // rows that are not empty
+	columns  [3]int // of client, location and ms
+	seen     map[routing.LocationName]bool
+	mentions []Mention
+	warnings []*table.Problem
+	errs     []error
+}
+
+// rowFunc receives a row whose client has not been parsed yet.
+type rowFunc func(client table.Cell, location routing.LocationName, ms float64)
+
+// parse passes every row to take, and returns all errors that were reported.
+func (p *latencyParser) parse(data []byte, take rowFunc) error {
+	if len(data) > maxLatencyBytes {
+		return fmt.Errorf("%s: %d bytes: want at most %d", p.name, len(data), maxLatencyBytes)
+	}
+	p.take, p.rows, p.columns, p.seen = take, openLatency(data, p.isRow), [3]int{0, 1, 2}, map[routing.LocationName]bool{}
+	p.findColumns()
+	for p.next() {
+		if p.count > maxLatencyRows {
+			return fmt.Errorf("%s:%d: more than %d rows", p.name, p.line, maxLatencyRows)
+		}
+		if len(p.errs) >= maxLatencyErrors {
+			p.errs = append(p.errs, fmt.Errorf("%s:%d: too many faults, the rest is not read", p.name, p.line))
+			break
+		}
+	}
+	return errors.Join(p.errs...)
 }
 
 // fault reports an error at a cell.
@@ -106,8 +124,8 @@ func (p *latencyParser) report(problem *table.Problem) {
 }
 
 func (p *latencyParser) warn(at table.Cell, format string, args ...any) {
-	if len(p.table.warnings) < maxLatencyErrors {
-		p.table.warnings = append(p.table.warnings, at.Problemf(format, args...))
+	if len(p.warnings) < maxLatencyErrors {
+		p.warnings = append(p.warnings, at.Problemf(format, args...))
 	}
 }
 
@@ -164,7 +182,7 @@ func (p *latencyParser) fits(row table.Row) bool {
 		for _, c := range row {
 			names = append(names, c.Name())
 		}
-		p.fault(start, "columns %q: the header must have client, location and ms", strings.Join(names, ", "))
+		p.fault(start, "columns %.400q: the header must have client, location and ms", strings.Join(names, ", "))
 	case first && len(row.Trimmed()) == 1:
 		p.fault(start, "%.80q: a title must be followed by a header with client, location and ms", row[0].Text)
 	case len(row) < least || len(row) > most:
@@ -183,26 +201,29 @@ func (p *latencyParser) row(client, place, took table.Cell) {
 		}
 	}
 	location := p.location(place)
-	p.enter(client, location, p.milliseconds(took))
+	p.take(client, location, p.milliseconds(took))
 }
 
 // location reads the name of a location and records where it first occurs.
 func (p *latencyParser) location(c table.Cell) routing.LocationName {
-	name, _ := p.places.Find(c.Raw)
-	if name == "" {
-		p.fault(c, "location %q: want a name with a letter or digit", c.Text)
+	name, named := p.places.Find(c.Raw)
+	switch {
+	case p.knownOnly && !named:
+		p.unknownLocation(c)
+	case name == "":
+		p.fault(c, "location %.80q: want a name with a letter or digit", c.Text)
 	}
 	if !p.seen[name] {
 		p.seen[name] = true
-		p.table.mentions = append(p.table.mentions, Mention{name, c.Raw, c.Line, c.Column})
+		p.mentions = append(p.mentions, Mention{name, c.Raw, c.Line, c.Column})
 	}
 	return name
 }
 
 // enter stores a time for its client.
-func (p *latencyParser) enter(client table.Cell, location routing.LocationName, ms float64) {
+func (p *latencyParser) enter(t *LatencyTable, client table.Cell, location routing.LocationName, ms float64) {
 	if strings.Contains(client.Text, "/") {
-		p.enterNetwork(client, location, ms)
+		p.enterNetwork(t, client, location, ms)
 		return
 	}
 	code, err := routing.ParseGeoCode(strings.ToUpper(client.Text))
@@ -210,12 +231,12 @@ func (p *latencyParser) enter(client table.Cell, location routing.LocationName, 
 		p.fault(client, "client: want a network (198.51.100.0/24) or a code: %v", err)
 		return
 	}
-	if !enter(p.table.codes, code, location, ms) {
+	if !enter(t.codes, code, location, ms) {
 		p.fault(client, "client %q has a time to %s already", client.Text, location)
 	}
 }
 
-func (p *latencyParser) enterNetwork(client table.Cell, location routing.LocationName, ms float64) {
+func (p *latencyParser) enterNetwork(t *LatencyTable, client table.Cell, location routing.LocationName, ms float64) {
 	prefix, err := netip.ParsePrefix(client.Text)
 	if err == nil {
 		err = checkPrefix(prefix)
@@ -223,7 +244,7 @@ func (p *latencyParser) enterNetwork(client table.Cell, location routing.Locatio
 	switch {
 	case err != nil:
 		p.fault(client, "client %q: %v", client.Text, err)
-	case !enter(p.table.networks, prefix, location, ms):
+	case !enter(t.networks, prefix, location, ms):
 		p.fault(client, "client %q has a time to %s already", client.Text, location)
 	}
 }
@@ -265,8 +286,8 @@ func isLatencyRow(row table.Row) bool {
 // openLatency finds the header of a table, also if it is written as a comment:
 // "# client,location,ms". A comment that names more columns is the header only if the
 // first row has as many.
-func openLatency(data []byte) *table.Reader {
-	options := table.Options{IsHeader: isLatencyHeader, IsData: isLatencyRow, Comments: true}
+func openLatency(data []byte, isRow func(table.Row) bool) *table.Reader {
+	options := table.Options{IsHeader: isLatencyHeader, IsData: isRow, Comments: true}
 	rows := table.Open(data, options)
 	if rows.Header != nil {
 		return rows
@@ -290,12 +311,12 @@ func openLatency(data []byte) *table.Reader {
 func (p *latencyParser) milliseconds(c table.Cell) float64 {
 	n, ok := table.ParseNumber(strings.TrimSpace(strings.TrimSuffix(c.Text, "ms")))
 	switch {
-	case !ok || n.Value <= 0 || n.Value > maxLatencyMs:
-		p.fault(c, "round-trip time %q: want ms, above 0 and at most %d", c.Text, maxLatencyMs)
+	case !ok || n.Value <= 0 || n.Value > p.maxMs:
+		p.fault(c, "round-trip time %.80q: want ms, above 0 and at most %v", c.Text, p.maxMs)
 	case n.Ambiguous && n.Mark == ',':
-		p.fault(c, "round-trip time %q: a comma before three digits may mean thousands: want a decimal point, or none", c.Text)
+		p.fault(c, "round-trip time %.80q: a comma before three digits may mean thousands: want a decimal point, or none", c.Text)
 	case n.Ambiguous && p.rows.Separator == ';':
-		p.warn(c, "round-trip time %q is read as %v ms; if the point separates thousands, remove it", c.Text, n.Value)
+		p.warn(c, "round-trip time %.80q is read as %v ms; if the point separates thousands, remove it", c.Text, n.Value)
 	}
 	return n.Value
 }
