@@ -158,6 +158,9 @@ func (c *contract) try(t *testing.T, tt orderRequest) {
 	if tt.body != "" {
 		r.Body, r.ContentLength = io.NopCloser(strings.NewReader(tt.body)), int64(len(tt.body))
 		r.Header.Set("Content-Type", "application/json")
+		if tt.body[0] != '{' {
+			r.Header.Set("Content-Type", "text/csv")
+		}
 	}
 	route, params, err := c.router.FindRoute(escaped(r))
 	if err != nil {

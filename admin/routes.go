@@ -105,6 +105,7 @@ func newRoutes(o Options, m *metrics, closing <-chan struct{}, mux *http.ServeMu
 	r.addCertificates()
 	r.addNotifications()
 	r.addTraffic()
+	r.addLatency()
 	finishDocument(r.huma.OpenAPI())
 	return r
 }

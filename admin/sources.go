@@ -49,6 +49,8 @@ type Sources struct {
 	Notified     NotificationSource
 	Traffic      TrafficSource
 	Places       PlaceSource
+	Latency      LatencySource
+	LatencyEdit  LatencyWriter
 }
 
 // Readiness reports whether the node serves, and what is missing. Answering

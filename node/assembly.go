@@ -258,6 +258,7 @@ func (n *assembly) newAdmin() (err error) {
 	if !n.Config.Roles.Admin || c.Listen == "" && c.Socket == "" {
 		return nil
 	}
+	learned := views.NewLatency(n.Config.Name, n.current.Serving, n.latency)
 	sources := admin.Sources{
 		Readiness: n.views, Status: n.views, Resolver: n.views, Geo: n.views,
 		Profiles: n.views, Locations: n.views, Location: n.views, Names: n.views, Zone: n.dns.Delegation, Events: n.Journal,
@@ -265,7 +266,7 @@ func (n *assembly) newAdmin() (err error) {
 		Nodes: n.views, Cluster: n.views, Secrets: n.secrets, Tokens: n.secrets, Records: n.challenges, Matrix: n.views,
 		Drills: n.drills, Reports: n.drills, Backends: n.edge, Listeners: n.edge, Requests: n.edge, Forecasts: n.forecasts,
 		Autoscale: n.scaling, Certificates: n.certs, Notified: n.notices,
-		Traffic: n.load, Places: n.views,
+		Traffic: n.load, Places: n.views, Latency: learned, LatencyEdit: learned,
 	}
 	if n.observer.Prober != nil {
 		sources.Health = n.views

@@ -35,7 +35,7 @@ type Reason struct {
 // Change is one accepted change, and which nodes have it in service.
 type Change struct {
 	ID       string         `json:"id" doc:"Under /v1/changes; empty for a dry run, and where nothing had to change"`
-	Kind     string         `json:"kind" enum:"intent,plan,secret,token,drill,node,cluster,record,certificate" doc:"Which kind of state changes"`
+	Kind     string         `json:"kind" enum:"intent,plan,secret,token,drill,node,cluster,record,certificate,latency" doc:"Which kind of state changes"`
 	Object   string         `json:"object" doc:"What is changed" example:"location/westus2"`
 	Property string         `json:"property,omitempty" example:"disableGateway"`
 	Value    string         `json:"value,omitempty" doc:"The new value; absent where a value is taken away" example:"true"`

@@ -180,10 +180,16 @@ func (s *server) request(ctx context.Context, what call) (*http.Request, error) 
 	return r, nil
 }
 
-// encode returns a call's body as JSON; nil where it has none.
+// rawBody is a request body that is sent unchanged.
+type rawBody []byte
+
+// encode returns a call's body, as JSON unless it is a rawBody; nil where it has none.
 func (what *call) encode() (io.Reader, error) {
 	if what.body == nil {
 		return nil, nil
+	}
+	if raw, is := what.body.(rawBody); is {
+		return bytes.NewReader(raw), nil
 	}
 	data, err := json.Marshal(what.body)
 	if err != nil {

@@ -3,5 +3,6 @@
 //
 //	current.Live, registry, reports, rows of observers ─► Views ─► admin API
 //
-// It has no state, and makes changes only through the packages it reads.
+// It has no state apart from a cached summary of the learned latency table, and makes
+// changes only through the packages it reads.
 package views

@@ -1,0 +1,55 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+
+	"meridian/admin/api"
+)
+
+// Latency summarizes the learned table.
+func (c *Client) Latency(ctx context.Context) (api.Latency, error) {
+	return get[api.Latency](ctx, c, "/v1/latency", nil)
+}
+
+// LatencyEntries lists the entries for an address, a network or a geographic code, or all
+// entries if client is empty. A limit of 0 means the server's default.
+func (c *Client) LatencyEntries(ctx context.Context, client string, limit int) (api.LatencyEntries, error) {
+	return get[api.LatencyEntries](ctx, c, "/v1/latency/entries", given("client", client, "limit", number(limit)))
+}
+
+// ExportLatency returns the learned table as CSV. Unless all is set, it is limited to
+// what is suitable for geo.latency.
+func (c *Client) ExportLatency(ctx context.Context, all bool) (api.LatencyExport, error) {
+	ctx, cancel := context.WithTimeout(ctx, c.timeout)
+	defer cancel()
+	resp, err := c.do(ctx, call{method: http.MethodGet, path: "/v1/latency/export", query: given("all", strconv.FormatBool(all))})
+	if err != nil {
+		return api.LatencyExport{}, err
+	}
+	defer func() { _ = resp.Body.Close() }() // read only
+	csv, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
+	if err != nil {
+		return api.LatencyExport{}, fmt.Errorf("reading the export: %w", err)
+	}
+	omitted, _ := strconv.Atoi(resp.Header.Get(api.OmittedRowsHeader)) // 0 if it is missing
+	return api.LatencyExport{CSV: string(csv), OmittedRows: omitted}, nil
+}
+
+// AddSamples posts a CSV file of samples. The name appears in error messages. Of the
+// terms, only Reason, DryRun and Key apply.
+func (c *Client) AddSamples(ctx context.Context, name string, csv []byte, t api.Terms) (api.AcceptedSamples, error) {
+	return order[api.AcceptedSamples](ctx, c, call{
+		method: http.MethodPost, path: "/v1/latency/samples", query: given("name", name, "reason", t.Reason),
+		header: http.Header{"Content-Type": {"text/csv"}}, body: rawBody(csv),
+	}, api.Terms{DryRun: t.DryRun, Key: t.Key})
+}
+
+// ResetLatency deletes the learned table in the whole cluster. Of the terms, only
+// Reason, DryRun and Key apply.
+func (c *Client) ResetLatency(ctx context.Context, t api.Terms) (api.Change, error) {
+	return c.change(ctx, http.MethodPost, "/v1/latency/reset", api.Reason{Reason: t.Reason}, api.Terms{DryRun: t.DryRun, Key: t.Key})
+}

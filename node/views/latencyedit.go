@@ -1,0 +1,108 @@
+package views
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/configs"
+	"meridian/geo"
+	"meridian/geo/rtt"
+	"meridian/textfile"
+)
+
+// AddSamples checks a CSV file of samples and passes them to the learner.
+func (v *Latency) AddSamples(ctx context.Context, name string, csv []byte, dryRun bool) (api.AcceptedSamples, error) {
+	live, err := v.serving()
+	if err != nil {
+		return api.AcceptedSamples{}, err
+	}
+	learning := live.Service.Learning
+	if learning.Mode == configs.LearnOff {
+		return api.AcceptedSamples{}, api.Errorf(api.Conflict, "learning is off; to add samples, set geo.learn to observe or apply in the service document")
+	}
+	if csv, err = textfile.Decode(csv); err != nil {
+		return api.AcceptedSamples{}, api.Errorf(api.Invalid, "%s: %v", name, err)
+	}
+	file := sampleBatches{clients: map[rtt.Scope]bool{}, locations: map[string]bool{}}
+	warnings, err := geo.ParseSamples(name, csv, live.Service.Names, file.add)
+	if err != nil {
+		return api.AcceptedSamples{}, api.Errorf(api.Invalid, "no samples were added:\n%v", err)
+	}
+	out := api.AcceptedSamples{
+		Samples: file.samples, Clients: len(file.clients), Locations: slices.Sorted(maps.Keys(file.locations)), DryRun: dryRun, Warnings: warnings,
+	}
+	out.Notes = append(out.Notes, fmt.Sprintf("A network moves only if both its current location and a clearly faster one have at least %d samples.", rtt.ComparableSamples))
+	if learning.Mode == configs.LearnObserve {
+		out.Notes = append(out.Notes, "No answer changes while geo.learn is observe.")
+	}
+	if dryRun {
+		return out, nil
+	}
+	out.Notes = append(out.Notes, "Run meridian latency to see the result, which may take a few seconds.")
+	return out, file.post(ctx, v.learned)
+}
+
+// sampleBatches holds the samples of a file until all of it has been checked.
+type sampleBatches struct {
+	batches   []*rtt.Batch
+	preceding []int // number of samples before each batch
+	samples   int
+	clients   map[rtt.Scope]bool
+	locations map[string]bool
+}
+
+func (b *sampleBatches) add(s geo.Sample) {
+	if len(b.batches) == 0 || !b.batches[len(b.batches)-1].Add(s.Client, s.Location, s.Ms) {
+		next := &rtt.Batch{}
+		next.Add(s.Client, s.Location, s.Ms)
+		b.batches, b.preceding = append(b.batches, next), append(b.preceding, b.samples)
+	}
+	b.samples++
+	b.clients[s.Client], b.locations[string(s.Location)] = true, true
+}
+
+func (b *sampleBatches) post(ctx context.Context, learned learnedTable) error {
+	for i, batch := range b.batches {
+		switch err := learned.Post(ctx, batch); {
+		case err != nil && i == 0:
+			return err
+		case err != nil:
+			return api.Errorf(api.Unavailable, "the first %d of %d samples were added, but adding the rest failed: %v", b.preceding[i], b.samples, err)
+		}
+	}
+	return nil
+}
+
+// ResetLatency deletes the learned table in the whole cluster.
+func (v *Latency) ResetLatency(ctx context.Context, t api.Terms) (api.Change, error) {
+	live, conditions, err := v.inputs()
+	if err != nil {
+		return api.Change{}, err
+	}
+	s := v.summarize(live, conditions)
+	effect := "No measured network changes its location."
+	if s.MovedShare > 0 {
+		effect = fmt.Sprintf("This moves %s of the traffic back to its default locations, and adds %.1f ms on average.", trafficShare(s.MovedShare), max(s.SavedMs, 0))
+	}
+	change := api.Change{
+		Kind: "latency", Object: "latency", Value: "reset", At: time.Now().UTC(), By: t.By, Reason: t.Reason, Node: v.node,
+		Wait: api.WaitReachable, Reached: true, DryRun: t.DryRun,
+		Notes: []string{fmt.Sprintf("A reset deletes %s from %s.", api.Counted(s.Samples, "sample"), api.Counted(s.Networks, "network")), effect},
+	}
+	if t.DryRun {
+		return change, nil
+	}
+	if err := v.learned.Reset(ctx); err != nil {
+		return api.Change{}, err
+	}
+	for _, n := range v.learned.State().Nodes {
+		if !n.Reachable {
+			change.Missing = append(change.Missing, api.Missing{Name: n.Name, Location: string(n.Location), Reason: "it is unreachable, and gets the empty table when it returns"})
+		}
+	}
+	return change, nil
+}
