@@ -97,7 +97,7 @@ func newRoot() *cobra.Command {
 	ask.addFlags(root)
 	root.AddCommand(
 		newInit(), newServe(), newCheck(ask), newDemo(), newImport(ask),
-		newStatus(ask), newResolve(ask), newHealth(ask), newProfile(ask), newLocation(ask), newSimulate(ask), newZone(ask), newEvents(ask), newAudit(ask),
+		newStatus(ask), newResolve(ask), newHealth(ask), newProfile(ask), newLocation(ask), newSimulate(ask), newLatency(ask), newZone(ask), newEvents(ask), newAudit(ask),
 		newEndpoint(ask), newFreeze(ask), newChange(ask), newPlan(ask), newManagement(ask), newNodes(ask), newCluster(ask),
 		newSecret(ask), newToken(ask), newRecord(ask), newDrill(ask),
 		newBackend(ask), newBreaker(ask), newListener(ask), newRequest(ask),

@@ -71,6 +71,7 @@ func namings() map[string]naming {
 		"change":      listing(newest((*client.Client).Changes), "changes[].id"),
 		"drill":       listing(newest((*client.Client).Drills), "drills[].id"),
 		"certificate": listing((*client.Client).Certificates, "certificates[?source=='acme'].host"),
+		"latency":     listing((*client.Client).Latency, "countries[?source=='measured'].code"),
 		"listener":    listing((*client.Client).Listeners, "listeners[].name"),
 		"notify":      listing((*client.Client).Notifications, "notifications[].name"),
 		"secret":      listing((*client.Client).Secrets, "secrets[].name"),

@@ -93,10 +93,17 @@ func misuse(cmd *cobra.Command) error {
 	return fmt.Errorf("%s: a command is missing: want one of %s", cmd.CommandPath(), strings.Join(commandsOf(cmd), ", "))
 }
 
+// takesArgument is the annotation of a group that also takes an argument of its own.
+// Only a lower-case word of three or more letters is then taken for a command.
+const takesArgument = "takes-argument"
+
 // unknownCommand returns an error if a group's first argument is no command of
 // it. "help" shows the group's help.
 func unknownCommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 || !cmd.HasSubCommands() || args[0] == "help" && !cmd.Runnable() {
+		return nil
+	}
+	if cmd.Annotations[takesArgument] != "" && (len(args[0]) < 3 || strings.ContainsFunc(args[0], func(r rune) bool { return r < 'a' || r > 'z' })) {
 		return nil
 	}
 	names := commandsOf(cmd)
