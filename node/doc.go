@@ -21,6 +21,7 @@
 //	challenges   TXT records that live for a while
 //	usage        which APIs, listeners and names receive traffic
 //	latency      round-trip times of clients, and the table that is learned from them
+//	beacon       the script that makes browsers measure every location
 //	plans        plans: read, checked, put into service, kept and distributed
 //	forecasts    what a change would do to clients
 //	secrets      secrets that plans name, and tokens of the admin API
