@@ -64,6 +64,9 @@ func TestScript(t *testing.T) {
 		{host: "secure", regional: true, tls: true, port: 443},
 		{host: "inside", port: 80, internal: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}},
 	}})
+	if got := b.Uncertified(func(string) bool { return false }); !slices.Equal(got, []string{"secure"}) {
+		t.Errorf("got %q without a certificate, want only the target with TLS", got)
+	}
 	for _, c := range []struct {
 		name, client, certificate string
 		direct                    bool
