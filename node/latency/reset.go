@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"meridian/admin/api"
+	"meridian/intent"
 	"meridian/node/replica"
 )
 
@@ -11,11 +12,12 @@ import (
 // empty table. The others get it when they are back, and then discard their samples.
 func (s *Service) Reset(ctx context.Context) error {
 	now, nodes, own := s.o.Now(), s.nodes(), s.version()
-	// The time ranks this reset above earlier ones that this node has not heard of.
-	version := replica.TableVersion{Reset: max(uint64(max(now.UnixMilli(), 0)), own.Reset+1), Number: nodes.nextNumber(own)}
+	var clock intent.Clock
+	clock.Had(own.Reset)
 	for _, n := range nodes {
-		version.Reset = max(version.Reset, n.Table.Reset+1)
+		clock.Had(n.Table.Reset)
 	}
+	version := replica.TableVersion{Reset: clock.Next(now), Number: nodes.nextNumber(own)}
 	empty, err := newSnapshot(snapshotHeader{Version: version, Published: now.UTC()}, nil)
 	if err != nil {
 		return err

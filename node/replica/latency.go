@@ -1,6 +1,10 @@
 package replica
 
-import "cmp"
+import (
+	"cmp"
+
+	"meridian/intent"
+)
 
 // Latency is the part of a report that concerns the learned latency table.
 type Latency struct {
@@ -11,9 +15,9 @@ type Latency struct {
 // TableVersion identifies a learned latency table. The zero TableVersion means
 // that nothing has been learned yet.
 type TableVersion struct {
-	// Reset identifies the last reset before this table. Each reset has a higher
-	// value than all that its node knew of.
-	Reset uint64 `json:"reset,omitempty"`
+	// Reset is the time of the last reset before this table. Whatever the clocks say,
+	// a reset is later than all those that its node knew of.
+	Reset intent.Time `json:"reset,omitempty"`
 	// Confirmed counts the versions since that reset whose learner was in contact
 	// with at least half of the nodes.
 	Confirmed uint64 `json:"confirmed,omitempty"`
