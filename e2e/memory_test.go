@@ -15,8 +15,9 @@ import (
 )
 
 // maxNameServer is what a node with the role dns alone, one zone and the
-// embedded country table may have in memory, in MiB.
-const maxNameServer = 40
+// built-in region table may have in memory, in MiB. That table takes about 9 MiB
+// more than the country table.
+const maxNameServer = 49
 
 // TestMemory measures a name server after its start, after queries and after
 // new plans, those among them that change where clients are sent to.
