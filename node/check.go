@@ -68,7 +68,7 @@ func checkService(path string, c *configs.Node) (CheckReport, error) {
 	if err != nil {
 		return CheckReport{}, err
 	}
-	compiler := &current.Compiler{Atlas: current.OpenAtlas, Log: slog.New(slog.DiscardHandler)}
+	compiler := &current.Compiler{Atlas: current.OpenAtlas, Log: slog.New(slog.DiscardHandler), ReadOnly: true}
 	if c != nil {
 		compiler.Databases, compiler.Node = c.Geo.Databases, c
 	}

@@ -27,31 +27,33 @@ import (
 // Generation is a compiled service document: everything that does not depend on
 // health.
 type Generation struct {
-	Bundle     *configs.Bundle
-	Service    *configs.Service
-	Source     string // where the document came from
-	Applied    time.Time
-	latency    *geo.LatencyTable
-	Learned    *rtt.Table // may be nil; the structure follows it only with geo.learn: apply
-	priors     func(rtt.Scope) rtt.Prior
-	places     []geo.Place
-	Geo        *geoSource
-	databases  []geo.Database // what the structure was made from
-	Structure  *routing.Structure
-	zones      []dnsserver.Zone
-	atPlaces   map[routing.LocationID]dnsserver.ServiceBinding
-	Index      index
-	registered []configs.Gateway            // by nodes, when it was compiled
-	secrets    map[string][sha256.Size]byte // checksums of the values of the secrets it names; all zero for a missing one
-	Lacks      map[string]string            // why secrets that it names are not used, by name
-	Version    intent.PlanVersion
-	Serial     uint32 // version.Seq: the SOA serial of the zones
+	Bundle      *configs.Bundle
+	Service     *configs.Service
+	Source      string // where the document came from
+	Applied     time.Time
+	latency     *geo.LatencyTable
+	Learned     *rtt.Table // may be nil; the structure follows it only with geo.learn: apply
+	priors      func(rtt.Scope) rtt.Prior
+	places      []geo.Place
+	Geo         *geoSource
+	databases   []geo.Database // what the structure was made from
+	Structure   *routing.Structure
+	NeverChosen []NeverChosen // by the client table of Structure
+	zones       []dnsserver.Zone
+	atPlaces    map[routing.LocationID]dnsserver.ServiceBinding
+	Index       index
+	registered  []configs.Gateway            // by nodes, when it was compiled
+	secrets     map[string][sha256.Size]byte // checksums of the values of the secrets it names; all zero for a missing one
+	Lacks       map[string]string            // why secrets that it names are not used, by name
+	Version     intent.PlanVersion
+	Serial      uint32 // version.Seq: the SOA serial of the zones
 }
 
 // geoSource is the source of client tables. It has a metrics registry of its
 // own, which is dropped together with it.
 type geoSource struct {
 	Atlas
+	builtIn   geo.BuiltIn
 	overrides []geo.Override
 	Registry  *prometheus.Registry
 }
@@ -85,6 +87,7 @@ type Compiler struct {
 	Changed   func()                                    // called when a geo database was replaced
 	Learned   func() *rtt.Table                         // returns the learned table for the first plan; may be nil
 	Node      *configs.Node                             // nil: of no node
+	ReadOnly  bool                                      // the node's data directory must not be written, as in check
 	Secret    func(name string) (value string, ok bool) // nil: every secret is taken to be there
 
 	Registered atomic.Pointer[[]configs.Gateway] // by nodes
@@ -147,6 +150,8 @@ func (c *Compiler) Compile(b *configs.Bundle, source string, v intent.PlanVersio
 	if err := g.build(prev); err != nil {
 		return nil, err
 	}
+	g.NeverChosen = g.findNeverChosen()
+	service.Warnings = append(service.Warnings, g.neverChosenWarnings()...)
 	return g, nil
 }
 
@@ -253,7 +258,8 @@ func (c *Compiler) open(g, prev *Generation) (*geoSource, error) {
 	s := &geoSource{overrides: overrides, Registry: prometheus.NewRegistry()}
 	o := geo.Options{Databases: c.Databases, Overrides: overrides, Logger: c.Log, Registerer: s.Registry, Changed: c.Changed}
 	if c.Node != nil {
-		o.BuiltIn = c.Node.Geo.BuiltIn
+		o.BuiltIn, s.builtIn = c.Node.Geo.BuiltIn, c.Node.Geo.BuiltIn
+		o.CacheDir, o.CacheReadOnly = geo.CacheDir(c.Node.DataDir), c.ReadOnly
 	}
 	var err error
 	if s.Atlas, err = c.Atlas(o); err != nil {

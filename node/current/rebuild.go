@@ -79,6 +79,7 @@ func (l *Live) withLearned(learned *rtt.Table) (*Live, error) {
 		return nil, fmt.Errorf("making the client table: %w", err)
 	}
 	g.Structure = g.Structure.WithClients(table)
+	g.NeverChosen = g.findNeverChosen()
 	next.Snapshot = f.Snapshot().Exact()
 	if next.View, err = l.View.With(next.Snapshot, l.Alone); err != nil {
 		return nil, fmt.Errorf("building answers: %w", err)

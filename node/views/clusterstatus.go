@@ -54,6 +54,9 @@ func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 	}
 	vw.Secrets.Missing(l, add)
 	geoProblems(l, add)
+	for i := range l.NeverChosen { // only a note, because a standby location is a valid design
+		add("info", "location_never_chosen", "routing/"+string(l.NeverChosen[i].Location), "%s", l.NeverChosen[i].Message)
+	}
 	orderProblems(l, add)
 	vw.nodeCountProblems(l, add)
 	return out
