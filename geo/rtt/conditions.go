@@ -12,6 +12,10 @@ type Conditions struct {
 	Locations []Location        // by routing.LocationID
 	Prior     func(Scope) Prior // called by one goroutine at a time
 
+	// Distance returns the kilometres between two locations, or a negative number if
+	// one has no coordinates. It may be nil.
+	Distance func(a, b routing.LocationID) float64
+
 	Apply       bool    // move clients; if false, times are only recorded
 	Exploration float64 // share of a client's answers that may explore, from 0 to 1
 	MaxShift    float64 // share of the traffic that may move in a minute, from 0 to 1

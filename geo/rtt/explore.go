@@ -1,6 +1,7 @@
 package rtt
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -8,6 +9,8 @@ import (
 const (
 	// kmPerMs is the distance that light in fibre covers there and back in 1 ms.
 	kmPerMs = 100
+	// typicalKmPerMs is the same for real paths, which make detours.
+	typicalKmPerMs = 63
 
 	// Thresholds for the recent samples of a network. Four are about one an hour.
 	idleTraffic = 0.25 // below this, it does not explore
@@ -52,8 +55,7 @@ func (s *step) setExploration(c *clients, location locationID) {
 	}
 }
 
-// explore chooses the first location in the clients' ranking that is worth
-// measuring, if there is one.
+// explore chooses the most promising location that is worth measuring, if there is one.
 func (v *viewpoint) explore() {
 	c := v.c
 	current := v.current()
@@ -62,8 +64,47 @@ func (v *viewpoint) explore() {
 		return
 	}
 	v.backOff()
-	x := explorer{v, current, v.slowestInUse(current), v.misplaced()}
-	v.setExploration(c, v.firstInRanking(x.worthMeasuring))
+	x := explorer{v, current, v.slowestInUse(current), v.misplaced(), v.elsewhere()}
+	v.setExploration(c, x.target())
+}
+
+// elsewhere reports whether the ranking by distance says nothing about a network,
+// because its position is unknown or does not fit its times.
+func (v *viewpoint) elsewhere() bool {
+	if v.c.isGroup() {
+		return false
+	}
+	for i := range v.c.times {
+		t := &v.c.times[i]
+		if expected := v.expected(t.location); expected > 0 && t.low > expected+lastMileMs {
+			return true
+		}
+	}
+	return len(v.prior.Rank) == 0 || v.misplaced()
+}
+
+// expected returns the time that similar clients have to a location, or 0.
+func (v *viewpoint) expected(id locationID) float32 {
+	for _, g := range v.outer {
+		if t := g.to(id); t.known() {
+			return t.ms
+		}
+	}
+	if i := int(v.positions[id]); i < len(v.prior.Ms) {
+		return float32(v.prior.Ms[i])
+	}
+	return 0
+}
+
+// mismatch compares the clients' times with those that clients right at a location
+// would have. It is smallest for the location that they are probably closest to.
+func (v *viewpoint) mismatch(id locationID) (sum float32) {
+	for i := range v.c.times {
+		t := &v.c.times[i]
+		difference := t.low - max(v.km(id, t.location), 0)/typicalKmPerMs
+		sum += difference * difference
+	}
+	return sum
 }
 
 // firstInRanking returns the first location in the clients' ranking that matches.
@@ -163,6 +204,41 @@ type explorer struct {
 	current   *series
 	toBeat    float32
 	misplaced bool
+	elsewhere bool
+}
+
+// target chooses among the locations that are worth measuring. A sparse network
+// gets few samples, so the order decides how soon it finds its fastest location.
+func (x *explorer) target() locationID {
+	target := x.firstInRanking(x.worthMeasuring)
+	if target == 0 || x.c.isGroup() {
+		return target
+	}
+	if x.elsewhere {
+		return x.bestFit(target)
+	}
+	// Confirming that a location is slow can wait.
+	urgent := x.firstInRanking(func(id locationID) bool {
+		t := x.c.to(id)
+		return (t == nil || id == x.c.left || x.promising(t)) && x.worthMeasuring(id)
+	})
+	return cmp.Or(urgent, target)
+}
+
+// bestFit returns the location worth measuring that the clients seem closest to.
+func (x *explorer) bestFit(best locationID) locationID {
+	for _, id := range x.candidates {
+		if !x.worthMeasuring(id) {
+			continue
+		}
+		if t := x.c.to(id); t != nil && t.ms < x.current.low/2 {
+			return id // too good to keep looking
+		}
+		if x.mismatch(id) < x.mismatch(best) {
+			best = id
+		}
+	}
+	return best
 }
 
 func (x *explorer) worthMeasuring(id locationID) bool {
@@ -170,15 +246,18 @@ func (x *explorer) worthMeasuring(id locationID) bool {
 	if id == x.current.location || !l.Candidate || !l.Available || !l.Measurable {
 		return false
 	}
-	floor := x.floor(id)
-	if x.misplaced {
-		floor = 0
-	}
 	paused := func(p pausedLocation) bool { return p.location == id }
-	if !clearlyBelow(floor, x.toBeat) || slices.ContainsFunc(x.c.exploration.paused, paused) {
-		return false
+	return x.plausible(id) && !slices.ContainsFunc(x.c.exploration.paused, paused) && x.unsettled(id)
+}
+
+// plausible reports whether the speed of light allows a location to be clearly
+// faster: from the clients' supposed position, or if they really are at that location.
+func (x *explorer) plausible(id locationID) bool {
+	if clearlyBelow(x.floor(id), x.toBeat) || x.misplaced && clearlyBelow(0, x.toBeat) {
+		return true
 	}
-	return x.unsettled(id)
+	km := x.km(id, x.current.location)
+	return km >= 0 && clearlyBelow(km/kmPerMs, x.current.low)
 }
 
 // unsettled reports whether more samples could show that a location is faster.
@@ -214,9 +293,10 @@ func (x *explorer) due(c *clients, t, current *series) bool {
 }
 
 // ruledOut reports whether a group of the clients has recently found a location to
-// be too slow for them. Busy networks and resolvers find out for themselves.
+// be too slow for them. Resolvers, and networks that are busy or not where their
+// group is, find out for themselves.
 func (x *explorer) ruledOut(id locationID) bool {
-	if x.c.key.kind == KindResolver || x.c.count() >= busyTraffic || x.misplaced {
+	if x.c.key.kind == KindResolver || x.c.count() >= busyTraffic || x.elsewhere && len(x.prior.Rank) > 0 {
 		return false
 	}
 	for _, g := range x.outer {

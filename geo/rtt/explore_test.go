@@ -1,6 +1,7 @@
 package rtt
 
 import (
+	"math"
 	"net/netip"
 	"testing"
 	"time"
@@ -63,6 +64,28 @@ func TestExplorationStopsAndResumes(t *testing.T) {
 		s.step(interval)
 	}
 	s.wantFirst(n, "near")
+	s.wantExplore(n, "")
+}
+
+func TestMisplacedNetworkExploresWhereItsTimesPoint(t *testing.T) {
+	s, n := newTestService(t), testNetwork(1, 1)
+	s.Distance = func(a, b routing.LocationID) float64 {
+		return math.Abs(s.km[s.Locations[a].Name] - s.km[s.Locations[b].Name])
+	}
+	s.measure(n, 10, pathTimes{"near": 152}) // hardly more than light needs from the supposed position to far
+	s.step(interval)
+	s.wantExplore(n, "far")
+}
+
+func TestUnmeasuredLocationsComeBeforeSecondSamples(t *testing.T) {
+	s, n := newTestService(t), testNetwork(1, 1)
+	s.measure(n, 10, pathTimes{"near": 50})
+	for _, location := range []routing.LocationName{"second", "third", "second", "third"} {
+		s.step(interval)
+		s.wantExplore(n, location)
+		s.measure(n, 1, pathTimes{location: 70})
+	}
+	s.step(interval)
 	s.wantExplore(n, "")
 }
 

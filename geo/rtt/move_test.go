@@ -160,6 +160,19 @@ func TestLastingSlowdownIsFollowedAndABriefOneIsNot(t *testing.T) {
 	s.wantFirst(n, "near")
 }
 
+func TestFiveSlowSamplesReplaceAFullWindow(t *testing.T) {
+	s, n := newTestService(t), testNetwork(1, 1)
+	s.measure(n, 100, pathTimes{"near": 20, "second": 40})
+	for range minSamples {
+		s.step(time.Minute)
+		s.wantFirst(n, "near")
+		s.measure(n, 1, pathTimes{"near": 100})
+	}
+	s.step(interval)
+	s.step(riseDelay)
+	s.wantFirst(n, "second")
+}
+
 func TestNoiseDoesNotChangeRankings(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	s := newTestService(t)
@@ -189,9 +202,8 @@ func TestNoiseDoesNotChangeRankings(t *testing.T) {
 			last[n] = s.route(n).Prefer
 		}
 	}
-	t.Log(changes)
-	if changes > networks {
-		t.Errorf("got %d changes in four hours, want at most %d", changes, networks)
+	if changes > 2 {
+		t.Errorf("got %d changes for %d networks in four hours, want at most 2", changes, networks)
 	}
 }
 

@@ -16,6 +16,10 @@ const (
 	// riseDelay is how long a location must stay slower before it loses clients.
 	riseDelay = 30 * time.Second
 
+	// lastMileMs is the most that a slow last mile is assumed to add. A larger
+	// difference is taken to come from another path or another position.
+	lastMileMs = 50
+
 	// A gain is clear if it exceeds both of these.
 	minGainMs    = 4
 	minGainShare = 0.03
@@ -95,6 +99,7 @@ func (s *series) update(now timestamp) bool {
 	if !s.stale && s.rising == 0 {
 		return false
 	}
+	s.dropSuperseded()
 	window := s.window
 	sorted := window[:s.samples]
 	slices.Sort(sorted)
@@ -111,6 +116,27 @@ func (s *series) update(now timestamp) bool {
 		s.low, s.rising = low, 0
 	}
 	return true
+}
+
+// dropSuperseded removes the older samples when the path has become much slower,
+// which shows as a run of at least minSamples that are clearly above all the older
+// ones but one. Otherwise three quarters of the window would have to go first.
+func (s *series) dropSuperseded() {
+	for run := minSamples; run <= int(s.samples)-minSamples; run++ {
+		fastest, exceptions := slices.Min(s.window[:run]).ms(), 0
+		if fastest < s.low+lastMileMs {
+			return
+		}
+		for _, older := range s.window[run:s.samples] {
+			if !clearlyBelow(older.ms(), fastest) {
+				exceptions++
+			}
+		}
+		if exceptions <= 1 {
+			s.samples = uint16(run)
+			return
+		}
+	}
 }
 
 // estimate returns the series in the form that a table has, without its location.

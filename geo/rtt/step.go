@@ -16,6 +16,7 @@ type step struct {
 	ids        []locationID         // by routing.LocationID
 	positions  []routing.LocationID // by locationID; NoLocation if the service has no such location
 	candidates []locationID
+	distances  map[[2]locationID]float32 // cache of Distance
 
 	total       float32       // the traffic of all networks
 	lengths     prefixLengths // of the groups and posted ranges
@@ -23,7 +24,7 @@ type step struct {
 }
 
 func newStep(e *Estimator, c Conditions) *step {
-	s := &step{Estimator: e, Conditions: c, now: toTimestamp(c.Now)}
+	s := &step{Estimator: e, Conditions: c, now: toTimestamp(c.Now), distances: map[[2]locationID]float32{}}
 	if s.Prior == nil {
 		s.Prior = func(Scope) Prior { return Prior{} }
 	}
@@ -59,8 +60,21 @@ func (s *step) idAt(position routing.LocationID) locationID {
 	return s.ids[position]
 }
 
+// km returns the distance between two locations, or a negative number.
+func (s *step) km(a, b locationID) float32 {
+	if s.Distance == nil || s.positions[a] == routing.NoLocation || s.positions[b] == routing.NoLocation {
+		return -1
+	}
+	km, ok := s.distances[[2]locationID{a, b}]
+	if !ok {
+		km = float32(s.Distance(s.positions[a], s.positions[b]))
+		s.distances[[2]locationID{a, b}] = km
+	}
+	return km
+}
+
 // refresh removes what has expired, and computes the times and the area of each
-// network.
+// network that has new samples.
 func (s *step) refresh() {
 	s.networks = s.remove(s.networks, func(n *clients) bool { return s.now.since(n.seen) > lifetime })
 	for _, n := range s.networks {
@@ -70,8 +84,8 @@ func (s *step) refresh() {
 		}
 		if n.key.prefix == 0 {
 			s.postedCodes = true
-		} else if area := packArea(s.Prior(Scope{Network: n.key.prefix.unpack()}).Area); area != n.area {
-			n.area, n.changed = area, n.changed || n.routed
+		} else if n.changed || !n.routed {
+			n.area = packArea(s.Prior(Scope{Network: n.key.prefix.unpack()}).Area)
 		}
 		if n.isPostedRange() {
 			s.lengths.add(n.key.prefix)

@@ -43,6 +43,7 @@ func (l *Live) Conditions(now time.Time) rtt.Conditions {
 		Now: now, Locations: make([]rtt.Location, len(plan.Locations)), Prior: l.priors,
 		Apply: l.Service.Learning.Mode == configs.LearnApply, Exploration: plan.Exploration, MaxShift: float64(l.Service.MaxShift) / 100,
 	}
+	out.Distance = l.distanceKm
 	for id := range out.Locations {
 		out.Locations[id].Name = plan.Locations[id].Name
 	}
@@ -59,6 +60,15 @@ func (l *Live) Conditions(now time.Time) rtt.Conditions {
 		}
 	}
 	return out
+}
+
+// distanceKm returns the distance between two locations, or -1 if it is not known.
+func (g *Generation) distanceKm(a, b routing.LocationID) float64 {
+	from, to := g.places[a].Coordinates, g.places[b].Coordinates
+	if from == nil || to == nil {
+		return -1
+	}
+	return from.DistanceKm(*to)
 }
 
 // fullyAvailable reports whether an endpoint at a location is enabled, healthy and

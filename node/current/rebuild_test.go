@@ -228,7 +228,10 @@ safety: {maxShiftPerMinute: 25%}
 	if prior := got.Prior(rtt.Scope{Network: netip.MustParsePrefix("133.0.0.0/24")}); got.Locations[prior.Rank[0]].Name != "japaneast" {
 		t.Errorf("got prior %+v, want japaneast first", prior)
 	}
-	got.Prior = nil
+	if km := got.Distance(0, 1); km < 6000 || km > 7000 {
+		t.Errorf("got %.0f km from eastus to westeurope, want about 6,400", km)
+	}
+	got.Prior, got.Distance = nil, nil
 	want := rtt.Conditions{Now: now, Apply: true, Exploration: 0.5, MaxShift: 0.25, Locations: []rtt.Location{
 		{Name: "eastus", Candidate: true, Available: true},
 		{Name: "westeurope", Candidate: true, Available: true},
