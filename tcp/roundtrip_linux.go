@@ -4,6 +4,7 @@ import (
 	"math"
 	"net"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -22,8 +23,12 @@ func RoundTrip(c *net.TCPConn) (time.Duration, bool) {
 	}
 	var roundTrip time.Duration
 	_ = raw.Control(func(fd uintptr) { // fails only if the connection is closed
-		if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
-			roundTrip = roundTripOf(info)
+		// This runs for every connection, and unix.GetsockoptTCPInfo would allocate.
+		var info unix.TCPInfo
+		size := uint32(unix.SizeofTCPInfo)
+		_, _, errno := unix.RawSyscall6(unix.SYS_GETSOCKOPT, fd, unix.IPPROTO_TCP, unix.TCP_INFO, uintptr(unsafe.Pointer(&info)), uintptr(unsafe.Pointer(&size)), 0)
+		if errno == 0 {
+			roundTrip = roundTripOf(&info)
 		}
 	})
 	return roundTrip, roundTrip > 0

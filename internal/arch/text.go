@@ -62,7 +62,7 @@ func written() []string {
 		"dnsserver/optreply.go", "dnsserver/respond.go", "dnsserver/tsig.go", "dnsserver/worker.go",
 		"drill/stamp.go", "gateway/accesslog.go",
 		"gateway/expr/time.go", "healthprobe/options.go", "healthprobe/row.go", "healthprobe/schedule.go",
-		"intent/clock.go", "node/certificates/metrics.go", "node/members/members.go", "node/drills/drills.go", "node/journal/journal.go", "outgoing/post.go", "resolver/resolvconf.go", "store/header.go",
+		"intent/clock.go", "node/beacon/token.go", "node/certificates/metrics.go", "node/members/members.go", "node/drills/drills.go", "node/journal/journal.go", "outgoing/post.go", "resolver/resolvconf.go", "store/header.go",
 	}
 }
 
