@@ -35,17 +35,21 @@ func (b *Bundle) GatewayChanges(next *Bundle) []string {
 // OtherChanges does the same for the remaining settings, whose effect a comparison
 // of DNS answers may not show.
 func (b *Bundle) OtherChanges(next *Bundle) []string {
-	return b.changesOf(next, []section{
+	out := b.changesOf(next, []section{
 		{"hostnames", "hostname"},
 		{"updates", "update key"},
 		{"primaryNode", "primaryNode"},
 		{"nodeKeys", "node key"},
-		{"geo", "geo"},
 		{"safety", "safety"},
 		{"drills", "drill"},
 		{"autoscale", "autoscale setting"},
 		{"notifications", "notification"},
 	})
+	// A missing geo section counts as an empty one, so that the keys are always named.
+	if keys := differing(fieldsOf(fieldsOf(b.Document)["geo"]), fieldsOf(fieldsOf(next.Document)["geo"])); len(keys) > 0 {
+		out = append(out, "~ geo: "+strings.Join(keys, ", "))
+	}
+	return out
 }
 
 func (b *Bundle) changesOf(next *Bundle, sections []section) (out []string) {

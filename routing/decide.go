@@ -144,16 +144,16 @@ func (s *Snapshot) step(at nodeID, p *pick, k *key) (o option, scope uint8) {
 	case pickByClass:
 		block := s.clients.Find(k.addr)
 		proj := s.proj[p.proj]
-		scope = s.clients.bits[block]
-		if proj.bits != nil {
-			scope = proj.bits[block]
+		bits := proj.bits
+		if bits == nil {
+			bits = s.clients.bits
 		}
 		class := s.clients.class[block]
 		o = p.options[proj.win[class]]
 		if proj.explore != nil {
 			o = k.either(o, p.options[proj.explore[class]])
 		}
-		return o, scope
+		return o, bits[block]
 	case pickWeighted:
 		return p.weighted(s.seeds[at], k), blockBits(k.addr)
 	case pickSpread:

@@ -2,6 +2,7 @@ package routing
 
 import (
 	"math"
+	"net/netip"
 	"strings"
 	"testing"
 )
@@ -138,6 +139,23 @@ func TestWithClientsKeepsThePlan(t *testing.T) {
 			if q := w.randomQuery(); got.Explain(q).String() != want.Explain(q).String() {
 				t.Fatalf("seed %d: got\n%vwant\n%v", seed, got.Explain(q), want.Explain(q))
 			}
+		}
+	}
+}
+
+func TestNoExplorationIntoAnOutage(t *testing.T) {
+	for name, change := range map[string]func(*LocationState){
+		"outage drill that probes have not detected": func(l *LocationState) { l.InDrill = true },
+		"all IPv6 addresses are down": func(l *LocationState) {
+			l.Gateways = append(l.Gateways, Gateway{Node: "node1", Addr: netip.MustParseAddr("2001:db8::1"), Health: Down})
+		},
+	} {
+		b := exploringBed(t, "profile p Performance\n a @eu\n b @us")
+		before := b.publish()
+		change(&b.st.Locations[1])
+		after := before.Update(&Change{Locations: map[LocationID]LocationState{1: b.st.Locations[1]}})
+		if got := exploredShare(after, Query{Client: client(t, "de", 0)}); got != 0 || after.EndpointTier(1) != TierAvailable {
+			t.Errorf("%s: got a share of %v and tier %v, want 0 and available", name, got, after.EndpointTier(1))
 		}
 	}
 }

@@ -74,7 +74,7 @@ func layers() []layer {
 		{path: "internal/simnet"},
 		{path: "internal/dnstest"},
 		{path: "internal/leaktest"},
-		{path: "internal/geotest", allow: []string{"geo", "routing"}},
+		{path: "internal/geotest", allow: []string{"geo", "geo/rtt", "routing"}},
 		{path: "internal/clocktest"},
 		{path: "internal/longtest"},
 		{path: "internal/envtest"},

@@ -1,6 +1,7 @@
 package current
 
 import (
+	"fmt"
 	"log/slog"
 	"net/netip"
 	"strings"
@@ -166,6 +167,13 @@ func TestLearnedTableIsNoNewPlan(t *testing.T) {
 			t.Errorf("from apply to observe: got %q, want a changed profile and the key", d.Text)
 		}
 
+		tables := s.atlas.tables.Load()
+		s.SetLearned(preferring("westeurope", 11))
+		s.expect("new times", inEurope)
+		if l := s.Load(); l.Learned != s.Learned() || l.Number != moved.Number || s.atlas.tables.Load() != tables {
+			t.Errorf("same routes: got publish %d and %d client tables, want %d and %d, with the new times", l.Number, s.atlas.tables.Load(), moved.Number, tables)
+		}
+
 		s.atlas.database.Store(&geo.Database{SHA256: "new"})
 		s.CheckClientTable()
 		s.expect("new database", inEurope)
@@ -240,5 +248,38 @@ safety: {maxShiftPerMinute: 25%}
 	}}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+// BenchmarkRebuild is the background work for a learned table with new routes, with
+// the built-in geo table and nine regions.
+func BenchmarkRebuild(b *testing.B) {
+	text := head + "geo: {learn: apply}\nprofiles:\n  - name: shop\n    trafficRoutingMethod: Performance\n    endpoints:\n"
+	for i, region := range geotest.Regions() {
+		text += fmt.Sprintf("      - {name: e%d, target: 192.0.2.%[1]d, endpointLocation: %s, alwaysServe: Enabled}\n", i+1, region.Name)
+	}
+	bundle, err := configs.NewBundle("service.yaml", []byte(text), nil)
+	if err != nil {
+		b.Fatal(err)
+	}
+	g, err := (&Compiler{Atlas: OpenAtlas}).Compile(bundle, "service.yaml", intent.PlanVersion{}, nil)
+	if err != nil {
+		b.Fatal(err)
+	}
+	l := &Live{Folding: g.Fold(nil, nil, nil, nil, time.Time{})}
+	l.Snapshot = l.Folding.Snapshot()
+	if l.View, err = l.viewAfter(nil, nil); err != nil {
+		b.Fatal(err)
+	}
+	for _, n := range []int{100, 100_000} {
+		learned := geotest.Learned(geotest.Networks(n))
+		b.Run(fmt.Sprintf("networks=%d", n), func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				if _, err := l.withLearned(learned); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
 	}
 }
