@@ -25,5 +25,9 @@
 // has read them. internal/mmdbfile reads a file in one pass, and the resulting layer
 // is cached in the data directory (cache.go), so that a restart only has to fold.
 //
+// A learned table (geo/rtt) is laid over the finished classes, so that it cannot
+// make them coarser (learned.go). Priors tells the estimator what the classes are
+// without it.
+//
 // It does not depend on DNS or on documents. It alone imports maxminddb.
 package geo
