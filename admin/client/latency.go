@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"strconv"
+	"time"
 
 	"meridian/admin/api"
 )
@@ -39,12 +40,16 @@ func (c *Client) ExportLatency(ctx context.Context, all bool) (api.LatencyExport
 	return api.LatencyExport{CSV: string(csv), OmittedRows: omitted}, nil
 }
 
+// samplesWait is added to the timeout when posting samples. It is as long as a node may
+// work on them, because giving up earlier would leave a large file partly added.
+const samplesWait = 25 * time.Second
+
 // AddSamples posts a CSV file of samples. The name appears in error messages. Of the
 // terms, only Reason, DryRun and Key apply.
 func (c *Client) AddSamples(ctx context.Context, name string, csv []byte, t api.Terms) (api.AcceptedSamples, error) {
 	return order[api.AcceptedSamples](ctx, c, call{
 		method: http.MethodPost, path: "/v1/latency/samples", query: given("name", name, "reason", t.Reason),
-		header: http.Header{"Content-Type": {"text/csv"}}, body: rawBody(csv),
+		header: http.Header{"Content-Type": {"text/csv"}}, body: rawBody(csv), wait: samplesWait,
 	}, api.Terms{DryRun: t.DryRun, Key: t.Key})
 }
 

@@ -32,7 +32,7 @@ func order[T any](ctx context.Context, c *Client, what call, t api.Terms) (T, er
 	}
 	what.header.Set("Idempotency-Key", cmp.Or(t.Key, rand.Text()))
 	what.order = true
-	what.wait = t.Timeout
+	what.wait += t.Timeout
 	what.accept = func(status int) bool { return status == http.StatusAccepted }
 	return ask[T](ctx, c, what)
 }

@@ -42,7 +42,11 @@ func (v *Latency) AddSamples(ctx context.Context, name string, csv []byte, dryRu
 	if dryRun {
 		return out, nil
 	}
-	out.Notes = append(out.Notes, "Run meridian latency to see the result, which may take a few seconds.")
+	next := "Run meridian latency to see the result, which may take a few seconds."
+	if v.learned.State().Paused {
+		next = "Failover is frozen or a drill is running, so the samples take effect when that ends."
+	}
+	out.Notes = append(out.Notes, next)
 	return out, file.post(ctx, v.learned)
 }
 
