@@ -1,5 +1,5 @@
-// Makes assets/land.js, the outlines of the continents on the dashboard's map,
-// from Natural Earth's land at 1:110,000,000 (public domain), in the edition of
+// Makes assets/land.js, the outlines of the countries on the dashboard's map,
+// from Natural Earth's countries at 1:110,000,000 (public domain), in the edition of
 // the npm package world-atlas:
 //
 //	node land.mjs assets/land.js
@@ -11,32 +11,39 @@ import { join } from "node:path";
 import { project, width } from "./assets/projection.js";
 
 const source = "world-atlas@2.0.2";
-const tolerance = 0.5; // units of the map by which an outline may be off
+const tolerance = 0.2; // degrees by which an outline may be off
 const smallest = 3; // units: islands of less width and height are left out
 
-// fetch returns the package's land as TopoJSON. npm checks the package's sum.
+// fetch returns the package's countries as TopoJSON. npm checks the package's sum.
 function fetch() {
   const dir = mkdtempSync(join(tmpdir(), "land-"));
   try {
     const archive = execFileSync("npm", ["pack", "--silent", source], { cwd: dir, encoding: "utf8" }).trim();
-    execFileSync("tar", ["-xzf", archive, "package/land-110m.json"], { cwd: dir });
-    return JSON.parse(readFileSync(join(dir, "package/land-110m.json"), "utf8"));
+    execFileSync("tar", ["-xzf", archive, "package/countries-110m.json"], { cwd: dir });
+    return JSON.parse(readFileSync(join(dir, "package/countries-110m.json"), "utf8"));
   } finally {
     rmSync(dir, { recursive: true });
   }
 }
 
-// rings returns the outlines of all polygons as longitudes and latitudes.
-function rings({ arcs, transform, objects }) {
-  const { scale, translate } = transform;
-  const lines = arcs.map((arc) => {
+// borders returns the simplified arcs of a topology as longitudes and latitudes.
+// Neighbours share their arcs, so no gaps open between them.
+function borders({ arcs, transform: { scale, translate } }) {
+  return arcs.map((arc) => {
     let x = 0, y = 0;
-    return arc.map(([dx, dy]) => [(x += dx) * scale[0] + translate[0], (y += dy) * scale[1] + translate[1]]);
+    return simplify(arc.map(([dx, dy]) => [(x += dx) * scale[0] + translate[0], (y += dy) * scale[1] + translate[1]]));
   });
-  const line = (i) => (i < 0 ? lines[~i].toReversed() : lines[i]);
-  const polygons = objects.land.geometries.flatMap((g) => (g.type === "Polygon" ? [g.arcs] : g.arcs));
-  return polygons.flat().map((ring) => ring.flatMap((i) => line(i).slice(1)));
 }
+
+// rings returns the outlines of a country's polygons.
+function rings(country, lines) {
+  const line = (i) => (i < 0 ? lines[~i].toReversed() : lines[i]);
+  return (country.type === "Polygon" ? [country.arcs] : country.arcs).flat().map((ring) => ring.flatMap((i) => line(i).slice(1)));
+}
+
+// code returns the two-letter code under which a country's addresses are listed.
+// The source has numeric ISO 3166 codes, except for these three areas.
+const code = ({ id, properties }) => (id ? new Intl.Locale(`und-${id}`).region : { Kosovo: "XK", "N. Cyprus": "CY", Somaliland: "SO" }[properties.name]);
 
 // simplify leaves out points that are near the line between others (Douglas and
 // Peucker).
@@ -76,17 +83,23 @@ function path(ring) {
   return `M${whole[0]}l${steps.join(" ")}z`;
 }
 
-const land = rings(fetch())
-  .filter((ring) => Math.max(...ring.map((p) => p[1])) > -60) // without Antarctica
-  .flatMap(whole)
-  .map((ring) => ring.map(([longitude, latitude]) => project(longitude, latitude)))
-  .filter((ring) => extent(ring, 0) > smallest || extent(ring, 1) > smallest)
-  .map((ring) => simplify([...ring, ring[0]]).slice(0, -1))
-  .filter((ring) => ring.length > 2)
-  .map(path)
-  .join("");
+const topology = fetch();
+const lines = borders(topology);
+const land = {};
+for (const country of topology.objects.countries.geometries) {
+  const outline = rings(country, lines)
+    .filter((ring) => Math.max(...ring.map((p) => p[1])) > -60) // without Antarctica
+    .flatMap(whole)
+    .map((ring) => ring.map(([longitude, latitude]) => project(longitude, latitude)))
+    .filter((ring) => ring.length > 2 && (extent(ring, 0) > smallest || extent(ring, 1) > smallest))
+    .map(path)
+    .join("");
+  if (outline) land[code(country)] = (land[code(country)] ?? "") + outline;
+}
 
 writeFileSync(process.argv[2], `// Made by land.mjs from Natural Earth (public domain), ${source}; not edited by hand.
-// Outlines of the continents as an SVG path, ${width} units wide.
-export const land = "${land}";
+// Outlines of the countries as SVG paths, ${width} units wide.
+export const land = {
+${Object.keys(land).sort().map((c) => `${c}: "${land[c]}",`).join("\n")}
+};
 `);

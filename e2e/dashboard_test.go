@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"syscall"
@@ -17,6 +18,8 @@ import (
 	"github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
+
+	"meridian/admin/api"
 )
 
 // axe is the accessibility checker, an npm package.
@@ -205,8 +208,13 @@ func TestDashboard(t *testing.T) {
 		r.ready(t)
 	}
 	c.well(t)
+	samples := strings.Repeat("193.99.144.80,"+of.id+",240\n", 6)
+	if _, err := c.regions[0].api.AddSamples(t.Context(), "samples.csv", []byte(samples), api.Terms{}); err != nil {
+		t.Fatal(err)
+	}
 	s := newScreen(t, c.regions[0])
 	s.shows(t, "main", hostilePlace)
+	s.showsLatency(t)
 
 	s.press(t, "Disable "+hostilePlace)
 	s.order(t, hostileReason)
@@ -245,6 +253,25 @@ func TestDashboard(t *testing.T) {
 	c.regions[0].kill()
 	s.shows(t, "#notice", "does not answer")
 	s.do(t, chromedp.WaitVisible("body.old", chromedp.ByQuery))
+}
+
+// showsLatency checks that the map tells measured Germany from estimated France, and
+// that a table has the same details.
+func (s *screen) showsLatency(t *testing.T) {
+	t.Helper()
+	s.shows(t, "#s-latency-by-country-section table", "Germany")
+	s.shows(t, "#latency-legend", "estimated")
+	for country, pattern := range map[string]string{
+		"Germany": `^level4 Germany: 2\d\d ms, measured \(6 samples\), mainly to ` + hostilePlace + `$`,
+		"France":  `^url\(#hatch\d\) France: about \d+ ms, estimated, to West Europe$`,
+	} {
+		var got string
+		s.do(t, chromedp.Evaluate(fmt.Sprintf(`[...document.querySelectorAll(".countries > path")].filter((p) => p.textContent.startsWith(%q))
+			.map((p) => (p.getAttribute("class") ?? p.getAttribute("fill")) + " " + p.textContent).join()`, country), &got))
+		if !regexp.MustCompile(pattern).MatchString(got) {
+			t.Errorf("%s on the map: got %q, want %s", country, got, pattern)
+		}
+	}
 }
 
 // look checks every view for people who use it by keyboard or ear, and that no

@@ -10,18 +10,33 @@ import { height, locate, project, width } from "./projection.js";
 const scale = () => Math.max(0.7, width / Math.min(1160, document.documentElement.clientWidth - 24));
 
 // map draws markers ({latitude, longitude, name, note, kind, colour}) and lines
-// ({from, to, colour}, places as on earth). pick is called with longitude and
-// latitude of a click.
-export function map({ label, markers, lines = [], pick }) {
+// ({from, to, colour}, places as on earth). It colours the countries in shades
+// ({code, latitude, longitude, level, hatched, title}). pick is called with longitude
+// and latitude of a click.
+export function map({ label, markers, lines = [], shades = [], pick }) {
   const unit = scale();
   const taken = markers.map((m) => dot(m, unit)); // boxes of what is drawn
   return s("svg", {
     class: pick ? "map picking" : "map", viewBox: `0 0 ${width} ${height}`, role: "img", "aria-label": label,
     onclick: pick && ((event) => pick(...locate(...position(event)))),
   },
-  s("path", { class: "land", d: land }),
+  shades.length > 0 ? shadedLand(shades, unit) : s("path", { class: "land", d: Object.values(land).join("") }),
   s("g", { class: "lines" }, lines.map((l) => s("path", { class: `line c${l.colour}`, d: bow(project(...l.from), project(...l.to)) }))),
   markers.map((m) => marker(m, unit, taken)));
+}
+
+// shadedLand draws each country in its shade. A country that is too small for an
+// outline gets a square, unless it would be hatched.
+function shadedLand(shades, unit) {
+  const byCode = Object.fromEntries(shades.map((c) => [c.code, c]));
+  const square = (c) => `M${project(c.longitude, c.latitude).map((v) => (v - 3 * unit).toFixed(1))}h${6 * unit}v${6 * unit}h${-6 * unit}z`;
+  const shape = (d, c) => s("path", { d, class: c && !c.hatched && `level${c.level}`, fill: c?.hatched && `url(#hatch${c.level})` }, c && s("title", null, c.title));
+  return s("g", { class: "land countries" },
+    s("defs", null, [...new Set(shades.map((c) => c.level))].sort().map((level) =>
+      s("pattern", { id: `hatch${level}`, width: 5, height: 5, patternUnits: "userSpaceOnUse", patternTransform: "rotate(45)" },
+        s("rect", { class: "land", width: 5, height: 5 }), s("rect", { class: `level${level}`, width: 1.8, height: 5 })))),
+    Object.entries(land).map(([code, outline]) => shape(outline, byCode[code])),
+    shades.filter((c) => !land[c.code] && !c.hatched && c.latitude !== undefined).map((c) => shape(square(c), c)));
 }
 
 function dot(m, unit) {

@@ -4,6 +4,7 @@ import { get, ifThere, path } from "./api.js";
 import { chart } from "./chart.js";
 import { h } from "./dom.js";
 import { recent } from "./events.js";
+import * as latency from "./latency.js";
 import { map } from "./map.js";
 import { more, section, small, state, table, withCommands } from "./parts.js";
 import { remedy, toggleEndpoint, toggleLocation, toggleProfile } from "./remedies.js";
@@ -45,7 +46,7 @@ export async function load(page) {
   return {
     locations: all.map((l) => ({ ...(details.find((d) => d?.id === l.id) ?? l), drill: drillOf(l) })),
     profiles: profiles?.profiles ?? [], targets: health?.targets ?? [], total: health?.total ?? 0,
-    plan, changes: changes?.changes ?? [], traffic, profile, places: placesOf(profile, page),
+    plan, changes: changes?.changes ?? [], traffic, profile, places: placesOf(profile, page), learned: latency.load(page),
   };
 }
 
@@ -54,6 +55,7 @@ export function render(data, page) {
   return [
     problems(page, data.locations),
     section("Locations", [world(data, flow), locationTable(data, flow, page)]),
+    latency.render(data.learned, data.locations),
     data.traffic?.locations[0]?.answers.length > 1 && section("Last hour", charts(data)),
     section("Profiles", profileTable(data, page)),
     health(data),
@@ -118,7 +120,7 @@ function flowOf({ locations, traffic }) {
 // lately says that clients were sent to a location a moment ago, not that they are.
 const lately = (l) => (kindOf(l) === "good" ? "" : " of the last 30 s");
 
-function world({ locations, places, profile }, flow) {
+function world({ locations, places, profile, learned }, flow) {
   const placed = locations.filter((l) => l.latitude !== undefined);
   if (placed.length === 0) return null;
   const at = Object.fromEntries(placed.map((l) => [l.id, [l.longitude, l.latitude]]));
@@ -126,8 +128,10 @@ function world({ locations, places, profile }, flow) {
   return [
     map({
       label: `World map. ${placed.map((l) => `${l.name}: ${wordOf(l)}`).join("; ")}. The table below says the same.`, lines,
+      shades: latency.shades(learned, locations),
       markers: placed.map((l) => ({ ...l, kind: kindOf(l), note: [wordOf(l), flow[l.id].answers > 0 && percent(flow[l.id].share) + lately(l)].filter(Boolean).join(", ") })),
     }),
+    latency.legend(learned),
     lines.length > 0 && small(`Lines: where ${profile.fqdn.replace(/\.$/, "")} sends clients of each country. Percentages: answers of the last half minute, all names.`),
   ];
 }
