@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"os/exec"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -20,6 +21,8 @@ import (
 // commands there are:
 //
 //	exits CODE PROGRAM ARG...   runs a program that has to end with the code
+//	eventually RE PROGRAM ARG...
+//	                            repeats a program until its output matches
 //	ready                       waits until the node at $WORK/admin.sock serves,
 //	                            and sets $DNS to the port of its name server
 //	verdict TARGET VERDICT      waits until the node says so of a target
@@ -32,7 +35,7 @@ func TestScripts(t *testing.T) {
 			return nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"exits": exits, "ready": ready, "verdict": verdict,
+			"exits": exits, "eventually": repeatUntilOutput, "ready": ready, "verdict": verdict,
 		},
 	})
 }
@@ -73,6 +76,17 @@ func poll(ts *testscript.TestScript, what string, ok func(context.Context, *clie
 			ts.Fatalf("%s: not within %v", what, startTime)
 		}
 	}
+}
+
+func repeatUntilOutput(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) < 2 {
+		ts.Fatalf("usage: eventually RE PROGRAM ARG...")
+	}
+	pattern, err := regexp.Compile("(?m)" + args[0])
+	ts.Check(err)
+	poll(ts, "output matching "+args[0], func(context.Context, *client.Client) bool {
+		return ts.Exec(args[1], args[2:]...) == nil && pattern.MatchString(ts.ReadFile("stdout"))
+	})
 }
 
 func ready(ts *testscript.TestScript, _ bool, _ []string) {
