@@ -42,9 +42,20 @@ func (l *logged) String() string {
 // test binary should that be killed.
 func start(t *testing.T, env []string, args ...string) *process {
 	t.Helper()
-	p := &process{cmd: exec.Command(args[0], args[1:]...), ended: make(chan struct{})}
-	p.cmd.Env = append(os.Environ(), env...)
-	p.cmd.Stdout, p.cmd.Stderr = &p.log, &p.log
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Env = append(os.Environ(), env...)
+	return startCommand(t, cmd)
+}
+
+// startCommand is start for a prepared command. Its standard output is logged unless
+// the command sends it elsewhere.
+func startCommand(t *testing.T, cmd *exec.Cmd) *process {
+	t.Helper()
+	p := &process{cmd: cmd, ended: make(chan struct{})}
+	p.cmd.Stderr = &p.log
+	if p.cmd.Stdout == nil {
+		p.cmd.Stdout = &p.log
+	}
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := p.cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -56,7 +67,7 @@ func start(t *testing.T, env []string, args ...string) *process {
 	t.Cleanup(func() {
 		p.kill()
 		if t.Failed() {
-			t.Logf("%s printed:\n%s", strings.Join(args, " "), tail(p.log.String()))
+			t.Logf("%s printed:\n%s", strings.Join(cmd.Args, " "), tail(p.log.String()))
 		}
 	})
 	return p

@@ -1,0 +1,204 @@
+//go:build linux
+
+package e2e
+
+import (
+	"crypto/sha256"
+	"crypto/x509"
+	"encoding/base64"
+	"encoding/pem"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"regexp"
+	"sync"
+	"testing"
+)
+
+// TestBeacon has a browser in the western US start at West US 2, which is nearer, and
+// move to West Europe, which is faster. Exploration is off, so only the beacon can
+// measure West Europe. The resolver sends no client subnet, so the browser moves only
+// if the beacon also shows who is behind that resolver.
+//
+// A resolver needs three client networks to move. Because Chromium is expensive to
+// start, one browser travels through all of them. They and the resolver are in
+// different blocks and areas, so none can inherit a route from the others.
+func TestBeacon(t *testing.T) {
+	t.Parallel()
+	need(t, "chromium", "unbound", "mount")
+	const resolver = inSaltLakeCity
+	network := newInternet(t)
+	site := startBeaconSite(t, network)
+	c := startDelayedCluster(t, network, site.url, "explorationPercent: 0, beacon: true")
+	c.startResolver(t, resolver)
+	laptop := c.attachLaptop(t)
+
+	for i, address := range []string{inBerkeley, inSeattle, inLosAngeles} {
+		c.wantOnlySentTo(t, address, c.slow)
+		c.wantOnlySentTo(t, resolver, c.slow)
+		c.moveLaptop(t, laptop, address)
+		if i == 0 {
+			c.startBrowser(t, laptop, resolver)
+		}
+		if got := site.firstGateway(t, address); got != c.slow.address {
+			t.Fatalf("the first request from %s came through %s, want %s", address, got, c.slow.address)
+		}
+		eventually(t, learnTime, address+" moving to West Europe", func() (bool, string) { return c.settledAt(t, address, "network", c.fast) })
+		c.wantMeasuredDelays(t, c.fast.learned(t, address, "network"))
+	}
+
+	stub := &world{ns: c.clients}
+	eventually(t, learnTime, "the resolver following its clients", func() (bool, string) {
+		if ok, seen := c.settledAt(t, resolver, "resolver", c.fast); !ok {
+			return false, seen
+		}
+		got := stub.recursive(t, netip.AddrPortFrom(netip.MustParseAddr(resolver), 53), "A "+serviceHost, false)
+		return got.sendsTo(c.fast), got.text
+	})
+	c.wantMeasuredDelays(t, c.slow.learned(t, resolver, "resolver"))
+	out := exitsWith(t, 0, c.fast.address.String(), c.slow.server(), "resolve", "contoso", "--resolver", resolver, "--explain")
+	checkOutput(t, out, []string{`westeurope +[\d.]+ ms +measured: \d+ samples from 3 networks behind the resolvers in ` + regexp.QuoteMeta(networkOf(resolver))}, nil)
+
+	// In a network that was never measured, only the resolver's route can help.
+	c.wantOnlySentTo(t, inSanDiego, c.slow)
+	c.moveLaptop(t, laptop, inSanDiego)
+	if got := site.firstGateway(t, inSanDiego); got != c.fast.address {
+		t.Errorf("the first request from %s came through %s, want %s", inSanDiego, got, c.fast.address)
+	}
+}
+
+// beaconPage calls the API and includes the beacon again and again, in place of many
+// page views. Unlike a reload, this continues after a failure while the network changes.
+const beaconPage = `<!doctype html>
+<title>Contoso</title>
+<link rel="icon" href="data:,">
+<script async src="/.meridian/beacon.js" data-interval="0"></script>
+<script>
+setInterval(() => {
+  fetch("/orders", { cache: "no-store" }).catch(() => {});
+  const script = document.createElement("script");
+  script.src = "/.meridian/beacon.js";
+  script.dataset.interval = 0;
+  document.head.appendChild(script);
+}, 1000);
+</script>
+`
+
+// beaconSite is a backend that serves beaconPage at every path.
+type beaconSite struct {
+	url   string
+	first sync.Map // by client address, the netip.Addr of the gateway of its first request
+}
+
+func startBeaconSite(t *testing.T, network *internet) *beaconSite {
+	t.Helper()
+	ns, address := network.attach(t, backendHost)
+	var listener net.Listener
+	var err error
+	ns.inside(t, func() { listener, err = net.Listen("tcp", netip.AddrPortFrom(address, 0).String()) })
+	if err != nil {
+		t.Fatal(err)
+	}
+	site := &beaconSite{url: "http://" + listener.Addr().String()}
+	server := httptest.NewUnstartedServer(site)
+	server.Listener.Close()
+	server.Listener = listener
+	server.Start()
+	t.Cleanup(server.Close)
+	return site
+}
+
+func (s *beaconSite) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	s.first.LoadOrStore(r.Header.Get("X-Forwarded-For"), netip.MustParseAddrPort(r.RemoteAddr).Addr())
+	w.Header().Set("Content-Type", "text/html")
+	fmt.Fprint(w, beaconPage)
+}
+
+// firstGateway waits for a request from a client, and returns the address of the
+// gateway that its first one came through.
+func (s *beaconSite) firstGateway(t *testing.T, client string) (gateway netip.Addr) {
+	t.Helper()
+	eventually(t, 2*startTime, "a request from "+client, func() (bool, string) {
+		found, _ := s.first.Load(client)
+		gateway, _ = found.(netip.Addr)
+		return gateway.IsValid(), "no request"
+	})
+	return gateway
+}
+
+// attachLaptop creates a host whose router is the clients' namespace. It has no
+// address until moveLaptop gives it one.
+func (c *delayedCluster) attachLaptop(t *testing.T) namespace {
+	t.Helper()
+	laptop := newNamespace(t)
+	run(t, c.clients.command("sh", "-c", "echo 1 > /proc/sys/net/ipv4/ip_forward")...)
+	c.clients.ip(t, "link add lan type veth peer name eth0 netns %s", laptop)
+	c.clients.ip(t, "link set lan up")
+	// An IPv6 link-local address would appear later and abort Chromium's first request.
+	laptop.ip(t, "link set eth0 addrgenmode none")
+	laptop.ip(t, "link set eth0 up")
+	return laptop
+}
+
+// moveLaptop replaces the laptop's address. Chromium notices that, closes its
+// connections and empties its DNS cache.
+func (c *delayedCluster) moveLaptop(t *testing.T, laptop namespace, address string) {
+	t.Helper()
+	router := netip.MustParseAddr(address).Prev()
+	c.clients.ip(t, "address add %s/24 dev lan", router)
+	laptop.ip(t, "address flush dev eth0")
+	laptop.ip(t, "address add %s/24 dev eth0", address)
+	laptop.ip(t, "route add default via %s", router)
+}
+
+// startResolver starts unbound among the clients. It sends no client subnet, and
+// refuses all names outside our zone.
+func (c *delayedCluster) startResolver(t *testing.T, address string) {
+	t.Helper()
+	c.clients.ip(t, "address add %s dev lo", address)
+	dir := folder(t)
+	write(t, dir, "unbound.conf", fmt.Sprintf(`server:
+  interface: %[1]s
+  outgoing-interface: %[1]s
+  access-control: 0.0.0.0/0 allow
+  username: ""
+  chroot: ""
+  directory: %[2]q
+  use-syslog: no
+  verbosity: 1
+  module-config: iterator
+  do-ip6: no
+  qname-minimisation: yes
+  use-caps-for-id: yes
+  local-zone: "." refuse
+  local-zone: "gtm.test." transparent
+stub-zone:
+  name: gtm.test
+  stub-addr: %[3]s@%[5]d
+  stub-addr: %[4]s@%[5]d
+`, address, dir, c.slow.address, c.fast.address, fixedPort))
+	start(t, nil, c.clients.command("unbound", "-d", "-p", "-c", dir+"/unbound.conf")...).says(t, startTime, "start of service")
+}
+
+// startBrowser opens a page of the service in Chromium, with a new profile.
+func (c *delayedCluster) startBrowser(t *testing.T, ns namespace, resolver string) {
+	t.Helper()
+	block, _ := pem.Decode(c.certificate)
+	cert, err := x509.ParseCertificate(block.Bytes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	keyHash := sha256.Sum256(cert.RawSubjectPublicKeyInfo)
+	dir := folder(t)
+	write(t, dir, "resolv.conf", "nameserver "+resolver+"\n")
+	// `ip netns exec` gives the command a mount namespace of its own.
+	start(t, []string{"HOME=" + dir, "TMPDIR=" + dir}, ns.command(
+		"sh", "-c", `mount --bind "$HOME/resolv.conf" /etc/resolv.conf && exec chromium "$@"`, "sh",
+		"--headless", "--no-sandbox", "--disable-gpu", "--no-first-run", "--no-proxy-server", "--user-data-dir="+dir+"/profile",
+		"--disable-background-networking", "--disable-component-update", "--disable-sync", "--disable-extensions",
+		"--ignore-certificate-errors-spki-list="+base64.StdEncoding.EncodeToString(keyHash[:]),
+		"https://"+serviceHost,
+	)...)
+}
