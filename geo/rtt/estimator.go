@@ -11,7 +11,7 @@ const (
 	// maxNetworks is the number of networks that remain after an eviction. An
 	// eviction takes place when there are evictionBatch more.
 	maxNetworks   = 1 << 17
-	evictionBatch = maxNetworks / 16
+	evictionBatch = maxNetworks / 4
 
 	// republishAfter is how often a table is made only to show that traffic has faded.
 	republishAfter = time.Hour
