@@ -66,6 +66,11 @@ func (s *step) regroup() {
 		}
 		return blocks.members[g.key] == nil && areas.members[g.key] == nil && resolvers.members[g.key] == nil
 	})
+	s.locateGroups()
+}
+
+// locateGroups prepares the groups for covering.
+func (s *step) locateGroups() {
 	for _, g := range s.groups {
 		s.lengths.add(g.key.prefix)
 		if g.key.kind == KindResolver {

@@ -68,7 +68,7 @@ func layers() []layer {
 		{path: "e2e", allow: []string{"node", "configs", "admin/client", "admin/api"}},
 		{path: "e2e/...", allow: []string{"node", "configs", "admin/client", "admin/api"}},
 		{path: "bench", allow: []string{"node", "configs", "admin/client", "admin/api", "dnswire"}},
-		{path: "bench/...", allow: []string{"node", "configs", "admin/client", "admin/api", "dnswire", "geo", "routing"}},
+		{path: "bench/...", allow: []string{"node", "configs", "admin/client", "admin/api", "dnswire", "geo", "geo/rtt", "routing"}},
 		{path: "internal/arch"},
 		{path: "internal/notices"},
 		{path: "internal/simnet"},

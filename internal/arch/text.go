@@ -59,7 +59,8 @@ func selector(expr ast.Node) string {
 // for equality.
 func written() []string {
 	return []string{
-		"geo/cachefile.go", // the build date of a database, on disk
+		"geo/cachefile.go",  // the build date of a database, on disk
+		"geo/rtt/series.go", // the dates of samples, in the learned table
 		"dnsserver/optreply.go", "dnsserver/respond.go", "dnsserver/tsig.go", "dnsserver/worker.go",
 		"drill/stamp.go", "gateway/accesslog.go",
 		"gateway/expr/time.go", "healthprobe/options.go", "healthprobe/row.go", "healthprobe/schedule.go",
