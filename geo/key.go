@@ -76,14 +76,6 @@ func (k key) without(n int) key {
 	return key{k.hi &^ host.hi, k.lo &^ host.lo}
 }
 
-// trailingZeros returns how many of k's lowest bits are 0.
-func (k key) trailingZeros() int {
-	if k.lo != 0 {
-		return bits.TrailingZeros64(k.lo)
-	}
-	return 64 + bits.TrailingZeros64(k.hi)
-}
-
 // prefix returns the prefix of n bits that begins at k.
 func (k key) prefix(n int, ipv4 bool) netip.Prefix {
 	if ipv4 {

@@ -53,7 +53,8 @@ func randomDatabase(t testing.TB, layout string, n int) []byte {
 		}
 		record["extra"] = mmdbtype.Slice{
 			mmdbtype.Bool(i%2 == 0), mmdbtype.Int32(-i), mmdbtype.Uint16(i % 7), mmdbtype.Uint32(i), mmdbtype.Uint64(i),
-			mmdbtype.Bytes{byte(i)}, mmdbtype.Map{"text": mmdbtype.String(strings.Repeat("x", i%400))},
+			mmdbtype.Bytes{byte(i)},
+			mmdbtype.Map{"text": mmdbtype.String(strings.Repeat("x", i%400))},
 		}
 		if i == 100 { // needs the longest size, and makes later pointers longer
 			record["filler"] = mmdbtype.String(strings.Repeat("x", 600_000))

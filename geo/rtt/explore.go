@@ -23,10 +23,10 @@ const (
 	// location that is faster for only some of them.
 	settledMembers = 8
 
-	// A location is measured again after recheckAfter, plus recheckPerMs for each
+	// A location is measured again after recheckAfter, plus recheckStep for each
 	// millisecond by which it was slower, and at the latest after maxRecheck.
 	recheckAfter = 6 * time.Hour
-	recheckPerMs = time.Hour
+	recheckStep  = time.Hour
 	maxRecheck   = lifetime / 2
 	// The location that clients have just left may recover soon. It is measured
 	// after firstRecheck, and then at doubling intervals.
@@ -285,7 +285,7 @@ func (x *explorer) promising(t *series) bool {
 
 // due reports whether it is time for c to measure a location again.
 func (x *explorer) due(c *clients, t, current *series) bool {
-	interval := min(recheckAfter+time.Duration(max(t.ms-current.ms, 0))*recheckPerMs, maxRecheck)
+	interval := min(recheckAfter+time.Duration(max(t.ms-current.ms, 0))*recheckStep, maxRecheck)
 	if t.location == c.left {
 		interval = min(interval, max(firstRecheck, t.checked.since(c.leftAt)))
 	}

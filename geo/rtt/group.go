@@ -143,11 +143,11 @@ func (s *step) setMembers(key scopeKey, members []*clients) *clients {
 // plain medians would compare different clients. Instead, the first series is the
 // location that most members use, and each other location is compared with it within
 // the members that have measured both.
-func (g *clients) combine() {
-	reference := mostUsed(g.members)
+func (c *clients) combine() {
+	reference := mostUsed(c.members)
 	var pairs []seriesPair
 	var others []locationID
-	for _, m := range g.members {
+	for _, m := range c.members {
 		if m.to(reference) == nil {
 			continue
 		}
@@ -158,13 +158,13 @@ func (g *clients) combine() {
 		}
 	}
 
-	pairs = pairUp(pairs, g.members, reference, reference)
+	pairs = pairUp(pairs, c.members, reference, reference)
 	base := summarizePairs(pairs, 0, func(p seriesPair) float32 { return p.other.ms })
 	base.low, base.high = base.ms, base.ms
-	g.times = append(slices.Grow(g.times[:0], 1+len(others)), base)
+	c.times = append(slices.Grow(c.times[:0], 1+len(others)), base)
 	for _, id := range others {
-		pairs = pairUp(pairs, g.members, reference, id)
-		g.times = append(g.times, summarizePairs(pairs, base.ms, seriesPair.difference))
+		pairs = pairUp(pairs, c.members, reference, id)
+		c.times = append(c.times, summarizePairs(pairs, base.ms, seriesPair.difference))
 	}
 }
 
