@@ -314,3 +314,27 @@ func TestNetworkAboveTheLimitMovesAlone(t *testing.T) {
 		}
 	}
 }
+
+func TestFastestOfManyLocationsIsKept(t *testing.T) {
+	var names []routing.LocationName
+	for i := range 2 * maxSeries {
+		names = append(names, routing.LocationName(rune('A'+i)))
+	}
+	for _, fastest := range names[1:] {
+		s, n := newTestService(t), testNetwork(1, 1)
+		s.setLocations(names...)
+		var b Batch
+		for i, name := range names {
+			ms := float64(50 + i)
+			if name == fastest {
+				ms = 10
+			}
+			for range minSamples {
+				b.Add(Scope{Network: n}, name, ms)
+			}
+		}
+		s.estimator.Add(s.Conditions, &b)
+		s.step(interval)
+		s.wantFirst(n, fastest)
+	}
+}

@@ -87,6 +87,9 @@ func (s *series) add(values []sampleValue, count uint32, now timestamp) {
 	copy(s.window[len(values):], s.window[:])
 	copy(s.window[:], values)
 	s.count += float32(count)
+	if s.ms == 0 { // clients.open may need a time before the next update
+		s.ms = slices.Min(values).ms()
+	}
 	size := max(minSamples, int(min(s.count+0.5, windowSize)))
 	s.samples = uint16(min(int(s.samples)+len(values), size))
 	s.networks, s.updated, s.checked, s.stale = 1, now, now, true
