@@ -154,11 +154,20 @@ func (v *viewpoint) slowestInUse(current *series) float32 {
 	ms := current.low
 	for i := range v.c.times {
 		t := &v.c.times[i]
-		if t.count >= max(current.count/4, windowSize) && t.location != v.c.left && v.location(t.location).Candidate {
+		if t.inUseBeside(current) && t.location != v.c.left && v.location(t.location).Candidate {
 			ms = max(ms, t.low)
 		}
 	}
 	return ms
+}
+
+// inUseBeside reports whether a location gets a substantial share of the traffic. Its
+// count stays high for hours after a failover has ended, but its samples stop.
+func (s *series) inUseBeside(current *series) bool {
+	const longestPause = 5 * time.Minute
+	pause := current.updated.since(s.updated)
+	stopped := pause > longestPause && pause.Hours()*perHour(s.count) >= expectedSamples
+	return s.count >= max(current.count/4, windowSize) && !stopped
 }
 
 // floor returns the time that light needs to a location and back, or 0.

@@ -132,3 +132,54 @@ func TestGroupExploresForSparseMembers(t *testing.T) {
 	s.wantExplore(testNetwork(1, 99), "third")
 	s.wantExplore(testNetwork(1, 10), "second")
 }
+
+// TestClientsReturnAfterAnOutage sends clients to a distant location while theirs is unavailable.
+// They must return, and must not look for an alternative to a location that they have left.
+func TestClientsReturnAfterAnOutage(t *testing.T) {
+	s := newTestService(t)
+	run := func(minutes int, times pathTimes) {
+		for range minutes {
+			for i := range 10 {
+				s.measure(testNetwork(i%5, i), 5, times)
+			}
+			s.step(time.Minute)
+		}
+	}
+	run(60, pathTimes{"near": 10})
+	s.Locations[0].Available = false
+	run(120, pathTimes{"second": 90})
+	s.Locations[0].Available = true
+	run(15, pathTimes{"near": 10})
+	for _, n := range []netip.Prefix{testNetwork(0, 0), testNetwork(0, 99), testNetwork(99, 1)} {
+		s.wantFirst(n, "near")
+		s.wantExplore(n, "")
+	}
+}
+
+// TestSummarizeAgreesWithExploration checks that the saving of a network is unknown for
+// as long as it has a location to explore, and no longer.
+func TestSummarizeAgreesWithExploration(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		nearMs   float64
+		samples  int
+		explored pathTimes
+		want     float64
+	}{
+		{name: "not explored", nearMs: 50, want: 1},
+		{name: "the others are too far away", nearMs: 13},
+		{name: "one slow sample", nearMs: 50, samples: 1, explored: pathTimes{"second": 60, "third": 70}, want: 1},
+		{name: "dismissed", nearMs: 50, samples: dismissSamples, explored: pathTimes{"second": 60, "third": 70}},
+		{name: "one is left", nearMs: 50, samples: dismissSamples, explored: pathTimes{"second": 60}, want: 1},
+		{name: "one is promising", nearMs: 50, samples: dismissSamples, explored: pathTimes{"second": 60, "third": 30}, want: 1},
+	} {
+		s, n := newTestService(t), testNetwork(1, 1)
+		s.measure(n, 10, pathTimes{"near": c.nearMs})
+		s.measure(n, c.samples, c.explored)
+		s.step(interval)
+		got, explores := Summarize(s.table, s.Conditions).UncomparedShare, s.route(n).Explore
+		if got != c.want || (explores != "") != (c.want > 0) {
+			t.Errorf("%s: got an unknown share of %v while exploring %q, want %v", c.name, got, explores, c.want)
+		}
+	}
+}

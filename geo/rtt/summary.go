@@ -27,7 +27,7 @@ type Summary struct {
 
 	MovedShare      float64 // routed to another location than without learning
 	MovableShare    float64 // has a clearly faster location, but has not moved
-	UncomparedShare float64 // lacks enough samples for its default location and another one
+	UncomparedShare float64 // has too few samples to tell whether another location is faster
 	FixedShare      float64 // the operator's latency table or overrides decide
 
 	Locations      []GroupSummary // by routing.LocationID
@@ -144,7 +144,7 @@ func (s *summarizer) add(e *Entry) {
 		s.sum.FixedShare += traffic
 		return
 	}
-	s.addSaving(e, prior.Area, Move{Country: code, From: from, To: to, Applied: from != to}, traffic)
+	s.addSaving(e, prior, Move{Country: code, From: from, To: to, Applied: from != to}, traffic)
 }
 
 // countSamples counts an entry's samples for the locations of the plan. It returns the
@@ -167,13 +167,13 @@ func (s *summarizer) countSamples(e *Entry, routed routing.LocationName) (used E
 }
 
 // addSaving counts the move of a network, or the best move that it could make.
-func (s *summarizer) addSaving(e *Entry, area Area, move Move, traffic float64) {
+func (s *summarizer) addSaving(e *Entry, prior Prior, move Move, traffic float64) {
 	if move.Applied {
 		s.sum.MovedShare += traffic
 	}
 	from, to, found := s.compare(e, move)
 	if !found { // a sparse network follows its block or area
-		for _, group := range s.table.Lookup(e.Scope.Network, area) {
+		for _, group := range s.table.Lookup(e.Scope.Network, prior.Area) {
 			if group.Kind == KindResolver { // those clients are in other networks
 				continue
 			}
@@ -184,7 +184,9 @@ func (s *summarizer) addSaving(e *Entry, area Area, move Move, traffic float64) 
 	}
 	switch {
 	case !found:
-		s.sum.UncomparedShare += traffic
+		if move.Applied || !s.isFastest(e, prior, move.From) {
+			s.sum.UncomparedShare += traffic
+		}
 		return
 	case move.Applied:
 		s.sum.SavedMs += traffic * (from.Ms - to.Ms)
@@ -223,6 +225,40 @@ func (s *summarizer) compare(e *Entry, move Move) (from, to Estimate, found bool
 		}
 	}
 	return from, to, from.Location != "" && to.Location != ""
+}
+
+// isFastest reports whether a network has no reason to leave a location, because every
+// other candidate is too far away to be clearly faster or has given slow samples.
+// Exploration stops at that point, so there will not be enough samples for compare.
+func (s *summarizer) isFastest(e *Entry, prior Prior, location routing.LocationName) bool {
+	timeTo := func(name routing.LocationName) Estimate {
+		if i := slices.IndexFunc(e.Times, func(m Estimate) bool { return m.Location == name }); i >= 0 {
+			return e.Times[i]
+		}
+		return Estimate{}
+	}
+	current := timeTo(location)
+	if current.Samples == 0 {
+		return false
+	}
+	for id, l := range s.conditions.Locations {
+		var lowest float64 // that the time to l can be
+		switch m := timeTo(l.Name); {
+		case !l.Candidate || l.Name == location:
+			continue
+		case m.Samples >= dismissSamples:
+			lowest = m.Ms
+		case id < len(prior.Km):
+			lowest = prior.Km[id] / kmPerMs
+			if m.Samples > 0 {
+				lowest = min(lowest, m.Ms)
+			}
+		}
+		if clearlyBelow(float32(max(lowest, 0)), float32(cmp.Or(current.LowMs, current.Ms))) {
+			return false
+		}
+	}
+	return true
 }
 
 // keepLargestSavings inserts a saving into a sorted list of at most topSavings.
