@@ -91,3 +91,16 @@ func TestResolverLimit(t *testing.T) {
 		t.Errorf("many clients in the next period: got %d, want %d", got, maxClients)
 	}
 }
+
+func TestOneIPv6BlockCannotUseUpTheResolverLimit(t *testing.T) {
+	var l resolverLimit
+	now, resolver := time.Unix(1.8e9, 0), netip.MustParseAddr("192.0.2.53")
+	for i := range 2 * maxClients {
+		l.admit(netip.AddrFrom16([16]byte{0x20, 0x01, 0x0d, 0xb8, byte(i >> 8), byte(i)}), resolver, now)
+	}
+	for _, client := range []string{"198.51.100.7", "3fff::1"} {
+		if !l.admit(netip.MustParseAddr(client), resolver, now) {
+			t.Errorf("%s was not admitted", client)
+		}
+	}
+}
