@@ -3,6 +3,7 @@ package latency
 import (
 	"math"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,8 +29,9 @@ type Collector struct {
 	resolvers atomic.Uint64
 	dropped   atomic.Uint64
 
-	mu    sync.Mutex
-	batch *rtt.Batch
+	mu       sync.Mutex
+	batch    *rtt.Batch
+	networks recentNetworks
 
 	recentMu     sync.Mutex
 	measured     recentCount
@@ -55,6 +57,7 @@ func (c *Collector) Record(client netip.Addr, roundTrip time.Duration) {
 	c.taken.Add(1)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.networks.add(scope.Network)
 	if !c.batch.Add(scope, c.location, ms) {
 		c.dropped.Add(1)
 	}
@@ -84,22 +87,51 @@ func (c *Collector) Take() *rtt.Batch {
 
 // A gateway stops counting as measuring when it has had at least minUnmeasurable
 // recent client connections that it could not measure, and has measured no more than
-// minMeasuredShare of all.
+// minMeasuredShare of all. Any client can cause such connections by sending a proxy's
+// header, so they are ignored while the gateway measures manyNetworks different
+// networks within manyNetworksPeriod.
 const (
 	minUnmeasurable  = 4
 	minMeasuredShare = 0.05
 	recentHalfLife   = 5 * time.Minute
+
+	manyNetworks       = 16
+	manyNetworksPeriod = 10 * time.Minute
 )
 
 // Measuring reports whether this node measures the clients that are sent to it.
 // It does not if it has no gateway, or if its connections come from proxies.
 func (c *Collector) Measuring() bool {
+	c.mu.Lock()
+	many := c.networks.many()
+	c.mu.Unlock()
+
 	c.recentMu.Lock()
 	defer c.recentMu.Unlock()
 	now := time.Now()
 	measured := c.measured.update(now, c.taken.Load())
 	unmeasurable := c.unmeasurable.update(now, c.skipped[sampling.Proxy].Load()+c.skipped[sampling.Unmeasured].Load())
-	return c.Enabled() && (unmeasurable < minUnmeasurable || measured > minMeasuredShare*(measured+unmeasurable))
+	return c.Enabled() && (many || unmeasurable < minUnmeasurable || measured > minMeasuredShare*(measured+unmeasurable))
+}
+
+// recentNetworks holds the last few networks that were measured, the latest last.
+type recentNetworks []measuredNetwork
+
+type measuredNetwork struct {
+	network netip.Prefix
+	at      time.Time
+}
+
+func (r *recentNetworks) add(network netip.Prefix) {
+	i := slices.IndexFunc(*r, func(m measuredNetwork) bool { return m.network == network })
+	if i >= 0 || len(*r) == manyNetworks {
+		*r = slices.Delete(*r, max(i, 0), max(i, 0)+1)
+	}
+	*r = append(*r, measuredNetwork{network, time.Now()})
+}
+
+func (r *recentNetworks) many() bool {
+	return len(*r) == manyNetworks && time.Since((*r)[0].at) < manyNetworksPeriod
 }
 
 // recentCount follows a counter, and lets its earlier growth fade.

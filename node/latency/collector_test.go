@@ -95,3 +95,29 @@ func BenchmarkCollectorRecord(b *testing.B) {
 		c.Record(netip.AddrFrom4([4]byte{11, byte(i>>8) % 32, byte(i), 1}), time.Millisecond)
 	}
 }
+
+// TestFloodWithProxyHeadersDoesNotStopExploration has one client send a header such as
+// Via on many connections, while the other clients connect directly.
+func TestFloodWithProxyHeadersDoesNotStopExploration(t *testing.T) {
+	if !tcp.HasRoundTrip {
+		t.Skip("this system cannot measure")
+	}
+	clocktest.Bubble(t, func(t *testing.T) {
+		c := NewCollector("westus2")
+		c.SetEnabled(true)
+		for minute := range 60 {
+			for i := range 10 {
+				if minute < 30 { // afterwards, all clients come through a proxy
+					c.Record(netip.AddrFrom4([4]byte{20, byte(minute), byte(i), 1}), time.Millisecond)
+				}
+			}
+			for range 1000 {
+				c.Skip(sampling.Proxy)
+			}
+			if got := c.Measuring(); minute > 0 && minute < 30 && !got || minute > 45 && got {
+				t.Fatalf("minute %d: got %v", minute, got)
+			}
+			time.Sleep(time.Minute)
+		}
+	})
+}

@@ -153,7 +153,7 @@ func (m *model) add(c rtt.Conditions, batch *rtt.Batch) {
 // when a table may be published, because it assumes that its moves take effect.
 func (l *learner) step(c rtt.Conditions, current *rtt.Table) (next *rtt.Table, due bool) {
 	now, m := time.Now(), l.model
-	if l.s.o.Settings().Paused || !m.pacer.mayPublish(now) {
+	if l.s.o.Settings().holdsTable() || !m.pacer.mayPublish(now) {
 		return nil, false
 	}
 	next = m.estimator.Step(c)

@@ -51,6 +51,10 @@ func (s Settings) enabled() bool {
 	return s.Mode == configs.LearnObserve || s.Mode == configs.LearnApply
 }
 
+// holdsTable reports whether no version may be published. A table moves clients only
+// if it is applied.
+func (s Settings) holdsTable() bool { return s.Paused && s.Mode == configs.LearnApply }
+
 // Options are the dependencies of a Service. All of them are required.
 type Options struct {
 	Self    cluster.NodeID

@@ -472,3 +472,14 @@ func TestMetrics(t *testing.T) {
 		}
 	})
 }
+
+func TestObservingContinuesDuringPause(t *testing.T) {
+	inCluster(t, 2, func(c *testCluster, nodes []*testNode) {
+		c.locked(func() { c.settings.Mode, c.settings.Paused = configs.LearnObserve, true })
+		nodes[1].post(1)
+		c.expect(1, nodes...)
+		if nodes[1].service.State().Paused {
+			t.Error("got a paused state, although observing moves no client")
+		}
+	})
+}

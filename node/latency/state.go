@@ -40,7 +40,7 @@ type NodeState struct {
 // State returns the state of the table in the cluster.
 func (s *Service) State() State {
 	current, settings, nodes := s.current.Load(), s.o.Settings(), s.nodes()
-	state := State{Version: current.Version.Number, Published: current.Published, Paused: settings.Paused}
+	state := State{Version: current.Version.Number, Published: current.Published, Paused: settings.holdsTable()}
 	if learner, known := nodes.learner(s.o.Cluster.Seniority()); known && settings.enabled() {
 		state.Learner = learner.Name
 	}
