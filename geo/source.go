@@ -142,10 +142,10 @@ func (s *Source) load() (changed bool, err error) {
 		errs = append(errs, r.err)
 	}
 	s.cache.prune(slots)
-	s.databases.Store(&slots)
 	if changed || s.current.Load() == nil {
 		s.current.Store(s.fold(slots))
 	}
+	s.databases.Store(&slots) // last, so that Databases is never newer than the data
 	return changed, errors.Join(errs...)
 }
 
@@ -178,7 +178,7 @@ func (s *Source) report(d *Database, changed bool, err error) {
 }
 
 // Databases returns the state of the database files, in the order of the
-// options.
+// options. A table that is made after the call has at least this data.
 func (s *Source) Databases() []Database {
 	var out []Database
 	for _, d := range *s.databases.Load() {

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -190,6 +191,29 @@ func TestReloadCallsChangedOnlyWhenSomethingIsNew(t *testing.T) {
 	write(t, dir, "geo.mmdb", fixtures(t)["IPinfo"])
 	if err := s.Reload(); err != nil || calls != 1 {
 		t.Errorf("new: got %v, %d calls", err, calls)
+	}
+}
+
+// TestDatabasesFollowTheData reads the databases during a reload. Callers record them
+// with a client table, and would keep an outdated table if they were listed too early.
+func TestDatabasesFollowTheData(t *testing.T) {
+	dir := t.TempDir()
+	inCountry := func(country string) []byte {
+		return mmdb(t, "GeoLite2-City", time.Now(), network{"11.0.0.0/24", maxMind(country, "", nil)})
+	}
+	s := mustOpen(t, Options{BuiltIn: Countries, Databases: []string{write(t, dir, "geo.mmdb", inCountry("DE"))}})
+	old := s.Databases()[0].SHA256
+	write(t, dir, "geo.mmdb", inCountry("FR"))
+	reloaded := make(chan error, 1)
+	go func() { reloaded <- s.Reload() }()
+	for len(reloaded) == 0 && s.Databases()[0].SHA256 == old {
+		runtime.Gosched()
+	}
+	if got := s.Describe(addr("11.0.0.1")).Geo; got != "FR" {
+		t.Errorf("got %s when the new database was listed, want FR", got)
+	}
+	if err := <-reloaded; err != nil {
+		t.Fatal(err)
 	}
 }
 
