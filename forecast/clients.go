@@ -3,6 +3,7 @@ package forecast
 import (
 	"cmp"
 	"maps"
+	"math"
 	"net/netip"
 	"slices"
 
@@ -65,48 +66,68 @@ func Merged(all []Clients) []Clients {
 	return out
 }
 
-// pointsEach is how many networks stand for the clients of a country.
+// pointsEach is the least number of networks that stand for the clients of a country.
 const pointsEach = 16
 
 // Population returns clients for a number of people in each country. They are
 // spread evenly over the IPv4 addresses that a client table has there, and ask
-// by way of resolvers that send no client subnet.
+// by way of resolvers that send no client subnet. Every class of the table gets
+// exactly its share of them.
 func Population(t *routing.ClientTable, people map[routing.GeoCode]float64) []Clients {
-	country := make([]routing.GeoCode, t.Classes())
-	for i := range country {
+	classes := populatedClasses(t, people)
+	var out []Clients
+	eachIPv4Block(t, func(class routing.ClassID, first netip.Addr, size float64) {
+		c := &classes[class]
+		for ; c.placed < c.points; c.placed++ {
+			next := (c.placed + 0.5) * c.size / c.points
+			if next >= c.passed+size {
+				break
+			}
+			out = append(out, Clients{Client: routing.Client{Addr: plus(first, uint32(next-c.passed))}, Weight: c.people / c.points})
+		}
+		c.passed += size
+	})
+	return out
+}
+
+// populatedClass is the part of a country that one class of a client table covers.
+type populatedClass struct {
+	country        routing.GeoCode
+	people         float64
+	size, passed   float64 // its IPv4 addresses, and those that have been visited
+	points, placed float64 // the networks that stand for it, and those that have been chosen
+}
+
+// populatedClasses divides the people of each country among its classes.
+func populatedClasses(t *routing.ClientTable, people map[routing.GeoCode]float64) []populatedClass {
+	classes := make([]populatedClass, t.Classes())
+	eachIPv4Block(t, func(class routing.ClassID, _ netip.Addr, size float64) { classes[class].size += size })
+	sizes := map[routing.GeoCode]float64{}
+	for i := range classes {
 		code := t.Info(routing.ClassID(i)).Geo
 		for len(code) > len("US") && people[code] == 0 && code.Parent() != "" {
 			code = code.Parent()
 		}
-		country[i] = code
+		classes[i].country = code
+		sizes[code] += classes[i].size
 	}
-	size := map[routing.GeoCode]float64{} // addresses
-	ipv4 := func(f func(code routing.GeoCode, first netip.Addr, size float64)) {
-		for b := range t.Len() {
-			code := country[t.Class(routing.BlockID(b))]
-			if people[code] == 0 {
-				continue
-			}
-			if p := t.Prefix(routing.BlockID(b)); p.Addr().Is4() {
-				f(code, p.Addr(), float64(uint64(1)<<(32-p.Bits())))
-			}
+	for i := range classes {
+		if c := &classes[i]; c.size > 0 && people[c.country] > 0 {
+			share := c.size / sizes[c.country]
+			c.people, c.points = share*people[c.country], math.Ceil(share*pointsEach)
 		}
 	}
-	ipv4(func(code routing.GeoCode, _ netip.Addr, n float64) { size[code] += n })
-	passed, points := map[routing.GeoCode]float64{}, map[routing.GeoCode]int{}
-	var out []Clients
-	ipv4(func(code routing.GeoCode, first netip.Addr, n float64) {
-		for ; points[code] < pointsEach; points[code]++ {
-			next := (float64(points[code]) + 0.5) * size[code] / pointsEach
-			if next >= passed[code]+n {
-				break
-			}
-			at := plus(first, uint32(next-passed[code]))
-			out = append(out, Clients{Client: routing.Client{Addr: at}, Weight: people[code] / pointsEach})
+	return classes
+}
+
+func eachIPv4Block(t *routing.ClientTable, visit func(class routing.ClassID, first netip.Addr, size float64)) {
+	for b := range routing.BlockID(t.Len()) {
+		p := t.Prefix(b)
+		if !p.Addr().Is4() { // they come first
+			return
 		}
-		passed[code] += n
-	})
-	return out
+		visit(t.Class(b), p.Addr(), float64(uint64(1)<<(32-p.Bits())))
+	}
 }
 
 // plus returns the n-th IPv4 address after a.

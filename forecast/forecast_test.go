@@ -197,3 +197,25 @@ func TestPopulation(t *testing.T) {
 		t.Errorf("got %v at %d addresses, want 75 in DE and 113 in JP, each at %d", sums, len(networks), pointsEach)
 	}
 }
+
+// TestPopulationOfStates gives every state its share of the country's addresses, even
+// if that is too small for one of the country's networks.
+func TestPopulationOfStates(t *testing.T) {
+	table, err := routing.NewClientTable(slices.Values([]routing.Block{
+		{Prefix: netip.MustParsePrefix("10.0.0.0/8"), Class: 1},
+		{Prefix: netip.MustParsePrefix("11.0.0.0/16"), Class: 2},
+		{Prefix: netip.MustParsePrefix("12.0.0.0/10"), Class: 3},
+	}), []routing.ClassInfo{{Geo: routing.World}, {Geo: "US-VA"}, {Geo: "US-WA"}, {Geo: "US-CA"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	sums := map[routing.GeoCode]float64{}
+	for _, c := range Population(table, map[routing.GeoCode]float64{"US": 256 + 1 + 64}) {
+		sums[table.Info(table.Class(table.Find(c.Client.Addr))).Geo] += c.Weight
+	}
+	for code, want := range map[routing.GeoCode]float64{"US-VA": 256, "US-WA": 1, "US-CA": 64} {
+		if math.Abs(sums[code]-want) > 1e-6 {
+			t.Errorf("%s: got %g people, want %g", code, sums[code], want)
+		}
+	}
+}
