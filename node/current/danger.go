@@ -47,7 +47,7 @@ func Dangers(before *Live, g *Generation, orders []intent.Held, moved float64, b
 		add(RuleLive, "location %s is in service: disable it, and remove it when no client comes any more", names[0])
 	}
 	if moved, most := moved+Shift(before, after, g), g.Service.MaxShift; most > 0 && most < 100 && moved > float64(most) {
-		add(RuleShift, "%.0f %% of the client groups would have got another answer of %s within a minute: want at most %d %%", moved, g.Service.Name, most)
+		add(RuleShift, "%.0f %% of the clients (all countries count equally) would get another answer for %s within a minute: must be at most %d %%", moved, g.Service.Name, most)
 	}
 	return out
 }
@@ -97,17 +97,18 @@ func abandoned(before *Live, g *Generation) []routing.LocationName {
 	return out
 }
 
-// Shift returns the share of client groups, in percent, that would get another
-// answer from the gateway profile.
+// Shift returns the share of clients, in percent, that would get another answer
+// from the gateway profile. All countries count equally.
 func Shift(before *Live, after *routing.Snapshot, g *Generation) float64 {
 	name := routing.ProfileName(g.Service.Name)
 	id, known := g.Structure.ProfileID(name)
-	if _, had := before.Structure.ProfileID(name); !known || !had {
+	old, had := before.Structure.ProfileID(name)
+	if !known || !had {
 		return 0
 	}
-	clients := representatives(g.Structure.Clients())
-	d, _ := differProfile(before.Snapshot, after, id, clients)
-	return 100 * float64(d.Groups) / float64(max(1, len(clients)))
+	return percentOfClients(comparedGroups(before.Structure.Clients(), after.Clients()), func(c routing.Client) bool {
+		return answerOf(before.Snapshot, old, c) != answerOf(after, id, c)
+	})
 }
 
 // Shifts records how much plans have changed the answers.

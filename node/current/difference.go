@@ -30,11 +30,7 @@ func Compare(before *Live, g *Generation) *api.AnswerChanges {
 // CompareSnapshots compares the answers in service with those of a generation's
 // snapshot.
 func CompareSnapshots(before *Live, g *Generation, after *routing.Snapshot) *api.AnswerChanges {
-	table := g.Structure.Clients()
-	if before.routes().Len() > 0 && g.routes() == nil { // only the old table tells the learned networks apart
-		table = before.Structure.Clients()
-	}
-	clients := representatives(table)
+	clients := representatives(before.Structure.Clients(), after.Clients())
 	d := &api.AnswerChanges{Groups: len(clients)}
 	for i := range g.Service.Plan.Profiles {
 		if i >= maxProfiles {
@@ -79,24 +75,11 @@ func differProfile(before, after *routing.Snapshot, id routing.ProfileID, client
 	return p, p.Groups > 0
 }
 
-// representatives returns one client of each class.
-func representatives(t *routing.ClientTable) []routing.Client {
-	seen := make([]bool, t.Classes())
-	var out []routing.Client
-	for b := range t.Len() {
-		class := t.Class(routing.BlockID(b))
-		if seen[class] {
-			continue
-		}
-		seen[class] = true
-		a := t.Prefix(routing.BlockID(b)).Addr()
-		bits := uint8(24)
-		if a.Is6() {
-			bits = 48
-		}
-		if out = append(out, routing.Client{Addr: a, Bits: bits}); len(out) == maxGroups {
-			break
-		}
+// representatives returns one client of each of the first maxGroups groups.
+func representatives(before, after *routing.ClientTable) (out []routing.Client) {
+	groups := comparedGroups(before, after)
+	for _, g := range groups[:min(len(groups), maxGroups)] {
+		out = append(out, g.client)
 	}
 	return out
 }

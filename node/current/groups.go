@@ -1,0 +1,61 @@
+package current
+
+import (
+	"slices"
+
+	"meridian/routing"
+)
+
+// comparedGroup is the clients that have the same class in one client table, and
+// also the same class in another.
+type comparedGroup struct {
+	client   routing.Client // the first of them
+	before   routing.ClassID
+	country  string  // in the second table
+	networks float64 // their size in IPv4 /24 networks; a block of IPv6 addresses counts as one
+}
+
+// comparedGroups returns the groups of two tables, in address order. Both tables are
+// needed, because a network that moves often joins a class that exists already.
+func comparedGroups(before, after *routing.ClientTable) []comparedGroup {
+	var out []comparedGroup
+	byClass := make([][]int, after.Classes()) // positions in out
+	routing.Intersect(before, after, func(at routing.Intersection) {
+		was, is := before.Class(at.A), after.Class(at.B)
+		i := slices.IndexFunc(byClass[is], func(i int) bool { return out[i].before == was })
+		if i < 0 {
+			i, byClass[is] = len(byClass[is]), append(byClass[is], len(out))
+			client := routing.Client{Addr: before.Prefix(at.A).Addr(), Bits: 24}
+			if other := after.Prefix(at.B).Addr(); client.Addr.Less(other) {
+				client.Addr = other
+			}
+			if at.IPv6 {
+				client.Bits = 48
+			}
+			out = append(out, comparedGroup{client: client, before: was, country: countryOf(after.Info(is).Geo)})
+		}
+		networks := 1.0
+		if !at.IPv6 {
+			networks = float64(int64(1)<<(32-at.Bits)) / 256
+		}
+		out[byClass[is][i]].networks += networks
+	})
+	return out
+}
+
+// percentOfClients returns the percentage of the clients that are in the
+// selected groups. All countries count equally, however many groups they have.
+// Within a country, groups count by their size.
+func percentOfClients(groups []comparedGroup, selected func(routing.Client) bool) float64 {
+	sizes := map[string]float64{}
+	for _, g := range groups {
+		sizes[g.country] += g.networks
+	}
+	sum := 0.0
+	for _, g := range groups {
+		if selected(g.client) {
+			sum += g.networks / sizes[g.country]
+		}
+	}
+	return 100 * sum / float64(len(sizes))
+}

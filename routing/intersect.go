@@ -1,0 +1,35 @@
+package routing
+
+// Intersection is a block of one client table that lies within a block of another.
+type Intersection struct {
+	A, B BlockID // in the first and in the second table
+	Bits uint8   // the longer of their prefix lengths
+	IPv6 bool
+}
+
+// Intersect calls visit for every pair of overlapping blocks of two tables, in
+// address order.
+func Intersect(a, b *ClientTable, visit func(Intersection)) {
+	var at Intersection
+	// Blocks are aligned and leave no gaps, so their lengths determine their positions.
+	var descend func(bits uint8)
+	descend = func(bits uint8) {
+		bitsA, bitsB := a.bits[at.A], b.bits[at.B]
+		if bitsA > bits || bitsB > bits {
+			descend(bits + 1)
+			descend(bits + 1)
+		} else {
+			at.Bits = bits
+			visit(at)
+		}
+		if bitsA == bits {
+			at.A++
+		}
+		if bitsB == bits {
+			at.B++
+		}
+	}
+	descend(0)
+	at.IPv6 = true
+	descend(0)
+}
