@@ -97,7 +97,7 @@ type rowFunc func(client table.Cell, location routing.LocationName, ms float64)
 // parse passes every row to take, and returns all errors that were reported.
 func (p *latencyParser) parse(data []byte, take rowFunc) error {
 	if len(data) > maxLatencyBytes {
-		return fmt.Errorf("%s: %d bytes: want at most %d", p.name, len(data), maxLatencyBytes)
+		return fmt.Errorf("%s: the file has %d bytes, but may have at most %d", p.name, len(data), maxLatencyBytes)
 	}
 	p.take, p.rows, p.columns, p.seen = take, openLatency(data, p.isRow), [3]int{0, 1, 2}, map[routing.LocationName]bool{}
 	p.findColumns()
@@ -211,7 +211,7 @@ func (p *latencyParser) location(c table.Cell) routing.LocationName {
 	case p.knownOnly && !named:
 		p.unknownLocation(c)
 	case name == "":
-		p.fault(c, "location %.80q: want a name with a letter or digit", c.Text)
+		p.fault(c, "location %.80q: must contain a letter or digit", c.Text)
 	}
 	if !p.seen[name] {
 		p.seen[name] = true
@@ -228,7 +228,7 @@ func (p *latencyParser) enter(t *LatencyTable, client table.Cell, location routi
 	}
 	code, err := routing.ParseGeoCode(strings.ToUpper(client.Text))
 	if err != nil {
-		p.fault(client, "client: want a network (198.51.100.0/24) or a code: %v", err)
+		p.fault(client, "client: must be a network (198.51.100.0/24) or a geographic code: %v", err)
 		return
 	}
 	if !enter(t.codes, code, location, ms) {
@@ -312,9 +312,9 @@ func (p *latencyParser) milliseconds(c table.Cell) float64 {
 	n, ok := table.ParseNumber(strings.TrimSpace(strings.TrimSuffix(c.Text, "ms")))
 	switch {
 	case !ok || n.Value <= 0 || n.Value > p.maxMs:
-		p.fault(c, "round-trip time %.80q: want ms, above 0 and at most %v", c.Text, p.maxMs)
+		p.fault(c, "round-trip time %.80q: must be a number of milliseconds, above 0 and at most %v", c.Text, p.maxMs)
 	case n.Ambiguous && n.Mark == ',':
-		p.fault(c, "round-trip time %.80q: a comma before three digits may mean thousands: want a decimal point, or none", c.Text)
+		p.fault(c, "round-trip time %.80q: a comma before three digits may separate thousands; use a decimal point, or remove the comma", c.Text)
 	case n.Ambiguous && p.rows.Separator == ';':
 		p.warn(c, "round-trip time %.80q is read as %v ms; if the point separates thousands, remove it", c.Text, n.Value)
 	}

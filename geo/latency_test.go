@@ -85,13 +85,13 @@ func TestParseLatencyFaults(t *testing.T) {
 	tests := []struct{ name, data, want string }{
 		{"two columns", "DE,westeurope", "f:1:1: 2 columns: must be 3"},
 		{"four columns", "DE,westeurope,1,2", "f:1:1: 4 columns: must be 3"},
-		{"no location", "DE, - ,1", `f:1:5: location "-": want a name`},
-		{"time is text", "\nDE,westeurope,fast", `f:2:15: round-trip time "fast": want ms, above 0 and at most 60000`},
-		{"time is zero", "DE,westeurope,0", `"0": want ms, above 0`},
-		{"time is negative", "DE,westeurope,-1", `"-1": want ms, above 0`},
+		{"no location", "DE, - ,1", `f:1:5: location "-": must contain a letter`},
+		{"time is text", "\nDE,westeurope,fast", `f:2:15: round-trip time "fast": must be a number of milliseconds, above 0 and at most 60000`},
+		{"time is zero", "DE,westeurope,0", `"0": must be a number of milliseconds, above 0`},
+		{"time is negative", "DE,westeurope,-1", `"-1": must be a number of milliseconds, above 0`},
 		{"time is too long", "DE,westeurope,60001", `at most 60000`},
-		{"time is not a number", "DE,westeurope,NaN", `"NaN": want ms`},
-		{"time is infinite", "DE,westeurope,Inf", `"Inf": want ms`},
+		{"time is not a number", "DE,westeurope,NaN", `"NaN": must be a number of milliseconds`},
+		{"time is infinite", "DE,westeurope,Inf", `"Inf": must be a number of milliseconds`},
 		{"an unknown code", "dx,westeurope,1", `geographic code "DX"`},
 		{"a comma that may mean thousands", "DE;westeurope;1,234", `f:1:15: round-trip time "1,234": a comma before three digits`},
 		{"a header without a column", "client,place,ms\nDE,westeurope,1", `f:1:1: columns "client, place, ms": the header must have client, location and ms`},
@@ -101,8 +101,8 @@ func TestParseLatencyFaults(t *testing.T) {
 		{"two candidates", "client,location,ms (min),ms (avg)\nDE,westeurope,1,2", `"ms (min)" (column 3), "ms (avg)" (column 4)`},
 		{"a title without a header", "December,,\nDE,westeurope,1", "a title must be followed by a header"},
 		{"a code page", "DE,M\xfcnchen,1", "f:1:4: not UTF-8"},
-		{"code of the United Kingdom", "  UK,westeurope,1", "f:1:3: client: want a network (198.51.100.0/24) or a code"},
-		{"address without length", "198.51.100.1,westeurope,1", "want a network (198.51.100.0/24) or a code"},
+		{"code of the United Kingdom", "  UK,westeurope,1", "f:1:3: client: must be a network (198.51.100.0/24) or a geographic code"},
+		{"address without length", "198.51.100.1,westeurope,1", "must be a network (198.51.100.0/24) or a geographic code"},
 		{"prefix is not masked", "198.51.100.1/24,westeurope,1", "want its first address, 198.51.100.0/24"},
 		{"prefix is too long", "198.51.100.0/33,westeurope,1", `client "198.51.100.0/33"`},
 		{"prefix is IPv4-mapped", "::ffff:198.51.100.0/120,westeurope,1", "want an IPv4 prefix"},
@@ -144,7 +144,7 @@ func TestParseLatencyWarnings(t *testing.T) {
 }
 
 func TestParseLatencyLimits(t *testing.T) {
-	if _, err := ParseLatency("f", make([]byte, maxLatencyBytes+1), nil); err == nil || !strings.Contains(err.Error(), "want at most") {
+	if _, err := ParseLatency("f", make([]byte, maxLatencyBytes+1), nil); err == nil || !strings.Contains(err.Error(), "may have at most") {
 		t.Errorf("size: got %v", err)
 	}
 }
@@ -293,6 +293,6 @@ func ExampleParseLatency() {
 	_, err := ParseLatency("latency.csv", []byte("DE,West Europe,12\nUK,West Europe,0\n"), nil)
 	fmt.Println(err)
 	// Output:
-	// latency.csv:2:16: round-trip time "0": want ms, above 0 and at most 60000
-	// latency.csv:2:1: client: want a network (198.51.100.0/24) or a code: geographic code "UK": the code of the United Kingdom is GB
+	// latency.csv:2:16: round-trip time "0": must be a number of milliseconds, above 0 and at most 60000
+	// latency.csv:2:1: client: must be a network (198.51.100.0/24) or a geographic code: geographic code "UK": the code of the United Kingdom is GB
 }

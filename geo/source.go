@@ -170,7 +170,7 @@ func (s *Source) report(d *Database, changed bool, err error) {
 		s.log.Info("geo database loaded", "database", d.Path, "type", d.Type, "layout", d.Layout,
 			"networks", d.Networks, "built", d.Built)
 		if d.Stale(time.Now()) {
-			s.log.Warn("geo database outdated", "database", d.Path, "built", d.Built, "max_age_days", staleAfter/(24*time.Hour))
+			s.log.Warn("geo database outdated", "database", d.Path, "built", d.Built, "max_age_days", int(staleAfter/(24*time.Hour)))
 		}
 	default:
 		s.metrics.countLoad("unchanged")

@@ -36,7 +36,7 @@ func (c *contest) performance(k *key, t *Step) option {
 func (c *contest) noteNearest(candidates []uint8, t *Step) {
 	elsewhere := func(e uint8) bool { return c.n.where[e] != c.n.where[candidates[0]] }
 	if t == nil || !slices.ContainsFunc(candidates, elsewhere) {
-		t.choose(candidates[0], "nearest location that has a candidate")
+		t.choose(candidates[0], "first location in the client's ranking that has a candidate")
 		return
 	}
 	names := make([]string, 0, len(candidates))

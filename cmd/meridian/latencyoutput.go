@@ -25,8 +25,11 @@ func writeLatency(w io.Writer, l *api.Latency, maxCountries int) {
 	writeSavings(w, "COUNTRY", l.CountrySavings)
 	writeSavings(w, "NETWORK", l.NetworkSavings)
 	fmt.Fprintln(w)
-	say(w, "geo.learn is %s. Table version %d has %s from %s, and was published at %s by %s.",
-		l.Mode, l.Version, api.Counted(l.Samples, "sample"), api.Counted(l.Networks, "network"), moment(l.Updated), dash(l.Learner))
+	say(w, "geo.learn is %s. Table version %d has %s from %s, and was published at %s.",
+		l.Mode, l.Version, api.Counted(l.Samples, "sample"), api.Counted(l.Networks, "network"), moment(l.Updated))
+	if l.Learner != "" {
+		say(w, "The learner is node %s.", l.Learner)
+	}
 	for _, n := range l.Nodes {
 		if !n.Reachable {
 			say(w, "Node %s is unreachable. It last reported version %d.", n.Name, n.Version)
@@ -79,7 +82,7 @@ func writeLatencyEntries(w io.Writer, all *api.LatencyEntries) {
 		say(w, "Learning is off. Set geo.learn to observe or apply in the service document.")
 	}
 	if all.Total == 0 {
-		say(w, "Nothing has been measured for %s.", all.Client)
+		say(w, "The learned table has no times for %s.", all.Client)
 		return
 	}
 	var lines [][]any

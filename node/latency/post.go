@@ -57,7 +57,7 @@ func (s *Service) Post(ctx context.Context, batch *rtt.Batch) error {
 			return nil
 		}
 		if !errors.Is(err, errNotReady) {
-			return api.Errorf(api.Unavailable, "node %s, which learns the latency table, did not confirm the samples, so they may not have been recorded: %v", learner.Name, err)
+			return api.Errorf(api.Unavailable, "node %s, which learns the latency table, did not confirm the samples, so they may not have been recorded. If it is down, try again when another node has taken over, in about 10 seconds (%v)", learner.Name, err)
 		}
 		select {
 		case <-time.After(postRetry):

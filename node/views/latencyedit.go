@@ -36,6 +36,9 @@ func (v *Latency) AddSamples(ctx context.Context, name string, csv []byte, dryRu
 		Samples: file.samples, Clients: len(file.clients), Locations: slices.Sorted(maps.Keys(file.locations)), DryRun: dryRun, Warnings: warnings,
 	}
 	out.Notes = append(out.Notes, fmt.Sprintf("A network moves only if both its current location and a clearly faster one have at least %d samples.", rtt.ComparableSamples))
+	if wide := file.wideClients(); len(wide) > 0 {
+		out.Notes = append(out.Notes, fmt.Sprintf("The samples for %s apply to all networks in that range or region that have too few samples of their own.", configs.Listed(wide)))
+	}
 	if learning.Mode == configs.LearnObserve {
 		out.Notes = append(out.Notes, "No answer changes while geo.learn is observe.")
 	}
@@ -69,6 +72,17 @@ func (b *sampleBatches) add(s geo.Sample) {
 	b.clients[s.Client], b.locations[string(s.Location)] = true, true
 }
 
+// wideClients lists the clients that cover more than one network.
+func (b *sampleBatches) wideClients() (names []string) {
+	for client := range b.clients {
+		if !client.Network.IsValid() || client.Network != rtt.Network(client.Network.Addr()) {
+			names = append(names, client.Client())
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
 func (b *sampleBatches) post(ctx context.Context, learned learnedTable) error {
 	for i, batch := range b.batches {
 		switch err := learned.Post(ctx, batch); {
@@ -92,10 +106,14 @@ func (v *Latency) ResetLatency(ctx context.Context, t api.Terms) (api.Change, er
 	if s.MovedShare > 0 {
 		effect = fmt.Sprintf("This moves %s of the traffic back to its default locations, and adds %.1f ms on average.", trafficShare(s.MovedShare), max(s.SavedMs, 0))
 	}
+	action := "The reset deleted"
+	if t.DryRun {
+		action = "A reset would delete"
+	}
 	change := api.Change{
 		Kind: "latency", Object: "latency", Value: "reset", At: time.Now().UTC(), By: t.By, Reason: t.Reason, Node: v.node,
 		Wait: api.WaitReachable, Reached: true, DryRun: t.DryRun,
-		Notes: []string{fmt.Sprintf("A reset deletes %s from %s.", api.Counted(s.Samples, "sample"), api.Counted(s.Networks, "network")), effect},
+		Notes: []string{fmt.Sprintf("%s %s from %s.", action, api.Counted(s.Samples, "sample"), api.Counted(s.Networks, "network")), effect},
 	}
 	if t.DryRun {
 		return change, nil

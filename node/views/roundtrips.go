@@ -121,9 +121,12 @@ func latencyUse(l *api.ResolveLatency) string {
 		return "Measured times are only observed (geo.learn: observe)."
 	}
 	text := "Measured times are in use (geo.learn: apply)."
+	if !slices.ContainsFunc(l.Locations, func(t api.ResolveRoundTrip) bool { return t.Measured != nil }) {
+		text = "No times have been measured for this client yet (geo.learn: apply)."
+	}
 	first := &l.Locations[0]
 	if slices.ContainsFunc(l.Locations, func(t api.ResolveRoundTrip) bool { return t.Measured != nil && t.Ms < first.Ms }) {
-		text += " A client moves to a faster location only with enough samples and a clear gain."
+		text += " A client moves to a faster location only with enough samples and a clear gain, and no sooner than safety.maxShiftPerMinute allows."
 	}
 	if l.Explore != "" {
 		text += fmt.Sprintf(" %g%% of the answers explore %s.", l.ExplorationPercent, l.Explore)
