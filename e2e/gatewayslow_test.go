@@ -42,6 +42,7 @@ func slowHTTP(t *testing.T, path string, words []string) {
 		_, _ = io.Copy(io.Discard, r.Body) // it breaks off
 	}))
 	file := strings.Replace(gatewayNode("West US", "127.0.0.1:0", nobody), "gateway: {", "gateway: {limits: {stallTimeout: 6s}, ", 1)
+	file += "\ngeo: {builtIn: countries}\n" // the memory bound below is about connections, not location data
 	n, url := serveGateway(t, file, apiService("West US", fmt.Sprintf(`
 backends: [{name: b, url: %q}]
 apis: [{name: b, path: /, backend: b}]
