@@ -106,7 +106,7 @@ func Shift(before *Live, after *routing.Snapshot, g *Generation) float64 {
 	if !known || !had {
 		return 0
 	}
-	return percentOfClients(comparedGroups(before.Structure.Clients(), after.Clients()), func(c routing.Client) bool {
+	return percentOfClients(g.Geo.groups.get(before.Structure.Clients(), after.Clients()), func(c routing.Client) bool {
 		return answerOf(before.Snapshot, old, c) != answerOf(after, id, c)
 	})
 }

@@ -30,7 +30,7 @@ func Compare(before *Live, g *Generation) *api.AnswerChanges {
 // CompareSnapshots compares the answers in service with those of a generation's
 // snapshot.
 func CompareSnapshots(before *Live, g *Generation, after *routing.Snapshot) *api.AnswerChanges {
-	clients := representatives(before.Structure.Clients(), after.Clients())
+	clients := representatives(g.Geo.groups.get(before.Structure.Clients(), after.Clients()))
 	d := &api.AnswerChanges{Groups: len(clients)}
 	for i := range g.Service.Plan.Profiles {
 		if i >= maxProfiles {
@@ -76,8 +76,7 @@ func differProfile(before, after *routing.Snapshot, id routing.ProfileID, client
 }
 
 // representatives returns one client of each of the first maxGroups groups.
-func representatives(before, after *routing.ClientTable) (out []routing.Client) {
-	groups := comparedGroups(before, after)
+func representatives(groups []comparedGroup) (out []routing.Client) {
 	for _, g := range groups[:min(len(groups), maxGroups)] {
 		out = append(out, g.client)
 	}

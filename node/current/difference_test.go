@@ -123,7 +123,7 @@ func TestOneOfAKind(t *testing.T) {
 func TestRepresentatives(t *testing.T) {
 	world := must[Atlas](t)(OpenAtlas(geo.Options{}))
 	table := must[*routing.ClientTable](t)(world.Table(compiled(t, shares, nil).places, nil, nil))
-	clients := representatives(table, table)
+	clients := representatives(comparedGroups(table, table))
 	if len(clients) != min(table.Classes(), maxGroups) || len(clients) < 100 {
 		t.Fatalf("got %d clients of %d classes", len(clients), table.Classes())
 	}

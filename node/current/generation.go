@@ -56,6 +56,7 @@ type geoSource struct {
 	builtIn   geo.BuiltIn
 	overrides []geo.Override
 	Registry  *prometheus.Registry
+	groups    groupCache
 }
 
 // Atlas finds where clients are; its files may change while it is in use.

@@ -2,6 +2,8 @@ package current
 
 import (
 	"slices"
+	"sync"
+	"weak"
 
 	"meridian/routing"
 )
@@ -13,6 +15,24 @@ type comparedGroup struct {
 	before   routing.ClassID
 	country  string  // in the second table
 	networks float64 // their size in IPv4 /24 networks; a block of IPv6 addresses counts as one
+}
+
+// groupCache remembers the last result of comparedGroups. A plan change needs it
+// several times, and most plans keep the client table.
+type groupCache struct {
+	mu     sync.Mutex
+	tables [2]weak.Pointer[routing.ClientTable] // weak, because a replaced table is large
+	groups []comparedGroup
+}
+
+// get returns comparedGroups(before, after). The caller must not change the result.
+func (c *groupCache) get(before, after *routing.ClientTable) []comparedGroup {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if tables := [2]weak.Pointer[routing.ClientTable]{weak.Make(before), weak.Make(after)}; tables != c.tables {
+		c.tables, c.groups = tables, comparedGroups(before, after)
+	}
+	return c.groups
 }
 
 // comparedGroups returns the groups of two tables, in address order. Both tables are
