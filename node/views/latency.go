@@ -188,7 +188,7 @@ func summaryNotes(l *api.Latency, c rtt.Conditions) (notes []string) {
 	uncompared := l.UncomparedShare > 0 && len(candidates) > 1
 	note(c.Apply && l.Paused, "No client moves while failover is frozen or a drill is running.")
 	note(c.Apply && l.MovableShare > 0, "Another %.1f ms could be saved by %s of the traffic, which has not moved yet.", l.PossibleMs, trafficShare(l.MovableShare))
-	note(uncompared, "For %s of the traffic, at most one location has enough samples to compare, so its saving is unknown.", trafficShare(l.UncomparedShare))
+	note(uncompared, "For %s of the traffic, the saving is unknown because a location has too few samples or the clients have no known position.", trafficShare(l.UncomparedShare))
 	note(uncompared && !c.Apply, "The observe mode does not explore. To measure other locations, enable geo.beacon, post samples, or set geo.learn to apply.")
 	note(l.FixedShare > 0, "geo.latency or geo.overrides covers %s of the traffic, which learning never moves.", trafficShare(l.FixedShare))
 	note(len(candidates) < 2, "No Performance profile has a choice of locations, so the measurements cannot change any answer.")
