@@ -111,7 +111,7 @@ func openFile(path string, limit int64) (*os.File, int64, error) {
 	}
 	info, err := f.Stat()
 	if err == nil && info.Size() > limit {
-		err = fmt.Errorf("%d bytes: want at most %d", info.Size(), limit)
+		err = fmt.Errorf("the file has %d bytes, but may have at most %d", info.Size(), limit)
 	}
 	if err != nil {
 		f.Close()
@@ -173,7 +173,7 @@ func readDatabase(file []byte, from source) (*layer, contents, error) {
 		return nil, contents{}, fmt.Errorf("verifying: %w", err)
 	}
 	if records.layout == layoutUnknown {
-		return nil, contents{}, fmt.Errorf("database type %q: want records of a country or city database of MaxMind, DB-IP or IPinfo", db.Type)
+		return nil, contents{}, fmt.Errorf("database type %q is not supported: it must be a country or city database from MaxMind, DB-IP or IPinfo", db.Type)
 	}
 	return &layer{ipv4.close(), ipv6.close(), records.facts()}, contents{db.Type, records.layout, db.Built, networks}, nil
 }

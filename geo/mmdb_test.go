@@ -355,7 +355,7 @@ func TestReadFileHasALimit(t *testing.T) {
 	if err := os.WriteFile(path, make([]byte, 11), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := readFile(path, 10); err == nil || !strings.Contains(err.Error(), "11 bytes: want at most 10") {
+	if _, err := readFile(path, 10); err == nil || !strings.Contains(err.Error(), "11 bytes, but may have at most 10") {
 		t.Errorf("got %v", err)
 	}
 	if got, err := readFile(path, 11); err != nil || len(got) != 11 {

@@ -91,7 +91,7 @@ func NewClientTable(blocks iter.Seq[Block], classes []ClassInfo) (*ClientTable, 
 
 func checkClassCount(n int) error {
 	if n == 0 || n > MaxClasses {
-		return fmt.Errorf("client table: %d classes: want 1 to %d", n, MaxClasses)
+		return fmt.Errorf("the client table has %d classes, but must have between 1 and %d", n, MaxClasses)
 	}
 	return nil
 }
@@ -138,7 +138,7 @@ func (s *tableSize) add(_ word128, prefixBits int, _ ClassID, width int) {
 func (s *tableSize) table(classes []ClassInfo) (*ClientTable, error) {
 	ties := tiesOf(classes)
 	if len(ties) > MaxTies {
-		return nil, fmt.Errorf("client table: %d groups of equally near locations: want at most %d", len(ties), MaxTies)
+		return nil, fmt.Errorf("the client table has %d groups of equally near locations, but may have at most %d", len(ties), MaxTies)
 	}
 	return &ClientTable{
 		info: classes, ties: ties,

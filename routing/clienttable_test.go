@@ -171,8 +171,8 @@ func TestClientTableRefusals(t *testing.T) {
 		classes []ClassInfo
 		want    string
 	}{
-		{"no class", nil, nil, "client table: 0 classes: want 1 to 65535"},
-		{"too many classes", nil, make([]ClassInfo, MaxClasses+1), "client table: 65536 classes: want 1 to 65535"},
+		{"no class", nil, nil, "the client table has 0 classes, but must have between 1 and 65535"},
+		{"too many classes", nil, make([]ClassInfo, MaxClasses+1), "the client table has 65536 classes, but must have between 1 and 65535"},
 		{"class out of range", []Block{{p("10.0.0.0/8"), 1}}, one, "client table: block 10.0.0.0/8 of class 1: want a masked prefix of 32 bits and a class below 1"},
 		{"unsorted", []Block{{p("11.0.0.0/8"), 0}, {p("10.0.0.0/8"), 0}}, one, "client table: block 10.0.0.0/8 overlaps an earlier one or is out of order"},
 		{"the same twice", []Block{{p("10.0.0.0/8"), 0}, {p("10.0.0.0/8"), 0}}, one, "client table: block 10.0.0.0/8 overlaps an earlier one or is out of order"},

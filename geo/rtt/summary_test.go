@@ -53,11 +53,13 @@ func TestSummarize(t *testing.T) {
 	})
 	savings := func(applied bool) (countries, networks []Saving) {
 		egypt, us := Move{"EG", "near", "far", applied}, Move{"US", "near", "far", false}
-		return []Saving{
+		countries = []Saving{
 			{egypt, Scope{Area: Area{Code: "EG"}}, 280.0 / 3, 130.0 / 3, 0.3}, {us, Scope{Area: Area{Code: "US"}}, 30, 20, 0.1},
-		}, []Saving{
+		}
+		networks = []Saving{
 			{egypt, summaryScope("2.0.0.0/24"), 100, 40, 0.2}, {egypt, summaryScope("2.0.1.0/24"), 80, 50, 0.1}, {us, summaryScope("1.0.0.0/24"), 30, 20, 0.1},
 		}
+		return countries, networks
 	}
 	observed := Summary{
 		Networks: 6, Samples: 113, PossibleMs: 16, MovableShare: 0.4, UncomparedShare: 0.3, FixedShare: 0.1,
