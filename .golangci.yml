@@ -93,7 +93,7 @@ linters:
       - path: _test\.go
         linters: [forbidigo]
         text: state of the whole process
-      - path: ^internal/clocktest/
+      - path: ^internal/testing/clocktest/
         linters: [forbidigo]
 
 formatters:

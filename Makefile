@@ -22,11 +22,11 @@ export GOFLAGS += -trimpath
 
 # Tests with real processes and foreign programs run in e2e, all others in plain
 # and race.
-unit_packages = $$($(GO) list ./... | grep -v -e '^meridian/e2e' -e '^meridian/bench')
+unit_packages = $$($(GO) list ./... | grep -v -e '^meridian/e2e')
 
 # Nothing runs at the same time in these: the race detector would only slow them.
-sequential = ^meridian/(autoscale$$|forecast$$|(calendar|configs|dnswire|gateway/breaker|intent|internal/arch|routing)(/|$$))
-long_packages = $$($(GO) list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | sed -n 's| .*meridian/internal/longtest.*||p')
+sequential = ^meridian/(internal/autoscale$$|routing$$|(cluster/intent|configs|gateway/breaker|internal/(arch|network/dnswire|text/calendar)|routing/forecast)(/|$$))
+long_packages = $$($(GO) list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | sed -n 's| .*meridian/internal/testing/longtest.*||p')
 gotestsum     = $(TOOLS)/gotestsum --format pkgname --format-hide-empty-pkg
 
 .PHONY: help build install package demo test check lint fmt unit plain race fuzz simulate e2e e2e-kubernetes bench generate notices tools clean need-go need-binary need-package need-race need-e2e need-e2e-kubernetes need-bench need-npm
@@ -79,7 +79,7 @@ plain: tools ## tests that need no race detector: those without goroutines, and 
 # Most of these tests wait for nodes to notice something: four at a time, and the
 # packages that wait longest first.
 race: need-race tools ## all other tests but e2e, with the race detector
-	CGO_ENABLED=1 $(gotestsum) --hide-summary=skipped -- -race -short -vet=off -shuffle=on -p=4 -parallel=4 -timeout=20m meridian/node meridian/demo $$(grep -vE '$(sequential)' <<< "$(unit_packages)")
+	CGO_ENABLED=1 $(gotestsum) --hide-summary=skipped -- -race -short -vet=off -shuffle=on -p=4 -parallel=4 -timeout=20m meridian/node meridian/cmd/meridian/demo $$(grep -vE '$(sequential)' <<< "$(unit_packages)")
 
 # A simulation uses one core, so the seeds of the slower one are split between two
 # processes.
@@ -91,28 +91,28 @@ fuzz: need-go ## every fuzz target for FUZZTIME (12s), two at a time; in `make t
 	GO=$(GO) .ci/fuzz $(FUZZTIME) $(FUZZTARGETS)
 
 e2e: need-e2e tools ## real processes, real resolvers, container image, systemd unit
-	$(gotestsum) -- -count=1 -vet=off -shuffle=on -parallel=8 -timeout=30m ./e2e/...
+	$(gotestsum) -- -count=1 -vet=off -shuffle=on -parallel=8 -timeout=30m ./e2e ./e2e/packaging
 
 e2e-kubernetes: need-e2e-kubernetes ## the scaling driver with a real Kubernetes API server; builds it once, in ten minutes
 	GOBIN='$(CURDIR)/bin/kubernetes' $(GO) -C e2e/kubernetes install tool
 	GO=$(GO) e2e/kubernetes/run bin/kubernetes
 
-bench: need-bench build ## the benchmarks of bench/, side by side with peers
-	bench/run
-	bench/size
-	bench/gateway/run
-	bench/l4/run
+bench: need-bench build ## the benchmarks of e2e/bench, side by side with peers
+	e2e/bench/run
+	e2e/bench/size
+	e2e/bench/gateway/run
+	e2e/bench/l4/run
 
 generate: need-npm ## everything that is generated and committed
 	$(GO) generate ./...
 	$(MAKE) notices
 
 notices: need-go ## THIRD_PARTY_NOTICES
-	$(GO) run ./internal/notices
+	$(GO) run ./internal/licenses
 
 tools: $(TOOLS)/.done
-$(TOOLS)/.done: tools/go.mod tools/go.sum | need-go
-	GOBIN=$(TOOLS) $(GO) -C tools install tool
+$(TOOLS)/.done: internal/tools/go.mod internal/tools/go.sum | need-go
+	GOBIN=$(TOOLS) $(GO) -C internal/tools install tool
 	@touch $@
 
 clean: ## bin and test results

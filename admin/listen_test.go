@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
 	"meridian/admin"
-	"meridian/internal/porttest"
+	"meridian/internal/testing/porttest"
 )
 
 func options(t *testing.T) admin.Options {

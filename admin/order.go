@@ -17,7 +17,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"meridian/admin/api"
-	"meridian/duration"
+	"meridian/internal/text/duration"
 )
 
 // maxWait is the longest time an order may wait for nodes.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/clocktest"
+	"meridian/internal/testing/clocktest"
 )
 
 func TestRates(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"meridian/internal/clocktest"
+	"meridian/internal/testing/clocktest"
 )
 
 // TestCertificateIsReadAgain: a new certificate is used without a restart, one

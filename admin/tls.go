@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/admin/api"
-	"meridian/textfile"
+	"meridian/internal/text/textfile"
 )
 
 // TLS names files in PEM form, which are read again when they change.

@@ -9,7 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"meridian/internal/clocktest"
+	"meridian/internal/testing/clocktest"
 )
 
 func ageOf(t fatal, l *Ledger[note], key string) time.Duration {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/clocktest"
+	"meridian/internal/testing/clocktest"
 )
 
 // expiring is latest, with a lifetime of an hour for notes from At 100 on.

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/longtest"
-	"meridian/internal/simnet"
+	"meridian/internal/testing/longtest"
+	"meridian/internal/testing/simnet"
 )
 
 // The scenarios are those of the reference text on faults, part B.

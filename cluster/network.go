@@ -5,7 +5,7 @@ import (
 	"net"
 	"time"
 
-	"meridian/tcp"
+	"meridian/internal/network/tcp"
 )
 
 // Network opens a node's listeners and connections.

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"meridian/internal/clocktest"
+	"meridian/internal/testing/clocktest"
 )
 
 // accept takes one relay connection.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/simnet"
+	"meridian/internal/testing/simnet"
 )
 
 // A simulation is replayed with -seed N; -seeds N runs so many, from 1 or from

@@ -18,8 +18,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"meridian/internal/clocktest"
-	"meridian/internal/simnet"
+	"meridian/internal/testing/clocktest"
+	"meridian/internal/testing/simnet"
 )
 
 // streamNet is a network with the streams of some nodes on it.

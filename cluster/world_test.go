@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/clocktest"
-	"meridian/internal/simnet"
+	"meridian/internal/testing/clocktest"
+	"meridian/internal/testing/simnet"
 )
 
 // stamp is the value of the tests' records: the latest counts.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 )
 
 // parseAddr parses the address of one host: unmapped, without zone.

@@ -10,9 +10,9 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
-	"meridian/autoscale"
-	"meridian/autoscale/driver"
-	"meridian/calendar"
+	"meridian/internal/autoscale"
+	"meridian/internal/autoscale/driver"
+	"meridian/internal/text/calendar"
 	"meridian/routing"
 )
 

@@ -7,9 +7,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"meridian/autoscale"
-	"meridian/autoscale/driver"
 	"meridian/configs"
+	"meridian/internal/autoscale"
+	"meridian/internal/autoscale/driver"
 	"meridian/routing"
 )
 
@@ -35,7 +35,7 @@ func sameZones() cmp.Option {
 }
 
 func TestAutoscaleExample(t *testing.T) {
-	s := compileFile(t, "autoscale.yaml")
+	s := compileFile(t, "examples/autoscale.yaml")
 	setting := autoscale.Setting{Name: "gateways", Profiles: []autoscale.Profile{
 		{Name: "default", Minimum: 1, Maximum: 4, Default: 2, Rules: recommended()},
 	}}

@@ -9,11 +9,11 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
-	"meridian/dnswire"
-	"meridian/duration"
 	"meridian/gateway/backend"
 	"meridian/gateway/breaker"
-	"meridian/geo"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/text/duration"
+	"meridian/routing/geo"
 )
 
 // backends converts the backends of the document, then its pools, whose members

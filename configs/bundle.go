@@ -14,7 +14,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"meridian/textfile"
+	"meridian/internal/text/textfile"
 )
 
 // MaxBundle is the most octets of a document and its files together.

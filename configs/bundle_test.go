@@ -142,7 +142,7 @@ func TestBundleLinksStayInside(t *testing.T) {
 }
 
 func TestDecodeBundleRefuses(t *testing.T) {
-	good, err := loadBundle(t, "overrides.yaml").Encode()
+	good, err := loadBundle(t, "examples/overrides.yaml").Encode()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -192,7 +192,7 @@ func TestMissingDocument(t *testing.T) {
 // TestCompileAgain: compiling leaves no trace in the bundle, be it sound or
 // broken.
 func TestCompileAgain(t *testing.T) {
-	sound := loadBundle(t, "gateways.yaml")
+	sound := loadBundle(t, "examples/gateways.yaml")
 	if diff := cmp.Diff(compileBundle(t, sound), compileBundle(t, sound), cmpAddr()); diff != "" {
 		t.Errorf("compiled again (-first +second):\n%s", diff)
 	}

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 )
 
 // DefaultDirectory is the authority of documents that name none.

@@ -12,10 +12,10 @@ import (
 
 	"meridian/configs"
 	"meridian/dnsserver"
-	"meridian/dnswire"
-	"meridian/geo"
 	"meridian/healthprobe"
+	"meridian/internal/network/dnswire"
 	"meridian/routing"
+	"meridian/routing/geo"
 )
 
 const head = `name: contoso

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"meridian/calendar"
-	"meridian/drill"
+	"meridian/internal/drill"
+	"meridian/internal/text/calendar"
 )
 
 // Shortest and longest drill.

@@ -22,7 +22,7 @@ func isNodeFile(name string) bool {
 
 func examples(t *testing.T) []string {
 	t.Helper()
-	names, err := filepath.Glob("*.yaml")
+	names, err := filepath.Glob("examples/*.yaml")
 	if err != nil || len(names) < 18 {
 		t.Fatalf("examples: got %d, %v; want at least 18", len(names), err)
 	}

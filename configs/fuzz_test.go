@@ -16,7 +16,7 @@ import (
 // defects.
 func seed(f *testing.F, node bool) {
 	f.Helper()
-	good, _ := filepath.Glob("*.yaml")
+	good, _ := filepath.Glob("examples/*.yaml")
 	bad, _ := filepath.Glob("testdata/invalid-*.yaml")
 	added := 0
 	for _, name := range append(good, bad...) {
@@ -111,7 +111,7 @@ func FuzzNodeFile(f *testing.F) {
 }
 
 func FuzzDecodeBundle(f *testing.F) {
-	for _, name := range []string{"overrides.yaml", "service.yaml"} {
+	for _, name := range []string{"examples/overrides.yaml", "examples/service.yaml"} {
 		bundle, err := configs.LoadBundle(name)
 		if err != nil {
 			f.Fatal(err)

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"meridian/dnsserver"
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
 

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"meridian/textfile"
+	"meridian/internal/text/textfile"
 )
 
 // ReadGossipKeys reads a cluster.keyFile: keys of 16, 24 or 32 octets, the

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"meridian/autoscale"
 	"meridian/configs"
+	"meridian/internal/autoscale"
 )
 
 // TestOversizeDocuments: what is too much is refused by a

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"meridian/duration"
 	"meridian/gateway/backend"
+	"meridian/internal/text/duration"
 	"meridian/routing"
 )
 

@@ -25,7 +25,7 @@ func TestListenersExample(t *testing.T) {
 			Locations: map[routing.LocationName]bool{"westeurope": true},
 		},
 	}
-	if diff := cmp.Diff(want, compileFile(t, "listeners.yaml").Listeners); diff != "" {
+	if diff := cmp.Diff(want, compileFile(t, "examples/listeners.yaml").Listeners); diff != "" {
 		t.Errorf("listeners (-want +got):\n%s", diff)
 	}
 }

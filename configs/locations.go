@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"meridian/geo"
 	"meridian/routing"
+	"meridian/routing/geo"
 )
 
 // locations converts the locations of the document and their gateways.

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"meridian/autoscale/driver"
 	"meridian/dnsserver"
 	"meridian/gateway"
-	"meridian/geo"
+	"meridian/internal/autoscale/driver"
 	"meridian/routing"
+	"meridian/routing/geo"
 )
 
 // Node is a checked node file with its defaults filled in. Paths are absolute

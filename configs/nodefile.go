@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"meridian/dnsserver"
-	"meridian/geo"
 	"meridian/routing"
+	"meridian/routing/geo"
 )
 
 const defaultAdminListen = "127.0.0.1:8053"

@@ -4,7 +4,7 @@ import (
 	"crypto/ed25519"
 	"encoding/hex"
 
-	"meridian/textfile"
+	"meridian/internal/text/textfile"
 )
 
 // NodeKey is a node that is trusted if trust is pinned: by key or by id.

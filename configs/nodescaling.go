@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"meridian/autoscale/driver"
+	"meridian/internal/autoscale/driver"
 )
 
 // scaling converts the section of the driver; nil if the node has none.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"meridian/autoscale/driver"
 	"meridian/configs"
+	"meridian/internal/autoscale/driver"
 )
 
 func TestScaling(t *testing.T) {

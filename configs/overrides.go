@@ -1,8 +1,8 @@
 package configs
 
 import (
-	"meridian/geo"
 	"meridian/routing"
+	"meridian/routing/geo"
 )
 
 // overrides converts the document's locations of client networks.

@@ -6,7 +6,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"meridian/textfile/pasted"
+	"meridian/internal/text/textfile/pasted"
 )
 
 // Text from a word processor is never corrected here, because the exact characters

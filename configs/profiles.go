@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"meridian/dnswire"
-	"meridian/geo"
+	"meridian/internal/network/dnswire"
 	"meridian/routing"
+	"meridian/routing/geo"
 )
 
 // defaultTTL is the default TTL of a profile, in seconds.

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"meridian/dnsserver"
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
 

@@ -9,12 +9,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"meridian/configs"
-	"meridian/drill"
+	"meridian/internal/drill"
 	"meridian/routing"
 )
 
 func TestRegions(t *testing.T) {
-	s := compileFile(t, "cluster.yaml")
+	s := compileFile(t, "examples/cluster.yaml")
 	want := []configs.Region{
 		{Name: "westus2", Display: "West US 2", Capacity: 2, UnitRPS: 2000, Zones: []string{"1", "2"}},
 		{Name: "westeurope", Display: "West Europe", Capacity: 1, UnitRPS: 2000},
@@ -125,7 +125,7 @@ func TestLocationsWait(t *testing.T) {
 
 // TestInternalRegionsAreNoDefaultMembers: the gateway profile has the others.
 func TestInternalRegionsAreNoDefaultMembers(t *testing.T) {
-	_, p := profileNamed(t, compileFile(t, "cluster.yaml"), "contoso")
+	_, p := profileNamed(t, compileFile(t, "examples/cluster.yaml"), "contoso")
 	var members []routing.EndpointName
 	for _, e := range p.Endpoints {
 		members = append(members, e.Name)

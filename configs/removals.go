@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"meridian/dnswire"
-	"meridian/duration"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/text/duration"
 )
 
 // textual is a type with its own parser for single values.

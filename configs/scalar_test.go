@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/duration"
+	"meridian/internal/text/duration"
 
 	"pgregory.net/rapid"
 )

@@ -14,7 +14,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"go.yaml.in/yaml/v4"
 
-	"meridian/autoscale"
+	"meridian/internal/autoscale"
 	"meridian/routing"
 )
 
@@ -112,7 +112,7 @@ func loadAny(t *testing.T, name string) (any, error) {
 }
 
 func TestExamplesFitTheSchema(t *testing.T) {
-	names, err := filepath.Glob("*.yaml")
+	names, err := filepath.Glob("examples/*.yaml")
 	if err != nil || len(names) == 0 {
 		t.Fatalf("examples: got %v, %v", names, err)
 	}
@@ -123,10 +123,10 @@ func TestExamplesFitTheSchema(t *testing.T) {
 			t.Fatal(err)
 		}
 		schema := "service.json"
-		if strings.HasPrefix(name, "node") {
+		if strings.HasPrefix(filepath.Base(name), "node") {
 			schema = "node.json"
 		}
-		if first, _, _ := strings.Cut(string(data), "\n"); first != "# yaml-language-server: $schema=schema/"+schema {
+		if first, _, _ := strings.Cut(string(data), "\n"); first != "# yaml-language-server: $schema=../schema/"+schema {
 			t.Errorf("%s: got first line %q; want it to name schema/%s", name, first, schema)
 		}
 		doc, err := loadAny(t, name)

@@ -5,14 +5,14 @@ import (
 	"net/url"
 
 	"meridian/dnsserver"
-	"meridian/dnswire"
-	"meridian/drill"
 	"meridian/gateway/backend"
 	"meridian/gateway/pipeline"
 	"meridian/gateway/policy"
-	"meridian/geo"
 	"meridian/healthprobe"
+	"meridian/internal/drill"
+	"meridian/internal/network/dnswire"
 	"meridian/routing"
+	"meridian/routing/geo"
 )
 
 // Service is a compiled service document: everything a node needs to serve it.

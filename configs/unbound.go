@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"meridian/dnsserver"
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
 

@@ -4,7 +4,7 @@ import (
 	"encoding/base64"
 
 	"meridian/dnsserver"
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 )
 
 // leastKey is the least number of octets of a key: fewer can be guessed.

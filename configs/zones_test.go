@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"meridian/dnsserver"
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 )
 
 const steered = `profiles: [{name: contoso, trafficRoutingMethod: Priority, endpoints: [{name: a, target: 192.0.2.1}]}]

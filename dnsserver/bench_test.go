@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/dnstest"
+	"meridian/internal/testing/dnstest"
 )
 
 // TestCases sends every query of testdata/*.cases over a real socket and

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/clocktest"
+	"meridian/internal/testing/clocktest"
 )
 
 // TestIdleLongestByAnyClock: the connection that gives way is the one that has

@@ -9,7 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"meridian/internal/dnstest"
+	"meridian/internal/testing/dnstest"
 )
 
 // TestSipHash checks SipHash-2-4 against the vector of its paper.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/miekg/dns"
 
-	"meridian/dnswire"
-	"meridian/internal/dnstest"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/testing/dnstest"
 	"meridian/routing"
 )
 

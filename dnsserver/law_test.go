@@ -12,7 +12,7 @@ import (
 	"github.com/miekg/dns"
 	"pgregory.net/rapid"
 
-	"meridian/internal/dnstest"
+	"meridian/internal/testing/dnstest"
 	"meridian/routing"
 )
 

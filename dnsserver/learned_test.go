@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"meridian/dnswire"
-	"meridian/internal/geotest"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/testing/geotest"
 	"meridian/routing"
 )
 

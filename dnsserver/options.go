@@ -12,7 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 )
 
 // Options configure a Server.

@@ -15,8 +15,8 @@ import (
 	"github.com/miekg/dns"
 	"pgregory.net/rapid"
 
-	"meridian/internal/clocktest"
-	"meridian/internal/dnstest"
+	"meridian/internal/testing/clocktest"
+	"meridian/internal/testing/dnstest"
 )
 
 // checkParse compares our reading of a query with that of miekg/dns, wherever

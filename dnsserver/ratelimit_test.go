@@ -7,7 +7,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"meridian/internal/dnstest"
+	"meridian/internal/testing/dnstest"
 )
 
 // flood sends n queries within a second and counts the replies.

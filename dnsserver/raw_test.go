@@ -9,7 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"meridian/internal/dnstest"
+	"meridian/internal/testing/dnstest"
 )
 
 // packet puts a message together from octets: four counts, then the rest.

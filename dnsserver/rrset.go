@@ -7,7 +7,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 )
 
 // recordHead is the length of a record between its owner and its data.

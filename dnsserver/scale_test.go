@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
 

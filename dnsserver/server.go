@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"meridian/udp"
+	"meridian/internal/network/udp"
 )
 
 // Server answers DNS queries on its sockets.

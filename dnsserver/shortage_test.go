@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"meridian/internal/dnstest"
+	"meridian/internal/testing/dnstest"
 )
 
 func TestAffordable(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/dnstest"
+	"meridian/internal/testing/dnstest"
 )
 
 // TestReceiveOverflow overruns the queue of a server that does not read yet:

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/dnstest"
+	"meridian/internal/testing/dnstest"
 )
 
 // dial opens a connection to a server for the length of a test.

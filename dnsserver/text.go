@@ -7,7 +7,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 )
 
 // Text is a TXT record that is answered besides the static records of the zones

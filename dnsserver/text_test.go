@@ -11,7 +11,7 @@ import (
 	"github.com/miekg/dns"
 	"pgregory.net/rapid"
 
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 )
 
 // textNames are names of every kind that the test zone has, with some that only

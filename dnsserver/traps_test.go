@@ -7,7 +7,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"meridian/internal/dnstest"
+	"meridian/internal/testing/dnstest"
 )
 
 // TestTraps holds one row for each fault found in replies of other

@@ -10,7 +10,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 )
 
 // fudge is the number of seconds by which clocks may differ (RFC 8945 §10).

@@ -7,7 +7,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 )
 
 func TestUnknownLabel(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 )
 
 // Key is a key that signs updates (RFC 8945), and what they may change.

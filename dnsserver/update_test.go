@@ -12,8 +12,8 @@ import (
 
 	"github.com/miekg/dns"
 
-	"meridian/dnswire"
-	"meridian/internal/clocktest"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/testing/clocktest"
 )
 
 const (

@@ -3,7 +3,7 @@ package dnsserver
 import (
 	"sync/atomic"
 
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
 

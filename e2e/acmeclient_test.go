@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/porttest"
+	"meridian/internal/testing/porttest"
 )
 
 // TestACMEClients: certbot and lego get certificates for names of our zone. They

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"testing"
 
-	"meridian/internal/porttest"
+	"meridian/internal/testing/porttest"
 )
 
 // TestBuiltInTables asks a name server without a geo database for clients on

@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/dnstest"
-	"meridian/internal/porttest"
+	"meridian/internal/testing/dnstest"
+	"meridian/internal/testing/porttest"
 )
 
 // issueTime is how long a certificate may take on a busy machine.

@@ -23,7 +23,7 @@ import (
 // it wrote to standard output and standard error, and its exit code.
 func inConfigs(t *testing.T, file string) (out, errs string, code int) {
 	t.Helper()
-	return checkIn(t, filepath.Join(root, "configs"), file)
+	return checkIn(t, filepath.Join(root, "configs", "examples"), file)
 }
 
 func checkIn(t *testing.T, dir, file string) (out, errs string, code int) {
@@ -40,12 +40,12 @@ func checkIn(t *testing.T, dir, file string) (out, errs string, code int) {
 
 func documents(t *testing.T, pattern string, least int) []string {
 	t.Helper()
-	found, err := filepath.Glob(filepath.Join(root, "configs", pattern))
+	found, err := filepath.Glob(filepath.Join(root, "configs", "examples", pattern))
 	if err != nil || len(found) < least {
 		t.Fatalf("%s: got %d files, %v, want at least %d", pattern, len(found), err, least)
 	}
 	for i := range found {
-		found[i] = strings.TrimPrefix(found[i], filepath.Join(root, "configs")+"/")
+		found[i] = strings.TrimPrefix(found[i], filepath.Join(root, "configs", "examples")+"/")
 	}
 	return found
 }
@@ -55,7 +55,7 @@ func documents(t *testing.T, pattern string, least int) []string {
 func withSecrets(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS(filepath.Join(root, "configs"))); err != nil {
+	if err := os.CopyFS(dir, os.DirFS(filepath.Join(root, "configs", "examples"))); err != nil {
 		t.Fatal(err)
 	}
 	put := func(name string, data []byte) {
@@ -124,7 +124,7 @@ func TestBrokenDocumentsCheck(t *testing.T) {
 		t.Run(file, func(t *testing.T) {
 			t.Parallel()
 			out, errs, code := inConfigs(t, file)
-			want := read(t, filepath.Join(root, "configs", strings.TrimSuffix(file, ".yaml")+".want"))
+			want := read(t, filepath.Join(root, "configs", "examples", strings.TrimSuffix(file, ".yaml")+".want"))
 			if code != 1 || out != "" || errs != want || !place.MatchString(errs) {
 				t.Errorf("exit %d\n%s%s\nwant exit 1 and\n%s", code, out, errs, want)
 			}

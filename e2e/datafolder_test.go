@@ -16,7 +16,7 @@ import (
 	"meridian/admin/api"
 )
 
-// stateFile is a state file that is whole, as store/header.go says.
+// stateFile is a state file that is whole, as internal/storage/store/header.go says.
 func stateFile(name string, at time.Time, data string) string {
 	header := binary.BigEndian.AppendUint32([]byte("MeridSt\n"), 1)
 	header = binary.BigEndian.AppendUint64(header, uint64(at.UnixNano())) //nolint:gosec // two's complement

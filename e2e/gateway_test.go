@@ -18,8 +18,8 @@ import (
 
 	"golang.org/x/net/websocket"
 
-	"meridian/internal/dnstest"
-	"meridian/internal/porttest"
+	"meridian/internal/testing/dnstest"
+	"meridian/internal/testing/porttest"
 )
 
 // origin is a backend: it says its name, and answers as it is told.

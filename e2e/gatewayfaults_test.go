@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/dnstest"
-	"meridian/internal/porttest"
+	"meridian/internal/testing/dnstest"
+	"meridian/internal/testing/porttest"
 )
 
 // mortal is a backend that answers until it is told how to die.

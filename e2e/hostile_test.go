@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/dnstest"
+	"meridian/internal/testing/dnstest"
 )
 
 // crowd is many TCP connections to one server.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/envtest"
+	"meridian/internal/testing/envtest"
 )
 
 // backendEnv makes the test binary a backend that listens at its value.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/porttest"
+	"meridian/internal/testing/porttest"
 )
 
 // maxNameServer is what a node with the role dns alone, one zone and the

@@ -12,7 +12,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
-	"meridian/internal/dnstest"
+	"meridian/internal/testing/dnstest"
 )
 
 // startTime is how long a node may take until it is ready, on a busy machine.

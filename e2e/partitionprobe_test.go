@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/dnstest"
+	"meridian/internal/testing/dnstest"
 )
 
 // dialHere connects to a region's gateway in the namespace this thread is in.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/dnstest"
+	"meridian/internal/testing/dnstest"
 )
 
 // Parts of messages.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"meridian/internal/dnstest"
+	"meridian/internal/testing/dnstest"
 )
 
 // upstream is how a resolver may reach name servers.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"meridian/internal/dnstest"
+	"meridian/internal/testing/dnstest"
 )
 
 // Addresses of the namespace. Everything has a v4 and a v6 address that end in

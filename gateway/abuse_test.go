@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/clocktest"
+	"meridian/internal/testing/clocktest"
 )
 
 // TestBareConnection: much may be on its way only where there is a body, whose

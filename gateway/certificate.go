@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"meridian/textfile"
+	"meridian/internal/text/textfile"
 )
 
 // maxPEM bounds a certificate or key file.

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"meridian/internal/clocktest"
+	"meridian/internal/testing/clocktest"
 )
 
 // fakeNet is a network of targets for Monitors in a bubble: each target is in a

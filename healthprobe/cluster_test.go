@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"meridian/internal/clocktest"
+	"meridian/internal/testing/clocktest"
 	"meridian/routing"
 )
 

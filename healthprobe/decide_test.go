@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"meridian/internal/longtest"
+	"meridian/internal/testing/longtest"
 	"meridian/routing"
 )
 

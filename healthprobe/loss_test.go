@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/longtest"
+	"meridian/internal/testing/longtest"
 	"meridian/routing"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"meridian/internal/leaktest"
+	"meridian/internal/testing/leaktest"
 )
 
 func TestMain(m *testing.M) {

@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/porttest"
+	"meridian/internal/testing/porttest"
 )
 
 func TestStatuses(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/clocktest"
-	"meridian/internal/porttest"
+	"meridian/internal/testing/clocktest"
+	"meridian/internal/testing/porttest"
 )
 
 // udpServer answers each datagram by answer; nil is no answer.

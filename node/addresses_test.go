@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/dnswire"
 	"meridian/healthprobe"
-	"meridian/internal/dnstest"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/network/resolver"
+	"meridian/internal/testing/dnstest"
 	"meridian/node/current"
-	"meridian/resolver"
 	"meridian/routing"
 )
 

@@ -9,28 +9,28 @@ import (
 	"meridian/admin"
 	"meridian/admin/api"
 	"meridian/configs"
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 	"meridian/node/base"
 	"meridian/node/beacon"
 	"meridian/node/certificates"
 	"meridian/node/challenges"
 	"meridian/node/current"
 	"meridian/node/delivery"
-	"meridian/node/drills"
+	"meridian/node/drillrunner"
 	"meridian/node/edge"
-	"meridian/node/forecasts"
 	"meridian/node/latency"
 	"meridian/node/load"
+	"meridian/node/lookup"
 	"meridian/node/members"
-	"meridian/node/names"
 	"meridian/node/nameserver"
-	"meridian/node/notices"
+	"meridian/node/notify"
 	"meridian/node/observer"
-	"meridian/node/orders"
+	"meridian/node/overrides"
 	"meridian/node/plans"
+	"meridian/node/preview"
 	"meridian/node/roster"
 	"meridian/node/scaling"
-	"meridian/node/secrets"
+	"meridian/node/secretstore"
 	"meridian/node/usage"
 	"meridian/node/views"
 )
@@ -41,7 +41,7 @@ type assembly struct {
 	*Node
 	options   Options
 	delivery  *delivery.Delivery
-	forecasts *forecasts.Forecasts
+	forecasts *preview.Forecasts
 	beacon    *beacon.Beacon
 }
 
@@ -143,7 +143,7 @@ func (n *assembly) newMembers() (err error) {
 	n.usage = usage.New(n.members, usage.Sources{Live: n.current.Load, APIs: n.edge.TakeUsedAPIs, Listeners: n.edge.ListenerCounts})
 	n.observer = observer.New(n.members, n.current)
 	n.delivery = delivery.New(n.members, n.applyPush)
-	n.orders = orders.New(n.delivery, n.current, n.edge.Relayable)
+	n.orders = overrides.New(n.delivery, n.current, n.edge.Relayable)
 	n.edge.Orders = n.orders
 	return nil
 }
@@ -168,8 +168,8 @@ func (n *assembly) newPlans() (err error) {
 		return fmt.Errorf("registering metrics: %w", err)
 	}
 	n.roster = roster.New(n.delivery, n.current, n.plans, n.edge)
-	n.forecasts = forecasts.New(n.members, n.current, n.orders, n.plans, n.load)
-	n.secrets = secrets.New(n.delivery, n.current, n.plans, func() bool { return n.admin != nil && n.admin.Loopback() })
+	n.forecasts = preview.New(n.members, n.current, n.orders, n.plans, n.load)
+	n.secrets = secretstore.New(n.delivery, n.current, n.plans, func() bool { return n.admin != nil && n.admin.Loopback() })
 	return nil
 }
 
@@ -187,7 +187,7 @@ func (n *assembly) newCertificates() (err error) {
 }
 
 func (n *assembly) newDrills() (err error) {
-	if n.drills, err = drills.New(n.members, n.load, n.current, n.orders, n.plans, n.edge.ArrivalsOf); err != nil {
+	if n.drills, err = drillrunner.New(n.members, n.load, n.current, n.orders, n.plans, n.edge.ArrivalsOf); err != nil {
 		return err
 	}
 	n.current.Prepare = n.drills.CountBefore
@@ -203,7 +203,7 @@ func (n *assembly) newScaling() (err error) {
 }
 
 func (n *assembly) newNotices() (err error) {
-	n.notices, err = notices.New(n.members, n.current, notices.Sources{
+	n.notices, err = notify.New(n.members, n.current, notify.Sources{
 		Status: func(ctx context.Context) (api.Status, error) { return n.views.Status(ctx) }, Drills: n.drills,
 	}, n.options.notices)
 	return err
@@ -225,7 +225,7 @@ func (n *assembly) newCluster() error {
 }
 
 func (n *assembly) newNames() (err error) {
-	n.names, err = names.New(n.Base, n.current)
+	n.names, err = lookup.New(n.Base, n.current)
 	return err
 }
 

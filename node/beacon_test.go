@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"meridian/gateway"
-	"meridian/tcp"
+	"meridian/internal/network/tcp"
 )
 
 // TestBeacon follows a browser through a cluster, and then disables learning.

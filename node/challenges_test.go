@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 )
 
 // textsAt asks a node's DNS server for the TXT records at a name; nil: there are

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"meridian/admin/api"
+	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/intent"
 	"meridian/node/current"
 	"meridian/node/edge"
 	"meridian/node/nameserver"

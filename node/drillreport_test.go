@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"meridian/admin/api"
-	"meridian/drill"
+	"meridian/internal/drill"
 )
 
 // failingDrill starts a drill of West US 2 in which no request may fail, and makes one

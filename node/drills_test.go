@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/drill"
+	"meridian/internal/drill"
 	"meridian/node/current"
-	"meridian/node/drills"
+	"meridian/node/drillrunner"
 )
 
 // inTime reports whether a drill has ended when it should; on a machine that is
@@ -236,8 +236,8 @@ func testDrillSchedule(t *testing.T, c *regionSet) {
 	text := threePlaces + "drills: [{name: weekly, location: West Europe, for: 5m, mode: drain, window: {days: [" + now.Weekday().String() + "], start: \"" + now.Format("15:04") + "\", duration: 1h, timeZone: UTC}}]\n"
 	us.world.write(t, "service.yaml", text)
 	wait(t, "the plan with a schedule", func() bool { return len(us.current.Load().Schedules()) == 1 })
-	if eu.drills.Starts(0) || eu.drills.Starts(drills.StandInAfter) || !us.drills.Starts(0) {
-		t.Errorf("got starters us %v, eu %v and %v, want us alone", us.drills.Starts(0), eu.drills.Starts(0), eu.drills.Starts(drills.StandInAfter))
+	if eu.drills.Starts(0) || eu.drills.Starts(drillrunner.StandInAfter) || !us.drills.Starts(0) {
+		t.Errorf("got starters us %v, eu %v and %v, want us alone", us.drills.Starts(0), eu.drills.Starts(0), eu.drills.Starts(drillrunner.StandInAfter))
 	}
 	var all api.Drills
 	wait(t, "the drill of the schedule", func() bool {

@@ -3,8 +3,8 @@ package node
 import (
 	"testing"
 
-	"meridian/internal/dnstest"
-	"meridian/internal/porttest"
+	"meridian/internal/testing/dnstest"
+	"meridian/internal/testing/porttest"
 )
 
 // newFakeDNS serves at a port of its own until the test ends.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"meridian/admin/api"
-	"meridian/node/forecasts"
+	"meridian/node/preview"
 )
 
 // testForecast: what a forecast says comes true, for the clients that any node was
@@ -14,7 +14,7 @@ func testForecast(t *testing.T, c *regionSet) {
 	answer, asking := c.list[0].contoso(t), c.list[1]
 	location := map[string]string{"192.0.2.10": "westus2", "192.0.2.20": "westeurope", "192.0.2.30": "japaneast"}
 	addresses := map[string]string{"westus2": "192.0.2.10", "westeurope": "192.0.2.20", "japaneast": "192.0.2.30"}
-	source := forecasts.New(asking.members, asking.current, asking.orders, asking.plans, asking.load)
+	source := preview.New(asking.members, asking.current, asking.orders, asking.plans, asking.load)
 	source.DNS = asking.dns.Server
 	forecast := func(s api.Scenario) api.Forecast {
 		t.Helper()
@@ -82,7 +82,7 @@ func TestForecastLoad(t *testing.T) {
 	plan := strings.Replace(ownGateways, "primary: true}", "primary: true, unitCapacity: {requestsPerSecond: 1}}", 1)
 	c := startRegions(t, plan, withGateways(threeRegions()[:2]))
 	us, eu := c.list[0], c.list[1]
-	source := forecasts.New(eu.members, eu.current, eu.orders, eu.plans, eu.load)
+	source := preview.New(eu.members, eu.current, eu.orders, eu.plans, eu.load)
 	loads, scenario := map[string]api.ForecastLoad{}, api.Scenario{}
 	read := func() {
 		for _, l := range must[api.Forecast](t)(source.Forecast(t.Context(), scenario)).Locations {

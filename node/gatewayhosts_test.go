@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"meridian/admin/api"
-	"meridian/dnswire"
-	"meridian/internal/dnstest"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/testing/dnstest"
 )
 
 // TestLocationsBehindHostNames: locations whose gateways are host names are probed,

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/internal/dnstest"
+	"meridian/internal/testing/dnstest"
 )
 
 // TestTrustedProxies: what gateway.trustedProxies names is believed who the

@@ -14,8 +14,8 @@ import (
 	"github.com/maxmind/mmdbwriter/mmdbtype"
 
 	"meridian/admin/api"
-	"meridian/geo"
 	"meridian/node/current"
+	"meridian/routing/geo"
 )
 
 // TestGeoCacheOfANode checks that only a running node writes the cache, and that a

@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"meridian/configs"
-	"meridian/internal/dnstest"
+	"meridian/internal/testing/dnstest"
 )
 
 // TestGuardedBackends: a backend that the gateway may not connect to is told with

@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/dnswire"
+	"meridian/cluster/intent"
 	"meridian/healthprobe"
-	"meridian/intent"
-	"meridian/internal/dnstest"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/testing/dnstest"
 	"meridian/node/current"
 	"meridian/routing"
 )

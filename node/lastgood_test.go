@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"meridian/admin/api"
+	"meridian/internal/storage/store"
 	"meridian/node/base"
-	"meridian/store"
 )
 
 // TestPlanStoredInPart: a plan that cannot be stored whole does not come back

@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"meridian/admin/api"
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/network/resolver"
 	"meridian/node/base"
-	"meridian/resolver"
 )
 
 // TestDNSAddressLate: a node that has served before starts while other programs

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"meridian/admin/api"
-	"meridian/geo/rtt"
 	"meridian/node/current"
 	"meridian/routing"
+	"meridian/routing/geo/rtt"
 )
 
 func learningService(mode string) string {

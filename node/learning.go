@@ -5,12 +5,12 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/geo/rtt"
-	"meridian/intent"
+	"meridian/cluster/intent"
 	"meridian/node/current"
 	"meridian/node/latency"
 	"meridian/node/members"
 	"meridian/node/replica"
+	"meridian/routing/geo/rtt"
 )
 
 // catchUpTableTimeout limits how long a starting node waits for a newer learned table.

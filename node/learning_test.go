@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/cluster/intent"
 	"meridian/dnsserver"
-	"meridian/dnswire"
-	"meridian/geo/rtt"
-	"meridian/intent"
-	"meridian/internal/clocktest"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/testing/clocktest"
 	"meridian/node/current"
 	"meridian/routing"
+	"meridian/routing/geo/rtt"
 )
 
 // These tests run the learned latency table on the whole nodes of the simulation,

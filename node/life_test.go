@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"meridian/intent"
-	"meridian/internal/clocktest"
+	"meridian/cluster/intent"
+	"meridian/internal/testing/clocktest"
 	"meridian/node/replica"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"meridian/admin/api"
-	"meridian/internal/porttest"
+	"meridian/internal/testing/porttest"
 )
 
 // upper is a server that answers in upper case when its client has said all.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/autoscale"
+	"meridian/internal/autoscale"
 )
 
 // scaled is a plan with rules about the gateways' load.

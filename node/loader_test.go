@@ -16,7 +16,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 	"meridian/node/current"
 	"meridian/node/plans"
 )

@@ -5,8 +5,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"meridian/internal/envtest"
-	"meridian/internal/leaktest"
+	"meridian/internal/testing/envtest"
+	"meridian/internal/testing/leaktest"
 )
 
 func TestMain(m *testing.M) {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/dnstest"
+	"meridian/internal/testing/dnstest"
 )
 
 // TestNamesThatClientsChoose: names that do not exist are neither kept nor

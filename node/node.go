@@ -11,27 +11,27 @@ import (
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/gateway"
-	"meridian/geo/rtt"
 	"meridian/node/base"
 	"meridian/node/certificates"
 	"meridian/node/challenges"
 	"meridian/node/current"
-	"meridian/node/drills"
+	"meridian/node/drillrunner"
 	"meridian/node/edge"
 	"meridian/node/latency"
 	"meridian/node/load"
+	"meridian/node/lookup"
 	"meridian/node/members"
-	"meridian/node/names"
 	"meridian/node/nameserver"
-	"meridian/node/notices"
+	"meridian/node/notify"
 	"meridian/node/observer"
-	"meridian/node/orders"
+	"meridian/node/overrides"
 	"meridian/node/plans"
 	"meridian/node/roster"
 	"meridian/node/scaling"
-	"meridian/node/secrets"
+	"meridian/node/secretstore"
 	"meridian/node/usage"
 	"meridian/node/views"
+	"meridian/routing/geo/rtt"
 )
 
 // Node is one running process of a service.
@@ -41,21 +41,21 @@ type Node struct {
 	current    *current.Publisher
 	members    *members.Members
 	load       *load.Load
-	orders     *orders.Orders
+	orders     *overrides.Orders
 	plans      *plans.Plans
-	secrets    *secrets.Store
+	secrets    *secretstore.Store
 	challenges *challenges.Challenges
 	certs      *certificates.Certificates
-	drills     *drills.Drills
+	drills     *drillrunner.Drills
 	scaling    *scaling.Scaling
-	notices    *notices.Notices
+	notices    *notify.Notices
 	observer   *observer.Observer
 	edge       *edge.Edge
 	usage      *usage.Tracker
 	samples    *latency.Collector
 	latency    *latency.Service
 	views      *views.Views
-	names      *names.Names
+	names      *lookup.Names
 	roster     *roster.Roster
 	dns        *nameserver.NameServer
 	admin      *admin.Server // nil without the role

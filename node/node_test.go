@@ -16,10 +16,10 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
-	"meridian/dnswire"
-	"meridian/internal/porttest"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/storage/store"
+	"meridian/internal/testing/porttest"
 	"meridian/node/plans"
-	"meridian/store"
 )
 
 // TestLifecycle: New binds, Start serves, Shutdown ends both, and may be called twice.

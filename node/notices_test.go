@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/node/notices"
+	"meridian/node/notify"
 )
 
 // receiver is a server that is told what happens.
@@ -68,7 +68,7 @@ func (r *receiver) with(text string) (out []delivered) {
 }
 
 func notifySoon(o *Options) {
-	o.notices = notices.Pace{Settle: time.Second, Gather: 100 * time.Millisecond}
+	o.notices = notify.Pace{Settle: time.Second, Gather: 100 * time.Millisecond}
 }
 
 // startWithNews starts a node and disables shop/a, which its receivers are to hear of.

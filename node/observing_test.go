@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 
 	"meridian/node/current"
 	"meridian/node/members"

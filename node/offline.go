@@ -8,8 +8,8 @@ import (
 
 	"meridian/admin"
 	"meridian/admin/api"
-	"meridian/geo"
 	"meridian/routing"
+	"meridian/routing/geo"
 )
 
 // AuditDir returns where a node with the given data directory keeps its audit

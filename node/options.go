@@ -6,12 +6,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"meridian/autoscale/driver"
 	"meridian/configs"
-	"meridian/geo"
+	"meridian/internal/autoscale/driver"
 	"meridian/node/base"
 	"meridian/node/current"
-	"meridian/node/notices"
+	"meridian/node/notify"
+	"meridian/routing/geo"
 )
 
 // Options are the parameters of New.
@@ -28,7 +28,7 @@ type Options struct {
 	atlas  func(geo.Options) (current.Atlas, error)                   // where clients are; nil: current.OpenAtlas
 	driver func(*driver.Options, *slog.Logger) (driver.Driver, error) // changes the number of units; nil: driver.New
 
-	notices notices.Pace // how soon notifications are sent; zero: notices.UsualPace
+	notices notify.Pace  // how soon notifications are sent; zero: notices.UsualPace
 	system  *base.System // network and file events; nil means base.OperatingSystem
 }
 
@@ -54,8 +54,8 @@ func (o *Options) validate() error {
 	if o.driver == nil {
 		o.driver = driver.New
 	}
-	if o.notices == (notices.Pace{}) {
-		o.notices = notices.UsualPace()
+	if o.notices == (notify.Pace{}) {
+		o.notices = notify.UsualPace()
 	}
 	return nil
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/drill"
+	"meridian/internal/drill"
 	"meridian/node/replica"
 	"meridian/routing"
 )

@@ -14,13 +14,13 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
-	"meridian/geo"
-	"meridian/geo/rtt"
-	"meridian/internal/geotest"
+	"meridian/internal/testing/geotest"
 	"meridian/node/current"
-	"meridian/node/orders"
+	"meridian/node/overrides"
 	"meridian/node/replica"
 	"meridian/routing"
+	"meridian/routing/geo"
+	"meridian/routing/geo/rtt"
 )
 
 // pickyAtlas is an atlas that makes no table of more than three places.
@@ -207,7 +207,7 @@ func testDangers(t *testing.T, c *regionSet) {
 	if _, err = writer.Node.plans.PutPlan(t.Context(), api.Bundle{Document: strings.ReplaceAll(two, "192.0.2.10", "192.0.2.17")}, "", asked()); err != nil {
 		t.Errorf("a plan that leaves no fewer than there were: got %v", err)
 	}
-	terms.Bypass = []string{orders.RuleDegraded}
+	terms.Bypass = []string{overrides.RuleDegraded}
 	if _, err := writer.off(t, "westeurope", false, terms); err != nil {
 		t.Error(err)
 	}

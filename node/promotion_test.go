@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/internal/porttest"
+	"meridian/internal/testing/porttest"
 	"meridian/node/replica"
 )
 

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/internal/porttest"
-	"meridian/node/orders"
+	"meridian/internal/testing/porttest"
+	"meridian/node/overrides"
 )
 
 // streamingBackend responds with its name. It echoes WebSockets, and keeps
@@ -183,7 +183,7 @@ func testLostBackends(t *testing.T, c *regionSet) {
 // itself as down.
 func testRegionalHealth(t *testing.T, c *regionSet) {
 	terms := asked()
-	terms.Bypass = []string{orders.RuleEmptyPool}
+	terms.Bypass = []string{overrides.RuleEmptyPool}
 	must[api.Change](t)(c.list[0].Node.orders.Switch(t.Context(), []api.Switch{{Object: "backend/eu", Property: "backendStatus", Text: "Disabled"}}, terms))
 	for _, r := range c.list {
 		r.edge.APIs.Observe(time.Now())

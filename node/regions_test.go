@@ -18,9 +18,9 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/intent"
-	"meridian/internal/porttest"
+	"meridian/internal/testing/porttest"
 	"meridian/node/current"
 )
 

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/autoscale/driver"
-	"meridian/intent"
+	"meridian/cluster/intent"
+	"meridian/internal/autoscale/driver"
 )
 
 // fleet are the units of a location in a test: what drivers change.

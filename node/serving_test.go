@@ -19,8 +19,8 @@ import (
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/healthprobe"
-	"meridian/internal/dnstest"
-	"meridian/node/orders"
+	"meridian/internal/testing/dnstest"
+	"meridian/node/overrides"
 	"meridian/node/upstream"
 )
 
@@ -194,7 +194,7 @@ func (s *gatewayNode) lastMember(t *testing.T) {
 	t.Helper()
 	last := []api.Switch{{Object: "backend/test2", Property: "backendStatus", Text: "Disabled"}}
 	dry, meant := asked(), asked()
-	dry.DryRun, meant.Bypass = true, []string{orders.RuleEmptyPool}
+	dry.DryRun, meant.Bypass = true, []string{overrides.RuleEmptyPool}
 	for _, terms := range []api.Terms{asked(), dry} {
 		_, err := s.Node.orders.Switch(t.Context(), last, terms)
 		refused(t, "disabling the last member", err, api.Conflict, "pool test-pool would have no enabled member, of 2")
@@ -530,7 +530,7 @@ apis: [{name: a, path: /, backend: pool}]
 	const deep = "/status-0123456789abcdef?deep=1"
 	s.want(t, deep, 200, "")
 	meant := asked()
-	meant.Bypass = []string{orders.RuleEmptyPool}
+	meant.Bypass = []string{overrides.RuleEmptyPool}
 	must[api.Change](t)(s.Node.orders.Switch(t.Context(), []api.Switch{{Object: "backend/a", Property: "backendStatus", Text: "Disabled"}}, meant))
 	now := time.Now()
 	for i := range 12 { // as time passes

@@ -3,7 +3,7 @@ package node
 import (
 	"testing"
 
-	"meridian/intent"
+	"meridian/cluster/intent"
 	"meridian/node/journal"
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"meridian/configs"
-	"meridian/internal/simnet"
+	"meridian/internal/testing/simnet"
 	"meridian/node/base"
 	"meridian/node/current"
 	"meridian/node/filewatch"

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/cluster/intent"
 	"meridian/dnsserver"
-	"meridian/dnswire"
-	"meridian/intent"
+	"meridian/internal/network/dnswire"
 	"meridian/node/current"
 	"meridian/node/plans"
 	"meridian/routing"

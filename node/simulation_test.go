@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/intent"
-	"meridian/internal/clocktest"
-	"meridian/internal/simnet"
+	"meridian/cluster/intent"
+	"meridian/internal/testing/clocktest"
+	"meridian/internal/testing/simnet"
 )
 
 // The simulation runs whole nodes on a fake clock and an in-memory network, and

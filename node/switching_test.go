@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/intent"
+	"meridian/cluster/intent"
 	"meridian/node/current"
-	"meridian/node/orders"
+	"meridian/node/overrides"
 )
 
 // TestSwitching orders locations off and on in a cluster of three.
@@ -181,9 +181,9 @@ func testForcedVerdict(t *testing.T, c *regionSet) {
 	}
 	c.list[0].switched(t, "westus2", true)
 	_, err := c.list[1].off(t, "westus2", false, asked())
-	refused(t, "enabling what is down", err, api.Conflict, orders.RuleDegraded)
+	refused(t, "enabling what is down", err, api.Conflict, overrides.RuleDegraded)
 	terms := asked()
-	terms.Bypass = []string{orders.RuleDegraded}
+	terms.Bypass = []string{overrides.RuleDegraded}
 	if _, err := c.list[1].off(t, "westus2", false, terms); err != nil {
 		t.Errorf("bypassed: got %v", err)
 	}
@@ -247,10 +247,10 @@ func TestUntil(t *testing.T) {
 	t.Parallel()
 	at := time.Date(2026, 7, 1, 12, 0, 0, 0, time.UTC)
 	h := intent.Held{Value: intent.Value{For: time.Hour}, Age: 10 * time.Minute}
-	if got := orders.Until(&h, &current.Live{Folding: &current.Folding{Folded: at}}); got == nil || !got.Equal(at.Add(50*time.Minute)) {
+	if got := overrides.Until(&h, &current.Live{Folding: &current.Folding{Folded: at}}); got == nil || !got.Equal(at.Add(50*time.Minute)) {
 		t.Errorf("got %v, want 50 minutes after %v", got, at)
 	}
-	if got := orders.Until(&intent.Held{}, &current.Live{Folding: &current.Folding{Folded: at}}); got != nil {
+	if got := overrides.Until(&intent.Held{}, &current.Live{Folding: &current.Folding{Folded: at}}); got != nil {
 		t.Errorf("no lease: got %v, want none", got)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/internal/porttest"
+	"meridian/internal/testing/porttest"
 	"meridian/node/edge"
 	"meridian/node/members"
 	"meridian/node/replica"

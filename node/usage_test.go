@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"meridian/admin/api"
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 	"meridian/node/current"
 )
 

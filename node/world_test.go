@@ -17,15 +17,15 @@ import (
 	"testing"
 	"time"
 
+	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/dnswire"
-	"meridian/geo"
-	"meridian/intent"
-	"meridian/internal/geotest"
-	"meridian/internal/porttest"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/network/resolver"
+	"meridian/internal/testing/geotest"
+	"meridian/internal/testing/porttest"
 	"meridian/node/current"
 	"meridian/node/journal"
-	"meridian/resolver"
+	"meridian/routing/geo"
 )
 
 // patience is how long a test waits for what must happen soon.

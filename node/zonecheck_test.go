@@ -11,7 +11,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"meridian/admin/api"
-	"meridian/internal/dnstest"
+	"meridian/internal/testing/dnstest"
 	"meridian/node/current"
 )
 

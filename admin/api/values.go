@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"meridian/duration"
+	"meridian/internal/text/duration"
 	"meridian/routing"
 )
 

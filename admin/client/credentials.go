@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"strings"
 
-	"meridian/textfile"
+	"meridian/internal/text/textfile"
 )
 
 // Limits of the files that are read, in bytes.

@@ -12,7 +12,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
-	"meridian/duration"
+	"meridian/internal/text/duration"
 )
 
 func newAutoscale(a *adminAccess) *cobra.Command {

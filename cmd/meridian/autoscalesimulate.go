@@ -13,10 +13,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"meridian/admin/api"
-	"meridian/autoscale"
-	"meridian/calendar"
 	"meridian/configs"
-	"meridian/textfile"
+	"meridian/internal/autoscale"
+	"meridian/internal/text/calendar"
+	"meridian/internal/text/textfile"
 )
 
 // maxMeasurements is the most octets of a table of measurements.

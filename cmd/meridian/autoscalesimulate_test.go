@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"meridian/autoscale"
 	"meridian/configs"
+	"meridian/internal/autoscale"
 )
 
 // TestDrawUnits: the drawing fits 80 columns and ten rows, whatever the numbers

@@ -11,7 +11,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
-	"meridian/textfile"
+	"meridian/internal/text/textfile"
 )
 
 func newCluster(a *adminAccess) *cobra.Command {

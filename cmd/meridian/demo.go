@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"meridian/demo"
+	"meridian/cmd/meridian/demo"
 )
 
 // tourPause is how long the tour pauses after each finding, for people to read.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"meridian/internal/longtest"
+	"meridian/internal/testing/longtest"
 )
 
 // TestImportAzure: what the verb writes passes check; exit status and lists say

@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"meridian/internal/longtest"
+	"meridian/internal/testing/longtest"
 )
 
 // TestInitFlags: what is written passes check without a warning, and holds what

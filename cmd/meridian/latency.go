@@ -12,7 +12,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
-	"meridian/textfile"
+	"meridian/internal/text/textfile"
 )
 
 func newLatency(a *adminAccess) *cobra.Command {

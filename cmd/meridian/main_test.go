@@ -19,9 +19,9 @@ import (
 	"go.uber.org/goleak"
 
 	"meridian/admin/api"
-	"meridian/internal/envtest"
-	"meridian/internal/leaktest"
-	"meridian/internal/longtest"
+	"meridian/internal/testing/envtest"
+	"meridian/internal/testing/leaktest"
+	"meridian/internal/testing/longtest"
 )
 
 // programEnv makes the test binary the program itself: the demo runs nodes with

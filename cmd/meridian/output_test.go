@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/internal/clocktest"
-	"meridian/internal/longtest"
+	"meridian/internal/testing/clocktest"
+	"meridian/internal/testing/longtest"
 )
 
 // longName is the name of a node in a location with a long name.
@@ -77,7 +77,7 @@ func TestEverythingIsJSON(t *testing.T) {
 		{"status", "--ready"},
 		{"location", "get", "westus2"},
 		{"import", "azure", "../../configs/azure/testdata/backends.json", "--out", t.TempDir()},
-		{"policy", "test", "../../configs/policies/create.xml", "--scope", "operation"},
+		{"policy", "test", "../../configs/examples/policies/create.xml", "--scope", "operation"},
 	} {
 		_, out, errs := lineOf(append(args, "--server", node, "-o", "json")...)
 		if !json.Valid([]byte(out)) && !strings.Contains(errs, "no such thing") {

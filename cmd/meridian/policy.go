@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"meridian/gateway/policy"
-	"meridian/textfile"
+	"meridian/internal/text/textfile"
 )
 
 func newPolicy(a *adminAccess) *cobra.Command {

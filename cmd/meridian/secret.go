@@ -14,7 +14,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
-	"meridian/textfile"
+	"meridian/internal/text/textfile"
 )
 
 // maxSecret is the most bytes of a secret.

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"meridian/configs"
-	"meridian/textfile/pasted"
+	"meridian/internal/text/textfile/pasted"
 )
 
 // strict makes every command below cmd report what is wrong with its arguments.

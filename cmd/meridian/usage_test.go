@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"meridian/internal/longtest"
+	"meridian/internal/testing/longtest"
 )
 
 // walk calls do for every command of the program, with the words that name it.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"meridian/textfile/pasted"
+	"meridian/internal/text/textfile/pasted"
 )
 
 // pastedCause returns an error that names the pasted character behind a syntax error,

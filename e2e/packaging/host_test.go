@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/envtest"
+	"meridian/internal/testing/envtest"
 )
 
 const (

@@ -57,7 +57,7 @@ func installed(t *testing.T, prefix string) {
 	}
 }
 
-// TestDocumentedInstallation runs configs/node.yaml and configs/service.yaml from
+// TestDocumentedInstallation runs configs/examples/node.yaml and configs/examples/service.yaml from
 // /etc/meridian of an installation, as the user of the unit and with the folders
 // that the unit makes.
 func TestDocumentedInstallation(t *testing.T) {
@@ -65,7 +65,7 @@ func TestDocumentedInstallation(t *testing.T) {
 	dir, inside := folder(t), namespace(t)
 	run(t, "make", "-s", "-C", root, "install", "VERSION="+version, "DESTDIR="+dir, "PREFIX=/usr")
 	run(t, "install", "-d", "-m", "0755", dir+"/etc/meridian", dir+"/tmp")
-	run(t, "cp", root+"/configs/node.yaml", root+"/configs/service.yaml", dir+"/etc/meridian")
+	run(t, "cp", root+"/configs/examples/node.yaml", root+"/configs/examples/service.yaml", dir+"/etc/meridian")
 	run(t, "install", "-d", "-m", "0750", "-o", fmt.Sprint(user), dir+"/run/meridian", dir+"/var/lib/meridian")
 	script := fmt.Sprintf("echo 53 > /proc/sys/net/ipv4/ip_unprivileged_port_start; exec chroot --userspec=%[1]d:%[1]d %[2]s /usr/bin/meridian serve -c /etc/meridian/node.yaml", user, dir)
 	start(t, nil, append(append([]string{}, inside...), "sh", "-ec", script)...)

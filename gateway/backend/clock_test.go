@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/clocktest"
+	"meridian/internal/testing/clocktest"
 )
 
 // TestClockSet: what waits for a time waits neither longer nor shorter when the

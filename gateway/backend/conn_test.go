@@ -17,7 +17,7 @@ import (
 
 	"meridian/gateway/backend"
 	"meridian/gateway/breaker"
-	"meridian/internal/clocktest"
+	"meridian/internal/testing/clocktest"
 )
 
 // hello serves a greeting on a listener until the test ends.

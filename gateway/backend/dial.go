@@ -15,7 +15,7 @@ import (
 	"net/url"
 	"time"
 
-	"meridian/tcp"
+	"meridian/internal/network/tcp"
 )
 
 const (

@@ -17,7 +17,7 @@ import (
 
 	"meridian/gateway/backend"
 	"meridian/gateway/breaker"
-	"meridian/internal/clocktest"
+	"meridian/internal/testing/clocktest"
 )
 
 // load sends n requests with some in parallel and counts what came of them, by

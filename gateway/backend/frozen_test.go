@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"meridian/gateway/backend"
-	"meridian/internal/clocktest"
+	"meridian/internal/testing/clocktest"
 )
 
 // frozen is a connection that can lose its other end without a sign.

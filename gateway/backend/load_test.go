@@ -19,7 +19,7 @@ import (
 
 	"meridian/gateway/backend"
 	"meridian/gateway/breaker"
-	"meridian/internal/clocktest"
+	"meridian/internal/testing/clocktest"
 )
 
 // TestExamplePoolOnSockets is the table of TestExamplePool with two servers, its times

@@ -13,7 +13,7 @@ import (
 
 	"meridian/gateway/backend"
 	"meridian/gateway/breaker"
-	"meridian/internal/clocktest"
+	"meridian/internal/testing/clocktest"
 )
 
 // farm is backends a, b, c … at 192.0.2.1, .2, .3 … with their answers.

@@ -10,7 +10,7 @@ import (
 
 	"meridian/gateway/backend"
 	"meridian/gateway/breaker"
-	"meridian/internal/clocktest"
+	"meridian/internal/testing/clocktest"
 )
 
 func TestBuildRefuses(t *testing.T) {

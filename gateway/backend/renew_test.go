@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"meridian/gateway/backend"
-	"meridian/internal/clocktest"
+	"meridian/internal/testing/clocktest"
 )
 
 // TestRenew: without any request, addresses change when Renew says so, at once,

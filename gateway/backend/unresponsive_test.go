@@ -9,7 +9,7 @@ import (
 
 	"meridian/gateway/backend"
 	"meridian/gateway/breaker"
-	"meridian/internal/clocktest"
+	"meridian/internal/testing/clocktest"
 )
 
 // TestUnresponsiveBackends: a backend is silent when at least two attempts and all of 10 s

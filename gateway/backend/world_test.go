@@ -21,7 +21,7 @@ import (
 
 	"meridian/gateway/backend"
 	"meridian/gateway/breaker"
-	"meridian/internal/porttest"
+	"meridian/internal/testing/porttest"
 )
 
 // names is a hand-written resolver.

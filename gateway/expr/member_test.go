@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"meridian/internal/longtest"
+	"meridian/internal/testing/longtest"
 )
 
 // extremes are sources of values at the edges of their types, by the name that

@@ -5,7 +5,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"meridian/internal/leaktest"
+	"meridian/internal/testing/leaktest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(leaktest.Settled(m)) }

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"meridian/gateway/h1"
-	"meridian/internal/clocktest"
+	"meridian/internal/testing/clocktest"
 )
 
 // pipes is a backend in memory: what Dial opens, and how many were opened.

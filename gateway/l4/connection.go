@@ -10,7 +10,7 @@ import (
 
 	"meridian/gateway/backend"
 	"meridian/gateway/sampling"
-	"meridian/tcp"
+	"meridian/internal/network/tcp"
 )
 
 // connection is a TCP connection of a client.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"meridian/gateway/backend"
-	"meridian/udp"
+	"meridian/internal/network/udp"
 )
 
 // port is the socket of a UDP address with the sessions of its clients. A client is

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"meridian/gateway/backend"
-	"meridian/udp"
+	"meridian/internal/network/udp"
 )
 
 // udpLoops has up to one loop for every processor. An address has one of them, so

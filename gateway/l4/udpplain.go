@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"meridian/gateway/backend"
-	"meridian/udp"
+	"meridian/internal/network/udp"
 )
 
 // plainMover is a mover for any system: a goroutine reads what clients send, and one

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"meridian/gateway/backend"
-	"meridian/udp"
+	"meridian/internal/network/udp"
 )
 
 // session is what a client of a UDP listener and a backend send each other. It ends

@@ -5,7 +5,7 @@ import (
 	"sort"
 	"strings"
 
-	"meridian/textfile/pasted"
+	"meridian/internal/text/textfile/pasted"
 )
 
 // pastedHint returns an addition to an error message if the line of the error has a

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/clocktest"
+	"meridian/internal/testing/clocktest"
 )
 
 // slowHost takes its time for everything.

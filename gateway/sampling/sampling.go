@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"meridian/tcp"
+	"meridian/internal/network/tcp"
 )
 
 // Sink receives samples. Its methods are called from many goroutines and must not

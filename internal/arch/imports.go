@@ -43,7 +43,7 @@ func checkLayers(t *Tree) []Finding {
 		for _, spec := range f.AST.Imports {
 			target, own := ours(importPath(spec))
 			if own && !allowed(f, row, target) {
-				out = append(out, t.at(f, spec.Pos(), "%s imports %s; it may import of ours: %s", f.Dir, target, listOf(row.allow)))
+				out = append(out, t.at(f, spec.Pos(), "%s may not import %s", f.Dir, target))
 			}
 		}
 	}
@@ -51,15 +51,14 @@ func checkLayers(t *Tree) []Finding {
 }
 
 // allowed reports whether f may import target. A test may also import other
-// packages of the same owner (a server's tests its client), and the test
-// support under internal.
+// packages of the same component (a server's tests its client), and the test
+// support under internal/testing.
 func allowed(f *File, row layer, target string) bool {
-	support := strings.HasPrefix(target, "internal/")
 	switch {
-	case f.Dir == target, f.Test && !support && top(f.Dir) == top(target):
+	case f.Dir == target, f.Test && component(f.Dir) == component(target):
 		return true
-	case support:
-		return f.Test || top(f.Dir) == "e2e" || top(f.Dir) == "bench"
+	case isTestSupport(target):
+		return f.Test || strings.HasPrefix(f.Dir, "e2e")
 	case !row.mayImport(f.Dir, target):
 		return false
 	}
@@ -69,22 +68,7 @@ func allowed(f *File, row layer, target string) bool {
 // admits reports whether target may be imported by the package in dir.
 func admits(dir, target string) bool {
 	to, _ := layerOf(target)
-	return to.only == "" || related(dir, target) || slices.Contains(strings.Fields(to.only), owner(dir))
-}
-
-// owner returns the name under which layer.only lists a folder.
-func owner(dir string) string {
-	if top(dir) == "cmd" {
-		return dir
-	}
-	return top(dir)
-}
-
-func listOf(names []string) string {
-	if len(names) == 0 {
-		return "nothing"
-	}
-	return strings.Join(names, ", ")
+	return to.only == "" || related(dir, target) || slices.Contains(strings.Fields(to.only), component(dir))
 }
 
 // impure returns the packages of the standard library that a pure package must

@@ -19,66 +19,66 @@ type layer struct {
 // finding.
 func layers() []layer {
 	words := []string{"routing"}
-	files := []string{"routing", "textfile"}
+	files := []string{"routing", "internal/text/textfile"}
 	return []layer{
 		{path: "routing", pure: true},
-		{path: "intent", pure: true},
+		{path: "cluster/intent", pure: true},
 		{path: "gateway/breaker", pure: true},
-		{path: "autoscale", allow: []string{"calendar", "duration", "textfile/table"}, pure: true},
-		{path: "forecast", allow: []string{"routing", "admin/api"}, pure: true},
-		{path: "autoscale/driver", allow: []string{"outgoing", "store", "subprocess", "textfile"}},
-		{path: "outgoing"},
-		{path: "dnswire"},
-		{path: "resolver", allow: []string{"dnswire"}},
-		{path: "udp"},
-		{path: "tcp"},
-		{path: "subprocess"},
-		{path: "store"},
-		{path: "secret"},
-		{path: "textfile"},
-		{path: "textfile/...", pure: true},
-		{path: "duration", pure: true},
-		{path: "calendar", pure: true},
-		{path: "geo", allow: []string{"routing", "textfile", "textfile/table"}},
-		{path: "geo/...", allow: words},
-		{path: "geo/gen", allow: []string{"geo", "routing"}},
-		{path: "geo/rtt", allow: words, pure: true},
+		{path: "internal/autoscale", allow: []string{"internal/text/calendar", "internal/text/duration", "internal/text/textfile/table"}, pure: true},
+		{path: "routing/forecast", allow: []string{"routing", "admin/api"}, pure: true},
+		{path: "internal/autoscale/driver", allow: []string{"internal/network/outgoing", "internal/storage/store", "internal/subprocess", "internal/text/textfile"}},
+		{path: "internal/network/outgoing"},
+		{path: "internal/network/dnswire"},
+		{path: "internal/network/resolver", allow: []string{"internal/network/dnswire"}},
+		{path: "internal/network/udp"},
+		{path: "internal/network/tcp"},
+		{path: "internal/subprocess"},
+		{path: "internal/storage/store"},
+		{path: "internal/storage/secret"},
+		{path: "internal/text/textfile"},
+		{path: "internal/text/textfile/...", pure: true},
+		{path: "internal/text/duration", pure: true},
+		{path: "internal/text/calendar", pure: true},
+		{path: "routing/geo", allow: []string{"routing", "internal/text/textfile", "internal/text/textfile/table"}},
+		{path: "routing/geo/...", allow: words},
+		{path: "routing/geo/gen", allow: []string{"routing/geo", "routing"}},
+		{path: "routing/geo/rtt", allow: words, pure: true},
 		{path: "healthprobe", allow: words},
 		{path: "healthprobe/...", allow: words},
-		{path: "dnsserver", allow: []string{"routing", "dnswire", "udp"}},
-		{path: "dnsserver/...", allow: []string{"routing", "dnswire"}},
+		{path: "dnsserver", allow: []string{"routing", "internal/network/dnswire", "internal/network/udp"}},
+		{path: "dnsserver/...", allow: []string{"routing", "internal/network/dnswire"}},
 		{path: "gateway", allow: files},
 		{path: "gateway/...", allow: words},
-		{path: "gateway/policy", allow: []string{"routing", "textfile/pasted"}},
-		{path: "gateway/backend", allow: []string{"routing", "tcp"}},
-		{path: "gateway/sampling", allow: []string{"tcp"}},
-		{path: "gateway/l4", allow: []string{"tcp", "udp"}},
-		{path: "cluster", allow: []string{"tcp"}},
+		{path: "gateway/policy", allow: []string{"routing", "internal/text/textfile/pasted"}},
+		{path: "gateway/backend", allow: []string{"routing", "internal/network/tcp"}},
+		{path: "gateway/sampling", allow: []string{"internal/network/tcp"}},
+		{path: "gateway/l4", allow: []string{"internal/network/tcp", "internal/network/udp"}},
+		{path: "cluster", allow: []string{"internal/network/tcp"}},
 		{path: "cluster/..."},
-		{path: "drill", allow: []string{"routing", "intent", "calendar"}},
-		{path: "configs", allow: []string{"routing", "textfile", "textfile/pasted", "duration", "calendar", "dnswire", "dnsserver", "geo", "healthprobe", "drill", "autoscale", "autoscale/driver", "gateway", "gateway/policy", "gateway/pipeline", "gateway/backend", "gateway/breaker"}},
-		{path: "configs/...", allow: []string{"routing", "dnswire", "gateway/policy", "autoscale", "textfile/pasted"}},
-		{path: "admin", allow: []string{"routing", "intent", "drill", "duration", "textfile"}},
-		{path: "admin/api", allow: []string{"routing", "duration"}},
-		{path: "admin/client", allow: []string{"admin/api", "textfile"}, only: "cmd/meridian demo e2e bench"},
-		{path: "node", allow: []string{"*"}, only: "cmd/meridian e2e bench"},
+		{path: "internal/drill", allow: []string{"routing", "cluster/intent", "internal/text/calendar"}},
+		{path: "configs", allow: []string{"routing", "internal/text/textfile", "internal/text/textfile/pasted", "internal/text/duration", "internal/text/calendar", "internal/network/dnswire", "dnsserver", "routing/geo", "healthprobe", "internal/drill", "internal/autoscale", "internal/autoscale/driver", "gateway", "gateway/policy", "gateway/pipeline", "gateway/backend", "gateway/breaker"}},
+		{path: "configs/...", allow: []string{"routing", "internal/network/dnswire", "gateway/policy", "internal/autoscale", "internal/text/textfile/pasted"}},
+		{path: "admin", allow: []string{"routing", "cluster/intent", "internal/drill", "internal/text/duration", "internal/text/textfile"}},
+		{path: "admin/api", allow: []string{"routing", "internal/text/duration"}},
+		{path: "admin/client", allow: []string{"admin/api", "internal/text/textfile"}, only: "cmd/meridian cmd/meridian/demo e2e e2e/bench"},
+		{path: "node", allow: []string{"*"}, only: "cmd/meridian e2e e2e/bench"},
 		{path: "node/...", allow: []string{"*"}},
-		{path: "demo", allow: []string{"admin/client", "admin/api", "dnswire", "routing", "subprocess"}, only: "cmd/meridian e2e"},
-		{path: "cmd/meridian", allow: []string{"demo", "node", "configs", "configs/azure", "admin/client", "admin/api", "gateway/policy", "textfile", "textfile/pasted", "duration", "calendar", "autoscale"}},
+		{path: "cmd/meridian/demo", allow: []string{"admin/client", "admin/api", "internal/network/dnswire", "routing", "internal/subprocess"}, only: "cmd/meridian e2e"},
+		{path: "cmd/meridian", allow: []string{"cmd/meridian/demo", "node", "configs", "configs/azure", "admin/client", "admin/api", "gateway/policy", "internal/text/textfile", "internal/text/textfile/pasted", "internal/text/duration", "internal/text/calendar", "internal/autoscale"}},
 		{path: "e2e", allow: []string{"node", "configs", "admin/client", "admin/api"}},
 		{path: "e2e/...", allow: []string{"node", "configs", "admin/client", "admin/api"}},
-		{path: "bench", allow: []string{"node", "configs", "admin/client", "admin/api", "dnswire"}},
-		{path: "bench/...", allow: []string{"node", "configs", "admin/client", "admin/api", "dnswire", "geo", "geo/rtt", "routing"}},
+		{path: "e2e/bench", allow: []string{"node", "configs", "admin/client", "admin/api", "internal/network/dnswire"}},
+		{path: "e2e/bench/...", allow: []string{"node", "configs", "admin/client", "admin/api", "internal/network/dnswire", "routing/geo", "routing/geo/rtt", "routing"}},
 		{path: "internal/arch"},
-		{path: "internal/notices"},
-		{path: "internal/simnet"},
-		{path: "internal/dnstest"},
-		{path: "internal/leaktest"},
-		{path: "internal/geotest", allow: []string{"geo", "geo/rtt", "routing"}},
-		{path: "internal/clocktest"},
-		{path: "internal/longtest"},
-		{path: "internal/envtest"},
-		{path: "internal/porttest"},
+		{path: "internal/licenses"},
+		{path: "internal/testing/simnet"},
+		{path: "internal/testing/dnstest"},
+		{path: "internal/testing/leaktest"},
+		{path: "internal/testing/geotest", allow: []string{"routing/geo", "routing/geo/rtt", "routing"}},
+		{path: "internal/testing/clocktest"},
+		{path: "internal/testing/longtest"},
+		{path: "internal/testing/envtest"},
+		{path: "internal/testing/porttest"},
 	}
 }
 
@@ -102,24 +102,45 @@ func layerOf(dir string) (layer, bool) {
 	return rows[best], true
 }
 
-// top returns the first element of a package's folder, which identifies its
-// owner.
-func top(dir string) string {
-	first, _, _ := strings.Cut(dir, "/")
-	return first
+// nestedComponents lists the components that live inside another top-level
+// folder. Sharing a folder gives no right to import: routing may not import
+// routing/geo.
+func nestedComponents() []string {
+	return []string{
+		"cmd/meridian/demo", "cmd/meridian", "routing/geo", "routing/forecast", "cluster/intent", "e2e/bench",
+		"internal/autoscale", "internal/text/textfile",
+	}
 }
 
-// mayImport reports whether the package in dir may import ours in target.
+// component returns the root folder of the component that a package belongs to.
+// Each other package under internal is a component of its own.
+func component(dir string) string {
+	for _, root := range nestedComponents() {
+		if dir == root || strings.HasPrefix(dir, root+"/") {
+			return root
+		}
+	}
+	if first, _, _ := strings.Cut(dir, "/"); first != "internal" {
+		return first
+	}
+	return dir
+}
+
+// isTestSupport reports whether a package exists only to support tests.
+func isTestSupport(dir string) bool { return strings.HasPrefix(dir, "internal/testing/") }
+
+// mayImport reports whether the package in dir may import the one in target.
 func (l layer) mayImport(dir, target string) bool {
 	return related(dir, target) || slices.Contains(l.allow, target) || slices.Contains(l.allow, "*")
 }
 
-// related reports whether target is a subpackage of dir, or both are
-// subpackages of one package that is not internal. A client never imports from
-// the server beside it: admin/client may import only admin/api.
+// related reports whether target is a subpackage of the component that dir
+// belongs to. The admin API is stricter, because its client and its server must
+// not import each other.
 func related(dir, target string) bool {
-	if strings.HasPrefix(target, dir+"/") {
-		return target != "admin/client"
+	root := component(dir)
+	if root != component(target) || target == root {
+		return false
 	}
-	return top(dir) == top(target) && strings.Contains(target, "/") && top(dir) != "internal" && top(dir) != "admin"
+	return root != "admin" || dir == root && target != "admin/client"
 }

@@ -8,7 +8,7 @@ import (
 // library lists the packages that may import a third-party module.
 type library struct {
 	path  string // module, or the part of it to which the row applies
-	in    string // top folders, separated by spaces; "*" for every package that is not pure
+	in    string // components or packages, separated by spaces; "*" for every package that is not pure
 	tests bool   // only tests and test support may import it
 }
 
@@ -17,19 +17,19 @@ type library struct {
 func libraries() []library {
 	return []library{
 		{path: "github.com/mholt/acmez", in: "node/certificates"},
-		{path: "github.com/miekg/dns", in: "dnswire dnsserver resolver demo internal/dnstest"},
-		{path: "github.com/oschwald/maxminddb-golang", in: "geo"},
+		{path: "github.com/miekg/dns", in: "internal/network/dnswire dnsserver internal/network/resolver cmd/meridian/demo internal/testing/dnstest"},
+		{path: "github.com/oschwald/maxminddb-golang", in: "routing/geo"},
 		{path: "github.com/danielgtaylor/huma", in: "admin"},
-		{path: "go.yaml.in/yaml", in: "configs cmd/meridian autoscale/driver"},
+		{path: "go.yaml.in/yaml", in: "configs cmd/meridian internal/autoscale/driver"},
 		{path: "github.com/santhosh-tekuri/jsonschema", tests: true},
 		{path: "github.com/spf13/cobra", in: "cmd/meridian"},
 		{path: "github.com/spf13/pflag", in: "cmd/meridian"},
 		{path: "github.com/jmespath/go-jmespath", in: "cmd/meridian"},
-		{path: "github.com/fsnotify/fsnotify", in: "node/filewatch geo"},
+		{path: "github.com/fsnotify/fsnotify", in: "node/filewatch routing/geo"},
 		{path: "github.com/hashicorp/memberlist", in: "cluster"},
 		{path: "github.com/hashicorp/go-msgpack", in: "cluster"},
 		{path: "github.com/hashicorp/go-metrics", in: "cluster"},
-		{path: "golang.org/x/crypto", in: "secret"},
+		{path: "golang.org/x/crypto", in: "internal/storage/secret"},
 		{path: "github.com/pires/go-proxyproto", in: "gateway/backend gateway/l4"},
 		{path: "github.com/prometheus/client_golang", in: "*"},
 		{path: "github.com/prometheus/client_model", in: "*"},
@@ -84,7 +84,7 @@ func checkLibraries(t *Tree) []Finding {
 // foreign returns what is wrong with f importing p, or "".
 func foreign(f *File, p string) string {
 	l, known := libraryOf(p)
-	support := f.Test || strings.HasPrefix(f.Dir, "internal/")
+	support := f.Test || isTestSupport(f.Dir)
 	switch {
 	case !known:
 		return "the module has no row in internal/arch/libraries.go"
@@ -94,9 +94,9 @@ func foreign(f *File, p string) string {
 		return "only tests may"
 	case l.in == "*":
 		return impureOnly(f)
-	case slices.Contains(strings.Fields(l.in), owner(f.Dir)), slices.Contains(strings.Fields(l.in), f.Dir):
+	case slices.Contains(strings.Fields(l.in), component(f.Dir)), slices.Contains(strings.Fields(l.in), f.Dir):
 		return ""
-	case f.Test && top(f.Dir) == "e2e":
+	case f.Test && component(f.Dir) == "e2e":
 		return ""
 	}
 	return "only " + strings.ReplaceAll(l.in, " ", ", ") + " may"

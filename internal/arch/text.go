@@ -29,7 +29,7 @@ func checkLater(t *Tree) []Finding {
 func checkSleep(t *Tree) []Finding {
 	var out []Finding
 	for _, f := range t.Files {
-		if !f.Test || imports(f, "testing/synctest") || imports(f, "meridian/internal/clocktest") {
+		if !f.Test || imports(f, "testing/synctest") || imports(f, "meridian/internal/testing/clocktest") {
 			continue
 		}
 		ast.Inspect(f.AST, func(n ast.Node) bool {
@@ -59,12 +59,12 @@ func selector(expr ast.Node) string {
 // for equality.
 func written() []string {
 	return []string{
-		"geo/cachefile.go",  // the build date of a database, on disk
-		"geo/rtt/series.go", // the dates of samples, in the learned table
+		"routing/geo/cachefile.go",  // the build date of a database, on disk
+		"routing/geo/rtt/series.go", // the dates of samples, in the learned table
 		"dnsserver/optreply.go", "dnsserver/respond.go", "dnsserver/tsig.go", "dnsserver/worker.go",
-		"drill/stamp.go", "gateway/accesslog.go",
+		"internal/drill/stamp.go", "gateway/accesslog.go",
 		"gateway/expr/time.go", "healthprobe/options.go", "healthprobe/row.go", "healthprobe/schedule.go",
-		"intent/clock.go", "node/beacon/token.go", "node/certificates/metrics.go", "node/members/members.go", "node/drills/drills.go", "node/journal/journal.go", "outgoing/post.go", "resolver/resolvconf.go", "store/header.go",
+		"cluster/intent/clock.go", "node/beacon/token.go", "node/certificates/metrics.go", "node/members/members.go", "node/drillrunner/drills.go", "node/journal/journal.go", "internal/network/outgoing/post.go", "internal/network/resolver/resolvconf.go", "internal/storage/store/header.go",
 	}
 }
 
@@ -73,8 +73,7 @@ func written() []string {
 func checkInstants(t *Tree) []Finding {
 	var out []Finding
 	for _, f := range t.Files {
-		top, _, _ := strings.Cut(f.Path, "/")
-		if f.Test || slices.Contains(written(), f.Path) || slices.Contains([]string{"bench", "demo", "tools"}, top) {
+		if f.Test || slices.Contains(written(), f.Path) || slices.Contains([]string{"e2e/bench", "cmd/meridian/demo"}, component(f.Dir)) {
 			continue
 		}
 		ast.Inspect(f.AST, func(n ast.Node) bool {

@@ -12,8 +12,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/configs"
+	"meridian/internal/storage/store"
 	"meridian/node/journal"
-	"meridian/store"
 )
 
 // Base is what all parts of one node share.

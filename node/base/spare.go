@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/store"
+	"meridian/internal/storage/store"
 )
 
 // retryPart is how often a missing part is tried again.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/store"
+	"meridian/internal/storage/store"
 )
 
 // PlanBlob is the state file of the plan in service. A node that has one has

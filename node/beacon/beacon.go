@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"meridian/configs"
-	"meridian/dnswire"
 	"meridian/gateway"
+	"meridian/internal/network/dnswire"
 	"meridian/node/current"
 	"meridian/routing"
 )

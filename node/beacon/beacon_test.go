@@ -9,8 +9,8 @@ import (
 
 	"meridian/configs"
 	"meridian/dnsserver"
-	"meridian/dnswire"
 	"meridian/gateway"
+	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
 

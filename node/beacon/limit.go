@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"meridian/geo/rtt"
+	"meridian/routing/geo/rtt"
 )
 
 // Limits for one period of tokenLifetime.

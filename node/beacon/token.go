@@ -10,8 +10,8 @@ import (
 	"net/netip"
 	"time"
 
-	"meridian/geo/rtt"
-	"meridian/secret"
+	"meridian/internal/storage/secret"
+	"meridian/routing/geo/rtt"
 )
 
 // A token is tokenPrefix followed by a nonce and an AES-GCM ciphertext in base 32. The

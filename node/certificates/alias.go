@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 )
 
 // maxAliases is the most CNAME records that are followed.

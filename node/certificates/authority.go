@@ -15,9 +15,9 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 
 	"meridian/configs"
+	"meridian/internal/network/outgoing"
+	"meridian/internal/storage/secret"
 	"meridian/node/replica"
-	"meridian/outgoing"
-	"meridian/secret"
 )
 
 const (

@@ -15,13 +15,13 @@ import (
 
 	"meridian/cluster"
 	"meridian/configs"
-	"meridian/dnswire"
 	"meridian/gateway"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/storage/secret"
 	"meridian/node/base"
 	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/node/replica"
-	"meridian/secret"
 )
 
 // Certificates holds the certificates of the service, and orders them when it is

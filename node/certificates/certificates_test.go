@@ -17,8 +17,8 @@ import (
 
 	"meridian/cluster"
 	"meridian/configs"
-	"meridian/dnswire"
-	"meridian/secret"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/storage/secret"
 )
 
 // certified makes an item with a self-signed certificate.

@@ -11,7 +11,7 @@ import (
 
 	"meridian/cluster"
 	"meridian/configs"
-	"meridian/secret"
+	"meridian/internal/storage/secret"
 )
 
 // item is what the nodes know of the certificate for a host. It is replicated, and

@@ -11,7 +11,7 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 
 	"meridian/configs"
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 )
 
 const (

@@ -10,10 +10,10 @@ import (
 
 	"meridian/cluster"
 	"meridian/configs"
+	"meridian/internal/storage/secret"
+	"meridian/internal/storage/store"
 	"meridian/node/members"
 	"meridian/node/replica"
-	"meridian/secret"
-	"meridian/store"
 )
 
 // TestReleasedAccount opens the ACME account that f9226ea9 stored. No command

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"meridian/secret"
+	"meridian/internal/storage/secret"
 )
 
 // table finds certificates by the name that a client asks for. It does not change.

@@ -11,7 +11,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/dnsserver"
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 	"meridian/node/base"
 	"meridian/node/current"
 	"meridian/node/delivery"

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/dnswire"
-	"meridian/duration"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/text/duration"
 )
 
 // Records lists the records that are answered, by name. With SetRecord and

@@ -6,7 +6,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/dnsserver"
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 	"meridian/node/replica"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/intent"
+	"meridian/cluster/intent"
 	"meridian/routing"
 )
 

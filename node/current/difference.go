@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"meridian/admin/api"
-	"meridian/intent"
+	"meridian/cluster/intent"
 	"meridian/routing"
 )
 

@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/dnsserver"
-	"meridian/geo"
-	"meridian/intent"
-	"meridian/internal/geotest"
+	"meridian/internal/testing/geotest"
 	"meridian/routing"
+	"meridian/routing/geo"
 )
 
 // compiled is a document compiled outside of any node.

@@ -5,11 +5,11 @@ import (
 	"strings"
 	"time"
 
-	"meridian/dnswire"
-	"meridian/drill"
+	"meridian/cluster/intent"
 	"meridian/healthprobe"
-	"meridian/intent"
-	"meridian/resolver"
+	"meridian/internal/drill"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/network/resolver"
 	"meridian/routing"
 )
 

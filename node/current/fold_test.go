@@ -9,10 +9,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"meridian/dnswire"
+	"meridian/cluster/intent"
 	"meridian/healthprobe"
-	"meridian/intent"
-	"meridian/resolver"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/network/resolver"
 	"meridian/routing"
 )
 

@@ -15,13 +15,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/admin/api"
+	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/dnsserver"
-	"meridian/geo"
-	"meridian/geo/rtt"
 	"meridian/healthprobe"
-	"meridian/intent"
 	"meridian/routing"
+	"meridian/routing/geo"
+	"meridian/routing/geo/rtt"
 )
 
 // Generation is a compiled service document: everything that does not depend on

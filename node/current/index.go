@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"meridian/configs"
-	"meridian/dnswire"
 	"meridian/healthprobe"
+	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
 

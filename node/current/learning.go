@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"meridian/configs"
-	"meridian/geo"
-	"meridian/geo/rtt"
 	"meridian/routing"
+	"meridian/routing/geo"
+	"meridian/routing/geo/rtt"
 )
 
 // routes returns the learned table if the plan routes by it, and otherwise nil.

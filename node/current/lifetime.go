@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"meridian/dnsserver"
-	"meridian/dnswire"
-	"meridian/resolver"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/network/resolver"
 	"meridian/routing"
 )
 

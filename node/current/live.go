@@ -5,11 +5,11 @@ import (
 	"slices"
 	"time"
 
+	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/dnsserver"
-	"meridian/dnswire"
 	"meridian/healthprobe"
-	"meridian/intent"
+	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
 

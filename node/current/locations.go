@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/dnswire"
-	"meridian/drill"
-	"meridian/intent"
+	"meridian/cluster/intent"
+	"meridian/internal/drill"
+	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
 

@@ -3,8 +3,8 @@ package current
 import (
 	"testing"
 
-	"meridian/drill"
-	"meridian/intent"
+	"meridian/cluster/intent"
+	"meridian/internal/drill"
 	"meridian/routing"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
-	"meridian/geo"
 	"meridian/routing"
+	"meridian/routing/geo"
 )
 
 // NeverChosen is a location that a Performance profile ranks first for no client,

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"testing"
 
+	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/geo"
-	"meridian/geo/rtt"
-	"meridian/intent"
-	"meridian/internal/longtest"
+	"meridian/internal/testing/longtest"
 	"meridian/routing"
+	"meridian/routing/geo"
+	"meridian/routing/geo/rtt"
 )
 
 // surrounded declares a location in the South Pacific with three others around it.

@@ -5,10 +5,10 @@ import (
 	"strconv"
 	"strings"
 
-	"meridian/drill"
+	"meridian/cluster/intent"
 	"meridian/gateway/backend"
 	"meridian/healthprobe"
-	"meridian/intent"
+	"meridian/internal/drill"
 	"meridian/routing"
 )
 

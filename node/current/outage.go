@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/drill"
 	"meridian/healthprobe"
-	"meridian/intent"
+	"meridian/internal/drill"
 	"meridian/routing"
 )
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"meridian/dnsserver"
-	"meridian/dnswire"
-	"meridian/geo"
+	"meridian/internal/network/dnswire"
 	"meridian/routing"
+	"meridian/routing/geo"
 )
 
 // OwnAnswer is the answer to a name in one of our zones: addresses or another

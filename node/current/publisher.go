@@ -10,13 +10,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/admin/api"
+	"meridian/cluster/intent"
 	"meridian/dnsserver"
-	"meridian/dnswire"
-	"meridian/geo/rtt"
 	"meridian/healthprobe"
-	"meridian/intent"
-	"meridian/resolver"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/network/resolver"
 	"meridian/routing"
+	"meridian/routing/geo/rtt"
 )
 
 // ruleEvery is how often the quorum decides when no new votes arrive.

@@ -14,9 +14,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"meridian/dnsserver"
-	"meridian/dnswire"
-	"meridian/internal/clocktest"
-	"meridian/resolver"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/network/resolver"
+	"meridian/internal/testing/clocktest"
 )
 
 // stand is a publisher without a node around it.

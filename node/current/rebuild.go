@@ -3,7 +3,7 @@ package current
 import (
 	"fmt"
 
-	"meridian/geo/rtt"
+	"meridian/routing/geo/rtt"
 )
 
 // The client table has to be rebuilt when a learned table changes some route, and

@@ -12,15 +12,15 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/dnsserver"
-	"meridian/dnswire"
-	"meridian/geo"
-	"meridian/geo/rtt"
-	"meridian/intent"
-	"meridian/internal/clocktest"
-	"meridian/internal/geotest"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/testing/clocktest"
+	"meridian/internal/testing/geotest"
 	"meridian/routing"
+	"meridian/routing/geo"
+	"meridian/routing/geo/rtt"
 )
 
 // The addresses of the endpoints in learningDocument. By distance, 8.8.8.0/24 gets

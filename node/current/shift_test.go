@@ -6,12 +6,12 @@ import (
 	"strings"
 	"testing"
 
+	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/geo"
-	"meridian/geo/rtt"
-	"meridian/intent"
-	"meridian/internal/longtest"
+	"meridian/internal/testing/longtest"
 	"meridian/routing"
+	"meridian/routing/geo"
+	"meridian/routing/geo/rtt"
 )
 
 const coasts = head + `

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"meridian/configs"
-	"meridian/dnswire"
 	"meridian/gateway"
 	"meridian/healthprobe"
+	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
 

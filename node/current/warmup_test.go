@@ -10,9 +10,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"meridian/cluster/intent"
 	"meridian/healthprobe"
-	"meridian/intent"
-	"meridian/internal/clocktest"
+	"meridian/internal/testing/clocktest"
 	"meridian/routing"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"meridian/dnsserver"
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 )
 
 // zoneDifference lists how two plans' zones differ apart from the answers of

@@ -3,7 +3,7 @@ package delegation
 import (
 	"slices"
 
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 )
 
 // reserved reports whether a zone is under a name that is never delegated:

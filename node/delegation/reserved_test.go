@@ -3,7 +3,7 @@ package delegation
 import (
 	"testing"
 
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 )
 
 func TestReserved(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"net/netip"
 	"slices"
 
-	"meridian/dnswire"
-	"meridian/resolver"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/network/resolver"
 )
 
 // findDS records a server of the parent that has a DS record of the zone.

@@ -12,9 +12,9 @@ import (
 
 	"meridian/admin/api"
 	"meridian/dnsserver"
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/network/resolver"
 	"meridian/node/current"
-	"meridian/resolver"
 )
 
 // Times of the delegation check.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"meridian/drill"
+	"meridian/cluster/intent"
 	"meridian/gateway"
-	"meridian/intent"
+	"meridian/internal/drill"
 	"meridian/node/current"
 	"meridian/node/journal"
 	"meridian/routing"

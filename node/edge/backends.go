@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/cluster/intent"
 	"meridian/gateway/backend"
-	"meridian/intent"
 	"meridian/node/current"
-	"meridian/node/orders"
+	"meridian/node/overrides"
 	"meridian/node/upstream"
 )
 
@@ -45,7 +45,7 @@ func (ed *Edge) Backend(ctx context.Context, name string) (api.Backend, error) {
 		}
 	}
 	err = api.Errorf(api.NotFound, "backend %q: no such backend in the plan", name)
-	return api.Backend{}, orders.PoolNamed(l, intent.BackendObject(strings.ToLower(name)), err)
+	return api.Backend{}, overrides.PoolNamed(l, intent.BackendObject(strings.ToLower(name)), err)
 }
 
 func (ed *Edge) showBackend(l *current.Live, b *backend.Backend, seen []map[string]api.BackendState) api.Backend {

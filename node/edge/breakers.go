@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/cluster/intent"
 	"meridian/gateway/backend"
 	"meridian/gateway/breaker"
-	"meridian/intent"
 	"meridian/node/members"
 	"meridian/node/replica"
 )

@@ -12,8 +12,8 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
+	"meridian/cluster/intent"
 	"meridian/gateway"
-	"meridian/intent"
 	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/routing"

@@ -11,7 +11,7 @@ import (
 	"meridian/node/base"
 	"meridian/node/current"
 	"meridian/node/members"
-	"meridian/node/orders"
+	"meridian/node/overrides"
 )
 
 // Edge is where requests arrive: the gateway of this node, with its APIs,
@@ -20,7 +20,7 @@ type Edge struct {
 	*base.Base
 	members *members.Members
 	current *current.Publisher
-	Orders  *orders.Orders
+	Orders  *overrides.Orders
 	report  func()                                               // sends this node's report to the others
 	Issued  func(*tls.ClientHelloInfo) (*tls.Certificate, error) // certificates of the service, for tls.Config.GetCertificate
 

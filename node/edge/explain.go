@@ -14,12 +14,12 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
+	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/gateway"
 	"meridian/gateway/breaker"
 	"meridian/gateway/pipeline"
 	"meridian/gateway/policy"
-	"meridian/intent"
 	"meridian/node/current"
 	"meridian/routing"
 )

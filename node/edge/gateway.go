@@ -7,10 +7,10 @@ import (
 	"net/http"
 
 	"meridian/cluster"
+	"meridian/cluster/intent"
 	"meridian/gateway"
 	"meridian/gateway/l4"
 	"meridian/gateway/sampling"
-	"meridian/intent"
 	"meridian/node/current"
 )
 

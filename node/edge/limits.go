@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"meridian/cluster"
+	"meridian/cluster/intent"
 	"meridian/gateway/limit"
-	"meridian/intent"
 )
 
 const (

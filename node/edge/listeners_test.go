@@ -7,7 +7,7 @@ import (
 
 	"meridian/configs"
 	"meridian/gateway/l4"
-	"meridian/internal/clocktest"
+	"meridian/internal/testing/clocktest"
 	"meridian/node/base"
 	"meridian/node/current"
 )

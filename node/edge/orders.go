@@ -3,9 +3,9 @@ package edge
 import (
 	"time"
 
+	"meridian/cluster/intent"
 	"meridian/gateway/backend"
 	"meridian/gateway/breaker"
-	"meridian/intent"
 	"meridian/node/current"
 )
 

@@ -9,16 +9,16 @@ import (
 	"time"
 
 	"meridian/configs"
-	"meridian/dnswire"
 	"meridian/gateway"
 	"meridian/gateway/backend"
 	"meridian/gateway/limit"
 	"meridian/gateway/pipeline"
 	"meridian/healthprobe"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/storage/secret"
 	"meridian/node/base"
 	"meridian/node/current"
 	"meridian/node/upstream"
-	"meridian/secret"
 )
 
 // APIs serves a node's requests, with the APIs and backends of the plan in

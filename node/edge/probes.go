@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/cluster/intent"
 	"meridian/gateway/backend"
 	"meridian/healthprobe"
-	"meridian/intent"
 	"meridian/node/current"
 	"meridian/node/upstream"
 	"meridian/routing"

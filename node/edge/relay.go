@@ -11,12 +11,12 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
+	"meridian/cluster/intent"
 	"meridian/gateway"
-	"meridian/intent"
 	"meridian/node/current"
 	"meridian/node/delivery"
 	"meridian/node/members"
-	"meridian/node/orders"
+	"meridian/node/overrides"
 	"meridian/routing"
 )
 
@@ -69,7 +69,7 @@ func (ed *Edge) Relayable(ctx context.Context, l *current.Live, off routing.Loca
 		return nil
 	}
 	return api.Errorf(api.Conflict, "no relay of another location answers: late clients of %s would be refused (%s); say --bypass %s with a reason to disable it all the same",
-		off, strings.Join(errs, "; "), orders.RuleRelay)
+		off, strings.Join(errs, "; "), overrides.RuleRelay)
 }
 
 // dialRelays connects to relays and returns the errors so far as soon as one

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/intent"
+	"meridian/cluster/intent"
 	"meridian/node/members"
 )
 

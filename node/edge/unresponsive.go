@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"meridian/intent"
+	"meridian/cluster/intent"
 	"meridian/node/members"
 	"meridian/node/replica"
 )

@@ -13,7 +13,7 @@ import (
 
 	"github.com/fsnotify/fsnotify"
 
-	"meridian/textfile"
+	"meridian/internal/text/textfile"
 )
 
 // Times of watching files.

@@ -10,8 +10,8 @@ import (
 
 	"meridian/admin"
 	"meridian/admin/api"
+	"meridian/cluster/intent"
 	"meridian/healthprobe"
-	"meridian/intent"
 	"meridian/node/current"
 	"meridian/routing"
 )

@@ -16,11 +16,11 @@ import (
 
 	"meridian/cluster"
 	"meridian/configs"
-	"meridian/geo/rtt"
-	"meridian/internal/clocktest"
+	"meridian/internal/storage/store"
+	"meridian/internal/testing/clocktest"
 	"meridian/node/replica"
 	"meridian/routing"
-	"meridian/store"
+	"meridian/routing/geo/rtt"
 )
 
 // This file runs services in a fake cluster, on fake time.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/geo/rtt"
 	"meridian/node/replica"
+	"meridian/routing/geo/rtt"
 )
 
 const (

@@ -11,9 +11,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/gateway/sampling"
-	"meridian/geo/rtt"
+	"meridian/internal/network/tcp"
 	"meridian/routing"
-	"meridian/tcp"
+	"meridian/routing/geo/rtt"
 )
 
 // Collector gathers the measurements of one node until the learner takes them. It

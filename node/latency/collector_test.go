@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"meridian/gateway/sampling"
-	"meridian/internal/clocktest"
-	"meridian/tcp"
+	"meridian/internal/network/tcp"
+	"meridian/internal/testing/clocktest"
 )
 
 func TestCollectorMeasuring(t *testing.T) {

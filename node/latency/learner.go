@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/geo/rtt"
 	"meridian/node/replica"
+	"meridian/routing/geo/rtt"
 )
 
 // maxLateReplies is how many replies can wait for the next round. Further ones wait

@@ -8,8 +8,8 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/configs"
-	"meridian/geo/rtt"
 	"meridian/node/replica"
+	"meridian/routing/geo/rtt"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"meridian/admin/api"
-	"meridian/intent"
+	"meridian/cluster/intent"
 	"meridian/node/replica"
 )
 

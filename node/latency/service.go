@@ -12,9 +12,9 @@ import (
 
 	"meridian/cluster"
 	"meridian/configs"
-	"meridian/geo/rtt"
+	"meridian/internal/storage/store"
 	"meridian/node/replica"
-	"meridian/store"
+	"meridian/routing/geo/rtt"
 )
 
 const (

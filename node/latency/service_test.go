@@ -13,7 +13,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/configs"
-	"meridian/geo/rtt"
+	"meridian/routing/geo/rtt"
 )
 
 func TestAllNodesGetOneTable(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/geo/rtt"
 	"meridian/node/replica"
+	"meridian/routing/geo/rtt"
 )
 
 // snapshot is one version of the table. Its content never changes.

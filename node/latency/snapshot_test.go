@@ -3,8 +3,8 @@ package latency
 import (
 	"testing"
 
-	"meridian/geo/rtt"
 	"meridian/node/replica"
+	"meridian/routing/geo/rtt"
 )
 
 // Whatever a file or another node holds, it is either refused or matches its version.

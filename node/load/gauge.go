@@ -5,8 +5,8 @@ import (
 	"runtime/metrics"
 	"time"
 
-	"meridian/autoscale"
 	"meridian/gateway"
+	"meridian/internal/autoscale"
 )
 
 // gauge measures a gateway and what it runs on.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"meridian/autoscale"
 	"meridian/cluster"
+	"meridian/internal/autoscale"
 	"meridian/node/members"
 	"meridian/routing"
 )

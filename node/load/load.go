@@ -7,11 +7,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"meridian/autoscale"
 	"meridian/cluster"
+	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/gateway"
-	"meridian/intent"
+	"meridian/internal/autoscale"
 	"meridian/node/base"
 	"meridian/node/members"
 	"meridian/routing"

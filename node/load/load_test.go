@@ -11,11 +11,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"meridian/autoscale"
 	"meridian/cluster"
+	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/gateway"
-	"meridian/intent"
+	"meridian/internal/autoscale"
 	"meridian/node/members"
 	"meridian/node/replica"
 	"meridian/routing"

@@ -3,7 +3,7 @@ package load
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"meridian/autoscale"
+	"meridian/internal/autoscale"
 )
 
 // exported are the metrics of this node's gateway that no counter of the gateway

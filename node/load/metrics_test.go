@@ -6,7 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"meridian/autoscale"
+	"meridian/internal/autoscale"
 )
 
 // TestMetrics: shares are exported as such, and what is not known is not.

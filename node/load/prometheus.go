@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"meridian/autoscale"
+	"meridian/internal/autoscale"
 	"meridian/node/replica"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"meridian/autoscale"
+	"meridian/internal/autoscale"
 )
 
 // server answers as Prometheus 2 and 3 do. Its queries are names of results.

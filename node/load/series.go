@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"meridian/autoscale"
 	"meridian/cluster"
+	"meridian/internal/autoscale"
 )
 
 // series has the cells of one metric of a location. A node that has just started

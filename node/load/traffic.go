@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/autoscale"
 	"meridian/cluster"
+	"meridian/internal/autoscale"
 	"meridian/node/members"
 	"meridian/routing"
 )

@@ -7,8 +7,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"meridian/admin/api"
-	"meridian/autoscale"
 	"meridian/cluster"
+	"meridian/internal/autoscale"
 	"meridian/node/members"
 	"meridian/node/replica"
 )

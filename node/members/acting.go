@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/intent"
+	"meridian/cluster/intent"
 	"meridian/node/replica"
 )
 

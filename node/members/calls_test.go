@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/internal/clocktest"
+	"meridian/internal/testing/clocktest"
 )
 
 // TestAwaitLoss: a suspicion that is refuted ends no call. If it did, a plan

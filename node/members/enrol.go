@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"meridian/cluster"
+	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/intent"
 	"meridian/node/replica"
 )
 

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/intent"
+	"meridian/cluster/intent"
+	"meridian/internal/storage/store"
 	"meridian/node/base"
 	"meridian/node/replica"
-	"meridian/store"
 )
 
 // Members holds which nodes there are, how they are reached, and the records

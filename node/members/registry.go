@@ -8,8 +8,8 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
+	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/intent"
 	"meridian/node/current"
 	"meridian/routing"
 )

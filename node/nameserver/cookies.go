@@ -8,9 +8,9 @@ import (
 
 	"meridian/configs"
 	"meridian/dnsserver"
+	"meridian/internal/storage/secret"
+	"meridian/internal/text/textfile"
 	"meridian/node/base"
-	"meridian/secret"
-	"meridian/textfile"
 )
 
 // cookieBlob is where a node without others keeps its secret.

@@ -8,11 +8,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/dnsserver"
+	"meridian/internal/network/resolver"
 	"meridian/node/base"
 	"meridian/node/challenges"
 	"meridian/node/current"
 	"meridian/node/delegation"
-	"meridian/resolver"
 )
 
 // NameServer answers queries, if the node has that role, and checks the delegation.

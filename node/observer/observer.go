@@ -6,10 +6,10 @@ import (
 
 	"meridian/cluster"
 	"meridian/healthprobe"
+	"meridian/internal/storage/store"
 	"meridian/node/base"
 	"meridian/node/current"
 	"meridian/node/members"
-	"meridian/store"
 )
 
 // Observer probes targets, and combines the results of all observers.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"meridian/healthprobe"
-	"meridian/internal/clocktest"
+	"meridian/internal/testing/clocktest"
 )
 
 type healthyProber struct{ healthprobe.Describer }

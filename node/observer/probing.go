@@ -8,14 +8,14 @@ import (
 
 	"meridian/cluster"
 	"meridian/configs"
-	"meridian/dnswire"
 	"meridian/healthprobe"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/network/resolver"
+	"meridian/internal/storage/store"
 	"meridian/node/base"
 	"meridian/node/current"
-	"meridian/node/names"
-	"meridian/resolver"
+	"meridian/node/lookup"
 	"meridian/routing"
-	"meridian/store"
 )
 
 // healthBlob and frozenBlob are the state files of the last verdicts and of the
@@ -49,7 +49,7 @@ func denials() map[resolver.Kind]healthprobe.Reason {
 }
 
 // Open makes the prober, where the node has that role.
-func (ob *Observer) Open(na *names.Names) (err error) {
+func (ob *Observer) Open(na *lookup.Names) (err error) {
 	c := ob.Config
 	if !c.Roles.Probe {
 		return nil

@@ -10,12 +10,12 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
+	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/intent"
+	"meridian/internal/text/textfile"
 	"meridian/node/current"
 	"meridian/node/journal"
 	"meridian/node/members"
-	"meridian/textfile"
 )
 
 // Plan shows the plan as the cluster has it.

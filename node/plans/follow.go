@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/intent"
 	"meridian/node/replica"
 )
 

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"meridian/cluster"
+	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/intent"
 	"meridian/node/current"
 	"meridian/node/usage"
 )

@@ -10,7 +10,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
-	"meridian/intent"
+	"meridian/cluster/intent"
 	"meridian/node/base"
 	"meridian/node/current"
 	"meridian/node/replica"

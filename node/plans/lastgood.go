@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"slices"
 
+	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/intent"
 	"meridian/node/base"
 	"meridian/node/current"
 	"meridian/node/replica"

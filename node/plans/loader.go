@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/intent"
 	"meridian/node/base"
 	"meridian/node/current"
 )

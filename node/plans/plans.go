@@ -10,13 +10,13 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/intent"
 	"meridian/node/base"
 	"meridian/node/current"
 	"meridian/node/delivery"
 	"meridian/node/members"
-	"meridian/node/orders"
+	"meridian/node/overrides"
 	"meridian/node/replica"
 	"meridian/routing"
 )
@@ -39,7 +39,7 @@ type Plans struct {
 	members  *members.Members
 	delivery *delivery.Delivery
 	current  *current.Publisher
-	orders   *orders.Orders
+	orders   *overrides.Orders
 	Hooks
 
 	Compiler  *current.Compiler
@@ -84,7 +84,7 @@ const (
 )
 
 // New makes the plans of a node.
-func New(o *orders.Orders, d *delivery.Delivery, c *current.Publisher, compiler *current.Compiler, h Hooks) (*Plans, error) {
+func New(o *overrides.Orders, d *delivery.Delivery, c *current.Publisher, compiler *current.Compiler, h Hooks) (*Plans, error) {
 	pl := &Plans{
 		Base: d.Base, path: d.Config.Service, members: d.Members, delivery: d, current: c, orders: o, Hooks: h, Compiler: compiler,
 		Outdated: renewal{compiler: compiler, current: &c.Current}, planNews: make(chan struct{}, 1),

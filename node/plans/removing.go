@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/intent"
 	"meridian/node/current"
 	"meridian/node/delivery"
 	"meridian/routing"

@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"meridian/cluster"
-	"meridian/intent"
+	"meridian/cluster/intent"
 )
 
 // A plan's sequence number is the SOA serial of its zones, so two different

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"meridian/cluster"
-	"meridian/intent"
+	"meridian/cluster/intent"
 )
 
 // TestSerialsAreUnique lets nodes write plans and be promoted without hearing of

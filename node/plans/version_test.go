@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"meridian/cluster"
+	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/intent"
 	"meridian/node/base"
 	"meridian/node/members"
 	"meridian/node/replica"

@@ -6,7 +6,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
-	"meridian/intent"
+	"meridian/cluster/intent"
 )
 
 // Writer returns the node that writes the plan; empty if there is none yet.

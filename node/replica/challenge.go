@@ -11,8 +11,8 @@ import (
 	"unicode/utf8"
 
 	"meridian/cluster"
-	"meridian/dnswire"
-	"meridian/intent"
+	"meridian/cluster/intent"
+	"meridian/internal/network/dnswire"
 )
 
 // ChallengeBlob is the state file of TXT records that live for a while.

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/intent"
-	"meridian/internal/clocktest"
+	"meridian/cluster/intent"
+	"meridian/internal/storage/secret"
+	"meridian/internal/testing/clocktest"
 	"meridian/node/current"
-	"meridian/secret"
 )
 
 // hostile is a trusted node that has turned, and replicas to which it speaks.

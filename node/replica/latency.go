@@ -3,7 +3,7 @@ package replica
 import (
 	"cmp"
 
-	"meridian/intent"
+	"meridian/cluster/intent"
 )
 
 // Latency is the part of a report that concerns the learned latency table.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/intent"
-	"meridian/internal/clocktest"
+	"meridian/cluster/intent"
+	"meridian/internal/testing/clocktest"
 )
 
 // TestForgotten: a node that may be forgotten is, once it has not renewed its

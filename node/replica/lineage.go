@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"meridian/cluster"
-	"meridian/intent"
+	"meridian/cluster/intent"
 )
 
 // Span is a run of plans with consecutive sequence numbers that one node wrote

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/intent"
+	"meridian/cluster/intent"
 )
 
 // HeadBlob is the state file with the newest plan head that this node has

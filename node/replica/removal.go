@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/intent"
+	"meridian/cluster/intent"
 )
 
 // Removal takes a node that was scaled away out of the registry. It applies to the

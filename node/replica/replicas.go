@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/intent"
-	"meridian/secret"
+	"meridian/cluster/intent"
+	"meridian/internal/storage/secret"
 )
 
 // The kinds of replicated records.

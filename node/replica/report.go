@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/intent"
+	"meridian/cluster/intent"
 )
 
 // Report is what a node sends to the others about itself, every second: what it

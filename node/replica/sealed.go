@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"meridian/cluster"
-	"meridian/secret"
+	"meridian/internal/storage/secret"
 )
 
 // SecretBlob is the state file of secrets and tokens, encrypted as they are

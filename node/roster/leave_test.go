@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"meridian/cluster"
-	"meridian/intent"
+	"meridian/cluster/intent"
 	"meridian/node/members"
 )
 

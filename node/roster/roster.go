@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/intent"
+	"meridian/cluster/intent"
 	"meridian/node/current"
 	"meridian/node/delivery"
 	"meridian/node/edge"

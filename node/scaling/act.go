@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/autoscale/driver"
-	"meridian/intent"
+	"meridian/cluster/intent"
+	"meridian/internal/autoscale/driver"
 	"meridian/node/current"
 	"meridian/node/delivery"
 	"meridian/node/replica"

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/autoscale/driver"
-	"meridian/outgoing"
+	"meridian/internal/autoscale/driver"
+	"meridian/internal/network/outgoing"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"time"
 	"unicode"
 
-	"meridian/autoscale"
-	"meridian/intent"
+	"meridian/cluster/intent"
+	"meridian/internal/autoscale"
 	"meridian/node/current"
 	"meridian/node/replica"
 	"meridian/routing"

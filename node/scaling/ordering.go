@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/autoscale"
+	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/intent"
+	"meridian/internal/autoscale"
 	"meridian/node/members"
 	"meridian/routing"
 )

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"meridian/autoscale"
 	"meridian/cluster"
-	"meridian/intent"
+	"meridian/cluster/intent"
+	"meridian/internal/autoscale"
 	"meridian/node/members"
 	"meridian/node/replica"
 )

@@ -9,7 +9,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
-	"meridian/intent"
+	"meridian/cluster/intent"
 	"meridian/node/base"
 	"meridian/node/members"
 	"meridian/routing"

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"meridian/autoscale"
 	"meridian/configs"
+	"meridian/internal/autoscale"
 	"meridian/node/current"
 	"meridian/node/load"
 	"meridian/routing"

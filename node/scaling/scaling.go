@@ -11,15 +11,15 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/admin/api"
-	"meridian/autoscale/driver"
-	"meridian/intent"
+	"meridian/cluster/intent"
+	"meridian/internal/autoscale/driver"
+	"meridian/internal/network/outgoing"
 	"meridian/node/base"
 	"meridian/node/current"
 	"meridian/node/load"
 	"meridian/node/members"
-	"meridian/node/orders"
+	"meridian/node/overrides"
 	"meridian/node/replica"
-	"meridian/outgoing"
 	"meridian/routing"
 )
 
@@ -38,7 +38,7 @@ type Scaling struct {
 	*base.Base
 	members *members.Members
 	current *current.Publisher
-	orders  *orders.Orders
+	orders  *overrides.Orders
 	load    *load.Load
 	spread  func()
 	inTouch func() bool
@@ -85,7 +85,7 @@ type stored struct {
 // New makes the part of a node that scales, without a driver. spread sends this
 // node's report to the others; inTouch reports whether those of most locations arrive.
 func New(
-	m *members.Members, c *current.Publisher, o *orders.Orders, l *load.Load, spread func(), inTouch func() bool,
+	m *members.Members, c *current.Publisher, o *overrides.Orders, l *load.Load, spread func(), inTouch func() bool,
 ) (*Scaling, error) {
 	s := &Scaling{
 		Base: m.Base, members: m, current: c, orders: o, load: l, spread: spread, inTouch: inTouch, seen: map[routing.LocationName]state{},

@@ -9,16 +9,16 @@ import (
 	"testing"
 	"time"
 
-	"meridian/autoscale"
 	"meridian/cluster"
+	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/intent"
-	"meridian/internal/clocktest"
+	"meridian/internal/autoscale"
+	"meridian/internal/network/outgoing"
+	"meridian/internal/testing/clocktest"
 	"meridian/node/base"
 	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/node/replica"
-	"meridian/outgoing"
 	"meridian/routing"
 )
 

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/autoscale"
 	"meridian/cluster"
 	"meridian/configs"
+	"meridian/internal/autoscale"
 	"meridian/node/current"
 	"meridian/routing"
 )

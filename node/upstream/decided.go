@@ -6,7 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"meridian/dnswire"
+	"meridian/internal/network/dnswire"
 	"meridian/node/current"
 	"meridian/routing"
 )

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"meridian/configs"
-	"meridian/geo"
+	"meridian/routing/geo"
 )
 
 // Guard keeps requests away from addresses that no plan or DNS answer should

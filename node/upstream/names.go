@@ -14,10 +14,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"meridian/dnswire"
 	"meridian/gateway/pipeline"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/network/resolver"
 	"meridian/node/current"
-	"meridian/resolver"
 	"meridian/routing"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/intent"
 	"meridian/node/current"
 	"meridian/node/members"
 )

@@ -10,8 +10,8 @@ import (
 
 	"meridian/cluster"
 	"meridian/configs"
-	"meridian/dnswire"
 	"meridian/gateway/l4"
+	"meridian/internal/network/dnswire"
 	"meridian/node/base"
 	"meridian/node/current"
 	"meridian/node/members"

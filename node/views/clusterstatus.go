@@ -7,8 +7,8 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
-	"meridian/duration"
-	"meridian/intent"
+	"meridian/cluster/intent"
+	"meridian/internal/text/duration"
 	"meridian/node/base"
 	"meridian/node/current"
 	"meridian/node/journal"

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"meridian/geo"
-	"meridian/intent"
+	"meridian/cluster/intent"
 	"meridian/node/base"
 	"meridian/node/members"
+	"meridian/routing/geo"
 )
 
 // geoTableProblem reports name servers that use different built-in location

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"meridian/admin/api"
-	"meridian/intent"
+	"meridian/cluster/intent"
 	"meridian/node/base"
 	"meridian/node/members"
 )

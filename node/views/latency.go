@@ -12,11 +12,11 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
-	"meridian/geo"
-	"meridian/geo/rtt"
 	"meridian/node/current"
 	"meridian/node/latency"
 	"meridian/routing"
+	"meridian/routing/geo"
+	"meridian/routing/geo/rtt"
 )
 
 // learnedTable is the part of latency.Service that the admin API uses.

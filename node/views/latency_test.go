@@ -11,10 +11,10 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
-	"meridian/geo/rtt"
 	"meridian/node/current"
 	"meridian/node/latency"
 	"meridian/routing"
+	"meridian/routing/geo/rtt"
 )
 
 // fakeLearned is a learned table for one location. Clients in 2.0.0.0/8 are in Washington.

@@ -9,9 +9,9 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
-	"meridian/geo"
-	"meridian/geo/rtt"
-	"meridian/textfile"
+	"meridian/internal/text/textfile"
+	"meridian/routing/geo"
+	"meridian/routing/geo/rtt"
 )
 
 // AddSamples checks a CSV file of samples and passes them to the learner.

@@ -8,7 +8,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
-	"meridian/intent"
+	"meridian/cluster/intent"
 	"meridian/node/current"
 	"meridian/routing"
 )

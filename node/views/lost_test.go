@@ -7,8 +7,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"meridian/cluster/intent"
 	"meridian/healthprobe"
-	"meridian/intent"
 	"meridian/routing"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
+	"meridian/cluster/intent"
 	"meridian/healthprobe"
-	"meridian/intent"
 	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/node/replica"

@@ -7,15 +7,15 @@ import (
 	"testing"
 	"time"
 
+	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/gateway/breaker"
-	"meridian/geo"
 	"meridian/healthprobe"
-	"meridian/intent"
-	"meridian/internal/geotest"
+	"meridian/internal/testing/geotest"
 	"meridian/node/current"
 	"meridian/node/edge"
 	"meridian/routing"
+	"meridian/routing/geo"
 )
 
 // TestMismatchesOfVotes: what too few find down is reported, with what to do, and

@@ -8,11 +8,11 @@ import (
 	"sync"
 
 	"meridian/admin/api"
+	"meridian/cluster/intent"
 	"meridian/healthprobe"
-	"meridian/intent"
 	"meridian/node/current"
 	"meridian/node/journal"
-	"meridian/node/orders"
+	"meridian/node/overrides"
 	"meridian/routing"
 )
 
@@ -88,7 +88,7 @@ func (l shown) ordered(h *intent.Held) string {
 		return text
 	}
 	text += ", since " + h.ID.Time.Wall().UTC().Format("2006-01-02 15:04Z")
-	if until := orders.Until(h, l.Live); until != nil {
+	if until := overrides.Until(h, l.Live); until != nil {
 		text += " until " + until.Format("2006-01-02 15:04Z")
 	}
 	return text

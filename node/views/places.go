@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"meridian/admin/api"
-	"meridian/geo"
 	"meridian/node/current"
 	"meridian/routing"
+	"meridian/routing/geo"
 )
 
 // Places lists the places that clients are known to be at, each with its largest

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"meridian/admin/api"
+	"meridian/cluster/intent"
 	"meridian/healthprobe"
-	"meridian/intent"
 	"meridian/node/current"
 	"meridian/node/journal"
 	"meridian/routing"

@@ -9,10 +9,10 @@ import (
 
 	"meridian/admin/api"
 	"meridian/dnsserver"
-	"meridian/dnswire"
-	"meridian/geo"
+	"meridian/internal/network/dnswire"
 	"meridian/node/current"
 	"meridian/routing"
+	"meridian/routing/geo"
 )
 
 // Resolve answers a question as the DNS server would.

@@ -10,10 +10,10 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
-	"meridian/geo"
-	"meridian/geo/rtt"
 	"meridian/node/current"
 	"meridian/routing"
+	"meridian/routing/geo"
+	"meridian/routing/geo/rtt"
 )
 
 // explainLatency returns the round-trip times from a client to the locations of the

@@ -11,8 +11,8 @@ import (
 	"meridian/admin/api"
 	"meridian/healthprobe"
 	"meridian/node/base"
+	"meridian/node/lookup"
 	"meridian/node/members"
-	"meridian/node/names"
 	"meridian/routing"
 )
 
@@ -273,7 +273,7 @@ func (l shown) problems() []api.Problem {
 	if !l.Durable {
 		add("warning", "plan_not_durable", "plan", "plan %d is not safe on this node's disk", l.Serial)
 	}
-	return append(l.unserved(), sorted(append(out, names.Unknown(l.Live)...))...)
+	return append(l.unserved(), sorted(append(out, lookup.Unknown(l.Live)...))...)
 }
 
 // locationLost is the code of a problem: a location has no gateway that is up.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"meridian/admin/api"
+	"meridian/cluster/intent"
 	"meridian/healthprobe"
-	"meridian/intent"
 	"meridian/routing"
 )
 

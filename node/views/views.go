@@ -8,14 +8,14 @@ import (
 	"meridian/node/delegation"
 	"meridian/node/edge"
 	"meridian/node/latency"
+	"meridian/node/lookup"
 	"meridian/node/members"
-	"meridian/node/names"
-	"meridian/node/notices"
+	"meridian/node/notify"
 	"meridian/node/observer"
-	"meridian/node/orders"
+	"meridian/node/overrides"
 	"meridian/node/plans"
 	"meridian/node/scaling"
-	"meridian/node/secrets"
+	"meridian/node/secretstore"
 )
 
 // Views makes the answers of the admin API from what is in service and from the
@@ -24,16 +24,16 @@ type Views struct {
 	*base.Base
 	Current  *current.Publisher
 	Members  *members.Members
-	Orders   *orders.Orders
+	Orders   *overrides.Orders
 	Plans    *plans.Plans
-	Secrets  *secrets.Store
+	Secrets  *secretstore.Store
 	Observer *observer.Observer
 	Edge     *edge.Edge
-	Names    *names.Names
+	Names    *lookup.Names
 	Zone     *delegation.Checker
 	Scaling  *scaling.Scaling
 	Certs    *certificates.Certificates
-	Notices  *notices.Notices
+	Notices  *notify.Notices
 	Latency  *latency.Service
 	DNS      *dnsserver.Server // nil without the role
 

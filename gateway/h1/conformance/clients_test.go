@@ -16,7 +16,7 @@ import (
 
 	"meridian/gateway/backend"
 	"meridian/gateway/h1"
-	"meridian/internal/leaktest"
+	"meridian/internal/testing/leaktest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(leaktest.Settled(m)) }

@@ -1,0 +1,19 @@
+# yaml-language-server: $schema=../schema/node.json
+# A node that joins the cluster of node-westus2.yaml. Its plan comes from there; its own copy of the document says whom to trust.
+node: {name: westeurope-1, location: West Europe, dataDir: /var/lib/meridian, secretsKeyFile: secrets.key}
+gateway:
+  listen: [{address: ":443", tls: true, certificate: tls/contoso.pem, key: tls/contoso.key}]
+  advertise: [198.51.100.7]
+  backend: http://127.0.0.1:8080                 # takes what no API claims
+  backends: {allow: [127.0.0.0/8]}               # APIs may have backends on this machine
+  accessLog: {file: /var/log/meridian/access.json, rate: 1000}
+probe: {references: ["192.0.2.53:53"]}
+admin: {socket: /run/meridian/admin.sock}
+cluster:
+  label: meridian
+  bind: 0.0.0.0:7946
+  advertise: 198.51.100.7:7946
+  join: ["203.0.113.10:7946"]
+  keyFile: gossip.key
+  trust: pinned
+service: cluster.yaml # for its first start: a pinned node trusts nobody before it has a plan

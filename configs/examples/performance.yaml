@@ -1,0 +1,15 @@
+# yaml-language-server: $schema=../schema/service.json
+# Performance: the endpoint nearest to the client that is available.
+name: contoso
+zone: gtm.example.com
+nameServers:
+  - {name: ns1.gtm.example.com, addresses: [203.0.113.10]}
+  - {name: ns2.gtm.example.com, addresses: [198.51.100.7]}
+profiles:
+  - name: shop
+    trafficRoutingMethod: Performance
+    ttl: 30
+    endpoints:
+      - {name: us, target: 198.51.100.20, endpointLocation: West US 2}
+      - {name: eu, target: 203.0.113.30, endpointLocation: westeurope}     # both spellings will do
+      - {name: asia, target: 192.0.2.40, endpointLocation: Southeast Asia}

@@ -1,0 +1,20 @@
+//go:build linux
+
+// Command gateway measures what a request through a gateway costs Meridian and
+// its peers, side by side in one run.
+//
+// Every proxy gets the same two backends, one core, and the same requests: GET
+// with six fields over 64 kept connections, responses of 1 KiB. Load generator
+// and backends have the other core. The rounds are interleaved (A B C A B C …),
+// so that other load on the machine affects all of them alike, and the result
+// is a ratio. Each response is parsed and compared: a wrong or missing one is
+// counted and makes the run fail. Latency counts from the time at which a
+// request was due, however late the one before it was.
+//
+//	this program ─► roles: backend, control (httputil.ReverseProxy); peers: their programs
+//	rig.Load (closed or paced) ─► proxy ─► backend ─► proxy ─► load: judge, histogram
+//	/proc and CPU clocks before and after ─► µs per request, memory of idle connections ─► rig.Report
+//
+// It sends to loopback addresses only, to processes that it has started itself,
+// and ends them by their ids. Of this module it imports e2e/bench/rig only.
+package main

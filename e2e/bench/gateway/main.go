@@ -1,0 +1,68 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"os"
+	"time"
+
+	"meridian/e2e/bench/rig"
+)
+
+// options are the flags.
+type options struct {
+	rig.Settings
+	connections, idle int
+	role              rig.Role
+}
+
+func main() { os.Exit(run(os.Args[1:])) }
+
+func run(args []string) int {
+	o, err := parse(args)
+	if err != nil {
+		return 2
+	}
+	if o.role.Name != "" {
+		return rig.ExitCode("gateway", o.role.Play(backend, control))
+	}
+	return rig.ExitCode("gateway", rig.Measure(o.measure))
+}
+
+func parse(args []string) (options, error) {
+	o := options{Settings: rig.Settings{Duration: 3 * time.Second, Rounds: 3, Rate: 4000}}
+	flags := flag.NewFlagSet("gateway", flag.ContinueOnError)
+	o.Register(flags, "requests")
+	flags.IntVar(&o.connections, "connections", 64, "kept by the load generator, 1 to 1024")
+	flags.IntVar(&o.idle, "idle", 8000, "connections whose memory is measured, 0 to 9000; 0: not measured")
+	o.role.Register(flags)
+	err := rig.Parse(flags, args, o.validate)
+	return o, err
+}
+
+func (o *options) validate() error {
+	return errors.Join(o.role.Validate(), o.Validate(
+		rig.Range{Name: "connections", V: o.connections, Low: 1, High: 1024},
+		rig.Range{Name: "idle", V: o.idle, Low: 0, High: 9000},
+	))
+}
+
+func (o *options) measure(ctx context.Context, root string) (err error) {
+	s, err := o.NewStage(root, 2)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, s.Stop()) }()
+	if err := s.Launch(peers(), ready); err != nil {
+		return err
+	}
+	r := &rig.Report{Settings: o.Settings, Stage: s, Trials: o.trials(), Idle: o.idle, Kept: exchange()}
+	if err := r.Measure(ctx); err != nil {
+		return err
+	}
+	r.Print(os.Stdout)
+	return r.Verdict()
+}

@@ -1,0 +1,143 @@
+//go:build linux
+
+package main
+
+import (
+	"fmt"
+
+	"meridian/e2e/bench/rig"
+)
+
+func peers() []rig.Proxy {
+	return []rig.Proxy{meridian(), nginx(), haproxy(), caddy(), rig.Control()}
+}
+
+// meridian has a typical production configuration: an API with a pool of two
+// backends and a breaker for each, request ids, metrics, and a sampled access
+// log.
+func meridian() rig.Proxy {
+	return rig.Proxy{Program: rig.Program{Name: "meridian"}, Prepare: prepareMeridian}
+}
+
+func prepareMeridian(s rig.Setup) ([]string, error) {
+	node := fmt.Sprintf(`node: {name: bench-1, location: West Europe, roles: [gateway], dataDir: data}
+gateway:
+  listen: [{address: "%s"}]
+  advertise: [127.0.0.1]
+  backends: {allow: [127.0.0.0/8]}
+  limits: {maxConnections: 20000}
+  accessLog: {file: access.log, rate: 100}
+log: {level: warn}
+service: service.yaml
+`, s.Addr)
+	if err := s.Write("node.yaml", node); err != nil {
+		return nil, err
+	}
+	return []string{"", "serve", "-c", "node.yaml"}, s.Write("service.yaml", meridianService(s))
+}
+
+func meridianService(s rig.Setup) string {
+	const breaker = "circuitBreaker: {rules: [{name: failures, failureCondition: {count: 5, interval: PT1M, statusCodeRanges: [{min: 500, max: 599}], errorReasons: [Server errors]}, tripDuration: PT10S}]}"
+	return fmt.Sprintf(`name: contoso
+zone: gtm.test
+nameServers: [{name: ns1.gtm.test, addresses: [127.0.0.1]}]
+locations:
+  - {name: West Europe, primary: true, gateways: [{name: bench-1, addresses: [127.0.0.1], port: %d}]}
+backends:
+  - {name: one, url: "http://%s", %s}
+  - {name: two, url: "http://%s", %s}
+  - {name: orders, type: Pool, pool: {services: [{id: one}, {id: two}]}}
+apis:
+  - {name: orders, path: /orders, backend: orders}
+profiles: [{name: contoso, trafficRoutingMethod: Performance}]
+`, s.Addr.Port(), s.Backends[0], breaker, s.Backends[1], breaker)
+}
+
+func caddy() rig.Proxy {
+	return rig.Proxy{Program: rig.Program{Name: "caddy", File: "caddy", Version: []string{"version"}}, Prepare: prepareCaddy}
+}
+
+func prepareCaddy(s rig.Setup) ([]string, error) {
+	config := fmt.Sprintf(`{
+	admin off
+	auto_https off
+	storage file_system %s/storage
+	log {
+		level ERROR
+	}
+}
+http://:%d {
+	bind 127.0.0.1
+	reverse_proxy %s %s {
+		lb_policy round_robin
+		header_up X-Request-Id {http.request.uuid}
+		transport http {
+			compression off
+			keepalive_idle_conns_per_host 128
+		}
+	}
+}
+`, s.Dir, s.Addr.Port(), s.Backends[0], s.Backends[1])
+	return []string{"", "run", "--adapter", "caddyfile", "--config", s.Dir + "/Caddyfile"}, s.Write("Caddyfile", config)
+}
+
+func haproxy() rig.Proxy {
+	return rig.Proxy{Program: rig.Program{Name: "haproxy", File: "haproxy", Version: []string{"-v"}}, Prepare: prepareHAProxy}
+}
+
+func prepareHAProxy(s rig.Setup) ([]string, error) {
+	config := fmt.Sprintf(`global
+  nbthread 1
+  maxconn 9900
+  no-memory-trimming
+defaults
+  mode http
+  maxconn 9900
+  timeout connect 5s
+  timeout client 60s
+  timeout server 60s
+  option forwardfor
+  http-reuse always
+  unique-id-format %%{+X}o\ %%ci:%%cp_%%fi:%%fp_%%Ts_%%rt:%%pid
+  unique-id-header X-Request-Id
+frontend front
+  bind %s
+  default_backend orders
+backend orders
+  balance roundrobin
+  server one %s pool-max-conn 128
+  server two %s pool-max-conn 128
+`, s.Addr, s.Backends[0], s.Backends[1])
+	return []string{"", "-db", "-f", s.Dir + "/haproxy.cfg"}, s.Write("haproxy.cfg", config)
+}
+
+func nginx() rig.Proxy {
+	return rig.Proxy{Program: rig.Program{Name: "nginx", File: "nginx", Version: []string{"-v"}}, Prepare: prepareNginx}
+}
+
+func prepareNginx(s rig.Setup) ([]string, error) {
+	config := fmt.Sprintf(`daemon off;
+worker_processes 1;
+pid %[1]s/pid;
+error_log %[1]s/error.log error;
+worker_rlimit_nofile 20000;
+events { worker_connections 19000; }
+http {
+  access_log off;
+  client_body_temp_path %[1]s/a; proxy_temp_path %[1]s/b; fastcgi_temp_path %[1]s/c; uwsgi_temp_path %[1]s/d; scgi_temp_path %[1]s/e;
+  keepalive_requests 1000000000;
+  upstream orders { server %[3]s; server %[4]s; keepalive 128; keepalive_requests 1000000000; }
+  server {
+    listen %[2]s;
+    location / {
+      proxy_pass http://orders;
+      proxy_http_version 1.1;
+      proxy_set_header Connection "";
+      proxy_set_header X-Forwarded-For $remote_addr;
+      proxy_set_header X-Request-Id $request_id;
+    }
+  }
+}
+`, s.Dir, s.Addr, s.Backends[0], s.Backends[1])
+	return []string{"", "-p", s.Dir, "-e", s.Dir + "/error.log", "-c", s.Dir + "/nginx.conf"}, s.Write("nginx.conf", config)
+}

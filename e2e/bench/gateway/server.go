@@ -1,0 +1,108 @@
+//go:build linux
+
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httputil"
+	"net/netip"
+	"net/url"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"meridian/e2e/bench/rig"
+)
+
+// startTime is how long a server may take to give its first right answer.
+const startTime = 20 * time.Second
+
+// ready waits for one right answer.
+func ready(s *rig.Server) error { return s.Answers(startTime, exchange()) }
+
+// answerSize is the length of a response body in octets.
+const answerSize = 1024
+
+// answerBody returns the response body of every backend.
+func answerBody() []byte { return bytes.Repeat([]byte("0123456789abcdef"), answerSize/16) }
+
+// backend sends the same response to every request, at very low cost. It
+// supports only requests without a body.
+func backend(at netip.AddrPort) error {
+	l, err := net.Listen("tcp", at.String())
+	if err != nil {
+		return err
+	}
+	body := answerBody()
+	answer := fmt.Appendf(nil, "HTTP/1.1 200 OK\r\nServer: bench\r\nDate: %s\r\nContent-Type: text/plain\r\nCache-Control: no-store\r\nContent-Length: %d\r\n\r\n%s",
+		time.Now().UTC().Format(http.TimeFormat), len(body), body)
+	for {
+		c, err := l.Accept()
+		if err != nil {
+			return err
+		}
+		go answerAll(c, answer)
+	}
+}
+
+func answerAll(c net.Conn, answer []byte) {
+	defer c.Close()
+	in := bufio.NewReaderSize(c, 16<<10)
+	for {
+		line, err := in.ReadSlice('\n')
+		if err != nil {
+			return
+		}
+		if len(line) > 2 {
+			continue
+		}
+		if _, err := c.Write(answer); err != nil {
+			return
+		}
+	}
+}
+
+// control is a plain proxy of the standard library with the same setup as
+// Meridian: it alternates between both backends and reuses connections and
+// buffers.
+func control(at netip.AddrPort, to []netip.AddrPort) error {
+	l, err := net.Listen("tcp", at.String())
+	if err != nil {
+		return err
+	}
+	var targets []*url.URL
+	for _, t := range to {
+		targets = append(targets, &url.URL{Scheme: "http", Host: t.String()})
+	}
+	var next atomic.Uint64
+	proxy := &httputil.ReverseProxy{
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.SetURL(targets[next.Add(1)%uint64(len(targets))])
+			r.SetXForwarded()
+		},
+		Transport:  &http.Transport{MaxIdleConnsPerHost: 1024, DisableCompression: true},
+		BufferPool: &bufferPool{},
+	}
+	server := &http.Server{Handler: proxy, ReadHeaderTimeout: 10 * time.Second}
+	return server.Serve(l)
+}
+
+// bufferPool implements httputil.BufferPool.
+type bufferPool struct{ pool sync.Pool }
+
+const copyBuffer = 32 << 10
+
+// Get implements httputil.BufferPool.
+func (b *bufferPool) Get() []byte {
+	if p, ok := b.pool.Get().(*[copyBuffer]byte); ok {
+		return p[:]
+	}
+	return new([copyBuffer]byte)[:]
+}
+
+// Put implements httputil.BufferPool.
+func (b *bufferPool) Put(p []byte) { b.pool.Put((*[copyBuffer]byte)(p)) }

@@ -1,0 +1,234 @@
+package autoscale
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"meridian/internal/text/duration"
+)
+
+// Limits of a setting. Azure has those of profiles and rules too; its grains and
+// cooldowns are a minute at least.
+const (
+	MaxProfiles = 20
+	MaxRules    = 10  // of a profile
+	MaxUnits    = 512 // nodes of a cluster
+	MaxGrains   = 720 // of a window
+	MinGrain    = 5 * time.Second
+	MaxGrain    = 12 * time.Hour
+	MaxCooldown = 7 * 24 * time.Hour
+)
+
+// Issue is one thing wrong with a setting.
+type Issue struct {
+	Path    string // in the keys of a document, as profiles[0].rules[1].scaleAction.value
+	Problem string // the value, and what is allowed
+	Warning bool   // the setting can be used as it is
+}
+
+// Check returns everything that is wrong with a setting by itself, all at once.
+func (s *Setting) Check() []Issue {
+	c := &checker{setting: s, multiple: s.multiple()}
+	if n := len(s.Profiles); n == 0 || n > MaxProfiles {
+		c.fail("profiles", "%d profiles: want 1 .. %d", n, MaxProfiles)
+	}
+	c.defaults()
+	for i := range s.Profiles {
+		p, path := &s.Profiles[i], fmt.Sprintf("profiles[%d]", i)
+		c.times(i, path)
+		limited := c.capacity(p, path+".capacity")
+		if n := len(p.Rules); n > MaxRules {
+			c.fail(path+".rules", "%d rules: want at most %d", n, MaxRules)
+			continue
+		}
+		for j := range p.Rules {
+			c.rule(&p.Rules[j], fmt.Sprintf("%s.rules[%d]", path, j))
+		}
+		if limited {
+			c.conflicts(p, path)
+		}
+	}
+	return c.issues
+}
+
+// checker gathers issues.
+type checker struct {
+	setting  *Setting
+	multiple int
+	issues   []Issue
+}
+
+func (c *checker) fail(path, format string, args ...any) {
+	c.issues = append(c.issues, Issue{Path: path, Problem: fmt.Sprintf(format, args...)})
+}
+
+func (c *checker) warn(path, format string, args ...any) {
+	c.fail(path, format, args...)
+	c.issues[len(c.issues)-1].Warning = true
+}
+
+// defaults checks that there is one default profile at most, and that it can be
+// active.
+func (c *checker) defaults() {
+	first, all := -1, c.setting.Profiles
+	recurring := slices.IndexFunc(all, func(p Profile) bool { return p.Weekly != nil })
+	for i := range all {
+		switch path := fmt.Sprintf("profiles[%d]", i); {
+		case all[i].Date != nil || all[i].Weekly != nil:
+		case first >= 0:
+			c.fail(path, "neither fixedDate nor recurrence, as profiles[%d]: want one default profile", first)
+		default:
+			if first = i; recurring >= 0 {
+				c.warn(path, "never active, because profiles[%d] lasts from one week to the next: want a recurrence for the time at which this one begins", recurring)
+			}
+		}
+	}
+}
+
+// times checks when profile i is active, beside the profiles before it.
+func (c *checker) times(i int, path string) {
+	p := &c.setting.Profiles[i]
+	switch {
+	case p.Date != nil && p.Weekly != nil:
+		c.fail(path+".recurrence", "beside a fixedDate: want one of them")
+		return
+	case p.Date != nil && !p.Date.End.After(p.Date.Start):
+		c.fail(path+".fixedDate.end", "%s: want a time after the start, %s", p.Date.End.Format(time.RFC3339), p.Date.Start.Format(time.RFC3339))
+		return
+	}
+	for j := range c.setting.Profiles[:i] {
+		o := &c.setting.Profiles[j]
+		if p.Date != nil && o.Date != nil && p.Date.Start.Before(o.Date.End) && o.Date.Start.Before(p.Date.End) {
+			c.fail(path+".fixedDate", "overlaps profiles[%d], which is active from %s to %s: want one at a time", j,
+				o.Date.Start.Format(time.RFC3339), o.Date.End.Format(time.RFC3339))
+		}
+		if day, same := p.Weekly.meets(o.Weekly); same {
+			c.fail(path+".recurrence.schedule", "%s %02d:%02d is when profiles[%d] begins: want a time of its own", day, p.Weekly.Hour, p.Weekly.Minute, j)
+		}
+	}
+}
+
+// meets returns a day on which both begin at the same time by the same clock.
+func (w *Weekly) meets(o *Weekly) (day time.Weekday, same bool) {
+	if w == nil || o == nil || w.Hour != o.Hour || w.Minute != o.Minute || w.Zone.String() != o.Zone.String() {
+		return 0, false
+	}
+	i := slices.IndexFunc(w.Days, func(d time.Weekday) bool { return slices.Contains(o.Days, d) })
+	if i < 0 {
+		return 0, false
+	}
+	return w.Days[i], true
+}
+
+// capacity checks the limits of a profile, and reports whether they are right.
+func (c *checker) capacity(p *Profile, path string) bool {
+	before := len(c.issues)
+	switch {
+	case p.Minimum < 1 || p.Minimum > MaxUnits:
+		c.fail(path+".minimum", "%d: want 1 .. %d, as a location without a unit has no load by which it could grow", p.Minimum, MaxUnits)
+	case p.Maximum < p.Minimum || p.Maximum > MaxUnits:
+		c.fail(path+".maximum", "%d: want %d .. %d, and not less than the minimum", p.Maximum, p.Minimum, MaxUnits)
+	case p.Default < p.Minimum || p.Default > p.Maximum:
+		c.fail(path+".default", "%d: want %d .. %d, from the minimum to the maximum", p.Default, p.Minimum, p.Maximum)
+	}
+	c.whole(p.Minimum, path+".minimum")
+	c.whole(p.Maximum, path+".maximum")
+	c.whole(p.Default, path+".default")
+	return len(c.issues) == before
+}
+
+// whole checks that a number of units is the same in each zone.
+func (c *checker) whole(n int, path string) {
+	if n%c.multiple != 0 {
+		c.fail(path, "%d: want a multiple of %d, the number of zones", n, c.multiple)
+	}
+}
+
+func (c *checker) rule(r *Rule, path string) {
+	grain, window, value := r.Series.Grain, r.Window, r.Action.Value
+	if grain < MinGrain || grain > MaxGrain {
+		c.fail(path+".metricTrigger.timeGrain", "%s: want %s .. %s", duration.Short(grain), duration.Short(MinGrain), duration.Short(MaxGrain))
+	} else if window < grain || window/grain > MaxGrains {
+		c.fail(path+".metricTrigger.timeWindow", "%s: want %s .. %s, 1 to %d grains", duration.Short(window), duration.Short(grain), duration.Short(MaxGrains*grain), MaxGrains)
+	}
+	if slices.Contains([]string{Capacity, CPUPercent, MemoryPercent, ConnectionsPercent}, r.Series.Metric) && (r.Threshold < 1 || r.Threshold > 100) {
+		c.fail(path+".metricTrigger.threshold", "%s: want 1 .. 100, as %s is in percent", figure(r.Threshold, 0), r.Series.Metric)
+	}
+	if value < 1 {
+		c.fail(path+".scaleAction.value", "%d: want at least 1", value)
+	} else if r.Action.Change != PercentChangeCount {
+		c.whole(value, path+".scaleAction.value")
+	}
+	if r.Action.Cooldown < 0 || r.Action.Cooldown > MaxCooldown {
+		c.fail(path+".scaleAction.cooldown", "%s: want 0s .. %s", duration.Short(r.Action.Cooldown), duration.Short(MaxCooldown))
+	}
+}
+
+// conflicts compares each rule that scales in with those that scale out by the
+// same value.
+func (c *checker) conflicts(p *Profile, path string) {
+	for i := range p.Rules {
+		for j := range p.Rules {
+			in, out, at := &p.Rules[i], &p.Rules[j], fmt.Sprintf("%s.rules[%d].metricTrigger.threshold", path, i)
+			if in.Action.Direction != Decrease || out.Action.Direction != Increase || !in.sees(out) {
+				continue
+			}
+			if v, both := in.common(out); both && in.below() && out.above() && in.Threshold > out.Threshold {
+				c.fail(at, "%s: rules[%d] removes units below it, and rules[%d] adds them above %s: want the two thresholds swapped, %[4]s here and %[1]s there",
+					figure(in.Threshold, 0), i, j, figure(out.Threshold, 0))
+			} else if both {
+				c.fail(at, "%s: where %s is %s, rules[%d] scales out instead: want thresholds of which one holds at a time",
+					figure(in.Threshold, 0), in.Series.name(), figure(v, 0), j)
+			} else if late := c.late(p, in, out); late != "" {
+				c.fail(at, "%s: fewer units would scale out again by rules[%d], so that they are removed only below %s: want at most %s",
+					figure(in.Threshold, 0), j, late, figure(out.Threshold*float64(p.Minimum)/float64(p.Minimum+c.multiple), 0))
+			}
+		}
+	}
+}
+
+// below reports whether a rule holds for low values, above whether for high ones.
+func (r *Rule) below() bool { return r.Operator == LessThan || r.Operator == LessThanOrEqual }
+func (r *Rule) above() bool { return r.Operator == GreaterThan || r.Operator == GreaterThanOrEqual }
+
+// sees reports whether two rules have the same value while the load is steady.
+func (r *Rule) sees(o *Rule) bool {
+	adds := func(m Merge) bool { return m == Total || m == Count }
+	return r.Series == o.Series && r.PerUnit == o.PerUnit &&
+		(r.Statistic == o.Statistic || !adds(r.Statistic) && !adds(o.Statistic)) &&
+		(r.Aggregation == o.Aggregation && r.Window == o.Window || !adds(r.Aggregation) && !adds(o.Aggregation))
+}
+
+// common returns a value for which both comparisons hold. Between and beside the
+// thresholds, one value is as good as any other.
+func (r *Rule) common(o *Rule) (value float64, both bool) {
+	a, b := r.Threshold, o.Threshold
+	for _, v := range []float64{(a + b) / 2, a, b, min(a, b) - 1, max(a, b) + 1} {
+		if r.holds(v) && o.holds(v) {
+			return v, true
+		}
+	}
+	return 0, false
+}
+
+// late says for each number of units below which value one step fewer would not
+// scale out again. It is empty if that is no lower than the threshold for any.
+func (c *checker) late(p *Profile, in, out *Rule) string {
+	if !in.below() || !out.above() {
+		return ""
+	}
+	const most = 3
+	var all []string
+	for n := p.Minimum + c.multiple; n <= p.Maximum; n += c.multiple {
+		bound := out.Threshold / out.projected(1, n, n-c.multiple)
+		if in.Threshold <= bound {
+			return ""
+		}
+		if len(all) < most {
+			all = append(all, figure(bound, 0)+" with "+units(n))
+		}
+	}
+	return strings.Join(all, ", ")
+}

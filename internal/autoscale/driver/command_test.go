@@ -1,0 +1,161 @@
+package driver
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// script is a driver that runs shell scripts.
+func script(run, count string) command {
+	shell := func(text string) []string { return []string{"/bin/sh", "-c", text, "scale"} }
+	c := command{&Command{Run: shell(run), Timeout: 10 * time.Second}}
+	if count != "" {
+		c.Count = shell(count)
+	}
+	return c
+}
+
+// TestCommandEnvironment: the program finds the whole order, whatever people
+// have written into it.
+func TestCommandEnvironment(t *testing.T) {
+	o := order(3, 2)
+	o.Reason = "two\nlines, a $(command) and a \x00"
+	got, err := script("env | grep -e ^MERIDIAN_ -e ^lines | sort", "").Scale(t.Context(), o)
+	const want = `MERIDIAN_BY=autoscale
+MERIDIAN_LOCATION=westus2
+MERIDIAN_LOCATION_NAME=West US 2
+MERIDIAN_OLD_UNITS=3
+MERIDIAN_ORDER=7.west-1
+MERIDIAN_REASON=two
+MERIDIAN_SERVICE=shop
+MERIDIAN_UNITS=2
+lines, a $(command) and a`
+	if got != want || err != nil {
+		t.Errorf("got %v\n%s\nwant\n%s", err, got, want)
+	}
+}
+
+func TestCommandAnswers(t *testing.T) {
+	for name, c := range map[string]struct{ run, want, fails string }{
+		"nothing":              {"true", "", ""},
+		"output":               {"echo done", "done", ""},
+		"messages":             {"echo done >&2", "done", ""},
+		"a lot":                {"head -c 100000 /dev/zero | tr '\\0' x; echo done", strings.Repeat("x", maxKept-5) + "done", ""},
+		"status":               {"echo quota; echo exceeded >&2; exit 3", "", "exit status 3; it printed: quota\nexceeded"},
+		"status alone":         {"exit 3", "", "running /bin/sh: exit status 3"},
+		"who stays behind":     {"sleep 3 & echo done", "done", ""},
+		"a program that fails": {"no-such-program", "", "exit status 127; it printed: scale: 1: no-such-program: not found"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			got, err := script(c.run, "").Scale(t.Context(), order(1, 2))
+			if got != c.want {
+				t.Errorf("got answer %q, want %q", got, c.want)
+			}
+			if (err != nil) != (c.fails != "") || err != nil && !strings.HasSuffix(err.Error(), c.fails) {
+				t.Errorf("got error %v, want %q", err, c.fails)
+			}
+		})
+	}
+}
+
+// TestCommandRefusesOlder runs the example of docs/scaling.md: the same order and
+// later ones are accepted, older ones are not.
+func TestCommandRefusesOlder(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/scaling.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const file = "/mnt/shared/order"
+	_, rest, _ := strings.Cut(string(page), "```sh\n[ ")
+	example, _, found := strings.Cut(rest, "```")
+	if !found || !strings.Contains(example, file) {
+		t.Fatalf("docs/scaling.md has no example in shell with %s", file)
+	}
+	c := script("[ "+strings.ReplaceAll(example, file, filepath.Join(t.TempDir(), "order"))+"echo done", "")
+	for _, step := range []struct{ id, want string }{
+		{"019b9c0000090000-0f", "done"},
+		{"019b9c0000090000-0f", "done"},
+		{"019b9c00000a0000-0a", "done"},
+		{"019b9c0000090000-0f", "there was a newer order"},
+		{"019b9c00000b0000-0f", "done"},
+	} {
+		o := order(1, 2)
+		o.ID = step.id
+		if got, err := c.Scale(t.Context(), o); !strings.Contains(fmt.Sprint(got, err), step.want) || (err == nil) != (got == "done") {
+			t.Errorf("%s: got %q, %v; want %q", o.ID, got, err, step.want)
+		}
+	}
+}
+
+func TestCommandCounts(t *testing.T) {
+	for count, want := range map[string]string{
+		"":                       "0 false <nil>",
+		"echo 3; echo debug >&2": "3 true <nil>",
+		"echo 0":                 "0 true <nil>",
+		"echo three >&2":         `0 false /bin/sh printed "": want the number of units, such as 3`,
+		"echo -1":                `0 false /bin/sh printed "-1": want the number of units, such as 3`,
+		"exit 1":                 "0 false running /bin/sh: exit status 1",
+	} {
+		n, known, err := script("", count).Units(t.Context())
+		if got := fmt.Sprint(n, known, err); got != want {
+			t.Errorf("%q: got %s, want %s", count, got, want)
+		}
+	}
+}
+
+// TestCommandKilled: when its time is over, or the node ends, a program ends with
+// all that it has started.
+func TestCommandKilled(t *testing.T) {
+	for _, want := range []string{"killed, because it ran longer than 300ms", "node ends"} {
+		file := filepath.Join(t.TempDir(), "pid")
+		c := script("sleep 1000 & echo $! > "+file+".new; mv "+file+".new "+file+"; wait", "")
+		ctx, cancel := context.WithCancelCause(t.Context())
+		if want == "node ends" {
+			go func() {
+				waitFor(t, func() bool { _, err := os.Stat(file); return err == nil })
+				cancel(fmt.Errorf("node ends"))
+			}()
+		} else {
+			c.Timeout = 300 * time.Millisecond
+		}
+		_, err := c.Scale(ctx, order(1, 2))
+		cancel(nil)
+		if err == nil || !strings.HasSuffix(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+		text, _ := os.ReadFile(file) // missing if the script had no time to begin
+		if pid, bad := strconv.Atoi(strings.TrimSpace(string(text))); bad == nil {
+			waitFor(t, func() bool { return !exists(pid) })
+		}
+	}
+}
+
+// exists reports whether a process has not ended; one that nobody has waited for
+// has.
+func exists(pid int) bool {
+	if syscall.Kill(pid, 0) != nil {
+		return false
+	}
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	return err == nil && !strings.Contains(string(stat), ") Z ")
+}
+
+// waitFor waits until something holds.
+func waitFor(t *testing.T, holds func() bool) {
+	t.Helper()
+	tick := time.NewTicker(5 * time.Millisecond)
+	defer tick.Stop()
+	for end := time.Now().Add(20 * time.Second); !holds(); <-tick.C {
+		if time.Now().After(end) {
+			t.Error("waited in vain")
+			return
+		}
+	}
+}

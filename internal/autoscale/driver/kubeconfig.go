@@ -1,0 +1,246 @@
+package driver
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"path/filepath"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+
+	"meridian/internal/network/outgoing"
+	"meridian/internal/text/textfile"
+)
+
+// login says where an API server is, and who we are there.
+type login struct {
+	server    *url.URL
+	namespace string // where the workload is, unless the options say so
+	token     string // of a service account or a user; empty: the certificate says who we are
+	via       *http.Transport
+}
+
+// maxCredential is the most octets of a file with certificates, a key, a token
+// or a kubeconfig.
+const maxCredential = 1 << 20
+
+// pod is what Kubernetes gives to every pod.
+type pod struct {
+	host, port string // of the API server
+	account    string // folder of the service account
+}
+
+// login returns the login of the pod's service account.
+func (p pod) login() (*login, error) {
+	if p.host == "" || p.port == "" {
+		return nil, errors.New("this is no pod, KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set: want a kubeconfig")
+	}
+	token, err := credential("", filepath.Join(p.account, "token"))
+	if err != nil {
+		return nil, fmt.Errorf("reading the pod's service account: %w", err)
+	}
+	namespace, err := credential("", filepath.Join(p.account, "namespace"))
+	if err != nil {
+		return nil, fmt.Errorf("reading the pod's service account: %w", err)
+	}
+	via, err := (&kubeCluster{Authority: filepath.Join(p.account, "ca.crt")}).transport(&kubeUser{})
+	if err != nil {
+		return nil, fmt.Errorf("reading the pod's service account: %w", err)
+	}
+	server := &url.URL{Scheme: "https", Host: net.JoinHostPort(p.host, p.port)}
+	return &login{server, namespace, token, via}, nil
+}
+
+// kubeconfig is the part of such a file that is used, or refused.
+type kubeconfig struct {
+	Current  string `yaml:"current-context"`
+	Contexts []struct {
+		Name    string
+		Context struct{ Cluster, User, Namespace string }
+	}
+	Clusters []struct {
+		Name    string
+		Cluster kubeCluster
+	}
+	Users []struct {
+		Name string
+		User kubeUser
+	}
+}
+
+type kubeCluster struct {
+	Server        string
+	Authority     string `yaml:"certificate-authority"`
+	AuthorityData string `yaml:"certificate-authority-data"`
+	ServerName    string `yaml:"tls-server-name"`
+	Insecure      bool   `yaml:"insecure-skip-tls-verify"`
+	Proxy         string `yaml:"proxy-url"`
+}
+
+type kubeUser struct {
+	Token           string
+	TokenFile       string `yaml:"tokenFile"`
+	Certificate     string `yaml:"client-certificate"`
+	CertificateData string `yaml:"client-certificate-data"`
+	Key             string `yaml:"client-key"`
+	KeyData         string `yaml:"client-key-data"`
+
+	Exec     *struct{ Command string }
+	Provider *struct{ Name string } `yaml:"auth-provider"`
+	Username string
+	As       string
+}
+
+// readKubeconfig returns the login of a context; without a name that of the
+// current one.
+func readKubeconfig(name, context string) (*login, error) {
+	text, err := textfile.Read(name, maxCredential)
+	if err != nil {
+		return nil, fmt.Errorf("reading kubeconfig: %w", err)
+	}
+	var file kubeconfig
+	if err := yaml.Load(text, &file); err != nil {
+		return nil, fmt.Errorf("reading kubeconfig %s: not valid: %s", name, outgoing.Excerpt(err.Error()))
+	}
+	out, err := file.login(context, filepath.Dir(name))
+	if err != nil {
+		return nil, fmt.Errorf("reading kubeconfig %s: %w", name, err)
+	}
+	return out, nil
+}
+
+// login returns the login of a context. Paths are relative to dir.
+func (k *kubeconfig) login(context, dir string) (*login, error) {
+	context = cmp.Or(context, k.Current)
+	var names []string
+	for _, c := range k.Contexts {
+		if c.Name == context {
+			cluster, user, err := k.parts(c.Context.Cluster, c.Context.User)
+			if err != nil {
+				return nil, fmt.Errorf("context %q: %w", context, err)
+			}
+			return cluster.login(user, c.Context.Namespace, dir)
+		}
+		names = append(names, c.Name)
+	}
+	return nil, fmt.Errorf("no context %q: want one of %q", context, names)
+}
+
+// parts returns the cluster and the user of a context.
+func (k *kubeconfig) parts(cluster, user string) (*kubeCluster, *kubeUser, error) {
+	var c *kubeCluster
+	for i := range k.Clusters {
+		if k.Clusters[i].Name == cluster {
+			c = &k.Clusters[i].Cluster
+		}
+	}
+	for i := range k.Users {
+		if k.Users[i].Name == user && c != nil {
+			u := &k.Users[i].User
+			return c, u, u.supported(user)
+		}
+	}
+	return nil, nil, fmt.Errorf("want its cluster %q and its user %q in the file too", cluster, user)
+}
+
+// supported reports how a user proves who it is, if that is not supported.
+func (u *kubeUser) supported(name string) error {
+	const instead = "want a token or a client certificate, such as the token of a service account"
+	switch {
+	case u.Exec != nil:
+		return fmt.Errorf("user %q is known by what the program %s prints (exec), which is not run here: %s", name, u.Exec.Command, instead)
+	case u.Provider != nil:
+		return fmt.Errorf("user %q is known by the auth-provider %s, which is not supported: %s", name, u.Provider.Name, instead)
+	case u.Username != "":
+		return fmt.Errorf("user %q has a password, which is not supported: %s", name, instead)
+	case u.As != "":
+		return fmt.Errorf("user %q acts as %q, which is not supported: want a user with the rights itself", name, u.As)
+	}
+	return nil
+}
+
+func (c *kubeCluster) login(u *kubeUser, namespace, dir string) (*login, error) {
+	for _, path := range []*string{&c.Authority, &u.TokenFile, &u.Certificate, &u.Key} {
+		if *path != "" && !filepath.IsAbs(*path) {
+			*path = filepath.Join(dir, *path)
+		}
+	}
+	server, err := url.Parse(c.Server)
+	if err != nil || server.Scheme != "https" && server.Scheme != "http" || server.Host == "" {
+		return nil, fmt.Errorf("server %q: want a URL such as https://198.51.100.7:6443", c.Server)
+	}
+	token := u.Token
+	if u.TokenFile != "" {
+		if token, err = credential("", u.TokenFile); err != nil {
+			return nil, err
+		}
+	}
+	via, err := c.transport(u)
+	if err != nil {
+		return nil, err
+	}
+	return &login{server, cmp.Or(namespace, "default"), token, via}, nil
+}
+
+// transport returns the way to the API server.
+func (c *kubeCluster) transport(u *kubeUser) (*http.Transport, error) {
+	out := outgoing.NewTransport()
+	out.TLSClientConfig = &tls.Config{ServerName: c.ServerName, InsecureSkipVerify: c.Insecure}
+	if c.Proxy != "" {
+		proxy, err := url.Parse(c.Proxy)
+		if err != nil {
+			return nil, errors.New("proxy-url is not valid")
+		}
+		out.Proxy = http.ProxyURL(proxy)
+	}
+	authority, err := credential(c.AuthorityData, c.Authority)
+	if err != nil {
+		return nil, err
+	}
+	if authority != "" {
+		out.TLSClientConfig.RootCAs = x509.NewCertPool()
+		if !out.TLSClientConfig.RootCAs.AppendCertsFromPEM([]byte(authority)) {
+			return nil, errors.New("certificate-authority holds no certificate in PEM form")
+		}
+	}
+	certificate, err := credential(u.CertificateData, u.Certificate)
+	if err != nil {
+		return nil, err
+	}
+	key, err := credential(u.KeyData, u.Key)
+	if err != nil {
+		return nil, err
+	}
+	if certificate != "" || key != "" {
+		pair, err := tls.X509KeyPair([]byte(certificate), []byte(key))
+		if err != nil {
+			return nil, fmt.Errorf("client-certificate with client-key: %w", err)
+		}
+		out.TLSClientConfig.Certificates = []tls.Certificate{pair}
+	}
+	return out, nil
+}
+
+// credential returns a text that is given in base64, else in a file; empty if
+// neither is.
+func credential(data, file string) (string, error) {
+	if data != "" {
+		text, err := base64.StdEncoding.DecodeString(data)
+		if err != nil {
+			return "", errors.New("a key that ends in -data is not in base64")
+		}
+		return string(text), nil
+	}
+	if file == "" {
+		return "", nil
+	}
+	text, err := textfile.Read(file, maxCredential)
+	return strings.TrimSpace(string(text)), err
+}

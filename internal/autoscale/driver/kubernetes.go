@@ -1,0 +1,155 @@
+package driver
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"strings"
+
+	"meridian/internal/network/outgoing"
+)
+
+// kubernetes is the driver whose units are the replicas of a workload. It asks
+// for the scale subresource, which all workloads have in the same form. Tokens
+// and certificates are read for each request, because they are renewed.
+type kubernetes struct {
+	*Kubernetes
+	pod pod
+}
+
+func newKubernetes(o *Kubernetes) kubernetes {
+	return kubernetes{o, pod{
+		host: os.Getenv("KUBERNETES_SERVICE_HOST"), port: os.Getenv("KUBERNETES_SERVICE_PORT"),
+		account: "/var/run/secrets/kubernetes.io/serviceaccount",
+	}}
+}
+
+// scale is the scale subresource (autoscaling/v1).
+type scale struct {
+	Kind string `json:"kind"`
+	Spec struct {
+		Replicas int `json:"replicas"` // left out where it is 0
+	} `json:"spec"`
+	Status struct {
+		Replicas int `json:"replicas"`
+	} `json:"status"`
+}
+
+// Shutdown has nothing to release.
+func (k kubernetes) Shutdown(context.Context) error { return nil }
+
+// Units returns the replicas that are wanted.
+func (k kubernetes) Units(ctx context.Context) (n int, known bool, err error) {
+	s, err := k.ask(ctx, http.MethodGet, nil)
+	if err != nil {
+		return 0, false, err
+	}
+	return s.Spec.Replicas, true, nil
+}
+
+// Scale sets the replicas that are wanted. Kubernetes starts and ends them.
+func (k kubernetes) Scale(ctx context.Context, o Order) (string, error) {
+	s, err := k.ask(ctx, http.MethodPatch, fmt.Appendf(nil, `{"spec":{"replicas":%d}}`, o.To))
+	if err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("%s %s: %d replicas wanted, %d there", k.Kind, k.Name, s.Spec.Replicas, s.Status.Replicas), nil
+}
+
+// maxConflicts is how often a request is repeated that met a change by others.
+const maxConflicts = 5
+
+// ask sends a request for the scale subresource. It is repeated after a
+// conflict, and once if the token was not accepted: it may have been renewed.
+func (k kubernetes) ask(ctx context.Context, method string, patch []byte) (*scale, error) {
+	for conflicts, renewed := 0, false; ; {
+		l, err := k.login()
+		if err != nil {
+			return nil, err
+		}
+		a, err := k.send(ctx, l, method, patch)
+		switch {
+		case err != nil:
+			return nil, err
+		case a.Status == http.StatusConflict && conflicts < maxConflicts:
+			conflicts++
+		case a.Status == http.StatusUnauthorized && !renewed:
+			renewed = true
+		case a.OK():
+			return readScale(a, l)
+		default:
+			return nil, a.Refused(k.explain(a, l))
+		}
+	}
+}
+
+// login returns how to reach the API server now.
+func (k kubernetes) login() (*login, error) {
+	read := k.pod.login
+	if k.Kubeconfig != "" {
+		read = func() (*login, error) { return readKubeconfig(k.Kubeconfig, k.Context) }
+	}
+	l, err := read()
+	if err == nil && k.Namespace != "" {
+		l.namespace = k.Namespace
+	}
+	return l, err
+}
+
+// resource returns the workload's kind as paths and rules have it.
+func (k kubernetes) resource() string { return strings.ToLower(k.Kind) + "s" }
+
+func (k kubernetes) send(ctx context.Context, l *login, method string, patch []byte) (*outgoing.Answer, error) {
+	u := l.server.JoinPath("apis/apps/v1/namespaces", l.namespace, k.resource(), k.Name, "scale")
+	u.RawQuery = map[string]string{http.MethodPatch: "fieldManager=meridian"}[method]
+	r, err := http.NewRequestWithContext(ctx, method, u.String(), bytes.NewReader(patch))
+	if err != nil {
+		return nil, err
+	}
+	r.Header.Set("Accept", "application/json")
+	r.Header.Set("User-Agent", "meridian")
+	if patch != nil {
+		r.Header.Set("Content-Type", "application/merge-patch+json")
+	}
+	if l.token != "" {
+		r.Header.Set("Authorization", "Bearer "+l.token)
+	}
+	return outgoing.Send(l.via, r, k.Timeout)
+}
+
+// readScale reads an answer that should be a scale.
+func readScale(a *outgoing.Answer, l *login) (*scale, error) {
+	var out scale
+	if err := json.Unmarshal(a.Body, &out); err != nil || out.Kind != "Scale" {
+		return nil, fmt.Errorf("%s is no API server of Kubernetes: want the scale of a workload, got %v", l.server.Host, a)
+	}
+	return &out, nil
+}
+
+// explain returns the error of an answer, with what to do about it.
+func (k kubernetes) explain(a *outgoing.Answer, l *login) error {
+	var status struct {
+		Message string
+		Details struct{ Name string }
+	}
+	if json.Unmarshal(a.Body, &status) != nil || status.Message == "" {
+		if a.Status == http.StatusTooManyRequests || a.Status >= http.StatusInternalServerError {
+			return fmt.Errorf("the API server answered %v", a) // plain text when the server is overloaded
+		}
+		return fmt.Errorf("%s is no API server of Kubernetes: it answered %v", l.server.Host, a)
+	}
+	excerpt := outgoing.Excerpt(status.Message)
+	switch {
+	case a.Status == http.StatusUnauthorized:
+		return fmt.Errorf("the API server does not accept the token or certificate: %s", excerpt)
+	case a.Status == http.StatusForbidden:
+		return fmt.Errorf("%s; want a Role in namespace %s with the rule {apiGroups: [apps], resources: [%s/scale], verbs: [get, patch]}, and a RoleBinding",
+			excerpt, l.namespace, k.resource())
+	case a.Status == http.StatusNotFound && status.Details.Name == k.Name:
+		return fmt.Errorf("namespace %s has no %s %s", l.namespace, k.Kind, k.Name)
+	}
+	return fmt.Errorf("the API server answered %d: %s", a.Status, excerpt)
+}

@@ -1,0 +1,134 @@
+package driver
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"meridian/internal/network/outgoing"
+)
+
+// workload is a driver for a Deployment in the pod's namespace.
+func workload(p pod) kubernetes {
+	return kubernetes{&Kubernetes{Kind: "Deployment", Name: "gateway", Timeout: 10 * time.Second}, p}
+}
+
+// replicas scales a workload and fails the test unless that many are wanted
+// afterwards.
+func replicas(t *testing.T, k kubernetes, n int) {
+	t.Helper()
+	answer, err := k.Scale(t.Context(), order(1, n))
+	if want := fmt.Sprintf("%s gateway: %d replicas wanted, 0 there", k.Kind, n); answer != want || err != nil {
+		t.Errorf("scale: got %q, %v; want %q", answer, err, want)
+	}
+	if got, known, err := k.Units(t.Context()); got != n || !known || err != nil {
+		t.Errorf("units: got %d, %v, %v; want %d", got, known, err, n)
+	}
+}
+
+// TestKubernetes scales to nothing too, whose answer leaves the number out.
+func TestKubernetes(t *testing.T) {
+	for _, kind := range []string{"Deployment", "StatefulSet", "ReplicaSet"} {
+		t.Run(kind, func(t *testing.T) {
+			_, p := newAPIServer(t, "admin")
+			k := workload(p)
+			k.Kind = kind
+			replicas(t, k, 3)
+			replicas(t, k, 0)
+		})
+	}
+}
+
+// TestKubernetesConflict: what met a change by others is repeated.
+func TestKubernetesConflict(t *testing.T) {
+	s, p := newAPIServer(t, "scaler")
+	s.before = func(n int, r *exchange) {
+		if n < 2 { // as if the workload had changed since
+			r.Body = `{"metadata":{"resourceVersion":"1"},"spec":{"replicas":2}}`
+		}
+	}
+	replicas(t, workload(p), 2)
+}
+
+// TestKubernetesRenewedToken: a token that has expired meanwhile is read again.
+func TestKubernetesRenewedToken(t *testing.T) {
+	s, p := newAPIServer(t, "expired")
+	s.after = func(int) {
+		if err := os.WriteFile(filepath.Join(p.account, "token"), []byte("scaler"), 0o600); err != nil {
+			t.Error(err)
+		}
+	}
+	replicas(t, workload(p), 4)
+}
+
+// TestKubernetesRefuses: errors say what is missing.
+func TestKubernetesRefuses(t *testing.T) {
+	for name, c := range map[string]struct {
+		token, workload, want string
+		busy                  time.Duration
+	}{
+		"token":      {"expired", "gateway", "the API server does not accept the token or certificate: Unauthorized", 0},
+		"no right":   {"stranger", "gateway", `want a Role in namespace edge with the rule {apiGroups: [apps], resources: [deployments/scale], verbs: [get, patch]}, and a RoleBinding`, 0},
+		"no object":  {"scaler", "gatewax", "namespace edge has no Deployment gatewax", 0},
+		"overloaded": {"throttled", "gateway", "the API server answered 429 Too Many Requests: Too many requests, please try again later.", time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, p := newAPIServer(t, c.token)
+			k := workload(p)
+			k.Name = c.workload
+			_, err := k.Scale(t.Context(), order(1, 2))
+			if err == nil || !strings.Contains(err.Error(), c.want) {
+				t.Fatalf("got %v, want %q", err, c.want)
+			}
+			var busy *outgoing.Busy
+			if errors.As(err, &busy); busy != nil && busy.After != c.busy || (busy != nil) != (c.busy > 0) {
+				t.Errorf("got %+v, want to try again after %v", busy, c.busy)
+			}
+		})
+	}
+}
+
+// TestNoAPIServer: other servers, and none, are told from API servers.
+func TestNoAPIServer(t *testing.T) {
+	over := make(chan struct{})
+	defer close(over)
+	for name, c := range map[string]struct {
+		answer http.HandlerFunc
+		want   string
+	}{
+		"page":       {func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<h1>Welcome</h1>") }, "is no API server of Kubernetes: want the scale of a workload, got 200 OK: <h1>Welcome</h1>"},
+		"other JSON": {func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"kind":"Pod"}`) }, `is no API server of Kubernetes: want the scale of a workload, got 200 OK: {"kind":"Pod"}`},
+		"redirect":   {func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/login", http.StatusFound) }, "is no API server of Kubernetes: it answered 302 Found to /login"},
+		"no page":    {http.NotFound, "is no API server of Kubernetes: it answered 404 Not Found: 404 page not found"},
+		"too much":   {func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, strings.Repeat("x", outgoing.MaxAnswer+1)) }, "more than 262144 octets"},
+		"abort":      {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, "asking 127.0.0.1"},
+		"silence": {func(w http.ResponseWriter, _ *http.Request) {
+			conn, _, err := http.NewResponseController(w).Hijack() // else the end of this function would be an answer
+			if err != nil {
+				panic(err)
+			}
+			go func() {
+				<-over
+				_ = conn.Close()
+			}()
+		}, "no answer within 200ms"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			server := httptest.NewTLSServer(c.answer)
+			defer server.Close()
+			k := workload(podOf(t, server, "scaler"))
+			if name == "silence" {
+				k.Timeout = 200 * time.Millisecond
+			}
+			if _, _, err := k.Units(t.Context()); err == nil || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("got %v, want %q", err, c.want)
+			}
+		})
+	}
+}

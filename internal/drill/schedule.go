@@ -1,0 +1,133 @@
+package drill
+
+import (
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"time"
+
+	"meridian/internal/text/calendar"
+)
+
+// Schedule starts a drill once in each window: as early as possible, and so
+// that it also ends in the window. A time that overlaps a blocked interval is
+// skipped.
+type Schedule struct {
+	Spec    Spec // Schedule is its name; ID is made from the start
+	Window  Window
+	Blocked []Interval
+}
+
+// horizon is how many days ahead to look for a start: more than a year, so that
+// a long freeze does not end a schedule.
+const horizon = 400
+
+// At returns the drill for a start. Its id is made of the schedule's name and
+// the start, so that two nodes that start it start the same drill.
+func (s Schedule) At(start time.Time) Spec {
+	spec := s.Spec
+	name := s.Spec.Schedule
+	if len(name) > longestName {
+		name = fmt.Sprintf("%s-%08x", name[:longestName-9], crc32.ChecksumIEEE([]byte(name)))
+	}
+	spec.ID = name + "-" + start.UTC().Format("20060102-150405") + "z"
+	return spec
+}
+
+// longestName is what an id has room for before the start; of longer names it has
+// the beginning and a checksum.
+const longestName = 63 - len("-20060102-150405z")
+
+// Next returns the first start after a time. ok is false if more than a year is
+// blocked.
+func (s Schedule) Next(after time.Time) (start time.Time, ok bool) {
+	// A window opens on one day and may still be open, or have its start, on the
+	// next.
+	first := calendar.DayOf(after, s.Window.Zone).Plus(-2)
+	for n := range horizon {
+		if start, ok = s.startAfter(first.Plus(n), after); ok {
+			// On a short day the next window may open before this start.
+			if next, sooner := s.startAfter(first.Plus(n+1), after); sooner && next.Before(start) {
+				start = next
+			}
+			return start, true
+		}
+	}
+	return time.Time{}, false
+}
+
+// Due returns the start that is due: not in the future, and at most grace ago.
+// A node that was down for longer does not make up for missed starts.
+func (s Schedule) Due(now time.Time, grace time.Duration) (start time.Time, ok bool) {
+	start, ok = s.Next(now.Add(-grace - 1))
+	return start, ok && !start.After(now)
+}
+
+func (s Schedule) startAfter(d calendar.Day, after time.Time) (time.Time, bool) {
+	start, ok := s.startOn(d)
+	return start, ok && start.After(after)
+}
+
+// startOn returns the start in the window that opens on that day: the first
+// moment at which the drill fits into the window without overlapping blocked
+// intervals.
+func (s Schedule) startOn(d calendar.Day) (time.Time, bool) {
+	window, ok := s.Window.on(d)
+	if !ok {
+		return time.Time{}, false
+	}
+	blocked := slices.Clone(s.Blocked)
+	slices.SortFunc(blocked, func(a, b Interval) int { return a.From.Compare(b.From) })
+	start := window.From
+	for _, b := range blocked {
+		if (Interval{From: start, To: start.Add(s.Spec.For)}).overlaps(b) {
+			start = b.To
+		}
+	}
+	return start, !start.Add(s.Spec.For).After(window.To)
+}
+
+// String returns "weekly-east: Monday, Thursday 02:30 Europe/Berlin".
+func (s Schedule) String() string {
+	out := s.Spec.Schedule + ":"
+	for i, d := range s.Window.Days {
+		if i > 0 {
+			out += ","
+		}
+		out += " " + d.String()
+	}
+	start := s.Window.Start
+	return out + fmt.Sprintf(" %02d:%02d %s", start/time.Hour, start%time.Hour/time.Minute, s.Window.Zone)
+}
+
+// Window is a time of the week in a time zone.
+type Window struct {
+	Days     []time.Weekday // on which it opens
+	Start    time.Duration  // when, by the clocks of Zone; below 24 h
+	Duration time.Duration  // how long it is open, in elapsed time; 1 min .. 24 h
+	Zone     *time.Location
+}
+
+// on returns the window that opens on that day, and whether one does.
+func (w Window) on(d calendar.Day) (Interval, bool) {
+	if !slices.Contains(w.Days, d.Weekday()) {
+		return Interval{}, false
+	}
+	from := d.At(w.Start, w.Zone)
+	return Interval{From: from, To: from.Add(w.Duration)}, true
+}
+
+// Interval is [From, To).
+type Interval struct {
+	From time.Time `json:"from"`
+	To   time.Time `json:"to"`
+}
+
+// overlaps reports whether the two share an instant.
+func (i Interval) overlaps(o Interval) bool { return i.From.Before(o.To) && o.From.Before(i.To) }
+
+// Days is the time from the beginning of the first day to the end of the last
+// in a time zone, whatever its clocks do meanwhile.
+func Days(first, last calendar.Day, zone *time.Location) Interval {
+	return Interval{From: first.At(0, zone), To: last.Plus(1).At(0, zone)}
+}

@@ -1,0 +1,247 @@
+package resolver
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"meridian/internal/network/dnswire"
+)
+
+// Dial connects to a server; network is "udp" or "tcp". A datagram connection
+// must deliver only what its peer sent, as a connected socket does.
+type Dial func(ctx context.Context, network, address string) (net.Conn, error)
+
+// Client sends queries to single servers. The zero value is ready for use.
+type Client struct {
+	Timeout time.Duration // of one exchange; 0: 2 s
+	Dial    Dial          // nil: the network
+}
+
+// maxStrays is how many unrelated datagrams are ignored before the query is
+// repeated over TCP.
+const maxStrays = 32
+
+// maxDatagram is the largest datagram read, in octets: far more than udpSize,
+// which servers respect.
+const maxDatagram = 4096
+
+// Failures of UDP after which TCP is tried.
+var (
+	errStrays = errors.New("too many replies that do not match the question")
+	errCase   = errors.New("reply changes the case of the name")
+	errLong   = errors.New("datagram is longer than was asked for")
+)
+
+// exchange sends q once over one transport. The message is an answer to q, read
+// in full unless it is truncated.
+func (c Client) exchange(ctx context.Context, server netip.AddrPort, network string, q question) (msg *dns.Msg, err error) {
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(c.Timeout, 2*time.Second))
+	defer cancel()
+	out, err := q.pack()
+	if err != nil {
+		return nil, err
+	}
+	dial := c.Dial
+	if dial == nil {
+		dial = new(net.Dialer).DialContext
+	}
+	conn, err := dial(ctx, network, server.String())
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	if deadline, ok := ctx.Deadline(); ok {
+		_ = conn.SetDeadline(deadline) // a connection without deadlines is closed below
+	}
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	if network == "tcp" {
+		msg, err = overTCP(conn, out, q)
+	} else {
+		msg, err = overUDP(conn, out, q)
+	}
+	if err != nil && ctx.Err() != nil {
+		err = ctx.Err()
+	}
+	return msg, err
+}
+
+func overUDP(conn net.Conn, out []byte, q question) (*dns.Msg, error) {
+	if _, err := conn.Write(out); err != nil {
+		return nil, err
+	}
+	buf := make([]byte, maxDatagram)
+	for range maxStrays {
+		n, err := conn.Read(buf)
+		if err != nil {
+			return nil, err
+		}
+		if n == len(buf) {
+			return nil, errLong
+		}
+		msg, err := q.accept(buf[:n])
+		switch {
+		case err == nil:
+			return msg, nil
+		case errors.Is(err, errCase):
+			return nil, err
+		}
+	}
+	return nil, errStrays
+}
+
+func overTCP(conn net.Conn, out []byte, q question) (*dns.Msg, error) {
+	framed := binary.BigEndian.AppendUint16(make([]byte, 0, len(out)+2), uint16(len(out)))
+	if _, err := conn.Write(append(framed, out...)); err != nil {
+		return nil, err
+	}
+	var length [2]byte
+	if _, err := io.ReadFull(conn, length[:]); err != nil {
+		return nil, fmt.Errorf("reading length: %w", err)
+	}
+	buf := make([]byte, binary.BigEndian.Uint16(length[:]))
+	if _, err := io.ReadFull(conn, buf); err != nil {
+		return nil, fmt.Errorf("reading %d octets: %w", len(buf), err)
+	}
+	msg, err := q.accept(buf)
+	if errors.Is(err, errCase) {
+		err = nil // datagrams can be forged, streams cannot
+	}
+	return msg, err
+}
+
+// query gets the answer to q from one server: UDP first, TCP when the answer is
+// truncated or UDP cannot be trusted, and without EDNS for servers that do not
+// support it (RFC 6891 §7).
+func (c Client) query(ctx context.Context, server netip.AddrPort, q question) (*dns.Msg, error) {
+	msg, err := c.exchange(ctx, server, "udp", q)
+	if err == nil && q.edns && (msg.Rcode == dns.RcodeFormatError || msg.Rcode == dns.RcodeNotImplemented) {
+		q.edns = false
+		msg, err = c.exchange(ctx, server, "udp", q)
+	}
+	if err == nil && msg.Truncated || errors.Is(err, errCase) || errors.Is(err, errStrays) || errors.Is(err, errLong) {
+		msg, err = c.exchange(ctx, server, "tcp", q)
+	}
+	return msg, err
+}
+
+// udpSize is the advertised EDNS buffer size: datagrams of this size cross
+// every path unfragmented (RFC 9715).
+const udpSize = 1232
+
+// question is a query as it is sent. The reply must repeat the id and, octet
+// for octet, the name with its random capitals.
+type question struct {
+	name   dnswire.Name
+	rrtype uint16
+	sent   string // name, with random capitals
+	id     uint16
+	rd     bool
+	edns   bool
+	client netip.Prefix // IPv4 client subnet to send; the zero Prefix: none
+}
+
+// newQuestion draws the id and the capitals.
+func newQuestion(name dnswire.Name, rrtype uint16) question {
+	var random [2 + dnswire.MaxNameOctets/8 + 1]byte
+	_, _ = rand.Read(random[:]) // never fails (crypto/rand)
+	sent, letters := []byte(name), random[2:]
+	for i, c := range sent {
+		bit := i % (8 * len(letters))
+		if c >= 'a' && c <= 'z' && letters[bit/8]>>(bit%8)&1 == 1 {
+			sent[i] = c - 'a' + 'A'
+		}
+	}
+	return question{
+		name: name, rrtype: rrtype, sent: string(sent), id: binary.BigEndian.Uint16(random[:2]), rd: true, edns: true,
+	}
+}
+
+func (q question) pack() ([]byte, error) {
+	msg := dns.Msg{Question: []dns.Question{{Name: q.sent, Qtype: q.rrtype, Qclass: dns.ClassINET}}}
+	msg.Id, msg.RecursionDesired = q.id, q.rd
+	if q.edns {
+		msg.SetEdns0(udpSize, false)
+	}
+	if opt := msg.IsEdns0(); opt != nil && q.client.IsValid() {
+		opt.Option = append(opt.Option, dnswire.SubnetOption(q.client))
+	}
+	out, err := msg.Pack()
+	if err != nil {
+		return nil, fmt.Errorf("packing question for %q: %w", q.name, err)
+	}
+	return out, nil
+}
+
+// Replies that do not answer our query.
+var (
+	errStray = errors.New("reply does not match the question")
+	errForm  = errors.New("reply is malformed")
+)
+
+// accept reads a reply. With errCase the message is returned as well. A reply
+// with the TC bit whose records cannot be read is returned without them.
+func (q question) accept(data []byte) (*dns.Msg, error) {
+	if len(data) < 12 || binary.BigEndian.Uint16(data) != q.id || data[2]&0xF8 != 0x80 {
+		return nil, errStray // another id, a query, or another opcode
+	}
+	msg, err := unpack(data)
+	if err != nil {
+		return q.acceptCut(msg)
+	}
+	if len(msg.Question) == 0 && msg.Rcode != dns.RcodeSuccess && msg.Rcode != dns.RcodeNameError {
+		return msg, nil // a server that does not understand the query need not repeat it
+	}
+	if len(msg.Question) != 1 {
+		return nil, errStray
+	}
+	return msg, q.matches(msg.Question[0])
+}
+
+// acceptCut decides about a reply whose records cannot all be read.
+func (q question) acceptCut(msg *dns.Msg) (*dns.Msg, error) {
+	if msg == nil || !msg.Truncated || len(msg.Question) != 1 {
+		return nil, errForm
+	}
+	if err := q.matches(msg.Question[0]); err != nil {
+		return nil, err
+	}
+	msg.Answer, msg.Ns, msg.Extra = nil, nil, nil
+	return msg, nil
+}
+
+func (q question) matches(got dns.Question) error {
+	if got.Qtype != q.rrtype || got.Qclass != dns.ClassINET {
+		return errStray
+	}
+	switch {
+	case got.Name == q.sent:
+		return nil
+	case strings.EqualFold(got.Name, q.sent):
+		return errCase
+	}
+	return errStray
+}
+
+// unpack reads a message; header and question are returned even if the records
+// cannot be read. If a message makes the parser panic, that is an error like
+// any other.
+func unpack(data []byte) (msg *dns.Msg, err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			msg, err = nil, fmt.Errorf("reading message: %v", p)
+		}
+	}()
+	msg = new(dns.Msg)
+	return msg, msg.Unpack(data)
+}

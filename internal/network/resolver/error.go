@@ -1,0 +1,93 @@
+package resolver
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"time"
+
+	"meridian/internal/network/dnswire"
+)
+
+// Kind is why a lookup has no addresses. A Kind is an error, so that
+// errors.Is(err, NXDomain) works.
+type Kind uint8
+
+// The kinds of failure.
+const (
+	NXDomain    Kind = iota + 1 // the name does not exist
+	NoData                      // the name exists and has no address
+	AliasLoop                   // its CNAME records form a loop, or too long a chain
+	ServFail                    // the server failed to resolve the name
+	Refused                     // the server refuses to answer this client
+	Timeout                     // there was no response
+	Unreachable                 // no server could be reached
+	BadReply                    // the reply is no answer: malformed, a referral, another rcode
+	Canceled                    // the caller or Shutdown gave up
+	Doubtful                    // denied, like too many other names at the same time
+)
+
+// names returns the kind as metrics show it, and a description.
+func (k Kind) names() [2]string {
+	names := [...][2]string{
+		{"none", "no failure"},
+		NXDomain:    {"nxdomain", "name does not exist (NXDOMAIN)"},
+		NoData:      {"nodata", "name has no address (NODATA)"},
+		AliasLoop:   {"alias_loop", "CNAME records form a loop or a chain of more than 8"},
+		ServFail:    {"servfail", "server failed (SERVFAIL)"},
+		Refused:     {"refused", "server refused"},
+		Timeout:     {"timeout", "no answer in time"},
+		Unreachable: {"unreachable", "server cannot be reached"},
+		BadReply:    {"bad_reply", "reply is not usable"},
+		Canceled:    {"canceled", "given up"},
+		Doubtful:    {"doubtful", "denial is in doubt"},
+	}
+	if int(k) < len(names) {
+		return names[k]
+	}
+	unknown := fmt.Sprintf("Kind(%d)", uint8(k))
+	return [2]string{unknown, unknown}
+}
+
+// String returns the kind in snake_case, as metrics show it.
+func (k Kind) String() string { return k.names()[0] }
+
+// Error returns the description.
+func (k Kind) Error() string { return k.names()[1] }
+
+// Definite reports whether the failure is an answer about the name by a working
+// server. After any other kind the state of the name is unknown.
+func (k Kind) Definite() bool { return k == NXDomain || k == NoData || k == AliasLoop }
+
+// Error is a failed lookup. errors.Is finds its Kind.
+type Error struct {
+	Name    dnswire.Name
+	Kind    Kind
+	Server  netip.AddrPort // the last one queried; zero if there was none
+	Detail  string         // may be empty
+	Expired time.Duration  // not zero: addresses were known and are older than this
+}
+
+// Error returns what was looked up, at which server, and the result.
+func (e *Error) Error() string {
+	text := fmt.Sprintf("looking up %s: %s", e.Name, e.Kind.Error())
+	if e.Server.IsValid() {
+		text += fmt.Sprintf(", asked %s", e.Server)
+	}
+	if e.Detail != "" {
+		text += ": " + e.Detail
+	}
+	if e.Expired > 0 {
+		text += fmt.Sprintf("; the last addresses are stale for more than %s", e.Expired)
+	}
+	return text
+}
+
+// Unwrap returns the kind.
+func (e *Error) Unwrap() error { return e.Kind }
+
+// KindOf returns why a lookup failed; 0 if it did not.
+func KindOf(err error) Kind {
+	kind, _ := errors.AsType[Kind](err)
+	return kind
+}

@@ -1,0 +1,252 @@
+package resolver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"meridian/internal/network/dnswire"
+)
+
+// result is the result of looking up one family of one name: addrs, or err.
+type result struct {
+	addrs []netip.Addr
+	ttl   time.Duration
+	known bool // ttl was given
+	zone  bool // a negative answer names its zone, which is not the root
+	err   *Error
+}
+
+// budget is the longest a lookup may take, aliases and TCP included.
+func (r *Resolver) budget() time.Duration {
+	return 2 * time.Duration(r.opts.Attempts) * r.opts.Timeout
+}
+
+// lookup looks up the addresses of one family, following aliases across
+// replies. shift is the offset in the list of servers at which to begin.
+func (r *Resolver) lookup(ctx context.Context, name dnswire.Name, rrtype uint16, shift int) result {
+	got := result{ttl: r.opts.MaxTTL, known: true}
+	at, hops := name, 0
+	for {
+		asked := at
+		read, fail := r.attempt(ctx, asked, rrtype, shift, func(msg *dns.Msg) reading { return read(msg, asked, rrtype) })
+		if fail != nil {
+			fail.Name = name
+			return result{err: fail}
+		}
+		got.ttl, got.known = min(got.ttl, read.ttl), got.known && (read.known || read.next != "")
+		hops += read.hops
+		switch {
+		case read.kind != 0:
+			got.zone = read.zone
+			got.err = &Error{Name: name, Kind: read.kind}
+			if name != at {
+				got.err.Detail = fmt.Sprintf("%s is an alias for %s", name, at)
+			}
+			return got
+		case read.next == "":
+			got.addrs = read.addrs
+			return got
+		case hops > MaxAliases:
+			got.err = &Error{Name: name, Kind: AliasLoop}
+			return got
+		}
+		at = read.next
+	}
+}
+
+// attempt queries servers until judge finds a definite reading in a reply. A
+// server that replied with a failure is not queried twice (RFC 9520 §2.1); one
+// that did not respond may be.
+func (r *Resolver) attempt(ctx context.Context, name dnswire.Name, rrtype uint16, shift int, judge func(*dns.Msg) reading) (reading, *Error) {
+	order := r.servers.order(time.Now(), shift)
+	done := map[netip.AddrPort]bool{}
+	fail := &Error{Name: name, Kind: Unreachable, Detail: "no server is configured"}
+	for i := range r.opts.Attempts {
+		if len(done) == len(order) {
+			break
+		}
+		server := order[i%len(order)]
+		if done[server] {
+			continue
+		}
+		msg, err := r.client.query(ctx, server, newQuestion(name, rrtype))
+		if gone := ctx.Err(); gone != nil {
+			kind := Canceled
+			if errors.Is(gone, context.DeadlineExceeded) {
+				kind = Timeout
+			}
+			return reading{}, &Error{Name: name, Kind: kind, Server: server, Detail: gone.Error()}
+		}
+		r.servers.report(server, time.Now(), err != nil)
+		if err != nil {
+			fail = &Error{Name: name, Kind: kindOf(err), Server: server, Detail: err.Error()}
+			r.metrics.count(fail.Kind)
+			continue
+		}
+		got := judge(msg)
+		r.metrics.count(got.kind)
+		if got.kind == 0 || got.kind.Definite() {
+			return got, nil
+		}
+		done[server] = true
+		fail = &Error{Name: name, Kind: got.kind, Server: server}
+	}
+	return reading{}, fail
+}
+
+// kindOf sorts the errors of an exchange.
+func kindOf(err error) Kind {
+	var netErr net.Error
+	switch {
+	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &netErr) && netErr.Timeout():
+		return Timeout
+	case errors.Is(err, errStray), errors.Is(err, errForm), errors.Is(err, errStrays), errors.Is(err, errCase), errors.Is(err, errLong):
+		return BadReply
+	}
+	return Unreachable
+}
+
+// reading is the interpretation of one reply to an address query. Exactly one
+// of addrs, next and kind is set.
+type reading struct {
+	addrs []netip.Addr
+	next  dnswire.Name // the reply ends with an alias to this name
+	kind  Kind
+	hops  int           // aliases followed
+	ttl   time.Duration // the smallest on the way; of a negative answer by RFC 2308 §5
+	known bool          // ttl was given
+	zone  bool          // a negative answer names its zone, which is not the root
+}
+
+// negativeCeiling is the longest a negative answer is cached (RFC 2308 §5
+// suggests hours; a name that appears must be seen sooner).
+const negativeCeiling = 5 * time.Minute
+
+// read interprets a reply to an address query.
+func read(msg *dns.Msg, name dnswire.Name, rrtype uint16) reading {
+	if kind := failure(msg); kind != 0 {
+		return reading{kind: kind}
+	}
+	r := reading{ttl: dnswire.MaxTTL * time.Second}
+	last, ok := r.follow(msg.Answer, name)
+	if !ok {
+		return reading{kind: AliasLoop, hops: MaxAliases}
+	}
+	for _, rr := range msg.Answer {
+		if owner(rr) == last && rr.Header().Rrtype == rrtype && rr.Header().Class == dns.ClassINET {
+			r.take(rr)
+		}
+	}
+	if len(r.addrs) > 0 {
+		r.known = true
+		return r
+	}
+	return r.negative(msg, last != name, last)
+}
+
+// failure returns the kind of a reply that is no answer about the name, else 0.
+func failure(msg *dns.Msg) Kind {
+	switch {
+	case msg.Rcode == dns.RcodeServerFailure:
+		return ServFail
+	case msg.Rcode == dns.RcodeRefused:
+		return Refused
+	case msg.Rcode != dns.RcodeSuccess && msg.Rcode != dns.RcodeNameError, msg.Truncated: // truncated even over TCP
+		return BadReply
+	}
+	return 0
+}
+
+// follow walks the aliases among records from name to the last; ok is false
+// when there are too many.
+func (r *reading) follow(records []dns.RR, name dnswire.Name) (last dnswire.Name, ok bool) {
+	aliases := map[dnswire.Name]*dns.CNAME{}
+	for _, rr := range records {
+		if alias, ok := rr.(*dns.CNAME); ok && alias.Hdr.Class == dns.ClassINET {
+			aliases[owner(rr)] = alias
+		}
+	}
+	for alias := aliases[name]; alias != nil; alias = aliases[name] {
+		if r.hops++; r.hops > MaxAliases {
+			return "", false
+		}
+		target, err := dnswire.ParseName(alias.Target)
+		if err != nil {
+			return "", false
+		}
+		r.ttl = min(r.ttl, seconds(alias.Hdr.Ttl))
+		name = target
+	}
+	return name, true
+}
+
+// take adds the address of a record. Addresses that no host can have, such as
+// the 0.0.0.0 of block lists, are left out.
+func (r *reading) take(rr dns.RR) {
+	if addr := addressOf(rr).Unmap(); addr.IsValid() && !addr.IsUnspecified() && !addr.IsMulticast() {
+		r.addrs = append(r.addrs, addr)
+		r.ttl = min(r.ttl, seconds(rr.Header().Ttl))
+	}
+}
+
+// negative distinguishes a negative answer, an alias to follow, and a referral
+// (RFC 2308 §2).
+func (r *reading) negative(msg *dns.Msg, aliased bool, last dnswire.Name) reading {
+	referral := false
+	for _, rr := range msg.Ns {
+		if soa, ok := rr.(*dns.SOA); ok {
+			r.ttl = min(r.ttl, seconds(soa.Hdr.Ttl), seconds(soa.Minttl), negativeCeiling)
+			r.known = true
+			r.zone = r.zone || soa.Hdr.Name != "."
+		}
+		referral = referral || rr.Header().Rrtype == dns.TypeNS
+	}
+	switch {
+	case msg.Rcode == dns.RcodeNameError:
+		r.kind = NXDomain
+	case r.known:
+		r.kind = NoData
+	case aliased:
+		r.next = last
+	case referral && !msg.Authoritative:
+		r.kind = BadReply
+	default:
+		r.kind = NoData
+	}
+	return *r
+}
+
+// owner returns a record's owner in canonical form, empty if it has none.
+func owner(rr dns.RR) dnswire.Name {
+	name, err := dnswire.ParseName(strings.ToLower(rr.Header().Name))
+	if err != nil {
+		return ""
+	}
+	return name
+}
+
+// addressOf returns the address of an A or AAAA record, else the zero Addr.
+func addressOf(rr dns.RR) (addr netip.Addr) {
+	switch rr := rr.(type) {
+	case *dns.A:
+		addr, _ = netip.AddrFromSlice(rr.A.To4())
+	case *dns.AAAA:
+		addr, _ = netip.AddrFromSlice(rr.AAAA)
+	}
+	return addr
+}
+
+// seconds reads a TTL; one with the top bit set counts as zero (RFC 2181 §8).
+func seconds(ttl uint32) time.Duration {
+	if ttl > dnswire.MaxTTL {
+		return 0
+	}
+	return time.Duration(ttl) * time.Second
+}

@@ -1,0 +1,93 @@
+package resolver
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"meridian/internal/network/dnswire"
+)
+
+// QueryOptions of Client.Query.
+type QueryOptions struct {
+	EDNS bool // with a size of 1232
+}
+
+// Reply is one reply, unchanged.
+type Reply struct {
+	RTT                           time.Duration
+	RcodeName                     string // "NOERROR", "BADVERS": with the upper bits of EDNS
+	AA                            bool
+	Answer, Authority, Additional []ReplyRecord // Additional is without OPT
+}
+
+// ReplyRecord is one record of a reply.
+type ReplyRecord struct {
+	Name   dnswire.Name
+	Type   uint16
+	TTL    uint32       // seconds
+	Data   string       // in presentation form
+	Addr   netip.Addr   // A, AAAA
+	Target dnswire.Name // CNAME, NS, MX and others that point at a name
+	Serial uint32       // SOA
+}
+
+// Query sends one query to one server over "udp" or "tcp", without recursion,
+// and returns whatever it replies, with any rcode, truncated or not. An error
+// means that there was no usable reply; it is an *Error.
+func (c Client) Query(ctx context.Context, server netip.AddrPort, network string, name dnswire.Name, rrtype uint16, opts QueryOptions) (*Reply, error) {
+	if network != "udp" && network != "tcp" {
+		return nil, fmt.Errorf("network %q: want udp or tcp", network)
+	}
+	q := newQuestion(name, rrtype)
+	q.rd, q.edns = false, opts.EDNS
+	start := time.Now()
+	msg, err := c.exchange(ctx, server, network, q)
+	if err != nil {
+		return nil, &Error{Name: name, Kind: kindOf(err), Server: server, Detail: network + ": " + err.Error()}
+	}
+	return &Reply{
+		RTT: time.Since(start), RcodeName: rcodeName(msg.Rcode), AA: msg.Authoritative,
+		Answer: replyRecords(msg.Answer), Authority: replyRecords(msg.Ns), Additional: replyRecords(msg.Extra),
+	}, nil
+}
+
+// Query is Client.Query with the resolver's timeout and network.
+func (r *Resolver) Query(ctx context.Context, server netip.AddrPort, network string, name dnswire.Name, rrtype uint16, opts QueryOptions) (*Reply, error) {
+	return r.client.Query(ctx, server, network, name, rrtype, opts)
+}
+
+func rcodeName(rcode int) string {
+	if rcode == dns.RcodeBadVers {
+		return "BADVERS" // not BADSIG, which shares the number and occurs in TSIG only
+	}
+	if name, ok := dns.RcodeToString[rcode]; ok {
+		return name
+	}
+	return fmt.Sprintf("RCODE%d", rcode)
+}
+
+func replyRecords(rrs []dns.RR) []ReplyRecord {
+	var out []ReplyRecord
+	for _, rr := range rrs {
+		head := rr.Header()
+		if head.Rrtype == dns.TypeOPT {
+			continue
+		}
+		r := ReplyRecord{Name: owner(rr), Type: head.Rrtype, TTL: head.Ttl, Data: strings.TrimPrefix(rr.String(), head.String())}
+		r.Target, _ = (&dnswire.Record{RR: rr}).Target()
+		r.Addr = addressOf(rr)
+		switch rr := rr.(type) {
+		case *dns.SOA:
+			r.Serial = rr.Serial
+		case *dns.RFC3597:
+			r.Data = `\# ` + fmt.Sprint(len(rr.Rdata)/2) + " " + rr.Rdata
+		}
+		out = append(out, r)
+	}
+	return out
+}

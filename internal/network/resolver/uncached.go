@@ -1,0 +1,112 @@
+package resolver
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"meridian/internal/network/dnswire"
+)
+
+// maxNameServers is the most name servers returned for a zone.
+const maxNameServers = 32
+
+// NameServers returns the names of a zone's name servers, sorted, according to
+// the recursive servers; they are not cached. There are none if the name is not
+// the apex of a zone. An error is an *Error.
+func (r *Resolver) NameServers(ctx context.Context, zone dnswire.Name) ([]dnswire.Name, error) {
+	ctx, cancel := context.WithTimeout(ctx, r.budget())
+	defer cancel()
+	var names []dnswire.Name
+	_, fail := r.attempt(ctx, zone, dns.TypeNS, 0, func(msg *dns.Msg) reading {
+		kind := failure(msg)
+		if kind == 0 {
+			names, kind = nameServers(msg, zone)
+		}
+		return reading{kind: kind}
+	})
+	if fail != nil {
+		return nil, fail
+	}
+	return names, nil
+}
+
+// nameServers reads the NS records of zone.
+func nameServers(msg *dns.Msg, zone dnswire.Name) ([]dnswire.Name, Kind) {
+	var names []dnswire.Name
+	for _, rr := range msg.Answer {
+		ns, ok := rr.(*dns.NS)
+		if !ok || owner(rr) != zone {
+			continue
+		}
+		if name, err := dnswire.ParseName(ns.Ns); err == nil {
+			names = append(names, name)
+		}
+	}
+	switch {
+	case len(names) > 0:
+		slices.Sort(names)
+		names = slices.Compact(names)
+		return names[:min(len(names), maxNameServers)], 0
+	case msg.Rcode == dns.RcodeNameError:
+		return nil, NXDomain
+	}
+	return nil, NoData
+}
+
+// Alias returns the name that a CNAME record at name leads to, empty if there is none,
+// according to the recursive servers; it is not cached. An error is an *Error.
+func (r *Resolver) Alias(ctx context.Context, name dnswire.Name) (dnswire.Name, error) {
+	ctx, cancel := context.WithTimeout(ctx, r.budget())
+	defer cancel()
+	target := dnswire.Name("")
+	_, fail := r.attempt(ctx, name, dns.TypeCNAME, 0, func(msg *dns.Msg) reading {
+		if kind := failure(msg); kind != 0 {
+			return reading{kind: kind}
+		}
+		for _, rr := range msg.Answer {
+			if alias, ok := rr.(*dns.CNAME); ok && owner(rr) == name {
+				if to, err := dnswire.ParseName(alias.Target); err == nil {
+					target = to
+				}
+			}
+		}
+		return reading{}
+	})
+	if fail != nil {
+		return "", fail
+	}
+	return target, nil
+}
+
+// Steered reports whether clients in two IPv4 networks get different addresses
+// for a name, each in an answer whose ECS scope is limited to their network
+// (RFC 7871 §7.2.1). It is also false if that cannot be determined: most
+// recursive servers do not forward the client subnet.
+func (r *Resolver) Steered(ctx context.Context, name dnswire.Name, one, other netip.Prefix) bool {
+	a := r.tailored(ctx, name, one)
+	if len(a) == 0 {
+		return false
+	}
+	b := r.tailored(ctx, name, other)
+	return len(b) > 0 && !slices.ContainsFunc(a, func(addr netip.Addr) bool { return slices.Contains(b, addr) })
+}
+
+// tailored returns the IPv4 addresses of a name from an answer that is valid
+// for one network only.
+func (r *Resolver) tailored(ctx context.Context, name dnswire.Name, client netip.Prefix) []netip.Addr {
+	q := newQuestion(name, dns.TypeA)
+	q.client = client
+	servers := r.servers.order(time.Now(), 0)
+	if len(servers) == 0 {
+		return nil
+	}
+	msg, err := r.client.query(ctx, servers[0], q)
+	if err != nil || dnswire.SubnetScope(msg) == 0 {
+		return nil
+	}
+	return read(msg, name, dns.TypeA).addrs
+}

@@ -1,0 +1,123 @@
+package tcp_test
+
+import (
+	"errors"
+	"io"
+	"net"
+	"syscall"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"meridian/internal/network/tcp"
+)
+
+// patience is that of the tests' connections: several round trips of loopback,
+// whose first retransmission comes after 200 ms.
+const patience = time.Second
+
+// pair returns both ends of a connection over loopback; here is watched.
+func pair(t *testing.T) (here, there *net.TCPConn) {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	dialled, err := net.Dial("tcp", l.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	accepted, err := l.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { dialled.Close(); accepted.Close() })
+	tcp.Watch(dialled, patience)
+	return dialled.(*net.TCPConn), accepted.(*net.TCPConn)
+}
+
+// mute has the kernel throw away what comes for c: its other end receives nothing
+// more, as of a machine without power.
+func mute(t *testing.T, c *net.TCPConn) {
+	t.Helper()
+	raw, err := c.SyscallConn()
+	if err != nil {
+		t.Fatal(err)
+	}
+	drop := []unix.SockFilter{{Code: unix.BPF_RET | unix.BPF_K}}
+	var failed error
+	if err := raw.Control(func(fd uintptr) {
+		failed = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: 1, Filter: &drop[0]})
+	}); err != nil || failed != nil {
+		t.Fatalf("attaching a filter: %v %v", err, failed)
+	}
+}
+
+// fill writes until the other end's window and our buffer are full.
+func fill(t *testing.T, c *net.TCPConn) (sent int64) {
+	t.Helper()
+	piece := make([]byte, 256<<10)
+	for {
+		if err := c.SetWriteDeadline(time.Now().Add(patience / 4)); err != nil {
+			t.Fatal(err)
+		}
+		n, err := c.Write(piece)
+		sent += int64(n)
+		if errors.Is(err, syscall.ETIMEDOUT) || n == 0 {
+			return sent
+		}
+	}
+}
+
+// TestPauseIsNoFailure: a peer that reads nothing for several times the patience
+// gets everything in the end.
+func TestPauseIsNoFailure(t *testing.T) {
+	t.Parallel()
+	here, there := pair(t)
+	sent := fill(t, here)
+	if err := here.SetDeadline(time.Now().Add(4 * patience)); err != nil {
+		t.Fatal(err)
+	}
+	var wait net.Error
+	if _, err := here.Read(make([]byte, 1)); !errors.As(err, &wait) || errors.Is(err, syscall.ETIMEDOUT) {
+		t.Fatalf("got %v while the peer paused, want our own deadline", err)
+	}
+	if err := here.SetDeadline(time.Time{}); err != nil {
+		t.Fatal(err)
+	}
+	go func() {
+		_, _ = here.Write([]byte("end"))
+		_ = here.CloseWrite()
+	}()
+	if got, err := io.Copy(io.Discard, there); err != nil || got != sent+3 {
+		t.Errorf("got %d octets and %v, want %d", got, err, sent+3)
+	}
+}
+
+// TestDeadPeer: one that is gone is noticed, whether it read before or not.
+func TestDeadPeer(t *testing.T) {
+	t.Parallel()
+	for name, full := range map[string]bool{"open window": false, "shut window": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			here, there := pair(t)
+			if full {
+				fill(t, here)
+			}
+			mute(t, there)
+			if !full {
+				if _, err := here.Write([]byte("anybody?")); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if err := here.SetReadDeadline(time.Now().Add(time.Minute)); err != nil { // for a watch that does nothing
+				t.Fatal(err)
+			}
+			if _, err := here.Read(make([]byte, 1)); !errors.Is(err, syscall.ETIMEDOUT) {
+				t.Errorf("got %v, want %v", err, syscall.ETIMEDOUT)
+			}
+		})
+	}
+}

@@ -1,0 +1,150 @@
+package textfile_test
+
+import (
+	"encoding/binary"
+	"encoding/pem"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"unicode/utf16"
+
+	"meridian/internal/text/textfile"
+)
+
+// save writes a file of a folder of its own.
+func save(t *testing.T, data string) string {
+	t.Helper()
+	name := filepath.Join(t.TempDir(), "f")
+	if err := os.WriteFile(name, []byte(data), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return name
+}
+
+// utf16Text returns a text as PowerShell writes it.
+func utf16Text(text string, order binary.AppendByteOrder) string {
+	var out []byte
+	for _, unit := range utf16.Encode([]rune(text)) {
+		out = order.AppendUint16(out, unit)
+	}
+	return string(out)
+}
+
+// TestEncodings: a text is the same in every encoding that tells what it is.
+func TestEncodings(t *testing.T) {
+	const text = "name: Ställe 東京 🗼\n# ende\n"
+	for what, data := range map[string]string{
+		"UTF-8":                 text,
+		"UTF-8 with a mark":     "\ufeff" + text,
+		"UTF-16LE with a mark":  utf16Text("\ufeff"+text, binary.LittleEndian),
+		"UTF-16BE with a mark":  utf16Text("\ufeff"+text, binary.BigEndian),
+		"UTF-16LE without mark": utf16Text(text, binary.LittleEndian),
+		"UTF-16BE without mark": utf16Text(text, binary.BigEndian),
+		"lines that end in CR":  strings.ReplaceAll(text, "\n", "\r"),
+		"two files by cat":      "\ufeffname: Ställe 東京 🗼\n\ufeff# ende\n",
+	} {
+		if got, err := textfile.Read(save(t, data), 1000); err != nil || string(got) != text {
+			t.Errorf("%s: got %q, %v; want %q", what, got, err, text)
+		}
+	}
+	for data, want := range map[string]string{"": "", "a": "a", "\ufeff": "", "a\r\nb\rc": "a\r\nb\rc", "St\xe4lle": "St\xe4lle"} {
+		if got, err := textfile.Read(save(t, data), 1000); err != nil || string(got) != want {
+			t.Errorf("%q: got %q, %v; want %q", data, got, err, want)
+		}
+	}
+	if _, err := textfile.Read(save(t, utf16Text(text, binary.LittleEndian)+"x"), 1000); err == nil || !strings.Contains(err.Error(), "half a character") {
+		t.Errorf("half a character: got %v; want it named", err)
+	}
+}
+
+// TestLimit: what is too long is refused with the limit.
+func TestLimit(t *testing.T) {
+	name := save(t, "12345")
+	if got, err := textfile.Read(name, 5); err != nil || string(got) != "12345" {
+		t.Errorf("got %q, %v; want the text", got, err)
+	}
+	if _, err := textfile.Read(name, 4); err == nil || !strings.Contains(err.Error(), name+": more than 4 octets: want at most that") {
+		t.Errorf("got %v; want the file and its limit", err)
+	}
+}
+
+// TestPrivateFiles: what others may read is no secret.
+func TestPrivateFiles(t *testing.T) {
+	name := save(t, "x")
+	for mode, want := range map[os.FileMode]string{
+		0o600: "", 0o400: "", 0o640: "has the mode 0640", 0o604: "has the mode 0604", 0o620: "has the mode 0620", 0o601: "has the mode 0601",
+	} {
+		if err := os.Chmod(name, mode); err != nil {
+			t.Fatal(err)
+		}
+		data, err := textfile.ReadPrivate(name)
+		if want == "" && (err != nil || string(data) != "x") {
+			t.Errorf("mode %o: got %q, %v; want x", mode, data, err)
+		}
+		if want != "" && (err == nil || !strings.Contains(err.Error(), want+", so that others than its owner may use it: want 0600 or less") || !strings.Contains(err.Error(), name)) {
+			t.Errorf("mode %o: got %q, %v; want an error with the file and %q", mode, data, err, want)
+		}
+	}
+}
+
+// TestPipes: what is no file is not waited for, unless a command is given it.
+func TestPipes(t *testing.T) {
+	dir := t.TempDir()
+	pipe := filepath.Join(dir, "pipe")
+	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for what, read := range map[string]func() ([]byte, error){
+		"a file":           func() ([]byte, error) { return textfile.Read(pipe, 10) },
+		"a private file":   func() ([]byte, error) { return textfile.ReadPrivate(pipe) },
+		"one of a folder":  func() ([]byte, error) { return textfile.ReadInside(dir, "pipe", 10) },
+		"outside a folder": func() ([]byte, error) { return textfile.ReadInside(dir, "../x", 10) },
+	} {
+		if _, err := read(); err == nil || what != "outside a folder" && !strings.Contains(err.Error(), "is a named pipe: want a regular file") {
+			t.Errorf("%s: got %v; want it refused", what, err)
+		}
+	}
+	written := make(chan error, 1)
+	go func() { written <- os.WriteFile(pipe, []byte("\ufefftoken\n"), 0) }()
+	got, err := textfile.ReadGiven(pipe, 10)
+	if err != nil || string(got) != "token\n" {
+		t.Errorf("given to a command: got %q, %v; want its text", got, err)
+	}
+	if err := <-written; err != nil {
+		t.Error(err)
+	}
+}
+
+// TestCertificatesBehindEachOther: no certificate of a file that cat made of
+// several is lost, whatever they were saved in.
+func TestCertificatesBehindEachOther(t *testing.T) {
+	block := strings.TrimSpace(string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte("one of three")})))
+	for what, one := range map[string]string{
+		"plain":                     block + "\n",
+		"no last line end":          block,
+		"mark":                      "\ufeff" + block + "\r\n",
+		"mark and no last line end": "\ufeff" + block,
+		"UTF-16":                    utf16Text("\ufeff"+block, binary.LittleEndian),
+	} {
+		data, err := textfile.Read(save(t, one+one+one), 10000)
+		found := 0
+		for b, rest := pem.Decode(data); b != nil; b, rest = pem.Decode(rest) {
+			found++
+		}
+		if err != nil || found != 3 {
+			t.Errorf("%s: got %d certificates, %v; want 3 of %q", what, found, err, data)
+		}
+	}
+}
+
+func TestOfficeFilesAreNamed(t *testing.T) {
+	for data, want := range map[string]string{
+		"PK\x03\x04\x14\x00": ".xlsx", "\xd0\xcf\x11\xe0\xa1\xb1": ".xls or", `{\rtf1\ansi name: shop}`: "RTF",
+	} {
+		if _, err := textfile.Read(save(t, data), 100); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q in it", data, err, want)
+		}
+	}
+}

@@ -1,0 +1,221 @@
+package drillrunner
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/cluster"
+	"meridian/cluster/intent"
+	"meridian/internal/drill"
+	"meridian/node/current"
+	"meridian/node/delivery"
+	"meridian/node/members"
+	"meridian/routing"
+)
+
+// termsOf are the terms of an order whose caller does not wait.
+func termsOf(by, why string) api.Terms {
+	return api.Terms{By: by, Reason: why, Wait: api.WaitNone, Timeout: delivery.NodeTime}
+}
+
+// StartDrill starts a drill.
+func (d *Drills) StartDrill(ctx context.Context, o api.DrillOrder, t api.Terms) (api.Change, error) {
+	if !routing.LocationName(o.Location).Valid() {
+		return api.Change{}, api.Errorf(api.NotFound, "location %q: no such location in the plan", o.Location)
+	}
+	spec, err := specOf(o, t, time.Now())
+	if err != nil {
+		return api.Change{}, api.Errorf(api.Invalid, "%v", err)
+	}
+	return d.startDrill(ctx, spec, t, nil)
+}
+
+// specOf makes the specification of a drill from an operator's order.
+func specOf(o api.DrillOrder, t api.Terms, now time.Time) (drill.Spec, error) {
+	name := routing.LocationName(o.Location)
+	length, err := api.ParseDuration(o.For)
+	if err != nil {
+		return drill.Spec{}, fmt.Errorf("for: %w", err)
+	}
+	spec := drill.Spec{
+		ID:       fmt.Sprintf("%s-%s", name, strings.ToLower(now.UTC().Format("20060102t150405.000z"))),
+		Location: name, Mode: drill.Mode(o.Mode), For: length, Force: o.Force, Reason: t.Reason, By: t.By,
+	}
+	spec.ID = strings.ReplaceAll(spec.ID, ".", "-")
+	if o.Mode == "" {
+		spec.Mode = drill.Drain
+	}
+	if spec.Share, err = shareOf(o.Share); err != nil {
+		return spec, err
+	}
+	if h := o.Hypothesis; h != nil {
+		spec.Hypothesis = drill.Hypothesis{MaxErrorRate: h.MaxErrorRate, MaxShiftSeconds: h.MaxShiftSeconds, MaxP99Millis: h.MaxP99Ms}
+		if h.MaxErrors != nil {
+			most := uint64(max(0, *h.MaxErrors))
+			spec.Hypothesis.MaxErrors = &most
+		}
+	}
+	if spec.Signals.Block, err = signalsOf(o.Block); err != nil {
+		return spec, err
+	}
+	if spec.Signals.Abort, err = signalsOf(o.Abort); err != nil {
+		return spec, err
+	}
+	return spec, spec.Validate()
+}
+
+func signalsOf(list []api.DrillSignal) ([]drill.Signal, error) {
+	var out []drill.Signal
+	for _, s := range list {
+		x := drill.Signal{Name: s.Name, URL: s.URL, Status: s.Status, Metric: s.Metric, Op: s.Op, Failures: s.Failures}
+		if s.Limit != nil {
+			x.Threshold = *s.Limit
+		}
+		if s.Every != "" {
+			every, err := api.ParseDuration(s.Every)
+			if err != nil {
+				return nil, fmt.Errorf("signal %q: every: %w", s.Name, err)
+			}
+			x.Every = every
+		}
+		out = append(out, x)
+	}
+	return out, nil
+}
+
+// startDrill runs the prechecks of a drill and writes its order.
+func (d *Drills) startDrill(ctx context.Context, spec drill.Spec, t api.Terms, blocked []drill.Interval) (api.Change, error) {
+	l, err := d.current.Serving()
+	if err != nil {
+		return api.Change{}, err
+	}
+	findings := d.precheck(ctx, l, spec, t, blocked)
+	if f, refused := drill.Refusal(findings); refused && !t.DryRun {
+		return api.Change{}, api.Errorf(api.Conflict, "drill of %s refused by %s: %s", spec.Location, f.Rule, f.Text)
+	}
+	detail, err := spec.Encode()
+	if err != nil {
+		return api.Change{}, api.Errorf(api.Invalid, "%v", err)
+	}
+	command := intent.Command{
+		Object: intent.LocationObject(string(spec.Location)), Property: intent.DisableGateway, Text: current.True,
+		For: spec.For, Drill: true, By: t.By, Reason: t.Reason, Bypass: t.Bypass, Detail: detail,
+	}
+	if spec.Portion() < 1 {
+		command.Property, command.Text = intent.Shed, fmt.Sprint(int(spec.Portion()*routing.Slots))
+	}
+	out, err := d.orders.Order(ctx, []intent.Command{command}, t)
+	out.Kind, out.Object, out.Findings = "drill", "drill/"+spec.ID, showFindings(findings)
+	return out, err
+}
+
+// precheck lists what should keep a drill from starting.
+func (d *Drills) precheck(ctx context.Context, l *current.Live, spec drill.Spec, t api.Terms, blocked []drill.Interval) []drill.Finding {
+	in := drill.Inquiry{
+		Spec: spec, Now: time.Now(), MinEnabled: l.Service.MinEnabledLocations, Blocked: blocked,
+		Bypass: slices.Contains(t.Bypass, intent.BypassMinEnabled),
+	}
+	loads := d.load.ClientRates()
+	gossip := d.members.Gossip()
+	for i := range l.Service.Places {
+		if p := &l.Service.Places[i]; p.Declared {
+			in.Locations = append(in.Locations, d.locationState(l, routing.LocationID(i), loads, gossip))
+		}
+	}
+	for id, h := range current.Drills(l.Outcome) {
+		in.Running = append(in.Running, drill.Standing{ID: id, Location: routing.LocationName(h.Object.Name())})
+	}
+	if spec.Mode == drill.Outage {
+		in.Outage = d.outageInquiry(l, spec.Location)
+	}
+	in.Signals = d.reader().ReadAll(ctx, spec.Signals.Block)
+	return drill.Precheck(in)
+}
+
+func (d *Drills) locationState(
+	l *current.Live, id routing.LocationID, loads map[routing.LocationName]float64, gossip map[cluster.NodeID]cluster.Member,
+) drill.LocationState {
+	name := l.Service.Places[id].Name
+	tier := l.LocationTier(id)
+	out := drill.LocationState{
+		Name: name, Enabled: l.Snapshot.LocationState(id).Switch != routing.Off, Drilled: l.DrillMode(name) != "",
+		Healthy: tier == routing.TierAvailable || tier == routing.TierDrill,
+	}
+	out.Load, out.LoadKnown = loads[name]
+	for _, r := range l.Service.Regions {
+		if r.Name == name {
+			out.Internal, out.UnitRPS = r.Internal, float64(r.UnitRPS)
+		}
+	}
+	out.Nodes = gatewaysAt(name, d.members.Registered(), gossip)
+	return out
+}
+
+// gatewaysAt counts the gateways of a location that can take clients: those that
+// are reachable and not stopping.
+func gatewaysAt(name routing.LocationName, registered []members.Registration, gossip map[cluster.NodeID]cluster.Member) (n int) {
+	for _, r := range registered {
+		if r.Place == name && r.Relieves() && gossip[r.ID].State == cluster.Alive {
+			n++
+		}
+	}
+	return n
+}
+
+func showFindings(list []drill.Finding) []api.Finding {
+	var out []api.Finding
+	for _, f := range list {
+		severity := "warning"
+		if f.Severity == drill.Refuse {
+			severity = "refusal"
+		}
+		out = append(out, api.Finding{Rule: f.Rule, Severity: severity, Text: f.Text})
+	}
+	return out
+}
+
+// AbortDrill ends a drill, from any node.
+func (d *Drills) AbortDrill(ctx context.Context, id string, t api.Terms) (api.Change, error) {
+	return d.clearDrill(ctx, id, drill.Aborted, t.Reason, t)
+}
+
+// clearDrill takes a drill out of the register.
+func (d *Drills) clearDrill(ctx context.Context, id string, cause drill.Cause, why string, t api.Terms) (api.Change, error) {
+	l, err := d.current.Serving()
+	if err != nil {
+		return api.Change{}, err
+	}
+	h := current.Drills(l.Outcome)[id]
+	if h == nil {
+		return api.Change{}, api.Errorf(api.NotFound, "drill %q: no such drill is running", id)
+	}
+	detail, err := json.Marshal(drillEnd{Drill: id, Mode: l.DrillMode(routing.LocationName(h.Object.Name())), Cause: cause, Why: why})
+	if err != nil {
+		return api.Change{}, err
+	}
+	out, err := d.orders.Order(ctx, []intent.Command{{
+		Object: h.Object, Property: h.Property, Reset: true, Drill: true, By: t.By, Reason: t.Reason, Detail: detail,
+	}}, t)
+	out.Kind, out.Object = "drill", "drill/"+id
+	return out, err
+}
+
+var errShare = errors.New("share: want 1% .. 100%")
+
+// shareOf reads a share of the clients; 0: all of them.
+func shareOf(text string) (float64, error) {
+	if text == "" {
+		return 0, nil
+	}
+	var percent float64
+	if _, err := fmt.Sscanf(text, "%f%%", &percent); err != nil || percent <= 0 || percent > 100 {
+		return 0, fmt.Errorf("%q: %w", text, errShare)
+	}
+	return percent / 100, nil
+}

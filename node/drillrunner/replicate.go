@@ -1,0 +1,149 @@
+package drillrunner
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"meridian/cluster"
+	"meridian/cluster/intent"
+	"meridian/node/members"
+)
+
+// The calls by which nodes replicate stored reports.
+const (
+	callIndex = "drill-report-index" // list the stored reports
+	callGet   = "drill-report-get"   // return one record
+	callPut   = "drill-report-put"   // keep a record if it is better
+)
+
+const (
+	// fetchEvery is how often a node compares its reports with those of other nodes.
+	fetchEvery = 30 * time.Second
+	// fetchPeers is how many nodes it asks each time.
+	fetchPeers = 3
+	// replicateTimeout is the timeout of one call.
+	replicateTimeout = 2 * time.Second
+)
+
+// indexEntry announces a stored report.
+type indexEntry struct {
+	ID      string    `json:"id"`
+	Began   time.Time `json:"began"`
+	Summary summary   `json:"summary"`
+}
+
+func (d *Drills) serveIndex(context.Context, cluster.NodeID, []byte) ([]byte, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	var index []indexEntry
+	for _, r := range slices.Backward(d.runs) {
+		if r.summary != nil {
+			index = append(index, indexEntry{ID: r.spec.ID, Began: r.began, Summary: *r.summary})
+		}
+	}
+	return json.Marshal(index)
+}
+
+func (d *Drills) serveGet(_ context.Context, _ cluster.NodeID, id []byte) ([]byte, error) {
+	r := d.known(string(id))
+	if r == nil {
+		return nil, fmt.Errorf("drill %.80q: no such drill", id)
+	}
+	data, _, err := d.storedReport(r)
+	return data, err
+}
+
+func (d *Drills) servePut(_ context.Context, _ cluster.NodeID, data []byte) ([]byte, error) {
+	_, err := d.keep(data)
+	return nil, err
+}
+
+// offer sends a record to the peers. One that misses it fetches it later.
+func (d *Drills) offer(ctx context.Context, peers []members.Registration, data []byte) {
+	d.eachPeer(storing(peers), func(peer cluster.NodeID) error {
+		_, err := d.call(ctx, peer, callPut, data)
+		return err
+	})
+}
+
+// fetchPeriodically fetches reports every fetchEvery, and from any peer that has become
+// reachable. Only maintainReports calls it.
+func (d *Drills) fetchPeriodically(ctx context.Context, peers []members.Registration) {
+	asked := slices.DeleteFunc(slices.Clone(peers), func(p members.Registration) bool { return d.synced[p.ID] })
+	if time.Since(d.fetched) >= fetchEvery {
+		asked, d.fetched = peers, time.Now()
+	}
+	failed := d.fetch(ctx, asked)
+	clear(d.synced)
+	for _, p := range storing(peers) {
+		d.synced[p.ID] = !slices.Contains(failed, p.ID)
+	}
+}
+
+// fetch gets the reports that this node lacks from a few of the peers, and returns the
+// peers for which that failed.
+func (d *Drills) fetch(ctx context.Context, peers []members.Registration) (failed []cluster.NodeID) {
+	peers = storing(peers)
+	rand.Shuffle(len(peers), func(i, j int) { peers[i], peers[j] = peers[j], peers[i] })
+	return d.eachPeer(peers[:min(len(peers), fetchPeers)], func(peer cluster.NodeID) error { return d.fetchFrom(ctx, peer) })
+}
+
+func (d *Drills) fetchFrom(ctx context.Context, peer cluster.NodeID) error {
+	body, err := d.call(ctx, peer, callIndex, nil)
+	if err != nil {
+		return err
+	}
+	var index []indexEntry
+	if err := json.Unmarshal(body, &index); err != nil {
+		return fmt.Errorf("reading the list of reports: %w", err)
+	}
+	for _, e := range index[:min(len(index), maxDrills)] {
+		d.mu.Lock()
+		wanted := d.wants(e)
+		d.mu.Unlock()
+		if !wanted {
+			continue
+		}
+		data, err := d.call(ctx, peer, callGet, []byte(e.ID))
+		if err == nil {
+			_, err = d.keep(data)
+		}
+		if err != nil {
+			return fmt.Errorf("fetching the report of drill %s: %w", e.ID, err)
+		}
+	}
+	return nil
+}
+
+// storing returns the peers that store reports; those of earlier releases do not.
+func storing(peers []members.Registration) []members.Registration {
+	return slices.DeleteFunc(slices.Clone(peers), func(p members.Registration) bool { return !p.Supports(intent.FeatureDrillReports) })
+}
+
+// eachPeer runs a function for all peers concurrently, and returns those for which it failed.
+func (d *Drills) eachPeer(peers []members.Registration, do func(cluster.NodeID) error) (failed []cluster.NodeID) {
+	errs := make([]error, len(peers))
+	var all sync.WaitGroup
+	for i, p := range peers {
+		all.Go(func() { errs[i] = do(p.ID) })
+	}
+	all.Wait()
+	for i, err := range errs {
+		if err != nil {
+			d.Log.Debug("drill reports not replicated", "peer", peers[i].Name, "error", err)
+			failed = append(failed, peers[i].ID)
+		}
+	}
+	return failed
+}
+
+func (d *Drills) call(ctx context.Context, peer cluster.NodeID, method string, body []byte) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, replicateTimeout)
+	defer cancel()
+	return d.members.CallAlive(ctx, peer, method, body)
+}

@@ -1,0 +1,156 @@
+package drillrunner
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/internal/drill"
+	"meridian/routing"
+)
+
+// Drills lists the drills that this node knows, newest first, with the results of their
+// stored reports.
+func (d *Drills) Drills(_ context.Context, limit int) (api.Drills, error) {
+	var out api.Drills
+	d.mu.Lock()
+	for _, r := range slices.Backward(d.runs) {
+		if len(out.Drills) < limit {
+			out.Drills = append(out.Drills, d.showDrill(r))
+		}
+	}
+	d.mu.Unlock()
+	if l := d.current.Load(); l != nil {
+		out.Schedules = l.Schedules()
+	}
+	return out, nil
+}
+
+// showDrill shows a run. The lock is held.
+func (d *Drills) showDrill(r *drillRun) api.Drill {
+	s := &r.spec
+	out := api.Drill{
+		ID: s.ID, Location: string(s.Location), Mode: string(s.Mode), State: string(drill.Running), By: s.By, Reason: s.Reason,
+		Schedule: s.Schedule, At: r.began.UTC(), Until: r.began.Add(s.For).UTC(), Hypothesis: showHypothesis(s.Hypothesis),
+		Ended: api.Instant(r.ended), AbortedBy: r.by, Why: r.why,
+	}
+	if s.Portion() < 1 {
+		out.Share = fmt.Sprintf("%.4g%%", 100*s.Portion())
+	}
+	if !r.ended.IsZero() {
+		out.State, out.End = string(drill.Ended), string(r.cause)
+		out.Provisional = expectedStage(r.ended, time.Now()) == stageEnded
+	}
+	if r.summary != nil {
+		out.Verdict = showVerdict(r.summary.Verdict)
+	}
+	for _, g := range s.Signals.Block {
+		out.Signals = append(out.Signals, api.SignalState{Name: g.Name, Kind: "block", Good: true})
+	}
+	for _, g := range s.Signals.Abort {
+		last, read := r.readings[g.Name]
+		out.Signals = append(out.Signals, api.SignalState{
+			Name: g.Name, Kind: "abort", Good: (last.Green || !read) && r.by != drill.SignalBy(g.Name), Value: last.Text, At: api.Instant(last.At),
+		})
+	}
+	return out
+}
+
+func showHypothesis(h drill.Hypothesis) *api.DrillHypothesis {
+	if h == (drill.Hypothesis{}) {
+		return nil
+	}
+	out := &api.DrillHypothesis{MaxErrorRate: h.MaxErrorRate, MaxShiftSeconds: h.MaxShiftSeconds, MaxP99Ms: h.MaxP99Millis}
+	if h.MaxErrors != nil {
+		most := int64(*h.MaxErrors) //nolint:gosec // came from an int64
+		out.MaxErrors = &most
+	}
+	return out
+}
+
+// showVerdict returns the result of a drill as the API spells it, or "" if the drill had
+// no hypothesis.
+func showVerdict(v drill.Verdict) string {
+	return map[drill.Verdict]string{drill.Met: "met", drill.NotMet: "not_met", drill.NotMeasurable: "not_measurable"}[v]
+}
+
+// Drill shows one drill, with the measurements so far.
+func (d *Drills) Drill(ctx context.Context, id string) (api.Drill, error) {
+	r, err := d.lookup(ctx, id)
+	if err != nil {
+		return api.Drill{}, err
+	}
+	d.mu.Lock()
+	out, location := d.showDrill(r), r.spec.Location // before the report is read, so that the report is at least as recent
+	d.mu.Unlock()
+	report := d.reportOf(ctx, r)
+	out.Incomplete = report.Incomplete
+	if detected := report.Detection.Last; detected.Known {
+		out.DetectionSeconds = new(detected.After.Seconds())
+	}
+	out.Curve, out.Missing = curveOf(report, location), report.Missing
+	if out.End == "" {
+		out.Curve = withoutFirstStep(out.Curve)
+	}
+	for _, line := range report.Nodes {
+		if line.Applied.Known {
+			out.Nodes = append(out.Nodes, api.Applied{Node: line.Node, Name: line.Node, Location: string(line.Location), Ms: api.Millis(line.Applied.After)})
+		}
+	}
+	if l := d.current.Load(); l != nil && l.Declares(location) {
+		out.Arrivals = d.arrivals(ctx, l, location)
+	}
+	if out.End != "" {
+		out.Verdict = showVerdict(report.Verdict)
+	}
+	return out, nil
+}
+
+// curveOf is a location's share of answers and arrivals over time, with the
+// failed requests of all locations.
+func curveOf(r *drill.Report, location routing.LocationName) []api.DrillPoint {
+	var out []api.DrillPoint
+	for i, at := range r.Answers.At {
+		p := api.DrillPoint{Second: at.Seconds(), Errors: r.Failed.Totals[i]}
+		if row := slices.Index(r.Answers.Locations, location); row >= 0 {
+			p.Answers, _ = r.Answers.Share(row, i)
+		}
+		if row := slices.Index(r.Arrivals.Locations, location); row >= 0 && i < len(r.Arrivals.At) {
+			p.Arrivals, _ = r.Arrivals.Share(row, i)
+		}
+		out = append(out, p)
+	}
+	return out
+}
+
+// withoutFirstStep leaves out the first step of a running drill while it is under
+// way: it may hold only the answers given before all nodes had applied the drill.
+func withoutFirstStep(curve []api.DrillPoint) []api.DrillPoint {
+	if first := slices.IndexFunc(curve, func(p api.DrillPoint) bool { return p.Second > 0 }); first >= 0 && first == len(curve)-1 {
+		return curve[:first]
+	}
+	return curve
+}
+
+// DrillReport returns the report of a drill as a document.
+func (d *Drills) DrillReport(ctx context.Context, id, format string) (api.DrillReport, error) {
+	run, err := d.lookup(ctx, id)
+	if err != nil {
+		return api.DrillReport{}, err
+	}
+	r := d.reportOf(ctx, run)
+	out := api.DrillReport{ContentType: "application/json"}
+	switch format {
+	case "markdown":
+		out.ContentType, out.Body = "text/markdown; charset=utf-8", r.Markdown()
+	case "html":
+		out.ContentType = "text/html; charset=utf-8"
+		out.Body, err = r.HTML()
+	default:
+		out.Body, err = json.Marshal(r)
+	}
+	return out, err
+}

@@ -1,0 +1,55 @@
+package notify
+
+import (
+	"fmt"
+	"maps"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/node/replica"
+)
+
+// drops summarizes the messages that a receiver will never get. Unlike a failure, it
+// is kept when the receiver accepts a later message.
+type drops struct {
+	Count  int       `json:"count"`
+	Last   time.Time `json:"last"`
+	Text   string    `json:"text"`   // start of the last dropped message
+	Reason string    `json:"reason"` // why it was dropped
+}
+
+// maxDropText limits Text and Reason, in bytes, so that the record stays within its
+// size limit with the maximum number of receivers.
+const maxDropText = 120
+
+// drop records in r that a receiver will not get a message, and reports it in the log,
+// the journal and the metrics. text is the part of the message meant for that receiver.
+func (n *Notices) drop(r *record, receiver, id, text, reason string) {
+	now := time.Now()
+	maps.DeleteFunc(r.Dropped, func(_ string, d drops) bool { return now.Sub(d.Last) >= shownFor })
+	if r.Dropped == nil {
+		r.Dropped = map[string]drops{}
+	}
+	r.Dropped[receiver] = drops{r.Dropped[receiver].Count + 1, now, replica.Cut(text, maxDropText), replica.Cut(reason, maxDropText)}
+	r.done(receiver, id)
+
+	text = replica.Cut(text, maxText)
+	n.dropped.Inc()
+	n.Log.Warn("notification dropped", "notification", id, "receiver", receiver, "text", text, "reason", reason)
+	n.Journal.Event("notification_failed", subjectOf(receiver), "a message for %s was dropped (%s): %s", receiver, reason, text)
+}
+
+// recentDrops returns the drops of a receiver if the last one is recent enough to be shown.
+func (m *record) recentDrops(receiver string, now time.Time) (d drops, ok bool) {
+	d, ok = m.Dropped[receiver]
+	return d, ok && now.Sub(d.Last) < shownFor
+}
+
+// problem describes the drops of a receiver for status.
+func (d drops) problem(receiver string) api.Problem {
+	return api.Problem{
+		Severity: "warning", Code: "notification_dropped", Subject: subjectOf(receiver), Since: api.Instant(d.Last),
+		Text: fmt.Sprintf("%s missed %s, most recently %q (%s); to clear this warning, run: meridian notify test %s",
+			receiver, api.Counted(d.Count, "message"), d.Text, d.Reason, receiver),
+	}
+}

@@ -1,0 +1,220 @@
+package notify
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"meridian/configs"
+	"meridian/internal/network/outgoing"
+	"meridian/node/replica"
+	"meridian/routing"
+)
+
+// wants reports whether a receiver subscribes to something.
+func wants(to *configs.Notification, n *Notice) bool {
+	if n.Subject == subjectOf(to.Name) { // a receiver is not notified of its own failure
+		return false
+	}
+	here := to.Locations == nil || n.Location == "" || slices.ContainsFunc(to.Locations, func(l routing.LocationName) bool { return string(l) == n.Location })
+	return here && slices.Contains(to.Events, n.Event)
+}
+
+// subjectOf returns the subject of problems with a receiver.
+func subjectOf(name string) string { return "notification/" + name }
+
+// part returns the notices of a message that a receiver subscribes to.
+func (m *Message) part(to *configs.Notification) (out []Notice) {
+	for i := range m.Notices {
+		if wants(to, &m.Notices[i]) {
+			out = append(out, m.Notices[i])
+		}
+	}
+	return out
+}
+
+// enqueue adds a message for those receivers that want something of it.
+func (m *record) enqueue(id string, at time.Time, found []Notice, all []configs.Notification) {
+	out := Message{ID: id, At: at, Notices: found}
+	if extra := len(found) - maxNotices; extra > 0 {
+		out.Notices, out.More = found[:maxNotices], extra
+	}
+	for i := range all {
+		if len(out.part(&all[i])) > 0 {
+			out.To = append(out.To, all[i].Name)
+		}
+	}
+	if len(out.To) > 0 {
+		m.Queue = append(m.Queue, out)
+	}
+}
+
+// done removes a receiver from a message, and the message once everybody has it.
+func (m *record) done(name, id string) {
+	for i := range m.Queue {
+		if m.Queue[i].ID == id {
+			m.Queue[i].To = slices.DeleteFunc(m.Queue[i].To, func(to string) bool { return to == name })
+		}
+	}
+	m.Queue = slices.DeleteFunc(m.Queue, func(q Message) bool { return len(q.To) == 0 })
+}
+
+// next returns the oldest message that a receiver does not have; nil: there is none.
+func (m *record) next(name string) *Message {
+	for i := range m.Queue {
+		if slices.Contains(m.Queue[i].To, name) {
+			return &m.Queue[i]
+		}
+	}
+	return nil
+}
+
+func sizeOf(q []Message) int {
+	data, _ := json.Marshal(q)
+	return len(data)
+}
+
+// dropOldest makes room in a full queue.
+func (n *Notices) dropOldest(r *record, all []configs.Notification) {
+	oldest := r.Queue[0]
+	r.Queue = r.Queue[1:]
+	for i := range all {
+		if slices.Contains(oldest.To, all[i].Name) {
+			n.drop(r, all[i].Name, oldest.ID, oldest.textFor(&all[i]), "too many messages are queued")
+		}
+	}
+}
+
+// textFor returns the receiver's part of a message as one line.
+func (m *Message) textFor(to *configs.Notification) string {
+	return strings.Join(linesOf(m.part(to), m.More), "; ")
+}
+
+// cancelExcept ends the deliveries to all receivers but these: the others have
+// changed, are gone from the plan, or are another node's.
+func (n *Notices) cancelExcept(to []configs.Notification) {
+	n.jobs.Lock()
+	defer n.jobs.Unlock()
+	for _, j := range n.busy {
+		if !slices.ContainsFunc(to, func(c configs.Notification) bool { return reflect.DeepEqual(c, j.to) }) {
+			j.cancel()
+		}
+	}
+}
+
+// deliver begins to send each receiver the oldest message that it does not have. It gets
+// the next one after that, so that what ends never comes before what has begun.
+func (n *Notices) deliver(service string, all []configs.Notification) {
+	m := n.record()
+	for _, waiting := range m.Queue {
+		for _, name := range waiting.To {
+			if !slices.ContainsFunc(all, func(c configs.Notification) bool { return c.Name == name }) {
+				n.change(func(now *record) { now.done(name, waiting.ID) }) // it is gone from the plan
+				return
+			}
+		}
+	}
+	n.jobs.Lock()
+	defer n.jobs.Unlock()
+	m = n.record() // a job may have finished since the first read, and its message must not be sent again
+	for i := range all {
+		to, next := &all[i], m.next(all[i].Name)
+		if next == nil || n.busy[to.Name] != nil || time.Now().Before(m.Failing[to.Name].RetryAt) {
+			continue
+		}
+		ctx, cancel := context.WithCancel(n.Running())
+		n.busy[to.Name] = &job{*to, cancel}
+		n.Spawn(func() {
+			n.send(ctx, service, to, next, m.Open)
+			cancel()
+			n.jobs.Lock()
+			defer n.jobs.Unlock()
+			delete(n.busy, to.Name)
+		})
+	}
+}
+
+// send sends a message until the receiver accepts it or rejects it permanently, for
+// keepTime at most.
+func (n *Notices) send(ctx context.Context, service string, to *configs.Notification, m *Message, open map[string]Notice) {
+	all, err := bodies(service, to, m, open)
+	if err == nil {
+		var rejected error
+		err = outgoing.Repeat(ctx, max(time.Second, keepTime-time.Since(m.At)), func(ctx context.Context) error {
+			for ; len(all) > 0; all = all[1:] {
+				if _, err := n.post(ctx, to, m.ID, all[0]); outgoing.IsPermanent(err) {
+					rejected = err // the other requests are still sent, since they may resolve alerts
+				} else if err != nil {
+					return err
+				}
+			}
+			return rejected
+		}, func(err error) { n.retrying(to.Name, err) })
+	}
+	switch {
+	case err == nil:
+		n.change(func(r *record) {
+			r.done(to.Name, m.ID)
+			delete(r.Failing, to.Name)
+		})
+	case ctx.Err() == nil: // if it was cancelled, the message stays in the queue
+		n.change(func(r *record) {
+			r.fail(to.Name, err)
+			n.drop(r, to.Name, m.ID, m.textFor(to), err.Error())
+		})
+	}
+}
+
+// retrying reports a failed attempt that will be repeated. Only the first of a series
+// is written to the journal.
+func (n *Notices) retrying(name string, err error) {
+	n.Log.Warn("notification failed", "receiver", name, "error", err)
+	first := false
+	n.change(func(r *record) { first = r.fail(name, err) })
+	if first {
+		n.Journal.Event("notification_failed", subjectOf(name), "%s was not notified, retrying: %v", name, err)
+	}
+}
+
+// fail records a failed attempt, which status shows until the receiver accepts a
+// message. It reports whether the receiver was working until now.
+func (m *record) fail(name string, err error) (first bool) {
+	now := time.Now()
+	f, known := m.Failing[name]
+	if !known {
+		f.Since = now
+	}
+	f.Last, f.Error, f.RetryAt = now, replica.Cut(err.Error(), maxText), time.Time{}
+	if busy, ok := errors.AsType[*outgoing.Busy](err); ok {
+		f.RetryAt = now.Add(busy.After)
+	}
+	if m.Failing == nil {
+		m.Failing = map[string]failure{}
+	}
+	m.Failing[name] = f
+	return !known
+}
+
+// post sends a request to a receiver once.
+func (n *Notices) post(ctx context.Context, to *configs.Notification, id string, body []byte) (answer string, err error) {
+	m := outgoing.Message{ID: id, URL: to.URL, Body: body, Timeout: requestTimeout}
+	if to.Type == configs.Webhook {
+		m.Type = "application/cloudevents+json" // structured mode of the CloudEvents HTTP binding
+	}
+	if to.Type == configs.Webhook && to.Key != "" {
+		if m.Keys, err = keysOf(to.Key); err != nil {
+			return "", err
+		}
+	}
+	answer, err = outgoing.Post(ctx, n.via, &m)
+	if err != nil {
+		n.sent.WithLabelValues(resultFailed).Inc()
+		return "", &hiddenError{hide(to, err.Error()), err}
+	}
+	n.sent.WithLabelValues(resultDone).Inc()
+	return hide(to, answer), nil
+}

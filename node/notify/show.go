@@ -1,0 +1,112 @@
+package notify
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/configs"
+	"meridian/node/current"
+)
+
+// Notifications lists the receivers of the plan.
+func (n *Notices) Notifications(context.Context) ([]api.Notification, error) {
+	l, err := n.current.Serving()
+	if err != nil {
+		return nil, err
+	}
+	m := n.record()
+	var out []api.Notification
+	for i := range l.Service.Notifications {
+		c := &l.Service.Notifications[i]
+		one := api.Notification{Name: c.Name, Type: c.Type, Events: c.Events}
+		for _, name := range c.Locations {
+			one.Locations = append(one.Locations, string(name))
+		}
+		for k := range m.Queue {
+			if slices.Contains(m.Queue[k].To, c.Name) {
+				one.Waiting++
+			}
+		}
+		if f, failing := m.Failing[c.Name]; failing {
+			one.Since, one.Error = api.Instant(f.Since), f.Error
+		}
+		if d, ok := m.recentDrops(c.Name, time.Now()); ok {
+			one.Dropped = &api.DroppedNotifications{Count: d.Count, Last: d.Last.UTC(), Text: d.Text, Reason: d.Reason}
+		}
+		out = append(out, one)
+	}
+	return out, nil
+}
+
+// TestNotification sends a message to a receiver once, from this node.
+func (n *Notices) TestNotification(ctx context.Context, name string) (api.NotificationTest, error) {
+	out := api.NotificationTest{Name: name, Node: n.Config.Name}
+	l, err := n.current.Serving()
+	if err != nil {
+		return out, err
+	}
+	i := slices.IndexFunc(l.Service.Notifications, func(c configs.Notification) bool { return c.Name == name })
+	if i < 0 {
+		return out, api.Errorf(api.NotFound, "notification %q: the plan has no receiver of that name; see meridian notify list", name)
+	}
+	to := l.Service.Notifications[i]
+	to.Events, to.Locations = []string{"test"}, nil
+	m := Message{ID: rand.Text(), At: time.Now(), Notices: []Notice{testNotice(n.Config.Name)}}
+	if to.Type == configs.PagerDuty { // nobody is to get up for it
+		end := m.Notices[0]
+		end.State = over
+		m.Notices = append(m.Notices, end)
+	}
+	all, err := bodies(l.Service.Name, &to, &m, nil)
+	if err != nil {
+		return out, err
+	}
+	for _, body := range all {
+		answer, err := n.post(ctx, &to, m.ID, body)
+		if out.Answer = answer; err != nil {
+			out.Answer = err.Error()
+			return out, nil //nolint:nilerr // it is what the test shows
+		}
+	}
+	out.Accepted = true
+	if r := n.record(); !r.Failing[name].Last.IsZero() || r.Dropped[name].Count > 0 {
+		n.change(func(r *record) {
+			delete(r.Failing, name)
+			delete(r.Dropped, name)
+		})
+	}
+	return out, nil
+}
+
+// testNotice is what a receiver gets to see whether it works.
+func testNotice(node string) Notice {
+	return Notice{
+		Event: "test", Kind: "test", State: begun, Severity: "info", Subject: "node/" + node, Incident: "test-" + node,
+		Text: "this is a test from node " + node + ": messages arrive here",
+	}
+}
+
+// Problems reports receivers that accept no messages or have missed some.
+func (n *Notices) Problems(l *current.Live, now time.Time) (out []api.Problem) {
+	if len(l.Service.Notifications) == 0 {
+		return nil
+	}
+	r := n.record()
+	for i := range l.Service.Notifications {
+		name := l.Service.Notifications[i].Name
+		if f, known := r.Failing[name]; known && now.Sub(f.Last) < shownFor {
+			out = append(out, api.Problem{
+				Severity: "warning", Code: "notification_failing", Subject: subjectOf(name), Since: api.Instant(f.Since),
+				Text: fmt.Sprintf("%s is not notified of what happens: %s; once that is mended: meridian notify test %s", name, f.Error, name),
+			})
+		}
+		if d, ok := r.recentDrops(name, now); ok {
+			out = append(out, d.problem(name))
+		}
+	}
+	return out
+}

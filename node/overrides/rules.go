@@ -1,0 +1,118 @@
+package overrides
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"meridian/admin/api"
+	"meridian/cluster/intent"
+	"meridian/gateway/backend"
+	"meridian/node/current"
+	"meridian/routing"
+)
+
+// Rules that refuse a switch unless they are bypassed, beside those of intent.
+const (
+	RuleDegraded = "degraded" // enabling a location whose gateways are down
+	RuleRelay    = "relay"    // disabling a location whose late clients could not be relayed
+
+	RuleEmptyPool = "emptyPool" // disabling the last enabled member of a pool
+)
+
+// admit refuses drafts that break a safety rule.
+func (o *Orders) admit(ctx context.Context, l *current.Live, commands []intent.Command, drafts []intent.Value, in intent.Input, id intent.ID) error {
+	var refused *intent.Refusal
+	switch err := intent.Admit(drafts, in, id); {
+	case errors.As(err, &refused):
+		return api.Errorf(api.Conflict, "%s: another location has to be enabled first, or say --bypass %s with a reason", refused.Why, refused.Rule)
+	case err != nil:
+		return api.Errorf(api.Invalid, "%v", err)
+	case len(drafts) == 0:
+		return nil
+	}
+	next := l.Wanting(in.With(drafts, id))
+	for _, c := range commands {
+		var err error
+		switch {
+		case c.Property == intent.DisableGateway && c.Object.Kind() == "location":
+			err = o.admitLocation(ctx, l, next, c)
+		case c.Property == intent.BackendStatus:
+			err = admitBackend(l, next, c)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// admitLocation refuses to enable a location whose gateways are down, and to
+// disable one whose late clients could not be relayed. The end of a drill is
+// never refused.
+func (o *Orders) admitLocation(ctx context.Context, l, next *current.Live, c intent.Command) error {
+	name := routing.LocationName(c.Object.Name())
+	at, known := l.Structure.LocationID(name)
+	if !known {
+		return nil
+	}
+	is := next.Location(at)
+	was, off := l.Off(name), is.Switch != routing.On
+	if was && !off && !c.Drill && l.Structure.StatusWith(name, is.Gateways) == routing.Degraded && !slices.Contains(c.Bypass, RuleDegraded) {
+		return api.Errorf(api.Conflict, "the gateways of %s are down: enabling it would send clients there all the same when nothing else is up; say --bypass %s with a reason to enable it", name, RuleDegraded)
+	}
+	if !was && off && !slices.Contains(c.Bypass, RuleRelay) {
+		return o.relayable(ctx, l, name)
+	}
+	return nil
+}
+
+// admitBackend refuses to disable the last enabled member of a pool: every
+// request to the pool would be answered 503.
+func admitBackend(l, next *current.Live, c intent.Command) error {
+	if slices.Contains(c.Bypass, RuleEmptyPool) {
+		return nil
+	}
+	for i := range l.Service.Pools {
+		p := &l.Service.Pools[i]
+		has := slices.ContainsFunc(p.Members, func(m backend.Member) bool { return strings.EqualFold(m.Backend, c.Object.Name()) })
+		if has && enabledIn(l, p) > 0 && enabledIn(next, p) == 0 {
+			return api.Errorf(api.Conflict,
+				"pool %s would have no enabled member, of %d: another backend of it has to be enabled first, or say --bypass %s with a reason",
+				p.Name, len(p.Members), RuleEmptyPool)
+		}
+	}
+	return nil
+}
+
+// enabledIn counts the members of a pool that operators have not disabled.
+func enabledIn(l *current.Live, p *backend.Pool) (n int) {
+	for _, m := range p.Members {
+		t := intent.Target{Object: intent.BackendObject(strings.ToLower(m.Backend)), Property: intent.BackendStatus}
+		if l.Outcome.At(t).Text != current.Disabled {
+			n++
+		}
+	}
+	return n
+}
+
+// PoolNamed returns a better error than err if an object that was taken for a
+// backend is a pool.
+func PoolNamed(l *current.Live, o intent.Object, err error) error {
+	if o.Kind() != "backend" {
+		return err
+	}
+	for i := range l.Service.Pools {
+		p := &l.Service.Pools[i]
+		if !strings.EqualFold(p.Name, o.Name()) {
+			continue
+		}
+		var names []string
+		for _, m := range p.Members {
+			names = append(names, m.Backend)
+		}
+		return api.Errorf(api.NotFound, "%q is a pool: its members are %s", p.Name, strings.Join(names, ", "))
+	}
+	return err
+}

@@ -1,0 +1,80 @@
+package overrides
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/cluster"
+	"meridian/cluster/intent"
+	"meridian/node/current"
+	"meridian/node/journal"
+)
+
+// Settings shows the properties of an object: the setting in force, that of the
+// plan, and that of operators.
+func (o *Orders) Settings(l *current.Live, object intent.Object, properties ...intent.Property) []api.Setting {
+	var out []api.Setting
+	for _, p := range properties {
+		t := intent.Target{Object: object, Property: p}
+		plan, _ := l.PlanText(t)
+		s := api.Setting{Property: string(p), Effective: plan, Plan: plan}
+		if e, ordered := l.Outcome.Effective[t]; ordered {
+			s.Effective = journal.EffectiveText(&e)
+			s.Intent = o.Shown(journal.Counting(&e), l)
+			for i := len(e.Layers) - 1; i >= 0; i-- {
+				if e.Layers[i] != nil {
+					s.Layers = append(s.Layers, *o.Shown(e.Layers[i], l))
+				}
+			}
+		}
+		out = append(out, s)
+	}
+	return out
+}
+
+// Shown shows a value; nil for nil.
+func (o *Orders) Shown(h *intent.Held, l *current.Live) *api.Intent {
+	if h == nil {
+		return nil
+	}
+	out := &api.Intent{
+		ID: h.ID.String(), Layer: layerName(h.Layer), Value: h.Text, By: h.By, Reason: h.Reason,
+		Node: o.members.NameOf(cluster.NodeID(h.ID.Node)), At: h.ID.Time.Wall().UTC(), Until: Until(h, l), Bypass: h.Bypass,
+	}
+	for _, hold := range l.Outcome.Holds {
+		if hold.ID == h.ID && hold.Key == h.Key {
+			out.Held = hold.Why
+		}
+	}
+	for _, c := range l.Outcome.Conflicts {
+		if c.Key == h.Key {
+			for _, id := range c.IDs {
+				out.Conflict = append(out.Conflict, id.String())
+			}
+		}
+	}
+	return out
+}
+
+// Until returns when the lease of a value in service ends; nil: it has none.
+func Until(h *intent.Held, l *current.Live) *time.Time {
+	if h.For == 0 {
+		return nil
+	}
+	return api.Instant(l.Folded.Add(h.Left()))
+}
+
+// layerName is a layer as the API has it.
+func layerName(l intent.Layer) string { return strings.ToLower(l.String()) }
+
+// ReadFreeze shows whether verdicts are frozen.
+func (o *Orders) ReadFreeze(context.Context) (api.Freeze, error) {
+	l := o.current.Load()
+	if l == nil {
+		return api.Freeze{}, nil
+	}
+	e := l.Outcome.At(intent.Target{Object: intent.ServiceObject, Property: intent.Frozen})
+	return api.Freeze{Frozen: e.Text == current.True, Intent: o.Shown(e.By, l)}, nil
+}

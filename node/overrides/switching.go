@@ -1,0 +1,231 @@
+package overrides
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/cluster"
+	"meridian/cluster/intent"
+	"meridian/node/current"
+	"meridian/node/delivery"
+	"meridian/node/members"
+	"meridian/node/replica"
+)
+
+// Switch carries out an operator's order.
+func (o *Orders) Switch(ctx context.Context, s []api.Switch, t api.Terms) (api.Change, error) {
+	commands := make([]intent.Command, 0, len(s))
+	for _, x := range s {
+		commands = append(commands, intent.Command{
+			Object: intent.Object(x.Object), Property: intent.Property(x.Property), Text: x.Text, Reset: x.Reset, For: x.For,
+			By: t.By, Reason: t.Reason, Bypass: t.Bypass,
+		})
+	}
+	return o.Order(ctx, append(commands, o.stays(commands)...), t)
+}
+
+// stays cancels the removal of locations that commands enable again or reset.
+func (o *Orders) stays(commands []intent.Command) []intent.Command {
+	l := o.current.Load()
+	var out []intent.Command
+	for _, c := range commands {
+		if l == nil || c.Property != intent.DisableGateway || c.Text == current.True {
+			continue
+		}
+		if e := l.Outcome.At(intent.Target{Object: c.Object, Property: intent.Removing}); e.Text == current.True {
+			out = append(out, intent.Command{Object: c.Object, Property: intent.Removing, Reset: true, By: c.By, Reason: c.Reason})
+		}
+	}
+	return out
+}
+
+// Order carries out commands: all of them, as one change, or none.
+func (o *Orders) Order(ctx context.Context, commands []intent.Command, t api.Terms) (api.Change, error) {
+	received := time.Now()
+	c, out, err := o.accept(ctx, commands, t, time.Time{})
+	if err == nil && out.Noop {
+		c, out, err = o.reconsider(ctx, commands, t, received)
+	}
+	if c == nil {
+		return out, err
+	}
+	return c.Await(ctx, t.Wait, t.Timeout), nil
+}
+
+// reconsider handles commands that change nothing as far as this node knows.
+// Another node may hold a newer override, so it fetches theirs and decides again.
+// If one does not respond, a disable is written again: it then wins over any
+// enable that this node has not seen.
+func (o *Orders) reconsider(ctx context.Context, commands []intent.Command, t api.Terms, received time.Time) (*delivery.Change, api.Change, error) {
+	missing := o.members.Refresh(ctx, replica.KindIntent)
+	commands = slices.Clone(commands)
+	for i := range commands {
+		commands[i].Repeat = len(missing) > 0
+	}
+	c, out, err := o.accept(ctx, commands, t, received)
+	if err == nil && out.Noop && len(missing) > 0 {
+		out.Notes = append(out.Notes, "could not check with "+strings.Join(missing, ", ")+"; an override that was set there in the meantime still applies")
+	}
+	return c, out, err
+}
+
+// checkNotOvertaken refuses commands that would undo an override that was set
+// while they were waiting for other nodes. Their operator cannot have known it.
+func checkNotOvertaken(commands []intent.Command, values []intent.Held, waited time.Duration) error {
+	for _, c := range commands {
+		for _, h := range values {
+			if !c.Drill && h.Layer != intent.Drill && h.Object == c.Object && h.Property == c.Property && h.Text != c.Text && h.Age <= waited {
+				return api.Errorf(api.Conflict, "nothing has changed: %s changed %s of %s while this request was in progress. "+
+					"Check the current setting, and repeat the command if it is still needed", h.By, h.Property, h.Object)
+			}
+		}
+	}
+	return nil
+}
+
+// accept decides about commands and, if they are accepted, writes and delivers
+// them. If c is nil nothing was written, and out is what would change.
+// waitingSince is set for commands that have waited for other nodes.
+func (o *Orders) accept(ctx context.Context, commands []intent.Command, t api.Terms, waitingSince time.Time) (c *delivery.Change, out api.Change, err error) {
+	o.ordering.Lock()
+	defer o.ordering.Unlock()
+	l, err := o.current.Serving()
+	if err != nil {
+		return nil, out, err
+	}
+	out = api.Change{
+		Kind: "intent", Object: string(commands[0].Object), Property: string(commands[0].Property), Value: commands[0].Text,
+		By: t.By, Reason: t.Reason, Node: o.Config.Name, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
+	}
+	before := o.inputFor(l.Generation, commands)
+	now := time.Now()
+	drafts, notes, err := draft(l.Generation, before, commands)
+	if err != nil {
+		return nil, out, PoolNamed(l, commands[0].Object, err)
+	}
+	out.Notes = slices.Concat(notes, stillAnswered(l, commands))
+	if len(drafts) > 0 && !waitingSince.IsZero() {
+		if err := checkNotOvertaken(commands, before.Values, now.Sub(waitingSince)); err != nil {
+			return nil, out, err
+		}
+	}
+	id := intent.ID{Time: o.members.Tick(now), Node: intent.NodeID(o.members.Replicas.Id())}
+	if err := o.admit(ctx, l, commands, drafts, before, id); err != nil {
+		return nil, out, err
+	}
+	switch {
+	case t.DryRun:
+		out.Noop, out.Answers = len(drafts) == 0, o.preview(l, before.With(drafts, id))
+		return nil, out, nil
+	case len(drafts) == 0:
+		out.Noop = true
+		return nil, out, nil
+	}
+	out.ID, out.At = id.String(), now.UTC()
+	if f := commands[0].For; f > 0 {
+		out.Until = api.Instant(now.Add(f))
+	}
+	values := intent.Stamp(drafts, id)
+	if err := o.keepOrders(values, commands, t.Bypass); err != nil {
+		return nil, out, err
+	}
+	c, err = o.enter(values, out)
+	return c, out, err
+}
+
+// keepOrders writes orders to disk before they take effect, as
+// members.KeepFirst does. The end of a drill does not wait for the disk.
+func (o *Orders) keepOrders(values []intent.Value, commands []intent.Command, bypass []string) error {
+	if slices.ContainsFunc(commands, func(c intent.Command) bool { return c.Drill && c.Reset }) {
+		return nil
+	}
+	var drafts []members.Draft
+	for _, v := range values {
+		body, err := v.Encode()
+		if err != nil {
+			return api.Errorf(api.Invalid, "%v", err)
+		}
+		drafts = append(drafts, members.Draft{Key: v.Key.String(), Version: cluster.Version{Major: uint64(v.ID.Time)}, Body: body})
+	}
+	return members.KeepFirst(o.members, replica.IntentBlob, o.members.Replicas.Orders, bypass, drafts...)
+}
+
+// inputFor is the input of intent.Fold: the present orders, and the plan's
+// settings of the objects that commands name.
+func (o *Orders) inputFor(g *current.Generation, commands []intent.Command) intent.Input {
+	in := g.WantedOf(o.members.Replicas.Held())
+	for _, c := range commands {
+		t := intent.Target{Object: c.Object, Property: c.Property}
+		if text, known := g.PlanText(t); known {
+			in.Plan[t] = text
+		}
+	}
+	return in
+}
+
+// draft makes the values for commands.
+func draft(g *current.Generation, in intent.Input, commands []intent.Command) (drafts []intent.Value, notes []string, err error) {
+	for _, c := range commands {
+		if err := c.Validate(); err != nil {
+			return nil, nil, api.Errorf(api.Invalid, "%v", err)
+		}
+		if _, known := in.Plan[intent.Target{Object: c.Object, Property: c.Property}]; !known && !(c.Reset && hasOrder(in, c.Object)) {
+			if c.Object == intent.LocationObject(c.Object.Name()) {
+				return nil, nil, g.NoLocation(c.Object.Name())
+			}
+			return nil, nil, api.Errorf(api.NotFound, "%s %q: no such %s in the plan", c.Object.Kind(), c.Object.Name(), c.Object.Kind())
+		}
+		some, note := intent.Drafts(c, in)
+		drafts = append(drafts, some...)
+		if note == intent.NoteDrill {
+			notes = append(notes, fmt.Sprintf("a drill keeps %s out of service: wait for its end, or: meridian drill abort", c.Object))
+		}
+	}
+	return drafts, notes, nil
+}
+
+// hasOrder reports whether there is an operator's order for an object.
+func hasOrder(in intent.Input, o intent.Object) bool {
+	return slices.ContainsFunc(in.Values, func(h intent.Held) bool { return h.Object == o })
+}
+
+// enter signs values, puts them into service here and delivers them.
+func (o *Orders) enter(values []intent.Value, ordered api.Change) (*delivery.Change, error) {
+	var messages [][]byte
+	for _, v := range values {
+		body, err := v.Encode()
+		if err != nil {
+			return nil, api.Errorf(api.Invalid, "%v", err)
+		}
+		r := o.members.Replicas
+		message, _, err := r.Orders.Write(r.Self, v.Key.String(), cluster.Version{Major: uint64(v.ID.Time)}, body)
+		if err != nil {
+			return nil, fmt.Errorf("signing intent: %w", err)
+		}
+		messages = append(messages, message)
+	}
+	err := o.Apply()
+	if err != nil {
+		ordered.Notes = append(ordered.Notes, "it is in service here but not on this node's disk: "+err.Error())
+	}
+	o.members.Broadcast(replica.KindIntent, messages...)
+	return o.delivery.Deliver(replica.KindIntent, messages, ordered, err == nil)
+}
+
+// Apply publishes the present orders and saves them to disk at the same time:
+// answers need not wait for the disk, but the caller waits for both.
+func (o *Orders) Apply() error {
+	saved := make(chan error, 1)
+	o.Spawn(func() { saved <- o.members.Store(replica.KindIntent) })
+	o.current.Wait((*current.Publisher).IntentsChanged)
+	return <-saved
+}
+
+// preview returns how the answers would change.
+func (o *Orders) preview(l *current.Live, in intent.Input) *api.AnswerChanges {
+	return current.CompareSnapshots(l, l.Generation, l.Wanting(in).Since(l, current.Changes{Nodes: true}))
+}

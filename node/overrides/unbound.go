@@ -1,0 +1,20 @@
+package overrides
+
+import (
+	"meridian/cluster/intent"
+	"meridian/node/current"
+	"meridian/routing"
+)
+
+// stillAnswered lists what keeps sending clients to the locations that commands
+// disable or drain.
+func stillAnswered(l *current.Live, commands []intent.Command) (notes []string) {
+	for _, c := range commands {
+		disables := c.Property == intent.DisableGateway && c.Text == current.True
+		drains := c.Property == intent.Shed && c.Text != "0"
+		if c.Object.Kind() == "location" && !c.Reset && (disables || drains) {
+			notes = append(notes, l.StillAnswered(l.Snapshot, routing.LocationName(c.Object.Name()))...)
+		}
+	}
+	return notes
+}

@@ -1,0 +1,41 @@
+package secretstore
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"meridian/internal/storage/secret"
+	"meridian/node/base"
+)
+
+// Expiring warns before the last token of an admin expires, after which nobody
+// could change anything over TCP, and explains how to regain access.
+func (st *Store) Expiring(now time.Time, add base.Add) {
+	c := &st.Config.Admin
+	var admins []secret.Token
+	for _, t := range st.liveTokens() {
+		if t.Role == secret.Admin {
+			admins = append(admins, t)
+		}
+	}
+	for _, role := range c.ClientRoles {
+		if secret.Role(role) == secret.Admin { // client certificates give access too
+			return
+		}
+	}
+	if len(admins) == 0 || slices.ContainsFunc(admins, func(t secret.Token) bool { return t.Expires.IsZero() }) {
+		return
+	}
+	last := slices.MaxFunc(admins, func(a, b secret.Token) int { return a.Expires.Compare(b.Expires) })
+	left, at := last.Expires.Sub(now), last.Expires.UTC().Format(time.RFC3339)
+	socket := "unix://" + cmp.Or(c.Socket, "SOCKET (give admin.socket in the node file first)")
+	switch {
+	case left <= 0:
+		add("critical", "admin_token_expired", "token/"+string(last.Name), "the last token of an admin expired at %s: over TCP nobody can change plan, secrets or tokens; "+
+			"as root on this machine: meridian --server %s token create NAME --role admin", at, socket)
+	case left < min(base.ExpiresSoon, last.Expires.Sub(last.Created)/5):
+		add("warning", "admin_token_expires", "token/"+string(last.Name), "the last token of an admin expires at %s: make another before: meridian token create NAME --role admin; "+
+			"afterwards only root on this machine can: --server %s", at, socket)
+	}
+}

@@ -1,0 +1,141 @@
+package secretstore
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"maps"
+	"slices"
+	"strings"
+
+	"meridian/admin/api"
+	"meridian/cluster"
+	"meridian/internal/storage/secret"
+	"meridian/node/base"
+	"meridian/node/current"
+	"meridian/node/replica"
+)
+
+// Secrets lists the secrets by name.
+func (st *Store) Secrets(context.Context) ([]api.Secret, error) {
+	var out []api.Secret
+	for _, e := range st.members.Replicas.Secrets.Entries() {
+		if s := e.Value.Secret; s != nil && !s.Deleted {
+			out = append(out, st.showSecret(s))
+		}
+	}
+	slices.SortFunc(out, func(a, b api.Secret) int { return cmp.Compare(a.Name, b.Name) })
+	return out, nil
+}
+
+func (st *Store) showSecret(s *secret.Secret) api.Secret {
+	out := api.Secret{Name: string(s.Name), Kind: "value", Version: int(s.Version), Created: s.Created.UTC(), By: s.By} //nolint:gosec // counts changes
+	out.Used = st.placesOf(out.Name)
+	if st.ring.Load() == nil {
+		out.Fingerprint = "unknown: this node has no node.secretsKeyFile"
+		return out
+	}
+	clear, err := st.ring.Load().Open(*s)
+	if err != nil {
+		out.Fingerprint = "unknown: " + err.Error()
+		return out
+	}
+	out.Fingerprint = st.ring.Load().Current().Fingerprint(s.Name, clear)
+	return out
+}
+
+// SetSecret makes a new version of a secret. If value is nil it is a random one
+// of printable characters, which only the result contains. It refuses a value
+// with which no plan could be served, and a random one for a secret that
+// neither exists nor is named by the plan.
+func (st *Store) SetSecret(ctx context.Context, name string, value []byte, t api.Terms) (api.Change, error) {
+	parsed, err := secret.ParseName(name)
+	if err != nil {
+		return api.Change{}, api.Errorf(api.Invalid, "%v", err)
+	}
+	if st.ring.Load() == nil {
+		return api.Change{}, api.Errorf(api.Conflict, "node %s keeps no secrets: give node.secretsKeyFile in its node file", st.Config.Name)
+	}
+	made := ""
+	if value == nil {
+		if !st.hasSecret(name) && len(st.placesOf(name)) == 0 {
+			return api.Change{}, api.Errorf(api.NotFound, "secret %q: there is none of that name, and the plan names none; see meridian secret list", name)
+		}
+		made = rand.Text() + rand.Text()
+		value = []byte(made)
+	}
+	if err := st.plans.Fits(name, string(value)); err != nil {
+		return api.Change{}, err
+	}
+	out, err := st.Put(ctx, parsed, value, t)
+	if err == nil && !t.DryRun {
+		out.Clear = made
+	}
+	return out, err
+}
+
+// Put encrypts a value and sends it to all nodes, without checking it against
+// the plan.
+func (st *Store) Put(ctx context.Context, name secret.Name, value []byte, t api.Terms) (api.Change, error) {
+	key := replica.SecretPrefix + string(name)
+	s, err := st.ring.Load().Current().Seal(name, value, st.origin(key, t))
+	if err != nil {
+		return api.Change{}, api.Errorf(api.Invalid, "%v", err)
+	}
+	return st.keepSecret(ctx, key, replica.Sealed{Secret: &s}, t)
+}
+
+func (st *Store) hasSecret(name string) bool {
+	return slices.ContainsFunc(st.members.Replicas.Secrets.Of(replica.SecretPrefix+name), func(e cluster.Entry[replica.Sealed]) bool {
+		return e.Value.Secret != nil && !e.Value.Secret.Deleted
+	})
+}
+
+// placesOf lists where the plan in service names a secret.
+func (st *Store) placesOf(name string) []string {
+	if l := st.current.Load(); l != nil {
+		return l.Service.SecretPlaces[name]
+	}
+	return nil
+}
+
+// DeleteSecret deletes a secret at all nodes.
+func (st *Store) DeleteSecret(ctx context.Context, name string, t api.Terms) (api.Change, error) {
+	if places := st.placesOf(name); len(places) > 0 {
+		return api.Change{}, api.Errorf(api.Conflict, "secret %q: the plan names it at %s: change the plan first, or set another value", name, strings.Join(places, ", "))
+	}
+	for _, e := range st.members.Replicas.Secrets.Of(replica.SecretPrefix + name) {
+		if s := e.Value.Secret; s != nil && !s.Deleted {
+			gone := secret.Delete(s.Name, st.origin(replica.SecretPrefix+name, t))
+			return st.keepSecret(ctx, replica.SecretPrefix+name, replica.Sealed{Secret: &gone}, t)
+		}
+	}
+	return api.Change{}, api.Errorf(api.NotFound, "secret %q: there is none of that name", name)
+}
+
+// Value returns the newest value of a secret.
+func (st *Store) Value(name string) (value string, ok bool) {
+	if st.ring.Load() == nil {
+		return "", false
+	}
+	for _, e := range st.members.Replicas.Secrets.Of(replica.SecretPrefix + name) {
+		if s := e.Value.Secret; s != nil && !s.Deleted {
+			if clear, err := st.ring.Load().Open(*s); err == nil {
+				return string(clear), true
+			}
+		}
+	}
+	return "", false
+}
+
+// Missing reports secrets that the plan names and that are missing, or whose
+// new values it cannot use.
+func (st *Store) Missing(l *current.Live, add base.Add) {
+	if why := st.plans.Outdated.Load(); why != nil {
+		add("warning", "plan_not_renewed", "plan", "requests are served with the secrets as they were: %s", *why)
+	}
+	for _, name := range slices.Sorted(maps.Keys(l.Lacks)) {
+		add("critical", "secret_missing", "secret/"+name, "%s names the secret %s, and %s: what needs it is not served. Set it: meridian secret set %s < FILE",
+			strings.Join(l.Service.SecretPlaces[name], ", "), name, l.Lacks[name], name)
+	}
+}

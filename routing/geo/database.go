@@ -1,0 +1,198 @@
+package geo
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"os"
+	"sync"
+	"time"
+
+	"meridian/internal/text/textfile"
+	"meridian/routing"
+	"meridian/routing/geo/internal/mmdbfile"
+)
+
+// staleAfter is the age at which a warning about a database starts.
+const staleAfter = 45 * 24 * time.Hour
+
+// Database is the state of one database file.
+type Database struct {
+	Path     string    `json:"path"`
+	Type     string    `json:"type"`     // as the file has it
+	Layout   string    `json:"layout"`   // MaxMind, DB-IP or IPinfo
+	Built    time.Time `json:"built"`    // zero: nothing is loaded
+	Networks int       `json:"networks"` // in the file
+	SHA256   string    `json:"sha256"`   // of what is loaded
+	Error    string    `json:"error"`    // why the present file is not used; empty: it is
+}
+
+// Stale reports whether the database was built more than 45 days before now.
+func (d *Database) Stale(now time.Time) bool {
+	return !d.Built.IsZero() && now.Sub(d.Built) > staleAfter
+}
+
+// slot is a database with its layer: the last good one.
+type slot struct {
+	Database
+	layer *layer // nil: never loaded
+	from  source
+}
+
+// load reads the file again and returns the slot that replaces s. If the file
+// is unchanged or cannot be used, the layer stays; changed reports whether
+// there is a new one.
+func (s slot) load(c *cache) (next slot, changed bool, err error) {
+	digest, err := digestFile(s.Path)
+	if err != nil {
+		return s.failed(err)
+	}
+	if s.layer != nil && digest == s.SHA256 {
+		s.Error = ""
+		return s, false, nil
+	}
+	l, about := c.load(digest, s.from)
+	if l == nil {
+		file, err := readFile(s.Path, maxDatabaseBytes)
+		if err != nil {
+			return s.failed(err)
+		}
+		if l, about, err = readDatabase(file, s.from); err != nil {
+			return s.failed(err)
+		}
+		digest = fmt.Sprintf("%x", sha256.Sum256(file)) // the file may have been replaced since digestFile read it
+		c.save(digest, l, about)
+	}
+	s.layer = l
+	s.Type, s.Layout, s.Built, s.Networks = about.kind, about.layout.String(), about.built, about.networks
+	s.SHA256, s.Error = digest, ""
+	return s, true, nil
+}
+
+// parallelLoads is how many databases are read at the same time. Each is held in
+// memory while it is read, and most installations have one for each family.
+const parallelLoads = 2
+
+// loadResult is what slot.load returned.
+type loadResult struct {
+	slot
+	changed bool
+	err     error
+}
+
+// loadAll loads all slots and returns the results in their order.
+func loadAll(slots []slot, c *cache) []loadResult {
+	results := make([]loadResult, len(slots))
+	running := make(chan struct{}, parallelLoads)
+	var wg sync.WaitGroup
+	for i := range slots {
+		running <- struct{}{}
+		wg.Go(func() {
+			r := &results[i]
+			r.slot, r.changed, r.err = slots[i].load(c)
+			<-running
+		})
+	}
+	wg.Wait()
+	return results
+}
+
+func (s slot) failed(err error) (slot, bool, error) {
+	err = fmt.Errorf("geo: reading database %s: %w", s.Path, err)
+	s.Error = err.Error()
+	return s, false, err
+}
+
+// openFile opens a regular file of at most limit bytes and returns its size.
+func openFile(path string, limit int64) (*os.File, int64, error) {
+	f, err := textfile.Open(path)
+	if err != nil {
+		return nil, 0, err
+	}
+	info, err := f.Stat()
+	if err == nil && info.Size() > limit {
+		err = fmt.Errorf("the file has %d bytes, but may have at most %d", info.Size(), limit)
+	}
+	if err != nil {
+		f.Close()
+		return nil, 0, err
+	}
+	return f, info.Size(), nil
+}
+
+// readFile returns the contents of a regular file of at most limit bytes.
+func readFile(path string, limit int64) ([]byte, error) {
+	f, size, err := openFile(path, limit)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	file := make([]byte, size)
+	_, err = io.ReadFull(f, file)
+	return file, err
+}
+
+// digestFile returns the SHA-256 of a database without holding it in memory.
+func digestFile(path string) (string, error) {
+	f, size, err := openFile(path, maxDatabaseBytes)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	sum := sha256.New()
+	_, err = io.CopyN(sum, f, size)
+	return fmt.Sprintf("%x", sum.Sum(nil)), err
+}
+
+// maxDatabaseBytes is the maximum size of a database file.
+const maxDatabaseBytes = 1 << 30
+
+// contents describes a database file.
+type contents struct {
+	kind     string // its database_type
+	layout   layout
+	built    time.Time
+	networks int
+}
+
+// readDatabase verifies an mmdb file and turns it into a layer. Nothing of the
+// file is kept.
+func readDatabase(file []byte, from source) (*layer, contents, error) {
+	db, err := mmdbfile.Open(file)
+	if err != nil {
+		return nil, contents{}, err
+	}
+	records := newRecordReader(from, db.Records())
+	var ipv4, ipv6 stepWriter
+	networks, err := db.Walk(mmdbfile.Visitor{
+		Record: records.id,
+		IPv4:   func(n mmdbfile.Network) { ipv4.push(key{n.Hi, n.Lo}, n.Value) },
+		IPv6:   func(n mmdbfile.Network) { ipv6.push(key{n.Hi, n.Lo}, n.Value) },
+	})
+	if err != nil {
+		return nil, contents{}, fmt.Errorf("verifying: %w", err)
+	}
+	if records.layout == layoutUnknown {
+		return nil, contents{}, fmt.Errorf("database type %q is not supported: it must be a country or city database from MaxMind, DB-IP or IPinfo", db.Type)
+	}
+	return &layer{ipv4.close(), ipv6.close(), records.facts()}, contents{db.Type, records.layout, db.Built, networks}, nil
+}
+
+// geoCode returns the most specific code of the hierarchy for a country and a
+// state, which may be a code or a name; "" for a country that is not in it.
+func geoCode(country, state string) routing.GeoCode {
+	if len(country) != 2 {
+		return ""
+	}
+	code, err := routing.ParseGeoCode(country)
+	if err != nil {
+		return ""
+	}
+	switch code {
+	case "AU", "CA", "US":
+		if s, ok := stateCode(code, state); ok {
+			return s
+		}
+	}
+	return code
+}

@@ -1,0 +1,74 @@
+package geo
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"meridian/routing"
+	"meridian/routing/geo/rtt"
+)
+
+// Limits of an export that is to be used as a latency table.
+const (
+	// maxExportClients leaves most of maxPoints for other clients: each network of a
+	// latency table takes a point, and beyond maxPoints all coordinates become coarser.
+	maxExportClients = 20_000
+	// maxExportBytes leaves room in the 8 MiB of a service document and its files.
+	maxExportBytes = 6 << 20
+)
+
+// ExportLatency writes the measured times to the given places as a latency table, the
+// busiest clients first. Unless all is set, it omits times with too few samples to
+// route by, and the clients that would make the table too large for a service document.
+//
+// Blocks and areas are never written. A latency table cannot describe most of them, and
+// the average of a large country would send all its clients to one location.
+//
+// No cell needs quoting or can be taken for a formula, because location ids consist of
+// letters and digits.
+func ExportLatency(t *rtt.Table, places routing.LocationNames, all bool) (csv []byte, omittedRows int) {
+	csv = []byte(latencyColumns + ",samples,updated\n")
+	clients, full := 0, false
+	for _, e := range exportedEntries(t) {
+		before, rows := len(csv), 0
+		for _, m := range e.Times {
+			switch {
+			case places[string(m.Location)] != m.Location: // no longer in the plan
+			case !all && (full || m.Samples < rtt.ComparableSamples):
+				omittedRows++
+			default:
+				// One decimal, because spreadsheets may read 12.345 as thousands.
+				csv = fmt.Appendf(csv, "%s,%s,%.1f,%d,%s\n", e.Scope.Client(), m.Location,
+					max(m.Ms, 0.1), m.Samples, m.Updated.UTC().Format(time.RFC3339))
+				rows++
+			}
+		}
+		clients += min(rows, 1)
+		if !all && (clients > maxExportClients || len(csv) > maxExportBytes) {
+			csv, full, omittedRows = csv[:before], true, omittedRows+rows
+		}
+	}
+	return csv, omittedRows
+}
+
+// exportedEntries returns one entry for each measured network or code, the busiest first.
+func exportedEntries(t *rtt.Table) []rtt.Entry {
+	var entries []rtt.Entry
+	position := map[rtt.Scope]int{}
+	for e := range t.All() {
+		if e.Kind != rtt.KindNetwork && e.Kind != rtt.KindResolver {
+			continue
+		}
+		switch i, seen := position[e.Scope]; {
+		case !seen:
+			position[e.Scope] = len(entries)
+			entries = append(entries, e)
+		case e.Kind == rtt.KindResolver: // its queries are mostly on behalf of others
+			entries[i] = e
+		}
+	}
+	slices.SortStableFunc(entries, func(a, b rtt.Entry) int { return cmp.Compare(b.Traffic, a.Traffic) })
+	return entries
+}

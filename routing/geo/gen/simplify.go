@@ -1,0 +1,63 @@
+package main
+
+import (
+	"slices"
+
+	"meridian/routing/geo/internal/compact"
+)
+
+// costs define what simplify minimizes: the cost of all ranges in the result,
+// plus the error of every original range times its weight.
+type costs struct {
+	perRange int64
+	weight   func(start, size uint64) int64 // of a range, given in the unit of compact.Range.Start
+	errors   [][]int32                      // by true area and assigned area; 0 if they are equal
+}
+
+// candidate is a way to simplify the ranges read so far.
+type candidate struct {
+	cost int64
+	last *chain
+}
+
+// chain is a list of ranges, from the last to the first.
+type chain struct {
+	compact.Range
+	previous *chain
+}
+
+// simplify returns the cheapest subset of ranges. A range that is left out
+// becomes part of the range before it. The first and the last range are kept.
+//
+// This is the Viterbi algorithm. For each area it tracks the cheapest candidate
+// that ends in that area, unless starting a new range after the overall
+// cheapest candidate would cost less.
+func simplify(ranges []compact.Range, c costs) []compact.Range {
+	if len(ranges) < 2 {
+		return ranges
+	}
+	best := candidate{last: &chain{Range: ranges[0]}}
+	open := []candidate{best}
+	for i := 1; i < len(ranges)-1; i++ {
+		r := ranges[i]
+		limit := best.cost + c.perRange
+		open = slices.DeleteFunc(open, func(o candidate) bool { return o.cost >= limit })
+		if !slices.ContainsFunc(open, func(o candidate) bool { return o.last.Area == r.Area }) {
+			open = append(open, candidate{limit, &chain{r, best.last}})
+		}
+		weight := c.weight(r.Start, ranges[i+1].Start-r.Start)
+		for j := range open {
+			open[j].cost += weight * int64(c.errors[r.Area][open[j].last.Area])
+			if j == 0 || open[j].cost < best.cost {
+				best = open[j]
+			}
+		}
+	}
+	var out []compact.Range
+	for r := best.last; r != nil; r = r.previous {
+		out = append(out, r.Range)
+	}
+	slices.Reverse(out)
+	last := ranges[len(ranges)-1]
+	return push(out, last.Start, last.Area)
+}

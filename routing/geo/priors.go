@@ -1,0 +1,183 @@
+package geo
+
+import (
+	"math"
+	"slices"
+	"sync"
+
+	"meridian/routing"
+	"meridian/routing/geo/rtt"
+)
+
+// Priors returns a function that describes any group of clients as Table sees them
+// without a learned table. The function caches its results, so keep it for as long
+// as the places, the latency table and the databases are the same. It may be called
+// concurrently.
+func (s *Source) Priors(places []Place, latency *LatencyTable) func(rtt.Scope) rtt.Prior {
+	f := s.current.Load()
+	get := sync.OnceValue(func() *priors { return newPriors(f, places, measure(latency, places)) })
+	return func(scope rtt.Scope) rtt.Prior { return get().of(scope) }
+}
+
+// priors computes and caches the results of Source.Priors.
+type priors struct {
+	folded  *folded
+	latency *measured
+	degrees float64 // the grid of the client table
+	centers map[rtt.Area]vector
+
+	mu      sync.Mutex
+	ranker  *ranker
+	byJoint map[joint]rtt.Prior
+	byScope map[rtt.Scope]rtt.Prior // areas and blocks, which take longer to compute
+	sizes   map[joint]float64       // reused by largest
+}
+
+// maxCachedPriors limits each cache of priors. A full cache is emptied.
+const maxCachedPriors = 1 << 16
+
+func newPriors(f *folded, places []Place, latency *measured) *priors {
+	p := &priors{
+		folded: f, latency: latency, centers: f.centers(), ranker: newRanker(places),
+		byJoint: map[joint]rtt.Prior{}, byScope: map[rtt.Scope]rtt.Prior{}, sizes: map[joint]float64{},
+	}
+	// If this fails, so does Table, and there is no ranking to agree with.
+	if c, err := f.classify(places, latency, limits{maxPoints, routing.MaxClasses}); err == nil {
+		p.degrees = c.degrees
+	}
+	return p
+}
+
+func (p *priors) of(s rtt.Scope) rtt.Prior {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if s.Area == (rtt.Area{}) && s.Network.IsValid() && s.Network.Bits() >= rtt.Network(s.Network.Addr()).Bits() {
+		return p.compute(s)
+	}
+	return cached(p.byScope, s, p.compute)
+}
+
+func cached[K comparable](cache map[K]rtt.Prior, k K, compute func(K) rtt.Prior) rtt.Prior {
+	out, known := cache[k]
+	if !known {
+		if len(cache) == maxCachedPriors {
+			clear(cache)
+		}
+		out = compute(k)
+		cache[k] = out
+	}
+	return out
+}
+
+func (p *priors) compute(s rtt.Scope) rtt.Prior {
+	if j, found := p.largest(s); found {
+		return cached(p.byJoint, j, p.ofJoint)
+	}
+	return p.ofArea(s.Area)
+}
+
+// largest returns the joint that has the most addresses of a scope's network. If
+// the scope has an area, only addresses in that area count.
+func (p *priors) largest(s rtt.Scope) (best joint, found bool) {
+	if !s.Network.IsValid() {
+		return best, false
+	}
+	facts, latency := p.folded.ipv6, p.latency.ipv6
+	if s.Network.Addr().Is4() {
+		facts, latency = p.folded.ipv4, p.latency.ipv4
+	}
+	clear(p.sizes)
+	first, last := keysOf(s.Network.Masked())
+	facts.within(first, last, func(located run) {
+		if s.Area != (rtt.Area{}) && p.folded.facts[located.value].area() != s.Area {
+			return
+		}
+		latency.within(located.first, located.last, func(r run) {
+			j := joint{located.value, r.value}
+			if p.sizes[j] += r.size(); !found || p.sizes[j] > p.sizes[best] {
+				best, found = j, true
+			}
+		})
+	})
+	return best, found
+}
+
+func (p *priors) ofJoint(j joint) rtt.Prior {
+	known := &p.folded.facts[j.fact]
+	out := p.from(known.where(j.latency, p.degrees))
+	out.Area, out.Fixed = known.area(), p.folded.fixed(j, p.latency)
+	return out
+}
+
+// ofArea describes the clients of an area by the center of their addresses.
+func (p *priors) ofArea(a rtt.Area) rtt.Prior {
+	v := (&fact{geo: a.Code}).where(0, 0)
+	if sum, known := p.centers[a]; known && p.degrees >= 0 {
+		v.at, v.located = snap(sum.direction(), p.degrees), true
+	}
+	out := p.from(v)
+	out.Area, out.Fixed = a, len(p.latency.times(v.geo, 0)) > 0
+	return out
+}
+
+// from returns the ranking, times and distances of the clients at a viewpoint.
+func (p *priors) from(v viewpoint) rtt.Prior {
+	n := len(p.ranker.places)
+	out := rtt.Prior{Ms: make([]float64, n), Km: slices.Repeat([]float64{-1}, n)}
+	sites := p.ranker.expect(v.at, v.located, p.latency.times(v.geo, v.latency))
+	for _, s := range sites {
+		out.Ms[s.id] = s.ms
+		if s.modeled {
+			out.Km[s.id] = s.km
+		}
+	}
+	out.Rank, _ = order(sites)
+	return out
+}
+
+// centers returns, for every area and every code, the sum of its clients' positions
+// weighted by their number of addresses. A range of IPv6 addresses counts as one
+// IPv4 /24, because its size says little about the number of clients.
+func (f *folded) centers() map[rtt.Area]vector {
+	const network = 1.0 / (1 << rtt.NetworkBitsIPv4)
+	weights := make([]float64, len(f.facts))
+	f.ipv4.within(key{}, lastKey(), func(r run) { weights[r.value] += r.size() / network })
+	f.ipv6.within(key{}, lastKey(), func(r run) { weights[r.value]++ })
+	out, parents := map[rtt.Area]vector{}, map[routing.GeoCode]routing.GeoCode{}
+	for i := range f.facts {
+		known := &f.facts[i]
+		if weights[i] == 0 || f.overridden(known) {
+			continue
+		}
+		v := known.where(0, 0)
+		if !v.located {
+			continue
+		}
+		at := v.at.vector()
+		add := func(a rtt.Area) { out[a] = out[a].plus(at, weights[i]) }
+		if known.located {
+			add(known.area())
+		}
+		for code := v.geo; code != ""; code = parents[code] {
+			add(rtt.Area{Code: code})
+			if _, done := parents[code]; !done {
+				parents[code] = code.Parent()
+			}
+		}
+	}
+	return out
+}
+
+// plus returns v + weight × w.
+func (v vector) plus(w vector, weight float64) vector {
+	return vector{v.x + weight*w.x, v.y + weight*w.y, v.z + weight*w.z}
+}
+
+// direction returns the point on the earth that a vector of any length points to.
+func (v vector) direction() Coordinates {
+	const degrees = 180 / math.Pi
+	return pointOf(Coordinates{math.Atan2(v.z, math.Hypot(v.x, v.y)) * degrees, math.Atan2(v.y, v.x) * degrees}).coordinates()
+}
+
+// size returns the share of all keys that a run has, to a precision of 64 bits.
+func (r run) size() float64 { return (float64(r.last.hi-r.first.hi) + 1) / (1 << 64) }

@@ -1,0 +1,134 @@
+package geo
+
+import (
+	"errors"
+	"fmt"
+	"iter"
+
+	"meridian/routing"
+	"meridian/routing/geo/rtt"
+)
+
+// Place is a location that clients can be sent to.
+type Place struct {
+	Name        routing.LocationName
+	Coordinates *Coordinates // nil: not known
+}
+
+func (p Place) validate() error {
+	if p.Coordinates == nil {
+		return nil
+	}
+	if err := p.Coordinates.Validate(); err != nil {
+		return fmt.Errorf("geo: place %q: %w", p.Name, err)
+	}
+	return nil
+}
+
+// maxPlaces is the most places there may be.
+const maxPlaces = 1 << 16
+
+// Table makes the client table for places, which are in the order of
+// Plan.Locations, the operator's latency table and a learned table. Both tables
+// may be nil. Class 0 is that of clients about which nothing is known.
+//
+// A learned table never causes an error or coarser locations. If its routes need
+// more classes than there is room for, less of each route is used.
+func (s *Source) Table(places []Place, latency *LatencyTable, learned *rtt.Table) (*routing.ClientTable, error) {
+	if err := checkPlaces(places); err != nil {
+		return nil, err
+	}
+	table, group, err := s.current.Load().clientTable(places, measure(latency, places), learned, limits{maxPoints, routing.MaxClasses})
+	if err != nil {
+		return nil, err
+	}
+	s.metrics.setTable(table.Len(), len(group.info), group.degrees)
+	return table, nil
+}
+
+func checkPlaces(places []Place) error {
+	if len(places) > maxPlaces {
+		return fmt.Errorf("geo: %d places: want at most %d", len(places), maxPlaces)
+	}
+	var errs []error
+	for _, p := range places {
+		errs = append(errs, p.validate())
+	}
+	return errors.Join(errs...)
+}
+
+// classification assigns a class to every address.
+type classification struct {
+	ipv4, ipv6 steps   // positions in grouping.class
+	joints     []joint // by the same positions; nil with a learned table
+	*grouping
+}
+
+// clientTable returns a client table and its classes.
+func (f *folded) clientTable(places []Place, latency *measured, learned *rtt.Table, most limits) (*routing.ClientTable, *grouping, error) {
+	c, err := f.classify(places, latency, most)
+	if err != nil {
+		return nil, nil, err
+	}
+	if learned.Len() > 0 {
+		c = f.withLearned(c, places, latency, learned)
+	}
+	table, err := routing.NewClientTableFromRuns(classRuns(c.ipv4, c.class), classRuns(c.ipv6, c.class), c.info)
+	if err != nil {
+		return nil, nil, fmt.Errorf("making the client table: %w", err)
+	}
+	return table, c.grouping, nil
+}
+
+// classify returns the classes of all addresses without a learned table.
+func (f *folded) classify(places []Place, latency *measured, most limits) (*classification, error) {
+	c := f.join(latency)
+	var err error
+	c.grouping, err = classify(f.facts, c.joints, places, latency, most)
+	return c, err
+}
+
+// join returns the joints of all addresses, without classes. A joint without
+// measured times has the position of its fact, so a family without measured networks
+// keeps its steps. Positions that no address has hold the zero joint.
+func (f *folded) join(latency *measured) *classification {
+	withTimes := newInterned[joint]()
+	position := func(fact, times uint32) uint32 {
+		if times == 0 {
+			return fact
+		}
+		return uint32(len(f.facts)) + withTimes.id(joint{fact, times})
+	}
+	family := func(facts, times steps) steps {
+		if times.empty() {
+			return facts
+		}
+		return stepsOf(overlay(facts.all(), times.all(), position))
+	}
+	c := &classification{ipv4: family(f.ipv4, latency.ipv4), ipv6: family(f.ipv6, latency.ipv6)}
+	c.joints = append(make([]joint, len(f.facts), len(f.facts)+len(withTimes.list)), withTimes.list...)
+	for _, s := range []steps{c.ipv4, c.ipv6} {
+		for at := range s.all().each() {
+			if int(at.value) < len(f.facts) {
+				c.joints[at.value].fact = at.value
+			}
+		}
+	}
+	return c
+}
+
+// classRuns yields steps as runs; class is indexed by the steps' values.
+func classRuns(s steps, class []routing.ClassID) iter.Seq[[]routing.Run] {
+	return func(yield func([]routing.Run) bool) {
+		var runs [chunkSteps]routing.Run
+		next := s.all()
+		for batch := next(); len(batch) > 0; batch = next() {
+			for i, at := range batch {
+				runs[i] = routing.Run{Hi: at.start.hi, Lo: at.start.lo, Class: class[at.value]}
+			}
+			if !yield(runs[:len(batch)]) {
+				return
+			}
+		}
+	}
+}
