@@ -28,7 +28,9 @@ type BackendDocument struct {
 	Probe *BackendProbeDocument `json:"probe,omitempty"`
 	// Pool: its members, all with urls for requests, for connections or for datagrams, and how they share them.
 	Pool *PoolDocument `json:"pool,omitempty"`
-	// Single: its location, such as "West US 2" or westus2. Pools avoid it while that location is disabled. Also used by prefer: region, healthOf and context.Backend.
+	// Single: the location or cloud region that the backend is in, such as "West US 2" or us-east-1. Pools avoid the backend while that location is disabled. Also used by prefer: region, healthOf and context.Backend.
+	Region string `json:"region,omitempty" rule:"length=255"`
+	// Single: Azure's name for region. Stored plans use this spelling, so that older releases can read them.
 	AzureRegion string `json:"azureRegion,omitempty" rule:"length=255"`
 	// Single: dns looks up a host in our own zone too, as Azure does; without, such a host is decided for the gateway's own location and follows a change at once.
 	Resolve string `json:"resolve,omitempty" rule:"enum=dns"`

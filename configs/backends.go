@@ -13,7 +13,6 @@ import (
 	"meridian/gateway/breaker"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/text/duration"
-	"meridian/routing/geo"
 )
 
 // backends converts the backends of the document, then its pools, whose members
@@ -42,7 +41,7 @@ func (c *compiler) single(d *BackendDocument, p *path) {
 	c.used = nil
 	timeouts := p.key("timeouts")
 	out := backend.Backend{
-		Name: d.Name, Region: c.backendRegion(d.AzureRegion, p.key("azureRegion")),
+		Name: d.Name, Region: c.backendRegion(d.AzureRegion, p.key(c.regionKey(p))),
 		Resolve: d.Resolve, EmptyDrains: d.EmptyAnswer == "drain", HTTPVersion: d.HTTPVersion, ProxyProtocol: proxyVersion(d.ProxyProtocol),
 		TLS: c.backendTLS(&d.TLS, p.key("tls")),
 		Timeouts: backend.Timeouts{
@@ -122,26 +121,6 @@ func (c *compiler) takesRequests(d *BackendDocument, p *path) {
 	if kind := c.kindOf(d); kind != backend.Requests {
 		c.r.fail(p, "%s takes %s, not requests: want one whose url is http or https", quote(d.Name), kind)
 	}
-}
-
-// backendRegion reads the region of a backend.
-func (c *compiler) backendRegion(text string, p *path) string {
-	if text == "" || c.r.broken(p) {
-		return ""
-	}
-	id := c.locationOf(text, p)
-	if id == "" {
-		c.r.fail(p, "%s: want a name with letters or digits, such as \"West US 2\"", quote(text))
-		return ""
-	}
-	if at, there := c.places[id]; there {
-		if c.out.Places[at].Coordinates == nil {
-			c.r.warn(p, "%s has no known coordinates: it is farther than all others; want latitude and longitude of the location", quote(text))
-		}
-	} else if _, known := geo.RegionOf(text); !known {
-		c.r.warn(p, "%s is no location of this service and no well-known cloud region: it is farther than all others", quote(text))
-	}
-	return string(id)
 }
 
 func (c *compiler) backendTLS(d *BackendTLSDocument, p *path) backend.TLS {
@@ -246,7 +225,7 @@ func (c *compiler) pool(d *BackendDocument, p *path) {
 		return b != nil && b.AzureRegion != ""
 	}
 	if out.PreferRegion && !slices.ContainsFunc(out.Members, located) {
-		c.r.warn(at.key("prefer"), "region, and no member has an azureRegion: all are as near")
+		c.r.warn(at.key("prefer"), "has no effect, because no member of the pool has a region")
 	}
 	c.latency(d.Pool, &out, at)
 	c.out.Pools = append(c.out.Pools, out)
@@ -279,7 +258,7 @@ func (c *compiler) poolAlone(d *BackendDocument, p *path) {
 	}
 	for key, given := range map[string]bool{
 		"credentials": d.Credentials != nil, "proxy": d.Proxy != nil, "tls": d.TLS != (BackendTLSDocument{}),
-		"circuitBreaker": d.CircuitBreaker.Rules != nil, "azureRegion": d.AzureRegion != "", "resolve": d.Resolve != "",
+		"circuitBreaker": d.CircuitBreaker.Rules != nil, c.regionKey(p): d.AzureRegion != "", "resolve": d.Resolve != "",
 		"emptyAnswer": d.EmptyAnswer != "", "httpVersion": d.HTTPVersion != "", "proxyProtocol": d.ProxyProtocol != "", "probe": d.Probe != nil, "timeouts": d.Timeouts != (BackendTimeoutsDocument{}),
 	} {
 		if given {

@@ -61,6 +61,7 @@ func NewBundle(name string, data []byte, read func(file string) ([]byte, error))
 	}
 	b := &Bundle{r: r}
 	decode(r.root, &b.doc, r, nil)
+	b.mergeRegionKeys()
 	b.readFiles(read)
 	if r.problems.Fatal() {
 		return b, nil

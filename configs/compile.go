@@ -86,6 +86,7 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 	c.autoscale()
 	c.backends()
 	c.apis()
+	c.warnOfBypass()
 	c.listeners()
 	c.certificates()
 	c.notifications()

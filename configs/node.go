@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"net/url"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"meridian/dnsserver"
@@ -108,6 +110,7 @@ type NodeGateway struct {
 	Backend   *url.URL          // serves requests that match no API; scheme http or https, without user, query and fragment; nil: there is none
 	Direct    []netip.Prefix    // clients that may use the direct names; empty: none
 	Limits    gateway.Limits
+	Redirect  gateway.Redirect
 
 	AllowedBackends []netip.Prefix // backend addresses that are allowed although they are loopback, link-local, metadata services or this gateway's own
 	BackendRefresh  time.Duration  // how often names of backends are looked up; 0: when their TTL ends
@@ -125,6 +128,17 @@ type GatewayListener struct {
 // with TLS, or without it as long as there is no certificate; else the first.
 func (g *NodeGateway) Public(certified bool) int {
 	return max(0, slices.IndexFunc(g.Listen, func(l GatewayListener) bool { return (l.TLS != nil) == certified }))
+}
+
+// Registration returns the gateway that the node registers once it runs, or nothing
+// if it does not have the gateway role.
+func (n *Node) Registration() []Gateway {
+	if n.Gateway == nil {
+		return nil
+	}
+	l := n.Gateway.Listen[n.Gateway.Public(true)]
+	port, _ := strconv.ParseUint(l.Address[strings.LastIndexByte(l.Address, ':')+1:], 10, 16) // validated when the file was read
+	return []Gateway{{Location: n.Location, Name: n.Name, Addrs: n.Gateway.Advertise, Port: uint16(port), TLS: l.TLS != nil}}
 }
 
 // NodeCluster connects a node with the others.

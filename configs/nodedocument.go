@@ -138,6 +138,10 @@ type LogSection struct {
 type GatewaySection struct {
 	// Where clients are served. Required with the gateway role.
 	Listen []ListenerSection `json:"listen,omitempty" rule:"items=16"`
+	// Whether to redirect plain HTTP requests to HTTPS with status 308. Health probes and ACME HTTP-01 challenges are not redirected, nor are requests that one of trustedProxies received over HTTPS. Default: false.
+	RedirectToHTTPS bool `json:"redirectToHttps,omitempty"`
+	// Port that redirectToHttps sends clients to. Default: the port of the first TLS listener, or 443 if the request came through a proxy or a port mapping.
+	RedirectPort int `json:"redirectPort,omitempty" rule:"min=1,max=65535"`
 	// IP addresses that DNS answers for this gateway. Default: those of listen, where every one names an address.
 	Advertise []string `json:"advertise,omitempty" rule:"items=8,env"`
 	// Address for streams and relays between nodes, as host:port or :port; only with cluster, with or without the gateway role. Default: :7947.

@@ -3,6 +3,7 @@ package configs
 import (
 	"cmp"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,7 +13,7 @@ import (
 // serves reports whether the section has more than the address for other nodes.
 func (g *GatewaySection) serves() bool {
 	return len(g.Listen) > 0 || len(g.Advertise) > 0 || g.Backend != "" || len(g.Backends.Allow) > 0 || g.Backends.Refresh != 0 || g.Backends.RespectTTL || len(g.TrustedProxies) > 0 ||
-		g.AccessLog != nil || g.Direct.Allow != nil || g.Limits != GatewayLimitsSection{}
+		g.RedirectToHTTPS || g.AccessLog != nil || g.Direct.Allow != nil || g.Limits != GatewayLimitsSection{}
 }
 
 // gateway converts the section of the gateway; nil if the node has none.
@@ -34,6 +35,7 @@ func (c *nodeCompiler) gateway(role bool) *NodeGateway {
 			out.AccessLog = c.file(log.File)
 		}
 	}
+	out.Redirect = c.redirect(d, p)
 	out.Advertise = c.advertised(d, out.Listen, role, p)
 	if d.Backend != "" {
 		out.Backend = parsed(c.r, d.Backend, p.key("backend"), parseBackend)
@@ -48,6 +50,19 @@ func (c *nodeCompiler) gateway(role bool) *NodeGateway {
 		return nil
 	}
 	return out
+}
+
+// redirect converts the settings of the redirect from HTTP to HTTPS.
+func (c *nodeCompiler) redirect(d *GatewaySection, p *path) gateway.Redirect {
+	hasTLS := slices.ContainsFunc(d.Listen, func(l ListenerSection) bool { return l.TLS })
+	switch {
+	case !d.RedirectToHTTPS && d.RedirectPort != 0:
+		c.r.fail(p.key("redirectPort"), "can only be used together with redirectToHttps: true")
+	case d.RedirectToHTTPS && !hasTLS && len(d.TrustedProxies) == 0:
+		c.r.fail(p.key("redirectToHttps"), "would redirect every request, because this gateway never receives HTTPS; "+
+			"add a listener with tls: true, or list the load balancer that terminates TLS under trustedProxies")
+	}
+	return gateway.Redirect{Enabled: d.RedirectToHTTPS, Port: d.RedirectPort}
 }
 
 // listeners converts the addresses for clients.

@@ -94,9 +94,10 @@ func TestRegisteredGatewaysWin(t *testing.T) {
 	if diff := cmp.Diff(want, gatewayLines(s)); diff != "" {
 		t.Errorf("gateways (-want +got):\n%s", diff)
 	}
-	if len(s.Warnings) != 2 || !strings.Contains(s.Warnings[0].String(), `gateways[0].addresses: 192.0.2.2 of gateway "us-1" is registered by node "us-2"`) ||
-		!strings.Contains(s.Warnings[1].String(), "gateways[1].name: node \"us-2\" has registered itself") {
-		t.Errorf("warnings: got %v; want one about the address and one about the name", s.Warnings)
+	if len(s.Warnings) != 3 || !strings.Contains(s.Warnings[0].String(), `gateways[0]: DNS returns both "us-1"`) ||
+		!strings.Contains(s.Warnings[1].String(), `gateways[0].addresses: 192.0.2.2 of gateway "us-1" is registered by node "us-2"`) ||
+		!strings.Contains(s.Warnings[2].String(), "gateways[1].name: node \"us-2\" has registered itself") {
+		t.Errorf("warnings: got %v; want one each about the mix, the address and the name", s.Warnings)
 	}
 }
 

@@ -21,11 +21,14 @@ const (
 	OutcomeRefused   Outcome = "refused"    // answered by this gateway with a Reason
 	OutcomeStatus    Outcome = "status"     // a status path
 	OutcomeBeacon    Outcome = "beacon"     // a path of the beacon
+	OutcomeRedirect  Outcome = "redirect"   // redirected from HTTP to HTTPS
 )
 
 // isTraffic reports whether requests with this outcome use the service. The others
-// only check or measure the gateway.
-func (o Outcome) isTraffic() bool { return o != OutcomeStatus && o != OutcomeBeacon }
+// only check or measure the gateway, or are sent again over HTTPS.
+func (o Outcome) isTraffic() bool {
+	return o != OutcomeStatus && o != OutcomeBeacon && o != OutcomeRedirect
+}
 
 // Counts are the counters of a gateway since it was made. They only grow,
 // except for Late, which is about one period during which the location was
@@ -111,7 +114,7 @@ type outcomeAccount struct {
 
 func newAccount() *account {
 	a := &account{outcomes: map[Outcome]*outcomeAccount{}}
-	for _, o := range []Outcome{OutcomeHere, OutcomeRelayedIn, OutcomeRelayed, OutcomeRefused, OutcomeStatus, OutcomeBeacon} {
+	for _, o := range []Outcome{OutcomeHere, OutcomeRelayedIn, OutcomeRelayed, OutcomeRefused, OutcomeStatus, OutcomeBeacon, OutcomeRedirect} {
 		a.outcomes[o] = &outcomeAccount{}
 	}
 	return a

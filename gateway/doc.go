@@ -9,9 +9,9 @@
 //
 // A request passes the steps of Gateway.steps, in order: status path, round-trip
 // sample, beacon, is it for another name?, does it loop?, relayed by a peer?,
-// client and id, decision, and then it is served here, relayed, or refused. A
-// relayed request is served where it arrives, whatever the state of the location,
-// so that no loop is possible.
+// client and id, redirect to HTTPS, decision, and then it is served here,
+// relayed, or refused. A relayed request is served where it arrives, whatever
+// the state of the location, so that no loop is possible.
 //
 // The round-trip times of clients that connect directly go to Options.Samples.
 // Requests for the beacon (Options.Beacon) are never relayed, and like those for

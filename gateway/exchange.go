@@ -56,6 +56,7 @@ func (g *Gateway) steps() []step {
 		(*exchange).loop,
 		(*exchange).acceptRelayed,
 		(*exchange).identify,
+		(*exchange).redirect,
 		(*exchange).decide,
 	}
 }

@@ -71,6 +71,8 @@ func originOf(r *http.Request, from netip.Addr, scheme string, trusted []netip.P
 		if host := parameter(first, "host"); plainHost(host) {
 			o.host = host
 		}
+	} else { // a proxy that only terminates TLS may send nothing but the scheme
+		o.scheme = schemeOf(lastElements(h["X-Forwarded-Proto"]), 0, o.scheme)
 	}
 	return o
 }

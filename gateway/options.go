@@ -46,6 +46,8 @@ type Options struct {
 	Trusted   []netip.Prefix // front ends whose Forwarded and X-Forwarded-* fields are trusted; those of all others are replaced
 	AccessLog io.Writer      // receives lines of JSON, one per Write; nil: no access log. If it blocks, lines are dropped and no request waits
 
+	Redirect Redirect // from HTTP to HTTPS
+
 	Samples sampling.Sink // receives the round-trip times of clients; if nil, nothing is measured
 	Beacon  Beacon        // if nil, the paths of the beacon are served like any other
 

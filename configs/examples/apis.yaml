@@ -15,7 +15,7 @@ locations:
 backends:
   - name: orders-us
     url: https://orders-us.example.net/v1
-    azureRegion: West US 2
+    region: West US 2
     circuitBreaker: &breaker
       rules:
         - name: failures
@@ -31,7 +31,7 @@ backends:
       header: {x-functions-key: [{secret: orders-key}], x-client: ["contoso-{{stage}}"]}
   - name: orders-eu
     url: https://orders-eu.example.net/v1
-    azureRegion: West Europe
+    region: West Europe
     circuitBreaker: *breaker
     timeouts: {connect: 2s, response: 30s}
     probe: {path: /ready, interval: 10s} # its pool leaves it out while that fails

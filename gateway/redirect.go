@@ -1,0 +1,82 @@
+package gateway
+
+import (
+	"cmp"
+	"net"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"meridian/gateway/record"
+)
+
+// Redirect configures the redirect from HTTP to HTTPS.
+type Redirect struct {
+	Enabled bool
+	Port    int // the port that clients are sent to; if 0, the gateway derives it
+}
+
+// httpsPort is the default port of HTTPS.
+const httpsPort = 443
+
+// Redirects reports whether the gateway redirects a request to HTTPS. scheme is the
+// one that the client used.
+func (g *Gateway) Redirects(r *http.Request, scheme string) bool {
+	return g.o.Redirect.Enabled && scheme == "http" && record.RefusesMethod(r.Method) == "" && !isACMEChallenge(r.URL.Path)
+}
+
+// isACMEChallenge reports whether a path is that of an HTTP-01 challenge (RFC 8555
+// §8.3), which a backend may have to serve before any certificate exists. The token
+// is checked so that dot segments cannot lead to other paths.
+func isACMEChallenge(path string) bool {
+	token, found := strings.CutPrefix(path, "/.well-known/acme-challenge/")
+	return found && token != "" && !strings.ContainsFunc(token, func(c rune) bool { return c == '.' || c > 'z' || !inName(byte(c)) })
+}
+
+// redirect sends a plain HTTP request to the same URL with HTTPS. Status 308 makes
+// the client keep the method and body (RFC 9110 §15.4.9). Health probes and relayed
+// requests are handled by earlier steps.
+func (x *exchange) redirect() bool {
+	if !x.g.Redirects(x.r, x.arrival.Scheme) {
+		return false
+	}
+	from := url.URL{Host: x.r.Host}
+	if x.origin != nil {
+		from.Host = x.origin.host
+	}
+	if from.Hostname() == "" {
+		return x.refuse(ReasonBadRequest)
+	}
+	port := strconv.Itoa(x.redirectPort(cmp.Or(from.Port(), "80")))
+	host := strings.TrimSuffix(net.JoinHostPort(from.Hostname(), port), ":443")
+	x.outcome = OutcomeRedirect
+	x.w.Header().Set("Location", "https://"+host+x.r.URL.RequestURI())
+	x.w.plain(http.StatusPermanentRedirect, "308 Permanent Redirect: use HTTPS\n")
+	return true
+}
+
+// redirectPort returns the port at which the client can reach HTTPS. If the port in
+// its URL is not the one that it arrived at, there is a port mapping in between. The
+// port of our TLS listener means nothing to such a client, or to one behind a proxy.
+func (x *exchange) redirectPort(requested string) int {
+	if port := x.g.o.Redirect.Port; port != 0 {
+		return port
+	}
+	if x.conn.trusted || requested != strconv.Itoa(portOf(x.conn.listener.Addr())) {
+		return httpsPort
+	}
+	for _, f := range x.g.fronts {
+		if f.tls {
+			return portOf(f.listener.Addr())
+		}
+	}
+	return httpsPort
+}
+
+func portOf(a net.Addr) int {
+	if tcp, ok := a.(*net.TCPAddr); ok {
+		return tcp.Port
+	}
+	return 0
+}
