@@ -133,10 +133,10 @@ func (c *regional) local(t *testing.T) {
 func (c *regional) wrongNames(t *testing.T) {
 	at := c.regions[1].server()
 	for _, verb := range []string{"show", "disable", "enable"} {
-		exitsWith(t, 1, `backend "atlantis": no such backend in the plan`, at, "backend", verb, "atlantis")
+		exitsWith(t, 1, `backend "atlantis" is not in the plan`, at, "backend", verb, "atlantis")
 	}
-	exitsWith(t, 1, `backend "atlantis": no such backend in the plan`, at, "breaker", "trip", "atlantis", "--for", "1m", "--reason", "test")
-	exitsWith(t, 1, `backend "atlantis": no such backend in the plan`, at, "breaker", "reset", "atlantis")
+	exitsWith(t, 1, `backend "atlantis" is not in the plan`, at, "breaker", "trip", "atlantis", "--for", "1m", "--reason", "test")
+	exitsWith(t, 1, `backend "atlantis" is not in the plan`, at, "breaker", "reset", "atlantis")
 	exitsWith(t, 1, `"nearest" is a pool: its members are us, eu, jp`, at, "backend", "disable", "nearest", "--reason", "a pool")
 	exitsWith(t, 1, `"nearest" is a pool: its members are us, eu, jp`, at, "backend", "show", "nearest")
 	exitsWith(t, 1, "--reason", at, "breaker", "trip", "us", "--for", "1m")

@@ -137,7 +137,7 @@ func TestLocationsScaleApart(t *testing.T) {
 	}
 
 	out = run(t, "meridian", "--server", us.server(), "scale", "westeurope", "3", "--reason", "sale")
-	if !strings.Contains(out, "carried out by "+c.regions[1].name) {
+	if !strings.Contains(out, "executed by "+c.regions[1].name) {
 		t.Errorf("by hand: got %s, want it carried out", out)
 	}
 	us.scaled(t, "westeurope", 1) // by a rule, as there is no load

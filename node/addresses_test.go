@@ -140,7 +140,7 @@ func TestSteeredName(t *testing.T) {
 		t.Errorf("got %q warned of, want a.example.net alone", got)
 	}
 	r, err := n.views.Resolve(t.Context(), api.ResolveRequest{Name: "flat", Type: "A", Explain: true})
-	if err != nil || !strings.Contains(r.TraceText, "a.example.net. has other addresses for other clients") {
+	if err != nil || !strings.Contains(r.TraceText, "a.example.net. resolves to different addresses") {
 		t.Errorf("got %v and no word of it in\n%s", err, r.TraceText)
 	}
 }

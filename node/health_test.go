@@ -418,7 +418,7 @@ profiles:
       - {name: b, target: b.example.net}
 `).start(t, func(o *Options) { o.Config.Resolver.Servers = []netip.AddrPort{fake.Addr()} })
 	wait(t, "status doubts the resolver for both", func() bool {
-		return strings.Contains(problem(status(t, n), "resolver_doubtful"), "2 names are denied")
+		return strings.Contains(problem(status(t, n), "resolver_doubtful"), "negative answers for 2 names")
 	})
 	for _, id := range []string{"shop/a", "shop/b"} {
 		wait(t, id+" has been probed", func() bool { return targetHealth(t, n, id).LastProbe != nil })

@@ -175,8 +175,8 @@ func (r *member) scale(t *testing.T, location string, units int) api.Change {
 func testScaleByHand(t *testing.T, c *regionSet, f *fleet) {
 	us, before := c.list[0], len(f.since(0))
 	out := us.scale(t, "westeurope", 3)
-	if !out.Reached || !slices.Contains(out.Notes, "carried out by eu-1") {
-		t.Errorf("got %+v, want it carried out by eu-1", out)
+	if !out.Reached || !slices.Contains(out.Notes, "executed by eu-1") {
+		t.Errorf("got %+v, want it executed by eu-1", out)
 	}
 	if again := us.scale(t, "westeurope", 3); !again.Noop {
 		t.Errorf("once more: got %+v, want that nothing had to change", again)
@@ -199,7 +199,7 @@ func testScaleByHand(t *testing.T, c *regionSet, f *fleet) {
 // testScaleRefused: nobody can change the number where no node has a driver.
 func testScaleRefused(t *testing.T, c *regionSet, _ *fleet) {
 	_, err := c.list[1].scaling.OrderUnits(t.Context(), "westus2", 3, asked())
-	refused(t, "without a driver", err, api.Conflict, "section scaling")
+	refused(t, "without a driver", err, api.Conflict, "scaling section")
 	_, err = c.list[1].scaling.OrderUnits(t.Context(), "nowhere", 3, asked())
 	refused(t, "unknown", err, api.NotFound, "nowhere")
 }
@@ -222,14 +222,14 @@ func testScaleFailing(t *testing.T, c *regionSet, f *fleet) {
 	})
 	f.set(4, 100)
 	out := c.list[2].scale(t, "westeurope", 2)
-	if text := strings.Join(out.Notes, " "); !strings.Contains(text, "eu-1 could not carry it out, and tries again: quota exceeded") {
+	if text := strings.Join(out.Notes, " "); !strings.Contains(text, "eu-1 failed to execute the request and will retry: quota exceeded") {
 		t.Errorf("got notes %q, want the error", text)
 	}
 	wait(t, "the event of the failure", func() bool { return hasEvent(c.list[0].Node, "scaling_failed", "quota exceeded") })
 	f.set(4, 0)
 	wait(t, "a later attempt", func() bool { return c.list[0].units(t, "westeurope").Units == 2 })
 	wait(t, "the event of the change", func() bool {
-		return hasEvent(c.list[0].Node, "location_scaled", "West Europe has 2 units, before 4, by alice")
+		return hasEvent(c.list[0].Node, "location_scaled", "West Europe was scaled to 2 units (from 4) by alice")
 	})
 }
 
@@ -244,8 +244,8 @@ func testScaleHanging(t *testing.T, c *regionSet, f *fleet) {
 	must[api.Change](t)(c.list[0].scaling.OrderUnits(t.Context(), "westeurope", 3, terms))
 	wait(t, "an action that hangs", func() bool { return len(f.since(before)) > 0 })
 	wait(t, "its order at the node that replaces it", func() bool { return c.list[2].units(t, "westeurope").Wanted == 3 })
-	if out := c.list[2].scale(t, "westeurope", 2); !slices.Contains(out.Notes, "carried out by eu-1") {
-		t.Errorf("got %+v, want it carried out by eu-1", out)
+	if out := c.list[2].scale(t, "westeurope", 2); !slices.Contains(out.Notes, "executed by eu-1") {
+		t.Errorf("got %+v, want it executed by eu-1", out)
 	}
 	if got, want := f.since(before), []string{"eu-1 hangs at 3", "eu-1 2>2 alice"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
@@ -401,7 +401,7 @@ autoscale:
 	f.set(9, 0)
 	wait(t, "an evaluation during the freeze", func() bool {
 		is := us.units(t, "westus2")
-		return is.Units == 9 && is.Evaluation != nil && strings.Contains(is.Evaluation.Waits, "frozen")
+		return is.Units == 9 && is.Evaluation != nil && strings.Contains(is.Evaluation.Waits, "freeze")
 	})
 	must[api.Change](t)(n.orders.Switch(t.Context(), []api.Switch{{Object: "service", Property: "frozen", Reset: true}}, asked()))
 	wait(t, "the limit after it", func() bool { return us.units(t, "westus2").Units == 4 })

@@ -228,7 +228,7 @@ apis: [{name: other, path: /other, backend: other}, {name: near, path: /near, ba
 	}
 	for text, want := range map[string]string{
 		"127.0.0.1": "loopback", "::1": "loopback", "::ffff:127.0.0.1": "loopback", "169.254.169.254": "link-local", "fe80::1%eth0": "link-local",
-		"fd00:ec2::254": "metadata", "100.100.100.200": "metadata", "0.0.0.0": "no address", "ff02::1": "no address", "64:ff9b::a9fe:a9fe": "link-local",
+		"fd00:ec2::254": "metadata", "100.100.100.200": "metadata", "0.0.0.0": "unspecified, multicast", "ff02::1": "unspecified, multicast", "64:ff9b::a9fe:a9fe": "link-local",
 		"2002:7f00:1::": "loopback", "203.0.113.10": "itself", "10.0.0.5": "", "2001:db8::1": "", "10.9.9.9": "",
 	} {
 		g := &upstream.Guard{Own: []netip.Addr{netip.MustParseAddr("203.0.113.10")}, Allowed: []netip.Prefix{netip.MustParsePrefix("10.9.0.0/16")}}

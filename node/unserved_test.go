@@ -27,8 +27,8 @@ listeners: [{name: secure, port: 8883, tls: terminate, backend: b}, {name: taken
 		gateway string
 		want    []string
 	}{
-		"no gateway": {"", []string{"listeners[0].port: no node serves it", "listeners[1].port: no node serves it"}},
-		"gateway":    {`gateway: {listen: [{address: "192.0.2.9:80"}]}`, []string{"listeners[0].tls: clients are refused", "listeners[1].port: 80 is a port of"}},
+		"no gateway": {"", []string{"listeners[0].port: no node serves this listener", "listeners[1].port: no node serves this listener"}},
+		"gateway":    {`gateway: {listen: [{address: "192.0.2.9:80"}]}`, []string{"listeners[0].tls: clients will be refused", "listeners[1].port: 80 is already used by"}},
 	} {
 		r, err := Check(write("node.yaml", nodeFile+c.gateway))
 		if err != nil {

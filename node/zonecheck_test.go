@@ -68,11 +68,11 @@ func TestZoneCheck(t *testing.T) {
 		{name: "all agree", world: delegatedWorld{parent: refer(ns, glue), second: serve("1", ns)}},
 		{
 			name: "parent lists another server", world: delegatedWorld{parent: refer([]string{ns[0], "gtm.test. 1 IN NS old.example."}, glue), second: serve("1", ns)},
-			want: []string{"(udp) delegates gtm.test. to [ns1.gtm.test. old.example.], the plan lists [ns1.gtm.test. ns2.gtm.test.]", "(tcp) delegates"},
+			want: []string{"(udp) delegates gtm.test. to [ns1.gtm.test. old.example.], but the plan lists [ns1.gtm.test. ns2.gtm.test.]", "(tcp) delegates"},
 		},
 		{
 			name: "parent has old glue", world: delegatedWorld{parent: refer(ns, []string{glue[0], "ns2.gtm.test. 1 IN A 192.0.2.9"}), second: serve("1", ns)},
-			want: []string{"(udp) has glue [192.0.2.9] for ns2.gtm.test., the plan lists [127.0.0.13]", "(tcp) has glue"},
+			want: []string{"(udp) has glue [192.0.2.9] for ns2.gtm.test., but the plan lists [127.0.0.13]", "(tcp) has glue"},
 		},
 		{
 			name: "parent has no glue", world: delegatedWorld{parent: refer(ns, nil), second: serve("1", ns)},
@@ -84,7 +84,7 @@ func TestZoneCheck(t *testing.T) {
 		},
 		{
 			name: "parent has an alias in its place", world: delegatedWorld{parent: alias, second: serve("1", ns)},
-			want: []string{"(udp) has a CNAME record for gtm.test., to www.example.", "(tcp) has a CNAME"},
+			want: []string{"(udp) has a CNAME record from gtm.test. to www.example.", "(tcp) has a CNAME"},
 		},
 		{
 			name: "parent's TTL is short", world: delegatedWorld{parent: refer([]string{"gtm.test. 5 IN NS ns1.gtm.test.", ns[1]}, glue), second: serve("1", ns)},
@@ -96,7 +96,7 @@ func TestZoneCheck(t *testing.T) {
 		},
 		{
 			name: "parent not found", lost: true, world: delegatedWorld{parent: refer(ns, glue), second: serve("1", ns)},
-			want: []string{"the parent zone of gtm.test. was not found"},
+			want: []string{"cannot find the parent zone of gtm.test."},
 		},
 		{
 			name: "server dead over TCP", world: delegatedWorld{parent: refer(ns, glue), second: serve("1", ns), notTCP: true},
@@ -105,11 +105,11 @@ func TestZoneCheck(t *testing.T) {
 		{name: "server with serials of its own", world: delegatedWorld{parent: refer(ns, glue), second: serve("7", ns)}},
 		{
 			name: "server lame", world: delegatedWorld{parent: refer(ns, glue), second: refuse},
-			want: []string{"(udp) does not answer with authority for gtm.test.: REFUSED", "(tcp) does not"},
+			want: []string{"(udp) is not authoritative for gtm.test. (REFUSED)", "(tcp) is not authoritative"},
 		},
 		{
 			name: "server lists others", world: delegatedWorld{parent: refer(ns, glue), second: serve("1", ns[:1])},
-			want: []string{"(udp) lists [ns1.gtm.test.] for gtm.test., the plan [ns1.gtm.test. ns2.gtm.test.]", "(tcp) lists"},
+			want: []string{"(udp) lists the name servers [ns1.gtm.test.] for gtm.test., but the plan lists [ns1.gtm.test. ns2.gtm.test.]", "(tcp) lists"},
 		},
 	}
 	var lost atomic.Bool

@@ -1,8 +1,8 @@
-// Package delegation compares the delegation of a zone in its parent with the
-// answers of its name servers. A zone that is not delegated, or that a signed
-// parent wrongly marks as signed, cannot be resolved.
+// Package delegation checks that a zone's delegation in its parent zone, and the
+// answers of its name servers, match the plan. Resolvers cannot resolve a zone that is
+// not delegated, or that is unsigned although its parent has a DS record for it.
 //
-//	Checker, periodically or on request ─► the parent's servers, the zone's servers ─► api.ZoneCheck
-//
-// It uses the plan in service and a resolver, and does not depend on the node.
+// A Checker runs periodically and on request. It queries the parent's name servers and
+// the zone's own name servers over UDP and TCP, and returns its findings as an
+// api.ZoneCheck.
 package delegation

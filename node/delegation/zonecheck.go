@@ -17,41 +17,41 @@ import (
 	"meridian/node/current"
 )
 
-// Times of the delegation check.
+// Timing and limits of the delegation check.
 const (
-	zoneCheckAfter = time.Minute // after the start: the other name servers may be starting too
+	zoneCheckAfter = time.Minute // delay of the first check, because the other name servers may be starting too
 	zoneCheckEvery = 5 * time.Minute
-	zoneAskTimeout = 5 * time.Second
-	maxParentNS    = 13 // name servers of the parent that are queried
+	queryTimeout   = 5 * time.Second
+	maxParentNS    = 13 // maximum number of the parent's name servers to query
 )
 
 const DNSPort = 53
 
-// Checker compares the delegation in the parent zone with what the name
-// servers answer.
+// Checker compares the delegation in the parent zone, and the answers of the name
+// servers, with the plan.
 type Checker struct {
 	Options
 	stop context.CancelFunc
 	done sync.WaitGroup
 
-	mu   sync.Mutex
-	last *api.ZoneCheck
-	dead string // why validating resolvers answer SERVFAIL for a zone; empty: they resolve it
-	lost bool   // some zone is not delegated by any parent
-	up   string // the parent zone
+	mu          sync.Mutex
+	last        *api.ZoneCheck
+	brokenTrust string // why validating resolvers answer SERVFAIL for a zone; empty if they do not
+	undelegated bool   // whether some zone is not delegated by any of its parent's servers
+	parentZone  string // the parent of the first zone
 }
 
-// Options are what the check needs.
+// Options configures a Checker.
 type Options struct {
-	Live      func() (*current.Live, error) // what is in service; an api.Unavailable error where nothing is
-	Clustered func() bool                   // reports whether all name servers have the same plans
+	Live      func() (*current.Live, error) // returns the active snapshot, or an api.Unavailable error if there is none yet
+	Clustered func() bool                   // reports whether all name servers share the same plan versions
 	Resolver  *resolver.Resolver
-	Done      func(ok bool) // after each check
-	Port      uint16        // port at which name servers are queried; 0: 53
-	Local     func() uint16 // port of name servers at loopback addresses; nil, or 0: Port
+	Done      func(ok bool) // called after each check
+	Port      uint16        // the port on which name servers are queried; 53 if zero
+	Local     func() uint16 // returns the port for name servers on loopback addresses; Port is used if it is nil or returns 0
 }
 
-// New makes a checker. It checks on request, and periodically after Start.
+// New returns a Checker. It checks on request and, after Start, periodically.
 func New(o Options) *Checker {
 	o.Port = cmp.Or(o.Port, DNSPort)
 	if o.Local == nil {
@@ -60,14 +60,14 @@ func New(o Options) *Checker {
 	return &Checker{Options: o, stop: func() {}}
 }
 
-// due reports whether to check without a request: a reserved zone like gtm.test
-// is never delegated.
+// due reports whether a periodic check is useful. It is not if all zones are reserved,
+// like gtm.test, because those are never delegated.
 func (z *Checker) due() bool {
 	l, err := z.Live()
 	return err == nil && slices.ContainsFunc(l.Service.Zones, func(zone dnsserver.Zone) bool { return !reserved(zone.Origin) })
 }
 
-// Start checks periodically.
+// Start starts the periodic checks.
 func (z *Checker) Start() {
 	ctx, cancel := context.WithCancel(context.Background())
 	z.stop = cancel
@@ -88,15 +88,15 @@ func (z *Checker) Start() {
 	})
 }
 
-// Shutdown ends a check in progress.
+// Shutdown stops the periodic checks and cancels one that is in progress.
 func (z *Checker) Shutdown(context.Context) error {
 	z.stop()
 	z.done.Wait()
 	return nil
 }
 
-// Check queries the parents and the name servers of all zones and records
-// differences.
+// Check queries the parents and the name servers of all zones, and records how they
+// differ from the plan.
 func (z *Checker) Check(ctx context.Context) *api.ZoneCheck {
 	out := &api.ZoneCheck{At: time.Now().UTC()}
 	l, err := z.Live()
@@ -105,62 +105,62 @@ func (z *Checker) Check(ctx context.Context) *api.ZoneCheck {
 	}
 	up, dead, lost := "", "", false
 	for i := range l.Service.Zones {
-		c := &delegation{zone: &l.Service.Zones[i], serial: l.Serial, shared: z.Clustered(), ask: z.Resolver, port: z.Port, local: cmp.Or(z.Local(), z.Port), out: out}
-		c.parent(ctx)
-		c.servers(ctx)
+		c := &zoneCheck{zone: &l.Service.Zones[i], serial: l.Serial, shared: z.Clustered(), resolver: z.Resolver, port: z.Port, localPort: cmp.Or(z.Local(), z.Port), out: out}
+		c.checkParent(ctx)
+		c.checkServers(ctx)
 		if i == 0 {
-			up = string(c.up)
+			up = string(c.parentZone)
 		}
-		lost = lost || c.lacking > 0 && c.delegating == 0
-		if why := c.bogus(); why != "" {
+		lost = lost || c.notDelegating > 0 && c.delegating == 0
+		if why := c.brokenTrust(); why != "" {
 			dead = cmp.Or(dead, why)
 			out.Text = slices.Insert(out.Text, 0, why)
 		}
 	}
 	out.OK = len(out.Text) == 0
 	z.mu.Lock()
-	z.last, z.up, z.dead, z.lost = out, up, dead, lost
+	z.last, z.parentZone, z.brokenTrust, z.undelegated = out, up, dead, lost
 	z.mu.Unlock()
 	z.Done(out.OK)
 	return out
 }
 
-// delegation is the check of one zone in progress.
-type delegation struct {
-	serial uint32 // of the plan in service here
-	shared bool   // all name servers have the same plans
-	zone   *dnsserver.Zone
-	ask    *resolver.Resolver
-	port   uint16
-	local  uint16       // of name servers at loopback addresses
-	up     dnswire.Name // the parent zone
-	out    *api.ZoneCheck
+// zoneCheck holds the state of a running check of one zone.
+type zoneCheck struct {
+	serial     uint32 // the serial of this node's active plan
+	shared     bool   // whether all name servers share the same plan versions
+	zone       *dnsserver.Zone
+	resolver   *resolver.Resolver
+	port       uint16
+	localPort  uint16       // the port for name servers on loopback addresses
+	parentZone dnswire.Name // the parent zone
+	out        *api.ZoneCheck
 
-	delegating, lacking int // answers of the parent with and without a delegation
+	delegating, notDelegating int // the number of the parent's answers with and without a delegation
 
-	signed   netip.AddrPort // a server of the parent that has a DS record of the zone
-	unsigned netip.AddrPort // a name server that has no key for it
+	signed   netip.AddrPort // a server of the parent that has a DS record for the zone
+	unsigned netip.AddrPort // a name server that has no DNSKEY record for the zone
 }
 
-func (c *delegation) differs(format string, args ...any) {
+func (c *zoneCheck) addFinding(format string, args ...any) {
 	c.out.Text = append(c.out.Text, fmt.Sprintf(format, args...))
 }
 
 // query queries one server over one transport and records the result.
-func (c *delegation) query(ctx context.Context, server netip.AddrPort, role, transport string, name dnswire.Name, rrtype uint16) *resolver.Reply {
-	ctx, cancel := context.WithTimeout(ctx, zoneAskTimeout)
+func (c *zoneCheck) query(ctx context.Context, server netip.AddrPort, role, transport string, name dnswire.Name, rrtype uint16) *resolver.Reply {
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	r, err := c.ask.Query(ctx, server, transport, name, rrtype, resolver.QueryOptions{EDNS: true})
+	r, err := c.resolver.Query(ctx, server, transport, name, rrtype, resolver.QueryOptions{EDNS: true})
 	if err != nil && transport == "udp" {
-		if plain, failed := c.ask.Query(ctx, server, transport, name, rrtype, resolver.QueryOptions{}); failed == nil {
-			c.differs("%s answers over udp without EDNS only: something on the way drops queries or replies with EDNS (RFC 6891); look at firewalls and load balancers", server)
+		if plain, failed := c.resolver.Query(ctx, server, transport, name, rrtype, resolver.QueryOptions{}); failed == nil {
+			c.addFinding("%s answers over UDP only without EDNS (RFC 6891); check whether a firewall or load balancer drops EDNS packets", server)
 			r, err = plain, nil
 		}
 	}
 	p := api.ZoneProbe{Server: server.String(), Role: role, Transport: transport, OK: err == nil}
 	if err != nil {
 		p.Detail = err.Error()
-		c.differs("%s does not answer over %s: %v", server, transport, err)
+		c.addFinding("%s does not answer over %s: %v; check that the server is running and that no firewall blocks it", server, transport, err)
 	} else {
 		p.Detail = fmt.Sprintf("%s in %v", r.RcodeName, r.RTT.Round(time.Millisecond))
 	}
@@ -168,8 +168,9 @@ func (c *delegation) query(ctx context.Context, server netip.AddrPort, role, tra
 	return r
 }
 
-// parent finds the parent zone's name servers and compares their delegation.
-func (c *delegation) parent(ctx context.Context) {
+// checkParent finds the name servers of the parent zone and compares their delegation
+// with the plan.
+func (c *zoneCheck) checkParent(ctx context.Context) {
 	servers := c.findParent(ctx)
 	for _, server := range servers[:min(len(servers), maxParentNS)] {
 		for _, transport := range []string{"udp", "tcp"} {
@@ -183,34 +184,34 @@ func (c *delegation) parent(ctx context.Context) {
 
 // findParent queries the recursive resolver for the NS records of the names
 // above the zone, nearest first.
-func (c *delegation) findParent(ctx context.Context) []netip.AddrPort {
+func (c *zoneCheck) findParent(ctx context.Context) []netip.AddrPort {
 	for up := c.zone.Origin.Parent(); ; up = up.Parent() {
-		names, err := c.ask.NameServers(ctx, up)
+		names, err := c.resolver.NameServers(ctx, up)
 		if err == nil && len(names) > 0 {
-			c.up = up
+			c.parentZone = up
 			return c.addresses(ctx, names)
 		}
 		if up == "." || up == "" {
-			why := "no name above it is known to have name servers"
+			why := "no enclosing domain has NS records"
 			if err != nil {
 				why = err.Error()
 			}
 			if reserved(c.zone.Origin) {
-				why += "; its name is reserved for tests or private networks, and no public zone delegates it"
+				why += "; the zone's name is reserved for testing or private networks, so no public zone delegates it"
 			}
-			c.differs("the parent zone of %s was not found: %s", c.zone.Origin, why)
+			c.addFinding("cannot find the parent zone of %s: %s", c.zone.Origin, why)
 			return nil
 		}
 	}
 }
 
-// addresses looks up name servers of the parent.
-func (c *delegation) addresses(ctx context.Context, names []dnswire.Name) []netip.AddrPort {
+// addresses looks up the addresses of the parent's name servers.
+func (c *zoneCheck) addresses(ctx context.Context, names []dnswire.Name) []netip.AddrPort {
 	var out []netip.AddrPort
 	for _, name := range names {
-		a, err := c.ask.Lookup(ctx, name)
+		a, err := c.resolver.Lookup(ctx, name)
 		if err != nil && len(a.Addrs) == 0 {
-			c.differs("the address of %s, a name server of %s, was not found: %v", name, c.up, err)
+			c.addFinding("cannot look up %s, a name server of %s: %v", name, c.parentZone, err)
 		}
 		for _, addr := range a.Addrs {
 			out = append(out, netip.AddrPortFrom(addr, c.port))
@@ -221,17 +222,17 @@ func (c *delegation) addresses(ctx context.Context, names []dnswire.Name) []neti
 
 // aliased reports whether a parent has a CNAME or DNAME in place of the
 // delegation.
-func (c *delegation) aliased(server netip.AddrPort, transport string, r *resolver.Reply) bool {
+func (c *zoneCheck) aliased(server netip.AddrPort, transport string, r *resolver.Reply) bool {
 	i := slices.IndexFunc(r.Answer, func(rr resolver.ReplyRecord) bool { return rr.Type == dnswire.TypeCNAME && rr.Name == c.zone.Origin })
 	if i >= 0 {
-		c.differs("parent %s (%s) has a CNAME record for %s, to %s: nobody is sent to its name servers; put the records of `meridian zone delegation` in its place",
+		c.addFinding("parent %s (%s) has a CNAME record from %s to %s instead of a delegation; replace it with the records that `meridian zone delegation` prints",
 			server, transport, c.zone.Origin, r.Answer[i].Target)
 	}
 	return i >= 0
 }
 
-// compare compares a parent's delegation with the plan: NS set and glue.
-func (c *delegation) compare(server netip.AddrPort, transport string, r *resolver.Reply) {
+// compare compares the NS and glue records of a parent's delegation with the plan.
+func (c *zoneCheck) compare(server netip.AddrPort, transport string, r *resolver.Reply) {
 	glue := map[dnswire.Name][]netip.Addr{}
 	for _, rr := range slices.Concat(r.Answer, r.Authority, r.Additional) {
 		if rr.Type == dnswire.TypeA || rr.Type == dnswire.TypeAAAA {
@@ -240,17 +241,17 @@ func (c *delegation) compare(server netip.AddrPort, transport string, r *resolve
 	}
 	ns, want := c.listed(slices.Concat(r.Answer, r.Authority)), c.planned()
 	if len(ns) == 0 {
-		c.lacking++
-		c.differs("parent %s (%s) does not delegate %s (%s): resolvers find none of its names; put the records of `meridian zone delegation` there",
+		c.notDelegating++
+		c.addFinding("parent %s (%s) does not delegate %s (%s), so resolvers cannot find its names; add the records that `meridian zone delegation` prints to the parent zone",
 			server, transport, c.zone.Origin, r.RcodeName)
 		return
 	}
 	c.delegating++
 	if !slices.Equal(ns, want) {
-		c.differs("parent %s (%s) delegates %s to [%s], the plan lists [%s]", server, transport, c.zone.Origin, strings.Join(ns, " "), strings.Join(want, " "))
-	} else if ttl := c.shortest(slices.Concat(r.Answer, r.Authority)); ttl < leastNSTTL {
-		c.differs("parent %s (%s) delegates %s with a TTL of %d s: resolvers come back to it all the time; want %d, at least %d",
-			server, transport, c.zone.Origin, ttl, current.NSTTL, leastNSTTL)
+		c.addFinding("parent %s (%s) delegates %s to [%s], but the plan lists [%s]; update the NS records in the parent zone, or nameServers in the plan", server, transport, c.zone.Origin, strings.Join(ns, " "), strings.Join(want, " "))
+	} else if ttl := c.minTTL(slices.Concat(r.Answer, r.Authority)); ttl < minNSTTL {
+		c.addFinding("parent %s (%s) delegates %s with a TTL of %d s, so resolvers query the parent very often; raise the TTL to %d s (at least %d s)",
+			server, transport, c.zone.Origin, ttl, current.NSTTL, minNSTTL)
 	}
 	for _, s := range c.zone.NameServers {
 		if s.Name.IsSubdomainOf(c.zone.Origin) && len(r.Authority) > 0 {
@@ -259,56 +260,56 @@ func (c *delegation) compare(server netip.AddrPort, transport string, r *resolve
 	}
 }
 
-func (c *delegation) compareGlue(server netip.AddrPort, transport string, name dnswire.Name, got, want []netip.Addr) {
+func (c *zoneCheck) compareGlue(server netip.AddrPort, transport string, name dnswire.Name, got, want []netip.Addr) {
 	got, want = slices.SortedFunc(slices.Values(got), netip.Addr.Compare), slices.SortedFunc(slices.Values(want), netip.Addr.Compare)
 	if !slices.Equal(got, want) {
-		c.differs("parent %s (%s) has glue %v for %s, the plan lists %v", server, transport, got, name, want)
+		c.addFinding("parent %s (%s) has glue %v for %s, but the plan lists %v; update the glue records in the parent zone, or nameServers in the plan", server, transport, got, name, want)
 	}
 }
 
-// servers queries every listed name server for the SOA and NS records.
-func (c *delegation) servers(ctx context.Context) {
+// checkServers checks every name server that the plan lists.
+func (c *zoneCheck) checkServers(ctx context.Context) {
 	for _, s := range c.zone.NameServers {
 		addrs := s.Addresses
 		if len(addrs) == 0 {
-			a, err := c.ask.Lookup(ctx, s.Name)
+			a, err := c.resolver.Lookup(ctx, s.Name)
 			if err != nil {
-				c.differs("the address of name server %s was not found: %v", s.Name, err)
+				c.addFinding("cannot look up name server %s: %v", s.Name, err)
 			}
 			addrs = a.Addrs
 		}
 		for _, addr := range addrs {
 			port := c.port
 			if addr.IsLoopback() {
-				port = c.local
+				port = c.localPort
 			}
 			for _, transport := range []string{"udp", "tcp"} {
-				c.server(ctx, netip.AddrPortFrom(addr, port), transport)
+				c.checkServer(ctx, netip.AddrPortFrom(addr, port), transport)
 			}
 		}
 	}
 }
 
-// server queries a name server for the SOA record and, if it has one, for the
-// NS records, which must match the plan too.
-func (c *delegation) server(ctx context.Context, server netip.AddrPort, transport string) {
+// checkServer queries a name server for the SOA record and then for the NS records, and
+// compares both with the plan.
+func (c *zoneCheck) checkServer(ctx context.Context, server netip.AddrPort, transport string) {
 	r := c.query(ctx, server, "nameServer", transport, c.zone.Origin, dnswire.TypeSOA)
 	switch {
 	case r == nil:
 		return
 	case !r.AA:
-		c.differs("%s (%s) does not answer with authority for %s: %s", server, transport, c.zone.Origin, r.RcodeName)
+		c.addFinding("%s (%s) is not authoritative for %s (%s); check that this address belongs to a Meridian node that serves the zone", server, transport, c.zone.Origin, r.RcodeName)
 		return
 	}
 	i := slices.IndexFunc(r.Answer, func(rr resolver.ReplyRecord) bool { return rr.Type == dnswire.TypeSOA })
 	if i < 0 {
-		c.differs("%s (%s) has no SOA record of %s", server, transport, c.zone.Origin)
+		c.addFinding("%s (%s) has no SOA record for %s; check that this address belongs to a Meridian node that serves the zone", server, transport, c.zone.Origin)
 		return
 	}
 	serial := r.Answer[i].Serial
 	c.out.Asked[len(c.out.Asked)-1].Detail += fmt.Sprintf(", plan %d", serial)
-	if c.shared && serial != c.serial { // without a cluster, each node numbers its plans by itself
-		c.differs("%s (%s) serves plan %d, this node %d", server, transport, serial, c.serial)
+	if c.shared && serial != c.serial { // standalone nodes number their plans independently
+		c.addFinding("%s (%s) serves plan %d, but this node serves plan %d; if this persists, run `meridian status` on that node", server, transport, serial, c.serial)
 	}
 	if transport == "udp" {
 		c.findKey(ctx, server)
@@ -317,12 +318,12 @@ func (c *delegation) server(ctx context.Context, server netip.AddrPort, transpor
 		return
 	}
 	if got, want := c.listed(r.Answer), c.planned(); !slices.Equal(got, want) {
-		c.differs("%s (%s) lists [%s] for %s, the plan [%s]", server, transport, strings.Join(got, " "), c.zone.Origin, strings.Join(want, " "))
+		c.addFinding("%s (%s) lists the name servers [%s] for %s, but the plan lists [%s]; check that it serves the current plan", server, transport, strings.Join(got, " "), c.zone.Origin, strings.Join(want, " "))
 	}
 }
 
-// listed returns the name servers of the zone among records, sorted.
-func (c *delegation) listed(records []resolver.ReplyRecord) []string {
+// listed returns the sorted targets of the zone's NS records in records.
+func (c *zoneCheck) listed(records []resolver.ReplyRecord) []string {
 	var out []string
 	for _, rr := range records {
 		if rr.Type == dnswire.TypeNS && rr.Name == c.zone.Origin {
@@ -333,8 +334,8 @@ func (c *delegation) listed(records []resolver.ReplyRecord) []string {
 	return slices.Compact(out)
 }
 
-// shortest returns the smallest TTL of the zone's NS records among records, seconds.
-func (c *delegation) shortest(records []resolver.ReplyRecord) uint32 {
+// minTTL returns the smallest TTL, in seconds, of the zone's NS records in records.
+func (c *zoneCheck) minTTL(records []resolver.ReplyRecord) uint32 {
 	ttl := uint32(current.NSTTL)
 	for _, rr := range records {
 		if rr.Type == dnswire.TypeNS && rr.Name == c.zone.Origin {
@@ -345,7 +346,7 @@ func (c *delegation) shortest(records []resolver.ReplyRecord) uint32 {
 }
 
 // planned returns the name servers of the plan, sorted.
-func (c *delegation) planned() []string {
+func (c *zoneCheck) planned() []string {
 	var out []string
 	for _, s := range c.zone.NameServers {
 		out = append(out, string(s.Name))
@@ -371,7 +372,7 @@ func (z *Checker) Zone(context.Context) (api.Zone, error) {
 	main := &l.Service.Zones[0]
 	z.mu.Lock()
 	defer z.mu.Unlock()
-	out := api.Zone{Name: string(main.Origin), Parent: z.up, Serial: l.Serial, Check: z.last}
+	out := api.Zone{Name: string(main.Origin), Parent: z.parentZone, Serial: l.Serial, Check: z.last}
 	for _, zone := range l.Service.Zones {
 		out.Lines = append(out.Lines, current.DelegationLines(zone)...)
 	}
@@ -385,9 +386,9 @@ func (z *Checker) Zone(context.Context) (api.Zone, error) {
 	return out, nil
 }
 
-// leastNSTTL is the TTL of a delegation, in seconds, below which it is reported
-// as a problem.
-const leastNSTTL = 60
+// minNSTTL is the lowest TTL of a delegation, in seconds, that is not reported as a
+// problem.
+const minNSTTL = 60
 
 // Problems reports a delegation that differs from the plan.
 func (z *Checker) Problems() []api.Problem {
@@ -396,11 +397,11 @@ func (z *Checker) Problems() []api.Problem {
 	if z.last == nil || z.last.OK {
 		return nil
 	}
-	if z.dead != "" {
-		return []api.Problem{{Severity: "critical", Code: "delegation_bogus", Subject: "zone", Text: z.dead, Since: &z.last.At}}
+	if z.brokenTrust != "" {
+		return []api.Problem{{Severity: "critical", Code: "delegation_bogus", Subject: "zone", Text: z.brokenTrust, Since: &z.last.At}}
 	}
 	severity := "warning"
-	if z.lost {
+	if z.undelegated {
 		severity = "critical"
 	}
 	return []api.Problem{{

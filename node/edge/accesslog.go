@@ -8,19 +8,18 @@ import (
 	"time"
 )
 
-// logFile is a file that lines are appended to. After it has been moved away it
-// is opened again under its name, so that it can be rotated. Only one goroutine
-// writes.
+// logFile is an append-only log file that supports rotation: if the file is moved away,
+// a new one is opened at the same path. Only one goroutine may write to it.
 type logFile struct {
-	path   string
-	file   *os.File
-	looked time.Time // last check whether it was moved away
+	path    string
+	file    *os.File
+	checked time.Time // last check for rotation
 }
 
-// lookEvery is how often that is checked.
-const lookEvery = time.Second
+// rotationCheckInterval is how often a logFile checks whether it was moved away.
+const rotationCheckInterval = time.Second
 
-// openAccessLog opens the access log; nil: requests are not logged.
+// openAccessLog opens the access log. It returns nil if access logging is disabled.
 func (ed *Edge) openAccessLog() (io.Writer, error) {
 	path := ed.Config.Gateway.AccessLog
 	switch path {
@@ -29,7 +28,7 @@ func (ed *Edge) openAccessLog() (io.Writer, error) {
 	case "-":
 		return os.Stdout, nil
 	}
-	l := &logFile{path: path, looked: time.Now()}
+	l := &logFile{path: path, checked: time.Now()}
 	if err := l.open(); err != nil {
 		return nil, fmt.Errorf("opening the access log: %w", err)
 	}
@@ -44,16 +43,16 @@ func (l *logFile) open() (err error) {
 
 // Write implements io.Writer.
 func (l *logFile) Write(line []byte) (int, error) {
-	if now := time.Now(); now.Sub(l.looked) >= lookEvery {
-		l.looked = now
-		l.follow()
+	if now := time.Now(); now.Sub(l.checked) >= rotationCheckInterval {
+		l.checked = now
+		l.reopenIfMoved()
 	}
 	return l.file.Write(line)
 }
 
-// follow opens the file again if it was moved away; if that fails, the open one
-// stays in use.
-func (l *logFile) follow() {
+// reopenIfMoved opens a new file if the current one was moved away. If that fails, the
+// current file stays in use.
+func (l *logFile) reopenIfMoved() {
 	there, err := os.Stat(l.path)
 	mine, mineErr := l.file.Stat()
 	if err == nil && mineErr == nil && os.SameFile(there, mine) {
@@ -64,5 +63,5 @@ func (l *logFile) follow() {
 		l.file = before
 		return
 	}
-	_ = before.Close() // appended lines are written: nothing is buffered
+	_ = before.Close() // nothing is buffered, so no line can be lost
 }

@@ -14,7 +14,8 @@ import (
 	"meridian/routing"
 )
 
-// Arrive decides where a request is served.
+// Arrive decides whether a request is served here, relayed to another location, or
+// refused. It implements gateway.Router.
 func (ed *Edge) Arrive(host string, client netip.Addr) gateway.Route {
 	l := ed.current.Load()
 	here := ed.Config.Location
@@ -30,10 +31,11 @@ func (ed *Edge) Arrive(host string, client netip.Addr) gateway.Route {
 	if !l.Off(here) && !ed.members.Departing.Load() && !ed.Unassigned(l.Generation) {
 		return gateway.Route{Location: here, Here: true}
 	}
-	return ed.elsewhere(l, host, client, here)
+	return ed.routeElsewhere(l, host, client, here)
 }
 
-// arriveDirect serves clients that may test a disabled location.
+// arriveDirect routes a request for the direct name of this location. Clients listed in
+// gateway.direct may use that name to test the location, even while it is disabled.
 func (ed *Edge) arriveDirect(here routing.LocationName, client netip.Addr) gateway.Route {
 	for _, p := range ed.Config.Gateway.Direct {
 		if p.Contains(client) {
@@ -43,12 +45,12 @@ func (ed *Edge) arriveDirect(here routing.LocationName, client netip.Addr) gatew
 	return gateway.Route{Refuse: true, Reason: gateway.ReasonDirectDenied}
 }
 
-// elsewhere routes a request that arrived at a disabled location, as DNS would
-// answer the client now.
-func (ed *Edge) elsewhere(l *current.Live, host string, client netip.Addr, here routing.LocationName) gateway.Route {
+// routeElsewhere routes a request that arrived at a disabled location to the location
+// that DNS would now give the client.
+func (ed *Edge) routeElsewhere(l *current.Live, host string, client netip.Addr, here routing.LocationName) gateway.Route {
 	profile, ok := l.ProfileOf(host)
 	if !ok {
-		return gateway.Route{Location: here, Here: true} // the service answers no locations
+		return gateway.Route{Location: here, Here: true} // no profile routes this host to locations
 	}
 	bits := uint8(client.BitLen())
 	var d routing.Decision
@@ -80,8 +82,8 @@ func (ed *Edge) elsewhere(l *current.Live, host string, client netip.Addr, here 
 	return out
 }
 
-// gatewaysAt lists the nodes whose gateways can serve a request for a location,
-// with those that are down last.
+// gatewaysAt lists the other nodes whose gateways can serve a request for a location.
+// Unhealthy gateways come last.
 func (ed *Edge) gatewaysAt(l *current.Live, location routing.LocationName) []string {
 	id, known := l.Structure.LocationID(location)
 	if !known {
@@ -100,7 +102,7 @@ func (ed *Edge) gatewaysAt(l *current.Live, location routing.LocationName) []str
 	return append(up, down...)
 }
 
-// OffSince returns when a location was disabled, by our clock.
+// offSince returns the time at which a location was disabled, by this node's clock.
 func (ed *Edge) OffSince(l *current.Live, name routing.LocationName) time.Time {
 	e, ordered := l.Outcome.Effective[intent.Target{Object: intent.LocationObject(string(name)), Property: intent.DisableGateway}]
 	if ordered {
@@ -111,7 +113,8 @@ func (ed *Edge) OffSince(l *current.Live, name routing.LocationName) time.Time {
 	return l.Applied
 }
 
-// Unassigned reports whether a plan has locations, but not that of this node.
+// Unassigned reports whether the plan declares locations but does not include this
+// node's location.
 func (ed *Edge) Unassigned(g *current.Generation) bool {
 	return ed.Clustered() && g.LeavesOut(ed.Config.Location)
 }

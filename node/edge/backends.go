@@ -16,10 +16,10 @@ import (
 	"meridian/node/upstream"
 )
 
-// callBackends requests the state of a gateway's backends.
+// callBackends is the RPC method that returns the state of a gateway's backends.
 const callBackends = "backends"
 
-// Backends lists the backends of the plan.
+// Backends lists the backends of the active plan, with their state at every gateway.
 func (ed *Edge) Backends(ctx context.Context) ([]api.Backend, error) {
 	l, err := ed.current.Serving()
 	if err != nil {
@@ -33,7 +33,7 @@ func (ed *Edge) Backends(ctx context.Context) ([]api.Backend, error) {
 	return out, nil
 }
 
-// Backend shows one.
+// Backend returns one backend, with its state at every gateway.
 func (ed *Edge) Backend(ctx context.Context, name string) (api.Backend, error) {
 	l, err := ed.current.Serving()
 	if err != nil {
@@ -44,7 +44,7 @@ func (ed *Edge) Backend(ctx context.Context, name string) (api.Backend, error) {
 			return ed.showBackend(l, b, ed.backends.all(ctx)), nil
 		}
 	}
-	err = api.Errorf(api.NotFound, "backend %q: no such backend in the plan", name)
+	err = api.Errorf(api.NotFound, "backend %q is not in the plan; run `meridian backend list` to see the known backends", name)
 	return api.Backend{}, overrides.PoolNamed(l, intent.BackendObject(strings.ToLower(name)), err)
 }
 
@@ -74,12 +74,12 @@ func (ed *Edge) showBackend(l *current.Live, b *backend.Backend, seen []map[stri
 	return out
 }
 
-// backendsHere is the present state of the backends at this gateway.
-func (ed *Edge) backendsHere(now time.Time) map[string]api.BackendState {
+// localBackends returns the state of each backend at this gateway, by lower-case name.
+func (ed *Edge) localBackends(now time.Time) map[string]api.BackendState {
 	if ed.APIs == nil {
 		return nil
 	}
-	out, probed := map[string]api.BackendState{}, ed.APIs.probed()
+	out, probed := map[string]api.BackendState{}, ed.APIs.probeResults()
 	for _, s := range ed.APIs.Backends().Status(now) {
 		state := api.BackendState{
 			Node: ed.Config.Name, Location: string(ed.Config.Location), At: now.UTC(),

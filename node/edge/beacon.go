@@ -7,16 +7,16 @@ import (
 	"meridian/gateway"
 )
 
-// Beacon is the beacon that the gateway serves.
+// Beacon is the latency beacon that the gateway serves to browsers.
 type Beacon interface {
 	gateway.Beacon
-	// Uncertified lists the host names that the script leaves out because has finds no
+	// Uncertified lists the host names that the beacon script omits because has reports no
 	// certificate for them.
 	Uncertified(has func(host string) bool) []string
 }
 
-// BeaconProblems reports locations that the beacon cannot measure for lack of a
-// certificate.
+// BeaconProblems reports the locations that the beacon cannot measure because a
+// certificate is missing.
 func (ed *Edge) BeaconProblems() []api.Problem {
 	if ed.Gateway == nil {
 		return nil
@@ -27,6 +27,6 @@ func (ed *Edge) BeaconProblems() []api.Problem {
 	}
 	return []api.Problem{{
 		Severity: "warning", Code: "beacon_certificate_missing", Subject: "node/" + ed.Config.Name,
-		Text: "the beacon does not measure some locations, because this gateway has no certificate for " + strings.Join(hosts, ", "),
+		Text: "the beacon cannot measure some locations until this gateway has a certificate for " + strings.Join(hosts, ", "),
 	}}
 }

@@ -16,15 +16,15 @@ import (
 	"meridian/node/replica"
 )
 
-// breakersEvery is the least time between two reports of changed breakers: the
-// first change is sent at once, many changes together ten times a second.
-const breakersEvery = 100 * time.Millisecond
+// breakerReportInterval is the minimum time between two reports caused by circuit
+// breaker changes. The first change is reported immediately, and a burst of changes ten
+// times a second.
+const breakerReportInterval = 100 * time.Millisecond
 
-// breakerChanged records that a breaker has changed, and has a report sent. It
-// does not block, because it is called while serving the request that made the
-// breaker change.
+// breakerChanged records a circuit breaker transition as an event and schedules a
+// report. It must not block, because it runs on the request that caused the transition.
 func (ed *Edge) breakerChanged(t backend.Transition) {
-	ed.breakersTurned()
+	ed.scheduleReport()
 	text := ""
 	if t.Cause != "" {
 		text = ": " + t.Cause
@@ -32,19 +32,19 @@ func (ed *Edge) breakerChanged(t backend.Transition) {
 	if !t.Until.IsZero() {
 		text += ", until " + t.Until.UTC().Format(time.RFC3339)
 	}
-	ed.Journal.Event("breaker_"+t.To.String(), "backend/"+t.Backend, "the breaker of %s is %s, before it was %s%s", t.Backend, t.To, t.From, text)
+	ed.Journal.Event("breaker_"+t.To.String(), "backend/"+t.Backend, "the circuit breaker of backend %s changed from %s to %s%s", t.Backend, t.From, t.To, text)
 }
 
-// breakersTurned has a report sent before the next tick.
-func (ed *Edge) breakersTurned() {
+// scheduleReport requests a report without waiting for the next tick.
+func (ed *Edge) scheduleReport() {
 	select {
-	case ed.turned <- struct{}{}:
-	default: // a report is due already, and will include this change
+	case ed.reportDue <- struct{}{}:
+	default: // a report is already pending and will include this change
 	}
 }
 
-// BreakerRow is the state of this gateway's breakers, encoded for reports; nil
-// without a gateway.
+// BreakerRow returns the state of this gateway's circuit breakers, encoded for the
+// node's report. It returns nil if the node has no gateway.
 func (ed *Edge) BreakerRow(now time.Time) []byte {
 	if ed.APIs == nil {
 		return nil
@@ -52,8 +52,8 @@ func (ed *Edge) BreakerRow(now time.Time) []byte {
 	return breaker.EncodeRow(ed.APIs.Backends().Breakers(now), breaker.MaxRow, now)
 }
 
-// Breakers lists the breakers that are not closed, from the reports of all
-// nodes.
+// Breakers lists the circuit breakers that are open or half-open at any gateway,
+// according to the nodes' reports.
 func (ed *Edge) Breakers(context.Context) (api.Breakers, error) {
 	if _, err := ed.current.Serving(); err != nil {
 		return api.Breakers{}, err
@@ -83,10 +83,11 @@ func (ed *Edge) Breakers(context.Context) (api.Breakers, error) {
 	return out, nil
 }
 
-// BreakersIn are the breakers in a report, with their ages as of now.
+// breakersIn decodes the circuit breakers in a node's report and computes their ages at
+// now. known is false if the node has not sent a report.
 func BreakersIn(h *members.Report, now time.Time, known bool) (news api.BreakerNews, open []api.OpenBreaker) {
 	if !known || len(h.Breakers) == 0 {
-		news.Problem = "it has not reported its breakers"
+		news.Problem = "the node has not reported its circuit breakers yet"
 		return news, nil
 	}
 	news.At, news.AgeSeconds = api.Instant(h.LastSeen), max(0, now.Sub(h.LastSeen).Seconds())
@@ -95,7 +96,7 @@ func BreakersIn(h *members.Report, now time.Time, known bool) (news api.BreakerN
 	case err != nil:
 		news.Problem = err.Error()
 	case now.Sub(h.LastSeen) >= members.ContactTime:
-		news.Problem = "it is unreachable: this is its last report"
+		news.Problem = "the node is unreachable, so its last report is shown"
 	}
 	news.Shown, news.Omitted = len(row.Entries), row.Omitted
 	for i := range row.Entries {
@@ -118,7 +119,8 @@ func showBreaker(s *breaker.Status) api.Breaker {
 	return out
 }
 
-// RuleText describes in a sentence what trips a breaker.
+// RuleText describes the condition that trips a circuit breaker, and how long it stays
+// open.
 func RuleText(r *breaker.Rule) string {
 	switch {
 	case r == nil:

@@ -19,35 +19,36 @@ import (
 	"meridian/routing"
 )
 
-// arrivalTime is how long one node may take to return its counts.
-const arrivalTime = time.Second
+// countsTimeout is how long a node may take to return its counters.
+const countsTimeout = time.Second
 
-// callArrive requests the counts of requests that arrived at a node's gateway.
+// callArrive is the RPC method that returns the request counters of a node's gateway.
 const callArrive = "arrive"
 
-// arriveAsked returns the counts of this node's gateway. The body is the location
-// whose backends the caller is interested in; older versions send none.
-func (ed *Edge) arriveAsked(_ context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
+// serveCounts handles callArrive. The body names the location whose backends the caller
+// is interested in; older versions send an empty body.
+func (ed *Edge) serveCounts(_ context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
 	if ed.Gateway == nil {
 		return nil, fmt.Errorf("node %s has no gateway", ed.Config.Name)
 	}
-	out := &arrived{Counts: ed.Gateway.Counts(), Now: time.Now()}
-	out.Activity = ed.activityHere(&out.Counts, string(body), out.Now)
+	out := &gatewayCounts{Counts: ed.Gateway.Counts(), Now: time.Now()}
+	out.Activity = ed.localActivity(&out.Counts, string(body), out.Now)
 	out.Streams = out.Activity.Open.TCPConnections + out.Activity.Open.UDPSessions
 	return json.Marshal(out)
 }
 
-// arrived are the counts of a gateway, with its node's time when they were
-// read.
-type arrived struct {
+// gatewayCounts holds the counters of a gateway and the time at which its node read
+// them.
+type gatewayCounts struct {
 	gateway.Counts
 	Now      time.Time
 	Streams  int       // open connections of listeners, for older versions
 	Activity *activity // nil if the node runs an older version
 }
 
-// at converts the times in the counts to our clock, which shows now.
-func (a *arrived) at(now time.Time) *arrived {
+// toLocalClock converts the times in the counters to this node's clock, whose current
+// time is now.
+func (a *gatewayCounts) toLocalClock(now time.Time) *gatewayCounts {
 	if a.Now.IsZero() || a.Late.Last.IsZero() {
 		return a
 	}
@@ -64,23 +65,23 @@ func (a *arrived) at(now time.Time) *arrived {
 type gatewayReport struct {
 	node     string
 	location routing.LocationName
-	counts   *arrived // nil if the node did not respond
+	counts   *gatewayCounts // nil if the node did not respond
 }
 
-// askGateways requests the counts of the gateways in a location, and those of all
-// other gateways too if everywhere is set. The result is sorted by node.
-func (ed *Edge) askGateways(ctx context.Context, name routing.LocationName, everywhere bool) (out []gatewayReport) {
+// fetchCounts requests the counters of the gateways in a location or, if everywhere is
+// set, of all gateways. The result is sorted by node name.
+func (ed *Edge) fetchCounts(ctx context.Context, name routing.LocationName, everywhere bool) (out []gatewayReport) {
 	gateways := slices.DeleteFunc(ed.members.Registered(), func(r members.Registration) bool {
 		return !r.Has(intent.RoleGateway) || r.Place != name && !everywhere
 	})
-	counts, _ := members.AskAll[*arrived](ctx, ed.members, gateways, callArrive, []byte(name), arrivalTime, ed.arriveAsked)
+	counts, _ := members.AskAll[*gatewayCounts](ctx, ed.members, gateways, callArrive, []byte(name), countsTimeout, ed.serveCounts)
 	now := time.Now()
 	for _, g := range gateways {
 		r := gatewayReport{node: g.Name, location: g.Place}
 		if c := counts[g.Name]; c != nil {
-			r.counts = c.at(now)
+			r.counts = c.toLocalClock(now)
 		} else if g.State == intent.Leaving && g.Place != name {
-			continue // it has shut down, so it has nothing open to backends
+			continue // the node has shut down, so it has no open connections to backends
 		}
 		out = append(out, r)
 	}
@@ -88,18 +89,20 @@ func (ed *Edge) askGateways(ctx context.Context, name routing.LocationName, ever
 	return out
 }
 
-// ttlGrace is how much later than the TTL allows a client may come: browsers and
-// connections keep addresses for a while.
+// ttlGrace is how long after the TTL has expired a client may still arrive without
+// being reported as ignoring the TTL. Browsers and open connections keep using an
+// address for a while.
 const ttlGrace = 10 * time.Second
 
-// shownNetworks is how many networks of late clients are listed.
+// shownNetworks is the maximum number of networks listed for late clients.
 const shownNetworks = 20
 
-// ArrivalsOf combines the counts of a location's nodes. For a disabled location it
-// also asks the other gateways, and decides whether it is safe to stop.
+// ArrivalsOf adds up the request counters of a location's gateways. For a disabled
+// location it also queries all other gateways and decides whether the location is safe
+// to stop.
 func (ed *Edge) ArrivalsOf(ctx context.Context, l *current.Live, name routing.LocationName) *api.Arrivals {
 	off, since := l.Off(name), ed.OffSince(l, name)
-	reports := ed.askGateways(ctx, name, off)
+	reports := ed.fetchCounts(ctx, name, off)
 	out := sumArrivals(l, name, reports)
 	check := newStopCheck(l, name, reports, since, time.Now())
 	out.Backends, out.Unknown, out.Outdated = check.backends, check.unknown, check.outdated

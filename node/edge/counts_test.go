@@ -12,10 +12,10 @@ import (
 // hour behind has not been gone for an hour.
 func TestArrivalsOfAnotherClock(t *testing.T) {
 	theirs := time.Now().Add(-time.Hour).Round(0)
-	a := arrived{Now: theirs}
+	a := gatewayCounts{Now: theirs}
 	a.Late.Last = theirs.Add(-time.Minute)
 	a.Late.Networks = []gateway.Network{{Last: theirs.Add(-2 * time.Minute)}}
-	var received arrived
+	var received gatewayCounts
 	data, err := json.Marshal(&a)
 	if err == nil {
 		err = json.Unmarshal(data, &received)
@@ -24,7 +24,7 @@ func TestArrivalsOfAnotherClock(t *testing.T) {
 		t.Fatal(err)
 	}
 	now := time.Now()
-	c := received.at(now)
+	c := received.toLocalClock(now)
 	if got, network := now.Sub(c.Late.Last), now.Sub(c.Late.Networks[0].Last); got != time.Minute || network != 2*time.Minute {
 		t.Errorf("got the last client %v ago and one of the network %v ago, want 1m0s and 2m0s", got, network)
 	}

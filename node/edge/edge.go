@@ -31,21 +31,21 @@ type Edge struct {
 	backends  *survey[api.BackendState]
 	listeners *survey[api.ListenerState]
 	Proxy     *l4.Proxy                                 // TCP and UDP listeners of the plan; nil without the role
-	turned    chan struct{}                             // a breaker has changed
+	reportDue chan struct{}                             // a breaker has changed
 	admitting chan struct{}                             // closed by AdmitConnections
 	NodeIDs   atomic.Pointer[map[string]cluster.NodeID] // ids of registered nodes by name, for relays
 }
 
 // New makes the edge of a node, which does not serve yet.
 func New(m *members.Members, c *current.Publisher, report func()) *Edge {
-	ed := &Edge{Base: m.Base, members: m, current: c, report: report, turned: make(chan struct{}, 1), admitting: make(chan struct{})}
-	ed.backends = newSurvey(m, callBackends, ed.backendsHere)
-	ed.listeners = newSurvey(m, callListeners, ed.listenersHere)
+	ed := &Edge{Base: m.Base, members: m, current: c, report: report, reportDue: make(chan struct{}, 1), admitting: make(chan struct{})}
+	ed.backends = newSurvey(m, callBackends, ed.localBackends)
+	ed.listeners = newSurvey(m, callListeners, ed.localListeners)
 	ed.NodeIDs.Store(&map[string]cluster.NodeID{})
-	m.Handle(callLimits, ed.limitsReceived)
-	m.Handle(callRequest, ed.requestAsked)
-	m.Handle(callArrive, ed.arriveAsked)
-	m.Handle(callBackends, ed.backends.answer)
-	m.Handle(callListeners, ed.listeners.answer)
+	m.Handle(callLimits, ed.receiveLimits)
+	m.Handle(callRequest, ed.serveTrace)
+	m.Handle(callArrive, ed.serveCounts)
+	m.Handle(callBackends, ed.backends.serve)
+	m.Handle(callListeners, ed.listeners.serve)
 	return ed
 }

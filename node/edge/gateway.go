@@ -22,8 +22,8 @@ func (ed *Edge) OpenGateway(samples sampling.Sink, beacon Beacon) (err error) {
 	}
 	ed.beacon = beacon
 	o := gateway.Options{
-		Local: ed.APIs, Deep: ed.APIs.Healthy, Claims: ed.APIs.Claims, Router: ed, Peers: &relays{Edge: ed, transports: map[cluster.NodeID]*http.Transport{}},
-		Streams: ed.streamsOf, Samples: samples, Beacon: beacon,
+		Local: ed.APIs, Deep: ed.APIs.Healthy, Claims: ed.APIs.Claims, Router: ed, Peers: &relayTransports{Edge: ed, transports: map[cluster.NodeID]*http.Transport{}},
+		Streams: ed.relayedStreamHandler, Samples: samples, Beacon: beacon,
 		Node: ed.Config.Name, Location: string(ed.Config.Location),
 		Limits: c.Limits, Trusted: c.TrustedProxies,
 		Logger: ed.Component("gateway"), Registerer: ed.Registry, Issued: ed.Issued,
@@ -34,7 +34,7 @@ func (ed *Edge) OpenGateway(samples sampling.Sink, beacon Beacon) (err error) {
 			o.Certificates = append(o.Certificates, gateway.Certificate{CertFile: l.TLS.Certificate, KeyFile: l.TLS.Key})
 		}
 	}
-	if o.AccessLog, err = ed.openAccessLog(); ed.Forgo("gateway.accessLog", "no access log is written", err) != nil {
+	if o.AccessLog, err = ed.openAccessLog(); ed.Forgo("gateway.accessLog", "requests are not written to the access log", err) != nil {
 		return err
 	}
 	o.RetryCertificates, o.Bind = ed.HadPlan, ed.BindLater
@@ -48,9 +48,9 @@ func (ed *Edge) OpenGateway(samples sampling.Sink, beacon Beacon) (err error) {
 	return nil
 }
 
-// public is the port where clients reach the gateway, and whether with TLS: a listener
-// without any certificate yet serves nobody.
-func (ed *Edge) public() (port int, withTLS bool) {
+// publicPort returns the port at which clients reach the gateway, and whether it uses
+// TLS. A TLS listener is not chosen until it has a certificate.
+func (ed *Edge) publicPort() (port int, withTLS bool) {
 	_, err := ed.Gateway.GetCertificate(&tls.ClientHelloInfo{})
 	at := ed.Config.Gateway.Public(err == nil)
 	if a, ok := ed.Gateway.Addrs()[at].(*net.TCPAddr); ok {
@@ -62,13 +62,13 @@ func (ed *Edge) public() (port int, withTLS bool) {
 // DescribeGateway adds the address of this node's gateway to its registration.
 func (ed *Edge) DescribeGateway(me *intent.Node) {
 	g := ed.Config.Gateway
-	if g == nil || ed.current.Load() == nil { // without a plan it can serve no requests
+	if g == nil || ed.current.Load() == nil { // the gateway cannot serve requests without a plan
 		return
 	}
 	for _, a := range g.Advertise {
 		me.Gateways = append(me.Gateways, a.String())
 	}
-	me.GatewayPort, me.GatewayTLS = ed.public()
+	me.GatewayPort, me.GatewayTLS = ed.publicPort()
 }
 
 // GatewayAddrs returns the addresses the gateway is bound to.
@@ -87,8 +87,8 @@ func (ed *Edge) CertificateFiles() []gateway.CertificateState {
 	return ed.Gateway.Certificates()
 }
 
-// FollowLocation updates the gateway after its location was disabled or
-// enabled.
+// FollowLocation tells the gateway whether its location is disabled. The publisher
+// calls it after each publish.
 func (ed *Edge) FollowLocation(l *current.Live) {
 	if ed.Gateway == nil {
 		return

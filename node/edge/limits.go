@@ -12,15 +12,16 @@ import (
 )
 
 const (
-	// callLimits sends this gateway's usage of rate limits and quotas to another
-	// gateway of the location.
+	// callLimits is the RPC method that sends a gateway's rate limit and quota counters to
+	// another gateway in the same location.
 	callLimits = "limits"
-	// limitsEvery is how often usage is sent.
-	limitsEvery = 200 * time.Millisecond
+	// limitsInterval is how often the counters are sent.
+	limitsInterval = 200 * time.Millisecond
 )
 
-// sendLimits sends this gateway's usage of limits to the other gateways of this
-// location. Unreachable gateways count on their own meanwhile.
+// sendLimits sends this gateway's rate limit and quota counters to the other gateways
+// in its location. A gateway that is unreachable enforces the limits with its own
+// counters in the meantime.
 func (ed *Edge) sendLimits() {
 	if ed.members.Cluster.Load() == nil {
 		return
@@ -35,27 +36,27 @@ func (ed *Edge) sendLimits() {
 		return
 	}
 	usage := ed.APIs.limiter.Usage(time.Now())
-	ctx, cancel := context.WithTimeout(ed.Running(), limitsEvery)
+	ctx, cancel := context.WithTimeout(ed.Running(), limitsInterval)
 	defer cancel()
 	var all sync.WaitGroup
 	for _, id := range peers {
-		all.Go(func() { _, _ = ed.members.Call(ctx, id, callLimits, usage) }) // on an error nothing is lost: the next message has the complete usage
+		all.Go(func() { _, _ = ed.members.Call(ctx, id, callLimits, usage) }) // an error loses nothing, because every message has the complete counters
 	}
 	all.Wait()
 }
 
-// limitsReceived merges the usage of limits from another gateway of this
+// receiveLimits handles callLimits by merging the counters of another gateway in this
 // location.
-func (ed *Edge) limitsReceived(_ context.Context, from cluster.NodeID, body []byte) ([]byte, error) {
+func (ed *Edge) receiveLimits(_ context.Context, from cluster.NodeID, body []byte) ([]byte, error) {
 	if ed.APIs == nil {
 		return nil, nil
 	}
 	if len(body) > limit.MaxUsage {
-		return nil, fmt.Errorf("usage of limits of %d bytes: want at most %d", len(body), limit.MaxUsage)
+		return nil, fmt.Errorf("the rate limit counters are %d bytes long; the maximum is %d", len(body), limit.MaxUsage)
 	}
 	r, known := ed.members.Directory().Node(intent.NodeID(from))
 	if !known || r.Location != string(ed.Config.Location) {
-		return nil, fmt.Errorf("usage of limits of node %s: it is of another location", ed.members.NameOf(from))
+		return nil, fmt.Errorf("the rate limit counters of node %s are rejected, because it is not registered in this location", ed.members.NameOf(from))
 	}
 	return nil, ed.APIs.limiter.Merge(string(from), body, time.Now())
 }

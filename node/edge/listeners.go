@@ -20,10 +20,11 @@ import (
 	"meridian/gateway/sampling"
 )
 
-// callListeners requests the state of a gateway's listeners.
+// callListeners is the RPC method that returns the state of a gateway's TCP and UDP
+// listeners.
 const callListeners = "listeners"
 
-// OpenListeners makes what serves the TCP and UDP listeners of the plan.
+// openListeners creates the proxy that serves the TCP and UDP listeners of the plan.
 func (ed *Edge) OpenListeners(samples sampling.Sink) (err error) {
 	c := ed.Config.Gateway
 	if c == nil {
@@ -35,7 +36,7 @@ func (ed *Edge) OpenListeners(samples sampling.Sink) (err error) {
 		Logger: ed.Component("listeners"), Registerer: ed.Registry,
 	})
 	if err != nil {
-		return fmt.Errorf("making the listeners of the plan: %w", err)
+		return fmt.Errorf("creating the TCP and UDP proxy: %w", err)
 	}
 	ed.OnStop("listeners", func(ctx context.Context) error {
 		ed.CloseListeners(ctx)
@@ -44,22 +45,23 @@ func (ed *Edge) OpenListeners(samples sampling.Sink) (err error) {
 	return nil
 }
 
-// farewell is how long connections of listeners have to end after the node has
-// taken its last one.
-const farewell = 2 * time.Second
+// listenerCloseTimeout is how long open connections may continue after the node has
+// stopped accepting new ones.
+const listenerCloseTimeout = 2 * time.Second
 
-// CloseListeners ends what listeners do. Clients that are still connected are cut
-// off: nothing in an unknown protocol could ask them to leave.
+// CloseListeners shuts down the TCP and UDP listeners. Clients that are still connected
+// after listenerCloseTimeout are disconnected, because the proxy does not know their
+// protocol and so cannot ask them to leave.
 func (ed *Edge) CloseListeners(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, farewell)
+	ctx, cancel := context.WithTimeout(ctx, listenerCloseTimeout)
 	defer cancel()
 	if err := ed.Proxy.Shutdown(ctx); err != nil {
 		ed.Log.Info("listeners closed with open connections", "error", err)
 	}
 }
 
-// followListeners binds the listeners of a plan, at the addresses of the gateway.
-// What cannot be bound is logged, reported by UnboundListeners, and tried again.
+// followListeners binds the listeners of a plan on the gateway's addresses. An address
+// that cannot be bound is logged, reported as a problem and retried.
 func (ed *Edge) followListeners(s *configs.Service) {
 	hosts := hostsOf(ed.Config.Gateway.Listen)
 	var out []l4.Listener
@@ -83,7 +85,8 @@ func (ed *Edge) followListeners(s *configs.Service) {
 	ed.Proxy.Apply(out)
 }
 
-// Unserved warns of listeners that cannot work at the node of a node file.
+// CheckListeners warns about listeners that cannot work on the node that a node file
+// describes.
 func Unserved(path string, s *configs.Service, c *configs.Node) (out configs.Problems) {
 	if c == nil {
 		return nil
@@ -98,26 +101,26 @@ func Unserved(path string, s *configs.Service, c *configs.Node) (out configs.Pro
 		case !l.At(c.Location):
 		case !c.Roles.Gateway:
 			if c.Cluster == nil {
-				warn("port", "no node serves it: this one has no gateway; give gateway.listen in the node file")
+				warn("port", "no node serves this listener, because this node has no gateway; set gateway.listen in the node file")
 			}
 		case l.Protocol == string(l4.TCP) && slices.ContainsFunc(c.Gateway.Listen, func(g configs.GatewayListener) bool { return strings.HasSuffix(g.Address, ":"+port) }):
-			warn("port", port+" is a port of gateway.listen in the node file: want another one")
+			warn("port", port+" is already used by gateway.listen in the node file; choose another port")
 		case l.TLS == string(l4.TLSTerminate) && s.Certificates == nil && !slices.ContainsFunc(c.Gateway.Listen, func(g configs.GatewayListener) bool { return g.TLS != nil && g.TLS.Certificate != "" }):
-			warn("tls", "clients are refused, as there is no certificate: set certificates here, or certificate and key of a gateway.listen in the node file")
+			warn("tls", "clients will be refused, because there is no TLS certificate; add a certificates section to the service document, or set a certificate and key under gateway.listen in the node file")
 		}
 	}
 	return out
 }
 
-// hostsOf lists the addresses that the gateway listens at, without ports. If one
-// of them stands for all addresses, it is the only one.
+// hostsOf returns the IP addresses on which the gateway listens. If one of them is a
+// wildcard address, only the wildcard is returned.
 func hostsOf(listen []configs.GatewayListener) []netip.Addr {
 	var out []netip.Addr
 	for _, l := range listen {
 		host, _, _ := net.SplitHostPort(l.Address)
 		a, err := netip.ParseAddr(host)
 		if err != nil || a.IsUnspecified() {
-			return []netip.Addr{netip.IPv4Unspecified()} // package net accepts IPv6 there too
+			return []netip.Addr{netip.IPv4Unspecified()} // package net also accepts IPv6 connections on this address
 		}
 		if !slices.Contains(out, a) {
 			out = append(out, a)
@@ -130,18 +133,18 @@ func hostsOf(listen []configs.GatewayListener) []netip.Addr {
 func (ed *Edge) dialBackend(ctx context.Context, target string, client backend.Client) (*backend.Conn, error) {
 	t, known := ed.APIs.Backends().Find(target)
 	if !known {
-		return nil, fmt.Errorf("connecting to %q: no such backend in the plan", target)
+		return nil, fmt.Errorf("backend %q is not in the plan", target)
 	}
 	return t.Dial(ctx, client)
 }
 
-// AdmitConnections starts to serve the clients of TCP and UDP listeners. These are
-// bound with the first plan, which may be outdated, so their clients wait until then.
-// It must be called only once.
+// AdmitConnections starts serving the clients of TCP and UDP listeners. The listeners
+// are bound as soon as the stored plan is applied, but that plan may be outdated, so
+// clients wait until this call. It must be called only once.
 func (ed *Edge) AdmitConnections() { close(ed.admitting) }
 
-// arriveStream decides where a connection is served: as a request for its server
-// name would be, or for the service if it has none.
+// arriveStream decides where a connection is served. It is routed like a request for
+// its TLS server name, or for the service if it has no server name.
 func (ed *Edge) arriveStream(serverName string, client netip.Addr) l4.Decision {
 	select {
 	case <-ed.admitting:
@@ -160,21 +163,21 @@ func (ed *Edge) arriveStream(serverName string, client netip.Addr) l4.Decision {
 	return l4.Decision{Nodes: r.Nodes, Reason: l4.ReasonRelay}
 }
 
-// relayStream carries a connection to a node of another location.
+// relayStream relays a connection to a node in another location.
 func (ed *Edge) relayStream(ctx context.Context, node, listener string, client backend.Client, serverName string) (net.Conn, error) {
 	id, known := (*ed.NodeIDs.Load())[node]
 	cluster := ed.members.Cluster.Load()
 	if !known || cluster == nil {
-		return nil, errors.New("not known")
+		return nil, errors.New("the node is not registered, or this node has not joined the cluster")
 	}
 	return ed.Gateway.RelayStream(ctx, node, func(ctx context.Context) (net.Conn, error) { return cluster.DialRelay(ctx, id) }, gateway.Stream{
 		Listener: listener, Client: client.Addr, Local: client.Local, ServerName: serverName, Postgres: client.Postgres,
 	})
 }
 
-// streamsOf returns what serves connections that other locations relay to a
-// listener here; nil if there is none.
-func (ed *Edge) streamsOf(s gateway.Stream) func(net.Conn) {
+// relayedStreamHandler returns the handler for a connection that another location
+// relays to this node, or nil if this node does not have the listener.
+func (ed *Edge) relayedStreamHandler(s gateway.Stream) func(net.Conn) {
 	l := ed.current.Load()
 	if l == nil || !slices.ContainsFunc(l.Service.Listeners, func(c configs.Listener) bool {
 		return c.Name == s.Listener && c.Protocol == string(l4.TCP) && c.At(ed.Config.Location)
@@ -201,7 +204,7 @@ func (ed *Edge) logStream(c l4.Connection) {
 	ed.Gateway.LogConnection(&out)
 }
 
-// UnboundListeners reports listeners of the plan that this gateway could not bind.
+// unboundListeners reports the listeners of the plan that this gateway could not bind.
 func (ed *Edge) UnboundListeners() (out []api.Problem) {
 	if ed.Proxy == nil {
 		return nil
@@ -211,7 +214,7 @@ func (ed *Edge) UnboundListeners() (out []api.Problem) {
 			if a.Err != nil {
 				out = append(out, api.Problem{
 					Severity: "critical", Code: "listener_not_bound", Subject: "listener/" + l.Name, Since: api.Instant(a.Since),
-					Text: fmt.Sprintf("%s %s of listener %s is not served: %v", l.Protocol, a.Address, l.Name, a.Err),
+					Text: fmt.Sprintf("cannot bind %s %s for listener %s: %v; binding is retried automatically", l.Protocol, a.Address, l.Name, a.Err),
 				})
 			}
 		}
@@ -219,7 +222,7 @@ func (ed *Edge) UnboundListeners() (out []api.Problem) {
 	return out
 }
 
-// Listeners lists the listeners of the plan.
+// Listeners lists the listeners of the active plan, with their state at every gateway.
 func (ed *Edge) Listeners(ctx context.Context) ([]api.Listener, error) {
 	l, err := ed.current.Serving()
 	if err != nil || len(l.Service.Listeners) == 0 {
@@ -233,7 +236,7 @@ func (ed *Edge) Listeners(ctx context.Context) ([]api.Listener, error) {
 	return out, nil
 }
 
-// Listener shows one.
+// Listener returns one listener, with its state at every gateway.
 func (ed *Edge) Listener(ctx context.Context, name string) (api.Listener, error) {
 	l, err := ed.current.Serving()
 	if err != nil {
@@ -241,7 +244,7 @@ func (ed *Edge) Listener(ctx context.Context, name string) (api.Listener, error)
 	}
 	at := slices.IndexFunc(l.Service.Listeners, func(l configs.Listener) bool { return strings.EqualFold(l.Name, name) })
 	if at < 0 {
-		return api.Listener{}, api.Errorf(api.NotFound, "listener %q: no such listener in the plan", name)
+		return api.Listener{}, api.Errorf(api.NotFound, "listener %q is not in the plan; run `meridian listener list` to see the known listeners", name)
 	}
 	return showListener(&l.Service.Listeners[at], ed.listeners.all(ctx)), nil
 }
@@ -265,8 +268,8 @@ func showListener(l *configs.Listener, seen []map[string]api.ListenerState) api.
 	return out
 }
 
-// listenersHere is the present state of the listeners at this gateway.
-func (ed *Edge) listenersHere(now time.Time) map[string]api.ListenerState {
+// localListeners returns the state of each listener at this gateway, by name.
+func (ed *Edge) localListeners(now time.Time) map[string]api.ListenerState {
 	if ed.Proxy == nil {
 		return nil
 	}

@@ -6,11 +6,11 @@ import (
 	"meridian/routing"
 )
 
-// backendLocations returns the locations whose backends a gateway at here avoids,
-// and those that are lost in a drill.
+// backendLocations returns the locations whose backends a gateway in location here must
+// avoid, and the locations that a drill treats as lost.
 //
-// A gateway does not avoid its own location. While that is disabled, it serves
-// only requests that are meant for it, such as tests through its direct name.
+// A gateway never avoids its own location. While that location is disabled, the gateway
+// serves only requests that are meant for it, such as tests through its direct name.
 func backendLocations(l *current.Live, here routing.LocationName) backend.Locations {
 	out := backend.Locations{Avoided: map[string]bool{}, Lost: map[string]bool{}}
 	for i := range l.Service.Regions {
@@ -21,7 +21,7 @@ func backendLocations(l *current.Live, here routing.LocationName) backend.Locati
 	return out
 }
 
-// locationStateOf returns api.Backend.LocationState.
+// locationStateOf returns the value of api.Backend.LocationState for a backend.
 func locationStateOf(l *current.Live, b *backend.Backend) string {
 	switch name := routing.LocationName(b.Region); {
 	case l.LossDrill(name):

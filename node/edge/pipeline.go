@@ -21,27 +21,26 @@ import (
 	"meridian/node/upstream"
 )
 
-// APIs serves a node's requests, with the APIs and backends of the plan in
-// service.
+// apiServer serves requests with the APIs and backends of the active plan.
 type APIs struct {
 	*pipeline.Pipeline
 	Hosts   *upstream.Names
 	guard   *upstream.Guard
 	limiter *limit.Limiter
-	probes  *healthprobe.Monitor // of backends
+	probes  *healthprobe.Monitor // probes the backends
 	config  *configs.NodeGateway
-	version *configs.Service  // that the pipeline was made from; owned by the publisher
-	refused map[string]string // refused backends already logged, as Pipeline.Refused names them; owned by logRefused
+	version *configs.Service  // the service that the pipeline was built from; only the publisher's goroutine uses it
+	refused map[string]string // the result of Pipeline.Refused that was last logged; only logRefused uses it
 }
 
 const (
-	// sessionPurpose is the purpose for which the key of session cookies is
-	// derived.
+	// sessionPurpose is the label from which the session cookie key is derived. Changing it
+	// invalidates all session cookies.
 	sessionPurpose = "session cookies"
-	// sessionBlob is the state file with that key of a node without a cluster.
-	sessionBlob = "sessions"
-	// observeEvery is how often the state of pools is updated for the deep status.
-	observeEvery = time.Second
+	// sessionFile is the state file that stores the session cookie key.
+	sessionFile = "sessions"
+	// poolCheckInterval is how often the pool states for the deep status check are updated.
+	poolCheckInterval = time.Second
 )
 
 // OpenPipeline makes the pipeline that serves requests here.
@@ -53,8 +52,8 @@ func (ed *Edge) OpenPipeline() (err error) {
 	s := &APIs{config: c, guard: upstream.NewGuard(c), limiter: limit.New(limit.Options{})}
 	s.Hosts, err = upstream.NewNames(upstream.Options{
 		Location: ed.Config.Location, Advertised: c.Advertise[0], Servers: ed.Config.Resolver.Servers, Fresh: c.BackendRefresh,
-		Log: ed.Component("backend names"), Live: ed.current.Load, Renew: func() { ed.APIs.Renew() }, Kept: ed.backendAddresses(),
-		Store: func(kept map[dnswire.Name][]netip.Addr) error { return ed.Save(backendNamesBlob, kept) },
+		Log: ed.Component("backend names"), Live: ed.current.Load, Renew: func() { ed.APIs.Renew() }, Kept: ed.storedBackendAddresses(),
+		Store: func(kept map[dnswire.Name][]netip.Addr) error { return ed.Save(backendAddressesFile, kept) },
 	})
 	if err != nil {
 		return err
@@ -71,7 +70,7 @@ func (ed *Edge) OpenPipeline() (err error) {
 		Limiter: s.limiter, Arrival: arrivalOf, Logger: ed.Component("pipeline"), Registerer: ed.Registry,
 	})
 	if err != nil {
-		return fmt.Errorf("making the pipeline: %w", err)
+		return fmt.Errorf("creating the request pipeline: %w", err)
 	}
 	ed.OnStop("pipeline", s.Shutdown)
 	if err := ed.openProbes(s); err != nil {
@@ -81,18 +80,19 @@ func (ed *Edge) OpenPipeline() (err error) {
 	return nil
 }
 
-// backendNamesBlob is the state file with the last addresses of backends: a
-// node that starts without working DNS uses them.
-const backendNamesBlob = "backend-addresses"
+// backendAddressesFile is the state file with the last known addresses of backends. A
+// node uses them if it starts while DNS is not working.
+const backendAddressesFile = "backend-addresses"
 
-// backendAddresses are the addresses of backends from the last run.
-func (ed *Edge) backendAddresses() (kept map[dnswire.Name][]netip.Addr) {
-	ed.Restore(backendNamesBlob, "names of backends have no addresses until they are looked up", base.Into(&kept))
+// storedBackendAddresses returns the addresses of backends that the last run saved.
+func (ed *Edge) storedBackendAddresses() (kept map[dnswire.Name][]netip.Addr) {
+	ed.Restore(backendAddressesFile, "backends have no addresses until their names are looked up", base.Into(&kept))
 	return kept
 }
 
-// Start saves addresses to disk, updates the state of pools, and sends the
-// usage of limits to the other gateways of the location.
+// Start starts the background tasks: probing backends, saving their addresses, updating
+// the state of pools, exchanging rate limit counters and reporting circuit breaker
+// changes.
 func (ed *Edge) Start() {
 	if ed.APIs == nil {
 		return
@@ -100,22 +100,22 @@ func (ed *Edge) Start() {
 	if err := ed.APIs.probes.Start(); err != nil {
 		ed.Log.Error("backend prober not started", "error", err)
 	}
-	ed.OnStop("last addresses of backends on disk", func(context.Context) error { return ed.APIs.Hosts.Save() })
-	ed.Every("addresses of backends on disk", base.SaveEvery, func() {
+	ed.OnStop("final save of backend addresses", func(context.Context) error { return ed.APIs.Hosts.Save() })
+	ed.Every("saving backend addresses", base.SaveEvery, func() {
 		if err := ed.APIs.Hosts.Save(); err != nil {
 			ed.Log.Warn("backend addresses not saved", "error", err)
 		}
 	})
-	ed.Every("share of the pools", observeEvery, func() {
+	ed.Every("pool health", poolCheckInterval, func() {
 		ed.APIs.Observe(time.Now())
 		ed.APIs.logRefused(ed.Log)
 		ed.APIs.followProbes()
 	})
-	ed.Every("limits of the location", limitsEvery, ed.sendLimits)
-	ed.Whenever("breakers in reports", ed.turned, breakersEvery, ed.report)
+	ed.Every("rate limit exchange", limitsInterval, ed.sendLimits)
+	ed.Whenever("circuit breaker reports", ed.reportDue, breakerReportInterval, ed.report)
 }
 
-// FollowPlan updates the pipeline with what is in service. The publisher calls
+// FollowPlan applies the active plan and overrides to the pipeline. The publisher calls
 // it after each publish.
 func (ed *Edge) FollowPlan(l *current.Live) {
 	if ed.APIs == nil {
@@ -127,21 +127,21 @@ func (ed *Edge) FollowPlan(l *current.Live) {
 		if err := s.Hosts.Follow(c); err != nil {
 			ed.Log.Error("backend names not watched", "error", err)
 		}
-		if err := s.Apply(c); err != nil { // it was checked when it was compiled, so this is a defect; the previous pipeline stays in service
+		if err := s.Apply(c); err != nil { // the plan was validated when it was compiled, so this is a bug; the previous pipeline stays active
 			ed.Log.Error("APIs not applied, keeping previous", "error", err)
 			return
 		}
-		if err := s.probes.SetTargets(l.Service.Probes); err != nil { // they were checked as well
+		if err := s.probes.SetTargets(l.Service.Probes); err != nil { // the probes were validated too
 			ed.Log.Error("backends not probed", "error", err)
 		}
 		s.followProbes()
 		s.version = l.Service
 		ed.followListeners(l.Service)
 	}
-	s.Order(ordersOf(l))
+	s.Order(backendOverrides(l))
 	s.SetLocations(backendLocations(l, ed.Config.Location))
-	s.Renew() // names in our zones may have other answers now
-	ed.breakersTurned()
+	s.Renew() // names in our own zones may resolve differently now
+	ed.scheduleReport()
 }
 
 // arrivalOf returns what the gateway has recorded about a request.
@@ -150,15 +150,15 @@ func arrivalOf(ctx context.Context) pipeline.Arrival {
 	return pipeline.Arrival{ID: a.ID, Client: a.Client.Addr(), Scheme: a.Scheme}
 }
 
-// sessionKey returns the key of session cookies, which keep clients at one
-// backend. The nodes of a cluster share it; a node without a cluster generates
-// and stores its own.
+// sessionKey returns the key for session affinity cookies. The nodes of a cluster
+// derive the same key from the gossip key. A standalone node generates a key and stores
+// it.
 func (ed *Edge) sessionKey() ([]byte, error) {
 	if c := ed.Config.Cluster; c != nil {
 		keys, err := configs.ReadGossipKeys(c.KeyFile)
 		if err == nil {
 			derived := secret.Derive(keys[0], sessionPurpose, 0)
-			if err := ed.Disk.Save(sessionBlob, derived[:]); err != nil { // used if the node starts without the key file
+			if err := ed.Disk.Save(sessionFile, derived[:]); err != nil { // used if the node starts without the key file
 				ed.Log.Warn("session cookie key not saved", "error", err)
 			}
 			return derived[:], nil
@@ -168,11 +168,11 @@ func (ed *Edge) sessionKey() ([]byte, error) {
 		}
 	}
 	key := make([]byte, sha256.Size)
-	if ed.Restore(sessionBlob, "clients may change their backend once", base.Exactly(key)) {
+	if ed.Restore(sessionFile, "clients with session affinity may be moved to another backend once", base.Exactly(key)) {
 		return key, nil
 	}
-	_, _ = rand.Read(key) // never fails: it ends the process instead
-	if err := ed.Disk.Save(sessionBlob, key); err != nil {
+	_, _ = rand.Read(key) // rand.Read never returns an error
+	if err := ed.Disk.Save(sessionFile, key); err != nil {
 		ed.Log.Warn("session cookie key not saved", "error", err)
 	}
 	return key, nil

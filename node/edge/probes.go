@@ -18,9 +18,9 @@ import (
 	"meridian/routing"
 )
 
-// openProbes makes the probes of backends, by which pools leave out members
-// that do not work. Each gateway probes for itself, on the way that its requests
-// take: with the same addresses, and to none that is refused.
+// openProbes creates the monitor that probes backends, so that pools can skip unhealthy
+// members. Each gateway probes independently and connects the same way as for requests:
+// it uses the same addresses, and the same guard against forbidden ones.
 func (ed *Edge) openProbes(s *APIs) (err error) {
 	prober := healthprobe.NewNetProber(healthprobe.ProberOptions{Resolver: backendNames{s.Hosts}, Dialer: probeDialer{s.guard}})
 	s.probes, err = healthprobe.New(healthprobe.Options{
@@ -28,12 +28,12 @@ func (ed *Edge) openProbes(s *APIs) (err error) {
 		Prober: backendProber{prober, s}, Notify: func(healthprobe.Row) { s.followProbes() },
 	})
 	if err == nil {
-		ed.OnStop("probes of backends", s.probes.Shutdown)
+		ed.OnStop("backend probes", s.probes.Shutdown)
 	}
 	return err
 }
 
-// followProbes gives the pools the results of probes.
+// followProbes passes the probe results to the pools.
 func (s *APIs) followProbes() {
 	results := map[string]backend.Probe{}
 	for _, v := range s.probes.Verdicts() {
@@ -46,8 +46,8 @@ func (s *APIs) followProbes() {
 	s.Probed(results)
 }
 
-// probed returns the verdicts on backends, by name in lower case.
-func (s *APIs) probed() map[string]*api.BackendProbe {
+// probeResults returns the health status of each probed backend, by lower-case name.
+func (s *APIs) probeResults() map[string]*api.BackendProbe {
 	out := map[string]*api.BackendProbe{}
 	for _, v := range s.probes.Verdicts() {
 		last := v.Last
@@ -61,9 +61,9 @@ func (s *APIs) probed() map[string]*api.BackendProbe {
 	return out
 }
 
-// FailingBackends reports backends that fail the probes of this gateway, except
-// those that operators have disabled and those in disabled locations, whose
-// machines may have been stopped.
+// failingBackends reports the backends that fail this gateway's probes. It omits
+// disabled backends and backends in disabled locations, whose machines may have been
+// stopped on purpose.
 func (ed *Edge) FailingBackends(l *current.Live) (out []api.Problem) {
 	if ed.APIs == nil {
 		return nil
@@ -76,7 +76,7 @@ func (ed *Edge) FailingBackends(l *current.Live) (out []api.Problem) {
 		}
 		out = append(out, api.Problem{
 			Severity: "warning", Code: "backend_down", Subject: "backend/" + name, Since: api.Instant(v.Since),
-			Text: fmt.Sprintf("backend %s fails the probes of this gateway (%s): meridian backend show %s", name, v.Last.Reason, name),
+			Text: fmt.Sprintf("backend %s is failing this gateway's health probes (%s); for details, run `meridian backend show %s`", name, v.Last.Reason, name),
 		})
 	}
 	return out
@@ -118,7 +118,7 @@ type probeDialer struct{ guard *upstream.Guard }
 func (g probeDialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	to, err := netip.ParseAddrPort(address)
 	if err != nil {
-		return nil, fmt.Errorf("connecting a probe: %w", err)
+		return nil, fmt.Errorf("parsing the address to probe: %w", err)
 	}
 	return g.guard.Dial(ctx, network, to)
 }

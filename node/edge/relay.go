@@ -20,16 +20,16 @@ import (
 	"meridian/routing"
 )
 
-// relays implements gateway.Peers over the cluster's streams.
-type relays struct {
+// relayTransports implements gateway.Peers on top of the cluster's streams.
+type relayTransports struct {
 	*Edge
 	mu         sync.Mutex
 	transports map[cluster.NodeID]*http.Transport
 }
 
-// RelayTransport returns the transport to a node, by name; nil if no node of
-// that name is registered.
-func (r *relays) RelayTransport(node string) http.RoundTripper {
+// RelayTransport returns the transport to the named node, or nil if the node is not
+// registered.
+func (r *relayTransports) RelayTransport(node string) http.RoundTripper {
 	m, known := (*r.NodeIDs.Load())[node]
 	if !known || r.members.Cluster.Load() == nil {
 		return nil
@@ -44,7 +44,7 @@ func (r *relays) RelayTransport(node string) http.RoundTripper {
 	return t
 }
 
-// peerOf names the node at the other end of a relay connection.
+// peerOf returns the name of the node at the other end of a relay connection.
 func (ed *Edge) peerOf(c net.Conn) string {
 	if p, proved := c.(interface{ Peer() cluster.NodeID }); proved {
 		return ed.members.NameOf(p.Peer())
@@ -52,8 +52,9 @@ func (ed *Edge) peerOf(c net.Conn) string {
 	return ""
 }
 
-// Relayable refuses to disable a location if no relay of another location
-// responds: the requests of late clients could not be served.
+// Relayable returns an error if location off must not be disabled because no gateway in
+// another location accepts relay connections. Requests from clients that still have the
+// old DNS answer could not be served then.
 func (ed *Edge) Relayable(ctx context.Context, l *current.Live, off routing.LocationName) error {
 	if ed.members.Cluster.Load() == nil {
 		return nil
@@ -68,12 +69,13 @@ func (ed *Edge) Relayable(ctx context.Context, l *current.Live, off routing.Loca
 	if len(errs) < len(relays) {
 		return nil
 	}
-	return api.Errorf(api.Conflict, "no relay of another location answers: late clients of %s would be refused (%s); say --bypass %s with a reason to disable it all the same",
+	return api.Errorf(api.Conflict, "cannot disable %s: no gateway in another location accepts relayed requests (%s), so clients that still have the old DNS answer would be refused; to disable it anyway, add --bypass %s and a reason",
 		off, strings.Join(errs, "; "), overrides.RuleRelay)
 }
 
-// dialRelays connects to relays and returns the errors so far as soon as one
-// responds, else the errors of all.
+// dialRelays connects to all relays concurrently and returns as soon as one accepts. It
+// returns the errors seen until then, so there is one error per relay only if all of
+// them failed.
 func (ed *Edge) dialRelays(ctx context.Context, relays []members.Registration) (errs []string) {
 	ctx, cancel := context.WithTimeout(ctx, delivery.NodeTime)
 	defer cancel()
@@ -82,7 +84,7 @@ func (ed *Edge) dialRelays(ctx context.Context, relays []members.Registration) (
 		ed.Spawn(func() {
 			c, err := ed.members.Cluster.Load().DialRelay(ctx, r.ID)
 			if err == nil {
-				_ = c.Close() // it has responded
+				_ = c.Close() // the connection was only a test
 			} else {
 				err = fmt.Errorf("%s: %w", r.Name, err)
 			}
@@ -99,8 +101,8 @@ func (ed *Edge) dialRelays(ctx context.Context, relays []members.Registration) (
 	return errs
 }
 
-// hasGatewayOutside reports whether this node's own gateway can serve the
-// requests of a disabled location.
+// hasGatewayOutside reports whether this node runs a gateway outside location off, and
+// so can serve that location's requests.
 func (ed *Edge) hasGatewayOutside(off routing.LocationName) bool {
 	return ed.Gateway != nil && ed.Config.Location != off
 }

@@ -21,17 +21,17 @@ import (
 // would affect. It has ages instead of times, because the clocks of nodes differ.
 type activity struct {
 	Open     api.OpenTraffic
-	Uptime   time.Duration  // nothing is known about earlier traffic
-	Served   *time.Duration // since it last served a client while its location was disabled
+	Uptime   time.Duration  // traffic before the node started is unknown
+	Served   *time.Duration // time since the gateway last served a client while its location was disabled
 	Backends []backendActivity
 }
 
-// backendActivity is a gateway's use of a backend in the location that was asked
-// about.
+// backendActivity describes a gateway's use of one backend in the location being
+// checked.
 type backendActivity struct {
 	Backend string
 	Open    api.OpenTraffic
-	Used    *time.Duration // since the last attempt
+	Used    *time.Duration // time since the last attempt
 }
 
 // ageOf returns the time since t, or nil if t is zero.
@@ -42,13 +42,13 @@ func ageOf(t, now time.Time) *time.Duration {
 	return new(now.Sub(t))
 }
 
-// activityHere returns the activity of this gateway, with its use of the backends
+// localActivity returns the activity of this gateway, including its use of the backends
 // in a location.
-func (ed *Edge) activityHere(c *gateway.Counts, location string, now time.Time) *activity {
+func (ed *Edge) localActivity(c *gateway.Counts, location string, now time.Time) *activity {
 	out := &activity{Uptime: now.Sub(ed.Started), Served: ageOf(c.ServedWhileOff, now)}
-	// The counts are read one after the other, so their differences can be negative.
-	// Connections that peers relay are tunnels of the gateway, and also connections
-	// of a listener.
+	// The counters are not read atomically, so a difference can be negative. A connection
+	// relayed by a peer is counted both as a tunnel of the gateway and as a connection of a
+	// listener.
 	out.Open.Requests = int(max(0, c.InFlight-c.Tunnels))
 	out.Open.WebSockets = int(max(0, c.Tunnels-c.RelayedStreams))
 	out.Open.TCPConnections, out.Open.UDPSessions = ed.Proxy.Open()
@@ -73,14 +73,14 @@ func (ed *Edge) activityHere(c *gateway.Counts, location string, now time.Time) 
 type stopCheck struct {
 	location    routing.LocationName
 	hasBackends bool     // the plan has backends in the location, so every gateway has to report
-	unmeasured  bool     // clients reach the location without passing a gateway that reports
+	unmeasured  bool     // clients reach the location without passing through a Meridian gateway
 	answered    []string // DNS answers that still lead to the location
 	now         time.Time
 
 	open     api.OpenTraffic
 	backends []api.BackendTraffic
 	unknown  []string // nodes that did not respond
-	outdated []string // nodes that responded without an activity
+	outdated []string // nodes whose version does not report activity
 
 	quietSince time.Time // the latest event that restarts the waiting period
 	quietEvent string    // describes that event
@@ -120,7 +120,7 @@ func (c *stopCheck) add(r gatewayReport) {
 	}
 	a := r.counts.Activity
 	if needed {
-		c.event(c.now.Add(-a.Uptime), "node "+r.node+" started counting")
+		c.event(c.now.Add(-a.Uptime), "node "+r.node+" started")
 	}
 	if !inside {
 		c.addBackends(r, a.Backends)
@@ -144,14 +144,15 @@ func (c *stopCheck) addBackends(r gatewayReport, all []backendActivity) {
 	}
 }
 
-// event restarts the waiting period, unless a later event has.
+// event restarts the waiting period at the given time, unless a later event has already
+// restarted it.
 func (c *stopCheck) event(at time.Time, description string) {
 	if at.After(c.quietSince) {
 		c.quietSince, c.quietEvent = at, description
 	}
 }
 
-// gaps lists the figures that are missing.
+// gaps lists the reasons why the evidence is incomplete.
 func (c *stopCheck) gaps() (out []string) {
 	if len(c.unknown) > 0 {
 		out = append(out, "no response from "+strings.Join(c.unknown, ", "))
@@ -171,7 +172,7 @@ func (c *stopCheck) obstacles() (out []string) {
 		out = append(out, c.answered[0])
 	}
 	if len(c.answered) > 1 {
-		out = append(out, "other endpoints or records also lead there (meridian check lists them)")
+		out = append(out, "other endpoints or records also point to it (run `meridian check` to list them)")
 	}
 	if !c.open.IsZero() {
 		out = append(out, "open at its gateways: "+c.open.String())
@@ -188,7 +189,7 @@ func (c *stopCheck) obstacles() (out []string) {
 		out = append(out, fmt.Sprintf("open from other gateways to its backends (%s): %s", strings.Join(slices.Sorted(maps.Keys(names)), ", "), open))
 	}
 	if quiet := c.now.Sub(c.quietSince); quiet < plans.SafeQuiet {
-		out = append(out, fmt.Sprintf("%s %s ago (%.0f min without traffic are required)", c.quietEvent, quiet.Round(time.Second), plans.SafeQuiet.Minutes()))
+		out = append(out, fmt.Sprintf("%s %s ago (wait until there has been no traffic for %.0f min)", c.quietEvent, quiet.Round(time.Second), plans.SafeQuiet.Minutes()))
 	}
 	return out
 }
@@ -197,7 +198,7 @@ func (c *stopCheck) obstacles() (out []string) {
 func (c *stopCheck) result() (safe bool, text string) {
 	switch gaps, obstacles := c.gaps(), c.obstacles(); {
 	case len(gaps) > 0:
-		return false, "not known whether it is safe to stop: " + strings.Join(append(gaps, obstacles...), "; ")
+		return false, "cannot tell whether it is safe to stop: " + strings.Join(append(gaps, obstacles...), "; ")
 	case len(obstacles) > 0:
 		return false, "not yet safe to stop: " + strings.Join(obstacles, "; ")
 	}
@@ -208,7 +209,7 @@ func (c *stopCheck) result() (safe bool, text string) {
 // left, so that it can be removed from the plan. Its backends do not matter,
 // because they stay in the plan.
 func (ed *Edge) Drained(ctx context.Context, l *current.Live, name routing.LocationName) bool {
-	reports := ed.askGateways(ctx, name, false)
+	reports := ed.fetchCounts(ctx, name, false)
 	c := &stopCheck{location: name, now: time.Now()}
 	c.addAll(reports, ed.OffSince(l, name))
 	safe, _ := c.result()

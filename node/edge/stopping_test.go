@@ -11,8 +11,8 @@ import (
 
 func TestSafeToStop(t *testing.T) {
 	now := time.Now()
-	const notYet, notKnown = "not yet safe to stop: ", "not known whether it is safe to stop: "
-	var old arrived
+	const notYet, notKnown = "not yet safe to stop: ", "cannot tell whether it is safe to stop: "
+	var old gatewayCounts
 	if err := json.Unmarshal([]byte(`{"InFlight":1,"Tunnels":1,"Streams":0}`), &old); err != nil {
 		t.Fatal(err)
 	}
@@ -30,7 +30,7 @@ func TestSafeToStop(t *testing.T) {
 		}, "safe to stop"},
 		{"late client", func(_ *stopCheck, in, _ *gatewayReport) { in.counts.Late.Last = now.Add(-time.Minute) }, notYet + "the last late client arrived 1m0s ago"},
 		{"served while disabled", func(_ *stopCheck, in, _ *gatewayReport) { in.counts.Activity.Served = new(time.Second) }, notYet + "node eu-1 last served a client 1s ago"},
-		{"restarted", func(_ *stopCheck, in, _ *gatewayReport) { in.counts.Activity.Uptime = time.Minute }, notYet + "node eu-1 started counting 1m0s ago"},
+		{"restarted", func(_ *stopCheck, in, _ *gatewayReport) { in.counts.Activity.Uptime = time.Minute }, notYet + "node eu-1 started 1m0s ago"},
 		{"open to a backend", func(_ *stopCheck, _, out *gatewayReport) {
 			out.counts.Activity.Backends = []backendActivity{{Backend: "db", Open: api.OpenTraffic{TCPConnections: 1}, Used: new(time.Hour)}}
 		}, notYet + "open from other gateways to its backends (db): 1 TCP connection"},
@@ -45,8 +45,8 @@ func TestSafeToStop(t *testing.T) {
 		{"no gateway of ours", func(c *stopCheck, _, _ *gatewayReport) { c.unmeasured = true }, notKnown + "no Meridian gateway"},
 	} {
 		c := &stopCheck{location: "eu", hasBackends: true, now: now}
-		inside := gatewayReport{node: "eu-1", location: "eu", counts: &arrived{Activity: &activity{Uptime: time.Hour}}}
-		outside := gatewayReport{node: "us-1", location: "us", counts: &arrived{Activity: &activity{Uptime: time.Hour}}}
+		inside := gatewayReport{node: "eu-1", location: "eu", counts: &gatewayCounts{Activity: &activity{Uptime: time.Hour}}}
+		outside := gatewayReport{node: "us-1", location: "us", counts: &gatewayCounts{Activity: &activity{Uptime: time.Hour}}}
 		test.edit(c, &inside, &outside)
 		c.addAll([]gatewayReport{inside, outside}, now.Add(-time.Hour))
 		if safe, text := c.result(); !strings.HasPrefix(text, test.want) || safe != (test.want == "safe to stop") {

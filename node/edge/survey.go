@@ -13,28 +13,28 @@ import (
 	"meridian/node/members"
 )
 
-// surveyTime is how long another gateway may take to answer.
-const surveyTime = time.Second
+// surveyTimeout is how long another gateway may take to respond.
+const surveyTimeout = time.Second
 
-// survey asks all gateways for the state of something that each has, by name in
-// lower case. A gateway's last report is kept while it cannot be reached.
+// survey collects the state of backends or listeners from all gateways. Each gateway
+// returns a map by name. If a gateway is unreachable, its last response is used.
 type survey[T any] struct {
 	members *members.Members
-	call    string                           // that other nodes are asked by
-	here    func(now time.Time) map[string]T // at this gateway; nil: this node has none
+	method  string                           // the RPC method that returns a gateway's state
+	local   func(now time.Time) map[string]T // returns this gateway's state, or nil if the node has no gateway
 	mu      sync.Mutex
-	last    map[string]map[string]T // by name of the node
+	last    map[string]map[string]T // the last response of each node, by node name
 }
 
 func newSurvey[T any](m *members.Members, call string, here func(now time.Time) map[string]T) *survey[T] {
-	return &survey[T]{members: m, call: call, here: here, last: map[string]map[string]T{}}
+	return &survey[T]{members: m, method: call, local: here, last: map[string]map[string]T{}}
 }
 
 // all returns the states at all gateways.
 func (s *survey[T]) all(ctx context.Context) []map[string]T {
 	gateways := slices.DeleteFunc(s.members.Others(), func(r members.Registration) bool { return !r.Has(intent.RoleGateway) })
-	answers, _ := members.AskAll[map[string]T](ctx, s.members, gateways, s.call, nil, surveyTime, s.answer)
-	out := []map[string]T{s.here(time.Now())}
+	answers, _ := members.AskAll[map[string]T](ctx, s.members, gateways, s.method, nil, surveyTimeout, s.serve)
+	out := []map[string]T{s.local(time.Now())}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	maps.Copy(s.last, answers)
@@ -46,9 +46,9 @@ func (s *survey[T]) all(ctx context.Context) []map[string]T {
 	return out
 }
 
-// answer answers another node.
-func (s *survey[T]) answer(context.Context, cluster.NodeID, []byte) ([]byte, error) {
-	states := s.here(time.Now())
+// serve handles the RPC method.
+func (s *survey[T]) serve(context.Context, cluster.NodeID, []byte) ([]byte, error) {
+	states := s.local(time.Now())
 	if states == nil {
 		return []byte("{}"), nil
 	}

@@ -12,13 +12,13 @@ import (
 )
 
 const (
-	MaxUnresponsive     = 32                   // in a report
-	maxReason           = 96                   // bytes
-	MaxUnresponsiveTime = 366 * 24 * time.Hour // greater values in reports are reduced to this
+	MaxUnresponsive     = 32                   // maximum number of unresponsive backends in a report
+	maxReason           = 96                   // maximum length of a reason, in bytes
+	MaxUnresponsiveTime = 366 * 24 * time.Hour // longer durations in reports are clamped to this
 )
 
-// OwnUnresponsive lists the unresponsive backends of this node's gateway for
-// its report, those with the most attempts first.
+// OwnUnresponsive lists the backends that do not respond to this gateway, for the
+// node's report. The backends with the most failed attempts come first.
 func (ed *Edge) OwnUnresponsive(now time.Time) (out []replica.Unreachable) {
 	if ed.APIs == nil {
 		return nil
@@ -34,8 +34,8 @@ func (ed *Edge) OwnUnresponsive(now time.Time) (out []replica.Unreachable) {
 	return out[:min(len(out), MaxUnresponsive)]
 }
 
-// Unresponsive lists the unresponsive backends, by gateway with a recent report
-// and by backend in lower case.
+// Unresponsive returns the unresponsive backends of every gateway that has reported
+// recently, by node name and then by lower-case backend name.
 func (ed *Edge) Unresponsive(now time.Time) map[string]map[string]replica.Unreachable {
 	reports := ed.members.Reports()
 	reports[ed.members.Replicas.Id()] = members.Report{Report: replica.Report{Unresponsive: ed.OwnUnresponsive(now)}, LastSeen: now}
@@ -54,13 +54,13 @@ func UnresponsiveIn(h *members.Report, now time.Time) map[string]replica.Unreach
 	out := map[string]replica.Unreachable{}
 	age := max(0, now.Sub(h.LastSeen)).Milliseconds()
 	for _, s := range h.Unresponsive[:min(len(h.Unresponsive), MaxUnresponsive)] {
-		s.LastMs = within(within(s.LastMs) + age)
-		s.SinceMs = max(within(within(s.SinceMs)+age), s.LastMs)
+		s.LastMs = clampMillis(clampMillis(s.LastMs) + age)
+		s.SinceMs = max(clampMillis(clampMillis(s.SinceMs)+age), s.LastMs)
 		s.Why = replica.Cut(s.Why, maxReason)
 		out[strings.ToLower(s.Backend)] = s
 	}
 	return out
 }
 
-// within limits a duration from another node to the possible range.
-func within(ms int64) int64 { return min(max(0, ms), MaxUnresponsiveTime.Milliseconds()) }
+// clampMillis limits a duration reported by another node to the valid range.
+func clampMillis(ms int64) int64 { return min(max(0, ms), MaxUnresponsiveTime.Milliseconds()) }

@@ -12,16 +12,16 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-// cgroups are the control groups that a process is in, each with those above it
-// that can be seen here: any of them may limit it. Directories of version 1 and
-// 2 have files of other names.
+// cgroups lists the directories of the control groups that a process belongs to,
+// including their visible ancestors, because any of them may impose a limit. The files
+// in them have different names in cgroup v1 and v2.
 type cgroups struct {
 	cpu     []string
-	cpuacct []string // the same groups, where version 1 counts the time they use
+	cpuacct []string // the same groups in the cpuacct controller, where cgroup v1 accounts for CPU time
 	memory  []string
 }
 
-// findCgroups finds the groups of this process in a tree that begins at root.
+// findCgroups finds the control groups of this process in the file system at root.
 func findCgroups(root string, proc procfs.FS) cgroups {
 	self, err := proc.Self()
 	if err != nil {
@@ -42,8 +42,8 @@ func findCgroups(root string, proc procfs.FS) cgroups {
 	}
 }
 
-// groupOf returns the group with a controller: that of version 2, which has
-// number 0, unless version 1 has the controller.
+// groupOf returns the cgroup v1 group that has a controller or, if there is none, the
+// cgroup v2 group, whose hierarchy ID is 0.
 func groupOf(member []procfs.Cgroup, controller string) (out procfs.Cgroup) {
 	for _, g := range member {
 		if slices.Contains(g.Controllers, controller) {
@@ -56,8 +56,9 @@ func groupOf(member []procfs.Cgroup, controller string) (out procfs.Cgroup) {
 	return out
 }
 
-// directories returns the directory of a group where a controller is mounted, and
-// those above it. A container often sees its own group only, at the mount point.
+// directories returns the directory of a group under a controller's mount point,
+// followed by its ancestors. A container often sees only its own group, at the mount
+// point itself.
 func directories(root, controller string, group procfs.Cgroup, mounts []*procfs.MountInfo) []string {
 	for _, m := range mounts {
 		_, has := m.SuperOptions[controller]
@@ -76,25 +77,25 @@ func directories(root, controller string, group procfs.Cgroup, mounts []*procfs.
 	return nil
 }
 
-// cpuOf returns how many processors a group may use, 0 if it has no limit, and
-// the processor time that it has used.
+// cpuOf returns the CPU limit of a group in processors, or 0 if it has none, and the
+// CPU time that it has used.
 func (g *cgroups) cpuOf(i int) (processors float64, used time.Duration, known bool) {
 	dir := g.cpu[i]
-	if quota := strings.Fields(text(dir, "cpu.max")); len(quota) == 2 {
-		microseconds, known := sum(dir, "cpu.stat", "usage_usec")
-		return quotient(quota[0], quota[1]), time.Duration(microseconds) * time.Microsecond, known
+	if quota := strings.Fields(readText(dir, "cpu.max")); len(quota) == 2 {
+		microseconds, known := sumValues(dir, "cpu.stat", "usage_usec")
+		return quotaProcessors(quota[0], quota[1]), time.Duration(microseconds) * time.Microsecond, known
 	}
-	processors = quotient(text(dir, "cpu.cfs_quota_us"), text(dir, "cpu.cfs_period_us"))
+	processors = quotaProcessors(readText(dir, "cpu.cfs_quota_us"), readText(dir, "cpu.cfs_period_us"))
 	if i >= len(g.cpuacct) {
 		return processors, 0, false
 	}
-	nanoseconds, known := number(text(g.cpuacct[i], "cpuacct.usage"))
+	nanoseconds, known := parseNumber(readText(g.cpuacct[i], "cpuacct.usage"))
 	return processors, time.Duration(nanoseconds), known
 }
 
-// memoryOf returns the bytes that a group uses, without the page cache that the
-// kernel takes back when memory is short, and how many it may use. A limit that
-// is not below the memory of the machine is none.
+// memoryOf returns the memory usage and limit of a group in bytes. The usage excludes
+// the page cache, which the kernel can reclaim. A limit that is not below the machine's
+// memory is ignored.
 func memoryOf(dir string, machine uint64) (used, limit uint64, limited bool) {
 	for _, version := range []struct {
 		limit, usage string
@@ -103,19 +104,19 @@ func memoryOf(dir string, machine uint64) (used, limit uint64, limited bool) {
 		{"memory.max", "memory.current", []string{"active_file", "inactive_file"}},
 		{"memory.limit_in_bytes", "memory.usage_in_bytes", []string{"total_active_file", "total_inactive_file"}},
 	} {
-		limit, known := number(text(dir, version.limit))
+		limit, known := parseNumber(readText(dir, version.limit))
 		if !known || limit == 0 || limit >= machine {
 			continue
 		}
-		used, known := number(text(dir, version.usage))
-		cache, _ := sum(dir, "memory.stat", version.cache...)
+		used, known := parseNumber(readText(dir, version.usage))
+		cache, _ := sumValues(dir, "memory.stat", version.cache...)
 		return used - min(cache, used), limit, known
 	}
 	return 0, 0, false
 }
 
-// text returns the content of a file of the kernel; empty if there is none.
-func text(dir, name string) string {
+// readText returns the trimmed content of a cgroup file, or "" if it cannot be read.
+func readText(dir, name string) string {
 	data, err := os.ReadFile(filepath.Join(dir, name)) //nolint:gosec // below the root of cgroups
 	if err != nil {
 		return ""
@@ -123,29 +124,30 @@ func text(dir, name string) string {
 	return strings.TrimSpace(string(data))
 }
 
-// sum adds up values of a file with a name and a number on each line; known is
-// false if it has none of them.
-func sum(dir, file string, names ...string) (total uint64, known bool) {
-	for line := range strings.Lines(text(dir, file)) {
+// sumValues adds up the named values in a file of "name number" lines. known is false
+// if the file has none of the names.
+func sumValues(dir, file string, names ...string) (total uint64, known bool) {
+	for line := range strings.Lines(readText(dir, file)) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
-		if n, valid := number(value); valid && slices.Contains(names, name) {
+		if n, valid := parseNumber(value); valid && slices.Contains(names, name) {
 			total, known = total+n, true
 		}
 	}
 	return total, known
 }
 
-// number parses a number; "max" and -1, which stand for no limit, are none.
-func number(text string) (uint64, bool) {
+// parseNumber parses an unsigned number. It returns false for "max" and -1, which mean
+// that there is no limit.
+func parseNumber(text string) (uint64, bool) {
 	n, err := strconv.ParseUint(text, 10, 64)
 	return n, err == nil
 }
 
-// quotient returns how many processors a quota of time in each period is; 0 if
-// there is no quota.
-func quotient(quota, period string) float64 {
-	q, limited := number(quota)
-	p, known := number(period)
+// quotaProcessors converts a CPU quota per period to a number of processors. It returns
+// 0 if there is no quota.
+func quotaProcessors(quota, period string) float64 {
+	q, limited := parseNumber(quota)
+	p, known := parseNumber(period)
 	if !limited || !known || p == 0 {
 		return 0
 	}

@@ -1,9 +1,11 @@
-// Package load holds how much the gateways of each location have to do: what
-// autoscale rules and drills decide by.
+// Package load measures the load on the gateways of each location. Autoscale rules and
+// drill prechecks use these figures.
 //
-//	machine, cgroup, gateway ─► report of each node, every second ─► series of each location ─► Samples
+//	machine, cgroup, gateway ─► each node's report, every second ─► time series per location ─► Samples
+//	                                                             └► traffic of the last hour ─► Traffic
 //	Prometheus ─► Query
-//	reports ─► traffic of the last hour ─► Traffic, for people
 //
-// Every node keeps the same series, so that any can act on them.
+// Every node builds the same time series, so that any node can take over autoscaling.
+// As in package autoscale, a grain is the sampling interval of a series, and a cell
+// holds the values of one grain.
 package load

@@ -9,22 +9,23 @@ import (
 	"meridian/internal/autoscale"
 )
 
-// gauge measures a gateway and what it runs on.
+// gauge measures the load on a gateway and its machine.
 type gauge struct {
 	meter   *meter
-	latency gateway.Histogram // of all requests up to the last reading
+	latency gateway.Histogram // the cumulative histogram at the last reading
 }
 
 func newGauge(root string) *gauge { return &gauge{meter: newMeter(root)} }
 
-// read returns the metrics of the time since the last call, by their names in
-// package autoscale; nil the first time. What cannot be measured is left out.
+// read returns the metrics for the time since the last call, keyed by their names in
+// package autoscale. Metrics that cannot be measured are omitted. The first call
+// returns nil.
 func (g *gauge) read(now time.Time, c gateway.Counts) map[string]float64 {
 	first := g.meter.at.IsZero()
 	out := map[string]float64{}
 	put := func(metric string, value float64, known bool) {
 		if known {
-			out[metric] = math.Round(value*10) / 10 // reports are sent every second: they are short
+			out[metric] = math.Round(value*10) / 10 // round to keep the reports small
 		}
 	}
 	cpu, cpuKnown := g.meter.cpu(now)
@@ -36,7 +37,7 @@ func (g *gauge) read(now time.Time, c gateway.Counts) map[string]float64 {
 	put(autoscale.Capacity, max(cpu, memory, connections), true)
 	latency, latencyKnown := g.latency95(c)
 	put(autoscale.Latency95, latency, latencyKnown)
-	queue, queueKnown := waiting()
+	queue, queueKnown := runnableGoroutines()
 	put(autoscale.QueueLength, queue, queueKnown)
 	if first {
 		return nil
@@ -53,9 +54,9 @@ func (g *gauge) latency95(c gateway.Counts) (ms float64, known bool) {
 	return float64(since.Quantile(0.95).Microseconds()) / 1000, since.Count() > 0
 }
 
-// waiting returns how many goroutines could go on if there was a free processor.
-// Each request has one.
-func waiting() (n float64, known bool) {
+// runnableGoroutines returns the number of goroutines that are waiting for a processor.
+// It approximates the number of queued requests, because each request has a goroutine.
+func runnableGoroutines() (n float64, known bool) {
 	sample := []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}}
 	metrics.Read(sample)
 	if sample[0].Value.Kind() != metrics.KindUint64 {

@@ -14,28 +14,28 @@ import (
 )
 
 const (
-	// callLoad has a node return its series of a location.
+	// callLoad is the RPC method that returns a node's time series for a location.
 	callLoad = "load"
-	// catchUpFor is how long after its start a node looks for others that know more
-	// than it does, and catchUpEvery how often.
+	// After it starts, a node tries to fetch older history from other nodes every
+	// catchUpEvery, for up to catchUpFor.
 	catchUpFor   = 5 * time.Minute
 	catchUpEvery = 2 * time.Second
 )
 
-// history are a node's series of a location.
+// history is the response to callLoad.
 type history struct {
-	Now    time.Time // by its clock
-	Series []named
+	Now    time.Time // the current time on the responding node
+	Series []namedSeries
 }
 
-// named is a series with its name.
-type named struct {
+// namedSeries is a series with its key.
+type namedSeries struct {
 	Key  autoscale.Series
 	Held *series
 }
 
-// historyAsked returns the series of the location that the request names.
-func (l *Load) historyAsked(_ context.Context, _ cluster.NodeID, place []byte) ([]byte, error) {
+// serveHistory handles callLoad. The body is the name of a location.
+func (l *Load) serveHistory(_ context.Context, _ cluster.NodeID, place []byte) ([]byte, error) {
 	return json.Marshal(l.history(routing.LocationName(place), time.Now()))
 }
 
@@ -44,21 +44,21 @@ func (l *Load) history(place routing.LocationName, now time.Time) history {
 	defer l.mu.Unlock()
 	out := history{Now: now}
 	for key, s := range l.series[place] {
-		out.Series = append(out.Series, named{key, s.clone()})
+		out.Series = append(out.Series, namedSeries{key, s.clone()})
 	}
 	return out
 }
 
-// CatchUp takes over the series of the node that has run longest, so that this
-// one can act on them as if it had run as long. It returns after a few minutes,
-// or when the node stops.
+// CatchUp copies the time series of the longest-running node, so that this node can
+// evaluate rules without first collecting a full window of samples. It returns after
+// catchUpFor, or when ctx is done.
 func (l *Load) CatchUp() {
 	ctx, cancel := context.WithTimeout(l.Running(), catchUpFor)
 	defer cancel()
 	ticker := time.NewTicker(catchUpEvery)
 	defer ticker.Stop()
 	for {
-		for _, place := range l.lacking() {
+		for _, place := range l.unfetched() {
 			if err := l.fetch(ctx, place); err != nil {
 				l.Log.Debug("load history not fetched", "location", string(place), "error", err)
 			}
@@ -71,8 +71,9 @@ func (l *Load) CatchUp() {
 	}
 }
 
-// lacking lists the locations with series of which others may know more.
-func (l *Load) lacking() []routing.LocationName {
+// unfetched lists the locations that have a series whose history has not been fetched
+// yet.
+func (l *Load) unfetched() []routing.LocationName {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var out []routing.LocationName
@@ -87,10 +88,9 @@ func (l *Load) lacking() []routing.LocationName {
 	return out
 }
 
-// fetch takes over the series of a location from the first node that returns
-// them.
+// fetch copies the series of a location from the first older node that responds.
 func (l *Load) fetch(ctx context.Context, place routing.LocationName) (err error) {
-	for _, from := range l.older() {
+	for _, from := range l.olderNodes() {
 		var body []byte
 		if body, err = l.members.CallAlive(ctx, from.ID, callLoad, []byte(place)); err != nil {
 			continue
@@ -105,19 +105,18 @@ func (l *Load) fetch(ctx context.Context, place routing.LocationName) (err error
 	return err
 }
 
-// older lists the reachable nodes that have run longer than this one, the one
-// with the longest time first.
-func (l *Load) older() []members.Registration {
+// olderNodes lists the reachable nodes that started before this one, oldest first.
+func (l *Load) olderNodes() []members.Registration {
 	reports := l.members.Reports()
 	nodes := slices.DeleteFunc(l.members.Reachable(), func(r members.Registration) bool {
-		started := reports[r.ID].Started // zero at nodes of versions without series
+		started := reports[r.ID].Started // zero if the node's version keeps no series
 		return started.IsZero() || !started.Before(l.Started)
 	})
 	slices.SortFunc(nodes, func(a, b members.Registration) int { return reports[a.ID].Started.Compare(reports[b.ID].Started) })
 	return nodes
 }
 
-// adopt continues the series of another node.
+// adopt merges another node's history into this node's series.
 func (l *Load) adopt(place routing.LocationName, h history, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -17,32 +17,31 @@ import (
 	"meridian/routing"
 )
 
-// rateSpan is the time over which requests per second are averaged for drills. A
-// gateway that has sent no report for so long starts a new average.
+// rateSpan is the period over which request rates are averaged for drills. The average
+// of a gateway starts over if it sends no report for this long.
 const rateSpan = 10 * time.Second
 
-// Load is how much the gateways of all locations have to do, as this node knows
-// it.
+// Tracker tracks the load on the gateways of all locations, based on their reports.
 type Load struct {
 	*base.Base
 	members *members.Members
 	secret  func(name string) (value string, known bool)
 	Gateway *gateway.Gateway // nil without the role
 	gauge   *gauge
-	own     atomic.Pointer[map[string]float64] // metrics of this node's gateway; nil: none yet
+	own     atomic.Pointer[map[string]float64] // the latest metrics of this node's gateway; nil until it has been measured
 	traffic *traffic
 
 	mu     sync.Mutex
-	recent map[cluster.NodeID][]reading // of each gateway, oldest first
+	recent map[cluster.NodeID][]reading // the recent readings of each gateway, oldest first
 	series map[routing.LocationName]map[autoscale.Series]*series
 }
 
-// reading are the request counters of a gateway in one of its reports.
+// reading holds the request counters from one report of a gateway.
 type reading struct {
 	at       time.Time // when the report was written
 	version  cluster.Version
-	requests uint64 // for clients, and for other gateways that relay them
-	clients  uint64 // for clients
+	requests uint64 // requests from clients, plus requests relayed by other gateways
+	clients  uint64 // requests from clients only
 }
 
 // New makes the load of the registered gateways. secret returns the value of a
@@ -52,12 +51,12 @@ func New(m *members.Members, secret func(name string) (value string, known bool)
 		Base: m.Base, members: m, secret: secret, gauge: newGauge("/"), traffic: newTraffic(),
 		recent: map[cluster.NodeID][]reading{}, series: map[routing.LocationName]map[autoscale.Series]*series{},
 	}
-	m.Handle(callLoad, l.historyAsked)
+	m.Handle(callLoad, l.serveHistory)
 	if !m.Config.Roles.Gateway {
 		return l, nil
 	}
-	if err := m.Registry.Register(newExported(l.Own)); err != nil {
-		return nil, fmt.Errorf("registering metrics of the gateway's load: %w", err)
+	if err := m.Registry.Register(newCollector(l.Own)); err != nil {
+		return nil, fmt.Errorf("registering the gateway load metrics: %w", err)
 	}
 	return l, nil
 }
@@ -72,8 +71,8 @@ func (l *Load) Measure(now time.Time) {
 	}
 }
 
-// Own returns the metrics of this node's gateway in the last second; nil if it
-// has none.
+// Own returns the metrics of this node's gateway for the last second, or nil if there
+// are none.
 func (l *Load) Own() map[string]float64 {
 	if m := l.own.Load(); m != nil {
 		return *m
@@ -81,8 +80,8 @@ func (l *Load) Own() map[string]float64 {
 	return nil
 }
 
-// Follow keeps the series that the settings of locations name, from now on.
-// Those that were kept already go on.
+// Follow starts collecting the series that the locations' autoscale settings use, and
+// drops all others. Series that were already being collected keep their samples.
 func (l *Load) Follow(settings map[routing.LocationName]*configs.Autoscale, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -97,14 +96,14 @@ func (l *Load) Follow(settings map[routing.LocationName]*configs.Autoscale, now 
 			if kept[key] = before[place][key]; kept[key] == nil {
 				kept[key] = newSeries(key.Grain, now)
 			}
-			kept[key].keep(window)
+			kept[key].setWindow(window)
 		}
 		l.series[place] = kept
 	}
 }
 
-// Collect adds the reports that have arrived since the last call to the series,
-// once a second.
+// Collect adds the reports that have arrived since the last call to the series. It must
+// be called once a second.
 func (l *Load) Collect(now time.Time) {
 	registered, reports := l.members.Registered(), l.members.Reports()
 	l.collect(now, registered, reports)
@@ -122,7 +121,7 @@ func (l *Load) collect(now time.Time, registered []members.Registration, reports
 	}
 	for _, all := range l.series {
 		for _, s := range all {
-			s.turn(now)
+			s.advance(now)
 		}
 	}
 	maps.DeleteFunc(l.recent, func(_ cluster.NodeID, list []reading) bool {
@@ -130,8 +129,8 @@ func (l *Load) collect(now time.Time, registered []members.Registration, reports
 	})
 }
 
-// add adds a report to the series of its gateway's location. Gateways that leave
-// do not count any more.
+// add adds a report to the series of the gateway's location. Gateways that are shutting
+// down are left out of the series.
 func (l *Load) add(from members.Registration, report members.Report) {
 	recent := l.recent[from.ID]
 	next := readingOf(report)
@@ -143,7 +142,7 @@ func (l *Load) add(from members.Registration, report members.Report) {
 		}
 		s.seconds = next.at.Sub(last.at).Seconds()
 		s.requests = next.requests - last.requests
-		if next.requests < last.requests || next.clients < last.clients { // it has started again, and counts from 0
+		if next.requests < last.requests || next.clients < last.clients { // the gateway has restarted, which reset its counters
 			s.requests, recent = next.requests, nil
 		}
 	}
@@ -167,14 +166,14 @@ func readingOf(r members.Report) reading {
 	return reading{at: r.LastSeen, version: r.Version, requests: clients + of(gateway.OutcomeRelayedIn), clients: clients}
 }
 
-// sample is what a report says about the time since the one before.
+// sample describes the interval between two reports of a gateway.
 type sample struct {
 	metrics  map[string]float64
 	requests uint64
-	seconds  float64 // that the requests took to come; 0: there was no report before
+	seconds  float64 // the length of the interval; 0 for a gateway's first report
 }
 
-// of returns a metric in the form in which a grain adds it up.
+// of returns the amount and weight that the sample adds to a metric's tally.
 func (s *sample) of(metric string) (amount, weight float64, known bool) {
 	switch metric {
 	case autoscale.Requests:
@@ -186,12 +185,12 @@ func (s *sample) of(metric string) (amount, weight float64, known bool) {
 	return amount, 1, known && amount >= 0 && amount < maxAmount
 }
 
-// maxAmount is far above every metric of a gateway: sums of such numbers are
-// finite.
+// maxAmount is far above any real gateway metric, and low enough that sums cannot
+// overflow.
 const maxAmount = 1e15
 
-// Samples returns the series of gateways' metrics that the autoscale setting of
-// a location names, without the grains in progress.
+// Samples returns the series of gateway metrics that a location's autoscale setting
+// uses, without the grain in progress.
 func (l *Load) Samples(place routing.LocationName) autoscale.Samples {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -202,8 +201,8 @@ func (l *Load) Samples(place routing.LocationName) autoscale.Samples {
 	return out
 }
 
-// Since returns from when on the samples of each series of a location are
-// complete: later grains lack only what no gateway has reported.
+// Since returns, for each series of a location, the time from which this node has
+// collected all reported samples.
 func (l *Load) Since(place routing.LocationName) map[autoscale.Series]time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -214,9 +213,9 @@ func (l *Load) Since(place routing.LocationName) map[autoscale.Series]time.Time 
 	return out
 }
 
-// ClientRates returns the requests per second that clients send to each location
-// now. Gateways without recent reports are left out, and locations of which
-// there are no others.
+// ClientRates returns the current rate of client requests per second for each location.
+// Gateways without recent reports are omitted, and so is a location that has only such
+// gateways.
 func (l *Load) ClientRates() map[routing.LocationName]float64 {
 	return l.clientRates(l.members.Registered())
 }

@@ -243,7 +243,7 @@ func TestAdopt(t *testing.T) {
 		}
 	}
 	young.adopt("westus2", history, young.now)
-	if got := young.lacking(); got != nil {
+	if got := young.unfetched(); got != nil {
 		t.Errorf("still lacks series of %v", got)
 	}
 	old.run(10, report(old))
@@ -316,7 +316,7 @@ func TestWaiting(t *testing.T) {
 		}()
 	}
 	for range 1000 {
-		if n, known := waiting(); known && n >= 10 {
+		if n, known := runnableGoroutines(); known && n >= 10 {
 			return
 		}
 		runtime.Gosched()

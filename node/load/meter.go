@@ -8,25 +8,25 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-// meter measures the processor time and the memory that this process can still
-// get, on Linux from /proc and cgroups. Elsewhere it knows the processor time of
-// the process only, if that.
+// meter measures CPU and memory utilization. On Linux it reads /proc and cgroups. On
+// other systems it knows at most the CPU time of this process.
 type meter struct {
-	proc   *procfs.FS // nil: there is none
+	proc   *procfs.FS // nil if /proc is not available
 	groups cgroups
-	time   func() (used time.Duration, known bool) // of this process
+	time   func() (used time.Duration, known bool) // returns the CPU time of this process
 
-	at     time.Time // of the last reading of processor times; zero: there was none
+	at     time.Time // when the CPU times were last read; zero before the first reading
 	before map[string]usage
 }
 
-// usage is processor time that was used, and how many processors it may take.
+// usage is the CPU time that a process, cgroup or machine has used, and the number of
+// processors available to it.
 type usage struct {
 	used       time.Duration
 	processors float64
 }
 
-// newMeter makes a meter of the process whose file system begins at root.
+// newMeter returns a meter that reads /proc and cgroups under root.
 func newMeter(root string) *meter {
 	m := &meter{time: processTime}
 	if proc, err := procfs.NewFS(filepath.Join(root, "proc")); err == nil {
@@ -35,9 +35,9 @@ func newMeter(root string) *meter {
 	return m
 }
 
-// cpu returns the processor time used since the last call, in percent. Of the
-// process on its processors, of each cgroup with a limit, and of the whole
-// machine, the greatest counts: whichever is full first slows requests down.
+// cpu returns the CPU utilization since the last call, in percent. It is the highest of
+// the utilizations of this process, each cgroup with a limit, and the whole machine,
+// because whichever is saturated first slows requests down.
 func (m *meter) cpu(now time.Time) (percent float64, known bool) {
 	is, elapsed := m.usages(), now.Sub(m.at).Seconds()
 	for name, u := range is {
@@ -51,7 +51,7 @@ func (m *meter) cpu(now time.Time) (percent float64, known bool) {
 	return min(percent, 100), known
 }
 
-// usages reads all processor times.
+// usages reads the CPU times of this process, the machine and each cgroup with a limit.
 func (m *meter) usages() map[string]usage {
 	out := map[string]usage{}
 	own, ownKnown := m.time()
@@ -68,7 +68,7 @@ func (m *meter) usages() map[string]usage {
 	}
 	for i, dir := range m.groups.cpu {
 		processors, used, known := m.groups.cpuOf(i)
-		if !known { // it has at least this process
+		if !known { // use this process's CPU time as a lower bound
 			used, known = own, ownKnown
 		}
 		if known && processors > 0 {
@@ -78,9 +78,8 @@ func (m *meter) usages() map[string]usage {
 	return out
 }
 
-// memory returns the memory in use, in percent of the cgroup's limit, or of the
-// machine if none is lower than what that has. Of several limits the one that is
-// reached first counts.
+// memory returns the memory utilization in percent: the highest among the cgroups that
+// have a limit, or that of the machine if none has.
 func (m *meter) memory() (percent float64, known bool) {
 	if m.proc == nil {
 		return 0, false
@@ -92,14 +91,14 @@ func (m *meter) memory() (percent float64, known bool) {
 	total := *all.MemTotalBytes
 	for _, dir := range m.groups.memory {
 		if used, limit, limited := memoryOf(dir, total); limited {
-			percent, known = max(percent, share(used, limit)), true
+			percent, known = max(percent, percentOf(used, limit)), true
 		}
 	}
 	if !known {
-		percent = share(total-min(total, *all.MemAvailableBytes), total)
+		percent = percentOf(total-min(total, *all.MemAvailableBytes), total)
 	}
 	return min(percent, 100), true
 }
 
-// share returns a part in percent of the whole.
-func share(part, whole uint64) float64 { return 100 * float64(part) / float64(whole) }
+// percentOf returns part as a percentage of whole.
+func percentOf(part, whole uint64) float64 { return 100 * float64(part) / float64(whole) }

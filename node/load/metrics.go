@@ -6,30 +6,30 @@ import (
 	"meridian/internal/autoscale"
 )
 
-// exported are the metrics of this node's gateway that no counter of the gateway
-// has, for Prometheus.
-type exported struct {
+// collector exports the load metrics of this node's gateway that the gateway does not
+// export itself.
+type collector struct {
 	own  func() map[string]float64
 	used *prometheus.Desc
 	wait *prometheus.Desc
 }
 
-func newExported(own func() map[string]float64) *exported {
-	return &exported{
+func newCollector(own func() map[string]float64) *collector {
+	return &collector{
 		own:  own,
-		used: prometheus.NewDesc("meridian_gateway_load_ratio", "Used share of a resource; of capacity, of the scarcest one.", []string{"resource"}, nil),
-		wait: prometheus.NewDesc("meridian_gateway_queue_length", "Requests that wait for a processor.", nil, nil),
+		used: prometheus.NewDesc("meridian_gateway_load_ratio", "Utilization of a resource, from 0 to 1. The resource \"capacity\" is the highest of the others.", []string{"resource"}, nil),
+		wait: prometheus.NewDesc("meridian_gateway_queue_length", "Number of requests that are waiting for a CPU.", nil, nil),
 	}
 }
 
 // Describe implements prometheus.Collector.
-func (e *exported) Describe(out chan<- *prometheus.Desc) {
+func (e *collector) Describe(out chan<- *prometheus.Desc) {
 	out <- e.used
 	out <- e.wait
 }
 
 // Collect implements prometheus.Collector.
-func (e *exported) Collect(out chan<- prometheus.Metric) {
+func (e *collector) Collect(out chan<- prometheus.Metric) {
 	own := e.own()
 	for resource, metric := range map[string]string{
 		"capacity": autoscale.Capacity, "cpu": autoscale.CPUPercent, "memory": autoscale.MemoryPercent,

@@ -14,7 +14,7 @@ func TestMetrics(t *testing.T) {
 	t.Parallel()
 	r := prometheus.NewRegistry()
 	own := map[string]float64{autoscale.Capacity: 50, autoscale.MemoryPercent: 50, autoscale.QueueLength: 7}
-	if err := r.Register(newExported(func() map[string]float64 { return own })); err != nil {
+	if err := r.Register(newCollector(func() map[string]float64 { return own })); err != nil {
 		t.Fatal(err)
 	}
 	families, err := r.Gather()

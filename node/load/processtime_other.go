@@ -4,6 +4,6 @@ package load
 
 import "time"
 
-// processTime returns the processor time that this process has used: not known
-// here.
+// processTime reports that the CPU time of this process is not available on this
+// system.
 func processTime() (used time.Duration, known bool) { return 0, false }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// processTime returns the processor time that this process has used.
+// processTime returns the CPU time that this process has used.
 func processTime() (used time.Duration, known bool) {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {

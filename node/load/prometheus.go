@@ -19,25 +19,27 @@ import (
 )
 
 const (
-	// queryTime is how long a Prometheus server may take to answer.
-	queryTime = 10 * time.Second
-	// maxAnswer is the most bytes of its answer: 180 series of 720 grains.
-	maxAnswer = 4 << 20
-	// maxFault is the most bytes shown of its error messages.
-	maxFault = 400
+	// queryTimeout is how long a Prometheus server may take to respond.
+	queryTimeout = 10 * time.Second
+	// maxResponse is the maximum size of a response in bytes, enough for 180 series of 720
+	// grains.
+	maxResponse = 4 << 20
+	// maxErrorText is the number of bytes to which the server's error messages are
+	// truncated.
+	maxErrorText = 400
 )
 
-// ErrPartial marks a result that may lack series or samples, for example because
+// ErrPartial marks a result that may be missing series or samples, for example because
 // one store behind the server did not respond.
 var ErrPartial = errors.New("the result may be incomplete")
 
-// Query asks a Prometheus server for the cells of a series in the window that
-// ends at now, without the grain in progress. The query is evaluated at the end
-// of each grain, and each series of the answer is a unit. Only the node that
-// acts on a location asks for it. If the server reports that the result may be
+// Query fetches the cells of a series from a Prometheus server, for the window that
+// ends at now and without the grain in progress. The query is evaluated at the end of
+// each grain, and each series in the result counts as one unit. Only the node that
+// scales a location calls Query. If the server reports that the result may be
 // incomplete, Query returns the cells together with an error that wraps ErrPartial.
 func (l *Load) Query(ctx context.Context, s autoscale.Series, window time.Duration, now time.Time) ([]autoscale.Cell, error) {
-	ctx, cancel := context.WithTimeout(ctx, queryTime)
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	end := now.UTC().Truncate(s.Grain)
 	first := end.Add(s.Grain - window.Truncate(s.Grain))
@@ -45,18 +47,18 @@ func (l *Load) Query(ctx context.Context, s autoscale.Series, window time.Durati
 	if err != nil {
 		return nil, err
 	}
-	found, err := ask(r)
+	found, err := send(r)
 	if err != nil {
-		return nil, fmt.Errorf("asking the Prometheus server %s: %w", r.URL.Host, err)
+		return nil, fmt.Errorf("querying the Prometheus server %s: %w", r.URL.Host, err)
 	}
 	return found.cells(first, end, s.Grain), found.partial()
 }
 
-// request makes a request for the values of a query from first to end.
+// request builds a range query from first to end.
 func (l *Load) request(ctx context.Context, s autoscale.Series, first, end time.Time) (*http.Request, error) {
 	server, err := url.Parse(s.URL)
 	if err != nil {
-		return nil, errors.New("url of a Prometheus server: not a URL") // without the text: it may have a password
+		return nil, errors.New("the url of the Prometheus server is not a valid URL") // the URL is not quoted, because it may contain a password
 	}
 	to := server.JoinPath("api/v1/query_range")
 	form := to.Query()
@@ -64,7 +66,7 @@ func (l *Load) request(ctx context.Context, s autoscale.Series, first, end time.
 	form.Set("start", first.Format(time.RFC3339Nano))
 	form.Set("end", end.Format(time.RFC3339Nano))
 	form.Set("step", strconv.FormatFloat(s.Grain.Seconds(), 'f', -1, 64))
-	form.Set("timeout", queryTime.String())
+	form.Set("timeout", queryTimeout.String())
 	to.RawQuery = form.Encode()
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, to.String(), nil)
 	if err != nil || s.Scheme == "" {
@@ -72,14 +74,14 @@ func (l *Load) request(ctx context.Context, s autoscale.Series, first, end time.
 	}
 	secret, known := l.secret(s.Secret)
 	if !known {
-		return nil, fmt.Errorf("asking the Prometheus server %s: no secret has the name %q: want it there first (meridian secret set %[2]s)", to.Host, s.Secret)
+		return nil, fmt.Errorf("querying the Prometheus server %s: secret %q is not set; set it with `meridian secret set %[2]s`", to.Host, s.Secret)
 	}
 	r.Header.Set("Authorization", s.Scheme+" "+secret)
 	return r, nil
 }
 
-// answer is what a Prometheus server returns for a range of times.
-type answer struct {
+// rangeResponse is the response of a Prometheus server to a range query.
+type rangeResponse struct {
 	Status    string
 	ErrorType string
 	Error     string
@@ -92,7 +94,7 @@ type answer struct {
 }
 
 // partial returns an error if the server reports that the result may be incomplete.
-func (a *answer) partial() error {
+func (a *rangeResponse) partial() error {
 	switch {
 	case len(a.Warnings) > 0:
 		return fmt.Errorf("%w: the server warns: %s", ErrPartial, cut(strings.Join(a.Warnings, "; ")))
@@ -121,13 +123,13 @@ func (p *point) UnmarshalJSON(data []byte) error {
 	return err
 }
 
-// ask sends a request. Redirects are not followed: they could lead anywhere, with
-// the credentials.
-func ask(r *http.Request) (*answer, error) {
+// send sends a query and decodes the response. It does not follow redirects, which
+// could send the credentials to another server.
+func send(r *http.Request) (*rangeResponse, error) {
 	client := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	resp, err := client.Do(r)
 	if errors.Is(err, context.DeadlineExceeded) {
-		return nil, errors.New("no answer in time")
+		return nil, errors.New("the request timed out")
 	}
 	if failed, ok := errors.AsType[*url.Error](err); ok {
 		return nil, failed.Err // without the URL, which is long
@@ -136,38 +138,38 @@ func ask(r *http.Request) (*answer, error) {
 		return nil, err
 	}
 	defer func() { _ = resp.Body.Close() }() // read only
-	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1))
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponse+1))
 	if err != nil {
-		return nil, fmt.Errorf("reading the answer: %w", err)
+		return nil, fmt.Errorf("reading the response: %w", err)
 	}
-	if len(body) > maxAnswer {
-		return nil, fmt.Errorf("the answer has more than %d bytes: want a query with fewer series", maxAnswer)
+	if len(body) > maxResponse {
+		return nil, fmt.Errorf("the response is larger than %d bytes; use a query that returns fewer series", maxResponse)
 	}
-	var a answer
+	var a rangeResponse
 	err = json.Unmarshal(body, &a)
 	switch {
 	case err == nil && a.Status == "error":
 		return nil, fmt.Errorf("%s: %s", cmp.Or(a.ErrorType, resp.Status), cut(a.Error))
 	case resp.StatusCode != http.StatusOK:
-		return nil, fmt.Errorf("status %s: want 200 OK", resp.Status)
+		return nil, fmt.Errorf("the server responded with %s instead of 200 OK", resp.Status)
 	case err != nil:
-		return nil, fmt.Errorf("reading the answer: %w", err)
+		return nil, fmt.Errorf("decoding the response: %w", err)
 	case a.Status != "success" || a.Data.ResultType != "matrix":
-		return nil, fmt.Errorf("the answer has status %q and a result of type %q: want success and a matrix", cut(a.Status), cut(a.Data.ResultType))
+		return nil, fmt.Errorf("the response has status %q and result type %q; expected \"success\" and \"matrix\"", cut(a.Status), cut(a.Data.ResultType))
 	}
 	return &a, nil
 }
 
 func cut(text string) string {
-	if short := replica.Cut(text, maxFault); short != text {
+	if short := replica.Cut(text, maxErrorText); short != text {
 		return short + " …"
 	}
 	return text
 }
 
-// cells merges the series of an answer: of each grain that ends from first to
-// end, the values at its end. NaN and infinite values are missing.
-func (a *answer) cells(first, end time.Time, grain time.Duration) []autoscale.Cell {
+// cells merges the series of a response into one cell for each grain that ends between
+// first and end. NaN and infinite values are treated as missing.
+func (a *rangeResponse) cells(first, end time.Time, grain time.Duration) []autoscale.Cell {
 	grains := make([][]float64, end.Sub(first)/grain+1)
 	for _, unit := range a.Data.Result {
 		for _, p := range unit.Values {

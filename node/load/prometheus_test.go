@@ -84,7 +84,7 @@ func newServer(t *testing.T) *server {
 		case "proxy":
 			http.Error(w, "<html>bad gateway", http.StatusBadGateway)
 		case "large":
-			_, _ = w.Write(slices.Repeat([]byte(" "), maxAnswer+10))
+			_, _ = w.Write(slices.Repeat([]byte(" "), maxResponse+10))
 		case "vector":
 			_, _ = fmt.Fprint(w, `{"status":"success","data":{"resultType":"vector","result":[{"metric":{},"value":[1,"2"]}]}}`)
 		case "odd":
@@ -136,11 +136,11 @@ func TestQueryErrors(t *testing.T) {
 	for _, tt := range []struct{ query, want string }{
 		{"}", `bad_data: invalid parameter "query": 1:1: parse error: unexpected }`},
 		{strings.Repeat("x", 1000), "xxx …"},
-		{"proxy", "status 502 Bad Gateway: want 200 OK"},
-		{"moved", "status 302 Found: want 200 OK"},
-		{"large", "want a query with fewer series"},
-		{"vector", `a result of type "vector": want success and a matrix`},
-		{"odd", "reading the answer: "},
+		{"proxy", "502 Bad Gateway instead of 200 OK"},
+		{"moved", "302 Found instead of 200 OK"},
+		{"large", "use a query that returns fewer series"},
+		{"vector", `result type "vector"; expected "success" and "matrix"`},
+		{"odd", "decoding the response: "},
 	} {
 		got, err := s.query(t, autoscale.Series{Query: tt.query})
 		if err == nil || !strings.Contains(err.Error(), tt.want) || !strings.Contains(err.Error(), "127.0.0.1:") || got != nil || len(err.Error()) > 600 {
@@ -187,7 +187,7 @@ func TestQuerySlow(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 	defer cancel()
 	_, err := new(Load).Query(ctx, autoscale.Series{URL: s.URL, Query: "up", Grain: time.Minute}, time.Minute, time.Now())
-	if err == nil || !strings.Contains(err.Error(), "no answer in time") {
+	if err == nil || !strings.Contains(err.Error(), "the request timed out") {
 		t.Errorf("got %v, want that there was no answer", err)
 	}
 }

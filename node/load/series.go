@@ -9,21 +9,21 @@ import (
 	"meridian/internal/autoscale"
 )
 
-// series has the cells of one metric of a location. A node that has just started
-// takes it over from another one as it is.
+// series holds the cells of one metric of a location. Its exported fields are sent to
+// nodes that have just started.
 type series struct {
-	Since time.Time                // grains from here on are complete
+	Since time.Time                // grains from this time on are complete
 	Open  time.Time                // start of the grain in progress
-	Units map[cluster.NodeID]tally // of that grain
-	Cells []autoscale.Cell         // of earlier ones, oldest first
+	Units map[cluster.NodeID]tally // the tally of each unit in the grain in progress
+	Cells []autoscale.Cell         // the completed grains, oldest first
 
 	grain   time.Duration
-	window  time.Duration // how much of the past is kept
-	fetched bool          // other nodes have no more of it
+	window  time.Duration // how much history is retained
+	fetched bool          // whether the history of older nodes has been merged
 }
 
-// tally is what was measured of a unit in a grain. Its value is the mean, or the
-// sum if there is no weight.
+// tally accumulates the measurements of one unit in one grain. Its value is their mean,
+// or their sum if the weight is zero.
 type tally struct{ Sum, Weight float64 }
 
 func (t tally) value() float64 {
@@ -38,9 +38,9 @@ func newSeries(grain time.Duration, now time.Time) *series {
 	return &series{Since: open.Add(grain), Open: open, Units: map[cluster.NodeID]tally{}, grain: grain}
 }
 
-// keep sets how much of the past is kept. A longer window has no more cells than
-// the shorter one had.
-func (s *series) keep(window time.Duration) {
+// setWindow sets how much history is retained. When the window grows, Since is moved
+// forward, because the older cells have already been dropped.
+func (s *series) setWindow(window time.Duration) {
 	if begin := s.Open.Add(-s.window); window > s.window && begin.After(s.Since) {
 		s.Since = begin
 	}
@@ -53,8 +53,8 @@ func (s *series) add(id cluster.NodeID, amount, weight float64) {
 	s.Units[id] = tally{t.Sum + amount, t.Weight + weight}
 }
 
-// turn ends the grain in progress if now is in another one.
-func (s *series) turn(now time.Time) {
+// advance closes the grain in progress if now is in a different grain.
+func (s *series) advance(now time.Time) {
 	open := now.UTC().Truncate(s.grain)
 	if open.Equal(s.Open) {
 		return
@@ -70,15 +70,15 @@ func (s *series) turn(now time.Time) {
 	s.trim()
 }
 
-// trim drops cells that have left the window, and those of the future, after
-// the clock was set back.
+// trim drops cells that are older than the window, and cells that are in the future
+// because the clock was set back.
 func (s *series) trim() {
 	s.Cells = slices.DeleteFunc(s.Cells, func(c autoscale.Cell) bool {
 		return c.Start.Before(s.Open.Add(-s.window)) || !c.Start.Before(s.Open)
 	})
 }
 
-// merge makes one cell of the values of all units.
+// merge combines the values of all units into one cell.
 func merge(start time.Time, units map[cluster.NodeID]tally) autoscale.Cell {
 	var values []float64
 	for _, t := range units {
@@ -87,7 +87,7 @@ func merge(start time.Time, units map[cluster.NodeID]tally) autoscale.Cell {
 	return cellOf(start, values)
 }
 
-// cellOf makes a cell of at least one value.
+// cellOf builds a cell from values, which must not be empty.
 func cellOf(start time.Time, values []float64) autoscale.Cell {
 	c := autoscale.Cell{Start: start, Min: slices.Min(values), Max: slices.Max(values), Count: len(values)}
 	for _, v := range values {
@@ -96,16 +96,16 @@ func cellOf(start time.Time, values []float64) autoscale.Cell {
 	return c
 }
 
-// clone returns a copy that does not change with s.
+// clone returns a deep copy of s.
 func (s *series) clone() *series {
 	out := *s
 	out.Cells, out.Units = slices.Clone(s.Cells), maps.Clone(s.Units)
 	return &out
 }
 
-// adopt continues the series of a node that has kept it for longer and whose
-// clock is behind by a difference. It reports whether there is nothing more to
-// get: at the end of a grain one of both may have begun the next already.
+// adopt replaces the history of s with the longer one of another node, whose clock is
+// behind ours by the given duration. It returns false if the caller should try again,
+// because one of the two nodes has already started the next grain.
 func (s *series) adopt(older *series, behind time.Duration) (done bool) {
 	here := func(t time.Time) time.Time { return t.Add(behind).UTC().Round(s.grain) }
 	switch {

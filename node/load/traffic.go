@@ -16,38 +16,38 @@ import (
 
 const (
 	trafficStep  = 10 * time.Second
-	trafficSteps = 360 // that are kept: an hour
+	trafficSteps = 360 // the number of steps retained, which is one hour
 )
 
-// traffic is what name servers answered and gateways did in the last hour, by
-// location. It is made of the counters in nodes' reports.
+// traffic holds the DNS answers and gateway requests of the last hour for each
+// location. It is built from the counters in the nodes' reports.
 type traffic struct {
 	mu     sync.Mutex
 	open   time.Time // start of the step in progress
-	number int       // of that step
-	since  int       // number of the first step that is complete and kept
+	number int       // the number of the step in progress
+	since  int       // the number of the oldest complete step that is retained
 	last   map[cluster.NodeID]members.Report
 	places map[routing.LocationName]*cells
 }
 
-// cells are the steps of a location, each at its number modulo the length.
+// cells is a ring buffer of a location's steps, indexed by step number.
 type cells [trafficSteps + 1]cell
 
-// cell is what happened in a step.
+// cell holds the counters of one step.
 type cell struct {
 	answers, requests, errors uint64
-	latency, seconds          float64 // sum of gateways' percentiles, and of how many there are
+	latency, seconds          float64 // the sum of the gateways' latency percentiles, and the number of values in it
 }
 
 func newTraffic() *traffic {
 	return &traffic{last: map[cluster.NodeID]members.Report{}, places: map[routing.LocationName]*cells{}}
 }
 
-// collect adds what nodes have reported since the last call.
+// collect adds the reports that have arrived since the last call.
 func (t *traffic) collect(now time.Time, registered []members.Registration, reports map[cluster.NodeID]members.Report) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.turn(now)
+	t.advance(now)
 	known := map[cluster.NodeID]members.Report{}
 	for _, r := range registered {
 		next, reported := reports[r.ID]
@@ -62,9 +62,9 @@ func (t *traffic) collect(now time.Time, registered []members.Registration, repo
 	t.last = known
 }
 
-// turn begins the step of a time. Where the clock was set back, or stood still
-// for an hour, all steps are cleared.
-func (t *traffic) turn(now time.Time) {
+// advance moves to the step that contains now. It clears all steps if the clock was set
+// back or an hour has passed since the last call.
+func (t *traffic) advance(now time.Time) {
 	open := now.UTC().Truncate(trafficStep)
 	passed := open.Sub(t.open) / trafficStep
 	t.open = open
@@ -92,15 +92,15 @@ func (t *traffic) at(place routing.LocationName) *cell {
 	return &all[t.number%len(all)]
 }
 
-// add adds what a node of a location did between two reports.
+// add adds the difference between two reports of a node in the given location.
 func (t *traffic) add(place routing.LocationName, last, next members.Report) {
 	for to, n := range next.Answers {
-		if n = grown(last.Answers[to], n); n > 0 {
+		if n = increase(last.Answers[to], n); n > 0 {
 			t.at(routing.LocationName(to)).answers += n
 		}
 	}
-	requests := grown(readingOf(last).clients, readingOf(next).clients)
-	errors := grown(last.Errors, next.Errors)
+	requests := increase(readingOf(last).clients, readingOf(next).clients)
+	errors := increase(last.Errors, next.Errors)
 	latency, measured := next.Load[autoscale.Latency95]
 	if requests == 0 && errors == 0 && !measured || place == "" {
 		return
@@ -114,9 +114,9 @@ func (t *traffic) add(place routing.LocationName, last, next members.Report) {
 	}
 }
 
-// grown returns by how much a counter has grown. One that is less than before
-// restarted.
-func grown(last, next uint64) uint64 {
+// increase returns how much a counter has grown. A counter that is lower than before is
+// assumed to have been reset.
+func increase(last, next uint64) uint64 {
 	if next < last {
 		return next
 	}

@@ -13,14 +13,15 @@ import (
 	"meridian/node/current"
 )
 
-// addressBlob is the state file with the addresses of flattened names.
-const addressBlob = "addresses"
+// addressesFile is the state file with the addresses of flattened names.
+const addressesFile = "addresses"
 
-// loadAddresses uses the addresses of flattened names from the last run until
-// they are looked up again: a failed resolver must not empty an answer.
+// loadAddresses restores the addresses of flattened names that the last run saved. They
+// are used until the names are looked up again, so that a resolver failure does not
+// cause an empty answer.
 func (na *Names) loadAddresses() {
 	var kept map[dnswire.Name][]netip.Addr
-	if !na.Restore(addressBlob, "flattened names have no addresses until they are looked up", base.Into(&kept)) {
+	if !na.Restore(addressesFile, "flattened names have no addresses until they are looked up", base.Into(&kept)) {
 		return
 	}
 	na.current.Do(func(p *current.Publisher) {
@@ -30,10 +31,10 @@ func (na *Names) loadAddresses() {
 	})
 }
 
-// keepAddresses writes the addresses to disk periodically, and at the end.
-func (na *Names) keepAddresses() {
-	na.OnStop("last addresses on disk", func(context.Context) error { return na.saveAddresses() })
-	na.Every("addresses on disk", base.SaveEvery, func() {
+// startSaving saves the addresses periodically and when the node stops.
+func (na *Names) startSaving() {
+	na.OnStop("final save of endpoint addresses", func(context.Context) error { return na.saveAddresses() })
+	na.Every("saving endpoint addresses", base.SaveEvery, func() {
 		if err := na.saveAddresses(); err != nil {
 			na.Log.Warn("endpoint addresses not saved", "error", err)
 		}
@@ -52,8 +53,8 @@ func (na *Names) saveAddresses() error {
 	if maps.EqualFunc(kept, na.saved, slices.Equal[[]netip.Addr]) {
 		return nil
 	}
-	if err := na.Save(addressBlob, kept); err != nil {
-		return fmt.Errorf("saving addresses: %w", err)
+	if err := na.Save(addressesFile, kept); err != nil {
+		return fmt.Errorf("saving endpoint addresses: %w", err)
 	}
 	na.saved = kept
 	return nil

@@ -1,6 +1,7 @@
-// Package lookup looks up the names of endpoints: those that are flattened into
-// addresses, those that are probed, and those that are answered as they are.
+// Package lookup resolves the host names of endpoints. It keeps the addresses of
+// flattened names up to date, provides the resolver that probes use, and checks that
+// names which are returned as CNAMEs without probing still resolve.
 //
-// The last known addresses are kept, on disk too: a failed resolver empties no
-// answer.
+// The last known addresses are cached in memory and on disk, so that a resolver failure
+// never causes an empty answer.
 package lookup

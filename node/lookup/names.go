@@ -14,16 +14,15 @@ import (
 	"meridian/node/current"
 )
 
-// Names looks up the names of endpoints: those that are flattened, probed or
-// answered as they are.
+// Names resolves the host names of endpoints.
 type Names struct {
 	*base.Base
 	current  *current.Publisher
 	Resolver *resolver.Resolver
 	flat     *resolver.Watch // flattened names
-	unprobed *resolver.Watch // names that are answered unprobed
+	unprobed *resolver.Watch // names that are returned in answers without being probed
 	steered  atomic.Pointer[map[dnswire.Name]steering]
-	saved    map[dnswire.Name][]netip.Addr // addresses on disk; owned by keepAddresses
+	saved    map[dnswire.Name][]netip.Addr // the addresses that were last saved; only saveAddresses uses it
 }
 
 // New makes the resolver of a node.
@@ -47,21 +46,21 @@ func New(b *base.Base, c *current.Publisher) (*Names, error) {
 	return na, err
 }
 
-// Follow replaces the names that are looked up by those of a plan.
+// Follow replaces the watched names with those of a plan.
 func (na *Names) Follow(g *current.Generation) error {
 	unprobed := slices.Sorted(maps.Keys(g.Index.Unprobed))
 	return errors.Join(na.flat.Set(g.ResolvedNames()), na.unprobed.Set(unprobed))
 }
 
-// Start starts the lookups, and saves addresses to disk.
+// Start starts the resolver and restores the addresses that the last run saved.
 func (na *Names) Start() {
 	na.Resolver.Start()
 	na.loadAddresses()
 }
 
-// Keep saves addresses to disk, and looks for names whose answers depend on the
-// client.
+// StartTasks starts saving the addresses periodically, and checking for names whose
+// answers depend on the client's location.
 func (na *Names) Keep() {
-	na.keepAddresses()
-	na.Every("steering of flattened names", steeringEvery, func() { na.FindSteering(na.Running()) })
+	na.startSaving()
+	na.Every("geo-steering check", steeringEvery, func() { na.FindSteering(na.Running()) })
 }

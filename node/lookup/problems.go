@@ -10,22 +10,23 @@ import (
 	"meridian/node/current"
 )
 
-// Doubts reports names that do not resolve, or do not resolve as they should.
+// Problems reports names that do not resolve, flattened names that are geo-steered, and
+// a resolver that appears to be broken.
 func (na *Names) Doubts(l *current.Live) []api.Problem {
-	return slices.Concat(na.missingNames(l), na.steeredNames(l), na.doubtfulNames())
+	return slices.Concat(na.missingNames(l), na.steeredNames(l), na.resolverProblems())
 }
 
-// Unknown reports flattened names without a known address, and those that could
-// not be looked up again in time.
+// AddressProblems reports flattened names that have no known address, or whose
+// addresses are stale.
 func Unknown(l *current.Live) []api.Problem {
 	var out []api.Problem
 	for _, name := range l.Generation.FlattenedNames() {
 		p := api.Problem{Severity: "warning", Subject: "name/" + string(name)}
 		switch a := l.Addresses[name]; {
 		case len(a.Addrs) == 0:
-			p.Code, p.Text = "address_unknown", fmt.Sprintf("no address of %s is known%s: endpoints that stand for it are not answered", name, whyUnknown(a.Err))
+			p.Code, p.Text = "address_unknown", fmt.Sprintf("no address is known for %s%s, so endpoints with this target are left out of DNS answers; check the name and this node's resolver", name, lookupFailure(a.Err))
 		case a.Stale:
-			p.Code, p.Text = "address_stale", fmt.Sprintf("%s cannot be looked up%s: its last known addresses stand for it", name, whyUnknown(a.Err))
+			p.Code, p.Text = "address_stale", fmt.Sprintf("cannot look up %s%s, so its last known addresses are used; check the name and this node's resolver", name, lookupFailure(a.Err))
 		default:
 			continue
 		}
@@ -34,17 +35,17 @@ func Unknown(l *current.Live) []api.Problem {
 	return out
 }
 
-// whyUnknown returns why a lookup failed, in brackets; empty if that is not
-// known.
-func whyUnknown(err error) string {
+// lookupFailure returns the reason why a lookup failed, in parentheses, or "" if the
+// reason is unknown.
+func lookupFailure(err error) string {
 	if kind := resolver.KindOf(err); kind != 0 {
 		return " (" + kind.Error() + ")"
 	}
 	return ""
 }
 
-// missingNames reports names that do not resolve but are answered all the same,
-// because no probe takes them out of the answers.
+// missingNames reports names that do not resolve but are still returned in answers,
+// because their endpoints are not probed.
 func (na *Names) missingNames(l *current.Live) []api.Problem {
 	var out []api.Problem
 	for _, name := range slices.Sorted(maps.Keys(l.Index.Unprobed)) {
@@ -54,7 +55,7 @@ func (na *Names) missingNames(l *current.Live) []api.Problem {
 			p := &l.Snapshot.Plan().Profiles[profile]
 			out = append(out, api.Problem{
 				Severity: "warning", Code: "name_missing", Subject: "name/" + string(name),
-				Text: fmt.Sprintf("%s/%s answers %s, of which clients get nothing (%s): it is always served, and no probe takes it out",
+				Text: fmt.Sprintf("endpoint %s/%s points to %s, which does not resolve (%s); it is still returned to clients because it is not probed, so fix its target or disable it",
 					p.Name, p.Endpoints[i].Name, name, kind.Error()),
 			})
 		}
@@ -62,15 +63,15 @@ func (na *Names) missingNames(l *current.Live) []api.Problem {
 	return out
 }
 
-// doubtfulNames reports a resolver that denies so many names at once that its
-// answers are not used.
-func (na *Names) doubtfulNames() []api.Problem {
+// resolverProblems reports a resolver that returns negative answers for so many names
+// that they are not trusted.
+func (na *Names) resolverProblems() []api.Problem {
 	names, example := na.Resolver.Doubtful()
 	if names == 0 {
 		return nil
 	}
 	return []api.Problem{{
 		Severity: "warning", Code: "resolver_doubtful", Subject: "resolver",
-		Text: fmt.Sprintf("%s denied, and the resolver is not believed: verdicts and known addresses are held: %v", api.Counted(names, "name is", "names are"), example),
+		Text: fmt.Sprintf("the resolver returns negative answers for %s and appears to be broken, so the last known addresses and health status are still used; check this node's resolver (for example: %v)", api.Counted(names, "name"), example),
 	}}
 }

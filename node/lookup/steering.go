@@ -13,22 +13,23 @@ import (
 	"meridian/routing"
 )
 
-// Rules for finding out whether the answers to flattened names depend on where
-// clients are.
+// Limits for checking whether flattened names are geo-steered, which means that their
+// answers depend on the client's location.
 const (
-	steeringEvery = 10 * time.Second
-	steeringHolds = time.Hour // how long a result is valid
-	steeringMost  = 20        // names checked in a row
+	steeringEvery     = 10 * time.Second
+	steeringValidity  = time.Hour // how long a result is valid
+	maxSteeringChecks = 20        // maximum number of names checked in one round
 )
 
-// steering is whether the answer to a name depends on where clients are.
+// steering is the result of checking whether a name is geo-steered.
 type steering struct {
 	found bool
 	at    time.Time
 }
 
-// FindSteering checks the flattened names that are due. Flattening bypasses
-// name servers that choose their answer by where clients are.
+// FindSteering checks the flattened names that have no recent result. Flattening a
+// geo-steered name defeats the steering, because the name is resolved from this node's
+// location instead of the client's.
 func (na *Names) FindSteering(ctx context.Context) {
 	l := na.current.Load()
 	if l == nil {
@@ -40,12 +41,12 @@ func (na *Names) FindSteering(ctx context.Context) {
 		if s, looked := known[name]; looked {
 			next[name] = s
 		}
-		if now.Sub(known[name].at) > steeringHolds && len(l.Addresses[name].Addrs) > 0 && len(due) < steeringMost {
+		if now.Sub(known[name].at) > steeringValidity && len(l.Addresses[name].Addrs) > 0 && len(due) < maxSteeringChecks {
 			due = append(due, name)
 		}
 	}
 	if len(due) > 0 {
-		here, there, found := distant(l.Structure.Clients())
+		here, there, found := distantClients(l.Structure.Clients())
 		for _, name := range due {
 			next[name] = steering{found && na.Resolver.Steered(ctx, name, here, there), now}
 		}
@@ -53,7 +54,7 @@ func (na *Names) FindSteering(ctx context.Context) {
 	na.steered.Store(&next)
 }
 
-// steering returns the results; they must not be changed.
+// steering returns the results of the checks. The caller must not modify them.
 func (na *Names) steering() map[dnswire.Name]steering {
 	if known := na.steered.Load(); known != nil {
 		return *known
@@ -61,15 +62,15 @@ func (na *Names) steering() map[dnswire.Name]steering {
 	return nil
 }
 
-// distant returns two client networks, one on each side of the Atlantic.
-func distant(t *routing.ClientTable) (america, europe netip.Prefix, found bool) {
+// distantClients returns one client network in North America and one in Europe.
+func distantClients(t *routing.ClientTable) (america, europe netip.Prefix, found bool) {
 	for i := range t.Len() {
 		b := routing.BlockID(i) //nolint:gosec // the table has as many
 		at := t.Prefix(b).Addr()
 		if at.Is6() || america.IsValid() && europe.IsValid() {
 			break
 		}
-		country, _, _ := strings.Cut(string(t.Info(t.Class(b)).Geo), "-") // it may be a state
+		country, _, _ := strings.Cut(string(t.Info(t.Class(b)).Geo), "-") // the code may include a state, as in US-WA
 		switch network := netip.PrefixFrom(at, 24).Masked(); country {
 		case "US", "CA":
 			america = network
@@ -82,11 +83,10 @@ func distant(t *routing.ClientTable) (america, europe netip.Prefix, found bool) 
 
 // steeredText explains what is wrong with flattening a name.
 func steeredText(name dnswire.Name) string {
-	return fmt.Sprintf("%s has other addresses for other clients, but it is flattened: everybody gets those that are near this node", name)
+	return fmt.Sprintf("%s resolves to different addresses depending on the client's location, but it is flattened, so all clients get the addresses chosen for this node; turn off flatten to preserve the geo-steering", name)
 }
 
-// steeredNames reports flattened names whose name servers choose the answer by
-// client.
+// steeredNames reports flattened names that are geo-steered.
 func (na *Names) steeredNames(l *current.Live) []api.Problem {
 	var out []api.Problem
 	known := na.steering()
@@ -98,7 +98,8 @@ func (na *Names) steeredNames(l *current.Live) []api.Problem {
 	return out
 }
 
-// NoteSteering adds to a trace that the name behind its answer is such a name.
+// NoteSteering adds a note to a trace if its answer comes from a flattened name that is
+// geo-steered.
 func (na *Names) NoteSteering(l *current.Live, t *routing.Trace) {
 	for _, endpoint := range t.Outcome.Endpoints {
 		id, known := l.EndpointOf(endpoint)

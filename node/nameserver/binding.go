@@ -14,39 +14,41 @@ import (
 	"meridian/node/delegation"
 )
 
-// stubAdvice is how to free port 53 from the stub of systemd-resolved.
-const stubAdvice = `systemd-resolved listens at 127.0.0.53:53, as Debian and Ubuntu install it, and takes port 53 from an address that stands for all. Either list the machine's own addresses under dns.listen, such as ["192.0.2.1:53"], or turn the stub off:
+// stubAdvice explains how to resolve a conflict with the stub listener of
+// systemd-resolved.
+const stubAdvice = `systemd-resolved listens on 127.0.0.53:53 (the default on Debian and Ubuntu), which prevents binding port 53 on a wildcard address. Either list the machine's own addresses under dns.listen, such as ["192.0.2.1:53"], or turn off its stub listener:
   mkdir -p /etc/systemd/resolved.conf.d
   printf '[Resolve]\nDNSStubListener=no\n' > /etc/systemd/resolved.conf.d/meridian.conf
   ln -sf /run/systemd/resolve/resolv.conf /etc/resolv.conf
   systemctl restart systemd-resolved`
 
-// explainBinding adds to the error of a DNS address what to do about it.
-func explainBinding(address string, err error) error {
+// explainBindError adds advice to the error from binding a DNS address.
+func explainBindError(address string, err error) error {
 	switch {
-	case errors.Is(err, syscall.EADDRINUSE) && stubbed(address):
+	case errors.Is(err, syscall.EADDRINUSE) && conflictsWithStub(address):
 		return fmt.Errorf("%w: %s", err, stubAdvice)
 	case errors.Is(err, syscall.EADDRINUSE):
-		return fmt.Errorf("%w: another program has it, which this names: ss -lunpt; stop that, or give another address under dns.listen", err)
+		return fmt.Errorf("%w; another program is using the port: find it with `ss -lunpt` and stop it, or change dns.listen", err)
 	case errors.Is(err, syscall.EACCES):
-		return fmt.Errorf("%w: ports below 1024 want the capability CAP_NET_BIND_SERVICE, which the systemd unit gives", err)
+		return fmt.Errorf("%w; ports below 1024 require the CAP_NET_BIND_SERVICE capability, which Meridian's systemd unit grants", err)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return fmt.Errorf("%w: no interface has it yet: see ip addr, and dns.listen", err)
+		return fmt.Errorf("%w; no network interface has this address yet: compare dns.listen with the output of `ip addr`", err)
 	}
 	return err
 }
 
-// Occupied warns of a DNS address that this machine's own resolver occupies.
+// CheckListen warns if a DNS address in a node file conflicts with systemd-resolved on
+// this machine.
 func Occupied(path string, c *configs.Node) configs.Problems {
-	if !c.Roles.DNS || !stubbed(c.DNS.Listen...) {
+	if !c.Roles.DNS || !conflictsWithStub(c.DNS.Listen...) {
 		return nil
 	}
-	return configs.Problems{{File: path, Line: 1, Column: 1, Path: "dns.listen", Warning: true, Message: "in use on this machine: " + stubAdvice}}
+	return configs.Problems{{File: path, Line: 1, Column: 1, Path: "dns.listen", Warning: true, Message: "the port is in use on this machine: " + stubAdvice}}
 }
 
-// stubbed reports whether the stub of systemd-resolved occupies one of some DNS
-// addresses.
-func stubbed(listen ...string) bool {
+// conflictsWithStub reports whether any of the addresses conflicts with a running stub
+// listener of systemd-resolved.
+func conflictsWithStub(listen ...string) bool {
 	for _, text := range listen {
 		if strings.HasPrefix(text, ":") {
 			text = "0.0.0.0" + text
@@ -59,10 +61,11 @@ func stubbed(listen ...string) bool {
 	return false
 }
 
-// stubAddr is where systemd-resolved answers local programs.
+// stubAddr returns the address of the stub listener of systemd-resolved.
 func stubAddr() netip.Addr { return netip.AddrFrom4([4]byte{127, 0, 0, 53}) }
 
-// stubListens looks for the stub among the machine's UDP sockets.
+// stubListens reports whether the kernel's table of UDP sockets lists the stub
+// listener.
 func stubListens(table string) bool {
 	f, err := os.Open(table)
 	if err != nil {
@@ -71,7 +74,7 @@ func stubListens(table string) bool {
 	defer func() { _ = f.Close() }() // read only
 	lines := bufio.NewScanner(io.LimitReader(f, 16<<20))
 	for lines.Scan() {
-		if fields := strings.Fields(lines.Text()); len(fields) > 1 && (fields[1] == "3500007F:0035" || fields[1] == "7F000035:0035") { // in the order of the machine's octets
+		if fields := strings.Fields(lines.Text()); len(fields) > 1 && (fields[1] == "3500007F:0035" || fields[1] == "7F000035:0035") { // the address is in host byte order
 			return true
 		}
 	}

@@ -13,16 +13,17 @@ import (
 	"meridian/node/base"
 )
 
-// cookieBlob is where a node without others keeps its secret.
-const cookieBlob = "cookie"
+// cookieFile is the state file with the cookie secret of a standalone node.
+const cookieFile = "cookie"
 
-// cookiePurpose names what the cookie secrets of a cluster are derived for.
+// cookiePurpose is the label from which a cluster's cookie secrets are derived. All
+// nodes must use the same one.
 const cookiePurpose = "dns cookies"
 
-// cookies returns the secrets of DNS cookies: those of the node file; else
-// secrets derived from the gossip keys, which all name servers share; else,
-// without a cluster, one that this node generated and keeps.
-func cookies(b *base.Base) (dnsserver.CookieSecrets, error) {
+// cookieSecrets returns the secrets for DNS cookies. They come from
+// dns.cookieSecretFile if it is set. Otherwise the nodes of a cluster derive shared
+// secrets from the gossip keys, and a standalone node generates a secret and stores it.
+func cookieSecrets(b *base.Base) (dnsserver.CookieSecrets, error) {
 	if path := b.Config.DNS.CookieSecretFile; path != "" {
 		text, err := textfile.ReadPrivate(path)
 		if err != nil {
@@ -34,18 +35,19 @@ func cookies(b *base.Base) (dnsserver.CookieSecrets, error) {
 		return sharedCookies(c.KeyFile)
 	}
 	var out dnsserver.CookieSecrets
-	if b.Restore(cookieBlob, "clients get new cookies", base.Exactly(out.Current[:])) {
+	if b.Restore(cookieFile, "clients are issued new DNS cookies", base.Exactly(out.Current[:])) {
 		return out, nil
 	}
-	_, _ = rand.Read(out.Current[:]) // never fails: it ends the process instead
-	if err := b.Disk.Save(cookieBlob, out.Current[:]); err != nil {
+	_, _ = rand.Read(out.Current[:]) // rand.Read never returns an error
+	if err := b.Disk.Save(cookieFile, out.Current[:]); err != nil {
 		b.Log.Warn("dns cookie secret not saved", "error", err)
 	}
 	return out, nil
 }
 
-// sharedCookies derives cookie secrets from gossip keys: the first is used, the
-// others are accepted too, so that a rotation costs no client its cookie.
+// sharedCookies derives cookie secrets from the gossip keys. The first one signs new
+// cookies and the others are still accepted, so that rotating keys does not invalidate
+// any client's cookie.
 func sharedCookies(keyFile string) (out dnsserver.CookieSecrets, err error) {
 	keys, err := configs.ReadGossipKeys(keyFile)
 	if err != nil {
@@ -62,13 +64,13 @@ func sharedCookies(keyFile string) (out dnsserver.CookieSecrets, err error) {
 	return out, nil
 }
 
-// parseCookies reads one secret a line, 32 hexadecimal digits each: the first
-// is used, the others are accepted too.
+// parseCookies parses a file with one secret of 32 hexadecimal digits per line. The
+// first one signs new cookies and the others are still accepted.
 func parseCookies(path, text string) (out dnsserver.CookieSecrets, err error) {
 	for i, line := range strings.Fields(text) {
 		raw, err := hex.DecodeString(line)
 		if err != nil || len(raw) != len(out.Current) {
-			return out, fmt.Errorf("%s: cookie secret %d: want %d hexadecimal digits", path, i+1, 2*len(out.Current))
+			return out, fmt.Errorf("%s: cookie secret %d must be %d hexadecimal digits", path, i+1, 2*len(out.Current))
 		}
 		if i == 0 {
 			copy(out.Current[:], raw)
@@ -77,7 +79,7 @@ func parseCookies(path, text string) (out dnsserver.CookieSecrets, err error) {
 		out.Others = append(out.Others, dnsserver.CookieSecret(raw))
 	}
 	if out.Current == (dnsserver.CookieSecret{}) {
-		return out, fmt.Errorf("%s: no cookie secret: want %d hexadecimal digits, not all zero", path, 2*len(out.Current))
+		return out, fmt.Errorf("%s has no usable cookie secret; the first line must be %d hexadecimal digits and not all zeros", path, 2*len(out.Current))
 	}
 	return out, nil
 }

@@ -1,6 +1,9 @@
-// Package nameserver is a node's part in serving its zones: it binds the DNS
-// server, gives it the secrets of DNS cookies and each value that is published,
-// and runs the check of the delegation. Replies are made by dnsserver.
+// Package nameserver runs a node's authoritative DNS server. It binds the addresses in
+// the node file, provides the secrets for DNS cookies, and runs the delegation check.
+// Package dnsserver builds the answers.
+//
+//	published snapshot ─► dnsserver.Server ─► resolvers
+//	                   └► delegation.Checker ─► parent zone and all name servers
 //
 //	current.Publisher ─► dnsserver.Server ─► resolvers
 //	                 └─► delegation.Checker ─► parent zone, all name servers

@@ -30,7 +30,7 @@ type UnknownLabel func(label []byte, resolver netip.Addr, now time.Time)
 // values to the server.
 func New(b *base.Base, p *current.Publisher, txt *challenges.Challenges, r *resolver.Resolver, unknown UnknownLabel) (*NameServer, error) {
 	agrees := prometheus.NewGauge(prometheus.GaugeOpts{
-		Name: "meridian_zone_delegation_ok", Help: "1 when parent and name servers agree about the delegation, 0 when not, -1 before the first check.",
+		Name: "meridian_zone_delegation_ok", Help: "Result of the last delegation check: 1 if the parent zone and the name servers match the plan, 0 if not, -1 before the first check.",
 	})
 	agrees.Set(-1)
 	if err := b.Registry.Register(agrees); err != nil {
@@ -56,7 +56,7 @@ func (s *NameServer) bind(txt *challenges.Challenges, unknown UnknownLabel) (err
 	s.Server, err = dnsserver.New(dnsserver.Options{
 		Listen: c.Listen, NSID: c.NSID,
 		Bind: func(address string, bind func() error) error {
-			return b.Spare(base.Listening(address, func() error { return explainBinding(address, bind()) }))
+			return b.Spare(base.Listening(address, func() error { return explainBindError(address, bind()) }))
 		},
 		Update:       txt.Update,
 		UnknownLabel: unknown,
@@ -66,11 +66,11 @@ func (s *NameServer) bind(txt *challenges.Challenges, unknown UnknownLabel) (err
 		Registerer:   b.Registry,
 	})
 	if err != nil {
-		return fmt.Errorf("binding the dns server: %w", err)
+		return fmt.Errorf("binding the DNS server: %w", err)
 	}
-	b.OnStop("dns server", s.Server.Shutdown)
-	return b.Spare(base.Part{Subject: "dns.cookies", Without: "clients get DNS cookies of this node alone", Get: func() error {
-		secrets, err := cookies(b)
+	b.OnStop("DNS server", s.Server.Shutdown)
+	return b.Spare(base.Part{Subject: "dns.cookies", Without: "DNS cookies issued by this node are not accepted by other name servers", Get: func() error {
+		secrets, err := cookieSecrets(b)
 		if err == nil {
 			s.Server.SetCookies(secrets)
 		}
@@ -78,7 +78,7 @@ func (s *NameServer) bind(txt *challenges.Challenges, unknown UnknownLabel) (err
 	}})
 }
 
-// Start answers queries and checks the delegation until the node stops.
+// Start starts answering queries and checking the delegation.
 func (s *NameServer) Start() {
 	if s.Server != nil {
 		s.Server.Start()
@@ -95,7 +95,8 @@ func (s *NameServer) Addrs() []netip.AddrPort {
 	return s.Server.Addrs()
 }
 
-// localPort returns the port of a loopback address that is bound; 0: none is.
+// localPort returns the port on which the server listens on a loopback address, or 0 if
+// there is none.
 func (s *NameServer) localPort() uint16 {
 	for _, at := range s.Addrs() {
 		if at.Addr().IsLoopback() {

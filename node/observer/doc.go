@@ -1,9 +1,10 @@
-// Package observer probes targets and follows the results of other nodes'
-// observers.
+// Package observer runs a node's health probes and exchanges the results with other
+// nodes.
 //
-//	prober ─► rows of this node ─► publisher, other nodes
-//	rows of other nodes ─► publisher, which decides by quorum
+//	this node's probes ─► its row of results ─► publisher and other nodes
+//	other nodes' rows  ─► publisher, which decides the health status by quorum
 //
-// It keeps the last verdicts on disk, and detects when its own node is slow or
-// has no contact to most locations.
+// The observer saves the health status of all targets, so that it survives a restart.
+// It also detects when its own node is overloaded or cannot reach most locations,
+// because the node's results are unreliable then.
 package observer

@@ -9,17 +9,17 @@ import (
 	"meridian/routing"
 )
 
-// frozenVerdict is a frozen verdict as stored on disk.
-type frozenVerdict struct {
+// frozenStatus is the stored health status of a target during a freeze.
+type frozenStatus struct {
 	Health  string `json:"health"`
 	Failing bool   `json:"failing,omitempty"`
 }
 
-// loadFrozen loads the verdicts that were frozen when the node stopped. If the
-// freeze is over, the first publish releases them.
+// loadFrozen restores the health statuses that were frozen when the node stopped. If
+// the freeze has ended since, the first publish discards them.
 func (ob *Observer) loadFrozen() {
-	var kept map[healthprobe.TargetID]frozenVerdict
-	if !ob.Restore(frozenBlob, "during a freeze, answers go by what probes find now", base.Into(&kept)) {
+	var kept map[healthprobe.TargetID]frozenStatus
+	if !ob.Restore(frozenFile, "if a freeze is active, answers use the current probe results instead of the frozen health status", base.Into(&kept)) {
 		return
 	}
 	verdicts := make(map[healthprobe.TargetID]healthprobe.Decision, len(kept))
@@ -36,14 +36,15 @@ func (ob *Observer) loadFrozen() {
 	ob.current.Do(func(p *current.Publisher) { p.Verdicts, p.Frozen = verdicts, true })
 }
 
-// followFreeze saves the frozen verdicts when a freeze begins or the targets change.
+// followFreeze saves the frozen health statuses when a freeze begins or the set of
+// targets changes.
 func (ob *Observer) followFreeze(prev, next *current.Live) {
 	if !current.Frozen(next.Outcome) || prev != nil && current.Frozen(prev.Outcome) && len(prev.Verdicts) == len(next.Verdicts) {
 		return
 	}
 	ob.Spawn(func() {
-		if err := ob.held.Do(); err != nil {
-			ob.Log.Warn("frozen verdicts not saved", "error", err)
+		if err := ob.frozenSaver.Do(); err != nil {
+			ob.Log.Warn("frozen health status not saved", "error", err)
 		}
 	})
 }
@@ -53,12 +54,12 @@ func (ob *Observer) saveFrozen() error {
 	if l == nil || !current.Frozen(l.Outcome) {
 		return nil
 	}
-	kept := make(map[healthprobe.TargetID]frozenVerdict, len(l.Verdicts))
+	kept := make(map[healthprobe.TargetID]frozenStatus, len(l.Verdicts))
 	for id, r := range l.Verdicts {
-		kept[id] = frozenVerdict{Health: r.Health.String(), Failing: r.Failing}
+		kept[id] = frozenStatus{Health: r.Health.String(), Failing: r.Failing}
 	}
-	if err := ob.Save(frozenBlob, kept); err != nil {
-		return fmt.Errorf("saving frozen verdicts: %w", err)
+	if err := ob.Save(frozenFile, kept); err != nil {
+		return fmt.Errorf("saving the frozen health status: %w", err)
 	}
 	return nil
 }

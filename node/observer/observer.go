@@ -12,28 +12,28 @@ import (
 	"meridian/node/members"
 )
 
-// Observer probes targets, and combines the results of all observers.
+// Observer probes targets and passes the results of all nodes to the publisher.
 type Observer struct {
 	*base.Base
 	members      *members.Members
 	current      *current.Publisher
-	held         store.Saver                // saves frozen verdicts
-	newest       map[string]cluster.Version // version of the newest row received from each voter, by key; owned by the cluster's worker
-	lastContact  atomic.Pointer[time.Time]  // last contact with most locations
-	apart        time.Time                  // when this node last had no contact to most locations; owned by Tick
-	doubt        selfDoubt
-	walltime     walltime
-	memberStates map[cluster.NodeID]cluster.MemberState // last logged states; owned by Tick
-	Prober       *healthprobe.Monitor                   // nil without the role
+	frozenSaver  store.Saver                // saves the frozen health statuses
+	newest       map[string]cluster.Version // the newest version received of each row, by key; only RowsChanged uses it
+	lastContact  atomic.Pointer[time.Time]  // when this node last reached most locations
+	lastIsolated time.Time                  // when this node last failed to reach most locations; only Tick uses it
+	lag          lagDetector
+	clock        clockWatch
+	memberStates map[cluster.NodeID]cluster.MemberState // the gossip states that were last logged; only Tick uses it
+	Prober       *healthprobe.Monitor                   // nil if the node does not have the probe role
 }
 
 // New returns the observer of a node, which does not probe yet.
 func New(m *members.Members, c *current.Publisher) *Observer {
 	ob := &Observer{Base: m.Base, members: m, current: c, newest: map[string]cluster.Version{}, memberStates: map[cluster.NodeID]cluster.MemberState{}}
-	ob.held.Save = ob.saveFrozen
+	ob.frozenSaver.Save = ob.saveFrozen
 	ob.lastContact.Store(&m.Started)
-	ob.walltime.epoch = m.Started
-	c.Spread = ob.spreadRow
-	m.Handle(CallRelease, ob.releaseAsked)
+	ob.clock.epoch = m.Started
+	c.Spread = ob.SendRow
+	m.Handle(CallRelease, ob.serveRelease)
 	return ob
 }

@@ -7,8 +7,8 @@ import (
 	"meridian/healthprobe"
 )
 
-// realProber is a prober that can also describe a probe.
-type realProber interface {
+// describingProber is a prober that can also describe a probe in detail.
+type describingProber interface {
 	healthprobe.Prober
 	healthprobe.Describer
 }
@@ -16,7 +16,7 @@ type realProber interface {
 // outageProber makes the probes of targets in an outage drill time out, as those of a
 // lost region do. The rest of the health path treats them like any other failure.
 type outageProber struct {
-	real     realProber
+	real     describingProber
 	outageOf func(healthprobe.TargetID) string // id of the drill, or "" if there is none
 }
 
@@ -39,7 +39,7 @@ func (p outageProber) Probe(ctx context.Context, t healthprobe.Target) healthpro
 	case <-time.After(t.Check.Timeout):
 	case <-ctx.Done():
 	}
-	if ctx.Err() != nil || p.outageOf(t.ID) == "" { // a drill that has ended must not take a target down
+	if ctx.Err() != nil || p.outageOf(t.ID) == "" { // a drill that has ended must not make a target unhealthy
 		return healthprobe.Result{At: start, Reason: healthprobe.ReasonCanceled}
 	}
 	return healthprobe.Result{

@@ -18,11 +18,11 @@ import (
 	"meridian/routing"
 )
 
-// healthBlob and frozenBlob are the state files of the last verdicts and of the
-// frozen ones.
+// healthFile and frozenFile are the state files with the latest and the frozen health
+// statuses.
 const (
-	healthBlob = "health"
-	frozenBlob = "frozen"
+	healthFile = "health"
+	frozenFile = "frozen"
 )
 
 // addrResolver adapts the resolver to the interface that probes use.
@@ -41,7 +41,8 @@ func (r addrResolver) LookupAddrs(ctx context.Context, host string) ([]netip.Add
 	return a.Addrs, err
 }
 
-// denials are the lookup failures that mean the name has no address.
+// denials maps the lookup errors that mean a name has no address to probe failure
+// reasons.
 func denials() map[resolver.Kind]healthprobe.Reason {
 	return map[resolver.Kind]healthprobe.Reason{
 		resolver.NXDomain: healthprobe.ReasonNXDomain, resolver.NoData: healthprobe.ReasonNoData, resolver.AliasLoop: healthprobe.ReasonAliasLoop,
@@ -79,7 +80,7 @@ func referencesOf(c *configs.Node) []string {
 	return out
 }
 
-// onRow passes what the prober sees to the publisher.
+// onRow passes this node's probe results to the publisher.
 func (ob *Observer) onRow(row healthprobe.Row) {
 	ob.current.Do(func(p *current.Publisher) {
 		p.Observe(time.Now(), row)
@@ -87,7 +88,8 @@ func (ob *Observer) onRow(row healthprobe.Row) {
 	})
 }
 
-// Follow is called after each publish.
+// Follow updates the observer from a new snapshot. The publisher calls it after each
+// publish.
 func (ob *Observer) Follow(prev, next *current.Live) {
 	ob.followFreeze(prev, next)
 	if ob.Prober == nil {
@@ -102,7 +104,7 @@ func (ob *Observer) Follow(prev, next *current.Live) {
 	}
 }
 
-// Start starts to probe and saves the verdicts to disk.
+// Start starts probing, and saves the health statuses periodically.
 func (ob *Observer) Start() error {
 	if ob.Prober == nil {
 		return nil
@@ -110,17 +112,17 @@ func (ob *Observer) Start() error {
 	if err := ob.Prober.Start(); err != nil {
 		return fmt.Errorf("starting the prober: %w", err)
 	}
-	ob.OnStop("last verdicts on disk", func(context.Context) error { return ob.saveHealth() })
-	ob.Every("verdicts on disk", base.SaveEvery, func() {
+	ob.OnStop("final save of health status", func(context.Context) error { return ob.saveHealth() })
+	ob.Every("saving health status", base.SaveEvery, func() {
 		if err := ob.saveHealth(); err != nil {
-			ob.Log.Warn("verdicts not saved", "error", err)
+			ob.Log.Warn("health status not saved", "error", err)
 		}
 	})
 	return nil
 }
 
-// Load reads the verdicts of the last run, and the frozen ones. They are used
-// until there are new ones.
+// Load restores the health statuses that the last run saved, including frozen ones.
+// They are used until new probe results arrive.
 func (ob *Observer) Load() {
 	ob.loadHealth()
 	ob.loadFrozen()
@@ -130,18 +132,17 @@ func (ob *Observer) loadHealth() {
 	if ob.Prober == nil {
 		return
 	}
-	ob.Restore(healthBlob, "targets have no verdict until they are probed", func(g store.Generation) error { return ob.Prober.Import(g.Data, time.Since(g.SavedAt)) })
+	ob.Restore(healthFile, "the health of targets is unknown until they are probed", func(g store.Generation) error { return ob.Prober.Import(g.Data, time.Since(g.SavedAt)) })
 }
 
-func (ob *Observer) saveHealth() error { return ob.Disk.Save(healthBlob, ob.Prober.Export()) }
+func (ob *Observer) saveHealth() error { return ob.Disk.Save(healthFile, ob.Prober.Export()) }
 
-// CallRelease releases a target that is down from its hold-down, at another
-// node.
+// CallRelease is the RPC method that ends the hold-down of an unhealthy target.
 const CallRelease = "release"
 
-// releaseAsked releases a target here, after an operator's order at another
-// node.
-func (ob *Observer) releaseAsked(_ context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
+// serveRelease handles CallRelease, which a node sends when an operator releases a
+// target there.
+func (ob *Observer) serveRelease(_ context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
 	if ob.Prober == nil {
 		return nil, nil
 	}

@@ -10,9 +10,9 @@ import (
 	"meridian/routing"
 )
 
-// spreadRow sends this node's probe results to the others, stamped with the
-// verdicts in force here.
-func (ob *Observer) spreadRow(row healthprobe.Row) {
+// SendRow sends this node's probe results to the other nodes. The publisher has added
+// this node's current health statuses to the row.
+func (ob *Observer) SendRow(row healthprobe.Row) {
 	if ob.members.Cluster.Load() == nil {
 		return
 	}
@@ -23,7 +23,8 @@ func (ob *Observer) spreadRow(row healthprobe.Row) {
 	}
 }
 
-// RowsChanged sends new rows to the publisher.
+// RowsChanged passes rows that have arrived from other nodes to the publisher. It must
+// not be called concurrently.
 func (ob *Observer) RowsChanged() {
 	l := ob.current.Load()
 	if l == nil {
@@ -53,7 +54,7 @@ func (ob *Observer) RowsChanged() {
 	}
 }
 
-// withdrawn returns the keys of rows from nodes that no longer vote, each once.
+// withdrawn forgets the rows of nodes that no longer vote, and returns their keys.
 func (ob *Observer) withdrawn(voters map[cluster.NodeID]routing.LocationName) []string {
 	var gone []string
 	for key := range ob.newest {

@@ -13,64 +13,66 @@ import (
 const (
 	// Interval is the time between two ticks.
 	Interval = time.Second
-	// rowLimit is the most bytes of one part of a row: a record has room for it.
+	// rowLimit is the maximum size in bytes of one part of a row, which must fit in a
+	// record.
 	rowLimit = 60_000
-	// AloneAfter is how long a node has no contact to most locations before its
-	// answers are marked.
+	// AloneAfter is how long a node must be unable to reach most locations before it marks
+	// its answers as coming from an isolated node.
 	AloneAfter = 30 * time.Second
 )
 
 const (
-	// lagLimit is how late a tick may be before this process counts as slow.
+	// lagLimit is how late a tick may be before this process is considered slow.
 	lagLimit = 300 * time.Millisecond
-	// lagTime is how long it counts as slow after a late tick.
-	lagTime = 10 * time.Second
+	// lagPeriod is how long the process is considered slow after a late tick.
+	lagPeriod = 10 * time.Second
 )
 
-// Tick checks for changes without an event: a clock that was set, a slow
-// process, nodes that gossip lost or found. It is called every Interval, and
-// reports whether gossip lost or found one.
+// Tick checks for changes that cause no event: a step of the system clock, a slow
+// process, and nodes that gossip has lost or found. It must be called every Interval.
+// It reports whether the gossip state of any node has changed.
 func (ob *Observer) Tick(now time.Time) (moved bool) {
 	ob.followClock(now)
 	if ob.Prober != nil {
-		ob.doubtSelf(now)
+		ob.checkLag(now)
 		ob.onRow(ob.Prober.Row())
 	}
 	alone := ob.Alone(now)
 	ob.current.Do(func(p *current.Publisher) { p.SetAlone(alone) })
-	ob.forgetUnreachable(now)
+	ob.allowForgetting(now)
 	return ob.followMembers()
 }
 
-// forgetUnreachable has this node forget unreachable nodes that may be forgotten, for a
-// moment: only while it has had contact to most locations for a time. Otherwise it may
-// be the one that is cut off, or that was suspended.
-func (ob *Observer) forgetUnreachable(now time.Time) {
+// allowForgetting lets the registry expire unreachable nodes for the next few seconds,
+// but only if this node has been running and reaching most locations for AloneAfter.
+// Otherwise this node may be the one that was isolated or suspended.
+func (ob *Observer) allowForgetting(now time.Time) {
 	if !ob.InTouch() {
-		ob.apart = now
+		ob.lastIsolated = now
 	}
-	if now.Sub(ob.apart) >= AloneAfter && now.Sub(ob.Since(now)) >= AloneAfter {
+	if now.Sub(ob.lastIsolated) >= AloneAfter && now.Sub(ob.Since(now)) >= AloneAfter {
 		until := now.Add(members.ContactTime)
 		ob.members.Replicas.Forgets.Store(&until)
 	}
 }
 
-// selfDoubt records whether this process is slow. It belongs to Tick.
-type selfDoubt struct {
+// lagDetector records whether this process is slow. Only Tick writes to it.
+type lagDetector struct {
 	ticked, lagged time.Time
 	slow           atomic.Bool
 }
 
-// Slow reports whether this process is what is slow.
-func (ob *Observer) Slow() bool { return ob.doubt.slow.Load() }
+// Slow reports whether this process is too slow for its probe results to be trusted.
+func (ob *Observer) Slow() bool { return ob.lag.slow.Load() }
 
-// doubtSelf has the prober abstain while this process is slow. Gossip's
-// awareness rises when replies of reachable nodes arrive late. It also rises
-// when a node is gone, and then only late ticks of this process count:
-// otherwise the loss of a region would make the remaining observers abstain
-// just when they have to report it.
-func (ob *Observer) doubtSelf(now time.Time) {
-	d := &ob.doubt
+// checkLag makes the prober abstain while this process is slow.
+//
+// Gossip's awareness score rises when replies from reachable nodes arrive late, but
+// also when a node is down. While a node is down, only late ticks count as evidence.
+// Otherwise the loss of a region would make the remaining observers abstain just when
+// they need to report it.
+func (ob *Observer) checkLag(now time.Time) {
+	d := &ob.lag
 	if !d.ticked.IsZero() && now.Sub(d.ticked) > Interval+lagLimit {
 		d.lagged = now
 	}
@@ -78,14 +80,14 @@ func (ob *Observer) doubtSelf(now time.Time) {
 	if ob.members.Cluster.Load() == nil {
 		return
 	}
-	lagging := !d.lagged.IsZero() && now.Sub(d.lagged) < lagTime
+	lagging := !d.lagged.IsZero() && now.Sub(d.lagged) < lagPeriod
 	slow := ob.members.Cluster.Load().Awareness() > 0 && (lagging || !ob.members.Missing())
 	d.slow.Store(slow)
 	ob.Prober.Distrust(slow)
 }
 
-// Alone reports whether this node has had no contact to most registered
-// locations for a while. A node without a cluster is never alone.
+// Alone reports whether this node has been unable to reach most registered locations
+// for AloneAfter. A standalone node is never alone.
 func (ob *Observer) Alone(now time.Time) bool {
 	if ob.InTouch() {
 		ob.lastContact.Store(&now)
@@ -106,8 +108,8 @@ func (ob *Observer) InTouch() bool {
 	return inTouch(ob.Config.Location, ob.members.Registered(), ages)
 }
 
-// inTouch reports whether a location has recent reports from most of the
-// locations where nodes are registered, counting itself.
+// inTouch reports whether there are recent reports from a majority of the locations
+// that have registered nodes. Location here always counts as reachable.
 func inTouch(here routing.LocationName, nodes []members.Registration, ages map[cluster.NodeID]time.Duration) bool {
 	all, reachable := map[routing.LocationName]bool{here: true}, map[routing.LocationName]bool{here: true}
 	for _, p := range nodes {
@@ -119,8 +121,8 @@ func inTouch(here routing.LocationName, nodes []members.Registration, ages map[c
 	return 2*len(reachable) > len(all)
 }
 
-// followMembers logs which nodes gossip has lost and found, and reports whether
-// there are any.
+// followMembers logs changes in the gossip state of nodes, and reports whether there
+// were any.
 func (ob *Observer) followMembers() (moved bool) {
 	if ob.members.Cluster.Load() == nil {
 		return false
@@ -131,7 +133,7 @@ func (ob *Observer) followMembers() (moved bool) {
 		moved = moved || was != m.State
 		if known && was != m.State {
 			name := ob.members.NameOf(id)
-			ob.Journal.Event("node_"+string(m.State), "node/"+name, "gossip state of node %s is %s, was %s", name, m.State, was)
+			ob.Journal.Event("node_"+string(m.State), "node/"+name, "the gossip state of node %s changed from %s to %s", name, was, m.State)
 			ob.Log.Info("member state changed", "peer", name, "peer_id", id, "from", was, "to", m.State)
 		}
 	}

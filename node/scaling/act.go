@@ -14,88 +14,89 @@ import (
 )
 
 const (
-	// byRules is the name under which rules give orders.
+	// byRules is the author recorded on scaling requests that autoscale rules make.
 	byRules = "autoscale"
-	// failing is how many attempts in a row have to fail before rules may replace an
-	// order that is open, and before status reports it.
-	failing = 3
-	// startTime is how long units may take to start after an order. Until then it
-	// counts as fresh: the number that was ordered is what the location has, where the
-	// driver cannot count.
+	// maxFailures is the number of consecutive failed attempts after which rules may
+	// replace a pending request and status reports a problem.
+	maxFailures = 3
+	// startTime is how long new units may take to start. If the driver cannot count units,
+	// the location is assumed to have the requested number for this long.
 	startTime = 5 * time.Minute
-	// countTime is how long a driver that can count may take to show what was ordered.
+	// countTime is how long a driver that can count units may take to reflect a completed
+	// request.
 	countTime = 15 * time.Second
 )
 
-// situation is how this node finds its location before it acts.
+// situation is the state of this node's location before an action.
 type situation struct {
-	order   *ordered // the latest; nil: there was none
-	open    bool     // it is not carried out yet
-	fresh   bool     // it was carried out so recently that the count may not show it
-	present int      // units that the location is meant to have
-	known   bool     // by the driver
-	alone   bool     // this node may be the one that is cut off
+	request  *request // the latest request; nil if there has been none
+	pending  bool     // the request has not been executed yet
+	fresh    bool     // the request was executed so recently that the unit count may not reflect it
+	present  int      // the number of units that the location is meant to have
+	known    bool     // the driver reported that number
+	isolated bool     // this node may be isolated from the others
 }
 
-func (s *Scaling) look(ctx context.Context, d driver.Driver, l *current.Live, r *roster) (is situation, err error) {
+func (s *Scaling) assess(ctx context.Context, d driver.Driver, l *current.Live, r *roster) (is situation, err error) {
 	here := s.Config.Location
-	is.order, is.alone = orderFor(l, here), s.cutOff(r)
-	done, ago := s.done(is.order.id(), r.now)
-	is.open = is.order != nil && !done && !r.applied(here, is.order.ID) && !r.superseded(here, is.order)
+	is.request, is.isolated = latestRequest(l, here), s.maybeIsolated(r)
+	done, ago := s.done(is.request.id(), r.now)
+	is.pending = is.request != nil && !done && !r.applied(here, is.request.ID) && !r.superseded(here, is.request)
 	is.present, is.known, err = d.Units(ctx)
 	is.fresh = done && (ago < countTime || !is.known && ago < startTime)
 	if !is.known && is.fresh {
-		is.present = is.order.to
+		is.present = is.request.to
 	}
-	if is.present, err = r.counted(here, is.present, is.known || is.fresh, err); err != nil {
+	if is.present, err = r.unitCount(here, is.present, is.known || is.fresh, err); err != nil {
 		return is, fmt.Errorf("counting units: %w", err)
 	}
 	return is, nil
 }
 
-// act does one thing: it carries out the latest order if nobody has yet, or has
-// the rules give another one. It returns when to look again.
+// act performs one action. It either executes the latest request if that is still
+// pending, or evaluates the rules and makes a new request. It returns how long to wait
+// before the next action.
 func (s *Scaling) act(ctx context.Context, d driver.Driver, l *current.Live, r *roster, a *attempt) (pause time.Duration, err error) {
-	is, err := s.look(ctx, d, l, r)
+	is, err := s.assess(ctx, d, l, r)
 	if err != nil {
 		return 0, err
 	}
-	s.count(is.present)
+	s.setUnits(is.present)
 	s.removeScaledAway(l, r, &is)
-	if !is.open || a.failed >= failing {
+	if !is.pending || a.failed >= maxFailures {
 		f := s.evaluate(ctx, l, &is)
 		s.mu.Lock()
-		f.follow(s.found)
-		s.found = f
+		f.trackMissing(s.evaluation)
+		s.evaluation = f
 		s.mu.Unlock()
-		if f.wants(is.order, is.open, is.fresh) {
-			return 0, s.give(f, &is)
+		if f.wantsChange(is.request, is.pending, is.fresh) {
+			return 0, s.requestByRules(f, &is)
 		}
 	}
 	answer := ""
 	switch {
-	case !is.open, is.alone && is.order.By == byRules:
+	case !is.pending, is.isolated && is.request.By == byRules:
 		return evaluateEvery, nil
-	case !is.known || is.present != is.order.to || a.unfinished(is.order.ID):
-		a.begun = is.order.ID
-		if answer, err = d.Scale(ctx, s.task(l, is.order, is.present)); err != nil {
+	case !is.known || is.present != is.request.to || a.unfinished(is.request.ID):
+		a.begun = is.request.ID
+		if answer, err = d.Scale(ctx, s.task(l, is.request, is.present)); err != nil {
 			return 0, err
 		}
 	}
 	a.begun = intent.ID{}
-	s.finish(l, is.order, is.present, answer)
+	s.finish(l, is.request, is.present, answer)
 	return 0, nil
 }
 
-// count records how many units the location is meant to have.
-func (s *Scaling) count(units int) {
+// setUnits records the number of units that the location is meant to have.
+func (s *Scaling) setUnits(units int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.units = &units
 }
 
-// task is an order as drivers and notifications have it.
-func (s *Scaling) task(l *current.Live, o *ordered, present int) driver.Order {
+// task converts a request to the form that drivers and webhooks use.
+func (s *Scaling) task(l *current.Live, o *request, present int) driver.Order {
 	out := driver.Order{
 		ID: o.ID.String(), Location: string(s.Config.Location), Display: s.Config.Display, Service: l.Service.Name,
 		From: present, To: o.to, By: o.By, Reason: o.Reason, At: o.at,
@@ -106,36 +107,36 @@ func (s *Scaling) task(l *current.Live, o *ordered, present int) driver.Order {
 	return out
 }
 
-// finish records that an order is carried out: on disk, at the other nodes, and
-// at the webhooks of the setting.
-func (s *Scaling) finish(l *current.Live, o *ordered, before int, answer string) {
+// finish records that a request has been executed. It saves that fact, reports it to
+// the other nodes, and notifies the setting's webhooks.
+func (s *Scaling) finish(l *current.Live, o *request, before int, answer string) {
 	s.mu.Lock()
-	s.units, s.answer = &o.to, replica.Cut(answer, replica.MaxScalingText)
+	s.units, s.driverOutput = &o.to, replica.Cut(answer, replica.MaxScalingText)
 	s.mu.Unlock()
 	s.actions.WithLabelValues(resultDone).Inc()
 	s.Log.Info("location scaled", "location", string(s.Config.Location), "from", before, "to", o.to, "by", o.By, "answer", answer)
-	s.learn(o.ID)
+	s.markApplied(o.ID)
 	s.spread()
 	if covered := l.Service.Autoscale[s.Config.Location]; covered != nil {
 		s.notify(covered.Webhooks, s.task(l, o, before))
 	}
 }
 
-// give orders the number that rules want, unless somebody has given another order
-// meanwhile.
-func (s *Scaling) give(f *found, is *situation) error {
+// requestByRules requests the number of units that the rules have decided on, unless
+// another request has arrived in the meantime.
+func (s *Scaling) requestByRules(f *evaluation, is *situation) error {
 	here := s.Config.Location
-	if orderFor(s.current.Load(), here).id() != is.order.id() {
+	if latestRequest(s.current.Load(), here).id() != is.request.id() {
 		return nil
 	}
-	why := sentence(f.Why)
-	c, err := command(here, f.present, f.Units, is.order.nextCooldowns(f.Rule, f.at), byRules, why, is.order.past(is.open))
+	why := sanitizeReason(f.Why)
+	c, err := command(here, f.present, f.Units, is.request.nextCooldowns(f.Rule, f.at), byRules, why, is.request.history(is.pending))
 	if err != nil {
 		return err
 	}
 	change, err := s.orders.Order(s.Running(), []intent.Command{c}, api.Terms{By: byRules, Reason: why, Wait: api.WaitNone, Timeout: delivery.NodeTime})
 	if err != nil {
-		return fmt.Errorf("ordering %s: %w", api.Counted(f.Units, "unit"), err)
+		return fmt.Errorf("requesting %s: %w", api.Counted(f.Units, "unit"), err)
 	}
 	if s.Audit == nil {
 		return nil
@@ -149,16 +150,16 @@ func (s *Scaling) give(f *found, is *situation) error {
 	return nil
 }
 
-// learn remembers that an order is carried out.
-func (s *Scaling) learn(id intent.ID) {
+// markApplied records and saves that a request has been executed.
+func (s *Scaling) markApplied(id intent.ID) {
 	s.mu.Lock()
 	s.applied, s.learned = id, time.Now()
 	s.mu.Unlock()
-	s.Saved(stateBlob, s.Save(stateBlob, stored{id}))
+	s.Saved(stateFile, s.Save(stateFile, stored{id}))
 }
 
-// done reports whether this node knows that an order is carried out, and how long
-// ago it learned that.
+// done reports whether this node knows that a request has been executed, and how long
+// ago it found out.
 func (s *Scaling) done(id intent.ID, now time.Time) (done bool, ago time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

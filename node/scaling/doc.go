@@ -1,34 +1,43 @@
-// Package scaling gives each location the number of units that it needs: nodes
-// with a gateway.
+// Package scaling adjusts the number of units in each location. A unit is a node with a
+// gateway.
 //
-//	setting, samples, units ─► autoscale.Evaluate ─┐
-//	meridian scale NAME N ─────────────────────────┴► order ─► all nodes, on their disks
-//	order that is not carried out yet ─► driver of the acting node ─► its report: done, or the error
+//	autoscale rules and metrics ─┐
+//	meridian scale NAME N ───────┴► scaling request ─► stored on all nodes
+//	pending request ─► driver of the acting node ─► result in that node's report
 //
-// What is wanted is an order like any other (intent.Units), with the time of the last
-// rule action and the latest changes in its detail: any node can go on from there. It is carried
-// out once. After that the driver's own count is the present number, so that what
-// others change (kubectl scale) stays until a rule acts or a limit is broken.
+// # Requests
 //
-// Of the nodes of a location that have a driver and send reports, the one that
-// runs longest acts; one that was suspended counts as restarted. Its report says which order
-// was carried out last, and all nodes of the location keep that on disk. If it dies
-// in the middle, the next one sees that the order is open, and carries it out. An
-// attempt that fails is repeated with growing pauses until it succeeds. A newer order
-// ends what is under way.
+// A scaling request is stored as an override (intent.Units). Its detail holds the time
+// of the last rule action and the recent history, so that any node can take over. Each
+// request is executed once. After that, the driver's own count is the current number of
+// units, so an external change such as kubectl scale lasts until a rule fires or a
+// limit is exceeded.
 //
-// After a scale-in, the acting node removes the units that have stopped from the
-// registry (removal.go).
+// # The acting node
 //
-// Orders of people are always carried out, and rules replace one that is open only
-// after it has failed a few times. Rules wait while
+// One node executes the requests of each location: the longest-running one that has a
+// driver and is sending reports. A node that was suspended counts as restarted. Its
+// report names the last request that it executed, and all nodes in the location save
+// that. If it dies during a request, the next node sees that the request is pending and
+// executes it. A failed attempt is retried with exponential backoff until it succeeds.
+// A newer request cancels the one in progress.
 //
-//   - the acting node lacks the reports of another one of its location and those of
-//     most locations: it may be the one that is cut off. A location whose own nodes all
-//     reach each other goes on while others are lost, for then it has their clients too;
-//   - the location is disabled, by an operator or a drill: it keeps its units for the
-//     clients that come back, and what is measured in that time does not count later.
-//     One that leaves the plan is disabled first, and people stop its units;
-//   - verdicts are frozen: then only operators change what clients get;
-//   - the setting is not enabled.
+// After a scale-in, the acting node removes the stopped units from the registry
+// (removal.go).
+//
+// # When rules are suspended
+//
+// Operators' requests are always executed. Rules replace a pending request only after
+// it has failed several times, and they are suspended in these cases:
+//
+//   - The acting node has no reports from another node in its location, nor from
+//     most locations, so it may be isolated. A location whose nodes all reach each
+//     other continues to scale when other locations are lost, because it is then
+//     serving their clients too.
+//   - The location is disabled by an operator or a drill. It keeps its units for
+//     the clients that will return, and metrics from that period are ignored later.
+//     A location is disabled before it is removed from the plan, and operators
+//     stop its units.
+//   - A freeze is active, so only operators may change how clients are served.
+//   - The autoscale setting is disabled.
 package scaling

@@ -2,10 +2,10 @@ package scaling
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// Results of actions.
+// Values of the result label.
 const resultDone, resultFailed = "done", "failed"
 
-// gauges are the numbers of units of all locations, read when metrics are.
+// gauges exports the unit counts of all locations. They are computed on each scrape.
 type gauges struct {
 	*Scaling
 	present, wanted *prometheus.Desc
@@ -14,8 +14,8 @@ type gauges struct {
 func newGauges(s *Scaling) gauges {
 	return gauges{
 		s,
-		prometheus.NewDesc("meridian_autoscale_units", "Units that a location is meant to have now.", []string{"location"}, nil),
-		prometheus.NewDesc("meridian_autoscale_units_wanted", "Units that were ordered for a location, or else that it has.", []string{"location"}, nil),
+		prometheus.NewDesc("meridian_autoscale_units", "Number of units that a location is currently meant to have.", []string{"location"}, nil),
+		prometheus.NewDesc("meridian_autoscale_units_wanted", "Number of units in the pending scaling request of a location, or its current number if no request is pending.", []string{"location"}, nil),
 	}
 }
 

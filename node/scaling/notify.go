@@ -11,9 +11,10 @@ import (
 )
 
 const (
-	// notifyTime is how long a notification that fails is repeated.
-	notifyTime = 10 * time.Minute
-	// maxNotifying is how many notifications are sent or wait to be repeated at once.
+	// notifyRetryPeriod is how long a failing notification is retried.
+	notifyRetryPeriod = 10 * time.Minute
+	// maxNotifying is the maximum number of notifications that are in flight or waiting for
+	// a retry.
 	maxNotifying = 100
 )
 
@@ -23,25 +24,25 @@ func (s *Scaling) notify(hooks []driver.Webhook, task driver.Order) {
 		select {
 		case s.notifying <- struct{}{}:
 		default:
-			s.unsent(task, errors.New("too many others wait to be repeated"))
+			s.notificationFailed(task, errors.New("too many earlier notifications are waiting to be retried"))
 			continue
 		}
 		s.Spawn(func() {
 			defer func() { <-s.notifying }()
-			err := outgoing.Repeat(s.Running(), notifyTime, func(ctx context.Context) error {
+			err := outgoing.Repeat(s.Running(), notifyRetryPeriod, func(ctx context.Context) error {
 				_, err := driver.Notify(ctx, &hooks[i], task)
 				return err
 			}, nil)
 			if err != nil {
-				s.unsent(task, err)
+				s.notificationFailed(task, err)
 			}
 		})
 	}
 }
 
-// unsent reports that a webhook was not notified of a change.
-func (s *Scaling) unsent(task driver.Order, err error) {
+// notificationFailed reports that a webhook was not notified of a change.
+func (s *Scaling) notificationFailed(task driver.Order, err error) {
 	s.Log.Warn("autoscale notification failed", "location", task.Location, "error", err)
-	s.Journal.Event("notification_failed", "location/"+task.Location, "a webhook was not notified that %s has %s: %v",
+	s.Journal.Event("notification_failed", "location/"+task.Location, "could not notify a webhook that %s was scaled to %s: %v",
 		task.Display, api.Counted(task.To, "unit"), err)
 }

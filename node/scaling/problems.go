@@ -8,14 +8,14 @@ import (
 	"meridian/node/current"
 )
 
-// Problems reports locations whose number of units cannot follow their load.
+// Problems reports the locations that cannot be scaled to match their load.
 func (s *Scaling) Problems(l *current.Live) (out []api.Problem) {
 	add := base.Collect(&out)
 	r := s.roster(time.Now())
 	for i := range l.Service.Regions {
 		region := &l.Service.Regions[i]
 		subject, covered := "location/"+string(region.Name), l.Service.Autoscale[region.Name]
-		n, err := r.able(region.Name)
+		n, err := r.requireActing(region.Name)
 		if err != nil {
 			if covered.Acts() {
 				add("warning", "scaling_unattended", subject, "autoscale setting %s has no effect on %s: %v", covered.Setting.Name, region.Display, err)
@@ -23,16 +23,16 @@ func (s *Scaling) Problems(l *current.Live) (out []api.Problem) {
 			continue
 		}
 		report := r.reports[n.ID].Scaling
-		if report.Attempts >= failing {
-			add("warning", "scaling_failing", subject, "node %s has failed %d times to change the number of units of %s, and tries again: %s",
+		if report.Attempts >= maxFailures {
+			add("warning", "scaling_failing", subject, "node %s has failed %d times to scale %s and is still retrying: %s",
 				n.Name, report.Attempts, region.Display, report.Error)
 		}
 		if report.Full && covered.Acts() {
-			add("warning", "scaling_limit", subject, "%s needs more units than autoscale setting %s allows: meridian autoscale show %s",
+			add("warning", "scaling_limit", subject, "%s needs more units than autoscale setting %s allows; check `meridian autoscale show %s` and consider raising the maximum",
 				region.Display, covered.Setting.Name, region.Name)
 		}
 		if report.Missing && covered.Acts() {
-			add("warning", "scaling_metrics_missing", subject, "a metric of autoscale setting %s is missing or incomplete in %s, so scale-in is suspended: meridian autoscale show %s",
+			add("warning", "scaling_metrics_missing", subject, "a metric of autoscale setting %s is missing or incomplete in %s, so scale-in is suspended; for details, run `meridian autoscale show %s`",
 				covered.Setting.Name, region.Display, region.Name)
 		}
 	}

@@ -18,25 +18,25 @@ import (
 )
 
 const (
-	// stopTime is how long after a scale-in a unit that vanishes without a clean
-	// shutdown is taken to have been stopped by the driver.
+	// stopTime is the period after a scale-in during which a unit that disappears without a
+	// clean shutdown is assumed to have been stopped by the driver.
 	stopTime = 15 * time.Minute
-	// reportGap is how much older than a scale-in the last report of a unit that it
-	// stopped can be. Nodes report every second.
+	// reportGap is how much older than a scale-in the last report of a unit that it stopped
+	// can be. Nodes report every second.
 	reportGap = 2 * time.Second
-	// maxRemovals is how many removals of a location are kept for nodes that missed
+	// maxRemovals is the number of removals retained per location for nodes that missed
 	// them. They must fit in intent.MaxDetail.
 	maxRemovals = 100
 )
 
 // scaleIns sums up the recent scale-ins of a location.
 type scaleIns struct {
-	units int       // that they were to stop
-	since time.Time // of the first one
+	units int       // the number of units that they removed
+	since time.Time // the time of the earliest one
 }
 
 // recentScaleIns returns the scale-ins whose units may still be stopping.
-func (o *ordered) recentScaleIns(now time.Time) (out scaleIns) {
+func (o *request) recentScaleIns(now time.Time) (out scaleIns) {
 	for _, c := range o.changes() {
 		if at := o.timeOf(c); !c.Replaced && c.To < c.From && now.Sub(at) < stopTime {
 			out = scaleIns{out.units + c.From - c.To, at.Add(-reportGap)}
@@ -45,11 +45,12 @@ func (o *ordered) recentScaleIns(now time.Time) (out scaleIns) {
 	return out
 }
 
-// scaledAway returns the gateways of a location that have stopped because it needs
-// only wanted units. Drivers do not say which nodes they stop, so it goes by the
-// surplus of registered gateways. Nodes that shut down cleanly come first. A node
-// that just vanished counts only if it did so after a recent scale-in that no other
-// node accounts for; otherwise it has crashed. keep reports the nodes that must stay.
+// scaledAway returns the gateways of a location that have stopped because it was scaled
+// in to wanted units. Drivers do not say which nodes they stop, so it infers them from
+// the surplus of registered gateways. Nodes that shut down cleanly are chosen first. A
+// node that just disappeared is chosen only if it did so after a recent scale-in that
+// no other node accounts for; otherwise it is assumed to have crashed. keep reports
+// whether a node must stay in the registry.
 func (r *roster) scaledAway(location routing.LocationName, wanted int, recent scaleIns, earlier []replica.Removal, keep func(members.Registration) bool) []members.Registration {
 	var stopped, vanished []members.Registration
 	surplus, unexplained := -wanted, recent.units
@@ -82,18 +83,18 @@ func (r *roster) scaledAway(location routing.LocationName, wanted int, recent sc
 // removeScaledAway removes the nodes that were scaled away from the registry of all
 // nodes. If that fails, the next evaluation tries again.
 func (s *Scaling) removeScaledAway(l *current.Live, r *roster, is *situation) {
-	if is.open || is.alone || !is.known && is.order == nil {
+	if is.pending || is.isolated || !is.known && is.request == nil {
 		return
 	}
 	wanted := is.present
 	if !is.known {
-		wanted = is.order.to
+		wanted = is.request.to
 	}
 	target := intent.Target{Object: intent.LocationObject(string(s.Config.Location)), Property: intent.RemovedUnits}
 	setting, gossip := l.Outcome.At(target), s.members.Gossip()
 	earlier := replica.RemovalsIn(&setting)
 	plan, _ := s.members.Replicas.Newest()
-	nodes := r.scaledAway(s.Config.Location, wanted, is.order.recentScaleIns(r.now), earlier, func(n members.Registration) bool {
+	nodes := r.scaledAway(s.Config.Location, wanted, is.request.recentScaleIns(r.now), earlier, func(n members.Registration) bool {
 		return gossip[n.ID].State.Live() || n.ID == plan.Writer || n.Name == l.Service.PrimaryNode
 	})
 	if len(nodes) == 0 {
@@ -111,7 +112,7 @@ func (s *Scaling) remove(target intent.Target, r *roster, nodes []members.Regist
 	for _, n := range nodes {
 		var version cluster.Version
 		for _, e := range s.members.Replicas.Registry.Of(string(n.ID)) {
-			if e.Value.State == n.State { // otherwise it has just been started again
+			if e.Value.State == n.State { // otherwise the node has just restarted
 				version = e.Record.Version
 			}
 		}
@@ -123,7 +124,7 @@ func (s *Scaling) remove(target intent.Target, r *roster, nodes []members.Regist
 	if err != nil {
 		return err
 	}
-	why := sentence("scaled away: " + strings.Join(names, ", "))
+	why := sanitizeReason("scaled away: " + strings.Join(names, ", "))
 	_, err = s.orders.Order(s.Running(), []intent.Command{{
 		Object: target.Object, Property: target.Property, Text: strconv.Itoa(len(removals)), By: byRules, Reason: why, Detail: detail,
 	}}, api.Terms{By: byRules, Reason: why, Wait: api.WaitNone, Timeout: delivery.NodeTime})

@@ -91,7 +91,7 @@ func TestLastAction(t *testing.T) {
 		{"older node, person", "alice", "", `{"from":2}`, never},
 		{"recorded", "alice", "", `{"from":2,"sinceAction":60000000000,` + earlier + `}`, time.Minute},
 	} {
-		o := &ordered{Held: intent.Held{Value: intent.Value{ID: intent.ID{Time: intent.TimeOf(at)}, By: c.by, Reason: c.reason}}, at: at}
+		o := &request{Held: intent.Held{Value: intent.Value{ID: intent.ID{Time: intent.TimeOf(at)}, By: c.by, Reason: c.reason}}, at: at}
 		if err := json.Unmarshal([]byte(c.detail), &o.detail); err != nil {
 			t.Fatal(err)
 		}

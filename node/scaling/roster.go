@@ -16,21 +16,21 @@ import (
 )
 
 const (
-	// goneAfter is the age of a node's last report at which another one acts in its
-	// place. It is longer than members.ContactTime, so that a node that is cut off
-	// finds that out first.
+	// goneAfter is how long the acting node may be silent before another node takes over.
+	// It is longer than members.ContactTime, so that an isolated node notices its isolation
+	// first.
 	goneAfter = base.PauseTime
-	// settleTime is how long after its start, or a break, a node waits for reports of the others of
-	// its location: they may know that an order was carried out.
+	// settleTime is how long a node waits for reports from the other nodes in its location
+	// after it starts or resumes. They may know that a request has already been executed.
 	settleTime = 15 * time.Second
 )
 
-// roster is which nodes there are, and what they have reported.
+// roster is a snapshot of the registered nodes and their latest reports.
 type roster struct {
 	nodes   []members.Registration
 	reports map[cluster.NodeID]members.Report
 	now     time.Time
-	began   time.Time // since when this node has listened
+	began   time.Time // when this node started or last resumed
 }
 
 func (s *Scaling) roster(now time.Time) roster {
@@ -47,7 +47,8 @@ func (r *roster) of(location routing.LocationName) (out []members.Registration) 
 	return out
 }
 
-// age is how long ago a node wrote its last report; known is false without one.
+// age returns the age of a node's last report. If there is none, known is false and age
+// is the time that this node has been waiting for one.
 func (r *roster) age(n members.Registration) (age time.Duration, known bool) {
 	report, known := r.reports[n.ID]
 	if !known {
@@ -56,9 +57,9 @@ func (r *roster) age(n members.Registration) (age time.Duration, known bool) {
 	return r.now.Sub(report.LastSeen), true
 }
 
-// drivers lists the nodes of a location that have a driver, whether they still
-// send reports or not. One that is leaving goes on until it has stopped, so that nobody
-// else begins what it is doing.
+// drivers lists the nodes of a location that have a driver, whether or not they still
+// send reports. A node that is shutting down is included until it has stopped, so that
+// no other node repeats its action in progress.
 func (r *roster) drivers(location routing.LocationName) (out []members.Registration) {
 	for _, n := range r.nodes {
 		if n.Place == location && r.reports[n.ID].Scaling != nil {
@@ -68,8 +69,8 @@ func (r *roster) drivers(location routing.LocationName) (out []members.Registrat
 	return out
 }
 
-// acting returns the node that acts for a location: of those with a driver that
-// send reports the one that runs longest, then the smallest id.
+// acting returns the acting node of a location: the longest-running one that has a
+// driver and sends reports. Ties are broken by the lowest ID.
 func (r *roster) acting(location routing.LocationName) (n members.Registration, known bool) {
 	reporting := slices.DeleteFunc(r.drivers(location), func(n members.Registration) bool {
 		age, _ := r.age(n)
@@ -83,8 +84,9 @@ func (r *roster) acting(location routing.LocationName) (n members.Registration, 
 	}), true
 }
 
-// able returns the node that can change the units of a location now.
-func (r *roster) able(location routing.LocationName) (members.Registration, error) {
+// requireActing returns the acting node of a location, or an error that explains why
+// there is none.
+func (r *roster) requireActing(location routing.LocationName) (members.Registration, error) {
 	n, known := r.acting(location)
 	if known {
 		return n, nil
@@ -94,13 +96,13 @@ func (r *roster) able(location routing.LocationName) (members.Registration, erro
 		names = append(names, n.Name)
 	}
 	if len(names) == 0 {
-		return n, api.Errorf(api.Conflict, "no node of %s can change its number of units: want a section scaling in the node file of one", location)
+		return n, api.Errorf(api.Conflict, "no node in %s has a scaling driver; add a scaling section to the node file of one of its nodes", location)
 	}
-	return n, api.Errorf(api.Unavailable, "the nodes that can change the number of units of %s cannot be reached: %s", location, strings.Join(names, ", "))
+	return n, api.Errorf(api.Unavailable, "cannot scale %s, because all nodes with a scaling driver are unreachable: %s", location, strings.Join(names, ", "))
 }
 
-// applied reports whether any node of a location knows that an order was carried
-// out.
+// applied reports whether any node of a location knows that a request has been
+// executed.
 func (r *roster) applied(location routing.LocationName, id intent.ID) bool {
 	return slices.ContainsFunc(r.nodes, func(n members.Registration) bool {
 		report := r.reports[n.ID].Scaling
@@ -108,24 +110,25 @@ func (r *roster) applied(location routing.LocationName, id intent.ID) bool {
 	})
 }
 
-// superseded reports whether a node of a location has carried out a later order, which
-// this node has yet to receive.
-func (r *roster) superseded(location routing.LocationName, o *ordered) bool {
+// superseded reports whether a node of a location has executed a later request that
+// this node has not received yet.
+func (r *roster) superseded(location routing.LocationName, o *request) bool {
 	return slices.ContainsFunc(r.nodes, func(n members.Registration) bool {
 		report := r.reports[n.ID].Scaling
 		return n.Place == location && report != nil && o.ID.Less(report.Applied) && !o.Seen.Has(report.Applied)
 	})
 }
 
-// acts reports whether this node acts for its location now.
-func (s *Scaling) acts(r *roster) bool {
+// isActing reports whether this node is the acting node of its location.
+func (s *Scaling) isActing(r *roster) bool {
 	n, known := r.acting(s.Config.Location)
 	return known && n.ID == s.members.Replicas.Id() && r.informed(n.Place)
 }
 
-// informed reports whether this node knows what the others of a location have done, or
-// has waited long enough for it. Until it has heard most nodes its registry is that
-// of its last run, where nodes that are back may be listed as leaving.
+// informed reports whether this node knows what the other nodes of a location have
+// done, or has waited settleTime for their reports. It needs reports from most nodes
+// first, because until then its registry dates from its last run and may list running
+// nodes as leaving.
 func (r *roster) informed(location routing.LocationName) bool {
 	heard := 0
 	for _, n := range r.nodes {
@@ -136,12 +139,14 @@ func (r *roster) informed(location routing.LocationName) bool {
 	return 2*heard > len(r.nodes) && r.complete(location) || r.now.Sub(r.began) >= settleTime
 }
 
-// cutOff reports whether this node may be the one that is cut off: another one of
-// its location sends no reports, and neither do most locations.
-func (s *Scaling) cutOff(r *roster) bool { return !r.complete(s.Config.Location) && !s.inTouch() }
+// maybeIsolated reports whether this node may be isolated: it has no reports from some
+// node in its location, nor from most locations.
+func (s *Scaling) maybeIsolated(r *roster) bool {
+	return !r.complete(s.Config.Location) && !s.inTouch()
+}
 
-// complete reports whether the reports of all nodes of a location arrive, since this
-// node listens.
+// complete reports whether every node of a location has sent a recent report since this
+// node started or resumed.
 func (r *roster) complete(location routing.LocationName) bool {
 	return !slices.ContainsFunc(r.of(location), func(n members.Registration) bool {
 		age, known := r.age(n)
@@ -149,22 +154,23 @@ func (r *roster) complete(location routing.LocationName) bool {
 	})
 }
 
-// counted returns how many units a location is meant to have: the number that is
-// known, else that of its gateways. Zero counts as unknown while gateways run.
-func (r *roster) counted(location routing.LocationName, units int, known bool, err error) (int, error) {
+// unitCount returns the number of units that a location is meant to have: units if it
+// is known, and otherwise the number of registered gateways. A count of zero is an
+// error while gateways are running.
+func (r *roster) unitCount(location routing.LocationName, units int, known bool, err error) (int, error) {
 	n := r.gateways(location)
 	switch {
 	case err != nil || !known:
 		return n, err
 	case units == 0 && n > 0:
-		return 0, fmt.Errorf("the driver counts none, but %s run", api.Counted(n, "gateway"))
+		return 0, fmt.Errorf("the driver reports 0 units, but the location has %s running", api.Counted(n, "gateway"))
 	}
 	return units, nil
 }
 
-// gateways counts the gateways that are registered in a location: its units,
-// where the driver cannot count. One that has sent no report for as long as a new one
-// may take to start no longer counts.
+// gateways counts the gateways registered in a location, which serves as the unit count
+// if the driver cannot count. A gateway that has been silent for startTime is not
+// counted.
 func (r *roster) gateways(location routing.LocationName) (n int) {
 	for _, node := range r.of(location) {
 		if age, _ := r.age(node); node.Has(intent.RoleGateway) && age < startTime {

@@ -15,30 +15,31 @@ import (
 	"meridian/routing"
 )
 
-// found is the result of an evaluation.
-type found struct {
+// evaluation is the result of evaluating a location's autoscale rules.
+type evaluation struct {
 	autoscale.Decision
-	in      autoscale.Input // what it was made from
-	at      time.Time
-	present int                        // units that the location is meant to have
-	profile *autoscale.Profile         // that is active; nil: none is
-	waits   string                     // why rules change nothing now; empty: they may
-	failed  map[autoscale.Series]error // queries that failed
-	lacking time.Time                  // since when a metric is missing; the zero time: none is
+	in           autoscale.Input // the input of the evaluation
+	at           time.Time
+	present      int                        // the number of units that the location is meant to have
+	profile      *autoscale.Profile         // the active profile; nil if there is none
+	suspended    string                     // why the rules are suspended; empty if they are not
+	failed       map[autoscale.Series]error // queries that failed
+	missingSince time.Time                  // since when a metric has been missing; zero if none is
 }
 
-// evaluate has the rules decide; nil if no setting covers the location.
-func (s *Scaling) evaluate(ctx context.Context, l *current.Live, is *situation) *found {
+// evaluate evaluates the rules. It returns nil if no autoscale setting covers the
+// location.
+func (s *Scaling) evaluate(ctx context.Context, l *current.Live, is *situation) *evaluation {
 	here := s.Config.Location
 	covered := l.Service.Autoscale[here]
 	if covered == nil {
 		return nil
 	}
-	f := &found{at: time.Now(), present: is.present, waits: waits(l, covered, here, is.alone)}
+	f := &evaluation{at: time.Now(), present: is.present, suspended: suspendReason(l, covered, here, is.isolated)}
 	f.profile = covered.Setting.Active(f.at)
 	in := autoscale.Input{
-		Setting: &covered.Setting, Samples: autoscale.Samples{}, Since: s.back(), Begun: s.load.Since(here), Units: is.present,
-		State: is.order.state(), Partial: map[autoscale.Series]bool{}, Now: f.at,
+		Setting: &covered.Setting, Samples: autoscale.Samples{}, Since: s.lastDisabled(), Begun: s.load.Since(here), Units: is.present,
+		State: is.request.state(), Partial: map[autoscale.Series]bool{}, Now: f.at,
 	}
 	maps.Copy(in.Samples, s.load.Samples(here))
 	f.failed = s.query(ctx, f.profile, &in)
@@ -46,39 +47,40 @@ func (s *Scaling) evaluate(ctx context.Context, l *current.Live, is *situation) 
 	return f
 }
 
-// with returns what the rules would decide if the location had a number of units,
-// and no cooldown lasted.
-func (f *found) with(units int) autoscale.Decision {
+// with returns what the rules would decide if the location had the given number of
+// units and no cooldown were running.
+func (f *evaluation) with(units int) autoscale.Decision {
 	in := f.in
 	in.Units, in.State = units, autoscale.State{}
 	return autoscale.Evaluate(in)
 }
 
-// waits returns why rules change nothing of a location now; empty: they may.
-func waits(l *current.Live, a *configs.Autoscale, here routing.LocationName, alone bool) string {
+// suspendReason returns why the rules of a location are suspended, or "" if they are
+// not.
+func suspendReason(l *current.Live, a *configs.Autoscale, here routing.LocationName, alone bool) string {
 	switch {
 	case alone:
-		return "the acting node reaches neither all others of the location nor most locations: it may be cut off"
+		return "the acting node may be isolated, because it cannot reach some nodes in its location, nor most other locations"
 	case a.Disabled:
-		return "the setting is not enabled"
+		return "the autoscale setting is disabled"
 	case l.Off(here), l.LossDrill(here):
-		return "the location is disabled: it keeps its units for the clients that come back"
+		return "the location is disabled, and keeps its units for the clients that will return"
 	case current.Frozen(l.Outcome):
-		return "verdicts are frozen: only operators change what clients get"
+		return "a freeze is active, which also pauses autoscaling"
 	}
 	return ""
 }
 
-// back returns when the location was last disabled: what was measured until then
-// does not count, for it had no clients.
-func (s *Scaling) back() time.Time {
+// lastDisabled returns when the location was last seen disabled. Metrics from before
+// then are ignored, because the location had no clients.
+func (s *Scaling) lastDisabled() time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.off
+	return s.disabledAt
 }
 
-// query adds the samples of Prometheus servers that a profile names, all asked at
-// once, and returns what went wrong.
+// query runs the Prometheus queries of a profile concurrently and adds the results to
+// in. It returns the errors by series.
 func (s *Scaling) query(ctx context.Context, p *autoscale.Profile, in *autoscale.Input) map[autoscale.Series]error {
 	if p == nil {
 		return nil
@@ -105,30 +107,31 @@ func (s *Scaling) query(ctx context.Context, p *autoscale.Profile, in *autoscale
 	return failed
 }
 
-// lackTime is how long a metric has to be missing before it is a problem: reports may
-// be late.
-const lackTime = 10 * time.Second
+// missingGrace is how long a metric must be missing before that is reported as a
+// problem. It allows for late reports.
+const missingGrace = 10 * time.Second
 
-// follow notes since when a metric of the active profile is missing or partial. last is the
-// result of the evaluation before.
-func (f *found) follow(last *found) {
-	if f == nil || f.waits != "" || !slices.ContainsFunc(f.Readings, func(r autoscale.Reading) bool { return r.Missing || r.Partial }) {
+// trackMissing records since when a metric of the active profile has been missing or
+// partial. last is the previous evaluation.
+func (f *evaluation) trackMissing(last *evaluation) {
+	if f == nil || f.suspended != "" || !slices.ContainsFunc(f.Readings, func(r autoscale.Reading) bool { return r.Missing || r.Partial }) {
 		return
 	}
-	f.lacking = f.at
-	if last != nil && !last.lacking.IsZero() {
-		f.lacking = last.lacking
+	f.missingSince = f.at
+	if last != nil && !last.missingSince.IsZero() {
+		f.missingSince = last.missingSince
 	}
 }
 
-// lacks reports whether a metric of the active profile is missing for long.
-func (f *found) lacks(now time.Time) bool {
-	return f != nil && !f.lacking.IsZero() && now.Sub(f.lacking) >= lackTime
+// metricMissing reports whether a metric of the active profile has been missing for
+// missingGrace.
+func (f *evaluation) metricMissing(now time.Time) bool {
+	return f != nil && !f.missingSince.IsZero() && now.Sub(f.missingSince) >= missingGrace
 }
 
-// full reports whether a rule asks for more units than the profile allows.
-func (f *found) full() bool {
-	if f == nil || f.waits != "" || f.profile == nil || f.present < f.profile.Maximum {
+// atMaximum reports whether a rule calls for more units than the profile allows.
+func (f *evaluation) atMaximum() bool {
+	if f == nil || f.suspended != "" || f.profile == nil || f.present < f.profile.Maximum {
 		return false
 	}
 	for i, r := range f.Readings {
@@ -139,10 +142,10 @@ func (f *found) full() bool {
 	return false
 }
 
-// wants reports whether rules order another number. They do not repeat the latest
-// order while it is open, or fresh.
-func (f *found) wants(last *ordered, open, fresh bool) bool {
-	if f == nil || f.waits != "" || f.Units == f.present {
+// wantsChange reports whether the rules call for a new request. They do not repeat the
+// latest request while it is pending or was only just executed.
+func (f *evaluation) wantsChange(last *request, open, fresh bool) bool {
+	if f == nil || f.suspended != "" || f.Units == f.present {
 		return false
 	}
 	return last == nil || last.to != f.Units || !open && !fresh

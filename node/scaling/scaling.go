@@ -26,14 +26,14 @@ import (
 const (
 	// evaluateEvery is how often rules are evaluated.
 	evaluateEvery = 5 * time.Second
-	// firstPause and longestPause bound the time between two attempts.
-	firstPause, longestPause = time.Second, 5 * time.Minute
-	// longestWait bounds it where the other side says when to try again.
-	longestWait = time.Hour
+	// minBackoff and maxBackoff bound the delay between two attempts.
+	minBackoff, maxBackoff = time.Second, 5 * time.Minute
+	// maxRetryAfter bounds the delay if the server specifies one.
+	maxRetryAfter = time.Hour
 )
 
-// Scaling changes the number of units of this node's location, and shows that of
-// all locations. It implements admin.AutoscaleSource.
+// Scaler changes the number of units in this node's location, and reports on all
+// locations. It implements admin.AutoscaleSource.
 type Scaling struct {
 	*base.Base
 	members *members.Members
@@ -44,38 +44,39 @@ type Scaling struct {
 	inTouch func() bool
 	actions *prometheus.CounterVec
 
-	notifying chan struct{} // holds one for each notification that is under way
+	notifying chan struct{} // a semaphore that limits the notifications in progress
 
 	Audit func(api.AuditEntry) error // writes to the audit log; nil: there is none
 
-	mu      sync.Mutex
-	driver  driver.Driver // nil: this node changes no units
-	applied intent.ID     // order that was carried out last, by whichever node
-	learned time.Time     // when this node learned that; the zero time: in an earlier run
-	units   *int          // that the location is meant to have; nil: this node does not act
-	answer  string        // of the driver to the last order that it carried out
-	found   *found        // at the last evaluation; nil: there was none
-	attempt attempt
-	off     time.Time // when this location was last seen disabled
+	mu           sync.Mutex
+	driver       driver.Driver // nil if this node has no driver
+	applied      intent.ID     // the last request that any node executed
+	learned      time.Time     // when this node learned of applied; zero if that was in an earlier run
+	units        *int          // the number of units that the location is meant to have; nil unless this is the acting node
+	driverOutput string        // the driver's output for the last request that it executed
+	evaluation   *evaluation   // the last evaluation; nil if there has been none
+	attempt      attempt
+	disabledAt   time.Time // when this location was last seen disabled
 
-	seen map[routing.LocationName]state // by Watch, which owns it
+	seen map[routing.LocationName]locationState // only Watch uses it
 }
 
-// attempt is what this node did last.
+// attempt describes this node's last action.
 type attempt struct {
-	order  intent.ID // the latest one then
-	failed int       // attempts since the last success
-	err    string
-	next   time.Time // when to look again, unless there is another order by then
-	begun  intent.ID // order that the driver was given and has not carried out; the zero id: none
+	request intent.ID // the latest request at that time
+	failed  int       // the number of consecutive failures
+	err     string
+	next    time.Time // when to act again, unless a new request arrives first
+	begun   intent.ID // a request that the driver has started but not finished; zero if there is none
 }
 
-// unfinished reports whether the driver has begun another order than this one: the
-// number of units may still change by that, whatever the driver counts now.
+// unfinished reports whether the driver has started, but not finished, a request other
+// than this one. That request may still change the number of units, whatever the driver
+// counts now.
 func (a *attempt) unfinished(order intent.ID) bool { return a.begun != intent.ID{} && a.begun != order }
 
-// stateBlob is the state file with what this node knows to be carried out.
-const stateBlob = "scaling"
+// stateFile stores the ID of the last request that is known to have been executed.
+const stateFile = "scaling"
 
 // stored is the content of the state file.
 type stored struct {
@@ -88,13 +89,13 @@ func New(
 	m *members.Members, c *current.Publisher, o *overrides.Orders, l *load.Load, spread func(), inTouch func() bool,
 ) (*Scaling, error) {
 	s := &Scaling{
-		Base: m.Base, members: m, current: c, orders: o, load: l, spread: spread, inTouch: inTouch, seen: map[routing.LocationName]state{},
+		Base: m.Base, members: m, current: c, orders: o, load: l, spread: spread, inTouch: inTouch, seen: map[routing.LocationName]locationState{},
 		notifying: make(chan struct{}, maxNotifying),
 		actions: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meridian_autoscale_actions_total", Help: "Attempts of this node to change the number of units, by result.",
 		}, []string{"result"}),
 	}
-	m.Handle(callEvaluation, s.evaluationAsked)
+	m.Handle(callEvaluation, s.serveEvaluation)
 	for _, result := range []string{resultDone, resultFailed} {
 		s.actions.WithLabelValues(result)
 	}
@@ -102,7 +103,7 @@ func New(
 		return nil, fmt.Errorf("registering metrics: %w", err)
 	}
 	var was stored
-	if s.Restore(stateBlob, "an order for units may be carried out once more", base.Into(&was)) {
+	if s.Restore(stateFile, "the last scaling request may be executed a second time", base.Into(&was)) {
 		s.applied = was.Applied
 	}
 	return s, nil
@@ -114,7 +115,7 @@ func (s *Scaling) Open(open func(*driver.Options, *slog.Logger) (driver.Driver, 
 		return nil
 	}
 	s.OnStop("scaling driver", s.close)
-	return s.Spare(base.Part{Subject: "scaling", Without: "this node does not change the number of units", Get: func() error {
+	return s.Spare(base.Part{Subject: "scaling", Without: "this node cannot scale its location", Get: func() error {
 		d, err := open(s.Config.Scaling, s.Component("scaling"))
 		if err != nil {
 			return err
@@ -122,7 +123,7 @@ func (s *Scaling) Open(open func(*driver.Options, *slog.Logger) (driver.Driver, 
 		s.mu.Lock()
 		s.driver = d
 		s.mu.Unlock()
-		if s.Running().Err() != nil { // it is stopping, and close may have run already
+		if s.Running().Err() != nil { // the node is stopping, and close may already have run
 			return s.close(context.Background())
 		}
 		return nil
@@ -140,7 +141,8 @@ func (s *Scaling) close(ctx context.Context) error {
 	return d.Shutdown(ctx)
 }
 
-// Report is this node's part in its report; nil without a driver.
+// Report returns the scaling section of this node's report, or nil if the node has no
+// driver.
 func (s *Scaling) Report(now time.Time) *replica.Scaling {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -149,10 +151,10 @@ func (s *Scaling) Report(now time.Time) *replica.Scaling {
 	}
 	out := &replica.Scaling{
 		Driver: kindOf(s.Config.Scaling), Applied: s.applied, Units: s.units,
-		Answer: s.answer, Missing: s.found.lacks(now), Full: s.found.full(),
+		Answer: s.driverOutput, Missing: s.evaluation.metricMissing(now), Full: s.evaluation.atMaximum(),
 	}
 	if a := &s.attempt; a.failed > 0 {
-		out.Attempts, out.Order, out.Error, out.RetryMs = a.failed, a.order, a.err, max(0, a.next.Sub(now).Milliseconds())
+		out.Attempts, out.Order, out.Error, out.RetryMs = a.failed, a.request, a.err, max(0, a.next.Sub(now).Milliseconds())
 	}
 	return out
 }
@@ -170,8 +172,9 @@ func kindOf(o *driver.Options) string {
 	return "process"
 }
 
-// Step does what is due for this node's location. It is called every second, and
-// only again when it has returned: there is one action at a time.
+// Step performs the next action for this node's location, if one is due. It must be
+// called every second and never concurrently, so that there is only one action at a
+// time.
 func (s *Scaling) Step() {
 	l := s.current.Load()
 	s.mu.Lock()
@@ -181,39 +184,39 @@ func (s *Scaling) Step() {
 		return
 	}
 	r := s.roster(time.Now())
-	if !s.acts(&r) {
-		s.rest()
+	if !s.isActing(&r) {
+		s.resetActing()
 		return
 	}
-	order := orderFor(l, s.Config.Location).id()
-	if order != last.order {
-		last = attempt{order: order, begun: last.begun}
+	order := latestRequest(l, s.Config.Location).id()
+	if order != last.request {
+		last = attempt{request: order, begun: last.begun}
 	}
 	if r.now.Before(last.next) {
 		return
 	}
-	ctx, release := s.during(order)
+	ctx, release := s.actionContext(order)
 	defer release()
 	pause, err := s.act(ctx, d, l, &r, &last)
 	switch {
 	case s.Running().Err() != nil:
 	case err != nil && ctx.Err() != nil:
 		s.Log.Info("scaling action cancelled", "location", string(s.Config.Location), "reason", context.Cause(ctx))
-		s.remember(last)
+		s.setAttempt(last)
 	default:
-		s.note(last, pause, err)
+		s.recordAttempt(last, pause, err)
 	}
 }
 
-// Why an action ends before it is done.
+// Reasons for cancelling an action.
 var (
-	errReplaced  = errors.New("there is a newer order")
-	errSuspended = errors.New("this node was suspended: another one may have acted in its place")
+	errReplaced  = errors.New("a newer scaling request has arrived")
+	errSuspended = errors.New("this node was suspended, so another node may have taken over")
 )
 
-// during returns a context for what is done while an order is the latest for this
-// node's location. It ends when there is another one, or this node was suspended.
-func (s *Scaling) during(order intent.ID) (context.Context, context.CancelFunc) {
+// actionContext returns the context for an action on a request. It is cancelled when a
+// newer request arrives or this node resumes from a suspension.
+func (s *Scaling) actionContext(order intent.ID) (context.Context, context.CancelFunc) {
 	ctx, end := context.WithCancelCause(s.Running())
 	since := s.Since(time.Now())
 	s.Spawn(func() {
@@ -228,7 +231,7 @@ func (s *Scaling) during(order intent.ID) (context.Context, context.CancelFunc) 
 			switch {
 			case s.Since(time.Now()) != since:
 				end(errSuspended)
-			case orderFor(s.current.Load(), s.Config.Location).id() != order:
+			case latestRequest(s.current.Load(), s.Config.Location).id() != order:
 				end(errReplaced)
 			}
 		}
@@ -236,17 +239,17 @@ func (s *Scaling) during(order intent.ID) (context.Context, context.CancelFunc) 
 	return ctx, func() { end(nil) }
 }
 
-// rest forgets what this node found while it acted.
-func (s *Scaling) rest() {
+// resetActing discards the state that only the acting node has.
+func (s *Scaling) resetActing() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.units, s.found, s.answer, s.attempt = nil, nil, "", attempt{}
+	s.units, s.evaluation, s.driverOutput, s.attempt = nil, nil, "", attempt{}
 }
 
-// note records how an attempt ended, and when to look again.
-func (s *Scaling) note(a attempt, pause time.Duration, err error) {
+// recordAttempt records the result of an attempt and schedules the next one.
+func (s *Scaling) recordAttempt(a attempt, pause time.Duration, err error) {
 	if err != nil {
-		pause = pauseAfter(err, a.failed)
+		pause = backoff(err, a.failed)
 		a.failed, a.err = a.failed+1, replica.Cut(err.Error(), replica.MaxScalingText)
 		s.actions.WithLabelValues(resultFailed).Inc()
 		s.Log.Warn("location not scaled, retrying", "location", string(s.Config.Location), "attempts", a.failed, "retry_in", pause, "error", err)
@@ -254,20 +257,21 @@ func (s *Scaling) note(a attempt, pause time.Duration, err error) {
 		a.failed, a.err = 0, ""
 	}
 	a.next = time.Now().Add(pause)
-	s.remember(a)
+	s.setAttempt(a)
 }
 
-// pauseAfter returns the time until the next attempt, after one that failed like some
-// before it: what the other side asks for, else more each time.
-func pauseAfter(err error, before int) time.Duration {
+// backoff returns the delay after a failed attempt, given the number of earlier
+// failures. It is the delay that the server asked for, if any, and otherwise doubles
+// with each failure.
+func backoff(err error, before int) time.Duration {
 	if busy, ok := errors.AsType[*outgoing.Busy](err); ok && busy.After > 0 {
-		return min(busy.After, longestWait)
+		return min(busy.After, maxRetryAfter)
 	}
-	return min(firstPause<<min(before, 10), longestPause)
+	return min(minBackoff<<min(before, 10), maxBackoff)
 }
 
-// remember keeps an attempt for the next step.
-func (s *Scaling) remember(a attempt) {
+// setAttempt stores an attempt for the next step.
+func (s *Scaling) setAttempt(a attempt) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.attempt = a

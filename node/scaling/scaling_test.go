@@ -26,16 +26,16 @@ import (
 // there are too many, and is always one that intent accepts.
 func TestHistoryIsBounded(t *testing.T) {
 	for name, why := range map[string]string{"short": "Capacity is 82 %", "long": strings.Repeat("<💥>", 60), "none": ""} {
-		var last *ordered
+		var last *request
 		for i := range 2 * maxChanges {
-			c, err := command("westus2", i, i+1, cooldowns{Cooldown: time.Hour}, "autoscale", sentence(why), last.past(false))
+			c, err := command("westus2", i, i+1, cooldowns{Cooldown: time.Hour}, "autoscale", sanitizeReason(why), last.history(false))
 			if err == nil {
 				err = c.Validate()
 			}
 			if err != nil {
 				t.Fatalf("%s: order %d: %v", name, i, err)
 			}
-			last = &ordered{Held: intent.Held{Value: intent.Value{By: c.By, Reason: c.Reason}}, to: i + 1}
+			last = &request{Held: intent.Held{Value: intent.Value{By: c.By, Reason: c.Reason}}, to: i + 1}
 			if err := json.Unmarshal(c.Detail, &last.detail); err != nil {
 				t.Fatal(err)
 			}
@@ -65,7 +65,7 @@ func TestSentence(t *testing.T) {
 	for text, want := range map[string]string{
 		"Capacity is 82 %": "Capacity is 82 %", "a\nb\x00c": "a b c", "\xff": "?", strings.Repeat("é", 300): strings.Repeat("é", 250),
 	} {
-		if got := sentence(text); got != want {
+		if got := sanitizeReason(text); got != want {
 			t.Errorf("%q: got %q, want %q", text, got, want)
 		}
 	}
@@ -73,11 +73,11 @@ func TestSentence(t *testing.T) {
 
 // TestWants: which results of rules become orders.
 func TestWants(t *testing.T) {
-	order := func(to int) *ordered { return &ordered{to: to} }
+	order := func(to int) *request { return &request{to: to} }
 	for name, test := range map[string]struct {
 		units, present    int
 		waits             string
-		last              *ordered
+		last              *request
 		open, fresh, want bool
 	}{
 		"the first":                        {3, 2, "", nil, false, false, true},
@@ -89,12 +89,12 @@ func TestWants(t *testing.T) {
 		"the same, carried out just now":   {3, 2, "", order(3), false, true, false},
 		"the same, changed by others":      {3, 2, "", order(3), false, false, true},
 	} {
-		f := &found{Decision: autoscale.Decision{Units: test.units}, present: test.present, waits: test.waits}
-		if got := f.wants(test.last, test.open, test.fresh); got != test.want {
+		f := &evaluation{Decision: autoscale.Decision{Units: test.units}, present: test.present, suspended: test.waits}
+		if got := f.wantsChange(test.last, test.open, test.fresh); got != test.want {
 			t.Errorf("%s: got %t, want %t", name, got, test.want)
 		}
 	}
-	if (*found)(nil).wants(nil, false, false) {
+	if (*evaluation)(nil).wantsChange(nil, false, false) {
 		t.Error("without a setting: got an order")
 	}
 }
@@ -116,7 +116,7 @@ func TestCounted(t *testing.T) {
 		want   int
 		refuse bool
 	}{{"eu", 4, true, 4, false}, {"eu", 0, true, 0, true}, {"us", 0, true, 0, false}, {"eu", 0, false, 1, false}} {
-		got, err := r.counted(test.place, test.units, test.known, nil)
+		got, err := r.unitCount(test.place, test.units, test.known, nil)
 		if got != test.want || (err != nil) != test.refuse {
 			t.Errorf("%+v: got %d, %v", test, got, err)
 		}
@@ -132,25 +132,25 @@ func TestRemarks(t *testing.T) {
 		Series: series, Window: time.Minute, Operator: autoscale.LessThan, Threshold: 35,
 		Action: autoscale.Action{Direction: autoscale.Decrease, Value: 1, Cooldown: time.Hour},
 	}}}
-	f := &found{profile: &profile, in: autoscale.Input{
+	f := &evaluation{profile: &profile, in: autoscale.Input{
 		Setting: &autoscale.Setting{Name: "gateways", Profiles: []autoscale.Profile{profile}}, Units: 1, Now: now, State: autoscale.State{LastAction: now},
 		Samples: autoscale.Samples{series: {{Start: now.Add(-time.Minute), Sum: 20, Min: 20, Max: 20, Count: 1}}},
 	}}
-	s := &Scaling{found: f}
+	s := &Scaling{evaluation: f}
 	for name, test := range map[string]struct {
 		units int
 		waits string
 		acted time.Time
 		want  string
 	}{
-		"a rule":             {3, "", time.Time{}, "autoscale will change it at once: from 3 to 2 units: Capacity (average of 1m) is 20, below 35"},
-		"after the cooldown": {3, "", now.Add(-59 * time.Minute), "autoscale will change it after the cooldown, at 12:01:00Z: from 3 to 2"},
+		"a rule":             {3, "", time.Time{}, "autoscale will change this number immediately: from 3 to 2 units: Capacity (average of 1m) is 20, below 35"},
+		"after the cooldown": {3, "", now.Add(-59 * time.Minute), "autoscale will change this number after the cooldown, at 12:01:00Z: from 3 to 2"},
 		"the minimum":        {1, "", time.Time{}, ""},
 		"a limit":            {5, "", time.Time{}, "profile default allows 1 to 4 units"},
 		"rules that wait":    {3, "disabled", time.Time{}, ""},
 	} {
-		f.waits = test.waits
-		got := strings.Join(remarks("gateways", s.evaluation(test.units), test.units, autoscale.State{LastAction: test.acted}, now), "\n")
+		f.suspended = test.waits
+		got := strings.Join(autoscaleNotes("gateways", s.localEvaluation(test.units), test.units, autoscale.State{LastAction: test.acted}, now), "\n")
 		if !strings.HasPrefix(got, test.want) || (got == "") != (test.want == "") {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
@@ -171,9 +171,9 @@ func TestFull(t *testing.T) {
 		"may have more":        {3, "", true, false, false},
 		"while the rules wait": {4, "disabled", true, false, false},
 	} {
-		f := &found{present: test.present, waits: test.waits, profile: profile}
+		f := &evaluation{present: test.present, suspended: test.waits, profile: profile}
 		f.Readings = []autoscale.Reading{{Fires: test.out}, {Fires: test.in}}
-		if got := f.full(); got != test.wantFull {
+		if got := f.atMaximum(); got != test.wantFull {
 			t.Errorf("%s: got %t, want %t", name, got, test.wantFull)
 		}
 	}
@@ -184,7 +184,7 @@ func TestSuspended(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		s := &Scaling{Base: &base.Base{Config: &configs.Node{Location: "westus2"}, Running: t.Context}, current: &current.Publisher{}}
 		s.current.Current.Store(&current.Live{Folding: &current.Folding{}, Outcome: &intent.Outcome{}})
-		ctx, release := s.during(intent.ID{})
+		ctx, release := s.actionContext(intent.ID{})
 		defer release()
 		time.Sleep(time.Hour)
 		if ctx.Err() != nil {
@@ -211,7 +211,7 @@ func TestOvertaken(t *testing.T) {
 		seen intent.Seen
 		want bool
 	}{{4, nil, true}, {4, intent.Seen{"a": 3}, true}, {4, intent.Seen{"a": 5}, false}, {5, nil, false}, {6, nil, false}} {
-		o := &ordered{Held: intent.Held{Value: intent.Value{ID: id(test.time), Seen: test.seen}}}
+		o := &request{Held: intent.Held{Value: intent.Value{ID: id(test.time), Seen: test.seen}}}
 		if got := r.superseded("eu", o); got != test.want || r.superseded("us", o) {
 			t.Errorf("order %d that knows %v, after 5 was carried out: got %t, want %t, and nothing elsewhere", test.time, test.seen, got, test.want)
 		}
@@ -234,7 +234,7 @@ func TestPauseAfter(t *testing.T) {
 		{fmt.Errorf("counting units: %w", &outgoing.Busy{Err: down, After: 2 * time.Second}), 50, 2 * time.Second},
 		{&outgoing.Busy{Err: down, After: 9 * time.Hour}, 0, time.Hour},
 	} {
-		if got := pauseAfter(test.err, test.before); got != test.want {
+		if got := backoff(test.err, test.before); got != test.want {
 			t.Errorf("%v after %d others: got %v, want %v", test.err, test.before, got, test.want)
 		}
 	}
@@ -271,7 +271,7 @@ func TestActing(t *testing.T) {
 		if n.Name != want || known != (want != "") {
 			t.Errorf("%s: got %q, %t, want %q", place, n.Name, known, want)
 		}
-		if _, err := r.able(place); (err == nil) != known {
+		if _, err := r.requireActing(place); (err == nil) != known {
 			t.Errorf("%s: got error %v, want one where nobody acts", place, err)
 		}
 	}
@@ -326,16 +326,16 @@ func TestInformed(t *testing.T) {
 // TestLacking: a metric that is missing for a moment is no problem.
 func TestLacking(t *testing.T) {
 	begin := time.Now()
-	var last *found
+	var last *evaluation
 	for _, step := range []struct {
 		after   time.Duration
 		missing bool
 		want    bool
 	}{{0, true, false}, {9 * time.Second, true, false}, {10 * time.Second, true, true}, {11 * time.Second, false, false}, {12 * time.Second, true, false}} {
-		f := &found{at: begin.Add(step.after)}
+		f := &evaluation{at: begin.Add(step.after)}
 		f.Readings = []autoscale.Reading{{Missing: step.missing}}
-		f.follow(last)
-		if got := f.lacks(f.at); got != step.want {
+		f.trackMissing(last)
+		if got := f.metricMissing(f.at); got != step.want {
 			t.Errorf("after %v: got %t, want %t", step.after, got, step.want)
 		}
 		last = f

@@ -18,9 +18,9 @@ import (
 	"meridian/routing"
 )
 
-// Autoscale shows how many units a location has, and why; without a name all
-// locations, in plan order. The nodes that act for them are asked what their
-// rules found.
+// Autoscale returns the number of units of a location and the reason for it. If
+// location is empty, it returns all locations in plan order. It fetches the latest rule
+// evaluation from each acting node.
 func (s *Scaling) Autoscale(ctx context.Context, location string) ([]api.Autoscale, error) {
 	all, err := s.overviewOf(location)
 	if err != nil {
@@ -37,8 +37,8 @@ func (s *Scaling) Autoscale(ctx context.Context, location string) ([]api.Autosca
 	return all, nil
 }
 
-// Scalings lists the latest changes of a location, or without a name of all. No other
-// node is asked.
+// Scalings returns the scaling history of a location, or of all locations if location
+// is empty. It does not contact other nodes.
 func (s *Scaling) Scalings(location string) (out []api.Scaling, err error) {
 	all, err := s.overviewOf(location)
 	for i := range all {
@@ -47,7 +47,8 @@ func (s *Scaling) Scalings(location string) (out []api.Scaling, err error) {
 	return out, err
 }
 
-// overviewOf is Overview of one location, or without a name of all.
+// overviewOf returns the Overview of one location, or of all locations if location is
+// empty.
 func (s *Scaling) overviewOf(location string) ([]api.Autoscale, error) {
 	l, err := s.current.Serving()
 	if err != nil {
@@ -59,7 +60,8 @@ func (s *Scaling) overviewOf(location string) ([]api.Autoscale, error) {
 	return slices.DeleteFunc(s.Overview(l), func(a api.Autoscale) bool { return location != "" && a.Location != location }), nil
 }
 
-// Overview shows all locations by what this node knows, in plan order.
+// Overview returns the scaling state of all locations in plan order, without contacting
+// other nodes.
 func (s *Scaling) Overview(l *current.Live) []api.Autoscale {
 	r := s.roster(time.Now())
 	out := make([]api.Autoscale, 0, len(l.Service.Regions))
@@ -69,8 +71,8 @@ func (s *Scaling) Overview(l *current.Live) []api.Autoscale {
 	return out
 }
 
-// Summary is Overview without the locations of which there is nothing to say, and
-// without past changes.
+// Summary is like Overview, but omits the history and the locations that have no
+// setting, driver or history.
 func (s *Scaling) Summary(l *current.Live) []api.Autoscale {
 	all := slices.DeleteFunc(s.Overview(l), func(a api.Autoscale) bool { return a.Setting == "" && a.Driver == "" && len(a.History) == 0 })
 	for i := range all {
@@ -95,19 +97,19 @@ func overview(l *current.Live, r *roster, region *configs.Region) api.Autoscale 
 			out.Retry = api.Instant(report.LastSeen.Add(time.Duration(report.Scaling.RetryMs) * time.Millisecond))
 		}
 	}
-	order := orderFor(l, region.Name)
-	out.Wanted, out.Why = out.Units, "nobody has ordered a number yet"
+	order := latestRequest(l, region.Name)
+	out.Wanted, out.Why = out.Units, "no scaling has been requested yet"
 	if order == nil {
 		return out
 	}
 	out.CooldownUntil = cooldownUntil(l.Service.Autoscale[region.Name], order.state(), r.now)
-	out.Why = "ordered by " + order.origin()
+	out.Why = "requested by " + order.origin()
 	switch {
 	case !r.applied(region.Name, order.ID):
 		out.Wanted = order.to
-		out.Why = fmt.Sprintf("%d %s; that is not carried out yet", order.to, out.Why)
+		out.Why = fmt.Sprintf("%d %s; not executed yet", order.to, out.Why)
 	case out.Units != order.to:
-		out.Why = fmt.Sprintf("%d %s; now there are %d", order.to, out.Why, out.Units)
+		out.Why = fmt.Sprintf("%d %s; there are now %d", order.to, out.Why, out.Units)
 	}
 	for _, c := range order.changes() {
 		out.History = append(out.History, api.Scaling{
@@ -129,26 +131,26 @@ func cooldownUntil(a *configs.Autoscale, state autoscale.State, now time.Time) *
 	return nil
 }
 
-// callEvaluation has a node return what its rules found last, or would find with the
-// number of units in the request.
+// callEvaluation is the RPC method that returns a node's latest rule evaluation. If the
+// body has a number of units, the rules are evaluated for that number.
 const callEvaluation = "autoscale"
 
-// evaluationAsked returns to another node what the rules found here.
-func (s *Scaling) evaluationAsked(_ context.Context, _ cluster.NodeID, request []byte) ([]byte, error) {
-	units, _ := strconv.Atoi(string(request)) // none in the request: those that there are
-	return json.Marshal(s.evaluation(units))
+// serveEvaluation handles callEvaluation.
+func (s *Scaling) serveEvaluation(_ context.Context, _ cluster.NodeID, request []byte) ([]byte, error) {
+	units, _ := strconv.Atoi(string(request)) // an empty body gives 0, which means the current number
+	return json.Marshal(s.localEvaluation(units))
 }
 
-// evaluationTime is how long a node may take to return what its rules found.
-const evaluationTime = 2 * time.Second
+// evaluationTimeout is how long a node may take to return its evaluation.
+const evaluationTimeout = 2 * time.Second
 
-// evaluationAt returns what the rules of a node found last, or would find with a
-// number of units that is not 0; nil if it does not answer.
+// evaluationAt returns the result of localEvaluation on a node, or nil if the node does
+// not respond.
 func (s *Scaling) evaluationAt(ctx context.Context, node cluster.NodeID, units int) *api.Evaluation {
 	if node == s.members.Replicas.Id() {
-		return s.evaluation(units)
+		return s.localEvaluation(units)
 	}
-	ctx, cancel := context.WithTimeout(ctx, evaluationTime)
+	ctx, cancel := context.WithTimeout(ctx, evaluationTimeout)
 	defer cancel()
 	var request []byte
 	if units > 0 {
@@ -166,11 +168,12 @@ func (s *Scaling) evaluationAt(ctx context.Context, node cluster.NodeID, units i
 	return out
 }
 
-// evaluation is what the rules of this node found last, or would find with a number
-// of units that is not 0; nil if it does not act, or no setting covers its location.
-func (s *Scaling) evaluation(units int) *api.Evaluation {
+// localEvaluation returns this node's latest rule evaluation or, if units is not 0, the
+// result for that number of units. It returns nil if this is not the acting node or no
+// setting covers its location.
+func (s *Scaling) localEvaluation(units int) *api.Evaluation {
 	s.mu.Lock()
-	f := s.found
+	f := s.evaluation
 	s.mu.Unlock()
 	if f == nil {
 		return nil
@@ -179,7 +182,7 @@ func (s *Scaling) evaluation(units int) *api.Evaluation {
 	if units > 0 {
 		d = f.with(units)
 	}
-	out := &api.Evaluation{At: f.at.UTC(), Profile: d.Profile, Wanted: d.Units, Text: d.Why, Waits: f.waits}
+	out := &api.Evaluation{At: f.at.UTC(), Profile: d.Profile, Wanted: d.Units, Text: d.Why, Waits: f.suspended}
 	p := f.profile
 	if p == nil {
 		return out
@@ -204,7 +207,7 @@ func reading(rule *autoscale.Rule, read autoscale.Reading, failed error) api.Rul
 		}[rule.Operator],
 		Collected: !read.Collecting, Holds: read.Fires, Cooldown: rule.Action.Cooldown.Seconds(),
 	}
-	if !read.Missing && !read.Collecting && !math.IsNaN(read.Value) && !math.IsInf(read.Value, 0) { // JSON has neither
+	if !read.Missing && !read.Collecting && !math.IsNaN(read.Value) && !math.IsInf(read.Value, 0) { // JSON cannot represent NaN or infinity
 		out.Value = &read.Value
 	}
 	if failed != nil {

@@ -1,10 +1,13 @@
-// Package upstream resolves the names of backends, and decides which addresses
-// a gateway may connect to.
+// Package upstream resolves the host names of backends and decides which addresses a
+// gateway may connect to.
 //
-//	host ─► Names: a name in our zones ─► as DNS answers it here, by what is in service
-//	              another name         ─► looked up in the background, kept over failures and restarts
-//	address ─► Guard ─► connection, or why not
+// Names resolves a name in one of Meridian's own zones from the active plan, without
+// sending a query. It looks up all other names in the background, and keeps using their
+// last known addresses if a lookup fails.
 //
-// It uses the plan in service and a resolver, and no disk: the addresses of the
-// last run are passed in, and those to store are returned.
+// Guard rejects addresses that a plan or a DNS answer must not direct requests to, such
+// as loopback addresses and cloud metadata services.
+//
+// The package does not access the disk. The caller passes in the addresses saved by the
+// last run, and a function that saves them.
 package upstream

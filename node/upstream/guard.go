@@ -14,29 +14,26 @@ import (
 	"meridian/routing/geo"
 )
 
-// Guard keeps requests away from addresses that no plan or DNS answer should
-// lead to: this machine, its link, the metadata services of clouds, and this
-// gateway itself. Addresses that the node file allows are let through. It is
-// immutable.
+// Guard prevents a plan or a DNS answer from directing requests to sensitive addresses:
+// loopback and link-local addresses, cloud metadata services and the gateway itself.
+// The node file can allow exceptions. A Guard is immutable.
 type Guard struct {
 	Allowed []netip.Prefix
-	Own     []netip.Addr     // of this gateway
-	trusted []netip.AddrPort // gateway.backend of the node file: let through at this port only
+	Own     []netip.Addr     // the addresses of this gateway
+	trusted []netip.AddrPort // gateway.backend in the node file, which is allowed on its port only
 	dialer  net.Dialer
 }
 
-// guarded lists what is refused besides loopback, link-local and multicast
-// addresses: metadata services without a link-local address.
-func guarded() []netip.Addr {
+// metadataAddrs lists the cloud metadata services that are not on a link-local address.
+func metadataAddrs() []netip.Addr {
 	return []netip.Addr{netip.MustParseAddr("fd00:ec2::254"), netip.MustParseAddr("fd20:ce::254"), netip.MustParseAddr("100.100.100.200")}
 }
 
-// dialTime is how long a connection may take if the request has no shorter
-// limit.
-const dialTime = 10 * time.Second
+// dialTimeout is the connection timeout, unless the request has a shorter one.
+const dialTimeout = 10 * time.Second
 
 func NewGuard(c *configs.NodeGateway) *Guard {
-	g := &Guard{Allowed: c.AllowedBackends, Own: slices.Clone(c.Advertise), dialer: net.Dialer{Timeout: dialTime, KeepAlive: -1}} // package backend sets that itself
+	g := &Guard{Allowed: c.AllowedBackends, Own: slices.Clone(c.Advertise), dialer: net.Dialer{Timeout: dialTimeout, KeepAlive: -1}} // package backend configures keep-alives
 	for _, l := range c.Listen {
 		host, _, err := net.SplitHostPort(l.Address)
 		if a, bad := netip.ParseAddr(host); err == nil && bad == nil && !a.IsUnspecified() {
@@ -49,15 +46,15 @@ func NewGuard(c *configs.NodeGateway) *Guard {
 	for _, a := range Literal(c.Backend.Hostname()) {
 		port := map[string]uint64{"http": 80, "https": 443}[c.Backend.Scheme]
 		if text := c.Backend.Port(); text != "" {
-			port, _ = strconv.ParseUint(text, 10, 16) // checked before: a port
+			port, _ = strconv.ParseUint(text, 10, 16) // the port was validated with the node file
 		}
 		g.trusted = append(g.trusted, netip.AddrPortFrom(a, uint16(port))) //nolint:gosec // a port
 	}
 	return g
 }
 
-// Literal returns the addresses of a host that needs no lookup: an address
-// itself, or localhost (RFC 6761 §6.3).
+// Literal returns the addresses of a host that needs no lookup, because it is an IP
+// address or localhost (RFC 6761 §6.3). It returns nil for other hosts.
 func Literal(host string) []netip.Addr {
 	if a, err := netip.ParseAddr(host); err == nil {
 		return []netip.Addr{a.Unmap()}
@@ -68,14 +65,14 @@ func Literal(host string) []netip.Addr {
 	return nil
 }
 
-// isLocalhost reports whether a host name stands for this machine.
+// isLocalhost reports whether a host name refers to this machine.
 func isLocalhost(host string) bool {
 	host = strings.ToLower(strings.TrimSuffix(host, "."))
 	return host == "localhost" || strings.HasSuffix(host, ".localhost")
 }
 
-// Allows returns why an address must not be used; nil: it may. Dial checks the
-// port where the node file allows only one.
+// Allows returns an error if the gateway must not connect to an address. If the node
+// file allows the address on one port only, Dial checks the port.
 func (g *Guard) Allows(a netip.Addr) error {
 	a = a.Unmap().WithZone("")
 	for _, t := range g.trusted {
@@ -91,17 +88,17 @@ func (g *Guard) check(a netip.Addr) error {
 	if slices.ContainsFunc(g.Allowed, inside) {
 		return nil
 	}
-	for _, x := range []netip.Addr{a, geo.Unwrap(a), translated(a)} { // an IPv4 address embedded in an IPv6 one leads there too
+	for _, x := range []netip.Addr{a, geo.Unwrap(a), nat64Target(a)} { // also check an IPv4 address embedded in an IPv6 address
 		if what := g.forbidden(x); what != "" {
-			return fmt.Errorf("%s; if backends may be there, allow it in the node file (gateway.backends.allow)", what)
+			return fmt.Errorf("it is %s; to allow backends at this address, add it to gateway.backends.allow in the node file", what)
 		}
 	}
 	return nil
 }
 
-// translated returns the IPv4 address that NAT64 makes of an address with the
-// well-known prefix (RFC 6052 §2.1); others are returned as they are.
-func translated(a netip.Addr) netip.Addr {
+// nat64Target returns the IPv4 address embedded in an address with the well-known NAT64
+// prefix (RFC 6052 §2.1). Other addresses are returned unchanged.
+func nat64Target(a netip.Addr) netip.Addr {
 	raw := a.As16()
 	if a.Is4() || raw[0] != 0 || raw[1] != 0x64 || raw[2] != 0xff || raw[3] != 0x9b {
 		return a
@@ -109,18 +106,18 @@ func translated(a netip.Addr) netip.Addr {
 	return netip.AddrFrom4([4]byte(raw[12:]))
 }
 
-// forbidden describes why requests must not be sent to an address; empty: they
-// may.
+// forbidden describes the kind of an address that requests must not be sent to. It
+// returns "" if the address is allowed.
 func (g *Guard) forbidden(a netip.Addr) string {
 	switch {
 	case a.IsLoopback():
 		return "a loopback address"
 	case a.IsLinkLocalUnicast():
-		return "a link-local address, where clouds have their metadata"
-	case slices.Contains(guarded(), a):
-		return "the metadata service of a cloud"
+		return "a link-local address, which clouds use for their metadata services"
+	case slices.Contains(metadataAddrs(), a):
+		return "the address of a cloud metadata service"
 	case a.IsUnspecified() || a.IsMulticast() || a == netip.AddrFrom4([4]byte{255, 255, 255, 255}):
-		return "no address of one machine"
+		return "an unspecified, multicast or broadcast address"
 	case slices.Contains(g.Own, a):
 		return "an address of this gateway itself"
 	}

@@ -21,51 +21,49 @@ import (
 	"meridian/routing"
 )
 
-// Names implements backend.Names. Names in our zones are answered by what is in
-// service, others are looked up in the background and cached. A request waits
-// only for the first answer of a name.
+// Names implements backend.Names. Names in our own zones are resolved from the active
+// plan. Other names are looked up in the background and cached, so a request waits only
+// for the first lookup of a name.
 type Names struct {
 	Options
 	Resolver *resolver.Resolver
 	watch    *resolver.Watch
-	own      atomic.Pointer[decided]
+	own      atomic.Pointer[answerCache]
 	placed   atomic.Pointer[placement]
 	watched  atomic.Pointer[map[dnswire.Name]bool]
 
 	Mu     sync.Mutex
-	plan   []dnswire.Name                // names of the plan's backends
-	Others []dnswire.Name                // other names that were requested
-	known  map[dnswire.Name][]netip.Addr // last addresses of names, from this run or the one before
+	plan   []dnswire.Name                // the host names of the plan's backends
+	Others []dnswire.Name                // other names that requests were sent to
+	known  map[dnswire.Name][]netip.Addr // the last known addresses, from this run or the previous one
 }
 
-// Options are what the names of backends need.
+// Options configures Names.
 type Options struct {
-	Location   routing.LocationName // of this gateway
-	Advertised netip.Addr           // its own address
-	Servers    []netip.AddrPort     // recursive ones
-	Fresh      time.Duration        // how long an answer is valid; 0: for its TTL
+	Location   routing.LocationName // the location of this gateway
+	Advertised netip.Addr           // the address of this gateway
+	Servers    []netip.AddrPort     // recursive DNS servers
+	Fresh      time.Duration        // how long an answer is cached; 0 means for its TTL
 	Log        *slog.Logger
-	Live       func() *current.Live          // what is in service; nil: nothing
-	Renew      func()                        // called when a name has other addresses
-	Kept       map[dnswire.Name][]netip.Addr // addresses on disk, from the last run
+	Live       func() *current.Live          // returns the active snapshot, or nil if there is none yet
+	Renew      func()                        // called when the addresses of a name have changed
+	Kept       map[dnswire.Name][]netip.Addr // the addresses saved by the last run
 	Store      func(kept map[dnswire.Name][]netip.Addr) error
 }
 
 const (
-	// firstLookup is how long a request waits for a name that was never looked up
-	// before.
-	firstLookup = 2 * time.Second
-	// maxBackendNames is the most names of backends that are looked up
-	// continuously.
+	// firstLookupTimeout is how long a request waits for the first lookup of a name.
+	firstLookupTimeout = 2 * time.Second
+	// maxBackendNames is the maximum number of names that are kept up to date.
 	maxBackendNames = 4096
-	// maxOtherNames is how many of them may be names that no backend of the plan
-	// has.
+	// maxOtherNames is the maximum number of those names that do not belong to a backend of
+	// the plan.
 	maxOtherNames = 512
-	// maxHops is the longest chain of aliases within our zones.
+	// maxHops is the maximum length of a CNAME chain within our own zones.
 	maxHops = 8
 )
 
-// NewNames makes the names of backends, with the addresses of the last run.
+// NewNames returns a Names and starts its resolver. Call Shutdown to stop it.
 func NewNames(o Options) (*Names, error) {
 	h := &Names{Options: o, known: map[dnswire.Name][]netip.Addr{}}
 	maps.Copy(h.known, o.Kept)
@@ -73,19 +71,19 @@ func NewNames(o Options) (*Names, error) {
 	var err error
 	h.Resolver, err = resolver.New(resolver.Options{Servers: o.Servers, MaxNames: 2 * maxBackendNames, Interval: o.Fresh, Logger: o.Log})
 	if err != nil {
-		return nil, fmt.Errorf("configuring the resolver of backends: %w", err)
+		return nil, fmt.Errorf("configuring the resolver for backends: %w", err)
 	}
 	h.Resolver.Start()
 	if h.watch, err = h.Resolver.Watch(nil, h.resolved); err != nil {
-		return nil, errors.Join(fmt.Errorf("watching names of backends: %w", err), h.Resolver.Shutdown(context.Background()))
+		return nil, errors.Join(fmt.Errorf("watching backend names: %w", err), h.Resolver.Shutdown(context.Background()))
 	}
 	return h, nil
 }
 
-// Shutdown ends the lookups.
+// Shutdown stops the background lookups.
 func (h *Names) Shutdown(ctx context.Context) error { return h.Resolver.Shutdown(ctx) }
 
-// resolved handles a changed answer, and has the backends updated.
+// resolved records a changed answer and notifies the backends.
 func (h *Names) resolved(name dnswire.Name, a resolver.Answer) {
 	if len(a.Addrs) > 0 {
 		h.Mu.Lock()
@@ -95,7 +93,7 @@ func (h *Names) resolved(name dnswire.Name, a resolver.Answer) {
 	h.Renew()
 }
 
-// Follow looks up the names of a plan's backends continuously.
+// Follow replaces the watched names with the host names of a plan's backends.
 func (h *Names) Follow(c pipeline.Config) error {
 	var names []dnswire.Name
 	for _, host := range current.HostsOf(&c) {
@@ -107,14 +105,14 @@ func (h *Names) Follow(c pipeline.Config) error {
 	h.Mu.Lock()
 	defer h.Mu.Unlock()
 	h.plan, h.Others = slices.Compact(names), nil
-	return h.set()
+	return h.updateWatch()
 }
 
-// set updates the names that are watched. mu is held.
-func (h *Names) set() error {
+// updateWatch passes the current names to the resolver. The caller must hold mu.
+func (h *Names) updateWatch() error {
 	names := slices.Concat(h.plan, h.Others)
 	if len(names) > maxBackendNames {
-		return fmt.Errorf("%d names of backends: want at most %d", len(names), maxBackendNames)
+		return fmt.Errorf("the backends have %d host names; at most %d can be looked up", len(names), maxBackendNames)
 	}
 	if err := h.watch.Set(names); err != nil {
 		return err
@@ -130,15 +128,15 @@ func (h *Names) set() error {
 	return nil
 }
 
-// keep watches a name that no backend of the plan has.
-func (h *Names) keep(name dnswire.Name) {
+// watchOther starts watching a name that does not belong to a backend of the plan.
+func (h *Names) watchOther(name dnswire.Name) {
 	h.Mu.Lock()
 	defer h.Mu.Unlock()
 	if len(h.Others) >= maxOtherNames || slices.Contains(h.Others, name) {
 		return
 	}
 	h.Others = append(h.Others, name)
-	if err := h.set(); err != nil {
+	if err := h.updateWatch(); err != nil {
 		h.Log.Warn("backend name not watched", "name", name, "error", err)
 	}
 }
@@ -155,18 +153,18 @@ func (h *Names) Addresses(ctx context.Context, host string) ([]netip.Addr, error
 	}
 	for range maxHops {
 		if looked {
-			return h.lookedUp(ctx, name)
+			return h.lookUp(ctx, name)
 		}
-		answer, ours := h.decide(name)
+		answer, ours := h.answerLocally(name)
 		switch {
 		case !ours:
-			return h.lookedUp(ctx, name)
+			return h.lookUp(ctx, name)
 		case answer.Alias == "":
 			return answer.Addresses, answer.Err
 		}
 		name = answer.Alias
 	}
-	return nil, fmt.Errorf("%s: its names lead to each other: want at most %d", host, maxHops)
+	return nil, fmt.Errorf("cannot resolve %s: its CNAME chain has a loop or is longer than %d names", host, maxHops)
 }
 
 // Refresh implements backend.Names.
@@ -178,30 +176,30 @@ func (h *Names) Refresh(host string) <-chan struct{} {
 	return h.Resolver.Refresh(name)
 }
 
-// lookedUp returns the addresses of a name outside our zones.
-func (h *Names) lookedUp(ctx context.Context, name dnswire.Name) ([]netip.Addr, error) {
+// lookUp returns the addresses of a name outside our own zones.
+func (h *Names) lookUp(ctx context.Context, name dnswire.Name) ([]netip.Addr, error) {
 	watched := (*h.watched.Load())[name]
 	if a, ok := h.Resolver.Cached(name); ok && watched {
-		return h.answered(name, a.Addrs, a.Err)
+		return h.usableAddrs(name, a.Addrs, a.Err)
 	}
-	if last := h.last(name); last != nil {
+	if last := h.lastKnown(name); last != nil {
 		if !watched {
-			h.keep(name)
+			h.watchOther(name)
 		}
 		return last, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, firstLookup)
+	ctx, cancel := context.WithTimeout(ctx, firstLookupTimeout)
 	defer cancel()
 	a, err := h.Resolver.Lookup(ctx, name)
-	if !watched && len(a.Addrs) > 0 { // names made up by clients are not kept
-		h.keep(name)
+	if !watched && len(a.Addrs) > 0 { // do not watch names that do not resolve, because clients can make them up
+		h.watchOther(name)
 	}
-	return h.answered(name, a.Addrs, err)
+	return h.usableAddrs(name, a.Addrs, err)
 }
 
-// answered returns the addresses to use after a lookup: none if the servers
-// deny the name; the last known ones if the lookup failed.
-func (h *Names) answered(name dnswire.Name, addrs []netip.Addr, err error) ([]netip.Addr, error) {
+// usableAddrs returns the addresses to use after a lookup. It returns none if the name
+// does not exist or has no addresses, and the last known ones if the lookup failed.
+func (h *Names) usableAddrs(name dnswire.Name, addrs []netip.Addr, err error) ([]netip.Addr, error) {
 	var failed *resolver.Error
 	switch {
 	case len(addrs) > 0:
@@ -209,51 +207,51 @@ func (h *Names) answered(name dnswire.Name, addrs []netip.Addr, err error) ([]ne
 	case errors.As(err, &failed) && failed.Kind.Definite():
 		return nil, nil
 	}
-	if last := h.last(name); last != nil {
+	if last := h.lastKnown(name); last != nil {
 		return last, nil
 	}
 	if resolver.KindOf(err) == resolver.Doubtful {
-		return nil, nil // the name was denied, and no address is known
+		return nil, nil // the answer was negative, and no earlier address is known
 	}
 	return nil, err
 }
 
-// last returns the last known addresses of a name.
-func (h *Names) last(name dnswire.Name) []netip.Addr {
+// lastKnown returns the last known addresses of a name.
+func (h *Names) lastKnown(name dnswire.Name) []netip.Addr {
 	h.Mu.Lock()
 	defer h.Mu.Unlock()
 	return h.known[name]
 }
 
-// nowhere is greater than any distance.
-const nowhere = 1 << 30
+// unknownDistance is greater than any real distance.
+const unknownDistance = 1 << 30
 
-// Near ranks the regions of backends by how far they are from this node's
-// location: 0 is here.
+// Near returns the distance of a backend's region from this node's location, for
+// ranking backends. It is 0 for the same location.
 func (h *Names) Near(region string) int {
 	here, there := h.Location, routing.LocationName(region)
 	l := h.Live()
 	switch {
 	case there == "" || l == nil:
-		return nowhere
+		return unknownDistance
 	case there == here:
 		return 0
 	}
 	a, known := l.PlaceOf(here)
 	b, alsoKnown := l.PlaceOf(there)
 	if !known || !alsoKnown {
-		return nowhere
+		return unknownDistance
 	}
 	return 1 + int(a.DistanceKm(b))
 }
 
-// Host is where the addresses of a host come from.
+// Host describes the source of a host's addresses.
 type Host struct {
 	Name   string
-	Source string // one of literal, dns, zone, kept
+	Source string // "literal", "dns", "zone" or "kept"
 	Stale  bool
-	Why    string    // error of the last lookup; empty: none
-	At     time.Time // when they were confirmed; zero: not known
+	Why    string    // the error of the last lookup, if it failed
+	At     time.Time // when the addresses were last confirmed; zero if unknown
 }
 
 // Describe reports where the addresses of a URL's host come from.
@@ -273,18 +271,17 @@ func (h *Names) Describe(text string) Host {
 	switch {
 	case err != nil:
 	case known && len(a.Addrs) > 0:
-		out.lookedUp(a, h.Fresh)
+		out.setLookup(a, h.Fresh)
 	case l != nil && l.Holds(name):
 		out.Source, out.At = "zone", l.At
-	case h.last(name) != nil:
+	case h.lastKnown(name) != nil:
 		out.Source, out.Stale = "kept", true
 	}
 	return out
 }
 
-// lookedUp adds the result of a lookup. Its answers are valid for a time; 0:
-// for their TTL.
-func (s *Host) lookedUp(a resolver.Answer, fresh time.Duration) {
+// setLookup records the result of a lookup. fresh is Options.Fresh.
+func (s *Host) setLookup(a resolver.Answer, fresh time.Duration) {
 	s.Stale = a.Stale
 	if a.Err != nil {
 		s.Why = a.Err.Error()
@@ -305,7 +302,7 @@ func (h *Names) Save() error {
 		return nil
 	}
 	if err := h.Store(kept); err != nil {
-		return fmt.Errorf("saving addresses of backends: %w", err)
+		return fmt.Errorf("saving backend addresses: %w", err)
 	}
 	h.Kept = kept
 	return nil

@@ -11,50 +11,51 @@ import (
 	"meridian/routing"
 )
 
-// decided caches the answers to names in our zones, for as long as one publish
-// is in service.
-type decided struct {
+// answerCache caches the answers for names in our own zones. It is valid for one
+// published snapshot.
+type answerCache struct {
 	live  *current.Live
 	count atomic.Int32
 	names sync.Map // dnswire.Name to current.OwnAnswer
 }
 
-// maxDecided bounds the names in this cache: policies may build names from what
-// clients send.
-const maxDecided = 1024
+// maxCachedAnswers limits the size of the cache, because policies can build names from
+// client input.
+const maxCachedAnswers = 1024
 
-// decide returns the answer to a name in one of our zones, for a client at this
-// node's location; ours is false for other names.
-func (h *Names) decide(name dnswire.Name) (answer current.OwnAnswer, ours bool) {
+// answerLocally resolves a name in one of our own zones as DNS would for a client in
+// this node's location. ours is false if the name is in no such zone.
+func (h *Names) answerLocally(name dnswire.Name) (answer current.OwnAnswer, ours bool) {
 	l := h.Live()
 	if l == nil || !l.Holds(name) {
 		return answer, false
 	}
 	d := h.own.Load()
 	if d == nil || d.live != l {
-		d = &decided{live: l}
+		d = &answerCache{live: l}
 		h.own.Store(d)
 	}
 	if known, ok := d.names.Load(name); ok {
 		return known.(current.OwnAnswer), true //nolint:forcetypeassert // nothing else is stored
 	}
 	answer = l.AnswerOwn(name, h.client(l))
-	if d.count.Add(1) <= maxDecided {
+	if d.count.Add(1) <= maxCachedAnswers {
 		d.names.Store(name, answer)
 	}
 	return answer, true
 }
 
-// placement is a client network at this node's location. It is kept across new
-// client tables as long as the plan and its ranking stay the same.
+// placement is a client network that represents this node's location. It is reused when
+// the client table is rebuilt, as long as the plan and the network's ranking of
+// locations are unchanged.
 type placement struct {
 	plan   *routing.Plan
-	rank   []routing.LocationID // of the client, when it was picked
+	rank   []routing.LocationID // the network's ranking of locations when it was chosen
 	client netip.Prefix
 }
 
-// client returns a client network that is located where this node is: names are
-// resolved as for a client there.
+// client returns a client network in this node's location. Names in our own zones are
+// resolved as if the query came from that network.
 func (h *Names) client(l *current.Live) netip.Prefix {
 	table := l.Structure.Clients()
 	rankOf := func(client netip.Prefix) []routing.LocationID {
@@ -68,8 +69,9 @@ func (h *Names) client(l *current.Live) netip.Prefix {
 	return client
 }
 
-// clientFor picks the block of the table that ranks the locations as seen from
-// this node's location; if there is none, this gateway's own address.
+// clientFor picks a network from the client table that ranks the locations as they are
+// seen from this node's location. If there is none, it returns the gateway's own
+// address.
 func (h *Names) clientFor(l *current.Live, table *routing.ClientTable) netip.Prefix {
 	here, known := l.Structure.LocationID(h.Location)
 	own := netip.PrefixFrom(h.Advertised, h.Advertised.BitLen())

@@ -25,21 +25,21 @@ import (
 )
 
 const (
-	// callRequest has a gateway explain what would happen to a request.
+	// callRequest is the RPC method that traces a request at a gateway without sending it.
 	callRequest = "request"
-	// explainID is the id of a request that is explained.
+	// explainID is the request ID of a traced request.
 	explainID = "explain"
-	// requestTime is how long a gateway may take for that.
-	requestTime = 3 * time.Second
+	// traceTimeout is how long other gateways may take to trace a request.
+	traceTimeout = 3 * time.Second
 )
 
-// requestOrder is a request to be explained by another node.
-type requestOrder struct {
+// traceRequest is the body of callRequest.
+type traceRequest struct {
 	Query   api.RequestQuery `json:"query"`
-	Relayed bool             `json:"relayed,omitempty"` // it was relayed: it is served there, whatever the location's state
+	Relayed bool             `json:"relayed,omitempty"` // the request was relayed, so it is served even if the location is disabled
 }
 
-// Request explains what would happen to a request at a location's gateway.
+// Request traces a request through a location's gateway without sending it.
 func (ed *Edge) Request(ctx context.Context, q api.RequestQuery) (api.RequestResult, error) {
 	l, err := ed.current.Serving()
 	if err != nil {
@@ -50,10 +50,10 @@ func (ed *Edge) Request(ctx context.Context, q api.RequestQuery) (api.RequestRes
 		q.Location = string(here)
 	}
 	if q.Location == string(here) && ed.APIs != nil {
-		return ed.predict(ctx, requestOrder{Query: q})
+		return ed.trace(ctx, traceRequest{Query: q})
 	}
 	if !l.Declares(routing.LocationName(q.Location)) {
-		return api.RequestResult{}, api.Errorf(api.NotFound, "location %q: the plan has none of that name", q.Location)
+		return api.RequestResult{}, l.NoLocation(q.Location)
 	}
 	var nodes []string
 	for _, r := range ed.members.Others() {
@@ -61,18 +61,18 @@ func (ed *Edge) Request(ctx context.Context, q api.RequestQuery) (api.RequestRes
 			nodes = append(nodes, r.Name)
 		}
 	}
-	return ed.askGateway(ctx, nodes, requestOrder{Query: q})
+	return ed.traceRemotely(ctx, nodes, traceRequest{Query: q})
 }
 
-// askGateway has a request explained by the first of some nodes that can.
-func (ed *Edge) askGateway(ctx context.Context, nodes []string, o requestOrder) (out api.RequestResult, err error) {
+// traceRemotely tries the nodes in order and returns the first trace that succeeds.
+func (ed *Edge) traceRemotely(ctx context.Context, nodes []string, o traceRequest) (out api.RequestResult, err error) {
 	body, err := json.Marshal(o)
 	if err != nil {
 		return out, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, requestTime)
+	ctx, cancel := context.WithTimeout(ctx, traceTimeout)
 	defer cancel()
-	why := "none of its nodes has one, which takes a gateway block in the node file"
+	why := "none of its nodes runs a gateway; add a gateway section to the node file of one of them"
 	for _, name := range nodes {
 		id, known := (*ed.NodeIDs.Load())[name]
 		if !known || ed.members.Cluster.Load() == nil {
@@ -87,27 +87,27 @@ func (ed *Edge) askGateway(ctx context.Context, nodes []string, o requestOrder) 
 		}
 		why = name + ": " + err.Error()
 	}
-	return out, api.Errorf(api.Unavailable, "no gateway of location %s can be asked: %s", o.Query.Location, why)
+	return out, api.Errorf(api.Unavailable, "cannot trace the request in location %s: %s", o.Query.Location, why)
 }
 
-// requestAsked explains a request for another node.
-func (ed *Edge) requestAsked(ctx context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
-	var o requestOrder
+// serveTrace handles callRequest.
+func (ed *Edge) serveTrace(ctx context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
+	var o traceRequest
 	if err := json.Unmarshal(body, &o); err != nil {
-		return nil, fmt.Errorf("reading a request to explain: %w", err)
+		return nil, fmt.Errorf("decoding the request to trace: %w", err)
 	}
 	if ed.APIs == nil || ed.current.Load() == nil {
-		return nil, fmt.Errorf("node %s serves no requests", ed.Config.Name)
+		return nil, fmt.Errorf("node %s does not serve requests, because it has no gateway or no active plan", ed.Config.Name)
 	}
-	out, err := ed.predict(ctx, o)
+	out, err := ed.trace(ctx, o)
 	if err != nil {
 		return nil, err
 	}
 	return json.Marshal(out)
 }
 
-// predict explains what would happen to a request that arrives here.
-func (ed *Edge) predict(ctx context.Context, o requestOrder) (api.RequestResult, error) {
+// trace describes how this gateway would handle a request.
+func (ed *Edge) trace(ctx context.Context, o traceRequest) (api.RequestResult, error) {
 	r, a, err := requestOf(ctx, &o.Query, ed.Config.Gateway)
 	if err != nil {
 		return api.RequestResult{}, api.Errorf(api.Invalid, "%v", err)
@@ -125,43 +125,43 @@ func (ed *Edge) predict(ctx context.Context, o requestOrder) (api.RequestResult,
 		e := ed.APIs.Explain(ctx, r, a)
 		return explainedRequest(out, &e, o.Query.Explain), nil
 	case route.Refuse:
-		out.Relay = &api.RequestRelay{Why: "the location is off, and the request is refused"}
+		out.Relay = &api.RequestRelay{Why: "the location is disabled, so the request is refused"}
 		out.Status, out.Reason, out.Text = route.Reason.Status(), string(route.Reason), "refused: "+string(route.Reason)
 		return out, nil
 	}
-	return ed.predictRelay(ctx, o, string(route.Location), route.Nodes)
+	return ed.traceRelay(ctx, o, string(route.Location), route.Nodes)
 }
 
-// predictRelay explains what would happen to a request that is relayed to
-// another location.
-func (ed *Edge) predictRelay(ctx context.Context, o requestOrder, to string, nodes []string) (api.RequestResult, error) {
+// traceRelay describes how another location would handle a request that is relayed to
+// it.
+func (ed *Edge) traceRelay(ctx context.Context, o traceRequest, to string, nodes []string) (api.RequestResult, error) {
 	from := string(ed.Config.Location)
 	o.Query.Location, o.Relayed = to, true
-	out, err := ed.askGateway(ctx, nodes, o)
+	out, err := ed.traceRemotely(ctx, nodes, o)
 	if err != nil {
 		return out, err
 	}
-	out.Relay = &api.RequestRelay{To: to, Node: out.Node, Why: "location " + from + " is off"}
+	out.Relay = &api.RequestRelay{To: to, Node: out.Node, Why: "location " + from + " is disabled"}
 	out.Location = from
 	return out, nil
 }
 
-// requestOf makes the HTTP request described by a query, as it would arrive at
-// a gateway.
+// requestOf builds the HTTP request that a query describes, in the form in which it
+// would arrive at a gateway.
 func requestOf(ctx context.Context, q *api.RequestQuery, g *configs.NodeGateway) (*http.Request, pipeline.Arrival, error) {
 	u, err := url.Parse(q.URL)
 	if err != nil {
-		return nil, pipeline.Arrival{}, fmt.Errorf("url %.200q: %w", q.URL, err)
+		return nil, pipeline.Arrival{}, fmt.Errorf("url %.200q is not valid: %w", q.URL, err)
 	}
 	client := netip.AddrFrom4([4]byte{127, 0, 0, 1})
 	if q.Client != "" {
 		if client, err = netip.ParseAddr(q.Client); err != nil {
-			return nil, pipeline.Arrival{}, fmt.Errorf("client %.64q: %w", q.Client, err)
+			return nil, pipeline.Arrival{}, fmt.Errorf("client %.64q is not an IP address: %w", q.Client, err)
 		}
 	}
 	r, err := http.NewRequestWithContext(ctx, cmp.Or(q.Method, http.MethodGet), q.URL, strings.NewReader(q.Body))
 	if err != nil {
-		return nil, pipeline.Arrival{}, fmt.Errorf("url %.200q: %w", q.URL, err)
+		return nil, pipeline.Arrival{}, fmt.Errorf("cannot build a request for url %.200q: %w", q.URL, err)
 	}
 	for _, h := range q.Headers {
 		policy.AddField(r, h.Name, h.Value)
@@ -197,11 +197,11 @@ func explainedRequest(out api.RequestResult, e *pipeline.Explanation, full bool)
 func outcomeText(e *pipeline.Explanation) string {
 	switch {
 	case e.Reason != "":
-		return fmt.Sprintf("answered here with %d, %s: %s", e.Status, e.Reason, e.Message)
+		return fmt.Sprintf("the gateway responds with %d (%s): %s", e.Status, e.Reason, e.Message)
 	case e.Status != 0:
-		return fmt.Sprintf("answered here with %d, by policy", e.Status)
+		return fmt.Sprintf("a policy responds with %d", e.Status)
 	case len(e.Forwards) == 0:
-		return "nothing is sent"
+		return "the request is not sent to any backend"
 	}
 	f := &e.Forwards[len(e.Forwards)-1]
 	return fmt.Sprintf("sent to %s (%s) as %s %s", cmp.Or(f.Chosen, f.Target), f.Addr, f.Method, forwardURL(f))

@@ -15,11 +15,11 @@ import (
 )
 
 const (
-	maxChanges = 50  // of a location that are remembered
-	maxWhy     = 120 // bytes of a reason that is remembered
+	maxChanges = 50  // maximum length of a location's scaling history
+	maxWhy     = 120 // maximum length of a reason in the history, in bytes
 )
 
-// change is a past change of the number of units.
+// change is an entry in a location's scaling history.
 type change struct {
 	At   time.Time `json:"at"`
 	From int       `json:"from"`
@@ -27,65 +27,66 @@ type change struct {
 	By   string    `json:"by"`
 	Why  string    `json:"why,omitempty"`
 
-	Replaced bool `json:"replaced,omitempty"` // by a later order, before it was carried out
+	Replaced bool `json:"replaced,omitempty"` // a later request replaced it before it was executed
 }
 
-// detail is what an order carries beside the number, for the next evaluation.
+// detail is the state that is stored with a request, for the next evaluation.
 type detail struct {
-	From int `json:"from"` // units before it
+	From int `json:"from"` // the number of units before the request
 	cooldowns
-	Earlier []change `json:"earlier,omitempty"` // changes before this one, newest first
+	Earlier []change `json:"earlier,omitempty"` // the earlier changes, newest first
 }
 
-// cooldowns is the state of the rules, relative to the time of an order.
+// cooldowns is the state of the rules, relative to the time of a request.
 type cooldowns struct {
-	// SinceAction is the time from the last action of a rule to the order. It is nil
-	// in orders of older nodes.
+	// SinceAction is the time from the last action of a rule to the request. It is nil in
+	// requests made by older versions.
 	SinceAction *time.Duration `json:"sinceAction,omitempty"`
 	// Cooldown is what remains of the cooldown of the rule that acted last. Only older
 	// nodes use it, and apply it to all rules.
 	Cooldown time.Duration `json:"cooldown,omitempty"`
 }
 
-// ordered is the latest order for the units of a location.
-type ordered struct {
+// request is the latest scaling request for a location.
+type request struct {
 	intent.Held
 	detail
 	to int
-	at time.Time // when it was given, by this node's clock
+	at time.Time // when the request was made, by this node's clock
 }
 
-// orderFor returns the latest order for a location; nil if there was none.
-func orderFor(l *current.Live, location routing.LocationName) *ordered {
+// latestRequest returns the latest scaling request for a location, or nil if there has
+// been none.
+func latestRequest(l *current.Live, location routing.LocationName) *request {
 	e := l.Outcome.At(intent.Target{Object: intent.LocationObject(string(location)), Property: intent.Units})
 	h := e.Layers[intent.Standing]
 	if h == nil {
 		return nil
 	}
-	o := &ordered{Held: *h, at: l.Folded.Add(-h.Age)}
+	o := &request{Held: *h, at: l.Folded.Add(-h.Age)}
 	o.to, _ = strconv.Atoi(h.Text) // validated by intent
 	_ = json.Unmarshal(h.Detail, &o.detail)
 	return o
 }
 
-// id returns the order's id; the zero id without an order.
-func (o *ordered) id() (id intent.ID) {
+// id returns the ID of the request, or the zero ID if o is nil.
+func (o *request) id() (id intent.ID) {
 	if o != nil {
 		id = o.ID
 	}
 	return id
 }
 
-// origin says who gave the order, and the reason if there is one.
-func (o *ordered) origin() string {
+// origin returns the author of the request, followed by the reason if there is one.
+func (o *request) origin() string {
 	if o.Reason == "" {
 		return o.By
 	}
 	return o.By + ": " + o.Reason
 }
 
-// state returns the state of the rules after this order.
-func (o *ordered) state() autoscale.State {
+// state returns the state of the rules after this request.
+func (o *request) state() autoscale.State {
 	switch {
 	case o == nil:
 		return autoscale.State{}
@@ -100,18 +101,19 @@ func (o *ordered) state() autoscale.State {
 	return autoscale.State{}
 }
 
-// byRule reports whether a change that an older node recorded was made by a rule,
-// and not by a person, a limit or the default for missing metrics.
+// byRule reports whether a change that an older version recorded was made by a rule,
+// and not by an operator, a limit or the default for missing metrics. The phrases are
+// the ones that older versions wrote, and must not be reworded.
 func (c change) byRule() bool {
 	return c.By == byRules && !strings.Contains(c.Why, ": that is the m") && !strings.Contains(c.Why, " is missing, as ")
 }
 
-// timeOf returns the time of one of the order's changes by this node's clock.
-func (o *ordered) timeOf(c change) time.Time { return o.at.Add(c.At.Sub(o.ID.Time.Wall())) }
+// timeOf returns the time of a change in the request's history, by this node's clock.
+func (o *request) timeOf(c change) time.Time { return o.at.Add(c.At.Sub(o.ID.Time.Wall())) }
 
-// nextCooldowns returns the cooldowns for an order that follows this one. rule is the
-// rule that causes it; with nil, the running cooldowns continue.
-func (o *ordered) nextCooldowns(rule *autoscale.Rule, now time.Time) cooldowns {
+// nextCooldowns returns the cooldowns for the request that follows this one. rule is
+// the rule that causes the new request. If it is nil, the running cooldowns continue.
+func (o *request) nextCooldowns(rule *autoscale.Rule, now time.Time) cooldowns {
 	if rule != nil {
 		return cooldowns{SinceAction: new(time.Duration), Cooldown: rule.Action.Cooldown}
 	}
@@ -123,8 +125,8 @@ func (o *ordered) nextCooldowns(rule *autoscale.Rule, now time.Time) cooldowns {
 	return out
 }
 
-// changes lists the changes up to this order, newest first.
-func (o *ordered) changes() []change {
+// changes returns the history up to and including this request, newest first.
+func (o *request) changes() []change {
 	if o == nil {
 		return nil
 	}
@@ -132,9 +134,9 @@ func (o *ordered) changes() []change {
 	return append([]change{latest}, o.Earlier...)
 }
 
-// past lists the changes before an order that follows this one. If this one is open,
-// it is replaced.
-func (o *ordered) past(open bool) []change {
+// history returns the history to store with the request that follows this one. If this
+// request is still pending, it is marked as replaced.
+func (o *request) history(open bool) []change {
 	all := o.changes()
 	if len(all) > 0 {
 		all[0].Replaced = open
@@ -142,7 +144,7 @@ func (o *ordered) past(open bool) []change {
 	return all
 }
 
-// command orders a number of units after earlier changes.
+// command builds the override for a scaling request. It shortens the history to fit.
 func command(location routing.LocationName, from, to int, c cooldowns, by, why string, earlier []change) (intent.Command, error) {
 	d := detail{From: from, cooldowns: c, Earlier: earlier}
 	d.Earlier = d.Earlier[:min(len(d.Earlier), maxChanges-1)]
@@ -156,8 +158,9 @@ func command(location routing.LocationName, from, to int, c cooldowns, by, why s
 	}, err
 }
 
-// sentence makes a text of rules one that an order accepts as its reason.
-func sentence(text string) string {
+// sanitizeReason makes a text valid as the reason of an override, by replacing
+// unprintable characters and truncating it.
+func sanitizeReason(text string) string {
 	printable := strings.Map(func(r rune) rune {
 		if unicode.IsPrint(r) {
 			return r

@@ -15,8 +15,8 @@ import (
 	"meridian/routing"
 )
 
-// OrderUnits gives a location a number of units, until a rule acts or a limit is
-// broken. It is refused where no node could carry it out.
+// OrderUnits scales a location to a number of units, which lasts until a rule fires or
+// a limit is exceeded. It returns an error if no node could execute the request.
 func (s *Scaling) OrderUnits(ctx context.Context, location string, units int, t api.Terms) (api.Change, error) {
 	l, err := s.current.Serving()
 	if err != nil {
@@ -27,21 +27,21 @@ func (s *Scaling) OrderUnits(ctx context.Context, location string, units int, t 
 		return api.Change{}, l.NoLocation(location)
 	}
 	if units < 1 || units > intent.MaxUnits {
-		return api.Change{}, api.Errorf(api.Invalid, "%d units: want 1 .. %d; meridian location disable takes a location out of service", units, intent.MaxUnits)
+		return api.Change{}, api.Errorf(api.Invalid, "cannot scale to %d units: the number must be between 1 and %d; to take a location out of service, use `meridian location disable`", units, intent.MaxUnits)
 	}
 	r := s.roster(time.Now())
-	n, err := r.able(name)
+	n, err := r.requireActing(name)
 	if err != nil {
 		return api.Change{}, err
 	}
-	is, last := overview(l, &r, &configs.Region{Name: name}), orderFor(l, name)
+	is, last := overview(l, &r, &configs.Region{Name: name}), latestRequest(l, name)
 	if is.Wanted == units && is.Attempts == 0 && (last == nil || last.to == units) {
 		return api.Change{
 			Kind: "intent", Object: string(intent.LocationObject(location)), Property: string(intent.Units), Value: fmt.Sprint(units),
 			By: t.By, Reason: t.Reason, Node: s.Config.Name, Wait: t.Wait, DryRun: t.DryRun, Reached: true, Noop: true,
 		}, nil
 	}
-	c, err := command(name, is.Units, units, last.nextCooldowns(nil, r.now), t.By, t.Reason, last.past(!r.applied(name, last.id())))
+	c, err := command(name, is.Units, units, last.nextCooldowns(nil, r.now), t.By, t.Reason, last.history(!r.applied(name, last.id())))
 	if err != nil {
 		return api.Change{}, err
 	}
@@ -50,38 +50,38 @@ func (s *Scaling) OrderUnits(ctx context.Context, location string, units int, t 
 		return out, err
 	}
 	if covered := l.Service.Autoscale[name]; covered != nil {
-		out.Notes = append(out.Notes, remarks(covered.Setting.Name, s.evaluationAt(ctx, n.ID, units), units, last.state(), r.now)...)
+		out.Notes = append(out.Notes, autoscaleNotes(covered.Setting.Name, s.evaluationAt(ctx, n.ID, units), units, last.state(), r.now)...)
 	}
 	if id, err := intent.ParseID(out.ID); err == nil && t.Wait != api.WaitNone {
-		out.Notes = append(out.Notes, s.outcome(ctx, n, id, r.now.Add(t.Timeout)))
+		out.Notes = append(out.Notes, s.awaitOutcome(ctx, n, id, r.now.Add(t.Timeout)))
 	}
 	return out, nil
 }
 
-// remarks describes what will become of a number that a person has ordered, by what the
-// rules of a setting find with it.
-func remarks(setting string, e *api.Evaluation, units int, state autoscale.State, now time.Time) []string {
+// autoscaleNotes warns an operator if autoscaling will change the number of units that
+// they requested. e is the evaluation of the setting's rules with that number.
+func autoscaleNotes(setting string, e *api.Evaluation, units int, state autoscale.State, now time.Time) []string {
 	switch {
 	case e == nil || e.Waits != "":
 		return nil
 	case units < e.Minimum || units > e.Maximum:
-		return []string{fmt.Sprintf("profile %s allows %d to %d units: autoscale will correct it", e.Profile, e.Minimum, e.Maximum)}
+		return []string{fmt.Sprintf("profile %s allows %d to %d units, so autoscale will bring the number back into that range", e.Profile, e.Minimum, e.Maximum)}
 	case e.Wanted == 0 || e.Wanted == units:
 		return nil
 	}
-	when := "at once"
+	when := "immediately"
 	if cooled := state.LastAction.Add(cooldownOf(e, units)); cooled.After(now) {
 		when = "after the cooldown, at " + cooled.UTC().Format("15:04:05Z")
 	}
 	return []string{
-		fmt.Sprintf("autoscale will change it %s: %s", when, e.Text),
-		fmt.Sprintf("to keep it, set enabled: false in autoscale setting %s, or have rules and verdicts wait with meridian freeze", setting),
+		fmt.Sprintf("autoscale will change this number %s: %s", when, e.Text),
+		fmt.Sprintf("to keep this number, set enabled: false in autoscale setting %s, or run `meridian freeze` to pause both autoscaling and automatic failover", setting),
 	}
 }
 
-// cooldownOf returns the cooldown that delays the change that an evaluation asks
-// for: the shortest of the scale-out rules that hold, or the longest of the scale-in
-// rules.
+// cooldownOf returns the cooldown that delays the change an evaluation calls for: the
+// shortest one among the scale-out rules that fire, or the longest one among the
+// scale-in rules.
 func cooldownOf(e *api.Evaluation, units int) time.Duration {
 	var seconds []float64
 	for _, r := range e.Rules {
@@ -98,12 +98,13 @@ func cooldownOf(e *api.Evaluation, units int) time.Duration {
 	return time.Duration(slices.Min(seconds) * float64(time.Second))
 }
 
-// pollEvery is how often outcome reads the reports.
+// pollEvery is how often a waiting goroutine checks the reports or the latest request.
 const pollEvery = 100 * time.Millisecond
 
-// outcome waits until a node has tried to carry out an order, and describes how
-// that went. n acted for the location when it was given; another may take over.
-func (s *Scaling) outcome(ctx context.Context, n members.Registration, order intent.ID, until time.Time) string {
+// awaitOutcome waits until a node has tried to execute a request, and describes the
+// result. n was the acting node when the request was made, but another node may take
+// over.
+func (s *Scaling) awaitOutcome(ctx context.Context, n members.Registration, order intent.ID, until time.Time) string {
 	ctx, cancel := context.WithDeadline(ctx, until)
 	defer cancel()
 	ticker := time.NewTicker(pollEvery)
@@ -114,15 +115,15 @@ func (s *Scaling) outcome(ctx context.Context, n members.Registration, order int
 			n = acting
 		}
 		if r.applied(n.Place, order) {
-			return "carried out by " + n.Name
+			return "executed by " + n.Name
 		}
 		if report := r.reports[n.ID].Scaling; report != nil && report.Order == order && report.Attempts > 0 {
-			return fmt.Sprintf("%s could not carry it out, and tries again: %s", n.Name, report.Error)
+			return fmt.Sprintf("node %s failed to execute the request and will retry: %s", n.Name, report.Error)
 		}
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
-			return n.Name + " has not carried it out yet: see meridian autoscale show " + string(n.Place)
+			return n.Name + " has not executed the request yet; to follow it, run: meridian autoscale show " + string(n.Place)
 		}
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"meridian/node/upstream"
 )
 
-// Guarded warns of backends at addresses that the node file does not allow. It
-// looks no names up.
+// CheckBackendAddresses warns about backends whose addresses the node file does not
+// allow. It checks only IP addresses and localhost, and does not look up names.
 func Guarded(path string, s *configs.Service, c *configs.Node) (out configs.Problems) {
 	if c == nil || c.Gateway == nil {
 		return nil
@@ -26,11 +26,11 @@ func Guarded(path string, s *configs.Service, c *configs.Node) (out configs.Prob
 		}
 		for _, a := range upstream.Literal(u.Hostname()) {
 			if err := g.Allows(a); err != nil {
-				effect := "requests are answered with 502"
+				effect := "requests will fail with 502"
 				if !strings.HasPrefix(u.Scheme, "http") {
-					effect = "clients are disconnected"
+					effect = "clients will be disconnected"
 				}
-				at.Warning, at.Message = true, fmt.Sprintf("%s: %s is refused: %v", effect, a, err)
+				at.Warning, at.Message = true, fmt.Sprintf("%s, because the gateway refuses to connect to %s: %v", effect, a, err)
 				out = append(out, at)
 				return
 			}
@@ -56,7 +56,7 @@ func Guarded(path string, s *configs.Service, c *configs.Node) (out configs.Prob
 	return out
 }
 
-// RefusedBackends reports backends that this gateway may not connect to.
+// refusedBackends reports the backends that this gateway is not allowed to connect to.
 func (ed *Edge) RefusedBackends() (out []api.Problem) {
 	if ed.APIs == nil {
 		return nil
@@ -65,17 +65,17 @@ func (ed *Edge) RefusedBackends() (out []api.Problem) {
 	for _, subject := range slices.Sorted(maps.Keys(refused)) {
 		what := strings.Replace(subject, "/", " ", 1)
 		if name, is := strings.CutPrefix(subject, "api/"); is {
-			what = "serviceUrl of API " + name
+			what = "the serviceUrl of API " + name
 		}
 		out = append(out, api.Problem{
 			Severity: "critical", Code: "backend_refused", Subject: subject,
-			Text: fmt.Sprintf("%s is not connected to: %s", what, refused[subject]),
+			Text: fmt.Sprintf("the gateway refuses to connect to %s: %s", what, refused[subject]),
 		})
 	}
 	return out
 }
 
-// logRefused logs these backends, each once.
+// logRefused logs each refused backend once, and again if the reason changes.
 func (s *APIs) logRefused(log *slog.Logger) {
 	now := s.Refused()
 	for subject, why := range now {

@@ -9,10 +9,10 @@ import (
 	"meridian/node/current"
 )
 
-// ordersOf are the operators' orders for backends, by name. A backend without
-// its credential is treated as disabled, so that others of its pool get the
-// requests.
-func ordersOf(l *current.Live) map[string]backend.Order {
+// backendOverrides returns the operators' overrides for backends, by backend name. A
+// backend whose credential is missing is treated as disabled, so that the other members
+// of its pool receive the requests.
+func backendOverrides(l *current.Live) map[string]backend.Order {
 	out := map[string]backend.Order{}
 	for t, e := range l.Outcome.Effective {
 		if t.Object.Kind() != "backend" || e.By == nil {

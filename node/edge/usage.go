@@ -2,7 +2,7 @@ package edge
 
 import "meridian/gateway/l4"
 
-// TakeUsedAPIs reports the APIs and operations that have received requests since
+// TakeUsedAPIs calls used for each API and operation that has received requests since
 // the last call.
 func (ed *Edge) TakeUsedAPIs(used func(api, operation string)) {
 	if ed.APIs != nil {
