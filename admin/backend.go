@@ -43,7 +43,9 @@ func (r *routes) addBackends() {
 	backends, switches := source{"backends", r.sources.Backends != nil}, r.switches()
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/backends", id: "listBackends", summary: "The plan's backends as every gateway sees them", needs: backends,
-	}, func(ctx context.Context, _ *struct{}) (api.Backends, error) {
+	}, func(ctx context.Context, in *PeerTimeout) (api.Backends, error) {
+		ctx, cancel := in.limit(ctx)
+		defer cancel()
 		all, err := r.sources.Backends.Backends(ctx)
 		return api.Backends{Backends: all}, err
 	})

@@ -25,7 +25,7 @@ func clusterSources(s admin.Sources, c *fakeCluster) admin.Sources {
 	s.Nodes, s.Cluster, s.Secrets, s.Tokens, s.Drills, s.Reports, s.Matrix = c, c, c, c, c, c, c
 	s.Backends, s.Requests, s.Autoscale, s.Forecasts = c, c, c, c
 	s.Certificates, s.Listeners, s.Records, s.Notified = c, c, c, c
-	s.Traffic, s.Places, s.Latency, s.LatencyEdit = c, c, c, c
+	s.Traffic, s.Places, s.Latency, s.LatencyEdit, s.APIs = c, c, c, c, c
 	return s
 }
 

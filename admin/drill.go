@@ -15,6 +15,11 @@ type DrillPath struct {
 	ID string `path:"id" minLength:"1" maxLength:"128"`
 }
 
+type getDrillInput struct {
+	DrillPath
+	PeerTimeout
+}
+
 type abortDrillInput struct {
 	OrderInput
 	DrillPath
@@ -66,7 +71,11 @@ func (r *routes) addReports() {
 	}, func(ctx context.Context, in *limitInput) (api.Drills, error) { return reports.Drills(ctx, in.Limit) })
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/drills/{id}", id: "getDrill", summary: "One drill, with its curve", needs: archive,
-	}, func(ctx context.Context, in *DrillPath) (api.Drill, error) { return reports.Drill(ctx, in.ID) })
+	}, func(ctx context.Context, in *getDrillInput) (api.Drill, error) {
+		ctx, cancel := in.limit(ctx)
+		defer cancel()
+		return reports.Drill(ctx, in.ID)
+	})
 	text := &huma.MediaType{Schema: &huma.Schema{Type: huma.TypeString}}
 	serve(r, spec{
 		method: http.MethodGet, path: "/v1/drills/{id}/report", id: "getDrillReport", summary: "What a drill measured", needs: archive,

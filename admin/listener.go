@@ -16,7 +16,9 @@ func (r *routes) addListeners() {
 	needs := source{"listeners", r.sources.Listeners != nil}
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/listeners", id: "listListeners", summary: "The plan's TCP and UDP listeners at every gateway", needs: needs,
-	}, func(ctx context.Context, _ *struct{}) (api.Listeners, error) {
+	}, func(ctx context.Context, in *PeerTimeout) (api.Listeners, error) {
+		ctx, cancel := in.limit(ctx)
+		defer cancel()
 		all, err := r.sources.Listeners.Listeners(ctx)
 		return api.Listeners{Listeners: all}, err
 	})

@@ -97,6 +97,7 @@ func newRoutes(o Options, m *metrics, closing <-chan struct{}, mux *http.ServeMu
 	r.addRecords()
 	r.addDrills()
 	r.addMatrix()
+	r.addAPIs()
 	r.addBackends()
 	r.addListeners()
 	r.addRequests()

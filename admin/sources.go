@@ -43,6 +43,7 @@ type Sources struct {
 	Requests  RequestSource
 	Forecasts ForecastSource
 
+	APIs         APISource
 	Autoscale    AutoscaleSource
 	Certificates CertificateSource
 	Listeners    ListenerSource
@@ -146,6 +147,11 @@ type BackendSource interface {
 	Backends(ctx context.Context) ([]api.Backend, error)
 	Backend(ctx context.Context, name string) (api.Backend, error)
 	Breakers(ctx context.Context) (api.Breakers, error)
+}
+
+// APISource lists the APIs of the active plan, in plan order. It calls no other node.
+type APISource interface {
+	APIs(ctx context.Context) (api.APIs, error)
 }
 
 // ListenerSource shows the plan's listeners, in plan order, with their state at

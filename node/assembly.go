@@ -266,7 +266,7 @@ func (n *assembly) newAdmin() (err error) {
 		Nodes: n.views, Cluster: n.views, Secrets: n.secrets, Tokens: n.secrets, Records: n.challenges, Matrix: n.views,
 		Drills: n.drills, Reports: n.drills, Backends: n.edge, Listeners: n.edge, Requests: n.edge, Forecasts: n.forecasts,
 		Autoscale: n.scaling, Certificates: n.certs, Notified: n.notices,
-		Traffic: n.load, Places: n.views, Latency: learned, LatencyEdit: learned,
+		Traffic: n.load, Places: n.views, APIs: n.views, Latency: learned, LatencyEdit: learned,
 	}
 	if n.observer.Prober != nil {
 		sources.Health = n.views

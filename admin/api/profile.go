@@ -8,6 +8,7 @@ type Profile struct {
 	Method        string `json:"trafficRoutingMethod" enum:"Performance,Priority,Weighted,Geographic,MultiValue,Subnet"`
 	TTL           uint32 `json:"ttl" doc:"Seconds"`
 	MonitorStatus string `json:"profileMonitorStatus" enum:"CheckingEndpoints,Online,Degraded,Disabled,Inactive" doc:"Azure's: one bad endpoint makes it Degraded"`
+	Generated     bool   `json:"generated,omitempty" doc:"True for the profiles that Meridian creates for the DNS names of each location and gateway"`
 
 	// Serving distinguishes states that Azure combines in Degraded.
 	Serving string `json:"serving" enum:"available,drill,bestEffort,off" doc:"What is answered: available endpoints; endpoints in a drill because nothing else is left; endpoints known to be down because nothing else is on; nothing"`

@@ -28,6 +28,7 @@ type compiler struct {
 	bases     []BaseURL
 	asked     []string // parts of context that enclosing elements compare with null
 	missing   string   // a named value that the element needs and that is not set
+	inner     []step   // steps compiled so far inside the current element
 	flow      flow     // set by the compile function of the current element, after it has compiled its children
 }
 
@@ -58,6 +59,7 @@ func (c *compiler) steps(list []*element) []step {
 		}
 		c.path = c.path[:len(c.path)-1]
 	}
+	c.inner = append(c.inner, out...)
 	return out
 }
 
@@ -85,7 +87,10 @@ func (c *compiler) step(e *element) (step, bool) {
 	s.plain = k.name == "forward-request" && len(e.attributes) == 0
 	s.outer = k.name == "base"
 	if ok {
+		outer := c.inner
+		c.inner = nil
 		s.run = k.compile(c, e, t)
+		s.inner, c.inner = c.inner, outer
 	}
 	s.flow, c.flow = c.flow, nil
 	if c.missing != "" {

@@ -13,8 +13,9 @@ type step struct {
 	path  string // choose[1]/when[2]
 	file  string
 	at    position
-	plain bool // the default forward-request
-	outer bool // <base />
+	plain bool   // the default forward-request
+	outer bool   // <base />
+	inner []step // nested steps, of all branches; only for Outline
 	run   runner
 	flow  flow // nil if the element does not affect the choice of a backend
 }

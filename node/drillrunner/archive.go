@@ -117,8 +117,10 @@ func (d *Drills) maintainReports(ctx context.Context) {
 // refresh brings the stored report of an ended drill up to date: from other nodes if
 // they have a better version, otherwise from the logs.
 func (d *Drills) refresh(ctx context.Context, r *drillRun) {
-	r.refreshing.Lock()
-	defer r.refreshing.Unlock()
+	if !d.beginRefresh(ctx, r) {
+		return
+	}
+	defer d.endRefresh(r)
 	peers := d.members.Reachable()
 	d.fetch(ctx, peers)
 	d.mu.Lock()
@@ -140,6 +142,34 @@ func (d *Drills) refresh(ctx context.Context, r *drillRun) {
 	if kept {
 		d.offer(ctx, peers, data)
 	}
+}
+
+// beginRefresh waits until no other refresh of the drill is running. It returns false if
+// ctx ends first, which happens when that refresh is waiting for an unresponsive node.
+func (d *Drills) beginRefresh(ctx context.Context, r *drillRun) bool {
+	for {
+		d.mu.Lock()
+		other := r.refreshing
+		if other == nil {
+			r.refreshing = make(chan struct{})
+		}
+		d.mu.Unlock()
+		if other == nil {
+			return true
+		}
+		select {
+		case <-other:
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
+
+func (d *Drills) endRefresh(r *drillRun) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	close(r.refreshing)
+	r.refreshing = nil
 }
 
 // recordOf builds and encodes the record of a drill.
@@ -267,6 +297,9 @@ func (d *Drills) reportOf(ctx context.Context, r *drillRun) *drill.Report {
 		_, report, err := d.storedReport(r)
 		if err == nil {
 			return report
+		}
+		if ctx.Err() != nil { // the refresh had no time to store a report
+			break
 		}
 		d.Log.Warn("stored drill report not readable", "drill", r.spec.ID, "error", err)
 	}

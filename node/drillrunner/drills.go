@@ -85,7 +85,7 @@ type drillRun struct {
 	summary    *summary // of the stored report; nil if there is none
 	unsaved    []byte   // the stored record, if it could not be written to disk
 	rebuild    rebuildSchedule
-	refreshing sync.Mutex // held by refresh, and taken before the locks of Drills
+	refreshing chan struct{} // closed when the running refresh ends; nil if none is running
 }
 
 // New loads the drills that this node has recorded. arrivals returns the

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"meridian/admin/api"
@@ -86,7 +87,12 @@ func (d *Drills) Drill(ctx context.Context, id string) (api.Drill, error) {
 	d.mu.Lock()
 	out, location := d.showDrill(r), r.spec.Location // before the report is read, so that the report is at least as recent
 	d.mu.Unlock()
+	var counting sync.WaitGroup // concurrently, so that an unresponsive node is waited for only once
+	if l := d.current.Load(); l != nil && l.Declares(location) {
+		counting.Go(func() { out.Arrivals = d.arrivals(ctx, l, location) })
+	}
 	report := d.reportOf(ctx, r)
+	counting.Wait()
 	out.Incomplete = report.Incomplete
 	if detected := report.Detection.Last; detected.Known {
 		out.DetectionSeconds = new(detected.After.Seconds())
@@ -99,9 +105,6 @@ func (d *Drills) Drill(ctx context.Context, id string) (api.Drill, error) {
 		if line.Applied.Known {
 			out.Nodes = append(out.Nodes, api.Applied{Node: line.Node, Name: line.Node, Location: string(line.Location), Ms: api.Millis(line.Applied.After)})
 		}
-	}
-	if l := d.current.Load(); l != nil && l.Declares(location) {
-		out.Arrivals = d.arrivals(ctx, l, location)
 	}
 	if out.End != "" {
 		out.Verdict = showVerdict(report.Verdict)

@@ -70,9 +70,32 @@ func (m *Members) Call(ctx context.Context, to cluster.NodeID, method string, bo
 	return m.Cluster.Load().Call(ctx, to, method, body)
 }
 
-// AskAll calls a method of several nodes at once, of each for a limited time. own is
-// the method of this node. Answers and errors are by name of the node.
+// AskAll calls a method on several nodes concurrently, and waits at most limit for their
+// replies. own is the handler on this node. Replies and errors are keyed by node name.
+// A node that gossip reports as dead or left fails immediately, without being called.
 func AskAll[T any](ctx context.Context, m *Members, nodes []Registration, method string, body []byte, limit time.Duration, own cluster.Handler) (answers map[string]T, failed map[string]error) {
+	nodes, dead := splitDead(nodes, m.Gossip())
+	answers, failed = askEach[T](ctx, m, nodes, method, body, limit, own)
+	for _, r := range dead {
+		failed[r.Name] = errUnreachable
+	}
+	return answers, failed
+}
+
+// splitDead separates the nodes that gossip reports as dead or left from the rest.
+func splitDead(nodes []Registration, gossip map[cluster.NodeID]cluster.Member) (rest, dead []Registration) {
+	for _, r := range nodes {
+		if s := gossip[r.ID].State; s == cluster.Dead || s == cluster.Left {
+			dead = append(dead, r)
+		} else {
+			rest = append(rest, r)
+		}
+	}
+	return rest, dead
+}
+
+// askEach is like AskAll, but also calls the nodes that gossip reports as dead or left.
+func askEach[T any](ctx context.Context, m *Members, nodes []Registration, method string, body []byte, limit time.Duration, own cluster.Handler) (answers map[string]T, failed map[string]error) {
 	answers, failed = map[string]T{}, map[string]error{}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

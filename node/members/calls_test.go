@@ -2,6 +2,7 @@ package members
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
@@ -35,5 +36,26 @@ func TestAwaitLoss(t *testing.T) {
 				t.Errorf("%q: given up after %v, want %v", tt.states, got, tt.want)
 			}
 		})
+	}
+}
+
+// TestSplitDead checks that a node is still called if gossip has not met it yet, or only
+// suspects it.
+func TestSplitDead(t *testing.T) {
+	gossip := map[cluster.NodeID]cluster.Member{
+		"a": {State: cluster.Alive}, "s": {State: cluster.Suspect}, "d": {State: cluster.Dead}, "l": {State: cluster.Left},
+	}
+	ids := func(nodes []Registration) (out []cluster.NodeID) {
+		for _, r := range nodes {
+			out = append(out, r.ID)
+		}
+		return out
+	}
+	rest, dead := splitDead([]Registration{{ID: "a"}, {ID: "s"}, {ID: "d"}, {ID: "l"}, {ID: "new"}}, gossip)
+	if got, want := ids(rest), []cluster.NodeID{"a", "s", "new"}; !slices.Equal(got, want) {
+		t.Errorf("called: got %q, want %q", got, want)
+	}
+	if got, want := ids(dead), []cluster.NodeID{"d", "l"}; !slices.Equal(got, want) {
+		t.Errorf("skipped: got %q, want %q", got, want)
 	}
 }

@@ -64,7 +64,8 @@ func (m *Members) keysOf(ctx context.Context, o keyOrder) (held map[string][]str
 	if err != nil {
 		return nil, map[string]error{m.Config.Name: err}
 	}
-	return AskAll[[]string](ctx, m, m.Registered(), callKeys, body, keyTime, m.keysAsked)
+	// A node with the wrong key looks dead to gossip, but can still be reached over streams.
+	return askEach[[]string](ctx, m, m.Registered(), callKeys, body, keyTime, m.keysAsked)
 }
 
 // KeyUse lists which nodes have which gossip key.

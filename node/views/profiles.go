@@ -62,6 +62,7 @@ func (l shown) profile(id routing.ProfileID) api.Profile {
 		Status: enabled(l.Snapshot.ProfileSwitch(id)), Method: p.Method.String(), TTL: p.TTL,
 		MonitorStatus: l.Snapshot.ProfileStatus(id).ProfileString(),
 		Serving:       journal.ServingOf(l.Snapshot.ProfileTier(id)),
+		Generated:     l.Service.Derived[p.Name],
 	}
 	up := 0
 	var faults []string
