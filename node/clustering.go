@@ -36,7 +36,7 @@ func (n *Node) bindCluster() error {
 	bound, err := cluster.New(cluster.Options{
 		Label: c.Label, Identity: n.members.Replicas.Self, Name: n.Config.Name,
 		Bind: c.Bind, Advertise: c.Advertise, Join: c.Join, Keys: keys, Streams: c.Streams,
-		Network: base.RetryingNetwork{Network: n.System.Network, Base: n.Base},
+		Network: n.Startup.Network(n.System.Network),
 		States:  n.members.Replicas.States(), Proved: proved, Changed: n.stateChanged, Trusted: n.members.StreamsFrom, Roster: n.members.Roster,
 		Handlers: n.members.Handlers(),
 		Logger:   n.Component("cluster"), Registerer: n.Registry,

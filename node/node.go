@@ -31,6 +31,7 @@ import (
 	"meridian/node/secretstore"
 	"meridian/node/usage"
 	"meridian/node/views"
+	"meridian/routing"
 	"meridian/routing/geo/rtt"
 )
 
@@ -70,10 +71,16 @@ type Node struct {
 // When it returns, queries are answered, or refused if the plan comes from other
 // nodes and has not arrived yet.
 func (n *Node) Start() error {
-	go n.current.Run()
+	if c := n.Config; c.Roles.Probe {
+		n.current.Voters, n.current.Anchors = []routing.LocationName{c.Location}, len(c.Probe.References) > 0
+	}
+	n.current.Start(current.Hooks{
+		Overrides: n.members.Tables().Held,
+		Texts:     n.challenges.Texts,
+		Prepare:   n.drills.CountBefore,
+	})
 	n.OnStop("publisher", func(context.Context) error {
-		close(n.current.Quit)
-		<-n.current.Done
+		n.current.Stop()
 		return nil
 	})
 	n.names.Start()

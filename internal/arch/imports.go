@@ -58,7 +58,7 @@ func allowed(f *File, row layer, target string) bool {
 	case f.Dir == target, f.Test && component(f.Dir) == component(target):
 		return true
 	case isTestSupport(target):
-		return f.Test || strings.HasPrefix(f.Dir, "e2e")
+		return f.Test || isTestSupport(f.Dir) || strings.HasPrefix(f.Dir, "e2e")
 	case !row.mayImport(f.Dir, target):
 		return false
 	}

@@ -62,6 +62,10 @@ func layers() []layer {
 		{path: "admin/api", allow: []string{"routing", "internal/text/duration"}},
 		{path: "admin/client", allow: []string{"admin/api", "internal/text/textfile"}, only: "cmd/meridian cmd/meridian/demo e2e e2e/bench"},
 		{path: "node", allow: []string{"*"}, only: "cmd/meridian e2e e2e/bench"},
+		{path: "node/lifecycle"},
+		{path: "node/problems", allow: []string{"admin/api"}},
+		{path: "node/statefile", allow: []string{"admin/api", "internal/storage/store"}},
+		{path: "node/startup", allow: []string{"admin/api", "cluster"}},
 		{path: "node/...", allow: []string{"*"}},
 		{path: "cmd/meridian/demo", allow: []string{"admin/client", "admin/api", "internal/network/dnswire", "routing", "internal/subprocess"}, only: "cmd/meridian e2e"},
 		{path: "cmd/meridian", allow: []string{"cmd/meridian/demo", "node", "configs", "configs/azure", "admin/client", "admin/api", "gateway/policy", "internal/text/textfile", "internal/text/textfile/pasted", "internal/text/duration", "internal/text/calendar", "internal/autoscale"}},
@@ -127,7 +131,9 @@ func component(dir string) string {
 }
 
 // isTestSupport reports whether a package exists only to support tests.
-func isTestSupport(dir string) bool { return strings.HasPrefix(dir, "internal/testing/") }
+func isTestSupport(dir string) bool {
+	return strings.HasPrefix(dir, "internal/testing/") || dir == "node/nodetest"
+}
 
 // mayImport reports whether the package in dir may import the one in target.
 func (l layer) mayImport(dir, target string) bool {

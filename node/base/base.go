@@ -5,172 +5,125 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
+	"net"
 	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/internal/storage/store"
 	"meridian/node/journal"
+	"meridian/node/lifecycle"
+	"meridian/node/problems"
+	"meridian/node/startup"
+	"meridian/node/statefile"
 )
 
-// Base is what all parts of one node share.
+// Base forwards to the support packages for components that do not use them directly yet.
 type Base struct {
 	Config   *configs.Node
 	System   System
-	Version  string // of the program
+	Version  string
 	Log      *slog.Logger
 	Registry *prometheus.Registry
 	Started  time.Time
 	Journal  *journal.Journal
 	Disk     *store.Store
-	HadPlan  bool // this node has had a plan before: it starts even if parts are missing
-	Problems Problems
+	HadPlan  bool
+	Running  func() context.Context
 
-	Running func() context.Context // done when the node begins to stop
+	Group    *lifecycle.Group
+	Problems *problems.List
+	State    *statefile.Dir
+	Startup  *startup.Starter
 
-	end   context.CancelFunc // of Running
-	tasks sync.WaitGroup     // of Spawn
-
-	pulse pulse
-
-	mu    sync.Mutex
-	steps []step // last started last
+	once sync.Once
 }
 
-type step struct {
-	name string
-	undo func(context.Context) error
-}
-
-// New opens the data directory. After an error there is nothing to stop.
-func New(c *configs.Node, system System, version string, log *slog.Logger, r *prometheus.Registry) (*Base, error) {
-	b := &Base{Config: c, System: system, Version: version, Log: log, Registry: r, Started: time.Now()}
-	var err error
+// New opens the data directory.
+func New(c *configs.Node, system System, version string, log *slog.Logger, r *prometheus.Registry) (b *Base, err error) {
+	b = &Base{Config: c, System: system, Version: version, Log: log, Registry: r, Group: lifecycle.New(log), Problems: &problems.List{}}
+	b.Started, b.Running = b.Group.Started(), b.Group.Context
 	if b.Journal, err = journal.New(b.Started, log); err != nil {
-		return nil, fmt.Errorf("making the event log: %w", err)
+		return nil, fmt.Errorf("creating the event log: %w", err)
 	}
-	if b.Disk, err = store.Open(c.DataDir); err != nil {
-		return nil, fmt.Errorf("opening the data directory: %w", err)
+	b.State, err = statefile.Open(statefile.Options{Path: c.DataDir, Started: b.Started, Logger: log, Problems: b.Problems, Event: b.Journal.Event})
+	if err != nil {
+		return nil, err
 	}
-	running, end := context.WithCancel(context.Background())
-	b.pulse.since, b.pulse.last = b.Started, b.Started
-	b.Running, b.end = func() context.Context { return running }, end
-	b.HadPlan = b.served()
-	b.OnStop("store", func(context.Context) error { return b.Disk.Close() })
-	b.OnStop("tasks", b.waitTasks)
+	b.Disk, b.HadPlan = b.State.Disk(), b.State.Exists(statefile.Plan)
+	b.Startup = startup.New(startup.Options{HadPlan: b.HadPlan, Group: b.Group, Logger: log, Problems: b.Problems, Event: b.Journal.Event})
 	return b, nil
 }
 
-// Clustered reports whether this node has others.
-func (b *Base) Clustered() bool { return b.Config.Cluster != nil }
-
-// Component returns the log of a part.
-func (b *Base) Component(name string) *slog.Logger { return b.Log.With("component", name) }
-
-// End begins the stop of the node: it cancels Running.
-func (b *Base) End() { b.end() }
-
-// OnStop registers what stops a part.
-func (b *Base) OnStop(name string, undo func(context.Context) error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.steps = append(b.steps, step{name, undo})
+func (b *Base) group() *lifecycle.Group {
+	b.once.Do(func() {
+		if b.Group == nil {
+			b.Group = lifecycle.New(slog.New(slog.DiscardHandler))
+		}
+	})
+	return b.Group
 }
 
-// Stop stops all parts, last registered first, each once, and joins the errors.
+func (b *Base) Clustered() bool                                      { return b.Config.Cluster != nil }
+func (b *Base) Component(name string) *slog.Logger                   { return b.Log.With("component", name) }
+func (b *Base) End()                                                 { b.Group.Cancel() }
+func (b *Base) OnStop(name string, stop func(context.Context) error) { b.group().OnStop(name, stop) }
 func (b *Base) Stop(ctx context.Context) error {
-	b.mu.Lock()
-	steps := b.steps
-	b.steps = nil
-	b.mu.Unlock()
-	var errs []error
-	for _, s := range slices.Backward(steps) {
-		b.Log.Debug("stopping", "step", s.name)
-		if err := s.undo(ctx); err != nil {
-			errs = append(errs, fmt.Errorf("stopping %s: %w", s.name, err))
-		}
-	}
-	return errors.Join(errs...)
+	return errors.Join(b.Group.Stop(ctx), b.State.Close())
+}
+func (b *Base) Spawn(task func())                               { b.group().Go(task) }
+func (b *Base) Every(name string, d time.Duration, task func()) { b.Group.Every(name, d, task) }
+func (b *Base) Whenever(name string, c <-chan struct{}, d time.Duration, task func()) {
+	b.Group.OnSignal(name, c, d, task)
+}
+func (b *Base) Resumed(now time.Time) bool                       { return b.group().JustResumed(now) }
+func (b *Base) Since(now time.Time) time.Time                    { return b.group().RunningSince(now) }
+func (b *Base) Load(name string) (store.Generation, bool, error) { return b.State.Load(name) }
+func (b *Base) Restore(name, consequence string, decode func(store.Generation) error) bool {
+	return b.State.Restore(name, consequence, decode)
+}
+func (b *Base) Save(name string, value any) error { return b.State.SaveJSON(name, value) }
+func (b *Base) Saved(name string, err error)      { b.State.LogSaveError(name, err) }
+func (b *Base) Damaged(name, text string)         { b.State.ReportDamage(name, text) }
+func (b *Base) Forgo(subject, consequence string, err error) error {
+	return b.Startup.ContinueWithout(subject, consequence, err)
+}
+func (b *Base) BindLater(address string, bind func() (net.Listener, error)) (net.Listener, error) {
+	return b.Startup.Listen(address, bind)
+}
+func (b *Base) Spare(p Part) error {
+	return b.Startup.Start(startup.Component{Code: p.Code, Subject: p.Subject, Consequence: p.Without, Start: p.Get})
 }
 
-// Spawn runs a task beside everything else; Stop waits for it.
-func (b *Base) Spawn(task func()) { b.tasks.Go(task) }
-
-// waitTasks waits for the tasks. By now nothing starts new ones.
-func (b *Base) waitTasks(ctx context.Context) error {
-	idle := make(chan struct{})
-	go func() {
-		b.tasks.Wait()
-		close(idle)
-	}()
-	select {
-	case <-idle:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+type Part struct {
+	Code, Subject, Without string
+	Get                    func() error
 }
 
-// Every runs a task periodically until the node stops.
-func (b *Base) Every(name string, period time.Duration, task func()) {
-	b.beside(name, func(quit <-chan struct{}) {
-		ticker := time.NewTicker(period)
-		defer ticker.Stop()
-		for {
-			select {
-			case <-ticker.C:
-				task()
-			case <-quit:
-				return
-			}
-		}
-	})
-}
+type (
+	Add          = problems.Add
+	LateListener = startup.LateListener
+)
 
-// Whenever runs a task after each signal on news, at most once in a period,
-// until the node stops.
-func (b *Base) Whenever(name string, news <-chan struct{}, period time.Duration, task func()) {
-	b.beside(name, func(quit <-chan struct{}) {
-		for {
-			select {
-			case <-news:
-				task()
-			case <-quit:
-				return
-			}
-			select {
-			case <-time.After(period):
-			case <-quit:
-				return
-			}
-		}
-	})
-}
+const (
+	ExpiresSoon     = problems.ExpiresSoon
+	ListenerMissing = startup.ListenerMissing
+	PauseTime       = lifecycle.SuspendThreshold
+	PlanBlob        = statefile.Plan
+	SaveEvery       = statefile.SaveInterval
+)
 
-// beside runs a function in the background until the node stops: it must return
-// when quit is closed.
-func (b *Base) beside(name string, run func(quit <-chan struct{})) {
-	quit, done := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(done)
-		run(quit)
-	}()
-	b.OnStop(name, func(context.Context) error {
-		close(quit)
-		<-done
-		return nil
-	})
+func Listening(address string, bind func() error) Part {
+	c := startup.Binding(address, bind)
+	return Part{c.Code, c.Subject, c.Consequence, c.Start}
 }
-
-// Half returns a context that ends after half of the time ctx has left, which
-// leaves the other half to the steps that follow.
+func NewLateListener(address string) *LateListener    { return startup.NewLateListener(address) }
+func Collect(out *[]api.Problem) Add                  { return problems.Collect(out) }
+func Into(value any) func(store.Generation) error     { return statefile.JSON(value) }
+func Exactly(buf []byte) func(store.Generation) error { return statefile.Bytes(buf) }
 func Half(ctx context.Context) (context.Context, context.CancelFunc) {
-	end, limited := ctx.Deadline()
-	if !limited {
-		return context.WithCancel(ctx)
-	}
-	return context.WithTimeout(ctx, time.Until(end)/2)
+	return lifecycle.HalfDeadline(ctx)
 }

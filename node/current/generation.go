@@ -94,6 +94,10 @@ type Compiler struct {
 	Registered atomic.Pointer[[]configs.Gateway] // by nodes
 }
 
+// SetGateways sets the registered gateways that later compilations use. It is safe
+// for concurrent use.
+func (c *Compiler) SetGateways(all []configs.Gateway) { c.Registered.Store(&all) }
+
 // Gateways lists the gateways that nodes have registered.
 func (c *Compiler) Gateways() []configs.Gateway {
 	if all := c.Registered.Load(); all != nil {

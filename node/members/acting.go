@@ -19,10 +19,10 @@ const (
 	settleTime = 15 * time.Second
 )
 
-// Able lists the nodes that can do something, as their reports say, and still send
+// Candidates lists the nodes that can do something, as their reports say, and still send
 // reports, the one that runs longest first: it acts for the service. None as long as this
 // node cannot know that.
-func (m *Members) Able(now time.Time, can func(*replica.Report) bool) []cluster.NodeID {
+func (m *Members) Candidates(now time.Time, can func(*replica.Report) bool) []cluster.NodeID {
 	type candidate struct {
 		id      cluster.NodeID
 		started time.Time

@@ -18,10 +18,18 @@ type Draft struct {
 	Body    []byte
 }
 
-// KeepFirst prepares records for Ledger.Write. It refuses them if the ledger
+// Ledger is the part of a cluster.Ledger that Prepare uses.
+type Ledger interface {
+	Sign(self *cluster.Identity, key string, v cluster.Version, body []byte) ([]byte, error)
+	Check(messages ...[]byte) error
+	Export() []byte
+	ExportWith(messages ...[]byte) []byte
+}
+
+// Prepare prepares records for Ledger.Write. It refuses them if the ledger
 // would not accept all of them, so that a change never takes effect in part. If
 // MustStore is true it also writes them to disk.
-func KeepFirst[V any](m *Members, blob string, l *cluster.Ledger[V], bypass []string, drafts ...Draft) error {
+func (m *Members) Prepare(blob string, l Ledger, bypass []string, drafts ...Draft) error {
 	var messages [][]byte
 	for _, d := range drafts {
 		message, err := l.Sign(m.Replicas.Self, d.Key, d.Version, d.Body)

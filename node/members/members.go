@@ -82,6 +82,32 @@ func New(b *base.Base) (*Members, error) {
 	return m, nil
 }
 
+// ID returns the ID of this node.
+func (m *Members) ID() cluster.NodeID { return m.Replicas.Id() }
+
+// Tables returns this node's copy of the replicated records.
+func (m *Members) Tables() *replica.Set { return m.Replicas }
+
+// Transport returns the gossip and stream transport. It is nil on a standalone node
+// and until the cluster address is bound.
+func (m *Members) Transport() *cluster.Cluster { return m.Cluster.Load() }
+
+// Connected reports whether the transport exists. Other nodes may still be
+// unreachable.
+func (m *Members) Connected() bool { return m.Cluster.Load() != nil }
+
+// Awareness returns gossip's local health score, which rises when this node misses
+// replies. It is 0 if the node is healthy or has no transport.
+func (m *Members) Awareness() int {
+	if c := m.Cluster.Load(); c != nil {
+		return c.Awareness()
+	}
+	return 0
+}
+
+// Leaving reports whether this node is shutting down.
+func (m *Members) Leaving() bool { return m.Departing.Load() }
+
 // importBlob loads a state file. A damaged one is replaced at once by its
 // previous generation, which may be the only copy until the next save.
 func (m *Members) importBlob(name string, take func(data []byte, since time.Duration) error, export func() []byte) {

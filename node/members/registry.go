@@ -46,8 +46,8 @@ func (m *Members) Find(node string) (intent.Node, error) {
 	return intent.Node{}, api.Errorf(api.NotFound, "node %q: no node of that id or name is registered", node)
 }
 
-// Missing reports whether some node is unreachable without having left.
-func (m *Members) Missing() bool {
+// AnyUnreachable reports whether some node is unreachable without having left.
+func (m *Members) AnyUnreachable() bool {
 	for _, other := range m.Gossip() {
 		if other.State != cluster.Alive && other.State != cluster.Left {
 			return true

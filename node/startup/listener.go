@@ -1,4 +1,4 @@
-package base
+package startup
 
 import (
 	"net"
@@ -6,33 +6,34 @@ import (
 )
 
 // LateListener is a listener whose address may become available only after the
-// node has started. Until then it accepts nothing.
+// node has started. Accept blocks until then.
 type LateListener struct {
 	address string
-	settled chan struct{} // closed when it is bound or closed
+	settled chan struct{} // closed by a successful Bind or by Close
 
 	mu     sync.Mutex
-	bound  net.Listener // nil: not yet
+	bound  net.Listener // nil until Bind succeeds
 	closed bool
 }
 
+// NewLateListener returns a listener that is not bound yet.
 func NewLateListener(address string) *LateListener {
 	return &LateListener{address: address, settled: make(chan struct{})}
 }
 
-// ListenerMissing is the code of a problem: an address is not served yet.
+// ListenerMissing is the problem code for an address that could not be bound.
 const ListenerMissing = "listener_missing"
 
-// Listening is the Part for a listener address of this node.
-func Listening(address string, bind func() error) Part {
-	return Part{Code: ListenerMissing, Subject: "listener/" + address, Without: address + " is not served", Get: bind}
+// Binding returns the Component that binds a listen address.
+func Binding(address string, bind func() error) Component {
+	return Component{Code: ListenerMissing, Subject: "listener/" + address, Consequence: "not listening on " + address, Start: bind}
 }
 
-// BindLater binds a listener. If that fails at a node that has served before,
-// the node starts anyway and binding is tried again.
-func (b *Base) BindLater(address string, bind func() (net.Listener, error)) (net.Listener, error) {
+// Listen binds a listener as a Component. If the bind has to be retried, it returns
+// a LateListener.
+func (s *Starter) Listen(address string, bind func() (net.Listener, error)) (net.Listener, error) {
 	l := NewLateListener(address)
-	if err := b.Spare(Listening(address, func() error { return l.Bind(bind) })); err != nil {
+	if err := s.Start(Binding(address, func() error { return l.Bind(bind) })); err != nil {
 		return nil, err
 	}
 	if bound := l.Listener(); bound != nil {
@@ -41,7 +42,7 @@ func (b *Base) BindLater(address string, bind func() (net.Listener, error)) (net
 	return l, nil
 }
 
-// Bind makes the listener, unless it was closed meanwhile.
+// Bind calls bind and adopts its listener. It does nothing after Close.
 func (l *LateListener) Bind(bind func() (net.Listener, error)) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -56,6 +57,7 @@ func (l *LateListener) Bind(bind func() (net.Listener, error)) error {
 	return err
 }
 
+// Listener returns the bound listener, or nil if there is none yet.
 func (l *LateListener) Listener() net.Listener {
 	l.mu.Lock()
 	defer l.mu.Unlock()

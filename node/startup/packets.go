@@ -1,4 +1,4 @@
-package base
+package startup
 
 import (
 	"errors"
@@ -7,21 +7,22 @@ import (
 	"meridian/cluster"
 )
 
-// RetryingNetwork is a network whose addresses may become available after the
-// start.
-type RetryingNetwork struct {
+// Network wraps n so that its Listen and ListenPacket retry as Starter.Listen does.
+func (s *Starter) Network(n cluster.Network) cluster.Network { return retryingNetwork{n, s} }
+
+type retryingNetwork struct {
 	cluster.Network
-	*Base
+	starter *Starter
 }
 
 // Listen implements cluster.Network.
-func (p RetryingNetwork) Listen(address string) (net.Listener, error) {
-	return p.Base.BindLater(address, func() (net.Listener, error) { return p.Network.Listen(address) })
+func (p retryingNetwork) Listen(address string) (net.Listener, error) {
+	return p.starter.Listen(address, func() (net.Listener, error) { return p.Network.Listen(address) })
 }
 
 // ListenPacket implements cluster.Network.
-func (p RetryingNetwork) ListenPacket(address string) (net.PacketConn, error) {
-	l, err := p.Base.BindLater(address, func() (net.Listener, error) {
+func (p retryingNetwork) ListenPacket(address string) (net.PacketConn, error) {
+	l, err := p.starter.Listen(address, func() (net.Listener, error) {
 		c, err := p.Network.ListenPacket(address)
 		if err != nil {
 			return nil, err
@@ -34,11 +35,11 @@ func (p RetryingNetwork) ListenPacket(address string) (net.PacketConn, error) {
 	if bound, ok := l.(packetListener); ok {
 		return bound.PacketConn, nil
 	}
-	return &latePackets{LateListener: l.(*LateListener)}, nil //nolint:forcetypeassert // BindLater returns what was bound, or one of these
+	return &latePackets{LateListener: l.(*LateListener)}, nil //nolint:forcetypeassert // Listen returns either the bound listener or a LateListener
 }
 
-// packetListener lets a packet socket be bound the way listeners are. It
-// accepts nothing.
+// packetListener wraps a packet socket as a net.Listener, so that LateListener can
+// bind it. Its Accept returns immediately.
 type packetListener struct{ net.PacketConn }
 
 func (packetListener) Accept() (net.Conn, error) { return nil, nil } //nolint:nilnil // see above
@@ -49,7 +50,7 @@ func (p packetListener) Addr() net.Addr { return p.LocalAddr() }
 // available.
 type latePackets struct {
 	*LateListener
-	net.PacketConn // nil: the cluster sets no deadlines
+	net.PacketConn // always nil; it supplies the deadline methods, which the cluster never calls
 }
 
 // ReadFrom implements net.PacketConn.
@@ -60,7 +61,6 @@ func (p *latePackets) ReadFrom(b []byte) (int, net.Addr, error) {
 	return p.packets().ReadFrom(b)
 }
 
-// errNotBound is why nothing is sent yet.
 var errNotBound = errors.New("the address is not bound yet")
 
 // WriteTo implements net.PacketConn.
@@ -71,7 +71,7 @@ func (p *latePackets) WriteTo(b []byte, to net.Addr) (int, error) {
 	return 0, errNotBound
 }
 
-// packets is the socket; nil: not yet.
+// packets returns the socket, or nil if it is not bound yet.
 func (p *latePackets) packets() net.PacketConn {
 	if bound, ok := p.Listener().(packetListener); ok {
 		return bound.PacketConn

@@ -1,0 +1,152 @@
+package current
+
+import (
+	"net/netip"
+	"time"
+
+	"meridian/cluster/intent"
+	"meridian/dnsserver"
+	"meridian/healthprobe"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/network/resolver"
+	"meridian/routing"
+)
+
+// The methods in this file are safe for concurrent use. They queue an update for the
+// publisher's goroutine and return, unless their comment says that they wait. Updates
+// are applied in order, and are dropped after Stop.
+
+// Hooks connect a Publisher to the rest of the node. They run on the publisher's
+// goroutine, so they must not wait for the Publisher. Any of them may be nil.
+type Hooks struct {
+	Overrides func() []intent.Held    // returns all overrides
+	Texts     func() []dnsserver.Text // returns the temporary TXT records
+	Prepare   func(*intent.Outcome)   // called just before the answers change
+	Swap      func(*dnsserver.View)   // makes the DNS server answer from a new view
+	Published func(prev, next *Live)  // called after each publish; prev is nil the first time
+	SendRow   func(healthprobe.Row)   // sends this node's probe results to the other nodes
+}
+
+// Start starts the publisher's goroutine.
+func (p *Publisher) Start(h Hooks) {
+	if h.Overrides != nil {
+		p.Intents = h.Overrides
+	}
+	if h.Texts != nil {
+		p.Texts = h.Texts
+	}
+	if h.Prepare != nil {
+		p.Prepare = h.Prepare
+	}
+	if h.Swap != nil {
+		p.Swap = h.Swap
+	}
+	if h.Published != nil {
+		p.Published = h.Published
+	}
+	if h.SendRow != nil {
+		p.Spread = h.SendRow
+	}
+	if p.Spread == nil {
+		p.Spread = func(healthprobe.Row) {}
+	}
+	go p.Run()
+}
+
+// Stop stops the goroutine that Start started, and waits for it.
+func (p *Publisher) Stop() {
+	close(p.Quit)
+	<-p.Done
+}
+
+// Apply makes g the active plan and waits until it is published. It returns false if
+// a newer plan is already active. durable and rejected become the fields of Live. If
+// localRow is not nil, its probe results are counted before the first answers are built.
+func (p *Publisher) Apply(g *Generation, durable bool, rejected string, localRow func() healthprobe.Row) (applied bool) {
+	p.Wait(func(p *Publisher) {
+		if localRow != nil {
+			p.Observe(time.Now(), localRow())
+		}
+		applied = p.Adopt(g, durable, rejected)
+	})
+	return applied
+}
+
+// Republish publishes again after the overrides or the temporary TXT records have
+// changed. Call Flush to wait for the result.
+func (p *Publisher) Republish() { p.Do(func(p *Publisher) { p.dirty = true }) }
+
+// SetRejected sets Live.Rejected and waits until readers see it.
+func (p *Publisher) SetRejected(reason string) {
+	p.Wait(func(p *Publisher) { p.Annotate(p.source(), reason, p.Durable) })
+}
+
+// MarkDurable sets Live.Durable and waits until readers see it.
+func (p *Publisher) MarkDurable() {
+	p.Wait(func(p *Publisher) { p.Annotate(p.source(), p.Rejected, true) })
+}
+
+// Confirm records that the active plan was loaded again, unchanged, from source. It
+// clears Live.Rejected and waits until readers see the result.
+func (p *Publisher) Confirm(source string, durable bool) {
+	p.Wait(func(p *Publisher) { p.Annotate(source, "", durable) })
+}
+
+// source returns the source of the latest plan, or "" if there is none.
+func (p *Publisher) source() string {
+	if p.Wanted == nil {
+		return ""
+	}
+	return p.Wanted.Source
+}
+
+// ObserveLocal counts this node's probe results and sends them to the other nodes.
+// Once they are counted, it calls then on the publisher's goroutine. then must not
+// retain the quorum.
+func (p *Publisher) ObserveLocal(row healthprobe.Row, then func(*healthprobe.Quorum)) {
+	p.Do(func(p *Publisher) {
+		p.Observe(time.Now(), row)
+		then(&p.Quorum)
+	})
+}
+
+// ObservePeers counts the probe results of other nodes, and discards those of the
+// observers in gone.
+func (p *Publisher) ObservePeers(rows []ObserverRow, gone []string) {
+	p.Do(func(p *Publisher) { p.ObserveOthers(rows, gone) })
+}
+
+// RestoreFrozen restores the health statuses that were frozen when the node last
+// stopped. If the freeze has ended since, the first publish releases them.
+func (p *Publisher) RestoreFrozen(statuses map[healthprobe.TargetID]healthprobe.Decision) {
+	p.Do(func(p *Publisher) { p.Verdicts, p.Frozen = statuses, true })
+}
+
+// UpdateVoters sets the locations that vote on health, and the names of the nodes that
+// are leaving.
+func (p *Publisher) UpdateVoters(voters []routing.LocationName, leaving map[string]bool) {
+	p.Do(func(p *Publisher) { p.SetVoters(voters, leaving) })
+}
+
+// SetIsolated sets whether this node has lost contact with most locations. The answers
+// of an isolated node are marked as stale.
+func (p *Publisher) SetIsolated(isolated bool) { p.Do(func(p *Publisher) { p.SetAlone(isolated) }) }
+
+// Isolated returns the value that was last applied by SetIsolated.
+func (p *Publisher) Isolated() bool { return p.AloneNow.Load() }
+
+// UpdateAddresses sets the addresses of a flattened name. An empty result never
+// replaces known addresses, because only probes decide whether those still work.
+func (p *Publisher) UpdateAddresses(name dnswire.Name, a resolver.Answer) {
+	p.Do(func(p *Publisher) { p.SetAddresses(name, a) })
+}
+
+// RestoreAddresses restores the addresses that the previous run saved, marked as
+// stale. It must be called before the first Apply.
+func (p *Publisher) RestoreAddresses(saved map[dnswire.Name][]netip.Addr) {
+	p.Do(func(p *Publisher) {
+		for name, addrs := range saved {
+			p.Addresses[name] = resolver.Answer{Addrs: addrs, Stale: true}
+		}
+	})
+}
