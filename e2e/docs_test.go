@@ -20,13 +20,15 @@ type block struct {
 	line int    // of its first command
 	info string // what stands behind the fence
 	text string
+
+	section string // anchor of the heading above it
 }
 
 // blocks returns the fenced blocks of a page whose information string begins
 // with sh.
 func blocks(page, text string) []block {
 	var out []block
-	open, indent := false, ""
+	open, indent, section := false, "", ""
 	for i, line := range strings.Split(text, "\n") {
 		fence, fenced := strings.CutPrefix(strings.TrimLeft(line, " "), "```")
 		switch {
@@ -34,9 +36,11 @@ func blocks(page, text string) []block {
 			open = false
 		case fenced:
 			open, indent = true, line[:strings.Index(line, "```")]
-			out = append(out, block{page: page, line: i + 2, info: strings.TrimSpace(fence)})
+			out = append(out, block{page: page, line: i + 2, info: strings.TrimSpace(fence), section: section})
 		case open:
 			out[len(out)-1].text += strings.TrimPrefix(line, indent) + "\n"
+		case strings.HasPrefix(line, "#"):
+			section = strings.ReplaceAll(strings.ToLower(strings.TrimLeft(line, "# ")), " ", "-")
 		}
 	}
 	var shell []block

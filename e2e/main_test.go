@@ -29,11 +29,15 @@ func TestMain(m *testing.M) {
 	os.Exit(testAll(m))
 }
 
-// backend answers 200 to everything until it is killed.
+// backend responds 200 to every request, with the path in a header, until it is
+// killed.
 func backend(address string) error {
 	s := &http.Server{
 		Addr: address, ReadHeaderTimeout: 5 * time.Second,
-		Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") }),
+		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Backend-Path", r.URL.Path)
+			fmt.Fprintln(w, "ok")
+		}),
 	}
 	return s.ListenAndServe()
 }

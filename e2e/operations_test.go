@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -14,29 +13,59 @@ import (
 	"time"
 )
 
-// TestDocumentedOperations runs every block marked "sh cluster", in order, in a
-// folder and a namespace of their own. The blocks begin and end the nodes
-// themselves; something answers at the address that the page takes for granted.
+// TestDocumentedOperations runs every block marked "sh cluster" against a real
+// cluster in a network namespace. testdata/runbooks.sh sets the order, starts and
+// stops the nodes, and checks the effect of each block.
 func TestDocumentedOperations(t *testing.T) {
 	t.Parallel()
 	needRoot(t)
-	need(t, "bash", "dig", "curl", "ip", "sed", "base64")
-	found := marked(t, "sh cluster")
-	if len(found) == 0 {
-		t.Fatal("no page has a block marked \"sh cluster\"")
-	}
+	need(t, "bash", "dig", "curl", "ip", "base64")
+	steps := runbookSteps(t)
 	dir, ns := folder(t), newNamespace(t)
 	start(t, []string{backendEnv + "=127.0.0.9:9000"}, ns.command(os.Args[0])...)
 	t.Cleanup(func() { endServers(t, dir) })
-	refused := regexp.MustCompile(`(?m)^! (.*)$`) // bash -e does not mind where it is not
-	servers := "export MERIDIAN_SERVERS=127.0.0.1:8053,127.0.0.2:8053,127.0.0.3:8053\n"
-	for _, b := range found {
-		b.text = servers + refused.ReplaceAllString(b.text, "if $1; then echo was not refused; exit 1; fi")
+	for _, b := range steps {
 		if !t.Run(fmt.Sprintf("%s:%d", b.page, b.line), func(t *testing.T) { shell(t, ns, dir, b) }) {
 			showLogs(t, dir)
-			return // each block builds on those before it
+			return // each step builds on those before it
 		}
 	}
+}
+
+// runbookSteps returns the blocks marked "sh cluster" in the order of the scenario,
+// each with its part of the scenario in front. It fails if a block is never run.
+func runbookSteps(t *testing.T) []block {
+	t.Helper()
+	pending := map[string][]block{}
+	for _, b := range marked(t, "sh cluster") {
+		section := filepath.Base(b.page) + "#" + b.section
+		pending[section] = append(pending[section], b)
+	}
+	functions, scenario, _ := strings.Cut(read(t, "testdata/runbooks.sh"), "\n#begin\n")
+	var steps []block
+	setup := ""
+	for line := range strings.Lines(scenario) {
+		section, isBlock := strings.CutPrefix(strings.TrimSpace(line), "#run ")
+		if !isBlock {
+			setup += line
+			continue
+		}
+		if len(pending[section]) == 0 {
+			t.Fatalf("the scenario runs a block of %s, but none is left", section)
+		}
+		b := pending[section][0]
+		b.text = functions + "\n" + setup + b.text
+		steps, pending[section], setup = append(steps, b), pending[section][1:], ""
+	}
+	if setup != "" {
+		t.Fatalf("the scenario must end with a #run line, but ends with:\n%s", setup)
+	}
+	for _, blocks := range pending {
+		for _, b := range blocks {
+			t.Errorf("%s:%d: testdata/runbooks.sh does not run this block", b.page, b.line)
+		}
+	}
+	return steps
 }
 
 // showLogs shows what nodes that blocks began have said.

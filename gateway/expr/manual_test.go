@@ -11,12 +11,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-var update = flag.Bool("update", false, "write what docs/gateway.md says of the types")
+var update = flag.Bool("update", false, "write what docs/policies.md says of the types")
 
-// TestManualIsCurrent holds the list of types in docs/gateway.md: it is made
+// TestManualIsCurrent holds the list of types in docs/policies.md: it is made
 // from the tables that expressions are compiled with.
 func TestManualIsCurrent(t *testing.T) {
-	const name = "../../docs/gateway.md"
+	const name = "../../docs/policies.md"
 	const begin, end = "<!-- types, made by go generate ./gateway/expr -->\n", "<!-- end of types -->\n"
 	data, err := os.ReadFile(name)
 	if err != nil {
@@ -42,7 +42,7 @@ func TestManualIsCurrent(t *testing.T) {
 // manual is a table with a row for each type that has anything.
 func manual() string {
 	var b strings.Builder
-	b.WriteString("\n| type | of the type itself | of its values |\n|---|---|---|\n")
+	b.WriteString("\n| type | static members | instance members |\n|---|---|---|\n")
 	for k, one := range classes() {
 		t := Type(k)
 		if one.names == "" {
@@ -66,6 +66,6 @@ func manual() string {
 		every = append(every, m.name())
 	}
 	slices.Sort(every)
-	fmt.Fprintf(&b, "| all that `foreach` goes through | | %s |\n\n", strings.Join(slices.Compact(every), ", "))
+	fmt.Fprintf(&b, "| any sequence | | %s |\n\n", strings.Join(slices.Compact(every), ", "))
 	return b.String()
 }

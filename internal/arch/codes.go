@@ -9,7 +9,7 @@ import (
 
 // codePage is the page with a table whose first column lists the codes of
 // problems.
-const codePage = "docs/operating.md"
+const codePage = "docs/monitoring.md"
 
 // checkCodes checks that the table lists every code in the source. There, codes
 // follow the severity.

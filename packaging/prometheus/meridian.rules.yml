@@ -1,6 +1,5 @@
-# Alerts of Meridian for Prometheus: add the file to rule_files. Nodes are scraped with
-# job_name: meridian. Annotations have the words of `meridian status`; runbook is a page of
-# the documentation.
+# Prometheus alerting rules for Meridian. Add this file to rule_files, and scrape the
+# nodes with job_name: meridian. The runbook annotation names a page of the manual.
 groups:
   - name: meridian
     rules:
@@ -9,97 +8,97 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "node {{ $labels.instance }} does not answer: its clients are sent to others"
-          description: "Start it, or forget it if it is gone for good: meridian nodes"
-          runbook: docs/operating.md#a-region-is-lost
+          summary: "Node {{ $labels.instance }} is not responding"
+          description: "Start the node, or forget it if it will not return. See: meridian nodes"
+          runbook: docs/runbooks.md#a-region-is-lost
       - alert: MeridianServingNothing
         expr: max by (job) (meridian_profiles{tier="off"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} profiles have nothing to answer: every endpoint is off or without an address"
-          description: "Enable an endpoint: meridian status"
-          runbook: docs/operating.md#status-codes
+          summary: "{{ $value }} profiles have no enabled endpoint with an address"
+          description: "Enable at least one endpoint. See: meridian status"
+          runbook: docs/monitoring.md#status-codes
       - alert: MeridianServingBestEffort
         expr: max by (job) (meridian_profiles{tier="degraded"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} profiles answer endpoints that are down, because nothing else is on"
-          description: "Look at what is down: meridian health"
-          runbook: docs/operating.md#outages
+          summary: "{{ $value }} profiles return unhealthy endpoints, because no healthy one is enabled"
+          description: "Find the failing endpoints with: meridian health"
+          runbook: docs/runbooks.md
       - alert: MeridianTargetDown
         expr: max by (job, target) (meridian_probe_target_up) == 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.target }} is down for every node that probes it"
+          summary: "{{ $labels.target }} fails the probes of every node"
           description: "See why: meridian health probe {{ $labels.target }}"
-          runbook: docs/operating.md#verdicts-are-wrong
+          runbook: docs/runbooks.md#health-status-is-wrong
       - alert: MeridianProberIsolated
         expr: meridian_prober_isolated == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "verdicts of {{ $labels.instance }} are held: its own network is in doubt"
+          summary: "The probe results of {{ $labels.instance }} are ignored, because its network seems to be down"
           description: "Check the network of this node: meridian health --matrix"
-          runbook: docs/operating.md#verdicts-are-wrong
+          runbook: docs/runbooks.md#health-status-is-wrong
       - alert: MeridianIsolated
         expr: meridian_isolated == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has no contact to most locations"
-          description: "Disable the locations that are lost, if you know that they are: meridian cluster"
-          runbook: docs/operating.md#the-network-is-split
+          summary: "{{ $labels.instance }} cannot reach most locations"
+          description: "If you know that those locations are down, disable them. See: meridian cluster"
+          runbook: docs/runbooks.md#the-network-is-split
       - alert: MeridianMemberLost
         expr: max by (job) (meridian_cluster_members{state="dead"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} nodes are unreachable for others"
-          description: "Start them, or forget those that are gone for good: meridian nodes"
-          runbook: docs/operating.md#a-node-is-gone-for-good
+          summary: "{{ $value }} nodes cannot be reached by other nodes"
+          description: "Start them, or forget those that will not return. See: meridian nodes"
+          runbook: docs/runbooks.md#a-node-is-gone-for-good
       - alert: MeridianDatagramsLost
         expr: meridian_cluster_packets_broken > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "datagrams between {{ $labels.instance }} and {{ $labels.node }} get lost"
-          description: "Open UDP on the gossip port both ways: meridian cluster"
-          runbook: docs/operating.md#forming-a-cluster
+          summary: "Gossip datagrams between {{ $labels.instance }} and {{ $labels.node }} are being lost"
+          description: "Allow UDP on the gossip port in both directions. See: meridian cluster"
+          runbook: docs/install.md#forming-a-cluster
       - alert: MeridianPlanRejected
         expr: meridian_plan_rejected == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "the service document has an error, {{ $labels.instance }} serves the last good plan"
+          summary: "The service document is invalid, so {{ $labels.instance }} serves the previous plan"
           description: "See the error: meridian check"
-          runbook: docs/operating.md#a-plan-is-wrong
+          runbook: docs/runbooks.md#a-plan-is-wrong
       - alert: MeridianPlanNotDurable
         expr: meridian_plan_durable == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "the plan is not safe on the disk of {{ $labels.instance }}, which is full or failing"
-          description: "Make room in node.dataDir, or replace the disk"
-          runbook: docs/operating.md#state-on-disk
+          summary: "{{ $labels.instance }} cannot save the plan, because its disk is full or failing"
+          description: "Free some space in node.dataDir, or replace the disk"
+          runbook: docs/install.md#state-on-disk
       - alert: MeridianOrderWaits
         expr: max by (job, state) (meridian_intents{state=~"held|disputed"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} orders are {{ $labels.state }}"
-          description: "Held: too few locations would be enabled. Disputed: operators contradicted each other, say it once more. meridian status"
-          runbook: docs/operating.md#status-codes
+          summary: "{{ $value }} overrides are {{ $labels.state }}"
+          description: "A held override would leave too few locations enabled. A disputed one conflicts with another, so run the intended command again. See: meridian status"
+          runbook: docs/monitoring.md#status-codes
       - alert: MeridianDelegationDiffers
         expr: max by (job) (meridian_zone_delegation_ok) == 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "the parent zone or a name server disagrees about the delegation"
-          description: "See how: meridian zone check"
-          runbook: docs/operating.md#delegating-the-zone
+          summary: "The parent zone or a name server does not match the configured delegation"
+          description: "See the differences: meridian zone check"
+          runbook: docs/install.md#delegating-the-zone
       # Less than 7 days and less than a fifth of the lifetime are left.
       - alert: MeridianCertificateExpires
         expr: |
@@ -111,9 +110,9 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "the certificate for {{ $labels.host }} expires in {{ $value | humanizeDuration }}"
+          summary: "The certificate for {{ $labels.host }} expires in {{ $value | humanizeDuration }}"
           description: "See why it is not renewed: meridian certificate show {{ $labels.host }}"
-          runbook: docs/certificates.md#when-it-fails
+          runbook: docs/certificates.md#troubleshooting
       # Less than a day and less than a tenth of the lifetime are left. The short "for" suits
       # certificates that are valid for only a few hours.
       - alert: MeridianCertificateExpiryImminent
@@ -126,17 +125,17 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "the certificate for {{ $labels.host }} expires in {{ $value | humanizeDuration }}"
+          summary: "The certificate for {{ $labels.host }} expires in {{ $value | humanizeDuration }}"
           description: "See why it is not renewed: meridian certificate show {{ $labels.host }}"
-          runbook: docs/certificates.md#when-it-fails
+          runbook: docs/certificates.md#troubleshooting
       - alert: MeridianBreakerOpen
         expr: max by (job, backend) (meridian_backend_breaker_state{state="open"}) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "the breaker of backend {{ $labels.backend }} is open"
-          description: "See at which gateways, and why: meridian backend show {{ $labels.backend }}"
-          runbook: docs/operating.md#a-backend-misbehaves
+          summary: "The circuit breaker of backend {{ $labels.backend }} is open"
+          description: "See the affected gateways and the cause: meridian backend show {{ $labels.backend }}"
+          runbook: docs/runbooks.md#a-backend-misbehaves
       - alert: MeridianRequestsFail
         expr: |
           sum by (job) (rate(meridian_gateway_request_errors_total[5m]))
@@ -144,33 +143,33 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the requests fail"
-          description: "Find the backend: meridian backend list"
-          runbook: docs/operating.md#a-backend-misbehaves
+          summary: "{{ $value | humanizePercentage }} of requests are failing"
+          description: "Find the failing backend: meridian backend list"
+          runbook: docs/runbooks.md#a-backend-misbehaves
       - alert: MeridianGatewayFull
         expr: meridian_gateway_load_ratio{resource="capacity"} > 0.8
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of what it can take"
-          description: "Add units: meridian scale"
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its capacity"
+          description: "Add gateways: meridian scale"
           runbook: docs/scaling.md
       - alert: MeridianScalingBehind
         expr: max by (job, location) (meridian_autoscale_units_wanted) > max by (job, location) (meridian_autoscale_units)
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.location }} does not get the {{ $value }} units that were ordered"
+          summary: "{{ $labels.location }} has not reached the requested {{ $value }} units"
           description: "See why: meridian autoscale show {{ $labels.location }}"
-          runbook: docs/operating.md#status-codes
+          runbook: docs/monitoring.md#status-codes
       - alert: MeridianListenerNotBound
         expr: meridian_listener_unbound_addresses > 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "listener {{ $labels.listener }} lacks its port at {{ $labels.instance }}"
-          description: "Stop the program that has it, or choose another port: meridian listener show {{ $labels.listener }}"
-          runbook: docs/operating.md#status-codes
+          summary: "Listener {{ $labels.listener }} cannot bind its port on {{ $labels.instance }}"
+          description: "Stop the program that uses the port, or choose another port: meridian listener show {{ $labels.listener }}"
+          runbook: docs/monitoring.md#status-codes
       - alert: MeridianNotificationsFail
         expr: |
           sum by (job) (increase(meridian_notifications_total{result="failed"}[30m])) > 0
@@ -178,7 +177,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "nobody is notified of what happens"
+          summary: "Notifications cannot be delivered"
           description: "See why: meridian notify list"
           runbook: docs/notifications.md#delivery
       - alert: MeridianNotificationsDropped
@@ -186,7 +185,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "notifications were dropped in the last hour"
+          summary: "Notifications were dropped in the last hour"
           description: "See the receiver and the reason: meridian notify list"
           runbook: docs/notifications.md#delivery
       - alert: MeridianFilesRunOut
@@ -194,6 +193,6 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of the files and connections it may open"
-          description: "Raise LimitNOFILE of the unit, and look for clients that keep connections"
-          runbook: docs/operating.md#monitoring
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptor limit"
+          description: "Raise LimitNOFILE in the systemd unit, and look for clients that hold many connections open"
+          runbook: docs/monitoring.md

@@ -19,26 +19,26 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: meridian, instance: 'eu-1:8053'}
             exp_annotations:
-              summary: 'node eu-1:8053 does not answer: its clients are sent to others'
-              description: 'Start it, or forget it if it is gone for good: meridian nodes'
-              runbook: docs/operating.md#a-region-is-lost
+              summary: 'Node eu-1:8053 is not responding'
+              description: 'Start the node, or forget it if it will not return. See: meridian nodes'
+              runbook: docs/runbooks.md#a-region-is-lost
       - {eval_time: 2m, alertname: MeridianServingBestEffort}
       - eval_time: 3m
         alertname: MeridianServingBestEffort
         exp_alerts:
           - exp_labels: {severity: critical, job: meridian}
             exp_annotations:
-              summary: '2 profiles answer endpoints that are down, because nothing else is on'
-              description: 'Look at what is down: meridian health'
-              runbook: docs/operating.md#outages
+              summary: '2 profiles return unhealthy endpoints, because no healthy one is enabled'
+              description: 'Find the failing endpoints with: meridian health'
+              runbook: docs/runbooks.md
       - eval_time: 3m
         alertname: MeridianTargetDown
         exp_alerts:
           - exp_labels: {severity: warning, job: meridian, target: shop/b}
             exp_annotations:
-              summary: 'shop/b is down for every node that probes it'
+              summary: 'shop/b fails the probes of every node'
               description: 'See why: meridian health probe shop/b'
-              runbook: docs/operating.md#verdicts-are-wrong
+              runbook: docs/runbooks.md#health-status-is-wrong
   - interval: 1m
     input_series: # 100 requests a second, of which 4 % fail, later 10 %
       - {series: 'meridian_gateway_requests_total{job="meridian", instance="a", outcome="here"}', values: '0+6000x40'}
@@ -54,24 +54,24 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: meridian}
             exp_annotations:
-              summary: '10% of the requests fail'
-              description: 'Find the backend: meridian backend list'
-              runbook: docs/operating.md#a-backend-misbehaves
+              summary: '10% of requests are failing'
+              description: 'Find the failing backend: meridian backend list'
+              runbook: docs/runbooks.md#a-backend-misbehaves
       - {eval_time: 59m, alertname: MeridianCertificateExpires}
       - eval_time: 60m
         alertname: MeridianCertificateExpires
         exp_alerts:
           - exp_labels: {severity: warning, job: meridian, host: shop.test}
             exp_annotations:
-              summary: 'the certificate for shop.test expires in 5d 17h 53m 20s'
+              summary: 'The certificate for shop.test expires in 5d 17h 53m 20s'
               description: 'See why it is not renewed: meridian certificate show shop.test'
-              runbook: docs/certificates.md#when-it-fails
+              runbook: docs/certificates.md#troubleshooting
       - eval_time: 40m
         alertname: MeridianNotificationsFail
         exp_alerts:
           - exp_labels: {severity: warning, job: meridian}
             exp_annotations:
-              summary: 'nobody is notified of what happens'
+              summary: 'Notifications cannot be delivered'
               description: 'See why: meridian notify list'
               runbook: docs/notifications.md#delivery
   - interval: 1m
@@ -93,29 +93,29 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: meridian, host: late.test}
             exp_annotations:
-              summary: 'the certificate for late.test expires in 23h 0m 0s'
+              summary: 'The certificate for late.test expires in 23h 0m 0s'
               description: 'See why it is not renewed: meridian certificate show late.test'
-              runbook: docs/certificates.md#when-it-fails
+              runbook: docs/certificates.md#troubleshooting
           - exp_labels: {severity: warning, job: meridian, host: long-late.test}
             exp_annotations:
-              summary: 'the certificate for long-late.test expires in 5d 23h 0m 0s'
+              summary: 'The certificate for long-late.test expires in 5d 23h 0m 0s'
               description: 'See why it is not renewed: meridian certificate show long-late.test'
-              runbook: docs/certificates.md#when-it-fails
+              runbook: docs/certificates.md#troubleshooting
       - {eval_time: 80m, alertname: MeridianCertificateExpiryImminent}
       - eval_time: 86m
         alertname: MeridianCertificateExpiryImminent
         exp_alerts:
           - exp_labels: {severity: critical, job: meridian, host: hour.test}
             exp_annotations:
-              summary: 'the certificate for hour.test expires in 4m 0s'
+              summary: 'The certificate for hour.test expires in 4m 0s'
               description: 'See why it is not renewed: meridian certificate show hour.test'
-              runbook: docs/certificates.md#when-it-fails
+              runbook: docs/certificates.md#troubleshooting
       - {eval_time: 15m, alertname: MeridianNotificationsDropped}
       - eval_time: 25m
         alertname: MeridianNotificationsDropped
         exp_alerts:
           - exp_labels: {severity: warning, job: meridian}
             exp_annotations:
-              summary: 'notifications were dropped in the last hour'
+              summary: 'Notifications were dropped in the last hour'
               description: 'See the receiver and the reason: meridian notify list'
               runbook: docs/notifications.md#delivery

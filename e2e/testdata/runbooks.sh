@@ -1,0 +1,185 @@
+# The scenario of TestDocumentedOperations. It builds a cluster, causes the failures
+# that the runbooks are for, and checks the effect of the documented commands.
+#
+# A line "#run PAGE#SECTION" stands for the next block marked "sh cluster" in that
+# section. The script is cut after each such line, and every piece runs in a new shell
+# that begins with the text above "#begin".
+
+export MERIDIAN_SERVERS=127.0.0.1:8053,127.0.0.2:8053,127.0.0.3:8053
+
+retry() { until "$@"; do sleep 0.2; done; }
+refused() { if "$@"; then echo "was not refused: $*"; exit 1; fi; }
+shows() { local text=$1 out; shift; out=$("$@") && grep -q -- "$text" <<<"$out"; }
+
+serve() {
+  meridian serve -c "$1.yaml" >>"$1.log" 2>&1 &
+  echo $! >"$1.pid"
+}
+crash() { kill -9 "$(cat "$1.pid")"; }
+gone() { ! kill -0 "$(cat "$1.pid")" 2>/dev/null; }
+
+# systemctl acts on the node named by $NODE.
+systemctl() {
+  if [ "$1" = restart ]; then
+    kill "$(cat "$NODE.pid")"
+    retry gone "$NODE"
+  fi
+  serve "$NODE"
+}
+
+member() { retry shows "$2" meridian nodes -o json --query "nodes[?name=='$1'].member"; }
+health() { retry shows "$2" meridian location show "$1" -o json --query 'gateways[].verdict'; }
+ready() { retry meridian --server "$1:8053" status --ready; }
+answer() { dig +short @127.0.0.2 -p 5300 contoso.gtm.test "+subnet=$1"; }
+get() { curl -sfi -H "Host: ${3:-contoso.gtm.test}" "http://$1:8080$2"; }
+uses() { shows "Backend-Path: $1" get 127.0.0.2 /orders/7; }
+key() { meridian cluster keys -o json --query "keys[?$1contains(using, 'westus2-1')].fingerprint | [0]" | tr -d '"'; }
+
+node_file() {
+  cat >"$1.yaml" <<END
+node: {name: $1, location: $2, dataDir: data-$1, secretsKeyFile: secrets.key}
+dns: {listen: ["$3:5300"]}
+gateway: {listen: [{address: "$3:8080"}], peer: "$3:7947", backend: "http://127.0.0.9:9000", backends: {allow: [127.0.0.9]}}
+probe: {references: ["127.0.0.9:9000"]}
+admin: {listen: "$3:8053"}
+cluster: {bind: "$3:7946", join: ["127.0.0.1:7946", "127.0.0.2:7946", "127.0.0.3:7946"], keyFile: gossip.key}
+planSource: api
+END
+}
+
+TARGET=@westeurope/westeurope-1/127.0.0.2
+europe=81.2.69.0/24
+america=8.8.8.0/24
+
+#begin
+#run install.md#forming-a-cluster
+cat >service.yaml <<'END'
+name: contoso
+zone: gtm.test
+nameServers: [{name: ns1.gtm.test, addresses: [127.0.0.1]}, {name: ns2.gtm.test, addresses: [127.0.0.2]}]
+locations:
+  - {name: West US 2, primary: true, sku: {capacity: 1}}
+  - {name: West Europe, sku: {capacity: 1}}
+profiles:
+  - name: contoso
+    trafficRoutingMethod: Performance
+    ttl: 2
+    monitorConfig: {intervalInSeconds: 1, timeoutInSeconds: 1, toleratedNumberOfFailures: 1}
+backends:
+  - {name: orders-us, url: "http://127.0.0.9:9000/us", azureRegion: West US 2}
+  - {name: orders-eu, url: "http://127.0.0.9:9000/eu", azureRegion: West Europe}
+  - {name: orders, type: Pool, pool: {services: [{id: orders-us}, {id: orders-eu}], prefer: region}}
+apis:
+  - {name: orders, path: /orders, backend: orders}
+END
+node_file westus2-1 "West US 2" 127.0.0.1
+echo "service: service.yaml" >>westus2-1.yaml
+node_file westeurope-1 "West Europe" 127.0.0.2
+node_file japaneast-1 "Japan East" 127.0.0.3
+serve westus2-1
+serve westeurope-1
+ready 127.0.0.2
+health westus2 up
+health westeurope up
+#run install.md#forming-a-cluster
+#run install.md#delegating-the-zone
+#run operating.md#changing-the-plan
+
+#run operating.md#adding-a-region
+serve japaneast-1
+ready 127.0.0.3
+health japaneast up
+get 127.0.0.3 / contoso-japaneast-01.direct.gtm.test
+#run operating.md#adding-a-region
+[ "$(answer 133.11.0.0/16)" = 127.0.0.3 ]
+
+#run operating.md#taking-a-region-out-of-service
+#run operating.md#taking-a-region-out-of-service
+refused shows 127.0.0.2 answer $europe
+get 127.0.0.2 /
+#run operating.md#taking-a-region-out-of-service
+[ "$(answer $europe)" = 127.0.0.2 ]
+#run operating.md#removing-a-region
+
+NODE=westeurope-1
+#run install.md#upgrading
+ready 127.0.0.2
+member westeurope-1 alive
+health westeurope up
+
+#run security.md#rotating-the-gossip-key
+#run security.md#rotating-the-gossip-key
+NEW=$(key '!') OLD=$(key '')
+#run security.md#rotating-the-gossip-key
+[ "$(key '')" != null ] && [ "$(key '!')" = null ] || exit 1
+#run security.md#rotating-the-gossip-key
+#run security.md#secrets
+#run security.md#access-and-secrets
+meridian --token-file prometheus.token status --ready
+refused meridian --token-file prometheus.token location disable westus2 --reason "not allowed"
+#run security.md#tokens
+refused meridian --token-file prometheus.token nodes
+meridian --token-file oncall.token token delete oncall
+
+#run runbooks.md#the-name-does-not-resolve
+#run runbooks.md#clients-are-sent-far-away
+#run runbooks.md#a-backend-misbehaves
+uses /eu
+#run runbooks.md#a-backend-misbehaves
+uses /us
+#run runbooks.md#a-backend-misbehaves
+uses /eu
+#run runbooks.md#a-backend-misbehaves
+uses /us
+#run runbooks.md#a-backend-misbehaves
+uses /eu
+
+#run runbooks.md#health-status-is-wrong
+#run runbooks.md#health-status-is-wrong
+refused shows 127.0.0.2 answer $europe
+#run runbooks.md#health-status-is-wrong
+retry shows 127.0.0.2 answer $europe
+#run runbooks.md#health-status-is-wrong
+#run runbooks.md#health-status-is-wrong
+
+#run drills.md#disaster-recovery-drills
+refused shows 127.0.0.3 answer 133.11.0.0/16
+get 127.0.0.3 /
+#run drills.md#disaster-recovery-drills
+#run drills.md#disaster-recovery-drills
+grep -q japaneast report.html
+
+#run operating.md#changing-the-plan
+shows 3 meridian profile show contoso -o json --query ttl
+refused meridian location delete "West Europe"
+#run runbooks.md#a-plan-is-wrong
+VERSION=$(meridian plan history -o json --query 'plans[4].version.text' | tr -d '"')
+#run runbooks.md#a-plan-is-wrong
+shows 2 meridian profile show contoso -o json --query ttl
+
+crash westus2-1
+#run runbooks.md#a-region-is-lost
+refused shows 127.0.0.1 answer $america
+refused meridian location scale japaneast 2 --reason "needs the primary"
+#run runbooks.md#the-primary-is-lost
+meridian location scale japaneast 2 --reason "has a primary again"
+#run runbooks.md#the-network-is-split
+serve westus2-1
+ready 127.0.0.1
+member westus2-1 alive
+health westus2 up
+#run runbooks.md#a-region-is-lost
+retry shows 127.0.0.1 answer $america
+
+crash japaneast-1
+member japaneast-1 dead
+#run runbooks.md#a-node-is-gone-for-good
+rm -r data-japaneast-1
+NODE=japaneast-1
+#run runbooks.md#a-node-has-lost-its-data-directory
+member japaneast-1 alive
+ready 127.0.0.3
+
+#run runbooks.md#finding-out-what-happened
+DATA_DIR=data-westus2-1
+#run security.md#audit-log
