@@ -11,7 +11,7 @@ import (
 func TestCheckWarnsOfBypass(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"node.yaml": "node: {name: us-1, location: westus2}\nservice: service.yaml\ndns: {listen: ['127.0.0.1:0']}\ngateway: {listen: [{address: '192.0.2.9:80'}]}\n",
+		"node.yaml": "node: {name: us-1, location: westus2}\nservice: service.yaml\nprobe: {references: ['127.0.0.1:1']}\ndns: {listen: ['127.0.0.1:0']}\ngateway: {listen: [{address: '192.0.2.9:80'}]}\n",
 		"service.yaml": "name: www\nzone: gtm.test\nnameServers: [{name: ns1.example.net}, {name: ns2.example.net}]\n" +
 			"locations: [{name: westus2, gateways: [{name: web, addresses: [192.0.2.1]}]}]\n",
 	} {

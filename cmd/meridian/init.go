@@ -14,90 +14,146 @@ import (
 	"meridian/node"
 )
 
-// beginning has the flags of `meridian init`.
-type beginning struct {
+// initCommand holds the flags of `meridian init`.
+type initCommand struct {
 	setup
-	nodes, targets, places []string // LOCATION=VALUE
-	port                   string
-	force                  bool
+	nodes, targets, backends, coordinates []string // LOCATION=VALUE
+	port                                  string
+	force                                 bool
 }
 
+const initHelp = `Create the configuration files for a new installation, check them, and print the
+next steps. There are two kinds of setup:
+
+  DNS only (--target)    Meridian answers DNS queries with the addresses of your
+                         servers, and clients connect to them directly.
+  Gateways (--backend)   Meridian answers with the addresses of its own nodes,
+                         which terminate TLS and forward requests to your servers.
+
+Both include the dashboard. If a required flag is missing, init prompts for the
+settings. The files are written to DIRECTORY, by default the current directory.`
+
+const initExamples = `  # Answer prompts instead of passing flags
+  meridian init conf
+
+  # DNS only: send each client to the nearest of two servers
+  meridian init conf --zone gtm.example.com \
+    --node "West US 2=203.0.113.10" --target "West US 2=203.0.113.20" \
+    --node "West Europe=198.51.100.7" --target "West Europe=198.51.100.20"
+
+  # Gateways, with certificates from Let's Encrypt
+  meridian init conf --zone gtm.example.com --tls acme --acme-agree-terms \
+    --node us-east-1=203.0.113.10 --backend us-east-1=http://10.0.1.5:8080 \
+    --node eu-west-1=198.51.100.7 --backend eu-west-1=http://10.0.2.5:8080
+
+  # Try gateways on this machine, without root
+  meridian init trial --local --zone gtm.test \
+    --node westus2=127.0.0.11 --backend westus2=http://127.0.0.1:9000 \
+    --node westeurope=127.0.0.12`
+
 func newInit() *cobra.Command {
-	b := &beginning{}
+	c := &initCommand{}
 	cmd := &cobra.Command{
-		Use:   "init [FOLDER]",
-		Short: "Write a first configuration that runs",
-		Long: "Writes a service document and a node file for each machine, and for several\n" +
-			"machines the keys of their cluster, checks them as `meridian check` does, and says\n" +
-			"what to do next. Without --zone, --node and --target it asks for what is missing.",
-		Example: "  meridian init --zone gtm.example.com \\\n" +
-			"    --node \"West US 2=203.0.113.10\" --target \"West US 2=203.0.113.20\" \\\n" +
-			"    --node \"West Europe=198.51.100.7\" --target \"West Europe=198.51.100.20\"",
-		Args: cobra.MaximumNArgs(1),
+		Use:     "init [DIRECTORY]",
+		Short:   "Create the configuration for a new installation",
+		Long:    initHelp,
+		Example: initExamples,
+		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return b.run(cmd, append(args, ".")[0])
+			c.Dir = append(args, ".")[0]
+			return c.run(cmd)
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&b.Zone, "zone", "", "the zone that the parent zone will delegate, such as gtm.example.com")
-	f.StringVar(&b.Name, "name", "www", "the name in it that clients ask for")
-	f.StringArrayVar(&b.nodes, "node", nil, "a machine that runs a node, as LOCATION=ADDRESS; LOCATION=PUBLIC/OWN behind an address translation; once for each")
-	f.StringArrayVar(&b.targets, "target", nil, "where the service answers, as LOCATION=ADDRESS or LOCATION=HOSTNAME; once for each")
-	f.StringArrayVar(&b.places, "coordinates", nil, "where a location is that is no cloud region, as LOCATION=LATITUDE,LONGITUDE")
-	f.StringVar(&b.Method, "routing-method", "Performance", "how clients are spread: Performance, Priority or Weighted")
-	f.StringVar(&b.Protocol, "protocol", "HTTP", "protocol of probes: HTTP, HTTPS or TCP")
-	f.StringVar(&b.port, "port", "", "port of the service and of its probes (default 80, with HTTPS 443)")
-	f.StringVar(&b.ProbePath, "path", "/", "path of probes, which must answer 200")
-	f.StringSliceVar(&b.References, "reference", nil, "addresses with port that answer while a single node has a network, such as your resolver's 192.0.2.53:53")
-	f.StringVar(&b.PlanSource, "plan-source", "file", "how a cluster's plan is changed: file, in the first node's service.yaml, or api, by commands")
-	f.BoolVar(&b.force, "force", false, "replace files that are there; keys stay")
-	for flag, values := range map[string][]string{"routing-method": methods(), "protocol": protocols(), "plan-source": planSources()} {
-		_ = cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
+	f.StringVar(&c.Zone, "zone", "", "DNS zone that you will delegate to Meridian, such as gtm.example.com")
+	f.StringVar(&c.Name, "name", "www", "name of the service; clients look up NAME.ZONE")
+	f.StringArrayVar(&c.Hostnames, "hostname", nil, "another name for the service, such as api.example.com, which you will point to NAME.ZONE with a CNAME record (repeatable)")
+	f.StringArrayVar(&c.nodes, "node", nil, "machine that will run Meridian, as LOCATION=IP, or LOCATION=PUBLIC_IP/PRIVATE_IP behind NAT (repeatable)")
+	f.StringArrayVar(&c.targets, "target", nil, "server that clients connect to directly, as LOCATION=IP or LOCATION=HOSTNAME (repeatable)")
+	f.StringArrayVar(&c.backends, "backend", nil, "server that the gateways forward requests to, as LOCATION=URL (repeatable)")
+	f.StringArrayVar(&c.coordinates, "coordinates", nil, "position of a location that is not an Azure, AWS or Google Cloud region, as LOCATION=LATITUDE,LONGITUDE (repeatable)")
+	f.StringVar(&c.Method, "routing-method", "Performance", "how a location is chosen for each client: Performance, Priority or Weighted")
+	f.StringVar(&c.Protocol, "protocol", "HTTP", "protocol of your servers, used for health checks: HTTP, HTTPS or TCP")
+	f.StringVar(&c.port, "port", "", "port of your servers (default 80, or 443 with HTTPS)")
+	f.StringVar(&c.ProbePath, "path", "/", "health check path, which must return status 200")
+	f.StringVar(&c.TLS, "tls", "", "source of the gateways' certificate: acme (Let's Encrypt), files (--certificate and --key), private-ca (generated, for trials) or none")
+	f.StringVar(&c.certFile, "certificate", "", "PEM file with your certificate and its chain; implies --tls files")
+	f.StringVar(&c.keyFile, "key", "", "PEM file with the private key of --certificate")
+	f.StringVar(&c.Email, "acme-email", "", "contact address for your Let's Encrypt account")
+	f.BoolVar(&c.termsAgreed, "acme-agree-terms", false, "agree to the terms of service of Let's Encrypt, which --tls acme requires")
+	f.StringVar(&c.Dashboard, "dashboard", dashboardLoopback, "where nodes serve the dashboard and admin API: loopback (use an SSH tunnel) or https (the node's address)")
+	f.BoolVar(&c.Local, "local", false, "run all nodes on this machine without root, using loopback addresses and high ports; --tls defaults to private-ca")
+	f.StringSliceVar(&c.References, "reference", nil, "IP:PORT that a node connects to in order to test its own network, such as your resolver 192.0.2.53:53")
+	f.StringVar(&c.PlanSource, "plan-source", "file", "how you will change the configuration of a cluster: file (edit service.yaml on the first node) or api (use commands)")
+	f.BoolVar(&c.force, "force", false, "overwrite existing files, except gossip.key and secrets.key")
+	for _, choice := range c.choices() {
+		_ = cmd.RegisterFlagCompletionFunc(choice.flag, cobra.FixedCompletions(choice.allowed, cobra.ShellCompDirectiveNoFileComp))
 	}
 	return cmd
 }
 
-func (b *beginning) run(cmd *cobra.Command, dir string) error {
-	if err := b.read(); err != nil {
+// choiceFlag is a flag that accepts one of a few values.
+type choiceFlag struct {
+	flag    string
+	value   *string
+	allowed []string
+}
+
+func (c *initCommand) choices() []choiceFlag {
+	return []choiceFlag{
+		{"routing-method", &c.Method, methods()},
+		{"protocol", &c.Protocol, protocols()},
+		{"plan-source", &c.PlanSource, []string{"file", "api"}},
+		{"tls", &c.TLS, tlsSources()},
+		{"dashboard", &c.Dashboard, []string{dashboardLoopback, dashboardHTTPS}},
+	}
+}
+
+func (c *initCommand) run(cmd *cobra.Command) error {
+	if err := c.parseFlags(cmd.Flags().Changed); err != nil {
 		return err
 	}
-	if missing := b.missing(); missing != "" {
-		d := &dialog{in: bufio.NewReader(cmd.InOrStdin()), out: cmd.ErrOrStderr()}
-		if err := d.complete(&b.setup, cmd.Flags().Changed); err != nil {
-			return fmt.Errorf("%w; without questions: want %s", err, missing)
+	if missing := c.missing(); missing != "" {
+		p := &prompter{in: bufio.NewReader(cmd.InOrStdin()), out: cmd.ErrOrStderr(), setup: &c.setup, hasFlag: cmd.Flags().Changed}
+		if err := p.complete(); err != nil {
+			return fmt.Errorf("%w; to run without prompts, pass %s", err, missing)
 		}
 	}
-	if b.Port == 0 {
-		if err := b.setPort(b.port); err != nil {
+	if c.Port == 0 {
+		if err := c.setPort(c.port); err != nil {
 			return fmt.Errorf("--port: %w", err)
 		}
 	}
-	if err := b.settle(); err != nil {
+	if err := c.finish(); err != nil {
 		return err
 	}
-	files, err := b.files()
+	files, err := c.files()
 	if err != nil {
 		return err
 	}
-	return b.install(cmd, dir, files)
+	return c.install(cmd, files)
 }
 
-// read parses the flags that have a form.
-func (b *beginning) read() error {
-	for _, c := range []struct {
-		flag    string
-		value   *string
-		allowed []string
-	}{{"routing-method", &b.Method, methods()}, {"protocol", &b.Protocol, protocols()}, {"plan-source", &b.PlanSource, planSources()}} {
-		if err := choose(c.value, *c.value, c.allowed); err != nil {
-			return fmt.Errorf("--%s %w", c.flag, err)
+// parseFlags checks the values of the flags and stores them in the setup.
+func (c *initCommand) parseFlags(hasFlag func(string) bool) error {
+	for _, choice := range c.choices() {
+		if !hasFlag(choice.flag) {
+			continue
+		}
+		if err := choose(choice.value, *choice.value, choice.allowed); err != nil {
+			return fmt.Errorf("--%s: %w", choice.flag, err)
 		}
 	}
+	if c.Gateways = len(c.backends) > 0; c.Gateways && len(c.targets) > 0 {
+		return errors.New("--target and --backend cannot be combined, because DNS would send some clients directly to the targets, " +
+			"bypassing the gateways; use the same flag for all of your servers")
+	}
+	c.inferTLS()
 	for _, list := range []struct {
 		flag   string
 		values []string
 		add    func(location, value string) error
-	}{{"coordinates", b.places, b.addCoordinates}, {"node", b.nodes, b.addMachine}, {"target", b.targets, b.addTarget}} {
+	}{{"coordinates", c.coordinates, c.addCoordinates}, {"node", c.nodes, c.addMachine}, {"target", c.targets, c.addServer}, {"backend", c.backends, c.addServer}} {
 		for _, text := range list.values {
 			location, value, err := splitPair(text)
 			if err == nil {
@@ -111,42 +167,42 @@ func (b *beginning) read() error {
 	return nil
 }
 
-// install checks the files in a temporary folder, and moves them into dir.
-func (b *beginning) install(cmd *cobra.Command, dir string, files []document) (err error) {
-	if !b.force {
-		if err := absent(dir, files); err != nil {
+// install checks the files in a temporary directory, so that nothing is written if
+// they are invalid. Then it writes them and prints the next steps.
+func (c *initCommand) install(cmd *cobra.Command, files []initFile) (err error) {
+	if !c.force {
+		if err := checkAbsent(c.Dir, files); err != nil {
 			return err
 		}
 	}
-	trial, err := os.MkdirTemp("", "meridian-init")
+	temp, err := os.MkdirTemp("", "meridian-init")
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(trial)) }()
-	if err := writeAll(trial, files, false); err != nil {
+	defer func() { err = errors.Join(err, os.RemoveAll(temp)) }()
+	if err := writeInitFiles(temp, files); err != nil {
 		return err
 	}
-	if b.Delegation, err = tryOut(cmd.ErrOrStderr(), trial, b.Machines); err != nil {
+	if c.Delegation, err = checkNodeFiles(cmd.ErrOrStderr(), temp, c.Machines); err != nil {
 		return err
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := os.MkdirAll(c.Dir, 0o755); err != nil {
 		return err
 	}
-	if err := writeAll(dir, files, b.force); err != nil {
+	if err := writeInitFiles(c.Dir, files); err != nil {
 		return err
 	}
 	var lines [][]any
 	for _, f := range files {
-		lines = append(lines, []any{filepath.Join(dir, f.name), f.what})
+		lines = append(lines, []any{filepath.Join(c.Dir, f.name), f.description})
 	}
 	rows(cmd.OutOrStdout(), nil, lines)
-	b.Dir = dir
-	return b.next(cmd.OutOrStdout())
+	return c.printNextSteps(cmd.OutOrStdout(), files)
 }
 
-// tryOut checks every node file in dir, and returns the records for the parent
-// zone. Problems are reported with the final names of the files.
-func tryOut(w io.Writer, dir string, machines []machine) (delegation []string, err error) {
+// checkNodeFiles checks every node file in dir, prints the warnings, and returns the
+// records for the parent zone.
+func checkNodeFiles(w io.Writer, dir string, machines []machine) (delegation []string, err error) {
 	reported := map[string]bool{}
 	for i := range machines {
 		r, err := node.Check(filepath.Join(dir, machines[i].File))
@@ -158,6 +214,9 @@ func tryOut(w io.Writer, dir string, machines []machine) (delegation []string, e
 			return nil, err
 		}
 		for _, p := range relativeTo(dir, r.Warnings) {
+			if p.Path == "certificates" { // a name that the gateways would have no certificate for
+				return nil, errors.New("--tls acme only works for public domain names; change --zone or --hostname, or use --tls private-ca or --tls files")
+			}
 			if !reported[p.Path+p.Message] {
 				fmt.Fprintln(w, p)
 			}
@@ -168,6 +227,7 @@ func tryOut(w io.Writer, dir string, machines []machine) (delegation []string, e
 	return delegation, nil
 }
 
+// relativeTo removes dir from the file names of problems.
 func relativeTo(dir string, all configs.Problems) configs.Problems {
 	for i := range all {
 		if name, err := filepath.Rel(dir, all[i].File); err == nil {

@@ -10,149 +10,202 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"text/template"
 
 	"go.yaml.in/yaml/v4"
 )
 
-//go:embed first
-var first embed.FS
+//go:embed inittemplates
+var initTemplates embed.FS
 
-// document is a file of a first configuration.
-type document struct {
-	name, what string
-	data       []byte
-	key        bool // readable by its owner only, and never replaced
+// maxSocketPath is the longest path of an admin socket that a node accepts.
+const maxSocketPath = 100
+
+// initFile is a file that `meridian init` writes.
+type initFile struct {
+	name, description string
+	data              []byte
+	shared            bool // every node needs a copy
+	secret            bool // readable only by its owner
+	permanent         bool // never overwritten, because a running cluster depends on it
 }
 
-// files writes the documents of a setup.
-func (s *setup) files() ([]document, error) {
-	service, err := fill("service.yaml.tmpl", s)
+// files returns all files of a setup.
+func (s *setup) files() ([]initFile, error) {
+	service, err := renderInitTemplate("service.yaml.tmpl", s)
 	if err != nil {
 		return nil, err
 	}
-	out := []document{{name: "service.yaml", what: "what " + s.Zone + " answers", data: service}}
-	for i := range s.Machines {
-		m := &s.Machines[i]
-		data, err := fill("node.yaml.tmpl", s.machine(i))
+	out := []initFile{{name: "service.yaml", description: "service document for " + s.Domain(), data: service}}
+	for i, m := range s.Machines {
+		data, err := renderInitTemplate("node.yaml.tmpl", s.nodeData(i))
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, document{name: m.File, what: fmt.Sprintf("node %s at %s, in %s", m.Name, m.Public, m.Site), data: data})
+		out = append(out, initFile{name: m.File, description: fmt.Sprintf("node file for %s in %s", m.Public, m.Site), data: data})
 	}
 	if s.Clustered() {
-		out = append(out,
-			document{name: "gossip.key", what: "whoever has it can be a node", data: newKey(), key: true},
-			document{name: "secrets.key", what: "seals secrets on the nodes' disks", data: newKey(), key: true})
+		out = append(out, newKeyFile("gossip.key", "key that lets a node join the cluster (secret)"))
 	}
-	return out, nil
+	if s.HasSecretsKey() {
+		out = append(out, newKeyFile("secrets.key", "key that encrypts stored secrets (secret)"))
+	}
+	certificates, err := s.certificateFiles()
+	return append(out, certificates...), err
 }
 
-// machineView is the part of a setup that concerns one machine.
-type machineView struct {
+func newKeyFile(name, description string) initFile {
+	key := make([]byte, 32)
+	_, _ = rand.Read(key) // never fails
+	return initFile{name: name, description: description, data: []byte(base64.StdEncoding.EncodeToString(key) + "\n"), shared: true, secret: true, permanent: true}
+}
+
+// nodeFileData is the input of the template for one node file.
+type nodeFileData struct {
 	*setup
-	Node       machine
-	Others     []machine
-	Primary    bool
-	References []string
+	Node          machine
+	Others        []machine
+	Primary       bool
+	References    []string
+	LocalBackends []netip.Addr
 }
 
-func (s *setup) machine(i int) machineView {
-	v := machineView{setup: s, Node: s.Machines[i], Primary: i == 0, References: s.References}
-	v.Others = slices.Delete(slices.Clone(s.Machines), i, i+1)
-	for _, other := range v.Others[:min(len(v.Others), 16)] {
-		v.References = append(slices.Clip(v.References), port(other.Public, 53))
+func (s *setup) nodeData(i int) nodeFileData {
+	d := nodeFileData{setup: s, Node: s.Machines[i], Primary: i == 0, References: s.References, LocalBackends: s.backendsOn(s.Machines[i])}
+	d.Others = slices.Delete(slices.Clone(s.Machines), i, i+1)
+	for _, other := range d.Others[:min(len(d.Others), 16)] {
+		d.References = append(slices.Clip(d.References), joinAddrPort(other.Public, s.Ports().DNS))
 	}
-	return v
+	return d
 }
 
-// next writes the next steps after the files are written.
-func (s *setup) next(w io.Writer) error {
-	text, err := fill("next.txt.tmpl", s)
+// printNextSteps explains how to start the nodes with the files that were written.
+func (s *setup) printNextSteps(w io.Writer, files []initFile) error {
+	data := struct {
+		*setup
+		First  machine
+		Shared []string
+	}{setup: s, First: s.Machines[0]}
+	for _, f := range files {
+		if f.shared {
+			data.Shared = append(data.Shared, f.name)
+		}
+	}
+	name := "next.txt.tmpl"
+	if s.Local {
+		name = "nextlocal.txt.tmpl"
+	}
+	text, err := renderInitTemplate(name, data)
 	if err == nil {
 		_, err = w.Write(text)
 	}
 	return err
 }
 
-// Path returns the path of a file that was written.
-func (s *setup) Path(name string) string { return filepath.Join(s.Dir, name) }
+// Path returns the path of a written file, quoted for a shell.
+func (s *setup) Path(name string) string { return shellWord(filepath.Join(s.Dir, name)) }
 
-func fill(name string, with any) ([]byte, error) {
-	functions := template.FuncMap{"inc": func(i int) int { return i + 1 }, "port": port, "text": plainOrQuoted}
-	t, err := template.New(name).Funcs(functions).ParseFS(first, "first/"+name)
+// SocketPath returns the absolute path of a node's admin socket in a local trial.
+func (s *setup) SocketPath(m machine) (string, error) {
+	return filepath.Abs(filepath.Join(s.Dir, m.Name+".sock"))
+}
+
+func (s *setup) checkSocketPaths() error {
+	if !s.Local {
+		return nil
+	}
+	for _, m := range s.Machines {
+		path, err := s.SocketPath(m)
+		if err != nil {
+			return err
+		}
+		if len(path) > maxSocketPath {
+			return fmt.Errorf("the admin socket %s would exceed the limit of %d bytes; choose a directory with a shorter path", path, maxSocketPath)
+		}
+	}
+	return nil
+}
+
+func renderInitTemplate(name string, data any) ([]byte, error) {
+	functions := template.FuncMap{"inc": func(i int) int { return i + 1 }, "addr": joinAddrPort, "yaml": yamlScalar, "shell": shellWord}
+	t, err := template.New(name).Funcs(functions).ParseFS(initTemplates, "inittemplates/"+name)
 	if err != nil {
 		return nil, err
 	}
 	var out bytes.Buffer
-	err = t.Execute(&out, with)
+	err = t.Execute(&out, data)
 	return out.Bytes(), err
 }
 
-func port(a netip.Addr, number int) string { return net.JoinHostPort(a.String(), strconv.Itoa(number)) }
+func joinAddrPort(a netip.Addr, port int) string { return netip.AddrPortFrom(a, uint16(port)).String() }
 
-// plainOrQuoted formats a text as a value of YAML, unquoted if that means the
-// same.
-func plainOrQuoted(text string) (string, error) {
-	var read any
-	if !strings.ContainsAny(text, `#:,[]{}"'&*!|>%@`+"`\\\n") && yaml.Unmarshal([]byte(text), &read) == nil && read == text {
+// yamlScalar formats text as a YAML string, with quotes only if it needs them.
+func yamlScalar(text string) (string, error) {
+	var parsed any
+	if !strings.ContainsAny(text, `#:,[]{}"'&*!|>%@?`+"`\\\n") && yaml.Unmarshal([]byte(text), &parsed) == nil && parsed == text {
 		return text, nil
 	}
 	quoted, err := json.Marshal(text) // JSON is a subset of YAML
 	return string(quoted), err
 }
 
-// newKey makes a key file.
-func newKey() []byte {
-	raw := make([]byte, 32)
-	_, _ = rand.Read(raw) // never fails
-	return []byte(base64.StdEncoding.EncodeToString(raw) + "\n")
+// shellWord formats text as one word of a shell command, with quotes only if it needs them.
+func shellWord(text string) string {
+	if strings.Trim(strings.ToLower(text), "abcdefghijklmnopqrstuvwxyz0123456789/._-:") == "" {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
-// absent refuses a folder that already has one of the files.
-func absent(dir string, files []document) error {
-	var there []string
+// checkAbsent returns an error if dir already has one of the files.
+func checkAbsent(dir string, files []initFile) error {
+	var existing []string
 	for _, f := range files {
-		if _, err := os.Lstat(filepath.Join(dir, f.name)); !errors.Is(err, fs.ErrNotExist) {
-			there = append(there, filepath.Join(dir, f.name))
+		path := filepath.Join(dir, f.name)
+		if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
+			existing = append(existing, path)
 		}
 	}
-	if len(there) > 0 {
-		return fmt.Errorf("%s: there already, nothing is written; want another folder, or --force to replace documents (keys stay)", strings.Join(there, ", "))
+	if len(existing) > 0 {
+		return fmt.Errorf("nothing was written, because these files already exist: %s; choose another directory, or use --force to overwrite them (gossip.key and secrets.key are never overwritten)", strings.Join(existing, ", "))
 	}
 	return nil
 }
 
-// writeAll writes the files that do not exist; existing documents are replaced
-// if replace is set.
-func writeAll(dir string, files []document, replace bool) error {
+func writeInitFiles(dir string, files []initFile) error {
 	for _, f := range files {
-		mode, flags := fs.FileMode(0o644), os.O_CREATE|os.O_WRONLY|os.O_EXCL
-		if f.key {
-			mode = 0o600
-		} else if replace {
-			flags = os.O_CREATE | os.O_WRONLY | os.O_TRUNC
-		}
-		err := writeNew(filepath.Join(dir, f.name), f.data, flags, mode)
-		if err != nil && !(f.key && replace && errors.Is(err, fs.ErrExist)) {
+		if err := f.write(filepath.Join(dir, f.name)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func writeNew(name string, data []byte, flags int, mode fs.FileMode) error {
-	f, err := os.OpenFile(name, flags, mode)
+func (f initFile) write(path string) error {
+	mode, flags := fs.FileMode(0o644), os.O_CREATE|os.O_WRONLY|os.O_TRUNC
+	if f.secret {
+		mode = 0o600
+	}
+	if f.permanent {
+		flags |= os.O_EXCL
+	}
+	file, err := os.OpenFile(path, flags, mode)
+	if errors.Is(err, fs.ErrExist) {
+		return nil
+	}
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(data)
-	return errors.Join(err, f.Close())
+	if f.secret { // an existing file keeps its mode otherwise
+		err = file.Chmod(mode)
+	}
+	if err == nil {
+		_, err = file.Write(f.data)
+	}
+	return errors.Join(err, file.Close())
 }

@@ -13,30 +13,35 @@ import (
 	"meridian/node"
 )
 
-// setup is the content of a first configuration.
+// setup describes the installation that `meridian init` configures. The templates
+// read its exported fields and methods.
 type setup struct {
 	Name, Zone string
-	Machines   []machine // the first writes the plan
+	Hostnames  []string
+	Machines   []machine // the first is the primary
 	Sites      []*site
+	Gateways   bool // whether the user's servers are backends of gateways, rather than in DNS answers
+	Local      bool // whether all nodes run on this machine
 	Method     string
-	Protocol   string
-	Port       int
+	Protocol   string // of the user's servers
+	Port       int    // of the user's servers
 	ProbePath  string
-	References []string // of a single node
+	References []string
 	PlanSource string
+	tlsSetup
 
-	Dir        string   // of the files written
+	Dir        string   // where the files are written
 	Delegation []string // records for the parent zone
 }
 
 // machine is a machine that runs a node.
 type machine struct {
-	Name, Site  string
-	Public, Own netip.Addr // the address for clients, and the one it can bind
-	File        string     // its node file
+	Name, Site      string
+	Public, Private netip.Addr // the address that others connect to, and the one that it binds
+	File            string     // its node file
 }
 
-// Host returns the address in the form that ssh and scp take.
+// Host returns the public address in the form that scp and URLs use.
 func (m machine) Host() string {
 	if m.Public.Is6() {
 		return "[" + m.Public.String() + "]"
@@ -47,37 +52,48 @@ func (m machine) Host() string {
 // site is a location.
 type site struct {
 	Name, ID    string
-	Coordinates []float64 // latitude and longitude; none for cloud regions
-	Targets     []string  // addresses or host names of the service
-	machines    int
+	Coordinates []float64 // latitude and longitude; nil for cloud regions
+	Servers     []string  // the user's servers, as addresses or host names; backends may be URLs
+	Nodes       int
 }
 
-func methods() []string     { return []string{"Performance", "Priority", "Weighted"} }
-func protocols() []string   { return []string{"HTTP", "HTTPS", "TCP"} }
-func planSources() []string { return []string{"file", "api"} }
+// ports are the ports that nodes listen on.
+type ports struct{ DNS, HTTP, HTTPS, Admin, Gossip, Peer int }
 
-// splitPair reads LOCATION=VALUE.
+// Ports returns the standard ports, or unprivileged ones for a local trial.
+func (s *setup) Ports() ports {
+	p := ports{DNS: 53, HTTP: 80, HTTPS: 443, Admin: 8053, Gossip: 7946, Peer: 7947}
+	if s.Local {
+		p.DNS, p.HTTP, p.HTTPS = 5300, 8080, 8443
+	}
+	return p
+}
+
+func methods() []string   { return []string{"Performance", "Priority", "Weighted"} }
+func protocols() []string { return []string{"HTTP", "HTTPS", "TCP"} }
+
+// splitPair parses LOCATION=VALUE.
 func splitPair(text string) (location, value string, err error) {
 	location, value, found := strings.Cut(text, "=")
 	location, value = strings.TrimSpace(location), strings.TrimSpace(value)
 	if !found || location == "" || value == "" {
-		return "", "", errors.New(`want LOCATION=VALUE, such as "West Europe=198.51.100.7"`)
+		return "", "", errors.New(`must have the form LOCATION=VALUE, such as "West Europe=198.51.100.7"`)
 	}
 	return location, value, nil
 }
 
-// site returns the location of a name, and adds it if it is new.
+// site returns the location with a name, and adds it if it is new.
 func (s *setup) site(name string) (*site, error) {
 	id := node.LocationID(name)
 	if id == "" {
-		return nil, fmt.Errorf("location %q: want a name with letters or digits, such as \"West Europe\"", name)
+		return nil, fmt.Errorf("location name %q must contain letters or digits, such as \"West Europe\"", name)
 	}
 	for _, known := range s.Sites {
 		if node.NamesLocation(name, known.Name, known.ID) {
 			return known, nil
 		}
 		if known.ID == id {
-			return nil, fmt.Errorf("location %q: it would have the id %s of %q: want names that differ in letters a to z or digits, or that have none", name, id, known.Name)
+			return nil, fmt.Errorf("locations %q and %q would both get the id %s, which is made from their letters a to z and digits; rename one of them", name, known.Name, id)
 		}
 	}
 	s.Sites = append(s.Sites, &site{Name: name, ID: id})
@@ -89,24 +105,23 @@ func (s *setup) addCoordinates(location, text string) error {
 	if err != nil {
 		return err
 	}
-	latitude, longitude, _ := strings.Cut(text, ",")
-	for _, c := range []struct {
-		text string
-		most float64
-	}{{latitude, 90}, {longitude, 180}} {
-		degrees, err := strconv.ParseFloat(strings.TrimSpace(c.text), 64)
-		if err != nil || !(degrees >= -c.most && degrees <= c.most) {
-			at.Coordinates = nil
-			return fmt.Errorf("coordinates %q: want degrees north and east, such as 50.1,8.7", text)
-		}
-		at.Coordinates = append(at.Coordinates, degrees)
+	first, second, _ := strings.Cut(text, ",")
+	latitude, err1 := strconv.ParseFloat(strings.TrimSpace(first), 64)
+	longitude, err2 := strconv.ParseFloat(strings.TrimSpace(second), 64)
+	if err1 != nil || err2 != nil || !(latitude >= -90 && latitude <= 90 && longitude >= -180 && longitude <= 180) {
+		return fmt.Errorf("coordinates %q must be a latitude and a longitude in degrees, such as 50.1,8.7", text)
 	}
+	at.Coordinates = []float64{latitude, longitude}
 	return nil
 }
 
-// placed reports whether the coordinates of a location are known.
-func (at *site) placed() bool {
-	return at.Coordinates != nil || node.IsCloudRegion(at.Name)
+// Serves reports whether clients are sent to a location. The others only run name
+// servers.
+func (s *setup) Serves(at *site) bool { return s.Gateways || len(at.Servers) > 0 }
+
+// needsCoordinates reports whether the user still has to say where a location is.
+func (s *setup) needsCoordinates(at *site) bool {
+	return s.Serves(at) && at.Coordinates == nil && !node.IsCloudRegion(at.Name)
 }
 
 func (s *setup) addMachine(location, text string) error {
@@ -114,44 +129,50 @@ func (s *setup) addMachine(location, text string) error {
 	if err != nil {
 		return err
 	}
-	public, own, _ := strings.Cut(text, "/")
+	public, private, _ := strings.Cut(text, "/")
 	m := machine{Site: at.Name}
 	if m.Public, err = hostAddr(public); err != nil {
 		return err
 	}
-	if m.Own = m.Public; own != "" {
-		if m.Own, err = hostAddr(own); err != nil {
-			return err
-		}
+	if m.Private, err = hostAddr(cmp.Or(private, public)); err != nil {
+		return err
+	}
+	if s.Local && (!m.Public.IsLoopback() || m.Private != m.Public) {
+		return fmt.Errorf("with --local, each node needs one loopback address, such as 127.0.0.11, not %s", text)
 	}
 	if slices.ContainsFunc(s.Machines, func(other machine) bool { return other.Public == m.Public }) {
-		return fmt.Errorf("address %s: another node has it already", m.Public)
+		return fmt.Errorf("another node already has the address %s", m.Public)
 	}
-	at.machines++
-	m.Name = fmt.Sprintf("%s-%d", at.ID, at.machines)
+	at.Nodes++
+	m.Name = fmt.Sprintf("%s-%d", at.ID, at.Nodes)
 	s.Machines = append(s.Machines, m)
 	return nil
 }
 
-// hostAddr reads the address of one host.
+// hostAddr parses the IP address of one machine.
 func hostAddr(text string) (netip.Addr, error) {
 	a, err := netip.ParseAddr(strings.TrimSpace(text))
 	if err != nil || a.IsUnspecified() || a.IsMulticast() || a.Zone() != "" {
-		return netip.Addr{}, fmt.Errorf("address %q: want the IP address of one machine, such as 198.51.100.7", text)
+		return netip.Addr{}, fmt.Errorf("%q is not the IP address of a machine, such as 198.51.100.7", text)
 	}
 	return a.Unmap(), nil
 }
 
-func (s *setup) addTarget(location, text string) error {
+// addServer adds a target, or a backend if the setup has gateways.
+func (s *setup) addServer(location, text string) error {
 	at, err := s.site(location)
 	if err != nil {
 		return err
 	}
-	if !isAddr(text) && (strings.ContainsAny(text, "/: \t\"") || strings.Trim(text, ".0123456789") == "") {
-		return fmt.Errorf("target %q: want an IP address or a host name, without scheme, port and path; the port is --port", text)
+	switch {
+	case isHost(text):
+	case !s.Gateways:
+		return fmt.Errorf("%q must be an IP address or a host name, without a scheme, port or path; the port is set separately", text)
+	case parseBackendURL(text) == nil:
+		return fmt.Errorf("%q must be an http or https URL, such as http://10.0.0.5:8080", text)
 	}
-	if !slices.Contains(at.Targets, text) {
-		at.Targets = append(at.Targets, text)
+	if !slices.Contains(at.Servers, text) {
+		at.Servers = append(at.Servers, text)
 	}
 	return nil
 }
@@ -161,107 +182,122 @@ func isAddr(text string) bool {
 	return err == nil
 }
 
-// missing lists the flags that are required and not set.
-func (s *setup) missing() string {
-	var out []string
-	if s.Zone == "" {
-		out = append(out, "--zone")
-	}
-	if len(s.Machines) == 0 {
-		out = append(out, "--node")
-	}
-	if len(s.targets()) == 0 {
-		out = append(out, "--target")
-	}
-	for _, at := range s.Sites {
-		if len(at.Targets) > 0 && !at.placed() {
-			others := slices.DeleteFunc(slices.Clone(s.Sites), func(other *site) bool { return other == at })
-			names := make([]string, len(others))
-			for i, other := range others {
-				names[i] = other.Name
-			}
-			out = append(out, fmt.Sprintf("--coordinates of %q, which is no cloud region%s", at.Name, configs.Meant(at.Name, names)))
-		}
-	}
-	return strings.Join(out, ", ")
+// isHost reports whether text is an IP address or could be a host name.
+func isHost(text string) bool {
+	return isAddr(text) || !strings.ContainsAny(text, "/: \t\"") && strings.Trim(text, ".0123456789") != ""
 }
 
-func (s *setup) targets() (all []string) {
+// missingBasics lists the flags that every setup requires and that are not set.
+func (s *setup) missingBasics() (flags []string) {
+	if s.Zone == "" {
+		flags = append(flags, "--zone")
+	}
+	if len(s.Machines) == 0 {
+		flags = append(flags, "--node")
+	}
+	if len(s.servers()) == 0 {
+		flags = append(flags, "--target or --backend")
+	}
+	return flags
+}
+
+// missing lists all required flags that are not set.
+func (s *setup) missing() string {
+	flags := s.missingBasics()
 	for _, at := range s.Sites {
-		all = append(all, at.Targets...)
+		if !s.needsCoordinates(at) {
+			continue
+		}
+		var others []string
+		for _, other := range s.Sites {
+			if other != at {
+				others = append(others, other.Name)
+			}
+		}
+		flags = append(flags, fmt.Sprintf("--coordinates for %q, which is not a known cloud region%s", at.Name, configs.Meant(at.Name, others)))
+	}
+	return strings.Join(append(flags, s.missingTLS()...), ", ")
+}
+
+func (s *setup) servers() (all []string) {
+	for _, at := range s.Sites {
+		all = append(all, at.Servers...)
 	}
 	return all
 }
 
-// choose parses one of several allowed values, in any case.
+// choose parses one of several allowed values, ignoring case.
 func choose(into *string, text string, allowed []string) error {
 	i := slices.IndexFunc(allowed, func(a string) bool { return strings.EqualFold(a, text) })
 	if i < 0 {
-		return fmt.Errorf("%q: want %s", text, strings.Join(allowed, ", "))
+		return fmt.Errorf("%q must be one of %s", text, strings.Join(allowed, ", "))
 	}
 	*into = allowed[i]
 	return nil
 }
 
-// setPort parses the port of the service; an empty text is the protocol's
-// default.
+// setPort parses the port of the user's servers. An empty text selects the default
+// port of the protocol.
 func (s *setup) setPort(text string) error {
-	n, err := strconv.Atoi(cmp.Or(text, usualPort(s.Protocol)))
+	text = cmp.Or(text, defaultPort(s.Protocol))
+	if text == "" {
+		return fmt.Errorf("a port is required, because %s has no default port", s.Protocol)
+	}
+	n, err := strconv.Atoi(text)
 	if err != nil || n < 1 || n > 65535 {
-		return fmt.Errorf("port %q: want 1 .. 65535, where the service answers %s", text, s.Protocol)
+		return fmt.Errorf("port %q must be between 1 and 65535", text)
 	}
 	s.Port = n
 	return nil
 }
 
-func usualPort(protocol string) string {
-	return map[string]string{"HTTP": "80", "HTTPS": "443"}[protocol]
+func defaultPort(protocol string) string {
+	return map[string]string{"HTTP": "80", "HTTPS": "443"}[strings.ToUpper(protocol)]
 }
 
-// settle derives the remaining values, and refuses those that do not fit
-// together.
-func (s *setup) settle() error {
+// finish derives the remaining values, and rejects settings that conflict.
+func (s *setup) finish() error {
 	s.Zone = strings.TrimSuffix(s.Zone, ".")
 	if !s.Clustered() && s.PlanSource == "api" {
-		return errors.New("--plan-source api with one node: want file, or one more --node; a node that is alone serves its service.yaml")
+		return errors.New("--plan-source api needs at least two nodes, because a single node always reads service.yaml; add a --node or use --plan-source file")
 	}
 	for i := range s.Machines {
 		if s.Machines[i].File = "node.yaml"; s.Clustered() {
 			s.Machines[i].File = s.Machines[i].Name + ".yaml"
 		}
 	}
-	return nil
+	if s.Gateways {
+		if err := s.checkBackends(); err != nil {
+			return err
+		}
+	}
+	return errors.Join(s.checkSocketPaths(), s.checkTLS())
 }
+
+// Domain returns the name that clients look up.
+func (s *setup) Domain() string { return s.Name + "." + s.Zone }
 
 // Clustered reports whether there are several nodes.
 func (s *setup) Clustered() bool { return len(s.Machines) > 1 }
 
-// Serving returns the locations that have targets. The others only run name
-// servers.
+// HasSecretsKey reports whether the nodes get a key for encrypting secrets.
+func (s *setup) HasSecretsKey() bool { return s.Clustered() || s.Gateways }
+
+// Serving returns the locations that clients are sent to.
 func (s *setup) Serving() []*site {
-	return slices.DeleteFunc(slices.Clone(s.Sites), func(at *site) bool { return len(at.Targets) == 0 })
+	return slices.DeleteFunc(slices.Clone(s.Sites), func(at *site) bool { return !s.Serves(at) })
 }
 
-// HasHosts reports whether some target is a host name.
+// HasHosts reports whether any target is a host name.
 func (s *setup) HasHosts() bool {
-	return slices.ContainsFunc(s.targets(), func(t string) bool { return !isAddr(t) })
+	return slices.ContainsFunc(s.servers(), func(t string) bool { return !isAddr(t) })
 }
 
-// Meaning describes the routing method.
-func (s *setup) Meaning() string {
+// MethodDescription explains the routing method in a sentence.
+func (s *setup) MethodDescription() string {
 	return map[string]string{
-		"Performance": "the nearest that is up",
-		"Priority":    "the first that is up",
-		"Weighted":    "all that are up, in equal shares",
+		"Performance": "Each client is sent to the healthy location with the lowest latency.",
+		"Priority":    "All clients are sent to the first healthy location.",
+		"Weighted":    "Clients are spread evenly over the healthy locations.",
 	}[s.Method]
-}
-
-// Probe returns the settings of probes, as keys of monitorConfig: for gateways,
-// port and TLS are known.
-func (s *setup) Probe() (string, error) {
-	if s.Protocol == "TCP" {
-		return "protocol: TCP", nil
-	}
-	path, err := plainOrQuoted(s.ProbePath)
-	return "path: " + path, err
 }

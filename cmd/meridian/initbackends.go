@@ -1,0 +1,94 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// initBackend is one of the user's servers in a setup with gateways.
+type initBackend struct {
+	Name, Region string
+	URL          *url.URL
+}
+
+// parseBackendURL returns nil unless text is an http or https URL.
+func parseBackendURL(text string) *url.URL {
+	u, err := url.Parse(text)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || !isHost(u.Hostname()) {
+		return nil
+	}
+	return u
+}
+
+// Backends returns the user's servers as backends. A server that was given without
+// a scheme uses the protocol and port of the setup.
+func (s *setup) Backends() (all []initBackend) {
+	for _, at := range s.Sites {
+		for i, server := range at.Servers {
+			u := parseBackendURL(server)
+			if u == nil {
+				u = &url.URL{Scheme: strings.ToLower(s.Protocol), Host: net.JoinHostPort(server, strconv.Itoa(s.Port))}
+			}
+			all = append(all, initBackend{Name: fmt.Sprintf("%s-backend%d", at.ID, i+1), Region: at.Name, URL: u})
+		}
+	}
+	return all
+}
+
+// addrs returns the addresses of a backend that are known without a DNS lookup.
+func (b initBackend) addrs() []netip.Addr {
+	if strings.EqualFold(b.URL.Hostname(), "localhost") {
+		return []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), netip.IPv6Loopback()}
+	}
+	if a, err := netip.ParseAddr(b.URL.Hostname()); err == nil {
+		return []netip.Addr{a.Unmap()}
+	}
+	return nil
+}
+
+func (m machine) has(a netip.Addr) bool { return a == m.Public || a == m.Private }
+
+// checkBackends rejects backends that the gateways could not serve.
+func (s *setup) checkBackends() error {
+	if s.Protocol == "TCP" {
+		return errors.New("init configures gateways for HTTP and HTTPS servers only; for TCP, use a DNS-only setup, or add listeners to service.yaml afterwards")
+	}
+	for _, at := range s.Sites {
+		if at.Nodes == 0 {
+			return fmt.Errorf("location %q has no node to run its gateway; add a --node there, or move its backends to a location that has one", at.Name)
+		}
+	}
+	gatewayPorts := []string{strconv.Itoa(s.Ports().HTTP)}
+	if s.GatewayTLS() {
+		gatewayPorts = append(gatewayPorts, strconv.Itoa(s.Ports().HTTPS))
+	}
+	for _, b := range s.Backends() {
+		port := cmp.Or(b.URL.Port(), defaultPort(b.URL.Scheme))
+		for _, m := range s.Machines {
+			if slices.ContainsFunc(b.addrs(), m.has) && slices.Contains(gatewayPorts, port) {
+				return fmt.Errorf("backend %s uses port %s on node %s, which the gateway needs; move the backend to another port", b.URL.Redacted(), port, m.Name)
+			}
+		}
+	}
+	return nil
+}
+
+// backendsOn returns the backend addresses that are on a node's own machine.
+// Gateways refuse to connect to those unless the node file allows them.
+func (s *setup) backendsOn(m machine) (out []netip.Addr) {
+	for _, b := range s.Backends() {
+		for _, a := range b.addrs() {
+			if (a.IsLoopback() || m.has(a)) && !slices.Contains(out, a) {
+				out = append(out, a)
+			}
+		}
+	}
+	return out
+}

@@ -1,0 +1,254 @@
+package main
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+)
+
+// prompter asks for the settings of `meridian init` that no flag has set.
+type prompter struct {
+	in      *bufio.Reader
+	out     io.Writer
+	setup   *setup
+	hasFlag func(name string) bool
+}
+
+var errInputEnded = errors.New("the input ended before all questions were answered")
+
+// ask repeats a question until accept takes the reply. An empty reply selects the
+// default.
+func (p *prompter) ask(question, byDefault string, accept func(string) error) error {
+	if byDefault != "" {
+		question += " [" + byDefault + "]"
+	}
+	for {
+		fmt.Fprintf(p.out, "%s: ", question)
+		line, err := p.in.ReadString('\n')
+		if err != nil && line == "" {
+			fmt.Fprintln(p.out)
+			return errInputEnded
+		}
+		reply := strings.TrimSpace(line)
+		if reply == "" {
+			reply = byDefault
+		}
+		if err := accept(reply); err != nil {
+			fmt.Fprintf(p.out, "  %v\n", err)
+			continue
+		}
+		return nil
+	}
+}
+
+// askUnless asks a question unless a flag has already answered it.
+func (p *prompter) askUnless(flag, question, byDefault string, accept func(string) error) error {
+	if p.hasFlag(flag) {
+		return nil
+	}
+	return p.ask(question, byDefault, accept)
+}
+
+// eachWord applies accept to every word of a reply.
+func eachWord(accept func(string) error) func(string) error {
+	return func(reply string) error {
+		for _, word := range strings.FieldsFunc(reply, func(r rune) bool { return r == ' ' || r == ',' }) {
+			if err := accept(word); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+func storeIn(into *string) func(string) error {
+	return func(reply string) error { *into = reply; return nil }
+}
+
+func appendTo(list *[]string) func(string) error {
+	return eachWord(func(word string) error { *list = append(*list, word); return nil })
+}
+
+// complete asks all questions, or only those about coordinates and certificates if
+// the flags have set the zone, nodes and servers.
+func (p *prompter) complete() error {
+	var steps []func() error
+	if len(p.setup.missingBasics()) > 0 {
+		steps = append(steps, p.names, p.locations, p.healthChecks, p.kindOfSetup)
+	}
+	for _, step := range append(steps, p.coordinates, p.certificateSource, p.certificateDetails) {
+		if err := step(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *prompter) names() error {
+	s := p.setup
+	if s.Zone == "" {
+		err := p.ask("DNS zone to delegate to Meridian, such as gtm.example.com", "", func(reply string) error {
+			if s.Zone = reply; !strings.Contains(strings.Trim(reply, "."), ".") || strings.ContainsAny(reply, " /:") {
+				return fmt.Errorf("zone %q must be a domain name that you control, such as gtm.example.com", reply)
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return p.askUnless("name", "Name of the service (clients will look up NAME."+s.Zone+")", s.Name, storeIn(&s.Name))
+}
+
+// locations completes the locations that flags have named, and asks for more.
+func (p *prompter) locations() error {
+	for _, at := range p.setup.Sites {
+		if err := p.location(at); err != nil {
+			return err
+		}
+	}
+	for {
+		at, err := p.nextLocation()
+		if err != nil || at == nil {
+			return err
+		}
+		if err := p.location(at); err != nil {
+			return err
+		}
+	}
+}
+
+// nextLocation asks for the name of a location. It returns nil if the user is done.
+func (p *prompter) nextLocation() (at *site, err error) {
+	question, enough := "Location, such as West Europe or us-east-1", len(p.setup.missingBasics()) == 0
+	if enough {
+		question = "Another location (leave empty to continue)"
+	}
+	err = p.ask(question, "", func(reply string) (err error) {
+		switch {
+		case reply != "":
+			at, err = p.setup.site(reply)
+		case !enough:
+			err = errors.New("at least one Meridian node and one of your servers are required")
+		}
+		return err
+	})
+	return at, err
+}
+
+func (p *prompter) location(at *site) error {
+	s := p.setup
+	if at.Nodes == 0 {
+		err := p.ask("  IP addresses of the machines in "+at.Name+" that will run Meridian, if any (PUBLIC_IP/PRIVATE_IP behind NAT)", "",
+			eachWord(func(word string) error { return s.addMachine(at.Name, word) }))
+		if err != nil {
+			return err
+		}
+	}
+	if len(at.Servers) == 0 {
+		err := p.ask("  IP addresses or host names of your own servers in "+at.Name+", if any", "",
+			eachWord(func(word string) error { return s.addServer(at.Name, word) }))
+		if err != nil {
+			return err
+		}
+	}
+	return p.coordinates()
+}
+
+func (p *prompter) coordinates() error {
+	for _, at := range p.setup.Sites {
+		if !p.setup.needsCoordinates(at) {
+			continue
+		}
+		err := p.ask("Latitude and longitude of "+at.Name+", such as 50.1,8.7", "", func(reply string) error { return p.setup.addCoordinates(at.Name, reply) })
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *prompter) healthChecks() error {
+	s := p.setup
+	err := p.askUnless("protocol", "Protocol of your servers (HTTP, HTTPS or TCP)", s.Protocol, func(reply string) error { return choose(&s.Protocol, reply, protocols()) })
+	if err == nil {
+		err = p.askUnless("port", "Port of your servers", defaultPort(s.Protocol), s.setPort)
+	}
+	if err == nil && s.Protocol != "TCP" {
+		err = p.askUnless("path", "Health check path, which must return status 200", s.ProbePath, storeIn(&s.ProbePath))
+	}
+	if err == nil && !s.Clustered() {
+		err = p.askUnless("reference", "IP:PORT that the node can connect to in order to test its own network, such as your resolver 192.0.2.53:53 (optional)", "", appendTo(&s.References))
+	}
+	return err
+}
+
+// kindOfSetup asks whether to put gateways in front of the servers. It comes after
+// the questions of earlier releases and may stay unanswered, so that scripts that
+// pipe in replies to those still get a DNS-only setup.
+func (p *prompter) kindOfSetup() error {
+	s := p.setup
+	if p.hasFlag("target") || p.hasFlag("backend") || s.Protocol == "TCP" {
+		return nil
+	}
+	fmt.Fprint(p.out, `How should clients reach your servers?
+  dns       Directly. Meridian only answers DNS queries.
+  gateways  Through Meridian's gateways, which terminate TLS and apply policies.
+`)
+	var kind string
+	err := p.ask("Setup", "dns", func(reply string) error {
+		if err := choose(&kind, reply, []string{"dns", "gateways"}); err != nil {
+			return err
+		}
+		if i := slices.IndexFunc(s.Sites, func(at *site) bool { return at.Nodes == 0 }); i >= 0 && kind == "gateways" {
+			kind = ""
+			return fmt.Errorf("gateways need a Meridian node in every location, and %s has none", s.Sites[i].Name)
+		}
+		return nil
+	})
+	if err != nil || kind == "dns" {
+		return nil //nolint:nilerr // the end of the input selects the default
+	}
+	s.Gateways = true
+	s.inferTLS()
+	return p.askUnless("hostname", "Other host names that clients will use, such as api.example.com (optional)", "", appendTo(&s.Hostnames))
+}
+
+func (p *prompter) certificateSource() error {
+	s := p.setup
+	if !s.Gateways || s.TLS != "" {
+		return nil
+	}
+	fmt.Fprint(p.out, `Where should the gateways get their TLS certificate?
+  acme        From Let's Encrypt, with automatic renewal. Needs a public domain name.
+  files       From certificate and key files that you already have.
+  private-ca  From a private CA that init generates. Suitable for a trial.
+  none        Nowhere. The gateways serve plain HTTP only.
+`)
+	return p.ask("Certificate", tlsACME, func(reply string) error { return choose(&s.TLS, reply, tlsSources()) })
+}
+
+func (p *prompter) certificateDetails() error {
+	s := p.setup
+	if len(s.missingTLS()) == 0 {
+		return nil
+	}
+	if s.TLS == tlsFiles {
+		if err := p.askUnless("certificate", "PEM file with the certificate and its chain", "", storeIn(&s.certFile)); err != nil {
+			return err
+		}
+		return p.askUnless("key", "PEM file with the private key", "", storeIn(&s.keyFile))
+	}
+	if err := p.askUnless("acme-email", "Contact email address for Let's Encrypt (optional)", "", storeIn(&s.Email)); err != nil {
+		return err
+	}
+	return p.ask("Type yes to agree to the terms of service at https://letsencrypt.org/repository/", "", func(reply string) error {
+		if s.termsAgreed = strings.EqualFold(reply, "yes"); !s.termsAgreed {
+			return errors.New("certificates are only issued if you agree; to choose another source, press Ctrl-C and start again")
+		}
+		return nil
+	})
+}
