@@ -12,8 +12,8 @@ import (
 	"testing"
 )
 
-// TestInit runs what `meridian init` writes, on machines of their own, after
-// the steps that it says come next.
+// TestInit follows the next steps that `meridian init` prints for a DNS-only setup,
+// with a network namespace for each machine.
 func TestInit(t *testing.T) {
 	t.Parallel()
 	needRoot(t)
@@ -56,7 +56,39 @@ func TestInit(t *testing.T) {
 	answersAt(t, net.hosts[2], host(1).String(), "8.8.8.0/24", host(backendHost).String())
 }
 
-// copyFiles does what the lines with scp say, with a folder for each machine.
+// TestInitGateways follows the next steps for gateways on separate machines.
+func TestInitGateways(t *testing.T) {
+	t.Parallel()
+	needRoot(t)
+	need(t, "ip", "dig", "curl", "mount")
+	net := newInternet(t)
+	for _, number := range []int{1, 2} {
+		net.attach(t, number)
+	}
+	ns, address := net.attach(t, backendHost)
+	start(t, []string{backendEnv + "=" + address.String() + ":80"}, ns.command(os.Args[0])...)
+	dir, us, eu := folder(t), host(1).String(), host(2).String()
+	copyFiles(t, dir, run(t, "meridian", "init", dir+"/conf", "--zone", "gtm.test", "--tls", "private-ca", "--dashboard", "https",
+		"--node", "us-east-1="+us, "--node", "eu-west-1="+eu, "--backend", "us-east-1="+address.String()))
+	server := machineOf(t, net.hosts[1], filepath.Join(dir, us)).admin()
+	machineOf(t, net.hosts[2], filepath.Join(dir, eu))
+	answersAt(t, net.hosts[1], us, "193.99.144.0/24", eu)
+	curl := func(want string, args ...string) {
+		t.Helper()
+		eventually(t, converge, "a response with "+want, func() (bool, string) {
+			out, err := attempt(t, ns.command(append([]string{"curl", "-sSf", "--noproxy", "*", "--cacert", dir + "/conf/ca.crt"}, args...)...)...)
+			return err == nil && strings.Contains(out, want), out
+		})
+	}
+	curl("ok\nhttps://www.gtm.test/a?b=c", "-L", "-w", "%{url_effective}", "--connect-to", "::"+eu+":", "http://www.gtm.test/a?b=c")
+	if out, _ := attempt(t, "meridian", "--server", server, "request", "http://www.gtm.test/"); !strings.Contains(out, "redirected to HTTPS") {
+		t.Errorf("the trace of a plain HTTP request does not show the redirect:\n%s", out)
+	}
+	token := regexp.MustCompile(`mrd_\w+`).FindString(run(t, "meridian", "--server", server, "token", "create", "dashboard", "--role", "admin"))
+	curl("token:dashboard", "-L", "-b", "", "-d", "token="+token, "https://"+eu+":8053/login")
+}
+
+// copyFiles carries out the scp commands in the output, with a directory for each machine.
 func copyFiles(t *testing.T, dir, said string) {
 	t.Helper()
 	lines := regexp.MustCompile(`(?m)^ +scp (.+) root@([^:]+):/etc/meridian/(\S*)$`).FindAllStringSubmatch(said, -1)
@@ -72,19 +104,19 @@ func copyFiles(t *testing.T, dir, said string) {
 	}
 }
 
-// machineOf starts a node with a file system of its own for its state.
+// machineOf starts a node with private /var/lib and /run directories.
 func machineOf(t *testing.T, ns namespace, dir string) *process {
 	t.Helper()
 	script := "mount -t tmpfs tmpfs /var/lib && mount -t tmpfs tmpfs /run && mkdir /run/meridian && exec meridian serve -c " + dir + "/node.yaml"
 	return start(t, nil, ns.command("sh", "-ec", script)...)
 }
 
-// admin is the socket of a node with a file system of its own.
+// admin returns the socket of a node that machineOf started.
 func (p *process) admin() string {
 	return fmt.Sprintf("unix:///proc/%d/root/run/meridian/admin.sock", p.cmd.Process.Pid)
 }
 
-// answersAt waits until clients of a subnet are answered an address.
+// answersAt waits until a name server returns an address to the clients of a subnet.
 func answersAt(t *testing.T, from namespace, server, subnet, want string) {
 	t.Helper()
 	if _, err := netip.ParseAddr(want); err != nil {

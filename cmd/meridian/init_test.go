@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -11,8 +12,7 @@ import (
 	"meridian/internal/testing/longtest"
 )
 
-// TestInitFlags: what is written passes check without a warning, and holds what
-// was said.
+// TestInitFlags checks that the files reflect the flags and produce no warnings.
 func TestInitFlags(t *testing.T) {
 	longtest.Mark(t)
 	two := []string{"--zone", "gtm.example.com", "--node", "West US 2=203.0.113.10", "--node", "West Europe=198.51.100.7/10.0.0.4"}
@@ -30,7 +30,7 @@ func TestInitFlags(t *testing.T) {
 		{
 			"host names", append(two, "--target", "West US 2=shop.example.net", "--plan-source", "API", "--port", "8443", "--protocol", "TCP"),
 			[]string{"gossip.key", "secrets.key", "service.yaml", "westeurope-1.yaml", "westus2-1.yaml"},
-			[]string{`addresses: ["shop.example.net"], port: 8443}`, "disableGateway: true", "{name: westus2, location: West US 2}", "protocol: TCP,", "planSource: api"},
+			[]string{`addresses: ["shop.example.net"], port: 8443}`, "disableGateway: true", "{name: westus2, location: West US 2}", "protocol: TCP\n", "planSource: api"},
 		},
 		{
 			"load balancers", append(two, "--target", "West US 2=us.alb.example", "--target", "West Europe=eu.alb.example", "--routing-method", "Priority", "--protocol", "HTTPS"),
@@ -52,9 +52,35 @@ func TestInitFlags(t *testing.T) {
 			[]string{"gossip.key", "secrets.key", "service.yaml", "yes-1.yaml", "yes-2.yaml"},
 			[]string{"latitude: 50.1", "name: shop", "trafficRoutingMethod: Weighted"},
 		},
+		{
+			"DNS only with a public dashboard", append(two, "--target", "West US 2=203.0.113.20", "--dashboard", "https"),
+			[]string{"ca.crt", "generated.crt", "generated.key", "gossip.key", "secrets.key", "service.yaml", "westeurope-1.yaml", "westus2-1.yaml"},
+			[]string{`listen: "10.0.0.4:8053"`, "tls: {certificate: generated.crt, key: generated.key}"},
+		},
+		{
+			"gateways with ACME",
+			append(two, "--backend", "West US 2=http://10.0.1.5:8080/v1", "--backend", "West Europe=app.internal", "--acme-agree-terms", "--acme-email", "ops@example.com", "--hostname", "api.example.com"),
+			[]string{"gossip.key", "secrets.key", "service.yaml", "westeurope-1.yaml", "westus2-1.yaml"},
+			[]string{
+				`url: "http://10.0.1.5:8080/v1"`, `url: "http://app.internal:80"`, "region: West Europe", "termsAgreed: true", "{name: api.example.com, dns: cname}",
+				"\"10.0.0.4:443\"\n      tls: true\n  redirectToHttps: true", `advertise: ["198.51.100.7"]`, `listen: "127.0.0.1:8053"`, "auth: required",
+			},
+		},
+		{
+			"gateways without TLS, beside their backends",
+			[]string{"--zone", "gtm.example.com", "--node", "us-east-1=203.0.113.10", "--backend", "us-east-1=http://localhost:3000", "--tls", "none", "--node", "us-east-1=203.0.113.11"},
+			[]string{"gossip.key", "secrets.key", "service.yaml", "useast1-1.yaml", "useast1-2.yaml"},
+			[]string{"\"203.0.113.10:80\"\n  #", `allow: ["127.0.0.1", "::1"]`, "sku: {capacity: 2}"},
+		},
+		{
+			"local trial without gateways",
+			[]string{"--local", "--zone", "gtm.test", "--node", "westus2=127.0.0.11", "--node", "westeurope=127.0.0.12", "--target", "westus2=127.0.0.1"},
+			[]string{"gossip.key", "secrets.key", "service.yaml", "westeurope-1.yaml", "westus2-1.yaml"},
+			[]string{`listen: ["127.0.0.12:5300"]`, `peer: "127.0.0.12:7947"`, "dataDir: data/westeurope-1"},
+		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			dir := t.TempDir()
+			dir := shortTempDir(t)
 			if code, out, errs := lineOf(append([]string{"init", dir}, tt.args...)...); code != exitOK || errs != "" {
 				t.Fatalf("got exit %d\n%s%s\nwant 0 without a warning", code, out, errs)
 			}
@@ -64,14 +90,28 @@ func TestInitFlags(t *testing.T) {
 			}
 			for _, want := range tt.want {
 				if !strings.Contains(all, want) {
-					t.Errorf("nothing of %q in\n%s", want, all)
+					t.Errorf("%q is not in\n%s", want, all)
 				}
+			}
+			if slices.Contains(tt.args, "--backend") && strings.Contains(all, "gateways:") {
+				t.Errorf("backends must not be listed under gateways:\n%s", all)
 			}
 		})
 	}
 }
 
-// contents returns the names in a folder, and all texts together.
+// shortTempDir returns a directory whose path is short enough for a unix socket.
+func shortTempDir(t *testing.T) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "init")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	return dir
+}
+
+// contents returns the names of the files in a directory, and their contents joined.
 func contents(t *testing.T, dir string) (names []string, all string) {
 	t.Helper()
 	found, err := os.ReadDir(dir)
@@ -88,8 +128,9 @@ func contents(t *testing.T, dir string) (names []string, all string) {
 	return names, all
 }
 
-// TestInitQuestions: a wrong answer is asked for again, and answers give what
-// flags give.
+// TestInitQuestions checks that a question is repeated after an invalid reply, and
+// that replies produce the same files as flags. The replies are those that earlier
+// releases expected.
 func TestInitQuestions(t *testing.T) {
 	longtest.Mark(t)
 	asked, told := filepath.Join(t.TempDir(), "asked"), filepath.Join(t.TempDir(), "told")
@@ -103,7 +144,7 @@ func TestInitQuestions(t *testing.T) {
 	if code := run([]string{"init", asked}, strings.NewReader(answers), &out, &errs); code != exitOK {
 		t.Fatalf("got exit %d\n%s", code, errs.String())
 	}
-	for _, want := range []string{`zone "nonsense"`, "still missing: --node, --target", `"203.0.113"`, `"http://x"`, `"91,0"`, `"gopher"`, `port "0"`} {
+	for _, want := range []string{`zone "nonsense"`, "at least one Meridian node", `"203.0.113"`, `"http://x"`, `"91,0"`, `"gopher"`, `port "0"`} {
 		if !strings.Contains(errs.String(), want) {
 			t.Errorf("the questions say nothing of %s:\n%s", want, errs.String())
 		}
@@ -120,25 +161,98 @@ func TestInitQuestions(t *testing.T) {
 	}
 }
 
-// TestInitRefusals: what cannot be used is told by flag or place, and nothing is
-// written.
+func TestInitQuestionsAboutGateways(t *testing.T) {
+	longtest.Mark(t)
+	prompted, flagged := t.TempDir(), t.TempDir()
+	replies := strings.Join([]string{
+		"gtm.example.com", "", "westus2", "203.0.113.10", "10.0.1.5", "", "", "8080", "/ready", "192.0.2.53:53",
+		"proxy", "gateways", "api.example.com", "", "ops@example.com", "no", "yes", "",
+	}, "\n")
+	var out, errs strings.Builder
+	if code := run([]string{"init", prompted}, strings.NewReader(replies), &out, &errs); code != exitOK || !strings.Contains(errs.String(), "only issued if you agree") {
+		t.Fatalf("got exit %d\n%s", code, errs.String())
+	}
+	if code, _, errs := lineOf("init", flagged, "--zone", "gtm.example.com", "--node", "westus2=203.0.113.10", "--backend", "westus2=http://10.0.1.5:8080", "--path", "/ready",
+		"--reference", "192.0.2.53:53", "--hostname", "api.example.com", "--acme-email", "ops@example.com", "--acme-agree-terms"); code != exitOK {
+		t.Fatal(errs)
+	}
+	for _, dir := range []string{prompted, flagged} {
+		write(t, dir, "secrets.key", "") // random
+	}
+	_, first := contents(t, prompted)
+	_, second := contents(t, flagged)
+	if diff := cmp.Diff(first, second); diff != "" {
+		t.Errorf("files (-prompts +flags):\n%s", diff)
+	}
+}
+
+// TestInitCertificateFiles uses the certificate that one run generates as the user's
+// own certificate in others.
+func TestInitCertificateFiles(t *testing.T) {
+	longtest.Mark(t)
+	base := []string{"--zone", "gtm.example.com", "--node", "westus2=203.0.113.10", "--backend", "westus2=10.0.1.5", "--reference", "192.0.2.53:53"}
+	source, dir := t.TempDir(), filepath.Join(t.TempDir(), "my conf")
+	if code, _, errs := lineOf(slices.Concat([]string{"init", source}, base,
+		[]string{"--tls", "private-ca", "--zone", "other.test", "--hostname", "ns1.gtm.example.com", "--hostname", "www.gtm.example.com."})...); code != exitOK {
+		t.Fatal(errs)
+	}
+	args := slices.Concat([]string{"init", dir, "--certificate", source + "/generated.crt", "--key", source + "/generated.key"}, base)
+	for want, more := range map[string][]string{
+		"but not for api.example.com":          {"--hostname", "api.example.com"},
+		"but not for shop.gtm.example.com":     {"--name", "shop"},
+		"reading --certificate and --key: tls": {"--certificate", source + "/ca.crt"},
+	} {
+		if code, _, errs := lineOf(slices.Concat(args, more)...); code != exitRefused || !strings.Contains(errs, want) {
+			t.Errorf("%q: got exit %d, %s; want %s", more, code, errs, want)
+		}
+	}
+	code, out, errs := lineOf(append(args, "--dashboard", "https")...)
+	if code != exitOK || !strings.Contains(out, "https://ns1.gtm.example.com:8053") || !strings.Contains(out, " '"+dir+"/tls.key' ") {
+		t.Fatalf("got exit %d\n%s%s", code, out, errs)
+	}
+	names, all := contents(t, dir)
+	if diff := cmp.Diff([]string{"node.yaml", "secrets.key", "service.yaml", "tls.crt", "tls.key"}, names); diff != "" {
+		t.Errorf("files (-want +got):\n%s", diff)
+	}
+	if !strings.Contains(all, "      key: tls.key") || !strings.Contains(all, "validateCertificateChain: false") {
+		t.Errorf("want gateways with tls.key, and health checks that accept its private CA:\n%s", all)
+	}
+	if info, err := os.Stat(filepath.Join(dir, "tls.key")); err != nil || info.Mode().Perm() != 0o600 {
+		t.Errorf("tls.key: got %v, %v, want mode 0600", info, err)
+	}
+}
+
+// TestInitRefusals checks that errors name the flag or line, and that nothing is written.
 func TestInitRefusals(t *testing.T) {
 	good := []string{"--zone", "gtm.example.com", "--node", "West US 2=203.0.113.10", "--target", "West US 2=203.0.113.20"}
+	gateways := []string{"--zone", "gtm.example.com", "--node", "West US 2=203.0.113.10", "--backend", "West US 2=10.0.1.5"}
 	for _, tt := range []struct {
 		args []string
 		want string
 	}{
-		{nil, "want --zone, --node, --target"},
-		{good[:4], "want --target"},
-		{append(good, "--node", "West US 2"), `--node "West US 2": want LOCATION=VALUE`},
-		{append(good, "--node", "West Europe=203.0.113.10"), "another node has it"},
-		{append(good, "--target", "Mars=198.51.100.1"), `--coordinates of "Mars"`},
-		{append(good, "--target", "West USA 2=198.51.100.1"), `"West USA 2", which is no cloud region (did you mean "West US 2"?)`},
-		{append(good, "--target", "West US 2=198.51.100"), `--target "West US 2=198.51.100": target "198.51.100": want`},
-		{append(good, "--protocol", "ICMP"), `--protocol "ICMP": want HTTP, HTTPS, TCP`},
-		{append(good, "--protocol", "TCP"), `--port: port ""`},
-		{append(good, "--plan-source", "api"), "--plan-source api with one node"},
-		{append(good, "--zone", "gtm..com"), `service.yaml:4:7: zone: name "gtm..com"`},
+		{nil, "pass --zone, --node, --target or --backend"},
+		{good[:4], "pass --target or --backend"},
+		{append(good, "--node", "West US 2"), `--node "West US 2": must have the form LOCATION=VALUE`},
+		{append(good, "--node", "West Europe=203.0.113.10"), "another node already has the address"},
+		{append(good, "--target", "Mars=198.51.100.1"), `--coordinates for "Mars"`},
+		{append(good, "--target", "West USA 2=198.51.100.1"), `"West USA 2", which is not a known cloud region (did you mean "West US 2"?)`},
+		{append(good, "--target", "West US 2=198.51.100"), `--target "West US 2=198.51.100": "198.51.100" must be an IP address`},
+		{append(good, "--protocol", "ICMP"), `--protocol: "ICMP" must be one of HTTP, HTTPS, TCP`},
+		{append(good, "--protocol", "TCP"), `--port: a port is required`},
+		{append(good, "--plan-source", "api"), "--plan-source api needs at least two nodes"},
+		{append(good, "--zone", "gtm..com"), `service.yaml:4:7: zone: `},
+		{append(good, "--backend", "West US 2=10.0.1.5"), "--target and --backend cannot be combined"},
+		{append(good, "--tls", "private-ca"), "no effect in a DNS-only setup"},
+		{append(good, "--local"), "each node needs one loopback address"},
+		{gateways, "pass --tls"},
+		{append(gateways, "--tls", "acme"), "pass --acme-agree-terms"},
+		{append(gateways, "--acme-agree-terms", "--zone", "gtm.test"), "only works for public domain names"},
+		{append(gateways, "--key", "a.key"), "pass both --certificate and --key"},
+		{append(gateways, "--tls", "none", "--key", "a.key"), "cannot be used with --tls none"},
+		{append(gateways, "--backend", "West US 2=ftp://a"), "must be an http or https URL"},
+		{append(gateways, "--tls", "none", "--backend", "West Europe=10.0.2.5"), `"West Europe" has no node`},
+		{append(gateways, "--tls", "none", "--backend", "West US 2=203.0.113.10"), "which the gateway needs"},
+		{append(gateways, "--tls", "none", "--protocol", "TCP", "--port", "5432"), "HTTP and HTTPS servers only"},
 		{append(good, "--reference", "resolver"), "node.yaml:"},
 	} {
 		dir := filepath.Join(t.TempDir(), "conf")
@@ -152,7 +266,7 @@ func TestInitRefusals(t *testing.T) {
 	}
 }
 
-// TestInitKeeps: files that are there stay, and keys stay even with --force.
+// TestInitKeeps checks that only --force overwrites files, and never the cluster's keys.
 func TestInitKeeps(t *testing.T) {
 	longtest.Mark(t)
 	dir := t.TempDir()

@@ -258,6 +258,9 @@ func defaultPort(protocol string) string {
 // finish derives the remaining values, and rejects settings that conflict.
 func (s *setup) finish() error {
 	s.Zone = strings.TrimSuffix(s.Zone, ".")
+	for i, name := range s.Hostnames {
+		s.Hostnames[i] = strings.TrimSuffix(name, ".")
+	}
 	if !s.Clustered() && s.PlanSource == "api" {
 		return errors.New("--plan-source api needs at least two nodes, because a single node always reads service.yaml; add a --node or use --plan-source file")
 	}

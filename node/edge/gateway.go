@@ -25,7 +25,7 @@ func (ed *Edge) OpenGateway(samples sampling.Sink, beacon Beacon) (err error) {
 		Local: ed.APIs, Deep: ed.APIs.Healthy, Claims: ed.APIs.Claims, Router: ed, Peers: &relayTransports{Edge: ed, transports: map[cluster.NodeID]*http.Transport{}},
 		Streams: ed.relayedStreamHandler, Samples: samples, Beacon: beacon,
 		Node: ed.Config.Name, Location: string(ed.Config.Location),
-		Limits: c.Limits, Trusted: c.TrustedProxies,
+		Limits: c.Limits, Trusted: c.TrustedProxies, Redirect: c.Redirect,
 		Logger: ed.Component("gateway"), Registerer: ed.Registry, Issued: ed.Issued,
 	}
 	for _, l := range c.Listen {

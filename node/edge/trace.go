@@ -121,6 +121,9 @@ func (ed *Edge) trace(ctx context.Context, o traceRequest) (api.RequestResult, e
 	case ed.Gateway.ServesBeacon(r.URL.Path):
 		out.Text = "served by the gateway itself, because geo.beacon is enabled"
 		return out, nil
+	case !o.Relayed && ed.Gateway.Redirects(r, a.Scheme):
+		out.Status, out.Text = http.StatusPermanentRedirect, "redirected to HTTPS, because gateway.redirectToHttps is enabled"
+		return out, nil
 	case o.Relayed || route.Here:
 		e := ed.APIs.Explain(ctx, r, a)
 		return explainedRequest(out, &e, o.Query.Explain), nil
