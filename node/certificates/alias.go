@@ -11,26 +11,28 @@ import (
 	"meridian/internal/network/dnswire"
 )
 
-// maxAliases is the most CNAME records that are followed.
+// maxAliases limits the length of a CNAME chain.
 const maxAliases = 8
 
-// aliasError is the error of a host in a zone of others without the CNAME record that
-// lets our name servers answer for it.
+// aliasError reports that a host in an external zone does not have the CNAME record
+// that delegates its challenges to our name servers.
 type aliasError struct {
 	name, want dnswire.Name
-	found      string // where it leads instead; or why it was not found
+	found      string // describes what was found instead
 }
 
 func (e *aliasError) Error() string {
-	return fmt.Sprintf("set this record in its zone: %s CNAME %s (%s)", e.name, e.want, e.found)
+	return fmt.Sprintf("add this record to the host's DNS zone: %s CNAME %s (%s)", e.name, e.want, e.found)
 }
 
-// challengeName is the name at which an authority looks for the challenge record of a host.
+// challengeName returns the name at which a certificate authority looks up the
+// challenge for a host.
 func challengeName(host string) (dnswire.Name, error) {
 	return dnswire.ParseName("_acme-challenge." + strings.TrimPrefix(host, "*.") + ".")
 }
 
-// aliasFor is the CNAME record that a host needs: empty for one in our own zones.
+// aliasFor returns the CNAME record that a host needs. Both results are empty for a
+// host in one of our zones.
 func (c *Certificates) aliasFor(host string) (name, want dnswire.Name) {
 	name, err := challengeName(host)
 	if err != nil || c.ours(name) {
@@ -39,17 +41,18 @@ func (c *Certificates) aliasFor(host string) (name, want dnswire.Name) {
 	return name, aliasName(strings.TrimPrefix(host, "*."), c.zones()[0])
 }
 
-// aliasName is a name in a zone of ours for the challenge records of a host elsewhere.
+// aliasName returns the name in zone that holds the challenges for an external host.
 func aliasName(host string, zone dnswire.Name) dnswire.Name {
 	if name, err := zone.Child(host + "._acme-challenge"); err == nil {
 		return name
 	}
-	sum := sha256.Sum256([]byte(host)) // the whole would be too long
+	sum := sha256.Sum256([]byte(host)) // the full name would be too long
 	name, _ := zone.Child(hex.EncodeToString(sum[:16]) + "._acme-challenge")
 	return name
 }
 
-// zones lists the zones that our name servers answer, the service's own first.
+// zones lists the zones that our name servers are authoritative for, starting with the
+// service's main zone.
 func (c *Certificates) zones() (out []dnswire.Name) {
 	if l := c.current.Load(); l != nil {
 		for i := range l.Service.Zones {
@@ -63,9 +66,10 @@ func (c *Certificates) ours(name dnswire.Name) bool {
 	return slices.ContainsFunc(c.zones(), name.IsSubdomainOf)
 }
 
-// place returns the name of ours at which an authority finds the challenge record of a
-// host. For a host in a zone of others, CNAME records lead there.
-func (c *Certificates) place(ctx context.Context, host string) (dnswire.Name, error) {
+// resolveChallengeName returns the name in our zones at which the certificate authority
+// will find the challenge for a host. For a host in an external zone, it follows the
+// CNAME records.
+func (c *Certificates) resolveChallengeName(ctx context.Context, host string) (dnswire.Name, error) {
 	first, err := challengeName(host)
 	if err != nil {
 		return "", err
@@ -85,9 +89,9 @@ func (c *Certificates) place(ctx context.Context, host string) (dnswire.Name, er
 		at = next
 	}
 	_, want := c.aliasFor(host)
-	found := "there is none now"
+	found := "no CNAME record was found"
 	if at != first {
-		found = "it leads to " + string(at) + " now"
+		found = "it points to " + string(at) + " instead"
 	}
 	return "", &aliasError{first, want, found}
 }

@@ -21,14 +21,14 @@ import (
 )
 
 const (
-	// requestTimeout is how long an authority may take to answer one request.
+	// requestTimeout is how long a certificate authority may take to respond to one
+	// request.
 	requestTimeout = 30 * time.Second
-	// maxAnswer is the most bytes of an answer that are read.
-	maxAnswer = 1 << 20
+	// maxResponseBytes limits the size of a response body.
+	maxResponseBytes = 1 << 20
 )
 
-// authority is the client of an authority for one attempt, with the service's
-// account there.
+// authority is an ACME client for one attempt, together with the service's account.
 type authority struct {
 	*acme.Client
 	account acme.Account
@@ -68,7 +68,7 @@ func (p *limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	p.status = res.StatusCode
-	res.Body = http.MaxBytesReader(nil, res.Body, maxAnswer)
+	res.Body = http.MaxBytesReader(nil, res.Body, maxResponseBytes)
 	if res.StatusCode >= 400 && !outgoing.PermanentStatus(res.StatusCode) {
 		p.until = outgoing.RetryAfter(res.Header, time.Now())
 	}
@@ -100,18 +100,20 @@ func errorLine(err error) string {
 	return replica.Cut(strings.Join(strings.Fields(err.Error()), " "), maxError)
 }
 
-// account is the service's account at an authority. It is replicated like an item.
+// account is the service's ACME account. It is replicated like a hostRecord.
 type account struct {
 	Key   string `json:"key"`           // PEM
-	URL   string `json:"url,omitempty"` // at the authority; empty: not registered yet
+	URL   string `json:"url,omitempty"` // empty until the account is registered
 	Email string `json:"email,omitempty"`
 }
 
 // accountName is the name of the record for an account.
-func accountName(directory, keyID string) secret.Name { return named("account", directory+"\n"+keyID) }
+func accountName(directory, keyID string) secret.Name {
+	return recordName("account", directory+"\n"+keyID)
+}
 
-// register finds the service's account at the authority, and makes one if there is
-// none. Its key is kept before it is used: whoever goes on gets the same account.
+// register loads the service's ACME account, and creates it if there is none. The key
+// is stored before it is used, so that a node that takes over uses the same account.
 func (c *Certificates) register(ctx context.Context, a *authority, p *configs.Certificates) error {
 	c.registering.Lock()
 	defer c.registering.Unlock()
@@ -128,7 +130,7 @@ func (c *Certificates) register(ctx context.Context, a *authority, p *configs.Ce
 		}
 		known = account{Key: key}
 		if err := c.write(name, known); err != nil {
-			return fmt.Errorf("keeping the account: %w", err)
+			return fmt.Errorf("storing the account: %w", err)
 		}
 	}
 	signer, err := parseKey(known.Key)
@@ -144,7 +146,7 @@ func (c *Certificates) register(ctx context.Context, a *authority, p *configs.Ce
 		next.Contact = []string{"mailto:" + p.Email}
 	}
 	if known.URL == "" {
-		if err := c.bind(ctx, a, p, &next); err != nil {
+		if err := c.bindExternalAccount(ctx, a, p, &next); err != nil {
 			return err
 		}
 		next, err = a.NewAccount(ctx, next)
@@ -155,19 +157,20 @@ func (c *Certificates) register(ctx context.Context, a *authority, p *configs.Ce
 		return fmt.Errorf("registering the account: %w", err)
 	}
 	next.PrivateKey = signer
-	next.Location = cmp.Or(next.Location, known.URL) // an answer to a change need not repeat it
+	next.Location = cmp.Or(next.Location, known.URL) // the response to an update may omit it
 	a.account = next
 	return c.write(name, account{Key: known.Key, URL: next.Location, Email: p.Email})
 }
 
-// bind names the account that the operator has at the authority.
-func (c *Certificates) bind(ctx context.Context, a *authority, p *configs.Certificates, next *acme.Account) error {
+// bindExternalAccount adds the external account binding, if the plan configures one
+// (RFC 8555 §7.3.4).
+func (c *Certificates) bindExternalAccount(ctx context.Context, a *authority, p *configs.Certificates, next *acme.Account) error {
 	if p.KeyID == "" {
 		return nil
 	}
 	key, known := c.sources.Secret(p.Secret)
 	if !known {
-		return fmt.Errorf("the secret %s with the key of the external account is missing: meridian secret set %s", p.Secret, p.Secret)
+		return fmt.Errorf("the secret %s, which holds the external account key, is not set; to set it, run: meridian secret set %s", p.Secret, p.Secret)
 	}
 	key, ok := normalizeMACKey(key)
 	if !ok {
@@ -188,9 +191,9 @@ func normalizeMACKey(text string) (key string, ok bool) {
 	return key, err == nil && key != ""
 }
 
-// forget has the next attempt register the account again: the authority does not
-// know it, as after a new installation.
-func (c *Certificates) forget(p *configs.Certificates) error {
+// resetAccount makes the next attempt register the account again. It is used when the
+// authority does not know the account, for example because it was reinstalled.
+func (c *Certificates) resetAccount(p *configs.Certificates) error {
 	c.registering.Lock()
 	defer c.registering.Unlock()
 	name := accountName(p.Directory, p.KeyID)

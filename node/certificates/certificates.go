@@ -24,8 +24,8 @@ import (
 	"meridian/node/replica"
 )
 
-// Certificates holds the certificates of the service, and orders them when it is
-// this node's turn. It implements admin.CertificateSource.
+// Certificates holds the service's certificates, and orders those that this node is
+// responsible for. It implements admin.CertificateSource.
 type Certificates struct {
 	*base.Base
 	members    *members.Members
@@ -34,19 +34,19 @@ type Certificates struct {
 	sources    Sources
 	orders     *prometheus.CounterVec
 
-	table atomic.Pointer[table]
-	news  chan struct{} // records have changed
+	table   atomic.Pointer[table]
+	changed chan struct{} // signals that records have changed
 
-	mu     sync.Mutex // held while records are read or written
-	items  map[secret.Name]*item
-	read   map[secret.Name]edition // what was read of each record
-	locked error                   // why records cannot be opened; nil: all can
+	mu         sync.Mutex // held while records are read or written
+	records    map[secret.Name]*hostRecord
+	versions   map[secret.Name]recordVersion // the version of each record that is in records
+	decryptErr error                         // nil if all records can be decrypted
 
 	registering sync.Mutex // held while the account is registered
 
-	working sync.Mutex
-	busy    map[string]bool      // tasks that run
-	next    map[string]time.Time // when this node may begin a task again
+	tasksMu   sync.Mutex
+	running   map[string]bool      // running tasks
+	notBefore map[string]time.Time // earliest time at which each task may start again
 }
 
 // Sources are what certificates take from other parts of the node.
@@ -57,14 +57,14 @@ type Sources struct {
 	Files  func() []gateway.CertificateState                         // of this node's gateway
 }
 
-// Challenges answers TXT records at all name servers for a while.
+// Challenges publishes temporary TXT records on all name servers.
 type Challenges interface {
 	Set(ctx context.Context, name dnswire.Name, text string, until time.Time) error
 	Delete(ctx context.Context, name dnswire.Name, text string) error
 }
 
-// edition is a version of a record, and the keys that it was opened with.
-type edition struct {
+// recordVersion identifies a version of a record and the keys that decrypted it.
+type recordVersion struct {
 	version uint64
 	author  string
 	ring    *secret.Ring
@@ -76,44 +76,45 @@ const resultDone, resultFailed = "done", "failed"
 // New makes the certificates of a node. It has those on its disk once there is a plan.
 func New(m *members.Members, c *current.Publisher, ch Challenges, from Sources) (*Certificates, error) {
 	out := &Certificates{
-		Base: m.Base, members: m, current: c, challenges: ch, sources: from, news: make(chan struct{}, 1),
-		items: map[secret.Name]*item{}, read: map[secret.Name]edition{}, busy: map[string]bool{}, next: map[string]time.Time{},
+		Base: m.Base, members: m, current: c, challenges: ch, sources: from, changed: make(chan struct{}, 1),
+		records: map[secret.Name]*hostRecord{}, versions: map[secret.Name]recordVersion{}, running: map[string]bool{}, notBefore: map[string]time.Time{},
 		orders: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "meridian_certificate_orders_total", Help: "Attempts of this node to obtain a certificate, by result.",
+			Name: "meridian_certificate_orders_total", Help: "Number of attempts by this node to obtain a certificate, by result.",
 		}, []string{"result"}),
 	}
 	for _, result := range []string{resultDone, resultFailed} {
 		out.orders.WithLabelValues(result)
 	}
 	out.table.Store(newTable(nil, nil))
-	if err := errors.Join(m.Registry.Register(out.orders), m.Registry.Register(newGauge(out))); err != nil {
+	if err := errors.Join(m.Registry.Register(out.orders), m.Registry.Register(newValidityCollector(out))); err != nil {
 		return nil, fmt.Errorf("registering metrics: %w", err)
 	}
 	return out, nil
 }
 
-// Start follows the records of other nodes, and orders what is due.
+// Start begins to follow changes to the records and to order certificates.
 func (c *Certificates) Start() {
-	c.Whenever("certificate records", c.news, 100*time.Millisecond, c.Refresh)
+	c.Whenever("certificate records", c.changed, 100*time.Millisecond, c.Refresh)
 	c.Every("certificate orders", time.Second, c.Step)
 }
 
-// Changed has the records read again, soon.
+// Changed schedules a refresh of the records.
 func (c *Certificates) Changed() {
 	select {
-	case c.news <- struct{}{}:
+	case c.changed <- struct{}{}:
 	default: // a refresh is pending
 	}
 }
 
-// Follow takes over the names of a plan. The publisher calls it after each publish.
+// Follow updates the served certificates when the plan changes. It must be called after
+// each publish.
 func (c *Certificates) Follow(prev, next *current.Live) {
 	if prev == nil || prev.Service != next.Service {
 		c.Refresh()
 	}
 }
 
-// plan is what the plan in service says about certificates; nil: nothing.
+// plan returns the certificates section of the active plan, or nil if there is none.
 func (c *Certificates) plan() *configs.Certificates {
 	if l := c.current.Load(); l != nil {
 		return l.Service.Certificates
@@ -121,8 +122,7 @@ func (c *Certificates) plan() *configs.Certificates {
 	return nil
 }
 
-// Refresh reads the records that have changed, and puts their certificates into
-// service.
+// Refresh reads the records that have changed and starts to serve their certificates.
 func (c *Certificates) Refresh() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -134,66 +134,66 @@ func (c *Certificates) refresh() {
 	if ring == nil {
 		return
 	}
-	c.locked = nil
+	c.decryptErr = nil
 	for _, e := range c.members.Replicas.Certificates.Entries() {
-		s, now := e.Value, edition{e.Value.Version, e.Value.Author, ring}
-		if !isHost(s.Name) || c.read[s.Name] == now {
+		s, now := e.Value, recordVersion{e.Value.Version, e.Value.Author, ring}
+		if !isHost(s.Name) || c.versions[s.Name] == now {
 			continue
 		}
-		it := (*item)(nil)
+		it := (*hostRecord)(nil)
 		if !s.Deleted {
 			var err error
-			if it, err = openItem(ring, s); err != nil {
-				c.locked = err
+			if it, err = decryptRecord(ring, s); err != nil {
+				c.decryptErr = err
 				continue
 			}
 		}
-		c.items[s.Name], c.read[s.Name] = it, now
+		c.records[s.Name], c.versions[s.Name] = it, now
 	}
 	var hosts []string
 	if p := c.plan(); p != nil {
 		hosts = p.Hosts
 	}
-	c.table.Store(newTable(hosts, c.items))
+	c.table.Store(newTable(hosts, c.records))
 }
 
-// item is what is known of a host; never nil.
-func (c *Certificates) item(host string) *item {
+// record returns the record of a host, or an empty record if there is none.
+func (c *Certificates) record(host string) *hostRecord {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if it := c.items[hostName(host)]; it != nil {
+	if it := c.records[hostName(host)]; it != nil {
 		return it
 	}
-	return &item{Host: host}
+	return &hostRecord{Host: host}
 }
 
-// all lists everything that is known.
-func (c *Certificates) all() []*item {
+// allRecords lists the records of all hosts.
+func (c *Certificates) allRecords() []*hostRecord {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return slices.DeleteFunc(slices.Collect(maps.Values(c.items)), func(it *item) bool { return it == nil })
+	return slices.DeleteFunc(slices.Collect(maps.Values(c.records)), func(it *hostRecord) bool { return it == nil })
 }
 
-// change writes a new version of what is known of a host. edit gets a copy of the
-// latest one.
-func (c *Certificates) change(host string, edit func(*item)) (*item, error) {
-	defer c.store() // not while the lock is held: disks may be slow
+// update writes a new version of a host's record. edit receives a copy of the latest
+// version.
+func (c *Certificates) update(host string, edit func(*hostRecord)) (*hostRecord, error) {
+	defer c.store() // runs after the lock is released, because disks may be slow
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.refresh()
-	next := item{Host: host}
-	if last := c.items[hostName(host)]; last != nil {
+	next := hostRecord{Host: host}
+	if last := c.records[hostName(host)]; last != nil {
 		next = *last
 	}
 	edit(&next)
 	if err := c.write(hostName(host), &next); err != nil {
-		return nil, fmt.Errorf("keeping the certificate for %s: %w", host, err)
+		return nil, fmt.Errorf("storing the certificate for %s: %w", host, err)
 	}
 	c.refresh()
 	return &next, nil
 }
 
-// remove deletes what is known of a host, at all nodes.
+// remove deletes the record of a host on all nodes.
 func (c *Certificates) remove(host string) error {
 	defer c.store()
 	c.mu.Lock()
@@ -202,14 +202,15 @@ func (c *Certificates) remove(host string) error {
 	return c.publish(secret.Delete(hostName(host), c.origin(hostName(host))))
 }
 
-// errLocked is the error of a node that can neither read nor write records.
-var errLocked = errors.New("this node has no node.secretsKeyFile")
+// errNoKey means that this node can neither decrypt nor encrypt records.
+var errNoKey = errors.New("this node has no node.secretsKeyFile")
 
-// open reads the record of a name into a value, which stays as it is if there is none.
+// open decrypts the named record into value. If the record does not exist, value is
+// left unchanged.
 func (c *Certificates) open(name secret.Name, value any) error {
 	ring := c.sources.Ring()
 	if ring == nil {
-		return errLocked
+		return errNoKey
 	}
 	versions := c.members.Replicas.Certificates.Of(string(name))
 	if len(versions) == 0 {
@@ -226,7 +227,7 @@ func (c *Certificates) open(name secret.Name, value any) error {
 func (c *Certificates) write(name secret.Name, value any) error {
 	ring := c.sources.Ring()
 	if ring == nil {
-		return errLocked
+		return errNoKey
 	}
 	clear, err := json.Marshal(value)
 	if err != nil {
@@ -239,7 +240,7 @@ func (c *Certificates) write(name secret.Name, value any) error {
 	return c.publish(s)
 }
 
-// origin describes who makes the next version of a record, and when.
+// origin returns the metadata for the next version of a record.
 func (c *Certificates) origin(name secret.Name) secret.Origin {
 	version := uint64(1)
 	for _, e := range c.members.Replicas.Certificates.Of(string(name)) {
@@ -262,6 +263,6 @@ func (c *Certificates) publish(s secret.Secret) error {
 	return nil
 }
 
-// store writes all records to disk. An error is logged there: they are in service all
-// the same.
+// store writes all records to disk. Errors are logged and otherwise ignored, because
+// the certificates can still be served.
 func (c *Certificates) store() { _ = c.members.Store(replica.KindCertificate) }

@@ -22,7 +22,7 @@ import (
 )
 
 // certified makes an item with a self-signed certificate.
-func certified(t *testing.T, host string, from time.Time, life time.Duration) *item {
+func certified(t *testing.T, host string, from time.Time, life time.Duration) *hostRecord {
 	t.Helper()
 	key, err := newKey("P256")
 	if err != nil {
@@ -42,14 +42,14 @@ func certified(t *testing.T, host string, from time.Time, life time.Duration) *i
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &item{Host: host, Chain: string(chain), Key: key, cert: &cert}
+	return &hostRecord{Host: host, Chain: string(chain), Key: key, cert: &cert}
 }
 
 // TestFind: a name gets its own certificate, else that of its wildcard, which stands
 // for one label; clients without a name get the first.
 func TestFind(t *testing.T) {
 	now := time.Now()
-	items := map[secret.Name]*item{}
+	items := map[secret.Name]*hostRecord{}
 	hosts := []string{"missing.test", "own.test", "*.own.test", "a.own.test"}
 	for _, host := range hosts[1:] {
 		items[hostName(host)] = certified(t, host, now, time.Hour)
@@ -75,18 +75,18 @@ func TestDue(t *testing.T) {
 	now := time.Now()
 	p := &configs.Certificates{Directory: "https://ca.test/dir", KeyType: "P256"}
 	valid := certified(t, "a.test", now.Add(-time.Hour), 24*time.Hour)
-	valid.Terms, valid.RenewAt = termsOf(p), now.Add(time.Hour)
+	valid.Terms, valid.RenewAt = orderSettingsOf(p), now.Add(time.Hour)
 	for name, c := range map[string]struct {
-		edit func(*item)
+		edit func(*hostRecord)
 		want bool
 	}{
-		"valid":                            {func(*item) {}, false},
-		"time to renew":                    {func(it *item) { it.RenewAt = now }, true},
-		"another authority":                {func(it *item) { it.Terms.Directory = "https://old.test/dir" }, true},
-		"none yet":                         {func(it *item) { it.cert = nil }, true},
-		"none yet, after a failure":        {func(it *item) { it.cert, it.Retry, it.Settings = nil, now.Add(time.Minute), settingsOf(p) }, false},
-		"after a failure, in time":         {func(it *item) { it.cert, it.Retry, it.Settings = nil, now, settingsOf(p) }, true},
-		"after a failure, settings change": {func(it *item) { it.cert, it.Retry, it.Settings = nil, now.Add(time.Minute), "others" }, true},
+		"valid":                            {func(*hostRecord) {}, false},
+		"time to renew":                    {func(it *hostRecord) { it.RenewAt = now }, true},
+		"another authority":                {func(it *hostRecord) { it.Terms.Directory = "https://old.test/dir" }, true},
+		"none yet":                         {func(it *hostRecord) { it.cert = nil }, true},
+		"none yet, after a failure":        {func(it *hostRecord) { it.cert, it.Retry, it.Settings = nil, now.Add(time.Minute), settingsOf(p) }, false},
+		"after a failure, in time":         {func(it *hostRecord) { it.cert, it.Retry, it.Settings = nil, now, settingsOf(p) }, true},
+		"after a failure, settings change": {func(it *hostRecord) { it.cert, it.Retry, it.Settings = nil, now.Add(time.Minute), "others" }, true},
 	} {
 		it := *valid
 		c.edit(&it)
@@ -139,7 +139,7 @@ func TestPause(t *testing.T) {
 		{100, 4 * time.Hour, time.Hour, 75 * time.Minute},
 		{100, time.Second, 2 * time.Minute, 150 * time.Second},
 	} {
-		if got := pause(c.failed, c.left); got < c.low || got > c.high {
+		if got := backoff(c.failed, c.left); got < c.low || got > c.high {
 			t.Errorf("after %d failures with %v left: got %v, want %v to %v", c.failed, c.left, got, c.low, c.high)
 		}
 	}
@@ -149,17 +149,17 @@ func TestPause(t *testing.T) {
 func TestTurn(t *testing.T) {
 	nodes := []cluster.NodeID{"a", "b", "c"}
 	for _, c := range []struct {
-		it   item
+		it   hostRecord
 		want cluster.NodeID
 	}{
-		{item{}, "a"},
-		{item{Failed: 1}, "b"},
-		{item{Failed: 5}, "c"},
-		{item{Order: &order{Node: "b"}}, "b"},
-		{item{Order: &order{Node: "gone"}}, "a"},
-		{item{Order: &order{}, Failed: 1}, "b"},
+		{hostRecord{}, "a"},
+		{hostRecord{Failed: 1}, "b"},
+		{hostRecord{Failed: 5}, "c"},
+		{hostRecord{Order: &order{Node: "b"}}, "b"},
+		{hostRecord{Order: &order{Node: "gone"}}, "a"},
+		{hostRecord{Order: &order{}, Failed: 1}, "b"},
 	} {
-		if got := turn(&c.it, nodes); got != c.want {
+		if got := responsibleNode(&c.it, nodes); got != c.want {
 			t.Errorf("%+v: got %s, want %s", c.it, got, c.want)
 		}
 	}
@@ -171,7 +171,7 @@ func TestReschedule(t *testing.T) {
 	const day = 24 * time.Hour
 	current, replaced := certified(t, "a.test", now, 90*day), certified(t, "a.test", now, 90*day)
 	for name, c := range map[string]struct {
-		about                    *item
+		about                    *hostRecord
 		renewAt, suggested, want time.Duration
 	}{
 		"later":                            {current, 30 * day, 59 * day, 59 * day},
@@ -263,7 +263,7 @@ func TestSealed(t *testing.T) {
 	if err != nil || strings.Contains(string(body), "a.test") || strings.Contains(string(body), "PRIVATE") {
 		t.Errorf("got %s, %v: want nothing that can be read", body, err)
 	}
-	got, err := openItem(&ring, s)
+	got, err := decryptRecord(&ring, s)
 	if err != nil || got.Key != want.Key || got.cert.Leaf.DNSNames[0] != "a.test" {
 		t.Errorf("got %+v, %v", got, err)
 	}

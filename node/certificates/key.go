@@ -12,7 +12,7 @@ import (
 	"fmt"
 )
 
-// newKey makes a private key of a type of configs.Certificates, in PEM form.
+// newKey generates a PEM-encoded private key. kind is a configs.Certificates.KeyType.
 func newKey(kind string) (string, error) {
 	var key crypto.Signer
 	var err error
@@ -27,16 +27,16 @@ func newKey(kind string) (string, error) {
 		key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	}
 	if err != nil {
-		return "", fmt.Errorf("making a %s key: %w", kind, err)
+		return "", fmt.Errorf("generating a %s key: %w", kind, err)
 	}
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
-		return "", fmt.Errorf("making a %s key: %w", kind, err)
+		return "", fmt.Errorf("encoding a %s key: %w", kind, err)
 	}
 	return string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})), nil
 }
 
-// parseKey reads what newKey wrote.
+// parseKey parses a key from newKey.
 func parseKey(text string) (crypto.Signer, error) {
 	block, _ := pem.Decode([]byte(text))
 	if block == nil {
@@ -53,15 +53,15 @@ func parseKey(text string) (crypto.Signer, error) {
 	return signer, nil
 }
 
-// request makes the signing request for a host, in DER form.
-func request(host, key string) ([]byte, error) {
+// newCSR creates a DER-encoded certificate signing request for a host.
+func newCSR(host, key string) ([]byte, error) {
 	signer, err := parseKey(key)
 	if err != nil {
 		return nil, err
 	}
 	der, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{DNSNames: []string{host}}, signer)
 	if err != nil {
-		return nil, fmt.Errorf("making the signing request for %s: %w", host, err)
+		return nil, fmt.Errorf("creating the signing request for %s: %w", host, err)
 	}
 	return der, nil
 }

@@ -6,31 +6,31 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// gauge is the validity period of certificates, read when metrics are.
-type gauge struct {
+// validityCollector exports the validity periods of certificates at scrape time.
+type validityCollector struct {
 	*Certificates
 	expires, notBefore *prometheus.Desc
 }
 
-func newGauge(c *Certificates) gauge {
+func newValidityCollector(c *Certificates) validityCollector {
 	labels := []string{"host", "source"}
-	return gauge{
+	return validityCollector{
 		Certificates: c,
 		expires: prometheus.NewDesc("meridian_certificate_expiry_timestamp_seconds",
-			"When a certificate that this node presents expires, in seconds since 1970.", labels, nil),
+			"Expiry time of a certificate that this node presents, in seconds since the Unix epoch.", labels, nil),
 		notBefore: prometheus.NewDesc("meridian_certificate_not_before_timestamp_seconds",
-			"Start of the validity period of a certificate that this node presents, in seconds since 1970.", labels, nil),
+			"Start of the validity period of a certificate that this node presents, in seconds since the Unix epoch.", labels, nil),
 	}
 }
 
 // Describe implements prometheus.Collector.
-func (g gauge) Describe(ch chan<- *prometheus.Desc) {
+func (g validityCollector) Describe(ch chan<- *prometheus.Desc) {
 	ch <- g.expires
 	ch <- g.notBefore
 }
 
 // Collect implements prometheus.Collector.
-func (g gauge) Collect(ch chan<- prometheus.Metric) {
+func (g validityCollector) Collect(ch chan<- prometheus.Metric) {
 	all, _ := g.Certificates.Certificates(context.Background())
 	seen := map[[2]string]bool{}
 	for i := range all {

@@ -15,21 +15,21 @@ import (
 )
 
 const (
-	// attemptTime is how long one attempt may take in all.
-	attemptTime = 10 * time.Minute
+	// attemptTimeout limits the total duration of one attempt.
+	attemptTimeout = 10 * time.Minute
 	// challengeLifetime is how long a TXT record stays if nobody deletes it.
-	challengeLifetime = 2 * attemptTime
-	// longestPoll is the longest pause between two checks of an order that is being processed.
-	longestPoll = 30 * time.Second
+	challengeLifetime = 2 * attemptTimeout
+	// maxPollInterval is the longest delay between two polls of an order that is being
+	// processed.
+	maxPollInterval = 30 * time.Second
 )
 
 // errUnusable marks errors after which resuming the order cannot succeed.
 var errUnusable = errors.New("the order cannot be completed")
 
-// attempt goes on with the certificate for a host until it is there, and records
-// how that ended.
+// attempt tries once to obtain a certificate for a host, and records the result.
 func (c *Certificates) attempt(p *configs.Certificates, host string) {
-	ctx, cancel := context.WithTimeout(c.Running(), attemptTime)
+	ctx, cancel := context.WithTimeout(c.Running(), attemptTimeout)
 	defer cancel()
 	a := newAuthority(p, c.Version)
 	defer a.http.CloseIdleConnections()
@@ -37,27 +37,27 @@ func (c *Certificates) attempt(p *configs.Certificates, host string) {
 	switch {
 	case err == nil:
 		c.orders.WithLabelValues(resultDone).Inc()
-	case c.Running().Err() == nil: // else the next node goes on where this one stopped
-		c.fail(a, p, host, err)
+	case c.Running().Err() == nil: // if this node is stopping, the next one resumes the order
+		c.recordFailure(a, p, host, err)
 	}
 }
 
-// obtain takes the steps of an order that are left (RFC 8555 §7.1).
+// obtain executes the remaining steps of an order (RFC 8555 §7.1).
 func (c *Certificates) obtain(ctx context.Context, a *authority, p *configs.Certificates, host string) error {
-	at, err := c.place(ctx, host)
+	at, err := c.resolveChallengeName(ctx, host)
 	if err != nil {
 		return err
 	}
 	if err := c.register(ctx, a, p); err != nil {
 		return err
 	}
-	begun, placed, err := c.begin(ctx, a, p, host)
+	begun, placed, err := c.placeOrder(ctx, a, p, host)
 	if err != nil {
 		return err
 	}
 	if placed.Status == acme.StatusPending {
 		for _, url := range placed.Authorizations {
-			if err := c.prove(ctx, a, url, at); err != nil {
+			if err := c.solveChallenge(ctx, a, url, at); err != nil {
 				return err
 			}
 		}
@@ -66,13 +66,13 @@ func (c *Certificates) obtain(ctx context.Context, a *authority, p *configs.Cert
 		}
 	}
 	if placed, err = a.finalize(ctx, placed, host, begun.Key); err != nil {
-		return fmt.Errorf("finishing the order: %w", err)
+		return fmt.Errorf("finalizing the order: %w", err)
 	}
 	chains, err := a.GetCertificateChain(ctx, a.account, placed.Certificate)
 	if err != nil {
 		return fmt.Errorf("fetching the certificate: %w", err)
 	}
-	return c.keep(host, begun, &chains[0])
+	return c.install(host, begun, &chains[0])
 }
 
 // submitted reports whether the authority has accepted the signing request of an order.
@@ -84,7 +84,7 @@ func submitted(o acme.Order) bool {
 // until the certificate is issued.
 func (a *authority) finalize(ctx context.Context, o acme.Order, host, key string) (acme.Order, error) {
 	if !submitted(o) {
-		csr, err := request(host, key)
+		csr, err := newCSR(host, key)
 		if err != nil {
 			return o, err
 		}
@@ -101,7 +101,7 @@ func (a *authority) finalize(ctx context.Context, o acme.Order, host, key string
 			return o, fmt.Errorf("%w: %w", errUnusable, refusal)
 		}
 	}
-	for wait := a.PollInterval; o.Status == acme.StatusProcessing; wait = min(2*wait, longestPoll) {
+	for wait := a.PollInterval; o.Status == acme.StatusProcessing; wait = min(2*wait, maxPollInterval) {
 		select {
 		case <-time.After(wait):
 		case <-ctx.Done():
@@ -118,11 +118,11 @@ func (a *authority) finalize(ctx context.Context, o acme.Order, host, key string
 	return o, nil
 }
 
-// begin returns the order for a host: the one that was begun, or a new one, which is
-// kept before anything is done with it.
-func (c *Certificates) begin(ctx context.Context, a *authority, p *configs.Certificates, host string) (*order, acme.Order, error) {
-	it := c.item(host)
-	if o := it.Order; o != nil && o.Terms == termsOf(p) {
+// placeOrder resumes the pending order for a host, or places a new one. A new order is
+// stored before it is used.
+func (c *Certificates) placeOrder(ctx context.Context, a *authority, p *configs.Certificates, host string) (*order, acme.Order, error) {
+	it := c.record(host)
+	if o := it.Order; o != nil && o.Terms == orderSettingsOf(p) {
 		placed, err := a.GetOrder(ctx, a.account, acme.Order{Location: o.URL})
 		if err != nil {
 			return nil, placed, fmt.Errorf("reading the order: %w", err)
@@ -138,18 +138,18 @@ func (c *Certificates) begin(ctx context.Context, a *authority, p *configs.Certi
 	}
 	wanted := acme.Order{Identifiers: []acme.Identifier{{Type: "dns", Value: host}}, Profile: p.Profile}
 	if it.cert != nil && it.Terms.Directory == p.Directory {
-		wanted.Replaces, _ = acme.ARIUniqueIdentifier(it.cert.Leaf) // without it the order is one like any other
+		wanted.Replaces, _ = acme.ARIUniqueIdentifier(it.cert.Leaf) // optional, so the error is ignored
 	}
 	placed, err := a.NewOrder(ctx, a.account, wanted)
-	if wanted.Replaces != "" && a.rejected(err) { // as it was replaced already, or by another account
+	if wanted.Replaces != "" && a.rejected(err) { // for example, it was already replaced or belongs to another account
 		wanted.Replaces = ""
 		placed, err = a.NewOrder(ctx, a.account, wanted)
 	}
 	if err != nil {
 		return nil, placed, fmt.Errorf("placing the order: %w", err)
 	}
-	begun := &order{URL: placed.Location, Key: key, Terms: termsOf(p), Node: c.members.Replicas.Id()}
-	if _, err = c.change(host, func(it *item) { it.Order = begun }); err != nil {
+	begun := &order{URL: placed.Location, Key: key, Terms: orderSettingsOf(p), Node: c.members.Replicas.Id()}
+	if _, err = c.update(host, func(it *hostRecord) { it.Order = begun }); err != nil {
 		return nil, placed, err
 	}
 	c.Log.Info("certificate order placed", "host", host, "directory", p.Directory)
@@ -162,8 +162,8 @@ func resumable(o acme.Order, now time.Time) bool {
 	return o.Status == acme.StatusValid || o.Status != acme.StatusInvalid && !expired
 }
 
-// prove shows the authority that the name is ours, by a TXT record (RFC 8555 §8.4).
-func (c *Certificates) prove(ctx context.Context, a *authority, url string, at dnswire.Name) error {
+// solveChallenge proves control of a host by publishing a TXT record (RFC 8555 §8.4).
+func (c *Certificates) solveChallenge(ctx context.Context, a *authority, url string, at dnswire.Name) error {
 	authorization, err := a.GetAuthorization(ctx, a.account, url)
 	if err != nil {
 		return fmt.Errorf("reading the authorization: %w", err)
@@ -174,7 +174,7 @@ func (c *Certificates) prove(ctx context.Context, a *authority, url string, at d
 	}
 	i := slices.IndexFunc(authorization.Challenges, func(ch acme.Challenge) bool { return ch.Type == acme.ChallengeTypeDNS01 })
 	if i < 0 {
-		return fmt.Errorf("the authority accepts no TXT record (dns-01) for %s", authorization.IdentifierValue())
+		return fmt.Errorf("the certificate authority does not offer a dns-01 challenge for %s", authorization.IdentifierValue())
 	}
 	challenge := authorization.Challenges[i]
 	text := challenge.DNS01KeyAuthorization()
@@ -186,64 +186,65 @@ func (c *Certificates) prove(ctx context.Context, a *authority, url string, at d
 			c.Log.Warn("txt record not deleted", "name", string(at), "error", err)
 		}
 	}()
-	if challenge.Status == acme.StatusPending { // else another node has asked for the check
+	if challenge.Status == acme.StatusPending { // otherwise another node has already requested validation
 		if _, err := a.InitiateChallenge(ctx, a.account, challenge); err != nil {
-			return fmt.Errorf("having %s checked: %w", at, err)
+			return fmt.Errorf("requesting validation of %s: %w", at, err)
 		}
 	}
 	if _, err := a.PollAuthorization(ctx, a.account, authorization); err != nil {
-		return fmt.Errorf("having %s checked: %w", at, err)
+		return fmt.Errorf("validating %s: %w", at, err)
 	}
 	return nil
 }
 
-// keep puts a new certificate into service, at all nodes.
-func (c *Certificates) keep(host string, o *order, issued *acme.Certificate) error {
+// install checks a new certificate and distributes it to all nodes.
+func (c *Certificates) install(host string, o *order, issued *acme.Certificate) error {
 	cert, err := tls.X509KeyPair(issued.ChainPEM, []byte(o.Key))
 	if err != nil {
 		return fmt.Errorf("%w: reading the certificate for %s: %w", errUnusable, host, err)
 	}
 	if !slices.Contains(cert.Leaf.DNSNames, host) {
-		return fmt.Errorf("%w: the authority gave a certificate for %.200q, not for %s", errUnusable, cert.Leaf.DNSNames, host)
+		return fmt.Errorf("%w: the certificate authority issued a certificate for %.200q instead of %s", errUnusable, cert.Leaf.DNSNames, host)
 	}
 	if time.Now().After(cert.Leaf.NotAfter) { // a short-lived one can expire during an outage of the authority
 		return fmt.Errorf("%w: its certificate expired at %s", errUnusable, cert.Leaf.NotAfter.UTC().Format(time.RFC3339))
 	}
 	renewal := renewAt(cert.Leaf, issued.RenewalInfo)
-	_, err = c.change(host, func(it *item) {
-		*it = item{Host: host, Chain: string(issued.ChainPEM), Key: o.Key, Terms: o.Terms, RenewAt: renewal}
+	_, err = c.update(host, func(it *hostRecord) {
+		*it = hostRecord{Host: host, Chain: string(issued.ChainPEM), Key: o.Key, Terms: o.Terms, RenewAt: renewal}
 	})
 	if err != nil {
 		return err
 	}
 	c.Log.Info("certificate issued", "host", host, "not_after", cert.Leaf.NotAfter, "renew_at", renewal)
-	c.Journal.Event("certificate_issued", "certificate/"+host, "a new certificate for %s is valid until %s", host, cert.Leaf.NotAfter.UTC().Format(time.RFC3339))
+	c.Journal.Event("certificate_issued", "certificate/"+host, "obtained a new certificate for %s, valid until %s", host, cert.Leaf.NotAfter.UTC().Format(time.RFC3339))
 	return nil
 }
 
-// fail records a failed attempt, and when the next one may be. The order and its key
-// are kept unless the order is certainly lost, because its certificate may have been issued.
-func (c *Certificates) fail(a *authority, p *configs.Certificates, host string, err error) {
+// recordFailure stores a failed attempt and the time of the next one. The order and its
+// key are retained unless the order has definitely failed, because its certificate may
+// already have been issued.
+func (c *Certificates) recordFailure(a *authority, p *configs.Certificates, host string, err error) {
 	c.orders.WithLabelValues(resultFailed).Inc()
 	now := time.Now()
 	var unset *aliasError
-	if errors.As(err, &unset) { // no authority was asked: it costs nothing to look again
-		c.postpone(host, now.Add(aliasEvery))
-		if c.item(host).Error == errorLine(err) {
+	if errors.As(err, &unset) { // the authority was not contacted, so retrying soon is free
+		c.postpone(host, now.Add(aliasRetryInterval))
+		if c.record(host).Error == errorLine(err) {
 			return
 		}
 	}
 	lost := a.rejected(err) || errors.Is(err, errUnusable)
 	if hasProblem(err, acme.ProblemTypeAccountDoesNotExist) {
-		err = errors.Join(err, c.forget(p))
+		err = errors.Join(err, c.resetAccount(p))
 	}
-	next, kept := c.change(host, func(it *item) {
+	next, kept := c.update(host, func(it *hostRecord) {
 		if it.Error = errorLine(err); unset != nil {
 			return
 		}
 		it.Failed++
 		it.Settings = settingsOf(p)
-		it.Retry = later(now.Add(pause(it.Failed, it.left(now))), a.http.until)
+		it.Retry = later(now.Add(backoff(it.Failed, it.validFor(now))), a.http.until)
 		if lost {
 			it.Order = nil
 		} else if it.Order != nil {
@@ -252,7 +253,7 @@ func (c *Certificates) fail(a *authority, p *configs.Certificates, host string, 
 		}
 	})
 	if kept != nil {
-		c.postpone(host, now.Add(firstPause))
+		c.postpone(host, now.Add(minBackoff))
 		c.Log.Error("certificate state not stored", "host", host, "error", kept)
 		return
 	}
@@ -262,7 +263,7 @@ func (c *Certificates) fail(a *authority, p *configs.Certificates, host string, 
 	}
 	c.Log.Warn("certificate not obtained", "host", host, "attempts", next.Failed, "retry_at", next.Retry, "error", next.Error)
 	if next.Failed <= 1 {
-		c.Journal.Event("certificate_failed", "certificate/"+host, "no new certificate for %s yet, it is tried again: %s", host, next.Error)
+		c.Journal.Event("certificate_failed", "certificate/"+host, "could not obtain a certificate for %s and will retry: %s", host, next.Error)
 	}
 }
 

@@ -49,7 +49,7 @@ func TestReleasedAccount(t *testing.T) {
 
 	c := &Certificates{members: &members.Members{Replicas: replicas}, sources: Sources{Ring: func() *secret.Ring { return &ring }}}
 	var got account
-	check(c.open(named("account", directory+"\n"), &got))
+	check(c.open(recordName("account", directory+"\n"), &got))
 	_, err = parseKey(got.Key)
 	if err != nil || got.Email != "ops@gtm.test" || !strings.HasPrefix(got.URL, "https://127.77.0.7:14000/my-account/") {
 		t.Errorf("got account %q of %q, key error %v, want that of ops@gtm.test with its key", got.URL, got.Email, err)

@@ -17,7 +17,8 @@ import (
 	"meridian/configs"
 )
 
-// minRevokeTime is the least time that the authority gets to confirm a revocation.
+// minRevokeTime is the minimum time that the authority is given to confirm a
+// revocation.
 const minRevokeTime = 5 * time.Second
 
 // RevokeCertificate asks the issuing authority to revoke the certificate in use for a
@@ -53,7 +54,7 @@ func (c *Certificates) RevokeCertificate(ctx context.Context, host string, r api
 	}
 	c.Log.Info("certificate revoked", "host", host, "serial", serial, "reason_code", out.Value, "by", t.By)
 	c.Journal.Event("certificate_revoked", out.Object, "the certificate for %s with serial number %s was revoked by %s (%s)", host, serial, t.By, out.Value)
-	_, err = c.change(host, func(it *item) {
+	_, err = c.update(host, func(it *hostRecord) {
 		if it.cert != nil && it.cert.Leaf.Equal(leaf) { // otherwise it was replaced in the meantime
 			it.Revoked = out.At
 			it.requestRenewal(out.At)
@@ -64,15 +65,15 @@ func (c *Certificates) RevokeCertificate(ctx context.Context, host string, r api
 
 // revocable returns the record of a host if it has a certificate that can be revoked.
 // If serial is not empty, the certificate must have that serial number.
-func (c *Certificates) revocable(host, serial string) (*item, error) {
+func (c *Certificates) revocable(host, serial string) (*hostRecord, error) {
 	if err := c.checkReadable(host); err != nil {
 		return nil, err
 	}
-	it := c.item(host)
+	it := c.record(host)
 	if it.cert == nil {
-		return nil, api.Errorf(api.NotFound, "certificate %q: the service has not obtained a certificate with this name; see meridian certificate list", host)
+		return nil, api.Errorf(api.NotFound, "the service has not obtained a certificate for %q; run meridian certificate list to see its certificates", host)
 	}
-	if it.left(time.Now()) == 0 {
+	if it.validFor(time.Now()) == 0 {
 		return nil, api.Errorf(api.Conflict, "certificate %q has expired and cannot be revoked", host)
 	}
 	if serial == "" {
@@ -80,7 +81,7 @@ func (c *Certificates) revocable(host, serial string) (*item, error) {
 	}
 	number, ok := new(big.Int).SetString(strings.ReplaceAll(serial, ":", ""), 16)
 	if !ok {
-		return nil, api.Errorf(api.Invalid, "serial %.80q: must be a hexadecimal number", serial)
+		return nil, api.Errorf(api.Invalid, "serial %.80q must be a hexadecimal number", serial)
 	}
 	if current := it.cert.Leaf.SerialNumber; number.Cmp(current) != 0 {
 		return nil, api.Errorf(api.Conflict, "certificate %q has serial number %x, not %x; nothing was revoked", host, current, number)
@@ -90,7 +91,7 @@ func (c *Certificates) revocable(host, serial string) (*item, error) {
 
 // revoke sends the revocation request (RFC 8555 §7.6) to the authority that issued the
 // certificate, which may no longer be the one in the plan.
-func (c *Certificates) revoke(ctx context.Context, p *configs.Certificates, it *item, code int) error {
+func (c *Certificates) revoke(ctx context.Context, p *configs.Certificates, it *hostRecord, code int) error {
 	signers, err := c.revocationSigners(p, it, code)
 	if err != nil {
 		return err
@@ -123,7 +124,7 @@ type revocationSigner struct {
 // An authority may take a signature by the certificate's own key as proof that the key is
 // compromised, so that key comes first only for this reason code. Otherwise it is the
 // fallback for a certificate that was ordered with another account.
-func (c *Certificates) revocationSigners(p *configs.Certificates, it *item, code int) ([]revocationSigner, error) {
+func (c *Certificates) revocationSigners(p *configs.Certificates, it *hostRecord, code int) ([]revocationSigner, error) {
 	key, err := parseKey(it.Key)
 	if err != nil {
 		return nil, err

@@ -8,15 +8,15 @@ import (
 	"meridian/internal/storage/secret"
 )
 
-// table finds certificates by the name that a client asks for. It does not change.
+// table is an immutable index of certificates by server name (SNI).
 type table struct {
 	exact    map[string]*tls.Certificate // by host
-	wildcard map[string]*tls.Certificate // by what follows "*."
-	first    *tls.Certificate            // for clients that send no name; nil: there is none
+	wildcard map[string]*tls.Certificate // by the name without "*."
+	first    *tls.Certificate            // for clients that send no server name; may be nil
 }
 
-// newTable makes a table of the items of hosts, in the order of the plan.
-func newTable(hosts []string, items map[secret.Name]*item) *table {
+// newTable indexes the certificates of hosts, which must be in plan order.
+func newTable(hosts []string, items map[secret.Name]*hostRecord) *table {
 	t := &table{exact: map[string]*tls.Certificate{}, wildcard: map[string]*tls.Certificate{}}
 	for _, host := range hosts {
 		it := items[hostName(host)]
@@ -35,7 +35,7 @@ func newTable(hosts []string, items map[secret.Name]*item) *table {
 	return t
 }
 
-// find returns the certificate for a name in lower case; nil: there is none.
+// find returns the certificate for a lower-case name, or nil if there is none.
 func (t *table) find(name string) *tls.Certificate {
 	if name == "" {
 		return t.first
@@ -47,8 +47,8 @@ func (t *table) find(name string) *tls.Certificate {
 	return t.wildcard[parent]
 }
 
-// Get implements tls.Config.GetCertificate with the certificates of the service. It
-// is called in every handshake. An error means that there is none for the name.
+// Get implements tls.Config.GetCertificate for the service's certificates. It returns
+// an error if none matches the server name.
 func (c *Certificates) Get(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	if cert := c.table.Load().find(strings.TrimSuffix(strings.ToLower(hello.ServerName), ".")); cert != nil {
 		return cert, nil

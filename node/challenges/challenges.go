@@ -19,19 +19,19 @@ import (
 	"meridian/node/replica"
 )
 
-// Limits of all records together, and their defaults.
+// Limits and defaults for temporary records.
 const (
 	MaxRecords = 1000
 	MaxPerName = 20
 
 	DefaultLife = time.Hour
 	DefaultTTL  = time.Minute
-	// ChallengeTTL is that of records made for a certificate authority: nobody
-	// keeps an old one.
+	// ChallengeTTL is the TTL of records for a certificate authority. It is short so that
+	// resolvers do not cache an old challenge.
 	ChallengeTTL = 5 * time.Second
 )
 
-// Challenges holds the TXT records that live for a while.
+// Challenges manages temporary TXT records.
 type Challenges struct {
 	*base.Base
 	members  *members.Members
@@ -40,7 +40,7 @@ type Challenges struct {
 
 	Audit func(api.AuditEntry) error // writes to the audit log; nil: there is none
 
-	changing sync.Mutex // one change at a time, so that the limits hold
+	mu sync.Mutex // serializes changes, so that the limits cannot be exceeded
 }
 
 // New makes the challenges of a node.
@@ -48,7 +48,7 @@ func New(d *delivery.Delivery, c *current.Publisher) *Challenges {
 	return &Challenges{Base: d.Base, members: d.Members, delivery: d, current: c}
 }
 
-// Edit sets a text at a name, or deletes it there.
+// Edit adds or deletes one TXT record.
 type Edit struct {
 	Name   dnswire.Name
 	Text   string
@@ -57,15 +57,15 @@ type Edit struct {
 	Delete bool
 }
 
-// Set has all name servers answer a text at a name until a time. It returns when
-// all reachable ones do, else an error that names those that do not: they may
-// still do so later. Several texts at one name are answered together.
+// Set publishes a TXT record on all name servers until the given time, alongside any
+// others at the same name. It waits for all reachable name servers. If some do not
+// confirm in time, the error names them, and they may still publish the record later.
 func (c *Challenges) Set(ctx context.Context, name dnswire.Name, text string, until time.Time) error {
 	return c.await(ctx, Edit{Name: name, Text: text, TTL: ChallengeTTL, Life: time.Until(until)})
 }
 
-// Delete has no name server answer a text at a name any more. It is no error if
-// none does.
+// Delete removes a TXT record from all name servers. It is not an error if the record
+// does not exist.
 func (c *Challenges) Delete(ctx context.Context, name dnswire.Name, text string) error {
 	return c.await(ctx, Edit{Name: name, Text: text, Delete: true})
 }
@@ -76,14 +76,14 @@ const publishTimeout = 10 * time.Second
 func (c *Challenges) await(ctx context.Context, e Edit) error {
 	out, err := c.Change(ctx, []Edit{e}, api.Terms{By: "node:" + c.Config.Name, Wait: api.WaitReachable, Timeout: publishTimeout})
 	if err == nil {
-		err = Unanswered(out)
+		err = deliveryError(out)
 	}
 	return err
 }
 
-// Unanswered returns an error that names the reachable name servers that do not
-// have a change in service; nil: there are none.
-func Unanswered(change api.Change) error {
+// deliveryError returns an error that names the reachable name servers that have not
+// applied a change, or nil if all have.
+func deliveryError(change api.Change) error {
 	if change.Reached {
 		return nil
 	}
@@ -94,16 +94,16 @@ func Unanswered(change api.Change) error {
 		}
 	}
 	if len(slow) == 0 {
-		return fmt.Errorf("%s: no node has stored it", change.Object)
+		return fmt.Errorf("%s could not be saved on any node", change.Object)
 	}
-	return fmt.Errorf("%s: not yet in service at %s", change.Object, strings.Join(slow, ", "))
+	return fmt.Errorf("%s has not been applied yet on %s", change.Object, strings.Join(slow, ", "))
 }
 
-// Change makes edits together, and waits as the terms say. Nothing has changed
-// after an error.
+// Change applies edits as one change, and waits for the nodes that t asks for. If the
+// edits are rejected, nothing has changed.
 func (c *Challenges) Change(ctx context.Context, edits []Edit, t api.Terms) (api.Change, error) {
 	out := api.Change{
-		Kind: "record", Object: "record/" + shown(edits[0].Name), At: time.Now().UTC(), By: t.By, Reason: t.Reason,
+		Kind: "record", Object: "record/" + displayName(edits[0].Name), At: time.Now().UTC(), By: t.By, Reason: t.Reason,
 		Node: c.Config.Name, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
 	}
 	if !edits[0].Delete {
@@ -123,12 +123,12 @@ func (c *Challenges) Change(ctx context.Context, edits []Edit, t api.Terms) (api
 	return change.Await(ctx, t.Wait, t.Timeout), nil
 }
 
-// write checks edits and adds their records to those of this node. It returns
-// them as messages for the others; none: nothing has to change.
+// write checks edits and adds their records to this node's replica. It returns the
+// messages for the other nodes, which are empty if nothing changes.
 func (c *Challenges) write(edits []Edit, t api.Terms, out *api.Change) (messages [][]byte, err error) {
-	c.changing.Lock()
-	defer c.changing.Unlock()
-	held := c.held()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	held := c.allRecords()
 	if err := c.check(edits, held); err != nil {
 		return nil, err
 	}
@@ -168,8 +168,7 @@ func (c *Challenges) write(edits []Edit, t api.Terms, out *api.Change) (messages
 	return messages, nil
 }
 
-// check refuses edits that no name server could answer, and those beyond the
-// limits.
+// check rejects edits that the name servers could not serve or that exceed the limits.
 func (c *Challenges) check(edits []Edit, held map[string]cluster.Entry[replica.Challenge]) error {
 	l, err := c.current.Serving()
 	if err != nil {
@@ -183,17 +182,17 @@ func (c *Challenges) check(edits []Edit, held map[string]cluster.Entry[replica.C
 			return api.Errorf(api.Conflict, "%v", err)
 		}
 		if e.Life < time.Second || e.Life > replica.MaxChallengeLife {
-			return api.Errorf(api.Invalid, "TXT record at %q for %v: want 1s .. %v", e.Name, e.Life, replica.MaxChallengeLife)
+			return api.Errorf(api.Invalid, "the TXT record at %q cannot be set for %v; the lifetime must be between 1s and %v", e.Name, e.Life, replica.MaxChallengeLife)
 		}
 	}
 	return checkLimits(edits, held)
 }
 
-// checkLimits refuses edits after which there would be too many records.
+// checkLimits rejects edits that would result in too many records.
 func checkLimits(edits []Edit, held map[string]cluster.Entry[replica.Challenge]) error {
 	texts, stored := map[string]dnswire.Name{}, len(held)
 	for key, e := range held {
-		if lives(e) {
+		if isLive(e) {
 			texts[key] = e.Value.Name
 		}
 	}
@@ -216,30 +215,30 @@ func checkLimits(edits []Edit, held map[string]cluster.Entry[replica.Challenge])
 		switch {
 		case e.Delete:
 		case stored > replica.MaxChallenges:
-			return api.Errorf(api.Unavailable, "%d TXT records with deleted ones, which are kept until their lives would have been over: want at most %d", stored, replica.MaxChallenges)
+			return api.Errorf(api.Unavailable, "this would store %d TXT records, and the limit is %d. Deleted records count until they would have expired, so try again later", stored, replica.MaxChallenges)
 		case counts[e.Name] > MaxPerName:
-			return api.Errorf(api.Conflict, "TXT record at %q: would be number %d there: want at most %d at a name", e.Name, counts[e.Name], MaxPerName)
+			return api.Errorf(api.Conflict, "%q would have %d TXT records, and the limit is %d per name; delete some first", e.Name, counts[e.Name], MaxPerName)
 		case len(texts) > MaxRecords:
-			return api.Errorf(api.Conflict, "TXT record at %q: would be number %d: want at most %d", e.Name, len(texts), MaxRecords)
+			return api.Errorf(api.Conflict, "adding the TXT record at %q would make %d temporary records, and the limit is %d; delete some first", e.Name, len(texts), MaxRecords)
 		}
 	}
 	return nil
 }
 
-// deletedLonger is how much longer than a record the note is kept that it was
-// deleted: its age may differ from node to node.
-const deletedLonger = time.Minute
+// tombstoneMargin is how much longer a deletion is stored than the record would have
+// lived, because nodes may disagree about the record's age.
+const tombstoneMargin = time.Minute
 
-// draft makes the record of an edit. It is not needed where there is nothing to
-// delete.
+// draft builds the replicated record for an edit. needed is false if the edit deletes a
+// record that does not exist.
 func (c *Challenges) draft(e Edit, held map[string]cluster.Entry[replica.Challenge], by string) (d members.Draft, needed bool, err error) {
 	key := replica.ChallengeKey(e.Name, e.Text)
 	old, known := held[key]
 	if e.Delete {
-		if !known || !lives(old) {
+		if !known || !isLive(old) {
 			return d, false, nil
 		}
-		e.Life, e.TTL = old.Value.Lifetime()-old.Record.Age+deletedLonger, 0
+		e.Life, e.TTL = old.Value.Lifetime()-old.Record.Age+tombstoneMargin, 0
 	}
 	record := replica.Challenge{Name: e.Name, Text: e.Text, TTL: uint32(e.TTL / time.Second), LifeMs: e.Life.Milliseconds(), By: by, Deleted: e.Delete}
 	body, err := record.Encode()
@@ -247,13 +246,13 @@ func (c *Challenges) draft(e Edit, held map[string]cluster.Entry[replica.Challen
 	return members.Draft{Key: key, Version: cluster.Version{Major: version}, Body: body}, true, err
 }
 
-// lives reports whether a record is to be answered.
-func lives(e cluster.Entry[replica.Challenge]) bool {
+// isLive reports whether a record is neither deleted nor expired.
+func isLive(e cluster.Entry[replica.Challenge]) bool {
 	return !e.Value.Deleted && e.Record.Age < e.Value.Lifetime()
 }
 
-// held returns all records by key, deleted and expired ones included.
-func (c *Challenges) held() map[string]cluster.Entry[replica.Challenge] {
+// allRecords returns all records by key, including deleted and expired ones.
+func (c *Challenges) allRecords() map[string]cluster.Entry[replica.Challenge] {
 	out := map[string]cluster.Entry[replica.Challenge]{}
 	for _, e := range c.members.Replicas.Challenges.Entries() {
 		out[e.Record.Key] = e
@@ -261,21 +260,21 @@ func (c *Challenges) held() map[string]cluster.Entry[replica.Challenge] {
 	return out
 }
 
-// Texts lists the records to be answered.
+// Texts lists the records that the DNS server should serve.
 func (c *Challenges) Texts() []dnsserver.Text {
 	var out []dnsserver.Text
 	for _, e := range c.members.Replicas.Challenges.Entries() {
-		if lives(e) {
+		if isLive(e) {
 			out = append(out, dnsserver.Text{Name: e.Value.Name, Text: e.Value.Text, TTL: e.Value.TTL})
 		}
 	}
 	return out
 }
 
-// Publish returns when the present records are answered by this node.
+// Publish returns once this node serves the current records.
 func (c *Challenges) Publish() { c.current.Wait((*current.Publisher).TextsChanged) }
 
-// Expire stops answering records whose lives are over.
+// Expire stops serving the records that have expired.
 func (c *Challenges) Expire() {
 	if c.members.Replicas.Challenges.Expire() {
 		c.members.StoreLater(replica.KindChallenge)

@@ -1,8 +1,9 @@
-// Package challenges holds TXT records that live for a while: what certificate
-// authorities ask for before they issue a certificate (RFC 8555 §8.4).
+// Package challenges manages temporary TXT records, which certificate authorities query
+// before they issue a certificate (DNS-01, RFC 8555 §8.4).
 //
-//	admin API, DNS updates, node/certificates ─► Change ─► replica.Set ─► Texts ─► current.Publisher
+//	admin API, DNS updates, node/certificates ─► Change ─► replica.Set ─► Texts ─► DNS server
 //
-// Each text at a name is a record of its own, so that several can be there at
-// once. They are replicated, and kept on disk until their lives are over.
+// Each combination of name and text is a separate record, so one name can have several
+// challenges at the same time. Records are replicated to all nodes and stored on disk
+// until they expire.
 package challenges

@@ -12,15 +12,15 @@ import (
 	"meridian/internal/text/duration"
 )
 
-// Records lists the records that are answered, by name. With SetRecord and
+// Records lists the live records, sorted by name. Together with SetRecord and
 // DeleteRecord it implements admin.RecordSource.
 func (c *Challenges) Records(context.Context) ([]api.TextRecord, error) {
 	now := time.Now().UTC()
 	out := []api.TextRecord{}
 	for _, e := range c.members.Replicas.Challenges.Entries() {
-		if r := &e.Value; lives(e) {
+		if r := &e.Value; isLive(e) {
 			out = append(out, api.TextRecord{
-				Name: shown(r.Name), Text: r.Text, TTL: int(r.TTL), Expires: now.Add(r.Lifetime() - e.Record.Age).Truncate(time.Second), By: r.By,
+				Name: displayName(r.Name), Text: r.Text, TTL: int(r.TTL), Expires: now.Add(r.Lifetime() - e.Record.Age).Truncate(time.Second), By: r.By,
 			})
 		}
 	}
@@ -28,19 +28,19 @@ func (c *Challenges) Records(context.Context) ([]api.TextRecord, error) {
 	return out, nil
 }
 
-// shown is a name without its last dot.
-func shown(name dnswire.Name) string { return strings.TrimSuffix(string(name), ".") }
+// displayName returns a name without its trailing dot.
+func displayName(name dnswire.Name) string { return strings.TrimSuffix(string(name), ".") }
 
-// SetRecord sets a record.
+// SetRecord adds a record, or extends the lifetime of an existing one.
 func (c *Challenges) SetRecord(ctx context.Context, name string, o api.RecordOrder, t api.Terms) (api.Change, error) {
-	parsed, err := permitted(name, t)
+	parsed, err := parsePermitted(name, t)
 	if err != nil {
 		return api.Change{}, err
 	}
 	e := Edit{Name: parsed, Text: o.Text, Life: DefaultLife, TTL: DefaultTTL}
 	if o.For != "" {
 		if e.Life, err = duration.Parse(o.For); err != nil {
-			return api.Change{}, api.Errorf(api.Invalid, "for %.40q: want 1s to 168h, as 30m or P1D", o.For)
+			return api.Change{}, api.Errorf(api.Invalid, "invalid lifetime %.40q; for must be a duration between 1s and 168h, such as 30m or P1D", o.For)
 		}
 	}
 	if o.TTL != nil {
@@ -49,9 +49,10 @@ func (c *Challenges) SetRecord(ctx context.Context, name string, o api.RecordOrd
 	return c.Change(ctx, []Edit{e}, t)
 }
 
-// DeleteRecord deletes the record with a text; without one, all at the name.
+// DeleteRecord deletes the record with the given text, or all records at the name if
+// text is empty.
 func (c *Challenges) DeleteRecord(ctx context.Context, name, text string, t api.Terms) (api.Change, error) {
-	parsed, err := permitted(name, t)
+	parsed, err := parsePermitted(name, t)
 	if err != nil {
 		return api.Change{}, err
 	}
@@ -63,25 +64,25 @@ func (c *Challenges) DeleteRecord(ctx context.Context, name, text string, t api.
 		}
 	}
 	if len(edits) == 0 {
-		return api.Change{}, api.Errorf(api.NotFound, "record %q: there is none that was set for a while", shown(parsed))
+		return api.Change{}, api.Errorf(api.NotFound, "there is no temporary TXT record at %q", displayName(parsed))
 	}
 	return c.Change(ctx, edits, t)
 }
 
-// permitted reads a name, and refuses one that the caller may not set.
-func permitted(name string, t api.Terms) (dnswire.Name, error) {
+// parsePermitted parses a name and checks that the caller may change its records.
+func parsePermitted(name string, t api.Terms) (dnswire.Name, error) {
 	parsed, err := dnswire.ParseName(name)
 	if err != nil {
 		return "", api.Errorf(api.Invalid, "%v", err)
 	}
 	patterns, err := dnswire.ParsePatterns(strings.Fields(t.Names))
 	if err != nil || !dnswire.MatchesAny(patterns, parsed) {
-		return "", api.Errorf(api.NotPermitted, "record %q: %s may set only %s", shown(parsed), t.By, t.Names)
+		return "", api.Errorf(api.NotPermitted, "record %q is not permitted: %s may change only %s", displayName(parsed), t.By, t.Names)
 	}
 	return parsed, nil
 }
 
-// At lists the texts at a name.
+// At returns the texts of the live records at a name.
 func (c *Challenges) At(name dnswire.Name) []string {
 	var out []string
 	for _, t := range c.Texts() {

@@ -11,24 +11,24 @@ import (
 )
 
 const (
-	// updateLife is how long a record is answered that a DNS update has set: these
-	// have no lifetime, and who sets one deletes it.
-	updateLife = 24 * time.Hour
-	// updateTime is how long an update waits for name servers. Its client waits
-	// little longer.
-	updateTime = 5 * time.Second
+	// updateLifetime is the lifetime of a record that was added by a DNS update. Updates
+	// carry no lifetime, and their clients normally delete the record themselves.
+	updateLifetime = 24 * time.Hour
+	// updateTimeout is how long an update waits for the name servers. It must be shorter
+	// than the timeouts of common clients.
+	updateTimeout = 5 * time.Second
 )
 
-// Update makes the edits of a DNS update that a key has signed. It implements
+// Update applies the edits of a DNS update that was signed with key. It implements
 // dnsserver.Options.Update.
 func (c *Challenges) Update(ctx context.Context, key dnswire.Name, edits []dnsserver.TextEdit) error {
 	var all []Edit
 	for _, e := range edits {
 		ttl := min(time.Duration(e.TTL)*time.Second, ChallengeTTL)
-		all = append(all, Edit{Name: e.Name, Text: e.Text.Text, TTL: ttl, Life: updateLife, Delete: e.Delete})
+		all = append(all, Edit{Name: e.Name, Text: e.Text.Text, TTL: ttl, Life: updateLifetime, Delete: e.Delete})
 	}
-	by := "key:" + shown(key)
-	change, err := c.Change(ctx, all, api.Terms{By: by, Wait: api.WaitReachable, Timeout: updateTime})
+	by := "key:" + displayName(key)
+	change, err := c.Change(ctx, all, api.Terms{By: by, Wait: api.WaitReachable, Timeout: updateTimeout})
 	entry := api.AuditEntry{
 		At: change.At, Principal: by, Operation: "dnsUpdate", Target: change.Object, Outcome: "done", Change: change.ID,
 	}
@@ -43,5 +43,5 @@ func (c *Challenges) Update(ctx context.Context, key dnswire.Name, edits []dnsse
 	return err
 }
 
-// maxNote is the most bytes of a reason in the audit log.
+// maxNote limits the length of an error in the audit log, in bytes.
 const maxNote = 256

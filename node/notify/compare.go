@@ -12,44 +12,45 @@ import (
 	"meridian/node/replica"
 )
 
-// Notice is one item of a notification. Receivers of type Webhook get it as it is.
+// Notice is one item of a notification. Webhook receivers get it unchanged as JSON.
 type Notice struct {
-	Event    string `json:"event"`              // what it is about: one of configs.Notification.Events
-	Kind     string `json:"kind"`               // code of a problem in status, else what happened
-	State    string `json:"state,omitempty"`    // of a problem: begun or over
+	Event    string `json:"event"`              // category, one of configs.Notification.Events
+	Kind     string `json:"kind"`               // status code for a problem, otherwise the type of change
+	State    string `json:"state,omitempty"`    // "begun" or "over" for a problem
 	Severity string `json:"severity"`           // critical, warning or info
 	Subject  string `json:"subject,omitempty"`  // such as location/westeurope
-	Location string `json:"location,omitempty"` // id; empty: it concerns no single one
+	Location string `json:"location,omitempty"` // location ID; empty if it is not specific to one location
 	Text     string `json:"text"`
-	Next     string `json:"next,omitempty"`     // a command that helps
-	Incident string `json:"incident,omitempty"` // of a problem: the same for those that began together
+	Next     string `json:"next,omitempty"`     // suggested command
+	Incident string `json:"incident,omitempty"` // shared by the problems that began together
 }
 
 // States of a problem.
 const begun, over = "begun", "over"
 
-// Message is what is sent at one time.
+// Message is a batch of notices that are sent together.
 type Message struct {
-	ID      string    `json:"id"` // the same when it is repeated, also by another node
+	ID      string    `json:"id"` // stays the same across retries, even by another node
 	At      time.Time `json:"at"`
 	Notices []Notice  `json:"notices"`
-	More    int       `json:"more,omitempty"` // notices that had no room
-	To      []string  `json:"to,omitempty"`   // names of the receivers that do not have it yet
+	More    int       `json:"more,omitempty"` // number of notices that were left out
+	To      []string  `json:"to,omitempty"`   // receivers that have not accepted it yet
 }
 
-// record is the replicated state: what was notified, and the send queue.
+// record is the replicated state. It holds what has already been announced, and the
+// send queue.
 type record struct {
-	Since   time.Time            `json:"since"`  // what happened before is not notified
-	Orders  map[string]time.Time `json:"orders"` // those that were notified in the last while, with their times
-	Drills  map[string]string    `json:"drills"` // state that was notified last
-	Plan    uint32               `json:"plan"`   // serial number
-	Open    map[string]Notice    `json:"open"`   // problems that were notified and are not over, by code and subject
-	Queue   []Message            `json:"queue"`  // oldest first
-	Failing map[string]failure   `json:"failing"`
-	Dropped map[string]drops     `json:"dropped,omitempty"` // by receiver
+	Since     time.Time            `json:"since"`  // earlier changes are not announced
+	Overrides map[string]time.Time `json:"orders"` // recently announced overrides and their times
+	Drills    map[string]string    `json:"drills"` // last announced state of each drill
+	Plan      uint32               `json:"plan"`   // serial of the last announced plan
+	Open      map[string]Notice    `json:"open"`   // announced problems that are unresolved, by code and subject
+	Queue     []Message            `json:"queue"`  // oldest first
+	Failing   map[string]failure   `json:"failing"`
+	Dropped   map[string]drops     `json:"dropped,omitempty"` // by receiver
 }
 
-// failure is the last error of a receiver that takes no messages.
+// failure is the most recent error of a receiver that is not accepting messages.
 type failure struct {
 	Since time.Time `json:"since"`
 	Last  time.Time `json:"last"`
@@ -59,38 +60,39 @@ type failure struct {
 }
 
 const (
-	// maxOpen is how many problems are notified and followed at a time, and maxNotices how
-	// many notices a message has.
+	// maxOpen limits the unresolved problems that are tracked, and maxNotices limits the
+	// notices in one message.
 	maxOpen, maxNotices = 100, 100
-	// maxText is the most bytes of a text.
+	// maxText limits the length of a text, in bytes.
 	maxText = 300
-	// orderTime is how old an order may be when a node first sees it.
-	orderTime = 10 * time.Minute
+	// maxOverrideAge is the age beyond which a newly seen override is not announced.
+	maxOverrideAge = 10 * time.Minute
 )
 
-// start records the present state, of which only the problems will be notified.
+// start initializes the record from the current state. Existing problems will be
+// announced, but earlier changes will not.
 func (m *record) start(s *snapshot) {
-	since := s.now.Truncate(time.Millisecond) // as the times of orders are
-	*m = record{Since: since, Plan: s.plan.serial, Orders: map[string]time.Time{}, Drills: map[string]string{}, Open: map[string]Notice{}, Failing: map[string]failure{}}
+	since := s.now.Truncate(time.Millisecond) // override timestamps have this precision
+	*m = record{Since: since, Plan: s.plan.serial, Overrides: map[string]time.Time{}, Drills: map[string]string{}, Open: map[string]Notice{}, Failing: map[string]failure{}}
 	for i := range s.drills {
 		m.Drills[s.drills[i].ID] = stateOf(&s.drills[i])
 	}
 }
 
-// compare returns what has changed since the last notification, and records it as
-// notified by a message with an id.
+// compare returns the changes since the last notification and marks them as announced.
+// id is the ID of the message that will carry them.
 func (m *record) compare(s *snapshot, id string) (out []Notice) {
-	ended := m.over(s) // first, which makes room
-	out = append(out, m.begun(s, id)...)
+	ended := m.resolvedProblems(s) // first, to free space under maxOpen
+	out = append(out, m.newProblems(s, id)...)
 	out = append(out, ended...)
-	out = append(out, m.ordered(s)...)
+	out = append(out, m.newOverrides(s)...)
 	out = append(out, m.drillChanges(s)...)
 	if s.plan.serial > m.Plan {
 		m.Plan = s.plan.serial
 		out = append(out, Notice{Event: configs.AboutPlans, Kind: "plan_changed", Severity: "info", Subject: "plan", Text: s.plan.text, Next: "meridian plan diff"})
 	}
 	for i := range out {
-		out[i].Text = outgoing.Excerpt(out[i].Text) // one line, whatever people and servers have written
+		out[i].Text = outgoing.Excerpt(out[i].Text) // texts may contain input from users and servers, so force them onto one line
 	}
 	return out
 }
@@ -98,27 +100,28 @@ func (m *record) compare(s *snapshot, id string) (out []Notice) {
 // keyOf identifies a problem.
 func keyOf(p *api.Problem) string { return p.Code + " " + p.Subject }
 
-// begun returns the problems that are new. One that follows from another, is no alarm, or
-// may be gone in a moment, is not notified. Unreachable nodes are: not every receiver
-// subscribes to verdicts, from which the loss of a location is known.
-func (m *record) begun(s *snapshot, incident string) (out []Notice) {
-	lost := map[string]bool{}  // locations of which no gateway is up: their targets are not listed
-	cause := map[string]bool{} // subjects of problems that were notified, or are now
+// newProblems returns the problems that have not been announced. It skips those that
+// are caused by another problem, are informational, or may be transient. Unreachable
+// nodes are always announced, because not every receiver subscribes to the health
+// events that report a lost location.
+func (m *record) newProblems(s *snapshot, incident string) (out []Notice) {
+	lost := map[string]bool{}  // locations with no healthy gateway, whose targets are not listed individually
+	cause := map[string]bool{} // subjects of problems that have been or are being announced
 	for i := range s.problems {
 		p := &s.problems[i]
 		lost[p.location] = lost[p.location] || p.Code == "location_lost"
-		cause[p.Subject] = cause[p.Subject] || !p.brief
+		cause[p.Subject] = cause[p.Subject] || !p.transient
 	}
 	for i := range s.problems {
 		p := &s.problems[i]
 		_, known := m.Open[keyOf(&p.Problem)]
 		follows := p.FollowsFrom != "" && cause[p.FollowsFrom] && p.Code != "node_unreachable" || p.Code == "target_down" && lost[p.location]
-		if known || follows || p.brief || p.Severity == "info" || len(m.Open) >= maxOpen {
+		if known || follows || p.transient || p.Severity == "info" || len(m.Open) >= maxOpen {
 			continue
 		}
 		n := Notice{
-			Event: aboutOf(p.Code), Kind: p.Code, State: begun, Severity: p.Severity, Subject: p.Subject, Location: p.location,
-			Text: replica.Cut(p.Text, maxText), Next: nextOf(&p.Problem), Incident: incident,
+			Event: categoryOf(p.Code), Kind: p.Code, State: begun, Severity: p.Severity, Subject: p.Subject, Location: p.location,
+			Text: replica.Cut(p.Text, maxText), Next: suggestedCommand(&p.Problem), Incident: incident,
 		}
 		m.Open[keyOf(&p.Problem)] = n
 		out = append(out, n)
@@ -126,8 +129,8 @@ func (m *record) begun(s *snapshot, incident string) (out []Notice) {
 	return out
 }
 
-// over returns the problems that are resolved.
-func (m *record) over(s *snapshot) (out []Notice) {
+// resolvedProblems returns the announced problems that are no longer present.
+func (m *record) resolvedProblems(s *snapshot) (out []Notice) {
 	present := map[string]bool{}
 	for i := range s.problems {
 		present[keyOf(&s.problems[i].Problem)] = true
@@ -137,29 +140,29 @@ func (m *record) over(s *snapshot) (out []Notice) {
 			continue
 		}
 		delete(m.Open, key)
-		n.State, n.Severity, n.Next, n.Text = over, "info", "", overText(&n, s)
+		n.State, n.Severity, n.Next, n.Text = over, "info", "", resolvedText(&n, s)
 		out = append(out, n)
 	}
 	slices.SortFunc(out, func(a, b Notice) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Subject, b.Subject)) })
 	return out
 }
 
-// ordered returns the orders that are new.
-func (m *record) ordered(s *snapshot) (out []Notice) {
-	first := s.now.Add(-orderTime)
-	maps.DeleteFunc(m.Orders, func(_ string, at time.Time) bool { return at.Before(first) })
-	for _, o := range s.orders {
-		if _, notified := m.Orders[o.id]; notified || o.at.Before(first) || o.at.Before(m.Since) {
+// newOverrides returns the overrides that have not been announced.
+func (m *record) newOverrides(s *snapshot) (out []Notice) {
+	first := s.now.Add(-maxOverrideAge)
+	maps.DeleteFunc(m.Overrides, func(_ string, at time.Time) bool { return at.Before(first) })
+	for _, o := range s.overrides {
+		if _, notified := m.Overrides[o.id]; notified || o.at.Before(first) || o.at.Before(m.Since) {
 			continue
 		}
-		m.Orders[o.id] = o.at
+		m.Overrides[o.id] = o.at
 		out = append(out, Notice{Event: configs.AboutOrders, Kind: "order", Severity: "info", Subject: o.subject, Location: o.location, Text: o.text})
 	}
 	return out
 }
 
-// drillChanges returns what became of drills: begun, ended, and whether they showed what was
-// expected.
+// drillChanges returns a notice for each drill that has started, ended or received a
+// result.
 func (m *record) drillChanges(s *snapshot) (out []Notice) {
 	present := map[string]bool{}
 	for i := range slices.Backward(s.drills) {
@@ -167,8 +170,8 @@ func (m *record) drillChanges(s *snapshot) (out []Notice) {
 		is := stateOf(d)
 		present[d.ID] = true
 		was := m.Drills[d.ID]
-		judged := is == "ended" && was != "" && was != "running" // a snapshot has the verdict only for a while
-		if was == is || judged || d.At.Before(m.Since.Add(-orderTime)) {
+		judged := is == "ended" && was != "" && was != "running" // a snapshot includes the result only for a limited time
+		if was == is || judged || d.At.Before(m.Since.Add(-maxOverrideAge)) {
 			continue
 		}
 		m.Drills[d.ID] = is
@@ -181,12 +184,12 @@ func (m *record) drillChanges(s *snapshot) (out []Notice) {
 	return out
 }
 
-// stateOf returns running, ended, or the verdict of the hypothesis: met, not_met or
-// not_measurable.
+// stateOf returns a drill's result (met, not_met or not_measurable) if it has one, and
+// otherwise its state (running or ended).
 func stateOf(d *api.Drill) string { return cmp.Or(d.Verdict, d.State) }
 
-// aboutOf returns what a problem is about.
-func aboutOf(code string) string {
+// categoryOf returns the event category of a problem code.
+func categoryOf(code string) string {
 	switch code {
 	case "target_down", "location_lost", "down_unconfirmed", "serving_nothing", "serving_best_effort":
 		return configs.AboutVerdicts

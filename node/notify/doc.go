@@ -1,18 +1,18 @@
-// Package notify sends notifications to the chats, pagers and programs that the
+// Package notify sends notifications to the chat channels, pagers and webhooks that the
 // service document lists under notifications.
 //
-//	status, orders, drills, plan ─► snapshot ─┐
-//	record of what was notified ──────────────┴► compare ─► message ─► queue ─► receivers
+//	status, overrides, drills, plan ─► snapshot ─┐
+//	record of what was announced ────────────────┴► compare ─► message ─► queue ─► receivers
 //
-// Of the nodes that send reports, the one that runs longest acts. What was notified
-// and what still has to be sent is one record, which all nodes have on their disks: if
-// the node that acts is gone, the next one goes on from there, with the same ids.
-// While the network is split, each side acts.
+// Only one node sends, the longest-running live one. What has been announced and what
+// is still queued is stored in one record, which is replicated to every node's disk. If
+// the sender fails, the next node resumes from that record with the same message IDs.
+// During a network partition, each side has a sender.
 //
-// All that changes within a few seconds is one message. A problem that is over before
-// that is in none. Problems that began together are one incident, which is over when the
-// last of them is.
+// Changes within a few seconds are batched into one message, and a problem that is
+// resolved within that time is not announced. Problems that began together form one
+// incident, which is resolved when the last of them is.
 //
-// URLs and keys of receivers are secrets: they are in the compiled plan alone, not in the
-// record, and are cut out of answers and errors.
+// The URLs and keys of receivers are secrets. They are never written to the record, and
+// are redacted from responses and errors.
 package notify

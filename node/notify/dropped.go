@@ -9,8 +9,8 @@ import (
 	"meridian/node/replica"
 )
 
-// drops summarizes the messages that a receiver will never get. Unlike a failure, it
-// is kept when the receiver accepts a later message.
+// drops summarizes the messages that a receiver will never get. Unlike a failure, it is
+// not cleared when the receiver accepts a later message.
 type drops struct {
 	Count  int       `json:"count"`
 	Last   time.Time `json:"last"`
@@ -26,7 +26,7 @@ const maxDropText = 120
 // the journal and the metrics. text is the part of the message meant for that receiver.
 func (n *Notices) drop(r *record, receiver, id, text, reason string) {
 	now := time.Now()
-	maps.DeleteFunc(r.Dropped, func(_ string, d drops) bool { return now.Sub(d.Last) >= shownFor })
+	maps.DeleteFunc(r.Dropped, func(_ string, d drops) bool { return now.Sub(d.Last) >= failureRetention })
 	if r.Dropped == nil {
 		r.Dropped = map[string]drops{}
 	}
@@ -42,7 +42,7 @@ func (n *Notices) drop(r *record, receiver, id, text, reason string) {
 // recentDrops returns the drops of a receiver if the last one is recent enough to be shown.
 func (m *record) recentDrops(receiver string, now time.Time) (d drops, ok bool) {
 	d, ok = m.Dropped[receiver]
-	return d, ok && now.Sub(d.Last) < shownFor
+	return d, ok && now.Sub(d.Last) < failureRetention
 }
 
 // problem describes the drops of a receiver for status.

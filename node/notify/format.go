@@ -10,9 +10,10 @@ import (
 	"meridian/node/replica"
 )
 
-// bodies returns the requests that send a receiver its part of a message: none where
-// there is nothing to say. open are the problems that are not over.
-func bodies(service string, to *configs.Notification, m *Message, open map[string]Notice) ([][]byte, error) {
+// requestBodies returns the request bodies that deliver a receiver's part of a message.
+// There are none if it subscribes to nothing in the message. open holds the unresolved
+// problems.
+func requestBodies(service string, to *configs.Notification, m *Message, open map[string]Notice) ([][]byte, error) {
 	part := m.part(to)
 	if len(part) == 0 {
 		return nil, nil
@@ -47,14 +48,15 @@ type slackMessage struct {
 	Media  bool   `json:"unfurl_media"`
 }
 
-// slackOf makes a message without markup: *, _ and ` are literal. Slack reads &, <
-// and > all the same, and with them mentions such as <!channel>.
+// slackOf builds a message with markup turned off, so *, _ and ` are literal. Slack
+// still interprets &, < and >, as in the mention <!channel>, so those are escaped.
 func slackOf(service string, part []Notice, more int) slackMessage {
-	text := mark(part) + " " + service + ": " + strings.Join(linesOf(part, more), "\n")
+	text := severityIcon(part) + " " + service + ": " + strings.Join(linesOf(part, more), "\n")
 	return slackMessage{Text: strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;").Replace(text)}
 }
 
-// The body of Teams' workflows "when a webhook request is received": an Adaptive Card.
+// These types form the Adaptive Card that the Teams workflow "when a webhook request is
+// received" expects.
 type (
 	teamsMessage struct {
 		Type        string           `json:"type"`
@@ -81,12 +83,12 @@ type (
 	}
 )
 
-// cardOf makes a card of text runs, in which Markdown has no meaning.
+// cardOf builds a card from text runs, which do not interpret Markdown.
 func cardOf(service string, part []Notice, more int) teamsMessage {
 	text := func(text, weight string) cardText {
 		return cardText{"RichTextBlock", []cardRun{{"TextRun", text, weight}}}
 	}
-	body := []cardText{text(mark(part)+" "+service, "Bolder")}
+	body := []cardText{text(severityIcon(part)+" "+service, "Bolder")}
 	for _, line := range linesOf(part, more) {
 		body = append(body, text(line, ""))
 	}
@@ -118,11 +120,11 @@ type details struct {
 	Lines []string `json:"problems"`
 }
 
-// maxSummary is the most characters that PagerDuty takes as a summary.
+// maxSummary is PagerDuty's limit on the length of a summary.
 const maxSummary = 1024
 
-// alertsOf triggers an alert for the problems that have begun, and resolves those whose
-// last problem is over.
+// alertsOf returns the PagerDuty events for a message. It triggers one alert for the
+// new problems, and resolves the incidents that have no open problem left.
 func alertsOf(service string, to *configs.Notification, m *Message, part []Notice, open map[string]Notice) (out []any) {
 	var fresh []Notice
 	var ended []string
@@ -147,17 +149,18 @@ func alertsOf(service string, to *configs.Notification, m *Message, part []Notic
 	return out
 }
 
-// isOpen reports whether a receiver knows of a problem of an incident that is not over.
+// isOpen reports whether an incident still has an unresolved problem that the receiver
+// subscribes to.
 func isOpen(to *configs.Notification, incident string, open map[string]Notice) bool {
 	for _, n := range open {
-		if n.Incident == incident && wants(to, &n) {
+		if n.Incident == incident && subscribes(to, &n) {
 			return true
 		}
 	}
 	return false
 }
 
-// event is what programs get. Its outer fields are those of CloudEvents 1.0.
+// event is the body for webhook receivers. The outer fields follow CloudEvents 1.0.
 type event struct {
 	Version string    `json:"specversion"`
 	ID      string    `json:"id"`

@@ -39,10 +39,10 @@ func texts(found []Notice) string { return strings.Join(linesOf(found, 0), "\n")
 func TestCompare(t *testing.T) {
 	now := time.Date(2026, 5, 4, 2, 0, 0, 0, time.UTC)
 	var m record
-	s := &snapshot{now: now, plan: plan{serial: 4}, orders: []order{{id: "old", at: now.Add(-time.Minute), text: "an old order"}}, drills: []api.Drill{{ID: "d0", State: "ended", At: now}}}
+	s := &snapshot{now: now, plan: plan{serial: 4}, overrides: []overrideChange{{id: "old", at: now.Add(-time.Minute), text: "an old order"}}, drills: []api.Drill{{ID: "d0", State: "ended", At: now}}}
 	m.start(s)
 	s.names = map[string]string{"westus2": "West US 2"}
-	order := order{id: "1", at: now, subject: "location/westus2", location: "westus2", text: "West US 2 is disabled,\nby\x1b alice"}
+	order := overrideChange{id: "1", at: now, subject: "location/westus2", location: "westus2", text: "West US 2 is disabled,\nby\x1b alice"}
 	follows, info := down("x"), down("y")
 	follows.FollowsFrom, info.Severity = "node/a", "info"
 	node := problem{api.Problem{Severity: "info", Code: "node_unreachable", Subject: "node/a"}, "", false}
@@ -78,16 +78,16 @@ func TestCompare(t *testing.T) {
 		{"it is back", func() { s.problems = s.problems[:1] }, "West US 2 is up again\nover: node b cannot be reached"},
 		{"it follows from what was not notified", func() {
 			brief := node
-			brief.brief = true
+			brief.transient = true
 			s.problems = append(s.problems, follows, brief)
 		}, "shop/x is down → meridian health probe shop/x"},
 		{"and is over", func() { s.problems = s.problems[:1] }, "shop/x is up again"},
 		{"a warning for a moment", func() {
 			s.problems = append(s.problems, problem{api.Problem{Severity: "warning", Code: "capacity", Subject: "x", Text: "too few: meridian nodes"}, "", true})
 		}, ""},
-		{"it lasts", func() { s.problems[1].brief = false }, "too few: meridian nodes"},
+		{"it lasts", func() { s.problems[1].transient = false }, "too few: meridian nodes"},
 		{"it is over", func() { s.problems = s.problems[:1] }, "over: too few"},
-		{"an order", func() { s.orders = append(s.orders, order) }, "West US 2 is disabled, by alice"},
+		{"an order", func() { s.overrides = append(s.overrides, order) }, "West US 2 is disabled, by alice"},
 		{"a plan", func() { s.plan = plan{5, "plan 5 is in service"} }, "plan 5 is in service → meridian plan diff"},
 		{"an older plan, at another node", func() { s.plan = plan{4, "plan 4 is in service"} }, ""},
 		{"a drill", func() { s.drills = []api.Drill{drill} }, "a drill of West US 2 has begun, until 03:00 UTC at the latest, by bob → meridian drill status"},
@@ -119,7 +119,7 @@ func TestFirstOrder(t *testing.T) {
 	now := time.Date(2026, 5, 4, 2, 0, 0, 0, time.UTC)
 	var m record
 	m.start(&snapshot{now: now.Add(300 * time.Microsecond)})
-	s := &snapshot{now: now.Add(time.Second), orders: []order{{id: "0", at: now.Add(-time.Millisecond), text: "before"}, {id: "1", at: now, text: "after"}}}
+	s := &snapshot{now: now.Add(time.Second), overrides: []overrideChange{{id: "0", at: now.Add(-time.Millisecond), text: "before"}, {id: "1", at: now, text: "after"}}}
 	if got := texts(m.compare(s, "id")); got != "after" {
 		t.Errorf("got %q, want after", got)
 	}
@@ -160,7 +160,7 @@ func TestBodies(t *testing.T) {
 			`"notices":[{"event":"orders","kind":"order","severity":"info","subject":"location/westus2","location":"westus2",` +
 			`"text":"disabled, by \u003c!channel\u003e \u0026 *al_ice*: \"[x](http://a)\""}]}}`,
 	} {
-		got, err := bodies("shop", everything(kind), m, nil)
+		got, err := requestBodies("shop", everything(kind), m, nil)
 		if err != nil || len(got) != 1 {
 			t.Fatalf("%s: got %d requests, %v; want one", kind, len(got), err)
 		}
@@ -170,7 +170,7 @@ func TestBodies(t *testing.T) {
 	}
 	elsewhere := everything(configs.Slack)
 	elsewhere.Locations = []routing.LocationName{"westeurope"}
-	if got, err := bodies("shop", elsewhere, m, nil); len(got) != 0 || err != nil {
+	if got, err := requestBodies("shop", elsewhere, m, nil); len(got) != 0 || err != nil {
 		t.Errorf("of another location: got %s, %v; want nothing", got, err)
 	}
 }
@@ -187,7 +187,7 @@ func TestAlerts(t *testing.T) {
 		s.problems = problems
 		message := &Message{ID: fmt.Sprint(i), At: s.now}
 		message.Notices = m.compare(s, message.ID)
-		all, err := bodies("shop", to, message, m.Open)
+		all, err := requestBodies("shop", to, message, m.Open)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -218,12 +218,12 @@ func TestHide(t *testing.T) {
 		to.URL + " is gone":                   "… is gone",
 		"hooks.example.com answered 200":      "hooks.example.com answered 200",
 	} {
-		if got := hide(to, text); got != want {
+		if got := redact(to, text); got != want {
 			t.Errorf("%q: got %q, want %q", text, got, want)
 		}
 	}
 	inner := errors.New("x")
-	if !errors.Is(&hiddenError{"…", inner}, inner) {
+	if !errors.Is(&redactedError{"…", inner}, inner) {
 		t.Error("the error behind a text without secrets is lost")
 	}
 }
@@ -241,7 +241,7 @@ func TestPage(t *testing.T) {
 	s := &snapshot{now: time.Date(2026, 5, 4, 2, 0, 0, 0, time.UTC)}
 	m.start(s)
 	s.problems = []problem{down("a")}
-	got, err := bodies("contoso", everything(configs.Webhook), &Message{ID: id, At: s.now, Notices: m.compare(s, id)}, m.Open)
+	got, err := requestBodies("contoso", everything(configs.Webhook), &Message{ID: id, At: s.now, Notices: m.compare(s, id)}, m.Open)
 	if err != nil {
 		t.Fatal(err)
 	}

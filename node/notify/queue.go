@@ -15,8 +15,8 @@ import (
 	"meridian/routing"
 )
 
-// wants reports whether a receiver subscribes to something.
-func wants(to *configs.Notification, n *Notice) bool {
+// subscribes reports whether a receiver should get a notice.
+func subscribes(to *configs.Notification, n *Notice) bool {
 	if n.Subject == subjectOf(to.Name) { // a receiver is not notified of its own failure
 		return false
 	}
@@ -30,14 +30,14 @@ func subjectOf(name string) string { return "notification/" + name }
 // part returns the notices of a message that a receiver subscribes to.
 func (m *Message) part(to *configs.Notification) (out []Notice) {
 	for i := range m.Notices {
-		if wants(to, &m.Notices[i]) {
+		if subscribes(to, &m.Notices[i]) {
 			out = append(out, m.Notices[i])
 		}
 	}
 	return out
 }
 
-// enqueue adds a message for those receivers that want something of it.
+// enqueue queues a message for the receivers that subscribe to any of its notices.
 func (m *record) enqueue(id string, at time.Time, found []Notice, all []configs.Notification) {
 	out := Message{ID: id, At: at, Notices: found}
 	if extra := len(found) - maxNotices; extra > 0 {
@@ -53,7 +53,8 @@ func (m *record) enqueue(id string, at time.Time, found []Notice, all []configs.
 	}
 }
 
-// done removes a receiver from a message, and the message once everybody has it.
+// done removes a receiver from a message, and removes the message once no receivers
+// remain.
 func (m *record) done(name, id string) {
 	for i := range m.Queue {
 		if m.Queue[i].ID == id {
@@ -63,7 +64,7 @@ func (m *record) done(name, id string) {
 	m.Queue = slices.DeleteFunc(m.Queue, func(q Message) bool { return len(q.To) == 0 })
 }
 
-// next returns the oldest message that a receiver does not have; nil: there is none.
+// next returns the oldest message that is queued for a receiver, or nil.
 func (m *record) next(name string) *Message {
 	for i := range m.Queue {
 		if slices.Contains(m.Queue[i].To, name) {
@@ -94,11 +95,12 @@ func (m *Message) textFor(to *configs.Notification) string {
 	return strings.Join(linesOf(m.part(to), m.More), "; ")
 }
 
-// cancelExcept ends the deliveries to all receivers but these: the others have
-// changed, are gone from the plan, or are another node's.
+// cancelExcept cancels the deliveries to all receivers except the given ones. It is
+// used when a receiver changes or leaves the plan, and when another node becomes the
+// sender.
 func (n *Notices) cancelExcept(to []configs.Notification) {
-	n.jobs.Lock()
-	defer n.jobs.Unlock()
+	n.jobsMu.Lock()
+	defer n.jobsMu.Unlock()
 	for _, j := range n.busy {
 		if !slices.ContainsFunc(to, func(c configs.Notification) bool { return reflect.DeepEqual(c, j.to) }) {
 			j.cancel()
@@ -106,20 +108,20 @@ func (n *Notices) cancelExcept(to []configs.Notification) {
 	}
 }
 
-// deliver begins to send each receiver the oldest message that it does not have. It gets
-// the next one after that, so that what ends never comes before what has begun.
+// deliver starts to send each receiver its oldest queued message. Messages are sent one
+// at a time, so that a resolution never arrives before the problem.
 func (n *Notices) deliver(service string, all []configs.Notification) {
 	m := n.record()
 	for _, waiting := range m.Queue {
 		for _, name := range waiting.To {
 			if !slices.ContainsFunc(all, func(c configs.Notification) bool { return c.Name == name }) {
-				n.change(func(now *record) { now.done(name, waiting.ID) }) // it is gone from the plan
+				n.update(func(now *record) { now.done(name, waiting.ID) }) // the receiver has left the plan
 				return
 			}
 		}
 	}
-	n.jobs.Lock()
-	defer n.jobs.Unlock()
+	n.jobsMu.Lock()
+	defer n.jobsMu.Unlock()
 	m = n.record() // a job may have finished since the first read, and its message must not be sent again
 	for i := range all {
 		to, next := &all[i], m.next(all[i].Name)
@@ -131,20 +133,20 @@ func (n *Notices) deliver(service string, all []configs.Notification) {
 		n.Spawn(func() {
 			n.send(ctx, service, to, next, m.Open)
 			cancel()
-			n.jobs.Lock()
-			defer n.jobs.Unlock()
+			n.jobsMu.Lock()
+			defer n.jobsMu.Unlock()
 			delete(n.busy, to.Name)
 		})
 	}
 }
 
-// send sends a message until the receiver accepts it or rejects it permanently, for
-// keepTime at most.
+// send retries a message until the receiver accepts it or rejects it permanently, for
+// at most retryPeriod.
 func (n *Notices) send(ctx context.Context, service string, to *configs.Notification, m *Message, open map[string]Notice) {
-	all, err := bodies(service, to, m, open)
+	all, err := requestBodies(service, to, m, open)
 	if err == nil {
 		var rejected error
-		err = outgoing.Repeat(ctx, max(time.Second, keepTime-time.Since(m.At)), func(ctx context.Context) error {
+		err = outgoing.Repeat(ctx, max(time.Second, retryPeriod-time.Since(m.At)), func(ctx context.Context) error {
 			for ; len(all) > 0; all = all[1:] {
 				if _, err := n.post(ctx, to, m.ID, all[0]); outgoing.IsPermanent(err) {
 					rejected = err // the other requests are still sent, since they may resolve alerts
@@ -157,12 +159,12 @@ func (n *Notices) send(ctx context.Context, service string, to *configs.Notifica
 	}
 	switch {
 	case err == nil:
-		n.change(func(r *record) {
+		n.update(func(r *record) {
 			r.done(to.Name, m.ID)
 			delete(r.Failing, to.Name)
 		})
 	case ctx.Err() == nil: // if it was cancelled, the message stays in the queue
-		n.change(func(r *record) {
+		n.update(func(r *record) {
 			r.fail(to.Name, err)
 			n.drop(r, to.Name, m.ID, m.textFor(to), err.Error())
 		})
@@ -174,9 +176,9 @@ func (n *Notices) send(ctx context.Context, service string, to *configs.Notifica
 func (n *Notices) retrying(name string, err error) {
 	n.Log.Warn("notification failed", "receiver", name, "error", err)
 	first := false
-	n.change(func(r *record) { first = r.fail(name, err) })
+	n.update(func(r *record) { first = r.fail(name, err) })
 	if first {
-		n.Journal.Event("notification_failed", subjectOf(name), "%s was not notified, retrying: %v", name, err)
+		n.Journal.Event("notification_failed", subjectOf(name), "could not notify %s and will retry: %v", name, err)
 	}
 }
 
@@ -206,15 +208,15 @@ func (n *Notices) post(ctx context.Context, to *configs.Notification, id string,
 		m.Type = "application/cloudevents+json" // structured mode of the CloudEvents HTTP binding
 	}
 	if to.Type == configs.Webhook && to.Key != "" {
-		if m.Keys, err = keysOf(to.Key); err != nil {
+		if m.Keys, err = parseSigningKeys(to.Key); err != nil {
 			return "", err
 		}
 	}
-	answer, err = outgoing.Post(ctx, n.via, &m)
+	answer, err = outgoing.Post(ctx, n.transport, &m)
 	if err != nil {
 		n.sent.WithLabelValues(resultFailed).Inc()
-		return "", &hiddenError{hide(to, err.Error()), err}
+		return "", &redactedError{redact(to, err.Error()), err}
 	}
 	n.sent.WithLabelValues(resultDone).Inc()
-	return hide(to, answer), nil
+	return redact(to, answer), nil
 }

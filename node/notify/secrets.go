@@ -10,35 +10,35 @@ import (
 	"meridian/internal/text/textfile"
 )
 
-// keysOf reads the keys that sign messages.
-func keysOf(text string) ([][]byte, error) {
+// parseSigningKeys parses the space-separated keys that sign webhook messages.
+func parseSigningKeys(text string) ([][]byte, error) {
 	var out [][]byte
 	for _, word := range strings.Fields(text) {
 		key := textfile.ParseKey(word, 24, 32, 48, 64)
 		if key == nil {
-			return nil, errors.New("its secret is no key that can sign: want 24, 32, 48 or 64 octets in base64 or hexadecimal digits")
+			return nil, errors.New("the receiver's secret is not a valid signing key; it must be 24, 32, 48 or 64 bytes, encoded as base64 or hexadecimal")
 		}
 		out = append(out, key)
 	}
 	return out, nil
 }
 
-// hiddenError is an error with a text that has no secrets.
-type hiddenError struct {
+// redactedError wraps an error and replaces its text with one that contains no secrets.
+type redactedError struct {
 	text string
 	err  error
 }
 
-func (e *hiddenError) Error() string { return e.text }
+func (e *redactedError) Error() string { return e.text }
 
-func (e *hiddenError) Unwrap() error { return e.err }
+func (e *redactedError) Unwrap() error { return e.err }
 
-// shortest is the least length of a part of a URL that is taken for a secret.
-const shortest = 8
+// minSecretLength is the length from which a part of a URL is treated as a secret.
+const minSecretLength = 8
 
-// hide cuts from a text what only a receiver and the service may know: servers repeat in
-// their answers what they were sent.
-func hide(to *configs.Notification, text string) string {
+// redact removes a receiver's URL and keys from text. Servers often echo parts of the
+// request in their responses.
+func redact(to *configs.Notification, text string) string {
 	secrets := []string{to.URL, to.Key}
 	secrets = append(secrets, strings.Fields(to.Key)...)
 	if u, err := url.Parse(to.URL); err == nil {
@@ -51,9 +51,9 @@ func hide(to *configs.Notification, text string) string {
 			text = strings.ReplaceAll(text, password, "…")
 		}
 	}
-	slices.SortFunc(secrets, func(a, b string) int { return len(b) - len(a) }) // else parts of the longer ones would stay
+	slices.SortFunc(secrets, func(a, b string) int { return len(b) - len(a) }) // longest first, so that no part of a longer secret remains
 	for _, s := range secrets {
-		if len(s) >= shortest {
+		if len(s) >= minSecretLength {
 			text = strings.ReplaceAll(text, s, "…")
 		}
 	}

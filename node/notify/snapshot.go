@@ -18,25 +18,26 @@ import (
 )
 
 const (
-	// statusTimeout is how long other nodes may take to answer.
+	// statusTimeout limits the time to collect the status, which involves other nodes.
 	statusTimeout = 5 * time.Second
-	// maxDrills is how many drills are followed.
+	// maxDrills is the number of recent drills that are tracked.
 	maxDrills = 20
-	// judgeAfter is how long after its end a drill is judged: late clients count too.
-	judgeAfter = 100 * time.Second
+	// resultDelay is how long after a drill ends its result is announced. Clients that
+	// arrive late also count towards the result.
+	resultDelay = 100 * time.Second
 )
 
-// snapshot is what compare has to know of the present.
+// snapshot is the current state, which compare checks against the record.
 type snapshot struct {
-	now      time.Time
-	plan     plan
-	orders   []order
-	drills   []api.Drill       // newest first
-	problems []problem         // worst first
-	names    map[string]string // of locations for people, by id
+	now       time.Time
+	plan      plan
+	overrides []overrideChange
+	drills    []api.Drill       // newest first
+	problems  []problem         // worst first
+	names     map[string]string // display names of locations, by ID
 }
 
-// name returns the name of a location for people.
+// name returns the display name of a location.
 func (s *snapshot) name(location string) string { return cmp.Or(s.names[location], location) }
 
 type plan struct {
@@ -44,8 +45,8 @@ type plan struct {
 	text   string
 }
 
-// order is an order of an operator, or its end.
-type order struct {
+// overrideChange describes an override that was set, cleared or has expired.
+type overrideChange struct {
 	id, subject, location, text string
 	at                          time.Time
 }
@@ -53,13 +54,13 @@ type order struct {
 // problem is a problem that status reports.
 type problem struct {
 	api.Problem
-	location string // that it concerns; empty: no single one
-	brief    bool   // it may be gone in a moment
+	location  string // empty if it is not specific to one location
+	transient bool   // too recent to be announced
 }
 
 // snapshot reads the state that notifications are about.
 func (n *Notices) snapshot(ctx context.Context, l *current.Live, now time.Time, shared []api.Problem) (*snapshot, error) {
-	out := &snapshot{now: now, plan: n.plan(l), orders: orders(l), names: map[string]string{}}
+	out := &snapshot{now: now, plan: n.plan(l), overrides: overrideChanges(l), names: map[string]string{}}
 	places, reports := map[string]string{}, n.members.Reports()
 	for _, r := range n.members.Registered() {
 		places["node/"+r.Name] = string(r.Place)
@@ -76,7 +77,7 @@ func (n *Notices) snapshot(ctx context.Context, l *current.Live, now time.Time, 
 	for _, p := range shared {
 		out.problems = append(out.problems, problem{Problem: p, location: locate(l, places, p.Subject)})
 	}
-	n.markBrief(out)
+	n.markTransient(out)
 	for i := range l.Service.Regions {
 		out.names[string(l.Service.Regions[i].Name)] = l.Service.Regions[i].Display
 	}
@@ -89,15 +90,15 @@ func (n *Notices) snapshot(ctx context.Context, l *current.Live, now time.Time, 
 		d := &out.drills[i]
 		// The result is announced only in this window: before it a missing log may still
 		// arrive, and after it the result is no longer news.
-		if d.Hypothesis == nil || d.Ended == nil || now.Sub(*d.Ended) <= judgeAfter || now.Sub(*d.Ended) >= 2*judgeAfter {
+		if d.Hypothesis == nil || d.Ended == nil || now.Sub(*d.Ended) <= resultDelay || now.Sub(*d.Ended) >= 2*resultDelay {
 			d.Verdict = ""
 		}
 	}
 	return out, nil
 }
 
-// markBrief marks warnings that have not lasted long enough to be notified.
-func (n *Notices) markBrief(s *snapshot) {
+// markTransient marks the warnings that have not persisted long enough to be announced.
+func (n *Notices) markTransient(s *snapshot) {
 	seen := map[string]time.Time{}
 	for i := range s.problems {
 		p := &s.problems[i]
@@ -107,21 +108,21 @@ func (n *Notices) markBrief(s *snapshot) {
 			since = s.now
 		}
 		seen[key] = since
-		p.brief = p.Severity != "critical" && aboutOf(p.Code) == configs.AboutProblems && s.now.Sub(since) < n.pace.Last
+		p.transient = p.Severity != "critical" && categoryOf(p.Code) == configs.AboutProblems && s.now.Sub(since) < n.pace.Last
 	}
 	n.seen = seen
 }
 
-// plan describes the plan in service.
+// plan describes the active plan.
 func (n *Notices) plan(l *current.Live) plan {
-	out := plan{l.Serial, fmt.Sprintf("plan %d is in service", l.Serial)}
+	out := plan{l.Serial, fmt.Sprintf("plan %d was applied", l.Serial)}
 	if head, known := n.members.Replicas.Newest(); known && head.Hash == l.Service.Hash {
-		out.text += ", by " + head.By + because(head.Reason)
+		out.text += " by " + head.By + because(head.Reason)
 	}
 	return out
 }
 
-// locate returns the location that the subject of a problem is in; empty: in none.
+// locate returns the location of a problem's subject, or "" if it has none.
 func locate(l *current.Live, places map[string]string, subject string) string {
 	kind, name, _ := strings.Cut(subject, "/")
 	switch kind {
@@ -137,14 +138,14 @@ func locate(l *current.Live, places map[string]string, subject string) string {
 	return ""
 }
 
-// orders lists what operators have ordered, and the ends of orders for a while. Drills and
-// numbers of units are notified in other ways.
-func orders(l *current.Live) (out []order) {
+// overrideChanges lists the overrides that operators have set, and the expiry of
+// temporary ones. Drills and scaling are announced separately.
+func overrideChanges(l *current.Live) (out []overrideChange) {
 	type part struct {
 		id intent.ID
 		of intent.Object
 	}
-	more := map[part]bool{} // commands that say more of an object than which share of its clients it gets
+	more := map[part]bool{} // commands that change more than an object's traffic share
 	for i := range l.Intents {
 		if h := &l.Intents[i]; h.Property != intent.Shed {
 			more[part{h.ID, h.Object}] = true
@@ -156,11 +157,11 @@ func orders(l *current.Live) (out []order) {
 		if h.Layer == intent.Drill || scaling || h.Clear && h.Property == intent.Shed && more[part{h.ID, h.Object}] {
 			continue
 		}
-		o := order{id: h.ID.String() + " " + h.Key.String(), subject: string(h.Object), at: h.ID.Time.Wall()}
+		o := overrideChange{id: h.ID.String() + " " + h.Key.String(), subject: string(h.Object), at: h.ID.Time.Wall()}
 		name := string(h.Object)
 		if h.Object.Kind() == "location" {
 			o.location = h.Object.Name()
-			name = display(l, o.location)
+			name = displayName(l, o.location)
 		}
 		text := h.Text
 		if h.Clear {
@@ -174,15 +175,15 @@ func orders(l *current.Live) (out []order) {
 		out = append(out, o)
 		if h.Ended() && !h.Clear {
 			o.id, o.at = o.id+" ended", o.at.Add(h.For)
-			o.text = settingText(name, h.Property, l.Outcome.At(h.Target()).Text) + fmt.Sprintf(": the order of %s has ended", h.By)
+			o.text = settingText(name, h.Property, l.Outcome.At(h.Target()).Text) + fmt.Sprintf(" because the override set by %s has expired", h.By)
 			out = append(out, o)
 		}
 	}
 	return out
 }
 
-// display returns the name of a location for people.
-func display(l *current.Live, id string) string {
+// displayName returns the display name of a location.
+func displayName(l *current.Live, id string) string {
 	for i := range l.Service.Regions {
 		if r := &l.Service.Regions[i]; string(r.Name) == id {
 			return r.Display

@@ -10,8 +10,9 @@ import (
 	"meridian/routing"
 )
 
-// nextOf returns a command that helps with a problem; empty if its text has one.
-func nextOf(p *api.Problem) string {
+// suggestedCommand returns a command for investigating a problem, or "" if its text
+// already includes one.
+func suggestedCommand(p *api.Problem) string {
 	_, name, _ := strings.Cut(p.Subject, "/")
 	switch {
 	case strings.Contains(p.Text, "meridian "):
@@ -26,8 +27,8 @@ func nextOf(p *api.Problem) string {
 	return "meridian status"
 }
 
-// overText is the text for a resolved problem.
-func overText(n *Notice, s *snapshot) string {
+// resolvedText returns the text for a resolved problem.
+func resolvedText(n *Notice, s *snapshot) string {
 	_, name, _ := strings.Cut(n.Subject, "/")
 	switch n.Kind {
 	case "target_down":
@@ -35,28 +36,38 @@ func overText(n *Notice, s *snapshot) string {
 	case "location_lost":
 		return s.name(name) + " is up again"
 	case "serving_best_effort", "serving_nothing":
-		return "clients of " + name + " are sent to endpoints that are up again"
+		return "clients of " + name + " are being sent to healthy endpoints again"
 	case "switched_off":
-		return name + " is switched on again"
+		return name + " is enabled again"
 	}
-	text, _, _ := strings.Cut(n.Text, ": meridian ") // a command that helped
-	return "over: " + text
+	return "resolved: " + withoutAdvice(n.Text)
 }
 
-// drillText says what became of a drill.
+// withoutAdvice removes the sentence that suggests a command from the text of a
+// problem, together with everything after it.
+func withoutAdvice(text string) string {
+	before, _, found := strings.Cut(text, " meridian ")
+	if end := max(strings.LastIndex(before, ". "), strings.LastIndex(before, "; ")); found && end > 0 {
+		return before[:end]
+	}
+	before, _, _ = strings.Cut(text, ": meridian ")
+	return before
+}
+
+// drillText describes the new state of a drill.
 func drillText(d *api.Drill, location, state string) string {
 	name := "drill of " + location
 	switch state {
 	case "running":
-		return fmt.Sprintf("a %s has begun, until %s at the latest, by %s%s", name, d.Until.UTC().Format("15:04 MST"), d.By, because(d.Reason))
+		return fmt.Sprintf("a %s is running until %s at the latest, started by %s%s", name, d.Until.UTC().Format("15:04 MST"), d.By, because(d.Reason))
 	case "ended":
 		return fmt.Sprintf("the %s has ended: %s%s", name, d.End, because(d.Why))
 	case "met":
-		return fmt.Sprintf("the %s showed what was expected", name)
+		return fmt.Sprintf("the %s met its expectations", name)
 	case "not_met":
-		return fmt.Sprintf("the %s did not show what was expected", name)
+		return fmt.Sprintf("the %s did not meet its expectations", name)
 	}
-	return fmt.Sprintf("whether the %s showed what was expected could not be measured", name)
+	return fmt.Sprintf("the result of the %s could not be measured", name)
 }
 
 func drillNext(d *api.Drill, state string) string {
@@ -66,7 +77,7 @@ func drillNext(d *api.Drill, state string) string {
 	return "meridian drill report " + d.ID
 }
 
-// settingText puts a setting into words.
+// settingText describes the new value of a setting.
 func settingText(name string, p intent.Property, text string) string {
 	name = strings.Replace(name, "/", " ", 1)
 	set := func(when, yes, no string) string {
@@ -82,28 +93,28 @@ func settingText(name string, p intent.Property, text string) string {
 		return set("Disabled", "is disabled", "is enabled")
 	case intent.Frozen:
 		if text == "true" {
-			return "verdicts are frozen: probes change no answer"
+			return "automatic failover was paused"
 		}
-		return "verdicts are not frozen: probes change answers"
+		return "automatic failover was resumed"
 	case intent.Forgotten:
-		return set("true", "is gone for good", "is not gone")
+		return set("true", "is removed from the cluster", "is no longer marked as removed")
 	case intent.Removing:
-		return set("true", "leaves the plan when no more clients come", "stays in the plan")
+		return set("true", "is marked for removal from the plan once clients stop arriving", "is no longer marked for removal")
 	case intent.Verdict:
 		if text == "" {
-			return name + " is what probes find"
+			return name + " follows its health checks again"
 		}
-		return name + " counts as " + text
+		return name + " is forced " + text
 	case intent.Shed:
 		if slots, _ := strconv.Atoi(text); slots > 0 {
-			return fmt.Sprintf("%s: %d %% of its clients are sent elsewhere", name, (100*slots+routing.Slots/2)/routing.Slots)
+			return fmt.Sprintf("%s has %d %% of its clients sent elsewhere", name, (100*slots+routing.Slots/2)/routing.Slots)
 		}
-		return name + " gets all of its clients again"
+		return name + " receives all of its clients again"
 	case intent.Breaker:
 		if text == "" {
-			return "the breaker of " + name + " follows its rule"
+			return "the circuit breaker of " + name + " follows its rule again"
 		}
-		return "the breaker of " + name + " is held " + text
+		return "the circuit breaker of " + name + " is forced " + text
 	}
 	return fmt.Sprintf("%s of %s is %s", p, name, text)
 }
@@ -116,11 +127,12 @@ func because(reason string) string {
 }
 
 const (
-	// maxAlike is how many notices of one kind have a line each; more share one.
-	maxAlike = 3
-	// maxNamed is how many of them that line names.
+	// maxUngrouped is the number of notices of one kind above which they are summarized in
+	// one line.
+	maxUngrouped = 3
+	// maxNamed limits the subjects that a summary lists.
 	maxNamed = 5
-	// maxLines is the most lines of a message.
+	// maxLines limits the lines of a message.
 	maxLines = 20
 )
 
@@ -137,8 +149,8 @@ func linesOf(notices []Notice, more int) (out []string) {
 		alike[k] = append(alike[k], &notices[i])
 	}
 	for _, k := range order {
-		if all := alike[k]; len(all) > maxAlike {
-			out = append(out, together(all))
+		if all := alike[k]; len(all) > maxUngrouped {
+			out = append(out, summarize(all))
 			continue
 		}
 		for _, n := range alike[k] {
@@ -158,8 +170,8 @@ func linesOf(notices []Notice, more int) (out []string) {
 	return out
 }
 
-// together sums up notices of one kind in a line.
-func together(all []*Notice) string {
+// summarize describes several notices of one kind in one line.
+func summarize(all []*Notice) string {
 	var names []string
 	for _, n := range all[:min(len(all), maxNamed)] {
 		name := n.Text
@@ -179,17 +191,17 @@ func together(all []*Notice) string {
 	case first.Kind == "target_down":
 		return fmt.Sprintf("%d endpoints are up again: %s", len(all), list)
 	case first.Kind == "order":
-		return fmt.Sprintf("%d orders: %s → meridian change list", len(all), list)
+		return fmt.Sprintf("%d overrides changed: %s → meridian change list", len(all), list)
 	case first.State == begun:
 		return fmt.Sprintf("%d problems (%s): %s → meridian status", len(all), what, list)
 	case first.State == over:
-		return fmt.Sprintf("%d problems are over (%s): %s", len(all), what, list)
+		return fmt.Sprintf("%d problems resolved (%s): %s", len(all), what, list)
 	default:
-		return fmt.Sprintf("%d times %s: %s", len(all), what, list)
+		return fmt.Sprintf("%d events (%s): %s", len(all), what, list)
 	}
 }
 
-// worst returns the greatest severity of notices.
+// worst returns the highest severity among notices.
 func worst(notices []Notice) string {
 	out := "info"
 	for i := range notices {
@@ -203,8 +215,8 @@ func worst(notices []Notice) string {
 	return out
 }
 
-// mark returns a sign that shows at a glance how bad a message is.
-func mark(notices []Notice) string {
+// severityIcon returns an emoji for the severity of a message.
+func severityIcon(notices []Notice) string {
 	switch worst(notices) {
 	case "critical":
 		return "🔴"

@@ -1,8 +1,9 @@
-// Package overrides accepts operators' orders: which locations, profiles,
-// endpoints and backends are in service, whatever the plan says.
+// Package overrides manages the settings that operators apply on top of the plan, such
+// as disabling a location, endpoint or backend, or pausing automatic failover.
 //
-//	Switch ─► safety rules ─► disk ─► signed record ─► published here ─► delivered to all nodes
+//	Switch ─► safety checks ─► save to disk ─► sign ─► apply on this node ─► deliver to all nodes
 //
-// An order is accepted as a whole or refused with the safety rule that it
-// breaks; --bypass names the rules that an operator overrides.
+// Any node accepts overrides. A request is either accepted as a whole or rejected with
+// the name of the safety check that it fails. Operators skip a check with --bypass.
+// Package cluster/intent defines how overrides from different nodes are merged.
 package overrides

@@ -12,8 +12,8 @@ import (
 	"meridian/node/journal"
 )
 
-// Settings shows the properties of an object: the setting in force, that of the
-// plan, and that of operators.
+// Settings returns, for each property of an object, the effective value, the plan's
+// value, and the overrides.
 func (o *Orders) Settings(l *current.Live, object intent.Object, properties ...intent.Property) []api.Setting {
 	var out []api.Setting
 	for _, p := range properties {
@@ -34,7 +34,7 @@ func (o *Orders) Settings(l *current.Live, object intent.Object, properties ...i
 	return out
 }
 
-// Shown shows a value; nil for nil.
+// Describe converts an override for the admin API. It returns nil if h is nil.
 func (o *Orders) Shown(h *intent.Held, l *current.Live) *api.Intent {
 	if h == nil {
 		return nil
@@ -58,7 +58,7 @@ func (o *Orders) Shown(h *intent.Held, l *current.Live) *api.Intent {
 	return out
 }
 
-// Until returns when the lease of a value in service ends; nil: it has none.
+// Until returns the time at which an override expires, or nil if it does not.
 func Until(h *intent.Held, l *current.Live) *time.Time {
 	if h.For == 0 {
 		return nil
@@ -66,10 +66,10 @@ func Until(h *intent.Held, l *current.Live) *time.Time {
 	return api.Instant(l.Folded.Add(h.Left()))
 }
 
-// layerName is a layer as the API has it.
+// layerName returns the name of a layer in the admin API.
 func layerName(l intent.Layer) string { return strings.ToLower(l.String()) }
 
-// ReadFreeze shows whether verdicts are frozen.
+// ReadFreeze reports whether automatic failover is paused.
 func (o *Orders) ReadFreeze(context.Context) (api.Freeze, error) {
 	l := o.current.Load()
 	if l == nil {

@@ -6,8 +6,8 @@ import (
 	"meridian/routing"
 )
 
-// stillAnswered lists what keeps sending clients to the locations that commands
-// disable or drain.
+// stillAnswered lists the endpoints and records that would keep sending clients to the
+// locations that commands disable or drain.
 func stillAnswered(l *current.Live, commands []intent.Command) (notes []string) {
 	for _, c := range commands {
 		disables := c.Property == intent.DisableGateway && c.Text == current.True

@@ -18,14 +18,14 @@ import (
 	"meridian/node/members"
 )
 
-// Plan shows the plan as the cluster has it.
+// Plan returns the active plan, its primary, and the plan that each node serves.
 func (pl *Plans) Plan(context.Context) (api.PlanState, error) {
 	l, err := pl.current.Serving()
 	if err != nil {
 		return api.PlanState{}, err
 	}
 	out := api.PlanState{
-		Version: ShowVersion(l.Version), Source: pl.Config.PlanSource, Writer: pl.showWriter(),
+		Version: ShowVersion(l.Version), Source: pl.Config.PlanSource, Writer: pl.showPrimary(),
 		At: api.Instant(l.Applied), Provisional: l.Provisional(), Fork: pl.fork() != nil, Held: pl.showHeld(), Rejected: pl.showRejected(l),
 	}
 	if out.Source == "file" && out.Writer.Here {
@@ -41,10 +41,10 @@ func (pl *Plans) Plan(context.Context) (api.PlanState, error) {
 	return out, nil
 }
 
-func (pl *Plans) showWriter() api.PlanWriter {
+func (pl *Plans) showPrimary() api.PlanWriter {
 	id := pl.Writer()
 	if id == "" {
-		return api.PlanWriter{Why: "no node of the primary location has registered yet"}
+		return api.PlanWriter{Why: "no node in the primary location has registered yet"}
 	}
 	w := api.PlanWriter{Node: string(id), Name: pl.members.NameOf(id), Here: id == pl.members.Replicas.Id(), Reachable: true}
 	if r, known := pl.members.Directory().Node(intent.NodeID(id)); known {
@@ -52,14 +52,14 @@ func (pl *Plans) showWriter() api.PlanWriter {
 	}
 	switch h, known := pl.members.Replicas.Newest(); {
 	case !pl.Clustered():
-		w.Why = "it has no cluster block: it writes its plan alone"
+		w.Why = "it is a standalone node (its node file has no cluster block)"
 	case known:
-		w.Why = fmt.Sprintf("it writes term %d", h.Term)
+		w.Why = fmt.Sprintf("it writes term %d", h.Term) // compared verbatim by the compatibility checks in e2e/released
 	default:
-		w.Why = "it is the first node with a service document, preferring the primary location"
+		w.Why = "it is the first node with a service document; nodes in the primary location are preferred"
 	}
 	if pl.members.Gossip()[id].State != cluster.Alive {
-		w.Reachable, w.Why = false, w.Why+", and cannot be reached"
+		w.Reachable, w.Why = false, w.Why+", but it is unreachable"
 	}
 	return w
 }
@@ -80,11 +80,11 @@ func (pl *Plans) showHeld() *api.PlanHeld {
 	return out
 }
 
-func showRefusal(r refusal) api.PlanRefusal {
+func showRefusal(r peerRejection) api.PlanRefusal {
 	return api.PlanRefusal{Node: string(r.Node), Name: r.Name, Problems: showProblems(r.Problems)}
 }
 
-func showProblems(lines []problemLine) []api.PlanProblem {
+func showProblems(lines []documentProblem) []api.PlanProblem {
 	var out []api.PlanProblem
 	for _, p := range lines {
 		out = append(out, api.PlanProblem(p))
@@ -117,8 +117,8 @@ func (pl *Plans) planNodes(l *current.Live) []api.PlanNode {
 	return out
 }
 
-// bundleOf reads a plan from the API.
-func bundleOf(b api.Bundle) (*configs.Bundle, error) {
+// parseBundle converts a plan that was submitted through the admin API.
+func parseBundle(b api.Bundle) (*configs.Bundle, error) {
 	files := map[string][]byte{}
 	for _, f := range b.Files {
 		files[f.Path] = f.Data
@@ -127,7 +127,7 @@ func bundleOf(b api.Bundle) (*configs.Bundle, error) {
 		if data, there := files[path]; there {
 			return textfile.Decode(data)
 		}
-		return nil, fmt.Errorf("file %q: it is not among the files sent", path)
+		return nil, fmt.Errorf("file %q is referenced by the service document but was not included in the request", path)
 	})
 	if err != nil {
 		return nil, api.Errorf(api.Invalid, "%v", err)
@@ -135,9 +135,9 @@ func bundleOf(b api.Bundle) (*configs.Bundle, error) {
 	return out, nil
 }
 
-// Draft compiles a plan here. Nothing else is done with it.
+// CompileDraft compiles a plan on this node without applying it.
 func (pl *Plans) Draft(in api.Bundle) (*current.Generation, error) {
-	b, err := bundleOf(in)
+	b, err := parseBundle(in)
 	if err != nil {
 		return nil, err
 	}
@@ -148,9 +148,10 @@ func (pl *Plans) Draft(in api.Bundle) (*current.Generation, error) {
 	return g, nil
 }
 
-// CheckPlan compiles a plan here and at every node that can be reached.
+// CheckPlan compiles a plan on this node and on every reachable node, runs the safety
+// checks, and reports what would change. It applies nothing.
 func (pl *Plans) CheckPlan(ctx context.Context, in api.Bundle) (api.PlanCheck, error) {
-	b, err := bundleOf(in)
+	b, err := parseBundle(in)
 	if err != nil {
 		return api.PlanCheck{}, err
 	}
@@ -164,20 +165,21 @@ func (pl *Plans) CheckPlan(ctx context.Context, in api.Bundle) (api.PlanCheck, e
 	if len(g.Service.Warnings) == 0 {
 		out.Problems = nil
 	}
-	for _, d := range pl.dangers(before, g, nil) {
+	for _, d := range pl.runSafetyChecks(before, g, nil) {
 		out.Rules, out.OK = append(out.Rules, d.Rule+": "+d.Text), false
 	}
-	for _, r := range pl.askOthers(ctx, g) {
+	for _, r := range pl.compileOnPeers(ctx, g) {
 		out.Nodes, out.OK = append(out.Nodes, showRefusal(r)), false
 	}
 	if before != nil {
-		out.Answers, out.Hidden = current.Compare(before, g), pl.hidden(before, g)
+		out.Answers, out.Hidden = current.Compare(before, g), pl.overriddenSettings(before, g)
 	}
 	return out, nil
 }
 
-// hidden lists the settings of a plan that operators' orders override.
-func (pl *Plans) hidden(l *current.Live, g *current.Generation) []api.HiddenSetting {
+// overriddenSettings lists the settings of g that have no effect because an override
+// takes precedence.
+func (pl *Plans) overriddenSettings(l *current.Live, g *current.Generation) []api.HiddenSetting {
 	outcome := intent.Fold(g.WantedOf(pl.members.Replicas.Held()))
 	var out []api.HiddenSetting
 	for t, e := range outcome.Effective {
@@ -189,16 +191,17 @@ func (pl *Plans) hidden(l *current.Live, g *current.Generation) []api.HiddenSett
 	return out
 }
 
-// PlanDocument returns a plan; "" is the one in service.
+// PlanDocument returns the document and files of a plan. An empty version selects the
+// active plan.
 func (pl *Plans) PlanDocument(ctx context.Context, version string) (api.Bundle, error) {
 	l := pl.current.Load()
 	if l != nil && (version == "" || isNamed(l.Version, version)) {
 		return showBundle(l.Bundle, l.Version), nil
 	}
 	if version == "" {
-		return api.Bundle{}, api.Errorf(api.Unavailable, "no plan is in service yet")
+		return api.Bundle{}, api.Errorf(api.Unavailable, "this node has no active plan yet")
 	}
-	kept, err := pl.pastNamed(ctx, version)
+	kept, err := pl.documentNamed(ctx, version)
 	if err != nil {
 		return api.Bundle{}, err
 	}
@@ -209,15 +212,15 @@ func showBundle(b *configs.Bundle, v intent.PlanVersion) api.Bundle {
 	shown := ShowVersion(v)
 	out := api.Bundle{Version: &shown, Document: string(b.Document), Name: "service.json"}
 	for _, f := range b.Files {
-		out.Files = append(out.Files, api.File{Path: f.Name, SHA256: sumOf(f.Data), Data: f.Data})
+		out.Files = append(out.Files, api.File{Path: f.Name, SHA256: sha256Hex(f.Data), Data: f.Data})
 	}
 	return out
 }
 
-// PlanHistory lists the plans, newest first.
+// PlanHistory lists up to limit plans, newest first.
 func (pl *Plans) PlanHistory(_ context.Context, limit int) ([]api.PlanEntry, error) {
 	l := pl.current.Load()
-	lost := pl.lost()
+	lost := pl.unresolved()
 	var out []api.PlanEntry
 	for _, p := range slices.Backward(pl.history()) {
 		if len(out) == limit {
@@ -230,7 +233,7 @@ func (pl *Plans) PlanHistory(_ context.Context, limit int) ([]api.PlanEntry, err
 		if p.Parent.Hash != "" {
 			e.Parent = new(ShowVersion(p.Parent))
 		}
-		if slices.ContainsFunc(lost, func(o pastPlan) bool { return o.version() == p.version() }) {
+		if slices.ContainsFunc(lost, func(o historyEntry) bool { return o.version() == p.version() }) {
 			e.Restore = restoreCommand(p.version())
 		}
 		out = append(out, e)
@@ -238,20 +241,21 @@ func (pl *Plans) PlanHistory(_ context.Context, limit int) ([]api.PlanEntry, err
 	return out, nil
 }
 
-// PlanDiff compares the answers of two plans, both with the present health.
+// PlanDiff compares the documents of two plans and the DNS answers that they give with
+// the current health status.
 func (pl *Plans) PlanDiff(ctx context.Context, from, to string) (api.PlanDiff, error) {
 	l, err := pl.current.Serving()
 	if err != nil {
 		return api.PlanDiff{}, err
 	}
 	if from == "" {
-		from = pl.planBefore(l)
+		from = pl.previousVersion(l)
 	}
-	a, err := pl.compiled(ctx, from, l)
+	a, err := pl.compileVersion(ctx, from, l)
 	if err != nil {
 		return api.PlanDiff{}, err
 	}
-	b, err := pl.compiled(ctx, to, l)
+	b, err := pl.compileVersion(ctx, to, l)
 	if err != nil {
 		return api.PlanDiff{}, err
 	}
@@ -264,25 +268,26 @@ func (pl *Plans) PlanDiff(ctx context.Context, from, to string) (api.PlanDiff, e
 	}, nil
 }
 
-// compiled returns a plan compiled; "" is the one in service.
-func (pl *Plans) compiled(ctx context.Context, name string, l *current.Live) (*current.Generation, error) {
+// compileVersion compiles a plan from the history. An empty name selects the active
+// plan.
+func (pl *Plans) compileVersion(ctx context.Context, name string, l *current.Live) (*current.Generation, error) {
 	if name == "" || isNamed(l.Version, name) {
 		return l.Generation, nil
 	}
-	kept, err := pl.pastNamed(ctx, name)
+	kept, err := pl.documentNamed(ctx, name)
 	if err != nil {
 		return nil, err
 	}
 	g, err := pl.Compiler.Compile(kept.bundle, "history", kept.version, l.Generation)
 	if err != nil {
-		return nil, api.Errorf(api.Invalid, "plan %s cannot be compiled any more: %s", name, Reason(err))
+		return nil, api.Errorf(api.Invalid, "plan %s no longer compiles: %s", name, Reason(err))
 	}
 	return g, nil
 }
 
-// planBefore names the plan before the one in service; if there was none, the
-// one in service.
-func (pl *Plans) planBefore(l *current.Live) string {
+// previousVersion returns the version of the plan that preceded the active one, or ""
+// if there is none.
+func (pl *Plans) previousVersion(l *current.Live) string {
 	before := ""
 	for _, p := range pl.history() {
 		if !p.Superseded && p.version().Compare(l.Version) < 0 {

@@ -14,26 +14,26 @@ import (
 	"meridian/node/replica"
 )
 
-// proposal is a plan that is to be put into service.
+// proposal is a plan that is about to be committed.
 type proposal struct {
 	bundle *configs.Bundle
-	amend  func(*current.Live) (*configs.Bundle, error) // makes the bundle from what is in service; nil: it is set
+	amend  func(*current.Live) (*configs.Bundle, error) // if not nil, derives bundle from the active plan
 	source string
 	by     string
 	reason string
-	bypass []string // rules of dangers that are overridden
-	term   uint64   // of a promotion; 0: the present term
+	bypass []string // safety checks to skip
+	term   uint64   // new term if this is a promotion, otherwise 0
 
-	fileHash string        // of this node's file, to be remembered with the plan; may be empty
-	dismiss  *replica.Span // superseded plans that are dismissed
+	fileHash string        // hash of this node's service document, recorded with the plan; may be empty
+	dismiss  *replica.Span // superseded plans to dismiss
 }
 
 // byFile is the author of plans that were read from the primary's file.
 const byFile = "file"
 
-// commit makes a plan the newest of the service. The caller holds the turn to
-// load, and this node writes the plan. Everything that can fail is done before
-// anything live is touched.
+// commit checks a proposal and makes it the cluster's newest plan. This node must be
+// the primary, or be promoting itself, and the caller must hold the load lock. Every
+// step that can fail happens before the active plan changes.
 func (pl *Plans) commit(ctx context.Context, before *current.Live, p proposal) (api.AnswerChanges, error) {
 	v, err := pl.versionToCommit(p.term)
 	if err != nil {
@@ -43,19 +43,19 @@ func (pl *Plans) commit(ctx context.Context, before *current.Live, p proposal) (
 	if err != nil {
 		return api.AnswerChanges{}, err
 	}
-	held := &HeldPlan{At: time.Now(), Version: g.Version, Dangers: pl.dangers(before, g, p.bypass)}
+	held := &HeldPlan{At: time.Now(), Version: g.Version, Dangers: pl.runSafetyChecks(before, g, p.bypass)}
 	if len(held.Dangers) == 0 {
-		held.Refusals = pl.askOthers(ctx, g)
+		held.Refusals = pl.compileOnPeers(ctx, g)
 	}
-	if err := ctx.Err(); err != nil { // refusals may be missing
-		return api.AnswerChanges{}, api.Errorf(api.Unavailable, "nothing has changed: checking the plan at other nodes: %v", err)
+	if err := ctx.Err(); err != nil { // some peers may not have responded
+		return api.AnswerChanges{}, api.Errorf(api.Unavailable, "the plan was not applied because checking it on the other nodes was interrupted: %v", err)
 	}
 	if len(held.Dangers)+len(held.Refusals) > 0 {
 		pl.hold(held)
 		return api.AnswerChanges{}, held
 	}
 	previous, _ := pl.members.Replicas.Newest()
-	h := pl.headFor(g, before, previous, p)
+	h := pl.newHead(g, before, previous, p)
 	if p.term != 0 && p.fileHash != "" { // first, so that a crash cannot leave a primary without this record
 		pl.rememberFile(p.fileHash, p.term)
 	}
@@ -65,13 +65,13 @@ func (pl *Plans) commit(ctx context.Context, before *current.Live, p proposal) (
 	pl.held.Store(nil)
 	pl.Refused.Store(nil)
 	if p.term != 0 {
-		pl.proposed.Store(true) // the promotion has looked at the file
+		pl.proposed.Store(true) // the promotion has already read the file
 	}
 	pl.record(g, h)
-	if pl.Clustered() && previous.Version().Compare(h.Parent) > 0 { // this node could not serve it
+	if pl.Clustered() && previous.Version().Compare(h.Parent) > 0 { // this node never applied the previous head
 		pl.recordSuperseded(pl.entryFor(previous))
 	}
-	diff := pl.replace(before, g)
+	diff := pl.activate(before, g)
 	if after := pl.current.Load(); before != nil && after != nil {
 		pl.shifts.Note(h.At, current.Shift(before, after.Snapshot, g))
 	}
@@ -88,13 +88,13 @@ func (pl *Plans) noteFile(hash string, g *current.Generation) {
 		pl.rememberFile(hash, g.Version.Term)
 		pl.ignored.Store(nil)
 	case hash != "" && hash == pl.known.Hash:
-		pl.ignore(hash)
+		pl.reportIgnored(hash)
 	}
 }
 
-// headFor makes the head of g, which replaces the plan before. previous is the
-// newest head so far.
-func (pl *Plans) headFor(g *current.Generation, before *current.Live, previous replica.Head, p proposal) replica.Head {
+// newHead builds the head that announces g. before is the active plan, which g
+// replaces, and previous is the newest head so far.
+func (pl *Plans) newHead(g *current.Generation, before *current.Live, previous replica.Head, p proposal) replica.Head {
 	h := replica.Head{
 		Term: g.Version.Term, Seq: g.Version.Seq, Hash: g.Version.Hash, Writer: pl.members.Replicas.Id(), At: time.Now().UTC(),
 		By: headText(p.by), Reason: headText(p.reason), Source: headText(p.source), Resolved: pl.resolvedBy(previous, p),
@@ -112,15 +112,15 @@ func (pl *Plans) headFor(g *current.Generation, before *current.Live, previous r
 	return h
 }
 
-// headText makes a text fit into a head.
+// headText returns s as valid UTF-8, truncated to fit into a head.
 func headText(s string) string {
 	return replica.Cut(strings.ToValidUTF8(s, "\uFFFD"), replica.MaxHeadText)
 }
 
-// checkReason refuses a reason that does not fit into a head.
+// checkReason rejects a reason that does not fit into a head.
 func checkReason(reason string) error {
 	if len(reason) > replica.MaxHeadText {
-		return api.Errorf(api.Invalid, "reason %.20q…: has %d bytes in UTF-8, must have at most %d", reason, len(reason), replica.MaxHeadText)
+		return api.Errorf(api.Invalid, "reason %.20q… is %d bytes long in UTF-8; the limit is %d", reason, len(reason), replica.MaxHeadText)
 	}
 	return nil
 }
@@ -151,24 +151,24 @@ func (pl *Plans) writeHead(g *current.Generation, h replica.Head, p proposal) er
 	_, _, err = r.Plans.Write(r.Self, draft.Key, draft.Version, draft.Body)
 	_ = pl.members.Store(replica.KindPlan) // after an error, this removes the draft from disk
 	if err != nil {
-		return api.Errorf(api.Conflict, "nothing has changed because another node was promoted meanwhile; try again (%v)", err)
+		return api.Errorf(api.Conflict, "nothing was changed because another node was promoted in the meantime; try again (%v)", err)
 	}
 	return nil
 }
 
-// announceAgain writes the head of the plan in service if this node wrote that
-// plan and its head is not on disk.
-func (pl *Plans) announceAgain(ctx context.Context) {
-	if _, _, missing := pl.headMissing(); !missing || pl.take(ctx) != nil {
+// restoreHead writes the head of the active plan again if this node committed that plan
+// but has lost the head, for example in a crash.
+func (pl *Plans) restoreHead(ctx context.Context) {
+	if _, _, missing := pl.headMissing(); !missing || pl.lock(ctx) != nil {
 		return
 	}
-	defer pl.give()
+	defer pl.unlock()
 	previous, l, missing := pl.headMissing()
 	if !missing {
 		return
 	}
 	p := proposal{bundle: l.Bundle, source: l.Source, by: "restart", bypass: []string{members.RuleStored}}
-	h := pl.headFor(l.Generation, nil, previous, p)
+	h := pl.newHead(l.Generation, nil, previous, p)
 	h.Parent = previous.Version()
 	h.Lineage = previous.Ancestry().With(replica.Span{Term: h.Term, Writer: h.Writer, First: previous.Seq + 1, Last: h.Seq})
 	if err := pl.writeHead(l.Generation, h, p); err != nil {
@@ -179,10 +179,10 @@ func (pl *Plans) announceAgain(ctx context.Context) {
 	pl.members.Broadcast(replica.KindPlan, pl.headMessages()...)
 }
 
-// headMissing reports whether the plan in service is newer than the newest head
-// and belongs to this node's term as primary.
+// headMissing reports whether the active plan is newer than the newest head and belongs
+// to this node's term as primary.
 func (pl *Plans) headMissing() (h replica.Head, l *current.Live, missing bool) {
-	l = pl.current.Load() // before the head, which a commit writes first
+	l = pl.current.Load() // read first, because a commit writes the head before it applies the plan
 	h, known := pl.members.Replicas.Newest()
 	return h, l, known && l != nil && h.Writer == pl.members.Replicas.Id() && l.Version.Term == h.Term && l.Version.Seq > h.Seq
 }

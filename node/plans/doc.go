@@ -1,16 +1,22 @@
-// Package plans reads, checks, distributes and keeps plans.
+// Package plans loads, checks, distributes and stores plans. A plan is a version of the
+// service document together with the files that it references.
 //
-//	file, API or another node ─► compiled ─► dangers checked, compiled by other nodes ─► in service ─► kept on disk ─► announced
+//	file or admin API ─► compile ─► safety checks ─► compile on peers ─► commit ─► save ─► apply ─► announce
 //
-// One node writes the plan, under a term; promoting another begins the next
-// term. A plan that cannot be used, or would do something that must not happen
-// by accident, changes nothing: the last good plan stays in service without
-// limit, also after a restart.
+// One node, the primary, commits plans. Each promotion of another node starts a new
+// term. The other nodes learn of a plan through its head, a small signed record with
+// the version and hash, and then fetch and apply it (follow.go). A plan that does not
+// compile is rejected, and one that fails a safety check is held (held.go). In both
+// cases the last good plan stays active indefinitely, including after a restart
+// (lastgood.go).
 //
-// Writing the head commits a plan (commit.go): whatever can fail happens before.
-// The head names the plan's ancestors, so a node can tell that a plan in its
-// history was superseded by a promotion; all nodes then copy and report that plan
-// (superseded.go). Sequence numbers are SOA serials, and each promoted node takes
-// them from its own range (serial.go). The primary applies its file only when the
-// file changes (file.go).
+// Writing the head commits a plan, so every step that can fail comes before it
+// (commit.go). The head lists the plan's ancestors, which lets a node detect that a
+// plan in its history was superseded by a promotion. All nodes then copy and report
+// that plan (superseded.go). Sequence numbers double as SOA serials, so each promoted
+// node takes them from a separate range (serial.go). The primary applies its service
+// document only when the file changes (file.go).
+//
+// Only one plan is loaded at a time. Comments call the semaphore that ensures this the
+// load lock.
 package plans

@@ -15,13 +15,15 @@ import (
 	"meridian/node/replica"
 )
 
-// errFetching tells a plan that no node has sent from one that does not compile.
+// errFetching distinguishes a plan that could not be fetched from one that does not
+// compile.
 var errFetching = errors.New("fetching plan")
 
-// fetched returns the newest plan compiled: as it was compiled for its writer,
-// from the history on disk, or from another node.
-func (pl *Plans) fetched(ctx context.Context, h replica.Head, before *current.Live) (*current.Generation, error) {
-	if g := pl.tried.Swap(nil); g != nil && g.Version.Hash == h.Hash && g.Current() && pl.Compiler.Lists(g) {
+// compileHead returns the compiled plan that a head announces. It reuses the result of
+// the primary's compile request or the active plan if the hash matches, and fetches the
+// plan otherwise.
+func (pl *Plans) compileHead(ctx context.Context, h replica.Head, before *current.Live) (*current.Generation, error) {
+	if g := pl.precompiled.Swap(nil); g != nil && g.Version.Hash == h.Hash && g.Current() && pl.Compiler.Lists(g) {
 		return g.As(h.Version(), "cluster"), nil
 	}
 	if before != nil && before.Version.Hash == h.Hash {
@@ -34,9 +36,10 @@ func (pl *Plans) fetched(ctx context.Context, h replica.Head, before *current.Li
 	return pl.Compiler.Compile(b, "cluster", h.Version(), before.Lend())
 }
 
-// fetch gets a plan's bundle from a node that has it, its writer first.
+// fetch returns a plan's bundle from the local history, or else from another node. It
+// tries the node that committed the plan first.
 func (pl *Plans) fetch(ctx context.Context, h replica.Head) (*configs.Bundle, error) {
-	if kept, err := pl.past(h.Version()); err == nil {
+	if kept, err := pl.readArchived(h.Version()); err == nil {
 		return kept.bundle, nil
 	}
 	var sources []cluster.NodeID
@@ -52,15 +55,15 @@ func (pl *Plans) fetch(ctx context.Context, h replica.Head) (*configs.Bundle, er
 }
 
 const (
-	// hedgeDelay is how long a fetch waits for a node before it asks the next one
-	// as well. A starting node cannot wait until gossip gives up on a lost primary.
+	// hedgeDelay is how long a fetch waits for one node before it also tries the next. A
+	// starting node cannot afford to wait until gossip declares a lost primary dead.
 	hedgeDelay = 300 * time.Millisecond
-	// maxFetches limits how many nodes send one plan at the same time.
+	// maxFetches limits the concurrent requests for one plan.
 	maxFetches = 4
 )
 
-// fetchFromAny asks nodes for a plan in the given order, and returns the first
-// bundle that arrives.
+// fetchFromAny requests a plan from the sources in turn, and returns the first bundle
+// that arrives.
 func (pl *Plans) fetchFromAny(ctx context.Context, sources []cluster.NodeID, h replica.Head) (*configs.Bundle, error) {
 	type result struct {
 		bundle *configs.Bundle
@@ -93,15 +96,15 @@ func (pl *Plans) fetchFromAny(ctx context.Context, sources []cluster.NodeID, h r
 		case <-time.After(hedgeDelay):
 		}
 	}
-	slices.SortFunc(errs, func(a, b error) int { return cmp.Compare(a.Error(), b.Error()) }) // a changed text is logged again
+	slices.SortFunc(errs, func(a, b error) int { return cmp.Compare(a.Error(), b.Error()) }) // keeps the message stable, because it is logged whenever it changes
 	return nil, cmp.Or(errors.Join(errs...), errors.New("there is no other node to fetch it from"))
 }
 
-// fetchTime is how long one node may take to send a plan.
-const fetchTime = 10 * time.Second
+// fetchTimeout is how long one node may take to send a plan.
+const fetchTimeout = 10 * time.Second
 
 func (pl *Plans) fetchFrom(ctx context.Context, id cluster.NodeID, h replica.Head) (*configs.Bundle, error) {
-	ctx, cancel := context.WithTimeout(ctx, fetchTime)
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	body, err := pl.members.CallAlive(ctx, id, callPlan, []byte(h.Hash))
 	if err != nil {
@@ -112,25 +115,25 @@ func (pl *Plans) fetchFrom(ctx context.Context, id cluster.NodeID, h replica.Hea
 		return nil, err
 	}
 	if b.Hash != h.Hash {
-		return nil, fmt.Errorf("plan with hash %.12s: want %.12s", b.Hash, h.Hash)
+		return nil, fmt.Errorf("received a plan with hash %.12s instead of %.12s", b.Hash, h.Hash)
 	}
 	return b, nil
 }
 
-// handOver sends a plan's bundle to a node that requests it by its hash.
-func (pl *Plans) handOver(_ context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
+// handleFetch handles callPlan. It returns the bundle with the requested hash.
+func (pl *Plans) handleFetch(_ context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
 	hash := string(body)
 	if l := pl.current.Load(); l != nil && l.Version.Hash == hash {
 		return l.Bundle.Encode()
 	}
-	newest, _ := pl.members.Replicas.Newest() // it is on disk before it is in service
-	for _, p := range append([]pastPlan{pl.entryFor(newest)}, pl.history()...) {
+	newest, _ := pl.members.Replicas.Newest() // its document is saved before it becomes active
+	for _, p := range append([]historyEntry{pl.entryFor(newest)}, pl.history()...) {
 		if p.Hash != hash {
 			continue
 		}
-		if kept, err := pl.past(p.version()); err == nil {
+		if kept, err := pl.readArchived(p.version()); err == nil {
 			return kept.bundle.Encode()
 		}
 	}
-	return nil, fmt.Errorf("plan with hash %.12s: not here", hash)
+	return nil, fmt.Errorf("this node does not have the plan with hash %.12s", hash)
 }

@@ -14,13 +14,13 @@ import (
 // fileBlob is the state file that holds the knownFile.
 const fileBlob = "planfile"
 
-// knownFile is the content that this node's service document had when the node,
-// as the primary, last applied it or was promoted. The primary proposes its file
-// only if it differs from this: comparing it with the plan would undo every
-// change that did not come from the file.
+// knownFile identifies the content that this node's service document had when the node
+// last applied it as the primary, or was promoted. The primary proposes its file only
+// if it differs from this. Comparing the file with the active plan instead would undo
+// every change that did not come from the file.
 type knownFile struct {
 	Hash string `json:"hash"`
-	Term uint64 `json:"term"` // in which it was recorded
+	Term uint64 `json:"term"` // term in which the hash was recorded
 
 	unsaved bool
 }
@@ -28,13 +28,13 @@ type knownFile struct {
 // loadKnownFile reads the knownFile at start-up.
 func (pl *Plans) loadKnownFile() {
 	var known knownFile
-	if pl.Restore(fileBlob, "the modification time decides whether the service document has changed", base.Into(&known)) {
+	if pl.Restore(fileBlob, "modification times are used to detect changes to the service document", base.Into(&known)) {
 		pl.known = known
 	}
 }
 
-// rememberFile records the content of this node's file. The caller holds the
-// turn to load.
+// rememberFile records the hash of this node's service document. The caller must hold
+// the load lock.
 func (pl *Plans) rememberFile(hash string, term uint64) {
 	known := knownFile{Hash: hash, Term: term}
 	if !pl.Clustered() || pl.known == known {
@@ -46,8 +46,8 @@ func (pl *Plans) rememberFile(hash string, term uint64) {
 	pl.known = known
 }
 
-// fileUnchanged reports whether b, read from the primary's file, is the document
-// that the file held before. The caller holds the turn to load.
+// fileUnchanged reports whether b, read from the primary's file, is the document that
+// the file held before. The caller must hold the load lock.
 func (pl *Plans) fileUnchanged(b *configs.Bundle) bool {
 	head, committed := pl.members.Replicas.Newest()
 	switch {
@@ -61,7 +61,7 @@ func (pl *Plans) fileUnchanged(b *configs.Bundle) bool {
 	// There is no record of this term, as in the data directory of an earlier
 	// release, and the plan did not come from the file. Deployment tools renew
 	// modification times, so a document that was a plan before counts as old too.
-	wasPlan := slices.ContainsFunc(pl.history(), func(p pastPlan) bool { return p.Hash == b.Hash })
+	wasPlan := slices.ContainsFunc(pl.history(), func(p historyEntry) bool { return p.Hash == b.Hash })
 	if !wasPlan && pl.modifiedAfter(b, head.At) {
 		return false
 	}
@@ -69,8 +69,8 @@ func (pl *Plans) fileUnchanged(b *configs.Bundle) bool {
 	return true
 }
 
-// modifiedAfter reports whether the service document or a file that it names
-// was modified after t.
+// modifiedAfter reports whether the service document or a file that it references was
+// modified after t.
 func (pl *Plans) modifiedAfter(b *configs.Bundle, t time.Time) bool {
 	return slices.ContainsFunc(pl.pathsOf(b), func(path string) bool {
 		info, err := os.Stat(path)
@@ -88,7 +88,7 @@ func (pl *Plans) fileHash() (string, error) {
 		return "", err
 	}
 	if b.Document == nil {
-		return "", fmt.Errorf("%s has errors; see meridian check", pl.path)
+		return "", fmt.Errorf("%s has errors; run meridian check to list them", pl.path)
 	}
 	return b.Hash, nil
 }
@@ -103,8 +103,8 @@ func (pl *Plans) fileWarnings(plan *configs.Bundle) (hash string, warnings []api
 	hash, err := pl.fileHash()
 	switch {
 	case pl.path == "":
-		warnings = warning("plan_file_missing", "node %s has no service document (service in its node file), "+
-			"so the plan cannot be changed until it has one. Export the plan with: meridian plan show --out DIR", pl.Config.Name)
+		warnings = warning("plan_file_missing", "node %s has no service document (the service key in its node file), "+
+			"so the plan cannot be changed until you add one. To export the active plan, run: meridian plan show --out DIR", pl.Config.Name)
 	case err != nil:
 		warnings = warning("plan_file_missing", "node %s cannot use its service document: %s", pl.Config.Name, Reason(err))
 	case hash != plan.Hash:
@@ -115,20 +115,20 @@ func (pl *Plans) fileWarnings(plan *configs.Bundle) (hash string, warnings []api
 
 // staleFileAdvice explains what happens to a file of the primary that differs
 // from the plan and has not changed.
-const staleFileAdvice = "it is ignored until it changes, and the next edit replaces the whole plan. " +
-	"Update it first (meridian plan show --out DIR), or apply it as it is with meridian plan apply FILE"
+const staleFileAdvice = "the file is ignored until it changes, and the next edit will replace the whole plan. " +
+	"Update it first with meridian plan show --out DIR, or apply it unchanged with meridian plan apply FILE"
 
 func warning(rule, format string, args ...any) []api.Finding {
 	return []api.Finding{{Rule: rule, Severity: "warning", Text: fmt.Sprintf(format, args...)}}
 }
 
-// isIgnoredFile reports whether b is the content of this node's file and differs
-// from the plan in service.
+// isIgnoredFile reports whether in matches this node's service document and differs
+// from the active plan.
 func (pl *Plans) isIgnoredFile(in *api.Bundle) bool {
 	if in == nil {
 		return false
 	}
-	b, err := bundleOf(*in)
+	b, err := parseBundle(*in)
 	if err != nil || b.Hash == pl.planHash() {
 		return false
 	}
@@ -136,8 +136,9 @@ func (pl *Plans) isIgnoredFile(in *api.Bundle) bool {
 	return err == nil && hash == b.Hash
 }
 
-// ignore reports, once for each document, that this node's file is not applied.
-func (pl *Plans) ignore(hash string) {
+// reportIgnored reports that this node's service document is not applied. It does so
+// once per hash.
+func (pl *Plans) reportIgnored(hash string) {
 	if last := pl.ignored.Swap(&hash); last != nil && *last == hash {
 		return
 	}
@@ -147,11 +148,11 @@ func (pl *Plans) ignore(hash string) {
 
 func (pl *Plans) whyIgnored() string {
 	switch primary := pl.Writer(); {
-	case pl.seeded():
-		return "it is ignored because planSource is api"
+	case pl.ignoresFile():
+		return "the file is ignored because planSource is api"
 	case primary == pl.members.Replicas.Id():
 		return staleFileAdvice
 	default:
-		return "it is ignored because node " + pl.members.NameOf(primary) + " writes the plan"
+		return "the file is ignored because node " + pl.members.NameOf(primary) + " is the primary"
 	}
 }

@@ -10,41 +10,41 @@ import (
 	"meridian/node/replica"
 )
 
-// Wake has Follow check for a newer plan.
+// Wake makes Follow check for a newer plan immediately.
 func (pl *Plans) Wake() {
 	select {
-	case pl.planNews <- struct{}{}:
+	case pl.wake <- struct{}{}:
 	default:
 	}
 }
 
-// leadEvery is how often a node checks whether it has the newest plan, or has
-// to write the first.
-const leadEvery = time.Second
+// followInterval is how often a node checks whether it has the newest plan, or has to
+// commit the first one.
+const followInterval = time.Second
 
-// Follow keeps the newest plan in service at this node, and writes the first
-// one if this node has to.
+// Follow applies newer plans as their heads arrive, until ctx ends. On the primary, it
+// also commits the first plan and completes location removals.
 func (pl *Plans) Follow(ctx context.Context) {
 	now := time.Now()
 	pl.joined.Store(&now)
-	ticker := time.NewTicker(leadEvery)
+	ticker := time.NewTicker(followInterval)
 	defer ticker.Stop()
 	for {
-		pl.leadOnce(ctx)
+		pl.followOnce(ctx)
 		select {
 		case <-ctx.Done():
 			return
-		case <-pl.planNews:
+		case <-pl.wake:
 		case <-ticker.C:
 		}
 	}
 }
 
-func (pl *Plans) leadOnce(ctx context.Context) {
+func (pl *Plans) followOnce(ctx context.Context) {
 	if err := pl.TakeUp(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, ErrNotServing) {
 		pl.Log.Debug("newest plan not applied", "error", err)
 	}
-	pl.announceAgain(ctx)
+	pl.restoreHead(ctx)
 	pl.finishRemovals(ctx)
 	if !pl.shouldPropose() {
 		return
@@ -54,8 +54,8 @@ func (pl *Plans) leadOnce(ctx context.Context) {
 	}
 }
 
-// propose writes the first plan, or applies a file that was edited while this
-// node was stopped.
+// propose commits the cluster's first plan, or applies a file that was edited while
+// this node was stopped.
 func (pl *Plans) propose(ctx context.Context) error {
 	pl.syncWith(ctx, pl.members.Others()) // another node may have been promoted meanwhile
 	_ = pl.TakeUp(ctx)                    // it reports its own errors
@@ -63,99 +63,100 @@ func (pl *Plans) propose(ctx context.Context) error {
 		_, err := pl.Reload(ctx)
 		return err
 	}
-	if err := pl.take(ctx); err != nil {
+	if err := pl.lock(ctx); err != nil {
 		return err
 	}
-	defer pl.give()
+	defer pl.unlock()
 	l := pl.current.Load()
-	if l == nil || pl.committed() {
+	if l == nil || pl.hasHead() {
 		return nil
 	}
-	_, err := pl.commit(ctx, l, proposal{bundle: l.Bundle, source: l.Source, by: "restart"}) // the plan on disk takes the place of a file
+	_, err := pl.commit(ctx, l, proposal{bundle: l.Bundle, source: l.Source, by: "restart"}) // without a service document, the saved plan is used
 	return err
 }
 
-// TakeUp puts the newest known plan into service, unless it is already.
+// ApplyNewest applies the newest known plan, unless it is already active.
 func (pl *Plans) TakeUp(ctx context.Context) error {
 	if lesser := pl.members.Replicas.Fork.Swap(nil); lesser != nil {
-		pl.forkSeen(lesser.Version(), lesser.Writer)
+		pl.recordFork(lesser.Version(), lesser.Writer)
 	}
 	h, known := pl.members.Replicas.Newest()
-	if !known || pl.serves(h.Version()) {
+	if !known || pl.isApplied(h.Version()) {
 		return nil
 	}
 	if err := pl.recentFailure(h); err != nil {
 		return err
 	}
-	if err := pl.take(ctx); err != nil {
+	if err := pl.lock(ctx); err != nil {
 		return err
 	}
-	defer pl.give()
+	defer pl.unlock()
 	h, _ = pl.members.Replicas.Newest()
 	return pl.applyHead(ctx, h)
 }
 
-// applyHead puts the plan of a head into service, unless it is already. The caller
-// holds the turn to load.
+// applyHead applies the plan that a head announces, unless it is already active. The
+// caller must hold the load lock.
 func (pl *Plans) applyHead(ctx context.Context, h replica.Head) error {
-	if pl.serves(h.Version()) {
+	if pl.isApplied(h.Version()) {
 		return nil
 	}
 	before := pl.current.Load()
-	g, err := pl.fetched(ctx, h, before)
+	g, err := pl.compileHead(ctx, h, before)
 	if err == nil {
-		err = pl.locksOut(g, h.Writer)
+		err = pl.checkPrimaryTrusted(g, h.Writer)
 	}
 	if err != nil {
-		pl.refuse(h, err)
+		pl.recordApplyFailure(h, err)
 		return err
 	}
 	pl.Refused.Store(nil)
 	_ = pl.members.Store(replica.KindPlan) // first, so that after a crash this node knows who wrote its plan
 	pl.record(g, h)
-	pl.replace(before, g)
+	pl.activate(before, g)
 	return nil
 }
 
-// retryCompile is how long after a failure to compile a plan here it is tried
-// again: secrets or files that it needs may have arrived.
-const retryCompile = 15 * time.Second
+// compileRetryDelay is how long a node waits before it retries a plan that failed to
+// compile. The secrets or files that it needs may have arrived by then.
+const compileRetryDelay = 15 * time.Second
 
-// recentFailure returns why a plan failed to compile here a moment ago; nil: it was
-// not tried.
+// recentFailure returns the error with which the plan of h failed to compile within the
+// last compileRetryDelay, or nil.
 func (pl *Plans) recentFailure(h replica.Head) error {
 	r := pl.Refused.Load()
-	if r == nil || !r.wrong || r.version != h.Version() || time.Since(r.at) > retryCompile {
+	if r == nil || !r.invalid || r.version != h.Version() || time.Since(r.at) > compileRetryDelay {
 		return nil
 	}
-	return errors.New(r.why)
+	return errors.New(r.reason)
 }
 
-// serves reports whether a plan, or a newer one, is in service.
-func (pl *Plans) serves(v intent.PlanVersion) bool {
+// isApplied reports whether version v, or a newer one, is active.
+func (pl *Plans) isApplied(v intent.PlanVersion) bool {
 	l := pl.current.Load()
 	return l != nil && l.Version.Compare(v) >= 0
 }
 
-// refusedPlan is a plan that this node cannot serve.
-type refusedPlan struct {
+// applyFailure describes a committed plan that this node could not apply.
+type applyFailure struct {
 	version intent.PlanVersion
-	why     string
-	wrong   bool // it does not compile; else it could not be fetched
+	reason  string
+	invalid bool // true if it does not compile, false if it could not be fetched
 	at      time.Time
 }
 
-// refuse keeps the present plan in service and reports why.
-func (pl *Plans) refuse(h replica.Head, err error) {
+// recordApplyFailure reports that the plan of h could not be applied. The active plan
+// is unaffected.
+func (pl *Plans) recordApplyFailure(h replica.Head, err error) {
 	_, invalid := errors.AsType[configs.Problems](err)
 	wrong := invalid || !errors.Is(err, errFetching)
-	if !wrong && pl.members.Replicas.NewestAge() < fetchTime { // this node may not know yet which nodes have the plan
+	if !wrong && pl.members.Replicas.NewestAge() < fetchTimeout { // this node may not know yet which nodes have the plan
 		pl.Log.Info("newest plan not fetched yet", "serial", h.Seq, "error", err)
 		return
 	}
-	before := pl.Refused.Swap(&refusedPlan{version: h.Version(), why: Reason(err), wrong: wrong, at: time.Now()})
-	if before == nil || before.version != h.Version() || before.why != Reason(err) {
+	before := pl.Refused.Swap(&applyFailure{version: h.Version(), reason: Reason(err), invalid: wrong, at: time.Now()})
+	if before == nil || before.version != h.Version() || before.reason != Reason(err) {
 		pl.Log.Error("newest plan not applied, keeping previous", "serial", h.Seq, "error", err)
-		pl.Journal.Event("plan_refused", "plan", "plan %d cannot be served here, the last one stays: %s", h.Seq, Reason(err))
+		pl.Journal.Event("plan_refused", "plan", "this node cannot apply plan %d and is still serving the previous plan: %s", h.Seq, Reason(err))
 	}
 }

@@ -16,24 +16,24 @@ import (
 	"meridian/node/usage"
 )
 
-// HeldPlan is the error of a plan that compiles here and is still not put into
-// service.
+// HeldPlan is the error for a plan that compiles on this node but is not applied,
+// because it fails a safety check or another node cannot compile it.
 type HeldPlan struct {
 	At       time.Time
 	Version  intent.PlanVersion
 	Dangers  []current.Danger
-	Refusals []refusal
+	Refusals []peerRejection
 }
 
-// refusal are the problems that another node finds in a plan.
-type refusal struct {
-	Node     cluster.NodeID `json:"node"`
-	Name     string         `json:"name"`
-	Problems []problemLine  `json:"problems"`
+// peerRejection lists the problems that another node found in a plan.
+type peerRejection struct {
+	Node     cluster.NodeID    `json:"node"`
+	Name     string            `json:"name"`
+	Problems []documentProblem `json:"problems"`
 }
 
-// problemLine is one finding about a document.
-type problemLine struct {
+// documentProblem is one error or warning in a service document.
+type documentProblem struct {
 	File    string `json:"file,omitempty"`
 	Line    int    `json:"line,omitempty"`
 	Column  int    `json:"column,omitempty"`
@@ -42,16 +42,18 @@ type problemLine struct {
 	Warning bool   `json:"warning,omitempty"`
 }
 
-// String returns it on one line, with its place if it has one.
-func (p problemLine) String() string {
+// String formats the problem on one line, with its position if it has one.
+func (p documentProblem) String() string {
 	if p.File == "" {
 		return p.Message
 	}
 	return configs.Problem{File: p.File, Line: p.Line, Column: p.Column, Path: p.Path, Message: p.Message, Warning: p.Warning}.String()
 }
 
-// Error lists everything that holds the plan.
-func (h *HeldPlan) Error() string {
+// Error lists all the reasons why the plan is held.
+func (h *HeldPlan) Error() string { return "plan held: " + h.reasons() }
+
+func (h *HeldPlan) reasons() string {
 	var parts []string
 	for _, d := range h.Dangers {
 		parts = append(parts, d.Text+" ("+d.Rule+")")
@@ -61,18 +63,18 @@ func (h *HeldPlan) Error() string {
 			parts = append(parts, "node "+r.Name+" cannot compile it: "+p.String())
 		}
 	}
-	return "plan held: " + strings.Join(parts, "; ")
+	return strings.Join(parts, "; ")
 }
 
-// problemsOf splits an error of the compiler into its problems.
-func problemsOf(err error) []problemLine {
+// problemsOf splits a compiler error into individual problems.
+func problemsOf(err error) []documentProblem {
 	var problems configs.Problems
 	if !errors.As(err, &problems) {
-		return []problemLine{{Message: err.Error()}}
+		return []documentProblem{{Message: err.Error()}}
 	}
-	var out []problemLine
+	var out []documentProblem
 	for _, p := range problems {
-		out = append(out, problemLine{File: p.File, Line: p.Line, Column: p.Column, Path: p.Path, Message: p.Message, Warning: p.Warning})
+		out = append(out, documentProblem{File: p.File, Line: p.Line, Column: p.Column, Path: p.Path, Message: p.Message, Warning: p.Warning})
 	}
 	return out
 }
@@ -81,11 +83,11 @@ func problemsOf(err error) []problemLine {
 func (pl *Plans) hold(h *HeldPlan) {
 	pl.held.Store(h)
 	pl.Log.Error("plan held, keeping previous", "serial", h.Version.Seq, "error", h)
-	pl.Journal.Event("plan_held", "plan", "plan %d is held, nothing changes: %s", h.Version.Seq, h.Error())
+	pl.Journal.Event("plan_held", "plan", "plan %d was held, and the active plan is unchanged: %s", h.Version.Seq, h.reasons())
 }
 
-// dangers lists what a plan would do now that must not happen by accident.
-func (pl *Plans) dangers(before *current.Live, g *current.Generation, bypass []string) []current.Danger {
+// runSafetyChecks returns the safety checks that g fails, except those in bypass.
+func (pl *Plans) runSafetyChecks(before *current.Live, g *current.Generation, bypass []string) []current.Danger {
 	dangers := current.Dangers(before, g, pl.members.Replicas.Held(), pl.shifts.Lately(time.Now()), bypass)
 	if before == nil || before.Provisional() || slices.Contains(bypass, current.RuleTraffic) {
 		return dangers
@@ -93,8 +95,8 @@ func (pl *Plans) dangers(before *current.Live, g *current.Generation, bypass []s
 	return append(dangers, usage.Check(pl.Running(), pl.members, before.Generation, g)...)
 }
 
-// holdAtStart holds the document that a node without a cluster starts with, if it
-// removes something that had traffic under the saved plan. saved may be nil.
+// holdAtStart holds the document that a standalone node starts with if it removes
+// something that had traffic under the saved plan. saved may be nil.
 func (pl *Plans) holdAtStart(saved, g *current.Generation) error {
 	if saved == nil || pl.Clustered() { // a cluster checks the document when its primary commits it
 		return nil
@@ -108,31 +110,31 @@ func (pl *Plans) holdAtStart(saved, g *current.Generation) error {
 	return held
 }
 
-// askOthers has every reachable node compile a plan, and returns the problems
-// of those that cannot. Nodes keep the compiled plan, so that applying it is
-// quick.
-func (pl *Plans) askOthers(ctx context.Context, g *current.Generation) []refusal {
+// compileOnPeers sends a plan to every reachable node to compile, and returns the
+// problems that they report. Each node caches the compiled plan, so that applying it
+// later is quick.
+func (pl *Plans) compileOnPeers(ctx context.Context, g *current.Generation) []peerRejection {
 	peers := pl.members.Reachable()
 	if len(peers) == 0 {
 		return nil
 	}
 	body, err := g.Bundle.Encode()
 	if err != nil {
-		return []refusal{{Node: pl.members.Replicas.Id(), Name: pl.Config.Name, Problems: problemsOf(err)}}
+		return []peerRejection{{Node: pl.members.Replicas.Id(), Name: pl.Config.Name, Problems: problemsOf(err)}}
 	}
-	ctx, cancel := context.WithTimeout(ctx, compileTime)
+	ctx, cancel := context.WithTimeout(ctx, peerCompileTimeout)
 	defer cancel()
 	var mu sync.Mutex
-	var out []refusal
+	var out []peerRejection
 	var asked sync.WaitGroup
 	for _, peer := range peers {
 		asked.Go(func() {
 			answer, err := pl.members.CallAlive(ctx, peer.ID, callCompile, body)
-			var r refusal
+			var r peerRejection
 			if err == nil {
 				err = json.Unmarshal(answer, &r)
 			}
-			if err != nil { // the peer compiles the plan on receipt
+			if err != nil { // the peer will compile the plan when it receives the head
 				pl.Log.Warn("plan not checked by peer", "serial", g.Version.Seq, "peer", peer.Name, "error", err)
 				return
 			}
@@ -142,7 +144,7 @@ func (pl *Plans) askOthers(ctx context.Context, g *current.Generation) []refusal
 			mu.Lock()
 			defer mu.Unlock()
 			r.Node, r.Name = peer.ID, peer.Name
-			place(r.Problems, g.Bundle)
+			locateProblems(r.Problems, g.Bundle)
 			out = append(out, r)
 		})
 	}
@@ -150,9 +152,9 @@ func (pl *Plans) askOthers(ctx context.Context, g *current.Generation) []refusal
 	return out
 }
 
-// place gives problems that another node found in a plan their place in the
-// author's files: that node has only the canonical form.
-func place(found []problemLine, plan *configs.Bundle) {
+// locateProblems maps the problems that a peer found to positions in the author's
+// files. The peer has only the canonical form of the document.
+func locateProblems(found []documentProblem, plan *configs.Bundle) {
 	for i := range found {
 		if p := &found[i]; p.File == sentPlan {
 			p.File, p.Line, p.Column = plan.Place(p.Path)
@@ -160,26 +162,26 @@ func place(found []problemLine, plan *configs.Bundle) {
 	}
 }
 
-// sentPlan is the file name under which a plan from another node is compiled.
+// sentPlan is the file name used when compiling a plan from another node.
 const sentPlan = "plan"
 
-// compileTime is how long other nodes may take to compile a plan.
-const compileTime = 20 * time.Second
+// peerCompileTimeout is how long other nodes may take to compile a plan.
+const peerCompileTimeout = 20 * time.Second
 
-// compileAsked compiles a plan for its writer, and keeps it until it is
-// announced.
-func (pl *Plans) compileAsked(_ context.Context, writer cluster.NodeID, body []byte) ([]byte, error) {
+// handleCompile handles callCompile. It compiles a plan for the primary, and caches the
+// result until the plan is announced.
+func (pl *Plans) handleCompile(_ context.Context, writer cluster.NodeID, body []byte) ([]byte, error) {
 	b, err := configs.DecodeBundle(sentPlan, body)
 	var g *current.Generation
 	if err == nil {
 		g, err = pl.Compiler.Compile(b, "cluster", intent.PlanVersion{}, pl.current.Load().Lend())
 	}
 	if err == nil {
-		err = pl.locksOut(g, writer)
+		err = pl.checkPrimaryTrusted(g, writer)
 	}
 	if err != nil {
-		return json.Marshal(refusal{Problems: problemsOf(err)})
+		return json.Marshal(peerRejection{Problems: problemsOf(err)})
 	}
-	pl.tried.Store(g)
-	return json.Marshal(refusal{})
+	pl.precompiled.Store(g)
+	return json.Marshal(peerRejection{})
 }

@@ -9,13 +9,13 @@ import (
 // TestPlacedRefusals: what another node finds in a plan is reported where its author
 // wrote it; what is about no value has no place.
 func TestPlacedRefusals(t *testing.T) {
-	b, err := bundleOf(api.Bundle{Name: "mine.yaml", Document: "name: shop\nzone: gtm.example.com\nprofiles:\n  - name: shop\n    ttl: 5\n"})
+	b, err := parseBundle(api.Bundle{Name: "mine.yaml", Document: "name: shop\nzone: gtm.example.com\nprofiles:\n  - name: shop\n    ttl: 5\n"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	found := []problemLine{{File: sentPlan, Line: 1, Column: 70, Path: "profiles[0].ttl", Message: "no"}, {Message: "neither"}}
-	place(found, b)
-	held := &HeldPlan{Refusals: []refusal{{Name: "eu-1", Problems: found}}}
+	found := []documentProblem{{File: sentPlan, Line: 1, Column: 70, Path: "profiles[0].ttl", Message: "no"}, {Message: "neither"}}
+	locateProblems(found, b)
+	held := &HeldPlan{Refusals: []peerRejection{{Name: "eu-1", Problems: found}}}
 	const want = "plan held: node eu-1 cannot compile it: mine.yaml:5:10: profiles[0].ttl: no; node eu-1 cannot compile it: neither"
 	if got := held.Error(); got != want {
 		t.Errorf("got %q, want %q", got, want)

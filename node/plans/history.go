@@ -29,8 +29,8 @@ func supersededBlob(v intent.PlanVersion) string {
 	return fmt.Sprintf("%s-%.12s", historyBlob(v), v.Hash)
 }
 
-// pastPlan is an entry of the history.
-type pastPlan struct {
+// historyEntry describes one plan in the history. The document is stored separately.
+type historyEntry struct {
 	Term   uint64    `json:"term"`
 	Seq    uint64    `json:"seq"`
 	Hash   string    `json:"hash"`
@@ -42,72 +42,72 @@ type pastPlan struct {
 
 	WriterID   cluster.NodeID     `json:"writerId,omitempty"`
 	Parent     intent.PlanVersion `json:"parent,omitzero"`
-	Lineage    replica.Spans      `json:"lineage,omitempty"`    // kept only for the plan that was applied last
+	Lineage    replica.Spans      `json:"lineage,omitempty"`    // stored only for the most recently applied plan
 	Standalone bool               `json:"standalone,omitempty"` // written before the node joined a cluster
 	Superseded bool               `json:"superseded,omitempty"` // the newest plan does not descend from it
 	Resolved   bool               `json:"resolved,omitempty"`   // an operator has restored or dismissed it
 }
 
-func (p pastPlan) version() intent.PlanVersion {
+func (p historyEntry) version() intent.PlanVersion {
 	return intent.PlanVersion{Term: p.Term, Seq: p.Seq, Hash: p.Hash}
 }
 
-// historyIndex is the content of historyIndexBlob. Its entries are replaced as a
-// whole and never modified, so readers need the lock only to get the slice.
+// historyIndex is the content of historyIndexBlob. The entries are replaced as a whole
+// and never modified, so readers need the lock only to get the slice.
 type historyIndex struct {
 	// updating serializes updates, so that an older list never replaces a newer one on
 	// disk. Readers do not take it: the node's report must not wait for a slow disk.
 	updating sync.Mutex
 
-	mu       sync.Mutex // the fields are written with both locks held
-	entries  []pastPlan
-	unsaved  bool               // the last save failed
-	reviewed intent.PlanVersion // the head against which entries were last compared
-	lost     []pastPlan         // the result of lostChanges for that head
+	mu         sync.Mutex // the fields are written with both locks held
+	entries    []historyEntry
+	unsaved    bool               // the last save failed
+	reviewed   intent.PlanVersion // the head against which entries were last compared
+	unresolved []historyEntry     // the result of unresolvedPlans for that head
 }
 
 // loadHistory reads the index at start-up.
 func (pl *Plans) loadHistory() {
-	var entries []pastPlan
-	if pl.Restore(historyIndexBlob, "older plans cannot be rolled back to here", base.Into(&entries)) {
+	var entries []historyEntry
+	if pl.Restore(historyIndexBlob, "this node cannot roll back to earlier plans", base.Into(&entries)) {
 		pl.index.entries = entries
 	}
 }
 
 // history returns the list of plans, newest last. It must not be modified.
-func (pl *Plans) history() []pastPlan {
+func (pl *Plans) history() []historyEntry {
 	pl.index.mu.Lock()
 	defer pl.index.mu.Unlock()
 	return pl.index.entries
 }
 
 // entryOf returns the history entry with version v.
-func (pl *Plans) entryOf(v intent.PlanVersion) (pastPlan, bool) {
+func (pl *Plans) entryOf(v intent.PlanVersion) (historyEntry, bool) {
 	for _, p := range slices.Backward(pl.history()) {
 		if p.version() == v {
 			return p, true
 		}
 	}
-	return pastPlan{}, false
+	return historyEntry{}, false
 }
 
-// entryFor makes the history entry for a head.
-func (pl *Plans) entryFor(h replica.Head) pastPlan {
-	return pastPlan{
+// entryFor builds the history entry for a head.
+func (pl *Plans) entryFor(h replica.Head) historyEntry {
+	return historyEntry{
 		Term: h.Term, Seq: h.Seq, Hash: h.Hash, At: h.At, By: h.By, Reason: h.Reason, Writer: pl.members.NameOf(h.Writer),
 		WriterID: h.Writer, Parent: h.Parent, Standalone: !pl.Clustered(),
 	}
 }
 
-// record adds a plan to the history. It is called before the plan is served, so
-// that a node that crashes in between can still report it as superseded. The
-// caller holds the turn to load.
+// record adds a plan to the history. It is called before the plan is applied, so that a
+// node that crashes in between can still report it as superseded. The caller must hold
+// the load lock.
 func (pl *Plans) record(g *current.Generation, h replica.Head) {
-	_ = pl.archive(g) // Keep tries again, and reports a failure
+	_ = pl.archive(g) // persist tries again, and reports a failure
 	entry := pl.entryFor(h)
 	entry.Bytes, entry.Lineage = g.Bundle.Size(), h.Lineage
-	pl.updateHistory(func(all []pastPlan) []pastPlan {
-		all = slices.DeleteFunc(all, func(p pastPlan) bool { return p.version() == g.Version })
+	pl.updateHistory(func(all []historyEntry) []historyEntry {
+		all = slices.DeleteFunc(all, func(p historyEntry) bool { return p.version() == g.Version })
 		for i := range all {
 			all[i].Lineage = nil
 		}
@@ -116,13 +116,13 @@ func (pl *Plans) record(g *current.Generation, h replica.Head) {
 }
 
 // recordSuperseded adds superseded plans that this node has never served.
-func (pl *Plans) recordSuperseded(plans ...pastPlan) {
-	pl.updateHistory(func(all []pastPlan) []pastPlan {
+func (pl *Plans) recordSuperseded(plans ...historyEntry) {
+	pl.updateHistory(func(all []historyEntry) []historyEntry {
 		for _, p := range plans {
-			if slices.ContainsFunc(all, func(o pastPlan) bool { return o.version() == p.version() }) {
+			if slices.ContainsFunc(all, func(o historyEntry) bool { return o.version() == p.version() }) {
 				continue
 			}
-			at := slices.IndexFunc(all, func(o pastPlan) bool { return !o.Standalone && o.version().Compare(p.version()) > 0 })
+			at := slices.IndexFunc(all, func(o historyEntry) bool { return !o.Standalone && o.version().Compare(p.version()) > 0 })
 			if at < 0 {
 				at = len(all)
 			}
@@ -135,47 +135,46 @@ func (pl *Plans) recordSuperseded(plans ...pastPlan) {
 
 // updateHistory applies change to a copy of the entries, compares the result
 // with the newest head, saves it and reports newly superseded plans.
-func (pl *Plans) updateHistory(change func([]pastPlan) []pastPlan) {
+func (pl *Plans) updateHistory(change func([]historyEntry) []historyEntry) {
 	x := &pl.index
 	x.updating.Lock()
 	defer x.updating.Unlock()
-	lostBefore, failedBefore := x.lost, x.unsaved
-	entries, reviewed, lost := change(slices.Clone(x.entries)), x.reviewed, x.lost
+	lostBefore, failedBefore := x.unresolved, x.unsaved
+	entries, reviewed, lost := change(slices.Clone(x.entries)), x.reviewed, x.unresolved
 	if h, known := pl.members.Replicas.Newest(); known && pl.Clustered() {
 		markSuperseded(entries, h)
-		reviewed, lost = h.Version(), lostChanges(entries, h)
+		reviewed, lost = h.Version(), unresolvedPlans(entries, h)
 	}
 	var err error
 	if failedBefore || !slices.EqualFunc(x.entries, entries, sameState) {
 		err = pl.Save(historyIndexBlob, entries)
 	}
 	x.mu.Lock()
-	x.entries, x.reviewed, x.lost, x.unsaved = entries, reviewed, lost, err != nil
+	x.entries, x.reviewed, x.unresolved, x.unsaved = entries, reviewed, lost, err != nil
 	x.mu.Unlock()
 	if err != nil && !failedBefore {
 		pl.Log.Warn("plan history not saved", "error", err)
 	}
-	pl.reportLost(lostBefore, lost)
+	pl.reportSuperseded(lostBefore, lost)
 }
 
-func sameState(a, b pastPlan) bool {
+func sameState(a, b historyEntry) bool {
 	return a.version() == b.version() && a.Superseded == b.Superseded && a.Resolved == b.Resolved
 }
 
-// reviewHistory compares the history with the newest head if that has changed,
-// and repeats a save that failed.
+// reviewHistory compares the history with the newest head if the head has changed, and
+// retries a failed save.
 func (pl *Plans) reviewHistory() {
 	h, _ := pl.members.Replicas.Newest()
 	pl.index.mu.Lock()
 	due := pl.index.unsaved || pl.Clustered() && pl.index.reviewed != h.Version()
 	pl.index.mu.Unlock()
 	if due {
-		pl.updateHistory(func(all []pastPlan) []pastPlan { return all })
+		pl.updateHistory(func(all []historyEntry) []historyEntry { return all })
 	}
 }
 
-// archive saves a plan's document in the history. The caller holds the turn to
-// load.
+// archive saves a plan's document in the history. The caller must hold the load lock.
 func (pl *Plans) archive(g *current.Generation) error {
 	if g.Provisional() || pl.archived == g.Version {
 		return nil
@@ -184,7 +183,7 @@ func (pl *Plans) archive(g *current.Generation) error {
 		if !p.version().Forks(g.Version) {
 			continue
 		}
-		if other, err := pl.past(p.version()); err == nil { // its file is about to be overwritten
+		if other, err := pl.readArchived(p.version()); err == nil { // its file is about to be overwritten
 			pl.saveSuperseded(other)
 		}
 	}
@@ -199,7 +198,7 @@ func (pl *Plans) archive(g *current.Generation) error {
 }
 
 // saveSuperseded saves the document of a superseded plan.
-func (pl *Plans) saveSuperseded(p *keptPlan) {
+func (pl *Plans) saveSuperseded(p *savedPlan) {
 	data, err := encodePlan(p.version, p.source, p.bundle)
 	if err == nil {
 		err = pl.Disk.Save(supersededBlob(p.version), data)
@@ -207,8 +206,8 @@ func (pl *Plans) saveSuperseded(p *keptPlan) {
 	pl.Saved(supersededBlob(p.version), err)
 }
 
-// past reads a plan of the history from disk.
-func (pl *Plans) past(v intent.PlanVersion) (*keptPlan, error) {
+// readArchived reads the document of a plan in the history from disk.
+func (pl *Plans) readArchived(v intent.PlanVersion) (*savedPlan, error) {
 	kept, err := pl.readPlan(historyBlob(v), v)
 	if err == nil {
 		return kept, nil
@@ -219,7 +218,7 @@ func (pl *Plans) past(v intent.PlanVersion) (*keptPlan, error) {
 	return nil, fmt.Errorf("reading plan %d of term %d: %w", v.Seq, v.Term, err)
 }
 
-func (pl *Plans) readPlan(blob string, v intent.PlanVersion) (*keptPlan, error) {
+func (pl *Plans) readPlan(blob string, v intent.PlanVersion) (*savedPlan, error) {
 	saved, err := pl.Disk.Load(blob)
 	if err != nil {
 		return nil, err
@@ -234,16 +233,17 @@ func (pl *Plans) readPlan(blob string, v intent.PlanVersion) (*keptPlan, error) 
 	return kept, nil
 }
 
-// entryNamed finds a plan of the history by its version or sequence number. If
-// this node does not know the plan, it asks the others for superseded ones.
-func (pl *Plans) entryNamed(ctx context.Context, name string) (pastPlan, error) {
-	find := func() (pastPlan, bool) {
+// entryNamed finds a plan in the history by its version or sequence number. If this
+// node does not know the plan, it first copies the other nodes' lists of superseded
+// plans.
+func (pl *Plans) entryNamed(ctx context.Context, name string) (historyEntry, error) {
+	find := func() (historyEntry, bool) {
 		for _, p := range slices.Backward(pl.history()) {
 			if isNamed(p.version(), name) {
 				return p, true
 			}
 		}
-		return pastPlan{}, false
+		return historyEntry{}, false
 	}
 	pl.reviewHistory()
 	if p, found := find(); found {
@@ -253,30 +253,30 @@ func (pl *Plans) entryNamed(ctx context.Context, name string) (pastPlan, error) 
 	if p, found := find(); found {
 		return p, nil
 	}
-	return pastPlan{}, api.Errorf(api.NotFound, "plan %q: not in the history of node %s", name, pl.Config.Name)
+	return historyEntry{}, api.Errorf(api.NotFound, "plan %q is not in the history of node %s; run meridian plan history to list the versions", name, pl.Config.Name)
 }
 
 // document returns the document of a history entry, from disk or else from
 // another node.
-func (pl *Plans) document(ctx context.Context, p pastPlan) (*keptPlan, error) {
-	kept, diskErr := pl.past(p.version())
+func (pl *Plans) document(ctx context.Context, p historyEntry) (*savedPlan, error) {
+	kept, diskErr := pl.readArchived(p.version())
 	if diskErr == nil {
 		return kept, nil
 	}
 	b, err := pl.fetch(ctx, replica.Head{Term: p.Term, Seq: p.Seq, Hash: p.Hash, Writer: p.WriterID})
 	if err != nil {
-		return nil, api.Errorf(api.Unavailable, "no reachable node has the document of plan %s, which node %s wrote: %v",
+		return nil, api.Errorf(api.Unavailable, "the document of plan %s, committed by node %s, is not available on any reachable node: %v",
 			ShowVersion(p.version()).Text, cmp.Or(p.Writer, "(unknown)"), diskErr)
 	}
-	kept = &keptPlan{version: p.version(), source: "cluster", bundle: b}
+	kept = &savedPlan{version: p.version(), source: "cluster", bundle: b}
 	if p.Superseded {
 		pl.saveSuperseded(kept)
 	}
 	return kept, nil
 }
 
-// pastNamed returns the document of a plan by its version or sequence number.
-func (pl *Plans) pastNamed(ctx context.Context, name string) (*keptPlan, error) {
+// documentNamed returns the document of a plan by its version or sequence number.
+func (pl *Plans) documentNamed(ctx context.Context, name string) (*savedPlan, error) {
 	p, err := pl.entryNamed(ctx, name)
 	if err != nil {
 		return nil, err

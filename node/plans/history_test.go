@@ -10,10 +10,10 @@ import (
 func TestHistoryIsReadableDuringUpdate(t *testing.T) {
 	pl := node(t, '1')
 	read := make(chan struct{})
-	pl.updateHistory(func(all []pastPlan) []pastPlan {
+	pl.updateHistory(func(all []historyEntry) []historyEntry {
 		go func() {
 			defer close(read)
-			pl.lost()
+			pl.unresolved()
 			pl.history()
 		}()
 		select {

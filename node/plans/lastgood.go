@@ -14,7 +14,7 @@ import (
 	"meridian/node/replica"
 )
 
-// storedPlan is a plan as it is kept on disk.
+// storedPlan is the format of a plan on disk.
 type storedPlan struct {
 	Term   uint64          `json:"term,omitempty"`
 	Serial uint32          `json:"serial"`
@@ -22,16 +22,17 @@ type storedPlan struct {
 	Bundle json.RawMessage `json:"bundle"`
 }
 
-// keptPlan is the plan on disk, read but not compiled.
-type keptPlan struct {
+// savedPlan is a plan that was read from disk but has not been compiled.
+type savedPlan struct {
 	version intent.PlanVersion
 	source  string
 	bundle  *configs.Bundle
 }
 
-// lastGood reads the plan on disk; both results are nil if there is none. Its
-// serial is used even if the rest cannot be read.
-func (pl *Plans) lastGood() (*keptPlan, error) {
+// readLastGood reads the last good plan from disk. Both results are nil if there is
+// none. The serial is recorded even if the rest of the file is unusable, so that it is
+// not reused.
+func (pl *Plans) readLastGood() (*savedPlan, error) {
 	saved, known, err := pl.Load(base.PlanBlob)
 	if !known {
 		return nil, nil
@@ -45,13 +46,13 @@ func (pl *Plans) lastGood() (*keptPlan, error) {
 		return nil, fmt.Errorf("reading the last known good plan: %w", err)
 	}
 	pl.saved = kept.version
-	if saved.Previous { // the damaged file had a serial too, and has to be replaced
+	if saved.Previous { // the damaged file used the next serial, and has to be replaced
 		pl.last.Seq, pl.saved = pl.last.Seq+1, intent.PlanVersion{}
 	}
 	return kept, nil
 }
 
-func decodePlan(data []byte) (stored storedPlan, kept *keptPlan, err error) {
+func decodePlan(data []byte) (stored storedPlan, kept *savedPlan, err error) {
 	if err := json.Unmarshal(data, &stored); err != nil {
 		return stored, nil, err
 	}
@@ -60,13 +61,13 @@ func decodePlan(data []byte) (stored storedPlan, kept *keptPlan, err error) {
 		return stored, nil, err
 	}
 	v := intent.PlanVersion{Term: cmp.Or(stored.Term, 1), Seq: uint64(stored.Serial), Hash: b.Hash}
-	return stored, &keptPlan{version: v, source: stored.Source, bundle: b}, nil
+	return stored, &savedPlan{version: v, source: stored.Source, bundle: b}, nil
 }
 
-// revive compiles the plan on disk. If that is lost, or this version of the
-// program cannot compile it, it compiles the newest plan of the history that it
-// can. If there is none, both results are nil.
-func (pl *Plans) revive(kept *keptPlan) (*current.Generation, error) {
+// compileSaved compiles the last good plan. If that plan is lost, or this release
+// cannot compile it, it falls back to the newest plan in the history that compiles.
+// Both results are nil if there is no saved plan at all.
+func (pl *Plans) compileSaved(kept *savedPlan) (*current.Generation, error) {
 	var first error
 	if kept != nil {
 		g, err := pl.Compiler.Compile(kept.bundle, "disk", kept.version, nil)
@@ -77,20 +78,20 @@ func (pl *Plans) revive(kept *keptPlan) (*current.Generation, error) {
 		pl.Log.Error("last known good plan not usable", "serial", kept.version.Seq, "error", err)
 	}
 	for _, p := range slices.Backward(pl.history()) {
-		older, err := pl.past(p.version())
+		older, err := pl.readArchived(p.version())
 		if err != nil || p.Superseded || kept != nil && older.version == kept.version {
 			continue
 		}
 		if g, err := pl.Compiler.Compile(older.bundle, "disk", older.version, nil); err == nil {
 			pl.saved = older.version // the unusable plan stays on disk
-			pl.Damaged(base.PlanBlob, fmt.Sprintf("plan %d of the history is served: the last known good one cannot be used", older.version.Seq))
+			pl.Damaged(base.PlanBlob, fmt.Sprintf("the last known good plan cannot be used, so this node fell back to plan %d from its history", older.version.Seq))
 			return g, nil
 		}
 	}
 	return nil, first
 }
 
-// Keep writes a plan to disk and reports whether it is durable.
+// persist writes a plan to disk and reports whether that succeeded.
 func (pl *Plans) Keep(g *current.Generation) bool {
 	pl.lastMu.Lock()
 	pl.last.Term, pl.last.Seq = max(pl.last.Term, g.Version.Term), max(pl.last.Seq, g.Version.Seq)
@@ -100,15 +101,15 @@ func (pl *Plans) Keep(g *current.Generation) bool {
 	}
 	if err := pl.write(g); err != nil {
 		pl.Log.Error("plan not saved", "serial", g.Serial, "error", err)
-		pl.Journal.Event("plan_not_durable", "plan", "plan %d is served but not safe on disk: %v", g.Serial, err)
+		pl.Journal.Event("plan_not_durable", "plan", "plan %d is active but could not be saved to disk: %v", g.Serial, err)
 		return false
 	}
 	pl.saved = g.Version
 	return true
 }
 
-// write saves a plan in the history, unless it is provisional, and then as the
-// last good plan. If it fails, the plan is lost at a restart.
+// write saves a plan in the history, unless it is provisional, and then as the last
+// good plan. If it fails, the plan will not survive a restart.
 func (pl *Plans) write(g *current.Generation) error {
 	if err := pl.archive(g); err != nil {
 		return err
@@ -128,17 +129,17 @@ func encodePlan(v intent.PlanVersion, source string, b *configs.Bundle) ([]byte,
 	return json.Marshal(storedPlan{Term: v.Term, Serial: uint32(v.Seq), Source: source, Bundle: bundle})
 }
 
-// SaveAgain repeats failed saves of the plan in service and of the known file.
+// RetrySaves retries failed saves of the active plan and of the knownFile.
 func (pl *Plans) SaveAgain() {
-	if pl.take(context.Background()) != nil { // the node is stopping
+	if pl.lock(context.Background()) != nil { // the node is stopping
 		return
 	}
-	defer pl.give()
-	if pl.known.unsaved && !pl.over() {
+	defer pl.unlock()
+	if pl.known.unsaved && !pl.isClosed() {
 		pl.rememberFile(pl.known.Hash, pl.known.Term)
 	}
 	live := pl.current.Load()
-	if pl.over() || live == nil || live.Durable || pl.write(live.Generation) != nil {
+	if pl.isClosed() || live == nil || live.Durable || pl.write(live.Generation) != nil {
 		return
 	}
 	pl.saved = live.Version
@@ -149,10 +150,10 @@ func (pl *Plans) SaveAgain() {
 	pl.noteDurable(live, true)
 }
 
-// noteDurable records that a plan has become durable.
+// noteDurable reports that a plan has been saved after an earlier failure.
 func (pl *Plans) noteDurable(before *current.Live, durable bool) {
 	if durable && !before.Durable {
 		pl.Log.Info("plan saved", "serial", before.Serial)
-		pl.Journal.Event("plan_durable", "plan", "plan %d is safe on disk", before.Serial)
+		pl.Journal.Event("plan_durable", "plan", "plan %d has now been saved to disk", before.Serial)
 	}
 }

@@ -14,40 +14,40 @@ import (
 	"meridian/node/current"
 )
 
-// durableEvery is how often it is tried to save a plan that is not durable.
-const durableEvery = 15 * time.Second
+// saveRetryInterval is how often a failed save of the active plan is retried.
+const saveRetryInterval = 15 * time.Second
 
-// First is what a node puts into service when it starts.
+// Initial is the plan that a node starts with.
 type First struct {
-	*current.Generation // nil: nothing yet
+	*current.Generation // nil if the node has no plan yet
 	Durable             bool
-	Rejected            string // why a newer document is not served
+	Rejected            string // the reason why the service document was rejected, if it was
 }
 
-// Open reads the plan that the node starts with: the service document, else the
-// last good plan.
+// Open loads the plan that the node starts with. That is the service document if it can
+// be used, and otherwise the last good plan.
 func (pl *Plans) Open() error {
 	pl.loadHistory()
 	pl.loadKnownFile()
-	kept, keptErr := pl.lastGood()
+	kept, keptErr := pl.readLastGood()
 	if keptErr != nil {
 		pl.Log.Error("last known good plan not usable", "error", keptErr)
 		pl.Damaged(base.PlanBlob, keptErr.Error())
 	}
-	good, goodErr := pl.revive(kept)
-	if pl.Clustered() && good != nil && pl.committed() {
+	good, goodErr := pl.compileSaved(kept)
+	if pl.Clustered() && good != nil && pl.hasHead() {
 		return pl.resume(good)
 	}
-	g, err := pl.open(good)
+	g, err := pl.compileDocument(good)
 	if errors.Is(err, errNoDocument) {
-		return pl.nothing(good)
+		return pl.startWithoutDocument(good)
 	}
 	if err == nil {
 		err = pl.holdAtStart(good, g)
 	}
 	if err == nil {
-		pl.warn(g)
-		pl.first = First{Generation: g, Durable: pl.Keep(g)}
+		pl.logWarnings(g)
+		pl.initial = First{Generation: g, Durable: pl.Keep(g)}
 		pl.loads.WithLabelValues("loaded").Inc()
 		return nil
 	}
@@ -56,48 +56,49 @@ func (pl *Plans) Open() error {
 		return errors.Join(err, keptErr, goodErr)
 	}
 	pl.Log.Error("service document rejected, using saved plan", "file", pl.path, "serial", good.Serial, "error", err)
-	pl.first = First{good, pl.Keep(good), Reason(err)}
-	pl.Journal.Event("plan_rejected", "plan", "%s cannot be used, plan %d from disk is served: %s", pl.path, good.Serial, pl.first.Rejected)
+	pl.initial = First{good, pl.Keep(good), Reason(err)}
+	pl.Journal.Event("plan_rejected", "plan", "%s was rejected, so this node is serving its saved plan %d: %s", pl.path, good.Serial, pl.initial.Rejected)
 	return nil
 }
 
-// First returns the result of Open, once.
+// TakeInitial returns the plan that Open loaded and releases it, so it can be called
+// only once.
 func (pl *Plans) First() First {
-	first := pl.first
-	pl.first = First{}
+	first := pl.initial
+	pl.initial = First{}
 	return first
 }
 
-// errNoDocument is returned where there is no service document: the plan comes
-// from the other nodes.
-var errNoDocument = errors.New("no service document here")
+// errNoDocument means that the node file names no service document, so the plan has to
+// come from other nodes.
+var errNoDocument = errors.New("this node has no service document")
 
-// nothing starts without a document: with the plan on disk, else without a plan
-// until another node has one.
-func (pl *Plans) nothing(good *current.Generation) error {
+// startWithoutDocument starts with the saved plan if there is one. Otherwise the node
+// has no plan until another node provides it.
+func (pl *Plans) startWithoutDocument(good *current.Generation) error {
 	if c := pl.Config.Cluster; good == nil && c != nil && c.Pinned && !pl.HadPlan {
-		return errors.New("cluster.trust is pinned and there is no plan here: this node trusts nobody before it has one; " +
-			"for its first start give it the service document with nodeKeys (service: FILE), or start it once with trust: any")
+		return errors.New("cluster.trust is pinned, but this node has no plan yet, so it cannot trust any other node. " +
+			"For the first start, either give it a service document that lists nodeKeys (service: FILE) or set trust: any")
 	}
 	if good == nil {
 		pl.Log.Warn("plan not received yet")
 		return nil
 	}
-	pl.first.Generation = good.As(intent.PlanVersion{}, good.Source)
+	pl.initial.Generation = good.As(intent.PlanVersion{}, good.Source)
 	return nil
 }
 
-// resume starts a node of a cluster with the plan that was committed when it
-// last ran. Follow checks later whether its file has changed.
+// resume starts a cluster node with the plan that was active when it last ran. Follow
+// checks later whether the service document has changed.
 func (pl *Plans) resume(good *current.Generation) error {
-	pl.first = First{Generation: good, Durable: pl.Keep(good)}
+	pl.initial = First{Generation: good, Durable: pl.Keep(good)}
 	pl.loads.WithLabelValues("loaded").Inc()
 	return nil
 }
 
-// open compiles the service document at start: under the version on disk if it
-// is the same plan, else under the next.
-func (pl *Plans) open(good *current.Generation) (*current.Generation, error) {
+// compileDocument compiles the service document at start-up. It keeps the saved plan's
+// version if the content is the same, and takes the next version otherwise.
+func (pl *Plans) compileDocument(good *current.Generation) (*current.Generation, error) {
 	if pl.path == "" {
 		return nil, errNoDocument
 	}
@@ -108,7 +109,7 @@ func (pl *Plans) open(good *current.Generation) (*current.Generation, error) {
 	v := pl.NextVersion()
 	switch {
 	case pl.Clustered():
-		v = intent.PlanVersion{} // provisional: another node may have committed one
+		v = intent.PlanVersion{} // provisional, because another node may have committed a plan
 	case good != nil && b.Hash == good.Version.Hash:
 		v = good.Version
 	}
@@ -118,48 +119,51 @@ func (pl *Plans) open(good *current.Generation) (*current.Generation, error) {
 	return pl.Compiler.Compile(b, pl.path, v, good)
 }
 
-// Reload reads the service document and, if it can be compiled, serves it. It
-// returns the difference in answers, most changed profiles first. On an error
-// no answer changes. One load runs at a time: ctx ends the wait for another.
-// The file is ignored if another node writes the plan, or if it has not changed.
+// Reload reads the service document and applies it. It returns the changes to DNS
+// answers, with the most affected profiles first. After an error, the active plan is
+// unchanged. The file is ignored if another node is the primary, or if it has not
+// changed.
+//
+// Only one load runs at a time, and ctx limits the wait for another.
 func (pl *Plans) Reload(ctx context.Context) (api.AnswerChanges, error) {
-	if err := pl.take(ctx); err != nil {
+	if err := pl.lock(ctx); err != nil {
 		return api.AnswerChanges{}, err
 	}
-	defer pl.give()
+	defer pl.unlock()
 	before := pl.current.Load()
 	if before == nil && !pl.Clustered() || pl.path == "" {
 		return api.AnswerChanges{}, ErrNotServing
 	}
 	b, err := pl.ReadDocument(pl.path)
 	switch {
-	case pl.over(): // the node stopped while the document was read
+	case pl.isClosed(): // the node stopped while the document was read
 		return api.AnswerChanges{}, ErrNotServing
 	case err != nil:
 		pl.reject(before, err)
 		return api.AnswerChanges{}, err
 	case pl.unchanged(before, b):
-		pl.confirm(before)
+		pl.confirmUnchanged(before)
 		return api.AnswerChanges{}, nil
 	}
-	diff, err := pl.offer(ctx, before, b)
+	diff, err := pl.applyFile(ctx, before, b)
 	if err != nil {
 		pl.reject(before, err)
 	}
 	return diff, err
 }
 
-// unchanged reports whether a document is already in service, and this node
-// need not commit it either.
+// unchanged reports whether b is already the active plan and does not need to be
+// committed.
 func (pl *Plans) unchanged(before *current.Live, b *configs.Bundle) bool {
 	return before != nil && b.Hash == before.Service.Hash && (!before.Provisional() || !pl.Writes())
 }
 
-// offer puts the document of this node's file into service, if this node may do
-// that.
-func (pl *Plans) offer(ctx context.Context, before *current.Live, b *configs.Bundle) (api.AnswerChanges, error) {
+// applyFile commits this node's service document if the node is the primary, or applies
+// it provisionally if the cluster has no plan yet. Otherwise it reports the file as
+// ignored.
+func (pl *Plans) applyFile(ctx context.Context, before *current.Live, b *configs.Bundle) (api.AnswerChanges, error) {
 	switch {
-	case pl.seeded():
+	case pl.ignoresFile():
 	case pl.Writes() && pl.fileUnchanged(b):
 		pl.clearRejection(before)
 	case pl.Writes():
@@ -169,20 +173,20 @@ func (pl *Plans) offer(ctx context.Context, before *current.Live, b *configs.Bun
 		if err != nil {
 			return api.AnswerChanges{}, err
 		}
-		return pl.replace(before, g), nil
+		return pl.activate(before, g), nil
 	}
-	pl.ignore(b.Hash)
+	pl.reportIgnored(b.Hash)
 	return api.AnswerChanges{}, nil
 }
 
-// seeded reports whether the file is ignored because plans come by the API:
-// then it gives at most the first plan.
-func (pl *Plans) seeded() bool {
-	return pl.Clustered() && pl.Config.PlanSource == "api" && pl.committed()
+// ignoresFile reports whether the service document is ignored because planSource is
+// api. In that mode the file provides only the first plan.
+func (pl *Plans) ignoresFile() bool {
+	return pl.Clustered() && pl.Config.PlanSource == "api" && pl.hasHead()
 }
 
-// clearRejection ends the report of a rejected or held document when the file
-// has its earlier content again.
+// clearRejection stops reporting a rejected or held document after the file has been
+// reverted.
 func (pl *Plans) clearRejection(before *current.Live) {
 	if before != nil && before.Rejected != "" {
 		pl.held.Store(nil)
@@ -190,8 +194,8 @@ func (pl *Plans) clearRejection(before *current.Live) {
 	}
 }
 
-// confirm handles the load of a document that is already in service.
-func (pl *Plans) confirm(before *current.Live) {
+// confirmUnchanged completes the load of a document that is already the active plan.
+func (pl *Plans) confirmUnchanged(before *current.Live) {
 	pl.held.Store(nil)
 	pl.ignored.Store(nil)
 	if pl.Writes() {
@@ -200,7 +204,7 @@ func (pl *Plans) confirm(before *current.Live) {
 	pl.loads.WithLabelValues("unchanged").Inc()
 	if before.Rejected != "" {
 		pl.Log.Info("service document accepted, unchanged", "file", pl.path, "serial", before.Serial)
-		pl.Journal.Event("plan_accepted", "plan", "%s can be used again, it is plan %d, which is served", pl.path, before.Serial)
+		pl.Journal.Event("plan_accepted", "plan", "%s is valid again and matches the active plan %d", pl.path, before.Serial)
 	}
 	durable := pl.Keep(before.Generation)
 	if before.Rejected != "" || before.Durable != durable || before.Source != pl.path {
@@ -209,8 +213,8 @@ func (pl *Plans) confirm(before *current.Live) {
 	pl.noteDurable(before, durable)
 }
 
-// reject records that a document cannot be used, with one event for each
-// different reason.
+// reject records that the service document cannot be used. It emits one event for each
+// distinct reason.
 func (pl *Plans) reject(before *current.Live, err error) {
 	pl.loads.WithLabelValues("rejected").Inc()
 	why := Reason(err)
@@ -220,14 +224,14 @@ func (pl *Plans) reject(before *current.Live, err error) {
 	if now := time.Now(); before.Rejected == "" {
 		pl.rejectedAt.Store(&now)
 	}
-	if _, held := errors.AsType[*HeldPlan](err); !held { // that is reported already
+	if _, held := errors.AsType[*HeldPlan](err); !held { // hold has already reported it
 		pl.Log.Error("service document rejected, keeping previous", "file", pl.path, "error", err)
-		pl.Journal.Event("plan_rejected", "plan", "%s cannot be used, nothing changes: %s", pl.path, why)
+		pl.Journal.Event("plan_rejected", "plan", "%s was rejected, and the active plan is unchanged: %s", pl.path, why)
 	}
 	pl.current.Wait(func(p *current.Publisher) { p.Annotate(before.Source, why, p.Durable) })
 }
 
-// Reason is why a document cannot be used: the errors without the warnings.
+// Reason formats the error of a rejected document, leaving out its warnings.
 func Reason(err error) string {
 	var problems configs.Problems
 	if !errors.As(err, &problems) {
@@ -236,16 +240,16 @@ func Reason(err error) string {
 	return slices.DeleteFunc(slices.Clone(problems), func(p configs.Problem) bool { return p.Warning }).Error()
 }
 
-// warn logs the warnings of a document that can be used.
-func (pl *Plans) warn(g *current.Generation) {
+// logWarnings logs the warnings of a document that was accepted.
+func (pl *Plans) logWarnings(g *current.Generation) {
 	for _, w := range g.Service.Warnings {
 		pl.Log.Warn("service document loaded with warning", "warning", w.String())
 	}
 }
 
-// replace puts a new plan into service.
-func (pl *Plans) replace(before *current.Live, g *current.Generation) api.AnswerChanges {
-	pl.warn(g)
+// activate saves g, makes it the active plan, and returns the changes to DNS answers.
+func (pl *Plans) activate(before *current.Live, g *current.Generation) api.AnswerChanges {
+	pl.logWarnings(g)
 	var diff api.AnswerChanges
 	if before != nil {
 		diff = *current.Compare(before, g)
@@ -260,7 +264,7 @@ func (pl *Plans) replace(before *current.Live, g *current.Generation) api.Answer
 	return diff
 }
 
-// files lists the service document and the files that it names.
+// files lists the service document and the files that the active plan references.
 func (pl *Plans) files() []string {
 	if pl.path == "" {
 		return nil
@@ -271,7 +275,7 @@ func (pl *Plans) files() []string {
 	return []string{pl.path}
 }
 
-// pathsOf lists the service document and the files that b names.
+// pathsOf lists the service document and the files that b references.
 func (pl *Plans) pathsOf(b *configs.Bundle) []string {
 	out := []string{pl.path}
 	for _, f := range b.Files {
@@ -280,9 +284,9 @@ func (pl *Plans) pathsOf(b *configs.Bundle) []string {
 	return out
 }
 
-// Start reloads when the document or a file it names changes, and saves a plan
-// again that is not durable. If files cannot be watched, a signal still
-// reloads.
+// Start watches the service document and its files and reloads them when they change.
+// It also starts the tasks that retry failed saves and copy superseded plans. If the
+// files cannot be watched, a signal still triggers a reload.
 func (pl *Plans) Start() {
 	w, err := pl.System.WatchFiles(pl.files, func() { _, _ = pl.Reload(context.Background()) }, pl.Component("loader"))
 	if err != nil {
@@ -294,6 +298,6 @@ func (pl *Plans) Start() {
 			return w.Close(some)
 		})
 	}
-	pl.Every("plan on disk", durableEvery, pl.SaveAgain)
-	pl.Every("superseded plans", collectEvery, pl.collectSuperseded)
+	pl.Every("plan on disk", saveRetryInterval, pl.SaveAgain)
+	pl.Every("superseded plans", collectInterval, pl.collectSuperseded)
 }

@@ -9,7 +9,7 @@ import (
 	"meridian/node/current"
 )
 
-// Listed lists the nodes that a plan trusts.
+// TrustedNodes returns the nodes that a plan lists under nodeKeys.
 func Listed(s *configs.Service) []cluster.NodeID {
 	var out []cluster.NodeID
 	for _, k := range s.NodeKeys {
@@ -22,16 +22,16 @@ func Listed(s *configs.Service) []cluster.NodeID {
 	return out
 }
 
-// locksOut refuses a plan that does not list its writer, if trust is pinned:
-// this node could accept no plan after it. Without this check, a node that has
-// just started could be locked out for ever by an old plan, which gossip may
-// deliver late and which lacks newer keys.
-func (pl *Plans) locksOut(g *current.Generation, writer cluster.NodeID) error {
+// checkPrimaryTrusted rejects a plan that does not list its own primary when trust is
+// pinned, because this node could accept no later plan. Without this check, a node that
+// has just started could be locked out permanently by an old plan, which gossip may
+// deliver late and which does not have the newer keys.
+func (pl *Plans) checkPrimaryTrusted(g *current.Generation, writer cluster.NodeID) error {
 	c := pl.Config.Cluster
 	if !c.Pinned || writer == pl.members.Replicas.Id() || slices.Contains(Listed(g.Service), writer) {
 		return nil
 	}
 	return configs.Problems{{File: g.Source, Path: "nodeKeys", Message: fmt.Sprintf(
-		"node %s, which writes this plan, is not listed, and node %s trusts those listed only (cluster.trust: pinned): it could take no plan after this one; "+
-			"want all nodes listed, or another one to write the plan (meridian management promote)", pl.members.NameOf(writer), pl.Config.Name)}}
+		"the primary, node %s, is not listed. Node %s trusts only listed nodes (cluster.trust: pinned), so it could not accept any later plan. "+
+			"List all nodes, or make a listed node the primary with meridian management promote", pl.members.NameOf(writer), pl.Config.Name)}}
 }

@@ -6,30 +6,30 @@ import (
 	"meridian/node/base"
 )
 
-// PlanProblems reports plans that are held, refused, ignored, superseded,
-// forked or provisional.
+// Problems reports plans that are held, superseded, forked or provisional, a plan that
+// this node cannot apply, and an ignored service document.
 func (pl *Plans) PlanProblems(add base.Add) {
 	if h := pl.held.Load(); h != nil {
 		add("warning", "plan_held", "plan", "%s", h.Error())
 	}
 	if r := pl.Refused.Load(); r != nil {
-		add("critical", "plan_refused", "plan", "plan %d cannot be served here, the last one stays: %s", r.version.Seq, r.why)
+		add("critical", "plan_refused", "plan", "this node cannot apply plan %d and is still serving the previous plan: %s", r.version.Seq, r.reason)
 	}
 	if hash := pl.ignored.Load(); hash != nil && pl.planHash() != *hash {
 		add("info", "plan_file_ignored", "plan", "%s differs from the plan: %s", pl.path, pl.whyIgnored())
 	}
-	for _, p := range pl.lost() {
-		add("warning", "plan_superseded", "plan/"+ShowVersion(p.version()).Text, "%s", describeLost(p))
+	for _, p := range pl.unresolved() {
+		add("warning", "plan_superseded", "plan/"+ShowVersion(p.version()).Text, "%s", describeSuperseded(p))
 	}
 	if f := pl.fork(); f != nil {
-		add("critical", "plan_fork", "plan", "two plans of version %s were written: two nodes took themselves for the writer; the one with the greater hash is kept everywhere", f)
+		add("critical", "plan_fork", "plan", "two nodes acted as primary and committed different plans as version %s. All nodes keep the plan with the higher hash. Check that it has your changes with meridian plan show", f)
 	}
 	if l := pl.current.Load(); l != nil && pl.Clustered() && l.Provisional() && time.Since(pl.Started) > 10*settleTime {
-		add("warning", "plan_provisional", "plan", "no node has written a plan yet: this one serves its own file")
+		add("warning", "plan_provisional", "plan", "no node has committed a plan yet, so this node is serving its local service document. Check that the primary is running and reachable with meridian nodes")
 	}
 }
 
-// planHash is the hash of the plan in service; empty where there is none.
+// planHash returns the hash of the active plan, or "" if there is none.
 func (pl *Plans) planHash() string {
 	if l := pl.current.Load(); l != nil {
 		return l.Version.Hash

@@ -18,28 +18,28 @@ func (pl *Plans) Promote(ctx context.Context, node string, t api.Terms) (api.Cha
 		return api.Change{}, err
 	}
 	if !pl.Clustered() {
-		return api.Change{}, api.Errorf(api.Conflict, "this node has no cluster block: it writes its plan alone")
+		return api.Change{}, api.Errorf(api.Conflict, "there is no node to promote because this is a standalone node (its node file has no cluster block)")
 	}
 	if err := checkReason(t.Reason); err != nil {
 		return api.Change{}, err
 	}
 	id := cluster.NodeID(r.ID)
-	if err := pl.reach(ctx, id); err != nil {
+	if err := pl.checkReachable(ctx, id); err != nil {
 		return api.Change{}, api.Errorf(api.Unavailable, "node %s cannot be promoted because node %s cannot reach it (%v). "+
-			"Nothing has changed. Start it, or promote a node that meridian nodes lists as alive", r.Name, pl.Config.Name, err)
+			"Nothing was changed. Start that node, or promote one that meridian nodes lists as alive", r.Name, pl.Config.Name, err)
 	}
-	if pl.Writer() == id && pl.committed() {
+	if pl.Writer() == id && pl.hasHead() {
 		return pl.noChange(t), nil
 	}
-	out, err := pl.send(ctx, id, writeOrder{Promote: true, Terms: t})
+	out, err := pl.send(ctx, id, changeRequest{Promote: true, Terms: t})
 	if err == nil && t.DryRun {
-		out.Value = "writer " + r.Name
+		out.Value = "primary " + r.Name
 	}
 	return out, err
 }
 
-// promote makes this node the primary. It commits the newest plan that it can
-// serve under the next term.
+// promote makes this node the primary. It commits the newest plan that it can serve
+// under the next term.
 func (pl *Plans) promote(ctx context.Context, t api.Terms) (api.Change, error) {
 	pl.syncWith(ctx, pl.members.Others())
 	l := pl.current.Load()
@@ -51,15 +51,16 @@ func (pl *Plans) promote(ctx context.Context, t api.Terms) (api.Change, error) {
 	return pl.submit(ctx, proposal{source: cmp.Or(h.Source, l.Source), by: t.By, reason: t.Reason, bypass: t.Bypass, term: term}, t)
 }
 
-// catchUpTime is how long a promotion tries to fetch a plan: a part of the time
-// that the operator's call waits by default.
-const catchUpTime = 5 * time.Second
+// catchUpTimeout is how long a promotion tries to fetch the newest plan. It must be
+// well below the CLI's default timeout.
+const catchUpTimeout = 5 * time.Second
 
-// catchUp applies the newest known plan before a promotion, whose higher term
-// would undo it. If that fails the promotion continues, since the plan may be
-// lost with the old primary. It adds to out what is or may be given up.
+// catchUp applies the newest known plan before a promotion, whose higher term would
+// otherwise undo it. If that fails, the promotion continues, because the plan may have
+// been lost with the old primary. It adds warnings to out about the plans that are or
+// may be superseded.
 func (pl *Plans) catchUp(ctx context.Context, out *api.Change) {
-	ctx, cancel := context.WithTimeout(ctx, catchUpTime)
+	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
 	h, known := pl.members.Replicas.Newest()
 	if !known {
@@ -72,11 +73,11 @@ func (pl *Plans) catchUp(ctx context.Context, out *api.Change) {
 		}
 		out.Findings = append(out.Findings, warning("plan_given_up", "this promotion supersedes plan %s. To restore it afterwards, run: %s",
 			version, restoreCommand(h.Version()))...)
-		out.Notes = append(out.Notes, fmt.Sprintf("plan %s is given up, and nodes that serve it go back to the plan of %s, which cannot serve it: %s",
+		out.Notes = append(out.Notes, fmt.Sprintf("plan %s will be superseded and all nodes will revert to the active plan of %s, because that node cannot apply it: %s",
 			version, pl.Config.Name, Reason(err)))
 	}
 	if pl.members.Gossip()[h.Writer].State != cluster.Alive {
 		out.Findings = append(out.Findings, warning("primary_unreachable", "the current primary %s is unreachable. If it accepted plans after %s, "+
-			"they are given up, and status reports them as plan_superseded when it returns", pl.members.NameOf(h.Writer), version)...)
+			"they will be superseded, and status will report them as plan_superseded when that node returns", pl.members.NameOf(h.Writer), version)...)
 	}
 }

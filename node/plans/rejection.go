@@ -10,7 +10,8 @@ import (
 	"meridian/node/replica"
 )
 
-// rejection returns what is wrong with this node's document; nil: nothing.
+// rejection describes why this node's service document was rejected. It returns nil if
+// it was not.
 func (pl *Plans) rejection(l *current.Live) *replica.Rejection {
 	if l == nil || l.Rejected == "" {
 		return nil
@@ -25,11 +26,10 @@ func (pl *Plans) rejection(l *current.Live) *replica.Rejection {
 	return out
 }
 
-// rejectedAnywhere returns the document that should be in service and is not:
-// that of this node, else that of the node that writes the plan. name is the
-// name of that node. r is nil if there is none, or if this node reports it as a
-// held plan.
-func (pl *Plans) rejectedAnywhere(l *current.Live) (r *replica.Rejection, name string) {
+// findRejection returns the rejection of this node's service document, or else that of
+// the primary's, together with the node's name. r is nil if neither was rejected, or if
+// this node already reports its document as a held plan.
+func (pl *Plans) findRejection(l *current.Live) (r *replica.Rejection, name string) {
 	switch r = pl.rejection(l); {
 	case r != nil && r.Held:
 		return nil, ""
@@ -43,18 +43,19 @@ func (pl *Plans) rejectedAnywhere(l *current.Live) (r *replica.Rejection, name s
 	return pl.members.Reports()[w].Rejected, pl.members.NameOf(w)
 }
 
-// showRejected shows the document that is not in service; nil: there is none.
+// showRejected converts the result of findRejection for the admin API. It returns nil
+// if no document was rejected.
 func (pl *Plans) showRejected(l *current.Live) *api.PlanRejected {
-	r, name := pl.rejectedAnywhere(l)
+	r, name := pl.findRejection(l)
 	if r == nil {
 		return nil
 	}
 	return &api.PlanRejected{Node: name, File: r.File, Since: r.Since, Why: r.Why}
 }
 
-// RejectedProblem reports it as a problem.
+// RejectionProblems reports a rejected service document on this node or on the primary.
 func (pl *Plans) RejectedProblem(l *current.Live) []api.Problem {
-	r, name := pl.rejectedAnywhere(l)
+	r, name := pl.findRejection(l)
 	if r == nil {
 		return nil
 	}
@@ -64,20 +65,21 @@ func (pl *Plans) RejectedProblem(l *current.Live) []api.Problem {
 	}
 	return []api.Problem{{
 		Severity: "warning", Code: code, Subject: "plan", Since: api.Instant(r.Since),
-		Text: fmt.Sprintf("%s of node %s cannot be taken over since %s, and plan %d goes on being served: %s",
+		Text: fmt.Sprintf("%s on node %s has been rejected since %s, so plan %d is still active: %s",
 			r.File, name, r.Since.Format(time.RFC3339), l.Serial, strings.TrimSpace(r.Why)),
 	}}
 }
 
-// ReportPlan adds to a report which plan this node serves, and which it cannot.
+// FillReport adds the active plan, and any rejected, failed or superseded plans, to
+// this node's report.
 func (pl *Plans) ReportPlan(r *replica.Report, l *current.Live) {
 	r.Term, r.Seq, r.Hash, r.Provisional = l.Version.Term, l.Version.Seq, l.Version.Hash, l.Provisional()
 	r.Rejected = pl.rejection(l).Short()
 	if f := pl.Refused.Load(); f != nil {
-		r.Refused, r.RefusedSeq = f.why, f.version.Seq
+		r.Refused, r.RefusedSeq = f.reason, f.version.Seq
 	}
-	lost := pl.lost()
-	for _, p := range lost[:min(len(lost), maxReportedLost)] {
+	lost := pl.unresolved()
+	for _, p := range lost[:min(len(lost), maxReportedSuperseded)] {
 		r.Superseded = append(r.Superseded, p.version())
 	}
 }

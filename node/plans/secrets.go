@@ -10,8 +10,8 @@ import (
 	"meridian/node/current"
 )
 
-// Fits refuses a value of a secret with which the plan in service, or the
-// document that waits to be, could not be used.
+// CheckSecret rejects a secret value that would keep the active plan, or a rejected
+// document that is waiting to be applied, from compiling.
 func (pl *Plans) Fits(name, value string) error {
 	l := pl.current.Load()
 	if l == nil {
@@ -25,16 +25,16 @@ func (pl *Plans) Fits(name, value string) error {
 	}
 	for _, b := range documents {
 		if err := pl.Compiler.Rejects(b, name, value); err != nil {
-			return api.Errorf(api.Invalid, "secret %q: this value cannot be used: %s", name, current.Misfit(err))
+			return api.Errorf(api.Invalid, "the plan cannot use this value for secret %q: %s", name, current.Misfit(err))
 		}
 	}
 	return nil
 }
 
-// FollowSecrets compiles the plan again if a secret that it names has changed.
-// A refused plan is tried again too: it may have lacked that secret.
+// FollowSecrets recompiles the plan if a secret that it references has changed. It also
+// retries plans that failed to compile, since they may have been missing that secret.
 func (pl *Plans) FollowSecrets() {
-	if r := pl.Refused.Load(); r != nil && r.wrong {
+	if r := pl.Refused.Load(); r != nil && r.invalid {
 		pl.Refused.CompareAndSwap(r, nil)
 		pl.Wake()
 	}
@@ -46,24 +46,24 @@ func (pl *Plans) FollowSecrets() {
 		pl.Spawn(func() { pl.recompile(pl.Running()) })
 	}
 	if l.Rejected != "" {
-		pl.Spawn(pl.reread)
+		pl.Spawn(pl.retryRejected)
 	}
 }
 
-// Renew compiles the plan in service with the present secrets, and reports
-// whether it is compiled with them. It does not wait for another load beyond ctx.
+// SyncSecrets recompiles the active plan if its secrets have changed, and reports
+// whether it now uses the current values. ctx limits the wait for another load.
 func (pl *Plans) Renew(ctx context.Context) bool {
 	if l := pl.current.Load(); l != nil && !pl.Compiler.Knows(l.Generation) {
 		pl.recompile(ctx)
 	}
 	l := pl.current.Load()
-	pl.current.Flush() // FollowSecrets may have compiled it, and it may be on its way to the gateway
+	pl.current.Flush() // FollowSecrets may have recompiled it, and the gateway may not have it yet
 	return l == nil || pl.Compiler.Knows(l.Generation)
 }
 
-// reread reads a rejected document again, and repeats that while other nodes
-// refuse it: a new secret may not have reached them yet.
-func (pl *Plans) reread() {
+// retryRejected reloads a rejected document. It retries for a few seconds while other
+// nodes reject it, because a new secret may not have reached them yet.
+func (pl *Plans) retryRejected() {
 	for _, pause := range [...]time.Duration{0, 200 * time.Millisecond, time.Second, 5 * time.Second} {
 		select {
 		case <-time.After(pause):

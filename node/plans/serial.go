@@ -38,9 +38,9 @@ func nextSeq(last, term, block uint64, promotion bool) uint64 {
 	return start
 }
 
-// blockOf returns the block of a node. It follows from the node's id, so that it
-// does not change when other nodes come and go. If two ids give the same block,
-// the node that registered later takes the next free one.
+// blockOf returns the block of a node. It is derived from the node's ID, so that it
+// does not change when other nodes come and go. If two IDs give the same block, the
+// node that registered later takes the next free one.
 func blockOf(id cluster.NodeID, registered []intent.Node) uint64 {
 	taken := map[uint64]bool{}
 	assign := func(id string) uint64 {

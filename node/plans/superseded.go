@@ -15,7 +15,7 @@ import (
 
 // newestFirst returns the indexes of the cluster's plans that are not newer
 // than head, by descending version.
-func newestFirst(all []pastPlan, head replica.Head) []int {
+func newestFirst(all []historyEntry, head replica.Head) []int {
 	var order []int
 	for i := range all {
 		if !all[i].Standalone && all[i].version().Compare(head.Version()) <= 0 {
@@ -28,7 +28,7 @@ func newestFirst(all []pastPlan, head replica.Head) []int {
 
 // markSuperseded flags the entries from which head does not descend, and those
 // among them that head lists as resolved.
-func markSuperseded(all []pastPlan, head replica.Head) {
+func markSuperseded(all []historyEntry, head replica.Head) {
 	ancestry := head.Ancestry()
 	lowest := uint64(math.MaxUint64) // lowest sequence number of the ancestors so far
 	for _, i := range newestFirst(all, head) {
@@ -48,12 +48,12 @@ func markSuperseded(all []pastPlan, head replica.Head) {
 	}
 }
 
-// lostChanges returns the superseded plans that an operator has to decide about,
-// newest first. Of several plans that one node wrote in one term it returns only
-// the last, which includes the changes of the others. It leaves out plans that
-// changed nothing, and those whose document has been applied again.
-func lostChanges(all []pastPlan, head replica.Head) []pastPlan {
-	var lost []pastPlan
+// unresolvedPlans returns the superseded plans that an operator has to restore or
+// dismiss, newest first. Of several plans that one node committed in one term it
+// returns only the last, which includes the changes of the others. It leaves out plans
+// that changed nothing, and those whose document has been applied again.
+func unresolvedPlans(all []historyEntry, head replica.Head) []historyEntry {
+	var lost []historyEntry
 	var covered replica.Spans
 	applied := map[string]bool{head.Hash: true}
 	for _, i := range newestFirst(all, head) {
@@ -71,24 +71,25 @@ func lostChanges(all []pastPlan, head replica.Head) []pastPlan {
 	return lost
 }
 
-// branch is the plan and all that its writer wrote before it in the same term.
-func (p pastPlan) branch() replica.Span {
+// branch returns the span of this plan and all earlier plans that the same node
+// committed in the same term.
+func (p historyEntry) branch() replica.Span {
 	return replica.Span{Term: p.Term, Writer: p.WriterID, Last: p.Seq}
 }
 
-// lost returns the superseded plans that are neither restored nor dismissed.
-func (pl *Plans) lost() []pastPlan {
+// unresolved returns the superseded plans that are neither restored nor dismissed.
+func (pl *Plans) unresolved() []historyEntry {
 	pl.index.mu.Lock()
 	defer pl.index.mu.Unlock()
-	return pl.index.lost
+	return pl.index.unresolved
 }
 
-// reportLost logs the plans that are in now and were not in before.
-func (pl *Plans) reportLost(before, now []pastPlan) {
+// reportSuperseded logs the plans that are in now but not in before.
+func (pl *Plans) reportSuperseded(before, now []historyEntry) {
 	for _, p := range now {
-		if !slices.ContainsFunc(before, func(o pastPlan) bool { return o.version() == p.version() }) {
+		if !slices.ContainsFunc(before, func(o historyEntry) bool { return o.version() == p.version() }) {
 			pl.Log.Warn("plan superseded", "version", ShowVersion(p.version()).Text, "restore", restoreCommand(p.version()))
-			pl.Journal.Event("plan_superseded", "plan", "%s", describeLost(p))
+			pl.Journal.Event("plan_superseded", "plan", "%s", describeSuperseded(p))
 		}
 	}
 }
@@ -98,35 +99,35 @@ func restoreCommand(v intent.PlanVersion) string {
 	return "meridian plan rollback " + ShowVersion(v).Text + " --reason restore"
 }
 
-func describeLost(p pastPlan) string {
+func describeSuperseded(p historyEntry) string {
 	version, reason := ShowVersion(p.version()).Text, ""
 	if p.Reason != "" {
 		reason = fmt.Sprintf(", %.80q", p.Reason)
 	}
-	return fmt.Sprintf("plan %s (accepted by node %s at %s%s) was superseded by a plan that lacks its changes. "+
+	return fmt.Sprintf("plan %s (accepted by node %s at %s%s) was superseded by a plan that does not include its changes. "+
 		"To keep the current plan, run: meridian plan dismiss %s. To restore it, run: %s",
 		version, p.Writer, p.At.UTC().Format(time.RFC3339), reason, version, restoreCommand(p.version()))
 }
 
-// maxReportedLost limits the superseded plans that a node's report names.
-const maxReportedLost = 4
+// maxReportedSuperseded limits the superseded plans listed in a node's report.
+const maxReportedSuperseded = 4
 
-// collectEvery is how often the reports of other nodes are checked for
-// superseded plans.
-const collectEvery = time.Second
+// collectInterval is how often the reports of other nodes are checked for superseded
+// plans.
+const collectInterval = time.Second
 
-// supersededReport is one node's report of a superseded plan. Every reporting node
-// is asked, because one that missed earlier plans of that branch cannot list them.
+// supersededReport is one node's report of a superseded plan. Every reporting node is
+// contacted, because one that missed earlier plans of that branch cannot list them.
 type supersededReport struct {
 	node    cluster.NodeID
 	version intent.PlanVersion
 }
 
-// collectSuperseded copies the superseded plans that other nodes report, so that
-// every node reports them and can restore them after their writer is gone.
+// collectSuperseded copies the superseded plans that other nodes report, so that every
+// node can report and restore them even after the node that committed them is gone.
 func (pl *Plans) collectSuperseded() {
 	pl.reviewHistory()
-	if time.Since(pl.collectFailed) < collectRetry {
+	if time.Since(pl.collectFailed) < collectRetryDelay {
 		return
 	}
 	reports := pl.members.Reports()
@@ -143,9 +144,9 @@ func (pl *Plans) collectSuperseded() {
 	}
 }
 
-// collectRetry is the pause after a superseded plan could not be copied. Each
-// attempt asks every node for the document.
-const collectRetry = 5 * time.Second
+// collectRetryDelay is the delay after a superseded plan could not be copied. Each
+// attempt may request the document from every node.
+const collectRetryDelay = 5 * time.Second
 
 // collect copies one superseded plan, and reports whether this node now has it.
 func (pl *Plans) collect(ctx context.Context, from cluster.NodeID, v intent.PlanVersion) bool {
@@ -162,14 +163,14 @@ func (pl *Plans) collect(ctx context.Context, from cluster.NodeID, v intent.Plan
 
 // RollbackPlan applies an earlier or superseded plan again.
 func (pl *Plans) RollbackPlan(ctx context.Context, to string, t api.Terms) (api.Change, error) {
-	o := writeOrder{To: to, Terms: t}
+	o := changeRequest{To: to, Terms: t}
 	if p, err := pl.entryNamed(ctx, to); err == nil { // otherwise the primary may still know it
 		o.To, o.Restore = ShowVersion(p.version()).Text, p.Superseded
 		if kept, err := pl.document(ctx, p); err == nil { // the primary may have missed the plan
 			o.Bundle = new(showBundle(kept.bundle, kept.version))
 		}
 	}
-	return pl.ask(ctx, pl.Writer(), o)
+	return pl.forward(ctx, pl.Writer(), o)
 }
 
 // DismissPlan stops all nodes from reporting a superseded plan. The plan stays
@@ -184,7 +185,7 @@ func (pl *Plans) DismissPlan(ctx context.Context, version string, t api.Terms) (
 	case p.Resolved:
 		return pl.noChange(t), nil
 	}
-	return pl.ask(ctx, pl.Writer(), writeOrder{Dismiss: new(p.branch()), Terms: t})
+	return pl.forward(ctx, pl.Writer(), changeRequest{Dismiss: new(p.branch()), Terms: t})
 }
 
 // resolvedBy returns the superseded plans that are resolved once a proposal is

@@ -12,8 +12,8 @@ import (
 )
 
 func TestLostChanges(t *testing.T) {
-	plan := func(term, seq uint64, writer cluster.NodeID, hash, parentHash string) pastPlan {
-		p := pastPlan{Term: term, Seq: seq, WriterID: writer, Hash: hash}
+	plan := func(term, seq uint64, writer cluster.NodeID, hash, parentHash string) historyEntry {
+		p := historyEntry{Term: term, Seq: seq, WriterID: writer, Hash: hash}
 		p.Parent.Hash = parentHash
 		return p
 	}
@@ -26,31 +26,31 @@ func TestLostChanges(t *testing.T) {
 	afterPromotion := replica.Head{Term: 2, Seq: 2005, Hash: "Z", Writer: "b", Lineage: replica.Spans{span(1, "a", 1, 1), span(2, "b", 2000, 2005)}}
 	for _, tt := range []struct {
 		name    string
-		history []pastPlan
+		history []historyEntry
 		head    replica.Head
 		want    string
 	}{
-		{"ancestors and missed plans", []pastPlan{base, plan(2, 2001, "b", "B", "A")}, afterPromotion, ""},
-		{"the last plan of a branch", []pastPlan{base, plan(1, 2, "a", "B", "A"), plan(1, 3, "a", "C", "B")}, afterPromotion, "1.3"},
-		{"a concurrent promotion alone", []pastPlan{base, plan(2, 1000, "c", "A", "A")}, afterPromotion, ""},
-		{"plans on two branches", []pastPlan{base, plan(1, 2, "a", "B", "A"), plan(2, 1001, "c", "C", "A")}, afterPromotion, "2.1001 1.2"},
-		{"applied again", []pastPlan{base, plan(1, 2, "a", "B", "A"), plan(2, 2001, "b", "B", "A")}, afterPromotion, ""},
-		{"a lost rollback", []pastPlan{base, plan(1, 2, "a", "A", "X")}, afterPromotion, "1.2"},
-		{"two first plans", []pastPlan{plan(1, 1, "c", "C", "")}, afterPromotion, "1.1"},
-		{"an entry of an earlier release", []pastPlan{plan(1, 1, "", "A", ""), plan(1, 2, "", "B", "")}, afterPromotion, "1.2"},
-		{"a promotion by an earlier release", []pastPlan{base, plan(1, 2, "a", "B", "A")}, replica.Head{Term: 2, Seq: 2, Hash: "A", Writer: "b"}, "1.2"},
-		{"a lossless one", []pastPlan{base, plan(1, 2, "a", "B", "A")}, replica.Head{Term: 2, Seq: 4, Hash: "Z", Writer: "b"}, ""},
-		{"a head without lineage keeps the flag", []pastPlan{base, flagged}, replica.Head{Term: 3, Seq: 2006, Hash: "Z", Writer: "c"}, "1.2"},
+		{"ancestors and missed plans", []historyEntry{base, plan(2, 2001, "b", "B", "A")}, afterPromotion, ""},
+		{"the last plan of a branch", []historyEntry{base, plan(1, 2, "a", "B", "A"), plan(1, 3, "a", "C", "B")}, afterPromotion, "1.3"},
+		{"a concurrent promotion alone", []historyEntry{base, plan(2, 1000, "c", "A", "A")}, afterPromotion, ""},
+		{"plans on two branches", []historyEntry{base, plan(1, 2, "a", "B", "A"), plan(2, 1001, "c", "C", "A")}, afterPromotion, "2.1001 1.2"},
+		{"applied again", []historyEntry{base, plan(1, 2, "a", "B", "A"), plan(2, 2001, "b", "B", "A")}, afterPromotion, ""},
+		{"a lost rollback", []historyEntry{base, plan(1, 2, "a", "A", "X")}, afterPromotion, "1.2"},
+		{"two first plans", []historyEntry{plan(1, 1, "c", "C", "")}, afterPromotion, "1.1"},
+		{"an entry of an earlier release", []historyEntry{plan(1, 1, "", "A", ""), plan(1, 2, "", "B", "")}, afterPromotion, "1.2"},
+		{"a promotion by an earlier release", []historyEntry{base, plan(1, 2, "a", "B", "A")}, replica.Head{Term: 2, Seq: 2, Hash: "A", Writer: "b"}, "1.2"},
+		{"a lossless one", []historyEntry{base, plan(1, 2, "a", "B", "A")}, replica.Head{Term: 2, Seq: 4, Hash: "Z", Writer: "b"}, ""},
+		{"a head without lineage keeps the flag", []historyEntry{base, flagged}, replica.Head{Term: 3, Seq: 2006, Hash: "Z", Writer: "c"}, "1.2"},
 		{
 			"the branch wins after all",
-			[]pastPlan{base, flagged},
+			[]historyEntry{base, flagged},
 			replica.Head{Term: 3, Seq: 3000, Hash: "Z", Writer: "c", Lineage: replica.Spans{span(1, "a", 1, 2), span(3, "c", 3000, 3000)}},
 			"",
 		},
 	} {
 		markSuperseded(tt.history, tt.head)
 		var got []string
-		for _, p := range lostChanges(tt.history, tt.head) {
+		for _, p := range unresolvedPlans(tt.history, tt.head) {
 			got = append(got, p.version().String())
 		}
 		if strings.Join(got, " ") != tt.want {

@@ -13,25 +13,25 @@ import (
 	"meridian/node/members"
 )
 
-// syncReply is a node's response to callSync.
-type syncReply struct {
-	Heads      [][]byte   `json:"heads,omitempty"` // its newest head, as a signed record
-	Superseded []pastPlan `json:"superseded,omitempty"`
+// syncResponse is a node's response to callSync.
+type syncResponse struct {
+	Heads      [][]byte       `json:"heads,omitempty"` // its newest head, as a signed record
+	Superseded []historyEntry `json:"superseded,omitempty"`
 }
 
 const (
-	// maxSynced limits the superseded plans in a syncReply to the newest ones.
+	// maxSynced limits the superseded plans in a syncResponse to the newest ones.
 	maxSynced = 64
-	// syncTime is how long one node may take to respond to callSync.
-	syncTime = 5 * time.Second
-	// syncAllTime is how long a node waits when it asks all others.
-	syncAllTime = 2 * time.Second
+	// syncTimeout is how long one node may take to respond to callSync.
+	syncTimeout = 5 * time.Second
+	// syncAllTimeout is how long a node waits when it calls all the others.
+	syncAllTimeout = 2 * time.Second
 )
 
-// serveSync handles callSync.
-func (pl *Plans) serveSync(context.Context, cluster.NodeID, []byte) ([]byte, error) {
+// handleSync handles callSync.
+func (pl *Plans) handleSync(context.Context, cluster.NodeID, []byte) ([]byte, error) {
 	pl.reviewHistory()
-	var reply syncReply
+	var reply syncResponse
 	for _, p := range slices.Backward(pl.history()) {
 		if p.Superseded && len(reply.Superseded) < maxSynced {
 			reply.Superseded = append(reply.Superseded, p)
@@ -49,11 +49,11 @@ func (pl *Plans) headMessages() (messages [][]byte) {
 	return messages
 }
 
-// syncFrom gets another node's newest head and superseded plans without waiting
-// for gossip. It fails only if the node does not respond: one of an earlier
-// release responds with an error.
+// syncFrom gets another node's newest head and superseded plans without waiting for
+// gossip. An error response is not a failure, because nodes of earlier releases do not
+// know the method.
 func (pl *Plans) syncFrom(ctx context.Context, id cluster.NodeID) error {
-	ctx, cancel := context.WithTimeout(ctx, syncTime)
+	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
 	body, err := pl.members.CallAlive(ctx, id, callSync, nil)
 	if _, responded := errors.AsType[*cluster.RemoteError](err); responded {
@@ -62,17 +62,17 @@ func (pl *Plans) syncFrom(ctx context.Context, id cluster.NodeID) error {
 	if err != nil {
 		return err
 	}
-	var reply syncReply
+	var reply syncResponse
 	if err := json.Unmarshal(body, &reply); err != nil {
 		return fmt.Errorf("reading the plans of node %s: %w", pl.members.NameOf(id), err)
 	}
 	for _, message := range reply.Heads {
-		if changed, _ := pl.members.Replicas.Plans.Merge(message); changed { // gossip reports heads that are refused
+		if changed, _ := pl.members.Replicas.Plans.Merge(message); changed { // gossip reports invalid heads
 			pl.Wake()
 		}
 	}
 	head, _ := pl.members.Replicas.Newest()
-	older := slices.DeleteFunc(reply.Superseded, func(p pastPlan) bool { return p.version().Compare(head.Version()) >= 0 })
+	older := slices.DeleteFunc(reply.Superseded, func(p historyEntry) bool { return p.version().Compare(head.Version()) >= 0 })
 	if len(older) > 0 {
 		pl.recordSuperseded(older[:min(len(older), maxSynced)]...)
 	}
@@ -82,7 +82,7 @@ func (pl *Plans) syncFrom(ctx context.Context, id cluster.NodeID) error {
 // syncWith calls syncFrom for several nodes in parallel, and skips those that do
 // not respond quickly.
 func (pl *Plans) syncWith(ctx context.Context, peers []members.Registration) {
-	ctx, cancel := context.WithTimeout(ctx, syncAllTime)
+	ctx, cancel := context.WithTimeout(ctx, syncAllTimeout)
 	defer cancel()
 	var all sync.WaitGroup
 	for _, peer := range peers {

@@ -11,7 +11,7 @@ import (
 	"meridian/node/replica"
 )
 
-// ShowVersion shows a version.
+// ShowVersion converts a version for the admin API.
 func ShowVersion(v intent.PlanVersion) api.PlanVersion {
 	return api.PlanVersion{Term: v.Term, Seq: v.Seq, Hash: v.Hash, Text: fmt.Sprintf("%d.%d.%.12s", v.Term, v.Seq, v.Hash)}
 }
@@ -26,12 +26,12 @@ func isNamed(v intent.PlanVersion, name string) bool {
 // is greater than that of any plan this node has served or received.
 func (pl *Plans) NextVersion() intent.PlanVersion {
 	h, _ := pl.members.Replicas.Newest()
-	return pl.after(h, cmp.Or(h.Writer, pl.members.Replicas.Id()), 0)
+	return pl.versionAfter(h, cmp.Or(h.Writer, pl.members.Replicas.Id()), 0)
 }
 
-// after returns the version that writer uses after h. term is that of a
-// promotion, or 0.
-func (pl *Plans) after(h replica.Head, writer cluster.NodeID, term uint64) intent.PlanVersion {
+// versionAfter returns the version that primary gives to the plan after h. term is the
+// new term for a promotion, and otherwise 0.
+func (pl *Plans) versionAfter(h replica.Head, writer cluster.NodeID, term uint64) intent.PlanVersion {
 	pl.lastMu.Lock()
 	last := pl.last
 	pl.lastMu.Unlock()
@@ -40,20 +40,22 @@ func (pl *Plans) after(h replica.Head, writer cluster.NodeID, term uint64) inten
 	return v
 }
 
-// versionToCommit returns the version of the plan that this node commits next;
-// term is that of a promotion, else 0. It looks at the newest plan once: if this
-// node was suspended after it had found that it is the writer, another one may
-// have written plans that a greater version would replace.
+// versionToCommit returns the version of the plan that this node commits next. term is
+// the new term for a promotion, and otherwise 0.
+//
+// It checks the primary and derives the version from the same head. This process may
+// have been suspended since an earlier check, and another node may have committed plans
+// that a higher version would replace.
 func (pl *Plans) versionToCommit(term uint64) (intent.PlanVersion, error) {
 	h, known := pl.members.Replicas.Newest()
 	if known && term == 0 && h.Writer != pl.members.Replicas.Id() {
-		return intent.PlanVersion{}, pl.notWriter(h.Writer)
+		return intent.PlanVersion{}, pl.notPrimaryError(h.Writer)
 	}
-	return pl.after(h, pl.members.Replicas.Id(), term), nil
+	return pl.versionAfter(h, pl.members.Replicas.Id(), term), nil
 }
 
-// fork returns the version that two different plans were written with, until a
-// newer plan is in service; nil: there is none.
+// fork returns the version under which two different plans were committed. It returns
+// nil if there is no fork, or once a newer plan is active.
 func (pl *Plans) fork() *intent.PlanVersion {
 	f, l := pl.forked.Load(), pl.current.Load()
 	if f != nil && l != nil && (l.Version.Term > f.Term || l.Version.Seq > f.Seq) {
@@ -62,10 +64,10 @@ func (pl *Plans) fork() *intent.PlanVersion {
 	return f
 }
 
-// forkSeen records that two plans were written with one version.
-func (pl *Plans) forkSeen(v intent.PlanVersion, other cluster.NodeID) {
+// recordFork reports that two different plans were committed under the same version.
+func (pl *Plans) recordFork(v intent.PlanVersion, other cluster.NodeID) {
 	if before := pl.forked.Swap(&v); before == nil || *before != v {
 		pl.Log.Error("conflicting plans have one version", "version", v.String(), "writer", pl.members.NameOf(other))
-		pl.Journal.Event("plan_fork", "plan", "two plans of version %s were written, one by node %s: the one with the greater hash is kept everywhere", v, pl.members.NameOf(other))
+		pl.Journal.Event("plan_fork", "plan", "two different plans were committed as version %s, one of them by node %s. All nodes keep the plan with the higher hash", v, pl.members.NameOf(other))
 	}
 }

@@ -18,31 +18,31 @@ import (
 )
 
 const (
-	// enoughQueries is how many have to be known for a forecast to be made of them.
-	enoughQueries = 2000
-	// maxClients is how many different clients one name server returns.
+	// minQueries is the number of observed queries needed to base a forecast on them.
+	minQueries = 2000
+	// maxClients limits the distinct clients that one name server returns.
 	maxClients = 4000
-	// clientsTime is how long one node may take to return its clients.
-	clientsTime = 2 * time.Second
+	// clientsTimeout is how long one node may take to return its clients.
+	clientsTimeout = 2 * time.Second
 )
 
-// callClients has a name server return who asked it.
+// callClients is the RPC method that returns a name server's recent clients.
 const callClients = "clients"
 
-// asked is who asked a name server.
-type asked struct {
+// clientSample is the response to callClients.
+type clientSample struct {
 	Clients []forecast.Clients
 	Queries uint64
-	Age     time.Duration // of the first of them: clocks differ
+	Age     time.Duration // age of the oldest query; not a timestamp, because clocks differ
 }
 
-// clientsAsked returns who asked this name server.
-func (f *Forecasts) clientsAsked(context.Context, cluster.NodeID, []byte) ([]byte, error) {
+// handleClients handles callClients.
+func (f *Forecasts) handleClients(context.Context, cluster.NodeID, []byte) ([]byte, error) {
 	if f.DNS == nil {
 		return nil, fmt.Errorf("node %s has no DNS server", f.members.Config.Name)
 	}
 	all, since, n := f.DNS.Asked()
-	out := &asked{Queries: n}
+	out := &clientSample{Queries: n}
 	if n > 0 {
 		out.Age = time.Since(since)
 	}
@@ -58,11 +58,11 @@ func clientsOf(all []dnsserver.Asked) []forecast.Clients {
 	return out
 }
 
-// clients returns the clients that a forecast is made of: those that asked all
-// name servers, or where they are too few, people by country.
+// clients returns the client population for a forecast. It consists of the recent
+// clients of all name servers or, if there are too few, of Internet users by country.
 func (f *Forecasts) clients(ctx context.Context, l *current.Live) ([]forecast.Clients, api.ForecastClients) {
 	servers := slices.DeleteFunc(f.members.Registered(), func(r members.Registration) bool { return !r.Has(intent.RoleDNS) })
-	answers, failed := members.AskAll[asked](ctx, f.members, servers, callClients, nil, clientsTime, f.clientsAsked)
+	answers, failed := members.AskAll[clientSample](ctx, f.members, servers, callClients, nil, clientsTimeout, f.handleClients)
 	about := api.ForecastClients{Source: "asked", Missing: slices.Sorted(maps.Keys(failed))}
 	var all []forecast.Clients
 	var age time.Duration
@@ -72,8 +72,8 @@ func (f *Forecasts) clients(ctx context.Context, l *current.Live) ([]forecast.Cl
 	if about.Queries > 0 {
 		about.Since = api.Instant(time.Now().Add(-age).Truncate(time.Second))
 	}
-	if about.Queries < enoughQueries {
-		about.Source, all = "population", people(l)
+	if about.Queries < minQueries {
+		about.Source, all = "population", defaultPopulation(l)
 	}
 	all = forecast.Merged(all)
 	about.Networks = len(all)

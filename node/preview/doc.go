@@ -1,7 +1,8 @@
-// Package preview answers what a change would do to clients:
+// Package preview forecasts how a change would move clients between endpoints, without
+// making the change.
 //
-//	who asked every name server ─► clients ┐
-//	orders and plan as they would be ──────┴► package forecast ─► admin API
+//	recent clients of all name servers ──────┐
+//	plan and overrides after the change ─────┴► routing/forecast ─► admin API
 //
-// The snapshot after the change is made as that of a dry run. Nothing is changed.
+// The snapshot after the change is computed in the same way as for a dry run.
 package preview

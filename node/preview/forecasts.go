@@ -22,7 +22,7 @@ import (
 	"meridian/routing/geo"
 )
 
-// Forecasts makes forecasts at one node. It implements admin.ForecastSource.
+// Forecasts computes forecasts. It implements admin.ForecastSource.
 type Forecasts struct {
 	members *members.Members
 	current *current.Publisher
@@ -35,20 +35,20 @@ type Forecasts struct {
 // New makes the forecasts of a node.
 func New(m *members.Members, c *current.Publisher, o *overrides.Orders, p *plans.Plans, l *load.Load) *Forecasts {
 	f := &Forecasts{members: m, current: c, orders: o, plans: p, load: l}
-	m.Handle(callClients, f.clientsAsked)
+	m.Handle(callClients, f.handleClients)
 	return f
 }
 
-// maxProfiles is how many profiles a forecast has: those asked for most.
+// maxProfiles limits a forecast to the most queried profiles.
 const maxProfiles = 200
 
-// Forecast returns what a scenario does to clients.
+// Forecast returns the effect of a scenario on clients.
 func (f *Forecasts) Forecast(ctx context.Context, s api.Scenario) (api.Forecast, error) {
 	l, err := f.current.Serving()
 	if err != nil {
 		return api.Forecast{}, err
 	}
-	g, commands, err := f.supposed(l, &s)
+	g, commands, err := f.resolveScenario(l, &s)
 	if err != nil {
 		return api.Forecast{}, err
 	}
@@ -57,7 +57,7 @@ func (f *Forecasts) Forecast(ctx context.Context, s api.Scenario) (api.Forecast,
 		return api.Forecast{}, err
 	}
 	clients, about := f.clients(ctx, l)
-	profiles, left := profilesOf(l, g, clients)
+	profiles, left := selectProfiles(l, g, clients)
 	out := forecast.Make(&forecast.Input{
 		Before:   forecast.Side{Snapshot: l.Snapshot, Times: l.Times()},
 		After:    forecast.Side{Snapshot: after, Times: g.Times()},
@@ -71,13 +71,13 @@ func (f *Forecasts) Forecast(ctx context.Context, s api.Scenario) (api.Forecast,
 		}
 	}
 	if left > 0 {
-		out.Warnings = append(out.Warnings, "left out: "+api.Counted(left, "profile")+" that fewer clients ask for")
+		out.Warnings = append(out.Warnings, "this forecast omits "+api.Counted(left, "profile")+" with the fewest queries")
 	}
 	return *out, nil
 }
 
-// supposed returns the plan of a scenario, and its orders.
-func (f *Forecasts) supposed(l *current.Live, s *api.Scenario) (g *current.Generation, commands []intent.Command, err error) {
+// resolveScenario returns the plan and the override commands that a scenario describes.
+func (f *Forecasts) resolveScenario(l *current.Live, s *api.Scenario) (g *current.Generation, commands []intent.Command, err error) {
 	g = l.Generation
 	if s.Plan != nil {
 		if g, err = f.plans.Draft(*s.Plan); err != nil {
@@ -93,14 +93,14 @@ func (f *Forecasts) supposed(l *current.Live, s *api.Scenario) (g *current.Gener
 				return nil, nil, g.NoLocation(name)
 			}
 			if to.text == current.False && slices.Contains(s.Disable, name) {
-				return nil, nil, api.Errorf(api.Invalid, "location %q: want it disabled or enabled, not both", name)
+				return nil, nil, api.Errorf(api.Invalid, "location %q cannot be both disabled and enabled", name)
 			}
 			commands = append(commands, intent.Command{Object: intent.LocationObject(name), Property: intent.DisableGateway, Text: to.text})
 		}
 	}
 	weights := map[routing.EndpointID]int{}
 	for i := range s.Endpoints {
-		more, err := endpointOrders(g, &s.Endpoints[i], weights)
+		more, err := endpointCommands(g, &s.Endpoints[i], weights)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -114,13 +114,13 @@ func (f *Forecasts) supposed(l *current.Live, s *api.Scenario) (g *current.Gener
 	return g, commands, nil
 }
 
-// endpointOrders returns the orders for what a scenario says of an endpoint, and
-// enters its weight.
-func endpointOrders(g *current.Generation, e *api.ScenarioEndpoint, weights map[routing.EndpointID]int) ([]intent.Command, error) {
+// endpointCommands returns the override commands for one endpoint of a scenario, and
+// adds its new weight to weights.
+func endpointCommands(g *current.Generation, e *api.ScenarioEndpoint, weights map[routing.EndpointID]int) ([]intent.Command, error) {
 	path := e.Profile + "/" + e.Endpoint
 	at, known := g.Structure.ProfileID(routing.ProfileName(e.Profile))
 	if !known {
-		return nil, api.Errorf(api.NotFound, "endpoint %q: no profile %q: want one of %s", path, e.Profile, configs.Listed(profileNames(g)))
+		return nil, api.Errorf(api.NotFound, "endpoint %q refers to unknown profile %q; known profiles are %s", path, e.Profile, configs.Listed(profileNames(g)))
 	}
 	p := &g.Service.Plan.Profiles[at]
 	i := slices.IndexFunc(p.Endpoints, func(o routing.Endpoint) bool { return string(o.Name) == e.Endpoint })
@@ -129,11 +129,11 @@ func endpointOrders(g *current.Generation, e *api.ScenarioEndpoint, weights map[
 		for j := range p.Endpoints {
 			names = append(names, string(p.Endpoints[j].Name))
 		}
-		return nil, api.Errorf(api.NotFound, "endpoint %q: profile %s has no such endpoint%s: want one of %s", path, p.Name, configs.Meant(e.Endpoint, names), configs.Listed(names))
+		return nil, api.Errorf(api.NotFound, "endpoint %q is not in profile %s%s; known endpoints are %s", path, p.Name, configs.Meant(e.Endpoint, names), configs.Listed(names))
 	}
 	if e.Weight > 0 {
 		if p.Method != routing.Weighted {
-			return nil, api.Errorf(api.Invalid, "endpoint %q: a weight has no effect, because profile %s is %s: want one that is Weighted", path, p.Name, p.Method)
+			return nil, api.Errorf(api.Invalid, "a weight has no effect on endpoint %q because profile %s uses %s routing; weights apply only to Weighted profiles", path, p.Name, p.Method)
 		}
 		id, _ := g.EndpointOf(path)
 		weights[id] = e.Weight
@@ -141,7 +141,7 @@ func endpointOrders(g *current.Generation, e *api.ScenarioEndpoint, weights map[
 	switch e.State {
 	case "":
 		if e.Weight == 0 {
-			return nil, api.Errorf(api.Invalid, "endpoint %q: want a state or a weight", path)
+			return nil, api.Errorf(api.Invalid, "endpoint %q needs a state or a weight", path)
 		}
 		return nil, nil
 	case "enabled", "disabled":
@@ -153,43 +153,44 @@ func endpointOrders(g *current.Generation, e *api.ScenarioEndpoint, weights map[
 		out = append(out, intent.Command{Object: intent.TargetObject(string(target)), Property: intent.Verdict, Text: e.State})
 	}
 	if len(out) == 0 {
-		return nil, api.Errorf(api.Invalid, "endpoint %q: it is not probed itself, so it cannot be %s: want enabled or disabled", path, e.State)
+		return nil, api.Errorf(api.Invalid, "endpoint %q cannot be marked %s because it has no health check; use enabled or disabled instead", path, e.State)
 	}
 	return out, nil
 }
 
-// profileNames lists the profiles that are not those of single places.
+// profileNames lists all profiles except those generated for a single location or node.
 func profileNames(g *current.Generation) (out []string) {
 	for i := range g.Service.Plan.Profiles {
-		if name := g.Service.Plan.Profiles[i].Name; !ofPlace(name) {
+		if name := g.Service.Plan.Profiles[i].Name; !isPlaceProfile(name) {
 			out = append(out, string(name))
 		}
 	}
 	return out
 }
 
-// ofPlace reports whether a profile is the own name of a location or a node. Such
-// a name is for operators, and other regions do not matter to it.
-func ofPlace(name routing.ProfileName) bool {
+// isPlaceProfile reports whether a profile was generated to address a single location
+// or node. Such names are meant for operators, and changes in other regions do not
+// affect them.
+func isPlaceProfile(name routing.ProfileName) bool {
 	_, word, _ := strings.Cut(string(name), ".")
 	return slices.Contains([]string{"regional", "direct", "internal", "node"}, word)
 }
 
-// profilesOf lists the profiles to show, in plan order, and how many are left out:
-// those that clients ask for, that of the gateways, and those that no other refers
-// to.
-func profilesOf(l *current.Live, g *current.Generation, clients []forecast.Clients) (out []routing.ProfileName, left int) {
+// selectProfiles returns the profiles to show, in plan order, and the number that were
+// omitted because of maxProfiles. It selects the profiles that clients query, the
+// gateway profile, and those that are not nested in another.
+func selectProfiles(l *current.Live, g *current.Generation, clients []forecast.Clients) (out []routing.ProfileName, left int) {
 	asked := map[routing.ProfileName]float64{}
 	for i := range clients {
 		asked[clients[i].Profile] += clients[i].Weight
 	}
 	known := map[routing.ProfileName]bool{}
-	for _, plan := range []*current.Generation{g, l.Generation} { // a new plan may lack some
-		below := referredTo(plan.Service.Plan.Profiles)
+	for _, plan := range []*current.Generation{g, l.Generation} { // the new plan may remove profiles
+		below := nestedProfiles(plan.Service.Plan.Profiles)
 		for i := range plan.Service.Plan.Profiles {
 			name := plan.Service.Plan.Profiles[i].Name
 			own := !below[name] || asked[name] > 0 || string(name) == l.Service.Name
-			if own && !ofPlace(name) && !known[name] {
+			if own && !isPlaceProfile(name) && !known[name] {
 				known[name], out = true, append(out, name)
 			}
 		}
@@ -205,13 +206,13 @@ func profilesOf(l *current.Live, g *current.Generation, clients []forecast.Clien
 	return slices.DeleteFunc(out, func(name routing.ProfileName) bool { return !known[name] }), len(most) - maxProfiles
 }
 
-// referredTo returns the profiles that are endpoints of others, but for those of
-// places.
-func referredTo(profiles []routing.Profile) map[routing.ProfileName]bool {
+// nestedProfiles returns the profiles that are endpoints of other profiles. References
+// from place profiles are ignored.
+func nestedProfiles(profiles []routing.Profile) map[routing.ProfileName]bool {
 	out := map[routing.ProfileName]bool{}
 	for i := range profiles {
 		for j := range profiles[i].Endpoints {
-			if t := &profiles[i].Endpoints[j].Target; t.Kind == routing.TargetProfile && !ofPlace(profiles[i].Name) {
+			if t := &profiles[i].Endpoints[j].Target; t.Kind == routing.TargetProfile && !isPlaceProfile(profiles[i].Name) {
 				out[t.Profile] = true
 			}
 		}
@@ -219,9 +220,9 @@ func referredTo(profiles []routing.Profile) map[routing.ProfileName]bool {
 	return out
 }
 
-// loads returns how much the gateways of each location have to do, and what they
-// can by the last of the plans that has the location. Memory does not follow the
-// clients, so it does not count.
+// loads returns the load and capacity of each location's gateways. The capacity comes
+// from the last of the services that has the location. Memory use is ignored because it
+// does not move with the clients.
 func (f *Forecasts) loads(now time.Time, services ...*configs.Service) map[routing.LocationName]forecast.Load {
 	used, gateways := map[routing.LocationName]float64{}, map[routing.LocationName]float64{}
 	reports, rates := f.members.Reports(), f.load.ClientRates()
@@ -251,7 +252,8 @@ func (f *Forecasts) loads(now time.Time, services ...*configs.Service) map[routi
 	return out
 }
 
-// people are the clients where too few have asked.
-func people(l *current.Live) []forecast.Clients {
+// defaultPopulation returns Internet users by country, for when too few queries have
+// been observed.
+func defaultPopulation(l *current.Live) []forecast.Clients {
 	return forecast.Population(l.Structure.Clients(), geo.Users())
 }

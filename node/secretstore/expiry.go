@@ -9,8 +9,8 @@ import (
 	"meridian/node/base"
 )
 
-// Expiring warns before the last token of an admin expires, after which nobody
-// could change anything over TCP, and explains how to regain access.
+// TokenProblems warns before the last admin token expires, after which nobody could
+// administer the node over TCP, and explains how to regain access.
 func (st *Store) Expiring(now time.Time, add base.Add) {
 	c := &st.Config.Admin
 	var admins []secret.Token
@@ -29,13 +29,13 @@ func (st *Store) Expiring(now time.Time, add base.Add) {
 	}
 	last := slices.MaxFunc(admins, func(a, b secret.Token) int { return a.Expires.Compare(b.Expires) })
 	left, at := last.Expires.Sub(now), last.Expires.UTC().Format(time.RFC3339)
-	socket := "unix://" + cmp.Or(c.Socket, "SOCKET (give admin.socket in the node file first)")
+	socket := "unix://" + cmp.Or(c.Socket, "SOCKET (set admin.socket in the node file first)")
 	switch {
 	case left <= 0:
-		add("critical", "admin_token_expired", "token/"+string(last.Name), "the last token of an admin expired at %s: over TCP nobody can change plan, secrets or tokens; "+
-			"as root on this machine: meridian --server %s token create NAME --role admin", at, socket)
+		add("critical", "admin_token_expired", "token/"+string(last.Name), "the last admin token expired at %s, so the plan, secrets and tokens can no longer be changed over TCP. "+
+			"To create a new one, run as root on this machine: meridian --server %s token create NAME --role admin", at, socket)
 	case left < min(base.ExpiresSoon, last.Expires.Sub(last.Created)/5):
-		add("warning", "admin_token_expires", "token/"+string(last.Name), "the last token of an admin expires at %s: make another before: meridian token create NAME --role admin; "+
-			"afterwards only root on this machine can: --server %s", at, socket)
+		add("warning", "admin_token_expires", "token/"+string(last.Name), "the last admin token expires at %s. Create another before then: meridian token create NAME --role admin. "+
+			"After that, only root on this machine can create one, using --server %s", at, socket)
 	}
 }

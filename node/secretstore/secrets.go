@@ -30,7 +30,7 @@ func (st *Store) Secrets(context.Context) ([]api.Secret, error) {
 
 func (st *Store) showSecret(s *secret.Secret) api.Secret {
 	out := api.Secret{Name: string(s.Name), Kind: "value", Version: int(s.Version), Created: s.Created.UTC(), By: s.By} //nolint:gosec // counts changes
-	out.Used = st.placesOf(out.Name)
+	out.Used = st.referencesTo(out.Name)
 	if st.ring.Load() == nil {
 		out.Fingerprint = "unknown: this node has no node.secretsKeyFile"
 		return out
@@ -44,22 +44,22 @@ func (st *Store) showSecret(s *secret.Secret) api.Secret {
 	return out
 }
 
-// SetSecret makes a new version of a secret. If value is nil it is a random one
-// of printable characters, which only the result contains. It refuses a value
-// with which no plan could be served, and a random one for a secret that
-// neither exists nor is named by the plan.
+// SetSecret stores a new version of a secret. If value is nil, it generates a random
+// printable value and returns it in the result. It rejects a value that the plan cannot
+// use. It also refuses to generate a value for a name that neither exists nor appears
+// in the plan, since that is probably a typo.
 func (st *Store) SetSecret(ctx context.Context, name string, value []byte, t api.Terms) (api.Change, error) {
 	parsed, err := secret.ParseName(name)
 	if err != nil {
 		return api.Change{}, api.Errorf(api.Invalid, "%v", err)
 	}
 	if st.ring.Load() == nil {
-		return api.Change{}, api.Errorf(api.Conflict, "node %s keeps no secrets: give node.secretsKeyFile in its node file", st.Config.Name)
+		return api.Change{}, api.Errorf(api.Conflict, "node %s cannot store secrets because it has no encryption key; set node.secretsKeyFile in its node file", st.Config.Name)
 	}
 	made := ""
 	if value == nil {
-		if !st.hasSecret(name) && len(st.placesOf(name)) == 0 {
-			return api.Change{}, api.Errorf(api.NotFound, "secret %q: there is none of that name, and the plan names none; see meridian secret list", name)
+		if !st.hasSecret(name) && len(st.referencesTo(name)) == 0 {
+			return api.Change{}, api.Errorf(api.NotFound, "secret %q does not exist and is not referenced by the plan; run meridian secret list to see the names", name)
 		}
 		made = rand.Text() + rand.Text()
 		value = []byte(made)
@@ -82,7 +82,7 @@ func (st *Store) Put(ctx context.Context, name secret.Name, value []byte, t api.
 	if err != nil {
 		return api.Change{}, api.Errorf(api.Invalid, "%v", err)
 	}
-	return st.keepSecret(ctx, key, replica.Sealed{Secret: &s}, t)
+	return st.commit(ctx, key, replica.Sealed{Secret: &s}, t)
 }
 
 func (st *Store) hasSecret(name string) bool {
@@ -91,26 +91,26 @@ func (st *Store) hasSecret(name string) bool {
 	})
 }
 
-// placesOf lists where the plan in service names a secret.
-func (st *Store) placesOf(name string) []string {
+// referencesTo lists the places where the active plan references a secret.
+func (st *Store) referencesTo(name string) []string {
 	if l := st.current.Load(); l != nil {
 		return l.Service.SecretPlaces[name]
 	}
 	return nil
 }
 
-// DeleteSecret deletes a secret at all nodes.
+// DeleteSecret deletes a secret on all nodes, unless the plan references it.
 func (st *Store) DeleteSecret(ctx context.Context, name string, t api.Terms) (api.Change, error) {
-	if places := st.placesOf(name); len(places) > 0 {
-		return api.Change{}, api.Errorf(api.Conflict, "secret %q: the plan names it at %s: change the plan first, or set another value", name, strings.Join(places, ", "))
+	if places := st.referencesTo(name); len(places) > 0 {
+		return api.Change{}, api.Errorf(api.Conflict, "secret %q cannot be deleted because the plan references it at %s; remove the references first, or set a new value instead", name, strings.Join(places, ", "))
 	}
 	for _, e := range st.members.Replicas.Secrets.Of(replica.SecretPrefix + name) {
 		if s := e.Value.Secret; s != nil && !s.Deleted {
 			gone := secret.Delete(s.Name, st.origin(replica.SecretPrefix+name, t))
-			return st.keepSecret(ctx, replica.SecretPrefix+name, replica.Sealed{Secret: &gone}, t)
+			return st.commit(ctx, replica.SecretPrefix+name, replica.Sealed{Secret: &gone}, t)
 		}
 	}
-	return api.Change{}, api.Errorf(api.NotFound, "secret %q: there is none of that name", name)
+	return api.Change{}, api.Errorf(api.NotFound, "secret %q does not exist; run meridian secret list to see the names", name)
 }
 
 // Value returns the newest value of a secret.
@@ -128,14 +128,14 @@ func (st *Store) Value(name string) (value string, ok bool) {
 	return "", false
 }
 
-// Missing reports secrets that the plan names and that are missing, or whose
-// new values it cannot use.
+// SecretProblems reports secrets that the plan references but that are missing or have
+// values that it cannot use.
 func (st *Store) Missing(l *current.Live, add base.Add) {
 	if why := st.plans.Outdated.Load(); why != nil {
-		add("warning", "plan_not_renewed", "plan", "requests are served with the secrets as they were: %s", *why)
+		add("warning", "plan_not_renewed", "plan", "the plan cannot use the latest secret values, so requests are served with the previous ones: %s", *why)
 	}
 	for _, name := range slices.Sorted(maps.Keys(l.Lacks)) {
-		add("critical", "secret_missing", "secret/"+name, "%s names the secret %s, and %s: what needs it is not served. Set it: meridian secret set %s < FILE",
+		add("critical", "secret_missing", "secret/"+name, "%s references the secret %s, but %s, so everything that depends on it is unavailable. To set it, run: meridian secret set %s < FILE",
 			strings.Join(l.Service.SecretPlaces[name], ", "), name, l.Lacks[name], name)
 	}
 }

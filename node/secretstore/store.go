@@ -19,8 +19,8 @@ import (
 	"meridian/node/replica"
 )
 
-// Store keeps the secrets and the tokens of a service. It implements
-// admin.SecretSource, admin.TokenSource and admin.Authenticator.
+// Store manages the secrets and tokens of a service. It implements admin.SecretSource,
+// admin.TokenSource and admin.Authenticator.
 type Store struct {
 	*base.Base
 	members  *members.Members
@@ -29,12 +29,12 @@ type Store struct {
 	plans    *plans.Plans
 	loopback func() bool // reports whether the admin API can be reached from this machine only
 
-	ring     atomic.Pointer[secret.Ring] // nil: this node cannot decrypt secrets
+	ring     atomic.Pointer[secret.Ring] // nil if this node has no keys
 	tokens   atomic.Pointer[secret.Tokens]
 	tokensMu sync.Mutex // held while tokens are replaced
 }
 
-// Ring returns the keys that encrypt secrets; nil: this node has none.
+// Ring returns the keys that encrypt secrets, or nil if this node has none.
 func (st *Store) Ring() *secret.Ring { return st.ring.Load() }
 
 // New makes the secrets of a node.
@@ -45,7 +45,7 @@ func New(d *delivery.Delivery, c *current.Publisher, p *plans.Plans, loopback fu
 // Open reads the keys that encrypt secrets, and loads the tokens on disk.
 func (st *Store) Open() error {
 	st.ReadTokens()
-	return st.Spare(base.Part{Subject: "node.secretsKeyFile", Without: "no secret can be opened", Get: func() error {
+	return st.Spare(base.Part{Subject: "node.secretsKeyFile", Without: "secrets cannot be decrypted", Get: func() error {
 		ring, err := openRing(st.Config)
 		if err == nil {
 			st.ring.Store(ring)
@@ -55,7 +55,8 @@ func (st *Store) Open() error {
 	}})
 }
 
-// openRing reads the keys that encrypt secrets; nil: there are none.
+// openRing reads the keys that encrypt secrets. It returns nil if no key file is
+// configured.
 func openRing(c *configs.Node) (*secret.Ring, error) {
 	if c.SecretsKeyFile == "" {
 		return nil, nil
@@ -76,13 +77,13 @@ func openRing(c *configs.Node) (*secret.Ring, error) {
 	return &ring, nil
 }
 
-// Changed applies the present tokens, and has the plan updated.
+// Changed reloads the tokens, and recompiles the plan if its secrets have changed.
 func (st *Store) Changed() {
 	st.ReadTokens()
 	st.plans.FollowSecrets()
 }
 
-// origin describes who makes the next version under a key, and when.
+// origin returns the metadata for the next version of a key.
 func (st *Store) origin(key string, t api.Terms) secret.Origin {
 	version := uint64(0)
 	for _, e := range st.members.Replicas.Secrets.Of(key) {
@@ -91,8 +92,8 @@ func (st *Store) origin(key string, t api.Terms) secret.Origin {
 	return secret.Origin{Version: version + 1, At: time.Now().UTC(), By: t.By, Author: string(st.members.Replicas.Id())}
 }
 
-// keepSecret signs, stores and distributes a version.
-func (st *Store) keepSecret(ctx context.Context, key string, item replica.Sealed, t api.Terms) (api.Change, error) {
+// commit signs, stores and delivers a new version of a secret or token.
+func (st *Store) commit(ctx context.Context, key string, item replica.Sealed, t api.Terms) (api.Change, error) {
 	out := api.Change{
 		Kind: kindOfKey(key), Object: key, At: time.Now().UTC(), By: t.By, Reason: t.Reason,
 		Node: st.Config.Name, Wait: t.Wait, DryRun: t.DryRun, Reached: true,

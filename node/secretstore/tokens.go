@@ -15,7 +15,7 @@ import (
 )
 
 func (st *Store) ReadTokens() {
-	st.tokensMu.Lock() // else an older list could replace a newer one
+	st.tokensMu.Lock() // so that an older list cannot replace a newer one
 	defer st.tokensMu.Unlock()
 	tokens := secret.NewTokens(st.liveTokens())
 	st.tokens.Store(&tokens)
@@ -59,11 +59,11 @@ func (st *Store) Tokens(context.Context) ([]api.Token, error) {
 	return out, nil
 }
 
-// administered refuses a change of tokens that would leave no admin token, if
-// the caller could not make one afterwards either: it came over loopback, which
-// is closed as soon as there is any token, or with a token. gone is the token
-// to be deleted; empty: one is added.
-func (st *Store) administered(gone secret.Name, t api.Terms) error {
+// checkAdminRemains rejects a token change that would lock the caller out because no
+// admin token remains. That applies to callers that use a token, and to those on
+// loopback, which stops being trusted as soon as any token exists. gone is the token to
+// delete, or empty if a non-admin token is being added.
+func (st *Store) checkAdminRemains(gone secret.Name, t api.Terms) error {
 	if t.By != "loopback" && !strings.HasPrefix(t.By, "token:") {
 		return nil
 	}
@@ -72,13 +72,13 @@ func (st *Store) administered(gone secret.Name, t api.Terms) error {
 	case slices.ContainsFunc(left, func(k secret.Token) bool { return k.Role == secret.Admin && k.Live(time.Now()) }):
 		return nil
 	case gone == "":
-		return api.Errorf(api.Conflict, "no token is an admin's yet, and with this one nobody could change plan, secrets or tokens any more: "+
-			"make one first: meridian token create admin --role admin > admin.token")
+		return api.Errorf(api.Conflict, "there is no admin token yet. Creating this token would turn on authentication, and nobody could change the plan, secrets or tokens. "+
+			"Create an admin token first: meridian token create admin --role admin > admin.token")
 	case len(left) == 0 && st.openOnLoopback():
 		return nil
 	}
-	return api.Errorf(api.Conflict, "token %q is the last one of an admin, and without it nobody could change plan, secrets or tokens any more: "+
-		"make another first: meridian token create NAME --role admin, or delete it over the socket of the node", gone)
+	return api.Errorf(api.Conflict, "token %q is the last admin token; without it, nobody could change the plan, secrets or tokens. "+
+		"Create another first (meridian token create NAME --role admin), or delete it through the node's Unix socket", gone)
 }
 
 // openOnLoopback reports whether every caller on this machine is an admin while
@@ -88,23 +88,23 @@ func (st *Store) openOnLoopback() bool {
 	return !c.AuthRequired && c.ClientCAs == "" && st.loopback()
 }
 
-// DeleteToken deletes a token at all nodes.
+// DeleteToken deletes a token on all nodes.
 func (st *Store) DeleteToken(ctx context.Context, name string, t api.Terms) (api.Change, error) {
 	for _, e := range st.members.Replicas.Secrets.Of(replica.TokenPrefix + name) {
 		if old := e.Value.Token; old != nil && !old.Deleted {
-			if err := st.administered(old.Name, t); err != nil {
+			if err := st.checkAdminRemains(old.Name, t); err != nil {
 				return api.Change{}, err
 			}
 			gone := *old
 			o := st.origin(replica.TokenPrefix+name, t)
 			gone.Version, gone.By, gone.Author, gone.Deleted = o.Version, o.By, o.Author, true
-			return st.keepSecret(ctx, replica.TokenPrefix+name, replica.Sealed{Token: &gone}, t)
+			return st.commit(ctx, replica.TokenPrefix+name, replica.Sealed{Token: &gone}, t)
 		}
 	}
-	return api.Change{}, api.Errorf(api.NotFound, "token %q: there is none of that name", name)
+	return api.Change{}, api.Errorf(api.NotFound, "token %q does not exist; run meridian token list to see the names", name)
 }
 
-// AddToken makes a token.
+// AddToken creates a token and returns its value, which is not stored.
 func (st *Store) AddToken(ctx context.Context, described api.Token, t api.Terms) (clear string, out api.Change, err error) {
 	name, err := secret.ParseName(described.Name)
 	if err != nil {
@@ -115,11 +115,11 @@ func (st *Store) AddToken(ctx context.Context, described api.Token, t api.Terms)
 	}
 	for _, e := range st.members.Replicas.Secrets.Of(replica.TokenPrefix + described.Name) {
 		if old := e.Value.Token; old != nil && !old.Deleted {
-			return "", out, api.Errorf(api.Conflict, "token %q: there is one of that name: delete it first, or take another", described.Name)
+			return "", out, api.Errorf(api.Conflict, "token %q already exists; delete it first, or choose another name", described.Name)
 		}
 	}
 	if secret.Role(described.Role) != secret.Admin {
-		if err := st.administered("", t); err != nil {
+		if err := st.checkAdminRemains("", t); err != nil {
 			return "", out, err
 		}
 	}
@@ -129,7 +129,7 @@ func (st *Store) AddToken(ctx context.Context, described api.Token, t api.Terms)
 		token.Expires = described.Expires.UTC()
 	}
 	clear, token.Hash = secret.NewToken()
-	out, err = st.keepSecret(ctx, replica.TokenPrefix+described.Name, replica.Sealed{Token: &token}, t)
+	out, err = st.commit(ctx, replica.TokenPrefix+described.Name, replica.Sealed{Token: &token}, t)
 	if t.DryRun || err != nil {
 		clear = ""
 	}

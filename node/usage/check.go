@@ -15,25 +15,25 @@ import (
 )
 
 const (
-	askTimeout = 2 * time.Second
-	maxListed  = 10 // removals named in a message
+	queryTimeout = 2 * time.Second
+	maxListed    = 10 // limit on the removals listed in a message
 )
 
-// Check returns the danger of replacing one plan with the next if that removes
-// something that has traffic at any node that replies. Other nodes do not hold the
-// plan, because it must be possible to change it during an outage, unless no node
-// that could have seen the traffic replies. m must have a Tracker.
+// Check is the liveTraffic safety check. It fails if replacing before with next removes
+// something that has recently had traffic on any node. Nodes that do not respond are
+// ignored, because it must be possible to change the plan during an outage, unless none
+// of the nodes that could have seen the traffic responds.
 func Check(ctx context.Context, m *members.Members, before, next *current.Generation) []current.Danger {
 	removals := configs.Compiled{Service: before.Service, Bundle: before.Bundle}.RemovedBy(configs.Compiled{Service: next.Service, Bundle: next.Bundle})
 	if len(removals) == 0 {
 		return nil
 	}
-	t := ask(ctx, m, removals)
+	t := queryTraffic(ctx, m, removals)
 	if live := slices.DeleteFunc(slices.Clone(removals), func(r configs.Removal) bool { return !t.used[r.Traffic] }); len(live) > 0 {
 		return danger(live, "which had traffic in the last hour")
 	}
 	if unknown := slices.DeleteFunc(removals, t.known); len(unknown) > 0 {
-		return danger(unknown, "whose traffic is unknown because no node that serves it replied")
+		return danger(unknown, "whose traffic is unknown because no node that serves it responded")
 	}
 	return nil
 }
@@ -41,13 +41,13 @@ func Check(ctx context.Context, m *members.Members, before, next *current.Genera
 // traffic is what the nodes have reported.
 type traffic struct {
 	used         map[configs.TrafficKey]bool
-	dns, gateway replyCount
+	dns, gateway responseCount
 }
 
-// replyCount counts the nodes with one role.
-type replyCount struct{ asked, replied int }
+// responseCount counts the nodes with one role that were called and that responded.
+type responseCount struct{ asked, replied int }
 
-func (c *replyCount) add(hasRole, replied bool) {
+func (c *responseCount) add(hasRole, replied bool) {
 	if !hasRole {
 		return
 	}
@@ -67,8 +67,9 @@ func (t traffic) known(r configs.Removal) bool {
 	return c.asked == 0 || c.replied > 0
 }
 
-// ask asks this node, and all name servers and gateways, about the removals.
-func ask(ctx context.Context, m *members.Members, removals []configs.Removal) traffic {
+// queryTraffic calls this node and all name servers and gateways to find out which of
+// the removals have had traffic.
+func queryTraffic(ctx context.Context, m *members.Members, removals []configs.Removal) traffic {
 	keys := make([]configs.TrafficKey, len(removals))
 	for i, r := range removals {
 		keys[i] = r.Traffic
@@ -79,7 +80,7 @@ func ask(ctx context.Context, m *members.Members, removals []configs.Removal) tr
 	})
 	self := members.Registration{ID: m.Replicas.Id()}
 	self.Name = m.Config.Name
-	replies, failed := members.AskAll[[]configs.TrafficKey](ctx, m, append(others, self), callUsed, body, askTimeout, m.Handlers()[callUsed])
+	replies, failed := members.AskAll[[]configs.TrafficKey](ctx, m, append(others, self), callUsed, body, queryTimeout, m.Handlers()[callUsed])
 	t := traffic{used: map[configs.TrafficKey]bool{}}
 	t.dns.add(m.Config.Roles.DNS, failed[self.Name] == nil)
 	t.gateway.add(m.Config.Roles.Gateway, failed[self.Name] == nil)

@@ -24,7 +24,7 @@ const (
 	saveEvery    = 5 * time.Minute // new keys are saved immediately
 
 	stateFile = "usage"
-	callUsed  = "used" // returns those of the given keys that have traffic
+	callUsed  = "used" // RPC method that returns those of the given keys that have had traffic
 )
 
 // Sources are where a Tracker finds traffic.
@@ -54,11 +54,11 @@ type Tracker struct {
 func New(m *members.Members, s Sources) *Tracker {
 	t := &Tracker{members: m, sources: s, last: map[configs.TrafficKey]time.Time{}, saved: time.Now()}
 	var ages map[configs.TrafficKey]time.Duration
-	m.Restore(stateFile, "traffic from before the restart is not known", base.Into(&ages))
+	m.Restore(stateFile, "traffic from before the restart is unknown", base.Into(&ages))
 	for key, age := range ages {
 		t.last[key] = time.Now().Add(-age)
 	}
-	m.Handle(callUsed, t.usedAsked)
+	m.Handle(callUsed, t.handleUsed)
 	return t
 }
 
@@ -145,8 +145,8 @@ func (t *Tracker) collectAndSave(maxAge time.Duration) {
 	}
 }
 
-// usedAsked returns those of the requested keys that have had traffic here.
-func (t *Tracker) usedAsked(_ context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
+// handleUsed handles callUsed.
+func (t *Tracker) handleUsed(_ context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
 	var keys []configs.TrafficKey
 	if err := json.Unmarshal(body, &keys); err != nil {
 		return nil, err

@@ -13,17 +13,17 @@ import (
 )
 
 const (
-	// firstPause and longestPause bound the time between two attempts. Authorities
-	// take about five failed checks of a name in an hour.
-	firstPause, longestPause = 2 * time.Minute, 6 * time.Hour
-	// aliasEvery is how often a missing CNAME record is looked up.
-	aliasEvery = 15 * time.Second
-	// maxError is the most bytes of an error that are kept.
+	// minBackoff and maxBackoff bound the delay between two attempts. Authorities typically
+	// allow about five failed validations per name and hour.
+	minBackoff, maxBackoff = 2 * time.Minute, 6 * time.Hour
+	// aliasRetryInterval is how often a missing CNAME record is looked up.
+	aliasRetryInterval = 15 * time.Second
+	// maxError limits the length of a stored error, in bytes.
 	maxError = 512
 )
 
 // due reports whether a certificate has to be ordered now.
-func (it *item) due(p *configs.Certificates, now time.Time) bool {
+func (it *hostRecord) due(p *configs.Certificates, now time.Time) bool {
 	if it.Settings == settingsOf(p) && now.Before(it.Retry) {
 		return false
 	}
@@ -32,22 +32,22 @@ func (it *item) due(p *configs.Certificates, now time.Time) bool {
 
 // needsRenewal reports whether a new certificate is needed, even if the next attempt
 // has to wait after a failure.
-func (it *item) needsRenewal(p *configs.Certificates, now time.Time) bool {
-	return it.cert == nil || it.Terms != termsOf(p) || !now.Before(it.RenewAt)
+func (it *hostRecord) needsRenewal(p *configs.Certificates, now time.Time) bool {
+	return it.cert == nil || it.Terms != orderSettingsOf(p) || !now.Before(it.RenewAt)
 }
 
-// requestRenewal makes the certificate due and ends the pause after a failure.
-func (it *item) requestRenewal(now time.Time) {
+// requestRenewal makes the certificate due and resets the backoff.
+func (it *hostRecord) requestRenewal(now time.Time) {
 	it.RenewAt, it.Retry, it.Failed, it.Error = now, time.Time{}, 0, ""
 }
 
-// clockSkew is how far the clock of the node that took a request may be ahead.
+// clockSkew is how far ahead the clock of the node that accepted a request may be.
 const clockSkew = time.Minute
 
 // reschedule applies a renewal time that the authority suggested for leaf. A renewal
 // that is already due is never postponed, because an operator may have requested it.
 // It reports whether the time changed.
-func (it *item) reschedule(leaf *x509.Certificate, at, now time.Time) bool {
+func (it *hostRecord) reschedule(leaf *x509.Certificate, at, now time.Time) bool {
 	if it.cert == nil || !it.cert.Leaf.Equal(leaf) || at.After(it.RenewAt) && it.RenewAt.Before(now.Add(clockSkew)) {
 		return false
 	}
@@ -55,33 +55,34 @@ func (it *item) reschedule(leaf *x509.Certificate, at, now time.Time) bool {
 	return true
 }
 
-// left is how long the certificate in use is valid; 0: there is none.
-func (it *item) left(now time.Time) time.Duration {
+// validFor returns the remaining validity of the certificate, or 0 if there is none or
+// it has expired.
+func (it *hostRecord) validFor(now time.Time) time.Duration {
 	if it.cert == nil {
 		return 0
 	}
 	return max(0, it.cert.Leaf.NotAfter.Sub(now))
 }
 
-// settingsOf identifies what failures may depend on: with others the next attempt
-// need not wait.
+// settingsOf identifies the settings that can cause a failure. When they change, the
+// next attempt does not wait for the backoff.
 func settingsOf(p *configs.Certificates) string {
 	return fmt.Sprintf("%s %s %t %s %s %s %d", p.Directory, p.Email, p.TermsAgreed, p.KeyID, p.KeyType, p.Profile, len(p.Roots))
 }
 
-// pause returns how long to wait after a number of failures in a row: twice as long
-// each time, but never more than a quarter of what is left of the certificate.
-func pause(failed int, left time.Duration) time.Duration {
-	d := min(firstPause<<min(failed-1, 10), longestPause)
+// backoff returns the delay after the given number of consecutive failures. It doubles
+// each time, but is limited to about a quarter of the certificate's remaining validity.
+func backoff(failed int, left time.Duration) time.Duration {
+	d := min(minBackoff<<min(failed-1, 10), maxBackoff)
 	if left > 0 {
-		d = min(d, max(left/4, firstPause))
+		d = min(d, max(left/4, minBackoff))
 	}
 	return d + rand.N(d/4+1)
 }
 
-// renewAt returns when to renew a certificate: when the authority suggests, else after
-// two thirds of its life, or up to a twentieth of it earlier, so that not all are due
-// at once.
+// renewAt returns the time at which to renew a certificate. It uses the authority's
+// suggestion if there is one. Otherwise it renews after two thirds of the lifetime,
+// less a random part of up to a twentieth, so that renewals are spread out.
 func renewAt(leaf *x509.Certificate, info *acme.RenewalInfo) time.Time {
 	if at, suggested := suggestion(leaf, info); suggested {
 		return at
@@ -90,9 +91,9 @@ func renewAt(leaf *x509.Certificate, info *acme.RenewalInfo) time.Time {
 	return leaf.NotBefore.Add(life*2/3 - rand.N(life/20+1))
 }
 
-// suggestion returns a time in the window that an authority suggests (RFC 9773). One of
-// half the certificate's life or more suggests nothing, and neither does one that is
-// over before the certificate is valid, or ends after it.
+// suggestion returns a time in the renewal window that an authority suggests (RFC
+// 9773). The window is ignored if it spans half of the certificate's lifetime or more,
+// or if it ends outside the validity period.
 func suggestion(leaf *x509.Certificate, info *acme.RenewalInfo) (at time.Time, suggested bool) {
 	if info == nil || !info.HasWindow() {
 		return at, false
@@ -102,27 +103,28 @@ func suggestion(leaf *x509.Certificate, info *acme.RenewalInfo) (at time.Time, s
 	return info.SelectedTime, suggested
 }
 
-// askEvery is how often an authority is asked when to renew, unless it says how often.
-const askEvery = 6 * time.Hour
+// renewalInfoInterval is how often renewal information is fetched, unless the authority
+// sends Retry-After.
+const renewalInfoInterval = 6 * time.Hour
 
-// ask asks the authority when to renew a certificate (RFC 9773): it may be sooner than
-// it first suggested, as after a revocation.
-func (c *Certificates) ask(p *configs.Certificates, host string) {
+// fetchRenewalInfo updates a certificate's renewal time from the authority (RFC 9773).
+// The time may move forward, for example after a revocation.
+func (c *Certificates) fetchRenewalInfo(p *configs.Certificates, host string) {
 	ctx, cancel := context.WithTimeout(c.Running(), requestTimeout)
 	defer cancel()
 	a := newAuthority(p, c.Version)
 	defer a.http.CloseIdleConnections()
-	it, task := c.item(host), "renewal of "+host
+	it, task := c.record(host), "renewal of "+host
 	if it.cert == nil {
 		return
 	}
 	info, err := a.GetRenewalInfo(ctx, it.cert.Leaf)
-	wait := askEvery + rand.N(askEvery/10)
+	wait := renewalInfoInterval + rand.N(renewalInfoInterval/10)
 	if err == nil && info.RetryAfter != nil {
 		wait = min(max(time.Until(*info.RetryAfter), time.Minute), 24*time.Hour)
 	}
 	c.postpone(task, time.Now().Add(wait))
-	if err != nil { // not supported, or unreachable: the time that is known stays
+	if err != nil { // unsupported or unreachable, so keep the current renewal time
 		c.Log.Debug("renewal time not received", "host", host, "error", err)
 		return
 	}
@@ -135,7 +137,7 @@ func (c *Certificates) ask(p *configs.Certificates, host string) {
 	}
 	// The record is checked again, since it may have changed during the request.
 	leaf, changed := it.cert.Leaf, false
-	if _, err := c.change(host, func(it *item) { changed = it.reschedule(leaf, at, time.Now()) }); err != nil {
+	if _, err := c.update(host, func(it *hostRecord) { changed = it.reschedule(leaf, at, time.Now()) }); err != nil {
 		c.Log.Warn("renewal time not stored", "host", host, "error", err)
 		return
 	}

@@ -12,15 +12,15 @@ import (
 	"meridian/node/base"
 )
 
-// Certificates lists the certificates of the service in the order of the plan, then
-// those of this node's files.
+// Certificates lists the service's automatic certificates in plan order, followed by
+// those that this node loads from files.
 func (c *Certificates) Certificates(context.Context) ([]api.Certificate, error) {
 	var out []api.Certificate
 	now := time.Now()
 	if p := c.plan(); p != nil {
-		nodes := c.able(now)
+		nodes := c.eligibleNodes(now)
 		for _, host := range p.Hosts {
-			out = append(out, c.show(host, nodes, now))
+			out = append(out, c.describe(host, nodes, now))
 		}
 	}
 	for _, f := range c.sources.Files() {
@@ -52,15 +52,15 @@ func stateOf(notAfter time.Time, problem string, now time.Time) string {
 	return stateValid
 }
 
-// show describes what is known of a host, without keys.
-func (c *Certificates) show(host string, nodes []cluster.NodeID, now time.Time) api.Certificate {
-	it := c.item(host)
+// describe converts a host's record for the admin API. It includes no keys.
+func (c *Certificates) describe(host string, nodes []cluster.NodeID, now time.Time) api.Certificate {
+	it := c.record(host)
 	out := api.Certificate{Host: host, Source: "acme", State: stateMissing, Error: it.Error, Attempts: it.Failed, Retry: api.Instant(it.Retry)}
 	if name, want := c.aliasFor(host); name != "" {
 		out.Alias = string(name) + " CNAME " + string(want)
 	}
 	if len(nodes) > 0 {
-		out.Node = c.members.NameOf(turn(it, nodes))
+		out.Node = c.members.NameOf(responsibleNode(it, nodes))
 	}
 	if it.cert != nil {
 		leaf := it.cert.Leaf
@@ -78,52 +78,52 @@ func issuerOf(leaf *x509.Certificate) string {
 	return strings.TrimSpace(strings.Join(leaf.Issuer.Organization, " ") + " " + leaf.Issuer.CommonName)
 }
 
-// Problems reports certificates that are not there or not renewed in time, long
-// before clients notice.
+// Problems reports certificates that are missing, revoked or overdue for renewal, so
+// that operators can act before clients notice.
 func (c *Certificates) Problems(now time.Time) (out []api.Problem) {
 	p, add := c.plan(), base.Collect(&out)
 	if p == nil {
 		return nil
 	}
 	c.mu.Lock()
-	locked := c.locked
+	locked := c.decryptErr
 	c.mu.Unlock()
 	switch {
 	case c.sources.Ring() == nil && c.Config.Gateway != nil:
-		add("warning", "certificates_locked", "node.secretsKeyFile", "this gateway has no certificates of the service: give node.secretsKeyFile in its node file, with the keys that the other nodes have")
+		add("warning", "certificates_locked", "node.secretsKeyFile", "this gateway cannot use the service's certificates because it has no key to decrypt them; set node.secretsKeyFile to a file with the same keys as on the other nodes")
 		return out
 	case c.sources.Ring() == nil:
 		return nil
 	case locked != nil:
-		add("critical", "certificates_locked", "node.secretsKeyFile", "certificates of the service cannot be opened here: %v; put the keys of the other nodes into the file", locked)
+		add("critical", "certificates_locked", "node.secretsKeyFile", "this node cannot decrypt the service's certificates (%v); copy the other nodes' keys into its node.secretsKeyFile", locked)
 	}
 	for _, host := range p.Hosts {
-		c.item(host).report(now, add)
+		c.record(host).report(now, add)
 	}
 	return out
 }
 
-// report adds the problem that the certificate for a host has, if any.
-func (it *item) report(now time.Time, add base.Add) {
+// report adds the problem with this host's certificate, if there is one.
+func (it *hostRecord) report(now time.Time, add base.Add) {
 	subject := "certificate/" + it.Host
 	if it.cert == nil {
 		if it.Error != "" {
-			add("critical", "certificate_missing", subject, "there is no certificate for %s yet, so that clients are refused: %s", it.Host, it.Error)
+			add("critical", "certificate_missing", subject, "there is no certificate for %s yet, so TLS connections to it fail: %s", it.Host, it.Error)
 		}
 		return
 	}
-	leaf, left := it.cert.Leaf, it.left(now)
+	leaf, left := it.cert.Leaf, it.validFor(now)
 	expiry, cause := leaf.NotAfter.UTC().Format(time.RFC3339), cmp.Or(it.Error, "no renewal attempt has finished")
 	switch {
 	case left == 0:
-		add("critical", "certificate_expired", subject, "not valid since %s, and not renewed: %s", expiry, cause)
+		add("critical", "certificate_expired", subject, "the certificate expired at %s and has not been renewed: %s", expiry, cause)
 	case !it.Revoked.IsZero() && it.Error != "":
 		add("critical", "certificate_revoked", subject, "gateways still present the revoked certificate because ordering a replacement failed: %s", it.Error)
 	case !it.Revoked.IsZero():
 		add("warning", "certificate_revoked", subject, "gateways present the revoked certificate while a replacement is ordered")
 	case it.Error != "":
-		add("warning", "certificate_not_renewed", subject, "valid until %s, and not renewed yet after %s: %s", expiry, api.Counted(it.Failed, "attempt"), it.Error)
+		add("warning", "certificate_not_renewed", subject, "the certificate expires at %s and has not been renewed after %s: %s", expiry, api.Counted(it.Failed, "attempt"), it.Error)
 	case now.After(it.RenewAt) && left < min(base.ExpiresSoon, leaf.NotAfter.Sub(leaf.NotBefore)/5):
-		add("warning", "certificate_expires", subject, "valid until %s, and its renewal is overdue: %s", expiry, cause)
+		add("warning", "certificate_expires", subject, "the certificate expires at %s and its renewal is overdue: %s", expiry, cause)
 	}
 }

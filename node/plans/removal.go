@@ -13,21 +13,21 @@ import (
 	"meridian/routing"
 )
 
-// SafeQuiet is how long no late client must have arrived before a location is
+// SafeQuiet is how long a disabled location must have received no clients before it is
 // safe to stop.
 const SafeQuiet = 10 * time.Minute
 
-// removalEvery is how often a location that is being removed is checked.
-const removalEvery = 10 * time.Second
+// removalInterval is how often a location that is being removed is checked.
+const removalInterval = 10 * time.Second
 
-// retire starts to remove a location: it is disabled now, and leaves the plan
-// when no more clients arrive. The writer of the plan then does that, also
-// after a restart, because the removal is stored as an order.
-func (pl *Plans) retire(ctx context.Context, l *current.Live, name routing.LocationName, t api.Terms) (api.Change, error) {
+// startRemoval disables a location and marks it for removal. The primary removes it
+// from the plan once clients stop arriving. The mark is stored as an override, so it
+// survives a restart.
+func (pl *Plans) startRemoval(ctx context.Context, l *current.Live, name routing.LocationName, t api.Terms) (api.Change, error) {
 	if !l.Declares(name) {
 		return api.Change{}, l.NoLocation(string(name))
 	}
-	if err := pl.removable(l, name); err != nil {
+	if err := pl.checkRemovable(l, name); err != nil {
 		return api.Change{}, api.Errorf(api.Conflict, "location %s cannot be removed: %v", name, err)
 	}
 	object := intent.LocationObject(string(name))
@@ -36,13 +36,13 @@ func (pl *Plans) retire(ctx context.Context, l *current.Live, name routing.Locat
 		{Object: object, Property: intent.Removing, Text: current.True, By: t.By, Reason: t.Reason, Bypass: t.Bypass},
 	}, t)
 	if err == nil {
-		out.Notes = append(out.Notes, fmt.Sprintf("%s is switched off, and leaves the plan when no late client has come for %s; --now does not wait", name, SafeQuiet))
+		out.Notes = append(out.Notes, fmt.Sprintf("%s is disabled and will be removed from the plan once it has received no clients for %s; use --now to remove it immediately", name, SafeQuiet))
 	}
 	return out, err
 }
 
-// removable returns what would be wrong with the plan without a location.
-func (pl *Plans) removable(l *current.Live, name routing.LocationName) error {
+// checkRemovable returns an error if the plan would be invalid without the location.
+func (pl *Plans) checkRemovable(l *current.Live, name routing.LocationName) error {
 	b, err := l.Bundle.RemoveLocation(name)
 	if err == nil {
 		_, err = pl.Compiler.Compile(b, "api", l.Version, l.Generation)
@@ -50,11 +50,11 @@ func (pl *Plans) removable(l *current.Live, name routing.LocationName) error {
 	return err
 }
 
-// finishRemovals removes locations from the plan at which no more clients
-// arrive, if this node writes the plan.
+// finishRemovals removes the marked locations that no longer receive clients. It does
+// nothing unless this node is the primary.
 func (pl *Plans) finishRemovals(ctx context.Context) {
 	l := pl.current.Load()
-	if l == nil || time.Since(pl.removalAt) < removalEvery || !pl.Writes() {
+	if l == nil || time.Since(pl.removalAt) < removalInterval || !pl.Writes() {
 		return
 	}
 	pl.removalAt = time.Now()
@@ -69,7 +69,7 @@ func (pl *Plans) finishRemovals(ctx context.Context) {
 	}
 }
 
-// Removing reports whether an operator has ordered the removal of a location.
+// Removing reports whether e is an override that marks a location for removal.
 func Removing(t intent.Target, e *intent.Effective) bool {
 	return t.Property == intent.Removing && e.Text == current.True && e.By != nil
 }
@@ -80,7 +80,7 @@ func (pl *Plans) finishRemoval(ctx context.Context, name routing.LocationName, b
 	if _, err := pl.submit(ctx, p, terms); err != nil {
 		return err
 	}
-	pl.Journal.Event("location_removed", string(intent.LocationObject(string(name))), "%s has left the plan: no client came any more", name)
+	pl.Journal.Event("location_removed", string(intent.LocationObject(string(name))), "%s was removed from the plan because it no longer receives clients", name)
 	object := intent.LocationObject(string(name))
 	_, err := pl.orders.Order(ctx, []intent.Command{
 		{Object: object, Property: intent.Removing, Reset: true, By: by.By, Reason: by.Reason},

@@ -13,7 +13,7 @@ import (
 
 // TestDivide: what one node alone has in its status goes into its report, in short.
 func TestDivide(t *testing.T) {
-	own, shared := divide([]api.Problem{
+	own, shared := splitProblems([]api.Problem{
 		{Severity: "critical", Code: "listener_missing", Subject: "listener/[::]:53", Text: strings.Repeat("é", 200)},
 		{Severity: "warning", Code: "certificate_not_renewed", Subject: "certificate/www.shop.test"},
 		{Severity: "warning", Code: "certificate_expires", Subject: "certificate/cert.pem"},

@@ -9,7 +9,7 @@ import (
 	"meridian/cluster/intent"
 )
 
-// Writer returns the node that writes the plan; empty if there is none yet.
+// Primary returns the node that commits plans, or "" if there is none yet.
 func (pl *Plans) Writer() cluster.NodeID {
 	if !pl.Clustered() {
 		return pl.members.Replicas.Id()
@@ -21,10 +21,10 @@ func (pl *Plans) Writer() cluster.NodeID {
 	return id
 }
 
-// firstPrimary returns the node that writes the first plan. That is the node
-// named by primaryNode, or else the first one that registered in the primary
-// location, among the nodes that have a service document. If only other nodes
-// have one, the first of those stands in.
+// firstPrimary returns the node that commits the first plan. Among the nodes that have
+// a service document, that is the one named by primaryNode, or else the first one that
+// registered in the primary location. If only nodes in other locations have a document,
+// the first of those stands in.
 func (pl *Plans) firstPrimary() (id cluster.NodeID, standIn bool) {
 	l := pl.current.Load()
 	if l == nil {
@@ -38,7 +38,7 @@ func (pl *Plans) firstPrimary() (id cluster.NodeID, standIn bool) {
 	reports := pl.members.Reports()
 	for _, n := range slices.Concat([]intent.Node{designated}, dir.Members(string(l.Service.Primary)), dir.Nodes()) {
 		id := cluster.NodeID(n.ID)
-		// A node that has not reported yet may have a document, and is waited for.
+		// A node that has not reported yet may have a document, so wait for it.
 		if r, reported := reports[id]; id == pl.members.Replicas.Id() || !reported || r.Hash != "" {
 			return id, n.ID != designated.ID && n.Location != string(l.Service.Primary)
 		}
@@ -46,11 +46,11 @@ func (pl *Plans) firstPrimary() (id cluster.NodeID, standIn bool) {
 	return "", false
 }
 
-// Writes reports whether this node writes the plan.
+// isPrimary reports whether this node is the primary and may commit plans.
 func (pl *Plans) Writes() bool { return pl.Writer() == pl.members.Replicas.Id() && pl.settled() }
 
-// settleTime is how long a node without any plan of its cluster waits before it
-// assumes that there is none.
+// settleTime is how long a node that has received no head waits before it assumes that
+// the cluster has no plan.
 const settleTime = 3 * time.Second
 
 // settled reports whether this node has the newest plan head, or may assume
@@ -65,16 +65,17 @@ func (pl *Plans) settled() bool {
 	}
 	_, standIn := pl.firstPrimary()
 	since := pl.standInSince.Load()
-	return !standIn || since != nil && time.Since(*since) > standInTime
+	return !standIn || since != nil && time.Since(*since) > standInDelay
 }
 
-// standInTime is how long a node outside the primary location waits for a node
-// with a service document to start there, before it writes the first plan.
-const standInTime = 10 * time.Second
+// standInDelay is how long a node outside the primary location waits for a node with a
+// service document to start there, before it commits the first plan.
+const standInDelay = 10 * time.Second
 
-// noteStandIn records since when this node is the stand-in for the first plan.
+// noteStandIn records the time at which this node became the stand-in for the first
+// plan.
 func (pl *Plans) noteStandIn() {
-	if pl.committed() {
+	if pl.hasHead() {
 		return
 	}
 	if id, standIn := pl.firstPrimary(); standIn && id == pl.members.Replicas.Id() {
@@ -84,20 +85,20 @@ func (pl *Plans) noteStandIn() {
 	pl.standInSince.Store(nil)
 }
 
-// shouldPropose reports whether this node has to write the first plan, or to
-// check whether its file changed while the node was not running.
+// shouldPropose reports whether this node has to commit the first plan, or check
+// whether its file changed while it was stopped. It returns true at most once.
 func (pl *Plans) shouldPropose() bool {
 	pl.noteStandIn()
 	return !pl.proposed.Load() && pl.Writes() && !pl.proposed.Swap(true)
 }
 
-// committed reports whether this node has ever received a plan of this cluster.
-func (pl *Plans) committed() bool {
+// hasHead reports whether this node has ever received the head of a committed plan.
+func (pl *Plans) hasHead() bool {
 	_, known := pl.members.Replicas.Newest()
 	return known
 }
 
-// notWriter refuses a change of the plan that another node has to make.
-func (pl *Plans) notWriter(writer cluster.NodeID) error {
-	return api.Errorf(api.Unavailable, "node %s does not write the plan: node %s does", pl.Config.Name, pl.members.NameOf(writer))
+// notPrimaryError is the error for a change that only the primary can make.
+func (pl *Plans) notPrimaryError(writer cluster.NodeID) error {
+	return api.Errorf(api.Unavailable, "node %s is not the primary; node %s is", pl.Config.Name, pl.members.NameOf(writer))
 }

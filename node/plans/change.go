@@ -18,12 +18,12 @@ import (
 	"meridian/routing"
 )
 
-// writeOrder is a change of the plan, sent to the node that writes it.
-type writeOrder struct {
+// changeRequest is a plan change that a node forwards to the primary.
+type changeRequest struct {
 	Promote bool          `json:"promote,omitempty"`
 	Bundle  *api.Bundle   `json:"bundle,omitempty"`
 	Edit    *api.PlanEdit `json:"edit,omitempty"`
-	To      string        `json:"to,omitempty"` // version to go back to
+	To      string        `json:"to,omitempty"` // version to roll back to
 	IfMatch string        `json:"ifMatch,omitempty"`
 	Terms   api.Terms     `json:"terms"`
 
@@ -35,32 +35,33 @@ type writeOrder struct {
 
 // PutPlan replaces the plan.
 func (pl *Plans) PutPlan(ctx context.Context, b api.Bundle, ifMatch string, t api.Terms) (api.Change, error) {
-	return pl.ask(ctx, pl.Writer(), writeOrder{Bundle: &b, IfMatch: ifMatch, Terms: t})
+	return pl.forward(ctx, pl.Writer(), changeRequest{Bundle: &b, IfMatch: ifMatch, Terms: t})
 }
 
-// EditPlan makes one change of the plan.
+// EditPlan adds, removes or scales one location.
 func (pl *Plans) EditPlan(ctx context.Context, e api.PlanEdit, ifMatch string, t api.Terms) (api.Change, error) {
-	return pl.ask(ctx, pl.Writer(), writeOrder{Edit: &e, IfMatch: ifMatch, Terms: t})
+	return pl.forward(ctx, pl.Writer(), changeRequest{Edit: &e, IfMatch: ifMatch, Terms: t})
 }
 
-// ask has the primary execute a change, locally or over a stream.
-func (pl *Plans) ask(ctx context.Context, id cluster.NodeID, o writeOrder) (api.Change, error) {
+// forward has the primary, which may be this node, execute a change.
+func (pl *Plans) forward(ctx context.Context, id cluster.NodeID, o changeRequest) (api.Change, error) {
 	if err := checkReason(o.Terms.Reason); err != nil {
 		return api.Change{}, err
 	}
 	if id == "" {
-		return api.Change{}, api.Errorf(api.Unavailable, "no node writes the plan yet: none of the primary location has registered")
+		return api.Change{}, api.Errorf(api.Unavailable, "there is no primary yet because no node in the primary location has registered; start one and try again")
 	}
-	if err := pl.reach(ctx, id); err != nil {
-		return api.Change{}, api.Errorf(api.Unavailable, "node %s writes the plan and cannot be reached (%v). Nothing has changed. "+
-			"If it is gone, make another node the primary: meridian management promote NODE --reason ...", pl.members.NameOf(id), err)
+	if err := pl.checkReachable(ctx, id); err != nil {
+		return api.Change{}, api.Errorf(api.Unavailable, "the primary, node %s, cannot be reached (%v). Nothing was changed. "+
+			"If it will not come back, promote another node: meridian management promote NODE --reason ...", pl.members.NameOf(id), err)
 	}
 	return pl.send(ctx, id, o)
 }
 
-// reach checks that a node responds before a change is sent to it. Only then is
-// it certain that a change that is refused as undeliverable was not applied.
-func (pl *Plans) reach(ctx context.Context, id cluster.NodeID) error {
+// checkReachable checks that a node responds before a change is sent to it. If this
+// check fails, the change was certainly not applied, whereas a failure while sending
+// leaves the outcome unknown.
+func (pl *Plans) checkReachable(ctx context.Context, id cluster.NodeID) error {
 	if id == pl.members.Replicas.Id() {
 		return nil
 	}
@@ -70,10 +71,10 @@ func (pl *Plans) reach(ctx context.Context, id cluster.NodeID) error {
 	return pl.syncFrom(ctx, id)
 }
 
-// send has a node execute a change.
-func (pl *Plans) send(ctx context.Context, id cluster.NodeID, o writeOrder) (api.Change, error) {
+// send has the given node execute a change.
+func (pl *Plans) send(ctx context.Context, id cluster.NodeID, o changeRequest) (api.Change, error) {
 	if id == pl.members.Replicas.Id() {
-		return pl.carryOut(ctx, o)
+		return pl.execute(ctx, o)
 	}
 	body, err := json.Marshal(o)
 	if err != nil {
@@ -87,7 +88,7 @@ func (pl *Plans) send(ctx context.Context, id cluster.NodeID, o writeOrder) (api
 	if err != nil {
 		return api.Change{}, callError(pl.members.NameOf(id), o.Terms.DryRun, err)
 	}
-	var reply writeReply
+	var reply changeResponse
 	if err := json.Unmarshal(answer, &reply); err != nil {
 		return api.Change{}, err
 	}
@@ -97,55 +98,55 @@ func (pl *Plans) send(ctx context.Context, id cluster.NodeID, o writeOrder) (api
 	return reply.Change, nil
 }
 
-// callError is the error for a change that was sent to a node and got no
-// writeReply. Clients treat api.Timeout and api.Internal as an unknown outcome,
-// and all other kinds as a refusal.
+// callError returns the error for a change that was sent to a node and got no
+// changeResponse. Clients treat api.Timeout and api.Internal as an unknown outcome, and
+// all other kinds as a rejection.
 func callError(node string, dryRun bool, err error) error {
 	remote, responded := errors.AsType[*cluster.RemoteError](err)
 	switch {
 	case errors.Is(err, cluster.ErrTooLarge):
-		return api.Errorf(api.TooLarge, "nothing has changed: %v", err)
+		return api.Errorf(api.TooLarge, "nothing was changed: %v", err)
 	case !responded && dryRun, responded && remote.Kind == cluster.RemoteBusy:
-		return api.Errorf(api.Unavailable, "nothing has changed: node %s: %v", node, err)
+		return api.Errorf(api.Unavailable, "nothing was changed because the request to node %s failed: %v", node, err)
 	case !responded:
 		return api.Errorf(api.Timeout, "the change was sent to node %s, which did not respond (%v). Check meridian plan history before retrying", node, err)
 	case remote.Kind == cluster.RemoteUnknown:
-		return api.Errorf(api.Conflict, "nothing has changed: node %s runs a release that does not support this command; upgrade it first", node)
+		return api.Errorf(api.Conflict, "nothing was changed because node %s runs a release that does not support this command; upgrade it first", node)
 	}
 	return api.Errorf(api.Internal, "node %s: %v", node, err)
 }
 
-// noChange is the result of a request that is already fulfilled.
+// noChange returns the result of a request that has nothing to do.
 func (pl *Plans) noChange(t api.Terms) api.Change {
 	return api.Change{Kind: "plan", Object: "plan", Node: pl.Config.Name, Noop: true, Reached: true, By: t.By, Wait: t.Wait}
 }
 
-// writeReply is the reply to a writeOrder.
-type writeReply struct {
+// changeResponse is the response to a changeRequest.
+type changeResponse struct {
 	Change api.Change `json:"change"`
-	Kind   api.Kind   `json:"kind,omitempty"` // of the refusal; empty: there is none
+	Kind   api.Kind   `json:"kind,omitempty"` // kind of error; empty on success
 	Detail string     `json:"detail,omitempty"`
 }
 
-// writeAsked carries out an order that another node has received.
-func (pl *Plans) writeAsked(ctx context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
-	var o writeOrder
+// handleChange handles callWrite and callDismiss.
+func (pl *Plans) handleChange(ctx context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
+	var o changeRequest
 	if err := json.Unmarshal(body, &o); err != nil {
-		return nil, fmt.Errorf("reading an order: %w", err)
+		return nil, fmt.Errorf("decoding the plan change: %w", err)
 	}
-	c, err := pl.carryOut(ctx, o)
+	c, err := pl.execute(ctx, o)
 	var fault *api.Error
 	switch {
 	case errors.As(err, &fault):
-		return json.Marshal(writeReply{Kind: fault.Kind, Detail: fault.Detail})
+		return json.Marshal(changeResponse{Kind: fault.Kind, Detail: fault.Detail})
 	case err != nil:
 		return nil, err
 	}
-	return json.Marshal(writeReply{Change: c})
+	return json.Marshal(changeResponse{Change: c})
 }
 
-// carryOut changes the plan, as its writer.
-func (pl *Plans) carryOut(ctx context.Context, o writeOrder) (api.Change, error) {
+// execute executes a change on the primary, or on the node that is being promoted.
+func (pl *Plans) execute(ctx context.Context, o changeRequest) (api.Change, error) {
 	if o.Promote {
 		return pl.promote(ctx, o.Terms)
 	}
@@ -154,72 +155,73 @@ func (pl *Plans) carryOut(ctx context.Context, o writeOrder) (api.Change, error)
 		o.Restore = err == nil && past.Superseded
 	}
 	l := pl.current.Load()
-	if err := pl.writable(l, o); err != nil {
+	if err := pl.checkWritable(l, o); err != nil {
 		return api.Change{}, err
 	}
 	if e := o.Edit; e != nil && e.Remove != "" && !e.Now {
-		return pl.retire(ctx, l, routing.LocationName(e.Remove), o.Terms)
+		return pl.startRemoval(ctx, l, routing.LocationName(e.Remove), o.Terms)
 	}
 	p := proposal{source: "api", by: o.Terms.By, reason: o.Terms.Reason, bypass: o.Terms.Bypass, dismiss: o.Dismiss}
 	if pl.Config.PlanSource == "file" {
 		p.source = cmp.Or(pl.path, p.source)
 	}
-	if o.Edit != nil && o.Edit.Now { // Now is the order to override this rule
+	if o.Edit != nil && o.Edit.Now { // --now skips this safety check
 		p.bypass = append(slices.Clone(p.bypass), current.RuleLive)
 	}
 	p.amend = func(l *current.Live) (*configs.Bundle, error) {
-		if err := pl.writable(l, o); err != nil { // this may have changed while waiting for the turn
+		if err := pl.checkWritable(l, o); err != nil { // the plan or the primary may have changed while waiting for the load lock
 			return nil, err
 		}
-		return pl.ordered(ctx, l, o)
+		return pl.requestedBundle(ctx, l, o)
 	}
 	return pl.submit(ctx, p, o.Terms)
 }
 
-// writable refuses an order that this node may not carry out, or that was made
-// for another plan. If plans come from a file, it allows only what editing the
-// file cannot do: resolving a superseded plan, and applying the unchanged file.
-func (pl *Plans) writable(l *current.Live, o writeOrder) error {
+// checkWritable rejects a request if this node is not the primary, or if it was based
+// on another version of the plan. If plans come from a file, it allows only what
+// editing the file cannot do: resolving a superseded plan, and applying the unchanged
+// file.
+func (pl *Plans) checkWritable(l *current.Live, o changeRequest) error {
 	switch {
 	case l == nil:
-		return api.Errorf(api.Unavailable, "no plan is in service yet")
+		return api.Errorf(api.Unavailable, "this node has no active plan yet")
 	case pl.Writer() != pl.members.Replicas.Id():
-		return pl.notWriter(pl.Writer())
+		return pl.notPrimaryError(pl.Writer())
 	case o.IfMatch != "" && o.IfMatch != ShowVersion(l.Version).Text:
-		return api.Errorf(api.Precondition, "the plan is %s by now, not %s: read it again", ShowVersion(l.Version).Text, o.IfMatch)
+		return api.Errorf(api.Precondition, "the active plan is now %s, not %s; fetch the plan again and repeat the change", ShowVersion(l.Version).Text, o.IfMatch)
 	case pl.Config.PlanSource == "file" && !o.Restore && o.Dismiss == nil && (o.To != "" || !pl.isIgnoredFile(o.Bundle)):
-		return api.Errorf(api.Conflict, "the plan comes from the file %s of node %s (planSource: file): change that file", pl.path, pl.Config.Name)
+		return api.Errorf(api.Conflict, "the plan is managed in the file %s on node %s (planSource: file); edit that file instead", pl.path, pl.Config.Name)
 	}
 	return nil
 }
 
-// ordered makes the plan that results from an order.
-func (pl *Plans) ordered(ctx context.Context, l *current.Live, o writeOrder) (*configs.Bundle, error) {
+// requestedBundle returns the plan that results from applying a request to l.
+func (pl *Plans) requestedBundle(ctx context.Context, l *current.Live, o changeRequest) (*configs.Bundle, error) {
 	switch {
 	case o.Dismiss != nil:
 		return l.Bundle, nil
 	case o.To != "":
-		past, err := pl.pastNamed(ctx, o.To)
+		past, err := pl.documentNamed(ctx, o.To)
 		if err == nil {
 			return past.bundle, nil
 		}
 		if o.Bundle == nil {
 			return nil, err
 		}
-		return bundleOf(*o.Bundle)
+		return parseBundle(*o.Bundle)
 	case o.Bundle != nil:
-		return bundleOf(*o.Bundle)
+		return parseBundle(*o.Bundle)
 	case o.Edit == nil:
 		return nil, api.Errorf(api.Invalid, "the request contains no change")
 	}
-	b, err := edited(l.Bundle, o.Edit)
+	b, err := applyEdit(l.Bundle, o.Edit)
 	if err != nil {
 		return nil, api.Errorf(api.Invalid, "%v", err)
 	}
 	return b, nil
 }
 
-func edited(b *configs.Bundle, e *api.PlanEdit) (*configs.Bundle, error) {
+func applyEdit(b *configs.Bundle, e *api.PlanEdit) (*configs.Bundle, error) {
 	switch {
 	case e.Add != nil:
 		a := e.Add
@@ -234,25 +236,26 @@ func edited(b *configs.Bundle, e *api.PlanEdit) (*configs.Bundle, error) {
 	}
 }
 
-// submit commits a plan and waits for as long as the terms demand.
+// submit commits a plan and waits for the nodes that t asks for.
 func (pl *Plans) submit(ctx context.Context, p proposal, t api.Terms) (api.Change, error) {
-	if err := pl.take(ctx); err != nil {
+	if err := pl.lock(ctx); err != nil {
 		return api.Change{}, api.Errorf(api.Unavailable, "%v", err)
 	}
-	c, out, err := pl.submitted(ctx, p, t)
-	pl.give()
+	c, out, err := pl.submitLocked(ctx, p, t)
+	pl.unlock()
 	if c == nil {
 		return out, err
 	}
 	return c.Await(ctx, t.Wait, t.Timeout), nil
 }
 
-// submitted commits a plan; the caller holds the turn to load.
-func (pl *Plans) submitted(ctx context.Context, p proposal, t api.Terms) (c *delivery.Change, out api.Change, err error) {
+// submitLocked commits a plan and starts to deliver it. c is nil if nothing was
+// committed. The caller must hold the load lock.
+func (pl *Plans) submitLocked(ctx context.Context, p proposal, t api.Terms) (c *delivery.Change, out api.Change, err error) {
 	out = api.Change{
 		Kind: "plan", Object: "plan", By: t.By, Reason: t.Reason, Node: pl.Config.Name, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
 	}
-	if p.term != 0 { // a promotion has no plan of its own
+	if p.term != 0 { // a promotion commits the current plan again
 		pl.catchUp(ctx, &out)
 		p.bundle = pl.current.Load().Bundle
 	}
@@ -270,44 +273,44 @@ func (pl *Plans) submitted(ctx context.Context, p proposal, t api.Terms) (c *del
 	p.fileHash, warnings = pl.fileWarnings(p.bundle)
 	out.Findings = append(out.Findings, warnings...)
 	if t.DryRun {
-		err = pl.rehearse(before, p, &out)
+		err = pl.dryRun(before, p, &out)
 		return nil, out, err
 	}
 	out.At = time.Now().UTC()
 	diff, err := pl.commit(ctx, before, p)
 	if err != nil {
-		return nil, out, refusedPlanError(err)
+		return nil, out, commitError(err)
 	}
 	after := pl.current.Load()
 	out.ID, out.Value, out.Answers = "plan-"+ShowVersion(after.Version).Text, ShowVersion(after.Version).Text, &diff
-	for _, h := range pl.hidden(after, after.Generation) {
-		out.Notes = append(out.Notes, fmt.Sprintf("%s of %s stays %s: ordered by %s", h.Property, h.Object, h.Intent.Value, h.Intent.By))
+	for _, h := range pl.overriddenSettings(after, after.Generation) {
+		out.Notes = append(out.Notes, fmt.Sprintf("%s of %s remains %s because of an override set by %s", h.Property, h.Object, h.Intent.Value, h.Intent.By))
 	}
 	c, err = pl.delivery.Deliver(replica.KindPlan, pl.headMessages(), out, after.Durable)
 	return c, out, err
 }
 
-// changesNothing reports whether committing p would only renumber the plan in
-// service.
+// changesNothing reports whether committing p would only give the active plan a new
+// version.
 func (p proposal) changesNothing(before *current.Live) bool {
 	return p.term == 0 && p.dismiss == nil && before != nil && p.bundle.Hash == before.Version.Hash
 }
 
-// rehearse sets in out the version a plan would get, what it would change, and
-// the safety checks that would hold it.
-func (pl *Plans) rehearse(before *current.Live, p proposal, out *api.Change) error {
+// dryRun fills out with the version that a plan would get, its effect on DNS answers,
+// and the safety checks that would hold it.
+func (pl *Plans) dryRun(before *current.Live, p proposal, out *api.Change) error {
 	g, err := pl.Compiler.Compile(p.bundle, p.source, pl.NextVersion(), before.Lend())
 	if err != nil {
 		return api.Errorf(api.Invalid, "%s", Reason(err))
 	}
 	out.Value, out.Answers = ShowVersion(g.Version).Text, current.Compare(before, g)
-	for _, d := range pl.dangers(before, g, p.bypass) {
+	for _, d := range pl.runSafetyChecks(before, g, p.bypass) {
 		out.Notes = append(out.Notes, fmt.Sprintf("this plan would be held by %s: %s", d.Rule, d.Text))
 	}
 	return nil
 }
 
-func refusedPlanError(err error) error {
+func commitError(err error) error {
 	var held *HeldPlan
 	var problems configs.Problems
 	switch {

@@ -51,17 +51,17 @@ func (n *Notices) TestNotification(ctx context.Context, name string) (api.Notifi
 	}
 	i := slices.IndexFunc(l.Service.Notifications, func(c configs.Notification) bool { return c.Name == name })
 	if i < 0 {
-		return out, api.Errorf(api.NotFound, "notification %q: the plan has no receiver of that name; see meridian notify list", name)
+		return out, api.Errorf(api.NotFound, "receiver %q is not in the plan; run meridian notify list to see the receivers", name)
 	}
 	to := l.Service.Notifications[i]
 	to.Events, to.Locations = []string{"test"}, nil
 	m := Message{ID: rand.Text(), At: time.Now(), Notices: []Notice{testNotice(n.Config.Name)}}
-	if to.Type == configs.PagerDuty { // nobody is to get up for it
+	if to.Type == configs.PagerDuty { // resolve the alert immediately, so that nobody is woken up
 		end := m.Notices[0]
 		end.State = over
 		m.Notices = append(m.Notices, end)
 	}
-	all, err := bodies(l.Service.Name, &to, &m, nil)
+	all, err := requestBodies(l.Service.Name, &to, &m, nil)
 	if err != nil {
 		return out, err
 	}
@@ -74,7 +74,7 @@ func (n *Notices) TestNotification(ctx context.Context, name string) (api.Notifi
 	}
 	out.Accepted = true
 	if r := n.record(); !r.Failing[name].Last.IsZero() || r.Dropped[name].Count > 0 {
-		n.change(func(r *record) {
+		n.update(func(r *record) {
 			delete(r.Failing, name)
 			delete(r.Dropped, name)
 		})
@@ -82,11 +82,11 @@ func (n *Notices) TestNotification(ctx context.Context, name string) (api.Notifi
 	return out, nil
 }
 
-// testNotice is what a receiver gets to see whether it works.
+// testNotice returns the notice for a test message.
 func testNotice(node string) Notice {
 	return Notice{
 		Event: "test", Kind: "test", State: begun, Severity: "info", Subject: "node/" + node, Incident: "test-" + node,
-		Text: "this is a test from node " + node + ": messages arrive here",
+		Text: "this is a test notification from node " + node + "; no action is needed",
 	}
 }
 
@@ -98,10 +98,10 @@ func (n *Notices) Problems(l *current.Live, now time.Time) (out []api.Problem) {
 	r := n.record()
 	for i := range l.Service.Notifications {
 		name := l.Service.Notifications[i].Name
-		if f, known := r.Failing[name]; known && now.Sub(f.Last) < shownFor {
+		if f, known := r.Failing[name]; known && now.Sub(f.Last) < failureRetention {
 			out = append(out, api.Problem{
 				Severity: "warning", Code: "notification_failing", Subject: subjectOf(name), Since: api.Instant(f.Since),
-				Text: fmt.Sprintf("%s is not notified of what happens: %s; once that is mended: meridian notify test %s", name, f.Error, name),
+				Text: fmt.Sprintf("notifications to %s are failing: %s. After fixing the receiver, run: meridian notify test %s", name, f.Error, name),
 			})
 		}
 		if d, ok := r.recentDrops(name, now); ok {

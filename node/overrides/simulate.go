@@ -11,9 +11,9 @@ import (
 	"meridian/routing"
 )
 
-// Suppose returns what would be in service after commands, with the plan of g.
-// Nothing is written or delivered. Safety rules that would refuse the commands are
-// reported in notes, and do not hold them.
+// Simulate returns the snapshot that would result from executing commands under the
+// plan g. It changes nothing. A failed safety check is reported in notes and does not
+// stop the simulation.
 func (o *Orders) Suppose(ctx context.Context, l *current.Live, g *current.Generation, commands []intent.Command) (after *routing.Snapshot, notes []string, err error) {
 	in := o.inputFor(g, commands)
 	drafts, notes, err := draft(g, in, commands)
@@ -22,9 +22,9 @@ func (o *Orders) Suppose(ctx context.Context, l *current.Live, g *current.Genera
 	}
 	id := intent.ID{Time: o.members.Tick(time.Now()), Node: intent.NodeID(o.members.Replicas.Id())}
 	var refused *api.Error
-	switch err := o.admit(ctx, l, commands, drafts, in, id); {
+	switch err := o.runSafetyChecks(ctx, l, commands, drafts, in, id); {
 	case errors.As(err, &refused) && refused.Kind == api.Conflict:
-		notes = append(notes, "this would be refused: "+refused.Error())
+		notes = append(notes, "this change would be rejected: "+refused.Error())
 		for i := range drafts {
 			drafts[i].Reason, drafts[i].Bypass = "supposed", []string{intent.BypassMinEnabled}
 		}

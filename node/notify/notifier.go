@@ -23,32 +23,33 @@ import (
 	"meridian/node/replica"
 )
 
-// Pace says how fast a node acts.
+// Timing holds the delays before notifications are sent.
 type Pace struct {
-	Settle time.Duration // after its start, until it knows what is wrong
-	Gather time.Duration // from the first change until the message with all changes is queued
-	Last   time.Duration // how long a warning lasts until it counts, unless it is about verdicts
+	Settle time.Duration // delay after start-up, so that the node's status is complete
+	Gather time.Duration // how long changes are batched after the first one
+	Last   time.Duration // how long a warning must persist before it is announced, except for health events
 }
 
-// UsualPace is that of nodes outside of tests.
+// DefaultTiming returns the delays used outside tests.
 func UsualPace() Pace {
 	return Pace{Settle: 15 * time.Second, Gather: 5 * time.Second, Last: time.Minute}
 }
 
 const (
-	// pollEvery is how often the acting node looks for changes.
-	pollEvery = time.Second
-	// pauseFactor is the pause after a poll, in multiples of the time that it took,
-	// and longestPause its limit.
+	// pollInterval is how often the sender checks for changes.
+	pollInterval = time.Second
+	// After a poll, the node pauses for pauseFactor times as long as the poll took, up to
+	// longestPause.
 	pauseFactor, longestPause = 20, 10 * time.Second
-	// keepTime is how long a message is repeated that a receiver does not take.
-	keepTime = time.Hour
-	// maxQueue is how many messages wait at most, and maxQueued how many bytes.
-	maxQueue, maxQueued = 50, 128 << 10
-	// requestTimeout is how long a receiver may take to answer.
+	// retryPeriod is how long a message is retried before it is dropped.
+	retryPeriod = time.Hour
+	// maxQueue and maxQueueBytes limit the number and total size of queued messages.
+	maxQueue, maxQueueBytes = 50, 128 << 10
+	// requestTimeout is how long a receiver may take to respond.
 	requestTimeout = 10 * time.Second
-	// shownFor is how long status has the failure of a receiver after its last attempt.
-	shownFor = 24 * time.Hour
+	// failureRetention is how long status shows a receiver's failure after the last
+	// attempt.
+	failureRetention = 24 * time.Hour
 )
 
 // Sources are what notices take from other parts of the node.
@@ -59,26 +60,26 @@ type Sources struct {
 	}
 }
 
-// Notices sends notifications when it is this node's turn. It implements
+// Notifier sends notifications while this node is the sender. It implements
 // admin.NotificationSource.
 type Notices struct {
 	*base.Base
-	members *members.Members
-	current *current.Publisher
-	sources Sources
-	pace    Pace
-	via     http.RoundTripper
-	sent    *prometheus.CounterVec
-	dropped prometheus.Counter
+	members   *members.Members
+	current   *current.Publisher
+	sources   Sources
+	pace      Pace
+	transport http.RoundTripper
+	sent      *prometheus.CounterVec
+	dropped   prometheus.Counter
 
-	changed     time.Time            // when the present first differed from the record; zero: it does not. Owned by Step
-	pausedUntil time.Time            // no poll before then. Owned by Step
-	seen        map[string]time.Time // since when this node, while it acts, sees each problem. Owned by Step
-	own         atomic.Pointer[[]replica.OwnProblem]
+	changed     time.Time            // time of the first change not yet announced, or zero; owned by Step
+	pausedUntil time.Time            // earliest time of the next poll; owned by Step
+	seen        map[string]time.Time // when this node, as the sender, first saw each problem; owned by Step
+	local       atomic.Pointer[[]replica.OwnProblem]
 
-	mu   sync.Mutex // held while the record is changed
-	jobs sync.Mutex // held to read or write the next field
-	busy map[string]*job
+	mu     sync.Mutex // held while the record is changed
+	jobsMu sync.Mutex // guards busy
+	busy   map[string]*job
 }
 
 // job is the delivery of a message to a receiver.
@@ -93,9 +94,9 @@ const resultDone, resultFailed = "done", "failed"
 // New makes the notices of a node.
 func New(m *members.Members, c *current.Publisher, from Sources, pace Pace) (*Notices, error) {
 	n := &Notices{
-		Base: m.Base, members: m, current: c, sources: from, pace: pace, via: outgoing.NewTransport(), busy: map[string]*job{},
+		Base: m.Base, members: m, current: c, sources: from, pace: pace, transport: outgoing.NewTransport(), busy: map[string]*job{},
 		sent: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "meridian_notifications_total", Help: "Attempts of this node to notify a receiver, by result.",
+			Name: "meridian_notifications_total", Help: "Number of attempts by this node to notify a receiver, by result.",
 		}, []string{"result"}),
 		dropped: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "meridian_notifications_dropped_total", Help: "Messages that this node gave up delivering, counted once per receiver.",
@@ -110,11 +111,11 @@ func New(m *members.Members, c *current.Publisher, from Sources, pace Pace) (*No
 	return n, nil
 }
 
-// Start looks for changes until the node stops.
-func (n *Notices) Start() { n.Every("notices", pollEvery, n.Step) }
+// Start polls for changes until the node stops.
+func (n *Notices) Start() { n.Every("notices", pollInterval, n.Step) }
 
-// acts reports whether this node acts for the service.
-func (n *Notices) acts(now time.Time) bool {
+// isSender reports whether this node is the one that sends notifications.
+func (n *Notices) isSender(now time.Time) bool {
 	if now.Sub(n.Since(now)) < n.pace.Settle {
 		return false
 	}
@@ -122,13 +123,13 @@ func (n *Notices) acts(now time.Time) bool {
 	return len(able) > 0 && able[0] == n.members.Replicas.Id()
 }
 
-// Step looks for changes and sends what is due, when it is this node's turn.
+// Step polls for changes and, if this node is the sender, delivers the queued messages.
 func (n *Notices) Step() {
 	now, l := time.Now(), n.current.Load()
 	if l == nil {
 		return
 	}
-	to, acts := l.Service.Notifications, n.acts(now)
+	to, acts := l.Service.Notifications, n.isSender(now)
 	if !acts {
 		n.changed, n.seen = time.Time{}, nil
 		n.cancelExcept(nil)
@@ -145,17 +146,18 @@ func (n *Notices) Step() {
 	case !acts:
 	case len(to) > 0:
 		n.deliver(l.Service.Name, to)
-	case !n.record().Since.IsZero(): // no receivers are left: the record is cleared
-		n.change(func(m *record) { *m = record{} })
+	case !n.record().Since.IsZero(): // the plan no longer has receivers
+		n.update(func(m *record) { *m = record{} })
 	}
 }
 
-// pauseAfter keeps polls to a small share of a processor. The limit is for those that
-// were slow without working: they waited for other nodes, or the process was suspended.
+// pauseAfter limits polling to a small share of one CPU. The upper bound is for polls
+// that were slow without using the CPU, because they waited for other nodes or the
+// process was suspended.
 func pauseAfter(took time.Duration) time.Duration { return min(pauseFactor*took, longestPause) }
 
-// poll reads what is wrong. If this node acts, it puts a message into the queue when
-// something has changed for a while.
+// poll reads this node's status. On the sender, it also queues a message once changes
+// have been batched for long enough.
 func (n *Notices) poll(l *current.Live, m *record, now time.Time, acts bool) error {
 	ctx, cancel := context.WithTimeout(n.Running(), statusTimeout)
 	defer cancel()
@@ -163,12 +165,12 @@ func (n *Notices) poll(l *current.Live, m *record, now time.Time, acts bool) err
 	if err != nil {
 		return err
 	}
-	var ordered []string
+	var acmeHosts []string
 	if c := l.Service.Certificates; c != nil {
-		ordered = c.Hosts
+		acmeHosts = c.Hosts
 	}
-	own, shared := divide(status.Problems, ordered)
-	n.own.Store(&own)
+	own, shared := splitProblems(status.Problems, acmeHosts)
+	n.local.Store(&own)
 	if !acts {
 		return nil
 	}
@@ -177,7 +179,7 @@ func (n *Notices) poll(l *current.Live, m *record, now time.Time, acts bool) err
 		return err
 	}
 	if m.Since.IsZero() {
-		n.change(func(m *record) { m.start(s) })
+		n.update(func(m *record) { m.start(s) })
 		return nil
 	}
 	id := rand.Text()
@@ -188,9 +190,9 @@ func (n *Notices) poll(l *current.Live, m *record, now time.Time, acts bool) err
 		n.changed = now
 	case now.Sub(n.changed) >= n.pace.Gather:
 		n.changed = time.Time{}
-		n.change(func(m *record) {
+		n.update(func(m *record) {
 			m.enqueue(id, now, m.compare(s, id), l.Service.Notifications)
-			for len(m.Queue) > maxQueue || len(m.Queue) > 1 && sizeOf(m.Queue) > maxQueued {
+			for len(m.Queue) > maxQueue || len(m.Queue) > 1 && sizeOf(m.Queue) > maxQueueBytes {
 				n.dropOldest(m, l.Service.Notifications)
 			}
 		})
@@ -198,7 +200,7 @@ func (n *Notices) poll(l *current.Live, m *record, now time.Time, acts bool) err
 	return nil
 }
 
-// record returns the replicated record; its zero value if there is none.
+// record returns a copy of the replicated record, or an empty record if there is none.
 func (n *Notices) record() *record {
 	out := &record{}
 	for _, e := range n.members.Replicas.Notices.Of(replica.NoticeKey) {
@@ -210,8 +212,8 @@ func (n *Notices) record() *record {
 	return out
 }
 
-// change writes a new version of the record, for all nodes.
-func (n *Notices) change(edit func(*record)) {
+// update writes and broadcasts a new version of the record.
+func (n *Notices) update(edit func(*record)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	m, r := n.record(), n.members.Replicas

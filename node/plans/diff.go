@@ -9,8 +9,8 @@ import (
 	"meridian/configs"
 )
 
-// documentDiff compares two plans line by line: the documents, then the names and
-// sums of the files.
+// documentDiff returns a unified diff of two plans. It covers the documents and the
+// names and checksums of their files.
 func documentDiff(a, b *configs.Bundle) string {
 	return string(diff.Diff("from", planText(a), "to", planText(b)))
 }
@@ -18,12 +18,12 @@ func documentDiff(a, b *configs.Bundle) string {
 func planText(b *configs.Bundle) []byte {
 	out := append(b.Indented(), '\n')
 	for _, f := range b.Files {
-		out = append(out, (sumOf(f.Data) + "  " + f.Name + "\n")...)
+		out = append(out, (sha256Hex(f.Data) + "  " + f.Name + "\n")...)
 	}
 	return out
 }
 
-func sumOf(data []byte) string {
+func sha256Hex(data []byte) string {
 	sum := sha256.Sum256(data)
 	return hex.EncodeToString(sum[:])
 }

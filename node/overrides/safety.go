@@ -13,20 +13,20 @@ import (
 	"meridian/routing"
 )
 
-// Rules that refuse a switch unless they are bypassed, beside those of intent.
+// Safety checks for overrides, in addition to those in package intent.
 const (
 	RuleDegraded = "degraded" // enabling a location whose gateways are down
-	RuleRelay    = "relay"    // disabling a location whose late clients could not be relayed
+	RuleRelay    = "relay"    // disabling a location that could not relay clients with cached DNS answers
 
 	RuleEmptyPool = "emptyPool" // disabling the last enabled member of a pool
 )
 
-// admit refuses drafts that break a safety rule.
-func (o *Orders) admit(ctx context.Context, l *current.Live, commands []intent.Command, drafts []intent.Value, in intent.Input, id intent.ID) error {
+// runSafetyChecks returns an error if the drafts fail a safety check.
+func (o *Orders) runSafetyChecks(ctx context.Context, l *current.Live, commands []intent.Command, drafts []intent.Value, in intent.Input, id intent.ID) error {
 	var refused *intent.Refusal
 	switch err := intent.Admit(drafts, in, id); {
 	case errors.As(err, &refused):
-		return api.Errorf(api.Conflict, "%s: another location has to be enabled first, or say --bypass %s with a reason", refused.Why, refused.Rule)
+		return api.Errorf(api.Conflict, "%s. Enable another location first, or use --bypass %s with a reason", refused.Why, refused.Rule)
 	case err != nil:
 		return api.Errorf(api.Invalid, "%v", err)
 	case len(drafts) == 0:
@@ -37,9 +37,9 @@ func (o *Orders) admit(ctx context.Context, l *current.Live, commands []intent.C
 		var err error
 		switch {
 		case c.Property == intent.DisableGateway && c.Object.Kind() == "location":
-			err = o.admitLocation(ctx, l, next, c)
+			err = o.checkLocation(ctx, l, next, c)
 		case c.Property == intent.BackendStatus:
-			err = admitBackend(l, next, c)
+			err = checkBackend(l, next, c)
 		}
 		if err != nil {
 			return err
@@ -48,10 +48,10 @@ func (o *Orders) admit(ctx context.Context, l *current.Live, commands []intent.C
 	return nil
 }
 
-// admitLocation refuses to enable a location whose gateways are down, and to
-// disable one whose late clients could not be relayed. The end of a drill is
-// never refused.
-func (o *Orders) admitLocation(ctx context.Context, l, next *current.Live, c intent.Command) error {
+// checkLocation rejects enabling a location whose gateways are down, and disabling one
+// that could not relay the clients that still arrive. The end of a drill is never
+// rejected.
+func (o *Orders) checkLocation(ctx context.Context, l, next *current.Live, c intent.Command) error {
 	name := routing.LocationName(c.Object.Name())
 	at, known := l.Structure.LocationID(name)
 	if !known {
@@ -60,7 +60,7 @@ func (o *Orders) admitLocation(ctx context.Context, l, next *current.Live, c int
 	is := next.Location(at)
 	was, off := l.Off(name), is.Switch != routing.On
 	if was && !off && !c.Drill && l.Structure.StatusWith(name, is.Gateways) == routing.Degraded && !slices.Contains(c.Bypass, RuleDegraded) {
-		return api.Errorf(api.Conflict, "the gateways of %s are down: enabling it would send clients there all the same when nothing else is up; say --bypass %s with a reason to enable it", name, RuleDegraded)
+		return api.Errorf(api.Conflict, "the gateways of %s are down. If it is enabled, clients will be sent there whenever no other location is healthy. To enable it anyway, use --bypass %s with a reason", name, RuleDegraded)
 	}
 	if !was && off && !slices.Contains(c.Bypass, RuleRelay) {
 		return o.relayable(ctx, l, name)
@@ -68,9 +68,9 @@ func (o *Orders) admitLocation(ctx context.Context, l, next *current.Live, c int
 	return nil
 }
 
-// admitBackend refuses to disable the last enabled member of a pool: every
-// request to the pool would be answered 503.
-func admitBackend(l, next *current.Live, c intent.Command) error {
+// checkBackend rejects disabling the last enabled member of a pool, because every
+// request to the pool would get a 503 response.
+func checkBackend(l, next *current.Live, c intent.Command) error {
 	if slices.Contains(c.Bypass, RuleEmptyPool) {
 		return nil
 	}
@@ -79,7 +79,7 @@ func admitBackend(l, next *current.Live, c intent.Command) error {
 		has := slices.ContainsFunc(p.Members, func(m backend.Member) bool { return strings.EqualFold(m.Backend, c.Object.Name()) })
 		if has && enabledIn(l, p) > 0 && enabledIn(next, p) == 0 {
 			return api.Errorf(api.Conflict,
-				"pool %s would have no enabled member, of %d: another backend of it has to be enabled first, or say --bypass %s with a reason",
+				"pool %s would have no enabled member (it has %d). Enable another member first, or use --bypass %s with a reason",
 				p.Name, len(p.Members), RuleEmptyPool)
 		}
 	}
@@ -97,8 +97,8 @@ func enabledIn(l *current.Live, p *backend.Pool) (n int) {
 	return n
 }
 
-// PoolNamed returns a better error than err if an object that was taken for a
-// backend is a pool.
+// ExplainPool replaces err with a more helpful error if the object was given as a
+// backend but is a pool.
 func PoolNamed(l *current.Live, o intent.Object, err error) error {
 	if o.Kind() != "backend" {
 		return err
@@ -112,7 +112,7 @@ func PoolNamed(l *current.Live, o intent.Object, err error) error {
 		for _, m := range p.Members {
 			names = append(names, m.Backend)
 		}
-		return api.Errorf(api.NotFound, "%q is a pool: its members are %s", p.Name, strings.Join(names, ", "))
+		return api.Errorf(api.NotFound, "%q is a pool, not a backend; its members are %s", p.Name, strings.Join(names, ", "))
 	}
 	return err
 }

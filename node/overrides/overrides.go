@@ -12,8 +12,8 @@ import (
 	"meridian/routing"
 )
 
-// Orders accepts operators' orders and puts them into service at all nodes. It
-// implements admin.Switches and admin.ChangeSource.
+// Overrides accepts overrides and applies them on all nodes. It implements
+// admin.Switches and admin.ChangeSource.
 type Orders struct {
 	*base.Base
 	members  *members.Members
@@ -21,7 +21,7 @@ type Orders struct {
 	current  *current.Publisher
 
 	relayable func(ctx context.Context, l *current.Live, off routing.LocationName) error
-	ordering  sync.Mutex // one command at a time
+	mu        sync.Mutex // serializes changes
 }
 
 // New makes the orders of a node. relayable refuses to disable a location whose
@@ -30,16 +30,17 @@ func New(d *delivery.Delivery, c *current.Publisher, relayable func(ctx context.
 	return &Orders{Base: d.Base, members: d.Members, delivery: d, current: c, relayable: relayable}
 }
 
-// Change returns a change, after waiting for as long as the terms demand.
+// Change returns the delivery status of a change, after waiting for the nodes that t
+// asks for.
 func (o *Orders) Change(ctx context.Context, id string, t api.Terms) (api.Change, error) {
 	c := o.delivery.Accepted(id)
 	if c == nil {
-		return api.Change{}, api.Errorf(api.NotFound, "change %q: node %s accepted no such change, or has restarted since", id, o.Config.Name)
+		return api.Change{}, api.Errorf(api.NotFound, "change %q was not found on node %s. Only the node that accepted a change tracks it, and only until it restarts", id, o.Config.Name)
 	}
 	return c.Await(ctx, t.Wait, t.Timeout), nil
 }
 
-// Changes lists the newest changes.
+// Changes lists the most recent changes that this node accepted.
 func (o *Orders) Changes(_ context.Context, limit int) ([]api.Change, error) {
 	var out []api.Change
 	for _, c := range o.delivery.Newest(limit) {

@@ -16,7 +16,7 @@ import (
 	"meridian/node/replica"
 )
 
-// Switch carries out an operator's order.
+// Switch sets or clears overrides for the admin API.
 func (o *Orders) Switch(ctx context.Context, s []api.Switch, t api.Terms) (api.Change, error) {
 	commands := make([]intent.Command, 0, len(s))
 	for _, x := range s {
@@ -25,11 +25,12 @@ func (o *Orders) Switch(ctx context.Context, s []api.Switch, t api.Terms) (api.C
 			By: t.By, Reason: t.Reason, Bypass: t.Bypass,
 		})
 	}
-	return o.Order(ctx, append(commands, o.stays(commands)...), t)
+	return o.Order(ctx, append(commands, o.cancelRemovals(commands)...), t)
 }
 
-// stays cancels the removal of locations that commands enable again or reset.
-func (o *Orders) stays(commands []intent.Command) []intent.Command {
+// cancelRemovals returns the commands that cancel the pending removal of any location
+// that commands enable or reset.
+func (o *Orders) cancelRemovals(commands []intent.Command) []intent.Command {
 	l := o.current.Load()
 	var out []intent.Command
 	for _, c := range commands {
@@ -43,7 +44,8 @@ func (o *Orders) stays(commands []intent.Command) []intent.Command {
 	return out
 }
 
-// Order carries out commands: all of them, as one change, or none.
+// Execute executes commands as one atomic change, and waits for the nodes that t asks
+// for.
 func (o *Orders) Order(ctx context.Context, commands []intent.Command, t api.Terms) (api.Change, error) {
 	received := time.Now()
 	c, out, err := o.accept(ctx, commands, t, time.Time{})
@@ -68,18 +70,18 @@ func (o *Orders) reconsider(ctx context.Context, commands []intent.Command, t ap
 	}
 	c, out, err := o.accept(ctx, commands, t, received)
 	if err == nil && out.Noop && len(missing) > 0 {
-		out.Notes = append(out.Notes, "could not check with "+strings.Join(missing, ", ")+"; an override that was set there in the meantime still applies")
+		out.Notes = append(out.Notes, "could not check with "+strings.Join(missing, ", ")+"; an override that was recently set there still applies")
 	}
 	return c, out, err
 }
 
-// checkNotOvertaken refuses commands that would undo an override that was set
-// while they were waiting for other nodes. Their operator cannot have known it.
+// checkNotOvertaken rejects commands that would undo an override that was set while
+// they were waiting for other nodes, because their author cannot have known about it.
 func checkNotOvertaken(commands []intent.Command, values []intent.Held, waited time.Duration) error {
 	for _, c := range commands {
 		for _, h := range values {
 			if !c.Drill && h.Layer != intent.Drill && h.Object == c.Object && h.Property == c.Property && h.Text != c.Text && h.Age <= waited {
-				return api.Errorf(api.Conflict, "nothing has changed: %s changed %s of %s while this request was in progress. "+
+				return api.Errorf(api.Conflict, "nothing was changed because %s changed %s of %s while this request was in progress. "+
 					"Check the current setting, and repeat the command if it is still needed", h.By, h.Property, h.Object)
 			}
 		}
@@ -87,12 +89,12 @@ func checkNotOvertaken(commands []intent.Command, values []intent.Held, waited t
 	return nil
 }
 
-// accept decides about commands and, if they are accepted, writes and delivers
-// them. If c is nil nothing was written, and out is what would change.
-// waitingSince is set for commands that have waited for other nodes.
+// accept checks commands and, if they pass, stores and delivers them. If c is nil,
+// nothing was written and out describes what would change. waitingSince is set for
+// commands that have waited for other nodes.
 func (o *Orders) accept(ctx context.Context, commands []intent.Command, t api.Terms, waitingSince time.Time) (c *delivery.Change, out api.Change, err error) {
-	o.ordering.Lock()
-	defer o.ordering.Unlock()
+	o.mu.Lock()
+	defer o.mu.Unlock()
 	l, err := o.current.Serving()
 	if err != nil {
 		return nil, out, err
@@ -114,7 +116,7 @@ func (o *Orders) accept(ctx context.Context, commands []intent.Command, t api.Te
 		}
 	}
 	id := intent.ID{Time: o.members.Tick(now), Node: intent.NodeID(o.members.Replicas.Id())}
-	if err := o.admit(ctx, l, commands, drafts, before, id); err != nil {
+	if err := o.runSafetyChecks(ctx, l, commands, drafts, before, id); err != nil {
 		return nil, out, err
 	}
 	switch {
@@ -130,16 +132,16 @@ func (o *Orders) accept(ctx context.Context, commands []intent.Command, t api.Te
 		out.Until = api.Instant(now.Add(f))
 	}
 	values := intent.Stamp(drafts, id)
-	if err := o.keepOrders(values, commands, t.Bypass); err != nil {
+	if err := o.saveDrafts(values, commands, t.Bypass); err != nil {
 		return nil, out, err
 	}
-	c, err = o.enter(values, out)
+	c, err = o.commit(values, out)
 	return c, out, err
 }
 
-// keepOrders writes orders to disk before they take effect, as
-// members.KeepFirst does. The end of a drill does not wait for the disk.
-func (o *Orders) keepOrders(values []intent.Value, commands []intent.Command, bypass []string) error {
+// saveDrafts writes overrides to disk before they take effect. The end of a drill does
+// not wait for the disk.
+func (o *Orders) saveDrafts(values []intent.Value, commands []intent.Command, bypass []string) error {
 	if slices.ContainsFunc(commands, func(c intent.Command) bool { return c.Drill && c.Reset }) {
 		return nil
 	}
@@ -154,8 +156,8 @@ func (o *Orders) keepOrders(values []intent.Value, commands []intent.Command, by
 	return members.KeepFirst(o.members, replica.IntentBlob, o.members.Replicas.Orders, bypass, drafts...)
 }
 
-// inputFor is the input of intent.Fold: the present orders, and the plan's
-// settings of the objects that commands name.
+// inputFor returns the input for intent.Fold, which consists of the current overrides
+// and the plan's settings for the objects that commands refer to.
 func (o *Orders) inputFor(g *current.Generation, commands []intent.Command) intent.Input {
 	in := g.WantedOf(o.members.Replicas.Held())
 	for _, c := range commands {
@@ -167,34 +169,34 @@ func (o *Orders) inputFor(g *current.Generation, commands []intent.Command) inte
 	return in
 }
 
-// draft makes the values for commands.
+// draft validates commands and returns the values that they would write.
 func draft(g *current.Generation, in intent.Input, commands []intent.Command) (drafts []intent.Value, notes []string, err error) {
 	for _, c := range commands {
 		if err := c.Validate(); err != nil {
 			return nil, nil, api.Errorf(api.Invalid, "%v", err)
 		}
-		if _, known := in.Plan[intent.Target{Object: c.Object, Property: c.Property}]; !known && !(c.Reset && hasOrder(in, c.Object)) {
+		if _, known := in.Plan[intent.Target{Object: c.Object, Property: c.Property}]; !known && !(c.Reset && hasOverride(in, c.Object)) {
 			if c.Object == intent.LocationObject(c.Object.Name()) {
 				return nil, nil, g.NoLocation(c.Object.Name())
 			}
-			return nil, nil, api.Errorf(api.NotFound, "%s %q: no such %s in the plan", c.Object.Kind(), c.Object.Name(), c.Object.Kind())
+			return nil, nil, api.Errorf(api.NotFound, "%s %q is not in the plan", c.Object.Kind(), c.Object.Name())
 		}
 		some, note := intent.Drafts(c, in)
 		drafts = append(drafts, some...)
 		if note == intent.NoteDrill {
-			notes = append(notes, fmt.Sprintf("a drill keeps %s out of service: wait for its end, or: meridian drill abort", c.Object))
+			notes = append(notes, fmt.Sprintf("%s stays disabled while a drill is running. Wait for the drill to end, or run: meridian drill abort", c.Object))
 		}
 	}
 	return drafts, notes, nil
 }
 
-// hasOrder reports whether there is an operator's order for an object.
-func hasOrder(in intent.Input, o intent.Object) bool {
+// hasOverride reports whether an object has any override.
+func hasOverride(in intent.Input, o intent.Object) bool {
 	return slices.ContainsFunc(in.Values, func(h intent.Held) bool { return h.Object == o })
 }
 
-// enter signs values, puts them into service here and delivers them.
-func (o *Orders) enter(values []intent.Value, ordered api.Change) (*delivery.Change, error) {
+// commit signs values, applies them on this node, and starts to deliver them.
+func (o *Orders) commit(values []intent.Value, ordered api.Change) (*delivery.Change, error) {
 	var messages [][]byte
 	for _, v := range values {
 		body, err := v.Encode()
@@ -204,20 +206,20 @@ func (o *Orders) enter(values []intent.Value, ordered api.Change) (*delivery.Cha
 		r := o.members.Replicas
 		message, _, err := r.Orders.Write(r.Self, v.Key.String(), cluster.Version{Major: uint64(v.ID.Time)}, body)
 		if err != nil {
-			return nil, fmt.Errorf("signing intent: %w", err)
+			return nil, fmt.Errorf("signing the override: %w", err)
 		}
 		messages = append(messages, message)
 	}
 	err := o.Apply()
 	if err != nil {
-		ordered.Notes = append(ordered.Notes, "it is in service here but not on this node's disk: "+err.Error())
+		ordered.Notes = append(ordered.Notes, "the change is active on this node but could not be saved to its disk: "+err.Error())
 	}
 	o.members.Broadcast(replica.KindIntent, messages...)
 	return o.delivery.Deliver(replica.KindIntent, messages, ordered, err == nil)
 }
 
-// Apply publishes the present orders and saves them to disk at the same time:
-// answers need not wait for the disk, but the caller waits for both.
+// Apply publishes the current overrides and saves them to disk concurrently, so that
+// DNS answers do not wait for the disk. It returns when both are done.
 func (o *Orders) Apply() error {
 	saved := make(chan error, 1)
 	o.Spawn(func() { saved <- o.members.Store(replica.KindIntent) })
@@ -225,7 +227,7 @@ func (o *Orders) Apply() error {
 	return <-saved
 }
 
-// preview returns how the answers would change.
+// preview returns the changes to DNS answers that in would cause.
 func (o *Orders) preview(l *current.Live, in intent.Input) *api.AnswerChanges {
 	return current.CompareSnapshots(l, l.Generation, l.Wanting(in).Since(l, current.Changes{Nodes: true}))
 }
