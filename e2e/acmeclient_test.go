@@ -111,7 +111,7 @@ chmod 600 rfc2136.ini`)
 		t.Errorf("got records %+v, %v, want all proofs deleted", all, err)
 	}
 	for order, want := range map[string]string{
-		"record set www.gtm.test --text x": "may set only _acme-challenge.*",
+		"record set www.gtm.test --text x": "may change only _acme-challenge.*",
 		"secret list":                      "role",
 		"location list":                    "role",
 	} {

@@ -85,7 +85,7 @@ func TestDiskFullSwitch(t *testing.T) {
 	kept := read(t, two.path("state/intent.current")) // gossip may have had it saved once more
 
 	change := two.reaching(t, two.mustFlip(t, one.id, true), 3)
-	if change.Durable != 2 || !strings.Contains(strings.Join(change.Notes, " "), "not on this node's disk") {
+	if change.Durable != 2 || !strings.Contains(strings.Join(change.Notes, " "), "could not be saved to its disk") {
 		t.Errorf("a switch on a full disk: got %+v, want it on two disks and a note", change)
 	}
 	switched(t, converge, one.id, true, c.regions...)

@@ -88,7 +88,7 @@ func TestPrimaryDead(t *testing.T) {
 
 	one.kill()
 	_, err := two.put(t, c.marked("refused"))
-	if client.KindOf(err) != api.Unavailable || !strings.Contains(err.Error(), "node n1 writes the plan") || !strings.Contains(err.Error(), "management promote") {
+	if client.KindOf(err) != api.Unavailable || !strings.Contains(err.Error(), "the primary, node n1, cannot be reached") || !strings.Contains(err.Error(), "management promote") {
 		t.Errorf("a plan change without its writer: got %v, want %s, the writer named, and what to do", err, api.Unavailable)
 	}
 	for _, r := range []*region{two, three} {

@@ -72,7 +72,7 @@ func TestFirstPlanNamesSecrets(t *testing.T) {
 	}
 	for name, bad := range map[string][]string{"partner": {"a\nb", "a\x01b", "\xff\x00"}, "mark": {"a<b", "hush&hush", "a\x01b", "a\nb"}} {
 		for _, value := range bad {
-			if out := set(1, name, value, "cannot be used"); strings.Contains(out, "hush") {
+			if out := set(1, name, value, "cannot use this value"); strings.Contains(out, "hush") {
 				t.Errorf("the value is told: %s", out)
 			}
 		}
@@ -85,7 +85,7 @@ func TestFirstPlanNamesSecrets(t *testing.T) {
 		t.Errorf("all are set: got %+v", p)
 	}
 
-	exitsWith(t, 1, "there is none", n.server(), "secret", "rotate", "partnr")
+	exitsWith(t, 1, "does not exist and is not referenced", n.server(), "secret", "rotate", "partnr")
 	exitsWith(t, 1, "backends[0]", n.server(), "secret", "delete", "partner")
 	made := strings.TrimSpace(run(t, "sh", "-c", "meridian --server "+n.server()+" secret rotate partner 2>/dev/null"))
 	if len(made) < 32 || strings.ContainsFunc(made, func(r rune) bool { return r <= ' ' || r > '~' }) {
@@ -171,7 +171,7 @@ apis:
 	}
 	missing("base", "calls", "strict")
 	write(t, n.dir, "value", "many")
-	exitsWith(t, 1, "cannot be used", n.server(), "secret", "set", "calls", "--file", n.path("value"))
+	exitsWith(t, 1, "cannot use this value", n.server(), "secret", "set", "calls", "--file", n.path("value"))
 	for name, value := range values {
 		write(t, n.dir, "value", value)
 		exitsWith(t, 0, "secret/"+name, n.server(), "secret", "set", name, "--file", n.path("value"))
@@ -354,7 +354,7 @@ service: service.yaml
 	clear := strings.TrimSpace(run(t, "sh", "-c", "meridian --server "+at+" token create admin --role admin 2>/dev/null"))
 	write(t, n.dir, "admin.token", clear)
 	exitsWith(t, 0, "bob", at, "--token-file", n.path("admin.token"), "token", "create", "bob", "--role", "operator")
-	exitsWith(t, 1, "last one of an admin", at, "--token-file", n.path("admin.token"), "token", "delete", "admin")
+	exitsWith(t, 1, "is the last admin token", at, "--token-file", n.path("admin.token"), "token", "delete", "admin")
 	exitsWith(t, 0, "bob", at, "--token-file", n.path("admin.token"), "token", "delete", "bob")
 	exitsWith(t, 0, "admin", at, "--token-file", n.path("admin.token"), "token", "delete", "admin")
 	exitsWith(t, 0, "", at, "token", "list")

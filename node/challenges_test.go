@@ -116,9 +116,9 @@ func TestRecords(t *testing.T) {
 		must[api.Change](t)(n.challenges.SetRecord(t.Context(), name, api.RecordOrder{Text: "x", For: "2h", TTL: new(7)}, terms))
 	}
 	_, err := n.challenges.SetRecord(t.Context(), "gtm.test", api.RecordOrder{Text: "x"}, terms)
-	refused(t, "another name", err, api.NotPermitted, "may set only")
+	refused(t, "another name", err, api.NotPermitted, "may change only")
 	_, err = n.challenges.DeleteRecord(t.Context(), "gtm.test", "", terms)
-	refused(t, "deleting another name", err, api.NotPermitted, "may set only")
+	refused(t, "deleting another name", err, api.NotPermitted, "may change only")
 	got := must[[]api.TextRecord](t)(n.challenges.Records(t.Context()))
 	if len(got) != 2 || got[0].Name != "_acme-challenge.gtm.test" || got[1].Name != "a.www.gtm.test" || got[0].TTL != 7 || got[0].By != "alice" ||
 		time.Until(got[0].Expires) < time.Hour {
@@ -126,5 +126,5 @@ func TestRecords(t *testing.T) {
 	}
 	must[api.Change](t)(n.challenges.DeleteRecord(t.Context(), "a.www.gtm.test", "", asked()))
 	_, err = n.challenges.DeleteRecord(t.Context(), "a.www.gtm.test", "", asked())
-	refused(t, "deleted again", err, api.NotFound, "there is none")
+	refused(t, "deleted again", err, api.NotFound, "there is no temporary TXT record")
 }

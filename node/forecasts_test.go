@@ -48,7 +48,7 @@ func testForecast(t *testing.T, c *regionSet) {
 		t.Errorf("with a plan without the location: got %+v, want all clients moved", got)
 	}
 	all := forecast(api.Scenario{Disable: []string{"westus2", "westeurope", "japaneast"}})
-	if text := strings.Join(all.Warnings, "\n"); all.Profiles[0].Unanswered != 1 || !strings.Contains(text, "would be refused") {
+	if text := strings.Join(all.Warnings, "\n"); all.Profiles[0].Unanswered != 1 || !strings.Contains(text, "would be rejected") {
 		t.Errorf("with nothing left: got %+v, want no answers, and the rule that forbids it", all)
 	}
 	c.list[2].switched(t, location[answer], true)
@@ -63,11 +63,11 @@ func testForecast(t *testing.T, c *regionSet) {
 		text     string
 	}{
 		{api.Scenario{Disable: []string{"westeurop"}}, api.NotFound, `did you mean "westeurope"?): want one of westus2, westeurope, japaneast`},
-		{api.Scenario{Disable: []string{"westus2"}, Enable: []string{"westus2"}}, api.Invalid, "not both"},
-		{api.Scenario{Endpoints: []api.ScenarioEndpoint{{Profile: "shop", Endpoint: "a", State: "up"}}}, api.NotFound, "want one of contoso"},
-		{api.Scenario{Endpoints: []api.ScenarioEndpoint{{Profile: "contoso", Endpoint: "a", State: "up"}}}, api.NotFound, "want one of westus2"},
-		{api.Scenario{Endpoints: []api.ScenarioEndpoint{{Profile: "contoso", Endpoint: "westus2", Weight: 3}}}, api.Invalid, "is Performance"},
-		{api.Scenario{Endpoints: []api.ScenarioEndpoint{{Profile: "contoso", Endpoint: "westus2"}}}, api.Invalid, "want a state or a weight"},
+		{api.Scenario{Disable: []string{"westus2"}, Enable: []string{"westus2"}}, api.Invalid, "cannot be both"},
+		{api.Scenario{Endpoints: []api.ScenarioEndpoint{{Profile: "shop", Endpoint: "a", State: "up"}}}, api.NotFound, "known profiles are contoso"},
+		{api.Scenario{Endpoints: []api.ScenarioEndpoint{{Profile: "contoso", Endpoint: "a", State: "up"}}}, api.NotFound, "known endpoints are westus2"},
+		{api.Scenario{Endpoints: []api.ScenarioEndpoint{{Profile: "contoso", Endpoint: "westus2", Weight: 3}}}, api.Invalid, "uses Performance routing"},
+		{api.Scenario{Endpoints: []api.ScenarioEndpoint{{Profile: "contoso", Endpoint: "westus2"}}}, api.Invalid, "needs a state or a weight"},
 		{api.Scenario{Plan: &api.Bundle{Document: "zone: ["}}, api.Invalid, ""},
 	} {
 		_, err := source.Forecast(t.Context(), tt.scenario)

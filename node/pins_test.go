@@ -42,7 +42,7 @@ func TestPinned(t *testing.T) {
 		}
 	}
 	c.inReach(t)
-	if err := put(self); err == nil || !strings.Contains(err.Error(), "node us-1, which writes this plan, is not listed, and node eu-1 trusts") {
+	if err := put(self); err == nil || !strings.Contains(err.Error(), "the primary, node us-1, is not listed. Node eu-1 trusts") {
 		t.Errorf("a plan without its writer: got %v\n%s", err, us.world.log.String())
 	}
 	c.down(t, eu)

@@ -354,7 +354,7 @@ func TestPromoteOverRefusedPlan(t *testing.T) {
 				t.Errorf("got %+v, want plan %s in term 2", got, want.Hash)
 			}
 			wait(t, "us-1 serving that plan too", func() bool { return us.plan(t).Version == eu.plan(t).Version })
-			if told := strings.Contains(strings.Join(out.Notes, "\n"), "plan "+newest.Text+" is given up"); told == usable {
+			if told := strings.Contains(strings.Join(out.Notes, "\n"), "plan "+newest.Text+" will be superseded"); told == usable {
 				t.Errorf("got the notes %q", out.Notes)
 			}
 			if got := statusOf(t, eu.Node, "plan_refused"); got != "" {
@@ -401,7 +401,7 @@ func TestPlanByFile(t *testing.T) {
 	must[api.Change](t)(us.Node.views.Promote(t.Context(), "eu-1", asked()))
 	promoted := eu.seq()
 	us.world.write(t, "service.yaml", strings.ReplaceAll(threePlaces, "192.0.2.10", "192.0.2.13"))
-	wait(t, "the file of who does not write", func() bool { return hasEvent(us.Node, "plan_file_ignored", "eu-1 writes the plan") })
+	wait(t, "the file of who does not write", func() bool { return hasEvent(us.Node, "plan_file_ignored", "eu-1 is the primary") })
 	if us.term() != 2 || us.seq() != promoted {
 		t.Errorf("got term %d and plan %d, want 2 and %d", us.term(), us.seq(), promoted)
 	}

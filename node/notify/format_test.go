@@ -75,7 +75,7 @@ func TestCompare(t *testing.T) {
 			endpoint.FollowsFrom = "location/westus2"
 			s.problems = append(s.problems, lost, gateway, away, endpoint)
 		}, "no gateway is up → meridian location list\nnode b cannot be reached → meridian status"},
-		{"it is back", func() { s.problems = s.problems[:1] }, "West US 2 is up again\nover: node b cannot be reached"},
+		{"it is back", func() { s.problems = s.problems[:1] }, "West US 2 is up again\nresolved: node b cannot be reached"},
 		{"it follows from what was not notified", func() {
 			brief := node
 			brief.transient = true
@@ -86,13 +86,13 @@ func TestCompare(t *testing.T) {
 			s.problems = append(s.problems, problem{api.Problem{Severity: "warning", Code: "capacity", Subject: "x", Text: "too few: meridian nodes"}, "", true})
 		}, ""},
 		{"it lasts", func() { s.problems[1].transient = false }, "too few: meridian nodes"},
-		{"it is over", func() { s.problems = s.problems[:1] }, "over: too few"},
+		{"it is over", func() { s.problems = s.problems[:1] }, "resolved: too few"},
 		{"an order", func() { s.overrides = append(s.overrides, order) }, "West US 2 is disabled, by alice"},
 		{"a plan", func() { s.plan = plan{5, "plan 5 is in service"} }, "plan 5 is in service → meridian plan diff"},
 		{"an older plan, at another node", func() { s.plan = plan{4, "plan 4 is in service"} }, ""},
-		{"a drill", func() { s.drills = []api.Drill{drill} }, "a drill of West US 2 has begun, until 03:00 UTC at the latest, by bob → meridian drill status"},
+		{"a drill", func() { s.drills = []api.Drill{drill} }, "a drill of West US 2 is running until 03:00 UTC at the latest, started by bob → meridian drill status"},
 		{"its end", func() { s.drills = []api.Drill{ended} }, "the drill of West US 2 has ended: expired → meridian drill report d1"},
-		{"its verdict", func() { s.drills = []api.Drill{judged} }, "the drill of West US 2 did not show what was expected → meridian drill report d1"},
+		{"its verdict", func() { s.drills = []api.Drill{judged} }, "the drill of West US 2 did not meet its expectations → meridian drill report d1"},
 		{"long after", func() { s.drills = []api.Drill{ended} }, ""},
 	} {
 		step.edit()

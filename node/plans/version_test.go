@@ -55,7 +55,7 @@ func TestVersionToCommit(t *testing.T) {
 	if _, err := one.members.Replicas.Plans.Merge(two.wrote(t, 2, 7)); err != nil {
 		t.Fatal(err)
 	}
-	if v, err := one.versionToCommit(0); err == nil || !strings.Contains(err.Error(), "node n1 does not write the plan") {
+	if v, err := one.versionToCommit(0); err == nil || !strings.Contains(err.Error(), "node n1 is not the primary") {
 		t.Errorf("after a promotion: got %+v, %v, want a refusal", v, err)
 	}
 	if v, err := one.versionToCommit(3); err != nil || v.Term != 3 || v.Seq/roundSize != 3 {
