@@ -137,8 +137,8 @@ func (c *regional) wrongNames(t *testing.T) {
 	}
 	exitsWith(t, 1, `backend "atlantis" is not in the plan`, at, "breaker", "trip", "atlantis", "--for", "1m", "--reason", "test")
 	exitsWith(t, 1, `backend "atlantis" is not in the plan`, at, "breaker", "reset", "atlantis")
-	exitsWith(t, 1, `"nearest" is a pool: its members are us, eu, jp`, at, "backend", "disable", "nearest", "--reason", "a pool")
-	exitsWith(t, 1, `"nearest" is a pool: its members are us, eu, jp`, at, "backend", "show", "nearest")
+	exitsWith(t, 1, `"nearest" is a pool, not a backend; its members are us, eu, jp`, at, "backend", "disable", "nearest", "--reason", "a pool")
+	exitsWith(t, 1, `"nearest" is a pool, not a backend; its members are us, eu, jp`, at, "backend", "show", "nearest")
 	exitsWith(t, 1, "--reason", at, "breaker", "trip", "us", "--for", "1m")
 	exitsWith(t, 1, `want --for: how long`, at, "breaker", "trip", "us", "--reason", "test")
 	exitsWith(t, 1, "soon", at, "breaker", "trip", "us", "--for", "soon", "--reason", "test")

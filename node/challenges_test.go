@@ -95,7 +95,7 @@ func TestChallengesAlone(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	refused(t, "one more", n.challenges.Set(t.Context(), name, "more", time.Now().Add(time.Hour)), api.Conflict, "at most 20")
+	refused(t, "one more", n.challenges.Set(t.Context(), name, "more", time.Now().Add(time.Hour)), api.Conflict, "the limit is 20 per name")
 	if err := n.challenges.Set(t.Context(), name, "x", time.Now().Add(2*time.Hour)); err != nil {
 		t.Errorf("one of them again: %v", err)
 	}

@@ -195,7 +195,7 @@ func TestReload(t *testing.T) {
 			events++
 		}
 	}
-	if got := problem(status(t, n), "plan_rejected"); events != 1 || !strings.Contains(got, "service.yaml:8:10") || !strings.Contains(got, "plan 1 goes on") {
+	if got := problem(status(t, n), "plan_rejected"); events != 1 || !strings.Contains(got, "service.yaml:8:10") || !strings.Contains(got, "plan 1 is still active") {
 		t.Errorf("bad document twice: got %d events and problem %q", events, got)
 	}
 	if r := must[api.PlanState](t)(n.plans.Plan(t.Context())).Rejected; r == nil || !strings.Contains(r.Why, "service.yaml:8:10") || r.File != w.path("service.yaml") || r.Since.Before(n.Started.Truncate(0)) {

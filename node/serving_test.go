@@ -197,7 +197,7 @@ func (s *gatewayNode) lastMember(t *testing.T) {
 	dry.DryRun, meant.Bypass = true, []string{overrides.RuleEmptyPool}
 	for _, terms := range []api.Terms{asked(), dry} {
 		_, err := s.Node.orders.Switch(t.Context(), last, terms)
-		refused(t, "disabling the last member", err, api.Conflict, "pool test-pool would have no enabled member, of 2")
+		refused(t, "disabling the last member", err, api.Conflict, "pool test-pool would have no enabled member (it has 2)")
 	}
 	must[api.Change](t)(s.Node.orders.Switch(t.Context(), last, meant))
 	again := must[api.Change](t)(s.Node.orders.Switch(t.Context(), []api.Switch{{Object: "backend/test1", Property: "backendStatus", Text: "Disabled"}}, asked()))
