@@ -95,7 +95,7 @@ func (n *Node) catchUp() error {
 	n.members.CatchUp(n.Running())
 	ctx, cancel := context.WithTimeout(n.Running(), catchUpPlanTimeout)
 	defer cancel()
-	if err := n.plans.TakeUp(ctx); err != nil {
+	if err := n.plans.ApplyNewest(ctx); err != nil {
 		n.Log.Warn("newest plan not applied before serving", "error", err)
 	}
 	n.current.Flush()
@@ -138,7 +138,7 @@ func (n *Node) stateChanged(kind cluster.Kind) {
 func (n *Node) applyPush(ctx context.Context, kind cluster.Kind, news bool) delivery.Reply {
 	switch kind {
 	case replica.KindPlan:
-		if err := n.plans.TakeUp(ctx); err != nil {
+		if err := n.plans.ApplyNewest(ctx); err != nil {
 			return delivery.Reply{Why: plans.Reason(err)}
 		}
 		n.current.Flush() // it may have come by gossip too, and be on its way to the gateway
@@ -152,8 +152,8 @@ func (n *Node) applyPush(ctx context.Context, kind cluster.Kind, news bool) deli
 		if news {
 			n.secrets.Changed()
 		}
-		n.secrets.ReadTokens()
-		reply := delivery.Reply{Applied: n.plans.Renew(ctx), Durable: n.members.Store(replica.KindSecret) == nil}
+		n.secrets.ReloadTokens()
+		reply := delivery.Reply{Applied: n.plans.SyncSecrets(ctx), Durable: n.members.Store(replica.KindSecret) == nil}
 		if !reply.Applied {
 			reply.Why = "the plan is not yet compiled with it"
 		}

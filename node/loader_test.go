@@ -234,13 +234,13 @@ func TestNotDurable(t *testing.T) {
 	if addrs(t, n, "shop.gtm.test.") != "192.0.2.2" || s.Plan.Durable || problem(s, "plan_not_durable") == "" || !hasEvent(n, "plan_not_durable", "plan 2") {
 		t.Errorf("disk full: got plan %+v, problems %v, events %v", s.Plan, s.Problems, kinds(n))
 	}
-	n.plans.SaveAgain()
+	n.plans.RetrySaves()
 	if s := status(t, n); s.Plan.Durable {
 		t.Errorf("disk still full: got durable")
 	}
 	block()
 	before := s.Generation
-	n.plans.SaveAgain()
+	n.plans.RetrySaves()
 	if s := status(t, n); !s.Plan.Durable || !s.OK || !hasEvent(n, "plan_durable", "plan 2") || s.Generation > before+1 {
 		t.Errorf("disk well: got plan %+v, problems %v, events %v", s.Plan, s.Problems, kinds(n))
 	}

@@ -42,14 +42,14 @@ type Node struct {
 	current    *current.Publisher
 	members    *members.Members
 	load       *load.Load
-	orders     *overrides.Orders
+	orders     *overrides.Overrides
 	plans      *plans.Plans
 	secrets    *secretstore.Store
 	challenges *challenges.Challenges
 	certs      *certificates.Certificates
 	drills     *drillrunner.Drills
 	scaling    *scaling.Scaling
-	notices    *notify.Notices
+	notices    *notify.Notifier
 	observer   *observer.Observer
 	edge       *edge.Edge
 	usage      *usage.Tracker
@@ -107,7 +107,7 @@ func (n *Node) Start() error {
 
 // serveFirst puts the first plan into service, if there is one.
 func (n *Node) serveFirst() error {
-	first := n.plans.First()
+	first := n.plans.TakeInitial()
 	if first.Generation == nil {
 		n.Log.Info("node started without a plan")
 		if n.edge.Gateway != nil {
@@ -195,7 +195,7 @@ func (n *Node) serve(g *current.Generation, durable bool, rejected string) {
 
 // trust sets the trusted nodes to those that a plan lists, if trust is pinned.
 func (n *Node) trust(s *configs.Service) {
-	if n.members.Trust(plans.Listed(s)) {
+	if n.members.Trust(plans.TrustedNodes(s)) {
 		n.roster.Update()
 		n.secrets.Changed()
 		n.current.Do((*current.Publisher).IntentsChanged)

@@ -68,7 +68,7 @@ func (r *receiver) with(text string) (out []delivered) {
 }
 
 func notifySoon(o *Options) {
-	o.notices = notify.Pace{Settle: time.Second, Gather: 100 * time.Millisecond}
+	o.notices = notify.Timing{Startup: time.Second, Batch: 100 * time.Millisecond}
 }
 
 // startWithNews starts a node and disables shop/a, which its receivers are to hear of.

@@ -28,8 +28,8 @@ type Options struct {
 	atlas  func(geo.Options) (current.Atlas, error)                   // where clients are; nil: current.OpenAtlas
 	driver func(*driver.Options, *slog.Logger) (driver.Driver, error) // changes the number of units; nil: driver.New
 
-	notices notify.Pace  // how soon notifications are sent; zero: notices.UsualPace
-	system  *base.System // network and file events; nil means base.OperatingSystem
+	notices notify.Timing // how soon notifications are sent; zero: notices.UsualPace
+	system  *base.System  // network and file events; nil means base.OperatingSystem
 }
 
 func (o *Options) validate() error {
@@ -54,8 +54,8 @@ func (o *Options) validate() error {
 	if o.driver == nil {
 		o.driver = driver.New
 	}
-	if o.notices == (notify.Pace{}) {
-		o.notices = notify.UsualPace()
+	if o.notices == (notify.Timing{}) {
+		o.notices = notify.DefaultTiming()
 	}
 	return nil
 }

@@ -274,8 +274,8 @@ func testPromote(t *testing.T, c *regionSet) {
 	if !out.Reached || us.term() != 2 || eu.term() != 2 || us.plan(t).Version.Hash != hash {
 		t.Errorf("got %+v, terms %d and %d, want the same plan in term 2", out, us.term(), eu.term())
 	}
-	if us.plans.Writes() || !eu.plans.Writes() {
-		t.Errorf("got writers %v and %v, want eu-1 alone", us.plans.Writes(), eu.plans.Writes())
+	if us.plans.IsPrimary() || !eu.plans.IsPrimary() {
+		t.Errorf("got writers %v and %v, want eu-1 alone", us.plans.IsPrimary(), eu.plans.IsPrimary())
 	}
 	if _, err := us.put(t, "", "192.0.2.10", "192.0.2.14", asked()); err != nil {
 		t.Errorf("a plan by the new writer: got %v", err)
@@ -293,7 +293,7 @@ func testPromote(t *testing.T, c *regionSet) {
 		t.Errorf("a plan by the promoted writer: got %v", err)
 	}
 	c.up(t, eu)
-	wait(t, "the old writer stepping down", func() bool { return !eu.plans.Writes() && eu.term() == 3 && eu.seq() == us.seq() })
+	wait(t, "the old writer stepping down", func() bool { return !eu.plans.IsPrimary() && eu.term() == 3 && eu.seq() == us.seq() })
 }
 
 // TestPromoteDuringNewPlan: a node that is promoted while it takes up a new plan keeps
@@ -475,7 +475,7 @@ func TestRestartTells(t *testing.T) {
 	g := must[*current.Generation](t)(us.plans.Compiler.Compile(b, before.Source, v, before.Generation))
 	stopped := us.plans
 	c.down(t, us)
-	if !stopped.Keep(g) { // as if it had ended between the two
+	if !stopped.Persist(g) { // as if it had ended between the two
 		t.Fatal("not kept")
 	}
 	us.world.write(t, "service.yaml", string(b.Document))

@@ -30,7 +30,7 @@ backends: [{name: b, url: "http://192.0.2.40", credentials: {header: {x-key: [{s
 	if first == nil || !reported() {
 		t.Fatalf("a value that cannot be used: got %+v, want it told of", first)
 	}
-	if s.plans.Renew(t.Context()) || s.plans.Outdated.Load() != first {
+	if s.plans.SyncSecrets(t.Context()) || s.plans.Outdated.Load() != first {
 		t.Error("the same value was tried again")
 	}
 	set("one")

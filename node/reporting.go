@@ -64,13 +64,13 @@ func (n *Node) report() replica.Report {
 	r := replica.Report{
 		Started: n.Since(now).UTC(), Alone: n.current.AloneNow.Load(),
 		Breakers: n.edge.BreakerRow(now), Unresponsive: n.edge.OwnUnresponsive(now), Load: n.load.Own(), Scaling: n.scaling.Report(now),
-		Certificates: n.certs.Able(), Notifies: n.current.Load() != nil, Own: n.notices.Own(), Latency: n.latency.Report(),
+		Certificates: n.certs.CanOrder(), Notifies: n.current.Load() != nil, Own: n.notices.LocalProblems(), Latency: n.latency.Report(),
 	}
 	l := n.current.Load()
 	if l == nil {
 		return r
 	}
-	n.plans.ReportPlan(&r, l)
+	n.plans.FillReport(&r, l)
 	r.Unassigned = n.edge.Unassigned(l.Generation)
 	r.Answers = n.answerCounts(l)
 	r.Arrivals, r.Errors = n.arrivalCounts()

@@ -329,7 +329,7 @@ func testScaleRestart(t *testing.T, c *regionSet, f *fleet) {
 func testScaleReset(t *testing.T, c *regionSet, f *fleet) {
 	us, before := c.list[0], len(f.since(0))
 	reset := intent.Command{Object: "location/westeurope", Property: intent.Units, Reset: true, By: "alice", Reason: "test"}
-	must[api.Change](t)(us.orders.Order(t.Context(), []intent.Command{reset}, asked()))
+	must[api.Change](t)(us.orders.Execute(t.Context(), []intent.Command{reset}, asked()))
 	if is := us.units(t, "westeurope"); is.Wanted != is.Units || len(is.History) > 0 {
 		t.Errorf("got %+v, want neither order nor history", is)
 	}

@@ -123,7 +123,7 @@ func (s *simulation) changePlan(r *simRegion) {
 	kind := s.rand.IntN(10)
 	if s.planSource == "file" && kind < 9 { // operators mostly edit the file at a node that acts as primary
 		for _, other := range s.regions {
-			if other.serving() && other.process.node.plans.Writer() == other.process.node.members.Replicas.Id() {
+			if other.serving() && other.process.node.plans.Primary() == other.process.node.members.Replicas.Id() {
 				r = other
 			}
 		}

@@ -243,7 +243,7 @@ func (s *simulation) converged() bool {
 		}
 		head, known := p.node.members.Replicas.Newest()
 		return !known || head.Version() != p.answers.version || p.answers != first.answers || p.answers.down != 0 ||
-			p.answers.regions|p.answers.disabled != s.allRegions() || p.node.plans.Writer() != first.node.plans.Writer() ||
+			p.answers.regions|p.answers.disabled != s.allRegions() || p.node.plans.Primary() != first.node.plans.Primary() ||
 			len(p.node.members.Reachable()) != len(s.regions)-1 || !slices.Equal(overrideIDs(p.node), overrideIDs(first.node))
 	})
 }

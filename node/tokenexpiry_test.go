@@ -22,7 +22,7 @@ func TestLastAdminExpires(t *testing.T) {
 		}
 	}
 	codes := func(after time.Duration) (out []string) {
-		n.secrets.Expiring(time.Now().Add(after), func(severity, code, subject, _ string, _ ...any) {
+		n.secrets.TokenProblems(time.Now().Add(after), func(severity, code, subject, _ string, _ ...any) {
 			out = append(out, fmt.Sprint(severity, " ", code, " ", subject))
 		})
 		return out

@@ -16,7 +16,7 @@ const maxOrders = 4
 
 // CanOrder reports whether this node can order certificates, which requires the secrets
 // key.
-func (c *Certificates) Able() bool { return c.sources.Ring() != nil }
+func (c *Certificates) CanOrder() bool { return c.sources.Ring() != nil }
 
 // eligibleNodes lists the nodes that can order certificates, longest-running first.
 func (c *Certificates) eligibleNodes(now time.Time) []cluster.NodeID {
@@ -27,7 +27,7 @@ func (c *Certificates) eligibleNodes(now time.Time) []cluster.NodeID {
 // called every second.
 func (c *Certificates) Step() {
 	p := c.plan()
-	if p == nil || !c.Able() {
+	if p == nil || !c.CanOrder() {
 		return
 	}
 	now := time.Now()
@@ -129,7 +129,7 @@ func (c *Certificates) RenewCertificate(_ context.Context, host string, t api.Te
 // Changing the record would then overwrite its certificate.
 func (c *Certificates) checkReadable(host string) error {
 	c.Refresh()
-	if versions := c.members.Replicas.Certificates.Of(string(hostName(host))); c.Able() && len(versions) > 0 && versions[0].Value.Deleted {
+	if versions := c.members.Replicas.Certificates.Of(string(hostName(host))); c.CanOrder() && len(versions) > 0 && versions[0].Value.Deleted {
 		return nil
 	}
 	if err := c.open(hostName(host), &hostRecord{}); err != nil {

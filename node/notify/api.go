@@ -13,7 +13,7 @@ import (
 )
 
 // Notifications lists the receivers of the plan.
-func (n *Notices) Notifications(context.Context) ([]api.Notification, error) {
+func (n *Notifier) Notifications(context.Context) ([]api.Notification, error) {
 	l, err := n.current.Serving()
 	if err != nil {
 		return nil, err
@@ -43,7 +43,7 @@ func (n *Notices) Notifications(context.Context) ([]api.Notification, error) {
 }
 
 // TestNotification sends a message to a receiver once, from this node.
-func (n *Notices) TestNotification(ctx context.Context, name string) (api.NotificationTest, error) {
+func (n *Notifier) TestNotification(ctx context.Context, name string) (api.NotificationTest, error) {
 	out := api.NotificationTest{Name: name, Node: n.Config.Name}
 	l, err := n.current.Serving()
 	if err != nil {
@@ -91,7 +91,7 @@ func testNotice(node string) Notice {
 }
 
 // Problems reports receivers that accept no messages or have missed some.
-func (n *Notices) Problems(l *current.Live, now time.Time) (out []api.Problem) {
+func (n *Notifier) Problems(l *current.Live, now time.Time) (out []api.Problem) {
 	if len(l.Service.Notifications) == 0 {
 		return nil
 	}

@@ -24,7 +24,7 @@ const maxDropText = 120
 
 // drop records in r that a receiver will not get a message, and reports it in the log,
 // the journal and the metrics. text is the part of the message meant for that receiver.
-func (n *Notices) drop(r *record, receiver, id, text, reason string) {
+func (n *Notifier) drop(r *record, receiver, id, text, reason string) {
 	now := time.Now()
 	maps.DeleteFunc(r.Dropped, func(_ string, d drops) bool { return now.Sub(d.Last) >= failureRetention })
 	if r.Dropped == nil {

@@ -44,7 +44,7 @@ func splitProblems(all []api.Problem, acmeHosts []string) (own []replica.OwnProb
 }
 
 // LocalProblems returns the problems that only this node can see, for its report.
-func (n *Notices) Own() []replica.OwnProblem {
+func (n *Notifier) LocalProblems() []replica.OwnProblem {
 	if own := n.local.Load(); own != nil {
 		return *own
 	}

@@ -24,15 +24,15 @@ import (
 )
 
 // Timing holds the delays before notifications are sent.
-type Pace struct {
-	Settle time.Duration // delay after start-up, so that the node's status is complete
-	Gather time.Duration // how long changes are batched after the first one
-	Last   time.Duration // how long a warning must persist before it is announced, except for health events
+type Timing struct {
+	Startup time.Duration // delay after start-up, so that the node's status is complete
+	Batch   time.Duration // how long changes are batched after the first one
+	Warning time.Duration // how long a warning must persist before it is announced, except for health events
 }
 
 // DefaultTiming returns the delays used outside tests.
-func UsualPace() Pace {
-	return Pace{Settle: 15 * time.Second, Gather: 5 * time.Second, Last: time.Minute}
+func DefaultTiming() Timing {
+	return Timing{Startup: 15 * time.Second, Batch: 5 * time.Second, Warning: time.Minute}
 }
 
 const (
@@ -62,12 +62,12 @@ type Sources struct {
 
 // Notifier sends notifications while this node is the sender. It implements
 // admin.NotificationSource.
-type Notices struct {
+type Notifier struct {
 	*base.Base
 	members   *members.Members
 	current   *current.Publisher
 	sources   Sources
-	pace      Pace
+	pace      Timing
 	transport http.RoundTripper
 	sent      *prometheus.CounterVec
 	dropped   prometheus.Counter
@@ -92,8 +92,8 @@ type job struct {
 const resultDone, resultFailed = "done", "failed"
 
 // New makes the notices of a node.
-func New(m *members.Members, c *current.Publisher, from Sources, pace Pace) (*Notices, error) {
-	n := &Notices{
+func New(m *members.Members, c *current.Publisher, from Sources, pace Timing) (*Notifier, error) {
+	n := &Notifier{
 		Base: m.Base, members: m, current: c, sources: from, pace: pace, transport: outgoing.NewTransport(), busy: map[string]*job{},
 		sent: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meridian_notifications_total", Help: "Number of attempts by this node to notify a receiver, by result.",
@@ -112,11 +112,11 @@ func New(m *members.Members, c *current.Publisher, from Sources, pace Pace) (*No
 }
 
 // Start polls for changes until the node stops.
-func (n *Notices) Start() { n.Every("notices", pollInterval, n.Step) }
+func (n *Notifier) Start() { n.Every("notices", pollInterval, n.Step) }
 
 // isSender reports whether this node is the one that sends notifications.
-func (n *Notices) isSender(now time.Time) bool {
-	if now.Sub(n.Since(now)) < n.pace.Settle {
+func (n *Notifier) isSender(now time.Time) bool {
+	if now.Sub(n.Since(now)) < n.pace.Startup {
 		return false
 	}
 	able := n.members.Able(now, func(r *replica.Report) bool { return r.Notifies })
@@ -124,7 +124,7 @@ func (n *Notices) isSender(now time.Time) bool {
 }
 
 // Step polls for changes and, if this node is the sender, delivers the queued messages.
-func (n *Notices) Step() {
+func (n *Notifier) Step() {
 	now, l := time.Now(), n.current.Load()
 	if l == nil {
 		return
@@ -158,7 +158,7 @@ func pauseAfter(took time.Duration) time.Duration { return min(pauseFactor*took,
 
 // poll reads this node's status. On the sender, it also queues a message once changes
 // have been batched for long enough.
-func (n *Notices) poll(l *current.Live, m *record, now time.Time, acts bool) error {
+func (n *Notifier) poll(l *current.Live, m *record, now time.Time, acts bool) error {
 	ctx, cancel := context.WithTimeout(n.Running(), statusTimeout)
 	defer cancel()
 	status, err := n.sources.Status(ctx)
@@ -188,7 +188,7 @@ func (n *Notices) poll(l *current.Live, m *record, now time.Time, acts bool) err
 		n.changed = time.Time{}
 	case n.changed.IsZero():
 		n.changed = now
-	case now.Sub(n.changed) >= n.pace.Gather:
+	case now.Sub(n.changed) >= n.pace.Batch:
 		n.changed = time.Time{}
 		n.update(func(m *record) {
 			m.enqueue(id, now, m.compare(s, id), l.Service.Notifications)
@@ -201,7 +201,7 @@ func (n *Notices) poll(l *current.Live, m *record, now time.Time, acts bool) err
 }
 
 // record returns a copy of the replicated record, or an empty record if there is none.
-func (n *Notices) record() *record {
+func (n *Notifier) record() *record {
 	out := &record{}
 	for _, e := range n.members.Replicas.Notices.Of(replica.NoticeKey) {
 		if err := json.Unmarshal(e.Value.Data, out); err != nil {
@@ -213,7 +213,7 @@ func (n *Notices) record() *record {
 }
 
 // update writes and broadcasts a new version of the record.
-func (n *Notices) update(edit func(*record)) {
+func (n *Notifier) update(edit func(*record)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	m, r := n.record(), n.members.Replicas

@@ -80,7 +80,7 @@ func sizeOf(q []Message) int {
 }
 
 // dropOldest makes room in a full queue.
-func (n *Notices) dropOldest(r *record, all []configs.Notification) {
+func (n *Notifier) dropOldest(r *record, all []configs.Notification) {
 	oldest := r.Queue[0]
 	r.Queue = r.Queue[1:]
 	for i := range all {
@@ -98,7 +98,7 @@ func (m *Message) textFor(to *configs.Notification) string {
 // cancelExcept cancels the deliveries to all receivers except the given ones. It is
 // used when a receiver changes or leaves the plan, and when another node becomes the
 // sender.
-func (n *Notices) cancelExcept(to []configs.Notification) {
+func (n *Notifier) cancelExcept(to []configs.Notification) {
 	n.jobsMu.Lock()
 	defer n.jobsMu.Unlock()
 	for _, j := range n.busy {
@@ -110,7 +110,7 @@ func (n *Notices) cancelExcept(to []configs.Notification) {
 
 // deliver starts to send each receiver its oldest queued message. Messages are sent one
 // at a time, so that a resolution never arrives before the problem.
-func (n *Notices) deliver(service string, all []configs.Notification) {
+func (n *Notifier) deliver(service string, all []configs.Notification) {
 	m := n.record()
 	for _, waiting := range m.Queue {
 		for _, name := range waiting.To {
@@ -142,7 +142,7 @@ func (n *Notices) deliver(service string, all []configs.Notification) {
 
 // send retries a message until the receiver accepts it or rejects it permanently, for
 // at most retryPeriod.
-func (n *Notices) send(ctx context.Context, service string, to *configs.Notification, m *Message, open map[string]Notice) {
+func (n *Notifier) send(ctx context.Context, service string, to *configs.Notification, m *Message, open map[string]Notice) {
 	all, err := requestBodies(service, to, m, open)
 	if err == nil {
 		var rejected error
@@ -173,7 +173,7 @@ func (n *Notices) send(ctx context.Context, service string, to *configs.Notifica
 
 // retrying reports a failed attempt that will be repeated. Only the first of a series
 // is written to the journal.
-func (n *Notices) retrying(name string, err error) {
+func (n *Notifier) retrying(name string, err error) {
 	n.Log.Warn("notification failed", "receiver", name, "error", err)
 	first := false
 	n.update(func(r *record) { first = r.fail(name, err) })
@@ -202,7 +202,7 @@ func (m *record) fail(name string, err error) (first bool) {
 }
 
 // post sends a request to a receiver once.
-func (n *Notices) post(ctx context.Context, to *configs.Notification, id string, body []byte) (answer string, err error) {
+func (n *Notifier) post(ctx context.Context, to *configs.Notification, id string, body []byte) (answer string, err error) {
 	m := outgoing.Message{ID: id, URL: to.URL, Body: body, Timeout: requestTimeout}
 	if to.Type == configs.Webhook {
 		m.Type = "application/cloudevents+json" // structured mode of the CloudEvents HTTP binding

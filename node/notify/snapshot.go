@@ -59,14 +59,14 @@ type problem struct {
 }
 
 // snapshot reads the state that notifications are about.
-func (n *Notices) snapshot(ctx context.Context, l *current.Live, now time.Time, shared []api.Problem) (*snapshot, error) {
+func (n *Notifier) snapshot(ctx context.Context, l *current.Live, now time.Time, shared []api.Problem) (*snapshot, error) {
 	out := &snapshot{now: now, plan: n.plan(l), overrides: overrideChanges(l), names: map[string]string{}}
 	places, reports := map[string]string{}, n.members.Reports()
 	for _, r := range n.members.Registered() {
 		places["node/"+r.Name] = string(r.Place)
 		own := reports[r.ID].Own
 		if r.ID == n.members.Replicas.Id() {
-			own = n.Own()
+			own = n.LocalProblems()
 		}
 		for _, p := range own[:min(len(own), replica.MaxOwn)] {
 			out.problems = append(out.problems, problem{Problem: api.Problem{
@@ -98,7 +98,7 @@ func (n *Notices) snapshot(ctx context.Context, l *current.Live, now time.Time, 
 }
 
 // markTransient marks the warnings that have not persisted long enough to be announced.
-func (n *Notices) markTransient(s *snapshot) {
+func (n *Notifier) markTransient(s *snapshot) {
 	seen := map[string]time.Time{}
 	for i := range s.problems {
 		p := &s.problems[i]
@@ -108,13 +108,13 @@ func (n *Notices) markTransient(s *snapshot) {
 			since = s.now
 		}
 		seen[key] = since
-		p.transient = p.Severity != "critical" && categoryOf(p.Code) == configs.AboutProblems && s.now.Sub(since) < n.pace.Last
+		p.transient = p.Severity != "critical" && categoryOf(p.Code) == configs.AboutProblems && s.now.Sub(since) < n.pace.Warning
 	}
 	n.seen = seen
 }
 
 // plan describes the active plan.
-func (n *Notices) plan(l *current.Live) plan {
+func (n *Notifier) plan(l *current.Live) plan {
 	out := plan{l.Serial, fmt.Sprintf("plan %d was applied", l.Serial)}
 	if head, known := n.members.Replicas.Newest(); known && head.Hash == l.Service.Hash {
 		out.text += " by " + head.By + because(head.Reason)

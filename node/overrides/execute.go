@@ -17,7 +17,7 @@ import (
 )
 
 // Switch sets or clears overrides for the admin API.
-func (o *Orders) Switch(ctx context.Context, s []api.Switch, t api.Terms) (api.Change, error) {
+func (o *Overrides) Switch(ctx context.Context, s []api.Switch, t api.Terms) (api.Change, error) {
 	commands := make([]intent.Command, 0, len(s))
 	for _, x := range s {
 		commands = append(commands, intent.Command{
@@ -25,12 +25,12 @@ func (o *Orders) Switch(ctx context.Context, s []api.Switch, t api.Terms) (api.C
 			By: t.By, Reason: t.Reason, Bypass: t.Bypass,
 		})
 	}
-	return o.Order(ctx, append(commands, o.cancelRemovals(commands)...), t)
+	return o.Execute(ctx, append(commands, o.cancelRemovals(commands)...), t)
 }
 
 // cancelRemovals returns the commands that cancel the pending removal of any location
 // that commands enable or reset.
-func (o *Orders) cancelRemovals(commands []intent.Command) []intent.Command {
+func (o *Overrides) cancelRemovals(commands []intent.Command) []intent.Command {
 	l := o.current.Load()
 	var out []intent.Command
 	for _, c := range commands {
@@ -46,7 +46,7 @@ func (o *Orders) cancelRemovals(commands []intent.Command) []intent.Command {
 
 // Execute executes commands as one atomic change, and waits for the nodes that t asks
 // for.
-func (o *Orders) Order(ctx context.Context, commands []intent.Command, t api.Terms) (api.Change, error) {
+func (o *Overrides) Execute(ctx context.Context, commands []intent.Command, t api.Terms) (api.Change, error) {
 	received := time.Now()
 	c, out, err := o.accept(ctx, commands, t, time.Time{})
 	if err == nil && out.Noop {
@@ -62,7 +62,7 @@ func (o *Orders) Order(ctx context.Context, commands []intent.Command, t api.Ter
 // Another node may hold a newer override, so it fetches theirs and decides again.
 // If one does not respond, a disable is written again: it then wins over any
 // enable that this node has not seen.
-func (o *Orders) reconsider(ctx context.Context, commands []intent.Command, t api.Terms, received time.Time) (*delivery.Change, api.Change, error) {
+func (o *Overrides) reconsider(ctx context.Context, commands []intent.Command, t api.Terms, received time.Time) (*delivery.Change, api.Change, error) {
 	missing := o.members.Refresh(ctx, replica.KindIntent)
 	commands = slices.Clone(commands)
 	for i := range commands {
@@ -92,7 +92,7 @@ func checkNotOvertaken(commands []intent.Command, values []intent.Held, waited t
 // accept checks commands and, if they pass, stores and delivers them. If c is nil,
 // nothing was written and out describes what would change. waitingSince is set for
 // commands that have waited for other nodes.
-func (o *Orders) accept(ctx context.Context, commands []intent.Command, t api.Terms, waitingSince time.Time) (c *delivery.Change, out api.Change, err error) {
+func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api.Terms, waitingSince time.Time) (c *delivery.Change, out api.Change, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	l, err := o.current.Serving()
@@ -107,7 +107,7 @@ func (o *Orders) accept(ctx context.Context, commands []intent.Command, t api.Te
 	now := time.Now()
 	drafts, notes, err := draft(l.Generation, before, commands)
 	if err != nil {
-		return nil, out, PoolNamed(l, commands[0].Object, err)
+		return nil, out, ExplainPool(l, commands[0].Object, err)
 	}
 	out.Notes = slices.Concat(notes, stillAnswered(l, commands))
 	if len(drafts) > 0 && !waitingSince.IsZero() {
@@ -141,7 +141,7 @@ func (o *Orders) accept(ctx context.Context, commands []intent.Command, t api.Te
 
 // saveDrafts writes overrides to disk before they take effect. The end of a drill does
 // not wait for the disk.
-func (o *Orders) saveDrafts(values []intent.Value, commands []intent.Command, bypass []string) error {
+func (o *Overrides) saveDrafts(values []intent.Value, commands []intent.Command, bypass []string) error {
 	if slices.ContainsFunc(commands, func(c intent.Command) bool { return c.Drill && c.Reset }) {
 		return nil
 	}
@@ -158,7 +158,7 @@ func (o *Orders) saveDrafts(values []intent.Value, commands []intent.Command, by
 
 // inputFor returns the input for intent.Fold, which consists of the current overrides
 // and the plan's settings for the objects that commands refer to.
-func (o *Orders) inputFor(g *current.Generation, commands []intent.Command) intent.Input {
+func (o *Overrides) inputFor(g *current.Generation, commands []intent.Command) intent.Input {
 	in := g.WantedOf(o.members.Replicas.Held())
 	for _, c := range commands {
 		t := intent.Target{Object: c.Object, Property: c.Property}
@@ -196,7 +196,7 @@ func hasOverride(in intent.Input, o intent.Object) bool {
 }
 
 // commit signs values, applies them on this node, and starts to deliver them.
-func (o *Orders) commit(values []intent.Value, ordered api.Change) (*delivery.Change, error) {
+func (o *Overrides) commit(values []intent.Value, ordered api.Change) (*delivery.Change, error) {
 	var messages [][]byte
 	for _, v := range values {
 		body, err := v.Encode()
@@ -220,7 +220,7 @@ func (o *Orders) commit(values []intent.Value, ordered api.Change) (*delivery.Ch
 
 // Apply publishes the current overrides and saves them to disk concurrently, so that
 // DNS answers do not wait for the disk. It returns when both are done.
-func (o *Orders) Apply() error {
+func (o *Overrides) Apply() error {
 	saved := make(chan error, 1)
 	o.Spawn(func() { saved <- o.members.Store(replica.KindIntent) })
 	o.current.Wait((*current.Publisher).IntentsChanged)
@@ -228,6 +228,6 @@ func (o *Orders) Apply() error {
 }
 
 // preview returns the changes to DNS answers that in would cause.
-func (o *Orders) preview(l *current.Live, in intent.Input) *api.AnswerChanges {
+func (o *Overrides) preview(l *current.Live, in intent.Input) *api.AnswerChanges {
 	return current.CompareSnapshots(l, l.Generation, l.Wanting(in).Since(l, current.Changes{Nodes: true}))
 }

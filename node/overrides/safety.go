@@ -22,7 +22,7 @@ const (
 )
 
 // runSafetyChecks returns an error if the drafts fail a safety check.
-func (o *Orders) runSafetyChecks(ctx context.Context, l *current.Live, commands []intent.Command, drafts []intent.Value, in intent.Input, id intent.ID) error {
+func (o *Overrides) runSafetyChecks(ctx context.Context, l *current.Live, commands []intent.Command, drafts []intent.Value, in intent.Input, id intent.ID) error {
 	var refused *intent.Refusal
 	switch err := intent.Admit(drafts, in, id); {
 	case errors.As(err, &refused):
@@ -51,7 +51,7 @@ func (o *Orders) runSafetyChecks(ctx context.Context, l *current.Live, commands 
 // checkLocation rejects enabling a location whose gateways are down, and disabling one
 // that could not relay the clients that still arrive. The end of a drill is never
 // rejected.
-func (o *Orders) checkLocation(ctx context.Context, l, next *current.Live, c intent.Command) error {
+func (o *Overrides) checkLocation(ctx context.Context, l, next *current.Live, c intent.Command) error {
 	name := routing.LocationName(c.Object.Name())
 	at, known := l.Structure.LocationID(name)
 	if !known {
@@ -99,7 +99,7 @@ func enabledIn(l *current.Live, p *backend.Pool) (n int) {
 
 // ExplainPool replaces err with a more helpful error if the object was given as a
 // backend but is a pool.
-func PoolNamed(l *current.Live, o intent.Object, err error) error {
+func ExplainPool(l *current.Live, o intent.Object, err error) error {
 	if o.Kind() != "backend" {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 
 // Settings returns, for each property of an object, the effective value, the plan's
 // value, and the overrides.
-func (o *Orders) Settings(l *current.Live, object intent.Object, properties ...intent.Property) []api.Setting {
+func (o *Overrides) Settings(l *current.Live, object intent.Object, properties ...intent.Property) []api.Setting {
 	var out []api.Setting
 	for _, p := range properties {
 		t := intent.Target{Object: object, Property: p}
@@ -22,10 +22,10 @@ func (o *Orders) Settings(l *current.Live, object intent.Object, properties ...i
 		s := api.Setting{Property: string(p), Effective: plan, Plan: plan}
 		if e, ordered := l.Outcome.Effective[t]; ordered {
 			s.Effective = journal.EffectiveText(&e)
-			s.Intent = o.Shown(journal.Counting(&e), l)
+			s.Intent = o.Describe(journal.Counting(&e), l)
 			for i := len(e.Layers) - 1; i >= 0; i-- {
 				if e.Layers[i] != nil {
-					s.Layers = append(s.Layers, *o.Shown(e.Layers[i], l))
+					s.Layers = append(s.Layers, *o.Describe(e.Layers[i], l))
 				}
 			}
 		}
@@ -35,7 +35,7 @@ func (o *Orders) Settings(l *current.Live, object intent.Object, properties ...i
 }
 
 // Describe converts an override for the admin API. It returns nil if h is nil.
-func (o *Orders) Shown(h *intent.Held, l *current.Live) *api.Intent {
+func (o *Overrides) Describe(h *intent.Held, l *current.Live) *api.Intent {
 	if h == nil {
 		return nil
 	}
@@ -70,11 +70,11 @@ func Until(h *intent.Held, l *current.Live) *time.Time {
 func layerName(l intent.Layer) string { return strings.ToLower(l.String()) }
 
 // ReadFreeze reports whether automatic failover is paused.
-func (o *Orders) ReadFreeze(context.Context) (api.Freeze, error) {
+func (o *Overrides) ReadFreeze(context.Context) (api.Freeze, error) {
 	l := o.current.Load()
 	if l == nil {
 		return api.Freeze{}, nil
 	}
 	e := l.Outcome.At(intent.Target{Object: intent.ServiceObject, Property: intent.Frozen})
-	return api.Freeze{Frozen: e.Text == current.True, Intent: o.Shown(e.By, l)}, nil
+	return api.Freeze{Frozen: e.Text == current.True, Intent: o.Describe(e.By, l)}, nil
 }

@@ -14,7 +14,7 @@ import (
 // Simulate returns the snapshot that would result from executing commands under the
 // plan g. It changes nothing. A failed safety check is reported in notes and does not
 // stop the simulation.
-func (o *Orders) Suppose(ctx context.Context, l *current.Live, g *current.Generation, commands []intent.Command) (after *routing.Snapshot, notes []string, err error) {
+func (o *Overrides) Simulate(ctx context.Context, l *current.Live, g *current.Generation, commands []intent.Command) (after *routing.Snapshot, notes []string, err error) {
 	in := o.inputFor(g, commands)
 	drafts, notes, err := draft(g, in, commands)
 	if err != nil {

@@ -42,7 +42,7 @@ func (pl *Plans) Plan(context.Context) (api.PlanState, error) {
 }
 
 func (pl *Plans) showPrimary() api.PlanWriter {
-	id := pl.Writer()
+	id := pl.Primary()
 	if id == "" {
 		return api.PlanWriter{Why: "no node in the primary location has registered yet"}
 	}
@@ -74,7 +74,7 @@ func (pl *Plans) showHeld() *api.PlanHeld {
 	for _, d := range h.Dangers {
 		out.Rules = append(out.Rules, d.Rule)
 	}
-	for _, r := range h.Refusals {
+	for _, r := range h.Rejections {
 		out.Problems = append(out.Problems, showRefusal(r))
 	}
 	return out
@@ -136,7 +136,7 @@ func parseBundle(b api.Bundle) (*configs.Bundle, error) {
 }
 
 // CompileDraft compiles a plan on this node without applying it.
-func (pl *Plans) Draft(in api.Bundle) (*current.Generation, error) {
+func (pl *Plans) CompileDraft(in api.Bundle) (*current.Generation, error) {
 	b, err := parseBundle(in)
 	if err != nil {
 		return nil, err
@@ -184,7 +184,7 @@ func (pl *Plans) overriddenSettings(l *current.Live, g *current.Generation) []ap
 	var out []api.HiddenSetting
 	for t, e := range outcome.Effective {
 		if by := journal.Counting(&e); by != nil && t.Property.Documented() && journal.EffectiveText(&e) != e.Plan {
-			out = append(out, api.HiddenSetting{Object: string(t.Object), Property: string(t.Property), Plan: e.Plan, Intent: *pl.orders.Shown(by, l)})
+			out = append(out, api.HiddenSetting{Object: string(t.Object), Property: string(t.Property), Plan: e.Plan, Intent: *pl.orders.Describe(by, l)})
 		}
 	}
 	slices.SortFunc(out, func(a, b api.HiddenSetting) int { return strings.Compare(a.Object+a.Property, b.Object+b.Property) })

@@ -35,12 +35,12 @@ type changeRequest struct {
 
 // PutPlan replaces the plan.
 func (pl *Plans) PutPlan(ctx context.Context, b api.Bundle, ifMatch string, t api.Terms) (api.Change, error) {
-	return pl.forward(ctx, pl.Writer(), changeRequest{Bundle: &b, IfMatch: ifMatch, Terms: t})
+	return pl.forward(ctx, pl.Primary(), changeRequest{Bundle: &b, IfMatch: ifMatch, Terms: t})
 }
 
 // EditPlan adds, removes or scales one location.
 func (pl *Plans) EditPlan(ctx context.Context, e api.PlanEdit, ifMatch string, t api.Terms) (api.Change, error) {
-	return pl.forward(ctx, pl.Writer(), changeRequest{Edit: &e, IfMatch: ifMatch, Terms: t})
+	return pl.forward(ctx, pl.Primary(), changeRequest{Edit: &e, IfMatch: ifMatch, Terms: t})
 }
 
 // forward has the primary, which may be this node, execute a change.
@@ -185,8 +185,8 @@ func (pl *Plans) checkWritable(l *current.Live, o changeRequest) error {
 	switch {
 	case l == nil:
 		return api.Errorf(api.Unavailable, "this node has no active plan yet")
-	case pl.Writer() != pl.members.Replicas.Id():
-		return pl.notPrimaryError(pl.Writer())
+	case pl.Primary() != pl.members.Replicas.Id():
+		return pl.notPrimaryError(pl.Primary())
 	case o.IfMatch != "" && o.IfMatch != ShowVersion(l.Version).Text:
 		return api.Errorf(api.Precondition, "the active plan is now %s, not %s; fetch the plan again and repeat the change", ShowVersion(l.Version).Text, o.IfMatch)
 	case pl.Config.PlanSource == "file" && !o.Restore && o.Dismiss == nil && (o.To != "" || !pl.isIgnoredFile(o.Bundle)):

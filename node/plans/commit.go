@@ -45,12 +45,12 @@ func (pl *Plans) commit(ctx context.Context, before *current.Live, p proposal) (
 	}
 	held := &HeldPlan{At: time.Now(), Version: g.Version, Dangers: pl.runSafetyChecks(before, g, p.bypass)}
 	if len(held.Dangers) == 0 {
-		held.Refusals = pl.compileOnPeers(ctx, g)
+		held.Rejections = pl.compileOnPeers(ctx, g)
 	}
 	if err := ctx.Err(); err != nil { // some peers may not have responded
 		return api.AnswerChanges{}, api.Errorf(api.Unavailable, "the plan was not applied because checking it on the other nodes was interrupted: %v", err)
 	}
-	if len(held.Dangers)+len(held.Refusals) > 0 {
+	if len(held.Dangers)+len(held.Rejections) > 0 {
 		pl.hold(held)
 		return api.AnswerChanges{}, held
 	}

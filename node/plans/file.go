@@ -147,7 +147,7 @@ func (pl *Plans) reportIgnored(hash string) {
 }
 
 func (pl *Plans) whyIgnored() string {
-	switch primary := pl.Writer(); {
+	switch primary := pl.Primary(); {
 	case pl.ignoresFile():
 		return "the file is ignored because planSource is api"
 	case primary == pl.members.Replicas.Id():

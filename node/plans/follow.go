@@ -41,7 +41,7 @@ func (pl *Plans) Follow(ctx context.Context) {
 }
 
 func (pl *Plans) followOnce(ctx context.Context) {
-	if err := pl.TakeUp(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, ErrNotServing) {
+	if err := pl.ApplyNewest(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, ErrNotServing) {
 		pl.Log.Debug("newest plan not applied", "error", err)
 	}
 	pl.restoreHead(ctx)
@@ -58,7 +58,7 @@ func (pl *Plans) followOnce(ctx context.Context) {
 // this node was stopped.
 func (pl *Plans) propose(ctx context.Context) error {
 	pl.syncWith(ctx, pl.members.Others()) // another node may have been promoted meanwhile
-	_ = pl.TakeUp(ctx)                    // it reports its own errors
+	_ = pl.ApplyNewest(ctx)               // it reports its own errors
 	if pl.path != "" {
 		_, err := pl.Reload(ctx)
 		return err
@@ -76,7 +76,7 @@ func (pl *Plans) propose(ctx context.Context) error {
 }
 
 // ApplyNewest applies the newest known plan, unless it is already active.
-func (pl *Plans) TakeUp(ctx context.Context) error {
+func (pl *Plans) ApplyNewest(ctx context.Context) error {
 	if lesser := pl.members.Replicas.Fork.Swap(nil); lesser != nil {
 		pl.recordFork(lesser.Version(), lesser.Writer)
 	}

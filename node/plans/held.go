@@ -19,10 +19,10 @@ import (
 // HeldPlan is the error for a plan that compiles on this node but is not applied,
 // because it fails a safety check or another node cannot compile it.
 type HeldPlan struct {
-	At       time.Time
-	Version  intent.PlanVersion
-	Dangers  []current.Danger
-	Refusals []peerRejection
+	At         time.Time
+	Version    intent.PlanVersion
+	Dangers    []current.Danger
+	Rejections []peerRejection
 }
 
 // peerRejection lists the problems that another node found in a plan.
@@ -58,7 +58,7 @@ func (h *HeldPlan) reasons() string {
 	for _, d := range h.Dangers {
 		parts = append(parts, d.Text+" ("+d.Rule+")")
 	}
-	for _, r := range h.Refusals {
+	for _, r := range h.Rejections {
 		for _, p := range r.Problems {
 			parts = append(parts, "node "+r.Name+" cannot compile it: "+p.String())
 		}

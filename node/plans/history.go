@@ -103,7 +103,7 @@ func (pl *Plans) entryFor(h replica.Head) historyEntry {
 // node that crashes in between can still report it as superseded. The caller must hold
 // the load lock.
 func (pl *Plans) record(g *current.Generation, h replica.Head) {
-	_ = pl.archive(g) // persist tries again, and reports a failure
+	_ = pl.archive(g) // Persist tries again, and reports a failure
 	entry := pl.entryFor(h)
 	entry.Bytes, entry.Lineage = g.Bundle.Size(), h.Lineage
 	pl.updateHistory(func(all []historyEntry) []historyEntry {

@@ -91,8 +91,8 @@ func (pl *Plans) compileSaved(kept *savedPlan) (*current.Generation, error) {
 	return nil, first
 }
 
-// persist writes a plan to disk and reports whether that succeeded.
-func (pl *Plans) Keep(g *current.Generation) bool {
+// Persist writes a plan to disk and reports whether that succeeded.
+func (pl *Plans) Persist(g *current.Generation) bool {
 	pl.lastMu.Lock()
 	pl.last.Term, pl.last.Seq = max(pl.last.Term, g.Version.Term), max(pl.last.Seq, g.Version.Seq)
 	pl.lastMu.Unlock()
@@ -130,7 +130,7 @@ func encodePlan(v intent.PlanVersion, source string, b *configs.Bundle) ([]byte,
 }
 
 // RetrySaves retries failed saves of the active plan and of the knownFile.
-func (pl *Plans) SaveAgain() {
+func (pl *Plans) RetrySaves() {
 	if pl.lock(context.Background()) != nil { // the node is stopping
 		return
 	}

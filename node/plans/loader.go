@@ -18,7 +18,7 @@ import (
 const saveRetryInterval = 15 * time.Second
 
 // Initial is the plan that a node starts with.
-type First struct {
+type Initial struct {
 	*current.Generation // nil if the node has no plan yet
 	Durable             bool
 	Rejected            string // the reason why the service document was rejected, if it was
@@ -47,7 +47,7 @@ func (pl *Plans) Open() error {
 	}
 	if err == nil {
 		pl.logWarnings(g)
-		pl.initial = First{Generation: g, Durable: pl.Keep(g)}
+		pl.initial = Initial{Generation: g, Durable: pl.Persist(g)}
 		pl.loads.WithLabelValues("loaded").Inc()
 		return nil
 	}
@@ -56,16 +56,16 @@ func (pl *Plans) Open() error {
 		return errors.Join(err, keptErr, goodErr)
 	}
 	pl.Log.Error("service document rejected, using saved plan", "file", pl.path, "serial", good.Serial, "error", err)
-	pl.initial = First{good, pl.Keep(good), Reason(err)}
+	pl.initial = Initial{good, pl.Persist(good), Reason(err)}
 	pl.Journal.Event("plan_rejected", "plan", "%s was rejected, so this node is serving its saved plan %d: %s", pl.path, good.Serial, pl.initial.Rejected)
 	return nil
 }
 
 // TakeInitial returns the plan that Open loaded and releases it, so it can be called
 // only once.
-func (pl *Plans) First() First {
+func (pl *Plans) TakeInitial() Initial {
 	first := pl.initial
-	pl.initial = First{}
+	pl.initial = Initial{}
 	return first
 }
 
@@ -91,7 +91,7 @@ func (pl *Plans) startWithoutDocument(good *current.Generation) error {
 // resume starts a cluster node with the plan that was active when it last ran. Follow
 // checks later whether the service document has changed.
 func (pl *Plans) resume(good *current.Generation) error {
-	pl.initial = First{Generation: good, Durable: pl.Keep(good)}
+	pl.initial = Initial{Generation: good, Durable: pl.Persist(good)}
 	pl.loads.WithLabelValues("loaded").Inc()
 	return nil
 }
@@ -155,7 +155,7 @@ func (pl *Plans) Reload(ctx context.Context) (api.AnswerChanges, error) {
 // unchanged reports whether b is already the active plan and does not need to be
 // committed.
 func (pl *Plans) unchanged(before *current.Live, b *configs.Bundle) bool {
-	return before != nil && b.Hash == before.Service.Hash && (!before.Provisional() || !pl.Writes())
+	return before != nil && b.Hash == before.Service.Hash && (!before.Provisional() || !pl.IsPrimary())
 }
 
 // applyFile commits this node's service document if the node is the primary, or applies
@@ -164,9 +164,9 @@ func (pl *Plans) unchanged(before *current.Live, b *configs.Bundle) bool {
 func (pl *Plans) applyFile(ctx context.Context, before *current.Live, b *configs.Bundle) (api.AnswerChanges, error) {
 	switch {
 	case pl.ignoresFile():
-	case pl.Writes() && pl.fileUnchanged(b):
+	case pl.IsPrimary() && pl.fileUnchanged(b):
 		pl.clearRejection(before)
-	case pl.Writes():
+	case pl.IsPrimary():
 		return pl.commit(ctx, before, proposal{bundle: b, source: pl.path, by: byFile, fileHash: b.Hash})
 	case before == nil || before.Provisional():
 		g, err := pl.Compiler.Compile(b, pl.path, intent.PlanVersion{}, before.Lend())
@@ -198,7 +198,7 @@ func (pl *Plans) clearRejection(before *current.Live) {
 func (pl *Plans) confirmUnchanged(before *current.Live) {
 	pl.held.Store(nil)
 	pl.ignored.Store(nil)
-	if pl.Writes() {
+	if pl.IsPrimary() {
 		pl.rememberFile(before.Version.Hash, before.Version.Term)
 	}
 	pl.loads.WithLabelValues("unchanged").Inc()
@@ -206,7 +206,7 @@ func (pl *Plans) confirmUnchanged(before *current.Live) {
 		pl.Log.Info("service document accepted, unchanged", "file", pl.path, "serial", before.Serial)
 		pl.Journal.Event("plan_accepted", "plan", "%s is valid again and matches the active plan %d", pl.path, before.Serial)
 	}
-	durable := pl.Keep(before.Generation)
+	durable := pl.Persist(before.Generation)
 	if before.Rejected != "" || before.Durable != durable || before.Source != pl.path {
 		pl.current.Wait(func(p *current.Publisher) { p.Annotate(pl.path, "", durable) })
 	}
@@ -254,7 +254,7 @@ func (pl *Plans) activate(before *current.Live, g *current.Generation) api.Answe
 	if before != nil {
 		diff = *current.Compare(before, g)
 	}
-	pl.Serve(g, pl.Keep(g), "")
+	pl.Serve(g, pl.Persist(g), "")
 	pl.loads.WithLabelValues("loaded").Inc()
 	if before == nil {
 		return diff
@@ -298,6 +298,6 @@ func (pl *Plans) Start() {
 			return w.Close(some)
 		})
 	}
-	pl.Every("plan on disk", saveRetryInterval, pl.SaveAgain)
+	pl.Every("plan on disk", saveRetryInterval, pl.RetrySaves)
 	pl.Every("superseded plans", collectInterval, pl.collectSuperseded)
 }

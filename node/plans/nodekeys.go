@@ -10,7 +10,7 @@ import (
 )
 
 // TrustedNodes returns the nodes that a plan lists under nodeKeys.
-func Listed(s *configs.Service) []cluster.NodeID {
+func TrustedNodes(s *configs.Service) []cluster.NodeID {
 	var out []cluster.NodeID
 	for _, k := range s.NodeKeys {
 		id := cluster.NodeID(k.ID)
@@ -28,7 +28,7 @@ func Listed(s *configs.Service) []cluster.NodeID {
 // deliver late and which does not have the newer keys.
 func (pl *Plans) checkPrimaryTrusted(g *current.Generation, writer cluster.NodeID) error {
 	c := pl.Config.Cluster
-	if !c.Pinned || writer == pl.members.Replicas.Id() || slices.Contains(Listed(g.Service), writer) {
+	if !c.Pinned || writer == pl.members.Replicas.Id() || slices.Contains(TrustedNodes(g.Service), writer) {
 		return nil
 	}
 	return configs.Problems{{File: g.Source, Path: "nodeKeys", Message: fmt.Sprintf(

@@ -38,7 +38,7 @@ type Plans struct {
 	members  *members.Members
 	delivery *delivery.Delivery
 	current  *current.Publisher
-	orders   *overrides.Orders
+	orders   *overrides.Overrides
 	Hooks
 
 	Compiler  *current.Compiler
@@ -70,7 +70,7 @@ type Plans struct {
 	collectFailed time.Time                 // when a copy last failed; owned by collectSuperseded
 	standInSince  atomic.Pointer[time.Time] // see noteStandIn
 
-	initial First
+	initial Initial
 }
 
 // RPC methods for plans.
@@ -83,7 +83,7 @@ const (
 )
 
 // New makes the plans of a node.
-func New(o *overrides.Orders, d *delivery.Delivery, c *current.Publisher, compiler *current.Compiler, h Hooks) (*Plans, error) {
+func New(o *overrides.Overrides, d *delivery.Delivery, c *current.Publisher, compiler *current.Compiler, h Hooks) (*Plans, error) {
 	pl := &Plans{
 		Base: d.Base, path: d.Config.Service, members: d.Members, delivery: d, current: c, orders: o, Hooks: h, Compiler: compiler,
 		Outdated: recompileState{compiler: compiler, current: &c.Current}, wake: make(chan struct{}, 1),

@@ -10,7 +10,7 @@ import (
 )
 
 // Primary returns the node that commits plans, or "" if there is none yet.
-func (pl *Plans) Writer() cluster.NodeID {
+func (pl *Plans) Primary() cluster.NodeID {
 	if !pl.Clustered() {
 		return pl.members.Replicas.Id()
 	}
@@ -46,8 +46,8 @@ func (pl *Plans) firstPrimary() (id cluster.NodeID, standIn bool) {
 	return "", false
 }
 
-// isPrimary reports whether this node is the primary and may commit plans.
-func (pl *Plans) Writes() bool { return pl.Writer() == pl.members.Replicas.Id() && pl.settled() }
+// IsPrimary reports whether this node is the primary and may commit plans.
+func (pl *Plans) IsPrimary() bool { return pl.Primary() == pl.members.Replicas.Id() && pl.settled() }
 
 // settleTime is how long a node that has received no head waits before it assumes that
 // the cluster has no plan.
@@ -89,7 +89,7 @@ func (pl *Plans) noteStandIn() {
 // whether its file changed while it was stopped. It returns true at most once.
 func (pl *Plans) shouldPropose() bool {
 	pl.noteStandIn()
-	return !pl.proposed.Load() && pl.Writes() && !pl.proposed.Swap(true)
+	return !pl.proposed.Load() && pl.IsPrimary() && !pl.proposed.Swap(true)
 }
 
 // hasHead reports whether this node has ever received the head of a committed plan.

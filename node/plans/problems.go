@@ -6,9 +6,9 @@ import (
 	"meridian/node/base"
 )
 
-// Problems reports plans that are held, superseded, forked or provisional, a plan that
+// ReportProblems reports plans that are held, superseded, forked or provisional, a plan that
 // this node cannot apply, and an ignored service document.
-func (pl *Plans) PlanProblems(add base.Add) {
+func (pl *Plans) ReportProblems(add base.Add) {
 	if h := pl.held.Load(); h != nil {
 		add("warning", "plan_held", "plan", "%s", h.Error())
 	}

@@ -28,7 +28,7 @@ func (pl *Plans) Promote(ctx context.Context, node string, t api.Terms) (api.Cha
 		return api.Change{}, api.Errorf(api.Unavailable, "node %s cannot be promoted because node %s cannot reach it (%v). "+
 			"Nothing was changed. Start that node, or promote one that meridian nodes lists as alive", r.Name, pl.Config.Name, err)
 	}
-	if pl.Writer() == id && pl.hasHead() {
+	if pl.Primary() == id && pl.hasHead() {
 		return pl.noChange(t), nil
 	}
 	out, err := pl.send(ctx, id, changeRequest{Promote: true, Terms: t})

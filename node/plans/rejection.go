@@ -36,7 +36,7 @@ func (pl *Plans) findRejection(l *current.Live) (r *replica.Rejection, name stri
 	case r != nil:
 		return r, pl.Config.Name
 	}
-	w := pl.Writer()
+	w := pl.Primary()
 	if w == "" || w == pl.members.Replicas.Id() {
 		return nil, ""
 	}
@@ -54,7 +54,7 @@ func (pl *Plans) showRejected(l *current.Live) *api.PlanRejected {
 }
 
 // RejectionProblems reports a rejected service document on this node or on the primary.
-func (pl *Plans) RejectedProblem(l *current.Live) []api.Problem {
+func (pl *Plans) RejectionProblems(l *current.Live) []api.Problem {
 	r, name := pl.findRejection(l)
 	if r == nil {
 		return nil
@@ -72,7 +72,7 @@ func (pl *Plans) RejectedProblem(l *current.Live) []api.Problem {
 
 // FillReport adds the active plan, and any rejected, failed or superseded plans, to
 // this node's report.
-func (pl *Plans) ReportPlan(r *replica.Report, l *current.Live) {
+func (pl *Plans) FillReport(r *replica.Report, l *current.Live) {
 	r.Term, r.Seq, r.Hash, r.Provisional = l.Version.Term, l.Version.Seq, l.Version.Hash, l.Provisional()
 	r.Rejected = pl.rejection(l).Short()
 	if f := pl.Refused.Load(); f != nil {

@@ -31,7 +31,7 @@ func (pl *Plans) startRemoval(ctx context.Context, l *current.Live, name routing
 		return api.Change{}, api.Errorf(api.Conflict, "location %s cannot be removed: %v", name, err)
 	}
 	object := intent.LocationObject(string(name))
-	out, err := pl.orders.Order(ctx, []intent.Command{
+	out, err := pl.orders.Execute(ctx, []intent.Command{
 		{Object: object, Property: intent.DisableGateway, Text: current.True, By: t.By, Reason: t.Reason, Bypass: t.Bypass},
 		{Object: object, Property: intent.Removing, Text: current.True, By: t.By, Reason: t.Reason, Bypass: t.Bypass},
 	}, t)
@@ -54,7 +54,7 @@ func (pl *Plans) checkRemovable(l *current.Live, name routing.LocationName) erro
 // nothing unless this node is the primary.
 func (pl *Plans) finishRemovals(ctx context.Context) {
 	l := pl.current.Load()
-	if l == nil || time.Since(pl.removalAt) < removalInterval || !pl.Writes() {
+	if l == nil || time.Since(pl.removalAt) < removalInterval || !pl.IsPrimary() {
 		return
 	}
 	pl.removalAt = time.Now()
@@ -82,7 +82,7 @@ func (pl *Plans) finishRemoval(ctx context.Context, name routing.LocationName, b
 	}
 	pl.Journal.Event("location_removed", string(intent.LocationObject(string(name))), "%s was removed from the plan because it no longer receives clients", name)
 	object := intent.LocationObject(string(name))
-	_, err := pl.orders.Order(ctx, []intent.Command{
+	_, err := pl.orders.Execute(ctx, []intent.Command{
 		{Object: object, Property: intent.Removing, Reset: true, By: by.By, Reason: by.Reason},
 		{Object: object, Property: intent.DisableGateway, Reset: true, By: by.By, Reason: by.Reason},
 		{Object: object, Property: intent.Units, Reset: true, By: by.By, Reason: by.Reason},

@@ -12,7 +12,7 @@ import (
 
 // CheckSecret rejects a secret value that would keep the active plan, or a rejected
 // document that is waiting to be applied, from compiling.
-func (pl *Plans) Fits(name, value string) error {
+func (pl *Plans) CheckSecret(name, value string) error {
 	l := pl.current.Load()
 	if l == nil {
 		return nil
@@ -52,7 +52,7 @@ func (pl *Plans) FollowSecrets() {
 
 // SyncSecrets recompiles the active plan if its secrets have changed, and reports
 // whether it now uses the current values. ctx limits the wait for another load.
-func (pl *Plans) Renew(ctx context.Context) bool {
+func (pl *Plans) SyncSecrets(ctx context.Context) bool {
 	if l := pl.current.Load(); l != nil && !pl.Compiler.Knows(l.Generation) {
 		pl.recompile(ctx)
 	}
@@ -71,7 +71,7 @@ func (pl *Plans) retryRejected() {
 			return
 		}
 		_, err := pl.Reload(context.Background()) // Reload reports the error itself
-		if held, ok := errors.AsType[*HeldPlan](err); !ok || len(held.Refusals) == 0 {
+		if held, ok := errors.AsType[*HeldPlan](err); !ok || len(held.Rejections) == 0 {
 			return
 		}
 	}

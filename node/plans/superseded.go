@@ -170,7 +170,7 @@ func (pl *Plans) RollbackPlan(ctx context.Context, to string, t api.Terms) (api.
 			o.Bundle = new(showBundle(kept.bundle, kept.version))
 		}
 	}
-	return pl.forward(ctx, pl.Writer(), o)
+	return pl.forward(ctx, pl.Primary(), o)
 }
 
 // DismissPlan stops all nodes from reporting a superseded plan. The plan stays
@@ -185,7 +185,7 @@ func (pl *Plans) DismissPlan(ctx context.Context, version string, t api.Terms) (
 	case p.Resolved:
 		return pl.noChange(t), nil
 	}
-	return pl.forward(ctx, pl.Writer(), changeRequest{Dismiss: new(p.branch()), Terms: t})
+	return pl.forward(ctx, pl.Primary(), changeRequest{Dismiss: new(p.branch()), Terms: t})
 }
 
 // resolvedBy returns the superseded plans that are resolved once a proposal is

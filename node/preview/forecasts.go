@@ -26,14 +26,14 @@ import (
 type Forecasts struct {
 	members *members.Members
 	current *current.Publisher
-	orders  *overrides.Orders
+	orders  *overrides.Overrides
 	plans   *plans.Plans
 	load    *load.Load
 	DNS     *dnsserver.Server // nil without the role
 }
 
 // New makes the forecasts of a node.
-func New(m *members.Members, c *current.Publisher, o *overrides.Orders, p *plans.Plans, l *load.Load) *Forecasts {
+func New(m *members.Members, c *current.Publisher, o *overrides.Overrides, p *plans.Plans, l *load.Load) *Forecasts {
 	f := &Forecasts{members: m, current: c, orders: o, plans: p, load: l}
 	m.Handle(callClients, f.handleClients)
 	return f
@@ -52,7 +52,7 @@ func (f *Forecasts) Forecast(ctx context.Context, s api.Scenario) (api.Forecast,
 	if err != nil {
 		return api.Forecast{}, err
 	}
-	after, notes, err := f.orders.Suppose(ctx, l, g, commands)
+	after, notes, err := f.orders.Simulate(ctx, l, g, commands)
 	if err != nil {
 		return api.Forecast{}, err
 	}
@@ -80,7 +80,7 @@ func (f *Forecasts) Forecast(ctx context.Context, s api.Scenario) (api.Forecast,
 func (f *Forecasts) resolveScenario(l *current.Live, s *api.Scenario) (g *current.Generation, commands []intent.Command, err error) {
 	g = l.Generation
 	if s.Plan != nil {
-		if g, err = f.plans.Draft(*s.Plan); err != nil {
+		if g, err = f.plans.CompileDraft(*s.Plan); err != nil {
 			return nil, nil, err
 		}
 	}

@@ -118,7 +118,7 @@ func (r *Roster) GatewayReady() {
 // for ever. The node that writes the plan stays, and so does one that cannot know yet
 // whether it does.
 func (r *Roster) forgetAfter() time.Duration {
-	if w := r.plans.Writer(); w == "" || w == r.members.Replicas.Id() {
+	if w := r.plans.Primary(); w == "" || w == r.members.Replicas.Id() {
 		return 0
 	}
 	return r.members.Config.ForgetAfter

@@ -11,7 +11,7 @@ import (
 
 // TokenProblems warns before the last admin token expires, after which nobody could
 // administer the node over TCP, and explains how to regain access.
-func (st *Store) Expiring(now time.Time, add base.Add) {
+func (st *Store) TokenProblems(now time.Time, add base.Add) {
 	c := &st.Config.Admin
 	var admins []secret.Token
 	for _, t := range st.liveTokens() {

@@ -64,7 +64,7 @@ func (st *Store) SetSecret(ctx context.Context, name string, value []byte, t api
 		made = rand.Text() + rand.Text()
 		value = []byte(made)
 	}
-	if err := st.plans.Fits(name, string(value)); err != nil {
+	if err := st.plans.CheckSecret(name, string(value)); err != nil {
 		return api.Change{}, err
 	}
 	out, err := st.Put(ctx, parsed, value, t)
@@ -130,7 +130,7 @@ func (st *Store) Value(name string) (value string, ok bool) {
 
 // SecretProblems reports secrets that the plan references but that are missing or have
 // values that it cannot use.
-func (st *Store) Missing(l *current.Live, add base.Add) {
+func (st *Store) SecretProblems(l *current.Live, add base.Add) {
 	if why := st.plans.Outdated.Load(); why != nil {
 		add("warning", "plan_not_renewed", "plan", "the plan cannot use the latest secret values, so requests are served with the previous ones: %s", *why)
 	}

@@ -44,7 +44,7 @@ func New(d *delivery.Delivery, c *current.Publisher, p *plans.Plans, loopback fu
 
 // Open reads the keys that encrypt secrets, and loads the tokens on disk.
 func (st *Store) Open() error {
-	st.ReadTokens()
+	st.ReloadTokens()
 	return st.Spare(base.Part{Subject: "node.secretsKeyFile", Without: "secrets cannot be decrypted", Get: func() error {
 		ring, err := openRing(st.Config)
 		if err == nil {
@@ -79,7 +79,7 @@ func openRing(c *configs.Node) (*secret.Ring, error) {
 
 // Changed reloads the tokens, and recompiles the plan if its secrets have changed.
 func (st *Store) Changed() {
-	st.ReadTokens()
+	st.ReloadTokens()
 	st.plans.FollowSecrets()
 }
 
@@ -114,7 +114,7 @@ func (st *Store) commit(ctx context.Context, key string, item replica.Sealed, t 
 		return out, fmt.Errorf("signing secret: %w", err)
 	}
 	st.Changed()
-	st.plans.Renew(ctx)
+	st.plans.SyncSecrets(ctx)
 	err = st.members.Store(replica.KindSecret)
 	st.members.Broadcast(replica.KindSecret, message)
 	out.ID = fmt.Sprintf("%s-%d", key, version)

@@ -14,7 +14,7 @@ import (
 	"meridian/node/replica"
 )
 
-func (st *Store) ReadTokens() {
+func (st *Store) ReloadTokens() {
 	st.tokensMu.Lock() // so that an older list cannot replace a newer one
 	defer st.tokensMu.Unlock()
 	tokens := secret.NewTokens(st.liveTokens())

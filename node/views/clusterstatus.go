@@ -27,9 +27,9 @@ func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 	if vw.Edge.Gateway != nil {
 		certificateProblems(vw.Edge.Gateway.Certificates(), time.Now(), add)
 	}
-	vw.Secrets.Expiring(time.Now(), add)
+	vw.Secrets.TokenProblems(time.Now(), add)
 	vw.diskProblem(add)
-	vw.Plans.PlanProblems(add)
+	vw.Plans.ReportProblems(add)
 	if vw.Members.Replicas.Cloned() {
 		add("critical", "identity_twice", "node/"+vw.Config.Name,
 			"another node runs with the identity of this one, a copy of its data directory: stop one of them, and start it with an empty data directory and a name of its own")
@@ -52,7 +52,7 @@ func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 	if l.Alone {
 		add("critical", "isolated", "cluster", "no contact to a majority of the registered locations for %s: they are gone, or this node is cut off; ask a node there before you have any forgotten or promoted. Answers have TTLs of at most 10 s meanwhile", observer.AloneAfter)
 	}
-	vw.Secrets.Missing(l, add)
+	vw.Secrets.SecretProblems(l, add)
 	geoProblems(l, add)
 	for i := range l.NeverChosen { // only a note, because a standby location is a valid design
 		add("info", "location_never_chosen", "routing/"+string(l.NeverChosen[i].Location), "%s", l.NeverChosen[i].Message)
@@ -86,7 +86,7 @@ func (vw *Views) memberProblems(add base.Add) {
 	for _, d := range vw.Members.Directory().Refused() {
 		add("warning", "node_duplicate", "node/"+string(d.Node.ID), "node %s at %s is not let in: %s", d.Node.ID, d.Node.Gossip, d.Why)
 	}
-	if w := vw.Plans.Writer(); w != "" && gossip[w].State != cluster.Alive {
+	if w := vw.Plans.Primary(); w != "" && gossip[w].State != cluster.Alive {
 		add("warning", "writer_unreachable", "plan", "node %s writes the plan and cannot be reached: plan changes are refused until it is back or, if it is lost, another node is promoted: meridian management promote NODE --reason WHY; all else goes on", vw.Members.NameOf(w))
 	}
 }
@@ -211,7 +211,7 @@ func (vw *Views) countNodes(out *api.Status) {
 		}
 	}
 	out.Cluster = vw.Clustered()
-	if w := vw.Plans.Writer(); w != "" {
+	if w := vw.Plans.Primary(); w != "" {
 		out.Writer = vw.Members.NameOf(w)
 	}
 }

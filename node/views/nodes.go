@@ -19,7 +19,7 @@ func (vw *Views) Nodes(context.Context) ([]api.Node, error) {
 	dir, l := vw.Members.Directory(), vw.Current.Load()
 	gossip := vw.Members.Gossip()
 	reports := vw.Members.Reports()
-	writer := vw.Plans.Writer()
+	writer := vw.Plans.Primary()
 	var out []api.Node
 	for _, r := range dir.Nodes() {
 		x := vw.showNode(&r, l, gossip, reports)
@@ -66,7 +66,7 @@ func (vw *Views) ForgetNode(ctx context.Context, node string, t api.Terms) (api.
 	if m, known := vw.Members.Gossip()[cluster.NodeID(r.ID)]; known && m.State == cluster.Alive && !slices.Contains(t.Bypass, "alive") {
 		return api.Change{}, api.Errorf(api.Conflict, "node %s is alive: stop it first, or say --bypass alive with a reason", r.Name)
 	}
-	return vw.Orders.Order(ctx, []intent.Command{{
+	return vw.Orders.Execute(ctx, []intent.Command{{
 		Object: intent.NodeObject(r.ID), Property: intent.Forgotten, Text: current.True, By: t.By, Reason: t.Reason,
 	}}, t)
 }

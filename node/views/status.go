@@ -67,7 +67,7 @@ func (vw *Views) Status(ctx context.Context) (api.Status, error) {
 	vw.countNodes(&out)
 	out.Units = vw.Scaling.Summary(l)
 	out.Problems = slices.Concat(
-		shown{l}.withdrawn(vw.asked()), vw.explained(shown{l}.problems()), shown{l}.mismatches(vw.matrixRows(l)), vw.Plans.RejectedProblem(l),
+		shown{l}.withdrawn(vw.asked()), vw.explained(shown{l}.problems()), shown{l}.mismatches(vw.matrixRows(l)), vw.Plans.RejectionProblems(l),
 		vw.clusterProblems(l), vw.doubts(), vw.Problems.All(), vw.Zone.Problems(), vw.Names.Doubts(l), vw.outages(ctx, l),
 		vw.Edge.RefusedBackends(), vw.Edge.FailingBackends(l), vw.Edge.UnboundListeners(), vw.Edge.BeaconProblems(), vw.Scaling.Problems(l), vw.Certs.Problems(time.Now()), vw.Notices.Problems(l, time.Now()),
 		vw.Latency.Problems(),

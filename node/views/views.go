@@ -24,7 +24,7 @@ type Views struct {
 	*base.Base
 	Current  *current.Publisher
 	Members  *members.Members
-	Orders   *overrides.Orders
+	Orders   *overrides.Overrides
 	Plans    *plans.Plans
 	Secrets  *secretstore.Store
 	Observer *observer.Observer
@@ -33,7 +33,7 @@ type Views struct {
 	Zone     *delegation.Checker
 	Scaling  *scaling.Scaling
 	Certs    *certificates.Certificates
-	Notices  *notify.Notices
+	Notices  *notify.Notifier
 	Latency  *latency.Service
 	DNS      *dnsserver.Server // nil without the role
 
