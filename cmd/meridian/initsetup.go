@@ -296,6 +296,14 @@ func (s *setup) HasHosts() bool {
 	return slices.ContainsFunc(s.servers(), func(t string) bool { return !isAddr(t) })
 }
 
+// IPv6Only reports whether DNS answers for the service contain only IPv6 addresses.
+func (s *setup) IPv6Only() bool {
+	if s.Gateways {
+		return !slices.ContainsFunc(s.Machines, func(m machine) bool { return m.Public.Is4() })
+	}
+	return !slices.ContainsFunc(s.servers(), func(t string) bool { return !strings.Contains(t, ":") })
+}
+
 // MethodDescription explains the routing method in a sentence.
 func (s *setup) MethodDescription() string {
 	return map[string]string{
