@@ -45,9 +45,9 @@ type AuditOptions struct {
 func (o AuditOptions) validate() error {
 	switch {
 	case o.Dir == "":
-		return errors.New("audit log: no directory given")
+		return errors.New("audit log: a directory is required")
 	case o.FileSize < 0 || o.Files < 0 || o.Files == 1:
-		return fmt.Errorf("audit log of %d files of %d bytes: want at least 2 files, or 0 for the defaults", o.Files, o.FileSize)
+		return fmt.Errorf("audit log of %d files of %d bytes: must have at least 2 files, or 0 for the default", o.Files, o.FileSize)
 	}
 	return nil
 }
@@ -105,7 +105,7 @@ func OpenAudit(o AuditOptions) (*AuditLog, error) {
 	}
 	l := &AuditLog{o: o.withDefaults()}
 	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
-		return nil, fmt.Errorf("making the audit log's directory: %w", err)
+		return nil, fmt.Errorf("creating the audit log directory: %w", err)
 	}
 	if err := l.resume(); err != nil {
 		return nil, fmt.Errorf("opening the audit log in %q: %w", o.Dir, err)
@@ -279,10 +279,10 @@ func parseAudit(line []byte) (api.AuditEntry, error) {
 	}
 	at := bytes.LastIndex(line, []byte(hashField))
 	if at < 0 || string(line[at:]) != hashField+e.Hash+`"}` {
-		return api.AuditEntry{}, errors.New("reading entry: the hash is not its last field")
+		return api.AuditEntry{}, errors.New("reading entry: the hash is not the last field")
 	}
 	if sum := sha256.Sum256(line[:at]); hex.EncodeToString(sum[:]) != e.Hash {
-		return e, fmt.Errorf("entry %d does not have the hash it states", e.Seq)
+		return e, fmt.Errorf("entry %d does not match its hash", e.Seq)
 	}
 	return e, nil
 }
@@ -374,14 +374,14 @@ func (l *AuditLog) page(out *api.Audit, first, after uint64, limit int) error {
 }
 
 type auditInput struct {
-	After uint64 `query:"after" doc:"List the entries behind this one; 0: the newest ones"`
-	Limit int    `query:"limit" default:"100" minimum:"1" maximum:"1000" doc:"Most entries to list"`
+	After uint64 `query:"after" doc:"Return the entries after this sequence number. If 0, return the newest entries"`
+	Limit int    `query:"limit" default:"100" minimum:"1" maximum:"1000" doc:"Maximum number of entries to return"`
 }
 
 func (r *routes) addAudit() {
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/audit", id: "listAudit", summary: "Who tried to change what", role: api.Operator, needs: source{"audit log", r.audit != nil},
-		detail: "Entries of this node's audit log, oldest first: every change it was asked for, and refused attempts as far as they were not too many. " +
-			"Entries are chained by their hashes; meridian audit verify checks them in the files.",
+		method: http.MethodGet, path: "/v1/audit", id: "listAudit", summary: "List audit log entries", role: api.Operator, needs: source{"audit log", r.audit != nil},
+		detail: "Returns this node's audit log, oldest first. It records every change that was requested from this node, and a rate-limited sample of rejected requests. " +
+			"Each entry contains the hash of the previous one. Use meridian audit verify to check the files.",
 	}, func(_ context.Context, in *auditInput) (api.Audit, error) { return r.audit.List(in.After, in.Limit) })
 }

@@ -147,7 +147,7 @@ func readMark(dir string) (api.AuditHead, error) {
 	digits, hash, _ := strings.Cut(strings.TrimSuffix(string(data), "\n"), " ")
 	seq, err := strconv.ParseUint(digits, 10, 64)
 	if err != nil || len(hash) != len(noHash()) {
-		return api.AuditHead{}, fmt.Errorf("file %s: got %q, want a number and a hash", auditMark, clip(string(data), 100))
+		return api.AuditHead{}, fmt.Errorf("file %s: must contain a number and a hash, but contains %q", auditMark, clip(string(data), 100))
 	}
 	return api.AuditHead{Seq: seq, Hash: hash}, nil
 }
@@ -292,7 +292,7 @@ func (l *AuditLog) resumeFiles(files []uint64, noted api.AuditHead) ([]api.Audit
 	if noted.Seq > l.head.Seq {
 		notes = append(notes, api.AuditEntry{
 			At: time.Now().UTC(), Operation: auditTruncated, Outcome: "note", Missed: noted.Seq - l.head.Seq,
-			Note: fmt.Sprintf("the log ended with entry %d; it had got to %d (%s)", l.head.Seq, noted.Seq, noted.Hash),
+			Note: fmt.Sprintf("the log ends at entry %d, but entries were written up to %d (%s)", l.head.Seq, noted.Seq, noted.Hash),
 		})
 		l.o.Logger.Error("audit log truncated", "last_entry", l.head.Seq, "expected_entry", noted.Seq)
 	}
@@ -314,6 +314,6 @@ func (l *AuditLog) reopen(first uint64, tail auditTail) ([]api.AuditEntry, error
 	}
 	return []api.AuditEntry{{
 		At: time.Now().UTC(), Operation: auditGap, Outcome: "note", Missed: 1,
-		Note: fmt.Sprintf("%d bytes of an entry that was not finished were dropped", tail.loose),
+		Note: fmt.Sprintf("%d bytes of an incomplete entry were dropped", tail.loose),
 	}}, nil
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // errAuditBad ends a verification; the report has the reason.
-var errAuditBad = errors.New("an entry does not hold")
+var errAuditBad = errors.New("an entry failed verification")
 
 // VerifyAudit checks the chain of a log's files, oldest first, and reports the
 // first invalid entry. The log need not be open. With a head recorded earlier,
@@ -72,7 +72,7 @@ func (v *auditCheck) file(dir string, first uint64, last bool) error {
 	err = lines(f, func(line []byte, ended bool) error {
 		v.line++
 		if !ended {
-			return v.bad(v.report.Head.Seq+1, "truncated", "the line is not finished")
+			return v.bad(v.report.Head.Seq+1, "truncated", "the line is incomplete")
 		}
 		return v.entry(line, first)
 	})
@@ -95,15 +95,15 @@ func (v *auditCheck) entry(line []byte, first uint64) error {
 	}
 	switch {
 	case v.line == 1 && e.Seq != first:
-		return v.bad(e.Seq, "removed", "the file begins with entry %d, its name says %d", e.Seq, first)
+		return v.bad(e.Seq, "removed", "the file begins with entry %d, but its name says %d", e.Seq, first)
 	case e.Seq == 1 && e.Prev != noHash():
-		return v.bad(e.Seq, "edited", "the first entry follows one with hash %s", e.Prev)
+		return v.bad(e.Seq, "edited", "the first entry refers to a previous entry with hash %s", e.Prev)
 	case v.report.Entries == 0:
 		v.report.First = e.Seq // whether earlier entries may be missing is decided at the end
 	case e.Seq != want:
 		return v.order(e.Seq, want)
 	case e.Prev != v.report.Head.Hash:
-		return v.bad(e.Seq, "edited", "it follows an entry with hash %s; the one before has %s", e.Prev, v.report.Head.Hash)
+		return v.bad(e.Seq, "edited", "it refers to a previous entry with hash %s, but the previous entry has hash %s", e.Prev, v.report.Head.Hash)
 	}
 	return v.take(&e)
 }
@@ -111,16 +111,16 @@ func (v *auditCheck) entry(line []byte, first uint64) error {
 // order reports whether entry want comes later, or is missing.
 func (v *auditCheck) order(got, want uint64) error {
 	if got < want {
-		return v.bad(got, "reordered", "entry %d stands where %d should", got, want)
+		return v.bad(got, "reordered", "found entry %d where entry %d was expected", got, want)
 	}
 	found, err := holdsEntry(v.path, want)
 	switch {
 	case err != nil:
 		return err
 	case found:
-		return v.bad(got, "reordered", "entry %d stands where %d should", got, want)
+		return v.bad(got, "reordered", "found entry %d where entry %d was expected", got, want)
 	default:
-		return v.bad(want, "removed", "entry %d stands where %d should, which is not in the file", got, want)
+		return v.bad(want, "removed", "found entry %d where entry %d was expected, and that entry is not in the file", got, want)
 	}
 }
 
@@ -144,7 +144,7 @@ func holdsEntry(path string, seq uint64) (bool, error) {
 func (v *auditCheck) take(e *api.AuditEntry) error {
 	for _, noted := range v.noted {
 		if e.Seq == noted.Seq && e.Hash != noted.Hash {
-			return v.bad(e.Seq, "edited", "its hash is %s, and was %s when the head was noted: the log was rewritten", e.Hash, noted.Hash)
+			return v.bad(e.Seq, "edited", "its hash is %s, but the recorded head has %s, so the log was rewritten", e.Hash, noted.Hash)
 		}
 	}
 	switch e.Operation {
@@ -169,15 +169,15 @@ func (v *auditCheck) end(dir string) error {
 	v.line++
 	if v.report.First > 1 && v.pruned < v.report.First-1 {
 		v.path, v.line = filepath.Join(dir, auditName(v.report.First)), 1
-		return v.bad(1, "removed", "the log begins with entry %d, and does not say that those before were removed to make room", v.report.First)
+		return v.bad(1, "removed", "the log begins with entry %d, but has no record that earlier entries were rotated out", v.report.First)
 	}
 	seq := v.report.Head.Seq
 	for _, noted := range v.noted {
 		switch {
 		case noted.Seq > seq:
-			return v.bad(seq+1, "truncated", "the log ends with entry %d; it had got to %d (%s)", seq, noted.Seq, noted.Hash)
+			return v.bad(seq+1, "truncated", "the log ends at entry %d, but entries were written up to %d (%s)", seq, noted.Seq, noted.Hash)
 		case noted.Seq > 0 && noted.Seq < v.report.First:
-			v.report.Warnings = append(v.report.Warnings, fmt.Sprintf("entry %d, a noted head, was removed to make room", noted.Seq))
+			v.report.Warnings = append(v.report.Warnings, fmt.Sprintf("entry %d, the recorded head, has been rotated out of the log", noted.Seq))
 		}
 	}
 	return nil

@@ -75,7 +75,7 @@ func (g *gate) identify(r *http.Request) (Principal, error) {
 // keeps others out; this check does it too, in case the mode was changed.
 func socketPrincipal(c *caller) (Principal, error) {
 	if c.uid != 0 && c.uid != os.Geteuid() {
-		return Principal{}, api.Errorf(api.Unauthorized, "user id %d: the socket is for root and for user id %d", c.uid, os.Geteuid())
+		return Principal{}, api.Errorf(api.Unauthorized, "user ID %d may not use the socket; only root and user ID %d may", c.uid, os.Geteuid())
 	}
 	return Principal{Name: "socket:" + strconv.Itoa(c.uid), Role: api.Admin}, nil
 }
@@ -89,7 +89,7 @@ func bearerOf(r *http.Request) (string, error) {
 	scheme, bearer, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	bearer = strings.TrimSpace(bearer)
 	if !strings.EqualFold(scheme, "Bearer") || bearer == "" || len(bearer) > maxBearer {
-		return "", api.Errorf(api.Unauthorized, "Authorization header: want \"Bearer TOKEN\", of at most %d bytes", maxBearer)
+		return "", api.Errorf(api.Unauthorized, "the Authorization header must have the form \"Bearer TOKEN\" and be at most %d bytes long", maxBearer)
 	}
 	return bearer, nil
 }
@@ -98,7 +98,7 @@ func bearerOf(r *http.Request) (string, error) {
 // recent failures is refused without a check.
 func (g *gate) authenticate(ctx context.Context, c *caller, bearer string) (Principal, error) {
 	if g.tokens == nil {
-		return Principal{}, api.Errorf(api.Unauthorized, "this node takes no tokens")
+		return Principal{}, api.Errorf(api.Unauthorized, "this node does not accept tokens")
 	}
 	if wait, ok := g.failures.allows(c.source); !ok {
 		return Principal{}, &tooMany{wait: wait, text: "too many failed authentications from this address"}
@@ -133,7 +133,7 @@ func (g *gate) certified(r *http.Request) (Principal, error) {
 	name := r.TLS.PeerCertificates[0].Subject.CommonName
 	role, ok := g.roles[name]
 	if !ok {
-		return Principal{}, api.Errorf(api.Unauthorized, "client certificate of %.64q: the node file gives no role to that name", name)
+		return Principal{}, api.Errorf(api.Unauthorized, "client certificate %.64q has no role; add the name to admin.clientRoles in the node file", name)
 	}
 	return Principal{Name: "cert:" + name, Role: role}, nil
 }
@@ -183,7 +183,7 @@ const (
 // socket, nor over loopback if no authentication is in force.
 func securitySchemes() map[string]*huma.SecurityScheme {
 	return map[string]*huma.SecurityScheme{
-		bearerScheme:      {Type: "http", Scheme: "bearer", Description: "A token (POST /v1/tokens). Needed over TCP as soon as one exists, beyond loopback always."},
+		bearerScheme:      {Type: "http", Scheme: "bearer", Description: "A token created with POST /v1/tokens. It is always required from other machines, and over loopback once any token exists."},
 		certificateScheme: {Type: "mutualTLS", Description: "A client certificate whose common name has a role in the node file."},
 	}
 }

@@ -10,8 +10,8 @@ import (
 )
 
 type scalingsInput struct {
-	Limit    int    `query:"limit" default:"100" minimum:"1" maximum:"1000" doc:"Most entries to list"`
-	Location string `query:"location" maxLength:"255" doc:"Only changes of this location, by id or name"`
+	Limit    int    `query:"limit" default:"100" minimum:"1" maximum:"1000" doc:"Maximum number of entries to return"`
+	Location string `query:"location" maxLength:"255" doc:"Return only changes for this location, given by ID or name"`
 }
 
 type unitsInput struct {
@@ -24,8 +24,8 @@ func (r *routes) addAutoscale() {
 	scaled := r.sources.Autoscale
 	needs := source{"plan", scaled != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/autoscale", id: "listAutoscale", summary: "How many units each location has, and why", needs: needs,
-		detail: "A unit is a node with a gateway. The nodes that act for the locations are asked what their rules found.",
+		method: http.MethodGet, path: "/v1/autoscale", id: "listAutoscale", summary: "List the scaling state of all locations", needs: needs,
+		detail: "A unit is a node with the gateway role. The result includes the latest rule evaluation from the node that scales each location.",
 	}, func(ctx context.Context, _ *struct{}) (api.AutoscaleList, error) {
 		all, err := scaled.Autoscale(ctx, "")
 		for i := range all {
@@ -34,7 +34,7 @@ func (r *routes) addAutoscale() {
 		return api.AutoscaleList{Locations: all}, err
 	})
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/autoscale/{id}", id: "getAutoscale", summary: "How many units a location has, and why", needs: needs,
+		method: http.MethodGet, path: "/v1/autoscale/{id}", id: "getAutoscale", summary: "Get the scaling state of a location", needs: needs,
 	}, func(ctx context.Context, in *LocationPath) (api.Autoscale, error) {
 		all, err := scaled.Autoscale(ctx, r.locationID(in.ID))
 		if err != nil || len(all) == 0 {
@@ -43,12 +43,12 @@ func (r *routes) addAutoscale() {
 		return all[0], nil
 	})
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/scalings", id: "listScalings", summary: "Changes of the number of units, newest first", needs: needs,
-		detail: "The last 50 of each location.",
+		method: http.MethodGet, path: "/v1/scalings", id: "listScalings", summary: "List scaling operations, newest first", needs: needs,
+		detail: "Up to 50 operations are stored for each location.",
 	}, r.scalings)
 	order(r, spec{
-		method: http.MethodPut, path: "/v1/autoscale/{id}/units", id: "orderUnits", summary: "Give a location a number of units", role: api.Operator, needs: needs,
-		detail: "At any node. It is carried out by a node of the location whose node file says how, and stays until a rule acts or a limit is broken.",
+		method: http.MethodPut, path: "/v1/autoscale/{id}/units", id: "orderUnits", summary: "Set the number of units in a location", role: api.Operator, needs: needs,
+		detail: "Any node accepts the request, and a node in the location that has a scaling driver executes it. The number stays until an autoscale rule fires or it is outside the autoscale limits.",
 	}, func(in *unitsInput) ordered[api.Change] {
 		id := r.locationID(in.ID)
 		return ordered[api.Change]{"location/" + id, in.Body.Reason, nil, func(ctx context.Context, t api.Terms) (api.Change, error) {

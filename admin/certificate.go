@@ -31,14 +31,14 @@ func (r *routes) addCertificates() {
 	certificates := r.sources.Certificates
 	needs := source{"certificates", certificates != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/certificates", id: "listCertificates", summary: "Certificates that gateways present, without their keys", needs: needs,
-		detail: "Those that the service orders, and those of files at this node.",
+		method: http.MethodGet, path: "/v1/certificates", id: "listCertificates", summary: "List certificates", needs: needs,
+		detail: "Returns the ACME certificates of the service and the certificate files of this node. Private keys are never returned.",
 	}, func(ctx context.Context, _ *struct{}) (api.Certificates, error) {
 		all, err := certificates.Certificates(ctx)
 		return api.Certificates{Certificates: all}, err
 	})
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/certificates/{host}", id: "getCertificate", summary: "The certificate for a host", needs: needs,
+		method: http.MethodGet, path: "/v1/certificates/{host}", id: "getCertificate", summary: "Get the certificate for a host", needs: needs,
 	}, func(ctx context.Context, in *HostPath) (api.Certificate, error) {
 		all, err := certificates.Certificates(ctx)
 		for i := range all {
@@ -47,13 +47,13 @@ func (r *routes) addCertificates() {
 			}
 		}
 		if err == nil {
-			err = api.Errorf(api.NotFound, "certificate %q: there is none of that name", in.Host)
+			err = api.Errorf(api.NotFound, "there is no certificate for %q", in.Host)
 		}
 		return api.Certificate{}, err
 	})
 	order(r, spec{
-		method: http.MethodPost, path: "/v1/certificates/{host}/renew", id: "renewCertificate", summary: "Order a new certificate now", role: api.Operator, needs: needs,
-		detail: "At any node. The answer does not wait for the certificate; the old one stays in use until the new one is there.",
+		method: http.MethodPost, path: "/v1/certificates/{host}/renew", id: "renewCertificate", summary: "Renew a certificate now", role: api.Operator, needs: needs,
+		detail: "Returns without waiting for the new certificate. The old one stays in use until the new one is issued.",
 	}, func(in *renewInput) ordered[api.Change] {
 		return ordered[api.Change]{"certificate/" + in.host(), orNone(in.Body).Reason, nil, func(ctx context.Context, t api.Terms) (api.Change, error) {
 			return certificates.RenewCertificate(ctx, in.host(), t)

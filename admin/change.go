@@ -9,8 +9,8 @@ import (
 
 type changeInput struct {
 	ID      string `path:"id" minLength:"1" maxLength:"128"`
-	Wait    string `query:"wait" default:"reachable" enum:"none,reachable,all" doc:"What reached is about, and what to wait for"`
-	Timeout string `query:"timeout" default:"0s" maxLength:"32" doc:"How long to wait at most: 0s to 5m"`
+	Wait    string `query:"wait" default:"reachable" enum:"none,reachable,all" doc:"Nodes to wait for. This also determines the value of reached"`
+	Timeout string `query:"timeout" default:"0s" maxLength:"32" doc:"Maximum time to wait, from 0s to 5m"`
 }
 
 // input makes order wait for a change in the same way as when it was ordered.
@@ -19,14 +19,14 @@ func (in *changeInput) input() *OrderInput { return &OrderInput{Wait: in.Wait, T
 func (r *routes) addChanges() {
 	record := source{"record of changes", r.sources.Changes != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/changes", id: "listChanges", summary: "Changes this node accepted or received, newest first", needs: record,
+		method: http.MethodGet, path: "/v1/changes", id: "listChanges", summary: "List the changes that this node accepted or received, newest first", needs: record,
 	}, func(ctx context.Context, in *limitInput) (api.Changes, error) {
 		all, err := r.sources.Changes.Changes(ctx, in.Limit)
 		return api.Changes{Changes: all}, err
 	})
 	order(r, spec{
-		method: http.MethodGet, path: "/v1/changes/{id}", id: "getChange", summary: "One change, and which nodes serve it", needs: record,
-		detail: "200 when what is waited for is the case, 202 while it is not.",
+		method: http.MethodGet, path: "/v1/changes/{id}", id: "getChange", summary: "Get a change and the nodes that have applied it", needs: record,
+		detail: "Returns 200 if the requested nodes have applied the change, and 202 if some have not.",
 	}, func(in *changeInput) ordered[api.Change] {
 		return ordered[api.Change]{do: func(ctx context.Context, t api.Terms) (api.Change, error) {
 			return r.sources.Changes.Change(ctx, in.ID, api.Terms{Wait: t.Wait, Timeout: t.Timeout})

@@ -41,8 +41,8 @@ func (r *routes) addDrills() {
 	drills := r.sources.Drills
 	runner := source{"drills", drills != nil}
 	order(r, spec{
-		method: http.MethodPost, path: "/v1/drills", id: "startDrill", summary: "Take a location out of service for a while, and measure", role: api.Operator, needs: runner,
-		detail: "The precheck's findings are in the change; with dryRun that is all. A refusal by it is 409, unless force is given.",
+		method: http.MethodPost, path: "/v1/drills", id: "startDrill", summary: "Start a drill", role: api.Operator, needs: runner,
+		detail: "Takes a location out of service for a limited time and measures the effect. The response includes the findings of the checks that run first. If a check fails, the status is 409 unless force is set. With dryRun, only the checks run.",
 	}, func(in *orderOf[api.DrillOrder]) ordered[api.Change] {
 		in.Body.Location = r.locationID(in.Body.Location)
 		return ordered[api.Change]{"location/" + in.Body.Location, in.Body.Reason, in.Body.Bypass, func(ctx context.Context, t api.Terms) (api.Change, error) {
@@ -53,8 +53,8 @@ func (r *routes) addDrills() {
 		}}
 	})
 	order(r, spec{
-		method: http.MethodPost, path: "/v1/drills/{id}/abort", id: "abortDrill", summary: "End a drill now", role: api.Operator, needs: runner,
-		detail: "At any node.",
+		method: http.MethodPost, path: "/v1/drills/{id}/abort", id: "abortDrill", summary: "Abort a drill", role: api.Operator, needs: runner,
+		detail: "Any node accepts the request.",
 	}, func(in *abortDrillInput) ordered[api.Change] {
 		return ordered[api.Change]{"drill/" + in.ID, orNone(in.Body).Reason, nil, func(ctx context.Context, t api.Terms) (api.Change, error) {
 			return drills.AbortDrill(ctx, in.ID, t)
@@ -67,10 +67,10 @@ func (r *routes) addReports() {
 	reports := r.sources.Reports
 	archive := source{"drills", reports != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/drills", id: "listDrills", summary: "Drills, newest first, and those that start by themselves", needs: archive,
+		method: http.MethodGet, path: "/v1/drills", id: "listDrills", summary: "List drills, newest first, and drill schedules", needs: archive,
 	}, func(ctx context.Context, in *limitInput) (api.Drills, error) { return reports.Drills(ctx, in.Limit) })
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/drills/{id}", id: "getDrill", summary: "One drill, with its curve", needs: archive,
+		method: http.MethodGet, path: "/v1/drills/{id}", id: "getDrill", summary: "Get a drill and its traffic over time", needs: archive,
 	}, func(ctx context.Context, in *getDrillInput) (api.Drill, error) {
 		ctx, cancel := in.limit(ctx)
 		defer cancel()
@@ -78,7 +78,7 @@ func (r *routes) addReports() {
 	})
 	text := &huma.MediaType{Schema: &huma.Schema{Type: huma.TypeString}}
 	serve(r, spec{
-		method: http.MethodGet, path: "/v1/drills/{id}/report", id: "getDrillReport", summary: "What a drill measured", needs: archive,
+		method: http.MethodGet, path: "/v1/drills/{id}/report", id: "getDrillReport", summary: "Get the report of a drill", needs: archive,
 		responses: map[string]*huma.Response{"200": {Description: "The report", Content: map[string]*huma.MediaType{
 			"application/json": {Schema: &huma.Schema{Type: huma.TypeObject}}, "text/markdown": text, "text/html": text,
 		}}},
@@ -111,9 +111,9 @@ func checkDrill(o *api.DrillOrder) error {
 func checkSignal(s *api.DrillSignal) error {
 	switch {
 	case (s.URL == "") == (s.Metric == ""):
-		return fmt.Errorf("want url or metric, and not both")
+		return fmt.Errorf("must have either url or metric, but not both")
 	case s.Metric != "" && (s.Op == "" || s.Limit == nil):
-		return fmt.Errorf("metric %q: want op and threshold", s.Metric)
+		return fmt.Errorf("metric %q requires op and threshold", s.Metric)
 	case s.Every == "":
 		return nil
 	}

@@ -21,9 +21,9 @@ const eventStream = "text/event-stream"
 
 type eventsInput struct {
 	Accept      string `header:"Accept" hidden:"true"`
-	LastEventID string `header:"Last-Event-ID" maxLength:"64" doc:"Id of the last event received; streams go on behind it"`
-	After       string `query:"after" maxLength:"64" doc:"The same for lists"`
-	Limit       int    `query:"limit" default:"1000" minimum:"1" maximum:"10000" doc:"Most events to list; streams ignore it"`
+	LastEventID string `header:"Last-Event-ID" maxLength:"64" doc:"ID of the last event received. The stream resumes after it"`
+	After       string `query:"after" maxLength:"64" doc:"Return only the events after the one with this ID"`
+	Limit       int    `query:"limit" default:"1000" minimum:"1" maximum:"10000" doc:"Maximum number of events to return. Streams ignore this limit"`
 }
 
 // start returns the id after which events are requested.
@@ -37,8 +37,8 @@ func (in *eventsInput) start() string {
 func (r *routes) addEvents() {
 	list := r.huma.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[api.Events](), true, "")
 	serve(r, spec{
-		method: http.MethodGet, path: "/v1/events", id: "listEvents", summary: "What happened lately, or happens now", needs: source{"event log", r.sources.Events != nil},
-		detail: "A list of the events kept; with Accept: text/event-stream a stream of server-sent events, which starts with those kept behind Last-Event-ID. The data of each is an Event. Where events in between are gone, the stream starts with one of kind events_lost.",
+		method: http.MethodGet, path: "/v1/events", id: "listEvents", summary: "List or stream events", needs: source{"event log", r.sources.Events != nil},
+		detail: "Returns the stored events. With Accept: text/event-stream, it returns server-sent events instead, starting with the stored events after Last-Event-ID. The data of each is an Event. If some events are no longer stored, the stream starts with an event of the kind events_lost.",
 		responses: map[string]*huma.Response{"200": {Description: "Events, oldest first", Content: map[string]*huma.MediaType{
 			"application/json": {Schema: list}, eventStream: {Schema: &huma.Schema{Type: huma.TypeString}},
 		}}},
@@ -53,7 +53,7 @@ func (r *routes) events(_ context.Context, in *eventsInput) (*huma.StreamRespons
 	select {
 	case r.streams <- struct{}{}:
 	default:
-		return nil, api.Errorf(api.Busy, "%d event streams are open, no more are taken now", cap(r.streams))
+		return nil, api.Errorf(api.Busy, "the limit of %d open event streams has been reached", cap(r.streams))
 	}
 	return &huma.StreamResponse{Body: func(c huma.Context) {
 		defer func() { <-r.streams }()
@@ -94,10 +94,10 @@ type EventLog struct {
 // the start, say. It must not contain a hyphen.
 func NewEventLog(run string, size int) (*EventLog, error) {
 	if size < 1 || size > 100_000 {
-		return nil, fmt.Errorf("event log size %d: want 1 to 100000", size)
+		return nil, fmt.Errorf("event log size %d: must be between 1 and 100000", size)
 	}
 	if run == "" || strings.Contains(run, "-") {
-		return nil, fmt.Errorf("event log run %q: want a word without hyphen", run)
+		return nil, fmt.Errorf("event log run %q: must be a word without hyphens", run)
 	}
 	return &EventLog{run: run, size: size, next: 1, changed: make(chan struct{})}, nil
 }

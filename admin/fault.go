@@ -26,12 +26,12 @@ func faultOf(ctx context.Context, log *slog.Logger, err error) *api.Fault {
 	case errors.As(err, &known):
 		return newFault(known.Kind, known.Detail)
 	case errors.Is(err, context.DeadlineExceeded):
-		return newFault(api.Timeout, "the answer took too long")
+		return newFault(api.Timeout, "the request timed out")
 	case errors.Is(err, context.Canceled) && ctx.Err() != nil:
-		return newFault(api.Unavailable, "the request was withdrawn")
+		return newFault(api.Unavailable, "the request was cancelled")
 	}
 	log.Error("admin request failed", "error", err)
-	return newFault(api.Internal, "internal error; the log of this node has the details")
+	return newFault(api.Internal, "internal error; see this node's log for details")
 }
 
 // asFault is a huma transformer: it turns huma's own errors into our problem

@@ -28,8 +28,8 @@ func (r *routes) foreseen(o ordered[api.Change], s api.Scenario) ordered[api.Cha
 
 func (r *routes) addForecasts() {
 	add(r, spec{
-		method: http.MethodPost, path: "/v1/simulate", id: "simulate", summary: "What a change would do to clients", role: api.Viewer, large: true,
-		detail: "Where clients would go, how long their round trips would be and which locations would be over their capacity. Nothing is changed. A plan in it needs the role operator.",
+		method: http.MethodPost, path: "/v1/simulate", id: "simulate", summary: "Simulate the effect of a change on clients", role: api.Viewer, large: true,
+		detail: "Returns where clients would be sent, their round-trip times, and which locations would exceed their capacity. Nothing is changed. Simulating a plan requires the operator role.",
 		needs:  source{"plan", r.sources.Forecasts != nil},
 	}, func(ctx context.Context, in *struct{ Body api.Scenario }) (api.Forecast, error) {
 		if in.Body.Plan != nil { // compiling it takes the role that checking it does

@@ -47,7 +47,7 @@ func (g *guard) wrap(mux http.Handler) http.Handler {
 			case g.slots <- struct{}{}:
 				defer func() { <-g.slots }()
 			default:
-				g.refuse(w, api.Busy, fmt.Sprintf("%d requests are being handled, no more are taken now", cap(g.slots)))
+				g.refuse(w, api.Busy, fmt.Sprintf("the limit of %d concurrent requests has been reached", cap(g.slots)))
 				return
 			}
 		}
@@ -72,7 +72,7 @@ func (g *guard) recoverPanic(next http.Handler) http.Handler {
 			}
 			g.metrics.panics.Inc()
 			g.log.Error("admin request panicked", "panic", fmt.Sprint(p), "route", r.Pattern, "stack", string(debug.Stack()))
-			writeFault(w, api.Internal, "internal error; the log of this node has the details")
+			writeFault(w, api.Internal, "internal error; see this node's log for details")
 		}()
 		next.ServeHTTP(w, r)
 	})
@@ -115,7 +115,7 @@ func refusalOf(ctx context.Context, log *slog.Logger, w http.ResponseWriter, err
 // admit refuses unauthenticated callers, except for public paths.
 func (g *guard) admit(w http.ResponseWriter, r *http.Request) (passes bool) {
 	if visitOf(r.Context()).principal.Role == "" && !monitors(r) && !public(r) {
-		return g.deny(w, r, api.Errorf(api.Unauthorized, "want a bearer token or a client certificate; or ask over the unix socket"))
+		return g.deny(w, r, api.Errorf(api.Unauthorized, "authentication is required; send a bearer token or a client certificate, or use the Unix socket"))
 	}
 	return true
 }
@@ -149,7 +149,7 @@ func (g *guard) checkPause(w http.ResponseWriter, r *http.Request) (passes bool)
 		return true
 	}
 	w.Header().Set("Retry-After", "2")
-	return g.deny(w, r, api.Errorf(api.Unavailable, "this node was suspended until a moment ago, so that this change may be an old one: nothing has changed; repeat it if it is still wanted"))
+	return g.deny(w, r, api.Errorf(api.Unavailable, "the change was not applied, because this node has just resumed from a pause and the request may be outdated; retry if you still need it"))
 }
 
 // limitChanges refuses mutating requests above the rate limit of a principal or
@@ -164,7 +164,7 @@ func (g *guard) limitChanges(w http.ResponseWriter, r *http.Request) (passes boo
 	}
 	for _, key := range keys {
 		if wait, ok := g.rates.take(key); !ok {
-			return g.deny(w, r, &tooMany{wait: wait, text: fmt.Sprintf("more than %d changes a second: %s", g.limits.Changes, key)})
+			return g.deny(w, r, &tooMany{wait: wait, text: fmt.Sprintf("rate limit of %d changes a second exceeded: %s", g.limits.Changes, key)})
 		}
 	}
 	return true
@@ -178,7 +178,7 @@ func (g *guard) checkHost(w http.ResponseWriter, r *http.Request) (passes bool) 
 	trusting := !c.socket && !c.beyond && (p.Role == "" || p.Name == loopbackName)
 	if trusting && !isLoopback(hostOnly(r.Host)) {
 		visitOf(r.Context()).refused = api.Misdirected
-		return g.refuse(w, api.Misdirected, fmt.Sprintf("host %q: want a loopback address or localhost", shown(r.Host)))
+		return g.refuse(w, api.Misdirected, fmt.Sprintf("host %q: must be a loopback address or localhost", shown(r.Host)))
 	}
 	return true
 }
@@ -192,7 +192,7 @@ func hostOnly(host string) string {
 // percent-encoded.
 func (g *guard) checkPath(w http.ResponseWriter, r *http.Request) (passes bool) {
 	if !path.IsAbs(r.URL.Path) || path.Clean(r.URL.Path) != r.URL.Path {
-		return g.refuse(w, api.NotFound, fmt.Sprintf("path %q: no such path", shown(r.URL.Path)))
+		return g.refuse(w, api.NotFound, fmt.Sprintf("path %q was not found", shown(r.URL.Path)))
 	}
 	return true
 }
@@ -221,7 +221,7 @@ func (g *guard) limitBody(w http.ResponseWriter, r *http.Request) (passes bool) 
 		most = g.limits.Plan
 	}
 	if r.ContentLength > most {
-		return g.refuse(w, api.TooLarge, fmt.Sprintf("body of %d bytes: want at most %d", r.ContentLength, most))
+		return g.refuse(w, api.TooLarge, fmt.Sprintf("the request body has %d bytes, but the limit is %d", r.ContentLength, most))
 	}
 	r.Body = http.MaxBytesReader(w, r.Body, most)
 	return true

@@ -8,10 +8,10 @@ import (
 )
 
 type healthInput struct {
-	Profile  string `query:"profile" maxLength:"253" doc:"Only targets of this profile"`
-	Location string `query:"location" maxLength:"255" doc:"Only targets in this location, by id or name"`
-	Verdict  string `query:"verdict" enum:"unchecked,up,down" doc:"Only targets with this verdict"`
-	Limit    int    `query:"limit" default:"1000" minimum:"1" maximum:"10000" doc:"Most targets to list"`
+	Profile  string `query:"profile" maxLength:"253" doc:"Return only targets of this profile"`
+	Location string `query:"location" maxLength:"255" doc:"Return only targets in this location, given by ID or name"`
+	Verdict  string `query:"verdict" enum:"unchecked,up,down" doc:"Return only targets with this health status"`
+	Limit    int    `query:"limit" default:"1000" minimum:"1" maximum:"10000" doc:"Maximum number of targets to return"`
 }
 
 // matches reports whether a target fits the filter.
@@ -23,23 +23,23 @@ func (in *healthInput) matches(t *api.TargetHealth) bool {
 
 // TargetPath names a target.
 type TargetPath struct {
-	Target string `path:"target" minLength:"1" maxLength:"255" doc:"Id of a target, percent-encoded (a slash is %2F)" example:"shop%2Fus"`
+	Target string `path:"target" minLength:"1" maxLength:"255" doc:"ID of a target, percent-encoded (a slash is %2F)" example:"shop%2Fus"`
 }
 
 func (r *routes) addHealth() {
 	prober := source{"prober", r.sources.Health != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/health", id: "listHealth", summary: "Health of everything that is probed", needs: prober,
-		detail: "Verdict, reason, last probe and the timeline of the last change, for each target.",
+		method: http.MethodGet, path: "/v1/health", id: "listHealth", summary: "List the health of all probed targets", needs: prober,
+		detail: "Returns each target's health status, the reason for it, the last probe and the timeline of the last change.",
 	}, r.health)
 	add(r, spec{
-		method: http.MethodPost, path: "/v1/health/{target}/probe", id: "probeTarget", summary: "Probe now", role: api.Operator, needs: prober,
-		detail: "Probes a target once from this node and describes request, TLS, answer and timings. Verdicts do not move by it.",
+		method: http.MethodPost, path: "/v1/health/{target}/probe", id: "probeTarget", summary: "Probe a target now", role: api.Operator, needs: prober,
+		detail: "Probes a target once from this node and returns the request, the TLS details, the response and the timings. The result does not affect the health status.",
 	}, r.probe)
 	add(r, spec{
-		method: http.MethodPost, path: "/v1/health/{target}/release", id: "releaseTarget", summary: "Let a target come back", role: api.Operator, needs: prober,
-		detail: "Lifts failback: manual and hold-down from a target that is down: it comes back at once if its last probes succeeded, else with the probe that makes it so. " +
-			"Holds until the target goes down again, and for this node's prober. A target that is not down stays as it is.",
+		method: http.MethodPost, path: "/v1/health/{target}/release", id: "releaseTarget", summary: "Release a target that is held down", role: api.Operator, needs: prober,
+		detail: "Ends manual failback or hold-down for a target that is down. If its last probes succeeded, it is up immediately. Otherwise it is up as soon as they do. " +
+			"The release applies to this node's prober until the target goes down again. It has no effect on a target that is not down.",
 	}, func(ctx context.Context, in *TargetPath) (api.Released, error) {
 		return r.sources.Health.Release(ctx, in.Target)
 	})
@@ -63,19 +63,19 @@ func (r *routes) probe(ctx context.Context, in *TargetPath) (api.ProbeReport, er
 		defer func() { <-r.probes }()
 		return r.sources.Health.Probe(ctx, in.Target)
 	default:
-		return api.ProbeReport{}, api.Errorf(api.Busy, "%d probes on demand are running, no more are taken now", cap(r.probes))
+		return api.ProbeReport{}, api.Errorf(api.Busy, "the limit of %d concurrent on-demand probes has been reached", cap(r.probes))
 	}
 }
 
 type matrixInput struct {
-	Conclusion string `query:"conclusion" enum:"target_down,path_broken,unknown" doc:"Only targets with this conclusion"`
-	Limit      int    `query:"limit" default:"1000" minimum:"1" maximum:"10000" doc:"Most targets to list"`
+	Conclusion string `query:"conclusion" enum:"target_down,path_broken,unknown" doc:"Return only targets with this conclusion"`
+	Limit      int    `query:"limit" default:"1000" minimum:"1" maximum:"10000" doc:"Maximum number of targets to return"`
 }
 
 func (r *routes) addMatrix() {
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/health/matrix", id: "getHealthMatrix", summary: "What every observer says of every target", needs: source{"observers", r.sources.Matrix != nil},
-		detail: "Rows and columns tell a target that is down from a path that is broken, and from an observer that is cut off.",
+		method: http.MethodGet, path: "/v1/health/matrix", id: "getHealthMatrix", summary: "Get each location's probe results for each target", needs: source{"observers", r.sources.Matrix != nil},
+		detail: "The matrix distinguishes a target that is down from a broken network path and from a location that is cut off.",
 	}, r.matrix)
 }
 

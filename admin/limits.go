@@ -58,7 +58,7 @@ func (l Limits) validate() error {
 		"Write": int64(l.Write), "StreamWrite": int64(l.StreamWrite), "Idle": int64(l.Idle), "Heartbeat": int64(l.Heartbeat),
 	} {
 		if value < 0 {
-			return fmt.Errorf("admin limit %s %d: want 0 (the default) or more", name, value)
+			return fmt.Errorf("admin limit %s %d: must not be negative", name, value)
 		}
 	}
 	return nil

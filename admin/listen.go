@@ -15,7 +15,7 @@ import (
 func listenTCP(o Options) (l net.Listener, beyond bool, err error) {
 	host, _, err := net.SplitHostPort(o.Listen)
 	if err != nil {
-		return nil, false, fmt.Errorf("admin listen address %q: want host:port: %w", o.Listen, err)
+		return nil, false, fmt.Errorf("admin listen address %q: must be host:port: %w", o.Listen, err)
 	}
 	if err := o.beyondLoopback(); err != nil && !isLoopback(host) {
 		return nil, false, err
@@ -27,7 +27,7 @@ func listenTCP(o Options) (l net.Listener, beyond bool, err error) {
 	beyond = !ok || !bound.IP.IsLoopback()
 	if err := o.beyondLoopback(); err != nil && beyond {
 		_ = l.Close()
-		return nil, false, fmt.Errorf("%w; it stands for %v", err, l.Addr())
+		return nil, false, fmt.Errorf("%w; it resolves to %v", err, l.Addr())
 	}
 	return l, beyond, nil
 }
@@ -62,7 +62,7 @@ type socket struct {
 // name only after its mode is set.
 func listenUnix(path string) (net.Listener, error) {
 	if len(path) > maxSocketPath {
-		return nil, fmt.Errorf("admin socket %q: %d bytes, want at most %d", path, len(path), maxSocketPath)
+		return nil, fmt.Errorf("admin socket %q: the path has %d bytes, but the limit is %d", path, len(path), maxSocketPath)
 	}
 	if err := checkVacant(path); err != nil {
 		return nil, err
@@ -113,12 +113,12 @@ func checkVacant(path string) error {
 		return fmt.Errorf("admin socket %q: %w", path, err)
 	}
 	if file.Mode().Type() != fs.ModeSocket {
-		return fmt.Errorf("admin socket %q: there is a file of another kind (%v)", path, file.Mode().Type())
+		return fmt.Errorf("admin socket %q: the file exists and is not a socket (%v)", path, file.Mode().Type())
 	}
 	conn, err := net.DialTimeout("unix", path, time.Second)
 	if err == nil {
 		_ = conn.Close()
-		return fmt.Errorf("admin socket %q: another process listens on it", path)
+		return fmt.Errorf("admin socket %q: another process is listening on it", path)
 	}
 	return nil
 }

@@ -28,7 +28,7 @@ func newMetrics(r prometheus.Registerer) (*metrics, error) {
 			Name: "meridian_admin_requests_total", Help: "Requests to the admin API by route and HTTP status.",
 		}, []string{"route", "status"}),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "meridian_admin_request_duration_seconds", Help: "Time to answer a request to the admin API.",
+			Name: "meridian_admin_request_duration_seconds", Help: "Duration of requests to the admin API.",
 			Buckets:                     []float64{.001, .005, .025, .1, .5, 2.5, 10},
 			NativeHistogramBucketFactor: 1.1, NativeHistogramMaxBucketNumber: 160,
 		}, []string{"route"}),
@@ -36,7 +36,7 @@ func newMetrics(r prometheus.Registerer) (*metrics, error) {
 			Name: "meridian_admin_refused_requests_total", Help: "Requests refused before they reached a route, by reason.",
 		}, []string{"reason"}),
 		streams: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "meridian_admin_event_streams", Help: "Event streams open now.",
+			Name: "meridian_admin_event_streams", Help: "Number of open event streams.",
 		}),
 		panics: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "meridian_admin_panics_total", Help: "Requests that ended in a recovered panic.",
@@ -45,7 +45,7 @@ func newMetrics(r prometheus.Registerer) (*metrics, error) {
 			Name: "meridian_admin_client_certificates_refused_total", Help: "Client certificates that were expired or not signed by a client CA.",
 		}),
 		unaudited: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "meridian_admin_audit_failures_total", Help: "Audit entries that could not be written when they were due.",
+			Name: "meridian_admin_audit_failures_total", Help: "Audit entries that could not be written.",
 		}),
 	}
 	if r == nil {

@@ -10,29 +10,29 @@ import (
 type forgetInput struct {
 	OrderInput
 	ReasonInput
-	ID string `path:"id" minLength:"1" maxLength:"255" doc:"Id or name of the node" example:"westus2-1"`
+	ID string `path:"id" minLength:"1" maxLength:"255" doc:"ID or name of the node" example:"westus2-1"`
 }
 
 func (r *routes) addNodes() {
 	nodes, cluster := r.sources.Nodes, r.sources.Cluster
 	registry, gossip := source{"cluster", nodes != nil}, source{"cluster", cluster != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/nodes", id: "listNodes", summary: "The registered nodes", needs: registry,
-		detail: "A node is registered for ever: being unreachable does not remove it. It goes when it leaves for good, or when an operator forgets it.",
+		method: http.MethodGet, path: "/v1/nodes", id: "listNodes", summary: "List registered nodes", needs: registry,
+		detail: "A node stays registered while it is unreachable. It is removed when it leaves the cluster permanently or when an operator forgets it.",
 	}, func(ctx context.Context, _ *struct{}) (api.Nodes, error) {
 		all, err := nodes.Nodes(ctx)
 		return api.Nodes{Nodes: all}, err
 	})
 	order(r, spec{
-		method: http.MethodDelete, path: "/v1/nodes/{id}", id: "forgetNode", summary: "Forget a node for good", role: api.Admin, needs: registry,
+		method: http.MethodDelete, path: "/v1/nodes/{id}", id: "forgetNode", summary: "Remove a node from the cluster", role: api.Admin, needs: registry,
 	}, func(in *forgetInput) ordered[api.Change] {
 		return ordered[api.Change]{"node/" + in.ID, in.Reason, in.Bypass, func(ctx context.Context, t api.Terms) (api.Change, error) {
 			return nodes.ForgetNode(ctx, in.ID, t)
 		}}
 	})
 	order(r, spec{
-		method: http.MethodPost, path: "/v1/management/promote", id: "promoteNode", summary: "Make another node the writer of the plan", role: api.Admin, needs: registry,
-		detail: "Raises the term. The writer until now steps down when it sees that; it need not be reachable.",
+		method: http.MethodPost, path: "/v1/management/promote", id: "promoteNode", summary: "Promote a node to primary", role: api.Admin, needs: registry,
+		detail: "Starts a new term. The previous primary does not have to be reachable, and steps down when it learns of the new term.",
 	}, func(in *orderOf[api.PromoteOrder]) ordered[api.Change] {
 		b := in.Body
 		return ordered[api.Change]{"node/" + b.Node, b.Reason, b.Bypass, func(ctx context.Context, t api.Terms) (api.Change, error) {
@@ -40,7 +40,7 @@ func (r *routes) addNodes() {
 		}}
 	})
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/cluster", id: "getCluster", summary: "What this node sees of the others, and their gossip keys", needs: gossip,
+		method: http.MethodGet, path: "/v1/cluster", id: "getCluster", summary: "Get this node's view of the cluster and the gossip keys", needs: gossip,
 	}, func(ctx context.Context, _ *struct{}) (api.Cluster, error) { return cluster.Cluster(ctx) })
 	order(r, spec{
 		method: http.MethodPost, path: "/v1/cluster/keys", id: "changeGossipKeys", summary: "Add, use, remove or rotate gossip keys on all nodes", role: api.Admin, needs: gossip,
@@ -60,15 +60,15 @@ func checkKeys(o *api.KeyOrder) error {
 	named := o.Do == "use" || o.Do == "remove"
 	switch {
 	case named && o.Fingerprint == "":
-		return api.Errorf(api.Invalid, "fingerprint: %s needs one, as GET /v1/cluster shows it", o.Do)
+		return api.Errorf(api.Invalid, "fingerprint is required for %s; GET /v1/cluster lists the fingerprints", o.Do)
 	case !named && o.Fingerprint != "":
-		return api.Errorf(api.Invalid, "fingerprint %q: want it with use and remove only", o.Fingerprint)
+		return api.Errorf(api.Invalid, "fingerprint %q: is allowed only with use and remove", o.Fingerprint)
 	case o.Do != "add" && o.Key != nil:
-		return api.Errorf(api.Invalid, "key: want it with add only")
+		return api.Errorf(api.Invalid, "key is allowed only with add")
 	}
 	switch len(o.Key) {
 	case 0, 16, 24, 32:
 		return nil
 	}
-	return api.Errorf(api.Invalid, "key of %d bytes: want 16, 24 or 32", len(o.Key))
+	return api.Errorf(api.Invalid, "the key has %d bytes, but must have 16, 24 or 32", len(o.Key))
 }

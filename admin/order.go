@@ -26,17 +26,17 @@ const maxWait = 5 * time.Minute
 // OrderInput are the parameters of every mutating operation. The type is
 // exported because huma looks at exported fields only.
 type OrderInput struct {
-	Wait    string `query:"wait" default:"reachable" enum:"none,reachable,all" doc:"Which registered nodes to wait for until they serve the change"`
-	Timeout string `query:"timeout" default:"10s" maxLength:"32" doc:"How long to wait at most: 0s to 5m. The change stands whatever was waited for"`
-	DryRun  bool   `query:"dryRun" doc:"Return what would change; nothing does"`
-	Key     string `header:"Idempotency-Key" maxLength:"128" pattern:"^[!-~]*$" doc:"A repeated order with the same key, at the same node and of the same caller, is carried out once; its outcome is kept for a day"`
+	Wait    string `query:"wait" default:"reachable" enum:"none,reachable,all" doc:"Nodes that must apply the change before the call returns"`
+	Timeout string `query:"timeout" default:"10s" maxLength:"32" doc:"Maximum time to wait for those nodes, from 0s to 5m. The change stays in effect if the time runs out"`
+	DryRun  bool   `query:"dryRun" doc:"Return the effect of the change without applying it"`
+	Key     string `header:"Idempotency-Key" maxLength:"128" pattern:"^[!-~]*$" doc:"If a caller repeats a request with the same key at the same node within a day, it is executed once"`
 }
 
 // ReasonInput are the parameters of mutating operations without a body. The type
 // is exported because huma looks at exported fields only.
 type ReasonInput struct {
 	Reason string   `query:"reason" maxLength:"1024"`
-	Bypass []string `query:"bypass" maxItems:"8" nullable:"false" doc:"Safety rules that shall not hold it; needs a reason"`
+	Bypass []string `query:"bypass" maxItems:"8" nullable:"false" doc:"Safety checks to skip. Requires a reason"`
 }
 
 // input gives access to the OrderInput of types that embed it.
@@ -68,11 +68,11 @@ func (o *ordered[O]) run(ctx context.Context, in *OrderInput) (out O, err error)
 	}
 	for _, rule := range o.bypass {
 		if !isRule(rule) {
-			return out, api.Errorf(api.Invalid, "bypass %.80q: want the name of a rule, such as minEnabledLocations", rule)
+			return out, api.Errorf(api.Invalid, "bypass %.80q: must be the name of a safety check, such as minEnabledLocations", rule)
 		}
 	}
 	if len(o.bypass) > 0 && o.reason == "" {
-		return out, api.Errorf(api.Invalid, "bypass %q: a safety rule is bypassed with a reason only", o.bypass)
+		return out, api.Errorf(api.Invalid, "bypass %q: skipping a safety check requires a reason", o.bypass)
 	}
 	caller := PrincipalOf(ctx)
 	return o.do(ctx, api.Terms{
@@ -92,7 +92,7 @@ func isRule(name string) bool {
 func parseTimeout(text string) (time.Duration, error) {
 	d, err := duration.Parse(text)
 	if err != nil || d < 0 || d > maxWait {
-		return 0, api.Errorf(api.Invalid, "timeout %.40q: want 0s to %v", text, maxWait)
+		return 0, api.Errorf(api.Invalid, "timeout %.40q: must be between 0s and %v", text, maxWait)
 	}
 	return d, nil
 }
@@ -104,7 +104,7 @@ type outcome interface{ Ordered() api.Change }
 // if it is not yet.
 type orderAnswer[O outcome] struct {
 	Status   int
-	Location string `header:"Location" doc:"Where to ask how it went on; with 202"`
+	Location string `header:"Location" doc:"With status 202, the URL at which to poll the progress of the change"`
 	Body     O
 }
 
@@ -126,10 +126,10 @@ func order[I any, P interface {
 	schema := r.huma.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[O](), true, "")
 	content := map[string]*huma.MediaType{"application/json": {Schema: schema}}
 	s.responses = map[string]*huma.Response{
-		"200": {Description: "What was waited for is the case, nothing had to change, or it was a dry run", Content: content},
+		"200": {Description: "The requested nodes have applied the change, nothing had to change, or this was a dry run", Content: content},
 		"202": {
-			Description: "Accepted, and not yet in what every node waited for serves", Content: content,
-			Headers: map[string]*huma.Param{"Location": {Description: "Where to ask how it went on", Schema: &huma.Schema{Type: huma.TypeString}}},
+			Description: "Accepted, but not yet applied on all requested nodes", Content: content,
+			Headers: map[string]*huma.Param{"Location": {Description: "URL at which to poll the progress of the change", Schema: &huma.Schema{Type: huma.TypeString}}},
 		},
 	}
 	op := r.operation(s)
@@ -260,7 +260,7 @@ func once[O any](ctx context.Context, r *replays, s spec, in any, key string, do
 	var none O
 	order, err := json.Marshal(in)
 	if err != nil {
-		return none, fmt.Errorf("writing order: %w", err)
+		return none, fmt.Errorf("encoding the request: %w", err)
 	}
 	k := replayKey{caller: PrincipalOf(ctx).Name, key: key}
 	sum := sha256.Sum256(append([]byte(s.id+"\n"), order...))
@@ -269,7 +269,7 @@ func once[O any](ctx context.Context, r *replays, s spec, in any, key string, do
 		return carryOut(r, k, p, do)
 	}
 	if p.sum != sum {
-		return none, api.Errorf(api.Invalid, "Idempotency-Key %q: it was used for another order", key)
+		return none, api.Errorf(api.Invalid, "Idempotency-Key %q was already used for a different request", key)
 	}
 	select {
 	case <-p.done:
@@ -285,7 +285,7 @@ func once[O any](ctx context.Context, r *replays, s spec, in any, key string, do
 // carryOut carries out a new order; callers that wait for its outcome get one
 // even if it panics.
 func carryOut[O any](r *replays, k replayKey, p *replay, do func() (O, error)) (out O, err error) {
-	err = api.Errorf(api.Internal, "the order was not carried out")
+	err = api.Errorf(api.Internal, "the request was not executed")
 	defer func() { r.end(k, p, out, err) }()
 	return do()
 }

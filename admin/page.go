@@ -86,7 +86,7 @@ func (p *page) login(w http.ResponseWriter, r *http.Request) {
 	}
 	v := visitOf(r.Context())
 	bearer := r.PostFormValue("token")
-	var err error = api.Errorf(api.Unauthorized, "want a token of at most %d bytes", maxBearer)
+	var err error = api.Errorf(api.Unauthorized, "the token must be at most %d bytes long", maxBearer)
 	who := Principal{}
 	if bearer != "" && len(bearer) <= maxBearer {
 		who, err = p.gate.authenticate(r.Context(), c, bearer)
@@ -114,7 +114,7 @@ func (p *page) write(w http.ResponseWriter, status int, name string, data any) {
 	var out bytes.Buffer
 	if err := p.templates.ExecuteTemplate(&out, name, data); err != nil {
 		p.log.Error("dashboard rendering failed", "error", err)
-		writeFault(w, api.Internal, "internal error; the log of this node has the details")
+		writeFault(w, api.Internal, "internal error; see this node's log for details")
 		return
 	}
 	h := w.Header()

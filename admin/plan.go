@@ -17,17 +17,17 @@ import (
 )
 
 type planVersionInput struct {
-	Version string `query:"version" maxLength:"64" doc:"Version as term.seq.hash12, or its seq; the plan in service without" example:"41"`
+	Version string `query:"version" maxLength:"64" doc:"Version, as term.seq.hash12 or just the sequence number. The default is the active plan" example:"41"`
 }
 
 type planDiffInput struct {
-	From string `query:"from" maxLength:"64" doc:"Version; the one before to without"`
-	To   string `query:"to" maxLength:"64" doc:"Version; the plan in service without"`
+	From string `query:"from" maxLength:"64" doc:"Older version to compare. The default is the version before the one given in to"`
+	To   string `query:"to" maxLength:"64" doc:"Newer version to compare. The default is the active plan"`
 }
 
 type putPlanInput struct {
 	OrderInput
-	IfMatch string `header:"If-Match" maxLength:"128" doc:"ETag of the plan this one was made from; another one in service is 412" example:"\"1.42.0123456789ab\""`
+	IfMatch string `header:"If-Match" maxLength:"128" doc:"ETag of the plan that this one is based on. The request fails with 412 if another plan is active" example:"\"1.42.0123456789ab\""`
 	Body    api.PlanOrder
 }
 
@@ -41,31 +41,31 @@ func (r *routes) addPlan() {
 	plan, past := r.sources.Plan, r.sources.Past
 	current, archive := source{"plan", plan != nil}, source{"plans", past != nil}
 	serve(r, spec{
-		method: http.MethodGet, path: "/v1/plan", id: "getPlan", summary: "The plan, who writes it, and which node serves what", needs: current,
+		method: http.MethodGet, path: "/v1/plan", id: "getPlan", summary: "Get the active plan, the primary and each node's version", needs: current,
 	}, func(ctx context.Context, _ *struct{}) (*tagged[api.PlanState], error) {
 		p, err := plan.Plan(ctx)
 		return &tagged[api.PlanState]{ETag: etag(&p.Version), Body: p}, err
 	})
 	serve(r, spec{
-		method: http.MethodGet, path: "/v1/plan/document", id: "getPlanDocument", summary: "Document and files of a plan", role: api.Operator, needs: archive,
+		method: http.MethodGet, path: "/v1/plan/document", id: "getPlanDocument", summary: "Get the service document and files of a plan", role: api.Operator, needs: archive,
 	}, func(ctx context.Context, in *planVersionInput) (*tagged[api.Bundle], error) {
 		b, err := past.PlanDocument(ctx, in.Version)
 		return &tagged[api.Bundle]{ETag: etag(b.Version), Body: b}, err
 	})
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/plan/history", id: "listPlans", summary: "All plans, newest first", needs: archive,
+		method: http.MethodGet, path: "/v1/plan/history", id: "listPlans", summary: "List all plan versions, newest first", needs: archive,
 	}, func(ctx context.Context, in *limitInput) (api.PlanHistory, error) {
 		all, err := past.PlanHistory(ctx, in.Limit)
 		return api.PlanHistory{Plans: all}, err
 	})
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/plan/diff", id: "diffPlans", summary: "What differs between two plans, in answers", role: api.Operator, needs: archive,
+		method: http.MethodGet, path: "/v1/plan/diff", id: "diffPlans", summary: "Compare two plans and their DNS answers", role: api.Operator, needs: archive,
 	}, func(ctx context.Context, in *planDiffInput) (api.PlanDiff, error) {
 		return past.PlanDiff(ctx, in.From, in.To)
 	})
 	add(r, spec{
-		method: http.MethodPost, path: "/v1/plan/check", id: "checkPlan", summary: "Compile a plan at every node that can be reached", role: api.Operator, large: true, needs: current,
-		detail: "Says what is wrong with it, what would hold it, which operator's values would hide its, and what would change in answers. Nothing changes.",
+		method: http.MethodPost, path: "/v1/plan/check", id: "checkPlan", summary: "Validate a plan on all reachable nodes", role: api.Operator, large: true, needs: current,
+		detail: "Returns the plan's errors, the safety checks that would hold it, the overrides that would take precedence over its settings, and the changes to DNS answers. Nothing is applied.",
 	}, func(ctx context.Context, in *struct{ Body api.Bundle }) (api.PlanCheck, error) {
 		return plan.CheckPlan(ctx, in.Body)
 	})
@@ -77,7 +77,7 @@ func (r *routes) addPlanWrites() {
 	plan := source{"plan", writer != nil}
 	order(r, spec{
 		method: http.MethodPut, path: "/v1/plan", id: "putPlan", summary: "Replace the plan", role: api.Admin, large: true, needs: plan,
-		detail: "At any node: it is handed to the one that writes the plan. Every node that can be reached compiles it first; a refusal holds it. Overrides stay.",
+		detail: "Any node accepts the request and forwards it to the primary. Every reachable node compiles the plan first, and the plan is held if one of them rejects it. Overrides are not affected.",
 	}, func(in *putPlanInput) ordered[api.Change] {
 		return ordered[api.Change]{"plan", in.Body.Reason, in.Body.Bypass, func(ctx context.Context, t api.Terms) (api.Change, error) {
 			version, err := parseIfMatch(in.IfMatch)
@@ -88,7 +88,7 @@ func (r *routes) addPlanWrites() {
 		}}
 	})
 	order(r, spec{
-		method: http.MethodPost, path: "/v1/plan/rollback", id: "rollBackPlan", summary: "Make an older plan the newest", role: api.Admin, needs: plan,
+		method: http.MethodPost, path: "/v1/plan/rollback", id: "rollBackPlan", summary: "Roll back to an earlier plan", role: api.Admin, needs: plan,
 	}, func(in *orderOf[api.RollbackOrder]) ordered[api.Change] {
 		b := in.Body
 		return ordered[api.Change]{"plan", b.Reason, b.Bypass, func(ctx context.Context, t api.Terms) (api.Change, error) {
@@ -122,7 +122,7 @@ func parseIfMatch(header string) (string, error) {
 	version, found := strings.CutPrefix(header, `"`)
 	version, closed := strings.CutSuffix(version, `"`)
 	if !found || !closed || version == "" || strings.Contains(version, `"`) {
-		return "", api.Errorf(api.Invalid, `If-Match %.140q: want one ETag as GET /v1/plan gives it, such as "1.42.0123456789ab", or *`, header)
+		return "", api.Errorf(api.Invalid, `If-Match %.140q: must be * or one ETag from GET /v1/plan, such as "1.42.0123456789ab"`, header)
 	}
 	return version, nil
 }
@@ -131,7 +131,7 @@ type removeLocationInput struct {
 	OrderInput
 	ReasonInput
 	LocationPath
-	Now bool `query:"now" doc:"Do not wait until arrivals end"`
+	Now bool `query:"now" doc:"Remove the location without waiting for its traffic to stop"`
 }
 
 type scaleInput struct {
@@ -145,16 +145,16 @@ func (r *routes) addPlanEdits() {
 	plan := source{"plan", writer != nil}
 	order(r, spec{
 		method: http.MethodPost, path: "/v1/locations", id: "addLocation", summary: "Add a location to the plan", role: api.Admin, needs: plan,
-		detail: "It starts switched off, unless disableGateway is false.",
+		detail: "The location starts disabled unless disableGateway is false.",
 	}, func(in *orderOf[api.LocationOrder]) ordered[api.Change] {
 		b := in.Body
 		id := cmp.Or(b.ID, string(routing.ParseLocationName(b.Name)))
 		return ordered[api.Change]{"location/" + id, b.Reason, nil, func(ctx context.Context, t api.Terms) (api.Change, error) {
 			if id == "" || strings.TrimSpace(b.Name) != b.Name {
-				return api.Change{}, api.Errorf(api.Invalid, "name %q: want letters or digits and no spaces around them; any other name with an id", b.Name)
+				return api.Change{}, api.Errorf(api.Invalid, "name %q: must have no leading or trailing spaces, and needs an id if it contains no letters or digits", b.Name)
 			}
 			if (b.Latitude == nil) != (b.Longitude == nil) {
-				return api.Change{}, api.Errorf(api.Invalid, "latitude and longitude: want both or none")
+				return api.Change{}, api.Errorf(api.Invalid, "latitude and longitude must be set together")
 			}
 			if b.Disabled == nil {
 				b.Disabled = new(true)
@@ -163,8 +163,8 @@ func (r *routes) addPlanEdits() {
 		}}
 	})
 	order(r, spec{
-		method: http.MethodDelete, path: "/v1/locations/{id}", id: "removeLocation", summary: "Take a location out of the plan", role: api.Admin, needs: plan,
-		detail: "It is switched off, arrivals are waited for to end, and then it is deleted. Its nodes become unassigned.",
+		method: http.MethodDelete, path: "/v1/locations/{id}", id: "removeLocation", summary: "Remove a location from the plan", role: api.Admin, needs: plan,
+		detail: "Disables the location, waits until it no longer receives traffic, and then deletes it. Its nodes become unassigned.",
 	}, func(in *removeLocationInput) ordered[api.Change] {
 		id := r.locationID(in.ID)
 		return ordered[api.Change]{"location/" + id, in.Reason, in.Bypass, func(ctx context.Context, t api.Terms) (api.Change, error) {
@@ -172,7 +172,7 @@ func (r *routes) addPlanEdits() {
 		}}
 	})
 	order(r, spec{
-		method: http.MethodPut, path: "/v1/locations/{id}/sku", id: "scaleLocation", summary: "Say how many nodes a location shall have", role: api.Admin, needs: plan,
+		method: http.MethodPut, path: "/v1/locations/{id}/sku", id: "scaleLocation", summary: "Set the expected number of nodes in a location", role: api.Admin, needs: plan,
 	}, func(in *scaleInput) ordered[api.Change] {
 		id := r.locationID(in.ID)
 		return ordered[api.Change]{"location/" + id, in.Body.Reason, nil, func(ctx context.Context, t api.Terms) (api.Change, error) {
@@ -190,7 +190,7 @@ func (r *routes) fewPlans(ctx huma.Context, next func(huma.Context)) {
 		next(ctx)
 	default:
 		_, w := humago.Unwrap(ctx)
-		writeFault(w, api.Busy, fmt.Sprintf("%d plans are being handled, no more are taken now", cap(r.plans)))
+		writeFault(w, api.Busy, fmt.Sprintf("the limit of %d concurrent plan requests has been reached", cap(r.plans)))
 	}
 }
 
@@ -206,7 +206,7 @@ func (r *routes) fewPlansIfLarge(ctx huma.Context, next func(huma.Context)) {
 	case int64(len(head)) <= r.limits.Body:
 		next(ctx)
 	case !visitOf(ctx.Context()).principal.Role.Allows(api.Operator):
-		writeFault(w, api.TooLarge, fmt.Sprintf("body of more than %d bytes: want role operator, which a plan needs", r.limits.Body))
+		writeFault(w, api.TooLarge, fmt.Sprintf("a request body larger than %d bytes requires the operator role", r.limits.Body))
 	default:
 		r.fewPlans(ctx, next)
 	}

@@ -10,7 +10,7 @@ import (
 
 // RecordPath names a record.
 type RecordPath struct {
-	Name string `path:"name" minLength:"1" maxLength:"1024" doc:"With or without its last dot" example:"_acme-challenge.www.example.com"`
+	Name string `path:"name" minLength:"1" maxLength:"1024" doc:"Record name. The trailing dot is optional" example:"_acme-challenge.www.example.com"`
 }
 
 type setRecordInput struct {
@@ -23,28 +23,28 @@ type deleteRecordInput struct {
 	OrderInput
 	ReasonInput
 	RecordPath
-	Text string `query:"text" maxLength:"1024" doc:"Only the record with this text; all at the name without"`
+	Text string `query:"text" maxLength:"1024" doc:"Delete only the record with this text. By default, all temporary records at the name are deleted"`
 }
 
 func (r *routes) addRecords() {
 	records := r.sources.Records
 	store := source{"records", records != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/records", id: "listRecords", summary: "TXT records that live for a while", needs: store,
+		method: http.MethodGet, path: "/v1/records", id: "listRecords", summary: "List temporary TXT records", needs: store,
 	}, func(ctx context.Context, _ *struct{}) (api.TextRecords, error) {
 		all, err := records.Records(ctx)
 		return api.TextRecords{Records: all}, err
 	})
 	order(r, spec{
-		method: http.MethodPut, path: "/v1/records/{name}", id: "setRecord", summary: "Set a TXT record for a while", role: api.RecordWriter, needs: store,
-		detail: "All name servers answer it beside the records of the plan, until its time is over. Several texts can be at one name.",
+		method: http.MethodPut, path: "/v1/records/{name}", id: "setRecord", summary: "Set a temporary TXT record", role: api.RecordWriter, needs: store,
+		detail: "All name servers serve the record alongside those in the plan until it expires. A name can have several records.",
 	}, func(in *setRecordInput) ordered[api.Change] {
 		return ordered[api.Change]{"record/" + in.Name, in.Body.Reason, nil, func(ctx context.Context, t api.Terms) (api.Change, error) {
 			return records.SetRecord(ctx, in.Name, in.Body, t)
 		}}
 	})
 	order(r, spec{
-		method: http.MethodDelete, path: "/v1/records/{name}", id: "deleteRecord", summary: "Delete a TXT record", role: api.RecordWriter, needs: store,
+		method: http.MethodDelete, path: "/v1/records/{name}", id: "deleteRecord", summary: "Delete a temporary TXT record", role: api.RecordWriter, needs: store,
 	}, func(in *deleteRecordInput) ordered[api.Change] {
 		return ordered[api.Change]{"record/" + in.Name, in.Reason, in.Bypass, func(ctx context.Context, t api.Terms) (api.Change, error) {
 			return records.DeleteRecord(ctx, in.Name, in.Text, t)

@@ -19,16 +19,16 @@ const (
 
 type resolveInput struct {
 	Name     string `query:"name" required:"true" minLength:"1" maxLength:"255" doc:"Name to resolve, fully qualified or relative to the zone" example:"contoso"`
-	Client   string `query:"client" maxLength:"64" doc:"Client address or network; a bare address is sent as /24 or /56, as resolvers do; without it the resolver's address decides" example:"203.0.113.7"`
-	Resolver string `query:"resolver" maxLength:"64" doc:"Address of the resolver that asks; loopback without it" example:"192.0.2.53"`
-	Type     string `query:"type" default:"A" pattern:"^[A-Za-z][A-Za-z0-9-]{0,15}$" doc:"Question type" example:"AAAA"`
-	Explain  bool   `query:"explain" doc:"Add the trace of the decision"`
+	Client   string `query:"client" maxLength:"64" doc:"Client address or network. An address is shortened to its /24 or /56, as resolvers do. If this is omitted, the resolver's address is used" example:"203.0.113.7"`
+	Resolver string `query:"resolver" maxLength:"64" doc:"Address of the resolver that sends the query. The default is loopback" example:"192.0.2.53"`
+	Type     string `query:"type" default:"A" pattern:"^[A-Za-z][A-Za-z0-9-]{0,15}$" doc:"Query type" example:"AAAA"`
+	Explain  bool   `query:"explain" doc:"Include a trace of the routing decision"`
 }
 
 func (r *routes) addResolve() {
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/resolve", id: "resolve", summary: "What would this client get, and why",
-		detail: "Answers from the published snapshot as the DNS server would, without counting the query.", needs: source{"DNS server", r.sources.Resolver != nil},
+		method: http.MethodGet, path: "/v1/resolve", id: "resolve", summary: "Resolve a name as a given client",
+		detail: "Returns the answer that the name server would give now. The query is not counted in metrics.", needs: source{"DNS server", r.sources.Resolver != nil},
 	}, r.resolve)
 }
 
@@ -53,7 +53,7 @@ func parseClient(s string) (netip.Prefix, error) {
 	a, err := parseAddress("client", s)
 	switch {
 	case err != nil:
-		return netip.Prefix{}, api.Errorf(api.Invalid, "client %q: want an address (203.0.113.7) or a network (203.0.113.0/24)", s)
+		return netip.Prefix{}, api.Errorf(api.Invalid, "client %q: must be an address (203.0.113.7) or a network (203.0.113.0/24)", s)
 	case !a.IsValid():
 		return netip.Prefix{}, nil
 	case a.Unmap().Is4():
@@ -70,15 +70,15 @@ func parseAddress(field, s string) (netip.Addr, error) {
 	}
 	a, err := netip.ParseAddr(s)
 	if err != nil || a.Zone() != "" {
-		return netip.Addr{}, api.Errorf(api.Invalid, "%s %q: want an IPv4 or IPv6 address without zone", field, s)
+		return netip.Addr{}, api.Errorf(api.Invalid, "%s %q: must be an IPv4 or IPv6 address without a zone", field, s)
 	}
 	return a, nil
 }
 
 func (r *routes) addRequests() {
 	add(r, spec{
-		method: http.MethodPost, path: "/v1/request", id: "explainRequest", summary: "What would come of a request, and why", role: api.Viewer,
-		detail: "The gateway's own code on what is in service; nothing is sent, and nothing is counted.", needs: source{"gateway", r.sources.Requests != nil},
+		method: http.MethodPost, path: "/v1/request", id: "explainRequest", summary: "Trace a request without sending it", role: api.Viewer,
+		detail: "Runs the gateway's routing and policies with the active plan. Nothing is sent to a backend or counted in metrics.", needs: source{"gateway", r.sources.Requests != nil},
 	}, r.request)
 }
 
@@ -86,7 +86,7 @@ func (r *routes) request(ctx context.Context, in *struct{ Body api.RequestQuery 
 	q := in.Body
 	u, err := url.Parse(q.URL)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return api.RequestResult{}, api.Errorf(api.Invalid, "url %.200q: want http or https with a host, such as https://contoso.gtm.example.com/suffix/foo", q.URL)
+		return api.RequestResult{}, api.Errorf(api.Invalid, "url %.200q: must be an http or https URL with a host, such as https://contoso.gtm.example.com/suffix/foo", q.URL)
 	}
 	if _, err := parseAddress("client", q.Client); err != nil {
 		return api.RequestResult{}, err

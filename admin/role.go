@@ -73,5 +73,5 @@ func refusal(v *visit, need api.Role) *api.Fault {
 		return nil
 	}
 	v.refused = api.NotPermitted
-	return newFault(api.NotPermitted, fmt.Sprintf("%s is %s: want role %s", v.principal.Name, v.principal.Role, need))
+	return newFault(api.NotPermitted, fmt.Sprintf("%s has the role %s, but this request requires the role %s", v.principal.Name, v.principal.Role, need))
 }

@@ -48,7 +48,7 @@ func newHandler(o Options, m *metrics, closing <-chan struct{}, gate *gate) (htt
 		document, err := openAPI()
 		if err != nil {
 			o.Logger.Error("encoding the OpenAPI document failed", "error", err)
-			writeFault(w, api.Internal, "internal error; the log of this node has the details")
+			writeFault(w, api.Internal, "internal error; see this node's log for details")
 			return
 		}
 		w.Header().Set("Content-Type", "application/openapi+json")
@@ -119,7 +119,7 @@ func humaConfig() huma.Config {
 	c.CreateHooks = nil
 	c.Transformers = []huma.Transformer{asFault}
 	c.RejectUnknownQueryParameters = true
-	c.Info.Description = "What a Meridian node answers, why, and what it knows. Errors are problem documents (RFC 9457)."
+	c.Info.Description = "Inspect and control a Meridian node and its cluster. Errors are returned as problem details (RFC 9457)."
 	c.Components.SecuritySchemes = securitySchemes()
 	c.Security = []map[string][]string{{bearerScheme: {}}, {certificateScheme: {}}, {}}
 	c.Info.License = &huma.License{Name: "Apache-2.0", Identifier: "Apache-2.0"}
@@ -190,7 +190,7 @@ func (r *routes) operation(s spec) huma.Operation {
 type answer[T any] struct{ Body T }
 
 type limitInput struct {
-	Limit int `query:"limit" default:"100" minimum:"1" maximum:"1000" doc:"Most entries to list"`
+	Limit int `query:"limit" default:"100" minimum:"1" maximum:"1000" doc:"Maximum number of entries to return"`
 }
 
 // add registers an operation that answers with a JSON body.
@@ -228,7 +228,7 @@ func (s source) absent() error {
 	if s.name == "" || s.present {
 		return nil
 	}
-	return api.Errorf(api.Unsupported, "this node has no %s: it lacks the role", s.name)
+	return api.Errorf(api.Unsupported, "this node has no %s, because the required role is not enabled in its node file", s.name)
 }
 
 // noRoute answers requests that no pattern matches: 405 if another method would
@@ -244,10 +244,10 @@ func noRoute(mux *http.ServeMux) http.HandlerFunc {
 		}
 		if len(allowed) > 0 {
 			w.Header().Set("Allow", strings.Join(allowed, ", "))
-			writeFault(w, api.NotAllowed, fmt.Sprintf("method %q: want %s", shown(r.Method), strings.Join(allowed, " or ")))
+			writeFault(w, api.NotAllowed, fmt.Sprintf("method %q is not allowed; use %s", shown(r.Method), strings.Join(allowed, " or ")))
 			return
 		}
-		writeFault(w, api.NotFound, fmt.Sprintf("path %q: no such path", shown(r.URL.Path)))
+		writeFault(w, api.NotFound, fmt.Sprintf("path %q was not found", shown(r.URL.Path)))
 	}
 }
 
@@ -264,13 +264,13 @@ func finishDocument(doc *huma.OpenAPI) {
 	text := &huma.Schema{Type: huma.TypeString}
 	doc.AddOperation(&huma.Operation{
 		OperationID: "getMetrics", Method: http.MethodGet, Path: "/metrics", Summary: "Metrics", Extensions: map[string]any{roleExtension: string(api.Viewer)},
-		Description: "Metrics of the node in Prometheus' formats, by content negotiation. Over loopback and the unix socket anybody may ask.",
+		Description: "Returns this node's metrics in the Prometheus format that the client accepts. No authentication is needed over loopback or the Unix socket.",
 		Responses: map[string]*huma.Response{"200": {
 			Description: "Metrics", Content: map[string]*huma.MediaType{"text/plain": {Schema: text}},
 		}},
 	})
 	doc.AddOperation(&huma.Operation{
-		OperationID: "getOpenAPI", Method: http.MethodGet, Path: "/openapi.json", Summary: "This document", Extensions: map[string]any{roleExtension: string(api.Viewer)},
+		OperationID: "getOpenAPI", Method: http.MethodGet, Path: "/openapi.json", Summary: "Get this OpenAPI document", Extensions: map[string]any{roleExtension: string(api.Viewer)},
 		Responses: map[string]*huma.Response{"200": {
 			Description: "OpenAPI 3.1", Content: map[string]*huma.MediaType{"application/openapi+json": {Schema: &huma.Schema{Type: huma.TypeObject}}},
 		}},

@@ -39,7 +39,7 @@ func (r *routes) addSecrets() {
 	secrets := r.sources.Secrets
 	store := source{"secrets", secrets != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/secrets", id: "listSecrets", summary: "Secrets by name, without their values", role: api.Admin, needs: store,
+		method: http.MethodGet, path: "/v1/secrets", id: "listSecrets", summary: "List secrets without their values", role: api.Admin, needs: store,
 	}, func(ctx context.Context, _ *struct{}) (api.Secrets, error) {
 		all, err := secrets.Secrets(ctx)
 		return api.Secrets{Secrets: all}, err
@@ -49,14 +49,14 @@ func (r *routes) addSecrets() {
 	}, func(in *setSecretInput) ordered[api.Change] {
 		return ordered[api.Change]{"secret/" + in.Name, in.Body.Reason, nil, func(ctx context.Context, t api.Terms) (api.Change, error) {
 			if n := len(in.Body.Value); n < 1 || n > maxSecret {
-				return api.Change{}, api.Errorf(api.Invalid, "value of %d bytes: want 1 to %d", n, maxSecret)
+				return api.Change{}, api.Errorf(api.Invalid, "the value has %d bytes, but must have between 1 and %d", n, maxSecret)
 			}
 			return secrets.SetSecret(ctx, in.Name, in.Body.Value, t)
 		}}
 	})
 	order(r, spec{
-		method: http.MethodPost, path: "/v1/secrets/{name}/rotate", id: "rotateSecret", summary: "Give a secret a new random value", role: api.Admin, needs: store,
-		detail: "The answer is the only place the value is ever shown.",
+		method: http.MethodPost, path: "/v1/secrets/{name}/rotate", id: "rotateSecret", summary: "Replace a secret with a random value", role: api.Admin, needs: store,
+		detail: "The value is returned only in this response.",
 	}, func(in *rotateSecretInput) ordered[api.Change] {
 		return ordered[api.Change]{"secret/" + in.Name, orNone(in.Body).Reason, nil, func(ctx context.Context, t api.Terms) (api.Change, error) {
 			return secrets.SetSecret(ctx, in.Name, nil, t)
@@ -64,7 +64,7 @@ func (r *routes) addSecrets() {
 	})
 	order(r, spec{
 		method: http.MethodDelete, path: "/v1/secrets/{name}", id: "deleteSecret", summary: "Delete a secret", role: api.Admin, needs: store,
-		detail: "409 where the plan names it.",
+		detail: "Fails with 409 if the plan refers to the secret.",
 	}, func(in *deleteInput) ordered[api.Change] {
 		return ordered[api.Change]{"secret/" + in.Name, in.Reason, in.Bypass, func(ctx context.Context, t api.Terms) (api.Change, error) {
 			return secrets.DeleteSecret(ctx, in.Name, t)
@@ -76,14 +76,14 @@ func (r *routes) addTokens() {
 	tokens := r.sources.Tokens
 	store := source{"tokens", tokens != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/tokens", id: "listTokens", summary: "Bearer tokens by name", role: api.Admin, needs: store,
+		method: http.MethodGet, path: "/v1/tokens", id: "listTokens", summary: "List bearer tokens", role: api.Admin, needs: store,
 	}, func(ctx context.Context, _ *struct{}) (api.Tokens, error) {
 		all, err := tokens.Tokens(ctx)
 		return api.Tokens{Tokens: all}, err
 	})
 	order(r, spec{
-		method: http.MethodPost, path: "/v1/tokens", id: "addToken", summary: "Make a bearer token", role: api.Admin, needs: store, unkept: true,
-		detail: "The answer is the only place the token is ever shown; a repeated Idempotency-Key does not show it again.",
+		method: http.MethodPost, path: "/v1/tokens", id: "addToken", summary: "Create a bearer token", role: api.Admin, needs: store, unkept: true,
+		detail: "The token is returned only in this response. A retry with the same Idempotency-Key does not return it again.",
 	}, func(in *orderOf[api.TokenOrder]) ordered[api.NewToken] {
 		return ordered[api.NewToken]{"token/" + in.Body.Name, in.Body.Reason, nil, func(ctx context.Context, t api.Terms) (api.NewToken, error) {
 			return r.addToken(ctx, in.Body, t)
@@ -104,7 +104,7 @@ func (r *routes) addToken(ctx context.Context, o api.TokenOrder, t api.Terms) (a
 		return api.NewToken{}, err
 	}
 	if len(o.Names) > 0 && api.Role(o.Role) != api.RecordWriter {
-		return api.NewToken{}, api.Errorf(api.Invalid, "names %q of role %s: want them with role %s only", o.Names, o.Role, api.RecordWriter)
+		return api.NewToken{}, api.Errorf(api.Invalid, "names %q cannot be used with the role %s, only with the role %s", o.Names, o.Role, api.RecordWriter)
 	}
 	role, err := api.ParseRole(o.Role)
 	if err != nil {

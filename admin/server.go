@@ -45,13 +45,13 @@ type Options struct {
 
 func (o Options) validate() error {
 	if o.Listen == "" && o.Socket == "" {
-		return errors.New("admin: neither listen address nor socket given")
+		return errors.New("admin: a listen address or a socket is required")
 	}
 	if o.Sources.Status == nil || o.Sources.Readiness == nil {
 		return errors.New("admin: sources Status and Readiness are required")
 	}
 	if o.RequireAuth && o.Listen != "" && o.Authenticator == nil && o.TLS.ClientCAs == "" {
-		return errors.New("admin: authentication is required, and there are neither tokens nor client CAs")
+		return errors.New("admin: authentication is required, but neither tokens nor client CAs are configured")
 	}
 	return errors.Join(o.TLS.validate(), o.Limits.validate())
 }
@@ -69,7 +69,7 @@ func (o Options) beyondLoopback() error {
 	if len(missing) == 0 {
 		return nil
 	}
-	return fmt.Errorf("admin listen address %q: without %s only loopback (127.0.0.1, [::1], localhost) and unix sockets are served; use an SSH tunnel to reach them from elsewhere",
+	return fmt.Errorf("admin listen address %q: listening beyond loopback requires %s; alternatively, listen on 127.0.0.1 and connect through an SSH tunnel",
 		o.Listen, strings.Join(missing, " and "))
 }
 

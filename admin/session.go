@@ -114,7 +114,7 @@ func (s *sessions) identify(r *http.Request, g *gate) (p Principal, found bool, 
 	case err != nil:
 		return Principal{}, true, err
 	case changes(r) && !one.signs(r):
-		return Principal{}, true, api.Errorf(api.Forbidden, "header %s: want the one of this session's page", csrfHeader)
+		return Principal{}, true, api.Errorf(api.Forbidden, "header %s is missing or does not match this session; reload the page", csrfHeader)
 	}
 	p.Name = "token:" + p.Name
 	return p, true, nil

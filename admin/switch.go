@@ -27,7 +27,7 @@ type patchProfileInput struct {
 
 type patchEndpointInput struct {
 	OrderInput
-	Name     string `path:"name" minLength:"1" maxLength:"253" doc:"Profile, relative to the zone" example:"shop"`
+	Name     string `path:"name" minLength:"1" maxLength:"253" doc:"Profile name, relative to the zone" example:"shop"`
 	Endpoint string `path:"endpoint" minLength:"1" maxLength:"253" example:"us"`
 	Body     api.EndpointPatch
 }
@@ -46,8 +46,8 @@ type thawInput struct {
 func (r *routes) addSwitches() {
 	switches := r.switches()
 	order(r, spec{
-		method: http.MethodPatch, path: "/v1/locations/{id}", id: "patchLocation", summary: "Take a location out of service, or put it back", role: api.Operator, needs: switches,
-		detail: "At any node. Enabling removes the override, and says false only where the plan says true; null removes it whatever the plan says.",
+		method: http.MethodPatch, path: "/v1/locations/{id}", id: "patchLocation", summary: "Disable or enable a location", role: api.Operator, needs: switches,
+		detail: "Any node accepts the request. Setting disableGateway to false removes the override, or adds an enabling override if the plan disables the location. Setting it to null always removes the override.",
 	}, func(in *patchLocationInput) ordered[api.Change] {
 		b := in.Body
 		id := r.locationID(in.ID)
@@ -65,13 +65,13 @@ func (r *routes) addSwitches() {
 		}
 	})
 	order(r, spec{
-		method: http.MethodPatch, path: "/v1/profiles/{name}", id: "patchProfile", summary: "Switch a profile", role: api.Operator, needs: switches,
+		method: http.MethodPatch, path: "/v1/profiles/{name}", id: "patchProfile", summary: "Disable or enable a profile", role: api.Operator, needs: switches,
 	}, func(in *patchProfileInput) ordered[api.Change] {
 		b := in.Body
 		return r.set(setting{object: "profile/" + in.Name, property: "profileStatus", value: b.Status, lease: b.For}, b.Reason, b.Bypass)
 	})
 	order(r, spec{
-		method: http.MethodPatch, path: "/v1/profiles/{name}/endpoints/{endpoint}", id: "patchEndpoint", summary: "Switch an endpoint", role: api.Operator, needs: switches,
+		method: http.MethodPatch, path: "/v1/profiles/{name}/endpoints/{endpoint}", id: "patchEndpoint", summary: "Disable or enable an endpoint", role: api.Operator, needs: switches,
 	}, func(in *patchEndpointInput) ordered[api.Change] {
 		b := in.Body
 		return r.set(setting{
@@ -80,8 +80,8 @@ func (r *routes) addSwitches() {
 		}, b.Reason, b.Bypass)
 	})
 	order(r, spec{
-		method: http.MethodPatch, path: "/v1/targets/{target}", id: "patchTarget", summary: "Force the verdict of a target", role: api.Operator, needs: switches,
-		detail: "The verdict counts at every node in place of what the probes find, until it is taken away or its time ends.",
+		method: http.MethodPatch, path: "/v1/targets/{target}", id: "patchTarget", summary: "Force the health status of a target", role: api.Operator, needs: switches,
+		detail: "Every node uses the forced status instead of the probe results, until the override is removed or expires.",
 	}, func(in *patchTargetInput) ordered[api.Change] {
 		b := in.Body
 		return r.set(setting{object: "target/" + in.Target, property: "verdict", value: b.Verdict, lease: b.For}, b.Reason, b.Bypass)
@@ -92,21 +92,21 @@ func (r *routes) addSwitches() {
 func (r *routes) addFreeze() {
 	switches := r.switches()
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/freeze", id: "getFreeze", summary: "Are verdicts frozen", needs: switches,
+		method: http.MethodGet, path: "/v1/freeze", id: "getFreeze", summary: "Show whether automatic failover is paused", needs: switches,
 	}, func(ctx context.Context, _ *struct{}) (api.Freeze, error) { return r.sources.Switches.ReadFreeze(ctx) })
 	order(r, spec{
-		method: http.MethodPost, path: "/v1/freeze", id: "freeze", summary: "Verdicts stop moving answers, operators still can", role: api.Operator, needs: switches,
+		method: http.MethodPost, path: "/v1/freeze", id: "freeze", summary: "Pause automatic failover", role: api.Operator, needs: switches,
 	}, func(in *orderOf[api.FreezeOrder]) ordered[api.Change] {
 		return r.set(setting{object: "service", property: "frozen", value: new("true"), lease: in.Body.For, longest: longestFreeze}, in.Body.Reason, nil)
 	})
 	order(r, spec{
-		method: http.MethodDelete, path: "/v1/freeze", id: "thaw", summary: "Verdicts move answers again", role: api.Operator, needs: switches,
+		method: http.MethodDelete, path: "/v1/freeze", id: "thaw", summary: "Resume automatic failover", role: api.Operator, needs: switches,
 	}, func(in *thawInput) ordered[api.Change] {
 		return r.set(setting{object: "service", property: "frozen"}, in.Reason, in.Bypass)
 	})
 }
 
-func (r *routes) switches() source { return source{"operator switches", r.sources.Switches != nil} }
+func (r *routes) switches() source { return source{"override store", r.sources.Switches != nil} }
 
 // setting is an operator's order for one property of an object.
 type setting struct {
@@ -136,7 +136,7 @@ func (s *setting) switches() ([]api.Switch, error) {
 	back := s.off != "" && out.Text != s.off
 	if s.share != "" {
 		if back {
-			return nil, api.Errorf(api.Invalid, "share %q: want it with %s %s only", s.share, s.property, s.off)
+			return nil, api.Errorf(api.Invalid, "share %q: is allowed only when %s is %s", s.share, s.property, s.off)
 		}
 		parts, err := api.ParseShare(s.share)
 		if err != nil {
@@ -150,11 +150,11 @@ func (s *setting) switches() ([]api.Switch, error) {
 	}
 	switch {
 	case s.longest > 0 && out.For > s.longest:
-		return nil, api.Errorf(api.Invalid, "for %q: want at most %v", s.lease, s.longest)
+		return nil, api.Errorf(api.Invalid, "for %q: must be at most %v", s.lease, s.longest)
 	case back && out.For > 0:
-		return nil, api.Errorf(api.Invalid, "for %q: want none where it is put back: what was switched off for a while comes back by itself", s.lease)
+		return nil, api.Errorf(api.Invalid, "for %q: is not allowed when enabling; set the duration when you disable", s.lease)
 	case out.Reset && out.For > 0:
-		return nil, api.Errorf(api.Invalid, "for %q: want none where a value is taken away", s.lease)
+		return nil, api.Errorf(api.Invalid, "for %q: is not allowed when removing an override", s.lease)
 	case back:
 		return []api.Switch{out, {Object: s.object, Property: "shed", Reset: true}}, nil
 	}

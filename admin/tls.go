@@ -27,15 +27,15 @@ type TLS struct {
 func (t TLS) validate() error {
 	switch {
 	case (t.Certificate == "") != (t.Key == ""):
-		return fmt.Errorf("admin TLS certificate %q and key %q: want both or none", t.Certificate, t.Key)
+		return fmt.Errorf("admin TLS certificate %q and key %q must be set together", t.Certificate, t.Key)
 	case t.ClientCAs != "" && t.Certificate == "":
-		return fmt.Errorf("admin client CAs %q: want a TLS certificate and key too", t.ClientCAs)
+		return fmt.Errorf("admin client CAs %q require a TLS certificate and key", t.ClientCAs)
 	case len(t.ClientRoles) > 0 && t.ClientCAs == "":
-		return errors.New("admin client roles: want client CAs too")
+		return errors.New("admin client roles require client CAs")
 	}
 	for name, role := range t.ClientRoles {
 		if _, err := api.ParseRole(string(role)); err != nil || name == "" {
-			return fmt.Errorf("admin client role of %q: %q: want viewer, operator or admin", name, role)
+			return fmt.Errorf("admin client %q has the role %q, but it must be viewer, operator or admin", name, role)
 		}
 	}
 	return nil
@@ -60,7 +60,7 @@ type certificates struct {
 }
 
 // errNoCertificate ends handshakes as long as the files were never readable.
-var errNoCertificate = errors.New("no admin certificate can be read")
+var errNoCertificate = errors.New("the admin certificate cannot be read")
 
 // credentials are the contents of the files.
 type credentials struct {
@@ -105,7 +105,7 @@ func (t TLS) load() (*credentials, error) {
 	if t.ClientCAs != "" {
 		out.clients = x509.NewCertPool()
 		if !out.clients.AppendCertsFromPEM(data[2]) {
-			return nil, fmt.Errorf("reading admin client CAs %q: want at least one certificate in PEM form", t.ClientCAs)
+			return nil, fmt.Errorf("reading admin client CAs %q: the file must contain at least one PEM certificate", t.ClientCAs)
 		}
 	}
 	return out, nil

@@ -9,14 +9,14 @@ import (
 
 func (r *routes) addTraffic() {
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/traffic", id: "getTraffic", summary: "Answers, requests, errors and latency of the last hour, by location",
-		detail: "Of all nodes, as reported to the node that is asked.", needs: source{"traffic", r.sources.Traffic != nil},
+		method: http.MethodGet, path: "/v1/traffic", id: "getTraffic", summary: "Get the last hour of DNS answers, requests, errors and latency by location",
+		detail: "Covers all nodes, based on the reports that this node has received.", needs: source{"traffic", r.sources.Traffic != nil},
 	}, func(ctx context.Context, _ *struct{}) (api.Traffic, error) { return r.sources.Traffic.Traffic(ctx) })
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/places", id: "listPlaces", summary: "Places of clients, and where they are sent",
+		method: http.MethodGet, path: "/v1/places", id: "listPlaces", summary: "List client places and the locations that they are sent to",
 		needs: source{"DNS server", r.sources.Places != nil},
 	}, func(ctx context.Context, in *struct {
-		Profile string `query:"profile" maxLength:"255" doc:"Name of the profile that sends them" example:"contoso"`
+		Profile string `query:"profile" maxLength:"255" doc:"Profile whose routing to show" example:"contoso"`
 	},
 	) (api.Places, error) {
 		all, err := r.sources.Places.Places(ctx, in.Profile)

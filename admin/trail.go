@@ -92,7 +92,7 @@ func (t *trail) status(s api.Status) api.Status {
 		s.OK = false
 		s.Problems = append(slices.Clone(s.Problems), api.Problem{
 			Severity: "warning", Code: "audit_gap", Subject: "audit",
-			Text: "the audit log cannot be written: changes are made and not recorded; the log of this node has the reason",
+			Text: "the audit log cannot be written, so changes are not being recorded; see this node's log for the cause",
 		})
 	}
 	return s

@@ -19,12 +19,12 @@ type readyAnswer struct {
 
 func (r *routes) addStatus() {
 	add(r, spec{
-		method: http.MethodGet, path: "/healthz", id: "getAlive", summary: "Is the process alive", role: open,
-		detail: "Answers as long as the process handles requests, whatever else is wrong.",
+		method: http.MethodGet, path: "/healthz", id: "getAlive", summary: "Check that the process is alive", role: open,
+		detail: "Succeeds as long as the process can handle requests, regardless of any other problem.",
 	}, func(context.Context, *struct{}) (api.Alive, error) { return api.Alive{Status: "alive"}, nil })
 
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/status", id: "getStatus", summary: "One-screen summary",
+		method: http.MethodGet, path: "/v1/status", id: "getStatus", summary: "Get node and cluster status",
 	}, func(ctx context.Context, _ *struct{}) (api.Status, error) {
 		s, err := r.sources.Status.Status(ctx)
 		return r.trail.status(s), err
@@ -32,10 +32,10 @@ func (r *routes) addStatus() {
 
 	schema := r.huma.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[api.Ready](), true, "")
 	serve(r, spec{
-		method: http.MethodGet, path: "/readyz", id: "getReady", summary: "Does the node serve", role: open,
-		detail: "200 while a plan is served, be it the last known good one, and the name server has an address; 503 with the reasons otherwise.",
+		method: http.MethodGet, path: "/readyz", id: "getReady", summary: "Check that the node is ready", role: open,
+		detail: "Returns 200 if the node has a plan and its name server is listening on at least one address. Otherwise it returns 503 with the reasons.",
 		responses: map[string]*huma.Response{"503": {
-			Description: "No plan is served, or at no address",
+			Description: "The node has no plan or is not listening",
 			Content:     map[string]*huma.MediaType{"application/json": {Schema: schema}},
 		}},
 	}, func(context.Context, *struct{}) (*readyAnswer, error) {
@@ -48,7 +48,7 @@ func (r *routes) addStatus() {
 }
 
 type profilesInput struct {
-	Limit int `query:"limit" default:"1000" minimum:"1" maximum:"10000" doc:"Most profiles to list"`
+	Limit int `query:"limit" default:"1000" minimum:"1" maximum:"10000" doc:"Maximum number of profiles to return"`
 }
 
 type profileInput struct {
@@ -58,10 +58,10 @@ type profileInput struct {
 func (r *routes) addProfiles() {
 	plan := source{"plan", r.sources.Profiles != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/profiles", id: "listProfiles", summary: "All profiles as they stand", needs: plan,
+		method: http.MethodGet, path: "/v1/profiles", id: "listProfiles", summary: "List profiles", needs: plan,
 	}, r.profiles)
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/profiles/{name}", id: "getProfile", summary: "One profile as it stands", needs: plan,
+		method: http.MethodGet, path: "/v1/profiles/{name}", id: "getProfile", summary: "Get a profile", needs: plan,
 	}, func(ctx context.Context, in *profileInput) (api.Profile, error) {
 		p, err := r.sources.Profiles.Profile(ctx, in.Name)
 		return withFailover(p), err
@@ -112,18 +112,18 @@ func withFailover(p api.Profile) api.Profile {
 // LocationPath names a location. This type and its like are exported because
 // huma looks at exported fields only.
 type LocationPath struct {
-	ID string `path:"id" minLength:"1" maxLength:"255" doc:"Id or name of the location" example:"westus2"`
+	ID string `path:"id" minLength:"1" maxLength:"255" doc:"ID or name of the location" example:"westus2"`
 }
 
 func (r *routes) addLocations() {
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/locations", id: "listLocations", summary: "The service's locations as they stand", needs: source{"plan", r.sources.Locations != nil},
+		method: http.MethodGet, path: "/v1/locations", id: "listLocations", summary: "List locations", needs: source{"plan", r.sources.Locations != nil},
 	}, func(ctx context.Context, _ *struct{}) (api.Locations, error) {
 		all, err := r.sources.Locations.Locations(ctx)
 		return api.Locations{Locations: all}, err
 	})
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/locations/{id}", id: "getLocation", summary: "One location, with what arrives there", needs: source{"plan", r.sources.Location != nil},
+		method: http.MethodGet, path: "/v1/locations/{id}", id: "getLocation", summary: "Get a location and its incoming traffic", needs: source{"plan", r.sources.Location != nil},
 	}, func(ctx context.Context, in *LocationPath) (api.Location, error) {
 		return r.sources.Location.Location(ctx, r.locationID(in.ID))
 	})
@@ -143,7 +143,7 @@ type geoInput struct {
 
 func (r *routes) addGeo() {
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/geo", id: "lookUpAddress", summary: "What is known of a client address", needs: source{"client table", r.sources.Geo != nil},
+		method: http.MethodGet, path: "/v1/geo", id: "lookUpAddress", summary: "Locate a client address", needs: source{"client table", r.sources.Geo != nil},
 	}, func(ctx context.Context, in *geoInput) (api.GeoResult, error) {
 		a, err := parseAddress("address", in.Address)
 		if err != nil {
@@ -156,10 +156,10 @@ func (r *routes) addGeo() {
 func (r *routes) addZone() {
 	zone := source{"zone", r.sources.Zone != nil}
 	add(r, spec{
-		method: http.MethodGet, path: "/v1/zone", id: "getZone", summary: "Delegation data, and whether the parent has it", needs: zone,
+		method: http.MethodGet, path: "/v1/zone", id: "getZone", summary: "Get the delegation records and the result of the last check", needs: zone,
 	}, func(ctx context.Context, _ *struct{}) (api.Zone, error) { return r.sources.Zone.Zone(ctx) })
 	add(r, spec{
-		method: http.MethodPost, path: "/v1/zone/check", id: "checkZone", summary: "Compare parent and name servers now", role: api.Operator, needs: zone,
-		detail: "Asks the parent zone's name servers and every listed name server over UDP and TCP and compares what they say.",
+		method: http.MethodPost, path: "/v1/zone/check", id: "checkZone", summary: "Check the delegation now", role: api.Operator, needs: zone,
+		detail: "Queries the parent zone's name servers and every configured name server over UDP and TCP, and compares their answers.",
 	}, func(ctx context.Context, _ *struct{}) (api.ZoneCheck, error) { return r.sources.Zone.CheckZone(ctx) })
 }

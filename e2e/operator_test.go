@@ -92,7 +92,7 @@ func (c *cluster) exitCodes(t *testing.T) {
 	exitsWith(t, 0, "nothing had to change", at, "location", "disable", of, "--reason", "test")
 	exitsWith(t, 0, "accepted by n2", c.regions[1].server(), "location", "enable", of, "--wait", "all")
 	exitsWith(t, 1, "atlantis", at, "location", "disable", "atlantis", "--reason", "test")
-	exitsWith(t, 1, "with a reason only", at, "location", "disable", of, "--bypass", "minEnabledLocations")
+	exitsWith(t, 1, "requires a reason", at, "location", "disable", of, "--bypass", "minEnabledLocations")
 
 	// All but one, and then that one too.
 	exitsWith(t, 0, "", at, "location", "disable", c.regions[1].id, "--reason", "test")
@@ -292,7 +292,7 @@ func (c *cluster) repeats(t *testing.T, token string) {
 	if l, err := at.api.Location(t.Context(), of.id); err != nil || l.DisableGateway {
 		t.Errorf("got %+v, %v: the repeated order was carried out once more", l.Settings, err)
 	}
-	if status, _, text := give(`{"disableGateway": true, "reason": "something else"}`); status < 400 || !strings.Contains(text, "used for another order") {
+	if status, _, text := give(`{"disableGateway": true, "reason": "something else"}`); status < 400 || !strings.Contains(text, "used for a different request") {
 		t.Errorf("another order with the same key: got %d %s, want a refusal", status, text)
 	}
 }

@@ -446,7 +446,7 @@ func TestUnchangedDocument(t *testing.T) {
 	t.Parallel()
 	n := newWorld(t, plain("192.0.2.1")).start(t, nil)
 	d, err := n.Reload(t.Context())
-	if err != nil || d.Summary() != "the document is the one in service" {
+	if err != nil || d.Summary() != "the document is identical to the active one" {
 		t.Errorf("got %q, %v", d.Summary(), err)
 	}
 }

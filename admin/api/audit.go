@@ -6,28 +6,28 @@ import "time"
 // or an event of the log itself. Hash covers all fields before it, including
 // Prev, exactly as they are in the file.
 type AuditEntry struct {
-	Seq       uint64       `json:"seq" doc:"Number of the entry; the first is 1"`
+	Seq       uint64       `json:"seq" doc:"Sequence number of the entry, starting at 1"`
 	At        time.Time    `json:"at"`
 	Node      string       `json:"node,omitempty"`
-	Principal string       `json:"principal,omitempty" doc:"Who asked; empty: nobody known" example:"token:alice"`
+	Principal string       `json:"principal,omitempty" doc:"Authenticated caller. Absent if the caller is unknown" example:"token:alice"`
 	Role      Role         `json:"role,omitempty"`
-	Remote    string       `json:"remote,omitempty" doc:"Address the request came from, or socket" example:"203.0.113.7"`
+	Remote    string       `json:"remote,omitempty" doc:"Address that the request came from, or socket for the Unix socket" example:"203.0.113.7"`
 	Method    string       `json:"method,omitempty"`
 	Path      string       `json:"path,omitempty"`
-	Operation string       `json:"operation" doc:"Operation of the API, or audit_gap, audit_pruned" example:"patchLocation"`
+	Operation string       `json:"operation" doc:"API operation, or audit_gap or audit_pruned for entries about the log itself" example:"patchLocation"`
 	Target    string       `json:"target,omitempty" example:"location/westus2"`
-	Reason    string       `json:"reason,omitempty" doc:"The reason that was given"`
-	Bypass    List[string] `json:"bypass,omitempty" nullable:"false" doc:"Safety rules that were bypassed"`
+	Reason    string       `json:"reason,omitempty" doc:"Reason that the caller gave"`
+	Bypass    List[string] `json:"bypass,omitempty" nullable:"false" doc:"Safety checks that were skipped"`
 	DryRun    bool         `json:"dryRun,omitempty"`
-	Status    int          `json:"status,omitempty" doc:"HTTP status of the answer"`
+	Status    int          `json:"status,omitempty" doc:"HTTP status of the response"`
 	Outcome   string       `json:"outcome" enum:"done,refused,failed,note"`
-	Code      Kind         `json:"code,omitempty" doc:"Why it was refused"`
-	Change    string       `json:"change,omitempty" doc:"Id of the change"`
-	Set       string       `json:"set,omitempty" doc:"What an order set; nothing behind the sign: it was reset" example:"disableGateway=true"`
-	Skipped   uint64       `json:"skipped,omitempty" doc:"Refused attempts before this one that were too many to write down"`
-	Missed    uint64       `json:"missed,omitempty" doc:"Entries of an audit_gap that could not be written"`
+	Code      Kind         `json:"code,omitempty" doc:"Error code, if the request was rejected"`
+	Change    string       `json:"change,omitempty" doc:"ID of the change"`
+	Set       string       `json:"set,omitempty" doc:"Setting that was overridden, as name=value. The value is empty if the override was removed" example:"disableGateway=true"`
+	Skipped   uint64       `json:"skipped,omitempty" doc:"Number of rejected requests before this entry that were not logged because of rate limiting"`
+	Missed    uint64       `json:"missed,omitempty" doc:"For audit_gap, the number of entries that could not be written"`
 	Note      string       `json:"note,omitempty"`
-	Prev      string       `json:"prev" doc:"Hash of the entry before; zeros before the first"`
+	Prev      string       `json:"prev" doc:"Hash of the previous entry. All zeros for the first entry"`
 	Hash      string       `json:"hash" doc:"SHA-256, hexadecimal"`
 }
 
@@ -36,33 +36,33 @@ type AuditEntry struct {
 type AuditHead struct {
 	Seq    uint64 `json:"seq"`
 	Hash   string `json:"hash"`
-	Missed uint64 `json:"missed,omitempty" doc:"Entries that could not be written since the last one that could"`
+	Missed uint64 `json:"missed,omitempty" doc:"Number of entries that could not be written since the last successful write"`
 }
 
 // Audit is a page of an audit log, oldest first.
 type Audit struct {
 	Entries List[AuditEntry] `json:"entries" nullable:"false"`
 	Head    AuditHead        `json:"head"`
-	Oldest  uint64           `json:"oldest" doc:"Number of the oldest entry kept; 0: there is none"`
+	Oldest  uint64           `json:"oldest" doc:"Sequence number of the oldest stored entry, or 0 if the log is empty"`
 }
 
 // AuditReport is what the verification of an audit log found.
 type AuditReport struct {
 	OK       bool         `json:"ok"`
 	Files    int          `json:"files"`
-	Entries  uint64       `json:"entries" doc:"Entries that hold, from the oldest to the first finding"`
-	First    uint64       `json:"first" doc:"Number of the oldest entry kept"`
-	Head     AuditHead    `json:"head" doc:"The last entry that holds"`
-	Gaps     uint64       `json:"gaps" doc:"Entries that could not be written when they were due"`
-	Bad      *AuditFault  `json:"bad,omitempty" doc:"The first entry that does not hold"`
+	Entries  uint64       `json:"entries" doc:"Number of valid entries before the first invalid one"`
+	First    uint64       `json:"first" doc:"Sequence number of the oldest stored entry"`
+	Head     AuditHead    `json:"head" doc:"Last valid entry"`
+	Gaps     uint64       `json:"gaps" doc:"Number of entries that could not be written"`
+	Bad      *AuditFault  `json:"bad,omitempty" doc:"First invalid entry"`
 	Warnings List[string] `json:"warnings" nullable:"false"`
 }
 
 // AuditFault is the first invalid place of a log, and why.
 type AuditFault struct {
 	File string `json:"file"`
-	Line int    `json:"line" doc:"Counted from 1; one behind the last where something is missing at the end"`
-	Seq  uint64 `json:"seq" doc:"Number the entry has, or should have"`
+	Line int    `json:"line" doc:"Line number, starting at 1. If entries are missing at the end, this is the line after the last one"`
+	Seq  uint64 `json:"seq" doc:"Actual or expected sequence number of the entry"`
 	What string `json:"what" enum:"edited,removed,reordered,truncated,unreadable"`
 	Text string `json:"text"`
 }

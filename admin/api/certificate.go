@@ -8,20 +8,20 @@ import (
 
 // Certificate is a certificate that gateways present to clients.
 type Certificate struct {
-	Host      string     `json:"host" doc:"The name it is for; of a file all names" example:"*.shop.example.com"`
-	Source    string     `json:"source" doc:"acme: the service orders and renews it, and all gateways have it; else its file at this node" example:"acme"`
-	State     string     `json:"state" enum:"valid,failing,expired,missing,revoked" doc:"failing: valid, but the last attempt to renew it failed; missing: there is none yet; revoked: still presented until its replacement is issued"`
+	Host      string     `json:"host" doc:"Host name of the certificate. For a certificate file, all its names" example:"*.shop.example.com"`
+	Source    string     `json:"source" doc:"acme for a certificate that Meridian orders and renews for all gateways. Otherwise, the path of the certificate file on this node" example:"acme"`
+	State     string     `json:"state" enum:"valid,failing,expired,missing,revoked" doc:"State of the certificate. failing means that it is valid but the last renewal failed. missing means that it has not been issued yet. A revoked certificate is presented until its replacement is issued"`
 	NotBefore *time.Time `json:"notBefore,omitempty"`
-	NotAfter  *time.Time `json:"notAfter,omitempty" doc:"When it expires"`
-	Renewal   *time.Time `json:"renewal,omitempty" doc:"When it is to be renewed"`
+	NotAfter  *time.Time `json:"notAfter,omitempty" doc:"Expiry time"`
+	Renewal   *time.Time `json:"renewal,omitempty" doc:"Planned renewal time"`
 	Issuer    string     `json:"issuer,omitempty" example:"Let's Encrypt E7"`
-	Serial    string     `json:"serial,omitempty" doc:"In hexadecimal digits"`
-	Directory string     `json:"directory,omitempty" doc:"ACME directory of the authority that gave it"`
-	Node      string     `json:"node,omitempty" doc:"Name of the node that orders it"`
-	Alias     string     `json:"alias,omitempty" doc:"The record that the zone of the host needs, for a zone that is not ours" example:"_acme-challenge.www.example.com. CNAME www.example.com._acme-challenge.gtm.example.com."`
-	Attempts  int        `json:"attempts,omitempty" doc:"That have failed since the last success"`
-	Error     string     `json:"error,omitempty" doc:"Of the last attempt, or of reading the file"`
-	Retry     *time.Time `json:"retry,omitempty" doc:"When the next attempt may be"`
+	Serial    string     `json:"serial,omitempty" doc:"Serial number in hexadecimal"`
+	Directory string     `json:"directory,omitempty" doc:"ACME directory of the issuing certificate authority"`
+	Node      string     `json:"node,omitempty" doc:"Name of the node that orders the certificate"`
+	Alias     string     `json:"alias,omitempty" doc:"CNAME record to add if the host is in a zone that Meridian does not serve" example:"_acme-challenge.www.example.com. CNAME www.example.com._acme-challenge.gtm.example.com."`
+	Attempts  int        `json:"attempts,omitempty" doc:"Number of failed attempts since the last success"`
+	Error     string     `json:"error,omitempty" doc:"Error of the last order, or of reading the file"`
+	Retry     *time.Time `json:"retry,omitempty" doc:"Earliest time of the next attempt"`
 }
 
 // Certificates lists certificates: those of the service in the order of the plan, then

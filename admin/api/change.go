@@ -34,29 +34,29 @@ type Reason struct {
 
 // Change is one accepted change, and which nodes have it in service.
 type Change struct {
-	ID       string         `json:"id" doc:"Under /v1/changes; empty for a dry run, and where nothing had to change"`
-	Kind     string         `json:"kind" enum:"intent,plan,secret,token,drill,node,cluster,record,certificate,latency" doc:"Which kind of state changes"`
-	Object   string         `json:"object" doc:"What is changed" example:"location/westus2"`
+	ID       string         `json:"id" doc:"ID of the change under /v1/changes. Empty for a dry run, or if nothing had to change"`
+	Kind     string         `json:"kind" enum:"intent,plan,secret,token,drill,node,cluster,record,certificate,latency" doc:"Kind of state that was changed. intent means an override"`
+	Object   string         `json:"object" doc:"Object that was changed" example:"location/westus2"`
 	Property string         `json:"property,omitempty" example:"disableGateway"`
-	Value    string         `json:"value,omitempty" doc:"The new value; absent where a value is taken away" example:"true"`
-	Clear    string         `json:"clear,omitempty" doc:"The value of a secret that was made here, for who has to give it to the backend. It is shown once"`
+	Value    string         `json:"value,omitempty" doc:"New value. Absent if an override was removed" example:"true"`
+	Clear    string         `json:"clear,omitempty" doc:"Plain text of a generated secret. It is returned only once"`
 	At       time.Time      `json:"acceptedAt"`
-	Until    *time.Time     `json:"until,omitempty" doc:"When the change ends by itself"`
-	By       string         `json:"by" doc:"Who ordered it"`
+	Until    *time.Time     `json:"until,omitempty" doc:"Time at which the change expires"`
+	By       string         `json:"by" doc:"Caller who requested the change"`
 	Reason   string         `json:"reason,omitempty"`
-	Node     string         `json:"node" doc:"Node that accepted it"`
-	Durable  int            `json:"durable" doc:"Nodes that have it on disk"`
-	Wait     string         `json:"wait" enum:"none,reachable,all" doc:"What was waited for"`
-	Applied  List[Applied]  `json:"applied" nullable:"false" doc:"Nodes that have it in what they serve, in the order they had it"`
-	Missing  List[Missing]  `json:"missing" nullable:"false" doc:"Nodes that have not yet"`
-	Reached  bool           `json:"reached" doc:"Whether what was waited for is the case"`
-	Noop     bool           `json:"noop,omitempty" doc:"Nothing had to change"`
-	DryRun   bool           `json:"dryRun,omitempty" doc:"Nothing has changed: this is what would"`
-	Held     string         `json:"held,omitempty" doc:"Why the change is held back, where it is"`
-	Notes    List[string]   `json:"notes,omitempty" nullable:"false" doc:"What else to know, one sentence each"`
-	Findings List[Finding]  `json:"findings,omitempty" nullable:"false" doc:"What was checked first, and found"`
-	Answers  *AnswerChanges `json:"answers,omitempty" doc:"The change in answers; only of dry runs and plan changes"`
-	Forecast *Forecast      `json:"forecast,omitempty" doc:"What it would do to clients; only of dry runs that disable or enable a location"`
+	Node     string         `json:"node" doc:"Node that accepted the change"`
+	Durable  int            `json:"durable" doc:"Number of nodes that have stored the change on disk"`
+	Wait     string         `json:"wait" enum:"none,reachable,all" doc:"Nodes that the call waited for"`
+	Applied  List[Applied]  `json:"applied" nullable:"false" doc:"Nodes that have applied the change, in the order in which they did"`
+	Missing  List[Missing]  `json:"missing" nullable:"false" doc:"Nodes that have not applied the change yet"`
+	Reached  bool           `json:"reached" doc:"Whether all requested nodes have applied the change"`
+	Noop     bool           `json:"noop,omitempty" doc:"Whether the request left everything as it was"`
+	DryRun   bool           `json:"dryRun,omitempty" doc:"Whether this was a dry run, which changes nothing"`
+	Held     string         `json:"held,omitempty" doc:"Reason that the change is held, if it is"`
+	Notes    List[string]   `json:"notes,omitempty" nullable:"false" doc:"Additional information"`
+	Findings List[Finding]  `json:"findings,omitempty" nullable:"false" doc:"Findings of the checks that ran before the change"`
+	Answers  *AnswerChanges `json:"answers,omitempty" doc:"Effect on DNS answers. Included only for dry runs and plan changes"`
+	Forecast *Forecast      `json:"forecast,omitempty" doc:"Predicted effect on clients. Included only for dry runs that disable or enable a location"`
 }
 
 // Ordered returns the change an order made: itself.
@@ -64,25 +64,25 @@ func (c Change) Ordered() Change { return c }
 
 // Applied is a node that has a change in service.
 type Applied struct {
-	Node     string  `json:"node" doc:"Id of the node"`
+	Node     string  `json:"node" doc:"ID of the node"`
 	Name     string  `json:"name"`
-	Location string  `json:"location,omitempty" doc:"Id of its location"`
-	Ms       float64 `json:"ms" doc:"Milliseconds from acceptance to the node's published snapshot"`
+	Location string  `json:"location,omitempty" doc:"ID of the node's location"`
+	Ms       float64 `json:"ms" doc:"Milliseconds from accepting the change until the node applied it"`
 }
 
 // Missing is a node that does not have a change in service yet.
 type Missing struct {
-	Node             string     `json:"node" doc:"Id of the node"`
+	Node             string     `json:"node" doc:"ID of the node"`
 	Name             string     `json:"name"`
-	Location         string     `json:"location,omitempty" doc:"Id of its location"`
+	Location         string     `json:"location,omitempty" doc:"ID of the node's location"`
 	Reachable        bool       `json:"reachable"`
 	UnreachableSince *time.Time `json:"unreachableSince,omitempty"`
-	Reason           string     `json:"reason" doc:"Why, for people"`
+	Reason           string     `json:"reason" doc:"Reason that the node has not applied the change"`
 }
 
 // Finding is the result of one check before a change.
 type Finding struct {
-	Rule     string `json:"rule" doc:"In snake_case, stable" example:"capacity"`
+	Rule     string `json:"rule" doc:"Stable name of the check" example:"capacity"`
 	Severity string `json:"severity" enum:"refusal,warning,info"`
 	Text     string `json:"text"`
 }
@@ -90,32 +90,32 @@ type Finding struct {
 // AnswerChanges is a change in answers: those to groups of clients, and the
 // records of the zone.
 type AnswerChanges struct {
-	Groups   int                 `json:"groups" doc:"Client groups compared"`
-	Profiles List[ProfileChange] `json:"profiles" nullable:"false" doc:"Profiles with another answer for somebody"`
+	Groups   int                 `json:"groups" doc:"Number of client groups that were compared"`
+	Profiles List[ProfileChange] `json:"profiles" nullable:"false" doc:"Profiles whose answer changes for at least one client"`
 	Skipped  int                 `json:"skipped,omitempty" doc:"Profiles that were not compared"`
-	Zone     List[string]        `json:"zone" nullable:"false" doc:"Records that come (+) and go (-)"`
+	Zone     List[string]        `json:"zone" nullable:"false" doc:"Records that are added (+) or removed (-)"`
 	Gateway  List[string]        `json:"gateway,omitempty" nullable:"false" doc:"APIs, listeners, backends, policies and certificate settings that are added (+), removed (-) or changed (~)"`
 	Other    List[string]        `json:"other,omitempty" nullable:"false" doc:"Other settings that are added (+), removed (-) or changed (~), such as drills and notifications"`
-	Text     string              `json:"text,omitempty" doc:"The same for people"`
+	Text     string              `json:"text,omitempty" doc:"The changes as readable text"`
 }
 
 // Summary describes the changes in one line.
 func (c AnswerChanges) Summary() string {
 	first, _, _ := strings.Cut(c.Text, "\n")
-	return cmp.Or(first, "the document is the one in service")
+	return cmp.Or(first, "the document is identical to the active one")
 }
 
 // ProfileChange is a change in the answers of one profile.
 type ProfileChange struct {
 	Name     string             `json:"name"`
 	Kind     string             `json:"kind" enum:"added,removed,changed"`
-	Groups   int                `json:"groups" doc:"Client groups that get another answer"`
+	Groups   int                `json:"groups" doc:"Number of client groups whose answer changes"`
 	Examples List[AnswerChange] `json:"examples" nullable:"false"`
 }
 
 // AnswerChange is another answer for one client group.
 type AnswerChange struct {
-	Client string `json:"client" doc:"A network of the group"`
+	Client string `json:"client" doc:"An example network from the group"`
 	Geo    string `json:"geo,omitempty"`
 	Before string `json:"before"`
 	After  string `json:"after"`

@@ -5,23 +5,23 @@ import "time"
 // DrillOrder starts a drill: a location is taken out of service for a while,
 // and the effect is measured.
 type DrillOrder struct {
-	Location   string            `json:"location" minLength:"1" maxLength:"255" doc:"Id or name"`
+	Location   string            `json:"location" minLength:"1" maxLength:"255" doc:"ID or name of the location"`
 	Mode       string            `json:"mode,omitempty" enum:"drain,loss,outage" default:"drain" doc:"drain: DNS changes immediately and late requests are relayed. loss: DNS changes immediately and late requests are refused. outage: probes and requests fail, and health checks have to detect it"`
-	For        string            `json:"for" minLength:"1" maxLength:"32" doc:"How long, PT10M or 10m" example:"10m"`
-	Share      string            `json:"share,omitempty" maxLength:"16" doc:"Take only this share of the clients away" example:"20%"`
-	Hypothesis *DrillHypothesis  `json:"hypothesis,omitempty" doc:"What is expected; the report says whether it was so"`
-	Block      List[DrillSignal] `json:"block,omitempty" nullable:"false" maxItems:"16" doc:"Signals that must be good before it starts"`
-	Abort      List[DrillSignal] `json:"abort,omitempty" nullable:"false" maxItems:"16" doc:"Signals that end it when they turn bad"`
-	Force      bool              `json:"force,omitempty" doc:"Start although the precheck refuses"`
+	For        string            `json:"for" minLength:"1" maxLength:"32" doc:"Duration of the drill, such as 10m or PT10M" example:"10m"`
+	Share      string            `json:"share,omitempty" maxLength:"16" doc:"Share of the location's clients to move. The default is all" example:"20%"`
+	Hypothesis *DrillHypothesis  `json:"hypothesis,omitempty" doc:"Limits that the drill must stay within to count as met"`
+	Block      List[DrillSignal] `json:"block,omitempty" nullable:"false" maxItems:"16" doc:"Signals that must be good for the drill to start"`
+	Abort      List[DrillSignal] `json:"abort,omitempty" nullable:"false" maxItems:"16" doc:"Signals that abort the drill when they fail"`
+	Force      bool              `json:"force,omitempty" doc:"Start the drill even if its checks fail"`
 	Reason     string            `json:"reason,omitempty" maxLength:"1024"`
-	Bypass     List[string]      `json:"bypass,omitempty" nullable:"false" maxItems:"8" doc:"Safety rules that shall not hold it; needs a reason"`
+	Bypass     List[string]      `json:"bypass,omitempty" nullable:"false" maxItems:"8" doc:"Safety checks to skip. Requires a reason"`
 }
 
 // DrillHypothesis is what a drill is expected to show.
 type DrillHypothesis struct {
-	MaxErrorRate    *float64 `json:"maxErrorRate,omitempty" minimum:"0" maximum:"1" doc:"Share of requests that fail"`
+	MaxErrorRate    *float64 `json:"maxErrorRate,omitempty" minimum:"0" maximum:"1" doc:"Maximum share of requests that may fail"`
 	MaxErrors       *int64   `json:"maxErrors,omitempty" minimum:"0"`
-	MaxShiftSeconds *float64 `json:"maxShiftSeconds,omitempty" minimum:"0" doc:"Until 95 % of the clients have left"`
+	MaxShiftSeconds *float64 `json:"maxShiftSeconds,omitempty" minimum:"0" doc:"Maximum time for 95 % of the clients to leave the location"`
 	MaxP99Ms        *float64 `json:"maxP99Ms,omitempty" minimum:"0"`
 }
 
@@ -29,13 +29,13 @@ type DrillHypothesis struct {
 // given.
 type DrillSignal struct {
 	Name     string   `json:"name" minLength:"1" maxLength:"64"`
-	URL      string   `json:"url,omitempty" maxLength:"2048" format:"uri" doc:"Good while it answers with the status"`
-	Status   int      `json:"status,omitempty" minimum:"100" maximum:"599" doc:"Status of a good answer; 200 without"`
-	Metric   string   `json:"metric,omitempty" maxLength:"256" doc:"Metric of this node, with labels" example:"meridian_gateway_requests_total{code=\"500\"}"`
-	Op       string   `json:"op,omitempty" enum:"<,<=,>,>=,==,!=" doc:"Good while metric op threshold"`
+	URL      string   `json:"url,omitempty" maxLength:"2048" format:"uri" doc:"URL that must return the expected status"`
+	Status   int      `json:"status,omitempty" minimum:"100" maximum:"599" doc:"Expected HTTP status. The default is 200"`
+	Metric   string   `json:"metric,omitempty" maxLength:"256" doc:"Name and labels of a metric of this node" example:"meridian_gateway_requests_total{code=\"500\"}"`
+	Op       string   `json:"op,omitempty" enum:"<,<=,>,>=,==,!=" doc:"Comparison that must hold between the metric and the threshold"`
 	Limit    *float64 `json:"threshold,omitempty"`
-	Every    string   `json:"every,omitempty" maxLength:"32" doc:"How often it is looked at; 1s without" example:"1s"`
-	Failures int      `json:"failures,omitempty" minimum:"1" maximum:"100" doc:"Bad looks in a row that count; 2 without"`
+	Every    string   `json:"every,omitempty" maxLength:"32" doc:"Interval between checks. The default is 1s" example:"1s"`
+	Failures int      `json:"failures,omitempty" minimum:"1" maximum:"100" doc:"Number of consecutive failed checks that make the signal fail. The default is 2"`
 }
 
 // Drill is one drill.
@@ -44,23 +44,23 @@ type Drill struct {
 	Location   string            `json:"location"`
 	Mode       string            `json:"mode" enum:"drain,loss,outage"`
 	State      string            `json:"state" enum:"running,ended"`
-	End        string            `json:"end,omitempty" enum:"expired,aborted,yielded,superseded" doc:"How it ended"`
-	Why        string            `json:"why,omitempty" doc:"Why it is blocked, or ended, for people"`
+	End        string            `json:"end,omitempty" enum:"expired,aborted,yielded,superseded" doc:"Way in which the drill ended"`
+	Why        string            `json:"why,omitempty" doc:"Reason that the drill is blocked or has ended"`
 	Share      string            `json:"share,omitempty"`
 	By         string            `json:"by"`
 	Reason     string            `json:"reason,omitempty"`
-	Schedule   string            `json:"schedule,omitempty" doc:"Schedule that started it"`
+	Schedule   string            `json:"schedule,omitempty" doc:"Schedule that started the drill"`
 	At         time.Time         `json:"startedAt"`
-	Until      time.Time         `json:"until" doc:"When it ends by itself"`
+	Until      time.Time         `json:"until" doc:"Time at which the drill ends automatically"`
 	Ended      *time.Time        `json:"endedAt,omitempty"`
-	AbortedBy  string            `json:"abortedBy,omitempty" doc:"Who or which signal"`
+	AbortedBy  string            `json:"abortedBy,omitempty" doc:"Caller or signal that aborted the drill"`
 	Hypothesis *DrillHypothesis  `json:"hypothesis,omitempty"`
 	Signals    List[SignalState] `json:"signals" nullable:"false"`
-	Findings   List[Finding]     `json:"findings" nullable:"false" doc:"What the precheck found"`
-	Nodes      List[Applied]     `json:"nodes" nullable:"false" doc:"Nodes that have it in what they serve"`
-	Missing    List[string]      `json:"missing,omitempty" nullable:"false" doc:"Nodes whose measurements could not be read, and are in neither curve nor verdict; only of one drill"`
-	Curve      List[DrillPoint]  `json:"curve,omitempty" nullable:"false" doc:"Share of answers and arrivals of the location over time; only of one drill"`
-	Arrivals   *Arrivals         `json:"arrivals,omitempty" doc:"Only of one drill"`
+	Findings   List[Finding]     `json:"findings" nullable:"false" doc:"Findings of the checks that ran before the drill"`
+	Nodes      List[Applied]     `json:"nodes" nullable:"false" doc:"Nodes that have applied the drill"`
+	Missing    List[string]      `json:"missing,omitempty" nullable:"false" doc:"Nodes whose measurements could not be read, and are missing from the curve and the result. Not included in lists"`
+	Curve      List[DrillPoint]  `json:"curve,omitempty" nullable:"false" doc:"The location's share of DNS answers and requests over time. Not included in lists"`
+	Arrivals   *Arrivals         `json:"arrivals,omitempty" doc:"Traffic that still reached the location. Not included in lists"`
 	Verdict    string            `json:"verdict,omitempty" enum:"met,not_met,not_measurable" doc:"Result of the hypothesis, once the drill has ended"`
 
 	Provisional      bool         `json:"provisional,omitempty" doc:"The drill has just ended, and requests in progress can still change the result"`
@@ -79,10 +79,10 @@ type SignalState struct {
 
 // DrillPoint is one step of a drill's curve.
 type DrillPoint struct {
-	Second   float64 `json:"second" doc:"Since the start; negative before"`
-	Answers  float64 `json:"answers" minimum:"0" maximum:"1" doc:"Share of the answers that name the location"`
-	Arrivals float64 `json:"arrivals" minimum:"0" maximum:"1" doc:"Share of the requests that arrive there"`
-	Errors   uint64  `json:"errors" doc:"Requests failed since the point before, in all locations"`
+	Second   float64 `json:"second" doc:"Seconds since the drill started. Negative values are before the start"`
+	Answers  float64 `json:"answers" minimum:"0" maximum:"1" doc:"Share of DNS answers that contain the location"`
+	Arrivals float64 `json:"arrivals" minimum:"0" maximum:"1" doc:"Share of requests that arrive at the location"`
+	Errors   uint64  `json:"errors" doc:"Number of requests that failed in any location since the previous point"`
 }
 
 // Drills lists drills, newest first.
@@ -96,9 +96,9 @@ type DrillSchedule struct {
 	Name     string     `json:"name"`
 	Location string     `json:"location"`
 	Mode     string     `json:"mode" enum:"drain,loss,outage"`
-	Window   string     `json:"window" doc:"For people" example:"Tue 10:00 to 11:00 Europe/Berlin"`
+	Window   string     `json:"window" doc:"Description of the time window" example:"Tue 10:00 to 11:00 Europe/Berlin"`
 	Next     *time.Time `json:"next,omitempty"`
-	Blocked  string     `json:"blocked,omitempty" doc:"Why the next one will not start"`
+	Blocked  string     `json:"blocked,omitempty" doc:"Reason that the next drill will not start"`
 }
 
 // DrillReport is a report as a document.

@@ -78,18 +78,18 @@ func (e *Error) Error() string { return e.Detail }
 // Fault is a problem document (RFC 9457), the body of every error answer.
 type Fault struct {
 	Type   string           `json:"type" format:"uri-reference" doc:"URI of the kind of problem" example:"about:blank"`
-	Title  string           `json:"title" doc:"Summary of the kind"`
+	Title  string           `json:"title" doc:"Short description of the kind of error"`
 	Status int              `json:"status" minimum:"400" maximum:"599"`
-	Detail string           `json:"detail" doc:"What is wrong with this request, for people"`
-	Code   Kind             `json:"code" doc:"The kind, in snake_case" example:"not_found"`
-	Errors List[FaultField] `json:"errors,omitempty" nullable:"false" doc:"The single findings, where there are several"`
+	Detail string           `json:"detail" doc:"Description of this error"`
+	Code   Kind             `json:"code" doc:"Stable name of the kind of error" example:"not_found"`
+	Errors List[FaultField] `json:"errors,omitempty" nullable:"false" doc:"Individual errors, if there are several"`
 }
 
 // FaultField is one finding about a request.
 type FaultField struct {
-	Location string `json:"location,omitempty" doc:"Where, such as query.client"`
+	Location string `json:"location,omitempty" doc:"Position of the error in the request, such as query.client"`
 	Message  string `json:"message"`
-	Value    any    `json:"value,omitempty" doc:"What was given"`
+	Value    any    `json:"value,omitempty" doc:"Invalid value"`
 }
 
 // GetStatus returns the HTTP status.

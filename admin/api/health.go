@@ -4,64 +4,64 @@ import "time"
 
 // Health is the health of all targets, according to this node.
 type Health struct {
-	Node     string             `json:"node" doc:"Node that answers"`
+	Node     string             `json:"node" doc:"Node that handled this request"`
 	Location string             `json:"location,omitempty" doc:"Location of that node"`
-	Prober   Prober             `json:"prober" doc:"Whether this node trusts its own bad news"`
-	Targets  List[TargetHealth] `json:"targets" nullable:"false" doc:"Targets that match the request, by id"`
-	Total    int                `json:"total" doc:"Targets that match, also those beyond limit"`
+	Prober   Prober             `json:"prober" doc:"State of this node's prober"`
+	Targets  List[TargetHealth] `json:"targets" nullable:"false" doc:"Matching targets, sorted by ID"`
+	Total    int                `json:"total" doc:"Number of matching targets, including those beyond the limit"`
 }
 
 // Prober is the state of this node's own probing.
 type Prober struct {
-	State      string          `json:"state" enum:"probing,abstaining,off" doc:"abstaining: most targets and the references fail at once, so verdicts are held"`
-	Reason     string          `json:"reason,omitempty" doc:"Why the prober abstains"`
-	References List[Reference] `json:"references" nullable:"false" doc:"What must answer for this node to trust its own bad news"`
+	State      string          `json:"state" enum:"probing,abstaining,off" doc:"State of the prober. It abstains from voting while most targets and all references fail at the same time"`
+	Reason     string          `json:"reason,omitempty" doc:"Reason that the prober abstains"`
+	References List[Reference] `json:"references" nullable:"false" doc:"Addresses that this node checks to verify its own network"`
 }
 
 // Reference is one address a prober checks itself against.
 type Reference struct {
 	Address  string `json:"address" example:"192.0.2.53:53"`
-	Answered bool   `json:"answered" doc:"Whether it answered when last asked"`
+	Answered bool   `json:"answered" doc:"Whether the reference responded to the last check"`
 }
 
 // TargetHealth is the health of one target: one check of one address.
 type TargetHealth struct {
-	ID       string `json:"id" doc:"Stable identity" example:"shop/us"`
+	ID       string `json:"id" doc:"Stable ID of the target" example:"shop/us"`
 	Profile  string `json:"profile,omitempty" doc:"Profile whose monitor settings are used"`
-	Endpoint string `json:"endpoint,omitempty" doc:"Endpoint that stands and falls with the target"`
-	Location string `json:"location,omitempty" doc:"Location, when the target is one of our gateways"`
+	Endpoint string `json:"endpoint,omitempty" doc:"Endpoint whose health depends on this target"`
+	Location string `json:"location,omitempty" doc:"Location of the target, if it is a gateway"`
 	Host     string `json:"host,omitempty" doc:"Host name that is looked up"`
 	Address  string `json:"address,omitempty" doc:"Address that is probed, or was probed last"`
-	Check    string `json:"check" doc:"What is asked" example:"HTTPS :443/status"`
+	Check    string `json:"check" doc:"Protocol, port and path of the probe" example:"HTTPS :443/status"`
 
-	Verdict string    `json:"verdict" enum:"unchecked,up,down" doc:"What holds now, over all observers"`
-	Reason  string    `json:"reason" doc:"Cause in one word" example:"timeout_connect"`
-	Detail  string    `json:"detail,omitempty" doc:"Cause in full" example:"connecting to 198.51.100.20:443: timed out after 5 s"`
-	Since   time.Time `json:"since" doc:"When the verdict was reached"`
-	Warm    bool      `json:"warm,omitempty" doc:"The verdict was read from disk and no probe has confirmed it yet"`
+	Verdict string    `json:"verdict" enum:"unchecked,up,down" doc:"Health status, as decided by all observers"`
+	Reason  string    `json:"reason" doc:"Short code for the cause" example:"timeout_connect"`
+	Detail  string    `json:"detail,omitempty" doc:"Description of the cause" example:"connecting to 198.51.100.20:443: timed out after 5 s"`
+	Since   time.Time `json:"since" doc:"Time at which the health status changed"`
+	Warm    bool      `json:"warm,omitempty" doc:"Whether the health status was restored from disk and has not been confirmed by a probe yet"`
 
-	AwaitsRelease bool `json:"awaitsRelease,omitempty" doc:"failback: manual, and the target has recovered"`
+	AwaitsRelease bool `json:"awaitsRelease,omitempty" doc:"Whether the target has recovered and is waiting for a manual release (failback: manual)"`
 
 	Monitor    MonitorConfig `json:"monitorConfig"`
-	LastProbe  *Probe        `json:"lastProbe,omitempty" doc:"Last probe of this node"`
-	LastChange *Incident     `json:"lastChange,omitempty" doc:"Timeline of the last change of the verdict"`
-	Votes      List[Vote]    `json:"votes" nullable:"false" doc:"What each observing location says"`
+	LastProbe  *Probe        `json:"lastProbe,omitempty" doc:"Last probe from this node"`
+	LastChange *Incident     `json:"lastChange,omitempty" doc:"Timeline of the last change in health status"`
+	Votes      List[Vote]    `json:"votes" nullable:"false" doc:"Vote of each observing location"`
 }
 
 // Vote is one location's vote on a target.
 type Vote struct {
 	Location string     `json:"location"`
 	Verdict  string     `json:"verdict" enum:"unchecked,up,down,abstains,silent"`
-	At       *time.Time `json:"at,omitempty" doc:"When it was last seen"`
+	At       *time.Time `json:"at,omitempty" doc:"Time of the observation"`
 }
 
 // Probe is the outcome of one probe.
 type Probe struct {
-	At      time.Time `json:"at" doc:"When the probe started"`
+	At      time.Time `json:"at" doc:"Start time of the probe"`
 	OK      bool      `json:"ok"`
-	Reason  string    `json:"reason" doc:"Cause in one word; ok on success" example:"status"`
+	Reason  string    `json:"reason" doc:"Short code for the cause, or ok" example:"status"`
 	Detail  string    `json:"detail,omitempty"`
-	Status  int       `json:"status,omitempty" doc:"HTTP status, when there was one" example:"503"`
+	Status  int       `json:"status,omitempty" doc:"HTTP status, if there was a response" example:"503"`
 	TotalMs float64   `json:"totalMs" doc:"Duration of the whole probe"`
 }
 
@@ -71,19 +71,19 @@ type Incident struct {
 	From               string       `json:"from" enum:"unchecked,up,down"`
 	To                 string       `json:"to" enum:"unchecked,up,down"`
 	Reason             string       `json:"reason"`
-	FirstProbe         *time.Time   `json:"firstProbe,omitempty" doc:"First probe that saw it: the first failed one, or the first good one"`
-	Verdict            time.Time    `json:"verdict" doc:"When the verdict changed"`
-	FirstChangedAnswer *time.Time   `json:"firstChangedAnswer,omitempty" doc:"When this node published the first answer that differs; absent when no answer differs"`
-	CachesExpire       *time.Time   `json:"cachesExpire,omitempty" doc:"When the last cached old answer has expired: firstChangedAnswer and the largest TTL of the profiles concerned"`
+	FirstProbe         *time.Time   `json:"firstProbe,omitempty" doc:"Time of the first probe that detected the change"`
+	Verdict            time.Time    `json:"verdict" doc:"Time at which the health status changed"`
+	FirstChangedAnswer *time.Time   `json:"firstChangedAnswer,omitempty" doc:"Time at which this node's DNS answers changed. Absent if they did not change"`
+	CachesExpire       *time.Time   `json:"cachesExpire,omitempty" doc:"Time by which all cached copies of the old answer have expired"`
 	Profiles           List[string] `json:"profiles" nullable:"false" doc:"Profiles whose answers changed"`
 }
 
 // Released is what releasing a target did.
 type Released struct {
 	Target  string `json:"target"`
-	Node    string `json:"node" doc:"Node whose prober released it"`
-	Outcome string `json:"outcome" enum:"up,waiting,unchanged" doc:"up: it came back at once; waiting: it comes back as soon as its probes succeed; unchanged: it was not down"`
-	Text    string `json:"text" doc:"The outcome for people"`
+	Node    string `json:"node" doc:"Node whose prober released the target"`
+	Outcome string `json:"outcome" enum:"up,waiting,unchanged" doc:"Effect of the release. up means that the target is up again, waiting that it will be once its probes succeed, and unchanged that it was not down"`
+	Text    string `json:"text" doc:"The result as a sentence"`
 }
 
 // ProbeReport describes one probe made on demand, with the bytes exchanged
@@ -96,9 +96,9 @@ type ProbeReport struct {
 	Request string       `json:"request,omitempty" doc:"Request line and headers as sent"`
 	TLS     *TLSInfo     `json:"tls,omitempty"`
 	Header  List[string] `json:"header" nullable:"false" doc:"Status line and header lines received"`
-	Body    string       `json:"body,omitempty" doc:"First 512 bytes of the body, not UTF-8 replaced"`
+	Body    string       `json:"body,omitempty" doc:"First 512 bytes of the response body. Invalid UTF-8 is replaced"`
 	Phases  Phases       `json:"phases"`
-	Text    string       `json:"text" doc:"The whole report for people"`
+	Text    string       `json:"text" doc:"The whole report as readable text"`
 }
 
 // Phases are the durations of a probe's steps; absent steps were not reached.
@@ -119,25 +119,25 @@ type TLSInfo struct {
 	Names      List[string] `json:"names" nullable:"false" doc:"Subject alternative names"`
 	NotBefore  *time.Time   `json:"notBefore,omitempty"`
 	NotAfter   *time.Time   `json:"notAfter,omitempty"`
-	Verified   bool         `json:"verified" doc:"Whether chain and name were found good"`
-	Error      string       `json:"error,omitempty" doc:"Why not"`
+	Verified   bool         `json:"verified" doc:"Whether the certificate chain and name are valid"`
+	Error      string       `json:"error,omitempty" doc:"Reason that verification failed"`
 }
 
 // Matrix has every observing location's result for every target, and
 // conclusions about rows and columns.
 type Matrix struct {
-	Observers List[Observer]     `json:"observers" nullable:"false" doc:"Locations that probe, by id"`
-	Targets   List[MatrixTarget] `json:"targets" nullable:"false" doc:"Targets that match the request, by id"`
-	Total     int                `json:"total" doc:"Targets that match, also those beyond limit"`
+	Observers List[Observer]     `json:"observers" nullable:"false" doc:"Locations that probe, sorted by ID"`
+	Targets   List[MatrixTarget] `json:"targets" nullable:"false" doc:"Matching targets, sorted by ID"`
+	Total     int                `json:"total" doc:"Number of matching targets, including those beyond the limit"`
 }
 
 // Observer is one location that probes.
 type Observer struct {
 	Location   string       `json:"location"`
-	Nodes      List[string] `json:"nodes" nullable:"false" doc:"Names of its probing nodes"`
+	Nodes      List[string] `json:"nodes" nullable:"false" doc:"Names of the location's probing nodes"`
 	State      string       `json:"state" enum:"voting,abstaining,silent"`
 	Reason     string       `json:"reason,omitempty"`
-	Conclusion string       `json:"conclusion" enum:"ok,observer_cut_off" doc:"observer_cut_off: it finds down most of what others find up"`
+	Conclusion string       `json:"conclusion" enum:"ok,observer_cut_off" doc:"observer_cut_off if the location cannot reach most of the targets that the others can"`
 	Text       string       `json:"text,omitempty"`
 }
 
@@ -145,17 +145,17 @@ type Observer struct {
 type MatrixTarget struct {
 	ID         string     `json:"id" example:"shop/us"`
 	Verdict    string     `json:"verdict" enum:"unchecked,up,down"`
-	Forced     bool       `json:"forced,omitempty" doc:"Whether an operator's verdict counts"`
-	Conclusion string     `json:"conclusion" enum:"ok,target_down,path_broken,unknown" doc:"path_broken: some observers reach it and some do not"`
+	Forced     bool       `json:"forced,omitempty" doc:"Whether an operator has forced the health status"`
+	Conclusion string     `json:"conclusion" enum:"ok,target_down,path_broken,unknown" doc:"Conclusion from the votes. path_broken means that some observers reach the target and others do not"`
 	Text       string     `json:"text,omitempty"`
-	Cells      List[Cell] `json:"cells" nullable:"false" doc:"One for each observer that looks at it"`
+	Cells      List[Cell] `json:"cells" nullable:"false" doc:"Result from each location that probes the target"`
 }
 
 // Cell is one observer's result for one target.
 type Cell struct {
-	Observer string   `json:"observer" doc:"Id of the location"`
+	Observer string   `json:"observer" doc:"ID of the observing location"`
 	Verdict  string   `json:"verdict" enum:"unchecked,up,down,abstains,silent"`
 	Reason   string   `json:"reason,omitempty" example:"timeout_connect"`
-	AgeMs    *float64 `json:"ageMs,omitempty" doc:"Since it was last seen; absent where it never was"`
-	Fresh    bool     `json:"fresh" doc:"Whether it counts in the quorum"`
+	AgeMs    *float64 `json:"ageMs,omitempty" doc:"Age of the observation. Absent if there is none"`
+	Fresh    bool     `json:"fresh" doc:"Whether the observation is recent enough to count towards the quorum"`
 }

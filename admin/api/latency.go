@@ -26,7 +26,7 @@ type Latency struct {
 	UncomparedShare float64 `json:"uncomparedShare" doc:"Traffic without enough samples for both its default location and another one"`
 	FixedShare      float64 `json:"fixedShare" doc:"Traffic that geo.latency or geo.overrides covers, which learning never moves"`
 
-	Locations      List[LatencyLocation] `json:"locations" nullable:"false" doc:"In plan order"`
+	Locations      List[LatencyLocation] `json:"locations" nullable:"false" doc:"Measurements for each location, in plan order"`
 	Countries      List[LatencyCountry]  `json:"countries" nullable:"false" doc:"Measured countries by traffic, followed by estimated ones by code"`
 	CountrySavings List[LatencySaving]   `json:"countrySavings" nullable:"false" doc:"The ten largest savings by country, weighted by traffic"`
 	NetworkSavings List[LatencySaving]   `json:"networkSavings" nullable:"false" doc:"The ten largest savings by network, weighted by traffic"`
@@ -97,7 +97,7 @@ type LatencyEntry struct {
 	Explore string            `json:"explore,omitempty" doc:"Location that gets a small share of the answers so that it can be measured"`
 	Fixed   bool              `json:"fixed" doc:"Whether geo.latency or geo.overrides covers these clients"`
 	Traffic float64           `json:"samplesPerHour" doc:"Recent rate of samples"`
-	Times   List[LatencyTime] `json:"times" nullable:"false" doc:"The fastest first"`
+	Times   List[LatencyTime] `json:"times" nullable:"false" doc:"Round-trip time to each location, fastest first"`
 }
 
 // LatencyTime is the measured round-trip time to a location.

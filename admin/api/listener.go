@@ -8,12 +8,12 @@ type Listener struct {
 	Name         string              `json:"name" example:"mqtt"`
 	Protocol     string              `json:"protocol" enum:"TCP,UDP"`
 	Port         int                 `json:"port" example:"8883"`
-	TLS          string              `json:"tls,omitempty" enum:"terminate,passthrough" doc:"Absent: octets are passed on as they come"`
-	Backend      string              `json:"backend,omitempty" doc:"Backend or pool that gets the clients without a route; absent: they are refused" example:"brokers"`
+	TLS          string              `json:"tls,omitempty" enum:"terminate,passthrough" doc:"TLS mode. Absent if bytes are forwarded unchanged"`
+	Backend      string              `json:"backend,omitempty" doc:"Backend or pool for connections that match no route. If it is absent, those connections are refused" example:"brokers"`
 	Routes       List[ListenerRoute] `json:"routes" nullable:"false"`
-	IdleSeconds  float64             `json:"idleSeconds" doc:"How long a client may be idle"`
-	DrainSeconds float64             `json:"drainSeconds" doc:"How long open connections stay after their location was disabled"`
-	Nodes        List[ListenerState] `json:"nodes" nullable:"false" doc:"Each gateway that has it, by location and name; of nodes not seen lately, their last report"`
+	IdleSeconds  float64             `json:"idleSeconds" doc:"Idle timeout"`
+	DrainSeconds float64             `json:"drainSeconds" doc:"Time for which open connections continue after their location is disabled"`
+	Nodes        List[ListenerState] `json:"nodes" nullable:"false" doc:"State at each gateway, sorted by location and name. For an unreachable gateway, this is its last report"`
 }
 
 // ListenerRoute is what gets the clients that ask for some server names.
@@ -26,14 +26,14 @@ type ListenerRoute struct {
 // the node.
 type ListenerState struct {
 	Node      string                `json:"node" doc:"Name of the node"`
-	Location  string                `json:"location" doc:"Id of its location"`
-	At        time.Time             `json:"at" doc:"When it was so"`
+	Location  string                `json:"location" doc:"ID of the node's location"`
+	At        time.Time             `json:"at" doc:"Time of the report"`
 	Addresses List[ListenerAddress] `json:"addresses" nullable:"false"`
-	Open      int                   `json:"open" doc:"Connections or UDP sessions now"`
-	Outcomes  map[string]uint64     `json:"outcomes" doc:"Those that have ended: here, relayed to another location, relayed_in from one, refused, check (a load balancer looked whether the port is open)"`
-	Reasons   map[string]uint64     `json:"reasons" doc:"Why some were refused or cut off"`
-	Received  int64                 `json:"receivedBytes" doc:"From clients"`
-	Sent      int64                 `json:"sentBytes" doc:"To clients"`
+	Open      int                   `json:"open" doc:"Number of open connections or UDP sessions"`
+	Outcomes  map[string]uint64     `json:"outcomes" doc:"Number of finished connections by outcome: here (served locally), relayed, relayed_in (received from another location), refused, or check (a load balancer's port check)"`
+	Reasons   map[string]uint64     `json:"reasons" doc:"Number of refused or aborted connections by reason"`
+	Received  int64                 `json:"receivedBytes" doc:"Bytes received from clients"`
+	Sent      int64                 `json:"sentBytes" doc:"Bytes sent to clients"`
 }
 
 // ListenerAddress is an address of a listener.
@@ -41,7 +41,7 @@ type ListenerAddress struct {
 	Address string     `json:"address" example:"0.0.0.0:8883"`
 	Bound   bool       `json:"bound"`
 	Since   *time.Time `json:"since,omitempty"`
-	Problem string     `json:"problem,omitempty" doc:"Why it is not bound; it is tried again" example:"bind: address already in use"`
+	Problem string     `json:"problem,omitempty" doc:"Reason that the port is not bound. The gateway keeps retrying" example:"bind: address already in use"`
 }
 
 // Listeners is a list of listeners.

@@ -6,11 +6,11 @@ import "time"
 type Notification struct {
 	Name      string       `json:"name"`
 	Type      string       `json:"type" enum:"Slack,Teams,PagerDuty,Webhook"`
-	Events    List[string] `json:"events" nullable:"false" doc:"What it is notified of" example:"[\"verdicts\"]"`
-	Locations List[string] `json:"locations,omitempty" nullable:"false" doc:"Ids of the locations it is notified of; absent: all"`
-	Waiting   int          `json:"waiting" doc:"Messages that it does not have yet"`
-	Since     *time.Time   `json:"failingSince,omitempty" doc:"Since when it accepts none"`
-	Error     string       `json:"error,omitempty" doc:"Of the last attempt"`
+	Events    List[string] `json:"events" nullable:"false" doc:"Kinds of event that the receiver gets" example:"[\"verdicts\"]"`
+	Locations List[string] `json:"locations,omitempty" nullable:"false" doc:"IDs of the locations that the receiver gets events for. Absent if it gets all"`
+	Waiting   int          `json:"waiting" doc:"Number of queued messages"`
+	Since     *time.Time   `json:"failingSince,omitempty" doc:"Time since which delivery has been failing"`
+	Error     string       `json:"error,omitempty" doc:"Error of the last attempt"`
 
 	Dropped *DroppedNotifications `json:"dropped,omitempty" doc:"Undelivered messages. Shown until 24 hours after the last one, or until a test message is accepted"`
 }
@@ -31,7 +31,7 @@ type Notifications struct {
 // NotificationTest is what became of a test message.
 type NotificationTest struct {
 	Name     string `json:"name"`
-	Node     string `json:"node" doc:"Name of the node that sent it"`
+	Node     string `json:"node" doc:"Name of the node that sent the message"`
 	Accepted bool   `json:"accepted"`
-	Answer   string `json:"answer" doc:"Start of the receiver's answer, or why there is none" example:"200 OK: ok"`
+	Answer   string `json:"answer" doc:"Start of the receiver's response, or the error if there was none" example:"200 OK: ok"`
 }

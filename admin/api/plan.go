@@ -4,37 +4,37 @@ import "time"
 
 // PlanVersion names one plan.
 type PlanVersion struct {
-	Term uint64 `json:"term" doc:"Raised by each promotion of another writer; 0: provisional"`
+	Term uint64 `json:"term" doc:"Term, which increases with each promotion. It is 0 for a provisional plan"`
 	Seq  uint64 `json:"seq" doc:"SOA serial of the zone. It rises with each plan, and jumps at a promotion"`
-	Hash string `json:"hash" doc:"SHA-256 over document and files, hexadecimal"`
-	Text string `json:"text" doc:"term.seq.hash12, also the ETag" example:"1.42.0123456789ab"`
+	Hash string `json:"hash" doc:"SHA-256 of the service document and its files, in hexadecimal"`
+	Text string `json:"text" doc:"The version as term.seq.hash12. This is also the ETag" example:"1.42.0123456789ab"`
 }
 
 // PlanState is the plan of the cluster.
 type PlanState struct {
-	Version     PlanVersion         `json:"version" doc:"What this node serves"`
-	Source      string              `json:"planSource" enum:"file,api" doc:"Where plans come from: a file of the writer, or this API"`
-	File        string              `json:"file,omitempty" doc:"The writer's file, with planSource file"`
+	Version     PlanVersion         `json:"version" doc:"Version that is active on this node"`
+	Source      string              `json:"planSource" enum:"file,api" doc:"Source of plans: a file on the primary, or this API"`
+	File        string              `json:"file,omitempty" doc:"Path of the service document on the primary, if planSource is file"`
 	Writer      PlanWriter          `json:"writer"`
 	At          *time.Time          `json:"committedAt,omitempty"`
 	By          string              `json:"by,omitempty"`
 	Reason      string              `json:"reason,omitempty"`
-	Provisional bool                `json:"provisional,omitempty" doc:"Read from a file by a node that is not the writer; replaced by any plan of a writer"`
-	Fork        bool                `json:"fork,omitempty" doc:"Two plans of one version were seen: the one with the greater hash is kept everywhere"`
-	Held        *PlanHeld           `json:"held,omitempty" doc:"A newer plan that is held back"`
-	Rejected    *PlanRejected       `json:"rejected,omitempty" doc:"A newer document in the file that cannot be used; the last good plan serves"`
-	Nodes       List[PlanNode]      `json:"nodes" nullable:"false" doc:"What each registered node serves"`
-	Schedules   List[DrillSchedule] `json:"schedules" nullable:"false" doc:"Drills that start by themselves"`
+	Provisional bool                `json:"provisional,omitempty" doc:"Whether the plan was read from a file by a node other than the primary. Any plan from the primary replaces it"`
+	Fork        bool                `json:"fork,omitempty" doc:"Set if two different plans had the same version. All nodes keep the one with the greater hash"`
+	Held        *PlanHeld           `json:"held,omitempty" doc:"Newer plan that has not been applied"`
+	Rejected    *PlanRejected       `json:"rejected,omitempty" doc:"Newer service document that is invalid. The previous plan stays active"`
+	Nodes       List[PlanNode]      `json:"nodes" nullable:"false" doc:"Plan version of each registered node"`
+	Schedules   List[DrillSchedule] `json:"schedules" nullable:"false" doc:"Scheduled drills"`
 }
 
 // PlanWriter is the one node that may write the plan.
 type PlanWriter struct {
-	Node      string `json:"node,omitempty" doc:"Id; absent where nobody may"`
+	Node      string `json:"node,omitempty" doc:"ID of the primary. Absent if no node is eligible"`
 	Name      string `json:"name,omitempty"`
 	Location  string `json:"location,omitempty"`
-	Here      bool   `json:"here" doc:"Whether it is the node that answers"`
+	Here      bool   `json:"here" doc:"Whether this is the node that handled the request"`
 	Reachable bool   `json:"reachable"`
-	Why       string `json:"why" doc:"Why it is the writer, or cannot be reached, for people"`
+	Why       string `json:"why" doc:"Explanation of why this node is the primary, or why it is unreachable"`
 }
 
 // PlanHeld is a plan that was proposed and is not in service.
@@ -42,16 +42,16 @@ type PlanHeld struct {
 	Version  *PlanVersion      `json:"version,omitempty"`
 	Since    time.Time         `json:"since"`
 	Why      string            `json:"why"`
-	Problems List[PlanRefusal] `json:"problems" nullable:"false" doc:"Nodes that cannot compile it"`
-	Rules    List[string]      `json:"rules" nullable:"false" doc:"Safety rules that hold it"`
+	Problems List[PlanRefusal] `json:"problems" nullable:"false" doc:"Errors from nodes that cannot compile the plan"`
+	Rules    List[string]      `json:"rules" nullable:"false" doc:"Safety checks that hold the plan"`
 }
 
 // PlanRejected is a service document that cannot be used.
 type PlanRejected struct {
-	Node  string    `json:"node" doc:"Name of the node whose file it is"`
+	Node  string    `json:"node" doc:"Name of the node that has the file"`
 	File  string    `json:"file"`
-	Since time.Time `json:"since" doc:"No newer document could be used from then on"`
-	Why   string    `json:"why" doc:"What is wrong, with file, line and column; of another node's file the beginning"`
+	Since time.Time `json:"since" doc:"Time since which the document has been invalid"`
+	Why   string    `json:"why" doc:"The errors, with file, line and column. They are truncated if the file is on another node"`
 }
 
 // PlanNode is the plan in service at one node.
@@ -59,10 +59,10 @@ type PlanNode struct {
 	Node      string       `json:"node"`
 	Name      string       `json:"name"`
 	Location  string       `json:"location,omitempty"`
-	Version   *PlanVersion `json:"version,omitempty" doc:"Absent where the node serves none, or was never seen"`
-	Current   bool         `json:"current" doc:"Whether it is the newest plan"`
+	Version   *PlanVersion `json:"version,omitempty" doc:"Version that is active on the node. Absent if it has no plan or has never reported one"`
+	Current   bool         `json:"current" doc:"Whether that is the newest version"`
 	Reachable bool         `json:"reachable"`
-	Refusal   *PlanRefusal `json:"refusal,omitempty" doc:"Why it serves no newer one"`
+	Refusal   *PlanRefusal `json:"refusal,omitempty" doc:"Reason that the node has not applied a newer version"`
 	LastSeen  *time.Time   `json:"heardAt,omitempty"`
 }
 
@@ -85,27 +85,27 @@ type PlanProblem struct {
 
 // Bundle is a whole plan: the service document and the files it names.
 type Bundle struct {
-	Version  *PlanVersion `json:"version,omitempty" doc:"Ignored when it is sent"`
-	Document string       `json:"document" minLength:"1" doc:"The service document: YAML or JSON when it is sent, canonical JSON when it is read"`
-	Name     string       `json:"name,omitempty" maxLength:"255" doc:"Name of the document's file, for the problems found in it" example:"service.yaml"`
+	Version  *PlanVersion `json:"version,omitempty" doc:"Version of the plan. It is ignored in requests"`
+	Document string       `json:"document" minLength:"1" doc:"The service document. Requests can use YAML or JSON, and responses use canonical JSON"`
+	Name     string       `json:"name,omitempty" maxLength:"255" doc:"File name to use in error messages" example:"service.yaml"`
 	Files    List[File]   `json:"files,omitempty" nullable:"false" maxItems:"10000"`
 }
 
 // File is one file a plan names.
 type File struct {
-	Path   string `json:"path" minLength:"1" maxLength:"512" doc:"Relative, with slashes, inside the document's folder"`
-	SHA256 string `json:"sha256,omitempty" doc:"Hexadecimal; ignored when it is sent"`
+	Path   string `json:"path" minLength:"1" maxLength:"512" doc:"Path relative to the service document's directory, with forward slashes"`
+	SHA256 string `json:"sha256,omitempty" doc:"SHA-256 in hexadecimal. It is ignored in requests"`
 	Data   []byte `json:"data" doc:"Base64"`
 }
 
 // PlanCheck is what compiling a plan found.
 type PlanCheck struct {
 	OK       bool                `json:"ok"`
-	Version  *PlanVersion        `json:"version,omitempty" doc:"What it would be"`
-	Problems List[PlanProblem]   `json:"problems" nullable:"false" doc:"Errors and warnings, of the node that was asked"`
-	Nodes    List[PlanRefusal]   `json:"nodes" nullable:"false" doc:"Other nodes that cannot compile it"`
-	Rules    List[string]        `json:"rules" nullable:"false" doc:"Safety rules that would hold it, and why"`
-	Hidden   List[HiddenSetting] `json:"hidden" nullable:"false" doc:"Values of operators that hide what the plan says"`
+	Version  *PlanVersion        `json:"version,omitempty" doc:"Version that the plan would get"`
+	Problems List[PlanProblem]   `json:"problems" nullable:"false" doc:"Errors and warnings from this node"`
+	Nodes    List[PlanRefusal]   `json:"nodes" nullable:"false" doc:"Other nodes that cannot compile the plan"`
+	Rules    List[string]        `json:"rules" nullable:"false" doc:"Safety checks that would hold the plan"`
+	Hidden   List[HiddenSetting] `json:"hidden" nullable:"false" doc:"Overrides that would take precedence over settings in the plan"`
 	Answers  *AnswerChanges      `json:"answers,omitempty"`
 }
 
@@ -123,9 +123,9 @@ type PlanEntry struct {
 	At      time.Time   `json:"committedAt"`
 	By      string      `json:"by,omitempty"`
 	Reason  string      `json:"reason,omitempty"`
-	Writer  string      `json:"writer,omitempty" doc:"Name of the node that wrote it"`
-	Serving bool        `json:"serving" doc:"Whether this node serves it"`
-	Bytes   int         `json:"bytes" doc:"Size of document and files"`
+	Writer  string      `json:"writer,omitempty" doc:"Name of the primary that published the plan"`
+	Serving bool        `json:"serving" doc:"Whether the plan is active on this node"`
+	Bytes   int         `json:"bytes" doc:"Size of the service document and its files"`
 
 	Parent     *PlanVersion `json:"parent,omitempty" doc:"The plan that this one replaced; absent for the first plan and for plans written by earlier releases"`
 	Superseded bool         `json:"superseded,omitempty" doc:"Whether the plan was accepted and then dropped, because a promoted node continued from an earlier plan"`
@@ -142,14 +142,14 @@ type PlanDiff struct {
 	From     PlanVersion   `json:"from"`
 	To       PlanVersion   `json:"to"`
 	Answers  AnswerChanges `json:"answers"`
-	Document string        `json:"document" doc:"Unified difference of the documents, and of the names and sums of the files"`
+	Document string        `json:"document" doc:"Unified diff of the service documents, and of the names and checksums of their files"`
 }
 
 // PlanOrder replaces the plan.
 type PlanOrder struct {
 	Plan   Bundle       `json:"plan"`
 	Reason string       `json:"reason,omitempty" maxLength:"1024"`
-	Bypass List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8" doc:"Safety rules that shall not hold it; needs a reason"`
+	Bypass List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8" doc:"Safety checks to skip. Requires a reason"`
 }
 
 // RollbackOrder makes an older plan the newest.

@@ -8,7 +8,7 @@ type TextRecord struct {
 	Text    string    `json:"text"`
 	TTL     int       `json:"ttl" doc:"Seconds"`
 	Expires time.Time `json:"expiresAt"`
-	By      string    `json:"by" doc:"Who set it"`
+	By      string    `json:"by" doc:"Caller who set the record"`
 }
 
 // TextRecords lists records by name.
@@ -18,9 +18,9 @@ type TextRecords struct {
 
 // RecordOrder sets a TXT record.
 type RecordOrder struct {
-	Text   string `json:"text" maxLength:"1024" doc:"At most 1024 octets. Others at the name stay"`
-	For    string `json:"for,omitempty" maxLength:"32" doc:"How long it is answered, 1s to 7 days; an hour without"`
-	TTL    *int   `json:"ttl,omitempty" minimum:"0" maximum:"86400" doc:"Seconds that resolvers may keep it; 60 without"`
+	Text   string `json:"text" maxLength:"1024" doc:"Text of the record, up to 1024 bytes. Other records at the same name are not affected"`
+	For    string `json:"for,omitempty" maxLength:"32" doc:"Lifetime of the record, from 1s to 7 days. The default is one hour"`
+	TTL    *int   `json:"ttl,omitempty" minimum:"0" maximum:"86400" doc:"TTL in seconds. The default is 60"`
 	Reason string `json:"reason,omitempty" maxLength:"1024"`
 }
 

@@ -25,24 +25,24 @@ type ResolveRequest struct {
 
 // ResolveResult is the answer that a client would get, and why.
 type ResolveResult struct {
-	Name     string `json:"name" doc:"Name asked for, fully qualified" example:"contoso.gtm.example.com."`
-	Type     string `json:"type" doc:"Question type" example:"A"`
-	Client   string `json:"client,omitempty" doc:"Client network the decision was made for; absent without client subnet" example:"203.0.113.0/24"`
-	Resolver string `json:"resolver,omitempty" doc:"Address the question was taken to come from"`
+	Name     string `json:"name" doc:"Queried name, fully qualified" example:"contoso.gtm.example.com."`
+	Type     string `json:"type" doc:"Query type" example:"A"`
+	Client   string `json:"client,omitempty" doc:"Client subnet that was used for routing. Absent if the query had none" example:"203.0.113.0/24"`
+	Resolver string `json:"resolver,omitempty" doc:"Address of the resolver"`
 
 	Rcode      string       `json:"rcode" doc:"Response code" example:"NOERROR"`
 	Answers    List[Record] `json:"answers" nullable:"false" doc:"Records of the answer section"`
-	TTL        uint32       `json:"ttl" doc:"Seconds the decision may be cached"`
-	Scope      int          `json:"scope" minimum:"0" maximum:"128" doc:"ECS scope prefix length of the answer; 0 where the client does not matter"`
-	Reason     string       `json:"reason" doc:"Why the decision came out as it did" example:"available"`
-	Profile    string       `json:"profile,omitempty" doc:"Profile that decided; absent for static records"`
+	TTL        uint32       `json:"ttl" doc:"TTL of the answer in seconds"`
+	Scope      int          `json:"scope" minimum:"0" maximum:"128" doc:"ECS scope prefix length of the answer. It is 0 if all clients get the same answer"`
+	Reason     string       `json:"reason" doc:"Code for the reason for this answer" example:"available"`
+	Profile    string       `json:"profile,omitempty" doc:"Profile that produced the answer. Absent for static records"`
 	Endpoints  List[string] `json:"endpoints" nullable:"false" doc:"Endpoints behind the answer, as profile/endpoint" example:"[\"contoso/westus2\"]"`
-	Block      string       `json:"block,omitempty" doc:"Block of the client table the client is in" example:"203.0.113.0/24"`
+	Block      string       `json:"block,omitempty" doc:"Network in the location table that contains the client" example:"203.0.113.0/24"`
 	Geo        string       `json:"geo,omitempty" doc:"Geographic code of the client" example:"US-WA"`
-	Generation uint64       `json:"generation" doc:"Generation of the snapshot that decided"`
+	Generation uint64       `json:"generation" doc:"Generation of the routing state that produced the answer"`
 
-	Trace     json.RawMessage `json:"trace,omitempty" doc:"The decision step by step, as routing writes it; only with explain=true"`
-	TraceText string          `json:"traceText,omitempty" doc:"The same for people; only with explain=true"`
+	Trace     json.RawMessage `json:"trace,omitempty" doc:"Steps of the routing decision. Included only with explain=true"`
+	TraceText string          `json:"traceText,omitempty" doc:"The trace as readable text. Included only with explain=true"`
 	Latency   *ResolveLatency `json:"latency,omitempty" doc:"Round-trip times of the client; only with explain=true, if a Performance profile took part in the decision"`
 }
 
@@ -88,10 +88,10 @@ type Record struct {
 // GeoResult is the known location of a client address.
 type GeoResult struct {
 	Address   string       `json:"address"`
-	Unwrapped string       `json:"unwrapped,omitempty" doc:"The address it stands for, when it is v4-mapped, 6to4 or Teredo"`
-	Block     string       `json:"block" doc:"Block of the client table"`
+	Unwrapped string       `json:"unwrapped,omitempty" doc:"IPv4 address that is embedded in an IPv4-mapped, 6to4 or Teredo address"`
+	Block     string       `json:"block" doc:"Network in the location table that contains the address"`
 	Code      string       `json:"code" doc:"Most specific geographic code known" example:"US-WA"`
-	Codes     List[string] `json:"codes" nullable:"false" doc:"Most specific first, up to WORLD" example:"[\"US-WA\",\"US\",\"GEO-NA\",\"WORLD\"]"`
-	Ranking   List[string] `json:"ranking" nullable:"false" doc:"Ids of locations, nearest first"`
-	Source    string       `json:"source,omitempty" doc:"Where the knowledge comes from: a database, an override, the embedded table"`
+	Codes     List[string] `json:"codes" nullable:"false" doc:"Geographic codes of the address, from the most specific to WORLD" example:"[\"US-WA\",\"US\",\"GEO-NA\",\"WORLD\"]"`
+	Ranking   List[string] `json:"ranking" nullable:"false" doc:"Location IDs, nearest first"`
+	Source    string       `json:"source,omitempty" doc:"Source of the position: a database, geo.overrides or the built-in table"`
 }

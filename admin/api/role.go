@@ -18,7 +18,7 @@ func ParseRole(s string) (Role, error) {
 	if r := Role(s); r.rank() > 0 || r == RecordWriter {
 		return r, nil
 	}
-	return "", fmt.Errorf("role %q: want %s, %s, %s or %s", s, Viewer, Operator, Admin, RecordWriter)
+	return "", fmt.Errorf("role %q: must be %s, %s, %s or %s", s, Viewer, Operator, Admin, RecordWriter)
 }
 
 // Allows reports whether the role includes another. No role includes the empty

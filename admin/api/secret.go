@@ -5,12 +5,12 @@ import "time"
 // Secret describes a secret, without its value.
 type Secret struct {
 	Name        string       `json:"name" example:"backend-key"`
-	Kind        string       `json:"kind" doc:"What it is for" example:"value"`
+	Kind        string       `json:"kind" doc:"Kind of secret" example:"value"`
 	Version     int          `json:"version"`
-	Fingerprint string       `json:"fingerprint" doc:"Keyed: equal values have equal fingerprints within one cluster"`
+	Fingerprint string       `json:"fingerprint" doc:"Keyed hash of the value. Equal values have equal fingerprints within one cluster"`
 	Created     time.Time    `json:"createdAt"`
 	By          string       `json:"by"`
-	Used        List[string] `json:"usedBy" nullable:"false" doc:"Where the plan names it"`
+	Used        List[string] `json:"usedBy" nullable:"false" doc:"Places in the plan that refer to the secret"`
 }
 
 // Secrets lists secrets by name.
@@ -28,7 +28,7 @@ type SecretValue struct {
 type Token struct {
 	Name    string       `json:"name" example:"ci"`
 	Role    string       `json:"role" enum:"viewer,operator,admin,record"`
-	Names   List[string] `json:"names,omitempty" nullable:"false" doc:"Names whose records role record may set; absent: any"`
+	Names   List[string] `json:"names,omitempty" nullable:"false" doc:"For the record role, the names at which the token can set records. Absent if it can use any name"`
 	Created time.Time    `json:"createdAt"`
 	By      string       `json:"by"`
 	Expires *time.Time   `json:"expiresAt,omitempty"`
@@ -43,15 +43,15 @@ type Tokens struct {
 type TokenOrder struct {
 	Name   string   `json:"name" minLength:"1" maxLength:"64" pattern:"^[A-Za-z0-9][A-Za-z0-9._-]*$"`
 	Role   string   `json:"role" enum:"viewer,operator,admin,record"`
-	Names  []string `json:"names,omitempty" maxItems:"64" nullable:"false" doc:"Names whose records role record may set, each with all below it; an asterisk stands for any labels, as in _acme-challenge.*. Any name without"`
-	For    string   `json:"for,omitempty" maxLength:"32" doc:"How long it is good, P90D or 2160h; until it is deleted without"`
+	Names  []string `json:"names,omitempty" maxItems:"64" nullable:"false" doc:"For the record role, the names at which the token can set records, including all names below them. An asterisk matches any labels, as in _acme-challenge.*. By default, any name is allowed"`
+	For    string   `json:"for,omitempty" maxLength:"32" doc:"Lifetime of the token, such as P90D or 2160h. By default, it does not expire"`
 	Reason string   `json:"reason,omitempty" maxLength:"1024"`
 }
 
 // NewToken is a token just made.
 type NewToken struct {
 	Token  Token  `json:"token"`
-	Clear  string `json:"clear" doc:"The token itself. It is shown once and stored nowhere"`
+	Clear  string `json:"clear" doc:"The token. It is returned only once and is not stored"`
 	Change Change `json:"change"`
 }
 

@@ -4,34 +4,34 @@ import "time"
 
 // Status is the one-screen summary.
 type Status struct {
-	OK        bool          `json:"ok" doc:"Whether all is well: nothing to report under problems"`
-	Problems  List[Problem] `json:"problems" nullable:"false" doc:"What needs somebody's attention, worst first"`
+	OK        bool          `json:"ok" doc:"Whether the node has no warnings or critical problems"`
+	Problems  List[Problem] `json:"problems" nullable:"false" doc:"Current problems, most serious first"`
 	Node      string        `json:"node"`
 	Location  string        `json:"location,omitempty" doc:"Id"`
-	Display   string        `json:"locationName,omitempty" doc:"As the node file has it" example:"West US 2"`
+	Display   string        `json:"locationName,omitempty" doc:"Name of the location as written in the node file" example:"West US 2"`
 	Roles     List[string]  `json:"roles" nullable:"false"`
-	Version   string        `json:"version" doc:"Version of the program"`
+	Version   string        `json:"version" doc:"Meridian version"`
 	Started   time.Time     `json:"started"`
 	Zone      string        `json:"zone" example:"gtm.example.com."`
-	Serving   bool          `json:"serving" doc:"Whether a plan is served"`
+	Serving   bool          `json:"serving" doc:"Whether the node has an active plan"`
 	Plan      Plan          `json:"plan"`
-	Listeners List[string]  `json:"listeners" nullable:"false" doc:"Sockets, as role network address" example:"[\"dns udp 127.0.0.1:53\"]"`
+	Listeners List[string]  `json:"listeners" nullable:"false" doc:"Open sockets, each written as role, network and address" example:"[\"dns udp 127.0.0.1:53\"]"`
 
-	Profiles  Count `json:"profiles" doc:"bad: serving best effort or nothing"`
-	Endpoints Count `json:"endpoints" doc:"bad: Degraded"`
-	Locations Count `json:"locations" doc:"bad: Degraded; off: disabled"`
-	Targets   Count `json:"targets" doc:"bad: down"`
+	Profiles  Count `json:"profiles" doc:"Profile counts. A profile is bad if it returns unhealthy endpoints or nothing"`
+	Endpoints Count `json:"endpoints" doc:"Endpoint counts. An endpoint is bad if it is Degraded"`
+	Locations Count `json:"locations" doc:"Location counts. A location is bad if it is Degraded, and off if it is disabled"`
+	Targets   Count `json:"targets" doc:"Target counts. A target is bad if it is down"`
 
-	Units List[Autoscale] `json:"units,omitempty" nullable:"false" doc:"Locations whose number of gateways can change, or was ordered, and why they have it"`
+	Units List[Autoscale] `json:"units,omitempty" nullable:"false" doc:"Scaling state of the locations that can be scaled or have a scaling operation"`
 
-	Nodes   Count  `json:"nodes" doc:"Registered nodes, this one too; good: alive; off: leaving or left"`
-	Writer  string `json:"writer,omitempty" doc:"Name of the node that writes the plan; absent where nobody may yet"`
-	Cluster bool   `json:"cluster" doc:"Whether this node has others (its node file has a cluster block)"`
+	Nodes   Count  `json:"nodes" doc:"Counts of registered nodes, including this one. A node is good if it is alive, and off if it is leaving or has left"`
+	Writer  string `json:"writer,omitempty" doc:"Name of the primary. Absent if no node is eligible yet"`
+	Cluster bool   `json:"cluster" doc:"Whether this node's node file has a cluster section"`
 
-	Queries    uint64 `json:"queries" doc:"DNS queries answered since the start"`
-	Generation uint64 `json:"generation" doc:"Generation of the published snapshot"`
+	Queries    uint64 `json:"queries" doc:"Number of DNS queries answered since the node started"`
+	Generation uint64 `json:"generation" doc:"Generation of the current routing state"`
 
-	Audit *AuditHead `json:"audit,omitempty" doc:"End of this node's audit log; kept elsewhere, it shows later whether the log was truncated or rewritten"`
+	Audit *AuditHead `json:"audit,omitempty" doc:"Last entry of this node's audit log. Store it elsewhere to detect later truncation or rewriting"`
 }
 
 // Count counts things by their state.
@@ -44,24 +44,24 @@ type Count struct {
 
 // Plan is the plan in service.
 type Plan struct {
-	Source    string     `json:"source" doc:"File the plan was read from, or disk when it is the last known good one" example:"service.yaml"`
-	Hash      string     `json:"hash" doc:"SHA-256 over the document and the files it names, hexadecimal"`
+	Source    string     `json:"source" doc:"File that the plan was read from, or disk if it was restored from the data directory" example:"service.yaml"`
+	Hash      string     `json:"hash" doc:"SHA-256 of the service document and its files, in hexadecimal"`
 	Serial    uint32     `json:"serial" doc:"SOA serial of the zone"`
 	Applied   *time.Time `json:"applied,omitempty"`
-	Rejected  string     `json:"rejected,omitempty" doc:"Why a newer document is not served"`
-	Durable   bool       `json:"durable" doc:"Whether the plan is safe on this node's disk"`
-	Provision bool       `json:"provisional,omitempty" doc:"Read from a file by a node that is not the writer"`
+	Rejected  string     `json:"rejected,omitempty" doc:"Reason that a newer service document was rejected"`
+	Durable   bool       `json:"durable" doc:"Whether the plan has been saved to this node's disk"`
+	Provision bool       `json:"provisional,omitempty" doc:"Whether the plan was read from a file by a node other than the primary. Any plan from the primary replaces it"`
 }
 
 // Problem is something that needs attention.
 type Problem struct {
 	Severity string     `json:"severity" enum:"critical,warning,info"`
-	Code     string     `json:"code" doc:"In snake_case, stable" example:"serving_best_effort"`
-	Subject  string     `json:"subject,omitempty" doc:"What it is about" example:"profile/shop"`
+	Code     string     `json:"code" doc:"Stable code of the problem" example:"serving_best_effort"`
+	Subject  string     `json:"subject,omitempty" doc:"Object that the problem concerns" example:"profile/shop"`
 	Text     string     `json:"text"`
 	Since    *time.Time `json:"since,omitempty"`
 
-	FollowsFrom string `json:"followsFrom,omitempty" doc:"Subject of the problem that it is a consequence of" example:"node/westeurope-1"`
+	FollowsFrom string `json:"followsFrom,omitempty" doc:"Subject of the problem that causes this one" example:"node/westeurope-1"`
 }
 
 // Causes lists the problems for people: a problem that is caused by another one
@@ -93,7 +93,7 @@ func (s Status) Causes() []Problem {
 // Ready is whether the node serves.
 type Ready struct {
 	Ready   bool         `json:"ready"`
-	Reasons List[string] `json:"reasons" nullable:"false" doc:"Why not; of a node that is ready the addresses it does not serve yet"`
+	Reasons List[string] `json:"reasons" nullable:"false" doc:"Reasons that the node is not ready. For a ready node, the addresses that it has not bound yet"`
 }
 
 // Alive is the answer of a running process.

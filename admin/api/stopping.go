@@ -48,7 +48,7 @@ func (o OpenTraffic) String() string {
 type BackendTraffic struct {
 	Backend  string      `json:"backend" example:"orders-eu"`
 	Node     string      `json:"node" doc:"Name of the gateway that sends the traffic"`
-	Location string      `json:"location" doc:"Id of that gateway's location"`
+	Location string      `json:"location" doc:"ID of the gateway's location"`
 	Open     OpenTraffic `json:"open"`
 	LastUsed *time.Time  `json:"lastUsed,omitempty" doc:"When the gateway last sent a request or opened a connection to the backend"`
 }

@@ -19,59 +19,59 @@ type Switch struct {
 
 // LocationPatch switches a location.
 type LocationPatch struct {
-	DisableGateway *bool        `json:"disableGateway" nullable:"true" doc:"true: take the location out of service; false: put it back; null: remove the override, so that the plan counts"`
-	For            string       `json:"for,omitempty" maxLength:"32" doc:"How long, PT30M or 30m; until it is taken away without" example:"30m"`
-	Share          string       `json:"share,omitempty" maxLength:"16" doc:"With disableGateway true: send only this share of the clients elsewhere" example:"20%"`
+	DisableGateway *bool        `json:"disableGateway" nullable:"true" doc:"Set to true to disable the location, false to enable it, or null to remove the override so that the plan applies"`
+	For            string       `json:"for,omitempty" maxLength:"32" doc:"Duration of the override, such as 30m or PT30M. By default, it lasts until it is removed" example:"30m"`
+	Share          string       `json:"share,omitempty" maxLength:"16" doc:"If disableGateway is true, the share of clients to send elsewhere. The default is all" example:"20%"`
 	Reason         string       `json:"reason,omitempty" maxLength:"1024"`
-	Bypass         List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8" doc:"Safety rules that shall not hold it: minEnabledLocations, degraded; needs a reason"`
+	Bypass         List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8" doc:"Safety checks to skip, such as minEnabledLocations or degraded. Requires a reason"`
 }
 
 // ProfilePatch switches a profile.
 type ProfilePatch struct {
-	Status *string      `json:"profileStatus" nullable:"true" enum:"Enabled,Disabled" doc:"null: remove the override"`
-	For    string       `json:"for,omitempty" maxLength:"32" doc:"How long, PT30M or 30m" example:"30m"`
+	Status *string      `json:"profileStatus" nullable:"true" enum:"Enabled,Disabled" doc:"New status, or null to remove the override"`
+	For    string       `json:"for,omitempty" maxLength:"32" doc:"Duration of the override, such as 30m or PT30M. By default, it lasts until it is removed" example:"30m"`
 	Reason string       `json:"reason,omitempty" maxLength:"1024"`
-	Bypass List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8" doc:"Safety rules that shall not hold it; needs a reason"`
+	Bypass List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8" doc:"Safety checks to skip. Requires a reason"`
 }
 
 // EndpointPatch switches an endpoint.
 type EndpointPatch struct {
-	Status *string      `json:"endpointStatus" nullable:"true" enum:"Enabled,Disabled" doc:"null: remove the override"`
-	For    string       `json:"for,omitempty" maxLength:"32" doc:"How long, PT30M or 30m" example:"30m"`
-	Share  string       `json:"share,omitempty" maxLength:"16" doc:"With endpointStatus Disabled: send only this share of the clients elsewhere" example:"20%"`
+	Status *string      `json:"endpointStatus" nullable:"true" enum:"Enabled,Disabled" doc:"New status, or null to remove the override"`
+	For    string       `json:"for,omitempty" maxLength:"32" doc:"Duration of the override, such as 30m or PT30M. By default, it lasts until it is removed" example:"30m"`
+	Share  string       `json:"share,omitempty" maxLength:"16" doc:"If endpointStatus is Disabled, the share of clients to send elsewhere. The default is all" example:"20%"`
 	Reason string       `json:"reason,omitempty" maxLength:"1024"`
-	Bypass List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8" doc:"Safety rules that shall not hold it; needs a reason"`
+	Bypass List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8" doc:"Safety checks to skip. Requires a reason"`
 }
 
 // TargetPatch forces the verdict of a target.
 type TargetPatch struct {
-	Verdict *string      `json:"verdict" nullable:"true" enum:"up,down" doc:"What counts in place of what the probes find; null: the probes again"`
-	For     string       `json:"for,omitempty" maxLength:"32" doc:"How long, PT30M or 30m" example:"30m"`
+	Verdict *string      `json:"verdict" nullable:"true" enum:"up,down" doc:"Health status to use instead of the probe results, or null to remove the override"`
+	For     string       `json:"for,omitempty" maxLength:"32" doc:"Duration of the override, such as 30m or PT30M. By default, it lasts until it is removed" example:"30m"`
 	Reason  string       `json:"reason,omitempty" maxLength:"1024"`
-	Bypass  List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8" doc:"Safety rules that shall not hold it; needs a reason"`
+	Bypass  List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8" doc:"Safety checks to skip. Requires a reason"`
 }
 
 // FreezeOrder freezes verdicts for a while: they change no answer. Operators'
 // orders still do.
 type FreezeOrder struct {
-	For    string `json:"for" minLength:"1" maxLength:"32" doc:"How long, PT30M or 30m" example:"30m"`
+	For    string `json:"for" minLength:"1" maxLength:"32" doc:"Duration of the pause, such as 30m or PT30M" example:"30m"`
 	Reason string `json:"reason" minLength:"1" maxLength:"1024"`
 }
 
 // Freeze is whether verdicts are frozen.
 type Freeze struct {
 	Frozen bool    `json:"frozen"`
-	Intent *Intent `json:"intent,omitempty" doc:"Who froze, why, until when"`
+	Intent *Intent `json:"intent,omitempty" doc:"Override that pauses automatic failover"`
 }
 
 // Setting is one setting of an object: the value in force, that of the plan,
 // and those of operators.
 type Setting struct {
 	Property  string       `json:"property" example:"disableGateway"`
-	Effective string       `json:"effective" doc:"What counts" example:"true"`
-	Plan      string       `json:"plan,omitempty" doc:"What the plan says; absent where it cannot say it" example:"false"`
-	Intent    *Intent      `json:"intent,omitempty" doc:"The operator's value that counts; absent where the plan counts"`
-	Layers    List[Intent] `json:"layers" nullable:"false" doc:"All values that lie there, the highest layer first, held ones too"`
+	Effective string       `json:"effective" doc:"Value in effect" example:"true"`
+	Plan      string       `json:"plan,omitempty" doc:"Value in the plan. Absent if the plan has no such setting" example:"false"`
+	Intent    *Intent      `json:"intent,omitempty" doc:"Override in effect. Absent if the plan's value applies"`
+	Layers    List[Intent] `json:"layers" nullable:"false" doc:"All overrides of this setting in order of precedence, including held ones"`
 }
 
 // Intent is one operator's order for a setting.
@@ -81,10 +81,10 @@ type Intent struct {
 	Value    string       `json:"value" example:"true"`
 	By       string       `json:"by"`
 	Reason   string       `json:"reason,omitempty"`
-	Node     string       `json:"node" doc:"Node that accepted it"`
+	Node     string       `json:"node" doc:"Node that accepted the change"`
 	At       time.Time    `json:"at"`
-	Until    *time.Time   `json:"until,omitempty" doc:"When it ends by itself"`
-	Held     string       `json:"held,omitempty" doc:"Why it is held back, where it is"`
-	Conflict List[string] `json:"conflict,omitempty" nullable:"false" doc:"Ids of values written at the same time elsewhere, where they disagree"`
-	Bypass   List[string] `json:"bypass,omitempty" nullable:"false" doc:"Safety rules that do not hold it"`
+	Until    *time.Time   `json:"until,omitempty" doc:"Time at which the override expires"`
+	Held     string       `json:"held,omitempty" doc:"Reason that the override is held, if it is"`
+	Conflict List[string] `json:"conflict,omitempty" nullable:"false" doc:"IDs of conflicting overrides that were set at the same time on other nodes"`
+	Bypass   List[string] `json:"bypass,omitempty" nullable:"false" doc:"Safety checks that were skipped"`
 }

@@ -49,10 +49,10 @@ func Counted[N int | int64 | uint64](n N, one string, many ...string) string {
 func ParseDuration(text string) (time.Duration, error) {
 	d, err := duration.Parse(text)
 	if err != nil {
-		return 0, fmt.Errorf("duration %.40q: want one like 30m, PT30M or P1D", text)
+		return 0, fmt.Errorf("duration %.40q: must be written like 30m, PT30M or P1D", text)
 	}
 	if d < time.Second || d > duration.Max {
-		return 0, fmt.Errorf("duration %.40q: want 1s to %.0f days", text, duration.Max.Hours()/24)
+		return 0, fmt.Errorf("duration %.40q: must be between 1s and %.0f days", text, duration.Max.Hours()/24)
 	}
 	return d, nil
 }
@@ -70,7 +70,7 @@ func ParseShare(text string) (int, error) {
 	percent, err := strconv.ParseFloat(number, 64)
 	parts := math.Round(percent / 100 * Shares)
 	if !found || err != nil || !(percent > 0 && percent <= 100) || parts < 1 {
-		return 0, fmt.Errorf("share %.40q: want one like 20%%, more than 0%% (at least 0.025%%) and at most 100%%", text)
+		return 0, fmt.Errorf("share %.40q: must be a percentage between 0.025%% and 100%%, such as 20%%", text)
 	}
 	return int(parts), nil
 }

@@ -5,17 +5,17 @@ import "time"
 // Zone is the delegation that the parent zone must have, and whether it has it.
 type Zone struct {
 	Name        string       `json:"name" example:"gtm.example.com."`
-	Parent      string       `json:"parent,omitempty" doc:"Parent zone, when it was found"`
+	Parent      string       `json:"parent,omitempty" doc:"Parent zone, if it was found"`
 	Serial      uint32       `json:"serial"`
 	NameServers List[NS]     `json:"nameServers" nullable:"false"`
 	Lines       List[string] `json:"lines" nullable:"false" doc:"NS and glue records for the parent zone, in zone-file syntax"`
-	Check       *ZoneCheck   `json:"check,omitempty" doc:"Last comparison; absent before the first"`
+	Check       *ZoneCheck   `json:"check,omitempty" doc:"Result of the last check. Absent until the first check has run"`
 }
 
 // NS is one name server of the zone.
 type NS struct {
 	Name      string       `json:"name"`
-	Addresses List[string] `json:"addresses" nullable:"false" doc:"Glue, when the name is inside the zone"`
+	Addresses List[string] `json:"addresses" nullable:"false" doc:"Glue addresses, if the name is inside the zone"`
 }
 
 // ZoneCheck is one comparison of the delegation with the name servers' answers.
@@ -23,7 +23,7 @@ type ZoneCheck struct {
 	At    time.Time       `json:"at"`
 	OK    bool            `json:"ok"`
 	Asked List[ZoneProbe] `json:"asked" nullable:"false"`
-	Text  List[string]    `json:"text" nullable:"false" doc:"What differs, one sentence each"`
+	Text  List[string]    `json:"text" nullable:"false" doc:"Descriptions of the differences"`
 }
 
 // ZoneProbe is one query to one server.
