@@ -7,26 +7,26 @@ import (
 	"time"
 )
 
-// Activity is this gateway's use of one backend.
+// Activity describes this gateway's current use of one backend.
 type Activity struct {
 	Backend string
 	Kind    Kind
 	Open    int       // requests, connections or UDP sessions in progress
-	Last    time.Time // when an attempt was last noticed; zero if there has been none
+	Last    time.Time // when an attempt was last observed; zero if there has been none
 }
 
-// keepActivity is how long a backend that was removed from the plan is still
+// activityRetention is how long a backend that was removed from the plan is still
 // reported after its last attempt.
-const keepActivity = time.Hour
+const activityRetention = time.Hour
 
-// activityKey identifies a backend in a region. Its counts are kept when a plan
-// moves it to another region.
+// activityKey identifies a backend in a region. The region is part of the key because a
+// backend keeps its counters when a plan moves it to another region.
 type activityKey struct {
-	counts *counts
+	counts *counters
 	region string
 }
 
-// activitySample is the last reading of a backend's counts. Reading them
+// activitySample is the last reading of a backend's counters. Sampling them
 // periodically keeps timestamps out of the request path.
 type activitySample struct {
 	Activity
@@ -55,7 +55,7 @@ func (b *Backends) trackActivity(s *Set) {
 	for _, sample := range b.activity {
 		sample.planned = false
 	}
-	for _, e := range s.ends {
+	for _, e := range s.endpoints {
 		if e.region == "" {
 			continue
 		}
@@ -64,7 +64,7 @@ func (b *Backends) trackActivity(s *Set) {
 			b.activity[key] = &activitySample{attempts: e.counts.totalAttempts()}
 		}
 		sample := b.activity[key]
-		sample.Backend, sample.Kind, sample.planned = e.name, e.origin.way.kind, true
+		sample.Backend, sample.Kind, sample.planned = e.name, e.origin.config.kind, true
 	}
 }
 
@@ -72,7 +72,7 @@ func (b *Backends) trackActivity(s *Set) {
 func (b *Backends) sampleActivity(now time.Time) {
 	for key, s := range b.activity {
 		open := int(key.counts.inFlight.Load())
-		if !s.planned && b.parts.counts[strings.ToLower(s.Backend)] == key.counts {
+		if !s.planned && b.shared.counts[strings.ToLower(s.Backend)] == key.counts {
 			// The backend has moved: new attempts belong to its new region.
 			s.Open = min(s.Open, open)
 		} else {
@@ -81,13 +81,13 @@ func (b *Backends) sampleActivity(now time.Time) {
 				s.attempts, s.Last = n, now
 			}
 		}
-		if !s.planned && s.Open == 0 && now.Sub(s.Last) >= keepActivity {
+		if !s.planned && s.Open == 0 && now.Sub(s.Last) >= activityRetention {
 			delete(b.activity, key)
 		}
 	}
 }
 
-func (c *counts) totalAttempts() (n uint64) {
+func (c *counters) totalAttempts() (n uint64) {
 	for i := range c.attempts {
 		n += c.attempts[i].Load()
 	}

@@ -11,116 +11,117 @@ import (
 	"strings"
 )
 
-const mostAdhoc = 256
+const maxAdhocOrigins = 256
 
-// adhoc has the origins of URLs without a configured backend, the most recently
-// used ones. It is guarded by the lock of Backends.
-type adhoc struct {
-	known   map[string]*passing
+// adhocOrigins is an LRU cache of the origins of URLs that match no configured backend.
+// It is guarded by Backends.mu.
+type adhocOrigins struct {
+	byKey   map[string]*adhocOrigin
 	uses    uint64
-	counts  *counts
-	circuit *circuit // without rule and orders: it admits everything
+	counts  *counters
+	circuit *circuit // has no rule and no override, so it admits every request
 
 	location location // never avoided or lost
 }
 
-// passing is the origin of such a URL.
-type passing struct {
+// adhocOrigin is an entry of adhocOrigins.
+type adhocOrigin struct {
 	*origin
-	used uint64 // adhoc.uses, at the last use
+	lastUse uint64 // value of adhocOrigins.uses when the entry was last used
 }
 
-// room removes the least recently used origin if there are too many; nil: there
-// are not.
-func (a *adhoc) room() *origin {
-	if len(a.known) < mostAdhoc {
+// evictOldest removes and returns the least recently used origin if the cache is full.
+// Otherwise it returns nil.
+func (a *adhocOrigins) evictOldest() *origin {
+	if len(a.byKey) < maxAdhocOrigins {
 		return nil
 	}
-	oldest := slices.MinFunc(slices.Collect(maps.Keys(a.known)), func(x, y string) int { return cmp.Compare(a.known[x].used, a.known[y].used) })
-	gone := a.known[oldest]
-	delete(a.known, oldest)
-	return gone.origin
+	oldest := slices.MinFunc(slices.Collect(maps.Keys(a.byKey)), func(x, y string) int { return cmp.Compare(a.byKey[x].lastUse, a.byKey[y].lastUse) })
+	evicted := a.byKey[oldest]
+	delete(a.byKey, oldest)
+	return evicted.origin
 }
 
-// At returns a target for a URL without a name. If a configured backend has the
-// same scheme, host and port and a path that is a prefix of u's, its breaker,
-// credentials and connections are used. If u is not a URL of http or https with
-// a host, Do returns an error.
+// At returns a target for the URL u. If a configured backend has the same scheme, host
+// and port, and its path is a prefix of u's, the target uses that backend's circuit
+// breaker, credentials and connections. If u is not an http or https URL with a host,
+// the target's Do method returns an error.
 func (s *Set) At(u *url.URL) *Target {
-	host, port, err := authority(u)
+	host, port, err := hostPort(u)
 	if err != nil {
-		return s.owner.broken(u, err)
+		return s.owner.invalidTarget(u, err)
 	}
-	if e := s.matching(u, net.JoinHostPort(host, strconv.Itoa(int(port)))); e != nil {
-		there := *e
-		there.point(u)
-		return &Target{name: e.name, kind: e.origin.way.kind, only: &there, counts: e.counts, repeat: s.targets[strings.ToLower(e.name)].repeat}
+	if e := s.backendForURL(u, net.JoinHostPort(host, strconv.Itoa(int(port)))); e != nil {
+		matched := *e
+		matched.setURL(u)
+		return &Target{name: e.name, kind: e.origin.config.kind, single: &matched, counts: e.counts, budget: s.targets[strings.ToLower(e.name)].budget}
 	}
 	return s.Bare(u)
 }
 
-// Bare is At for a URL from an untrusted source: no configured backend is used
-// for it.
+// Bare is like At, but never uses a configured backend or its credentials. Use it for
+// URLs from untrusted sources.
 func (s *Set) Bare(u *url.URL) *Target {
-	o, err := s.owner.passing(u)
+	o, err := s.owner.originForURL(u)
 	if err != nil {
-		return s.owner.broken(u, err)
+		return s.owner.invalidTarget(u, err)
 	}
 	e := &endpoint{circuit: s.owner.adhoc.circuit, origin: o, counts: s.owner.adhoc.counts, location: &s.owner.adhoc.location}
-	e.point(u)
-	return &Target{name: e.url, only: e, counts: e.counts}
+	e.setURL(u)
+	return &Target{name: e.url, single: e, counts: e.counts}
 }
 
-// broken returns a target that always fails.
-func (b *Backends) broken(u *url.URL, err error) *Target {
-	return &Target{name: u.Redacted(), broken: err, counts: b.adhoc.counts}
+// invalidTarget returns a target that always fails with err.
+func (b *Backends) invalidTarget(u *url.URL, err error) *Target {
+	return &Target{name: u.Redacted(), invalid: err, counts: b.adhoc.counts}
 }
 
-// matching returns the backend for u: the one with the longest path.
-func (s *Set) matching(u *url.URL, target string) *endpoint {
+// backendForURL returns the configured backend that matches u with the longest path, or
+// nil if none matches.
+func (s *Set) backendForURL(u *url.URL, target string) *endpoint {
 	var best *endpoint
 	path := strings.TrimSuffix(u.Path, "/")
-	for _, e := range s.ends {
-		same := e.scheme == u.Scheme && e.origin.way.target == target
-		if same && below(e.path, path) && (best == nil || len(e.path) > len(best.path)) {
+	for _, e := range s.endpoints {
+		same := e.scheme == u.Scheme && e.origin.config.target == target
+		if same && hasPathPrefix(e.path, path) && (best == nil || len(e.path) > len(best.path)) {
 			best = e
 		}
 	}
 	return best
 }
 
-// below reports whether path is equal to front or below it.
-func below(front, path string) bool {
-	rest, ok := strings.CutPrefix(path, front)
+// hasPathPrefix reports whether path equals prefix or lies below it.
+func hasPathPrefix(prefix, path string) bool {
+	rest, ok := strings.CutPrefix(path, prefix)
 	return ok && (rest == "" || rest[0] == '/')
 }
 
-// passing returns the origin of a URL's host, existing or new.
-func (b *Backends) passing(u *url.URL) (*origin, error) {
-	one := Backend{URL: u}
-	if err := one.validate(b.options.Names != nil); err != nil {
+// originForURL returns the cached origin for u's host, creating it if necessary.
+func (b *Backends) originForURL(u *url.URL) (*origin, error) {
+	config := Backend{URL: u}
+	if err := config.validate(b.options.Names != nil); err != nil {
 		return nil, err
 	}
-	w, key, err := newWay(one)
+	dial, key, err := newDialConfig(config)
 	if err != nil {
 		return nil, err
 	}
-	if w.kind != Requests {
-		return nil, fmt.Errorf("scheme %q is not http or https", u.Scheme)
+	if dial.kind != Requests {
+		return nil, fmt.Errorf("URL scheme must be http or https, got %q", u.Scheme)
 	}
 	b.mu.Lock()
-	o := b.adhoc.known[key]
-	var gone *origin
+	o := b.adhoc.byKey[key]
+	var evicted *origin
 	if o == nil {
-		gone = b.adhoc.room()
-		o = &passing{origin: b.newOrigin(w, one, b.adhoc.counts)}
-		b.adhoc.known[key] = o
+		evicted = b.adhoc.evictOldest()
+		o = &adhocOrigin{origin: b.newOrigin(dial, config, b.adhoc.counts)}
+		b.adhoc.byKey[key] = o
 	}
 	b.adhoc.uses++
-	o.used = b.adhoc.uses
+	o.lastUse = b.adhoc.uses
 	b.mu.Unlock()
-	if gone != nil {
-		gone.retire()
+	if evicted != nil {
+		evicted.retire()
 	}
 	return o.origin, nil
 }

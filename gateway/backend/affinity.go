@@ -10,36 +10,38 @@ import (
 	"time"
 )
 
-// sessionValue is the value of a pool's cookie for a member: it can neither be
-// read nor made without the key.
+// sessionValue returns the session cookie value that identifies a pool member. It is an
+// HMAC, so clients can neither decode nor forge it.
 func sessionValue(key []byte, pool, backend string) string {
 	h := hmac.New(sha256.New, key)
 	h.Write([]byte("session\x00" + strings.ToLower(pool) + "\x00" + strings.ToLower(backend)))
 	return base64.RawURLEncoding.EncodeToString(h.Sum(nil)[:18])
 }
 
-// session returns the value of the pool's cookie in a request; "": none.
-func (p *pool) session(r *http.Request) string {
+// sessionFrom returns the value of the pool's session cookie in r, or "" if r has no
+// valid one.
+func (p *pool) sessionFrom(r *http.Request) string {
 	if p.cookie == "" {
 		return ""
 	}
 	for _, cookie := range r.CookiesNamed(p.cookie) {
 		if p.sessions[cookie.Value] != nil {
-			return cookie.Value // there may be others of that name, for other paths or domains
+			return cookie.Value // r may also carry cookies of this name for other paths or domains
 		}
 	}
 	return ""
 }
 
-// keep binds the client of r to m by the session cookie, unless it is bound to
-// it already, or caches may give the answer to other clients.
-func (p *pool) keep(res *http.Response, m *member, session string, r *http.Request) {
-	if p.cookie == "" || session == m.session || shared(res.Header) {
+// setSessionCookie adds a cookie to res that binds the client to m. It does nothing if
+// the client is already bound to m, or if a shared cache could serve the response to
+// other clients.
+func (p *pool) setSessionCookie(res *http.Response, m *member, session string, r *http.Request) {
+	if p.cookie == "" || session == m.session || sharedCacheable(res.Header) {
 		return
 	}
 	cookie := http.Cookie{Name: p.cookie, Value: m.session, Path: "/", HttpOnly: true, Secure: r.Header.Get("X-Forwarded-Proto") == "https"}
 	if cookie.Secure && r.Header.Get("Sec-Fetch-Site") == "cross-site" {
-		cookie.SameSite = http.SameSiteNoneMode // else browsers would not send it back from the page of another site
+		cookie.SameSite = http.SameSiteNoneMode // otherwise browsers omit the cookie from cross-site requests
 	}
 	if res.Header == nil {
 		res.Header = http.Header{}
@@ -47,9 +49,9 @@ func (p *pool) keep(res *http.Response, m *member, session string, r *http.Reque
 	res.Header.Add("Set-Cookie", cookie.String())
 }
 
-// shared reports whether an answer says that caches may give it to all clients
-// (RFC 9111 §3 and §4.2).
-func shared(h http.Header) bool {
+// sharedCacheable reports whether the response headers h allow a shared cache to serve
+// the response to any client (RFC 9111 §3 and §4.2).
+func sharedCacheable(h http.Header) bool {
 	directives := map[string]string{}
 	for _, line := range h["Cache-Control"] {
 		for one := range strings.SplitSeq(strings.ToLower(line), ",") {

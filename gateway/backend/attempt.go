@@ -11,150 +11,151 @@ import (
 	"meridian/gateway/h1"
 )
 
-const mostAttempts = 3 // of one call, with the built-in retries
+const maxAttempts = 3 // per call, including built-in retries
 
-// exchange is the state of one call over all its attempts.
-type exchange struct {
-	r       *http.Request // with the call's deadline, if it has one
-	plain   *http.Request // unchanged
-	call    *Call
-	body    *source // nil: none
-	up      *upload // of the last try; nil: none
-	stop    func()  // ends the context with the deadline; nil: there is none
-	target  *Target
-	start   time.Time
-	again   bool   // it may be repeated although it was sent
-	session string // that the client asks to continue
-	tried   uint64 // members of the pool that were tried before
+// callState holds the state of one Target.Do call across all its attempts.
+type callState struct {
+	req       *http.Request // the request, with Call.Timeout applied to its context
+	original  *http.Request // the request as the caller passed it
+	call      *Call
+	body      *requestBody // nil if the request has no body
+	reader    *bodyReader  // body reader of the latest try, or nil
+	cancel    func()       // cancels the context of req; nil if there is no Call.Timeout
+	target    *Target
+	start     time.Time
+	retryable bool   // the request may be retried even after it was sent
+	session   string // value of the client's session cookie
+	tried     uint64 // bit set of the pool members that were already tried
 }
 
-// attempt sends the request to e once, with the permit p of its circuit.
-func (x *exchange) attempt(e *endpoint, p breaker.Permit, now time.Time) (*http.Response, error) {
+// attempt sends the request to e once and records the outcome under the circuit breaker
+// permit p.
+func (x *callState) attempt(e *endpoint, p breaker.Permit, now time.Time) (*http.Response, error) {
 	recorded := false
 	defer func() {
-		if !recorded { // a panic says nothing about the backend
+		if !recorded { // release the permit after a panic, without blaming the backend
 			e.circuit.record(p, breaker.Outcome{Ignored: true}, time.Now())
 		}
 	}()
-	did := Attempt{Backend: e.name}
-	res, err := x.send(e, &did, now)
+	result := Attempt{Backend: e.name}
+	res, err := x.send(e, &result, now)
 	end := time.Now()
 	var o breaker.Outcome
 	if err != nil {
-		o, err = x.judge(e, err)
+		o, err = x.classifyFailure(e, err)
 	} else {
 		o = breaker.Outcome{Status: res.StatusCode, RetryAfter: retryAfter(res, end)}
 	}
 	recorded = true
-	did.Tripped = e.circuit.record(p, o, end)
-	did.Status, did.Err, did.Took = o.Status, err, end.Sub(now)
+	result.Tripped = e.circuit.record(p, o, end)
+	result.Status, result.Err, result.Took = o.Status, err, end.Sub(now)
 	e.counts.attempts[outcomeOf(o, err)].Add(1)
 	c := x.call
-	c.Attempts = append(c.Attempts, did)
-	c.Backend, c.Region, c.Addr = e.name, e.region, did.Addr
+	c.Attempts = append(c.Attempts, result)
+	c.Backend, c.Region, c.Addr = e.name, e.region, result.Addr
 	return res, err
 }
 
-// send tries addresses until a connection succeeds, and returns the result of
-// the request on it.
-func (x *exchange) send(e *endpoint, did *Attempt, now time.Time) (*http.Response, error) {
+// send tries e's addresses until one accepts a connection, and returns the result of
+// the request on that connection.
+func (x *callState) send(e *endpoint, result *Attempt, now time.Time) (*http.Response, error) {
 	if err := e.simulatedFailure(); err != nil {
 		return nil, err
 	}
-	list, err := e.origin.roster(x.r.Context(), now)
+	list, err := e.origin.addresses(x.req.Context(), now)
 	if err != nil {
 		return nil, &ConnectError{Err: err}
 	}
-	f := new(flight)
-	f.prepare(x.r, e)
-	v := versionOf(x.r, x.call.HTTPVersion, e.version, e.origin.way.secure)
-	w := walk{list: list, most: mostTries}
+	out := new(outboundRequest)
+	out.prepare(x.req, e)
+	v := chooseVersion(x.req, x.call.HTTPVersion, e.version, e.origin.config.secure)
+	addrs := addressIterator{list: list, limit: maxTries}
 	for {
-		a := w.next(e.origin, now)
-		if a == nil && w.most == mostTries && !x.target.others(e, x.tried, now) {
-			a = w.renewed(x.r.Context(), e.origin) // the only remaining chance are new addresses; try that once
+		a := addrs.next(e.origin, now)
+		if a == nil && addrs.limit == maxTries && !x.target.hasAlternative(e, x.tried, now) {
+			a = addrs.nextAfterRefresh(x.req.Context(), e.origin) // Nothing else is left to try, so check once for new addresses.
 		}
 		if a == nil {
-			return nil, w.failure
+			return nil, addrs.failure
 		}
-		did.Addr, did.Tried = a.addr, w.n
-		res, err := x.try(e, f, a, v, now)
+		result.Addr, result.Tried = a.addr, addrs.n
+		res, err := x.tryAddress(e, out, a, v, now)
 		if err == nil {
 			return res, nil
 		}
-		if !x.unsent(err) {
-			return nil, err // partly sent, or the caller has given up
+		if !x.nothingSent(err) {
+			return nil, err // the request was partly sent, or the caller cancelled it
 		}
-		w.failed(err)
+		addrs.recordFailure(err)
 		now = time.Now()
 	}
 }
 
-// try sends the request to one address.
-func (x *exchange) try(e *endpoint, f *flight, a *address, v version, now time.Time) (*http.Response, error) {
+// tryAddress sends the request to one address.
+func (x *callState) tryAddress(e *endpoint, out *outboundRequest, a *address, v httpVersion, now time.Time) (*http.Response, error) {
 	if x.body != nil {
-		up, err := x.body.try()
+		reader, err := x.body.newReader()
 		if err != nil {
 			return nil, err
 		}
-		x.up, f.req.Body, f.req.GetBody = up, up, x.body.again
+		x.reader, out.req.Body, out.req.GetBody = reader, reader, x.body.getBody
 	}
-	l := a.lines.get(v, now, func(v version) http.RoundTripper { return e.origin.connect(a, v) }, e.origin.way.timeouts.Age)
-	l.users.Add(1)
-	if a.gone.Load() || e.origin.retired.Load() {
-		l.retired.Store(true) // it ends with this request
+	conns := a.pools.get(v, now, func(v httpVersion) http.RoundTripper { return e.origin.newTransport(a, v) }, e.origin.config.timeouts.Age)
+	conns.users.Add(1)
+	if a.removed.Load() || e.origin.retired.Load() {
+		conns.retired.Store(true) // close its connections when this request ends
 	}
 	e.counts.inFlight.Add(1)
-	carried := false
+	handedOver := false
 	defer func() {
-		if !carried {
+		if !handedOver {
 			e.counts.inFlight.Add(-1)
-			l.leave()
+			conns.release()
 		}
 	}()
-	res, err := l.trip.RoundTrip(&f.req)
+	res, err := conns.transport.RoundTrip(&out.req)
 	if err != nil {
 		return nil, err
 	}
-	carried = true
-	disown(res.Header)
-	f.down = download{ReadCloser: res.Body, line: l, counts: e.counts, cancel: x.stop}
-	if w, ok := res.Body.(io.Writer); ok && res.StatusCode == http.StatusSwitchingProtocols {
-		res.Body = conversation{&f.down, w}
+	handedOver = true
+	removeGatewayHeaders(res.Header)
+	out.body = responseBody{ReadCloser: res.Body, conns: conns, counts: e.counts, cancel: x.cancel}
+	if writer, ok := res.Body.(io.Writer); ok && res.StatusCode == http.StatusSwitchingProtocols {
+		res.Body = upgradedBody{&out.body, writer}
 	} else {
-		res.Body = &f.down
+		res.Body = &out.body
 	}
 	return res, nil
 }
 
-// unsent reports whether an attempt failed before anything of the request was
-// sent.
-func (x *exchange) unsent(err error) bool {
-	var refused *ConnectError
-	return errors.As(err, &refused) && x.r.Context().Err() == nil && (x.body == nil || !x.body.begun.Load())
+// nothingSent reports whether err is a connection failure that occurred before any part
+// of the request was sent, so that it is safe to try elsewhere.
+func (x *callState) nothingSent(err error) bool {
+	var connectErr *ConnectError
+	return errors.As(err, &connectErr) && x.req.Context().Err() == nil && (x.body == nil || !x.body.started.Load())
 }
 
-// judge returns what a failure means for the breaker, and the error for the
-// caller.
-func (x *exchange) judge(e *endpoint, err error) (breaker.Outcome, error) {
-	if gone := x.plain.Context().Err(); gone != nil {
-		return breaker.Outcome{Ignored: true}, gone
+// classifyFailure converts a transport error into an outcome for the circuit breaker
+// and an error for the caller.
+func (x *callState) classifyFailure(e *endpoint, err error) (breaker.Outcome, error) {
+	if ctxErr := x.original.Context().Err(); ctxErr != nil {
+		return breaker.Outcome{Ignored: true}, ctxErr
 	}
-	var refused *ConnectError
-	var timed interface{ Timeout() bool }
+	var connectErr *ConnectError
+	var timeoutErr interface{ Timeout() bool }
 	o := breaker.Outcome{Detail: err.Error()}
 	switch {
-	case x.ownFault(err) != nil:
+	case x.requestError(err) != nil:
 		o.Ignored = true
-		return o, x.ownFault(err)
-	case asLocal(err):
+		return o, x.requestError(err)
+	case isLocalError(err):
 		o.Ignored = true
 		return o, &LocalError{Backend: e.name, Err: err}
-	case x.r.Context().Err() != nil: // the call's time is over; if the client used it up, that says nothing about the backend
-		o.Reason, o.Ignored = breaker.Timeout, x.up.awaited()
-	case errors.As(err, &refused):
+	case x.req.Context().Err() != nil: // Call.Timeout expired. The backend is not to blame if we were waiting for the client.
+		o.Reason, o.Ignored = breaker.Timeout, x.reader.waitingForClient()
+	case errors.As(err, &connectErr):
 		o.Reason = breaker.BackendConnectionFailure
-	case errors.As(err, &timed) && timed.Timeout():
+	case errors.As(err, &timeoutErr) && timeoutErr.Timeout():
 		o.Reason = breaker.Timeout
 	default:
 		o.Reason = breaker.ServerErrors
@@ -162,26 +163,28 @@ func (x *exchange) judge(e *endpoint, err error) (breaker.Outcome, error) {
 	return o, &AttemptError{Backend: e.name, Reason: o.Reason, Err: err}
 }
 
-// ownFault returns the error in the request itself, if err is one.
-func (x *exchange) ownFault(err error) error {
-	var unread *BodyError
+// requestError returns a *BodyError if err was caused by the request itself rather than
+// by the backend. Otherwise it returns nil.
+func (x *callState) requestError(err error) error {
+	var bodyErr *BodyError
 	var body *h1.BodyError
 	var request *h1.RequestError
 	switch {
-	case errors.As(err, &unread):
-		return unread
-	case x.body != nil && x.body.failed.Load() != nil:
-		return &BodyError{Err: *x.body.failed.Load()}
+	case errors.As(err, &bodyErr):
+		return bodyErr
+	case x.body != nil && x.body.readErr.Load() != nil:
+		return &BodyError{Err: *x.body.readErr.Load()}
 	case errors.As(err, &body), errors.As(err, &request):
 		return &BodyError{Err: err}
 	}
 	return nil
 }
 
-const longestRetryAfter = 366 * 24 * time.Hour
+const maxRetryAfter = 366 * 24 * time.Hour
 
-// retryAfter parses the Retry-After of a failed answer: seconds or a date (RFC
-// 9110 §10.2.3). 0: there is no valid one.
+// retryAfter parses the Retry-After header of a 3xx, 4xx or 5xx response, which holds
+// either seconds or a date (RFC 9110 §10.2.3). It returns 0 if the header is missing
+// or invalid.
 func retryAfter(res *http.Response, now time.Time) time.Duration {
 	if res.StatusCode < 400 && res.StatusCode/100 != 3 {
 		return 0
@@ -191,11 +194,11 @@ func retryAfter(res *http.Response, now time.Time) time.Duration {
 		return 0
 	}
 	if n, err := strconv.ParseUint(text, 10, 31); err == nil {
-		return min(time.Duration(n)*time.Second, longestRetryAfter)
+		return min(time.Duration(n)*time.Second, maxRetryAfter)
 	}
 	at, err := http.ParseTime(text)
 	if err != nil {
 		return 0
 	}
-	return min(max(0, at.Sub(now)), longestRetryAfter)
+	return min(max(0, at.Sub(now)), maxRetryAfter)
 }

@@ -16,63 +16,65 @@ import (
 	"time"
 )
 
-// Backends owns everything that is kept when the plan changes: breakers,
-// addresses, connections, schedules, orders and counts, each by its identity.
+// Backends owns the state that survives a plan change: circuit breakers, addresses,
+// connections, round-robin positions, overrides and counters.
 type Backends struct {
-	options Options
-	metrics *collector
-	cancel  context.CancelFunc
-	running sync.WaitGroup
-	renewed chan struct{} // names may have other addresses
-	current atomic.Pointer[Set]
+	options     Options
+	metrics     *collector
+	cancel      context.CancelFunc
+	running     sync.WaitGroup
+	renewSignal chan struct{} // signals that the addresses of some hosts may have changed
+	current     atomic.Pointer[Set]
 
-	mu      sync.Mutex
-	parts   parts
-	orders  map[string]Order // by name in lower case
-	ordered uint64           // changes of orders and parts
-	adhoc   adhoc
+	mu         sync.Mutex
+	shared     sharedState
+	overrides  map[string]Order // by lower-case backend name
+	generation uint64           // incremented whenever overrides or shared changes
+	adhoc      adhocOrigins
 
 	locations Locations
 	activity  map[activityKey]*activitySample
 }
 
-// parts are the parts that Sets share, by identity.
-type parts struct {
+// sharedState holds the mutable objects that successive Sets share. Each map key
+// describes the configuration that the object depends on, so a new plan reuses an
+// object exactly when that configuration is unchanged.
+type sharedState struct {
 	circuits  map[string]*circuit
 	origins   map[string]*origin
-	rotors    map[string]*rotor
-	budgets   map[string]*budget
-	counts    map[string]*counts
-	probes    map[string]*probes
+	cursors   map[string]*cursor
+	budgets   map[string]*retryBudget
+	counts    map[string]*counters
+	probes    map[string]*probeState
 	locations map[string]*location // by region
 }
 
-func newParts() parts {
-	return parts{
+func newSharedState() sharedState {
+	return sharedState{
 		map[string]*circuit{},
 		map[string]*origin{},
-		map[string]*rotor{},
-		map[string]*budget{},
-		map[string]*counts{},
-		map[string]*probes{},
+		map[string]*cursor{},
+		map[string]*retryBudget{},
+		map[string]*counters{},
+		map[string]*probeState{},
 		map[string]*location{},
 	}
 }
 
-// New returns Backends without a plan. They maintain addresses and breakers
-// until Shutdown.
+// New returns a Backends with an empty Set. It maintains addresses and circuit breakers
+// in the background until Shutdown is called.
 func New(o Options) (*Backends, error) {
 	if o.Logger == nil {
-		return nil, errors.New("options of backends: Logger is missing")
+		return nil, errors.New("backend: Options.Logger is required")
 	}
-	b := &Backends{options: o.orDefaults(), parts: newParts(), renewed: make(chan struct{}, 1), activity: map[activityKey]*activitySample{}}
-	n := &counts{}
-	b.adhoc = adhoc{known: map[string]*passing{}, counts: n, circuit: newCircuit("", nil, n, nil)}
+	b := &Backends{options: o.orDefaults(), shared: newSharedState(), renewSignal: make(chan struct{}, 1), activity: map[activityKey]*activitySample{}}
+	n := &counters{}
+	b.adhoc = adhocOrigins{byKey: map[string]*adhocOrigin{}, counts: n, circuit: newCircuit("", nil, n, nil)}
 	b.current.Store(&Set{owner: b})
 	b.metrics = newCollector(b)
 	if o.Registerer != nil {
 		if err := o.Registerer.Register(b.metrics); err != nil {
-			return nil, fmt.Errorf("registering metrics of backends: %w", err)
+			return nil, fmt.Errorf("registering backend metrics: %w", err)
 		}
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -81,36 +83,39 @@ func New(o Options) (*Backends, error) {
 	return b, nil
 }
 
-// Build makes a plan's Set, and makes it the live one: nothing that can fail
-// should follow. Unchanged backends and pools keep their whole state; a changed
-// rule gets a new breaker, a changed host new addresses. Earlier sets remain
-// usable until their requests have ended. After an error nothing has changed.
+// Build creates the Set for c and makes it the live Set, so call it after every other
+// step of applying a plan that can fail. If Build returns an error, nothing has
+// changed.
+//
+// Unchanged backends and pools keep all their state. A backend whose breaker rule
+// changed gets a new circuit breaker, and one whose host changed gets new addresses.
+// Earlier Sets remain usable until their requests have finished.
 func (b *Backends) Build(c Config) (*Set, error) {
 	if err := c.Validate(b.options.Names != nil); err != nil {
 		return nil, err
 	}
 	near := map[string]int{}
-	for _, one := range c.Backends {
-		near[one.Region] = b.options.Near(one.Region)
+	for _, cfg := range c.Backends {
+		near[cfg.Region] = b.options.Near(cfg.Region)
 	}
 	b.mu.Lock()
-	before, next := b.parts, newParts()
-	s, err := b.assemble(c, near, before, next)
+	before, next := b.shared, newSharedState()
+	s, err := b.buildSet(c, near, before, next)
 	if err != nil {
 		b.mu.Unlock()
 		return nil, err
 	}
 	b.sampleActivity(time.Now())
-	b.parts = next
+	b.shared = next
 	b.trackActivity(s)
 	b.current.Store(s)
-	b.ordered++
+	b.generation++
 	b.mu.Unlock()
-	b.applyOrders()
+	b.applyOverrides()
 	now := time.Now()
-	for _, e := range s.ends {
-		if e.origin.lookup == "" {
-			e.origin.look(context.Background(), now)
+	for _, e := range s.endpoints {
+		if e.origin.lookupName == "" {
+			e.origin.resolve(context.Background(), now)
 		}
 	}
 	for key, o := range before.origins {
@@ -121,41 +126,41 @@ func (b *Backends) Build(c Config) (*Set, error) {
 	return s, nil
 }
 
-// Live returns the Set that was built last, an empty one before that.
+// Live returns the most recently built Set, or an empty Set before the first Build.
 func (b *Backends) Live() *Set { return b.current.Load() }
 
-// Order sets the operators' orders, by names of backends; backends that are
-// missing have none.
-func (b *Backends) Order(orders map[string]Order) {
-	lower := make(map[string]Order, len(orders))
-	for name, o := range orders {
+// Order replaces all operator overrides. The map is keyed by backend name, and backends
+// that are not in it have no override.
+func (b *Backends) Order(overrides map[string]Order) {
+	lower := make(map[string]Order, len(overrides))
+	for name, o := range overrides {
 		lower[strings.ToLower(name)] = o
 	}
 	b.mu.Lock()
-	b.orders = lower
-	b.ordered++
+	b.overrides = lower
+	b.generation++
 	b.mu.Unlock()
-	b.applyOrders()
+	b.applyOverrides()
 }
 
-// applyOrders gives each circuit its order. It starts again if orders or
-// circuits have changed meanwhile, so that the newest are applied even if calls
-// overlap.
-func (b *Backends) applyOrders() {
+// applyOverrides passes the current overrides to the circuits. If the overrides or
+// circuits change while it runs, it starts again, so the newest state wins even when
+// calls overlap.
+func (b *Backends) applyOverrides() {
 	for {
 		b.mu.Lock()
-		orders, circuits, version := b.orders, b.parts.circuits, b.ordered
+		overrides, circuits, version := b.overrides, b.shared.circuits, b.generation
 		b.mu.Unlock()
 		now := time.Now()
 		for _, c := range circuits {
-			if o, ok := orders[strings.ToLower(c.name)]; ok {
-				c.apply(&o, now)
+			if o, ok := overrides[strings.ToLower(c.name)]; ok {
+				c.setOverride(&o, now)
 			} else {
-				c.apply(nil, now)
+				c.setOverride(nil, now)
 			}
 		}
 		b.mu.Lock()
-		done := version == b.ordered
+		done := version == b.generation
 		b.mu.Unlock()
 		if done {
 			return
@@ -163,20 +168,21 @@ func (b *Backends) applyOrders() {
 	}
 }
 
-// watched returns the parts that the sweep maintains.
-func (b *Backends) watched() (circuits []*circuit, origins []*origin) {
+// circuitsAndOrigins returns all circuits and origins that are in use, including ad hoc
+// origins.
+func (b *Backends) circuitsAndOrigins() (circuits []*circuit, origins []*origin) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	circuits = slices.Collect(maps.Values(b.parts.circuits))
-	origins = slices.Collect(maps.Values(b.parts.origins))
-	for _, o := range b.adhoc.known {
+	circuits = slices.Collect(maps.Values(b.shared.circuits))
+	origins = slices.Collect(maps.Values(b.shared.origins))
+	for _, o := range b.adhoc.byKey {
 		origins = append(origins, o.origin)
 	}
 	return circuits, origins
 }
 
-// Shutdown closes idle connections, now and whenever one becomes idle, and
-// waits for the lookups in progress. Requests may continue.
+// Shutdown closes idle connections and waits for running lookups. In-flight requests
+// may continue, and their connections are closed when they finish.
 func (b *Backends) Shutdown(ctx context.Context) error {
 	b.cancel()
 	done := make(chan struct{})
@@ -184,7 +190,7 @@ func (b *Backends) Shutdown(ctx context.Context) error {
 		b.running.Wait()
 		close(done)
 	}()
-	_, origins := b.watched()
+	_, origins := b.circuitsAndOrigins()
 	for _, o := range origins {
 		o.retire()
 	}
@@ -195,59 +201,60 @@ func (b *Backends) Shutdown(ctx context.Context) error {
 	case <-done:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("waiting for lookups of backends: %w", ctx.Err())
+		return fmt.Errorf("waiting for backend lookups to finish: %w", ctx.Err())
 	}
 }
 
-// assemble builds a Set of c: parts with the same identity are taken from
-// before, and all that are in use are added to next. near ranks regions.
-// Callers hold mu.
-func (b *Backends) assemble(c Config, near map[string]int, before, next parts) (*Set, error) {
+// buildSet builds the Set for c. It reuses matching objects from before and adds every
+// object it uses to next. near holds the proximity rank of each region. The caller
+// holds mu.
+func (b *Backends) buildSet(c Config, near map[string]int, before, next sharedState) (*Set, error) {
 	s := &Set{owner: b, targets: map[string]*Target{}}
-	ends := map[string]*endpoint{}
-	for _, one := range c.Backends {
-		e, err := b.endpoint(one, before, next)
+	endpoints := map[string]*endpoint{}
+	for _, cfg := range c.Backends {
+		e, err := b.newEndpoint(cfg, before, next)
 		if err != nil {
-			return nil, fmt.Errorf("backend %q: %w", one.Name, err)
+			return nil, fmt.Errorf("backend %q: %w", cfg.Name, err)
 		}
-		key := strings.ToLower(one.Name)
-		ends[key] = e
-		s.ends = append(s.ends, e)
-		s.targets[key] = &Target{name: one.Name, kind: e.origin.way.kind, only: e, repeat: budgetOf(key, c.RetryBudget, before, next), counts: e.counts}
+		key := strings.ToLower(cfg.Name)
+		endpoints[key] = e
+		s.endpoints = append(s.endpoints, e)
+		s.targets[key] = &Target{name: cfg.Name, kind: e.origin.config.kind, single: e, budget: budgetFor(key, c.RetryBudget, before, next), counts: e.counts}
 	}
-	for _, one := range c.Pools {
-		key := strings.ToLower(one.Name)
-		p := b.pool(one, ends, near, before, next)
-		s.targets[key] = &Target{name: one.Name, kind: p.members[0].origin.way.kind, pool: p, repeat: budgetOf(key, c.RetryBudget, before, next), counts: kept(key, before.counts, next.counts, func() *counts { return &counts{} })}
+	for _, cfg := range c.Pools {
+		key := strings.ToLower(cfg.Name)
+		p := b.newPool(cfg, endpoints, near, before, next)
+		s.targets[key] = &Target{name: cfg.Name, kind: p.members[0].origin.config.kind, pool: p, budget: budgetFor(key, c.RetryBudget, before, next), counts: reuseOrCreate(key, before.counts, next.counts, func() *counters { return &counters{} })}
 	}
-	slices.SortFunc(s.ends, func(a, b *endpoint) int { return cmp.Compare(a.name, b.name) })
+	slices.SortFunc(s.endpoints, func(a, b *endpoint) int { return cmp.Compare(a.name, b.name) })
 	return s, nil
 }
 
-func (b *Backends) endpoint(one Backend, before, next parts) (*endpoint, error) {
-	name := strings.ToLower(one.Name)
-	w, identity, err := newWay(one)
+func (b *Backends) newEndpoint(cfg Backend, before, next sharedState) (*endpoint, error) {
+	name := strings.ToLower(cfg.Name)
+	dial, identity, err := newDialConfig(cfg)
 	if err != nil {
 		return nil, err
 	}
-	n := kept(name, before.counts, next.counts, func() *counts { return &counts{} })
-	rule, _ := json.Marshal(one.Breaker) // numbers and names can always be encoded
+	n := reuseOrCreate(name, before.counts, next.counts, func() *counters { return &counters{} })
+	rule, _ := json.Marshal(cfg.Breaker) // a Rule has only numbers and strings, so this cannot fail
 	e := &endpoint{
-		name: one.Name, region: one.Region, version: one.HTTPVersion, header: one.Credentials.Header, extra: one.Credentials.Query, counts: n,
-		probes:   kept(name, before.probes, next.probes, func() *probes { return &probes{} }),
-		location: kept(one.Region, before.locations, next.locations, func() *location { return &location{} }),
-		origin:   kept(identity, before.origins, next.origins, func() *origin { return b.newOrigin(w, one, n) }),
-		circuit: kept(fmt.Sprintf("%q %q %s", name, one.URL.Redacted(), rule), before.circuits, next.circuits, func() *circuit {
-			return newCircuit(one.Name, one.Breaker, n, b.options.Changed)
+		name: cfg.Name, region: cfg.Region, version: cfg.HTTPVersion, authHeader: cfg.Credentials.Header, authQuery: cfg.Credentials.Query, counts: n,
+		probes:   reuseOrCreate(name, before.probes, next.probes, func() *probeState { return &probeState{} }),
+		location: reuseOrCreate(cfg.Region, before.locations, next.locations, func() *location { return &location{} }),
+		origin:   reuseOrCreate(identity, before.origins, next.origins, func() *origin { return b.newOrigin(dial, cfg, n) }),
+		circuit: reuseOrCreate(fmt.Sprintf("%q %q %s", name, cfg.URL.Redacted(), rule), before.circuits, next.circuits, func() *circuit {
+			return newCircuit(cfg.Name, cfg.Breaker, n, b.options.Changed)
 		}),
 	}
-	e.location.set(one.Region, b.locations)
-	e.point(one.URL)
+	e.location.set(cfg.Region, b.locations)
+	e.setURL(cfg.URL)
 	return e, nil
 }
 
-// kept returns the part of a key, existing or new, and adds it to next.
-func kept[T any](key string, before, next map[string]*T, make func() *T) *T {
+// reuseOrCreate returns the object for key from next or before, or creates it. In every
+// case the object ends up in next.
+func reuseOrCreate[T any](key string, before, next map[string]*T, make func() *T) *T {
 	if next[key] == nil {
 		next[key] = before[key]
 	}
@@ -257,44 +264,45 @@ func kept[T any](key string, before, next map[string]*T, make func() *T) *T {
 	return next[key]
 }
 
-// budgetOf returns the budget of a target: the existing one, unless its rule
-// has changed.
-func budgetOf(key string, percent int, before, next parts) *budget {
-	b := newBudget(percent)
-	if was := before.budgets[key]; was != nil && was.percent == b.percent && was.set == b.set {
-		b = was
+// budgetFor returns the retry budget of a target. It reuses the existing budget unless
+// the percentage has changed.
+func budgetFor(key string, percent int, before, next sharedState) *retryBudget {
+	b := newRetryBudget(percent)
+	if old := before.budgets[key]; old != nil && old.percent == b.percent && old.configured == b.configured {
+		b = old
 	}
 	next.budgets[key] = b
 	return b
 }
 
-func (b *Backends) newOrigin(w way, one Backend, n *counts) *origin {
+func (b *Backends) newOrigin(dial dialConfig, cfg Backend, n *counters) *origin {
 	o := &origin{
-		way: w, drains: one.EmptyDrains, names: b.options.Names, lookup: w.host,
+		config: dial, emptyDrains: cfg.EmptyDrains, names: b.options.Names, lookupName: dial.host,
 		allowed: b.options.Allowed, open: b.options.Dial, transport: b.options.Transport,
-		log: b.options.Logger, counts: n, records: map[netip.AddrPort]*ejection{},
+		log: b.options.Logger, counts: n, ejections: map[netip.AddrPort]*ejection{},
 	}
-	if one.Resolve != "" {
-		o.lookup = one.Resolve + ":" + w.host
+	if cfg.Resolve != "" {
+		o.lookupName = cfg.Resolve + ":" + dial.host
 	}
-	if w.literal.IsValid() {
-		o.lookup = ""
+	if dial.ip.IsValid() {
+		o.lookupName = ""
 	}
 	return o
 }
 
-// pool makes a pool: members in groups by priority, those without weight after
-// weighted ones, and by nearness if that is preferred.
-func (b *Backends) pool(one Pool, ends map[string]*endpoint, near map[string]int, before, next parts) *pool {
+// newPool builds a pool and sorts its members into groups: first by priority, then
+// weighted members before those with weight 0, and then by proximity if PreferRegion is
+// set.
+func (b *Backends) newPool(cfg Pool, endpoints map[string]*endpoint, near map[string]int, before, next sharedState) *pool {
 	p := &pool{
-		status: one.FailureStatus, cookie: one.SessionCookie,
+		failureStatus: cfg.FailureStatus, cookie: cfg.SessionCookie,
 		sessions: map[string]*member{},
 	}
-	weighted := map[int]bool{} // by priority: some member has a weight
-	for i, m := range one.Members {
-		e := ends[strings.ToLower(m.Backend)]
-		next := &member{endpoint: e, bit: 1 << i, priority: m.Priority, weight: m.Weight, session: sessionValue(b.options.SessionKey, one.Name, e.name)}
-		if one.PreferRegion {
+	weighted := map[int]bool{} // priorities in which some member has a weight
+	for i, m := range cfg.Members {
+		e := endpoints[strings.ToLower(m.Backend)]
+		next := &member{endpoint: e, bit: 1 << i, priority: m.Priority, weight: m.Weight, session: sessionValue(b.options.SessionKey, cfg.Name, e.name)}
+		if cfg.PreferRegion {
 			next.rank = near[e.region]
 		}
 		weighted[m.Priority] = weighted[m.Priority] || m.Weight > 0
@@ -316,24 +324,24 @@ func (b *Backends) pool(one Pool, ends map[string]*endpoint, near map[string]int
 		for n < len(rest) && order(rest[0], rest[n]) == 0 {
 			n++
 		}
-		key := strings.ToLower(one.Name) + " " + strconv.Itoa(len(p.groups))
+		key := strings.ToLower(cfg.Name) + " " + strconv.Itoa(len(p.groups))
 		p.groups = append(p.groups, &group{
-			members: rest[:n], turns: turns(rest[:n]), byLatency: one.PreferLatency, tolerated: one.Sensitivity,
-			rotor: kept(key, before.rotors, next.rotors, func() *rotor { return &rotor{} }),
+			members: rest[:n], schedule: weightedSchedule(rest[:n]), byLatency: cfg.PreferLatency, tolerance: cfg.Sensitivity,
+			cursor: reuseOrCreate(key, before.cursors, next.cursors, func() *cursor { return &cursor{} }),
 		})
 		rest = rest[n:]
 	}
 	return p
 }
 
-// turns returns the members in the order of their turns.
-func turns(members []*member) []*member {
+// weightedSchedule returns one full cycle of weighted round robin over members.
+func weightedSchedule(members []*member) []*member {
 	weights := make([]int, len(members))
 	for i, m := range members {
 		weights[i] = m.weight
 	}
 	var out []*member
-	for _, i := range sequence(weights) {
+	for _, i := range smoothSequence(weights) {
 		out = append(out, members[i])
 	}
 	return out

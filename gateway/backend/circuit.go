@@ -9,40 +9,40 @@ import (
 	"meridian/gateway/breaker"
 )
 
-// circuit is a backend's breaker with its lock, operators' orders and the
-// callback for transitions.
+// circuit wraps a backend's breaker.Breaker with a lock, the operator's override and a
+// callback for state transitions.
 type circuit struct {
-	name    string
-	rule    *breaker.Rule // nil: none; the breaker then has only the operators' state
-	changed func(Transition)
-	counts  *counts
+	name         string
+	rule         *breaker.Rule // nil if there is no rule, in which case only an override opens the breaker
+	onTransition func(Transition)
+	counts       *counters
 
-	order atomic.Pointer[Order]
-	armed atomic.Bool // the breaker has to be consulted
-	last  atomic.Pointer[breaker.Failure]
+	override     atomic.Pointer[Order]
+	breakerInUse atomic.Bool // there is a rule or a forced state; otherwise requests skip the breaker and its lock
+	lastFailure  atomic.Pointer[breaker.Failure]
 
-	unresponsive atomic.Pointer[Unresponsive] // nil: the last attempt had a response, or there was none
-	drilled      atomic.Bool                  // it has recorded failures that a drill simulated
+	unresponsive atomic.Pointer[Unresponsive] // nil unless the most recent attempt got no response
+	drilled      atomic.Bool                  // the breaker has recorded failures that a drill simulated
 
-	mu sync.Mutex
-	b  *breaker.Breaker
+	mu      sync.Mutex
+	breaker *breaker.Breaker
 }
 
-func newCircuit(name string, rule *breaker.Rule, n *counts, changed func(Transition)) *circuit {
-	c := &circuit{name: name, rule: rule, changed: changed, counts: n}
+func newCircuit(name string, rule *breaker.Rule, n *counters, changed func(Transition)) *circuit {
+	c := &circuit{name: name, rule: rule, onTransition: changed, counts: n}
 	r := breaker.Rule{Interval: time.Minute, TripDuration: time.Minute}
 	if rule != nil {
 		r = *rule
 	}
-	c.b = breaker.New(r)
-	c.armed.Store(rule != nil)
+	c.breaker = breaker.New(r)
+	c.breakerInUse.Store(rule != nil)
 	return c
 }
 
-// disabled returns how long an operator's order keeps the backend disabled at
-// now; 0: it is not.
-func (c *circuit) disabled(now time.Time) time.Duration {
-	o := c.order.Load()
+// disabledFor returns how much longer an override keeps the backend disabled, or 0 if
+// it is enabled.
+func (c *circuit) disabledFor(now time.Time) time.Duration {
+	o := c.override.Load()
 	switch {
 	case o == nil || !o.Disabled:
 		return 0
@@ -52,23 +52,24 @@ func (c *circuit) disabled(now time.Time) time.Duration {
 	return max(0, o.DisabledUntil.Sub(now))
 }
 
-// wait returns how long until the circuit may admit; 0: it may now.
+// wait returns how long it will be until the circuit may admit a request, or 0 if it
+// may admit one now.
 func (c *circuit) wait(now time.Time) time.Duration {
-	d := c.disabled(now)
-	if d > 0 || !c.armed.Load() {
+	d := c.disabledFor(now)
+	if d > 0 || !c.breakerInUse.Load() {
 		return d
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.b.Wait(now)
+	return c.breaker.Wait(now)
 }
 
-// admit asks for a permit for one attempt.
+// admit requests a permit for one attempt.
 func (c *circuit) admit(now time.Time) (breaker.Permit, bool) {
-	if c.disabled(now) > 0 {
+	if c.disabledFor(now) > 0 {
 		return breaker.Permit{}, false
 	}
-	if !c.armed.Load() {
+	if !c.breakerInUse.Load() {
 		return breaker.Permit{}, true
 	}
 	draw := 0.0
@@ -76,51 +77,51 @@ func (c *circuit) admit(now time.Time) (breaker.Permit, bool) {
 		draw = rand.Float64()
 	}
 	c.mu.Lock()
-	t, turned := c.b.Advance(now)
-	p, ok := c.b.Admit(now, draw)
+	t, changed := c.breaker.Advance(now)
+	p, ok := c.breaker.Admit(now, draw)
 	c.mu.Unlock()
-	c.report(t, turned)
+	c.report(t, changed)
 	return p, ok
 }
 
-// record counts an attempt, and reports whether the circuit opened because of
-// it.
+// record records the outcome of an attempt and reports whether it opened the circuit
+// breaker.
 func (c *circuit) record(p breaker.Permit, o breaker.Outcome, now time.Time) bool {
 	if !o.Ignored && (o.Status == 0 || o.Status >= 500) {
-		c.last.Store(&breaker.Failure{At: now, Status: o.Status, Reason: o.Reason, Detail: o.Detail})
+		c.lastFailure.Store(&breaker.Failure{At: now, Status: o.Status, Reason: o.Reason, Detail: o.Detail})
 	}
-	c.observe(o, now)
-	if !c.armed.Load() {
+	c.trackUnresponsive(o, now)
+	if !c.breakerInUse.Load() {
 		return false
 	}
 	c.mu.Lock()
-	t, turned := c.b.Advance(now)
-	u, tripped := c.b.Record(p, o, now)
+	t, changed := c.breaker.Advance(now)
+	u, tripped := c.breaker.Record(p, o, now)
 	c.mu.Unlock()
-	c.report(t, turned)
+	c.report(t, changed)
 	c.report(u, tripped)
 	return tripped && u.To == breaker.Open
 }
 
-// advance applies changes that depend on time only.
+// advance applies the state transitions that depend only on time.
 func (c *circuit) advance(now time.Time) {
-	if !c.armed.Load() {
+	if !c.breakerInUse.Load() {
 		return
 	}
 	c.mu.Lock()
-	t, turned := c.b.Advance(now)
+	t, changed := c.breaker.Advance(now)
 	c.mu.Unlock()
-	c.report(t, turned)
+	c.report(t, changed)
 }
 
-// apply makes o the circuit's order; nil: none.
-func (c *circuit) apply(o *Order, now time.Time) {
+// setOverride replaces the circuit's override. A nil o removes it.
+func (c *circuit) setOverride(o *Order, now time.Time) {
 	var want Order
 	if o != nil {
 		want = *o
 	}
 	c.mu.Lock()
-	before := c.order.Swap(o)
+	before := c.override.Swap(o)
 	var was Order
 	if before != nil {
 		was = *before
@@ -129,55 +130,57 @@ func (c *circuit) apply(o *Order, now time.Time) {
 		c.mu.Unlock()
 		return
 	}
-	t, turned := c.b.Advance(now)
-	u, forced := c.b.Force(want.Breaker, want.BreakerUntil, want.Reason, now)
-	c.armed.Store(c.rule != nil || want.Breaker != breaker.ForceNone)
+	t, changed := c.breaker.Advance(now)
+	u, forced := c.breaker.Force(want.Breaker, want.BreakerUntil, want.Reason, now)
+	c.breakerInUse.Store(c.rule != nil || want.Breaker != breaker.ForceNone)
 	c.mu.Unlock()
-	c.report(t, turned)
+	c.report(t, changed)
 	c.report(u, forced)
 }
 
-// reset forgets all failures and closes the breaker, unless an operator has forced
-// its state.
+// reset clears all failures and closes the circuit breaker, unless an operator has
+// forced its state.
 func (c *circuit) reset(cause string, now time.Time) {
 	c.unresponsive.Store(nil)
 	c.mu.Lock()
-	t, turned := c.b.Reset(cause, now)
+	t, changed := c.breaker.Reset(cause, now)
 	c.mu.Unlock()
-	c.report(t, turned)
+	c.report(t, changed)
 }
 
-// report reports a transition. No lock is held here.
-func (c *circuit) report(t breaker.Transition, turned bool) {
-	if !turned {
+// report counts the transition t and passes it to the callback, if changed is true. The
+// caller must not hold mu.
+func (c *circuit) report(t breaker.Transition, changed bool) {
+	if !changed {
 		return
 	}
 	n := c.counts
 	n.mu.Lock()
 	if n.transitions == nil {
-		n.transitions = map[turn]uint64{}
+		n.transitions = map[stateChange]uint64{}
 	}
-	n.transitions[turn{t.From, t.To}]++
+	n.transitions[stateChange{t.From, t.To}]++
 	n.mu.Unlock()
-	if c.changed != nil {
-		c.changed(Transition{Backend: c.name, Transition: t})
+	if c.onTransition != nil {
+		c.onTransition(Transition{Backend: c.name, Transition: t})
 	}
 }
 
 func (c *circuit) status(now time.Time) breaker.Status {
 	c.mu.Lock()
-	s := c.b.Status(now)
+	s := c.breaker.Status(now)
 	c.mu.Unlock()
-	if last := c.last.Load(); last != nil && last.At.After(s.LastError.At) {
+	if last := c.lastFailure.Load(); last != nil && last.At.After(s.LastError.At) {
 		s.LastError = *last
 	}
 	return s
 }
 
-// why names what keeps the circuit from admitting at now; "": nothing.
-func (c *circuit) why(now time.Time) string {
+// rejectReason returns why the circuit rejects requests at now, or "" if it admits
+// them.
+func (c *circuit) rejectReason(now time.Time) string {
 	switch {
-	case c.disabled(now) > 0:
+	case c.disabledFor(now) > 0:
 		return "disabled"
 	case c.wait(now) > 0:
 		return c.status(now).State.String()

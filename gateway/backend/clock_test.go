@@ -15,14 +15,14 @@ func TestClockSet(t *testing.T) {
 	for _, by := range []time.Duration{-time.Hour, time.Hour, -20 * 365 * 24 * time.Hour} {
 		names := &steps{now: []netip.Addr{netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("192.0.2.2")}}
 		o := &origin{
-			names: names, lookup: "app.example", log: slog.New(slog.DiscardHandler), counts: &counts{},
-			allowed: func(netip.Addr) error { return nil }, records: map[netip.AddrPort]*ejection{},
+			names: names, lookupName: "app.example", log: slog.New(slog.DiscardHandler), counts: &counters{},
+			allowed: func(netip.Addr) error { return nil }, ejections: map[netip.AddrPort]*ejection{},
 		}
-		b := newBudget(0)
+		b := newRetryBudget(0)
 		start := time.Now()
 		later := func(d time.Duration) time.Time { return clocktest.Set(start.Add(d), by) }
 		addresses := func(now time.Time) int {
-			r, err := o.roster(t.Context(), now)
+			r, err := o.addresses(t.Context(), now)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -30,24 +30,24 @@ func TestClockSet(t *testing.T) {
 		}
 		addresses(start)
 		addresses(start) // from now on Names is asked now and then
-		bad := o.now.Load().all[0].bad
+		bad := o.current.Load().all[0].ejection
 		bad.start(start)
 		for range budgetMinimum {
-			b.repeat(start)
+			b.takeRetry(start)
 		}
 
 		names.now = names.now[:1]
-		if n := addresses(later(lookEvery / 2)); n != 2 {
+		if n := addresses(later(minResolveInterval / 2)); n != 2 {
 			t.Errorf("clock set by %v: got %d addresses at once, want the 2 that were asked for a moment ago", by, n)
 		}
-		if n := addresses(later(lookEvery)); n != 1 {
-			t.Errorf("clock set by %v: got %d addresses after %v, want the 1 that is left", by, n, lookEvery)
+		if n := addresses(later(minResolveInterval)); n != 1 {
+			t.Errorf("clock set by %v: got %d addresses after %v, want the 1 that is left", by, n, minResolveInterval)
 		}
-		if !bad.active(later(firstEjection/2)) || bad.active(later(2*firstEjection)) {
+		if !bad.active(later(baseEjection/2)) || bad.active(later(2*baseEjection)) {
 			t.Errorf("clock set by %v: ejected %t after %v and %t after %v, want true and false", by,
-				bad.active(later(firstEjection/2)), firstEjection/2, bad.active(later(2*firstEjection)), 2*firstEjection)
+				bad.active(later(baseEjection/2)), baseEjection/2, bad.active(later(2*baseEjection)), 2*baseEjection)
 		}
-		if b.repeat(later(time.Second)) || !b.repeat(later(budgetSlots*time.Second)) {
+		if b.takeRetry(later(time.Second)) || !b.takeRetry(later(budgetSlots*time.Second)) {
 			t.Errorf("clock set by %v: want no repetition after 1 s and one after %d s", by, budgetSlots)
 		}
 	}

@@ -12,39 +12,40 @@ import (
 	"meridian/gateway/breaker"
 )
 
-// Config is the backends and pools of one plan.
+// Config holds the backends and pools of one plan.
 type Config struct {
 	Backends []Backend
 	Pools    []Pool
 
-	// RetryBudget is the percentage of the requests of the last 10 s that may be
-	// retries, including those by Target.Repeat; 0: 20, and Target.Repeat is not
-	// limited. Three in 10 s are always allowed.
+	// RetryBudget limits retries to this percentage of the requests in the last 10 s,
+	// including retries requested with Target.Repeat. If it is 0, built-in retries are
+	// limited to 20 % and Target.Repeat is unlimited. Three retries per 10 s are always
+	// allowed.
 	RetryBudget int
 }
 
-// Backend is one server that requests go to, under one URL. Its host may have
-// many addresses; the breaker is for the whole backend, ejection for a single
-// address.
+// Backend is an upstream server, identified by one URL. Its host may resolve to many
+// addresses. The circuit breaker covers the whole backend, whereas ejection applies to
+// a single address.
 type Backend struct {
 	Name          string
-	URL           *url.URL      // http, https: its path is put before the request's, its query is added; tcp, tls, udp: host and port
-	Region        string        // location id, for PreferRegion and Locations; "": unknown
-	Breaker       *breaker.Rule // nil: none
+	URL           *url.URL      // for http and https, its path is prepended and its query added to each request; for tcp, tls and udp, only host and port are used
+	Region        string        // location ID, used by PreferRegion and Locations; empty if unknown
+	Breaker       *breaker.Rule // nil if the backend has no circuit breaker
 	Credentials   Credentials
 	TLS           TLS
-	Proxy         *url.URL // http, with user and password if it requires them; nil: none
+	Proxy         *url.URL // optional HTTP proxy, with user and password if it requires them
 	Resolve       string   // "" or "dns"; interpreted by Names
 	Timeouts      Timeouts
-	HTTPVersion   string // "1", "2" or "2or1"; "": 1 on http, 2or1 on https
-	ProxyProtocol uint8  // version of the PROXY protocol by which a backend of connections or datagrams gets the client's address; 0: none
-	EmptyDrains   bool   // an empty answer for its name removes its addresses; otherwise the last ones stay
+	HTTPVersion   string // "1", "2" or "2or1"; the default is "1" for http and "2or1" for https
+	ProxyProtocol uint8  // PROXY protocol version that passes the client's address to a TCP or UDP backend; 0 disables it
+	EmptyDrains   bool   // remove all addresses when a lookup returns none, instead of keeping the last known ones
 }
 
-// Credentials are sent with every request to a backend. Header replaces the
-// request's fields of the same names, Query its parameters of the same names.
+// Credentials are sent with every request to a backend. They replace request headers
+// and query parameters of the same names.
 type Credentials struct {
-	Header http.Header // canonical names, including Authorization
+	Header http.Header // keyed by canonical header name; may include Authorization
 	Query  url.Values
 }
 
@@ -54,48 +55,48 @@ func (Credentials) String() string { return "[credentials]" }
 // GoString hides the values.
 func (Credentials) GoString() string { return "[credentials]" }
 
-// TLS configures how a backend's certificate is checked.
+// TLS configures how a backend's certificate is verified.
 type TLS struct {
-	SkipChain  bool   // any chain is accepted
-	SkipName   bool   // any name is accepted
-	ServerName string // sent as SNI and checked; "": the URL's host
-	Roots      []byte // PEM of additional trusted authorities; nil: only the system's
+	SkipChain  bool   // do not verify the certificate chain
+	SkipName   bool   // do not verify the host name
+	ServerName string // name to send as SNI and to verify; defaults to the URL's host
+	Roots      []byte // PEM-encoded CA certificates to trust in addition to the system's
 }
 
-// Timeouts of one attempt; 0: the default.
+// Timeouts holds the timeouts of one attempt. A zero value selects the default.
 type Timeouts struct {
-	Connect time.Duration // to an address, TLS and proxy included; 5 s
-	Header  time.Duration // from the end of the request to the header of the answer; 300 s
-	Idle    time.Duration // of a kept connection; 90 s
-	Age     time.Duration // of a kept connection in all, ± 20 %; afterwards new requests use new ones; 1 h
+	Connect time.Duration // time to connect to one address, including the proxy and TLS; default 5 s
+	Header  time.Duration // time from the end of the request to the response headers; default 300 s
+	Idle    time.Duration // how long an idle connection stays open; default 90 s
+	Age     time.Duration // how long a connection is reused for new requests, with 20 % jitter; default 1 h
 }
 
-// Pool is several backends under one name.
+// Pool balances requests over several backends under one name.
 type Pool struct {
 	Name             string
-	Members          []Member      // 1 to 30
-	PreferRegion     bool          // nearer members first, inside a priority group
-	PreferLatency    bool          // members with quick probes first, inside a priority group
-	Sensitivity      time.Duration // PreferLatency: by how much others may be slower than the quickest and still share its requests
-	HealthOfLocation bool          // the health of gateways that use it depends on its Share
-	FailureStatus    int           // when no member admits; 0: 503
-	SessionCookie    string        // name of the cookie that binds a client to a member; "": none
+	Members          []Member      // between 1 and 30
+	PreferRegion     bool          // within a priority, prefer members in nearer regions
+	PreferLatency    bool          // within a priority, prefer members with lower probe latency
+	Sensitivity      time.Duration // with PreferLatency, how much slower than the fastest member another may be and still receive requests
+	HealthOfLocation bool          // the health of gateways that use the pool depends on Target.Share
+	FailureStatus    int           // response status when no member is available; default 503
+	SessionCookie    string        // name of the cookie that binds a client to a member; empty disables session affinity
 }
 
-// Member is a backend's part in a pool.
+// Member is a backend's entry in a pool.
 type Member struct {
 	Backend  string
-	Priority int // lower first
-	Weight   int // share inside its priority; 0: none while another member of it with a weight admits; all 0: equal shares
+	Priority int // lower values are preferred
+	Weight   int // share of requests within the priority; a member with weight 0 is used only when no weighted one is available, and all-zero weights share equally
 }
 
 const (
-	mostMembers = 30
-	mostWeight  = 100
+	maxMembers = 30
+	maxWeight  = 100
 )
 
-// Validate reports everything in c that is invalid; without Names, also hosts
-// that would need a lookup.
+// Validate returns all errors in c. If names is false, host names cannot be resolved,
+// so every host must be an IP address.
 func (c Config) Validate(names bool) error {
 	seen := map[string]bool{}
 	var all []error
@@ -103,28 +104,28 @@ func (c Config) Validate(names bool) error {
 		if err := b.validate(names); err != nil {
 			all = append(all, fmt.Errorf("backend %q: %w", b.Name, err))
 		}
-		all = append(all, once(seen, b.Name))
+		all = append(all, checkUniqueName(seen, b.Name))
 	}
-	singles := map[string]Kind{}
+	kinds := map[string]Kind{}
 	for _, b := range c.Backends {
-		singles[strings.ToLower(b.Name)] = b.Kind()
+		kinds[strings.ToLower(b.Name)] = b.Kind()
 	}
 	for _, p := range c.Pools {
-		if err := p.validate(singles); err != nil {
+		if err := p.validate(kinds); err != nil {
 			all = append(all, fmt.Errorf("pool %q: %w", p.Name, err))
 		}
-		all = append(all, once(seen, p.Name))
+		all = append(all, checkUniqueName(seen, p.Name))
 	}
 	if c.RetryBudget < 0 || c.RetryBudget > 100 {
-		all = append(all, fmt.Errorf("retry budget of %d %%, allowed are 0 to 100", c.RetryBudget))
+		all = append(all, fmt.Errorf("retry budget must be between 0 and 100 percent, got %d", c.RetryBudget))
 	}
 	return errors.Join(all...)
 }
 
-func once(seen map[string]bool, name string) error {
+func checkUniqueName(seen map[string]bool, name string) error {
 	key := strings.ToLower(name)
 	if seen[key] || key == "" {
-		return fmt.Errorf("backend %q: the name is empty or another's", name)
+		return fmt.Errorf("backend %q: the name must not be empty and must be unique among backends and pools", name)
 	}
 	seen[key] = true
 	return nil
@@ -132,23 +133,23 @@ func once(seen map[string]bool, name string) error {
 
 func (b Backend) validate(names bool) error {
 	if b.URL == nil {
-		return errors.New("no URL")
+		return errors.New("a URL is required")
 	}
-	host, _, err := authority(b.URL)
+	host, _, err := hostPort(b.URL)
 	if err != nil {
 		return err
 	}
 	if b.Proxy != nil {
 		host = b.Proxy.Hostname()
 	}
-	if _, ok := literal(host); !ok && !names {
-		return fmt.Errorf("host %q is a name, and nobody knows names here", host)
+	if _, ok := parseIP(host); !ok && !names {
+		return fmt.Errorf("host %q must be an IP address, because no name resolver is configured", host)
 	}
 	if !slices.Contains([]string{"", "1", "2", "2or1"}, b.HTTPVersion) {
-		return fmt.Errorf("HTTP version %q is not 1, 2 or 2or1", b.HTTPVersion)
+		return fmt.Errorf("HTTP version must be 1, 2 or 2or1, got %q", b.HTTPVersion)
 	}
 	if b.Proxy != nil && b.Proxy.Scheme != "http" {
-		return fmt.Errorf("scheme %q of the proxy is not http", b.Proxy.Scheme)
+		return fmt.Errorf("proxy URL scheme must be http, got %q", b.Proxy.Scheme)
 	}
 	if err := b.validateKind(); err != nil {
 		return err
@@ -158,43 +159,43 @@ func (b Backend) validate(names bool) error {
 			return err
 		}
 	}
-	_, _, err = newWay(b)
+	_, _, err = newDialConfig(b)
 	return err
 }
 
-// validateKind reports settings that the backend's kind does not have.
+// validateKind rejects settings that do not apply to the backend's kind.
 func (b Backend) validateKind() error {
 	kind := b.Kind()
 	switch {
 	case b.ProxyProtocol > 2:
-		return fmt.Errorf("version %d of the PROXY protocol is not 1 or 2", b.ProxyProtocol)
+		return fmt.Errorf("PROXY protocol version must be 1 or 2, got %d", b.ProxyProtocol)
 	case kind == Requests && b.ProxyProtocol != 0:
-		return errors.New("PROXY protocol for requests: a connection has those of many clients")
+		return errors.New("the PROXY protocol cannot be used with an HTTP backend, because one connection carries requests from many clients")
 	case kind == Datagrams && b.ProxyProtocol == 1:
-		return errors.New("version 1 of the PROXY protocol has no datagrams")
+		return errors.New("PROXY protocol version 1 does not support UDP; use version 2")
 	case kind != Requests && (b.Proxy != nil || len(b.Credentials.Header)+len(b.Credentials.Query) > 0 || b.HTTPVersion != ""):
-		return fmt.Errorf("a proxy, credentials or an HTTP version for %s", kind)
+		return fmt.Errorf("a proxy, credentials and an HTTP version apply only to HTTP backends, but this backend accepts %s", kind)
 	}
 	return nil
 }
 
-func (p Pool) validate(singles map[string]Kind) error {
-	if n := len(p.Members); n < 1 || n > mostMembers {
-		return fmt.Errorf("%d members, allowed are 1 to %d", n, mostMembers)
+func (p Pool) validate(kinds map[string]Kind) error {
+	if n := len(p.Members); n < 1 || n > maxMembers {
+		return fmt.Errorf("has %d members, but must have between 1 and %d", n, maxMembers)
 	}
 	seen := map[string]bool{}
 	for _, m := range p.Members {
 		key := strings.ToLower(m.Backend)
-		kind, known := singles[key]
+		kind, known := kinds[key]
 		switch {
 		case !known:
-			return fmt.Errorf("member %q is no backend", m.Backend)
+			return fmt.Errorf("member %q is not a known backend", m.Backend)
 		case seen[key]:
-			return fmt.Errorf("member %q is in it twice", m.Backend)
-		case kind != singles[strings.ToLower(p.Members[0].Backend)]:
-			return fmt.Errorf("member %q takes %s, %q does not", m.Backend, kind, p.Members[0].Backend)
-		case m.Weight < 0 || m.Weight > mostWeight:
-			return fmt.Errorf("weight %d of %q, allowed are 0 to %d", m.Weight, m.Backend, mostWeight)
+			return fmt.Errorf("member %q is listed twice", m.Backend)
+		case kind != kinds[strings.ToLower(p.Members[0].Backend)]:
+			return fmt.Errorf("member %q accepts %s, but member %q does not; all members must be of the same kind", m.Backend, kind, p.Members[0].Backend)
+		case m.Weight < 0 || m.Weight > maxWeight:
+			return fmt.Errorf("weight %d of member %q must be between 0 and %d", m.Weight, m.Backend, maxWeight)
 		}
 		seen[key] = true
 	}

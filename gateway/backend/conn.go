@@ -17,64 +17,67 @@ import (
 	"meridian/gateway/breaker"
 )
 
-// Client is the client that a connection is made for.
+// Client describes the client on whose behalf Dial connects to a backend.
 type Client struct {
-	Addr       netip.AddrPort // of the client
-	Local      netip.AddrPort // that it connected to
-	ServerName string         // that it asked for by TLS; "": none is known
-	TLSVersion uint16         // of its connection, as in crypto/tls; 0: not decrypted here
-	Postgres   bool           // it asked for TLS as clients of PostgreSQL do: so does Dial
+	Addr       netip.AddrPort // the client's address
+	Local      netip.AddrPort // the gateway address that the client connected to
+	ServerName string         // SNI that the client sent; empty if unknown
+	TLSVersion uint16         // TLS version as in crypto/tls; 0 if the gateway does not terminate TLS
+	Postgres   bool           // the client began with a PostgreSQL SSLRequest, so Dial sends one too
 }
 
-// Conn is a connection to a backend. Conn.Conn is the bare connection
-// (*net.TCPConn, *net.UDPConn or *tls.Conn), so that the kernel can splice; only
-// datagrams that need a header of the PROXY protocol each have a wrapper.
+// Conn is a connection to a backend. The embedded net.Conn is the unwrapped
+// *net.TCPConn, *net.UDPConn or *tls.Conn, so that the kernel can splice it. The
+// exception is a UDP socket that prefixes each datagram with a PROXY protocol header.
 type Conn struct {
 	net.Conn
-	Backend string         // its name
-	Addr    netip.AddrPort // that was connected to
+	Backend string         // name of the backend
+	Addr    netip.AddrPort // address that was connected to
 
-	end     *endpoint
-	address *address
-	permit  breaker.Permit
-	judged  atomic.Bool // the outcome was recorded
-	trial   *time.Timer
-	once    sync.Once
+	endpoint   *endpoint
+	address    *address
+	permit     breaker.Permit
+	recorded   atomic.Bool // the outcome has been reported to the circuit breaker
+	trialTimer *time.Timer
+	once       sync.Once
 }
 
 const (
-	// trialPeriod is how long after connecting a failure still means that the
-	// backend does not work: whatever accepts its connections, as a proxy or a
-	// container's port, may have nobody behind it.
+	// trialPeriod is how long after connecting a closed connection still counts as a
+	// backend failure. A proxy or a published container port accepts connections even when
+	// no server is running behind it.
 	trialPeriod = 2 * time.Second
-	// connected stands for a connection that works where breakers expect a status.
-	connected = http.StatusOK
+	// statusConnected is the status reported to the circuit breaker for a working
+	// connection.
+	statusConnected = http.StatusOK
 )
 
-// Dial connects to a backend of the target. After a failure it goes on to the
-// next address and then to the next member of a pool, because nothing was sent
-// yet. Each connection may take Timeouts.Connect; a backend whose addresses do
-// not answer within it is left for the next one, and after three of such times
-// Dial gives up. Errors are those of Do.
+// Dial connects to one of the target's backends. If a connection fails, it tries the
+// next address and then the next pool member, which is safe because nothing has been
+// sent yet.
+//
+// Each connection may take up to Timeouts.Connect. Dial moves on from a backend once
+// that much time has passed, and gives up after three times as long in total. It
+// returns the same errors as Do.
 func (t *Target) Dial(ctx context.Context, client Client) (*Conn, error) {
 	t.counts.requests.Add(1)
 	if t.kind == Requests {
-		return nil, t.unfit("connected to directly")
+		return nil, t.unusableError("TCP or UDP connections")
 	}
 	start := time.Now()
 	e, m, permit := t.choose("", 0, start)
 	if e == nil {
-		return nil, t.open(start)
+		return nil, t.rejectCall(start)
 	}
 	tried := uint64(0)
 	for now := start; ; now = time.Now() {
 		c, err := e.dial(ctx, client, permit, t.pool == nil || len(t.pool.members) == 1, now)
 		var failed *AttemptError
-		if err == nil || m == nil || !errors.As(err, &failed) || time.Since(start) >= mostAttempts*e.origin.way.timeouts.Connect {
+		if err == nil || m == nil || !errors.As(err, &failed) || time.Since(start) >= maxAttempts*e.origin.config.timeouts.Connect {
 			return c, err
 		}
 		tried |= m.bit
-		if m, permit = t.pool.other("", tried, time.Now()); m == nil {
+		if m, permit = t.pool.pickUntried("", tried, time.Now()); m == nil {
 			return nil, err
 		}
 		e = m.endpoint
@@ -82,126 +85,132 @@ func (t *Target) Dial(ctx context.Context, client Client) (*Conn, error) {
 	}
 }
 
-// unfit returns the error of a target that is used for what it does not take.
-func (t *Target) unfit(as string) error {
-	err := cmp.Or(t.broken, fmt.Errorf("it takes %s and cannot be %s", t.kind, as))
+// unusableError returns the error for a target that is invalid or of the wrong kind for
+// the given use.
+func (t *Target) unusableError(use string) error {
+	err := cmp.Or(t.invalid, fmt.Errorf("the backend accepts %s and cannot be used for %s", t.kind, use))
 	return &AttemptError{Backend: t.name, Reason: breaker.BackendConnectionFailure, Err: err}
 }
 
-// dial makes one attempt to connect to e, with the permit p of its circuit.
-func (e *endpoint) dial(ctx context.Context, client Client, p breaker.Permit, patient bool, now time.Time) (*Conn, error) {
-	c, a, err := e.reach(ctx, client, patient, now)
+// dial makes one attempt to connect to e and records the outcome under the circuit
+// breaker permit p.
+func (e *endpoint) dial(ctx context.Context, client Client, p breaker.Permit, lastResort bool, now time.Time) (*Conn, error) {
+	c, a, err := e.dialAddresses(ctx, client, lastResort, now)
 	if err != nil {
 		var o breaker.Outcome
-		o, err = e.unreached(ctx, err)
+		o, err = e.classifyDialError(ctx, err)
 		e.record(p, o, err)
 		return nil, err
 	}
 	a.conns.Add(1)
 	e.counts.inFlight.Add(1)
-	out := &Conn{Conn: c, Backend: e.name, Addr: a.addr, end: e, address: a, permit: p}
-	out.trial = time.AfterFunc(trialPeriod, out.worked)
+	out := &Conn{Conn: c, Backend: e.name, Addr: a.addr, endpoint: e, address: a, permit: p}
+	out.trialTimer = time.AfterFunc(trialPeriod, out.recordSuccess)
 	return out, nil
 }
 
-// reach tries addresses until a connection succeeds.
-func (e *endpoint) reach(ctx context.Context, client Client, patient bool, now time.Time) (net.Conn, *address, error) {
+// dialAddresses tries e's addresses until one accepts the connection. If they all fail
+// and lastResort is set, it also checks once for new addresses.
+func (e *endpoint) dialAddresses(ctx context.Context, client Client, lastResort bool, now time.Time) (net.Conn, *address, error) {
 	if err := e.simulatedFailure(); err != nil {
 		return nil, nil, err
 	}
-	list, err := e.origin.roster(ctx, now)
+	list, err := e.origin.addresses(ctx, now)
 	if err != nil {
 		return nil, nil, &ConnectError{Err: err}
 	}
-	hello, err := e.origin.way.header(client)
+	header, err := e.origin.config.proxyHeader(client)
 	if err != nil {
 		return nil, nil, &ConnectError{Err: err}
 	}
-	w := walk{list: list, most: mostTries}
+	addrs := addressIterator{list: list, limit: maxTries}
 	for {
-		a := w.next(e.origin, time.Now())
-		if a == nil && patient {
-			patient = false
-			a = w.renewed(ctx, e.origin)
+		a := addrs.next(e.origin, time.Now())
+		if a == nil && lastResort {
+			lastResort = false
+			a = addrs.nextAfterRefresh(ctx, e.origin)
 		}
 		if a == nil {
-			return nil, nil, w.failure
+			return nil, nil, addrs.failure
 		}
 		d := e.origin.dialer(a)
-		d.tls, d.hello, d.postgres = e.origin.way.tls, hello, client.Postgres
+		d.tls, d.proxyHeader, d.postgres = e.origin.config.tls, header, client.Postgres
 		c, err := d.dial(ctx)
 		if err == nil {
 			return c, a, nil
 		}
-		w.failed(err)
-		if ctx.Err() != nil || time.Since(now) >= e.origin.way.timeouts.Connect {
-			return nil, nil, w.failure
+		addrs.recordFailure(err)
+		if ctx.Err() != nil || time.Since(now) >= e.origin.config.timeouts.Connect {
+			return nil, nil, addrs.failure
 		}
 	}
 }
 
-// unreached returns what a failure to connect means for the breaker, and the
-// error for the caller.
-func (e *endpoint) unreached(ctx context.Context, err error) (breaker.Outcome, error) {
+// classifyDialError converts a connection error into an outcome for the circuit breaker
+// and an error for the caller.
+func (e *endpoint) classifyDialError(ctx context.Context, err error) (breaker.Outcome, error) {
 	o := breaker.Outcome{Reason: breaker.BackendConnectionFailure, Detail: err.Error()}
 	switch {
 	case ctx.Err() != nil:
 		return breaker.Outcome{Ignored: true}, ctx.Err()
-	case asLocal(err):
+	case isLocalError(err):
 		o.Ignored = true
 		return o, &LocalError{Backend: e.name, Err: err}
 	}
 	return o, &AttemptError{Backend: e.name, Reason: o.Reason, Err: err}
 }
 
-// record counts the outcome of an attempt to connect.
+// record counts the outcome of a connection attempt and reports it to the circuit
+// breaker.
 func (e *endpoint) record(p breaker.Permit, o breaker.Outcome, err error) {
 	n := outcomeOf(o, err)
-	if o.Status == connected {
-		n = opened
+	if o.Status == statusConnected {
+		n = outcomeConnected
 	}
 	e.counts.attempts[n].Add(1)
 	e.circuit.record(p, o, time.Now())
 }
 
-// worked records that the connection works, unless its outcome is known.
-func (c *Conn) worked() {
-	if c.judged.CompareAndSwap(false, true) {
-		c.end.record(c.permit, breaker.Outcome{Status: connected}, nil)
+// recordSuccess records the connection as working, unless its outcome was already
+// recorded.
+func (c *Conn) recordSuccess() {
+	if c.recorded.CompareAndSwap(false, true) {
+		c.endpoint.record(c.permit, breaker.Outcome{Status: statusConnected}, nil)
 	}
 }
 
-// Failed records that the backend ended the connection before it sent anything;
-// err is the error of reading, nil or io.EOF if it closed it. A connection that
-// lasted for a while was merely idle: that is no failure. A refused datagram is
-// one at any time.
+// Failed records that the backend closed the connection before it sent any data. err is
+// the read error, or nil or io.EOF for a normal close. After trialPeriod the connection
+// was merely idle, so Failed does nothing. A refused datagram counts as a failure at
+// any time.
 func (c *Conn) Failed(err error) {
 	permit, refused := c.permit, errors.Is(err, syscall.ECONNREFUSED)
-	if !c.judged.CompareAndSwap(false, true) {
+	if !c.recorded.CompareAndSwap(false, true) {
 		if !refused {
 			return
 		}
-		permit, _ = c.end.circuit.admit(time.Now()) // the connection counts already: this is another attempt
+		permit, _ = c.endpoint.circuit.admit(time.Now()) // the first permit is used up, so count this as a new attempt
 	}
-	o := breaker.Outcome{Reason: breaker.ServerErrors, Detail: fmt.Sprintf("%v closed the connection before it sent anything", c.Addr)}
+	o := breaker.Outcome{Reason: breaker.ServerErrors, Detail: fmt.Sprintf("%v closed the connection before sending any data", c.Addr)}
 	if err != nil && !errors.Is(err, io.EOF) {
 		o.Detail = err.Error()
 	}
 	if refused {
 		o.Reason = breaker.BackendConnectionFailure
-		c.end.origin.fail(c.address, err, time.Now())
+		c.endpoint.origin.recordFailure(c.address, err, time.Now())
 	}
-	c.end.record(permit, o, err)
+	c.endpoint.record(permit, o, err)
 }
 
-// Close closes the connection and releases it. It may be called twice.
+// Close closes the connection and updates the in-flight counters. It is safe to call
+// more than once.
 func (c *Conn) Close() error {
 	err := c.Conn.Close()
 	c.once.Do(func() {
-		c.trial.Stop()
-		c.worked()
+		c.trialTimer.Stop()
+		c.recordSuccess()
 		c.address.conns.Add(-1)
-		c.end.counts.inFlight.Add(-1)
+		c.endpoint.counts.inFlight.Add(-1)
 	})
 	return err
 }

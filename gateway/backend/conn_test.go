@@ -111,20 +111,20 @@ func TestDialErrors(t *testing.T) {
 	if _, err = find(t, s, "a").Dial(t.Context(), backend.Client{}); !errors.As(err, &open) || open.Skipped[0].Why != "open" {
 		t.Errorf("open breaker: got %v", err)
 	}
-	if _, err = find(t, s, "web").Dial(t.Context(), backend.Client{}); err == nil || !strings.Contains(err.Error(), `"web": it takes requests`) {
+	if _, err = find(t, s, "web").Dial(t.Context(), backend.Client{}); err == nil || !strings.Contains(err.Error(), `"web": the backend accepts requests`) {
 		t.Errorf("Dial for http: got %v", err)
 	}
-	if _, err = ask(t, find(t, s, "u"), &backend.Call{}); err == nil || !strings.Contains(err.Error(), `"u": it takes datagrams`) {
+	if _, err = ask(t, find(t, s, "u"), &backend.Call{}); err == nil || !strings.Contains(err.Error(), `"u": the backend accepts datagrams`) {
 		t.Errorf("Do for udp: got %v", err)
 	}
-	if _, err = ask(t, s.At(at(t, "tcp://127.0.0.1:1")), &backend.Call{}); err == nil || !strings.Contains(err.Error(), "it takes connections") {
+	if _, err = ask(t, s.At(at(t, "tcp://127.0.0.1:1")), &backend.Call{}); err == nil || !strings.Contains(err.Error(), "the backend accepts connections") {
 		t.Errorf("Do for the URL of a tcp backend: got %v", err)
 	}
-	if _, err = ask(t, s.At(at(t, "tcp://127.0.0.1:2")), &backend.Call{}); err == nil || !strings.Contains(err.Error(), `scheme "tcp" is not http or https`) {
+	if _, err = ask(t, s.At(at(t, "tcp://127.0.0.1:2")), &backend.Call{}); err == nil || !strings.Contains(err.Error(), `scheme must be http or https, got "tcp"`) {
 		t.Errorf("Do for a tcp URL: got %v", err)
 	}
 	config.Pools = []backend.Pool{pool("p", "a", "u")}
-	if err = config.Validate(false); err == nil || !strings.Contains(err.Error(), `pool "p": member "u" takes datagrams, "a" does not`) {
+	if err = config.Validate(false); err == nil || !strings.Contains(err.Error(), `pool "p": member "u" accepts datagrams, but member "a" does not`) {
 		t.Errorf("mixed pool: got %v", err)
 	}
 	for _, u := range []string{"tcp://127.0.0.1", "ftp://127.0.0.1:21"} {

@@ -19,55 +19,55 @@ import (
 )
 
 const (
-	proxyAnswer = 64 << 10         // octets of a proxy's answer to CONNECT
-	peerTimeout = 30 * time.Second // without an acknowledgement, after which a connection is closed
+	maxProxyResponse = 64 << 10         // size limit of a proxy's response to CONNECT, in bytes
+	peerTimeout      = 30 * time.Second // a connection is closed if the peer acknowledges nothing for this long
 )
 
-// dialer makes connections to one address that are ready for use.
+// dialer opens ready-to-use connections to one address.
 type dialer struct {
-	way   way
-	addr  netip.AddrPort
-	open  func(ctx context.Context, network string, a netip.AddrPort) (net.Conn, error)
-	hello []byte      // header of the PROXY protocol, sent before all else; nil: none
-	tls   *tls.Config // with ALPN if it is for HTTP; nil without TLS
-	must  string      // protocol that ALPN has to select; "": any
+	config       dialConfig
+	addr         netip.AddrPort
+	open         func(ctx context.Context, network string, a netip.AddrPort) (net.Conn, error)
+	proxyHeader  []byte      // PROXY protocol header to send first, or nil
+	tls          *tls.Config // nil if TLS is disabled; includes ALPN for HTTP
+	requiredALPN string      // protocol that ALPN must select; empty accepts any
 
-	postgres bool // the backend is PostgreSQL, which wants to be asked before TLS begins
+	postgres bool // send a PostgreSQL SSLRequest before the TLS handshake
 
-	failed func(err error) // called when a connection failed
+	onFailure func(err error) // called when a connection attempt fails
 }
 
-// dialer returns what makes connections to a.
+// dialer returns a dialer for the address a.
 func (o *origin) dialer(a *address) *dialer {
-	return &dialer{way: o.way, addr: a.addr, open: o.open, failed: func(err error) { o.fail(a, err, time.Now()) }}
+	return &dialer{config: o.config, addr: a.addr, open: o.open, onFailure: func(err error) { o.recordFailure(a, err, time.Now()) }}
 }
 
-// dial connects within Timeouts.Connect. Errors are *ConnectError. The failure
-// is attributed to the address unless the caller disconnected, even if the
-// call's time was over first.
+// dial connects within Timeouts.Connect and returns a *ConnectError on failure. The
+// failure counts against the address, even if Call.Timeout expired first, unless the
+// caller cancelled ctx or this machine is at fault.
 func (d *dialer) dial(ctx context.Context) (net.Conn, error) {
-	short, cancel := context.WithTimeout(ctx, d.way.timeouts.Connect)
+	dialCtx, cancel := context.WithTimeout(ctx, d.config.timeouts.Connect)
 	defer cancel()
-	c, err := d.connect(short)
+	c, err := d.connect(dialCtx)
 	if err == nil {
 		return c, nil
 	}
-	gone := ctx.Err() != nil && !errors.Is(context.Cause(ctx), errCallTime)
-	if !gone && !asLocal(err) {
-		d.failed(err)
+	cancelled := ctx.Err() != nil && !errors.Is(context.Cause(ctx), errCallTimeout)
+	if !cancelled && !isLocalError(err) {
+		d.onFailure(err)
 	}
 	return nil, &ConnectError{Addr: d.addr, Err: err}
 }
 
 func (d *dialer) connect(ctx context.Context) (net.Conn, error) {
-	c, err := d.open(ctx, d.way.network, d.addr)
+	c, err := d.open(ctx, d.config.network, d.addr)
 	if err != nil {
 		return nil, err
 	}
-	// The kernel closes a TCP connection whose other end is gone without closing
-	// it: neither sent data nor keep-alive probes are acknowledged. A backend that
-	// only reads nothing for a while is not affected. The owner of a stream does that.
-	if t, ok := c.(*net.TCPConn); ok && d.way.kind == Requests {
+	// Have the kernel close the connection if the peer vanishes, that is, if it
+	// acknowledges neither data nor keep-alive probes. A backend that merely stops reading
+	// is not affected. For TCP streams, the caller of Dial sets this up.
+	if t, ok := c.(*net.TCPConn); ok && d.config.kind == Requests {
 		_ = t.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: peerTimeout / 2, Interval: peerTimeout / 6, Count: 3})
 		tcp.Watch(t, peerTimeout)
 	}
@@ -79,22 +79,23 @@ func (d *dialer) connect(ctx context.Context) (net.Conn, error) {
 	return ready, nil
 }
 
-// prepare sets up the proxy and TLS on a connection.
+// prepare performs the steps between connecting and sending data: the PROXY protocol
+// header, the CONNECT tunnel and the TLS handshake.
 func (d *dialer) prepare(ctx context.Context, c net.Conn) (net.Conn, error) {
-	if d.hello != nil {
-		if d.way.kind == Datagrams {
-			return &headed{c, d.hello}, nil
+	if d.proxyHeader != nil {
+		if d.config.kind == Datagrams {
+			return &proxyHeaderConn{c, d.proxyHeader}, nil
 		}
-		if _, err := c.Write(d.hello); err != nil {
-			return nil, fmt.Errorf("sending the PROXY protocol's header: %w", err)
+		if _, err := c.Write(d.proxyHeader); err != nil {
+			return nil, fmt.Errorf("sending the PROXY protocol header: %w", err)
 		}
 	}
 	if d.tls == nil {
 		return c, nil
 	}
-	if d.way.proxy != nil {
-		if err := tunnel(ctx, c, d.way.target, d.way.proxy.User); err != nil {
-			return nil, fmt.Errorf("asking the proxy for %s: %w", d.way.target, err)
+	if d.config.proxy != nil {
+		if err := openTunnel(ctx, c, d.config.target, d.config.proxy.User); err != nil {
+			return nil, fmt.Errorf("opening a proxy tunnel to %s: %w", d.config.target, err)
 		}
 	}
 	if d.postgres {
@@ -104,17 +105,17 @@ func (d *dialer) prepare(ctx context.Context, c net.Conn) (net.Conn, error) {
 	}
 	t := tls.Client(c, d.tls)
 	if err := t.HandshakeContext(ctx); err != nil {
-		return nil, fmt.Errorf("shaking hands: %w", brief(err))
+		return nil, fmt.Errorf("TLS handshake: %w", shortenCertError(err))
 	}
-	if got := t.ConnectionState().NegotiatedProtocol; d.must != "" && got != d.must {
-		return nil, fmt.Errorf("shaking hands: protocol %q is not %q", got, d.must)
+	if got := t.ConnectionState().NegotiatedProtocol; d.requiredALPN != "" && got != d.requiredALPN {
+		return nil, fmt.Errorf("TLS handshake: the server negotiated protocol %q instead of %q", got, d.requiredALPN)
 	}
 	return t, nil
 }
 
-// brief puts the reason first in the error of an untrusted certificate, because
-// reports to other gateways have only the beginning.
-func brief(err error) error {
+// shortenCertError moves the reason to the front of a certificate verification error,
+// because errors are truncated when they are reported to other gateways.
+func shortenCertError(err error) error {
 	var refused *tls.CertificateVerificationError
 	if !errors.As(err, &refused) {
 		return err
@@ -129,29 +130,29 @@ func brief(err error) error {
 	return fmt.Errorf("certificate expired at %s", invalid.Cert.NotAfter.UTC().Format(time.RFC3339))
 }
 
-// interruptible has reads and writes of c fail from the end of ctx on, until stop
-// is called.
-func interruptible(ctx context.Context, c net.Conn) (stop func() bool) {
+// interruptOnCancel makes reads and writes on c fail once ctx is done, unless stop is
+// called first.
+func interruptOnCancel(ctx context.Context, c net.Conn) (stop func() bool) {
 	return context.AfterFunc(ctx, func() { _ = c.SetDeadline(time.Unix(1, 0)) })
 }
 
-// tunnel has a proxy connect c to target (RFC 9110 §9.3.6).
-func tunnel(ctx context.Context, c net.Conn, target string, user *url.Userinfo) error {
-	defer interruptible(ctx, c)()
-	ask := &http.Request{Method: http.MethodConnect, URL: &url.URL{Opaque: target}, Host: target, Header: http.Header{"User-Agent": {""}}}
+// openTunnel asks the HTTP proxy on c for a tunnel to target (RFC 9110 §9.3.6).
+func openTunnel(ctx context.Context, c net.Conn, target string, user *url.Userinfo) error {
+	defer interruptOnCancel(ctx, c)()
+	req := &http.Request{Method: http.MethodConnect, URL: &url.URL{Opaque: target}, Host: target, Header: http.Header{"User-Agent": {""}}}
 	if user != nil {
 		password, _ := user.Password()
-		ask.Header.Set("Proxy-Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(user.Username()+":"+password)))
+		req.Header.Set("Proxy-Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(user.Username()+":"+password)))
 	}
-	if err := ask.Write(c); err != nil {
+	if err := req.Write(c); err != nil {
 		return err
 	}
-	// The buffer cannot contain data of the tunnel, because there the client sends
-	// first.
-	answer := &io.LimitedReader{R: c, N: proxyAnswer}
-	res, err := http.ReadResponse(bufio.NewReader(answer), ask) //nolint:bodyclose // it is the tunnel
-	if err != nil && answer.N == 0 {
-		return fmt.Errorf("its answer is longer than %d octets", proxyAnswer)
+	// The buffered reader cannot swallow tunnel data, because the client speaks first in
+	// TLS.
+	limited := &io.LimitedReader{R: c, N: maxProxyResponse}
+	res, err := http.ReadResponse(bufio.NewReader(limited), req) //nolint:bodyclose // it is the tunnel
+	if err != nil && limited.N == 0 {
+		return fmt.Errorf("the proxy's response is longer than %d bytes", maxProxyResponse)
 	}
 	if err != nil {
 		return err

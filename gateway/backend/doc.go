@@ -1,21 +1,28 @@
-// Package backend sends requests, and makes connections for streams and
-// datagrams: it owns backends with their breakers, addresses and connections,
-// pools that choose among them, attempts and the built-in retries.
+// Package backend sends HTTP requests to backends, and opens TCP and UDP connections to
+// them. It implements load balancing over pools, circuit breakers, ejection of failing
+// addresses, connection pooling and the built-in retries.
 //
-// It imports gateway/breaker, tcp, and of gateway/h1 the errors only: names are
-// looked up by Options.Names, connections are used by Options.Transport.
+// Backends.Build turns the Config of a plan into an immutable Set. Set.Find and Set.At
+// return a Target, which is a backend, a pool or a plain URL. Target.Do then sends a
+// request in three steps:
 //
-//	Config ─Build─► Set ─Find, At─► Target ─Do─► pool: member whose breaker admits
-//	                                              └► backend: address that is not ejected
-//	                                                  └► RoundTripper of the address ─► answer
+//  1. The pool picks a member whose circuit breaker admits the request.
+//  2. That backend's origin picks an address that is not ejected.
+//  3. The connection pool of that address sends the request.
 //
-// Target.Dial takes the same way and ends with a Conn in place of an answer.
+// Target.Dial follows the first two steps and returns a Conn.
 //
-// Backends.SetLocations names the locations that pools should avoid, and those
-// whose loss a drill simulates. Backends.Activity reports what is still sent to a
-// location.
+// Each call consists of up to three attempts, or more if pool members refuse
+// connections. An attempt goes to one backend and counts once for its circuit breaker.
+// Within an attempt, each connection to one address is called a try.
 //
-// A Set is one immutable generation. It refers to parts that are kept, by
-// identity, when the plan changes: the circuit (breaker, orders), the origin
-// (addresses, ejections, connections), the rotor of a pool's schedule.
+// Mutable state lives outside the Set, so that it survives a plan change as long as the
+// relevant configuration stays the same: the circuit (breaker and operator override),
+// the origin (addresses, ejections and connections) and each pool's round-robin cursor.
+//
+// Backends.SetLocations marks the locations that pools should avoid and those whose
+// loss a drill simulates. Backends.Activity reports the traffic that a location still
+// receives.
+//
+// The package does not resolve host names itself. It uses Options.Names for that.
 package backend

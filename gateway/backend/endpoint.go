@@ -6,69 +6,70 @@ import (
 	"strings"
 )
 
-// endpoint is a backend in one Set: its settings, and the parts it shares with
-// other Sets.
+// endpoint represents a backend in one Set. It holds the backend's settings and points
+// to the state that it shares with other Sets.
 type endpoint struct {
-	name    string // "" for a URL without a configured backend
-	region  string
-	version string
-	host    string // Host field for the URL
-	scheme  string
-	path    string // without a final slash
-	escaped string // the same, escaped
-	query   string
-	url     string // for people: without user and query
-	header  http.Header
-	extra   url.Values // query parameters
-	circuit *circuit
-	origin  *origin
-	counts  *counts
-	probes  *probes
+	name        string // empty for a URL that matches no configured backend
+	region      string
+	version     string
+	host        string // default value of the Host header
+	scheme      string
+	path        string // without a trailing slash
+	escapedPath string // path in its escaped form
+	query       string
+	url         string // for display, without user info and query
+	authHeader  http.Header
+	authQuery   url.Values // query parameters from Credentials
+	circuit     *circuit
+	origin      *origin
+	counts      *counters
+	probes      *probeState
 
 	location *location
 }
 
-// point sets the URL of e.
-func (e *endpoint) point(u *url.URL) {
+// setURL sets the fields of e that derive from the backend's URL.
+func (e *endpoint) setURL(u *url.URL) {
 	e.scheme, e.host = u.Scheme, u.Host
 	e.path = strings.TrimSuffix(u.Path, "/")
-	e.escaped = strings.TrimSuffix(u.EscapedPath(), "/")
+	e.escapedPath = strings.TrimSuffix(u.EscapedPath(), "/")
 	e.query = u.RawQuery
 	e.url = u.Scheme + "://" + u.Host + u.EscapedPath()
 }
 
-// join writes the URL of a request for u into out.
-func (e *endpoint) join(out, u *url.URL) {
+// joinURL combines the backend's URL with the request URL u and writes the result to
+// out.
+func (e *endpoint) joinURL(out, u *url.URL) {
 	out.Scheme, out.Host = e.scheme, e.host
-	out.Path = slashed(e.path, u.Path)
-	if u.RawPath != "" || e.escaped != e.path {
-		out.RawPath = slashed(e.escaped, u.EscapedPath())
+	out.Path = joinPath(e.path, u.Path)
+	if u.RawPath != "" || e.escapedPath != e.path {
+		out.RawPath = joinPath(e.escapedPath, u.EscapedPath())
 	}
-	out.RawQuery, out.ForceQuery = e.merged(u.RawQuery), u.ForceQuery
+	out.RawQuery, out.ForceQuery = e.mergeQuery(u.RawQuery), u.ForceQuery
 	if out.Path == "" {
 		out.Path = "/"
 	}
 }
 
-// slashed joins front and below with exactly one slash between them.
-func slashed(front, below string) string {
+// joinPath joins prefix and rest with exactly one slash between them.
+func joinPath(prefix, rest string) string {
 	switch {
-	case front == "":
-		return below
-	case below == "", below[0] == '/':
-		return front + below
+	case prefix == "":
+		return rest
+	case rest == "", rest[0] == '/':
+		return prefix + rest
 	}
-	return front + "/" + below
+	return prefix + "/" + rest
 }
 
-// merged returns the parameters of the URL, the request and the credentials;
-// the latter replace the request's.
-func (e *endpoint) merged(raw string) string {
-	if len(e.extra) > 0 {
-		raw = without(raw, e.extra) // even if the request has none
+// mergeQuery returns the query parameters of the backend's URL, the request and the
+// credentials, in that order. Credentials replace request parameters of the same name.
+func (e *endpoint) mergeQuery(raw string) string {
+	if len(e.authQuery) > 0 {
+		raw = removeParams(raw, e.authQuery)
 	}
 	out := e.query
-	for _, part := range []string{raw, e.extra.Encode()} {
+	for _, part := range []string{raw, e.authQuery.Encode()} {
 		if out != "" && part != "" {
 			out += "&"
 		}
@@ -77,9 +78,9 @@ func (e *endpoint) merged(raw string) string {
 	return out
 }
 
-// without returns a query without the parameters in drop; the others are
-// unchanged.
-func without(raw string, drop url.Values) string {
+// removeParams returns the query string raw without the parameters in drop. The other
+// parameters keep their order and encoding.
+func removeParams(raw string, drop url.Values) string {
 	var kept []string
 	for pair := range strings.SplitSeq(raw, "&") {
 		key, _, _ := strings.Cut(pair, "=")

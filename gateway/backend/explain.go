@@ -10,41 +10,41 @@ import (
 	"meridian/gateway/breaker"
 )
 
-// Explanation is how a target would choose now. Making it changes nothing.
+// Explanation describes which backend a target would choose now, and why.
 type Explanation struct {
 	Target  string
 	Pool    bool
 	Members []MemberExplanation // in the order in which they would be tried
-	Chosen  string              // name of the backend; "": none
-	Addr    netip.AddrPort      // the first to be tried; zero: none is known
-	URL     string              // URL of the request at Chosen
-	Retry   time.Duration       // smallest wait if none is chosen
-	Refused string              // why no request can be sent, whatever the state of breakers; "": it can
+	Chosen  string              // name of the chosen backend; empty if there is none
+	Addr    netip.AddrPort      // first address that would be tried; zero if none is known
+	URL     string              // URL of the request at the chosen backend
+	Retry   time.Duration       // if no backend is chosen, the shortest time until one may be available
+	Refused string              // why no request can be sent regardless of circuit breakers; empty if one can
 }
 
-// MemberExplanation is a backend's place in the choice.
+// MemberExplanation describes why one backend would or would not be chosen.
 type MemberExplanation struct {
 	Backend  string
 	Priority int
 	Weight   int
-	Rank     int    // rank of its region, with PreferRegion
-	Why      string // chosen, next, standby, probesFail, locationDisabled, locationLost, refused, open, halfOpen, forcedOpen, disabled
-	Refused  string // why no connection would be made: no address is allowed, or its location is lost
+	Rank     int    // proximity rank of its region, if PreferRegion is set
+	Why      string // one of chosen, next, standby, probesFail, locationDisabled, locationLost, refused, open, halfOpen, forcedOpen and disabled
+	Refused  string // why a connection would fail: none of its addresses is allowed, or its location is lost
 	Wait     time.Duration
 	Status   Status
 }
 
-// Explain returns how the target would choose at now for a request without a
-// session. It changes nothing.
+// Explain describes the choice that the target would make at now for a request without
+// a session cookie. It does not change any state.
 func (t *Target) Explain(now time.Time) Explanation {
 	out := Explanation{Target: t.name, Pool: t.pool != nil}
-	t.list(&out, now)
-	out.refuse()
+	t.listMembers(&out, now)
+	out.skipRefused()
 	out.Retry = breaker.Never
 	for i, m := range out.Members {
 		out.Retry = min(out.Retry, m.Wait)
-		if m.Why == chosen {
-			t.enter(&out, i, now)
+		if m.Why == whyChosen {
+			t.describeChoice(&out, i, now)
 		}
 	}
 	if out.Refused != "" || out.Chosen != "" || out.URL != "" || out.Retry == breaker.Never {
@@ -53,87 +53,91 @@ func (t *Target) Explain(now time.Time) Explanation {
 	return out
 }
 
-// list adds the candidates, or the reason if the target can never be used.
-func (t *Target) list(out *Explanation, now time.Time) {
+// listMembers adds the candidate backends to out, or the error if the target is
+// invalid.
+func (t *Target) listMembers(out *Explanation, now time.Time) {
 	switch {
 	case t.pool != nil:
 		out.Members = t.pool.explain(now)
-	case t.broken != nil:
-		out.Refused = t.broken.Error()
-	case t.only != nil:
-		out.Members = []MemberExplanation{t.only.explain(now)}
+	case t.invalid != nil:
+		out.Refused = t.invalid.Error()
+	case t.single != nil:
+		out.Members = []MemberExplanation{t.single.explain(now)}
 		if out.Members[0].Why == "" {
-			out.Members[0].Why = chosen
+			out.Members[0].Why = whyChosen
 		}
 	}
 }
 
 const (
-	chosen  = "chosen"
-	next    = "next"    // another member of the same group is chosen
-	standby = "standby" // used only when no member of a better group admits
-	refused = "refused" // none of its addresses is allowed
+	whyChosen  = "chosen"
+	whyNext    = "next"    // another member of the same group is chosen
+	whyStandby = "standby" // used only when no member of a preferred group is available
+	whyRefused = "refused" // none of its addresses is allowed
 
-	probesFail = "probesFail" // used only when no other member admits
+	whyProbesFail = "probesFail" // used only when no other member is available
 
-	locationDisabled = "locationDisabled" // used only when no healthy member in another location admits
-	locationLost     = "locationLost"     // attempts fail because of a drill
+	whyLocationDisabled = "locationDisabled" // used only when no healthy member in another location is available
+	whyLocationLost     = "locationLost"     // attempts fail because of a drill
 )
 
-// refuse replaces the chosen one if none of its addresses is allowed, by the
-// next in order, as after a failed connection.
-func (out *Explanation) refuse() {
-	first := slices.IndexFunc(out.Members, func(m MemberExplanation) bool { return m.Why == chosen })
+// skipRefused moves the choice to the next usable member if a connection to the chosen
+// one would fail, as Do would after the failure.
+func (out *Explanation) skipRefused() {
+	first := slices.IndexFunc(out.Members, func(m MemberExplanation) bool { return m.Why == whyChosen })
 	if first < 0 || out.Members[first].Refused == "" {
 		return
 	}
 	out.Refused = out.Members[first].Refused
-	out.Members[first].Why = refused
+	out.Members[first].Why = whyRefused
 	if out.Members[first].Status.Lost {
-		out.Members[first].Why = locationLost
+		out.Members[first].Why = whyLocationLost
 	}
-	for _, why := range []string{next, standby, locationDisabled, probesFail} {
+	for _, why := range []string{whyNext, whyStandby, whyLocationDisabled, whyProbesFail} {
 		at := slices.IndexFunc(out.Members, func(m MemberExplanation) bool { return m.Why == why && m.Refused == "" })
 		if at >= 0 {
-			out.Members[at].Why, out.Refused = chosen, ""
+			out.Members[at].Why, out.Refused = whyChosen, ""
 			return
 		}
 	}
 }
 
-// enter completes out for the chosen member.
-func (t *Target) enter(out *Explanation, i int, now time.Time) {
-	e := t.only
+// describeChoice fills in the name, URL and address of the chosen member, which has
+// index i.
+func (t *Target) describeChoice(out *Explanation, i int, now time.Time) {
+	e := t.single
 	if t.pool != nil {
 		e = t.pool.members[i].endpoint
 	}
 	out.Chosen, out.URL = e.name, e.url
 	if t.kind == Requests {
-		f := new(flight)
+		f := new(outboundRequest)
 		f.prepare(&http.Request{URL: &url.URL{}, Header: http.Header{}}, e)
-		f.url.RawQuery = "" // it may have credentials
+		f.url.RawQuery = "" // the query may contain credentials
 		out.URL = f.url.String()
 	}
-	if r := e.origin.now.Load(); r != nil && len(r.all) > 0 {
-		out.Addr = r.choose(e.origin.turn.Load(), nil, now).addr
+	if r := e.origin.current.Load(); r != nil && len(r.all) > 0 {
+		out.Addr = r.choose(e.origin.cursor.Load(), nil, now).addr
 	}
 }
 
-// explain returns why a backend alone would be passed over, or "".
+// explain describes one backend in isolation. Why is empty if its circuit admits
+// requests.
 func (e *endpoint) explain(now time.Time) MemberExplanation {
-	out := MemberExplanation{Backend: e.name, Why: e.circuit.why(now), Wait: e.circuit.wait(now), Status: e.status(now), Refused: e.origin.refused()}
+	out := MemberExplanation{Backend: e.name, Why: e.circuit.rejectReason(now), Wait: e.circuit.wait(now), Status: e.status(now), Refused: e.origin.refusalReason()}
 	if out.Status.Lost {
 		out.Refused = ErrLost.Error()
 	}
 	return out
 }
 
-// first returns the member that is next, and its group.
-func (p *pool) first(now time.Time) (*member, *group) {
+// peek returns the member that would be picked next, and its group, without advancing
+// the cursor.
+func (p *pool) peek(now time.Time) (*member, *group) {
 	all, n := p.exclusions()
 	for _, skip := range all[:n] {
 		for _, g := range p.groups {
-			if _, m := g.ahead(g.rotor.at.Load(), skip, now); m != nil {
+			if _, m := g.nextAvailable(g.cursor.pos.Load(), skip, now); m != nil {
 				return m, g
 			}
 		}
@@ -143,7 +147,7 @@ func (p *pool) first(now time.Time) (*member, *group) {
 
 // explain describes the members in the order in which they would be tried.
 func (p *pool) explain(now time.Time) []MemberExplanation {
-	first, its := p.first(now)
+	first, firstGroup := p.peek(now)
 	out := make([]MemberExplanation, len(p.members))
 	for i, m := range p.members {
 		out[i] = m.endpoint.explain(now)
@@ -151,53 +155,55 @@ func (p *pool) explain(now time.Time) []MemberExplanation {
 		switch {
 		case out[i].Why != "":
 		case m == first:
-			out[i].Why = chosen
+			out[i].Why = whyChosen
 		case out[i].Status.Lost:
-			out[i].Why = locationLost
+			out[i].Why = whyLocationLost
 		case m.probes.failing.Load():
-			out[i].Why = probesFail
+			out[i].Why = whyProbesFail
 		case out[i].Status.Avoided:
-			out[i].Why = locationDisabled
-		case its != nil && slices.Contains(its.turns, m):
-			out[i].Why = next
+			out[i].Why = whyLocationDisabled
+		case firstGroup != nil && slices.Contains(firstGroup.schedule, m):
+			out[i].Why = whyNext
 		default:
-			out[i].Why = standby
+			out[i].Why = whyStandby
 		}
 	}
 	return out
 }
 
-// refused returns why none of the known addresses is allowed; "": one is.
-func (o *origin) refused() string {
-	if o.lookup == "" {
-		_, complaint := o.usable([]netip.Addr{o.way.literal})
-		return complaint
+// refusalReason returns why none of the known addresses is allowed, or "" if at least
+// one is.
+func (o *origin) refusalReason() string {
+	if o.lookupName == "" {
+		_, reason := o.allowedAddresses([]netip.Addr{o.config.ip})
+		return reason
 	}
-	r := o.now.Load()
+	r := o.current.Load()
 	if r == nil || len(r.all) > 0 {
 		return ""
 	}
-	_, complaint := o.usable(r.from)
-	return complaint
+	_, reason := o.allowedAddresses(r.resolved)
+	return reason
 }
 
-// Refused returns the backends without any allowed address, by name, with the
+// Refused returns the backends that have no allowed address, as a map from name to
 // reason.
 func (s *Set) Refused() map[string]string {
 	out := map[string]string{}
-	for _, e := range s.ends {
-		if why := e.origin.refused(); why != "" && e.name != "" {
+	for _, e := range s.endpoints {
+		if why := e.origin.refusalReason(); why != "" && e.name != "" {
 			out[e.name] = why
 		}
 	}
 	return out
 }
 
-// Refused returns why none of the addresses of a URL's host is allowed; "": one
-// is, or there is a backend for the URL, see Set.Refused.
+// Refused returns why none of the addresses of a URL target is allowed. It returns ""
+// if one is allowed, or if the target is a configured backend, which Set.Refused
+// covers.
 func (t *Target) Refused() string {
-	if t.only == nil || t.only.name != "" {
+	if t.single == nil || t.single.name != "" {
 		return ""
 	}
-	return t.only.origin.refused()
+	return t.single.origin.refusalReason()
 }

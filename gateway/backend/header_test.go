@@ -22,7 +22,7 @@ func TestHeaderIsRead(t *testing.T) {
 		return netip.AddrPortFrom(a, rapid.Uint16().Draw(t, "port"))
 	})
 	rapid.Check(t, func(t *rapid.T) {
-		w := way{proxyProtocol: rapid.Uint8Range(1, 2).Draw(t, "version"), kind: Connections}
+		w := dialConfig{proxyProtocol: rapid.Uint8Range(1, 2).Draw(t, "version"), kind: Connections}
 		if w.proxyProtocol == 2 && rapid.Bool().Draw(t, "is UDP") {
 			w.kind = Datagrams
 		}
@@ -30,7 +30,7 @@ func TestHeaderIsRead(t *testing.T) {
 			Addr: address.Draw(t, "client"), Local: address.Draw(t, "local"),
 			ServerName: rapid.StringMatching(`[a-z.]{0,300}`).Draw(t, "name"), TLSVersion: rapid.SampledFrom([]uint16{0, 0x303, 0x304}).Draw(t, "TLS"),
 		}
-		header, err := w.header(c)
+		header, err := w.proxyHeader(c)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -74,11 +74,11 @@ func checkFields(t *rapid.T, h *proxyproto.Header, c Client) {
 
 // TestHeaderOfNobody: the gateway's own connections say that they are.
 func TestHeaderOfNobody(t *testing.T) {
-	first, err := way{proxyProtocol: 1, kind: Connections}.header(Client{})
+	first, err := dialConfig{proxyProtocol: 1, kind: Connections}.proxyHeader(Client{})
 	if string(first) != "PROXY UNKNOWN\r\n" || err != nil {
 		t.Errorf("version 1: got %q, %v", first, err)
 	}
-	second, err := way{proxyProtocol: 2, kind: Connections}.header(Client{})
+	second, err := dialConfig{proxyProtocol: 2, kind: Connections}.proxyHeader(Client{})
 	if h, bad := proxyproto.Read(bufio.NewReader(bytes.NewReader(second))); err != nil || bad != nil || !h.Command.IsLocal() {
 		t.Errorf("version 2: got %+v, %v, %v; want LOCAL", h, err, bad)
 	}

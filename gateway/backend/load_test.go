@@ -176,16 +176,16 @@ func TestMetrics(t *testing.T) {
 	calls(t, find(t, s, "p"), 3)
 	calls(t, find(t, s, "a"), 2)
 	want := `
-# HELP meridian_backend_breaker_transitions_total Breaker state transitions.
+# HELP meridian_backend_breaker_transitions_total Number of circuit breaker state transitions.
 # TYPE meridian_backend_breaker_transitions_total counter
 meridian_backend_breaker_transitions_total{backend="a",from="closed",to="open"} 1
-# HELP meridian_backend_refused_requests_total Requests refused without an attempt: open breakers, disabled backends.
+# HELP meridian_backend_refused_requests_total Number of requests rejected without an attempt because the circuit breaker was open or the backend was disabled.
 # TYPE meridian_backend_refused_requests_total counter
 meridian_backend_refused_requests_total{backend="@url"} 0
 meridian_backend_refused_requests_total{backend="a"} 2
 meridian_backend_refused_requests_total{backend="b"} 0
 meridian_backend_refused_requests_total{backend="p"} 0
-# HELP meridian_backend_requests_total Requests to a backend, pool or URL by name.
+# HELP meridian_backend_requests_total Number of requests to a backend or pool. Requests to other URLs have the label @url.
 # TYPE meridian_backend_requests_total counter
 meridian_backend_requests_total{backend="@url"} 0
 meridian_backend_requests_total{backend="a"} 2

@@ -6,16 +6,17 @@ import (
 	"time"
 )
 
-// Locations is the state of the locations that backends are in, by
-// Backend.Region. The two sets are independent.
+// Locations holds the state of the locations that contain backends. Both maps are keyed
+// by Backend.Region and are independent of each other.
 type Locations struct {
 	// Avoided are the disabled locations. Pools choose a member in one of them only
 	// if no other member is available. Open requests and connections continue.
 	Avoided map[string]bool
 
-	// Lost are the locations whose loss a drill simulates. Every new attempt to reach
-	// a backend there fails like a refused connection. Pools are not told: they find
-	// out through failed attempts, breakers and probes, as in a real outage.
+	// Lost are the locations whose loss a drill simulates. Every new attempt to reach a
+	// backend there fails like a refused connection. Pools do not consult this set. They
+	// detect the loss through failed attempts, circuit breakers and probes, as in a real
+	// outage.
 	Lost map[string]bool
 }
 
@@ -39,7 +40,7 @@ func (l *location) set(region string, all Locations) {
 func (b *Backends) SetLocations(all Locations) {
 	b.mu.Lock()
 	b.locations = all
-	for region, l := range b.parts.locations {
+	for region, l := range b.shared.locations {
 		l.set(region, all)
 	}
 	b.mu.Unlock()
@@ -48,17 +49,17 @@ func (b *Backends) SetLocations(all Locations) {
 
 // endDrills clears the simulated failures of backends that are no longer lost.
 func (s *Set) endDrills(now time.Time) {
-	for _, e := range s.ends {
+	for _, e := range s.endpoints {
 		if !e.location.lost.Load() && e.circuit.drilled.CompareAndSwap(true, false) {
 			e.circuit.reset("the drill has ended", now)
 		}
 	}
 }
 
-// Lost reports whether the backend of a name is in a lost location.
+// Lost reports whether the named backend is in a lost location.
 func (s *Set) Lost(name string) bool {
 	t, known := s.Find(name)
-	return known && t.only != nil && t.only.location.lost.Load()
+	return known && t.single != nil && t.single.location.lost.Load()
 }
 
 // simulatedFailure returns the error of an attempt if e is in a lost location,

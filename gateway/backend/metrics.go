@@ -12,65 +12,66 @@ import (
 	"meridian/gateway/breaker"
 )
 
-// outcome is the result of an attempt, as metrics show it.
+// outcome is the result of an attempt, as used in metric labels.
 type outcome int
 
 const (
-	informational outcome = iota
-	success
-	redirection
-	clientError
-	serverError
-	unconnected
-	timedOut
-	brokenOff
-	cancelled
-	local
-	opened   // a connection that works, of Target.Dial
-	outcomes // how many there are
+	outcome1xx outcome = iota
+	outcome2xx
+	outcome3xx
+	outcome4xx
+	outcome5xx
+	outcomeConnectFailed
+	outcomeTimeout
+	outcomeInterrupted
+	outcomeCancelled
+	outcomeLocalError
+	outcomeConnected // Target.Dial opened a working connection
+	numOutcomes
 )
 
-// String returns the label of the outcome.
+// String returns the metric label value.
 func (o outcome) String() string {
-	return [outcomes]string{"1xx", "2xx", "3xx", "4xx", "5xx", "connect", "timeout", "broken", "cancelled", "local", "connected"}[o]
+	return [numOutcomes]string{"1xx", "2xx", "3xx", "4xx", "5xx", "connect", "timeout", "broken", "cancelled", "local", "connected"}[o]
 }
 
 func outcomeOf(o breaker.Outcome, err error) outcome {
 	switch {
 	case o.Status > 0:
 		return outcome(min(max(o.Status/100, 1), 5) - 1)
-	case o.Ignored && asLocal(err):
-		return local
+	case o.Ignored && isLocalError(err):
+		return outcomeLocalError
 	case o.Ignored:
-		return cancelled
+		return outcomeCancelled
 	case o.Reason == breaker.BackendConnectionFailure:
-		return unconnected
+		return outcomeConnectFailed
 	case o.Reason == breaker.Timeout:
-		return timedOut
+		return outcomeTimeout
 	}
-	return brokenOff
+	return outcomeInterrupted
 }
 
-// counts are the counters of one name; they are kept when its backend changes.
-type counts struct {
-	attempts  [outcomes]atomic.Uint64
+// counters holds the metrics of one backend or pool name. They survive changes to its
+// configuration.
+type counters struct {
+	attempts  [numOutcomes]atomic.Uint64
 	requests  atomic.Uint64
-	refused   atomic.Uint64 // calls without an attempt
+	refused   atomic.Uint64 // calls that were rejected without an attempt
 	retries   atomic.Uint64
-	denied    atomic.Uint64 // retries that the budget did not allow
+	denied    atomic.Uint64 // retries that the retry budget denied
 	ejections atomic.Uint64
 	inFlight  atomic.Int64
 
 	mu          sync.Mutex
-	transitions map[turn]uint64
+	transitions map[stateChange]uint64
 }
 
-// turn is a kind of transition.
-type turn struct{ from, to breaker.State }
+// stateChange identifies a kind of circuit breaker transition.
+type stateChange struct{ from, to breaker.State }
 
-// collector exports the counters of the current Set. Label values are names of
-// the plan, states and outcomes; all URLs without a configured backend share
-// one: "@url".
+// collector exports the counters of the live Set. To bound cardinality, label values
+// are limited to names from the plan, states and outcomes. All URLs that match no
+// configured backend share the name "@url".
 type collector struct {
 	owner       *Backends
 	requests    *prometheus.Desc
@@ -93,18 +94,18 @@ func newCollector(b *Backends) *collector {
 	name := []string{"backend"}
 	return &collector{
 		owner:       b,
-		requests:    prometheus.NewDesc("meridian_backend_requests_total", "Requests to a backend, pool or URL by name.", name, nil),
-		refused:     prometheus.NewDesc("meridian_backend_refused_requests_total", "Requests refused without an attempt: open breakers, disabled backends.", name, nil),
-		attempts:    prometheus.NewDesc("meridian_backend_attempts_total", "Attempts, by outcome.", []string{"backend", "outcome"}, nil),
-		retries:     prometheus.NewDesc("meridian_backend_retries_total", "Retries of failed requests, without those of policies.", name, nil),
-		denied:      prometheus.NewDesc("meridian_backend_denied_retries_total", "Retries denied by the retry budget.", name, nil),
-		inFlight:    prometheus.NewDesc("meridian_backend_in_flight_requests", "Attempts under way, to the end of the answer.", name, nil),
-		state:       prometheus.NewDesc("meridian_backend_breaker_state", "1 for the state that the breaker is in.", []string{"backend", "state"}, nil),
-		transitions: prometheus.NewDesc("meridian_backend_breaker_transitions_total", "Breaker state transitions.", []string{"backend", "from", "to"}, nil),
-		ejections:   prometheus.NewDesc("meridian_backend_ejections_total", "Addresses ejected for failures.", name, nil),
-		ejected:     prometheus.NewDesc("meridian_backend_ejected_addresses", "Addresses ejected now.", name, nil),
-		addresses:   prometheus.NewDesc("meridian_backend_addresses", "Addresses known.", name, nil),
-		probes:      prometheus.NewDesc("meridian_backend_probe_success", "1 while this gateway's probes of a backend succeed, 0 while they fail; absent without probes.", name, nil),
+		requests:    prometheus.NewDesc("meridian_backend_requests_total", "Number of requests to a backend or pool. Requests to other URLs have the label @url.", name, nil),
+		refused:     prometheus.NewDesc("meridian_backend_refused_requests_total", "Number of requests rejected without an attempt because the circuit breaker was open or the backend was disabled.", name, nil),
+		attempts:    prometheus.NewDesc("meridian_backend_attempts_total", "Number of attempts to reach a backend, by outcome.", []string{"backend", "outcome"}, nil),
+		retries:     prometheus.NewDesc("meridian_backend_retries_total", "Number of built-in retries, excluding retries made by policies.", name, nil),
+		denied:      prometheus.NewDesc("meridian_backend_denied_retries_total", "Number of retries denied by the retry budget.", name, nil),
+		inFlight:    prometheus.NewDesc("meridian_backend_in_flight_requests", "Number of in-flight attempts. An attempt ends when its response has been read.", name, nil),
+		state:       prometheus.NewDesc("meridian_backend_breaker_state", "State of the circuit breaker: 1 for the current state and 0 for the others.", []string{"backend", "state"}, nil),
+		transitions: prometheus.NewDesc("meridian_backend_breaker_transitions_total", "Number of circuit breaker state transitions.", []string{"backend", "from", "to"}, nil),
+		ejections:   prometheus.NewDesc("meridian_backend_ejections_total", "Number of times that an address was ejected after a connection failure.", name, nil),
+		ejected:     prometheus.NewDesc("meridian_backend_ejected_addresses", "Number of addresses that are currently ejected.", name, nil),
+		addresses:   prometheus.NewDesc("meridian_backend_addresses", "Number of known addresses of the backend.", name, nil),
+		probes:      prometheus.NewDesc("meridian_backend_probe_success", "Whether this gateway's probes of the backend succeed (1) or fail (0). Absent if the backend is not probed.", name, nil),
 	}
 }
 
@@ -122,13 +123,13 @@ func (c *collector) Describe(out chan<- *prometheus.Desc) {
 func (c *collector) Collect(out chan<- prometheus.Metric) {
 	s := c.owner.current.Load()
 	for _, t := range s.targets {
-		c.target(out, t.name, t.counts)
-		if t.only != nil {
-			c.backend(out, t.only)
+		c.collectTarget(out, t.name, t.counts)
+		if t.single != nil {
+			c.collectBackend(out, t.single)
 		}
 	}
-	c.target(out, adhocLabel, c.owner.adhoc.counts)
-	c.asked(out, adhocLabel, c.owner.adhoc.counts)
+	c.collectTarget(out, adhocLabel, c.owner.adhoc.counts)
+	c.collectAttempts(out, adhocLabel, c.owner.adhoc.counts)
 }
 
 func counter(out chan<- prometheus.Metric, d *prometheus.Desc, n uint64, labels ...string) {
@@ -139,8 +140,8 @@ func gauge(out chan<- prometheus.Metric, d *prometheus.Desc, n float64, labels .
 	out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, n, labels...)
 }
 
-// target exports the metrics of backends, pools and URLs.
-func (c *collector) target(out chan<- prometheus.Metric, name string, n *counts) {
+// collectTarget exports the metrics that backends, pools and URLs all have.
+func (c *collector) collectTarget(out chan<- prometheus.Metric, name string, n *counters) {
 	name = strings.ToLower(name)
 	counter(out, c.requests, n.requests.Load(), name)
 	counter(out, c.refused, n.refused.Load(), name)
@@ -148,18 +149,18 @@ func (c *collector) target(out chan<- prometheus.Metric, name string, n *counts)
 	counter(out, c.denied, n.denied.Load(), name)
 }
 
-// asked exports the metrics of backends and URLs only.
-func (c *collector) asked(out chan<- prometheus.Metric, name string, n *counts) {
-	for o := range outcomes {
+// collectAttempts exports the metrics that backends and URLs have, but pools do not.
+func (c *collector) collectAttempts(out chan<- prometheus.Metric, name string, n *counters) {
+	for o := range numOutcomes {
 		counter(out, c.attempts, n.attempts[o].Load(), name, o.String())
 	}
 	gauge(out, c.inFlight, float64(n.inFlight.Load()), name)
 	counter(out, c.ejections, n.ejections.Load(), name)
 }
 
-func (c *collector) backend(out chan<- prometheus.Metric, e *endpoint) {
+func (c *collector) collectBackend(out chan<- prometheus.Metric, e *endpoint) {
 	name := strings.ToLower(e.name)
-	c.asked(out, name, e.counts)
+	c.collectAttempts(out, name, e.counts)
 	s := e.status(time.Now())
 	for _, state := range []breaker.State{breaker.Closed, breaker.Open, breaker.HalfOpen, breaker.ForcedOpen, breaker.ForcedClosed} {
 		here := 0.0
@@ -182,7 +183,7 @@ func (c *collector) backend(out chan<- prometheus.Metric, e *endpoint) {
 	}
 	gauge(out, c.ejected, float64(ejected), name)
 	gauge(out, c.addresses, float64(len(s.Addresses)), name)
-	if e.probes.made.Load() {
+	if e.probes.probed.Load() {
 		success := 1.0
 		if e.probes.failing.Load() {
 			success = 0

@@ -14,15 +14,18 @@ import (
 	"meridian/gateway/breaker"
 )
 
-// Names returns the addresses of hosts. Addresses blocks only for the first
-// answer of a name and later returns the known addresses, stale or not; the
-// slice is not changed afterwards. After an error without addresses a backend
-// keeps its addresses; after an empty answer without an error too, unless it
-// has EmptyDrains. Refresh requests an early lookup and does not block; it
-// returns a channel that is closed when the lookup in progress is done, nil:
-// there is none. The implementation calls Backends.Renew when an answer has
-// changed. host is spelled as in the URL; for a backend with Resolve "dns" it
-// has the prefix "dns:".
+// Names resolves host names. The host is spelled as in the URL, with the prefix "dns:"
+// for a backend whose Resolve is "dns". An implementation must call Backends.Renew
+// whenever the addresses of a host change.
+//
+// Addresses blocks only for the first lookup of a host. After that it returns the known
+// addresses, even if they are stale, and it never modifies a slice that it has
+// returned. If it returns an error and no addresses, the backend keeps its current
+// addresses. The same applies to an empty result without an error, unless the backend
+// has EmptyDrains set.
+//
+// Refresh requests an early lookup without blocking. It returns a channel that is
+// closed when the running lookup finishes, or nil if no lookup is running.
 type Names interface {
 	Addresses(ctx context.Context, host string) ([]netip.Addr, error)
 	Refresh(host string) <-chan struct{}
@@ -30,17 +33,17 @@ type Names interface {
 
 // Options are the parameters of New.
 type Options struct {
-	Names      Names                                      // required, except for URLs with addresses
-	Near       func(region string) int                    // rank for PreferRegion, lower is nearer; nil: all equal
-	Transport  func(o TransportOptions) http.RoundTripper // nil: package h1 for HTTP/1.1, else NewTransport. It has CloseIdleConnections()
-	Allowed    func(a netip.Addr) error                   // nil: all; the error is why an address is not allowed
-	SessionKey []byte                                     // signs session cookies; the same at all nodes of a service
+	Names      Names                                      // required unless all hosts are IP addresses
+	Near       func(region string) int                    // proximity rank for PreferRegion, where lower is nearer; if nil, all regions rank equally
+	Transport  func(o TransportOptions) http.RoundTripper // the result should implement CloseIdleConnections; the default is package h1 for HTTP/1.1 and NewTransport otherwise
+	Allowed    func(a netip.Addr) error                   // returns why an address must not be connected to; if nil, all addresses are allowed
+	SessionKey []byte                                     // signs session cookies; must be the same on all nodes of a service
 	Logger     *slog.Logger                               // required
-	Registerer prometheus.Registerer                      // nil: no metrics
-	Changed    func(t Transition)                         // may be nil; called without a lock, must not block
+	Registerer prometheus.Registerer                      // nil disables metrics
+	Changed    func(t Transition)                         // optional; called without locks held, and must not block
 
-	// Dial connects to an address of a backend; network is tcp or udp. nil: a
-	// net.Dialer does.
+	// Dial connects to a backend address over the network "tcp" or "udp". If it is nil, a
+	// net.Dialer is used.
 	Dial func(ctx context.Context, network string, a netip.AddrPort) (net.Conn, error)
 }
 
@@ -49,7 +52,7 @@ func (o Options) orDefaults() Options {
 		o.Near = func(string) int { return 0 }
 	}
 	if o.Transport == nil {
-		o.Transport = newClient
+		o.Transport = defaultTransport
 	}
 	if o.Allowed == nil {
 		o.Allowed = func(netip.Addr) error { return nil }
@@ -62,34 +65,33 @@ func (o Options) orDefaults() Options {
 	return o
 }
 
-// TransportOptions are the parameters of one http.RoundTripper, which serves
-// one address of one backend.
+// TransportOptions configures an http.RoundTripper for one address of one backend.
 type TransportOptions struct {
-	// Dial returns a connection that is ready for HTTP: the proxy's tunnel is
-	// open, the TLS handshake is done and it is a *tls.Conn. Its errors are
-	// *ConnectError, and RoundTrip returns them unchanged or wrapped.
+	// Dial returns a connection that is ready for HTTP, with any proxy tunnel and TLS
+	// handshake completed. Its errors are of type *ConnectError, and RoundTrip must return
+	// them, wrapped or unchanged.
 	Dial    func(ctx context.Context) (net.Conn, error)
-	Secure  bool          // the connections are *tls.Conn
+	Secure  bool          // Dial returns a *tls.Conn
 	HTTP1   bool          // HTTP/1.1 may be used
-	HTTP2   bool          // HTTP/2 may be used: by ALPN if Secure, else with prior knowledge
-	Proxy   *url.URL      // requests are sent in absolute form, to this proxy; nil: they are not
-	Connect time.Duration // greatest time to connect
-	Header  time.Duration // from the end of the request to the header of the answer
-	Idle    time.Duration // of a kept connection
-	MaxIdle int           // kept connections
+	HTTP2   bool          // HTTP/2 may be used, through ALPN if Secure is set and with prior knowledge otherwise
+	Proxy   *url.URL      // if set, requests are sent to this proxy in absolute form
+	Connect time.Duration // connect timeout
+	Header  time.Duration // timeout from the end of the request to the response headers
+	Idle    time.Duration // how long an idle connection stays open
+	MaxIdle int           // maximum number of idle connections
 }
 
-// Transition is a change of a breaker.
+// Transition is a state change of a backend's circuit breaker.
 type Transition struct {
 	Backend string
 	breaker.Transition
 }
 
-// Order is an operator's order for a backend.
+// Order is an operator's override for one backend.
 type Order struct {
-	Disabled      bool           // no requests at all
-	DisabledUntil time.Time      // zero: until it is cleared
-	Breaker       breaker.Forced // state of its breaker, even if it has no rule
-	BreakerUntil  time.Time      // zero: until it is cleared
-	Reason        string         // of the order for the breaker
+	Disabled      bool           // send no requests to the backend
+	DisabledUntil time.Time      // zero means until the override is cleared
+	Breaker       breaker.Forced // forced circuit breaker state; works even if the backend has no rule
+	BreakerUntil  time.Time      // zero means until the override is cleared
+	Reason        string         // why the circuit breaker state is forced
 }

@@ -16,203 +16,210 @@ import (
 )
 
 const (
-	mostAddresses = 64 // of one name; more are left out
-	mostRecords   = 512
-	keepRecord    = time.Hour              // after an address has disappeared
-	lookEvery     = 50 * time.Millisecond  // least time between two calls of Names by requests, which never block
-	refreshEvery  = 5 * time.Second        // least time between two early lookups
-	renewal       = 250 * time.Millisecond // how long a request that would fail waits for one
+	maxAddresses       = 64 // per host name; further addresses are ignored
+	maxEjectionRecords = 512
+	ejectionRetention  = time.Hour              // how long an ejection record outlives its address
+	minResolveInterval = 50 * time.Millisecond  // minimum time between the non-blocking Names.Addresses calls that requests make
+	minRefreshInterval = 5 * time.Second        // minimum time between early lookups
+	refreshWait        = 250 * time.Millisecond // how long a request that would otherwise fail waits for an early lookup
 )
 
-var errNoAddresses = errors.New("the name has no addresses")
+var errNoAddresses = errors.New("the host name has no addresses")
 
-// origin is the destination of a backend's requests: its addresses with their
-// failures and connections. It is kept while the backend's host and connection
-// settings stay the same.
+// origin holds the addresses of a backend, with their failure history and connections.
+// It survives plan changes as long as the backend's host and connection settings stay
+// the same.
 type origin struct {
-	way       way
-	open      func(ctx context.Context, network string, a netip.AddrPort) (net.Conn, error)
-	transport func(TransportOptions) http.RoundTripper
-	drains    bool // EmptyDrains
-	names     Names
-	lookup    string // name for Names; "": the host is an address
-	allowed   func(netip.Addr) error
-	log       *slog.Logger
-	counts    *counts
+	config      dialConfig
+	open        func(ctx context.Context, network string, a netip.AddrPort) (net.Conn, error)
+	transport   func(TransportOptions) http.RoundTripper
+	emptyDrains bool // Backend.EmptyDrains
+	names       Names
+	lookupName  string // name to pass to Names; empty if the host is an IP address
+	allowed     func(netip.Addr) error
+	log         *slog.Logger
+	counts      *counters
 
-	now    atomic.Pointer[roster]
-	turn   atomic.Uint32
-	due    atomic.Pointer[time.Time] // when to call Names again; nil: now
-	early  atomic.Pointer[early]
-	asking atomic.Bool // the first lookup is in progress in the background
+	current     atomic.Pointer[addressList]
+	cursor      atomic.Uint32
+	nextResolve atomic.Pointer[time.Time] // earliest time for the next Names.Addresses call; nil means now
+	earlyLookup atomic.Pointer[earlyLookup]
+	resolving   atomic.Bool // the first lookup is running in the background
 
-	mu        sync.Mutex
-	records   map[netip.AddrPort]*ejection
-	complaint string
+	mu          sync.Mutex
+	ejections   map[netip.AddrPort]*ejection
+	lookupError string
 
-	retired atomic.Bool // it will not be part of new Sets
+	retired atomic.Bool // the origin is no longer part of the live Set
 }
 
-// roster has the addresses of an origin at one time. It does not change.
-type roster struct {
-	from []netip.Addr // as returned by Names
-	all  []*address
+// addressList is an immutable snapshot of an origin's addresses.
+type addressList struct {
+	resolved []netip.Addr // as returned by Names
+	all      []*address
 }
 
-// address is one appearance of an address.
+// address is one IP address and port of an origin. An IP address that disappears from
+// the lookup results and later returns gets a new address, but keeps its ejection
+// record.
 type address struct {
-	addr  netip.AddrPort
-	since time.Time
-	gone  atomic.Bool // it is no longer in the roster
-	bad   *ejection
-	lines lines
-	conns atomic.Int64 // open connections of Target.Dial
+	addr     netip.AddrPort
+	since    time.Time
+	removed  atomic.Bool // it is no longer in the origin's addressList
+	ejection *ejection
+	pools    connPools
+	conns    atomic.Int64 // number of open connections from Target.Dial
 }
 
-// roster returns the addresses to use. It waits only if there are none yet.
-func (o *origin) roster(ctx context.Context, now time.Time) (*roster, error) {
-	r := o.now.Load()
+// addresses returns the origin's current addresses. It blocks only if no lookup has
+// succeeded yet.
+func (o *origin) addresses(ctx context.Context, now time.Time) (*addressList, error) {
+	r := o.current.Load()
 	switch {
 	case r == nil:
-		ctx, cancel := context.WithTimeout(ctx, o.way.timeouts.Connect)
+		ctx, cancel := context.WithTimeout(ctx, o.config.timeouts.Connect)
 		defer cancel()
-		r = o.look(ctx, now)
-	case o.lookup != "":
-		if due := o.due.Load(); due == nil || !now.Before(*due) {
-			if next := now.Add(lookEvery); o.due.CompareAndSwap(due, &next) {
-				r = o.look(ctx, now)
+		r = o.resolve(ctx, now)
+	case o.lookupName != "":
+		if due := o.nextResolve.Load(); due == nil || !now.Before(*due) {
+			if next := now.Add(minResolveInterval); o.nextResolve.CompareAndSwap(due, &next) {
+				r = o.resolve(ctx, now)
 			}
 		}
 	}
 	if r == nil || len(r.all) == 0 {
-		return nil, o.missing()
+		return nil, o.noAddressesError()
 	}
 	return r, nil
 }
 
-// missing returns why there are no addresses.
-func (o *origin) missing() error {
+// noAddressesError returns an error that explains why the origin has no addresses.
+func (o *origin) noAddressesError() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if why := o.refused(); why != "" {
-		return fmt.Errorf("finding the addresses of %s: %w", o.way.host, &RefusedError{why})
+	if why := o.refusalReason(); why != "" {
+		return fmt.Errorf("resolving %s: %w", o.config.host, &RefusedError{why})
 	}
-	if o.complaint != "" {
-		return fmt.Errorf("finding the addresses of %s: %s", o.way.host, o.complaint)
+	if o.lookupError != "" {
+		return fmt.Errorf("resolving %s: %s", o.config.host, o.lookupError)
 	}
-	return fmt.Errorf("finding the addresses of %s: %w", o.way.host, errNoAddresses)
+	return fmt.Errorf("resolving %s: %w", o.config.host, errNoAddresses)
 }
 
-// look calls Names and adopts its answer. A host that is an address needs that
-// only once.
-func (o *origin) look(ctx context.Context, now time.Time) *roster {
-	r := o.now.Load()
-	if o.lookup == "" {
+// resolve updates the origin's addresses from Names and returns them. If the host is an
+// IP address, only the first call does any work.
+func (o *origin) resolve(ctx context.Context, now time.Time) *addressList {
+	r := o.current.Load()
+	if o.lookupName == "" {
 		if r == nil {
-			r = o.adopt([]netip.Addr{o.way.literal}, nil, now)
+			r = o.setAddresses([]netip.Addr{o.config.ip}, nil, now)
 		}
 		return r
 	}
-	found, err := o.names.Addresses(ctx, o.lookup)
-	r = o.now.Load()
-	if err == nil && r != nil && slices.Equal(r.from, found) {
+	found, err := o.names.Addresses(ctx, o.lookupName)
+	r = o.current.Load()
+	if err == nil && r != nil && slices.Equal(r.resolved, found) {
 		return r
 	}
-	return o.adopt(found, err, now)
+	return o.setAddresses(found, err, now)
 }
 
-// adopt replaces the addresses by found. Those that stay keep their
-// connections, those that return their failures; the lines of removed ones end.
-func (o *origin) adopt(found []netip.Addr, err error, now time.Time) *roster {
-	usable, complaint := o.usable(found)
+// setAddresses replaces the origin's addresses with the lookup result found. Addresses
+// that remain keep their connections, and the connection pools of removed addresses are
+// retired.
+func (o *origin) setAddresses(found []netip.Addr, err error, now time.Time) *addressList {
+	usable, reason := o.allowedAddresses(found)
 	if err != nil {
-		complaint = err.Error()
+		reason = err.Error()
 	}
 	o.mu.Lock()
-	o.complaint = complaint
-	next, gone := o.now.Load(), []*address(nil)
-	if len(found) > 0 || err == nil && (next == nil || o.drains) {
-		next, gone = o.merge(next, usable, now)
-		next.from = found
-		o.now.Store(next)
+	o.lookupError = reason
+	next, removed := o.current.Load(), []*address(nil)
+	if len(found) > 0 || err == nil && (next == nil || o.emptyDrains) {
+		next, removed = o.merge(next, usable, now)
+		next.resolved = found
+		o.current.Store(next)
 	}
 	o.mu.Unlock()
-	for _, a := range gone {
-		a.lines.retire()
+	for _, a := range removed {
+		a.pools.retire()
 	}
 	return next
 }
 
-// merge returns the next roster and the removed addresses. Callers hold mu.
-func (o *origin) merge(before *roster, usable []netip.Addr, now time.Time) (next *roster, gone []*address) {
-	next = &roster{}
+// merge returns the new address list and the addresses that were removed. The caller
+// holds mu.
+func (o *origin) merge(before *addressList, usable []netip.Addr, now time.Time) (next *addressList, removed []*address) {
+	next = &addressList{}
 	for _, a := range usable {
-		next.all = append(next.all, o.appear(before, a, now))
+		next.all = append(next.all, o.addressFor(before, a, now))
 	}
 	if before == nil {
 		return next, nil
 	}
 	for _, a := range before.all {
 		if !slices.Contains(next.all, a) {
-			a.gone.Store(true)
-			a.bad.gone = now
-			gone = append(gone, a)
+			a.removed.Store(true)
+			a.ejection.removedAt = now
+			removed = append(removed, a)
 		}
 	}
-	return next, gone
+	return next, removed
 }
 
-// usable returns the allowed addresses, without duplicates, and why others are
-// not allowed.
-func (o *origin) usable(found []netip.Addr) (out []netip.Addr, complaint string) {
+// allowedAddresses returns the addresses in found that are allowed, without duplicates.
+// If it rejected any, reason explains the last rejection.
+func (o *origin) allowedAddresses(found []netip.Addr) (out []netip.Addr, reason string) {
 	for _, a := range found {
 		a = a.Unmap()
 		if err := o.allowed(a); err != nil {
-			complaint = fmt.Sprintf("%v is refused: %v", a, err)
+			reason = fmt.Sprintf("%v is refused: %v", a, err)
 			continue
 		}
-		if len(out) < mostAddresses && !slices.Contains(out, a) {
+		if len(out) < maxAddresses && !slices.Contains(out, a) {
 			out = append(out, a)
 		}
 	}
-	return out, complaint
+	return out, reason
 }
 
-// appear returns the address of a, existing or new. Callers hold mu.
-func (o *origin) appear(before *roster, a netip.Addr, now time.Time) *address {
-	at := netip.AddrPortFrom(a, o.way.port)
+// addressFor returns the entry for a from the previous list, or creates one. The caller
+// holds mu.
+func (o *origin) addressFor(before *addressList, a netip.Addr, now time.Time) *address {
+	at := netip.AddrPortFrom(a, o.config.port)
 	if before != nil {
 		i := slices.IndexFunc(before.all, func(x *address) bool { return x.addr == at })
 		if i >= 0 {
 			return before.all[i]
 		}
 	}
-	bad := o.records[at]
-	if bad == nil {
-		bad = &ejection{}
-		o.records[at] = bad
+	record := o.ejections[at]
+	if record == nil {
+		record = &ejection{}
+		o.ejections[at] = record
 	}
-	bad.gone = time.Time{}
-	return &address{addr: at, since: now, bad: bad}
+	record.removedAt = time.Time{}
+	return &address{addr: at, since: now, ejection: record}
 }
 
-// next chooses the address to try. nil: all were tried.
-func (o *origin) next(r *roster, tried []*address, now time.Time) *address {
+// next picks the next address to try, or returns nil if all have been tried.
+func (o *origin) next(r *addressList, tried []*address, now time.Time) *address {
 	if len(r.all) == 1 && len(tried) == 0 {
 		return r.all[0]
 	}
-	return r.choose(o.turn.Add(1)-1, tried, now)
+	return r.choose(o.cursor.Add(1)-1, tried, now)
 }
 
-// choose takes the addresses in turn, ejected ones last.
-func (r *roster) choose(turn uint32, tried []*address, now time.Time) *address {
+// choose picks an untried address in round-robin order, starting at index turn. It
+// picks an ejected address only if no other is left.
+func (r *addressList) choose(turn uint32, tried []*address, now time.Time) *address {
 	n := uint32(len(r.all)) //nolint:gosec // at most mostAddresses
 	var ejected *address
 	for i := range n {
 		a := r.all[(turn+i)%n]
 		switch {
 		case slices.Contains(tried, a):
-		case !a.bad.active(now):
+		case !a.ejection.active(now):
 			return a
 		case ejected == nil:
 			ejected = a
@@ -221,114 +228,116 @@ func (r *roster) choose(turn uint32, tried []*address, now time.Time) *address {
 	return ejected
 }
 
-// mostTries is the most addresses in one attempt. New ones that a lookup finds
-// meanwhile are as many again.
-const mostTries = 3
+// maxTries is the maximum number of addresses that one attempt tries. If a lookup finds
+// new addresses in the meantime, the attempt may try that many more.
+const maxTries = 3
 
-// walk goes through the addresses of an origin in one attempt, while
+// addressIterator yields the addresses to try in one attempt, for as long as
 // connections fail.
-type walk struct {
-	list    *roster
-	tried   [2 * mostTries]*address
-	n       int   // of tried
-	most    int   // n at which the walk ends
-	failure error // of a try, for the caller
+type addressIterator struct {
+	list    *addressList
+	tried   [2 * maxTries]*address
+	n       int   // number of entries in tried
+	limit   int   // maximum value of n
+	failure error // connection error to return to the caller
 }
 
-// next returns the address to try; nil: none is left.
-func (w *walk) next(o *origin, now time.Time) *address {
-	if w.n == w.most {
+// next returns the next address to try, or nil if none is left.
+func (it *addressIterator) next(o *origin, now time.Time) *address {
+	if it.n == it.limit {
 		return nil
 	}
-	a := o.next(w.list, w.tried[:w.n], now)
+	a := o.next(it.list, it.tried[:it.n], now)
 	if a != nil {
-		w.tried[w.n] = a
-		w.n++
+		it.tried[it.n] = a
+		it.n++
 	}
 	return a
 }
 
-// renewed continues the walk with the addresses that have replaced those of the
-// list; nil: there are none.
-func (w *walk) renewed(ctx context.Context, o *origin) *address {
-	if w.list = o.renewed(ctx, w.list); w.list == nil {
+// nextAfterRefresh waits briefly for new addresses and returns the first one to try. It
+// returns nil if the addresses have not changed.
+func (it *addressIterator) nextAfterRefresh(ctx context.Context, o *origin) *address {
+	if it.list = o.awaitNewAddresses(ctx, it.list); it.list == nil {
 		return nil
 	}
-	w.most += mostTries
-	return w.next(o, time.Now())
+	it.limit += maxTries
+	return it.next(o, time.Now())
 }
 
-// failed records why a try failed. An error that is this machine's fault is
-// kept.
-func (w *walk) failed(err error) {
-	if w.failure == nil || !asLocal(w.failure) {
-		w.failure = err
+// recordFailure stores the error of a failed try. It does not overwrite a local
+// resource error, because the backend must not be blamed for that attempt.
+func (it *addressIterator) recordFailure(err error) {
+	if it.failure == nil || !isLocalError(it.failure) {
+		it.failure = err
 	}
 }
 
-// fail records that a could not be connected to: it is ejected, if the limit
-// allows that, and an early lookup is requested.
-func (o *origin) fail(a *address, err error, now time.Time) {
+// recordFailure records a failed connection to a. It ejects the address if canEject
+// allows it, and requests an early lookup.
+func (o *origin) recordFailure(a *address, err error, now time.Time) {
 	o.mu.Lock()
-	a.bad.failure, a.bad.failed = err.Error(), now
-	eject := !a.bad.active(now) && o.room(now)
+	a.ejection.lastError, a.ejection.lastErrorAt = err.Error(), now
+	eject := !a.ejection.active(now) && o.canEject(now)
 	if eject {
-		a.bad.start(now)
+		a.ejection.start(now)
 	}
 	o.mu.Unlock()
 	if eject {
 		o.counts.ejections.Add(1)
-		o.log.Warn("backend address ejected", "host", o.way.host, "address", a.addr.String(), "error", err)
+		o.log.Warn("backend address ejected", "host", o.config.host, "address", a.addr.String(), "error", err)
 	}
 	o.refresh(now)
 }
 
-// room reports whether one more address may be ejected. Callers hold mu.
-func (o *origin) room(now time.Time) bool {
-	r, n := o.now.Load(), 0
+// canEject reports whether one more address may be ejected. The caller holds mu.
+func (o *origin) canEject(now time.Time) bool {
+	r, n := o.current.Load(), 0
 	if r == nil {
 		return false
 	}
 	for _, a := range r.all {
-		if a.bad.active(now) {
+		if a.ejection.active(now) {
 			n++
 		}
 	}
-	return len(r.all) > 1 && n < max(1, len(r.all)/2) // half of them, and never the only one
+	return len(r.all) > 1 && n < max(1, len(r.all)/2) // at most half, and never the only address
 }
 
-// early is an early lookup.
-type early struct {
-	at    time.Time
-	begun chan struct{}   // closed when done is known
-	done  <-chan struct{} // closed when it is over; nil: there was none
+// earlyLookup tracks a lookup that was requested ahead of schedule after a connection
+// failure.
+type earlyLookup struct {
+	at      time.Time
+	started chan struct{}   // closed once the done field is set
+	done    <-chan struct{} // closed when the lookup finishes; nil if no lookup was started
 }
 
-// refresh requests an early lookup, at most once in refreshEvery.
+// refresh requests an early lookup, at most once per minRefreshInterval.
 func (o *origin) refresh(now time.Time) {
-	last := o.early.Load()
-	if o.lookup == "" || last != nil && now.Sub(last.at) < refreshEvery {
+	last := o.earlyLookup.Load()
+	if o.lookupName == "" || last != nil && now.Sub(last.at) < minRefreshInterval {
 		return
 	}
-	next := &early{at: now, begun: make(chan struct{})}
-	if !o.early.CompareAndSwap(last, next) {
+	next := &earlyLookup{at: now, started: make(chan struct{})}
+	if !o.earlyLookup.CompareAndSwap(last, next) {
 		return
 	}
-	next.done = o.names.Refresh(o.lookup)
-	close(next.begun)
-	o.due.Store(nil)
+	next.done = o.names.Refresh(o.lookupName)
+	close(next.started)
+	o.nextResolve.Store(nil)
 }
 
-// renewed returns the addresses that have replaced before, for a request that
-// fails without them: it waits for an early lookup. nil: they are unchanged.
-func (o *origin) renewed(ctx context.Context, before *roster) *roster {
-	if e := o.early.Load(); e != nil {
-		<-e.begun
-		e.over(ctx)
+// awaitNewAddresses waits briefly for a running early lookup, on behalf of a request
+// that has run out of addresses. It returns the new addresses, or nil if they are empty
+// or still the same as before.
+func (o *origin) awaitNewAddresses(ctx context.Context, before *addressList) *addressList {
+	if e := o.earlyLookup.Load(); e != nil {
+		<-e.started
+		e.wait(ctx)
 	}
-	r := o.now.Load()
+	r := o.current.Load()
 	if r == before {
-		r = o.look(ctx, time.Now())
+		r = o.resolve(ctx, time.Now())
 	}
 	if r == before || len(r.all) == 0 {
 		return nil
@@ -336,12 +345,12 @@ func (o *origin) renewed(ctx context.Context, before *roster) *roster {
 	return r
 }
 
-// over waits for the end of the lookup, for a limited time.
-func (e *early) over(ctx context.Context) {
+// wait waits for the lookup to finish, for at most refreshWait.
+func (e *earlyLookup) wait(ctx context.Context) {
 	if e.done == nil {
 		return
 	}
-	t := time.NewTimer(renewal)
+	t := time.NewTimer(refreshWait)
 	defer t.Stop()
 	select {
 	case <-e.done:
@@ -351,45 +360,46 @@ func (e *early) over(ctx context.Context) {
 }
 
 const (
-	firstEjection = time.Second      // ± 20 %, doubled each time
-	mostEjection  = time.Minute      // and never longer
-	calmPeriod    = 30 * time.Second // without a failure, after which one doubling is taken back
-	mostDoublings = 6
+	baseEjection  = time.Second      // doubles with each repeated ejection, and has 20 % jitter
+	maxEjection   = time.Minute      // upper limit before jitter
+	ejectionDecay = 30 * time.Second // each such period without a failure undoes one doubling
+	maxDoublings  = 6
 )
 
-// ejection records the failures of one IP and port. It is kept for keepRecord
-// after the address has disappeared from the name.
+// ejection records the connection failures of one IP address and port. It is retained
+// for ejectionRetention after lookups stop returning the address.
 type ejection struct {
-	ends atomic.Pointer[time.Time] // nil: it was never ejected
+	until atomic.Pointer[time.Time] // end of the latest ejection; nil if the address was never ejected
 
-	// The rest is under the origin's lock.
-	level   int       // doublings of the next ejection
-	gone    time.Time // since when no lookup returns it; zero: it is present
-	failure string
-	failed  time.Time
+	// The remaining fields are guarded by origin.mu.
+	level       int       // number of doublings that apply to the next ejection
+	removedAt   time.Time // when lookups stopped returning the address; zero while they return it
+	lastError   string
+	lastErrorAt time.Time
 }
 
 func (e *ejection) active(now time.Time) bool {
-	ends := e.ends.Load()
+	ends := e.until.Load()
 	return ends != nil && now.Before(*ends)
 }
 
-// doublings returns how many are still in effect at now.
+// doublings returns the number of doublings that are still in effect at now.
 func (e *ejection) doublings(now time.Time) int {
-	ends := e.ends.Load()
+	ends := e.until.Load()
 	if ends == nil {
 		return 0
 	}
-	calm := max(0, now.Sub(*ends)) / calmPeriod
+	calm := max(0, now.Sub(*ends)) / ejectionDecay
 	return max(0, e.level-int(calm))
 }
 
-// start ejects for a time that doubles with each failure in short succession.
+// start ejects the address. The duration doubles with each ejection in quick
+// succession.
 func (e *ejection) start(now time.Time) {
 	n := e.doublings(now)
-	d := min(firstEjection<<n, mostEjection)
+	d := min(baseEjection<<n, maxEjection)
 	d = d*4/5 + rand.N(d*2/5)
 	ends := now.Add(d)
-	e.level = min(n+1, mostDoublings)
-	e.ends.Store(&ends)
+	e.level = min(n+1, maxDoublings)
+	e.until.Store(&ends)
 }

@@ -8,38 +8,39 @@ import (
 	"meridian/gateway/breaker"
 )
 
-// pool chooses among members. It does not change; only rotors and circuits do.
+// pool picks a member for each attempt. It is immutable, apart from the cursors and
+// circuits that it points to.
 type pool struct {
-	members  []*member // in the order of groups
-	groups   []*group
-	status   int
-	cookie   string
-	sessions map[string]*member // by value of the session cookie
+	members       []*member // sorted by group
+	groups        []*group
+	failureStatus int
+	cookie        string
+	sessions      map[string]*member // by session cookie value
 }
 
 // member is a backend in a pool.
 type member struct {
 	*endpoint
-	bit      uint64 // its bit in a set of members
+	bit      uint64 // its bit in a bit set of members
 	priority int
 	weight   int
 	rank     int
-	session  string // value of the session cookie
+	session  string // session cookie value that selects this member
 }
 
-// group has members that take turns. The next group is used only while no
-// member of this one admits.
+// group holds equally preferred members, which share requests by weighted round robin.
+// A group is used only when no member of an earlier group is available.
 type group struct {
-	members []*member
-	turns   []*member
-	rotor   *rotor
+	members  []*member
+	schedule []*member
+	cursor   *cursor
 
-	byLatency bool // slower members are used only while no faster one admits
-	tolerated time.Duration
+	byLatency bool // use slower members only when no faster one is available
+	tolerance time.Duration
 }
 
-// set returns the members of these names.
-func (p *pool) set(names []string) (members uint64) {
+// memberBits returns the bit set of the members with the given names.
+func (p *pool) memberBits(names []string) (members uint64) {
 	for _, name := range names {
 		for _, m := range p.members {
 			if m.name == name {
@@ -50,13 +51,14 @@ func (p *pool) set(names []string) (members uint64) {
 	return members
 }
 
-// ahead returns how far from the position at the next member is that may admit,
-// without those in the set skip. nil: there is none.
-func (g *group) ahead(at uint64, skip uint64, now time.Time) (uint64, *member) {
-	n := uint64(len(g.turns))
-	skip |= g.slower(skip, now)
+// nextAvailable returns the first member at or after schedule position at that is not
+// in skip and whose circuit may admit a request, along with its offset from at. The
+// member is nil if there is none.
+func (g *group) nextAvailable(at uint64, skip uint64, now time.Time) (uint64, *member) {
+	n := uint64(len(g.schedule))
+	skip |= g.slowMembers(skip, now)
 	for i := range n {
-		m := g.turns[(at+i)%n]
+		m := g.schedule[(at+i)%n]
 		if skip&m.bit != 0 {
 			continue
 		}
@@ -68,16 +70,17 @@ func (g *group) ahead(at uint64, skip uint64, now time.Time) (uint64, *member) {
 	return 0, nil
 }
 
-// pick takes the next turn. The position moves after the chosen member, so that
-// those that were passed over are next as soon as they admit.
+// pick picks the next available member and obtains a permit from its circuit. It moves
+// the cursor just past that member, so skipped members get their next turn as soon as
+// they are available again.
 func (g *group) pick(skip uint64, now time.Time) (*member, breaker.Permit) {
 	for {
-		at := g.rotor.at.Load()
-		n, m := g.ahead(at, skip, now)
+		at := g.cursor.pos.Load()
+		n, m := g.nextAvailable(at, skip, now)
 		if m == nil {
 			return nil, breaker.Permit{}
 		}
-		if !g.rotor.at.CompareAndSwap(at, at+n+1) {
+		if !g.cursor.pos.CompareAndSwap(at, at+n+1) {
 			continue
 		}
 		if p, ok := m.circuit.admit(now); ok {
@@ -87,31 +90,32 @@ func (g *group) pick(skip uint64, now time.Time) (*member, breaker.Permit) {
 	}
 }
 
-// pick chooses a member: the session's, else the next of the first group that
-// has one. Members in tried are chosen only if no other admits.
+// pick picks the member that the session is bound to, or else the next member of the
+// first group with an available one. It picks a member in tried only if no other is
+// available.
 func (p *pool) pick(session string, tried uint64, now time.Time) (*member, breaker.Permit) {
-	m, permit := p.other(session, tried, now)
+	m, permit := p.pickUntried(session, tried, now)
 	if m == nil && tried != 0 {
-		return p.other(session, 0, now)
+		return p.pickUntried(session, 0, now)
 	}
 	return m, permit
 }
 
-// other chooses among the members that are not in tried, in the order of
-// exclusions.
-func (p *pool) other(session string, tried uint64, now time.Time) (*member, breaker.Permit) {
+// pickUntried picks a member that is not in tried, in the order of preference that
+// exclusions defines.
+func (p *pool) pickUntried(session string, tried uint64, now time.Time) (*member, breaker.Permit) {
 	all, n := p.exclusions()
 	for _, skip := range all[:n] {
-		if m, permit := p.without(tried|skip, session, now); m != nil {
+		if m, permit := p.pickExcept(tried|skip, session, now); m != nil {
 			return m, permit
 		}
 	}
 	return nil, breaker.Permit{}
 }
 
-// exclusions returns n sets of members to leave out, to be tried in order until a
-// member admits. Healthy members in enabled locations come first, then healthy
-// ones in avoided locations, and then those whose probes fail.
+// exclusions returns n bit sets of members to skip. The caller tries each in turn until
+// it finds an available member. This prefers healthy members in enabled locations, then
+// healthy members in avoided locations, and then members whose probes fail.
 func (p *pool) exclusions() (sets [4]uint64, n int) {
 	switch failing, avoided := p.impaired(); {
 	case failing|avoided == 0:
@@ -136,8 +140,8 @@ func (p *pool) impaired() (failing, avoided uint64) {
 	return failing, avoided
 }
 
-// without chooses among the members that are not in skip.
-func (p *pool) without(skip uint64, session string, now time.Time) (*member, breaker.Permit) {
+// pickExcept picks a member that is not in skip.
+func (p *pool) pickExcept(skip uint64, session string, now time.Time) (*member, breaker.Permit) {
 	if m := p.sessions[session]; m != nil && skip&m.bit == 0 {
 		if permit, ok := m.circuit.admit(now); ok {
 			return m, permit
@@ -151,22 +155,26 @@ func (p *pool) without(skip uint64, session string, now time.Time) (*member, bre
 	return nil, breaker.Permit{}
 }
 
-// others reports whether a member besides e admits that is not in tried.
-func (t *Target) others(e *endpoint, tried uint64, now time.Time) bool {
+// hasAlternative reports whether the target has an available member other than e that
+// is not in tried.
+func (t *Target) hasAlternative(e *endpoint, tried uint64, now time.Time) bool {
 	return t.pool != nil && slices.ContainsFunc(t.pool.members, func(m *member) bool {
 		return m.endpoint != e && tried&m.bit == 0 && m.circuit.wait(now) == 0
 	})
 }
 
-// rotor is the position in a schedule. It is kept when the plan changes.
-type rotor struct{ at atomic.Uint64 }
+// cursor is the position in a group's round-robin schedule. It survives plan changes.
+type cursor struct{ pos atomic.Uint64 }
 
-// sequence distributes indexes by weight as evenly as possible: at each step
-// every index gains its weight, the greatest (the first of equals) is taken and
-// the sum is subtracted from it. Its length is the sum divided by the greatest
-// common divisor. Indexes without weight do not appear, unless none has any:
-// then all appear once.
-func sequence(weights []int) []int {
+// smoothSequence returns one cycle of smooth weighted round robin, as indexes into
+// weights. In each step every index gains its weight, the index with the highest total
+// is chosen (the first on a tie), and the sum of all weights is subtracted from its
+// total.
+//
+// The length of the cycle is the sum of the weights divided by their greatest common
+// divisor. Indexes with weight 0 are left out, unless all weights are 0, in which case
+// each index appears once.
+func smoothSequence(weights []int) []int {
 	sum, divisor := 0, 0
 	for _, w := range weights {
 		sum += w

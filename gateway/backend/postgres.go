@@ -8,24 +8,25 @@ import (
 	"net"
 )
 
-// PostgresTLS is the request of PostgreSQL's clients for encryption (SSLRequest,
-// https://www.postgresql.org/docs/current/protocol-flow.html): its length, and a
-// code.
+// PostgresTLS is the SSLRequest message with which a PostgreSQL client requests TLS: a
+// 32-bit length followed by a 32-bit code. See
+// https://www.postgresql.org/docs/current/protocol-flow.html.
 const PostgresTLS uint64 = 8<<32 | 80877103
 
-// AskPostgres has a PostgreSQL server expect TLS.
+// AskPostgres sends an SSLRequest to the PostgreSQL server on c and checks that the
+// server agrees to TLS.
 func AskPostgres(ctx context.Context, c net.Conn) error {
-	defer interruptible(ctx, c)()
+	defer interruptOnCancel(ctx, c)()
 	var answer [1]byte
 	_, err := c.Write(binary.BigEndian.AppendUint64(nil, PostgresTLS))
 	if err == nil {
 		_, err = io.ReadFull(c, answer[:])
 	}
 	if err != nil {
-		return fmt.Errorf("asking PostgreSQL for TLS: %w", err)
+		return fmt.Errorf("requesting TLS from PostgreSQL: %w", err)
 	}
 	if answer[0] != 'S' {
-		return fmt.Errorf("asking PostgreSQL for TLS: it answers %q", answer[0])
+		return fmt.Errorf("requesting TLS from PostgreSQL: the server replied %q instead of 'S'", answer[0])
 	}
 	return nil
 }

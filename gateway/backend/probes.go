@@ -7,67 +7,69 @@ import (
 	"time"
 )
 
-// Probe is what this gateway's own probes say of a backend.
+// Probe is the result of this gateway's own health probes of a backend.
 type Probe struct {
 	Failing bool
-	At      time.Time     // of the last one
-	Took    time.Duration // it, without the lookup of its name; 0: unknown
+	At      time.Time     // time of the latest probe
+	Took    time.Duration // duration of the latest probe, excluding name resolution; 0 if unknown
 }
 
-// probes is the state of a backend by its probes.
-type probes struct {
-	made    atomic.Bool // there is one
+// probeState holds the health and latency of a backend according to its probes.
+type probeState struct {
+	probed  atomic.Bool // the backend has a probe result
 	failing atomic.Bool
-	latency atomic.Int64 // moving average of Probe.Took in ns; 0: unknown
-	at      time.Time    // of the last one; protected by the mutex of Backends
+	latency atomic.Int64 // moving average of Probe.Took in nanoseconds; 0 if unknown
+	at      time.Time    // time of the latest probe; guarded by Backends.mu
 }
 
-// add counts the time of a probe that was not counted before.
-func (p *probes) add(one Probe) {
-	if one.Took <= 0 || !one.At.After(p.at) {
+// addLatency adds a probe's duration to the moving average, unless that probe was
+// already counted.
+func (p *probeState) addLatency(result Probe) {
+	if result.Took <= 0 || !result.At.After(p.at) {
 		return
 	}
-	p.at = one.At
-	took, before := one.Took.Nanoseconds(), p.latency.Load()
+	p.at = result.At
+	took, before := result.Took.Nanoseconds(), p.latency.Load()
 	if before > 0 {
 		took = before + (took-before)/4
 	}
 	p.latency.Store(took)
 }
 
-// Probed sets the results of probes, by name of the backend. Backends that are
-// missing are not probed. Pools pass over members whose probes fail, unless
-// no other member admits: wrong probes alone never leave a pool empty.
+// Probed replaces all probe results. The map is keyed by backend name, and backends
+// that are not in it count as not probed. Pools skip members whose probes fail unless
+// no other member is available, so a misconfigured probe cannot leave a pool without
+// members.
 func (b *Backends) Probed(results map[string]Probe) {
 	lower := make(map[string]Probe, len(results))
-	for name, one := range results {
-		lower[strings.ToLower(name)] = one
+	for name, result := range results {
+		lower[strings.ToLower(name)] = result
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for name, p := range b.parts.probes {
-		one, made := lower[name]
-		p.made.Store(made)
-		p.failing.Store(one.Failing)
-		p.add(one)
+	for name, p := range b.shared.probes {
+		result, ok := lower[name]
+		p.probed.Store(ok)
+		p.failing.Store(result.Failing)
+		p.addLatency(result)
 	}
 }
 
-// slower returns the members of a group by latency that take longer than the
-// fastest one that admits, and by more than is tolerated. Those in skip do not
-// count.
-func (g *group) slower(skip uint64, now time.Time) (members uint64) {
+// slowMembers returns the bit set of members whose latency exceeds that of the fastest
+// available member by more than the tolerance. Members in skip cannot be the fastest.
+// The set is empty unless the group prefers low latency.
+func (g *group) slowMembers(skip uint64, now time.Time) (members uint64) {
 	if !g.byLatency {
 		return 0
 	}
-	best := math.MaxInt64 - g.tolerated.Nanoseconds()
+	best := math.MaxInt64 - g.tolerance.Nanoseconds()
 	for _, m := range g.members {
 		if took := m.probes.latency.Load(); took > 0 && took < best && skip&m.bit == 0 && m.circuit.wait(now) == 0 {
 			best = took
 		}
 	}
 	for _, m := range g.members {
-		if m.probes.latency.Load() > best+g.tolerated.Nanoseconds() {
+		if m.probes.latency.Load() > best+g.tolerance.Nanoseconds() {
 			members |= m.bit
 		}
 	}

@@ -11,63 +11,66 @@ import (
 	"github.com/pires/go-proxyproto/tlvparse"
 )
 
-// maxServerName is the longest name that a header of the PROXY protocol passes
-// on: none in DNS is longer.
+// maxServerName is the longest server name that is passed on in a PROXY protocol
+// header. It is the maximum length of a DNS name.
 const maxServerName = 253
 
-// header returns the header of the PROXY protocol for a connection that is made
-// for c, or for the gateway itself if c is nobody; nil: the backend gets none.
-func (w way) header(c Client) ([]byte, error) {
-	if w.proxyProtocol == 0 {
+// proxyHeader returns the PROXY protocol header for a connection on behalf of c, or nil
+// if the backend does not use the protocol. If c has no addresses, the header marks the
+// connection as the gateway's own.
+func (cfg dialConfig) proxyHeader(c Client) ([]byte, error) {
+	if cfg.proxyProtocol == 0 {
 		return nil, nil
 	}
 	var from, to net.Addr
 	if c.Addr.IsValid() && c.Local.IsValid() {
 		from, to = net.TCPAddrFromAddrPort(c.Addr), net.TCPAddrFromAddrPort(c.Local)
-		if w.kind == Datagrams {
+		if cfg.kind == Datagrams {
 			from, to = net.UDPAddrFromAddrPort(c.Addr), net.UDPAddrFromAddrPort(c.Local)
 		}
 	}
-	h := proxyproto.HeaderProxyFromAddrs(w.proxyProtocol, from, to)
-	more, err := c.fields()
+	h := proxyproto.HeaderProxyFromAddrs(cfg.proxyProtocol, from, to)
+	tlvs, err := c.proxyTLVs()
 	if err == nil {
-		err = h.SetTLVs(more)
+		err = h.SetTLVs(tlvs)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("making the PROXY protocol's header: %w", err)
+		return nil, fmt.Errorf("building the PROXY protocol header: %w", err)
 	}
 	return h.Format()
 }
 
-// fields returns what version 2 says beside the addresses (§2.2.2, §2.2.6).
-func (c Client) fields() (out []proxyproto.TLV, err error) {
+// proxyTLVs returns the optional fields of a version 2 header: the server name and the
+// TLS version (PROXY protocol §2.2.2 and §2.2.6).
+func (c Client) proxyTLVs() (out []proxyproto.TLV, err error) {
 	if c.ServerName != "" && len(c.ServerName) <= maxServerName {
 		out = append(out, proxyproto.TLV{Type: proxyproto.PP2_TYPE_AUTHORITY, Value: []byte(c.ServerName)})
 	}
 	if c.TLSVersion == 0 {
 		return out, nil
 	}
-	version := strings.Replace(tls.VersionName(c.TLSVersion), "TLS ", "TLSv", 1) // as OpenSSL and HAProxy write it
+	version := strings.Replace(tls.VersionName(c.TLSVersion), "TLS ", "TLSv", 1) // the spelling of OpenSSL and HAProxy
 	secure, err := tlvparse.PP2SSL{
 		Client: tlvparse.PP2_BITFIELD_CLIENT_SSL,
-		Verify: 1, // it showed no certificate
+		Verify: 1, // the client presented no certificate
 		TLV:    []proxyproto.TLV{{Type: proxyproto.PP2_SUBTYPE_SSL_VERSION, Value: []byte(version)}},
 	}.Marshal()
 	return append(out, secure), err
 }
 
-// headed is a socket whose datagrams each begin with a header of the PROXY
-// protocol, as its §2 requires: the receiver keeps no sessions.
-type headed struct {
+// proxyHeaderConn is a UDP socket that prefixes every datagram with a PROXY protocol
+// header. Section 2 of the protocol requires this, because the receiver has no notion
+// of a session.
+type proxyHeaderConn struct {
 	net.Conn
 	header []byte
 }
 
-// Datagrams returns the socket of a connection to a udp backend, and the header that
-// each datagram has to begin with, or none; nil: it is a stream.
+// Datagrams returns the socket of a connection to a UDP backend, and the header that
+// must precede each datagram, if any. The socket is nil for a TCP connection.
 func (c *Conn) Datagrams() (socket *net.UDPConn, header []byte) {
 	bare := c.Conn
-	if h, ok := bare.(*headed); ok {
+	if h, ok := bare.(*proxyHeaderConn); ok {
 		bare, header = h.Conn, h.header
 	}
 	socket, _ = bare.(*net.UDPConn)
@@ -75,7 +78,7 @@ func (c *Conn) Datagrams() (socket *net.UDPConn, header []byte) {
 }
 
 // Write implements net.Conn.
-func (h *headed) Write(data []byte) (int, error) {
+func (h *proxyHeaderConn) Write(data []byte) (int, error) {
 	n, err := h.Conn.Write(slices.Concat(h.header, data))
 	return max(0, n-len(h.header)), err
 }

@@ -8,42 +8,43 @@ import (
 	"time"
 )
 
-// Repeat takes a retry that the caller decides about, such as a policy's, from
-// the retry budget, and reports whether there is one left: always, if no budget
-// is set.
+// Repeat charges one retry to the retry budget and reports whether the budget allows
+// it. It is for retries that the caller initiates, such as those of a policy. It always
+// returns true if Config.RetryBudget is 0.
 func (t *Target) Repeat(now time.Time) bool {
-	if t.repeat == nil || !t.repeat.set || t.repeat.repeat(now) {
+	if t.budget == nil || !t.budget.configured || t.budget.takeRetry(now) {
 		return true
 	}
 	t.counts.denied.Add(1)
 	return false
 }
 
-// mayRepeat reports whether the exchange may be attempted again, and prepares
-// its body for that. Every exchange that may counts for the budget; if one is
-// set, every request does.
-func (t *Target) mayRepeat(x *exchange, now time.Time) (bool, error) {
-	if t.repeat == nil {
+// prepareRetries reports whether the call may be retried after its request was sent,
+// and buffers the body if so. It also counts the request towards the retry budget. The
+// default budget counts only retryable requests, whereas a configured budget counts all
+// requests.
+func (t *Target) prepareRetries(x *callState, now time.Time) (bool, error) {
+	if t.budget == nil {
 		return false, nil
 	}
-	may := x.call.Retry && idempotent(x.r) && t.several()
-	if may && !t.repeat.set || t.repeat.set && !x.call.Repetition {
-		t.repeat.request(now)
+	retryable := x.call.Retry && idempotent(x.req) && t.hasMultipleDestinations()
+	if retryable && !t.budget.configured || t.budget.configured && !x.call.Repetition {
+		t.budget.countRequest(now)
 	}
-	if !may {
+	if !retryable {
 		return false, nil
 	}
-	switch n := x.r.ContentLength; {
-	case x.body == nil || x.body.again != nil:
+	switch n := x.req.ContentLength; {
+	case x.body == nil || x.body.getBody != nil:
 		return true, nil
-	case n > 0 && n <= mostReplay:
-		return true, x.body.hold(n)
+	case n > 0 && n <= maxReplayBytes:
+		return true, x.body.buffer(n)
 	}
 	return false, nil
 }
 
-// idempotent reports whether sending r twice has the same effect as once (RFC
-// 9110 §9.2.2), or its sender declares that.
+// idempotent reports whether r is safe to send twice, either because of its method (RFC
+// 9110 §9.2.2) or because it has an Idempotency-Key header.
 func idempotent(r *http.Request) bool {
 	switch r.Method {
 	case http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace, http.MethodPut, http.MethodDelete:
@@ -52,26 +53,28 @@ func idempotent(r *http.Request) bool {
 	return len(r.Header["Idempotency-Key"]) > 0
 }
 
-// several reports whether there is another address or member to try.
-func (t *Target) several() bool {
+// hasMultipleDestinations reports whether the target has more than one member or
+// address.
+func (t *Target) hasMultipleDestinations() bool {
 	if t.pool != nil && len(t.pool.members) > 1 {
 		return true
 	}
-	e := t.only
+	e := t.single
 	if e == nil {
 		e = t.pool.members[0].endpoint
 	}
-	r := e.origin.now.Load()
+	r := e.origin.current.Load()
 	return r != nil && len(r.all) > 1
 }
 
-// another reports whether the exchange is attempted once more after err.
-func (t *Target) another(x *exchange, err error, now time.Time) bool {
+// allowRetry reports whether the call is retried after err, and charges the retry to
+// the budget if so.
+func (t *Target) allowRetry(x *callState, err error, now time.Time) bool {
 	var failed *AttemptError
-	if !errors.As(err, &failed) || len(x.call.Attempts) >= mostAttempts || x.r.Context().Err() != nil {
+	if !errors.As(err, &failed) || len(x.call.Attempts) >= maxAttempts || x.req.Context().Err() != nil {
 		return false
 	}
-	if !t.repeat.repeat(now) {
+	if !t.budget.takeRetry(now) {
 		t.counts.denied.Add(1)
 		return false
 	}
@@ -80,72 +83,75 @@ func (t *Target) another(x *exchange, err error, now time.Time) bool {
 }
 
 const (
-	budgetSlots   = 10 // of a second each
+	budgetSlots   = 10 // each slot covers one second
 	budgetPercent = 20
-	budgetMinimum = 3 // retries that are always allowed
+	budgetMinimum = 3 // retries per window that are always allowed
 )
 
-// budget limits retries to a share of the requests of the last ten seconds, so
-// that they never multiply the load. It does not shrink while everything fails,
-// because a request counts when it begins.
-type budget struct {
-	percent int
-	set     bool // set by the operator: it limits retries of policies too
+// retryBudget limits retries to a percentage of the requests in the last ten seconds,
+// so that retries cannot multiply the load on a failing backend. Requests are counted
+// when they start, so the budget does not shrink while they all fail.
+type retryBudget struct {
+	percent    int
+	configured bool // the operator configured the percentage, so it also limits retries by policies
 
 	mu    sync.Mutex
-	epoch time.Time // of the first call
-	slots [budgetSlots]slot
+	epoch time.Time // time of first use
+	slots [budgetSlots]budgetSlot
 }
 
-type slot struct {
-	second            int64 // since epoch
-	requests, repeats int
+type budgetSlot struct {
+	second            int64 // seconds since epoch
+	requests, retries int
 }
 
-func newBudget(percent int) *budget {
-	return &budget{percent: cmp.Or(percent, budgetPercent), set: percent > 0}
+func newRetryBudget(percent int) *retryBudget {
+	return &retryBudget{percent: cmp.Or(percent, budgetPercent), configured: percent > 0}
 }
 
-// second returns the seconds since the first call. Callers hold mu.
-func (b *budget) second(now time.Time) int64 {
+// second returns the number of seconds since the budget was first used. The caller
+// holds mu.
+func (b *retryBudget) second(now time.Time) int64 {
 	if b.epoch.IsZero() {
 		b.epoch = now
 	}
 	return max(0, int64(now.Sub(b.epoch)/time.Second))
 }
 
-// at returns the slot of a second. Callers hold mu.
-func (b *budget) at(second int64) *slot {
+// slotFor returns the slot for a second, clearing it if it is stale. The caller holds
+// mu.
+func (b *retryBudget) slotFor(second int64) *budgetSlot {
 	s := &b.slots[second%budgetSlots]
 	if s.second != second {
-		*s = slot{second: second}
+		*s = budgetSlot{second: second}
 	}
 	return s
 }
 
-// request counts a request.
-func (b *budget) request(now time.Time) {
+// countRequest counts one request.
+func (b *retryBudget) countRequest(now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.at(b.second(now)).requests++
+	b.slotFor(b.second(now)).requests++
 }
 
-// repeat takes a retry, if there is one left.
-func (b *budget) repeat(now time.Time) bool {
+// takeRetry charges one retry to the budget, or returns false if the budget is
+// exhausted.
+func (b *retryBudget) takeRetry(now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	second := b.second(now)
-	here := b.at(second)
-	requests, repeats := 0, 0
+	current := b.slotFor(second)
+	requests, retries := 0, 0
 	for _, s := range b.slots {
 		if second-s.second < budgetSlots {
 			requests += s.requests
-			repeats += s.repeats
+			retries += s.retries
 		}
 	}
-	if repeats >= budgetMinimum && (repeats-budgetMinimum+1)*100 > requests*b.percent {
+	if retries >= budgetMinimum && (retries-budgetMinimum+1)*100 > requests*b.percent {
 		return false
 	}
-	here.repeats++
+	current.retries++
 	return true
 }

@@ -9,15 +9,15 @@ import (
 	"meridian/gateway/breaker"
 )
 
-// Set has the backends and pools of one plan. It does not change; only the
-// parts that its backends share with other sets do.
+// Set holds the backends and pools of one plan. It is immutable, apart from the state
+// that it shares with other Sets.
 type Set struct {
-	owner   *Backends
-	targets map[string]*Target // by name in lower case
-	ends    []*endpoint        // by name
+	owner     *Backends
+	targets   map[string]*Target // by lower-case name
+	endpoints []*endpoint        // sorted by name
 }
 
-// Find returns the backend or pool of a name, without regard to case.
+// Find returns the backend or pool with the given name, ignoring case.
 func (s *Set) Find(name string) (*Target, bool) {
 	if t, ok := s.targets[name]; ok {
 		return t, true
@@ -26,10 +26,10 @@ func (s *Set) Find(name string) (*Target, bool) {
 	return t, ok
 }
 
-// Status returns the backends by name.
+// Status returns the status of all backends, sorted by name.
 func (s *Set) Status(now time.Time) []Status {
-	out := make([]Status, len(s.ends))
-	for i, e := range s.ends {
+	out := make([]Status, len(s.endpoints))
+	for i, e := range s.endpoints {
 		out[i] = e.status(now)
 	}
 	return out
@@ -45,37 +45,37 @@ func (e *endpoint) status(now time.Time) Status {
 	return out
 }
 
-// status describes the addresses.
-func (o *origin) status(now time.Time) (out []AddressStatus, complaint string) {
+// status returns the status of each address, and the error of the last lookup.
+func (o *origin) status(now time.Time) (out []AddressStatus, lookupError string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	r := o.now.Load()
+	r := o.current.Load()
 	if r == nil {
-		return nil, o.complaint
+		return nil, o.lookupError
 	}
 	for _, a := range r.all {
 		s := AddressStatus{
-			Addr: a.addr, Since: a.since, Failures: a.bad.doublings(now), InFlight: a.lines.users() + int(a.conns.Load()),
-			LastError: a.bad.failure, LastAt: a.bad.failed,
+			Addr: a.addr, Since: a.since, Failures: a.ejection.doublings(now), InFlight: a.pools.users() + int(a.conns.Load()),
+			LastError: a.ejection.lastError, LastAt: a.ejection.lastErrorAt,
 		}
-		if len(r.all) > 1 && a.bad.active(now) {
-			s.Ejected = *a.bad.ends.Load()
+		if len(r.all) > 1 && a.ejection.active(now) {
+			s.Ejected = *a.ejection.until.Load()
 		}
 		out = append(out, s)
 	}
-	return slices.Clip(out), o.complaint
+	return slices.Clip(out), o.lookupError
 }
 
-// Breakers returns everything that is not in its normal state: breakers that
-// are not closed, and backends that operators have disabled.
+// Breakers returns the backends that are not in their normal state, because their
+// circuit breaker is not closed or an operator has disabled them.
 func (s *Set) Breakers(now time.Time) []breaker.Entry {
 	var out []breaker.Entry
-	for _, e := range s.ends {
-		one := breaker.Entry{Backend: e.name, Disabled: e.circuit.disabled(now) > 0, Status: e.circuit.status(now)}
+	for _, e := range s.endpoints {
+		one := breaker.Entry{Backend: e.name, Disabled: e.circuit.disabledFor(now) > 0, Status: e.circuit.status(now)}
 		if one.Calm() {
 			continue
 		}
-		if o := e.circuit.order.Load(); one.Disabled && one.State == breaker.Closed && o != nil {
+		if o := e.circuit.override.Load(); one.Disabled && one.State == breaker.Closed && o != nil {
 			one.Until = o.DisabledUntil
 		}
 		out = append(out, one)
@@ -83,25 +83,25 @@ func (s *Set) Breakers(now time.Time) []breaker.Entry {
 	return out
 }
 
-// Status is the state of a backend at one time.
+// Status is a snapshot of a backend's state.
 type Status struct {
 	Backend   string
-	URL       string // without user and query
+	URL       string // without user info and query
 	Breaker   breaker.Status
 	InFlight  int
 	Avoided   bool // its location is in Locations.Avoided
 	Lost      bool // its location is in Locations.Lost
 	Addresses []AddressStatus
-	Lookup    string // error of the last lookup; "": none
+	Lookup    string // error of the last lookup; empty if it succeeded
 }
 
-// AddressStatus is an address of a backend.
+// AddressStatus is a snapshot of the state of one backend address.
 type AddressStatus struct {
 	Addr      netip.AddrPort
-	Since     time.Time // when it appeared in the answers
-	Ejected   time.Time // ejected until then; zero: it is not
-	Failures  int       // ejections that are still in effect
+	Since     time.Time // when lookups began to return it
+	Ejected   time.Time // end of the current ejection; zero if it is not ejected
+	Failures  int       // recent ejections that still lengthen the next one
 	InFlight  int
 	LastError string
-	LastAt    time.Time // of LastError
+	LastAt    time.Time // time of LastError
 }

@@ -7,117 +7,117 @@ import (
 	"time"
 )
 
-const sweepEvery = 500 * time.Millisecond
+const sweepInterval = 500 * time.Millisecond
 
-// sweep applies changes that depend on time only, so that they do not need
-// requests: trips end, records and connections expire, names without an answer
-// are looked up again. The addresses of names change only after a call of
-// Renew.
+// sweep runs the background maintenance, so that time-based changes happen even without
+// requests. It advances circuit breakers, expires ejection records and connection
+// pools, and retries hosts that have never been resolved. It rereads the addresses of
+// resolved hosts only when Renew is called.
 func (b *Backends) sweep(ctx context.Context) {
-	tick := time.NewTicker(sweepEvery)
+	tick := time.NewTicker(sweepInterval)
 	defer tick.Stop()
-	b.pass(ctx)
+	b.sweepOnce(ctx)
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-b.renewed:
+		case <-b.renewSignal:
 			b.renew(ctx)
 		case <-tick.C:
-			b.pass(ctx)
+			b.sweepOnce(ctx)
 		}
 	}
 }
 
-// pass applies such changes once.
-func (b *Backends) pass(ctx context.Context) {
+// sweepOnce runs one round of maintenance.
+func (b *Backends) sweepOnce(ctx context.Context) {
 	now := time.Now()
-	circuits, origins := b.watched()
+	circuits, origins := b.circuitsAndOrigins()
 	for _, c := range circuits {
 		c.advance(now)
 	}
 	for _, o := range origins {
-		b.tend(ctx, o, now)
+		b.maintain(ctx, o, now)
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.sampleActivity(now)
 }
 
-// Renew has the addresses of every host read again in the background, because
-// they may have changed. It does not block.
+// Renew signals that the addresses of some hosts may have changed. They are reread in
+// the background, so Renew does not block.
 func (b *Backends) Renew() {
 	select {
-	case b.renewed <- struct{}{}:
-	default: // that is pending already
+	case b.renewSignal <- struct{}{}:
+	default: // a signal is already pending
 	}
 }
 
-// renew adopts the present addresses of names.
+// renew rereads the addresses of all hosts that have been resolved before.
 func (b *Backends) renew(ctx context.Context) {
 	now := time.Now()
-	_, origins := b.watched()
+	_, origins := b.circuitsAndOrigins()
 	for _, o := range origins {
-		if o.now.Load() != nil {
-			o.look(ctx, now)
+		if o.current.Load() != nil {
+			o.resolve(ctx, now)
 		}
 	}
 }
 
-// tend maintains one origin. A first lookup may take long and has a goroutine
-// of its own.
-func (b *Backends) tend(ctx context.Context, o *origin, now time.Time) {
-	if o.now.Load() != nil {
-		o.age(now)
+// maintain expires the old state of one origin, or starts its first lookup. The lookup
+// runs in a separate goroutine because it may block.
+func (b *Backends) maintain(ctx context.Context, o *origin, now time.Time) {
+	if o.current.Load() != nil {
+		o.expire(now)
 		return
 	}
-	if !o.asking.CompareAndSwap(false, true) {
+	if !o.resolving.CompareAndSwap(false, true) {
 		return
 	}
 	b.running.Go(func() {
-		defer o.asking.Store(false)
-		ctx, cancel := context.WithTimeout(ctx, o.way.timeouts.Connect)
+		defer o.resolving.Store(false)
+		ctx, cancel := context.WithTimeout(ctx, o.config.timeouts.Connect)
 		defer cancel()
-		o.look(ctx, time.Now())
+		o.resolve(ctx, time.Now())
 	})
 }
 
-// age removes records of addresses that disappeared long ago, and ends lines
-// that are too old.
-func (o *origin) age(now time.Time) {
+// expire removes the ejection records of addresses that disappeared long ago, and
+// retires expired connection pools.
+func (o *origin) expire(now time.Time) {
 	o.mu.Lock()
-	maps.DeleteFunc(o.records, func(_ netip.AddrPort, bad *ejection) bool {
-		return !bad.gone.IsZero() && now.Sub(bad.gone) >= keepRecord
+	maps.DeleteFunc(o.ejections, func(_ netip.AddrPort, record *ejection) bool {
+		return !record.removedAt.IsZero() && now.Sub(record.removedAt) >= ejectionRetention
 	})
-	for len(o.records) > mostRecords && o.forgetOldest() {
+	for len(o.ejections) > maxEjectionRecords && o.forgetOldest() {
 	}
 	o.mu.Unlock()
-	if r := o.now.Load(); r != nil {
+	if r := o.current.Load(); r != nil {
 		for _, a := range r.all {
-			a.lines.expire(now)
+			a.pools.expire(now)
 		}
 	}
 }
 
-// forgetOldest removes the record of the address that disappeared first; false:
-// there is none. Callers hold mu.
+// forgetOldest removes the ejection record of the address that disappeared first. It
+// returns false if there is no such record. The caller holds mu.
 func (o *origin) forgetOldest() bool {
 	var oldest netip.AddrPort
-	for a, bad := range o.records {
-		if !bad.gone.IsZero() && (!oldest.IsValid() || bad.gone.Before(o.records[oldest].gone)) {
+	for a, record := range o.ejections {
+		if !record.removedAt.IsZero() && (!oldest.IsValid() || record.removedAt.Before(o.ejections[oldest].removedAt)) {
 			oldest = a
 		}
 	}
-	delete(o.records, oldest)
+	delete(o.ejections, oldest)
 	return oldest.IsValid()
 }
 
-// retire ends the origin: no connection is kept any more.
+// retire closes the origin's idle connections and stops it from pooling new ones.
 func (o *origin) retire() {
 	o.retired.Store(true)
-	if r := o.now.Load(); r != nil {
+	if r := o.current.Load(); r != nil {
 		for _, a := range r.all {
-			a.lines.retire()
+			a.pools.retire()
 		}
 	}
 }

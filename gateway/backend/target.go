@@ -11,109 +11,112 @@ import (
 	"meridian/gateway/breaker"
 )
 
-// Call is one use of a target. The zero Call is ready; it is used once.
+// Call holds the options and results of one Target.Do. The zero value is ready to use.
+// A Call must not be reused.
 type Call struct {
-	Timeout     time.Duration // up to the header of the answer, for all attempts together; 0: each attempt has its backend's
-	Retry       bool          // built-in retries are allowed
-	Repetition  bool          // it is a retry allowed by Target.Repeat, and does not count as a request for the retry budget
-	HTTPVersion string        // "1", "2" or "2or1"; "": the backend's
-	Asked       []string      // backends of earlier calls for the same request: a pool chooses others if possible
+	Timeout     time.Duration // timeout for the response headers, across all attempts; if 0, only each backend's own timeouts apply
+	Retry       bool          // allow built-in retries
+	Repetition  bool          // this is a retry that Target.Repeat allowed, so it does not count as a request in the retry budget
+	HTTPVersion string        // "1", "2" or "2or1"; defaults to the backend's setting
+	Asked       []string      // backends that earlier calls tried for the same request, which a pool avoids if possible
 
-	Attempts []Attempt      // result, in order
-	Backend  string         // result: name of the last backend; "" for a URL
-	Region   string         // result: its region
-	Addr     netip.AddrPort // result: the last address
+	Attempts []Attempt      // set by Do: all attempts, in order
+	Backend  string         // set by Do: name of the last backend tried; empty for a plain URL
+	Region   string         // set by Do: region of that backend
+	Addr     netip.AddrPort // set by Do: last address tried
 
-	room [2]Attempt
+	attemptsBuf [2]Attempt
 }
 
-// Attempt is one attempt at one backend. Failed connections are tries of
-// addresses, not attempts: Tried counts them.
+// Attempt describes one attempt at one backend. An attempt may try several addresses if
+// connections fail.
 type Attempt struct {
 	Backend string
-	Addr    netip.AddrPort // the last one tried
-	Tried   int            // number of addresses, including the last
-	Status  int            // of the answer; 0: none
+	Addr    netip.AddrPort // last address tried
+	Tried   int            // number of addresses tried, including the last
+	Status  int            // response status; 0 if there was no response
 	Err     error
-	Took    time.Duration // up to the header of the answer, or to the failure
-	Tripped bool          // the breaker opened because of it
+	Took    time.Duration // time until the response headers or the failure
+	Tripped bool          // this attempt opened the circuit breaker
 }
 
-var errCallTime = errors.New("the call's time is over")
+var errCallTimeout = errors.New("the request timeout expired")
 
-// Target is a destination of requests or connections: a backend, a pool, or a
+// Target is a destination for requests or connections: a backend, a pool or a plain
 // URL.
 type Target struct {
-	name   string
-	kind   Kind
-	only   *endpoint // nil: a pool
-	pool   *pool
-	repeat *budget // nil: there are no retries
-	counts *counts
-	broken error // why it can never be used; nil: it can
+	name    string
+	kind    Kind
+	single  *endpoint // nil if the target is a pool
+	pool    *pool
+	budget  *retryBudget // nil if the target does not support retries
+	counts  *counters
+	invalid error // if set, the target is invalid and every call fails with this error
 }
 
-// Do sends r and returns the answer, whose Body streams. r.URL is the path
-// below the target's URL and the query; r.Host is sent unchanged, "" is the
-// backend's. r itself is not changed. The results are written to c. Errors are
-// *OpenError, *AttemptError, *LocalError, *BodyError or the context's.
+// Do sends r and returns the response with a streaming Body. The path of r.URL is
+// relative to the target's URL. r.Host is sent unchanged, or defaults to the backend's
+// host if it is empty. Do does not modify r, and records what it did in c.
+//
+// An error is an *OpenError, *AttemptError, *LocalError or *BodyError, or the error of
+// r's context.
 func (t *Target) Do(r *http.Request, c *Call) (*http.Response, error) {
-	c.Attempts = c.room[:0]
+	c.Attempts = c.attemptsBuf[:0]
 	t.counts.requests.Add(1)
-	if t.broken != nil || t.kind != Requests {
-		return nil, t.unfit("sent requests")
+	if t.invalid != nil || t.kind != Requests {
+		return nil, t.unusableError("HTTP requests")
 	}
-	x := exchange{r: r, plain: r, call: c, target: t, start: time.Now()}
+	x := callState{req: r, original: r, call: c, target: t, start: time.Now()}
 	if r.Body != nil && r.Body != http.NoBody {
-		x.body = &source{body: r.Body, again: r.GetBody}
+		x.body = &requestBody{body: r.Body, getBody: r.GetBody}
 	}
 	if c.Timeout > 0 {
 		ctx, cancel := context.WithCancelCause(r.Context())
-		x.r = r.WithContext(ctx)
-		x.stop = func() { cancel(nil) }
-		timer := time.AfterFunc(c.Timeout, func() { cancel(errCallTime) })
-		defer timer.Stop() // when the header of the answer has arrived
+		x.req = r.WithContext(ctx)
+		x.cancel = func() { cancel(nil) }
+		timer := time.AfterFunc(c.Timeout, func() { cancel(errCallTimeout) })
+		defer timer.Stop() // the timeout does not cover the response body
 	}
 	res, err := t.run(&x)
-	x.end(err)
+	x.release(err)
 	return res, err
 }
 
-// end releases the body, and the context if there is no answer.
-func (x *exchange) end(err error) {
-	if err != nil && x.stop != nil {
-		x.stop()
+// release releases the request body, and also the context if the call failed.
+func (x *callState) release(err error) {
+	if err != nil && x.cancel != nil {
+		x.cancel()
 	}
-	if x.up != nil {
-		x.up.settle()
+	if x.reader != nil {
+		x.reader.markLast()
 	}
-	if x.body != nil && (err != nil || x.body.again != nil) {
+	if x.body != nil && (err != nil || x.body.getBody != nil) {
 		x.body.close()
 	}
 }
 
-// run makes attempts until one has an answer or no other is allowed.
-func (t *Target) run(x *exchange) (*http.Response, error) {
+// run makes attempts until one gets a response or no further attempt is allowed.
+func (t *Target) run(x *callState) (*http.Response, error) {
 	var err error
 	now := x.start
-	if x.again, err = t.mayRepeat(x, now); err != nil {
+	if x.retryable, err = t.prepareRetries(x, now); err != nil {
 		return nil, err
 	}
-	if x.body != nil { // it may have been read
+	if x.body != nil { // buffering the body may have taken a while
 		now = time.Now()
 	}
 	if t.pool != nil {
-		x.session, x.tried = t.pool.session(x.r), t.pool.set(x.call.Asked)
+		x.session, x.tried = t.pool.sessionFrom(x.req), t.pool.memberBits(x.call.Asked)
 	}
 	e, m, permit := t.choose(x.session, x.tried, now)
 	if e == nil {
-		return nil, t.open(now)
+		return nil, t.rejectCall(now)
 	}
 	for {
 		res, err := x.attempt(e, permit, now)
 		if err == nil {
 			if m != nil {
-				t.pool.keep(res, m, x.session, x.r)
+				t.pool.setSessionCookie(res, m, x.session, x.req)
 			}
 			return res, nil
 		}
@@ -127,18 +130,20 @@ func (t *Target) run(x *exchange) (*http.Response, error) {
 	}
 }
 
-// next returns the backend for another attempt after e failed; nil: there is
-// none. After a failed connection it is the next member of the pool, whatever the
-// request and the budget: nothing was sent, and while a member is down its share
-// of the requests would fail.
-func (t *Target) next(x *exchange, e *endpoint, failure error, now time.Time) (*endpoint, *member, breaker.Permit) {
+// next returns the backend for another attempt after e failed, or nil if there is to be
+// none.
+//
+// After a connection failure, a pool fails over to another member regardless of the
+// request method and the retry budget. That is safe because nothing was sent, and
+// without it a dead member's whole share of requests would fail.
+func (t *Target) next(x *callState, e *endpoint, failure error, now time.Time) (*endpoint, *member, breaker.Permit) {
 	switch {
-	case t.pool == nil || !x.unsent(failure):
-		if x.again && t.another(x, failure, now) {
+	case t.pool == nil || !x.nothingSent(failure):
+		if x.retryable && t.allowRetry(x, failure, now) {
 			return t.choose(x.session, x.tried, now)
 		}
-	case now.Sub(x.start) < mostAttempts*e.origin.way.timeouts.Connect:
-		if m, permit := t.pool.other(x.session, x.tried, now); m != nil {
+	case now.Sub(x.start) < maxAttempts*e.origin.config.timeouts.Connect:
+		if m, permit := t.pool.pickUntried(x.session, x.tried, now); m != nil {
 			t.counts.retries.Add(1)
 			return m.endpoint, m, permit
 		}
@@ -146,12 +151,12 @@ func (t *Target) next(x *exchange, e *endpoint, failure error, now time.Time) (*
 	return nil, nil, breaker.Permit{}
 }
 
-// choose returns a backend that admits one attempt, and its member of the pool;
-// nil: none does.
+// choose picks a backend and obtains a permit for one attempt. The member is nil unless
+// the target is a pool, and the endpoint is nil if no backend is available.
 func (t *Target) choose(session string, tried uint64, now time.Time) (*endpoint, *member, breaker.Permit) {
 	if t.pool == nil {
-		if p, ok := t.only.circuit.admit(now); ok {
-			return t.only, nil, p
+		if p, ok := t.single.circuit.admit(now); ok {
+			return t.single, nil, p
 		}
 		return nil, nil, breaker.Permit{}
 	}
@@ -162,19 +167,20 @@ func (t *Target) choose(session string, tried uint64, now time.Time) (*endpoint,
 	return m.endpoint, m, p
 }
 
-// open counts a call without an attempt, and returns the reason.
-func (t *Target) open(now time.Time) error {
+// rejectCall counts a call for which no backend was available, and returns its
+// *OpenError.
+func (t *Target) rejectCall(now time.Time) error {
 	t.counts.refused.Add(1)
 	e := &OpenError{Target: t.name, Retry: breaker.Never}
 	if t.pool == nil {
-		e.skip(t.only, now)
-		if rule := t.only.circuit.rule; rule != nil {
+		e.addSkipped(t.single, now)
+		if rule := t.single.circuit.rule; rule != nil {
 			e.Status = rule.FailureStatus
 		}
 	} else {
-		e.Status = t.pool.status
+		e.Status = t.pool.failureStatus
 		for _, m := range t.pool.members {
-			e.skip(m.endpoint, now)
+			e.addSkipped(m.endpoint, now)
 		}
 	}
 	if e.Retry == breaker.Never {
@@ -184,11 +190,11 @@ func (t *Target) open(now time.Time) error {
 	return e
 }
 
-// skip adds a backend that was passed over.
-func (e *OpenError) skip(m *endpoint, now time.Time) {
+// addSkipped adds a backend to e.Skipped.
+func (e *OpenError) addSkipped(m *endpoint, now time.Time) {
 	wait := m.circuit.wait(now)
-	why := m.circuit.why(now)
-	if why == "" { // it admits only some requests, or has just begun to admit
+	why := m.circuit.rejectReason(now)
+	if why == "" { // it is half-open, or has only just begun to admit requests again
 		why = breaker.HalfOpen.String()
 	}
 	e.Skipped = append(e.Skipped, Skip{Member: m.name, Why: why, Wait: wait})

@@ -14,23 +14,24 @@ import (
 	"meridian/gateway/h1"
 )
 
-// version is the version of HTTP on a connection.
-type version int
+// httpVersion selects the HTTP version of a connection.
+type httpVersion int
 
 const (
-	http1    version = iota
-	http2            // HTTP/2 only
-	either           // chosen by ALPN
-	versions         // how many there are
+	http1    httpVersion = iota
+	http2                // HTTP/2 only
+	http2or1             // negotiated with ALPN
+	numVersions
 )
 
-// versionOf chooses the version for one request. An upgrade uses HTTP/1.1; gRPC
-// that arrived over HTTP/2 is sent over HTTP/2, unless a version is set.
-func versionOf(r *http.Request, asked, configured string, secure bool) version {
+// chooseVersion returns the HTTP version for one request. Upgrades always use HTTP/1.1.
+// A gRPC request that arrived over HTTP/2 is forwarded over HTTP/2, unless a version is
+// configured.
+func chooseVersion(r *http.Request, requested, configured string, secure bool) httpVersion {
 	if len(r.Header["Upgrade"]) > 0 {
 		return http1
 	}
-	switch cmp.Or(asked, configured) {
+	switch cmp.Or(requested, configured) {
 	case "1":
 		return http1
 	case "2":
@@ -41,49 +42,49 @@ func versionOf(r *http.Request, asked, configured string, secure bool) version {
 		}
 	}
 	if secure {
-		return either
+		return http2or1
 	}
 	return http1
 }
 
 const (
-	keptConnections = 256
-	pingAfter       = 10 * time.Second // without a frame on an HTTP/2 connection
-	pingAnswer      = 5 * time.Second
-	continueWait    = time.Second
-	mostHeader      = 256 << 10
+	maxIdleConns          = 256
+	pingAfter             = 10 * time.Second // an HTTP/2 connection is pinged after this long without a frame
+	pingTimeout           = 5 * time.Second
+	expectContinueTimeout = time.Second
+	maxHeaderBytes        = 256 << 10
 )
 
-// newClient returns the HTTP client for one address: our own for HTTP/1.1,
-// unless a proxy requires absolute URLs.
-func newClient(o TransportOptions) http.RoundTripper {
+// defaultTransport returns the HTTP client for one address. It uses package h1 for
+// HTTP/1.1, unless a proxy requires absolute URLs.
+func defaultTransport(o TransportOptions) http.RoundTripper {
 	switch {
 	case o.HTTP2 && o.Header > 0:
-		return newBounded(o)
+		return newBoundedTransport(o)
 	case o.HTTP2 || o.Proxy != nil:
 		return NewTransport(o)
 	}
 	return h1.New(h1.Options{
 		Dial: o.Dial, MaxIdle: o.MaxIdle, IdleTimeout: o.Idle,
-		ResponseHeaderTimeout: o.Header, ExpectContinueTimeout: continueWait, MaxHeaderBytes: mostHeader,
+		ResponseHeaderTimeout: o.Header, ExpectContinueTimeout: expectContinueTimeout, MaxHeaderBytes: maxHeaderBytes,
 	})
 }
 
-// NewTransport returns an http.Transport for one address, with HTTP/1.1 and
-// HTTP/2. HTTP/2 connections are closed when a ping has no answer.
+// NewTransport returns an http.Transport for one address that supports HTTP/1.1 and
+// HTTP/2. It closes an HTTP/2 connection if a ping times out.
 func NewTransport(o TransportOptions) *http.Transport {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return o.Dial(ctx) }
 	t := &http.Transport{
 		DialContext:            dial,
 		DialTLSContext:         dial,
 		Protocols:              new(http.Protocols),
-		HTTP2:                  &http.HTTP2Config{SendPingTimeout: pingAfter, PingTimeout: pingAnswer},
+		HTTP2:                  &http.HTTP2Config{SendPingTimeout: pingAfter, PingTimeout: pingTimeout},
 		DisableCompression:     true,
 		MaxIdleConnsPerHost:    o.MaxIdle,
 		IdleConnTimeout:        o.Idle,
 		ResponseHeaderTimeout:  o.Header,
-		ExpectContinueTimeout:  continueWait,
-		MaxResponseHeaderBytes: mostHeader,
+		ExpectContinueTimeout:  expectContinueTimeout,
+		MaxResponseHeaderBytes: maxHeaderBytes,
 	}
 	if o.Proxy != nil {
 		t.Proxy = http.ProxyURL(o.Proxy)
@@ -94,77 +95,77 @@ func NewTransport(o TransportOptions) *http.Transport {
 	return t
 }
 
-// connect makes the client for version v and address a.
-func (o *origin) connect(a *address, v version) http.RoundTripper {
+// newTransport returns the HTTP client for the address a and the HTTP version v.
+func (o *origin) newTransport(a *address, v httpVersion) http.RoundTripper {
 	d := o.dialer(a)
 	options := TransportOptions{
-		Dial: d.dial, Secure: o.way.secure, HTTP1: v != http2, HTTP2: v != http1,
-		Connect: o.way.timeouts.Connect, Header: o.way.timeouts.Header, Idle: o.way.timeouts.Idle, MaxIdle: keptConnections,
+		Dial: d.dial, Secure: o.config.secure, HTTP1: v != http2, HTTP2: v != http1,
+		Connect: o.config.timeouts.Connect, Header: o.config.timeouts.Header, Idle: o.config.timeouts.Idle, MaxIdle: maxIdleConns,
 	}
 	switch {
-	case o.way.secure:
-		d.tls = o.way.tls.Clone()
-		d.tls.NextProtos = [versions][]string{{"http/1.1"}, {"h2"}, {"h2", "http/1.1"}}[v]
+	case o.config.secure:
+		d.tls = o.config.tls.Clone()
+		d.tls.NextProtos = [numVersions][]string{{"http/1.1"}, {"h2"}, {"h2", "http/1.1"}}[v]
 		if v == http2 {
-			d.must = "h2"
+			d.requiredALPN = "h2"
 		}
-	case o.way.absolute():
-		options.Proxy = o.way.proxy
+	case o.config.absoluteForm():
+		options.Proxy = o.config.proxy
 	}
 	return o.transport(options)
 }
 
-// mostDials is how many connections are made for one request: a kept one may be
-// closing, and so may the next.
-const mostDials = 4
+// maxDials limits the connections that are opened for one request. More than one may be
+// needed, because the backend may be closing a connection just as it is used.
+const maxDials = 4
 
-// bounded is an http.Transport that gives up a request in time. For HTTP/2 the
-// transport retries by itself if a backend refuses streams, after seconds that
-// double, or sends GOAWAY, at once and without an end; each time its own limit
-// begins again.
-type bounded struct {
+// boundedTransport limits the time and the number of connections that http.Transport
+// spends on one request. Over HTTP/2, http.Transport retries automatically: with
+// exponential backoff if the backend refuses the stream, and immediately and
+// indefinitely if it sends GOAWAY. Each retry restarts ResponseHeaderTimeout.
+type boundedTransport struct {
 	*http.Transport
-	after time.Duration // how long after the start of a request whose body is in memory
+	timeout time.Duration // total time allowed for a request that can be resent
 }
 
-// dialsKey is the context key of a request's *dials.
-type dialsKey struct{}
+// dialCounterKey is the context key of a request's *dialCounter.
+type dialCounterKey struct{}
 
-// dials counts the connections that are made for one request.
-type dials struct {
+// dialCounter counts the connections that are opened for one request.
+type dialCounter struct {
 	n      atomic.Int32
 	cancel context.CancelCauseFunc
 }
 
-var errGoodbyes = errors.New("it says goodbye to each connection")
+var errRepeatedGoAway = errors.New("the backend closed every new connection with GOAWAY")
 
-func newBounded(o TransportOptions) *bounded {
+func newBoundedTransport(o TransportOptions) *boundedTransport {
 	dial := o.Dial
 	o.Dial = func(ctx context.Context) (net.Conn, error) {
-		if d, ok := ctx.Value(dialsKey{}).(*dials); ok && d.n.Add(1) > mostDials {
-			d.cancel(errGoodbyes)
-			return nil, errGoodbyes
+		if d, ok := ctx.Value(dialCounterKey{}).(*dialCounter); ok && d.n.Add(1) > maxDials {
+			d.cancel(errRepeatedGoAway)
+			return nil, errRepeatedGoAway
 		}
 		return dial(ctx)
 	}
-	return &bounded{NewTransport(o), o.Connect + o.Header}
+	return &boundedTransport{NewTransport(o), o.Connect + o.Header}
 }
 
-// overdue is the error of a request that was given up.
-type overdue struct{ after time.Duration }
+// timeoutError is returned when boundedTransport gives up on a request.
+type timeoutError struct{ after time.Duration }
 
-func (e *overdue) Error() string { return "no answer within " + e.after.String() }
-func (*overdue) Timeout() bool   { return true }
-func (*overdue) Temporary() bool { return true }
+func (e *timeoutError) Error() string { return "no response within " + e.after.String() }
+func (*timeoutError) Timeout() bool   { return true }
+func (*timeoutError) Temporary() bool { return true }
 
 // RoundTrip implements http.RoundTripper.
-func (b *bounded) RoundTrip(r *http.Request) (*http.Response, error) {
+func (b *boundedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.Body != nil && r.Body != http.NoBody && r.GetBody == nil {
-		return b.Transport.RoundTrip(r) // it can be sent only once
+		return b.Transport.RoundTrip(r) // the body can be sent only once, so there are no automatic retries
 	}
 	ctx, cancel := context.WithCancelCause(r.Context())
-	timer := time.AfterFunc(b.after, func() { cancel(&overdue{b.after}) })
-	res, err := b.Transport.RoundTrip(r.WithContext(context.WithValue(ctx, dialsKey{}, &dials{cancel: cancel})))
+	timer := time.AfterFunc(b.timeout, func() { cancel(&timeoutError{b.timeout}) })
+	res, err := b.Transport.RoundTrip(r.WithContext(context.WithValue(ctx, dialCounterKey{}, &dialCounter{cancel: cancel})))
 	timer.Stop()
 	if err != nil {
 		if r.Context().Err() == nil && ctx.Err() != nil {
@@ -177,18 +178,19 @@ func (b *bounded) RoundTrip(r *http.Request) (*http.Response, error) {
 		cancel(nil)
 		return res, nil
 	}
-	res.Body = &ending{res.Body, func() { cancel(nil) }}
+	res.Body = &cancelOnClose{res.Body, func() { cancel(nil) }}
 	return res, nil
 }
 
-// ending is a body whose context ends when it is closed.
-type ending struct {
+// cancelOnClose is a response body that cancels the request's context when it is
+// closed.
+type cancelOnClose struct {
 	io.ReadCloser
-	end func()
+	cancel func()
 }
 
 // Close implements io.Closer.
-func (e *ending) Close() error {
-	defer e.end()
+func (e *cancelOnClose) Close() error {
+	defer e.cancel()
 	return e.ReadCloser.Close()
 }

@@ -7,56 +7,57 @@ import (
 )
 
 const (
-	unresponsiveAfter    = 10 * time.Second // without a response, before a backend counts as unresponsive
-	unresponsiveAttempts = 2                // attempts, before it is
-	unresponsiveKept     = 5 * time.Minute  // without an attempt, after which it no longer counts as unresponsive
+	unresponsiveAfter     = 10 * time.Second // minimum time without a response before a backend counts as unresponsive
+	unresponsiveAttempts  = 2                // minimum number of failed attempts
+	unresponsiveRetention = 5 * time.Minute  // a backend stops counting as unresponsive after this long without an attempt
 )
 
-// Unresponsive is a backend whose recent attempts all had no response: no
-// connection, none in time, or an interrupted one. Any response ends it.
+// Unresponsive describes a backend whose recent attempts all failed without a response,
+// because the connection failed, timed out or was interrupted. Any response ends this
+// state.
 type Unresponsive struct {
 	Backend  string
-	Since    time.Time // end of the first attempt
-	Last     time.Time // end of the last one
+	Since    time.Time // end of the first failed attempt
+	Last     time.Time // end of the latest failed attempt
 	Attempts int
-	Reason   breaker.Reason // of the last one
-	Detail   string         // of the last one
+	Reason   breaker.Reason // from the latest attempt
+	Detail   string         // from the latest attempt
 }
 
-// observe records the outcome of an attempt, which continues or ends a series
-// of failures.
-func (c *circuit) observe(o breaker.Outcome, now time.Time) {
+// trackUnresponsive extends or ends the current streak of attempts without a response.
+func (c *circuit) trackUnresponsive(o breaker.Outcome, now time.Time) {
 	for !o.Void() {
 		before := c.unresponsive.Load()
 		if o.Status > 0 && before == nil {
 			return // the usual case
 		}
-		if c.unresponsive.CompareAndSwap(before, c.after(before, o, now)) {
+		if c.unresponsive.CompareAndSwap(before, c.nextStreak(before, o, now)) {
 			return
 		}
 	}
 }
 
-// after returns the series after another outcome.
-func (c *circuit) after(before *Unresponsive, o breaker.Outcome, now time.Time) *Unresponsive {
+// nextStreak returns the streak that follows from before and the outcome o, or nil if o
+// ends it.
+func (c *circuit) nextStreak(before *Unresponsive, o breaker.Outcome, now time.Time) *Unresponsive {
 	if o.Status > 0 {
 		return nil
 	}
 	next := &Unresponsive{Backend: c.name, Since: now, Last: now, Attempts: 1, Reason: o.Reason, Detail: o.Detail}
-	if before != nil && now.Sub(before.Last) < unresponsiveKept {
+	if before != nil && now.Sub(before.Last) < unresponsiveRetention {
 		next.Since, next.Attempts = before.Since, before.Attempts+1
 	}
 	return next
 }
 
-// Unresponsive returns, by name, the backends without a response for 10 s or
-// more that had an attempt within the last 5 minutes.
+// Unresponsive returns the backends that have not responded for at least 10 s and were
+// tried within the last 5 minutes, sorted by name.
 func (s *Set) Unresponsive(now time.Time) []Unresponsive {
 	var out []Unresponsive
-	for _, e := range s.ends {
-		row := e.circuit.unresponsive.Load()
-		if row != nil && row.Attempts >= unresponsiveAttempts && now.Sub(row.Since) >= unresponsiveAfter && now.Sub(row.Last) < unresponsiveKept {
-			out = append(out, *row)
+	for _, e := range s.endpoints {
+		streak := e.circuit.unresponsive.Load()
+		if streak != nil && streak.Attempts >= unresponsiveAttempts && now.Sub(streak.Since) >= unresponsiveAfter && now.Sub(streak.Last) < unresponsiveRetention {
+			out = append(out, *streak)
 		}
 	}
 	return out

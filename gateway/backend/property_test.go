@@ -19,7 +19,7 @@ func TestSequenceIsFair(t *testing.T) {
 		for _, w := range weights {
 			sum += w
 		}
-		got := sequence(weights)
+		got := smoothSequence(weights)
 		if sum == 0 {
 			if len(got) != len(weights) {
 				t.Fatalf("no weights: got %v, want each once", got)
@@ -48,7 +48,7 @@ func TestSequenceIsFair(t *testing.T) {
 // ten seconds before, than the share of the requests and the minimum.
 func TestBudgetHolds(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		b := newBudget(0)
+		b := newRetryBudget(0)
 		now, first := time.Unix(1_700_000_000, 0), time.Time{}
 		second := func() int64 { return int64(now.Sub(first) / time.Second) } // the slots begin with the first call
 		type event struct {
@@ -61,9 +61,9 @@ func TestBudgetHolds(t *testing.T) {
 			if first.IsZero() {
 				first = now
 			}
-			b.request(now)
+			b.countRequest(now)
 			events = append(events, event{second(), false})
-			if !rapid.Bool().Draw(t, "fails") || !b.repeat(now) {
+			if !rapid.Bool().Draw(t, "fails") || !b.takeRetry(now) {
 				continue
 			}
 			events = append(events, event{second(), true})
@@ -86,15 +86,15 @@ func TestBudgetHolds(t *testing.T) {
 
 // TestBudgetAlwaysHasItsMinimum: also while there is nothing but failure.
 func TestBudgetAlwaysHasItsMinimum(t *testing.T) {
-	b := newBudget(0)
+	b := newRetryBudget(0)
 	now := time.Unix(1_700_000_000, 0)
 	for round := range 3 {
 		for i := range 3 {
-			if !b.repeat(now) {
+			if !b.takeRetry(now) {
 				t.Errorf("round %d: repetition %d was denied", round, i)
 			}
 		}
-		if b.repeat(now) {
+		if b.takeRetry(now) {
 			t.Errorf("round %d: a fourth repetition without a request", round)
 		}
 		now = now.Add(budgetSlots * time.Second)
@@ -105,7 +105,7 @@ func FuzzWithout(f *testing.F) {
 	f.Add("code=client&x=1&co%64e=other")
 	f.Add("&&code&code=&%63ode=1&%zz=2&a;code=3")
 	f.Fuzz(func(t *testing.T, raw string) {
-		left := without(raw, url.Values{"code": nil})
+		left := removeParams(raw, url.Values{"code": nil})
 		got, _ := url.ParseQuery(left)
 		if _, there := got["code"]; there {
 			t.Errorf("%q: code is left in %q", raw, left)

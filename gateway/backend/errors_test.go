@@ -29,21 +29,21 @@ func TestBuildRefuses(t *testing.T) {
 		config backend.Config
 		want   string
 	}{
-		{with(func(b *backend.Backend) { b.Name = "" }), "the name is empty"},
-		{backend.Config{Backends: []backend.Backend{good("a"), good("A")}}, `"A": the name is empty or another's`},
-		{with(func(b *backend.Backend) { b.URL = nil }), "no URL"},
-		{with(func(b *backend.Backend) { b.URL.Scheme = "ftp" }), `scheme "ftp" is not http or https`},
-		{with(func(b *backend.Backend) { b.URL.Host = "x:99999" }), `port "99999" is not 1 to 65535`},
-		{with(func(b *backend.Backend) { b.URL.Host = "x.example" }), "nobody knows names here"},
-		{with(func(b *backend.Backend) { b.HTTPVersion = "3" }), `HTTP version "3"`},
-		{with(func(b *backend.Backend) { b.Proxy = &url.URL{Scheme: "https", Host: "192.0.2.3"} }), `scheme "https" of the proxy`},
+		{with(func(b *backend.Backend) { b.Name = "" }), "the name must not be empty"},
+		{backend.Config{Backends: []backend.Backend{good("a"), good("A")}}, `"A": the name must not be empty and must be unique`},
+		{with(func(b *backend.Backend) { b.URL = nil }), "a URL is required"},
+		{with(func(b *backend.Backend) { b.URL.Scheme = "ftp" }), `scheme must be http, https, tcp, tls or udp, got "ftp"`},
+		{with(func(b *backend.Backend) { b.URL.Host = "x:99999" }), `port must be between 1 and 65535, got "99999"`},
+		{with(func(b *backend.Backend) { b.URL.Host = "x.example" }), "no name resolver is configured"},
+		{with(func(b *backend.Backend) { b.HTTPVersion = "3" }), `HTTP version must be 1, 2 or 2or1, got "3"`},
+		{with(func(b *backend.Backend) { b.Proxy = &url.URL{Scheme: "https", Host: "192.0.2.3"} }), `proxy URL scheme must be http, got "https"`},
 		{with(func(b *backend.Backend) { b.Breaker = &breaker.Rule{} }), "exactly one of them is needed"},
-		{of(backend.Pool{Name: "p"}), "0 members, allowed are 1 to 30"},
-		{of(backend.Pool{Name: "p", Members: []backend.Member{{Backend: "x"}}}), `member "x" is no backend`},
-		{of(backend.Pool{Name: "p", Members: []backend.Member{{Backend: "a"}, {Backend: "A"}}}), `member "A" is in it twice`},
+		{of(backend.Pool{Name: "p"}), "has 0 members, but must have between 1 and 30"},
+		{of(backend.Pool{Name: "p", Members: []backend.Member{{Backend: "x"}}}), `member "x" is not a known backend`},
+		{of(backend.Pool{Name: "p", Members: []backend.Member{{Backend: "a"}, {Backend: "A"}}}), `member "A" is listed twice`},
 		{of(backend.Pool{Name: "p", Members: []backend.Member{{Backend: "a", Weight: 101}}}), "weight 101"},
-		{of(backend.Pool{Name: "a", Members: []backend.Member{{Backend: "a"}}}), "another's"},
-		{backend.Config{RetryBudget: 101}, "101 %"},
+		{of(backend.Pool{Name: "a", Members: []backend.Member{{Backend: "a"}}}), "must be unique"},
+		{backend.Config{RetryBudget: 101}, "between 0 and 100 percent, got 101"},
 	}
 	b := start(t, backend.Options{})
 	for _, test := range tests {
@@ -89,16 +89,16 @@ func TestRetryAfterForms(t *testing.T) {
 	})
 }
 
-func TestWords(t *testing.T) {
+func TestErrorMessages(t *testing.T) {
 	inner := errors.New("x")
 	tests := []struct {
 		err  error
 		want string
 	}{
 		{&backend.OpenError{Target: "p", Skipped: []backend.Skip{{Member: "a", Why: "open"}, {Member: "b", Why: "disabled"}}}, `backend "p" is not available: a is open; b is disabled`},
-		{&backend.AttemptError{Backend: "a", Err: inner}, `asking backend "a": x`},
-		{&backend.LocalError{Backend: "a", Err: inner}, `asking backend "a": this machine: x`},
-		{&backend.BodyError{Err: inner}, "reading the request's body: x"},
+		{&backend.AttemptError{Backend: "a", Err: inner}, `calling backend "a": x`},
+		{&backend.LocalError{Backend: "a", Err: inner}, `calling backend "a": the gateway is out of local resources: x`},
+		{&backend.BodyError{Err: inner}, "reading the request body: x"},
 	}
 	for _, test := range tests {
 		if got := test.err.Error(); got != test.want {
@@ -111,9 +111,9 @@ func TestWords(t *testing.T) {
 	}
 }
 
-// TestRefusedWords: whoever speaks HTTP, a dial that failed says once that it is
-// one, and of which address.
-func TestRefusedWords(t *testing.T) {
+// TestConnectErrorMessage checks that, with either HTTP client, the error of a
+// failed connection names the address exactly once.
+func TestConnectErrorMessage(t *testing.T) {
 	for _, version := range []string{"1", "2"} {
 		l, port := listen(t, "127.0.0.1")
 		_ = l["127.0.0.1"].Close()
@@ -121,7 +121,7 @@ func TestRefusedWords(t *testing.T) {
 		one.HTTPVersion = version
 		target := find(t, build(t, start(t, backend.Options{}), backend.Config{Backends: []backend.Backend{one}}), "a")
 		_, err := ask(t, target, &backend.Call{})
-		want := `asking backend "a": connecting to 127.0.0.1:` + port + ": "
+		want := `calling backend "a": connecting to 127.0.0.1:` + port + ": "
 		if err == nil || !strings.HasPrefix(err.Error(), want) || strings.Count(err.Error(), "connecting") != 1 {
 			t.Errorf("HTTP/%s: got %v, want it to begin with %q", version, err, want)
 		}

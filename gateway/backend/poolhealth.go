@@ -2,14 +2,14 @@ package backend
 
 import "time"
 
-// Share returns how many members of a pool are healthy, and out of how many. A
-// member is healthy if it admits requests and its probes do not fail. The result
-// is 0, 0 if the target is not a pool.
+// Share returns the number of healthy members of a pool, and the total. A member is
+// healthy if its circuit admits requests and its probes do not fail. The result is 0, 0
+// if the target is not a pool.
 //
-// Members in avoided locations are left out, unless there are no others. If the
-// members that this gateway prefers are in a better state than the whole pool,
-// the result is theirs: the failure of standby members, typically in another
-// region, does not affect the requests of this gateway.
+// Members in avoided locations are left out, unless there are no others. If the group
+// that this gateway prefers is healthier than the pool as a whole, Share returns the
+// numbers for that group, because failed standby members, typically in another region,
+// do not affect this gateway's requests.
 func (t *Target) Share(now time.Time) (healthy, all int) {
 	if t.pool == nil {
 		return 0, 0
@@ -44,6 +44,6 @@ func countHealthy(members []*member, skip uint64, now time.Time) (healthy, all i
 	return healthy, all
 }
 
-// Requests returns how many requests and connections the target has been given.
-// The count is kept when the plan changes.
+// Requests returns the number of requests and connections that the target has received.
+// The count survives plan changes.
 func (t *Target) Requests() uint64 { return t.counts.requests.Load() }

@@ -39,17 +39,17 @@ func TestURLsAreBounded(t *testing.T) {
 		t.Fatal(err)
 	}
 	target := func(i int) *origin {
-		return s.At(&url.URL{Scheme: "http", Host: fmt.Sprintf("192.0.2.1:%d", i)}).only.origin
+		return s.At(&url.URL{Scheme: "http", Host: fmt.Sprintf("192.0.2.1:%d", i)}).single.origin
 	}
 	first, second := target(1), target(2)
-	for i := 3; i <= mostAdhoc+1; i++ {
+	for i := 3; i <= maxAdhocOrigins+1; i++ {
 		target(i)
 		if target(1) != first {
 			t.Fatalf("after %d: the first was forgotten though it is in use", i)
 		}
 	}
-	if n := len(b.adhoc.known); n != mostAdhoc {
-		t.Errorf("got %d origins, want %d", n, mostAdhoc)
+	if n := len(b.adhoc.byKey); n != maxAdhocOrigins {
+		t.Errorf("got %d origins, want %d", n, maxAdhocOrigins)
 	}
 	if !second.retired.Load() || first.retired.Load() || target(2) == second {
 		t.Error("the second was to give way, and nobody else")
@@ -60,40 +60,40 @@ func TestURLsAreBounded(t *testing.T) {
 // records are 512 at most.
 func TestRecordsAreBounded(t *testing.T) {
 	o := &origin{
-		names: &steps{}, lookup: "app.example", log: slog.New(slog.DiscardHandler), counts: &counts{},
-		allowed: func(netip.Addr) error { return nil }, records: map[netip.AddrPort]*ejection{},
+		names: &steps{}, lookupName: "app.example", log: slog.New(slog.DiscardHandler), counts: &counters{},
+		allowed: func(netip.Addr) error { return nil }, ejections: map[netip.AddrPort]*ejection{},
 	}
 	now := time.Unix(1_700_000_000, 0)
 	see := func(list ...netip.Addr) {
 		o.names.(*steps).now = list
-		o.look(context.Background(), now)
-		o.age(now)
+		o.resolve(context.Background(), now)
+		o.expire(now)
 	}
 	a, b := netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("192.0.2.2")
 	see(a, b)
-	bad := o.now.Load().all[0].bad
+	bad := o.current.Load().all[0].ejection
 	bad.start(now)
 	see(b)
-	now = now.Add(keepRecord - time.Second)
+	now = now.Add(ejectionRetention - time.Second)
 	see(a, b)
-	if o.now.Load().all[0].bad != bad {
+	if o.current.Load().all[0].ejection != bad {
 		t.Error("back within the hour: the record is another")
 	}
 	see(b)
-	now = now.Add(keepRecord)
+	now = now.Add(ejectionRetention)
 	see(b)
 	see(a, b)
-	if o.now.Load().all[0].bad == bad {
+	if o.current.Load().all[0].ejection == bad {
 		t.Error("back after the hour: the record is the old one")
 	}
 	for i := range 40 {
-		list := make([]netip.Addr, mostAddresses)
+		list := make([]netip.Addr, maxAddresses)
 		for j := range list {
 			list[j] = netip.AddrFrom4([4]byte{10, 0, byte(i), byte(j)})
 		}
 		see(list...)
 	}
-	if n := len(o.records); n > mostRecords {
-		t.Errorf("records: got %d, want at most %d", n, mostRecords)
+	if n := len(o.ejections); n > maxEjectionRecords {
+		t.Errorf("records: got %d, want at most %d", n, maxEjectionRecords)
 	}
 }

@@ -1,0 +1,196 @@
+package backend
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// dialConfig holds the settings for connecting to a backend.
+type dialConfig struct {
+	kind     Kind
+	network  string // tcp or udp
+	host     string // host to resolve, which is the proxy's if there is one
+	port     uint16
+	ip       netip.Addr // valid if host is an IP address
+	target   string     // host and port of the backend's URL, used in CONNECT
+	secure   bool
+	proxy    *url.URL
+	timeouts Timeouts
+	tls      *tls.Config // nil if TLS is disabled; does not include ALPN
+
+	proxyProtocol uint8 // PROXY protocol version; 0 if disabled
+}
+
+// newDialConfig returns the dialConfig of b, and the key that identifies its origin.
+func newDialConfig(b Backend) (dialConfig, string, error) {
+	s, err := schemeOf(b.URL)
+	if err != nil {
+		return dialConfig{}, "", err
+	}
+	cfg := dialConfig{kind: s.kind, network: s.network, proxyProtocol: b.ProxyProtocol, secure: s.secure, proxy: b.Proxy, timeouts: Timeouts{
+		Connect: cmp.Or(b.Timeouts.Connect, 5*time.Second),
+		Header:  cmp.Or(b.Timeouts.Header, 300*time.Second),
+		Idle:    cmp.Or(b.Timeouts.Idle, 90*time.Second),
+		Age:     cmp.Or(b.Timeouts.Age, time.Hour),
+	}}
+	host, port, err := hostPort(b.URL)
+	if err != nil {
+		return dialConfig{}, "", err
+	}
+	cfg.target = net.JoinHostPort(host, strconv.Itoa(int(port)))
+	cfg.host, cfg.port = host, port
+	if b.Proxy != nil {
+		cfg.host, cfg.port, err = hostPort(b.Proxy)
+		if err != nil {
+			return dialConfig{}, "", fmt.Errorf("invalid proxy URL: %w", err)
+		}
+	}
+	cfg.ip, _ = parseIP(cfg.host)
+	if cfg.secure {
+		cfg.tls, err = b.TLS.config(host)
+	}
+	return cfg, originKey(b, cfg), err
+}
+
+// absoluteForm reports whether requests are sent to a proxy with an absolute URL as
+// their target (RFC 9112 §3.2.2).
+func (cfg dialConfig) absoluteForm() bool { return cfg.proxy != nil && !cfg.secure }
+
+// Kind is the type of traffic that a backend accepts.
+type Kind uint8
+
+// The kinds of backend.
+const (
+	Requests    Kind = iota // http and https, used with Target.Do
+	Connections             // tcp and tls, used with Target.Dial
+	Datagrams               // udp, used with Target.Dial
+)
+
+// String returns the name of the kind as used in messages.
+func (k Kind) String() string { return [...]string{"requests", "connections", "datagrams"}[k] }
+
+// scheme describes a supported URL scheme.
+type scheme struct {
+	name    string
+	kind    Kind
+	network string
+	secure  bool
+	port    uint16 // default port; 0 if the URL must specify one
+}
+
+func schemes() []scheme {
+	return []scheme{
+		{"http", Requests, "tcp", false, 80},
+		{"https", Requests, "tcp", true, 443},
+		{"tcp", Connections, "tcp", false, 0},
+		{"tls", Connections, "tcp", true, 0},
+		{"udp", Datagrams, "udp", false, 0},
+	}
+}
+
+func schemeOf(u *url.URL) (scheme, error) {
+	for _, s := range schemes() {
+		if s.name == u.Scheme {
+			return s, nil
+		}
+	}
+	return scheme{}, fmt.Errorf("URL scheme must be http, https, tcp, tls or udp, got %q", u.Scheme)
+}
+
+// Kind returns the backend's kind, which follows from the scheme of its URL.
+func (b Backend) Kind() Kind {
+	if b.URL == nil {
+		return Requests
+	}
+	s, _ := schemeOf(b.URL) // Validate reports unknown schemes
+	return s.kind
+}
+
+// hostPort returns the lower-case host and the port of a URL.
+func hostPort(u *url.URL) (string, uint16, error) {
+	host := strings.ToLower(strings.TrimSuffix(u.Hostname(), "."))
+	if host == "" {
+		return "", 0, errors.New("the URL must include a host")
+	}
+	if u.Port() != "" {
+		n, err := strconv.ParseUint(u.Port(), 10, 16)
+		if err != nil || n == 0 {
+			return "", 0, fmt.Errorf("port must be between 1 and 65535, got %q", u.Port())
+		}
+		return host, uint16(n), nil
+	}
+	s, err := schemeOf(u)
+	if err == nil && s.port == 0 {
+		err = fmt.Errorf("a %s URL must include a port", s.name)
+	}
+	return host, s.port, err
+}
+
+// originKey returns the key that identifies an origin. It is a hash of all settings
+// that the origin's addresses, connections and ejection records depend on.
+func originKey(b Backend, cfg dialConfig) string {
+	h := sha256.New()
+	fmt.Fprintf(h, "%q %q %d %s %d %t %v %q %t", strings.ToLower(b.Name), cfg.target, cfg.kind, cfg.network, cfg.proxyProtocol, cfg.secure, cfg.timeouts, b.Resolve, b.EmptyDrains)
+	if b.Proxy != nil {
+		fmt.Fprintf(h, " proxy %q", b.Proxy.String())
+	}
+	fmt.Fprintf(h, " tls %t %t %q %x", b.TLS.SkipChain, b.TLS.SkipName, b.TLS.ServerName, b.TLS.Roots)
+	return hex.EncodeToString(h.Sum(nil))
+}
+
+// config returns the TLS client configuration for host.
+func (t TLS) config(host string) (*tls.Config, error) {
+	name := cmp.Or(t.ServerName, host)
+	c := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: name, ClientSessionCache: tls.NewLRUClientSessionCache(64)}
+	if t.Roots != nil {
+		pool, err := x509.SystemCertPool()
+		if err != nil {
+			pool = x509.NewCertPool()
+		}
+		if !pool.AppendCertsFromPEM(t.Roots) {
+			return nil, errors.New("the CA certificates contain no valid PEM certificate")
+		}
+		c.RootCAs = pool
+	}
+	if t.SkipChain || t.SkipName {
+		c.InsecureSkipVerify = true //nolint:gosec // the operator's choice; what is left to check, VerifyConnection checks
+		c.VerifyConnection = func(s tls.ConnectionState) error { return t.verify(s, c.RootCAs, name) }
+	}
+	return c, nil
+}
+
+// verify performs those checks of the server certificate that are not disabled.
+func (t TLS) verify(s tls.ConnectionState, roots *x509.CertPool, name string) error {
+	switch {
+	case t.SkipChain && t.SkipName:
+		return nil
+	case t.SkipChain:
+		return s.PeerCertificates[0].VerifyHostname(name)
+	}
+	intermediates := x509.NewCertPool()
+	for _, c := range s.PeerCertificates[1:] {
+		intermediates.AddCert(c)
+	}
+	_, err := s.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: intermediates})
+	return err
+}
+
+// parseIP returns host as an IP address without a zone, if it is one.
+func parseIP(host string) (netip.Addr, bool) {
+	a, err := netip.ParseAddr(host)
+	if err != nil {
+		return netip.Addr{}, false
+	}
+	return a.WithZone(""), true
+}
