@@ -10,122 +10,131 @@ import (
 	"time"
 )
 
-// Limits for received data that is neither a request nor a body: pings,
-// settings, window updates, padding. net/http limits the answers it queues for
-// a client that does not read, but not those to a client that does.
+// Limits on overhead, which is received data that belongs to neither a request nor a
+// body: HTTP/2 pings, settings, window updates and padding. net/http limits the replies
+// that it queues for a client that does not read them, but it would reply forever to a
+// client that does.
 const (
-	maxDebt         = 2 << 20     // more than may be unread in HTTP/2's window, 1 MiB
-	bareDebt        = 128 << 10   // in addition to two headers, if no body is expected
-	doubt           = time.Second // for a handler to start reading a body
-	streamWindow    = 1 << 20     // of net/http
-	debtPerSecond   = 16 << 10    // paid by time: 963 pings
-	frameRoom       = 64          // in addition to a piece of a body
-	requestRoom     = 512         // in addition to the fields of a request
-	answerPerUpdate = 32          // bytes sent for each byte of window updates
+	maxOverhead        = 2 << 20     // must exceed the 1 MiB that may sit unread in the HTTP/2 window
+	maxOverheadNoBody  = 128 << 10   // limit while no body is expected, on top of two maximum-size headers
+	handlerStartGrace  = time.Second // how long a handler may take to start reading a body
+	streamWindow       = 1 << 20     // flow-control window of a stream in net/http
+	overheadPerSecond  = 16 << 10    // rate at which overhead is forgiven, equal to 963 pings per second
+	frameAllowance     = 64          // framing allowed per read of a body
+	requestAllowance   = 512         // framing allowed per request, on top of its headers
+	bytesPerUpdateByte = 32          // response bytes that justify one byte of window updates
 )
 
-var errChatter = errors.New("the client sends much and asks nothing")
+var errControlFrameFlood = errors.New("the client sent too many control frames")
 
-// debt is the amount of received data that did not belong to a request or a
-// body. Its zero value is ready.
-type debt struct {
-	bytes    atomic.Int64
-	forgiven atomic.Int64 // end of the time already paid for, in ns since the connection was opened
-	waived   atomic.Bool
-	bodies   atomic.Int64 // of HTTP/2 requests that have not been read to their end
-	plain    atomic.Bool  // it is HTTP/1.1: there is nothing but requests
+// frameBudget detects floods of control frames on one connection. Every received byte
+// is charged to it, and bytes are credited back once they turn out to belong to a
+// request or a body. What remains is overhead. The zero value is ready to use.
+type frameBudget struct {
+	overhead      atomic.Int64
+	forgivenUntil atomic.Int64 // time up to which overhead has been forgiven, in nanoseconds since the connection was opened
+	disabled      atomic.Bool
+	openBodies    atomic.Int64 // number of HTTP/2 request bodies that have not been fully read
+	http1         atomic.Bool  // the connection uses HTTP/1, which has no control frames
 }
 
-// owe adds received bytes, and reports whether there are too many.
-func (d *debt) owe(n int64, opened time.Time, most int64) bool {
-	if d.bytes.Add(n) <= most || d.waived.Load() {
+// charge adds n received bytes and reports whether the overhead exceeds limit.
+func (b *frameBudget) charge(n int64, opened time.Time, limit int64) bool {
+	if b.overhead.Add(n) <= limit || b.disabled.Load() {
 		return false
 	}
 	age := int64(time.Since(opened))
-	d.pay((age - d.forgiven.Swap(age)) * debtPerSecond / int64(time.Second))
-	return d.bytes.Load() > most
+	b.credit((age - b.forgivenUntil.Swap(age)) * overheadPerSecond / int64(time.Second))
+	return b.overhead.Load() > limit
 }
 
-// overdue adds received bytes, and reports whether there are too many: a large
-// debt is allowed only while a body is expected.
-func (c *conn) overdue(n int) bool {
-	if !c.debt.owe(int64(n), c.opened, c.listener.bare()) {
+// overBudget charges n received bytes and reports whether the client has sent too much
+// overhead. The higher of the two limits applies only while a body is expected.
+func (c *conn) overBudget(n int) bool {
+	if !c.budget.charge(int64(n), c.opened, c.listener.noBodyLimit()) {
 		return false
 	}
-	return c.debt.owe(0, c.opened, c.listener.debt) || !c.debt.usual(c.listener.bare()) && !c.explained()
+	return c.budget.charge(0, c.opened, c.listener.overheadLimit) || !c.budget.withinLimit(c.listener.noBodyLimit()) && !c.awaitHandler()
 }
 
-// usual reports whether the debt is within its normal limit.
-func (d *debt) usual(bare int64) bool {
-	return d.bodies.Load() > 0 || d.plain.Load() || d.waived.Load() || d.bytes.Load() <= bare
+// withinLimit reports whether the overhead is at most noBodyLimit, or that limit does
+// not apply.
+func (b *frameBudget) withinLimit(noBodyLimit int64) bool {
+	return b.openBodies.Load() > 0 || b.http1.Load() || b.disabled.Load() || b.overhead.Load() <= noBodyLimit
 }
 
-// explained waits for a handler that has not started yet to read the received
-// data.
-func (c *conn) explained() bool {
-	tick := time.NewTicker(doubt / 100)
+// awaitHandler gives a handler that has not started yet a moment to account for the
+// received data, and reports whether one did.
+func (c *conn) awaitHandler() bool {
+	tick := time.NewTicker(handlerStartGrace / 100)
 	defer tick.Stop()
-	for begin := time.Now(); !c.debt.usual(c.listener.bare()); <-tick.C {
-		if c.closed.Load() || time.Since(begin) > doubt {
+	for begin := time.Now(); !c.budget.withinLimit(c.listener.noBodyLimit()); <-tick.C {
+		if c.closed.Load() || time.Since(begin) > handlerStartGrace {
 			return false
 		}
 	}
 	return true
 }
 
-// bare is the greatest debt of a connection without an expected body.
-func (c *limitedListener) bare() int64 { return min(c.debt, bareDebt+2*int64(c.limits.HeaderBytes)) }
+// noBodyLimit returns the overhead limit of a connection on which no body is expected.
+func (c *limitedListener) noBodyLimit() int64 {
+	return min(c.overheadLimit, maxOverheadNoBody+2*int64(c.limits.HeaderBytes))
+}
 
-// pay subtracts data that belonged to a request or a body. There is no credit.
-func (d *debt) pay(n int64) {
-	if n > 0 && d.bytes.Load() > 0 && d.bytes.Add(-n) < 0 {
-		d.bytes.Store(0)
+// credit subtracts n bytes that belonged to a request or a body. It does not go below
+// zero, so a client cannot save up credit.
+func (b *frameBudget) credit(n int64) {
+	if n > 0 && b.overhead.Load() > 0 && b.overhead.Add(-n) < 0 {
+		b.overhead.Store(0)
 	}
 }
 
-// grant is for a body that is not read to its end: the rest of it that the
-// client may still send, up to a stream's window, does not count.
-func (d *debt) grant() {
-	if d.bytes.Add(-streamWindow) < -streamWindow {
-		d.bytes.Store(-streamWindow)
+// allowUnreadBody credits one stream window for a body that will not be read to its
+// end, because the client may still send that much of it.
+func (b *frameBudget) allowUnreadBody() {
+	if b.overhead.Add(-streamWindow) < -streamWindow {
+		b.overhead.Store(-streamWindow)
 	}
 }
 
-// waive is for a tunnel: its data does not count.
-func (d *debt) waive() { d.waived.Store(true) }
+// disable turns the budget off. It is used when the connection becomes a tunnel.
+func (b *frameBudget) disable() { b.disabled.Store(true) }
 
-// began subtracts the size of a request. Over HTTP/1.1 there is no debt at all.
-func (c *conn) began(r *http.Request) {
+// creditRequest credits the size of r's headers. On an HTTP/1 connection it clears the
+// overhead instead.
+func (c *conn) creditRequest(r *http.Request) {
 	if r.ProtoMajor < 2 {
-		c.debt.bytes.Store(0)
-		c.debt.plain.Store(true)
+		c.budget.overhead.Store(0)
+		c.budget.http1.Store(true)
 		return
 	}
-	size := requestRoom + len(r.RequestURI)
+	size := requestAllowance + len(r.RequestURI)
 	for name, values := range r.Header {
 		for _, v := range values {
 			size += len(name) + len(v) + 8
 		}
 	}
-	c.debt.pay(int64(size))
+	c.budget.credit(int64(size))
 }
 
-// Limits for resets of requests that have hardly begun: a browser does it when
-// it leaves a page, and so does an attacker who makes a server start work in
-// vain (CVE-2023-44487).
+// Limits on HTTP/2 requests that are reset shortly after they start. Browsers do this
+// when the user leaves a page, but so does an attacker who wants the server to start
+// work in vain ("rapid reset", CVE-2023-44487).
 const (
-	quickReset  = time.Second
-	freeResets  = 200
-	resetsShare = 2 // one request in so many may be reset
+	quickReset = time.Second
+	freeResets = 200
+	resetRatio = 2 // beyond freeResets, at most one in this many requests may be reset
 )
 
-// resets counts the resets of one HTTP/2 connection. Its zero value is ready.
-type resets struct {
+// resetCounter counts the requests of one HTTP/2 connection, and how many of them were
+// reset quickly. The zero value is ready to use.
+type resetCounter struct {
 	requests, quick atomic.Int64
 }
 
-// ended closes the connection of a client that resets most of its requests.
-func (x *exchange) ended(took time.Duration) {
+// checkRapidReset counts a finished request, and closes the connection if the client
+// resets most of its requests.
+func (x *exchange) checkRapidReset(took time.Duration) {
 	if x.in.ProtoMajor < 2 {
 		return
 	}
@@ -134,47 +143,46 @@ func (x *exchange) ended(took time.Duration) {
 		return
 	}
 	quick := x.conn.resets.quick.Add(1)
-	if quick > freeResets && quick*resetsShare > all {
-		x.conn.expel(&x.conn.listener.all.resets)
+	if quick > freeResets && quick*resetRatio > all {
+		x.conn.closeForAbuse(&x.conn.listener.shared.resetCloses)
 	}
 }
 
-// expel closes the connection of an abusive client, and counts the reason. Several
-// of its requests may ask for that at once.
-func (c *conn) expel(reason *atomic.Uint64) {
-	if !c.end() {
+// closeForAbuse closes the connection of an abusive client and increments the counter
+// reason. Several requests on the connection may call it concurrently.
+func (c *conn) closeForAbuse(reason *atomic.Uint64) {
+	if !c.markClosed() {
 		return
 	}
-	if !c.trusted { // a proxy has other clients too
-		c.listener.all.add(c.client.Addr(), time.Now())
+	if !c.trusted { // a penalty would also hit the proxy's other clients
+		c.listener.shared.add(c.client.Addr(), time.Now())
 	}
 	reason.Add(1)
 	_ = c.Conn.Close() // this also ends the other requests on it
 }
 
-// penalty is how long new connections from a network wait after one of its
-// connections was closed for abuse. It makes reconnecting at once useless;
-// other clients with the same address are delayed by the same time, and on new
-// connections only.
+// penalty is how long new connections from a network are delayed after one of its
+// connections was closed for abuse, so that reconnecting immediately gains nothing.
+// Other clients in the network are delayed too, but only on new connections.
 const (
 	penalty      = time.Second
-	maxPenalties = 1024 // networks; others get no penalty
+	maxPenalties = 1024 // number of networks; further ones are not penalized
 )
 
-// penalties has the penalties in force. Its zero value is ready.
+// penalties holds the active penalties. The zero value is ready to use.
 type penalties struct {
 	mu    sync.Mutex
 	until map[netip.Prefix]time.Time
 }
 
-// penalised returns the network that a penalty applies to: an IPv4 address, or
-// an IPv6 link.
-func penalised(a netip.Addr) netip.Prefix {
+// penaltyPrefix returns the network that a penalty for a applies to: the address itself
+// for IPv4, and its /64 for IPv6.
+func penaltyPrefix(a netip.Addr) netip.Prefix {
 	bits := a.BitLen()
 	if a.Is6() {
 		bits = 64
 	}
-	p, _ := a.WithZone("").Prefix(bits) // no address has fewer bits
+	p, _ := a.WithZone("").Prefix(bits) // cannot fail, because bits never exceeds the address length
 	return p
 }
 
@@ -188,16 +196,16 @@ func (s *penalties) add(a netip.Addr, now time.Time) {
 		maps.DeleteFunc(s.until, func(_ netip.Prefix, until time.Time) bool { return !now.Before(until) })
 	}
 	if len(s.until) < maxPenalties {
-		s.until[penalised(a)] = now.Add(penalty)
+		s.until[penaltyPrefix(a)] = now.Add(penalty)
 	}
 }
 
-// left is the remaining penalty of a network.
-func (s *penalties) left(a netip.Addr, now time.Time) time.Duration {
+// remaining returns how much of the penalty for a's network is left.
+func (s *penalties) remaining(a netip.Addr, now time.Time) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.until) == 0 {
 		return 0
 	}
-	return max(0, s.until[penalised(a)].Sub(now))
+	return max(0, s.until[penaltyPrefix(a)].Sub(now))
 }

@@ -14,20 +14,20 @@ import (
 	"unicode/utf8"
 )
 
-// accessLog writes lines without ever making a request wait: lines that the
-// writer does not accept in time are dropped and counted. A nil one logs
-// nothing.
+// accessLog writes the access log in the background, so that requests never wait for
+// it. If the output cannot keep up, lines are dropped and counted. A nil *accessLog
+// logs nothing.
 type accessLog struct {
-	to      io.Writer
-	queue   chan *[]byte
-	lines   sync.Pool // of *[]byte
-	calm    sampler   // answers below 500
-	alarm   sampler   // the others; sampled separately, so that they are logged however many requests there are
-	dropped atomic.Uint64
-	failed  atomic.Uint64 // failed writes
-	begun   atomic.Bool
-	closing chan struct{}
-	ended   chan struct{}
+	out          io.Writer
+	queue        chan *[]byte
+	lines        sync.Pool // pool of *[]byte
+	okSampler    sampler   // for responses with a status below 500
+	errorSampler sampler   // for the rest; sampled separately, so that heavy traffic does not hide errors
+	dropped      atomic.Uint64
+	failed       atomic.Uint64 // number of failed writes
+	started      atomic.Bool
+	closing      chan struct{}
+	done         chan struct{}
 }
 
 const (
@@ -40,35 +40,36 @@ func newAccessLog(to io.Writer, rate int) *accessLog {
 		return nil
 	}
 	return &accessLog{
-		to: to, queue: make(chan *[]byte, maxQueued), calm: sampler{rate: uint64(rate)}, alarm: sampler{rate: uint64(rate)},
-		closing: make(chan struct{}), ended: make(chan struct{}),
+		out: to, queue: make(chan *[]byte, maxQueued), okSampler: sampler{rate: uint64(rate)}, errorSampler: sampler{rate: uint64(rate)},
+		closing: make(chan struct{}), done: make(chan struct{}),
 	}
 }
 
 func (l *accessLog) start() {
-	if l != nil && !l.begun.Swap(true) {
+	if l != nil && !l.started.Swap(true) {
 		go l.run()
 	}
 }
 
-// stop writes what is queued. Nothing may be logged after.
+// stop flushes the queued lines, waiting at most limit. Nothing may be logged
+// afterwards.
 func (l *accessLog) stop(limit time.Duration) error {
-	if l == nil || !l.begun.Load() {
+	if l == nil || !l.started.Load() {
 		return nil
 	}
 	close(l.closing)
 	timer := time.NewTimer(limit)
 	defer timer.Stop()
 	select {
-	case <-l.ended:
+	case <-l.done:
 		return nil
 	case <-timer.C:
-		return errors.New("ending the access log: its writer does not return")
+		return errors.New("closing the access log: timed out waiting for a write to finish")
 	}
 }
 
 func (l *accessLog) run() {
-	defer close(l.ended)
+	defer close(l.done)
 	batch := make([]byte, 0, maxBatch)
 	for {
 		select {
@@ -85,7 +86,7 @@ func (l *accessLog) run() {
 	}
 }
 
-// gather collects waiting lines into one batch.
+// gather appends line and any further queued lines to batch.
 func (l *accessLog) gather(batch []byte, line *[]byte) []byte {
 	for {
 		batch = append(batch, *line...)
@@ -102,12 +103,12 @@ func (l *accessLog) gather(batch []byte, line *[]byte) []byte {
 }
 
 func (l *accessLog) write(batch []byte) {
-	if _, err := l.to.Write(batch); err != nil {
+	if _, err := l.out.Write(batch); err != nil {
 		l.failed.Add(1)
 	}
 }
 
-// add queues a line that build writes.
+// add queues the line that build appends to its argument.
 func (l *accessLog) add(build func([]byte) []byte) {
 	line, ok := l.lines.Get().(*[]byte)
 	if !ok {
@@ -122,19 +123,19 @@ func (l *accessLog) add(build func([]byte) []byte) {
 	}
 }
 
-// sampler selects one event in every so many: all of them while a second has at
-// most rate, then every second one, every fourth. A second begins with the
-// factor of the one before.
+// sampler selects about rate events per second. It selects every event until a second
+// has seen more than rate, then every second event, then every fourth, and so on. Each
+// second starts with a factor estimated from the previous second.
 type sampler struct {
 	rate    uint64
 	second  atomic.Int64
-	seen    atomic.Uint64 // in this second
-	factor  atomic.Uint64 // 0 is 1
-	skipped atomic.Uint64 // since the last selected one
+	seen    atomic.Uint64 // events in the current second
+	factor  atomic.Uint64 // one in this many events is selected; 0 means 1
+	skipped atomic.Uint64 // events skipped since the last selected one
 }
 
-// pick returns how many events this one stands for: itself and those skipped
-// before it; 0: it is skipped.
+// pick returns 0 if the event should be skipped. Otherwise it returns the number of
+// events that this one represents: itself and those skipped before it.
 func (s *sampler) pick(now time.Time) uint64 {
 	second := now.Unix()
 	if old := s.second.Load(); old != second && s.second.CompareAndSwap(old, second) {
@@ -155,35 +156,35 @@ func (s *sampler) pick(now time.Time) uint64 {
 	return s.skipped.Swap(0) + 1
 }
 
-// Limits for texts from clients in a line of the access log.
+// Size limits for client-supplied text in an access log line.
 const (
 	maxLogPath = 1024
 	maxLogText = 255
-	maxLine    = 12 << 10 // every byte escaped
+	maxLine    = 12 << 10 // enough even if every byte is escaped
 )
 
-// logAccess logs an exchange that has ended.
+// logAccess writes the access log line of a finished exchange.
 func (x *exchange) logAccess(ended time.Time, took time.Duration) {
 	l := x.g.access
 	if l == nil || !x.outcome.isTraffic() {
 		return
 	}
-	s := &l.calm
+	s := &l.okSampler
 	if x.w.status >= http.StatusInternalServerError {
-		s = &l.alarm
+		s = &l.errorSampler
 	}
 	if factor := s.pick(ended); factor > 0 {
 		l.add(func(b []byte) []byte { return x.appendLine(b, ended, took, factor) })
 	}
 }
 
-// appendLine writes an exchange as a line of JSON. Empty fields are left out. A
-// query is never logged, because it may have secrets.
+// appendLine appends the exchange to b as a line of JSON, omitting empty fields. The
+// query string is never logged, because it may contain secrets.
 func (x *exchange) appendLine(b []byte, ended time.Time, took time.Duration, factor uint64) []byte {
 	w := beginLine(b, ended)
 	w.text("request_id", x.arrival.ID, maxLogText)
 	w.text("trace_id", x.traceID, maxLogText)
-	w.text("location", x.g.o.Location, maxLogText)
+	w.text("location", x.g.opts.Location, maxLogText)
 	w.text("outcome", string(x.outcome), maxLogText)
 	w.number("status", int64(x.w.status))
 	w.text("client", x.arrival.Client.Addr().String(), maxLogText)
@@ -192,7 +193,7 @@ func (x *exchange) appendLine(b []byte, ended time.Time, took time.Duration, fac
 	w.text("host", x.in.Host, maxLogText)
 	w.text("path", pathOf(x.in), maxLogPath)
 	w.text("protocol", x.in.Proto, maxLogText)
-	s := &x.served
+	s := &x.record
 	w.text("api", s.API, maxLogText)
 	w.text("operation", s.Operation, maxLogText)
 	w.text("backend", s.Backend, maxLogText)
@@ -217,11 +218,11 @@ func (x *exchange) appendLine(b []byte, ended time.Time, took time.Duration, fac
 	w.millis("total_ms", took)
 	w.flag("late", x.route.Late)
 	w.flag("tunnel", x.w.tunnel)
-	w.flag("aborted", (x.broken || x.w.failed) && x.gone())
+	w.flag("aborted", (x.interrupted || x.w.failed) && x.clientGone())
 	return w.end(factor)
 }
 
-// pathOf is the path as the client sent it.
+// pathOf returns the request path exactly as the client sent it.
 func pathOf(r *http.Request) string {
 	if strings.HasPrefix(r.RequestURI, "/") {
 		path, _, _ := strings.Cut(r.RequestURI, "?")
@@ -230,39 +231,39 @@ func pathOf(r *http.Request) string {
 	return r.URL.EscapedPath()
 }
 
-// Connection is a TCP connection or UDP session of a listener that has ended, for
-// the access log.
+// Connection describes a finished TCP connection or UDP session of a layer 4 listener,
+// for the access log.
 type Connection struct {
 	Listener   string
 	Protocol   string // TCP or UDP
 	Client     netip.AddrPort
-	ServerName string // that the client asked for by TLS
+	ServerName string // SNI that the client sent
 	Outcome    Outcome
-	Reason     string // why it was refused or cut off
-	Backend    string // that served it
+	Reason     string // why it was refused or interrupted
+	Backend    string // backend that served it
 	Address    netip.AddrPort
-	RelayedTo  string // location
+	RelayedTo  string // location that it was relayed to
 	Duration   time.Duration
 	Received   int64 // bytes from the client
 	Sent       int64 // bytes to the client
 }
 
-// LogConnection writes a line of the access log.
+// LogConnection writes the access log line for c.
 func (g *Gateway) LogConnection(c *Connection) {
 	if g.access == nil {
 		return
 	}
-	s, now := &g.access.calm, time.Now()
+	s, now := &g.access.okSampler, time.Now()
 	if c.Outcome == OutcomeRefused {
-		s = &g.access.alarm
+		s = &g.access.errorSampler
 	}
 	if factor := s.pick(now); factor > 0 {
-		g.access.add(func(b []byte) []byte { return c.appendLine(b, now, g.o.Location, factor) })
+		g.access.add(func(b []byte) []byte { return c.appendLine(b, now, g.opts.Location, factor) })
 	}
 }
 
-// appendLine writes a connection as a line of JSON, with the fields of a request
-// where they mean the same.
+// appendLine appends the connection to b as a line of JSON. It uses the same keys as
+// request lines where they have the same meaning.
 func (c *Connection) appendLine(b []byte, ended time.Time, location string, factor uint64) []byte {
 	w := beginLine(b, ended)
 	w.text("location", location, maxLogText)
@@ -284,56 +285,57 @@ func (c *Connection) appendLine(b []byte, ended time.Time, location string, fact
 	return w.end(factor)
 }
 
-// line is a JSON object that is being written.
-type line struct{ b []byte }
+// logLine builds one JSON object of the access log.
+type logLine struct{ b []byte }
 
-// beginLine begins a line with its time.
-func beginLine(b []byte, at time.Time) line {
+// beginLine starts a line with its timestamp.
+func beginLine(b []byte, at time.Time) logLine {
 	b = append(b, `{"time":"`...)
-	return line{append(at.UTC().AppendFormat(b, "2006-01-02T15:04:05.000Z"), '"')}
+	return logLine{append(at.UTC().AppendFormat(b, "2006-01-02T15:04:05.000Z"), '"')}
 }
 
-// end returns the whole line; factor is how many it stands for.
-func (l *line) end(factor uint64) []byte {
+// end finishes the line and returns it. factor is the number of events that the line
+// represents.
+func (l *logLine) end(factor uint64) []byte {
 	if factor > 1 {
 		l.number("sampled", int64(factor)) //nolint:gosec // a number of requests in a second
 	}
 	return append(l.b, '}', '\n')
 }
 
-func (l *line) key(name string) {
+func (l *logLine) key(name string) {
 	l.b = append(l.b, ',', '"')
 	l.b = append(append(l.b, name...), '"', ':')
 }
 
-// text writes a string, truncated to a number of bytes; nothing if it is empty.
-func (l *line) text(name, value string, most int) {
+// text adds a string field, truncated to limit bytes. It omits an empty value.
+func (l *logLine) text(name, value string, limit int) {
 	if value == "" {
 		return
 	}
 	l.key(name)
-	l.b = appendString(l.b, value[:min(len(value), most)])
+	l.b = appendString(l.b, value[:min(len(value), limit)])
 }
 
-func (l *line) number(name string, n int64) {
+func (l *logLine) number(name string, n int64) {
 	l.key(name)
 	l.b = strconv.AppendInt(l.b, n, 10)
 }
 
-func (l *line) millis(name string, d time.Duration) {
+func (l *logLine) millis(name string, d time.Duration) {
 	l.key(name)
 	l.b = strconv.AppendFloat(l.b, float64(d.Microseconds())/1000, 'f', 3, 64)
 }
 
-func (l *line) flag(name string, set bool) {
+func (l *logLine) flag(name string, set bool) {
 	if set {
 		l.key(name)
 		l.b = append(l.b, "true"...)
 	}
 }
 
-// appendString writes a JSON string (RFC 8259 §7): control characters are
-// escaped, invalid UTF-8 becomes U+FFFD.
+// appendString appends s as a JSON string (RFC 8259 §7). It escapes control characters
+// and replaces invalid UTF-8 with U+FFFD.
 func appendString(b []byte, s string) []byte {
 	const hex = "0123456789abcdef"
 	b = append(b, '"')

@@ -96,7 +96,7 @@ func TestAccessLog(t *testing.T) {
 	if no := outcomes["refused"]; no["reason"] != "no_match" || no["status"] != 503.0 {
 		t.Errorf("got %v", no)
 	}
-	orders := p.off.account.series.of(seriesKey{location: "west", api: "orders"})
+	orders := p.off.stats.apis.get(seriesKey{location: "west", api: "orders"})
 	if n, in, out := orders.classes[2].Load(), orders.in.Load(), orders.out.Load(); n != 1 || in != 5 || out != uint64(len(text)) {
 		t.Errorf("got %d requests, %d bytes in and %d out", n, in, out)
 	}
@@ -196,21 +196,21 @@ func FuzzLogString(f *testing.F) {
 
 // TestSeriesAreBounded: APIs come and go; what is kept does not grow.
 func TestSeriesAreBounded(t *testing.T) {
-	var s series
+	var s apiSeries
 	var wg sync.WaitGroup
 	for range 4 {
 		wg.Go(func() {
 			for i := range 2 * maxSeries {
-				s.of(seriesKey{"west", lengthText(int64(i))}).classes[2].Add(1)
+				s.get(seriesKey{"west", formatInt(int64(i))}).classes[2].Add(1)
 			}
 		})
 	}
 	wg.Wait()
 	sum := uint64(0)
-	for _, a := range *s.now.Load() {
+	for _, a := range *s.current.Load() {
 		sum += a.classes[2].Load()
 	}
-	if n := len(*s.now.Load()); n > maxSeries+1 || sum != 8*maxSeries {
+	if n := len(*s.current.Load()); n > maxSeries+1 || sum != 8*maxSeries {
 		t.Errorf("got %d series with %d requests, want at most %d with %d", n, sum, maxSeries+1, 8*maxSeries)
 	}
 }

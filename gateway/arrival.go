@@ -11,21 +11,21 @@ import (
 	"meridian/gateway/record"
 )
 
-// Arrival has the data of a request that is not part of it, as seen by the
-// gateway that the client is connected to, even if a peer relayed it.
+// Arrival describes how a request reached Meridian. For a relayed request, it describes
+// the arrival at the gateway that the client is connected to.
 type Arrival struct {
-	ID      string         // of the request, in the logs of all nodes
+	ID      string         // request ID, which is the same in the logs of all nodes
 	Client  netip.AddrPort // IPv4 addresses are unmapped
 	Scheme  string         // "http" or "https", as used by the client
-	Host    string         // no port, lower case, no trailing dot
-	Relayed bool           // it came over the relay listener
-	From    string         // Relayed: the node that relayed it
-	Via     string         // Relayed: that node's location
-	TTL     time.Duration  // Relayed: TTL of the name's DNS answers
+	Host    string         // lower case, without port or trailing dot
+	Relayed bool           // a peer relayed the request to this node
+	From    string         // if Relayed, the node that relayed it
+	Via     string         // if Relayed, the location of that node
+	TTL     time.Duration  // if Relayed, the TTL of the DNS answers for the host
 }
 
-// ArrivalOf returns the Arrival of the request that Options.Local serves in
-// ctx.
+// ArrivalOf returns the Arrival of a request that was passed to Options.Local, given
+// the request's context.
 func ArrivalOf(ctx context.Context) (Arrival, bool) {
 	x, ok := record.HolderOf(ctx).(*exchange)
 	if !ok {
@@ -34,84 +34,85 @@ func ArrivalOf(ctx context.Context) (Arrival, bool) {
 	return x.arrival, true
 }
 
-// Header fields of our own, in canonical form. Fields with our prefix are
-// removed from clients' requests.
+// Header names in canonical form. All headers that start with internalPrefix are
+// removed from client requests.
 const (
-	ourPrefix       = "Meridian-"
-	headerRelay     = "Meridian-Relay"   // data about the client from a peer: see relayField
-	headerReason    = "Meridian-Reason"  // reason of a refusal
-	headerGateway   = "Meridian-Gateway" // on status paths: disabled, leaving
+	internalPrefix  = "Meridian-"
+	headerRelay     = "Meridian-Relay"   // describes the client of a relayed request; see encodeRelayHeader
+	headerReason    = "Meridian-Reason"  // why the request was refused
+	headerGateway   = "Meridian-Gateway" // on status paths, why the gateway is not in service
 	headerRequestID = "X-Request-Id"
 )
 
-// maxID is the longest request id that is accepted from a client.
+// maxID is the maximum length of a request ID that a client may supply.
 const maxID = 64
 
-// identify determines the client and the id of the request, and removes fields
+// identify determines the client address and the request ID, and removes the headers
 // that only a peer or a trusted proxy may set.
 func (x *exchange) identify() bool {
 	if x.conn.trusted {
-		x.fronted()
+		x.applyProxyHeaders()
 	}
-	stripClaims(x.r.Header, x.conn.trusted)
-	stripClaims(x.r.Trailer, false)
-	x.named()
+	stripSpoofable(x.r.Header, x.conn.trusted)
+	stripSpoofable(x.r.Trailer, false)
+	x.assignIDs()
 	return false
 }
 
-// named gives the request its id and its trace; valid ones that it has are
-// kept.
-func (x *exchange) named() {
+// assignIDs gives the request a trace ID and a request ID. It keeps those that the
+// request already has if they are valid.
+func (x *exchange) assignIDs() {
 	h := x.r.Header
-	trace := carryTrace(h)
+	trace := sanitizeTrace(h)
 	if trace == "" {
-		x.trace = newTraceParent()
-		trace = x.trace[3:35]
+		x.traceParent = newTraceParent()
+		trace = x.traceParent[3:35]
 	}
 	x.traceID = trace
 	if x.arrival.ID != "" {
-		return // from the peer
+		return // the relaying peer assigned it
 	}
 	given := h[headerRequestID]
 	switch {
-	case len(given) == 1 && harmlessID(given[0]):
+	case len(given) == 1 && validRequestID(given[0]):
 		x.arrival.ID = given[0]
-	case x.trace != "":
+	case x.traceParent != "":
 		x.arrival.ID = trace
 	default:
 		x.arrival.ID = newTraceParent()[3:35]
 	}
 }
 
-// stripClaims removes fields in which clients describe themselves. Other fields
-// of a trusted proxy are kept.
-func stripClaims(h http.Header, trusted bool) {
+// stripSpoofable removes the headers with which a client could misrepresent itself.
+// Internal and forwarding headers are always removed, and identity headers are removed
+// unless the sender is a trusted proxy.
+func stripSpoofable(h http.Header, trusted bool) {
 	for name := range h {
-		if isOurs(name) || forwarding(name) || !trusted && identifying(name) {
+		if isInternalHeader(name) || isForwardingHeader(name) || !trusted && isIdentityHeader(name) {
 			delete(h, name)
 		}
 	}
 }
 
-func stripOurs(h http.Header) {
+func stripInternal(h http.Header) {
 	for name := range h {
-		if isOurs(name) {
+		if isInternalHeader(name) {
 			delete(h, name)
 		}
 	}
 }
 
-func isOurs(name string) bool {
-	const n = len(ourPrefix)
-	return len(name) >= n && (name[0] == 'M' || name[0] == 'm') && strings.EqualFold(name[:n-1], ourPrefix[:n-1]) && (name[n-1] == '-' || name[n-1] == '_')
+func isInternalHeader(name string) bool {
+	const n = len(internalPrefix)
+	return len(name) >= n && (name[0] == 'M' || name[0] == 'm') && strings.EqualFold(name[:n-1], internalPrefix[:n-1]) && (name[n-1] == '-' || name[n-1] == '_')
 }
 
-// harmlessID reports whether a request id may be accepted.
-func harmlessID(id string) bool {
-	return len(id) > 0 && len(id) <= maxID && strings.IndexFunc(id, notInID) < 0
+// validRequestID reports whether id is short and contains only safe characters.
+func validRequestID(id string) bool {
+	return len(id) > 0 && len(id) <= maxID && strings.IndexFunc(id, invalidIDRune) < 0
 }
 
-func notInID(r rune) bool {
+func invalidIDRune(r rune) bool {
 	switch {
 	case r >= 'a' && r <= 'z', r >= 'A' && r <= 'Z', r >= '0' && r <= '9', r == '-', r == '_', r == '.':
 		return false
@@ -119,11 +120,11 @@ func notInID(r rune) bool {
 	return true
 }
 
-// identifying reports whether a field has the client's address or the requested
-// URL, in one of the forms that proxies use: backends trust such fields. They
-// are removed unless a trusted proxy sent them, in any spelling that a backend
-// may accept.
-func identifying(name string) bool {
+// isIdentityHeader reports whether name is one of the non-standard headers in which
+// proxies pass on the client's address, certificate or original URL. Backends tend to
+// trust these headers. It also matches spellings with underscores, which some backends
+// treat as equivalent.
+func isIdentityHeader(name string) bool {
 	if strings.IndexByte(name, '_') >= 0 {
 		name = textproto.CanonicalMIMEHeaderKey(strings.ReplaceAll(name, "_", "-"))
 	}

@@ -9,16 +9,16 @@ import (
 	"strings"
 )
 
-// aimed refuses requests with an invalid target or host: net/http accepts
-// targets of any scheme, and a Host of nearly any characters. A backend must
-// not find another host in them.
-func (x *exchange) aimed() bool {
-	x.last = x.mayBeAmbiguous()
+// validateTarget refuses a request whose target or host is malformed. net/http accepts
+// any scheme and almost any characters in Host, and a backend might parse such a
+// request as being for a different host.
+func (x *exchange) validateTarget() bool {
+	x.closeConn = x.mayBeAmbiguous()
 	return !(isAuthority(x.r.Host) && isTarget(x.r.Method, x.r.URL)) && x.refuse(ReasonBadRequest)
 }
 
-// isTarget reports whether a target is in origin-form or in absolute-form for
-// HTTP (RFC 9112 §3.2). Those of CONNECT are not checked.
+// isTarget reports whether u is a request target in origin form, or in absolute form
+// with an HTTP scheme (RFC 9112 §3.2). CONNECT targets are not checked.
 func isTarget(method string, u *url.URL) bool {
 	switch {
 	case method == http.MethodConnect:
@@ -30,16 +30,16 @@ func isTarget(method string, u *url.URL) bool {
 	return web && u.Host != "" && u.User == nil && u.Opaque == "" && (u.Path == "" || u.Path[0] == '/')
 }
 
-// isAuthority reports whether text is a name or an address, optionally with a
-// port (RFC 9110 §4.2.1), without characters that are invalid in names or
-// separate lists. It is empty for clients that send none.
+// isAuthority reports whether text is a host name or IP address with an optional port
+// (RFC 9110 §4.2.1). It rejects characters that are invalid in names or that separate
+// lists. It accepts the empty string, because some clients send no Host.
 func isAuthority(text string) bool {
 	if strings.HasPrefix(text, "[") {
-		return isLiteral(text[1:])
+		return isIPv6Literal(text[1:])
 	}
 	for i := range len(text) {
 		switch c := text[i]; {
-		case inName(c):
+		case isHostChar(c):
 		case c == ':' && i > 0:
 			return isPort(text[i+1:])
 		default:
@@ -49,19 +49,20 @@ func isAuthority(text string) bool {
 	return true
 }
 
-// isLiteral parses an IPv6 address after its bracket, optionally with a port.
-func isLiteral(text string) bool {
+// isIPv6Literal reports whether text, which follows an opening bracket, is an IPv6
+// address, a closing bracket and an optional port.
+func isIPv6Literal(text string) bool {
 	inside, rest, closed := strings.Cut(text, "]")
 	a, err := netip.ParseAddr(inside)
 	return closed && err == nil && a.Is6() && a.Zone() == "" && (rest == "" || rest[0] == ':' && isPort(rest[1:]))
 }
 
-func inName(c byte) bool {
+func isHostChar(c byte) bool {
 	return 'a' <= c && c <= 'z' || '0' <= c && c <= '9' || 'A' <= c && c <= 'Z' || c == '.' || c == '-' || c == '_'
 }
 
-// isPort checks the text after a colon; empty means the default port of the
-// scheme.
+// isPort reports whether text is a valid port. An empty port is valid and means the
+// scheme's default.
 func isPort(text string) bool {
 	if text == "" {
 		return true
@@ -70,11 +71,13 @@ func isPort(text string) bool {
 	return err == nil && n > 0 && len(text) <= 5 && text[0] != '+'
 }
 
-// mayBeAmbiguous reports whether a proxy that several clients share may have
-// found another end of the request. A request with both Content-Length and
-// Transfer-Encoding has to be the last of its connection (RFC 9112 §6.1, §6.3),
-// as well as one of HTTP/1.0 with the latter. net/http does not report which
-// requests had both, so all that may have had them are treated that way.
+// mayBeAmbiguous reports whether a proxy in front of the gateway could disagree about
+// where the request ends, which would allow request smuggling.
+//
+// The connection must be closed after a request that has both Content-Length and
+// Transfer-Encoding, and after an HTTP/1.0 request with Transfer-Encoding (RFC 9112
+// §6.1 and §6.3). net/http hides whether a request had these headers, so every
+// proxied request that could have had them is treated as ambiguous.
 func (x *exchange) mayBeAmbiguous() bool {
 	r := x.in
 	if r.ProtoMajor != 1 || r.ProtoMinor > 0 && len(r.TransferEncoding) == 0 || x.arrival.Relayed {
@@ -83,7 +86,8 @@ func (x *exchange) mayBeAmbiguous() bool {
 	return x.conn.trusted || r.Header["Via"] != nil || r.Header["X-Forwarded-For"] != nil || r.Header["Forwarded"] != nil
 }
 
-// HostOf converts a Host field to the form that the Router expects.
+// HostOf normalizes a Host header to the form that a Router expects: lower case,
+// without port, brackets or trailing dot.
 func HostOf(host string) string {
 	if strings.IndexByte(host, ':') >= 0 {
 		if h, _, err := net.SplitHostPort(host); err == nil {

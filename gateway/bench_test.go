@@ -17,7 +17,7 @@ type instant struct{ body []byte }
 func (i instant) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{
 		StatusCode: http.StatusOK, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, Request: r, ContentLength: int64(len(i.body)),
-		Header: http.Header{"Content-Type": {"application/json"}, "Content-Length": {lengthText(int64(len(i.body)))}, "Date": {"Mon, 02 Jan 2006 15:04:05 GMT"}, "Server": {"x"}},
+		Header: http.Header{"Content-Type": {"application/json"}, "Content-Length": {formatInt(int64(len(i.body)))}, "Date": {"Mon, 02 Jan 2006 15:04:05 GMT"}, "Server": {"x"}},
 		Body:   io.NopCloser(bytes.NewReader(i.body)),
 	}, nil
 }
@@ -40,7 +40,7 @@ func BenchmarkFront(b *testing.B) {
 	})
 	target, _ := url.Parse("http://backend")
 	b.Run("reverse proxy", func(b *testing.B) {
-		askServer(b, &httputil.ReverseProxy{Transport: local, BufferPool: &pool{new(buffers)}, Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target); r.SetXForwarded() }})
+		askServer(b, &httputil.ReverseProxy{Transport: local, BufferPool: &pool{new(bufferPool)}, Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target); r.SetXForwarded() }})
 	})
 	b.Run("server alone", func(b *testing.B) {
 		askServer(b, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -9,140 +9,141 @@ import (
 	"time"
 )
 
-// frameHead is the overhead of an octet of a body that is sent alone in its
-// frame of HTTP/2; in a chunk it is less.
-const frameHead = 9
+// frameHeaderSize is the worst-case framing overhead per byte of a body, which occurs
+// when each byte is sent in a separate HTTP/2 frame. Chunked encoding has less.
+const frameHeaderSize = 9
 
-// body is the body of a request on its way to the backend: it must make
-// progress, and its announced trailers are forwarded with it.
-type body struct {
-	from     io.Reader
-	x        *exchange
-	source   http.Header // where the server puts trailers; nil: none are announced
-	trailer  http.Header // where they are copied to
-	progress watch
-	least    *pace
-	read     atomic.Int64 // bytes
-	asked    atomic.Bool  // the first byte was requested
-	ended    atomic.Bool
-	failed   atomic.Bool
-	garbled  atomic.Bool // malformed; the client is still there
-	over     atomic.Bool // the exchange has ended: nothing more is read
-	expected atomic.Bool // HTTP/2: the connection may have received much of it
+// requestBody wraps the body of a request that is being forwarded. It fails if the
+// client sends too slowly, and it forwards the declared trailers.
+type requestBody struct {
+	from       io.Reader
+	x          *exchange
+	inTrailer  http.Header // map in which net/http stores the trailers; nil if none were declared
+	outTrailer http.Header // trailers of the outgoing request
+	stall      stallTimer
+	minRate    *minRate
+	bytesRead  atomic.Int64 // number of bytes read
+	started    atomic.Bool  // Read has been called
+	sawEOF     atomic.Bool
+	failed     atomic.Bool
+	badFraming atomic.Bool // the client sent invalid framing but is still connected
+	finished   atomic.Bool // the exchange has ended, so further reads fail
+	inBudget   atomic.Bool // counted in frameBudget.openBodies
 }
 
-// takeBody wraps the server's body for its reader. Only a body with a declared
-// length must keep a minimum rate: a stream of unknown length may have good
-// reasons to be slow.
-func (x *exchange) takeBody() {
+// wrapBody replaces the body of the outgoing request with a requestBody. Only a body
+// with a declared length must keep up a minimum rate, because a stream of unknown
+// length may be slow for good reasons.
+func (x *exchange) wrapBody() {
 	b := &x.reader
 	b.from, b.x = x.in.Body, x
 	if x.in.ContentLength > 0 && !x.arrival.Relayed {
-		b.least = &pace{grace: x.g.o.Limits.BodyGrace, rate: x.g.o.Limits.BodyRate}
+		b.minRate = &minRate{grace: x.g.opts.Limits.BodyGrace, rate: x.g.opts.Limits.BodyRate}
 	}
 	if len(x.in.Trailer) > 0 {
-		b.source, b.trailer = x.in.Trailer, http.Header{}
+		b.inTrailer, b.outTrailer = x.in.Trailer, http.Header{}
 		for name := range x.in.Trailer {
-			if trailing(name) {
-				b.trailer[name] = nil
+			if allowedInTrailer(name) {
+				b.outTrailer[name] = nil
 			}
 		}
-		x.r.Trailer = b.trailer
+		x.r.Trailer = b.outTrailer
 	}
 	if x.in.ProtoMajor >= 2 {
-		b.expected.Store(true)
-		x.conn.debt.bodies.Add(1)
+		b.inBudget.Store(true)
+		x.conn.budget.openBodies.Add(1)
 	}
 	x.body, x.r.Body = b, b
 }
 
-// Close implements io.Closer. It does nothing: another attempt may read on, and
-// the server closes its own body after the answer.
-func (b *body) Close() error { return nil }
+// Close implements io.Closer. It does nothing, because another attempt may still read
+// the body and net/http closes the original after the response.
+func (b *requestBody) Close() error { return nil }
 
 // Read implements io.Reader.
-func (b *body) Read(p []byte) (int, error) {
-	if b.over.Load() {
+func (b *requestBody) Read(p []byte) (int, error) {
+	if b.finished.Load() {
 		return 0, http.ErrBodyReadAfterClose
 	}
-	b.asked.Store(true)
-	b.progress.begin(b.x.g.o.Limits, func() { _ = b.x.rest().SetReadDeadline(time.Unix(1, 0)) }, b.least)
+	b.started.Store(true)
+	b.stall.begin(b.x.g.opts.Limits, func() { _ = b.x.controller().SetReadDeadline(time.Unix(1, 0)) }, b.minRate)
 	n, err := b.from.Read(p)
-	b.progress.done(n)
-	b.read.Add(int64(n))
-	b.x.conn.debt.pay(int64(n + n*frameHead + frameRoom))
+	b.stall.done(n)
+	b.bytesRead.Add(int64(n))
+	b.x.conn.budget.credit(int64(n + n*frameHeaderSize + frameAllowance))
 	switch {
 	case err == nil:
 	case errors.Is(err, io.EOF):
-		b.end()
+		b.onEOF()
 	default:
-		b.garbled.Store(b.x.in.ProtoMajor < 2 && !brokenOff(err))
+		b.badFraming.Store(b.x.in.ProtoMajor < 2 && !isDisconnect(err))
 		b.failed.Store(true)
 	}
 	return n, err
 }
 
-// brokenOff reports whether a body failed because its client stopped sending,
-// and not because of its content.
-func brokenOff(err error) bool {
-	var network net.Error
-	return errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, &network) || errors.Is(err, net.ErrClosed) || errors.Is(err, http.ErrBodyReadAfterClose)
+// isDisconnect reports whether reading a body failed because the client stopped
+// sending, rather than because the data was malformed.
+func isDisconnect(err error) bool {
+	var netErr net.Error
+	return errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, &netErr) || errors.Is(err, net.ErrClosed) || errors.Is(err, http.ErrBodyReadAfterClose)
 }
 
-// end copies the announced trailers. The reader of the body reads them after
-// this.
-func (b *body) end() {
-	if b.ended.Swap(true) {
+// onEOF copies the declared trailers to the outgoing request. The transport reads them
+// after it has seen EOF.
+func (b *requestBody) onEOF() {
+	if b.sawEOF.Swap(true) {
 		return
 	}
-	b.settle()
-	for name := range b.trailer {
-		b.trailer[name] = b.source[name]
+	b.releaseBudget()
+	for name := range b.outTrailer {
+		b.outTrailer[name] = b.inTrailer[name]
 	}
 }
 
-// settle records that the body is complete.
-func (b *body) settle() {
-	if b.expected.Swap(false) {
-		b.x.conn.debt.bodies.Add(-1)
+// releaseBudget tells the connection's frameBudget that no more of this body is
+// expected.
+func (b *requestBody) releaseBudget() {
+	if b.inBudget.Swap(false) {
+		b.x.conn.budget.openBodies.Add(-1)
 	}
 }
 
-// finish ends the watch. Before the next request the server discards the rest
-// of the body: for no longer than a header may take.
-func (b *body) finish() {
+// finish stops the stall timer. net/http discards the unread rest of an HTTP/1 body
+// before the next request, and finish limits that to Limits.Header.
+func (b *requestBody) finish() {
 	if b == nil {
 		return
 	}
-	b.over.Store(true)
-	b.progress.stop()
-	if !b.ended.Load() && b.x.in.ProtoMajor >= 2 {
-		b.x.conn.debt.grant()
+	b.finished.Store(true)
+	b.stall.stop()
+	if !b.sawEOF.Load() && b.x.in.ProtoMajor >= 2 {
+		b.x.conn.budget.allowUnreadBody()
 	}
-	b.settle()
-	if b.ended.Load() || b.x.in.ProtoMajor >= 2 || b.x.w.tunnel {
+	b.releaseBudget()
+	if b.sawEOF.Load() || b.x.in.ProtoMajor >= 2 || b.x.w.tunnel {
 		return
 	}
-	until := time.Now().Add(b.x.g.o.Limits.Header)
-	if !b.asked.Load() && len(b.x.r.Header["Expect"]) > 0 {
-		until = time.Unix(1, 0) // the client waits for 100 Continue, which is not sent: the connection closes
+	until := time.Now().Add(b.x.g.opts.Limits.Header)
+	if !b.started.Load() && len(b.x.r.Header["Expect"]) > 0 {
+		until = time.Unix(1, 0) // the client is waiting for a 100 Continue that will never come, so close the connection
 	}
-	_ = b.x.rest().SetReadDeadline(until) // a closed connection has no deadline
+	_ = b.x.controller().SetReadDeadline(until) // fails only if the connection is already closed
 }
 
 // slow reports whether the client sent too slowly.
-func (b *body) slow() bool { return b != nil && b.progress.expired() }
+func (b *requestBody) slow() bool { return b != nil && b.stall.expired() }
 
-// malformed reports whether the framing of the body is invalid.
-func (b *body) malformed() bool { return b != nil && b.garbled.Load() }
+// malformed reports whether the body's framing was invalid.
+func (b *requestBody) malformed() bool { return b != nil && b.badFraming.Load() }
 
-// broken reports whether the client stopped in the middle of the body.
-func (b *body) broken() bool { return b != nil && b.failed.Load() && !b.slow() }
+// truncated reports whether reading the body failed for a reason other than slowness.
+func (b *requestBody) truncated() bool { return b != nil && b.failed.Load() && !b.slow() }
 
-// size is the number of octets read.
-func (b *body) size() int64 {
+// size returns the number of bytes read so far.
+func (b *requestBody) size() int64 {
 	if b == nil {
 		return 0
 	}
-	return b.read.Load()
+	return b.bytesRead.Load()
 }

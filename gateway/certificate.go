@@ -13,43 +13,44 @@ import (
 	"meridian/internal/text/textfile"
 )
 
-// maxPEM bounds a certificate or key file.
+// maxPEM is the maximum size of a certificate or key file.
 const maxPEM = 1 << 20
 
-// certificates has the certificate files of TLS listeners, which are read again
-// when they change, and finds those of the service for all other names.
+// certificates selects certificates for TLS listeners. It holds the configured
+// certificate files and reloads them when they change. For other names it falls back to
+// the certificates issued for the service.
 type certificates struct {
 	files  []Certificate
 	issued func(*tls.ClientHelloInfo) (*tls.Certificate, error)
 	log    *slog.Logger
-	loaded atomic.Pointer[[]*pair]
+	loaded atomic.Pointer[[]*keyPair]
 }
 
-// pair is a certificate and the content of its files.
-type pair struct {
+// keyPair is a parsed certificate along with the raw contents of its files.
+type keyPair struct {
 	cert      tls.Certificate
 	chain     []byte
 	key       []byte
-	lastError string // of the last attempt to read the files again
+	lastError string // error of the latest reload
 }
 
-// errNoCertificate ends handshakes as long as no pair could be read.
-var errNoCertificate = errors.New("no certificate can be read")
+// errNoCertificate fails TLS handshakes while no certificate has been loaded.
+var errNoCertificate = errors.New("no TLS certificate is available")
 
-// noneIssued is the default of Options.Issued.
+// noneIssued is the default for Options.Issued.
 func noneIssued(*tls.ClientHelloInfo) (*tls.Certificate, error) { return nil, errNoCertificate }
 
-// loadCertificates reads all pairs. If the gateway is patient, a pair that cannot
-// be read stays empty until it can.
+// loadCertificates reads all certificate files. With Options.RetryCertificates, an
+// unreadable pair is left empty until a reload succeeds.
 func loadCertificates(o *Options) (*certificates, error) {
 	c := &certificates{files: o.Certificates, issued: o.Issued, log: o.Logger}
-	var all []*pair
+	var all []*keyPair
 	var errs []error
 	for _, f := range c.files {
 		p, err := readPair(f)
 		if err != nil && o.RetryCertificates {
 			c.log.Error("certificate unreadable, retrying", "cert_file", f.CertFile, "error", err)
-			p, err = &pair{lastError: err.Error()}, nil
+			p, err = &keyPair{lastError: err.Error()}, nil
 		}
 		all = append(all, p)
 		errs = append(errs, err)
@@ -61,16 +62,16 @@ func loadCertificates(o *Options) (*certificates, error) {
 	return c, nil
 }
 
-// CertificateState is the state of a TLS listener's certificate files.
+// CertificateState describes one configured pair of certificate and key files.
 type CertificateState struct {
-	File                string // of the certificate
-	Names               string // it is for, separated by spaces
+	File                string // path of the certificate file
+	Names               string // DNS names in the certificate, separated by spaces
 	NotBefore, NotAfter time.Time
-	Error               string // why the files cannot be read now: the previous pair stays in use
-	Missing             bool   // there is no certificate: handshakes that need it fail
+	Error               string // why the latest reload failed; the previous certificate stays in use
+	Missing             bool   // the files have never been loaded, so handshakes that need them fail
 }
 
-// Certificates lists the state of the certificates of all TLS listeners.
+// Certificates returns the state of each configured certificate.
 func (g *Gateway) Certificates() []CertificateState {
 	var out []CertificateState
 	for i, p := range *g.certs.loaded.Load() {
@@ -85,7 +86,7 @@ func (g *Gateway) Certificates() []CertificateState {
 	return out
 }
 
-func readPair(f Certificate) (*pair, error) {
+func readPair(f Certificate) (*keyPair, error) {
 	chain, err := textfile.Read(f.CertFile, maxPEM)
 	if err != nil {
 		return nil, fmt.Errorf("reading certificate file: %w", err)
@@ -98,10 +99,10 @@ func readPair(f Certificate) (*pair, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading certificate %s with key %s: %w", f.CertFile, f.KeyFile, err)
 	}
-	return &pair{cert: cert, chain: chain, key: key}, nil
+	return &keyPair{cert: cert, chain: chain, key: key}, nil
 }
 
-// watch checks the files at every tick, until done.
+// watch reloads the files at the given interval until done is closed.
 func (c *certificates) watch(every time.Duration, done <-chan struct{}) {
 	ticker := time.NewTicker(every)
 	defer ticker.Stop()
@@ -109,9 +110,9 @@ func (c *certificates) watch(every time.Duration, done <-chan struct{}) {
 		select {
 		case <-ticker.C:
 			old := *c.loaded.Load()
-			all := make([]*pair, len(old))
+			all := make([]*keyPair, len(old))
 			for i, f := range c.files {
-				all[i] = c.renew(f, old[i])
+				all[i] = c.reload(f, old[i])
 			}
 			c.loaded.Store(&all)
 		case <-done:
@@ -120,17 +121,17 @@ func (c *certificates) watch(every time.Duration, done <-chan struct{}) {
 	}
 }
 
-// renew reads a pair again. If it cannot be read, for example while its files
-// are being replaced, the previous one stays.
-func (c *certificates) renew(f Certificate, old *pair) *pair {
+// reload reads a pair of files again. If that fails, for example while the files are
+// being replaced, it keeps the previous certificate.
+func (c *certificates) reload(f Certificate, old *keyPair) *keyPair {
 	p, err := readPair(f)
 	if err != nil {
-		kept := *old
-		kept.lastError = err.Error()
-		if kept.lastError != old.lastError {
+		previous := *old
+		previous.lastError = err.Error()
+		if previous.lastError != old.lastError {
 			c.log.Error("certificate unreadable, keeping previous", "cert_file", f.CertFile, "error", err)
 		}
-		return &kept
+		return &previous
 	}
 	if bytes.Equal(p.chain, old.chain) && bytes.Equal(p.key, old.key) {
 		return p
@@ -139,8 +140,9 @@ func (c *certificates) renew(f Certificate, old *pair) *pair {
 	return p
 }
 
-// GetCertificate implements tls.Config.GetCertificate: the first file for the
-// requested name, else the service's certificate for it, else the first file.
+// GetCertificate implements tls.Config.GetCertificate. It prefers the first certificate
+// file that matches the requested name, then a certificate issued for that name, and
+// finally the first certificate file.
 func (g *Gateway) GetCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	return g.certs.choose(hello)
 }
@@ -164,29 +166,29 @@ func (c *certificates) choose(hello *tls.ClientHelloInfo) (*tls.Certificate, err
 	return cert, err
 }
 
-// misdirected refuses a request on a connection for another name, if there is a
-// certificate for its own: an HTTP/2 client then repeats it over a connection
-// of its own (RFC 9110 §7.4).
-func (x *exchange) misdirected() bool {
+// checkMisdirected refuses a request whose host has a different certificate than the
+// one that the connection was opened with. An HTTP/2 client then retries it on a new
+// connection (RFC 9110 §7.4).
+func (x *exchange) checkMisdirected() bool {
 	state := x.r.TLS
 	if state == nil || state.ServerName == "" || x.arrival.Host == state.ServerName {
 		return false
 	}
 	c, files := x.g.certs, *x.g.certs.loaded.Load()
-	its := c.of(files, x.arrival.Host)
-	if its == nil {
+	wanted := c.forHost(files, x.arrival.Host)
+	if wanted == nil {
 		return false
 	}
-	used := c.of(files, strings.ToLower(state.ServerName))
+	used := c.forHost(files, strings.ToLower(state.ServerName))
 	if used == nil && len(files) > 0 {
 		used = &files[0].cert
 	}
-	return its != used && x.refuse(ReasonMisdirected)
+	return wanted != used && x.refuse(ReasonMisdirected)
 }
 
-// of returns the certificate for a name: that of the first file that has it, else
-// the service's; nil if there is none.
-func (c *certificates) of(files []*pair, name string) *tls.Certificate {
+// forHost returns the first certificate in files that is valid for name, or else the
+// certificate issued for it, or else nil.
+func (c *certificates) forHost(files []*keyPair, name string) *tls.Certificate {
 	for _, p := range files {
 		if p.cert.Leaf != nil && p.cert.Leaf.VerifyHostname(name) == nil {
 			return &p.cert

@@ -12,36 +12,36 @@ import (
 	"meridian/gateway/sampling"
 )
 
-// census counts connections.
-type census struct {
-	open     atomic.Int64
-	rejected atomic.Uint64
-	chatter  atomic.Uint64 // closed for sending much without making requests
-	resets   atomic.Uint64 // closed for resetting most of their requests
+// connCounters holds the connection counters and penalties that all listeners share.
+type connCounters struct {
+	open        atomic.Int64
+	rejected    atomic.Uint64
+	floodCloses atomic.Uint64 // connections closed for sending too many control frames
+	resetCloses atomic.Uint64 // connections closed for resetting most of their requests
 	penalties
 }
 
-// mostUnsent limits how much of an answer the kernel buffers beyond the
-// client's receive window. Without a limit that is megabytes, and a client that
-// does not read is detected only after that.
-const mostUnsent = 128 << 10
+// maxUnsent limits how much response data the kernel buffers beyond the client's
+// receive window. The default is several megabytes, which would delay the detection of
+// a client that has stopped reading.
+const maxUnsent = 128 << 10
 
-// limitedListener is a listener with a limit of open connections: further ones
-// are closed at once. Close may be called more than once.
+// limitedListener limits the number of open connections, and closes further ones
+// immediately. It is safe to call Close more than once.
 type limitedListener struct {
 	net.Listener
-	limits  Limits
-	trusted []netip.Prefix
-	samples sampling.Sink
-	own     atomic.Int64 // open connections of this listener
-	all     *census
-	debt    int64 // greatest debt of a connection
-	once    sync.Once
-	err     error
+	limits        Limits
+	trusted       []netip.Prefix
+	samples       sampling.Sink
+	open          atomic.Int64 // open connections of this listener
+	shared        *connCounters
+	overheadLimit int64 // overhead limit of each connection's frameBudget
+	once          sync.Once
+	err           error
 }
 
-func newLimitedListener(l net.Listener, o Options, all *census) *limitedListener {
-	return &limitedListener{Listener: l, limits: o.Limits, trusted: o.Trusted, samples: o.Samples, all: all, debt: maxDebt}
+func newLimitedListener(l net.Listener, o Options, shared *connCounters) *limitedListener {
+	return &limitedListener{Listener: l, limits: o.Limits, trusted: o.Trusted, samples: o.Samples, shared: shared, overheadLimit: maxOverhead}
 }
 
 // Accept implements net.Listener.
@@ -51,12 +51,12 @@ func (c *limitedListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		if c.own.Load() >= int64(c.limits.Connections) {
-			c.all.rejected.Add(1)
+		if c.open.Load() >= int64(c.limits.Connections) {
+			c.shared.rejected.Add(1)
 			_ = raw.Close()
 			continue
 		}
-		return c.admit(raw), nil
+		return c.wrap(raw), nil
 	}
 }
 
@@ -66,67 +66,68 @@ func (c *limitedListener) Close() error {
 	return c.err
 }
 
-func (c *limitedListener) admit(raw net.Conn) *conn {
-	c.own.Add(1)
-	c.all.open.Add(1)
+func (c *limitedListener) wrap(raw net.Conn) *conn {
+	c.open.Add(1)
+	c.shared.open.Add(1)
 	client := addrOf(raw.RemoteAddr())
 	out := &conn{
 		Conn: raw, listener: c, opened: time.Now(), client: client,
-		address: client.Addr().String(), trusted: within(c.trusted, client.Addr()),
+		address: client.Addr().String(), trusted: containsAddr(c.trusted, client.Addr()),
 	}
 	if tcp, ok := raw.(*net.TCPConn); ok {
-		out.side.socket = tcp
+		out.reader.socket = tcp
 		if raw, err := tcp.SyscallConn(); err == nil {
 			_ = raw.Control(limitUnsent)
 		}
 	}
 	if !out.trusted {
-		out.penalty = c.all.left(client.Addr(), out.opened)
+		out.penalty = c.shared.remaining(client.Addr(), out.opened)
 	}
 	return out
 }
 
-// full reports whether there are so many connections that none should be kept
-// open.
-func (c *limitedListener) full() bool { return c.own.Load()*10 > int64(c.limits.Connections)*9 }
+// nearlyFull reports whether the listener has used 90 % of its connection limit, above
+// which keep-alive is disabled.
+func (c *limitedListener) nearlyFull() bool { return c.open.Load()*10 > int64(c.limits.Connections)*9 }
 
-// conn is an accepted connection. A write that makes no progress within
-// Limits.Stall fails, whoever writes.
+// conn is an accepted client connection. Any write to it fails if it makes no progress
+// within Limits.Stall.
 type conn struct {
 	net.Conn
-	listener     *limitedListener
-	opened       time.Time
-	client       netip.AddrPort
-	address      string       // of the client
-	trusted      bool         // a proxy whose Forwarded fields are used
-	askedToClose atomic.Bool  // the client was asked to connect elsewhere
-	armed        atomic.Int64 // when the write deadline was set, in ns since opened
-	closed       atomic.Bool
-	penalty      time.Duration // wait before the first read
-	last         atomic.Pointer[cachedElement]
-	debt         debt
-	resets       resets
-	side         readSide
-	bounded      atomic.Bool // by a write deadline that Write did not set
-	sampled      atomic.Bool // it comes directly from a client, so its round-trip time is measured
-	schedule     sampling.Schedule
+	listener         *limitedListener
+	opened           time.Time
+	client           netip.AddrPort
+	address          string       // the client's IP address as text
+	trusted          bool         // the peer is a trusted proxy, so its forwarding headers are honored
+	askedToClose     atomic.Bool  // the client was asked to close the connection and go elsewhere
+	deadlineSetAt    atomic.Int64 // when Write last set the write deadline, in nanoseconds since opened
+	closed           atomic.Bool
+	penalty          time.Duration // delay before the first read
+	forwarded        atomic.Pointer[cachedElement]
+	budget           frameBudget
+	resets           resetCounter
+	reader           socketReader
+	explicitDeadline atomic.Bool // the write deadline was set through SetWriteDeadline rather than by Write
+	sampled          atomic.Bool // the peer is a real client, so its round-trip time is measured
+	schedule         sampling.Schedule
 }
 
-// cachedElement is the element of Forwarded for all requests of a connection.
+// cachedElement caches the Forwarded header element of a connection, which is usually
+// the same for all its requests.
 type cachedElement struct{ host, scheme, text string }
 
-// element returns the element of Forwarded for the connection's client.
-func (c *conn) element(host, scheme string) string {
-	if last := c.last.Load(); last != nil && last.host == host && last.scheme == scheme {
+// forwardedElement returns the Forwarded header element for the connection's client.
+func (c *conn) forwardedElement(host, scheme string) string {
+	if last := c.forwarded.Load(); last != nil && last.host == host && last.scheme == scheme {
 		return last.text
 	}
 	element := &cachedElement{host, scheme, forwardedElement(c.client.Addr(), host, scheme)}
-	c.last.Store(element)
+	c.forwarded.Store(element)
 	return element.text
 }
 
-// Read implements net.Conn. It closes the connection of a client that sends
-// much without making requests.
+// Read implements net.Conn. It closes the connection if the client sends too many
+// control frames.
 func (c *conn) Read(p []byte) (int, error) {
 	if c.penalty > 0 {
 		time.Sleep(c.penalty)
@@ -134,55 +135,55 @@ func (c *conn) Read(p []byte) (int, error) {
 	}
 	var n int
 	var err error
-	if c.side.socket != nil {
-		n, err = c.side.read(p)
+	if c.reader.socket != nil {
+		n, err = c.reader.read(p)
 	} else {
 		n, err = c.Conn.Read(p)
 	}
-	if n > 0 && c.overdue(n) {
-		c.expel(&c.listener.all.chatter)
-		return 0, errChatter
+	if n > 0 && c.overBudget(n) {
+		c.closeForAbuse(&c.listener.shared.floodCloses)
+		return 0, errControlFrameFlood
 	}
 	return n, err
 }
 
-// Write implements net.Conn. The deadline is set again only after a quarter of
-// it has passed, so that most writes only read the clock.
+// Write implements net.Conn. It renews the write deadline only after a quarter of
+// Limits.Stall has passed, so most writes cost just a clock read.
 func (c *conn) Write(p []byte) (int, error) {
 	stall := c.listener.limits.Stall
 	age := time.Since(c.opened)
 	c.resample(age)
-	if last := c.armed.Load(); (last == 0 || age-time.Duration(last) > stall/4) && !c.bounded.Load() {
-		c.armed.Store(int64(max(1, age)))
+	if last := c.deadlineSetAt.Load(); (last == 0 || age-time.Duration(last) > stall/4) && !c.explicitDeadline.Load() {
+		c.deadlineSetAt.Store(int64(max(1, age)))
 		if err := c.Conn.SetWriteDeadline(c.opened.Add(age + stall)); err != nil {
 			return 0, err
 		}
 	}
-	if len(p) >= answerPerUpdate {
-		c.debt.pay(int64(len(p) / answerPerUpdate))
+	if len(p) >= bytesPerUpdateByte {
+		c.budget.credit(int64(len(p) / bytesPerUpdateByte))
 	}
 	n, err := c.Conn.Write(p)
 	if t, ok := c.Conn.(*net.TCPConn); ok && errors.Is(err, os.ErrDeadlineExceeded) {
-		_ = t.SetLinger(0) // the kernel discards data that the client did not accept, instead of keeping it for minutes
+		_ = t.SetLinger(0) // make the kernel discard the unsent data on close, instead of retrying for minutes
 	}
 	return n, err
 }
 
 // SetReadDeadline implements net.Conn.
 func (c *conn) SetReadDeadline(t time.Time) error {
-	if c.side.socket == nil {
+	if c.reader.socket == nil {
 		return c.Conn.SetReadDeadline(t)
 	}
-	return c.side.set(t)
+	return c.reader.setDeadline(t)
 }
 
-// SetWriteDeadline implements net.Conn. The server removes the deadline after
-// each answer: the one that Write has set stays, because the next answer may
-// begin before Write sets it again.
+// SetWriteDeadline implements net.Conn. net/http clears the deadline after each
+// response. That is ignored for a deadline that Write set, because the next response
+// may start before Write renews it.
 func (c *conn) SetWriteDeadline(t time.Time) error {
-	switch before := c.bounded.Swap(!t.IsZero()); {
+	switch before := c.explicitDeadline.Swap(!t.IsZero()); {
 	case before && t.IsZero():
-		c.armed.Store(0)
+		c.deadlineSetAt.Store(0)
 	case t.IsZero():
 		return nil
 	}
@@ -196,25 +197,26 @@ func (c *conn) SetDeadline(t time.Time) error {
 
 // Close implements net.Conn.
 func (c *conn) Close() error {
-	c.end()
+	c.markClosed()
 	return c.Conn.Close()
 }
 
-// end takes the connection out of the counts of open ones, and reports whether it
-// was among them.
-func (c *conn) end() bool {
+// markClosed removes the connection from the counts of open connections. It returns
+// true only the first time.
+func (c *conn) markClosed() bool {
 	first := !c.closed.Swap(true)
 	if first {
-		c.listener.own.Add(-1)
-		c.listener.all.open.Add(-1)
+		c.listener.open.Add(-1)
+		c.listener.shared.open.Add(-1)
 	}
 	return first
 }
 
-// CloseWrite half-closes, for tunnels.
+// CloseWrite half-closes the connection. Tunnels use it.
 func (c *conn) CloseWrite() error { return closeWrite(c.Conn) }
 
-// addrOf converts an address of package net; the zero value if it has none.
+// addrOf converts a *net.TCPAddr to a netip.AddrPort. For other types it returns the
+// zero value.
 func addrOf(a net.Addr) netip.AddrPort {
 	t, ok := a.(*net.TCPAddr)
 	if !ok {

@@ -1,34 +1,37 @@
-// Package gateway owns the HTTP side of a node: the listeners for clients, the
-// decision where a request is served, the forwarding of requests and answers,
-// the relay between locations, the access log, and the counts of requests that
-// still arrive at a disabled location.
+// Package gateway implements the HTTP gateway of a node. It accepts client
+// connections, forwards requests and responses, relays requests between
+// locations, and writes the access log. It also counts the requests that still
+// arrive at a disabled location.
 //
-// It does not depend on backends, policies or the cluster. The decision (Router),
-// the transport to other nodes (Peers) and the service of requests here
-// (Options.Local) are passed in.
+// The package knows nothing about backends, policies or the cluster. The caller
+// passes in a Router that decides where each request is served, Peers that
+// connect to other nodes, and Options.Local, which serves requests on this node.
 //
-// A request passes the steps of Gateway.steps, in order: status path, round-trip
-// sample, beacon, is it for another name?, does it loop?, relayed by a peer?,
-// client and id, redirect to HTTPS, decision, and then it is served here,
-// relayed, or refused. A relayed request is served where it arrives, whatever
-// the state of the location, so that no loop is possible.
+// # The path of a request
 //
-// The round-trip times of clients that connect directly go to Options.Samples.
-// Requests for the beacon (Options.Beacon) are never relayed, and like those for
-// the status paths they do not count as traffic.
+// An exchange holds the state of one request and its response. It goes through
+// the steps in Gateway.steps until one of them handles it:
 //
-// An exchange is one request and its answer, made at once with room for all it
-// needs:
+//  1. Refuse a malformed target or host.
+//  2. Respond to the status paths.
+//  3. Measure the client's round-trip time for Options.Samples.
+//  4. Respond to the paths of Options.Beacon.
+//  5. Refuse a request that is misdirected or caught in a loop.
+//  6. Serve a request that a peer has relayed.
+//  7. Determine the client address and the request ID.
+//  8. Redirect HTTP to HTTPS, if that is enabled.
+//  9. Ask the Router, and then serve the request locally, relay it or refuse it.
 //
-//	server ─► exchange: identify ─► decide ─► prepare ─► Local or a peer (RoundTrip)
-//	client ◄─ answer ◄─ stream, or a tunnel ◄────────────┘
-//	          count ─► account, series; access log ◄─ Record, filled in by Local
+// A relayed request is always served by the node that receives it, even if that
+// node's location is disabled, so relaying cannot loop.
 //
-// Whether a client is still connected is checked only while some code waits for
-// the end of its request's context (attention).
+// Bodies are streamed and never buffered in full. Hop-by-hop headers are not
+// forwarded. If a backend's response is cut short, the response to the client is
+// aborted too. To save work, the gateway checks whether a client is still
+// connected only while some code waits on the request's context; see
+// requestContext.
 //
-// Bodies are streamed and never stored; hop-by-hop fields are not forwarded; an
-// interrupted answer is interrupted for the client too.
-//
-// Every request is counted once, under one Outcome, in Gateway.Counts.
+// Every request is counted once in Gateway.Counts, under one Outcome. Requests
+// for the status paths and the beacon, and redirects, do not count as traffic
+// and are not written to the access log.
 package gateway

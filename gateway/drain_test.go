@@ -58,7 +58,7 @@ func TestFarewell(t *testing.T) {
 	leaving, cancel := context.WithCancel(t.Context())
 	left := make(chan error, 1)
 	go func() { left <- g.Leave(leaving, time.Hour) }()
-	eventually(t, "the gateway is leaving", func() bool { return g.presence.headerValue() == "leaving" })
+	eventually(t, "the gateway is leaving", func() bool { return g.availability.headerValue() == "leaving" })
 	open()
 	cancel()
 	<-left
@@ -118,7 +118,7 @@ func TestTunnelsAreNotifiedWithoutTime(t *testing.T) {
 	<-stuck
 	over, cancel := context.WithCancel(context.Background())
 	cancel()
-	if err := g.Shutdown(over); err == nil || !strings.Contains(err.Error(), "1 requests are cut off") {
+	if err := g.Shutdown(over); err == nil || !strings.Contains(err.Error(), "1 requests were aborted") {
 		t.Errorf("got %v, want the one request that was cut off", err)
 	}
 	for i, c := range clients {

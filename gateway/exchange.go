@@ -9,71 +9,73 @@ import (
 	"meridian/gateway/record"
 )
 
-// exchange is one request and its answer, with memory for everything both need:
-// it is one allocation, and is not reused.
+// exchange holds the state of one request and its response. It embeds everything that
+// they need, so that it takes a single allocation. It is not reused.
 type exchange struct {
-	g       *Gateway
-	in      *http.Request // as received from the server; its header is also that of r
-	r       *http.Request // the request that is forwarded
-	w       *answer
-	conn    *conn
-	body    *body // nil: none
-	arrival Arrival
-	origin  *origin // the URL in the Forwarded fields of a trusted proxy; nil: there are none
-	trace   string  // a new traceparent; "": the request has one
-	traceID string
-	route   Route
-	start   time.Time
-	outcome Outcome
-	reason  Reason // of a refusal
-	period  *period
-	broken  bool // its answer was interrupted
-	last    bool // the connection closes after it
-	served  record.Record
+	g           *Gateway
+	in          *http.Request // the incoming request, which shares its Header map with r
+	r           *http.Request // the outgoing request
+	w           *responseWriter
+	conn        *conn
+	body        *requestBody // nil if the request has no body
+	arrival     Arrival
+	proxies     *proxyChain // original request as reported by a trusted proxy; nil for other peers
+	traceParent string      // newly generated traceparent; empty if the request has a valid one
+	traceID     string
+	route       Route
+	start       time.Time
+	outcome     Outcome
+	reason      Reason // set if the request was refused
+	latePeriod  *latePeriod
+	interrupted bool // the response was cut short
+	closeConn   bool // close the connection after this response
+	record      record.Record
 
-	early       earlyAnswers
-	hooks       httptrace.ClientTrace
-	ctx         attention
-	fieldValues [reusedFields]string
-	writer      answer
-	reader      body
+	informational informationalGate
+	hooks         httptrace.ClientTrace
+	ctx           requestContext
+	headerValues  [numHeaderSlots]string
+	writer        responseWriter
+	reader        requestBody
 }
 
 // Record implements record.Holder.
-func (x *exchange) Record() *record.Record { return &x.served }
+func (x *exchange) Record() *record.Record { return &x.record }
 
-// step processes an exchange; true: it has been answered.
+// step is one stage of request processing. It returns true if it has handled the
+// request, which skips the remaining steps.
 type step func(*exchange) bool
 
-// steps are the steps of every request.
+// steps returns the steps that every request goes through, in order.
 func (g *Gateway) steps() []step {
 	return []step{
-		(*exchange).aimed,
-		(*exchange).status,
-		(*exchange).sample,
-		(*exchange).beacon,
-		(*exchange).misdirected,
-		(*exchange).loop,
+		(*exchange).validateTarget,
+		(*exchange).serveStatus,
+		(*exchange).sampleRTT,
+		(*exchange).serveBeacon,
+		(*exchange).checkMisdirected,
+		(*exchange).checkLoop,
 		(*exchange).acceptRelayed,
 		(*exchange).identify,
 		(*exchange).redirect,
-		(*exchange).decide,
+		(*exchange).dispatch,
 	}
 }
 
-// handler serves requests of the client listeners or of the relay listener.
+// handler returns the handler for the client listeners, or for the relay listener if
+// relays is true.
 func (g *Gateway) handler(relays bool) http.Handler {
 	steps := g.steps()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		g.under.Add(1)
-		defer g.under.Add(-1)
-		if relays && g.o.Streams != nil && r.Header[headerStream] != nil {
-			g.takeStream(w, r)
+		g.inFlight.Add(1)
+		defer g.inFlight.Add(-1)
+		if relays && g.opts.Streams != nil && r.Header[headerStream] != nil {
+			g.acceptStream(w, r)
 			return
 		}
 		x := g.newExchange(w, r, relays)
-		defer x.ctx.end()
-		defer x.end()
+		defer x.ctx.close()
+		defer x.finish()
 		for _, step := range steps {
 			if step(x) {
 				return
@@ -85,39 +87,40 @@ func (g *Gateway) handler(relays bool) http.Handler {
 func (g *Gateway) newExchange(w http.ResponseWriter, r *http.Request, relayed bool) *exchange {
 	c, _ := r.Context().Value(connKey{}).(*conn)
 	x := &exchange{g: g, in: r, conn: c, start: time.Now(), outcome: OutcomeRefused}
-	c.began(r)
+	c.creditRequest(r)
 	x.arrival = Arrival{Client: c.client, Scheme: "http", Host: HostOf(r.Host), Relayed: relayed}
 	if r.TLS != nil {
 		x.arrival.Scheme = "https"
 	}
-	x.writer = answer{ResponseWriter: w, x: x}
+	x.writer = responseWriter{ResponseWriter: w, x: x}
 	x.w = &x.writer
-	x.hooks.Got1xxResponse = x.informational
-	x.ctx.attend(r, httptrace.WithClientTrace(record.With(r.Context(), x), &x.hooks).Value, &c.side)
-	x.r = r.WithContext(&x.ctx) // a copy, because the server checks its own body afterwards
+	x.hooks.Got1xxResponse = x.forwardInformational
+	x.ctx.setup(r, httptrace.WithClientTrace(record.With(r.Context(), x), &x.hooks).Value, &c.reader)
+	x.r = r.WithContext(&x.ctx) // make a copy, because net/http inspects the original body afterwards
 	x.r.RequestURI, x.r.Close = "", false
 	if r.Body != nil && r.Body != http.NoBody {
-		x.takeBody()
+		x.wrapBody()
 	}
 	return x
 }
 
-// decide calls the Router, and serves the request here, refuses or relays it.
-func (x *exchange) decide() bool {
+// dispatch asks the Router where the request belongs, and then serves it locally,
+// refuses it or relays it.
+func (x *exchange) dispatch() bool {
 	if why := record.RefusesMethod(x.r.Method); why != "" {
 		return x.refuse(Reason(why))
 	}
 	if x.r.Method == "PRI" {
 		return x.refuse(ReasonBadRequest)
 	}
-	x.route = x.g.o.Router.Arrive(x.arrival.Host, x.arrival.Client.Addr())
+	x.route = x.g.opts.Router.Arrive(x.arrival.Host, x.arrival.Client.Addr())
 	if x.route.Late {
-		x.period = x.g.account.late.arrived(x.route.OffSince, x.arrival.Client.Addr(), x.start)
+		x.latePeriod = x.g.stats.late.arrived(x.route.OffSince, x.arrival.Client.Addr(), x.start)
 	}
 	switch {
 	case x.route.Here:
 		x.outcome = OutcomeHere
-		x.local()
+		x.serveLocal()
 	case x.route.Refuse:
 		x.refuse(cmp.Or(x.route.Reason, ReasonNoMatch))
 	default:
@@ -126,39 +129,39 @@ func (x *exchange) decide() bool {
 	return true
 }
 
-func (x *exchange) local() {
+func (x *exchange) serveLocal() {
 	x.g.NoteServed()
-	x.prepare(x.arrival.Scheme, x.r.Host)
-	x.pass(passage{next: x.g.o.Local, failure: ReasonLocalFailed, slow: ReasonLocalFailed})
+	x.prepareOutgoing(x.arrival.Scheme, x.r.Host)
+	x.forward(nextHop{transport: x.g.opts.Local, onFailure: ReasonLocalFailed, onTimeout: ReasonLocalFailed})
 }
 
-// end answers after a panic if there was no answer yet, and counts the request.
-// It is deferred.
-func (x *exchange) end() {
-	fault := recover()
-	if fault != nil && fault != http.ErrAbortHandler { //nolint:errorlint // recover returns the very value
-		x.g.account.panics.Add(1)
-		x.g.log.Error("request panicked", "panic", fault, "request_id", x.arrival.ID)
-		x.early.stop()
+// finish cleans up and counts the request. It must be deferred, because it also
+// recovers from panics, sending a 500 response if none has been started.
+func (x *exchange) finish() {
+	recovered := recover()
+	if recovered != nil && recovered != http.ErrAbortHandler { //nolint:errorlint // recover returns the very value
+		x.g.stats.panics.Add(1)
+		x.g.log.Error("request panicked", "panic", recovered, "request_id", x.arrival.ID)
+		x.informational.stop()
 		if x.w.status == 0 {
 			x.refuse(ReasonPanic)
-			fault = nil
+			recovered = nil
 		}
 	}
 	x.body.finish()
 	x.w.finish()
 	x.ctx.release()
-	x.count(fault != nil)
-	if fault != nil {
+	x.count(recovered != nil)
+	if recovered != nil {
 		panic(http.ErrAbortHandler)
 	}
 }
 
-// gone reports whether the client has disconnected.
-func (x *exchange) gone() bool {
-	return x.r.Context().Err() != nil || x.w.failed || x.body.broken()
+// clientGone reports whether the client has disconnected.
+func (x *exchange) clientGone() bool {
+	return x.r.Context().Err() != nil || x.w.failed || x.body.truncated()
 }
 
-func (x *exchange) rest() *http.ResponseController {
+func (x *exchange) controller() *http.ResponseController {
 	return http.NewResponseController(x.w.ResponseWriter)
 }

@@ -225,7 +225,7 @@ func TestConnectionsAreAskedToCloseOnce(t *testing.T) {
 func TestSpread(t *testing.T) {
 	const ttl = 30 * time.Second
 	now := time.Now()
-	var p presence
+	var p availability
 	conns := make([]*conn, 1000)
 	for i := range conns {
 		conns[i] = &conn{opened: now.Add(-time.Minute), client: addrOf(&net.TCPAddr{IP: net.IPv4(192, 0, 2, byte(i)), Port: 1024 + i})}
@@ -233,7 +233,7 @@ func TestSpread(t *testing.T) {
 	asked := func(at time.Duration) int {
 		n := 0
 		for _, c := range conns {
-			if p.due(c, now.Add(at)) {
+			if p.shouldClose(c, now.Add(at)) {
 				n++
 			}
 		}

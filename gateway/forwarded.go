@@ -7,43 +7,44 @@ import (
 	"strings"
 )
 
-// Limits of what is read from the forwarding fields of a trusted front end.
+// Limits on the forwarding headers that are read from a trusted proxy.
 const (
-	maxForwarded     = 2048 // bytes of a list
+	maxForwarded     = 2048 // bytes per header
 	maxForwardedHops = 16
 	maxForwardedHost = 512
 )
 
-// origin is the client of a request, and the trusted hops that the request
-// passed.
-type origin struct {
+// proxyChain describes a request as its client originally sent it, and the trusted
+// proxies that it passed through.
+type proxyChain struct {
 	client netip.Addr
-	hops   []netip.Addr // after the client, in the order of the path; the last one is the peer address of the connection
+	hops   []netip.Addr // the proxies in order, ending with the peer address of the connection
 	scheme string
 	host   string
 }
 
-// fronted adopts the client, scheme and host that a trusted front end reports.
-func (x *exchange) fronted() {
+// applyProxyHeaders adopts the client address, scheme and host that a trusted proxy
+// reports.
+func (x *exchange) applyProxyHeaders() {
 	from := x.conn.client.Addr()
-	x.origin = originOf(x.r, from, x.arrival.Scheme, x.g.o.Trusted)
-	x.arrival.Scheme = x.origin.scheme
-	if x.origin.client != from {
-		x.arrival.Client = netip.AddrPortFrom(x.origin.client, 0)
+	x.proxies = parseProxyChain(x.r, from, x.arrival.Scheme, x.g.opts.Trusted)
+	x.arrival.Scheme = x.proxies.scheme
+	if x.proxies.client != from {
+		x.arrival.Client = netip.AddrPortFrom(x.proxies.client, 0)
 	}
 }
 
-// Forwarded sets the forwarding fields of a request that is only tried out, as
-// if it came from the given address. It returns the client and the scheme that
-// the client used.
+// Forwarded sets the forwarding headers of r as the gateway would for a request from
+// the given address. It is used to trace a request without sending it. It returns the
+// client's address and the scheme that the client used.
 func Forwarded(r *http.Request, from netip.Addr, trusted []netip.Prefix) (client netip.Addr, scheme string) {
-	fronted := within(trusted, from)
-	o := &origin{client: from, scheme: r.URL.Scheme, host: r.Host}
-	if fronted {
-		o = originOf(r, from, o.scheme, trusted)
+	viaProxy := containsAddr(trusted, from)
+	o := &proxyChain{client: from, scheme: r.URL.Scheme, host: r.Host}
+	if viaProxy {
+		o = parseProxyChain(r, from, o.scheme, trusted)
 	}
-	stripClaims(r.Header, fronted)
-	list, elements := o.text()
+	stripSpoofable(r.Header, viaProxy)
+	list, elements := o.format()
 	r.Header.Set("X-Forwarded-For", list)
 	r.Header.Set("X-Forwarded-Proto", o.scheme)
 	r.Header.Set("X-Forwarded-Host", o.host)
@@ -51,24 +52,24 @@ func Forwarded(r *http.Request, from netip.Addr, trusted []netip.Prefix) (client
 	return o.client, o.scheme
 }
 
-// originOf returns the origin that a trusted front end reports: the client is
-// the rightmost hop that is not trusted. Forwarded is read only if there is no
-// X-Forwarded-For, because a front end that does not support Forwarded passes
-// on what clients sent.
-func originOf(r *http.Request, from netip.Addr, scheme string, trusted []netip.Prefix) *origin {
+// parseProxyChain parses the forwarding headers from a trusted proxy. The client is the
+// rightmost hop that is not trusted. Forwarded is used only if X-Forwarded-For is
+// absent, because a proxy that does not support Forwarded passes on whatever the client
+// put in it.
+func parseProxyChain(r *http.Request, from netip.Addr, scheme string, trusted []netip.Prefix) *proxyChain {
 	h := r.Header
-	o := &origin{client: from, scheme: scheme, host: r.Host}
+	o := &proxyChain{client: from, scheme: scheme, host: r.Host}
 	if list := h["X-Forwarded-For"]; len(list) > 0 {
-		skipped := o.walk(lastElements(list), trusted, hopOf)
+		skipped := o.findClient(lastElements(list), trusted, parseHop)
 		o.scheme = schemeOf(lastElements(h["X-Forwarded-Proto"]), skipped, o.scheme)
-		if host := h["X-Forwarded-Host"]; len(host) == 1 && plainHost(host[0]) {
+		if host := h["X-Forwarded-Host"]; len(host) == 1 && validForwardedHost(host[0]) {
 			o.host = host[0]
 		}
 	} else if elements := forwardedElements(h["Forwarded"]); len(elements) > 0 {
-		skipped := o.walk(elements, trusted, func(e string) (netip.Addr, bool) { return hopOf(parameter(e, "for")) })
+		skipped := o.findClient(elements, trusted, func(e string) (netip.Addr, bool) { return parseHop(forwardedParam(e, "for")) })
 		first := elements[max(0, len(elements)-1-skipped)]
-		o.scheme = schemeOf([]string{parameter(first, "proto")}, 0, o.scheme)
-		if host := parameter(first, "host"); plainHost(host) {
+		o.scheme = schemeOf([]string{forwardedParam(first, "proto")}, 0, o.scheme)
+		if host := forwardedParam(first, "host"); validForwardedHost(host) {
 			o.host = host
 		}
 	} else { // a proxy that only terminates TLS may send nothing but the scheme
@@ -77,10 +78,10 @@ func originOf(r *http.Request, from netip.Addr, scheme string, trusted []netip.P
 	return o
 }
 
-// walk goes back over trusted hops to the client and returns how many of the
-// elements follow it. It stops at an element that is not an address: then the
-// hop that added it is the client.
-func (o *origin) walk(elements []string, trusted []netip.Prefix, hop func(string) (netip.Addr, bool)) (skipped int) {
+// findClient walks backwards over the trusted hops until it reaches the client, and
+// returns the number of elements after the client's. If it meets an element that is not
+// an address, the hop that added that element counts as the client.
+func (o *proxyChain) findClient(elements []string, trusted []netip.Prefix, hop func(string) (netip.Addr, bool)) (skipped int) {
 	for i := len(elements) - 1; i >= 0; i-- {
 		addr, ok := hop(elements[i])
 		if !ok {
@@ -88,7 +89,7 @@ func (o *origin) walk(elements []string, trusted []netip.Prefix, hop func(string
 		}
 		o.hops = append([]netip.Addr{o.client}, o.hops...)
 		o.client = addr
-		if !within(trusted, addr) {
+		if !containsAddr(trusted, addr) {
 			return skipped
 		}
 		skipped++
@@ -96,13 +97,13 @@ func (o *origin) walk(elements []string, trusted []netip.Prefix, hop func(string
 	return max(0, skipped-1)
 }
 
-func within(all []netip.Prefix, addr netip.Addr) bool {
+func containsAddr(all []netip.Prefix, addr netip.Addr) bool {
 	return slices.ContainsFunc(all, func(p netip.Prefix) bool { return p.Contains(addr) })
 }
 
-// hopOf parses an address as front ends write it: with or without a port, IPv6
-// with or without brackets.
-func hopOf(text string) (netip.Addr, bool) {
+// parseHop parses an address in the forms that proxies use: with or without a port, and
+// for IPv6 with or without brackets.
+func parseHop(text string) (netip.Addr, bool) {
 	text = strings.Trim(text, `" `)
 	if p, err := netip.ParseAddrPort(text); err == nil {
 		return p.Addr().Unmap().WithZone(""), true
@@ -111,7 +112,8 @@ func hopOf(text string) (netip.Addr, bool) {
 	return a.Unmap().WithZone(""), err == nil
 }
 
-// schemeOf returns the scheme that belongs to the client's element of a list.
+// schemeOf returns the client's scheme from list, in which skipped elements follow the
+// client's. It returns otherwise if that is not http or https.
 func schemeOf(list []string, skipped int, otherwise string) string {
 	if len(list) == 0 {
 		return otherwise
@@ -123,19 +125,20 @@ func schemeOf(list []string, skipped int, otherwise string) string {
 	return otherwise
 }
 
-func plainHost(host string) bool {
+func validForwardedHost(host string) bool {
 	return host != "" && len(host) <= maxForwardedHost && isAuthority(host)
 }
 
-// lastElements splits a list field and keeps its end.
+// lastElements splits a comma-separated header and returns at most its last
+// maxForwardedHops elements.
 func lastElements(lists []string) []string {
-	return splitEnd(lists, func(c byte, _ *bool) bool { return c == ',' })
+	return splitLast(lists, func(c byte, _ *bool) bool { return c == ',' })
 }
 
-// forwardedElements splits a Forwarded field (RFC 7239 §4), whose values may be
-// quoted, and keeps its end.
+// forwardedElements is like lastElements for a Forwarded header (RFC 7239 §4), whose
+// values may contain quoted commas.
 func forwardedElements(lists []string) []string {
-	return splitEnd(lists, func(c byte, quoted *bool) bool {
+	return splitLast(lists, func(c byte, quoted *bool) bool {
 		if c == '"' {
 			*quoted = !*quoted
 		}
@@ -143,7 +146,7 @@ func forwardedElements(lists []string) []string {
 	})
 }
 
-func splitEnd(lists []string, separates func(c byte, quoted *bool) bool) []string {
+func splitLast(lists []string, separates func(c byte, quoted *bool) bool) []string {
 	if len(lists) == 0 {
 		return nil
 	}
@@ -165,8 +168,8 @@ func splitEnd(lists []string, separates func(c byte, quoted *bool) bool) []strin
 	return out
 }
 
-// parameter reads one parameter of an element of Forwarded.
-func parameter(element, name string) string {
+// forwardedParam returns one parameter of a Forwarded header element.
+func forwardedParam(element, name string) string {
 	for pair := range strings.SplitSeq(element, ";") {
 		if key, value, ok := strings.Cut(strings.Trim(pair, " \t"), "="); ok && strings.EqualFold(key, name) {
 			return strings.Trim(value, `"`)
@@ -175,9 +178,9 @@ func parameter(element, name string) string {
 	return ""
 }
 
-// forwarding reports whether a field tells a backend where a request comes
-// from, in any spelling that a backend may accept.
-func forwarding(name string) bool {
+// isForwardingHeader reports whether name is Forwarded or X-Forwarded-*, including
+// spellings with underscores, which some backends treat as equivalent.
+func isForwardingHeader(name string) bool {
 	const prefix = "X-Forwarded-"
 	if len(name) < len("Forwarded") || name[0] != 'X' && name[0] != 'F' {
 		return false
@@ -191,32 +194,32 @@ func forwarding(name string) bool {
 	return strings.EqualFold(name[2:11], "Forwarded")
 }
 
-// setOrigin adds the client's address and host, both for Local and for a peer.
-// On a relayed request the peer has already done so.
-func (x *exchange) setOrigin(h http.Header) {
+// setForwardedHeaders sets the forwarding headers of the outgoing request. A relayed
+// request keeps those that the relaying peer has set.
+func (x *exchange) setForwardedHeaders(h http.Header) {
 	if x.arrival.Relayed && len(h["X-Forwarded-For"]) > 0 {
 		return
 	}
-	o, host := x.origin, x.r.Host
+	o, host := x.proxies, x.r.Host
 	var address, element string
 	switch {
 	case o != nil:
 		host = o.host
-		address, element = o.text()
+		address, element = o.format()
 	case x.arrival.Relayed:
 		address = x.arrival.Client.Addr().String()
 		element = forwardedElement(x.arrival.Client.Addr(), host, x.arrival.Scheme)
 	default:
-		address, element = x.conn.address, x.conn.element(host, x.arrival.Scheme)
+		address, element = x.conn.address, x.conn.forwardedElement(host, x.arrival.Scheme)
 	}
-	x.setField(h, fieldFor, "X-Forwarded-For", address)
-	x.setField(h, fieldProto, "X-Forwarded-Proto", x.arrival.Scheme)
-	x.setField(h, fieldHost, "X-Forwarded-Host", host)
-	x.setField(h, fieldForwarded, "Forwarded", element)
+	x.setHeader(h, slotForwardedFor, "X-Forwarded-For", address)
+	x.setHeader(h, slotForwardedProto, "X-Forwarded-Proto", x.arrival.Scheme)
+	x.setHeader(h, slotForwardedHost, "X-Forwarded-Host", host)
+	x.setHeader(h, slotForwarded, "Forwarded", element)
 }
 
-// text formats an origin for X-Forwarded-For and for Forwarded.
-func (o *origin) text() (list, elements string) {
+// format returns the values of the X-Forwarded-For and Forwarded headers.
+func (o *proxyChain) format() (list, elements string) {
 	list, elements = o.client.String(), forwardedElement(o.client, o.host, o.scheme)
 	for _, hop := range o.hops {
 		list += ", " + hop.String()
@@ -236,7 +239,7 @@ func forwardedFor(a netip.Addr) string {
 	return `for="` + a.String() + `"`
 }
 
-// quoted writes a quoted-string (RFC 9110 §5.6.4).
+// quoted returns s as a quoted-string (RFC 9110 §5.6.4).
 func quoted(s string) string {
 	if !strings.ContainsAny(s, `\"`) {
 		return `"` + s + `"`

@@ -169,7 +169,7 @@ func TestLoop(t *testing.T) {
 		t.Errorf("got Via %q, want %d", got, maxPasses)
 	}
 	many := http.Header{"Via": {strings.Repeat("1.1 other, ", maxHops+1)}}
-	if v := newVia("a", "b"); !v.loops(many) || v.loops(http.Header{"Via": {"1.1 other"}}) {
+	if v := newVia("a", "b"); !v.isLoop(many) || v.isLoop(http.Header{"Via": {"1.1 other"}}) {
 		t.Error("the number of hops is not what decides")
 	}
 }
@@ -225,8 +225,8 @@ func FuzzTraceParent(f *testing.F) {
 	f.Add(newTraceParent(), strings.Repeat("a=1,", 40))
 	f.Fuzz(func(t *testing.T, parent, state string) {
 		h := http.Header{"Traceparent": {parent}, "Tracestate": {state}}
-		id := carryTrace(h)
-		if id != "" && (len(id) != 32 || !lowerHex(id) || zeros(id) || !strings.Contains(parent, id)) {
+		id := sanitizeTrace(h)
+		if id != "" && (len(id) != 32 || !lowerHex(id) || allZeros(id) || !strings.Contains(parent, id)) {
 			t.Errorf("got id %q of %q", id, parent)
 		}
 		if (id != "") != (len(h["Traceparent"]) == 1) || id == "" && len(h) != 0 {
@@ -239,7 +239,7 @@ func FuzzTraceParent(f *testing.F) {
 func TestElementIsKept(t *testing.T) {
 	c := &conn{client: addrOf(&net.TCPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 7})}
 	for _, host := range []string{"a", "a", `b"`, "a"} {
-		if got, want := c.element(host, "http"), forwardedElement(c.client.Addr(), host, "http"); got != want {
+		if got, want := c.forwardedElement(host, "http"), forwardedElement(c.client.Addr(), host, "http"); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}

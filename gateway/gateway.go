@@ -14,31 +14,32 @@ import (
 	"time"
 )
 
-// Gateway is the HTTP side of one node.
+// Gateway is the HTTP gateway of one node.
 type Gateway struct {
-	o         Options
-	fronts    []*front
-	relays    *front // nil: none
-	certs     *certificates
-	account   *account
-	members   *members
-	presence  presence
-	log       *slog.Logger
-	access    *accessLog // nil: none
-	via       via
-	buffers   buffers
-	tunnels   tunnels
-	under     atomic.Int64 // requests in progress
-	relaying  atomic.Int64 // relays in progress
-	serving   sync.WaitGroup
-	cancel    context.CancelFunc // cancels every request, tunnels included
-	closing   chan struct{}      // closed by Shutdown
-	shutdown  sync.Once
-	shutdownE error
+	opts          Options
+	frontends     []*frontend
+	relayFrontend *frontend // nil if the node accepts no relayed requests
+	certs         *certificates
+	stats         *stats
+	peers         *peerTable
+	availability  availability
+	log           *slog.Logger
+	access        *accessLog // nil if the access log is disabled
+	via           via
+	buffers       bufferPool
+	tunnels       tunnelSet
+	inFlight      atomic.Int64 // number of in-flight requests
+	relaying      atomic.Int64 // number of in-flight requests that are being relayed to a peer
+	serving       sync.WaitGroup
+	cancel        context.CancelFunc // cancels all requests and tunnels
+	closing       chan struct{}      // closed by Shutdown
+	shutdown      sync.Once
+	shutdownErr   error
 }
 
-// New validates the options and binds the listeners. If it fails, nothing stays
-// bound except Options.Relays, which the caller owns until New succeeds.
+// New validates the options and binds the listeners. If it fails, it closes the
+// listeners that it has bound. It does not close Options.Relays, which the caller owns
+// until New succeeds.
 func New(o Options) (*Gateway, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
@@ -49,7 +50,7 @@ func New(o Options) (*Gateway, error) {
 		return nil, err
 	}
 	g := &Gateway{
-		o: o, certs: certs, account: newAccount(), members: newMembers(), log: o.Logger,
+		opts: o, certs: certs, stats: newStats(), peers: newPeerTable(), log: o.Logger,
 		closing: make(chan struct{}),
 		via:     newVia(o.Node, o.Location),
 		access:  newAccessLog(o.AccessLog, o.Limits.LogRate),
@@ -70,36 +71,36 @@ func New(o Options) (*Gateway, error) {
 }
 
 func (g *Gateway) bind(ctx context.Context) error {
-	for _, l := range g.o.Listen {
-		bound, err := g.o.Bind(l.Address, func() (net.Listener, error) { return (&net.ListenConfig{}).Listen(ctx, "tcp", l.Address) })
+	for _, l := range g.opts.Listen {
+		bound, err := g.opts.Bind(l.Address, func() (net.Listener, error) { return (&net.ListenConfig{}).Listen(ctx, "tcp", l.Address) })
 		if err != nil {
 			return fmt.Errorf("binding gateway listener %q: %w", l.Address, err)
 		}
-		g.fronts = append(g.fronts, g.newFront(ctx, bound, l.TLS, false))
+		g.frontends = append(g.frontends, g.newFrontend(ctx, bound, l.TLS, false))
 	}
-	if g.o.Relays != nil {
-		g.relays = g.newFront(ctx, g.o.Relays, false, true)
+	if g.opts.Relays != nil {
+		g.relayFrontend = g.newFrontend(ctx, g.opts.Relays, false, true)
 	}
 	return nil
 }
 
-// unbind closes what bind opened, but not the relay listener.
+// unbind closes the client listeners.
 func (g *Gateway) unbind() error {
 	var errs []error
-	for _, f := range g.fronts {
+	for _, f := range g.frontends {
 		errs = append(errs, f.listener.Close())
 	}
 	return errors.Join(errs...)
 }
 
-// Start serves until Shutdown.
+// Start starts serving in the background, until Shutdown is called.
 func (g *Gateway) Start() error {
-	for _, f := range g.all() {
+	for _, f := range g.allFrontends() {
 		g.serving.Go(func() { f.serve(g.log) })
 	}
 	g.access.start()
 	if len(g.certs.files) > 0 {
-		g.serving.Go(func() { g.certs.watch(g.o.Limits.Reload, g.closing) })
+		g.serving.Go(func() { g.certs.watch(g.opts.Limits.Reload, g.closing) })
 	}
 	return nil
 }
@@ -107,27 +108,29 @@ func (g *Gateway) Start() error {
 // Addrs returns the bound addresses, in the order of Options.Listen.
 func (g *Gateway) Addrs() []net.Addr {
 	var out []net.Addr
-	for _, f := range g.fronts {
+	for _, f := range g.frontends {
 		out = append(out, f.listener.Addr())
 	}
 	return out
 }
 
-func (g *Gateway) all() []*front {
-	if g.relays == nil {
-		return g.fronts
+func (g *Gateway) allFrontends() []*frontend {
+	if g.relayFrontend == nil {
+		return g.frontends
 	}
-	return append(slices.Clip(g.fronts), g.relays)
+	return append(slices.Clip(g.frontends), g.relayFrontend)
 }
 
-// Leave takes the node out of service while other nodes replace it. Its status
-// paths report that it is leaving, open connections are closed with a response,
-// spread over the time, and new requests are relayed as Router decides. This
-// lasts for the largest TTL of our names plus Limits.Linger, or until ctx ends.
-// Then the client listeners close and Leave returns; Shutdown comes next.
+// Leave takes the node out of service while clients move to other nodes. The status
+// paths report "leaving", new requests are relayed as the Router decides, and open
+// connections are gradually closed, each with a response.
+//
+// This lasts for ttl, the largest TTL of the service's names, plus Limits.Linger, or
+// until ctx is done. Leave then closes the client listeners and returns. Call Shutdown
+// next.
 func (g *Gateway) Leave(ctx context.Context, ttl time.Duration) error {
-	wait := ttl + g.o.Limits.Linger
-	g.presence.leave(time.Now(), wait)
+	wait := ttl + g.opts.Limits.Linger
+	g.availability.leave(time.Now(), wait)
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
 	var err error
@@ -135,47 +138,48 @@ func (g *Gateway) Leave(ctx context.Context, ttl time.Duration) error {
 	case <-timer.C:
 	case <-g.closing:
 	case <-ctx.Done():
-		err = fmt.Errorf("leaving as a gateway: %w", ctx.Err())
+		err = fmt.Errorf("waiting for clients to leave the gateway: %w", ctx.Err())
 	}
-	for _, f := range g.fronts {
+	for _, f := range g.frontends {
 		f.stop()
 	}
 	return err
 }
 
-// Shutdown drains the gateway: it accepts no new connections, closes those that
-// send a request within Limits.Farewell with the response, completes the
-// requests in progress and then closes the tunnels. When ctx ends, the rest is
-// cut off, but tunnels still get a Close frame. A second call returns the
-// result of the first.
+// Shutdown drains the gateway. It stops accepting connections, closes keep-alive
+// connections with their next response if a request arrives within Limits.Farewell,
+// waits for in-flight requests, and then closes the tunnels.
+//
+// When ctx is done, the remaining requests are aborted, but WebSockets still get a
+// Close frame. Further calls return the result of the first.
 func (g *Gateway) Shutdown(ctx context.Context) error {
-	g.shutdown.Do(func() { g.shutdownE = g.drain(ctx) })
-	return g.shutdownE
+	g.shutdown.Do(func() { g.shutdownErr = g.drain(ctx) })
+	return g.shutdownErr
 }
 
-// front is one listener and its server.
-type front struct {
+// frontend is one listener and its HTTP server.
+type frontend struct {
 	listener *limitedListener
 	server   *http.Server
 	tls      bool
 	stopped  atomic.Bool
 }
 
-// newFront returns a server for clients, or for authenticated peers, which send
-// HTTP/1.1 only.
-func (g *Gateway) newFront(ctx context.Context, l net.Listener, secure, relays bool) *front {
-	limits := g.o.Limits
+// newFrontend returns the frontend for l. If relays is true, it serves authenticated
+// peers, which use only HTTP/1.1.
+func (g *Gateway) newFrontend(ctx context.Context, l net.Listener, secure, relays bool) *frontend {
+	limits := g.opts.Limits
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
 	protocols.SetHTTP2(true)
 	protocols.SetUnencryptedHTTP2(!secure && !relays)
-	f := &front{listener: newLimitedListener(l, g.o, &g.account.conns), tls: secure, server: &http.Server{
+	f := &frontend{listener: newLimitedListener(l, g.opts, &g.stats.conns), tls: secure, server: &http.Server{
 		Handler:           g.handler(relays),
 		Protocols:         protocols,
 		ReadHeaderTimeout: limits.Header,
 		IdleTimeout:       limits.Idle,
 		MaxHeaderBytes:    limits.HeaderBytes,
-		ErrorLog:          slog.NewLogLogger(g.log.Handler(), slog.LevelDebug), // net/http's messages about clients
+		ErrorLog:          slog.NewLogLogger(g.log.Handler(), slog.LevelDebug), // net/http logs client errors here
 		BaseContext:       func(net.Listener) context.Context { return ctx },
 		ConnContext:       connContext,
 		HTTP2: &http.HTTP2Config{
@@ -186,7 +190,7 @@ func (g *Gateway) newFront(ctx context.Context, l net.Listener, secure, relays b
 		},
 	}}
 	if relays {
-		f.server.IdleTimeout = relayIdle
+		f.server.IdleTimeout = relayServerIdleTimeout
 	}
 	if secure {
 		f.server.TLSConfig = &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: g.GetCertificate, NextProtos: []string{"h2", "http/1.1"}}
@@ -194,8 +198,8 @@ func (g *Gateway) newFront(ctx context.Context, l net.Listener, secure, relays b
 	return f
 }
 
-// serve returns when the listener is closed.
-func (f *front) serve(log *slog.Logger) {
+// serve serves requests until the listener is closed.
+func (f *frontend) serve(log *slog.Logger) {
 	var err error
 	if f.tls {
 		err = f.server.ServeTLS(f.listener, "", "")
@@ -207,9 +211,9 @@ func (f *front) serve(log *slog.Logger) {
 	}
 }
 
-// stop closes the listener, even if Serve was never called; open connections
-// stay.
-func (f *front) stop() {
+// stop closes the listener, even if serve was never called. It leaves open connections
+// alone.
+func (f *frontend) stop() {
 	f.stopped.Store(true)
 	_ = f.listener.Close()
 }
@@ -217,7 +221,8 @@ func (f *front) stop() {
 // connKey is the context key of a request's *conn.
 type connKey struct{}
 
-// connContext is an http.Server's ConnContext.
+// connContext implements http.Server.ConnContext. It makes the *conn available to
+// handlers.
 func connContext(ctx context.Context, c net.Conn) context.Context {
 	if t, ok := c.(*tls.Conn); ok {
 		c = t.NetConn()

@@ -235,7 +235,7 @@ func TestHTTP2Abuse(t *testing.T) {
 		debt int64               // what may be owed
 		who  func(Counts) uint64 // counts the closed connection; nil: net/http may have closed it
 	}{
-		"rapid reset": {many(reset), maxDebt / 8, nil},
+		"rapid reset": {many(reset), maxOverhead / 8, nil},
 		"reset of what has begun": {func(h *h2raw, gone <-chan struct{}) error {
 			h.ask(plainFields(), "")
 			select {
@@ -244,13 +244,13 @@ func TestHTTP2Abuse(t *testing.T) {
 			}
 			return h.framer.WriteRSTStream(h.stream-2, http2.ErrCodeCancel)
 		}, math.MaxInt64, func(c Counts) uint64 { return c.ResetsClosed }},
-		"pings": {many(func(h *h2raw) error { return h.framer.WritePing(false, [8]byte{}) }), maxDebt / 32, chatterClosed}, // fewer than net/http queues replies for
+		"pings": {many(func(h *h2raw) error { return h.framer.WritePing(false, [8]byte{}) }), maxOverhead / 32, chatterClosed}, // fewer than net/http queues replies for
 		"unknown frames": {many(func(h *h2raw) error {
 			return h.framer.WriteRawFrame(0xee, 0, 0, make([]byte, 1000))
-		}), maxDebt / 8, chatterClosed},
+		}), maxOverhead / 8, chatterClosed},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g := startWith(t, Options{Router: routeFunc(here), Limits: Limits{Streams: 100}, Local: backend}, func(g *Gateway) { g.fronts[0].listener.debt = c.debt })
+			g := startWith(t, Options{Router: routeFunc(here), Limits: Limits{Streams: 100}, Local: backend}, func(g *Gateway) { g.frontends[0].listener.overheadLimit = c.debt })
 			flooded(t, g.Addrs()[0].String(), c.flood)
 			if n := len(begun); n > 1000 {
 				t.Errorf("%d requests were begun", n)
@@ -292,7 +292,7 @@ func flooded(t *testing.T, addr string, send flood) {
 
 // TestPenalty: who was closed for abuse is not listened to for a while.
 func TestPenalty(t *testing.T) {
-	g := startWith(t, Options{Router: routeFunc(here), Local: mirror{}}, func(g *Gateway) { g.fronts[0].listener.debt = 1 << 10 })
+	g := startWith(t, Options{Router: routeFunc(here), Local: mirror{}}, func(g *Gateway) { g.frontends[0].listener.overheadLimit = 1 << 10 })
 	begun := time.Now()
 	h := rawH2(t, g.Addrs()[0].String())
 	for g.Counts().ChatterClosed == 0 && h.times(1000, func(h *h2raw) error { return h.framer.WritePing(false, [8]byte{}) }) == nil {
@@ -319,7 +319,7 @@ func TestPenalties(t *testing.T) {
 	later := now.Add(penalty)
 	p.add(netip.MustParseAddr("2001:db8::1"), later)
 	for addr, want := range map[string]time.Duration{"2001:db8::2": penalty, "2001:db8:0:1::1": 0, "10.0.0.1": 0} {
-		if got := p.left(netip.MustParseAddr(addr), later); got != want {
+		if got := p.remaining(netip.MustParseAddr(addr), later); got != want {
 			t.Errorf("%s waits %v, want %v", addr, got, want)
 		}
 	}
@@ -406,27 +406,27 @@ func TestUnreadBodies(t *testing.T) {
 
 // TestDebt: what is of use is not owed, and a little is forgiven each second.
 func TestDebt(t *testing.T) {
-	var d debt
+	var d frameBudget
 	now := time.Now()
 	for range 1000 {
-		if d.owe(1<<20, now, maxDebt) {
+		if d.charge(1<<20, now, maxOverhead) {
 			t.Fatal("a body is taken for chatter")
 		}
-		d.pay(1<<20 + 1)
+		d.credit(1<<20 + 1)
 	}
-	for sent := 0; sent <= maxDebt; sent += 1 << 10 {
-		if d.owe(1<<10, now, maxDebt) && sent < maxDebt-1<<10 {
+	for sent := 0; sent <= maxOverhead; sent += 1 << 10 {
+		if d.charge(1<<10, now, maxOverhead) && sent < maxOverhead-1<<10 {
 			t.Fatalf("closed after %d bytes", sent)
 		}
 	}
-	if !d.owe(1<<10, now, maxDebt) {
+	if !d.charge(1<<10, now, maxOverhead) {
 		t.Error("more than the limit is not too much")
 	}
-	if d.owe(1<<10, now.Add(-time.Hour), maxDebt) {
+	if d.charge(1<<10, now.Add(-time.Hour), maxOverhead) {
 		t.Error("an hour forgives nothing")
 	}
-	d.waive()
-	if d.owe(1<<40, now, maxDebt) {
+	d.disable()
+	if d.charge(1<<40, now, maxOverhead) {
 		t.Error("a tunnel owes")
 	}
 }

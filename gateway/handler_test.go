@@ -31,7 +31,7 @@ func BenchmarkHandler(b *testing.B) {
 		b.Fatal(err)
 	}
 	defer func() { _ = g.Shutdown(b.Context()) }()
-	c := &conn{listener: g.fronts[0].listener, client: netip.MustParseAddrPort("192.0.2.1:1"), address: "192.0.2.1"}
+	c := &conn{listener: g.frontends[0].listener, client: netip.MustParseAddrPort("192.0.2.1:1"), address: "192.0.2.1"}
 	target, _ := url.Parse("http://backend")
 	for name, h := range map[string]http.Handler{
 		"ours": g.handler(false),
@@ -57,7 +57,7 @@ func BenchmarkHandler(b *testing.B) {
 }
 
 // pool is an httputil.BufferPool.
-type pool struct{ of *buffers }
+type pool struct{ of *bufferPool }
 
 func (p *pool) Get() []byte  { return p.of.get()[:] }
 func (p *pool) Put(b []byte) { p.of.put((*[bufferSize]byte)(b)) }

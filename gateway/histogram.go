@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// Buckets of a Histogram: one per microsecond below 8 µs, then eight per power
-// of two, up to 2^38 µs (76 hours). A quantile is off by at most an eighth.
+// The bucket layout of a Histogram: one bucket per microsecond below 8 µs, then eight
+// per power of two up to 2^38 µs (76 hours). The error of a quantile is at most 12.5
+// %.
 const (
 	subBuckets = 8
 	topBit     = 38
@@ -22,20 +23,20 @@ const Buckets = buckets
 // several nodes can be added. Trailing empty buckets are omitted.
 type Histogram struct {
 	Buckets []uint64 `json:"buckets,omitempty"`
-	Even    bool     `json:"even,omitempty"` // each bucket is a second; the last of EvenBuckets has all that is longer
+	Even    bool     `json:"even,omitempty"` // each bucket covers one second, and the last of EvenBuckets holds all longer durations
 }
 
-// EvenBuckets is the number of buckets of an even Histogram: those of an hour, and one
-// more.
+// EvenBuckets is the number of buckets of an Even histogram: one for each second of an
+// hour, and one for longer durations.
 const EvenBuckets = 3601
 
-// BucketOf returns the bucket of d.
+// BucketOf returns the index of the bucket that counts d.
 func BucketOf(d time.Duration) int {
 	us := uint64(max(0, d.Microseconds()))
 	if us < subBuckets {
 		return int(us)
 	}
-	bit := bits.Len64(us) - 1 // ≥ 3
+	bit := bits.Len64(us) - 1 // at least 3
 	if bit >= topBit {
 		return buckets - 1
 	}
@@ -59,7 +60,7 @@ func (h Histogram) start(i int) time.Duration {
 	return BucketStart(i)
 }
 
-// Count returns the number of durations.
+// Count returns the number of recorded durations.
 func (h Histogram) Count() uint64 {
 	n := uint64(0)
 	for _, c := range h.Buckets {
@@ -68,7 +69,7 @@ func (h Histogram) Count() uint64 {
 	return n
 }
 
-// Plus returns the sum of both histograms, which have the same buckets.
+// Plus returns the sum of h and o, which must have the same bucket layout.
 func (h Histogram) Plus(o Histogram) Histogram {
 	sum := make([]uint64, max(len(h.Buckets), len(o.Buckets)))
 	copy(sum, h.Buckets)
@@ -78,7 +79,8 @@ func (h Histogram) Plus(o Histogram) Histogram {
 	return Histogram{Buckets: sum, Even: h.Even || o.Even}
 }
 
-// Minus returns h without an earlier state o of the same histogram.
+// Minus returns the difference between h and o, an earlier snapshot of the same
+// histogram.
 func (h Histogram) Minus(o Histogram) Histogram {
 	rest := slices.Clone(h.Buckets)
 	for i, c := range o.Buckets {
@@ -87,8 +89,8 @@ func (h Histogram) Minus(o Histogram) Histogram {
 	return Histogram{Buckets: rest, Even: h.Even}
 }
 
-// Quantile returns the duration that a share q of all durations does not
-// exceed, interpolated inside its bucket; 0 if there are none.
+// Quantile returns the q-quantile for q between 0 and 1, interpolated within its
+// bucket. It returns 0 for an empty histogram.
 func (h Histogram) Quantile(q float64) time.Duration {
 	rank := q * float64(h.Count())
 	seen := 0.0
@@ -107,22 +109,22 @@ func (h Histogram) Quantile(q float64) time.Duration {
 	return h.start(last)
 }
 
-// histogram is a Histogram that is safe for concurrent updates. Its zero value
-// is ready.
-type histogram struct {
+// atomicHistogram is a Histogram that is safe for concurrent updates. The zero value is
+// ready to use.
+type atomicHistogram struct {
 	counts [buckets]atomic.Uint64
-	micros atomic.Uint64 // sum
+	micros atomic.Uint64 // sum of all durations in microseconds
 }
 
-func (h *histogram) observe(d time.Duration) {
+func (h *atomicHistogram) observe(d time.Duration) {
 	h.counts[BucketOf(d)].Add(1)
 	h.micros.Add(uint64(max(0, d.Microseconds())))
 }
 
-func (h *histogram) snapshot() Histogram { return Histogram{Buckets: numbers(h.counts[:])} }
+func (h *atomicHistogram) snapshot() Histogram { return Histogram{Buckets: loadCounts(h.counts[:])} }
 
-// numbers reads counts without trailing zeros.
-func numbers(counts []atomic.Uint64) []uint64 {
+// loadCounts returns the values of counts, without trailing zeros.
+func loadCounts(counts []atomic.Uint64) []uint64 {
 	all := make([]uint64, len(counts))
 	n := 0
 	for i := range counts {

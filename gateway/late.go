@@ -10,45 +10,46 @@ import (
 	"time"
 )
 
-// lateness counts late requests: those that arrive at a location or node while
-// it is disabled.
-type lateness struct {
-	total atomic.Uint64
-	mu    sync.Mutex // held to begin a period
-	now   atomic.Pointer[period]
+// lateTracker counts late requests, which arrive at a location or node while it is
+// disabled.
+type lateTracker struct {
+	total   atomic.Uint64
+	mu      sync.Mutex // held while starting a new period
+	current atomic.Pointer[latePeriod]
 }
 
-// period is the time from one disabling of the location or node to the next.
-type period struct {
+// latePeriod holds the counters from the time that the location or node was disabled
+// until the next time.
+type latePeriod struct {
 	since                      time.Time
 	requests, relayed, refused atomic.Uint64
-	last                       atomic.Int64 // ns since `since`; 0: none
-	ages                       histogram
-	seconds                    [EvenBuckets]atomic.Uint64 // the same, for an even Histogram
-	networks                   networks
+	last                       atomic.Int64 // time of the latest request, in nanoseconds after since; 0 if there was none
+	ages                       atomicHistogram
+	seconds                    [EvenBuckets]atomic.Uint64 // the same as ages, in one-second buckets
+	networks                   topNetworks
 }
 
-// begin starts a new period at since, unless the newest one began then or
-// later. It returns the newest period.
-func (l *lateness) begin(since time.Time) *period {
-	if p := l.now.Load(); p != nil && !since.After(p.since) {
+// begin returns the current period, after starting a new one if since is later than its
+// start.
+func (l *lateTracker) begin(since time.Time) *latePeriod {
+	if p := l.current.Load(); p != nil && !since.After(p.since) {
 		return p
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if p := l.now.Load(); p != nil && !since.After(p.since) {
+	if p := l.current.Load(); p != nil && !since.After(p.since) {
 		return p
 	}
-	p := &period{since: since, networks: newNetworks()}
-	l.now.Store(p)
+	p := &latePeriod{since: since, networks: newTopNetworks()}
+	l.current.Store(p)
 	return p
 }
 
-// arrived counts a late request and returns its period. If since is zero, that
-// is the newest one.
-func (l *lateness) arrived(since time.Time, client netip.Addr, at time.Time) *period {
+// arrived counts a late request and returns its period. If since is zero, it uses the
+// current period.
+func (l *lateTracker) arrived(since time.Time, client netip.Addr, at time.Time) *latePeriod {
 	l.total.Add(1)
-	p := l.now.Load()
+	p := l.current.Load()
 	if !since.IsZero() || p == nil {
 		p = l.begin(cmp.Or(since, at))
 	}
@@ -56,31 +57,31 @@ func (l *lateness) arrived(since time.Time, client netip.Addr, at time.Time) *pe
 	p.requests.Add(1)
 	p.ages.observe(age)
 	p.seconds[min(int(age/time.Second), EvenBuckets-1)].Add(1)
-	raise(&p.last, int64(max(1, at.Sub(p.since))))
-	p.networks.add(network(client), at)
+	storeMax(&p.last, int64(max(1, at.Sub(p.since))))
+	p.networks.add(clientNetwork(client), at)
 	return p
 }
 
-// ArrivedLate counts a connection of a listener that arrives at a disabled
-// location or node, as a request is counted.
+// ArrivedLate counts a layer 4 connection that arrives at a disabled location or node
+// as a late request.
 func (g *Gateway) ArrivedLate(r Route, client netip.Addr) {
 	outcome := OutcomeRelayed
 	if r.Refuse {
 		outcome = OutcomeRefused
 	}
-	g.account.late.arrived(r.OffSince, client, time.Now()).ended(outcome)
+	g.stats.late.arrived(r.OffSince, client, time.Now()).countOutcome(outcome)
 }
 
-// raise sets v to n if that is greater.
-func raise(v *atomic.Int64, n int64) {
+// storeMax atomically sets v to n if n is greater.
+func storeMax(v *atomic.Int64, n int64) {
 	for old := v.Load(); n > old && !v.CompareAndSwap(old, n); {
 		old = v.Load()
 	}
 }
 
-// ended counts the outcome of a late request; a nil period means that the
-// request was not late.
-func (p *period) ended(o Outcome) {
+// countOutcome counts the outcome of a late request. It does nothing if p is nil, which
+// means that the request was not late.
+func (p *latePeriod) countOutcome(o Outcome) {
 	switch {
 	case p == nil:
 	case o == OutcomeRelayed:
@@ -90,14 +91,14 @@ func (p *period) ended(o Outcome) {
 	}
 }
 
-func (l *lateness) snapshot() Late {
-	p := l.now.Load()
+func (l *lateTracker) snapshot() Late {
+	p := l.current.Load()
 	if p == nil {
 		return Late{}
 	}
 	out := Late{
 		Since: p.since, Requests: p.requests.Load(), Relayed: p.relayed.Load(), Refused: p.refused.Load(),
-		Ages: p.ages.snapshot(), Seconds: Histogram{Buckets: numbers(p.seconds[:]), Even: true}, Networks: p.networks.snapshot(),
+		Ages: p.ages.snapshot(), Seconds: Histogram{Buckets: loadCounts(p.seconds[:]), Even: true}, Networks: p.networks.snapshot(),
 	}
 	if last := p.last.Load(); last > 0 {
 		out.Last = p.since.Add(time.Duration(last))
@@ -105,8 +106,8 @@ func (l *lateness) snapshot() Late {
 	return out
 }
 
-// network is the network that a client is counted in: its /24 or /48.
-func network(client netip.Addr) netip.Prefix {
+// clientNetwork returns the /24 or /48 network in which a client is counted.
+func clientNetwork(client netip.Addr) netip.Prefix {
 	n := 48
 	if client.Is4() {
 		n = 24
@@ -118,16 +119,16 @@ func network(client netip.Addr) netip.Prefix {
 	return p
 }
 
-// Networks are kept in shards, so that goroutines seldom wait for each other.
+// Networks are sharded to reduce lock contention.
 const (
 	networkShards   = 16
 	networksInShard = maxNetworks / networkShards
 	maxNetworks     = 4096
 )
 
-// networks holds the client networks with the most late requests, in limited
-// memory (the Space-Saving algorithm of Metwally et al.).
-type networks struct {
+// topNetworks tracks the client networks with the most late requests in bounded memory,
+// using the Space-Saving algorithm of Metwally et al.
+type topNetworks struct {
 	seed   maphash.Seed
 	shards []networkShard
 }
@@ -137,21 +138,21 @@ type networkShard struct {
 	m  map[netip.Prefix]*Network
 }
 
-func newNetworks() networks {
-	n := networks{seed: maphash.MakeSeed(), shards: make([]networkShard, networkShards)}
+func newTopNetworks() topNetworks {
+	n := topNetworks{seed: maphash.MakeSeed(), shards: make([]networkShard, networkShards)}
 	for i := range n.shards {
 		n.shards[i].m = map[netip.Prefix]*Network{}
 	}
 	return n
 }
 
-func (n *networks) add(p netip.Prefix, at time.Time) {
+func (n *topNetworks) add(p netip.Prefix, at time.Time) {
 	s := &n.shards[maphash.Comparable(n.seed, p)%networkShards]
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	seen := s.m[p]
 	if seen == nil {
-		seen = s.enter(p)
+		seen = s.insert(p)
 	}
 	seen.Requests++
 	if at.After(seen.Last) {
@@ -159,10 +160,9 @@ func (n *networks) add(p netip.Prefix, at time.Time) {
 	}
 }
 
-// enter adds a network. If there is no room, it replaces the one with the
-// fewest requests and takes over its count as the possible error. Callers hold
-// mu.
-func (s *networkShard) enter(p netip.Prefix) *Network {
+// insert adds a network. If the shard is full, it replaces the network with the fewest
+// requests and inherits that count as its possible error. The caller holds mu.
+func (s *networkShard) insert(p netip.Prefix) *Network {
 	seen := &Network{Prefix: p}
 	if len(s.m) >= networksInShard {
 		var rarest *Network
@@ -178,8 +178,8 @@ func (s *networkShard) enter(p netip.Prefix) *Network {
 	return seen
 }
 
-// snapshot returns the networks, the most frequent first.
-func (n *networks) snapshot() []Network {
+// snapshot returns the networks, sorted by requests in descending order.
+func (n *topNetworks) snapshot() []Network {
 	var out []Network
 	for i := range n.shards {
 		s := &n.shards[i]

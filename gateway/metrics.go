@@ -6,8 +6,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// collector exports the account as metrics. The label values are limited:
-// outcomes, reasons, and locations of the service.
+// collector exports the gateway's stats as metrics. To bound cardinality, label values
+// are limited to outcomes, reasons, status classes, and the service's locations and
+// APIs.
 type collector struct {
 	g        *Gateway
 	requests *prometheus.Desc
@@ -17,14 +18,14 @@ type collector struct {
 	refused  *prometheus.Desc
 	relayed  *prometheus.Desc
 	late     *prometheus.Desc
-	numbers  []number
+	scalars  []scalarMetric
 
 	// By location and API.
 	apiRequests, apiSeconds, received, sent *prometheus.Desc
 }
 
-// number is a metric without labels.
-type number struct {
+// scalarMetric is a metric without labels.
+type scalarMetric struct {
 	desc *prometheus.Desc
 	kind prometheus.ValueType
 	read func(Counts) float64
@@ -34,32 +35,32 @@ func newCollector(g *Gateway) *collector {
 	api := []string{"location", "api"}
 	return &collector{
 		g:        g,
-		requests: prometheus.NewDesc("meridian_gateway_requests_total", "Requests, by outcome.", []string{"outcome"}, nil),
-		errors:   prometheus.NewDesc("meridian_gateway_request_errors_total", "Requests answered with 500 or above, or broken off by us.", []string{"outcome"}, nil),
-		aborted:  prometheus.NewDesc("meridian_gateway_request_aborts_total", "Requests whose client went away before the end.", []string{"outcome"}, nil),
-		seconds:  prometheus.NewDesc("meridian_gateway_request_duration_seconds", "Time to the end of the answer, without tunnels.", []string{"outcome"}, nil),
-		refused:  prometheus.NewDesc("meridian_gateway_refused_requests_total", "Requests refused, by reason.", []string{"reason"}, nil),
-		relayed:  prometheus.NewDesc("meridian_gateway_relayed_requests_total", "Requests that a node of another location took.", []string{"location"}, nil),
-		late:     prometheus.NewDesc("meridian_gateway_late_request_age_seconds", "Age of late requests since the location went off, of the newest time off.", nil, nil),
+		requests: prometheus.NewDesc("meridian_gateway_requests_total", "Number of requests, by outcome.", []string{"outcome"}, nil),
+		errors:   prometheus.NewDesc("meridian_gateway_request_errors_total", "Number of requests whose response had status 500 or above, or was interrupted by the gateway.", []string{"outcome"}, nil),
+		aborted:  prometheus.NewDesc("meridian_gateway_request_aborts_total", "Number of requests whose client disconnected before the end of the response.", []string{"outcome"}, nil),
+		seconds:  prometheus.NewDesc("meridian_gateway_request_duration_seconds", "Time from the start of a request to the end of its response, excluding tunnels.", []string{"outcome"}, nil),
+		refused:  prometheus.NewDesc("meridian_gateway_refused_requests_total", "Number of refused requests, by reason.", []string{"reason"}, nil),
+		relayed:  prometheus.NewDesc("meridian_gateway_relayed_requests_total", "Number of requests relayed to another location, by the location that accepted them.", []string{"location"}, nil),
+		late:     prometheus.NewDesc("meridian_gateway_late_request_age_seconds", "Time from when the location was last disabled to the arrival of each late request.", nil, nil),
 
-		apiRequests: prometheus.NewDesc("meridian_gateway_api_requests_total", "Requests by the location that served them, API and class of status.", append(api[:2:2], "class"), nil),
-		apiSeconds:  prometheus.NewDesc("meridian_gateway_api_request_duration_seconds", "Time to the end of the answer, without tunnels.", api, nil),
-		received:    prometheus.NewDesc("meridian_gateway_received_bytes_total", "Bytes of request bodies and tunnels.", api, nil),
-		sent:        prometheus.NewDesc("meridian_gateway_sent_bytes_total", "Bytes of answer bodies and tunnels.", api, nil),
+		apiRequests: prometheus.NewDesc("meridian_gateway_api_requests_total", "Number of requests, by the location that served them, API and status class.", append(api[:2:2], "class"), nil),
+		apiSeconds:  prometheus.NewDesc("meridian_gateway_api_request_duration_seconds", "Time from the start of a request to the end of its response, by location and API, excluding tunnels.", api, nil),
+		received:    prometheus.NewDesc("meridian_gateway_received_bytes_total", "Bytes received from clients in request bodies and tunnels.", api, nil),
+		sent:        prometheus.NewDesc("meridian_gateway_sent_bytes_total", "Bytes sent to clients in response bodies and tunnels.", api, nil),
 
-		numbers: []number{
-			{prometheus.NewDesc("meridian_gateway_late_requests_total", "Requests that came while the location or node was off.", nil, nil), prometheus.CounterValue, func(c Counts) float64 { return float64(c.LateTotal) }},
-			{prometheus.NewDesc("meridian_gateway_connections", "Connections open now.", nil, nil), prometheus.GaugeValue, func(c Counts) float64 { return float64(c.Connections) }},
-			{prometheus.NewDesc("meridian_gateway_rejected_connections_total", "Connections above the limit.", nil, nil), prometheus.CounterValue, func(c Counts) float64 { return float64(c.Rejected) }},
-			{prometheus.NewDesc("meridian_gateway_tunnels", "WebSockets and other upgrades open now.", nil, nil), prometheus.GaugeValue, func(c Counts) float64 { return float64(c.Tunnels) }},
-			{prometheus.NewDesc("meridian_gateway_tunnels_opened_total", "WebSockets and other upgrades opened.", nil, nil), prometheus.CounterValue, func(c Counts) float64 { return float64(c.TunnelsEver) }},
-			{prometheus.NewDesc("meridian_gateway_relays", "Relayed requests under way, tunnels included.", nil, nil), prometheus.GaugeValue, func(c Counts) float64 { return float64(c.Relays) }},
-			{prometheus.NewDesc("meridian_gateway_connection_closes_total", "Connections closed by the gateway to move clients away.", nil, nil), prometheus.CounterValue, func(c Counts) float64 { return float64(c.Closes) }},
-			{prometheus.NewDesc("meridian_gateway_in_flight_requests", "Requests being handled now, tunnels included.", nil, nil), prometheus.GaugeValue, func(c Counts) float64 { return float64(c.InFlight) }},
-			{prometheus.NewDesc("meridian_gateway_chatter_closed_connections_total", "Connections closed for sending data without requests.", nil, nil), prometheus.CounterValue, func(c Counts) float64 { return float64(c.ChatterClosed) }},
-			{prometheus.NewDesc("meridian_gateway_reset_closed_connections_total", "HTTP/2 connections closed for resetting most of their requests.", nil, nil), prometheus.CounterValue, func(c Counts) float64 { return float64(c.ResetsClosed) }},
-			{prometheus.NewDesc("meridian_gateway_access_log_dropped_total", "Lines of the access log that its writer did not take in time.", nil, nil), prometheus.CounterValue, func(c Counts) float64 { return float64(c.LogDropped) }},
-			{prometheus.NewDesc("meridian_gateway_panics_total", "Requests that ended in a recovered panic.", nil, nil), prometheus.CounterValue, func(c Counts) float64 { return float64(c.Panics) }},
+		scalars: []scalarMetric{
+			{prometheus.NewDesc("meridian_gateway_late_requests_total", "Number of requests that arrived while the location or node was disabled.", nil, nil), prometheus.CounterValue, func(c Counts) float64 { return float64(c.LateTotal) }},
+			{prometheus.NewDesc("meridian_gateway_connections", "Number of open connections.", nil, nil), prometheus.GaugeValue, func(c Counts) float64 { return float64(c.Connections) }},
+			{prometheus.NewDesc("meridian_gateway_rejected_connections_total", "Number of connections rejected because the connection limit was reached.", nil, nil), prometheus.CounterValue, func(c Counts) float64 { return float64(c.Rejected) }},
+			{prometheus.NewDesc("meridian_gateway_tunnels", "Number of open WebSockets and other upgraded connections.", nil, nil), prometheus.GaugeValue, func(c Counts) float64 { return float64(c.Tunnels) }},
+			{prometheus.NewDesc("meridian_gateway_tunnels_opened_total", "Number of WebSockets and other upgraded connections that have been opened.", nil, nil), prometheus.CounterValue, func(c Counts) float64 { return float64(c.TunnelsEver) }},
+			{prometheus.NewDesc("meridian_gateway_relays", "Number of in-flight requests that are being relayed to another node, including tunnels.", nil, nil), prometheus.GaugeValue, func(c Counts) float64 { return float64(c.Relays) }},
+			{prometheus.NewDesc("meridian_gateway_connection_closes_total", "Number of connections that the gateway closed to move clients elsewhere.", nil, nil), prometheus.CounterValue, func(c Counts) float64 { return float64(c.Closes) }},
+			{prometheus.NewDesc("meridian_gateway_in_flight_requests", "Number of in-flight requests, including tunnels.", nil, nil), prometheus.GaugeValue, func(c Counts) float64 { return float64(c.InFlight) }},
+			{prometheus.NewDesc("meridian_gateway_chatter_closed_connections_total", "Number of connections closed for sending too many control frames.", nil, nil), prometheus.CounterValue, func(c Counts) float64 { return float64(c.ChatterClosed) }},
+			{prometheus.NewDesc("meridian_gateway_reset_closed_connections_total", "Number of HTTP/2 connections closed for resetting most of their requests.", nil, nil), prometheus.CounterValue, func(c Counts) float64 { return float64(c.ResetsClosed) }},
+			{prometheus.NewDesc("meridian_gateway_access_log_dropped_total", "Number of access log lines dropped because the output could not keep up.", nil, nil), prometheus.CounterValue, func(c Counts) float64 { return float64(c.LogDropped) }},
+			{prometheus.NewDesc("meridian_gateway_panics_total", "Number of requests that ended in a recovered panic.", nil, nil), prometheus.CounterValue, func(c Counts) float64 { return float64(c.Panics) }},
 		},
 	}
 }
@@ -69,7 +70,7 @@ func (c *collector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{c.requests, c.errors, c.aborted, c.seconds, c.refused, c.relayed, c.late, c.apiRequests, c.apiSeconds, c.received, c.sent} {
 		out <- d
 	}
-	for _, n := range c.numbers {
+	for _, n := range c.scalars {
 		out <- n.desc
 	}
 }
@@ -84,7 +85,7 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 		counter(c.requests, o.Requests, string(name))
 		counter(c.errors, o.Errors, string(name))
 		counter(c.aborted, o.Aborted, string(name))
-		out <- constHistogram(c.seconds, o.Latency, c.g.account.outcomes[name].latency.micros.Load(), string(name))
+		out <- constHistogram(c.seconds, o.Latency, c.g.stats.outcomes[name].latency.micros.Load(), string(name))
 	}
 	for reason, n := range now.Refused {
 		counter(c.refused, n, string(reason))
@@ -92,10 +93,10 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	for location, n := range now.RelayedTo {
 		counter(c.relayed, n, string(location))
 	}
-	if p := c.g.account.late.now.Load(); p != nil {
+	if p := c.g.stats.late.current.Load(); p != nil {
 		out <- constHistogram(c.late, now.Late.Ages, p.ages.micros.Load())
 	}
-	if apis := c.g.account.series.now.Load(); apis != nil {
+	if apis := c.g.stats.apis.current.Load(); apis != nil {
 		for k, a := range *apis {
 			for i := range a.classes {
 				if n := a.classes[i].Load(); n > 0 {
@@ -107,13 +108,14 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 			out <- constHistogram(c.apiSeconds, a.latency.snapshot(), a.latency.micros.Load(), k.location, k.api)
 		}
 	}
-	for _, n := range c.numbers {
+	for _, n := range c.scalars {
 		out <- prometheus.MustNewConstMetric(n.desc, n.kind, n.read(now))
 	}
 }
 
-// constHistogram exports a histogram with a bound at every second power of two
-// from 256 µs to 19 hours. These are also bounds of our buckets.
+// constHistogram converts h to a Prometheus histogram with a bound at every second
+// power of two from 256 µs to 19 hours. These coincide with bucket bounds of h, so the
+// conversion is exact.
 func constHistogram(d *prometheus.Desc, h Histogram, micros uint64, labels ...string) prometheus.Metric {
 	bounds := map[float64]uint64{}
 	seen, next := uint64(0), 0

@@ -17,79 +17,82 @@ import (
 	"meridian/gateway/sampling"
 )
 
-// Options is what a Gateway needs.
+// Options configures a Gateway.
 type Options struct {
 	Listen       []Listener
-	Certificates []Certificate // for TLS listeners; the first one is the default for names without a certificate
-	Relays       net.Listener  // accepts authenticated peers; nil: this node accepts no relayed requests. Shutdown closes it
+	Certificates []Certificate // for TLS listeners; the first is the default for names that have no certificate
+	Relays       net.Listener  // accepts connections from authenticated peers and is closed by Shutdown; if nil, the node accepts no relayed requests
 
-	// Issued returns the certificate of the service for a name that no file is for, as
-	// tls.Config.GetCertificate; nil: the service has none. It is called in every such
-	// handshake.
+	// Issued returns the certificate that was issued for the service, like
+	// tls.Config.GetCertificate. It is called in every handshake for a name that no
+	// certificate file matches. It may be nil.
 	Issued func(*tls.ClientHelloInfo) (*tls.Certificate, error)
 
-	Local  http.RoundTripper // serves requests on this node. ArrivalOf returns what the gateway has recorded about the request
+	Local  http.RoundTripper // serves requests on this node, and can call ArrivalOf for details about them
 	Router Router
-	Peers  Peers // nil: requests cannot be relayed
+	Peers  Peers // if nil, requests cannot be relayed
 
-	Node     string                // name of this node, sent to the peer
-	Location string                // id of this node's location, sent to the peer
-	PeerOf   func(net.Conn) string // returns the node at the other end of a connection of Relays; nil: the name that the peer sends is used
+	Node     string                // name of this node, sent with relayed requests
+	Location string                // ID of this node's location, sent with relayed requests
+	PeerOf   func(net.Conn) string // returns the authenticated name of the peer on a connection from Relays; if nil, the name that the peer sends is used
 
-	// Streams returns what serves a connection of another protocol that a peer relays;
-	// nil: there is no such listener here. A nil Streams: there are no listeners.
+	// Streams returns the function that serves a layer 4 connection relayed by a peer, or
+	// nil if this node does not have the stream's listener. Streams may be nil if the node
+	// has no layer 4 listeners.
 	Streams func(s Stream) (serve func(net.Conn))
 
-	Deep   func() bool                // reports whether enough members of the pools with HealthOfLocation take requests; nil: there are no such pools
-	Claims func(r *http.Request) bool // reports whether an API handles a request to StatusPathShort; nil: none does
+	Deep   func() bool                // reports whether the pools with HealthOfLocation have enough healthy members; nil if there are no such pools
+	Claims func(r *http.Request) bool // reports whether an API handles a request for StatusPathShort; if nil, none does
 
-	Trusted   []netip.Prefix // front ends whose Forwarded and X-Forwarded-* fields are trusted; those of all others are replaced
-	AccessLog io.Writer      // receives lines of JSON, one per Write; nil: no access log. If it blocks, lines are dropped and no request waits
+	Trusted   []netip.Prefix // proxies whose Forwarded and X-Forwarded-* headers are trusted; those from other peers are replaced
+	AccessLog io.Writer      // receives lines of JSON; if it blocks, lines are dropped rather than delaying requests; nil disables the access log
 
 	Redirect Redirect // from HTTP to HTTPS
 
 	Samples sampling.Sink // receives the round-trip times of clients; if nil, nothing is measured
-	Beacon  Beacon        // if nil, the paths of the beacon are served like any other
+	Beacon  Beacon        // if nil, the beacon's paths are served like any other
 
-	// Bind opens a listener, by calling bind or in its place; nil: bind is called.
-	// With RetryCertificates, New succeeds even if certificates cannot be read: TLS
-	// handshakes fail until they can.
+	// Bind, if set, wraps the opening of each listener. It may call bind or return a
+	// listener from elsewhere.
+	//
+	// RetryCertificates lets New succeed even if certificate files cannot be read. TLS
+	// handshakes then fail until the files become readable.
 	Bind              func(address string, bind func() (net.Listener, error)) (net.Listener, error)
 	RetryCertificates bool
 
 	Limits     Limits
-	Logger     *slog.Logger          // nil: no log
-	Registerer prometheus.Registerer // nil: none
+	Logger     *slog.Logger          // nil disables logging
+	Registerer prometheus.Registerer // nil disables metrics
 }
 
 // Listener is an address on which clients connect.
 type Listener struct {
-	Address string // host:port; port 0: any free port
-	TLS     bool   // with the Certificates; otherwise HTTP/1.1 and h2c with prior knowledge
+	Address string // host:port, where port 0 picks a free port
+	TLS     bool   // serve HTTPS; otherwise HTTP/1.1 and h2c with prior knowledge
 }
 
-// Certificate is a pair of PEM files. A change on disk is detected within
+// Certificate names a pair of PEM files. Changes to the files are picked up within
 // Limits.Reload.
 type Certificate struct {
-	CertFile string // chain, leaf first
+	CertFile string // certificate chain, leaf first
 	KeyFile  string
 }
 
-// Limits are limits for clients. A zero field means the default.
+// Limits holds the limits and timeouts for clients. A zero value selects the default.
 type Limits struct {
-	Connections int           // open at a time; 16384. Above 9/10 of it, connections are closed after each response
-	HeaderBytes int           // of a request; 64 KiB
-	Streams     int           // per HTTP/2 connection; 250
-	Header      time.Duration // to send a request's header, and to shake hands; 10 s
-	Idle        time.Duration // of an idle connection; 2 min
-	Stall       time.Duration // without any progress in a body, a response or a tunnel's write; 1 min
-	BodyGrace   time.Duration // before a body with a declared length must keep up BodyRate; 20 s
-	BodyRate    int           // bytes per second; 500
-	Relays      int           // in progress at a time, tunnels included; 4096
-	Linger      time.Duration // for which Leave relays after the TTL; 5 s
-	Farewell    time.Duration // without a connection that had to be closed, after which Shutdown closes idle connections; 500 ms
-	Reload      time.Duration // between checks of the certificate files; 2 s
-	LogRate     int           // lines of the access log per second, above which it is sampled; 100
+	Connections int           // open connections per listener, with keep-alive disabled above 90 %; default 16384
+	HeaderBytes int           // size of the request headers; default 64 KiB
+	Streams     int           // concurrent streams per HTTP/2 connection; default 250
+	Header      time.Duration // timeout for the TLS handshake and for the request headers; default 10 s
+	Idle        time.Duration // how long an idle connection stays open; default 2 min
+	Stall       time.Duration // how long a request body, response or tunnel write may make no progress; default 1 min
+	BodyGrace   time.Duration // time before BodyRate is enforced; default 20 s
+	BodyRate    int           // minimum bytes per second for a body with a declared length; default 500
+	Relays      int           // concurrent relayed requests, including tunnels; default 4096
+	Linger      time.Duration // how long Leave keeps relaying after the TTL has passed; default 5 s
+	Farewell    time.Duration // how long Shutdown waits for another request on any keep-alive connection; default 500 ms
+	Reload      time.Duration // interval between checks of the certificate files; default 2 s
+	LogRate     int           // access log lines per second above which the log is sampled; default 100
 }
 
 func (o Options) validate() error {
@@ -97,11 +100,11 @@ func (o Options) validate() error {
 		return errors.New("gateway: Local and Router are required")
 	}
 	if len(o.Listen) == 0 && o.Relays == nil {
-		return errors.New("gateway: neither a listen address nor a relay listener given")
+		return errors.New("gateway: at least one listen address or a relay listener is required")
 	}
 	for _, l := range o.Listen {
 		if l.TLS && len(o.Certificates) == 0 && o.Issued == nil {
-			return fmt.Errorf("gateway: listener %q has TLS and there is no certificate", l.Address)
+			return fmt.Errorf("gateway: listener %q uses TLS, but no certificate is configured", l.Address)
 		}
 	}
 	return o.Limits.validate()
@@ -112,7 +115,7 @@ func (o Options) withDefaults() Options {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	if o.Peers == nil {
-		o.Peers = nobody{}
+		o.Peers = noPeers{}
 	}
 	if o.Bind == nil {
 		o.Bind = func(_ string, bind func() (net.Listener, error)) (net.Listener, error) { return bind() }
@@ -127,24 +130,24 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// nobody is the default Peers: it has none.
-type nobody struct{}
+// noPeers is the default for Options.Peers. It knows no nodes.
+type noPeers struct{}
 
 // RelayTransport implements Peers.
-func (nobody) RelayTransport(string) http.RoundTripper { return nil }
+func (noPeers) RelayTransport(string) http.RoundTripper { return nil }
 
 func (l Limits) validate() error {
 	all := reflect.ValueOf(l)
 	for i := range all.NumField() {
 		if n := all.Field(i).Int(); n < 0 {
-			return fmt.Errorf("gateway: limit %s is %d, at least 0 (0: the default) is allowed", all.Type().Field(i).Name, n)
+			return fmt.Errorf("gateway: limit %s is %d, but must be positive, or 0 for the default", all.Type().Field(i).Name, n)
 		}
 	}
 	return nil
 }
 
 func (l Limits) withDefaults() Limits {
-	all, usual := reflect.ValueOf(&l).Elem(), reflect.ValueOf(Limits{
+	all, defaults := reflect.ValueOf(&l).Elem(), reflect.ValueOf(Limits{
 		Connections: 16384,
 		HeaderBytes: 64 << 10,
 		Streams:     250,
@@ -161,7 +164,7 @@ func (l Limits) withDefaults() Limits {
 	})
 	for i := range all.NumField() {
 		if all.Field(i).IsZero() {
-			all.Field(i).Set(usual.Field(i))
+			all.Field(i).Set(defaults.Field(i))
 		}
 	}
 	return l

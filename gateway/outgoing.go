@@ -5,60 +5,62 @@ import (
 	"strings"
 )
 
-// Fields set on each request; the exchange reuses the memory of their values.
+// Indexes into exchange.headerValues, one for each header that the gateway sets on
+// outgoing requests.
 const (
-	fieldFor = iota
-	fieldProto
-	fieldHost
-	fieldForwarded
-	fieldID
-	fieldTrace
-	fieldAgent
-	fieldRelay
-	fieldUpgrade
-	fieldConnection
-	reusedFields
+	slotForwardedFor = iota
+	slotForwardedProto
+	slotForwardedHost
+	slotForwarded
+	slotRequestID
+	slotTraceParent
+	slotUserAgent
+	slotRelay
+	slotUpgrade
+	slotConnection
+	numHeaderSlots
 )
 
-// setField sets a field to one value, in memory of the exchange. name is in
-// canonical form.
-func (x *exchange) setField(h http.Header, at int, name, value string) {
-	x.fieldValues[at] = value
-	h[name] = x.fieldValues[at : at+1 : at+1]
+// setHeader sets a header to a single value without allocating, by storing the value in
+// the given slot of the exchange. name must be in canonical form.
+func (x *exchange) setHeader(h http.Header, slot int, name, value string) {
+	x.headerValues[slot] = value
+	h[name] = x.headerValues[slot : slot+1 : slot+1]
 }
 
-// prepare turns the incoming request into the outgoing one, in place.
-func (x *exchange) prepare(scheme, host string) {
+// prepareOutgoing sets the URL and rewrites the headers of the outgoing request, in
+// place.
+func (x *exchange) prepareOutgoing(scheme, host string) {
 	h := x.r.Header
-	upgrade := x.upgrade()
-	stripHops(h)
+	upgrade := x.upgradeProtocol()
+	stripHopByHop(h)
 	if upgrade != "" {
-		x.setField(h, fieldConnection, "Connection", "Upgrade")
-		x.setField(h, fieldUpgrade, "Upgrade", upgrade)
+		x.setHeader(h, slotConnection, "Connection", "Upgrade")
+		x.setHeader(h, slotUpgrade, "Upgrade", upgrade)
 	}
 	if _, present := h["User-Agent"]; !present {
-		x.setField(h, fieldAgent, "User-Agent", "") // keeps transports from adding their own
+		x.setHeader(h, slotUserAgent, "User-Agent", "") // stops transports from adding their default
 	}
 	x.r.URL.Scheme, x.r.URL.Host = scheme, host
-	x.setOrigin(h)
-	h["Via"] = x.g.via.after(h["Via"], protocolOf(x.in.ProtoMajor, x.in.ProtoMinor))
-	x.setField(h, fieldID, headerRequestID, x.arrival.ID)
-	if x.trace != "" {
-		x.setField(h, fieldTrace, headerTraceParent, x.trace)
+	x.setForwardedHeaders(h)
+	h["Via"] = x.g.via.appendTo(h["Via"], protocolOf(x.in.ProtoMajor, x.in.ProtoMinor))
+	x.setHeader(h, slotRequestID, headerRequestID, x.arrival.ID)
+	if x.traceParent != "" {
+		x.setHeader(h, slotTraceParent, headerTraceParent, x.traceParent)
 	}
 }
 
-// upgrade returns the protocol that a request asks to upgrade to; "" if there
-// is none or it is not allowed (RFC 9110 §7.8). An offer of several protocols
-// is removed, and a request with a body cannot upgrade.
-func (x *exchange) upgrade() string {
+// upgradeProtocol returns the protocol that the request asks to upgrade to (RFC 9110
+// §7.8), or "" if there is none or the upgrade is not allowed. A request cannot
+// upgrade if it offers several protocols or has a body.
+func (x *exchange) upgradeProtocol() string {
 	h := x.r.Header
-	asked := h["Upgrade"]
-	if len(asked) != 1 || !passes(asked[0]) || !namesToken(h["Connection"], "upgrade") || x.r.ContentLength != 0 || x.r.ProtoMajor != 1 {
+	offered := h["Upgrade"]
+	if len(offered) != 1 || !upgradeAllowed(offered[0]) || !containsToken(h["Connection"], "upgrade") || x.r.ContentLength != 0 || x.r.ProtoMajor != 1 {
 		return ""
 	}
-	if !strings.EqualFold(asked[0], protocolWebSocket) {
-		return asked[0]
+	if !strings.EqualFold(offered[0], protocolWebSocket) {
+		return offered[0]
 	}
 	if x.r.Method != http.MethodGet { // RFC 6455 §4.1
 		return ""
@@ -68,9 +70,9 @@ func (x *exchange) upgrade() string {
 
 const protocolWebSocket = "websocket"
 
-// passes reports whether a tunnel of this protocol is allowed. A protocol that
-// carries or hides HTTP would bypass everything that inspects requests.
-func passes(protocol string) bool {
+// upgradeAllowed reports whether a tunnel may use the protocol. Protocols that carry
+// HTTP are not allowed, because their requests would bypass all policies.
+func upgradeAllowed(protocol string) bool {
 	name, _, _ := strings.Cut(strings.ToLower(protocol), "/")
 	switch name {
 	case "", "h2c", "h2", "h3", "http", "https", "tls":

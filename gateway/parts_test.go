@@ -30,9 +30,9 @@ func TestHistogram(t *testing.T) {
 	}
 	rapid.Check(t, func(t *rapid.T) {
 		all := rapid.SliceOfN(rapid.Int64Range(0, int64(70*time.Hour)), 1, 200).Draw(t, "durations")
-		var a, b histogram
+		var a, b atomicHistogram
 		for i, d := range all {
-			[]*histogram{&a, &b}[i%2].observe(time.Duration(d))
+			[]*atomicHistogram{&a, &b}[i%2].observe(time.Duration(d))
 		}
 		sum := a.snapshot().Plus(b.snapshot())
 		if got := sum.Count(); got != uint64(len(all)) {
@@ -52,15 +52,15 @@ func TestHistogram(t *testing.T) {
 // TestNetworksAreBounded: however many come, the frequent ones are kept, and
 // counted at least as often as they came and at most by Over too often.
 func TestNetworksAreBounded(t *testing.T) {
-	n := newNetworks()
+	n := newTopNetworks()
 	now := time.Now()
 	true4 := netip.MustParsePrefix("192.0.2.0/24")
 	often := 0
 	for i := range 100_000 {
-		n.add(network(netip.AddrFrom16([16]byte{0x20, 1, 0xd, 0xb8, byte(i >> 16), byte(i >> 8), byte(i)})), now)
+		n.add(clientNetwork(netip.AddrFrom16([16]byte{0x20, 1, 0xd, 0xb8, byte(i >> 16), byte(i >> 8), byte(i)})), now)
 		if i%20 == 0 {
 			often++
-			n.add(network(netip.AddrFrom4([4]byte{192, 0, 2, byte(i)})), now.Add(time.Duration(i)))
+			n.add(clientNetwork(netip.AddrFrom4([4]byte{192, 0, 2, byte(i)})), now.Add(time.Duration(i)))
 		}
 	}
 	all := n.snapshot()
@@ -79,12 +79,12 @@ func TestNetworksAreBounded(t *testing.T) {
 // TestLateness: a newer time off starts anew, a straggler of the old one
 // changes nothing about when the new one began.
 func TestLateness(t *testing.T) {
-	var l lateness
+	var l lateTracker
 	start := time.Now()
 	client := netip.MustParseAddr("192.0.2.1")
 	l.begin(start)
 	for i := range 100 {
-		l.arrived(start, client, start.Add(time.Duration(i)*time.Second)).ended(OutcomeRelayed)
+		l.arrived(start, client, start.Add(time.Duration(i)*time.Second)).countOutcome(OutcomeRelayed)
 	}
 	s := l.snapshot()
 	if s.Requests != 100 || s.Relayed != 100 || !s.Last.Equal(start.Add(99*time.Second)) {
@@ -99,7 +99,7 @@ func TestLateness(t *testing.T) {
 		}
 	}
 	again := start.Add(time.Hour)
-	l.arrived(again, client, again.Add(time.Second)).ended(OutcomeRefused)
+	l.arrived(again, client, again.Add(time.Second)).countOutcome(OutcomeRefused)
 	l.arrived(start, client, again.Add(2*time.Second))
 	l.arrived(time.Time{}, client, again.Add(3*time.Second))
 	s = l.snapshot()
@@ -110,14 +110,14 @@ func TestLateness(t *testing.T) {
 
 // TestCountsTogether: nothing is lost when many count at once.
 func TestCountsTogether(t *testing.T) {
-	g := &Gateway{account: newAccount()}
+	g := &Gateway{stats: newStats()}
 	var wg sync.WaitGroup
 	since := time.Now()
 	for i := range 8 {
 		wg.Go(func() {
 			for n := range 1000 {
-				g.account.relayedTo("b")
-				g.account.late.arrived(since, netip.AddrFrom4([4]byte{192, 0, byte(i), byte(n)}), since.Add(time.Second))
+				g.stats.relayedTo("b")
+				g.stats.late.arrived(since, netip.AddrFrom4([4]byte{192, 0, byte(i), byte(n)}), since.Add(time.Second))
 			}
 		})
 	}
@@ -261,20 +261,20 @@ func TestHostOf(t *testing.T) {
 // FuzzRelayField: nothing a peer sends ends the process, and what can be read
 // is written the same way again.
 func FuzzRelayField(f *testing.F) {
-	f.Add(relayField(Arrival{ID: "a", Client: netip.MustParseAddrPort("192.0.2.1:1"), Scheme: "http", Via: "a;b&c=d\"\n\x00é"}))
+	f.Add(encodeRelayHeader(Arrival{ID: "a", Client: netip.MustParseAddrPort("192.0.2.1:1"), Scheme: "http", Via: "a;b&c=d\"\n\x00é"}))
 	f.Add("hops=1&client=[fe80::1%25eth0]:1&id=a&scheme=http&ttl=1")
 	f.Add("hops=1&hops=1;id=%zz&ttl=-1")
 	f.Fuzz(func(t *testing.T, field string) {
-		a, err := parseRelayField([]string{field})
+		a, err := parseRelayHeader([]string{field})
 		if err != nil {
 			return
 		}
-		again, err := parseRelayField([]string{relayField(a)})
+		again, err := parseRelayHeader([]string{encodeRelayHeader(a)})
 		if err != nil {
-			if len(relayField(a)) > maxRelayField {
+			if len(encodeRelayHeader(a)) > maxRelayHeader {
 				return
 			}
-			t.Fatalf("%+v is written as %q, which cannot be read: %v", a, relayField(a), err)
+			t.Fatalf("%+v is written as %q, which cannot be read: %v", a, encodeRelayHeader(a), err)
 		}
 		if again != a {
 			t.Fatalf("got %+v, want %+v", again, a)
@@ -292,21 +292,21 @@ func FuzzClientFields(f *testing.F) {
 	f.Fuzz(func(t *testing.T, host, forwardedFor, id, forwarded string) {
 		for _, h := range []http.Header{{"X-Forwarded-For": {forwardedFor}}, {"Forwarded": {forwarded}}} {
 			c := &conn{client: netip.MustParseAddrPort("10.1.2.3:1"), trusted: true}
-			x := &exchange{g: &Gateway{o: Options{Trusted: trusted}}, conn: c, r: &http.Request{Header: h, Host: host}, arrival: Arrival{Client: c.client, Scheme: "http"}}
+			x := &exchange{g: &Gateway{opts: Options{Trusted: trusted}}, conn: c, r: &http.Request{Header: h, Host: host}, arrival: Arrival{Client: c.client, Scheme: "http"}}
 			x.identify()
-			if o := x.origin; len(o.hops) > 0 && (!within(trusted, o.hops[len(o.hops)-1]) || len(o.hops) > maxForwardedHops) {
+			if o := x.proxies; len(o.hops) > 0 && (!containsAddr(trusted, o.hops[len(o.hops)-1]) || len(o.hops) > maxForwardedHops) {
 				t.Errorf("got client %s by %v", o.client, o.hops)
 			}
-			for _, hop := range x.origin.hops {
-				if !within(trusted, hop) {
-					t.Errorf("client %s is behind %s, which is not trusted", x.origin.client, hop)
+			for _, hop := range x.proxies.hops {
+				if !containsAddr(trusted, hop) {
+					t.Errorf("client %s is behind %s, which is not trusted", x.proxies.client, hop)
 				}
 			}
 			if len(h["X-Forwarded-For"])+len(h["Forwarded"]) > 0 {
 				t.Errorf("claims are left: %v", h)
 			}
 		}
-		if harmlessID(id) && (len(id) > maxID || strings.IndexFunc(id, notInID) >= 0) {
+		if validRequestID(id) && (len(id) > maxID || strings.IndexFunc(id, invalidIDRune) >= 0) {
 			t.Errorf("got id %q", id)
 		}
 		inner := quoted(host)

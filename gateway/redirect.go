@@ -23,7 +23,7 @@ const httpsPort = 443
 // Redirects reports whether the gateway redirects a request to HTTPS. scheme is the
 // one that the client used.
 func (g *Gateway) Redirects(r *http.Request, scheme string) bool {
-	return g.o.Redirect.Enabled && scheme == "http" && record.RefusesMethod(r.Method) == "" && !isACMEChallenge(r.URL.Path)
+	return g.opts.Redirect.Enabled && scheme == "http" && record.RefusesMethod(r.Method) == "" && !isACMEChallenge(r.URL.Path)
 }
 
 // isACMEChallenge reports whether a path is that of an HTTP-01 challenge (RFC 8555
@@ -31,7 +31,7 @@ func (g *Gateway) Redirects(r *http.Request, scheme string) bool {
 // is checked so that dot segments cannot lead to other paths.
 func isACMEChallenge(path string) bool {
 	token, found := strings.CutPrefix(path, "/.well-known/acme-challenge/")
-	return found && token != "" && !strings.ContainsFunc(token, func(c rune) bool { return c == '.' || c > 'z' || !inName(byte(c)) })
+	return found && token != "" && !strings.ContainsFunc(token, func(c rune) bool { return c == '.' || c > 'z' || !isHostChar(byte(c)) })
 }
 
 // redirect sends a plain HTTP request to the same URL with HTTPS. Status 308 makes
@@ -42,8 +42,8 @@ func (x *exchange) redirect() bool {
 		return false
 	}
 	from := url.URL{Host: x.r.Host}
-	if x.origin != nil {
-		from.Host = x.origin.host
+	if x.proxies != nil {
+		from.Host = x.proxies.host
 	}
 	if from.Hostname() == "" {
 		return x.refuse(ReasonBadRequest)
@@ -52,7 +52,7 @@ func (x *exchange) redirect() bool {
 	host := strings.TrimSuffix(net.JoinHostPort(from.Hostname(), port), ":443")
 	x.outcome = OutcomeRedirect
 	x.w.Header().Set("Location", "https://"+host+x.r.URL.RequestURI())
-	x.w.plain(http.StatusPermanentRedirect, "308 Permanent Redirect: use HTTPS\n")
+	x.w.sendText(http.StatusPermanentRedirect, "308 Permanent Redirect: use HTTPS\n")
 	return true
 }
 
@@ -60,13 +60,13 @@ func (x *exchange) redirect() bool {
 // its URL is not the one that it arrived at, there is a port mapping in between. The
 // port of our TLS listener means nothing to such a client, or to one behind a proxy.
 func (x *exchange) redirectPort(requested string) int {
-	if port := x.g.o.Redirect.Port; port != 0 {
+	if port := x.g.opts.Redirect.Port; port != 0 {
 		return port
 	}
 	if x.conn.trusted || requested != strconv.Itoa(portOf(x.conn.listener.Addr())) {
 		return httpsPort
 	}
-	for _, f := range x.g.fronts {
+	for _, f := range x.g.frontends {
 		if f.tls {
 			return portOf(f.listener.Addr())
 		}

@@ -15,160 +15,159 @@ import (
 	"time"
 )
 
-// relay sends the request to a node of the location to which clients are
-// directed now.
+// relay forwards the request to a node in the location that the Router chose.
 func (x *exchange) relay() {
-	under := x.g.relaying.Add(1)
+	inFlight := x.g.relaying.Add(1)
 	defer x.g.relaying.Add(-1)
-	if under > int64(x.g.o.Limits.Relays) {
+	if inFlight > int64(x.g.opts.Limits.Relays) {
 		x.refuse(ReasonOverload)
 		return
 	}
 	x.outcome = OutcomeRelayed
-	x.prepare("http", relayHost)
+	x.prepareOutgoing("http", relayHost)
 	a := x.arrival
-	a.From, a.Via, a.TTL = x.g.o.Node, x.g.o.Location, x.route.TTL
-	x.setField(x.r.Header, fieldRelay, headerRelay, relayField(a))
-	x.pass(passage{next: &carrier{x: x}, failure: ReasonRelayFailed, slow: ReasonRelayTimeout})
+	a.From, a.Via, a.TTL = x.g.opts.Node, x.g.opts.Location, x.route.TTL
+	x.setHeader(x.r.Header, slotRelay, headerRelay, encodeRelayHeader(a))
+	x.forward(nextHop{transport: &relayTransport{x: x}, onFailure: ReasonRelayFailed, onTimeout: ReasonRelayTimeout})
 }
 
-// carrier is the pool @locations for one request. It tries the members of the
-// route in order. It goes on to the next one only if it is certain that no byte
-// of the request was sent to the one before.
-type carrier struct{ x *exchange }
+// relayTransport implements the built-in pool @locations for one request. It tries the
+// route's nodes in order, and moves on to the next only if it is certain that no part
+// of the request was sent.
+type relayTransport struct{ x *exchange }
 
-// RoundTrip implements http.RoundTripper. An *unreachableError means that no
-// byte was sent.
-func (c *carrier) RoundTrip(r *http.Request) (*http.Response, error) {
-	none := &unreachableError{wait: ejectFor}
+// RoundTrip implements http.RoundTripper. An *unreachableError means that nothing was
+// sent.
+func (c *relayTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	unreachable := &unreachableError{wait: ejectFor}
 	for _, node := range c.x.route.Nodes {
-		t := c.x.g.o.Peers.RelayTransport(node)
+		t := c.x.g.opts.Peers.RelayTransport(node)
 		if t == nil {
-			none.note(node, errors.New("not known"), ReasonUnavailable.wait())
+			unreachable.add(node, errors.New("the node is unknown"), ReasonUnavailable.retryAfter())
 			continue
 		}
-		m := c.x.g.members.of(node)
-		wait, ok := m.admit(time.Now())
+		health := c.x.g.peers.get(node)
+		wait, ok := health.admit(time.Now())
 		if !ok {
-			none.note(node, errors.New("out after failed connects"), wait)
+			unreachable.add(node, errors.New("the node is ejected after repeated connection failures"), wait)
 			continue
 		}
-		res, certain, err := c.attempt(t, m, r)
+		res, unsent, err := c.attempt(t, health, r)
 		if err == nil {
-			c.x.g.account.relayedTo(c.x.route.Location)
+			c.x.g.stats.relayedTo(c.x.route.Location)
 			return res, nil
 		}
-		if !certain || r.Context().Err() != nil {
+		if !unsent || r.Context().Err() != nil {
 			return nil, fmt.Errorf("relaying to %s: %w", node, err)
 		}
-		none.note(node, err, m.rest(time.Now()))
+		unreachable.add(node, err, health.retryAfter(time.Now()))
 	}
-	return nil, none
+	return nil, unreachable
 }
 
-// attempt sends the request to one member. certain reports that the connection
-// failed, so that no byte was sent.
-func (c *carrier) attempt(t http.RoundTripper, m *member, r *http.Request) (res *http.Response, certain bool, err error) {
+// attempt sends the request to one node. unsent is true if the connection failed, so
+// that nothing was sent.
+func (c *relayTransport) attempt(t http.RoundTripper, health *peerHealth, r *http.Request) (res *http.Response, unsent bool, err error) {
 	var connected atomic.Bool
-	defer func() { m.release(connected.Load()) }()
+	defer func() { health.release(connected.Load()) }()
 	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) {
 		connected.Store(true)
-		m.connected()
+		health.connected()
 	}}
 	out := r.WithContext(httptrace.WithClientTrace(r.Context(), trace))
 	if r.Body != nil {
-		out.Body = io.NopCloser(r.Body) // keep it open for the next member; it is closed at the end of the passage
+		out.Body = io.NopCloser(r.Body) // keep the body open for the next node
 	}
 	res, err = t.RoundTrip(out)
 	var connect *ConnectError
-	certain = errors.As(err, &connect) && !connected.Load()
-	if certain && r.Context().Err() == nil && !exhausted(err) {
-		m.failed(time.Now())
+	unsent = errors.As(err, &connect) && !connected.Load()
+	if unsent && r.Context().Err() == nil && !isExhausted(err) {
+		health.failed(time.Now())
 	}
-	return res, certain, err
+	return res, unsent, err
 }
 
-// unreachableError means that no member could be connected to.
+// unreachableError means that no node accepted a connection.
 type unreachableError struct {
-	wait time.Duration // until the next attempt may succeed
-	why  []error
+	wait time.Duration // time until another attempt may succeed
+	errs []error
 }
 
-func (e *unreachableError) note(node string, err error, wait time.Duration) {
+func (e *unreachableError) add(node string, err error, wait time.Duration) {
 	e.wait = min(e.wait, wait)
-	e.why = append(e.why, fmt.Errorf("%s: %w", node, err))
+	e.errs = append(e.errs, fmt.Errorf("%s: %w", node, err))
 }
 
-func (e *unreachableError) Unwrap() []error { return e.why }
+func (e *unreachableError) Unwrap() []error { return e.errs }
 
 func (e *unreachableError) Error() string {
-	return fmt.Sprintf("no member of %d can be reached: %v", len(e.why), errors.Join(e.why...))
+	return fmt.Sprintf("none of the %d nodes is reachable: %v", len(e.errs), errors.Join(e.errs...))
 }
 
-// maxRelayField limits the length of a Meridian-Relay field.
-const maxRelayField = 4096
+// maxRelayHeader is the maximum length of a Meridian-Relay header.
+const maxRelayHeader = 4096
 
-// relayHops is the only allowed number of hops: a relayed request is served by
-// the node that receives it.
+// relayHops is the only allowed hop count, because a relayed request is always served
+// by the node that receives it.
 const relayHops = "1"
 
-// relayField encodes an arrival as the value of Meridian-Relay. It is a query
-// string, so that client input cannot break out of its parameter.
-func relayField(a Arrival) string {
+// encodeRelayHeader encodes a as the value of the Meridian-Relay header. It uses query
+// string encoding, so that client input cannot escape from its parameter.
+func encodeRelayHeader(a Arrival) string {
 	return url.Values{
 		"hops": {relayHops}, "id": {a.ID}, "client": {a.Client.String()}, "scheme": {a.Scheme}, "from": {a.From}, "via": {a.Via},
 		"ttl": {strconv.FormatInt(int64(a.TTL/time.Second), 10)},
 	}.Encode()
 }
 
-// parseRelayField parses the Meridian-Relay field of a peer. Unknown parameters
-// are ignored: the peer may be newer.
-func parseRelayField(values []string) (Arrival, error) {
-	if len(values) != 1 || len(values[0]) > maxRelayField {
-		return Arrival{}, fmt.Errorf("%d Meridian-Relay fields, exactly 1 of at most %d bytes is allowed", len(values), maxRelayField)
+// parseRelayHeader parses the Meridian-Relay header from a peer. It ignores unknown
+// parameters, because the peer may run a newer version.
+func parseRelayHeader(values []string) (Arrival, error) {
+	if len(values) != 1 || len(values[0]) > maxRelayHeader {
+		return Arrival{}, fmt.Errorf("got %d Meridian-Relay headers, but there must be exactly one, of at most %d bytes", len(values), maxRelayHeader)
 	}
 	v, err := url.ParseQuery(values[0])
 	if err != nil {
-		return Arrival{}, fmt.Errorf("reading Meridian-Relay: %w", err)
+		return Arrival{}, fmt.Errorf("invalid Meridian-Relay header: %w", err)
 	}
 	for key, all := range v {
 		if len(all) != 1 {
-			return Arrival{}, fmt.Errorf("reading Meridian-Relay: %q is there %d times, once is allowed", key, len(all))
+			return Arrival{}, fmt.Errorf("invalid Meridian-Relay header: parameter %q appears %d times, but must appear only once", key, len(all))
 		}
 	}
 	if v.Get("hops") != relayHops {
-		return Arrival{}, fmt.Errorf("reading Meridian-Relay: hops is %q, only %q is allowed", v.Get("hops"), relayHops)
+		return Arrival{}, fmt.Errorf("invalid Meridian-Relay header: hops is %q, but must be %q", v.Get("hops"), relayHops)
 	}
 	client, err := netip.ParseAddrPort(v.Get("client"))
 	if err != nil || client.Addr().Zone() != "" {
-		return Arrival{}, fmt.Errorf("reading Meridian-Relay: client is %q, address:port is allowed", v.Get("client"))
+		return Arrival{}, fmt.Errorf("invalid Meridian-Relay header: client is %q, but must have the form address:port", v.Get("client"))
 	}
 	ttl, err := strconv.ParseUint(v.Get("ttl"), 10, 31) // RFC 2181 §8
 	if err != nil {
-		return Arrival{}, fmt.Errorf("reading Meridian-Relay: ttl is %q, 0 to 2147483647 is allowed", v.Get("ttl"))
+		return Arrival{}, fmt.Errorf("invalid Meridian-Relay header: ttl is %q, but must be between 0 and 2147483647", v.Get("ttl"))
 	}
 	a := Arrival{
 		ID: v.Get("id"), Client: netip.AddrPortFrom(client.Addr().Unmap(), client.Port()), Scheme: v.Get("scheme"),
 		From: v.Get("from"), Via: v.Get("via"), TTL: time.Duration(ttl) * time.Second,
 	}
 	if a.Scheme != "http" && a.Scheme != "https" {
-		return Arrival{}, fmt.Errorf("reading Meridian-Relay: scheme is %q, http and https are allowed", a.Scheme)
+		return Arrival{}, fmt.Errorf("invalid Meridian-Relay header: scheme is %q, but must be http or https", a.Scheme)
 	}
-	if !harmlessID(a.ID) {
-		return Arrival{}, fmt.Errorf("reading Meridian-Relay: id is %q, 1 to %d letters, digits and -_. are allowed", a.ID, maxID)
+	if !validRequestID(a.ID) {
+		return Arrival{}, fmt.Errorf("invalid Meridian-Relay header: id is %q, but must consist of 1 to %d letters, digits, hyphens, underscores and dots", a.ID, maxID)
 	}
 	return a, nil
 }
 
-// acceptRelayed accepts a relayed request: it takes over the client that the peer
-// reports, and the request is served on this node.
+// acceptRelayed serves a relayed request on this node, using the client details that
+// the peer reports.
 func (x *exchange) acceptRelayed() bool {
 	if !x.arrival.Relayed {
 		return false
 	}
-	a, err := parseRelayField(x.r.Header[headerRelay])
-	stripOurs(x.r.Header)
-	stripOurs(x.r.Trailer)
+	a, err := parseRelayHeader(x.r.Header[headerRelay])
+	stripInternal(x.r.Header)
+	stripInternal(x.r.Trailer)
 	if err != nil {
 		x.g.log.Warn("relayed request unreadable", "peer", x.peer(), "error", err)
 		return x.refuse(ReasonBadRelay)
@@ -178,27 +177,27 @@ func (x *exchange) acceptRelayed() bool {
 		a.From = peer
 	}
 	x.arrival = a
-	x.named()
+	x.assignIDs()
 	x.outcome = OutcomeRelayedIn
-	x.local()
+	x.serveLocal()
 	return true
 }
 
-// peer returns the authenticated name of the node at the other end.
-func (x *exchange) peer() string { return x.g.o.PeerOf(x.conn.Conn) }
+// peer returns the authenticated name of the node that relayed the request.
+func (x *exchange) peer() string { return x.g.opts.PeerOf(x.conn.Conn) }
 
 const (
-	relayHost     = "relay"          // host in relay URLs; the Host field is the client's
-	relayIdle     = 5 * time.Minute  // idle timeout on the accepting side
-	transportIdle = 30 * time.Second // idle timeout on the dialling side: it is shorter, so that no request is sent on a connection that the other side is closing
-	connectLimit  = 3 * time.Second
-	answerLimit   = 5 * time.Minute // until the header of the response
-	continueLimit = 30 * time.Second
-	keptRelays    = 256 // idle connections to one node
+	relayHost              = "relay"          // host in relay URLs; the Host header stays the client's
+	relayServerIdleTimeout = 5 * time.Minute  // on the accepting side
+	relayClientIdleTimeout = 30 * time.Second // shorter than the server's, so that no request is sent on a connection that is being closed
+	relayConnectTimeout    = 3 * time.Second
+	relayResponseTimeout   = 5 * time.Minute // time to wait for the response headers
+	relayContinueTimeout   = 30 * time.Second
+	maxIdleRelayConns      = 256 // idle connections per node
 )
 
-// ConnectError means that a node could not be connected to, so that no byte of
-// the request was sent.
+// ConnectError means that the connection to a node failed, so no part of the request
+// was sent.
 type ConnectError struct{ Err error }
 
 func (e *ConnectError) Error() string {
@@ -207,20 +206,20 @@ func (e *ConnectError) Error() string {
 
 func (e *ConnectError) Unwrap() error { return e.Err }
 
-// NewTransport returns a transport for Peers.RelayTransport and one node:
-// HTTP/1.1 over the streams that dial opens, which are kept and reused. dial
-// returns when the node at the other end is authenticated; it has 3 s. If dial
-// fails, the error is a *ConnectError. Any other http.RoundTripper works too,
-// but another member is tried only if it returns *ConnectError for requests of
-// which it sent no byte, and calls httptrace.ClientTrace.GotConn before it
-// sends.
+// NewTransport returns a transport to one node, for use in Peers.RelayTransport. It
+// speaks HTTP/1.1 with keep-alive over the connections that dial opens. dial must
+// authenticate the node within 3 s. Its errors are wrapped in a *ConnectError.
+//
+// Any other http.RoundTripper works too. But the gateway fails over to another node
+// only if the transport returns a *ConnectError when it has sent nothing, and calls
+// httptrace.ClientTrace.GotConn before it sends.
 func NewTransport(dial func(ctx context.Context) (net.Conn, error)) *http.Transport {
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
 	return &http.Transport{
 		Protocols: protocols,
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			ctx, cancel := context.WithTimeout(ctx, connectLimit)
+			ctx, cancel := context.WithTimeout(ctx, relayConnectTimeout)
 			defer cancel()
 			c, err := dial(ctx)
 			if err != nil {
@@ -229,10 +228,10 @@ func NewTransport(dial func(ctx context.Context) (net.Conn, error)) *http.Transp
 			return c, nil
 		},
 		DisableCompression:     true,
-		MaxIdleConnsPerHost:    keptRelays,
-		IdleConnTimeout:        transportIdle,
-		ResponseHeaderTimeout:  answerLimit,
-		ExpectContinueTimeout:  continueLimit,
+		MaxIdleConnsPerHost:    maxIdleRelayConns,
+		IdleConnTimeout:        relayClientIdleTimeout,
+		ResponseHeaderTimeout:  relayResponseTimeout,
+		ExpectContinueTimeout:  relayContinueTimeout,
 		MaxResponseHeaderBytes: 256 << 10,
 		ReadBufferSize:         bufferSize,
 		WriteBufferSize:        bufferSize,

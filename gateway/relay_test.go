@@ -144,7 +144,7 @@ func compareRelayed(t *testing.T, p *relayPair, client *http.Client, change func
 			t.Errorf("request %d: got X-Forwarded-For %q, want %q at its end", i, got[i].Header.Get("X-Forwarded-For"), want)
 		}
 		for name := range got[i].Header {
-			if isOurs(name) || name == "X-Secret" || name == "Upgrade" || name == "Http2-Settings" || name == "Keep-Alive" {
+			if isInternalHeader(name) || name == "X-Secret" || name == "Upgrade" || name == "Http2-Settings" || name == "Keep-Alive" {
 				t.Errorf("request %d: field %s came through", i, name)
 			}
 		}
@@ -240,7 +240,7 @@ func TestOnlyPeersAreBelieved(t *testing.T) {
 		on.PeerOf = func(net.Conn) string { return "proved" }
 	})
 	for name, field := range map[string][]string{
-		"none": nil, "empty": {""}, "two": {relayField(Arrival{ID: "a"}), relayField(Arrival{ID: "a"})}, "two hops": {"hops=2&id=a&client=192.0.2.1:1&scheme=http&ttl=1"},
+		"none": nil, "empty": {""}, "two": {encodeRelayHeader(Arrival{ID: "a"}), encodeRelayHeader(Arrival{ID: "a"})}, "two hops": {"hops=2&id=a&client=192.0.2.1:1&scheme=http&ttl=1"},
 	} {
 		req, err := http.NewRequest(http.MethodGet, "http://relay/", nil)
 		if err != nil {
@@ -256,7 +256,7 @@ func TestOnlyPeersAreBelieved(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	req.Header.Set("Meridian-Relay", relayField(Arrival{ID: "forged", Client: netip.MustParseAddrPort("203.0.113.1:1"), Scheme: "https", From: "me"}))
+	req.Header.Set("Meridian-Relay", encodeRelayHeader(Arrival{ID: "forged", Client: netip.MustParseAddrPort("203.0.113.1:1"), Scheme: "https", From: "me"}))
 	_, text := do(t, h1(t), req)
 	if s := parseSeen(t, text); s.Arrival.Client.Addr() != netip.MustParseAddr("127.0.0.1") || s.Arrival.From != "proved" || s.Arrival.ID == "forged" {
 		t.Errorf("got %+v, want the true client, by the proved node", s.Arrival)

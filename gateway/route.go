@@ -9,66 +9,66 @@ import (
 	"meridian/routing"
 )
 
-// Router decides from the live snapshot where a request is served. It is called
-// once per request, from many goroutines, and must not block.
+// Router decides where a request is served, based on the current snapshot. It is called
+// concurrently, once per request, and must not block.
 type Router interface {
-	// Arrive returns the route for a host (no port, lower case, no trailing dot)
-	// and the address of the client.
+	// Arrive returns the route for a request. host is lower case, without port or trailing
+	// dot.
 	Arrive(host string, client netip.Addr) Route
 }
 
 // Peers provides connections to the nodes whose gateways accept relayed
 // requests.
 type Peers interface {
-	// RelayTransport returns the transport to the relay listener of a node, over
-	// streams on which both ends are authenticated; nil if the node is unknown. It
-	// is called per request and returns the same transport as long as the way to
-	// reach the node does not change. See NewTransport.
+	// RelayTransport returns the transport to a node's relay listener, or nil if the node
+	// is unknown. Its connections must be mutually authenticated. RelayTransport is called
+	// for each request, and should return the same transport until the node's address
+	// changes. See NewTransport.
 	RelayTransport(node string) http.RoundTripper
 }
 
-// Route determines where a request is served. The first that applies counts:
-// Here, Refuse, or a relay to Nodes.
+// Route says where a request is served. Here takes precedence over Refuse, and if
+// neither is set, the request is relayed to Nodes.
 type Route struct {
-	Location routing.LocationName // location that serves it; "" when refused without one
-	Here     bool                 // served by this node
-	Refuse   bool                 // refused with Reason
-	Reason   Reason               // of a refusal
-	Nodes    []string             // nodes of the location to relay to, in the order to try; must not be modified
-	Late     bool                 // it arrived at a disabled location or node
-	OffSince time.Time            // Late: since when it is disabled; zero if unknown
-	TTL      time.Duration        // TTL of the name's DNS answers
+	Location routing.LocationName // location that serves the request; may be empty if it is refused
+	Here     bool                 // serve it on this node
+	Refuse   bool                 // refuse it with Reason
+	Reason   Reason               // set if Refuse is
+	Nodes    []string             // nodes to relay to, in the order in which to try them; must not be modified
+	Late     bool                 // the request arrived at a disabled location or node
+	OffSince time.Time            // if Late, when it was disabled; zero if unknown
+	TTL      time.Duration        // TTL of the DNS answers for the host
 }
 
-// Reason is why a request was refused: the value of Meridian-Reason.
+// Reason says why a request was refused. It is sent in the Meridian-Reason header.
 type Reason string
 
-// Reasons of refusals. The first three come from the Router, the others from
-// the gateway.
+// The reasons for refusing a request. The first three come from the Router, and the
+// others from the gateway.
 const (
-	ReasonNoMatch      Reason = "no_match"          // strict geographic routing without a match: other regions are not used
+	ReasonNoMatch      Reason = "no_match"          // strict geographic routing has no location for the client
 	ReasonDrillLoss    Reason = "drill_loss"        // a drill simulates the loss of a region
-	ReasonDirectDenied Reason = "direct_denied"     // a direct name, and the client is not in an allowed network
-	ReasonUnavailable  Reason = "relay_unavailable" // no member could be connected to
-	ReasonOverload     Reason = "relay_overload"    // more relays than Limits.Relays
-	ReasonRelayFailed  Reason = "relay_failed"      // a member received at least a part of the request and did not respond
-	ReasonRelayTimeout Reason = "relay_timeout"     // a member received the request and did not respond in time
+	ReasonDirectDenied Reason = "direct_denied"     // the host is a direct name, and the client is not in an allowed network
+	ReasonUnavailable  Reason = "relay_unavailable" // no node accepted a connection
+	ReasonOverload     Reason = "relay_overload"    // Limits.Relays was exceeded
+	ReasonRelayFailed  Reason = "relay_failed"      // a node received at least part of the request but did not respond
+	ReasonRelayTimeout Reason = "relay_timeout"     // a node received the request but did not respond in time
 	ReasonLocalFailed  Reason = "local_failed"      // the request could not be served on this node
-	ReasonBadRelay     Reason = "bad_relay_field"   // a peer's request without a valid Meridian-Relay
-	ReasonNoListener   Reason = "no_listener"       // a peer's connection for a listener that is not here
+	ReasonBadRelay     Reason = "bad_relay_field"   // a relayed request has no valid Meridian-Relay header
+	ReasonNoListener   Reason = "no_listener"       // a peer relayed a connection for a listener that this node does not have
 	ReasonConnect      Reason = record.ReasonConnect
 	ReasonTrace        Reason = record.ReasonTrace
-	ReasonSlowBody     Reason = "slow_body"         // the request's body came too slowly
-	ReasonBadRequest   Reason = "bad_request"       // its target or Host is ambiguous, or it is an incomplete HTTP/2 preface
+	ReasonSlowBody     Reason = "slow_body"         // the client sent the request body too slowly
+	ReasonBadRequest   Reason = "bad_request"       // the target or Host is malformed, or the request is an incomplete HTTP/2 preface
 	ReasonBadBody      Reason = "bad_body"          // the framing of the body is not valid HTTP
-	ReasonExhausted    Reason = "gateway_exhausted" // this machine has run out of ports, descriptors or buffers
-	ReasonLoop         Reason = "loop"              // it has passed this gateway too often
-	ReasonMisdirected  Reason = "misdirected"       // TLS: the connection was opened for another name, and this name has its own certificate
-	ReasonPools        Reason = "pool_share"        // on status paths: too few backends take requests
+	ReasonExhausted    Reason = "gateway_exhausted" // this machine has run out of ports, file descriptors or buffers
+	ReasonLoop         Reason = "loop"              // the request has passed through this gateway too often
+	ReasonMisdirected  Reason = "misdirected"       // the TLS connection was opened for a name with a different certificate
+	ReasonPools        Reason = "pool_share"        // on status paths, too few backends are healthy
 	ReasonPanic        Reason = "internal"          // a bug; see the log
 )
 
-// Status returns the HTTP status of a refusal.
+// Status returns the HTTP status code for a request that is refused for this reason.
 func (r Reason) Status() int {
 	switch r {
 	case ReasonDirectDenied:
@@ -93,9 +93,9 @@ func (r Reason) Status() int {
 	return http.StatusServiceUnavailable
 }
 
-// wait returns how long a client should wait before it repeats the request; 0
-// if repeating does not help.
-func (r Reason) wait() time.Duration {
+// retryAfter returns how long a client should wait before it retries, or 0 if retrying
+// would not help.
+func (r Reason) retryAfter() time.Duration {
 	switch r {
 	case ReasonExhausted:
 		return time.Second

@@ -8,11 +8,11 @@ import (
 	"meridian/gateway/sampling"
 )
 
-// sample measures the client's round-trip time at the first request of a connection,
-// and again when the next sample is due. It must run before forwarding headers are
+// sampleRTT measures the client's round-trip time on the first request of a connection,
+// and again whenever a sample is due. It must run before the forwarding headers are
 // removed from the request.
-func (x *exchange) sample() bool {
-	c, sink := x.conn, x.g.o.Samples
+func (x *exchange) sampleRTT() bool {
+	c, sink := x.conn, x.g.opts.Samples
 	if !c.schedule.Due(sink, x.start.Sub(c.opened)) {
 		return false
 	}
@@ -26,7 +26,8 @@ func (x *exchange) sample() bool {
 	return false
 }
 
-// skipReason reports why the connection of a request says nothing about a client.
+// skipReason reports whether, and why, the connection's round-trip time would not be
+// that of a real client.
 func (x *exchange) skipReason() (reason sampling.Reason, skip bool) {
 	switch {
 	case x.arrival.Relayed:
@@ -41,15 +42,15 @@ func (x *exchange) skipReason() (reason sampling.Reason, skip bool) {
 // proxies add.
 func (x *exchange) proxied() bool {
 	for name := range x.in.Header {
-		if name == "Via" || name == "Cdn-Loop" || forwarding(name) || identifying(name) {
+		if name == "Via" || name == "Cdn-Loop" || isForwardingHeader(name) || isIdentityHeader(name) {
 			return true
 		}
 	}
 	return x.conn.trusted
 }
 
-// isHealthProbe recognises our own probes, and those of common load balancers and
-// orchestrators, at paths other than the status paths.
+// isHealthProbe recognizes Meridian's own health probes, and those of common load
+// balancers and orchestrators, on paths other than the status paths.
 func isHealthProbe(r *http.Request) bool {
 	agent := r.UserAgent()
 	for _, prefix := range [...]string{
@@ -63,8 +64,8 @@ func isHealthProbe(r *http.Request) bool {
 	return agent == "Meridian" || r.URL.Path == "/grpc.health.v1.Health/Check"
 }
 
-// resample measures a connection that is still in use without new requests, such as
-// a WebSocket or a gRPC stream.
+// resample measures the round-trip time of a connection that is active without new
+// requests, such as a WebSocket or a gRPC stream.
 func (c *conn) resample(age time.Duration) {
 	if c.sampled.Load() && c.schedule.Due(c.listener.samples, age) {
 		sampling.Take(c.listener.samples, c.client.Addr(), c.Conn)

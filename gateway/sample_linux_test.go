@@ -148,7 +148,7 @@ func TestStreamIsSampledAgain(t *testing.T) {
 		}
 		defer client.Close()
 		log := &sampleLog{}
-		accepted, err := newLimitedListener(l, Options{Samples: log}.withDefaults(), &census{}).Accept()
+		accepted, err := newLimitedListener(l, Options{Samples: log}.withDefaults(), &connCounters{}).Accept()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -213,11 +213,11 @@ func BenchmarkSampling(b *testing.B) {
 		}
 		defer c.Close()
 		r, _ := http.ReadRequest(bufio.NewReader(bytes.NewReader(request)))
-		x := &exchange{g: &Gateway{o: Options{Samples: discardSamples{}}}, in: r, conn: &conn{Conn: c}}
+		x := &exchange{g: &Gateway{opts: Options{Samples: discardSamples{}}}, in: r, conn: &conn{Conn: c}}
 		b.ReportAllocs()
 		for b.Loop() {
 			x.conn.schedule = sampling.Schedule{}
-			x.sample()
+			x.sampleRTT()
 		}
 	})
 }

@@ -181,7 +181,7 @@ func TestTinyWindow(t *testing.T) {
 
 func tinyWindow(t *testing.T, text string, aborted uint64) {
 	g := startWith(t, Options{Limits: unhurried(), Router: routeFunc(here), Local: backend(t, says(text))}, func(g *Gateway) {
-		g.fronts[0].server.HTTP2.PingTimeout = 10 * time.Second // its window is what ends it, not a late reply
+		g.frontends[0].server.HTTP2.PingTimeout = 10 * time.Second // its window is what ends it, not a late reply
 	})
 	c := dial(t, g)
 	fmt.Fprint(c, http2.ClientPreface)

@@ -43,12 +43,12 @@ func TestSmallChunks(t *testing.T) {
 func TestSmallFrames(t *testing.T) {
 	t.Parallel()
 	const n, frame = 1000, 10
-	x := &exchange{g: &Gateway{o: Options{}.withDefaults()}, in: &http.Request{ProtoMajor: 2}, conn: &conn{}}
+	x := &exchange{g: &Gateway{opts: Options{}.withDefaults()}, in: &http.Request{ProtoMajor: 2}, conn: &conn{}}
 	x.reader.from, x.reader.x = strings.NewReader(strings.Repeat("x", n)), x
-	x.conn.debt.bytes.Store(n * frame)
+	x.conn.budget.overhead.Store(n * frame)
 	read, err := x.reader.Read(make([]byte, n))
-	x.reader.progress.stop()
-	if owed := x.conn.debt.bytes.Load(); read != n || err != nil || owed != 0 {
+	x.reader.stall.stop()
+	if owed := x.conn.budget.overhead.Load(); read != n || err != nil || owed != 0 {
 		t.Errorf("got %d octets, %v, and a debt of %d, want %d and none", read, err, owed, n)
 	}
 }

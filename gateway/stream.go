@@ -13,27 +13,27 @@ import (
 	"time"
 )
 
-// Stream is a connection of any protocol that a node relays to a listener of
-// another location.
+// Stream describes a layer 4 connection that one node relays to a listener in another
+// location.
 type Stream struct {
-	Listener   string         // its name
-	Client     netip.AddrPort // of the connection
-	Local      netip.AddrPort // that the client connected to
-	ServerName string         // that the client asked for by TLS; "": none
-	Postgres   bool           // it asked for TLS as clients of PostgreSQL do
+	Listener   string         // name of the listener
+	Client     netip.AddrPort // the client's address
+	Local      netip.AddrPort // the gateway address that the client connected to
+	ServerName string         // SNI that the client sent, if any
+	Postgres   bool           // the client began with a PostgreSQL SSLRequest
 }
 
-// A stream begins as an HTTP request on a relay connection, with what is known of
-// the client in headerStream. Nodes that do not know it miss headerRelay, and
-// answer with ReasonBadRelay.
+// A stream starts as an HTTP upgrade request on a relay connection, with the client's
+// details in headerStream. A node that does not support streams refuses it with
+// ReasonBadRelay, because it has no headerRelay.
 const (
 	headerStream   = "Meridian-Stream"
 	protocolStream = "meridian-stream"
 	maxStreamReply = 16 << 10
 )
 
-// field encodes a stream as the value of headerStream.
-func (s *Stream) field() string {
+// encode returns the value of headerStream for s.
+func (s *Stream) encode() string {
 	v := url.Values{
 		"listener": {s.Listener}, "client": {s.Client.String()}, "local": {s.Local.String()}, "server_name": {s.ServerName},
 	}
@@ -43,54 +43,54 @@ func (s *Stream) field() string {
 	return v.Encode()
 }
 
-// parseStreamField parses the value that a peer sent. Unknown parameters are
-// ignored: the peer may be newer.
-func parseStreamField(value string) (s Stream, err error) {
-	if len(value) > maxRelayField {
-		return s, fmt.Errorf("reading %s: %d bytes, at most %d are allowed", headerStream, len(value), maxRelayField)
+// parseStreamHeader parses the headerStream value from a peer. It ignores unknown
+// parameters, because the peer may run a newer version.
+func parseStreamHeader(value string) (s Stream, err error) {
+	if len(value) > maxRelayHeader {
+		return s, fmt.Errorf("invalid %s header: it has %d bytes, but the limit is %d", headerStream, len(value), maxRelayHeader)
 	}
 	v, err := url.ParseQuery(value)
 	if err != nil {
-		return s, fmt.Errorf("reading %s: %w", headerStream, err)
+		return s, fmt.Errorf("invalid %s header: %w", headerStream, err)
 	}
 	s.Listener, s.ServerName, s.Postgres = v.Get("listener"), v.Get("server_name"), v.Has("postgres")
 	for key, into := range map[string]*netip.AddrPort{"client": &s.Client, "local": &s.Local} {
 		a, err := netip.ParseAddrPort(v.Get(key))
 		if err != nil || a.Addr().Zone() != "" {
-			return s, fmt.Errorf("reading %s: %s is %q, address:port is allowed", headerStream, key, v.Get(key))
+			return s, fmt.Errorf("invalid %s header: %s is %q, but must have the form address:port", headerStream, key, v.Get(key))
 		}
 		*into = netip.AddrPortFrom(a.Addr().Unmap(), a.Port())
 	}
 	return s, nil
 }
 
-// RelayStream relays a stream to a node. dial connects to its relay listener and
-// returns when the node is authenticated. A node that cannot be connected to gets
-// neither streams nor requests for a while.
+// RelayStream opens a stream to a node. dial must connect to the node's relay listener
+// and authenticate it. Streams and relayed requests share their ejection state, so a
+// node that refuses connections gets neither for a while.
 func (g *Gateway) RelayStream(ctx context.Context, node string, dial func(ctx context.Context) (net.Conn, error), s Stream) (net.Conn, error) {
-	m := g.members.of(node)
-	if _, ok := m.admit(time.Now()); !ok {
-		return nil, errors.New("out after failed connects")
+	health := g.peers.get(node)
+	if _, ok := health.admit(time.Now()); !ok {
+		return nil, errors.New("the node is ejected after repeated connection failures")
 	}
-	ctx, cancel := context.WithTimeout(ctx, connectLimit)
+	ctx, cancel := context.WithTimeout(ctx, relayConnectTimeout)
 	defer cancel()
 	c, err := dial(ctx)
-	defer func() { m.release(c != nil) }()
+	defer func() { health.release(c != nil) }()
 	if err != nil {
-		if !errors.Is(ctx.Err(), context.Canceled) && !exhausted(err) {
-			m.failed(time.Now())
+		if !errors.Is(ctx.Err(), context.Canceled) && !isExhausted(err) {
+			health.failed(time.Now())
 		}
 		return nil, &ConnectError{Err: err}
 	}
-	m.connected()
+	health.connected()
 	return openStream(ctx, c, s)
 }
 
-// openStream makes a connection to a relay listener a stream. If that fails, it
-// closes the connection.
+// openStream upgrades a relay connection to a stream. It closes the connection if that
+// fails.
 func openStream(ctx context.Context, c net.Conn, s Stream) (net.Conn, error) {
 	stop := context.AfterFunc(ctx, func() { _ = c.SetDeadline(time.Unix(1, 0)) })
-	out, err := askForStream(c, s)
+	out, err := requestUpgrade(c, s)
 	if !stop() {
 		err = errors.Join(err, ctx.Err())
 	}
@@ -101,68 +101,69 @@ func openStream(ctx context.Context, c net.Conn, s Stream) (net.Conn, error) {
 	return out, nil
 }
 
-func askForStream(c net.Conn, s Stream) (net.Conn, error) {
-	_, err := fmt.Fprintf(c, "GET / HTTP/1.1\r\nHost: %s\r\nConnection: Upgrade\r\nUpgrade: %s\r\n%s: %s\r\n\r\n", relayHost, protocolStream, headerStream, s.field())
+func requestUpgrade(c net.Conn, s Stream) (net.Conn, error) {
+	_, err := fmt.Fprintf(c, "GET / HTTP/1.1\r\nHost: %s\r\nConnection: Upgrade\r\nUpgrade: %s\r\n%s: %s\r\n\r\n", relayHost, protocolStream, headerStream, s.encode())
 	if err != nil {
 		return nil, err
 	}
-	early := bufio.NewReader(io.LimitReader(c, maxStreamReply))
-	res, err := http.ReadResponse(early, nil)
+	reader := bufio.NewReader(io.LimitReader(c, maxStreamReply))
+	res, err := http.ReadResponse(reader, nil)
 	if err != nil {
 		return nil, err
 	}
 	defer res.Body.Close()
 	if res.StatusCode != http.StatusSwitchingProtocols || res.Header.Get("Upgrade") != protocolStream {
-		return nil, fmt.Errorf("the node answers %s (%s)", res.Status, res.Header.Get(headerReason))
+		return nil, fmt.Errorf("the node responded with %s (%s)", res.Status, res.Header.Get(headerReason))
 	}
-	return &prefixed{Conn: c, early: early, left: early.Buffered()}, nil
+	return &bufferedConn{Conn: c, buffer: reader, left: reader.Buffered()}, nil
 }
 
-// takeStream serves a stream that a peer relays.
-func (g *Gateway) takeStream(w http.ResponseWriter, r *http.Request) {
+// acceptStream serves a stream that a peer has relayed to this node.
+func (g *Gateway) acceptStream(w http.ResponseWriter, r *http.Request) {
 	refuse := func(reason Reason) {
 		w.Header().Set(headerReason, string(reason))
 		http.Error(w, string(reason), reason.Status())
 	}
-	front, _ := r.Context().Value(connKey{}).(*conn)
-	s, err := parseStreamField(r.Header.Get(headerStream))
+	accepted, _ := r.Context().Value(connKey{}).(*conn)
+	s, err := parseStreamHeader(r.Header.Get(headerStream))
 	if err != nil {
-		g.log.Warn("relayed stream unreadable", "peer", g.o.PeerOf(front.Conn), "error", err)
+		g.log.Warn("relayed stream unreadable", "peer", g.opts.PeerOf(accepted.Conn), "error", err)
 		refuse(ReasonBadRelay)
 		return
 	}
-	serve := g.o.Streams(s)
+	serve := g.opts.Streams(s)
 	if serve == nil {
 		refuse(ReasonNoListener)
 		return
 	}
-	c, ahead, err := http.NewResponseController(w).Hijack()
+	c, buffered, err := http.NewResponseController(w).Hijack()
 	if err != nil {
 		refuse(ReasonLocalFailed)
 		return
 	}
 	defer c.Close()
-	g.account.tunnels.Add(1)
-	g.account.tunnelsEver.Add(1)
-	defer g.account.tunnels.Add(-1)
-	g.account.relayedStreams.Add(1)
-	defer g.account.relayedStreams.Add(-1)
+	g.stats.tunnels.Add(1)
+	g.stats.tunnelsOpened.Add(1)
+	defer g.stats.tunnels.Add(-1)
+	g.stats.relayedStreams.Add(1)
+	defer g.stats.relayedStreams.Add(-1)
 	g.NoteServed()
 	_, err = io.WriteString(c, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: "+protocolStream+"\r\n\r\n")
 	if err == nil {
-		err = front.Conn.SetDeadline(time.Time{}) // from now on the listener says how long nothing may happen
+		err = accepted.Conn.SetDeadline(time.Time{}) // from here on, the layer 4 listener enforces its own idle timeout
 	}
 	if err != nil {
 		return
 	}
-	serve(&stream{prefixed{Conn: front.Conn, early: ahead.Reader, left: ahead.Reader.Buffered()}, front})
+	serve(&streamConn{bufferedConn{Conn: accepted.Conn, buffer: buffered.Reader, left: buffered.Reader.Buffered()}, accepted})
 }
 
-// stream is an accepted relay connection without the limits for requests.
-type stream struct {
-	prefixed
-	front *conn
+// streamConn is an accepted relay connection that bypasses the limits for HTTP
+// requests.
+type streamConn struct {
+	bufferedConn
+	accepted *conn
 }
 
-// Close implements net.Conn. It also ends the connection for the counts.
-func (s *stream) Close() error { return s.front.Close() }
+// Close implements net.Conn. It also updates the count of open connections.
+func (s *streamConn) Close() error { return s.accepted.Close() }

@@ -17,7 +17,7 @@ import (
 // relayStream asks a gateway's relay listener for a stream.
 func relayStream(t *testing.T, relays net.Addr, s Stream) (net.Conn, error) {
 	t.Helper()
-	g := &Gateway{members: newMembers()}
+	g := &Gateway{peers: newPeerTable()}
 	c, err := g.RelayStream(t.Context(), "b", func(context.Context) (net.Conn, error) { return net.Dial("tcp", relays.String()) }, s)
 	if err == nil {
 		t.Cleanup(func() { c.Close() })
@@ -105,7 +105,7 @@ func TestStreamsRefused(t *testing.T) {
 				s.Client = netip.MustParseAddrPort(test.client)
 			}
 			if name == "long request" {
-				s.ServerName = strings.Repeat("x", maxRelayField)
+				s.ServerName = strings.Repeat("x", maxRelayHeader)
 			}
 			if _, err := relayStream(t, l.Addr(), s); err == nil || !strings.Contains(err.Error(), test.want) {
 				t.Errorf("got error %v; want one with %s", err, test.want)
@@ -147,7 +147,7 @@ func TestStreamToNobody(t *testing.T) {
 
 // TestStreamsToDeadNode: after three failures nobody waits for a node.
 func TestStreamsToDeadNode(t *testing.T) {
-	g, dials := &Gateway{members: newMembers()}, 0
+	g, dials := &Gateway{peers: newPeerTable()}, 0
 	for range 5 {
 		_, err := g.RelayStream(t.Context(), "b", func(context.Context) (net.Conn, error) {
 			dials++

@@ -18,8 +18,8 @@ const (
 	maxVendors    = 32
 )
 
-// newTraceParent returns a traceparent that starts a new trace. It is not
-// sampled, and the flag for a random trace id is set.
+// newTraceParent returns a traceparent that starts a new trace. It has the random trace
+// ID flag set and the sampled flag cleared.
 func newTraceParent() string {
 	var raw [24]byte
 	for i := 0; i < len(raw); i += 8 {
@@ -34,7 +34,7 @@ func newTraceParent() string {
 	return string(text[:])
 }
 
-// traceID returns the trace id of a traceparent; "" if it is invalid.
+// traceID returns the trace ID in a traceparent, or "" if the traceparent is invalid.
 func traceID(parent string) string {
 	if len(parent) < parentLength || parent[2] != '-' || parent[35] != '-' || parent[52] != '-' {
 		return ""
@@ -45,7 +45,7 @@ func traceID(parent string) string {
 			return ""
 		}
 	}
-	if zeros(trace) || zeros(span) || version == "ff" {
+	if allZeros(trace) || allZeros(span) || version == "ff" {
 		return ""
 	}
 	if more != "" && (version == "00" || more[0] != '-' || len(parent) > maxTraceState) { // later versions may be longer
@@ -63,11 +63,11 @@ func lowerHex(s string) bool {
 	return true
 }
 
-func zeros(s string) bool { return strings.Trim(s, "0") == "" }
+func allZeros(s string) bool { return strings.Trim(s, "0") == "" }
 
-// carryTrace keeps the client's trace context and returns its trace id. Invalid
-// fields are removed; without a valid traceparent the result is "".
-func carryTrace(h http.Header) string {
+// sanitizeTrace removes invalid trace context headers from h. It returns the trace ID,
+// or "" if there is no valid traceparent.
+func sanitizeTrace(h http.Header) string {
 	parent := h[headerTraceParent]
 	if len(parent) == 0 && len(h[headerTraceState]) == 0 {
 		return ""
@@ -79,15 +79,15 @@ func carryTrace(h http.Header) string {
 	if id == "" {
 		delete(h, headerTraceParent)
 	}
-	if id == "" || !goodState(h[headerTraceState]) {
+	if id == "" || !validTraceState(h[headerTraceState]) {
 		delete(h, headerTraceState)
 	}
 	return id
 }
 
-// goodState reports whether a tracestate is within its limits. Its content is
-// for other tracers.
-func goodState(lists []string) bool {
+// validTraceState reports whether a tracestate header is well-formed and within its
+// size limits. The gateway does not interpret the entries.
+func validTraceState(lists []string) bool {
 	length, vendors := 0, 0
 	for _, list := range lists {
 		length += len(list) + 1

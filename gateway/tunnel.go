@@ -19,38 +19,38 @@ import (
 	"time"
 )
 
-// switchProtocols turns an exchange into a tunnel, if client and backend agree
-// on the protocol.
-func (x *exchange) switchProtocols(p passage, res *http.Response) {
-	back, ok := res.Body.(io.ReadWriteCloser)
+// switchProtocols turns the exchange into a tunnel, if client and backend agree on the
+// protocol.
+func (x *exchange) switchProtocols(next nextHop, res *http.Response) {
+	backend, ok := res.Body.(io.ReadWriteCloser)
 	protocol := x.r.Header.Get("Upgrade")
-	if !ok || protocol == "" || !namesToken(res.Header["Connection"], "upgrade") || !strings.EqualFold(res.Header.Get("Upgrade"), protocol) {
+	if !ok || protocol == "" || !containsToken(res.Header["Connection"], "upgrade") || !strings.EqualFold(res.Header.Get("Upgrade"), protocol) {
 		if res.Body != nil {
 			_ = res.Body.Close()
 		}
-		x.refuse(p.failure)
+		x.refuse(next.onFailure)
 		return
 	}
-	defer back.Close()
+	defer backend.Close()
 	client, err := x.w.hijack()
 	if err != nil {
-		x.refuse(p.failure)
+		x.refuse(next.onFailure)
 		return
 	}
 	defer client.Close()
-	if _, err := client.Write(x.switched(res)); err != nil {
+	if _, err := client.Write(x.upgradeResponse(res)); err != nil {
 		x.w.failed = true
 		return
 	}
-	x.carry(client, back, protocol == protocolWebSocket)
+	x.runTunnel(client, backend, protocol == protocolWebSocket)
 }
 
-// switched returns the header of the 101 response.
-func (x *exchange) switched(res *http.Response) []byte {
+// upgradeResponse returns the serialized 101 response.
+func (x *exchange) upgradeResponse(res *http.Response) []byte {
 	h := x.w.Header()
 	clear(h)
 	copyEndToEnd(h, res.Header)
-	h["Via"] = x.g.via.after(h["Via"], protocolOf(res.ProtoMajor, 1))
+	h["Via"] = x.g.via.appendTo(h["Via"], protocolOf(res.ProtoMajor, 1))
 	h["Connection"], h["Upgrade"] = []string{"Upgrade"}, res.Header["Upgrade"]
 	var out bytes.Buffer
 	out.WriteString("HTTP/1.1 101 Switching Protocols\r\n")
@@ -59,108 +59,108 @@ func (x *exchange) switched(res *http.Response) []byte {
 	return out.Bytes()
 }
 
-// carry copies in both directions until both have ended.
-func (x *exchange) carry(client net.Conn, back io.ReadWriteCloser, framed bool) {
-	t := &tunnel{client: client, back: back}
-	t.down = lane{to: client, from: back, framed: framed}
-	t.up = lane{to: back, from: client, framed: framed, masked: true}
-	if !x.g.tunnels.enter(t) { // all tunnels were ended after this response began
-		_ = errors.Join(t.down.end(), t.up.end())
+// runTunnel copies data in both directions until both have ended. framed is true for a
+// WebSocket.
+func (x *exchange) runTunnel(client net.Conn, backend io.ReadWriteCloser, framed bool) {
+	t := &tunnel{client: client, backend: backend}
+	t.down = direction{to: client, from: backend, framed: framed}
+	t.up = direction{to: backend, from: client, framed: framed, masked: true}
+	if !x.g.tunnels.add(t) { // Shutdown has closed all tunnels since this response began
+		_ = errors.Join(t.down.requestClose(), t.up.requestClose())
 		return
 	}
-	defer x.g.tunnels.leave(t)
+	defer x.g.tunnels.remove(t)
 	defer context.AfterFunc(x.r.Context(), t.close)()
 	var up sync.WaitGroup
-	up.Go(func() { t.run(&t.up, x.g.o.Limits.Stall) })
-	t.run(&t.down, x.g.o.Limits.Stall)
+	up.Go(func() { t.run(&t.up, x.g.opts.Limits.Stall) })
+	t.run(&t.down, x.g.opts.Limits.Stall)
 	up.Wait()
 	t.close()
 	x.w.sent = t.down.bytes
-	x.reader.read.Add(t.up.bytes)
+	x.reader.bytesRead.Add(t.up.bytes)
 }
 
-// prefixed is a connection of which some bytes have been read ahead.
-type prefixed struct {
+// bufferedConn is a connection whose first bytes have already been read into a buffer.
+type bufferedConn struct {
 	net.Conn
-	early *bufio.Reader
-	left  int
+	buffer *bufio.Reader
+	left   int
 }
 
 // Read implements net.Conn.
-func (p *prefixed) Read(b []byte) (int, error) {
+func (p *bufferedConn) Read(b []byte) (int, error) {
 	if p.left == 0 {
 		return p.Conn.Read(b)
 	}
-	n, err := p.early.Read(b[:min(len(b), p.left)])
+	n, err := p.buffer.Read(b[:min(len(b), p.left)])
 	p.left -= n
 	return n, err
 }
 
-// CloseWrite half-closes, for tunnels.
-func (p *prefixed) CloseWrite() error { return closeWrite(p.Conn) }
+// CloseWrite half-closes the connection. Tunnels use it.
+func (p *bufferedConn) CloseWrite() error { return closeWrite(p.Conn) }
 
-// NetConn returns the connection below.
-func (p *prefixed) NetConn() net.Conn { return p.Conn }
+// NetConn returns the underlying connection.
+func (p *bufferedConn) NetConn() net.Conn { return p.Conn }
 
-// tunnel is an open WebSocket, or a connection with another protocol that was
-// upgraded to.
+// tunnel is an open WebSocket or another upgraded connection.
 type tunnel struct {
-	client   net.Conn
-	back     io.ReadWriteCloser
-	up, down lane
-	once     sync.Once
-	mu       sync.Mutex
-	last     *time.Timer // closes the rest after one side has ended
+	client     net.Conn
+	backend    io.ReadWriteCloser
+	up, down   direction
+	once       sync.Once
+	mu         sync.Mutex
+	closeTimer *time.Timer // closes the tunnel if it does not finish in time
 }
 
-// lane is one direction.
-type lane struct {
-	to     io.Writer
-	from   io.Reader
-	framed bool // it carries WebSocket frames
-	masked bool // towards a server: frames are masked
-	mu     sync.Mutex
-	at     frames
-	ending bool // a Close frame must be sent
-	sealed bool // it was sent: nothing may follow
-	bytes  int64
+// direction is one direction of a tunnel.
+type direction struct {
+	to           io.Writer
+	from         io.Reader
+	framed       bool // it carries WebSocket frames
+	masked       bool // it leads to the server, so frames must be masked
+	mu           sync.Mutex
+	scanner      frameScanner
+	closePending bool // a Close frame must be sent at the next frame boundary
+	closeSent    bool // the Close frame was sent, and nothing may follow it
+	bytes        int64
 }
 
-// close ends both sides at once.
+// close closes both connections immediately.
 func (t *tunnel) close() {
 	t.once.Do(func() {
 		_ = t.client.Close()
-		_ = t.back.Close()
+		_ = t.backend.Close()
 	})
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.last != nil {
-		t.last.Stop()
+	if t.closeTimer != nil {
+		t.closeTimer.Stop()
 	}
 }
 
-// run copies one direction to its end and half-closes the connection. The other
-// direction then has limited time to end too.
-func (t *tunnel) run(l *lane, patience time.Duration) {
-	if l.copy() != nil || closeWrite(l.to) != nil {
+// run copies one direction until EOF and then half-closes its destination. The other
+// direction must then finish within timeout.
+func (t *tunnel) run(d *direction, timeout time.Duration) {
+	if d.copy() != nil || closeWrite(d.to) != nil {
 		t.close()
 		return
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.last == nil {
-		t.last = time.AfterFunc(patience, t.close)
+	if t.closeTimer == nil {
+		t.closeTimer = time.AfterFunc(timeout, t.close)
 	}
 }
 
-const laneBuffer = 8 << 10
+const tunnelBufferSize = 8 << 10
 
-func (l *lane) copy() error {
-	buffer := make([]byte, laneBuffer)
+func (d *direction) copy() error {
+	buffer := make([]byte, tunnelBufferSize)
 	for {
-		n, err := l.from.Read(buffer)
+		n, err := d.from.Read(buffer)
 		if n > 0 {
-			err = cmp.Or(l.write(buffer[:n]), err)
+			err = cmp.Or(d.write(buffer[:n]), err)
 		}
 		if errors.Is(err, io.EOF) {
 			return nil
@@ -171,57 +171,58 @@ func (l *lane) copy() error {
 	}
 }
 
-// write forwards data. If a Close is due, it forwards only up to the end of the
+// write forwards p. If a Close frame is pending, it forwards only the rest of the
 // current frame.
-func (l *lane) write(p []byte) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.sealed {
-		return l.discard(p)
+func (d *direction) write(p []byte) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.closeSent {
+		return d.discard(p)
 	}
 	n := len(p)
-	if l.framed {
-		n = l.pass(p)
+	if d.framed {
+		n = d.forwardable(p)
 	}
-	l.bytes += int64(n)
-	if _, err := l.to.Write(p[:n]); err != nil {
+	d.bytes += int64(n)
+	if _, err := d.to.Write(p[:n]); err != nil {
 		return err
 	}
-	return l.seal()
+	return d.sendPendingClose()
 }
 
-// pass returns how much of p may be forwarded.
-func (l *lane) pass(p []byte) (n int) {
-	for n < len(p) && (!l.ending || !l.at.whole()) {
-		n += l.at.next(p[n:])
+// forwardable returns how many bytes of p may be forwarded.
+func (d *direction) forwardable(p []byte) (n int) {
+	for n < len(p) && (!d.closePending || !d.scanner.atBoundary()) {
+		n += d.scanner.next(p[n:])
 	}
 	return n
 }
 
-// discard drops what follows our Close. It returns io.EOF at the other side's
-// Close.
-func (l *lane) discard(p []byte) error {
-	for l.framed && len(p) > 0 {
-		p = p[l.at.next(p):]
-		if l.at.whole() && l.at.bye {
+// discard drops the data that arrives after our Close frame was sent. It returns io.EOF
+// when it sees the sender's Close frame.
+func (d *direction) discard(p []byte) error {
+	for d.framed && len(p) > 0 {
+		p = p[d.scanner.next(p):]
+		if d.scanner.atBoundary() && d.scanner.isClose {
 			return io.EOF
 		}
 	}
 	return nil
 }
 
-// seal sends a Close that is due, unless a frame is incomplete. A protocol
-// without WebSocket frames is half-closed instead. Callers hold mu.
-func (l *lane) seal() error {
-	if !l.ending || !l.at.whole() {
+// sendPendingClose sends the pending Close frame, unless a frame is only partly
+// forwarded. For protocols other than WebSocket it half-closes the connection instead.
+// The caller holds mu.
+func (d *direction) sendPendingClose() error {
+	if !d.closePending || !d.scanner.atBoundary() {
 		return nil
 	}
-	l.sealed = true
-	if l.framed {
-		_, err := l.to.Write(goingAway(l.masked))
+	d.closeSent = true
+	if d.framed {
+		_, err := d.to.Write(goingAway(d.masked))
 		return err
 	}
-	if err := closeWrite(l.to); !errors.Is(err, errors.ErrUnsupported) {
+	if err := closeWrite(d.to); !errors.Is(err, errors.ErrUnsupported) {
 		return err
 	}
 	return nil
@@ -235,41 +236,41 @@ func closeWrite(c any) error {
 	return errors.ErrUnsupported
 }
 
-func (l *lane) end() error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.ending {
+func (d *direction) requestClose() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.closePending {
 		return nil
 	}
-	l.ending = true
-	return l.seal()
+	d.closePending = true
+	return d.sendPendingClose()
 }
 
-// leave sends a Close frame (status 1001) to both sides, or half-closes them.
-// They have until wait has passed to respond; then the tunnel is closed.
-func (t *tunnel) leave(wait time.Duration) {
+// shutdown sends a Close frame with status 1001 to both sides, or half-closes them. It
+// closes the tunnel if they have not finished within wait.
+func (t *tunnel) shutdown(wait time.Duration) {
 	t.mu.Lock()
-	if t.last == nil {
-		t.last = time.AfterFunc(wait, t.close)
+	if t.closeTimer == nil {
+		t.closeTimer = time.AfterFunc(wait, t.close)
 	} else {
-		t.last.Reset(wait)
+		t.closeTimer.Reset(wait)
 	}
 	t.mu.Unlock()
-	if errors.Join(t.down.end(), t.up.end()) != nil {
+	if errors.Join(t.down.requestClose(), t.up.requestClose()) != nil {
 		t.close()
 	}
 }
 
-// tunnels holds the open tunnels. Its zero value is ready.
-type tunnels struct {
-	mu     sync.Mutex
-	open   map[*tunnel]struct{}
-	under  sync.WaitGroup // counts the tunnels in open
-	closed bool
+// tunnelSet holds the open tunnels. The zero value is ready to use.
+type tunnelSet struct {
+	mu      sync.Mutex
+	open    map[*tunnel]struct{}
+	running sync.WaitGroup // counts the tunnels in open
+	closed  bool
 }
 
-// enter adds a tunnel, and reports false if no more are accepted.
-func (s *tunnels) enter(t *tunnel) bool {
+// add adds a tunnel. It returns false if drain has been called.
+func (s *tunnelSet) add(t *tunnel) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
@@ -279,32 +280,32 @@ func (s *tunnels) enter(t *tunnel) bool {
 		s.open = map[*tunnel]struct{}{}
 	}
 	s.open[t] = struct{}{}
-	s.under.Add(1)
+	s.running.Add(1)
 	return true
 }
 
-func (s *tunnels) leave(t *tunnel) {
+func (s *tunnelSet) remove(t *tunnel) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.open, t)
-	s.under.Done()
+	s.running.Done()
 }
 
-// drain ends all tunnels with a Close frame, and cuts off those left after the
-// wait. If ctx has ended, they have shortGrace.
-func (s *tunnels) drain(ctx context.Context, wait time.Duration) {
+// drain shuts down all tunnels and closes those that remain after wait. Once ctx is
+// done, they get only shortGrace.
+func (s *tunnelSet) drain(ctx context.Context, wait time.Duration) {
 	s.mu.Lock()
 	s.closed = true
 	open := slices.Collect(maps.Keys(s.open))
 	s.mu.Unlock()
 	var leaving sync.WaitGroup
 	for _, t := range open {
-		leaving.Go(func() { t.leave(wait) })
+		leaving.Go(func() { t.shutdown(wait) })
 	}
 	empty, cancel := context.WithCancel(context.Background())
 	go func() {
 		defer cancel()
-		s.under.Wait()
+		s.running.Wait()
 	}()
 	select {
 	case <-empty.Done():
@@ -320,35 +321,35 @@ func (s *tunnels) drain(ctx context.Context, wait time.Duration) {
 	leaving.Wait()
 }
 
-// shortGrace replaces tunnelGrace if there is no time left.
+// shortGrace replaces tunnelGrace once the shutdown deadline has passed.
 const shortGrace = 500 * time.Millisecond
 
-// frames follows one direction of a WebSocket, to find where a frame ends (RFC
-// 6455 §5.2). Its zero value is the start of a frame.
-type frames struct {
-	head [14]byte
-	have int    // bytes of the frame's head so far
-	left uint64 // bytes of the payload still to come
-	bye  bool   // the last frame is a Close
+// frameScanner finds the frame boundaries in one direction of a WebSocket (RFC 6455
+// §5.2). The zero value is positioned at the start of a frame.
+type frameScanner struct {
+	header     [14]byte
+	headerSeen int    // bytes of the frame header seen so far
+	left       uint64 // bytes of the payload still to come
+	isClose    bool   // the latest frame is a Close frame
 }
 
-// whole reports whether the stream is between two frames.
-func (f *frames) whole() bool { return f.have == 0 && f.left == 0 }
+// atBoundary reports whether the stream is between two frames.
+func (f *frameScanner) atBoundary() bool { return f.headerSeen == 0 && f.left == 0 }
 
-// next consumes the bytes up to the end of the current frame, or all of p, and
-// returns their number.
-func (f *frames) next(p []byte) int {
+// next consumes p up to the end of the current frame, and returns the number of bytes
+// consumed.
+func (f *frameScanner) next(p []byte) int {
 	n := 0
 	for f.left == 0 && n < len(p) {
-		f.head[f.have] = p[n]
-		f.have++
+		f.header[f.headerSeen] = p[n]
+		f.headerSeen++
 		n++
-		if f.have == f.headLength() {
-			f.left, f.have, f.bye = f.payload(), 0, f.head[0]&0x0f == 8
+		if f.headerSeen == f.headerLength() {
+			f.left, f.headerSeen, f.isClose = f.payloadLength(), 0, f.header[0]&0x0f == 8
 			break
 		}
 	}
-	if f.have > 0 {
+	if f.headerSeen > 0 {
 		return n
 	}
 	more := min(f.left, uint64(len(p)-n))
@@ -356,38 +357,38 @@ func (f *frames) next(p []byte) int {
 	return n + int(more) //nolint:gosec // at most len(p)
 }
 
-// headLength returns the length of the head. It is known after the second byte;
-// before that, the result is greater than what has arrived.
-func (f *frames) headLength() int {
-	if f.have < 2 {
-		return len(f.head) + 1
+// headerLength returns the length of the frame header, which is known from its second
+// byte. Before that, it returns a length that cannot be reached.
+func (f *frameScanner) headerLength() int {
+	if f.headerSeen < 2 {
+		return len(f.header) + 1
 	}
 	n := 2
-	switch f.head[1] & 0x7f {
+	switch f.header[1] & 0x7f {
 	case 126:
 		n += 2
 	case 127:
 		n += 8
 	}
-	if f.head[1]&0x80 != 0 {
+	if f.header[1]&0x80 != 0 {
 		n += 4
 	}
 	return n
 }
 
-func (f *frames) payload() uint64 {
-	switch n := f.head[1] & 0x7f; n {
+func (f *frameScanner) payloadLength() uint64 {
+	switch n := f.header[1] & 0x7f; n {
 	case 126:
-		return uint64(binary.BigEndian.Uint16(f.head[2:]))
+		return uint64(binary.BigEndian.Uint16(f.header[2:]))
 	case 127:
-		return binary.BigEndian.Uint64(f.head[2:]) &^ (1 << 63)
+		return binary.BigEndian.Uint64(f.header[2:]) &^ (1 << 63)
 	default:
 		return uint64(n)
 	}
 }
 
-// goingAway returns a Close frame with status 1001; towards a server it is
-// masked.
+// goingAway returns a Close frame with status 1001 (Going Away). Frames to a server
+// must be masked.
 func goingAway(masked bool) []byte {
 	if !masked {
 		return []byte{0x88, 2, 0x03, 0xe9}

@@ -336,7 +336,7 @@ func TestFrames(t *testing.T) {
 			all = append(all, wsFrame(rapid.Bool().Draw(t, "masked"), strings.Repeat("x", size))...)
 			ends[len(all)] = true
 		}
-		var f frames
+		var f frameScanner
 		for at := 0; at < len(all); {
 			piece := all[at:min(len(all), at+rapid.IntRange(1, 40_000).Draw(t, "piece"))]
 			for len(piece) > 0 {
@@ -345,8 +345,8 @@ func TestFrames(t *testing.T) {
 					t.Fatalf("stuck at %d", at)
 				}
 				at, piece = at+n, piece[n:]
-				if f.whole() != ends[at] {
-					t.Fatalf("at %d: got whole %v, want %v", at, f.whole(), ends[at])
+				if f.atBoundary() != ends[at] {
+					t.Fatalf("at %d: got whole %v, want %v", at, f.atBoundary(), ends[at])
 				}
 			}
 		}

@@ -18,7 +18,7 @@ func TestUnsentIsLimited(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := newLimitedListener(l, Options{}.withDefaults(), &census{})
+	c := newLimitedListener(l, Options{}.withDefaults(), &connCounters{})
 	defer c.Close()
 	client, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
@@ -35,8 +35,8 @@ func TestUnsentIsLimited(t *testing.T) {
 		t.Fatal(err)
 	}
 	var most int
-	if err := raw.Control(func(fd uintptr) { most, _ = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT) }); err != nil || most != mostUnsent {
-		t.Errorf("got %d octets and %v, want %d", most, err, mostUnsent)
+	if err := raw.Control(func(fd uintptr) { most, _ = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT) }); err != nil || most != maxUnsent {
+		t.Errorf("got %d octets and %v, want %d", most, err, maxUnsent)
 	}
 }
 

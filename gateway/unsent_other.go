@@ -2,5 +2,5 @@
 
 package gateway
 
-// limitUnsent does nothing here: the system's own limits apply.
+// limitUnsent does nothing on this platform, so the system's limits apply.
 func limitUnsent(uintptr) {}

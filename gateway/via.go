@@ -8,18 +8,19 @@ import (
 	"strings"
 )
 
-// maxPasses is how often a request may pass this gateway. An API that calls
-// another one of the same gateway is not a loop.
+// maxPasses is how many times a request may pass through this gateway. It is more than
+// one because an API may call another API on the same gateway.
 const maxPasses = 3
 
-// maxHops limits the gateways and proxies that a request may have passed.
+// maxHops is the maximum number of gateways and proxies that a request may have passed
+// through.
 const maxHops = 64
 
-// via writes and reads Via (RFC 9110 §7.6.3). Our pseudonym is constant and
-// does not reveal the name of the node.
+// via writes and checks the Via header (RFC 9110 §7.6.3). The gateway's pseudonym is
+// stable and does not reveal the node name.
 type via struct {
-	name string
-	ours map[string][]string // by protocol, for messages without a Via so far; shared, so its capacity leaves no room to append
+	name   string
+	values map[string][]string // header value by protocol, for messages that have no Via yet; shared, and without spare capacity so that append copies it
 }
 
 func newVia(node, location string) via {
@@ -27,24 +28,25 @@ func newVia(node, location string) via {
 	if node == "" {
 		_, _ = rand.Read(sum[:]) // never fails
 	}
-	v := via{name: "meridian-" + hex.EncodeToString(sum[:6]), ours: map[string][]string{}}
+	v := via{name: "meridian-" + hex.EncodeToString(sum[:6]), values: map[string][]string{}}
 	for _, protocol := range []string{"1.0", "1.1", "2.0"} {
-		v.ours[protocol] = []string{protocol + " " + v.name}
+		v.values[protocol] = []string{protocol + " " + v.name}
 	}
 	return v
 }
 
-// after returns the Via of a message with this gateway appended.
-func (v *via) after(prior []string, protocol string) []string {
-	ours := v.ours[protocol]
+// appendTo returns the Via header prior with this gateway appended.
+func (v *via) appendTo(prior []string, protocol string) []string {
+	ours := v.values[protocol]
 	if len(prior) == 0 {
 		return ours
 	}
 	return append(append(make([]string, 0, len(prior)+1), prior...), ours[0])
 }
 
-// loops reports whether a request has passed this gateway or others too often.
-func (v *via) loops(h http.Header) bool {
+// isLoop reports whether a request has passed through this gateway too often, or
+// through too many proxies.
+func (v *via) isLoop(h http.Header) bool {
 	passes, hops := 0, 0
 	for _, list := range h["Via"] {
 		passes += strings.Count(list, v.name)
@@ -53,5 +55,5 @@ func (v *via) loops(h http.Header) bool {
 	return passes >= maxPasses || hops > maxHops
 }
 
-// loop refuses a request that is in a loop.
-func (x *exchange) loop() bool { return x.g.via.loops(x.r.Header) && x.refuse(ReasonLoop) }
+// checkLoop refuses a request that is caught in a forwarding loop.
+func (x *exchange) checkLoop() bool { return x.g.via.isLoop(x.r.Header) && x.refuse(ReasonLoop) }

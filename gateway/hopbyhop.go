@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// hopByHop reports whether a field belongs to one connection only (RFC 9110
-// §7.6.1 and older standards) or must not reach a backend: Proxy would become a
-// CGI program's HTTP_PROXY. name is in canonical form.
+// hopByHop reports whether a header must not be forwarded. These are the
+// connection-specific headers of RFC 9110 §7.6.1 and older standards, and Proxy, which
+// would become HTTP_PROXY in a CGI program. name must be in canonical form.
 func hopByHop(name string) bool {
 	switch name {
 	case "Connection", "Keep-Alive", "Proxy-Authenticate", "Proxy", "Proxy-Authorization", "Proxy-Connection",
@@ -18,44 +18,44 @@ func hopByHop(name string) bool {
 	return false
 }
 
-// endToEnd reports whether a field is kept even if Connection names it: fields
-// about the client and the framing of the body are for all recipients.
+// endToEnd reports whether a header is forwarded even if Connection lists it. Otherwise
+// a client could have headers removed that identify it or that frame the body.
 func endToEnd(name string) bool {
 	switch name {
 	case "Content-Length", "Host", "Forwarded", "Via", headerRequestID, headerTraceParent, headerTraceState:
 		return true
 	}
-	return strings.HasPrefix(name, "X-Forwarded-") || isOurs(name)
+	return strings.HasPrefix(name, "X-Forwarded-") || isInternalHeader(name)
 }
 
-// stripHops removes the fields of a request that are for this hop only.
-func stripHops(h http.Header) {
-	trailers := namesToken(h["Te"], "trailers")
-	dropNamed(h, h["Connection"])
+// stripHopByHop removes the hop-by-hop headers of a request.
+func stripHopByHop(h http.Header) {
+	trailers := containsToken(h["Te"], "trailers")
+	dropConnectionHeaders(h, h["Connection"])
 	for name := range h {
 		if hopByHop(name) {
 			delete(h, name)
 		}
 	}
-	delete(h, "Host") // HTTP/2 allows one besides :authority
+	delete(h, "Host") // HTTP/2 allows a Host header in addition to :authority
 	if trailers {
 		h["Te"] = []string{"trailers"}
 	}
 }
 
-// copyEndToEnd copies the fields of a response that are for the client. The
-// values are shared.
+// copyEndToEnd copies the headers of a response, except for hop-by-hop ones. Both maps
+// then share the value slices.
 func copyEndToEnd(to, from http.Header) {
 	for name, values := range from {
 		if !hopByHop(name) {
 			to[name] = values
 		}
 	}
-	dropNamed(to, from["Connection"])
+	dropConnectionHeaders(to, from["Connection"])
 }
 
-// dropNamed removes the fields that Connection names.
-func dropNamed(h http.Header, connection []string) {
+// dropConnectionHeaders removes the headers that the Connection header lists.
+func dropConnectionHeaders(h http.Header, connection []string) {
 	for _, list := range connection {
 		for name := range strings.SplitSeq(list, ",") {
 			if name = textproto.CanonicalMIMEHeaderKey(textproto.TrimString(name)); !endToEnd(name) {
@@ -65,8 +65,8 @@ func dropNamed(h http.Header, connection []string) {
 	}
 }
 
-// namesToken reports whether a list field holds a token, ignoring case.
-func namesToken(lists []string, token string) bool {
+// containsToken reports whether a comma-separated header contains token, ignoring case.
+func containsToken(lists []string, token string) bool {
 	for _, list := range lists {
 		for element := range strings.SplitSeq(list, ",") {
 			element, _, _ = strings.Cut(element, ";")
@@ -78,9 +78,9 @@ func namesToken(lists []string, token string) bool {
 	return false
 }
 
-// trailing reports whether a field is allowed in a trailer: not if it concerns
-// framing or routing (RFC 9110 §6.5.1), or if it is one of ours.
-func trailing(name string) bool {
+// allowedInTrailer reports whether a header may be forwarded as a trailer. Headers that
+// affect framing or routing (RFC 9110 §6.5.1) and internal headers may not.
+func allowedInTrailer(name string) bool {
 	switch name {
 	case "Authorization", "Cache-Control", "Content-Encoding", "Content-Range", "Content-Type", "Expect", "Max-Forwards", "Pragma", "Range", "Set-Cookie":
 		return false
@@ -88,15 +88,15 @@ func trailing(name string) bool {
 	return !hopByHop(name) && !endToEnd(name)
 }
 
-// announce lists the trailers that are declared before the body, and returns
-// their number.
-func announce(h, trailer http.Header) int {
+// declareTrailers sets the Trailer header in h, and returns the number of entries in
+// trailer for copyTrailer.
+func declareTrailers(h, trailer http.Header) int {
 	if len(trailer) == 0 {
 		return 0
 	}
 	names := make([]string, 0, len(trailer))
 	for name := range trailer {
-		if trailing(name) {
+		if allowedInTrailer(name) {
 			names = append(names, name)
 		}
 	}
@@ -106,15 +106,15 @@ func announce(h, trailer http.Header) int {
 	return len(trailer)
 }
 
-// copyTrailer adds trailers to a header after the body has been written.
-// Undeclared ones need net/http's prefix.
+// copyTrailer adds the trailers to h after the body has been written. If some were not
+// declared, net/http requires them to have http.TrailerPrefix.
 func copyTrailer(h, trailer http.Header, announced int) {
 	prefix := ""
 	if len(trailer) != announced {
 		prefix = http.TrailerPrefix
 	}
 	for name, values := range trailer {
-		if trailing(name) {
+		if allowedInTrailer(name) {
 			h[prefix+name] = values
 		}
 	}

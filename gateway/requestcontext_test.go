@@ -115,7 +115,7 @@ func TestPipelinedFurther(t *testing.T) {
 		if !s.lend() {
 			t.Fatal("it is not lent")
 		}
-		if s.look() {
+		if s.awaitDisconnect() {
 			t.Error("the client is taken for gone")
 		}
 		s.interrupt()
@@ -142,10 +142,10 @@ func TestReadDeadlines(t *testing.T) {
 			t.Fatalf("%s: got %d, %v, want a timeout", name, n, err)
 		}
 	}
-	_ = s.set(soon())
+	_ = s.setDeadline(soon())
 	timeout("a deadline")
 	timeout("the same")
-	_ = s.set(never())
+	_ = s.setDeadline(never())
 	reached := make(chan struct{})
 	go func() {
 		defer close(reached)
@@ -163,24 +163,24 @@ func TestReadDeadlines(t *testing.T) {
 	for !s.busy() {
 		runtime.Gosched()
 	}
-	_ = s.set(past())
+	_ = s.setDeadline(past())
 	var network net.Error
 	if err := <-interrupted; !errors.As(err, &network) || !network.Timeout() {
 		t.Errorf("got %v, want a timeout", err)
 	}
-	_ = s.set(never())
+	_ = s.setDeadline(never())
 	_, _ = client.Write([]byte("b"))
 	if n, err := s.read(one); n != 1 || err != nil || one[0] != 'b' {
 		t.Errorf("after an interrupted read: got %d, %v", n, err)
 	}
-	_ = s.set(soon())
-	_ = s.set(never()) // before the read: it does not end
-	_ = s.set(soon())
+	_ = s.setDeadline(soon())
+	_ = s.setDeadline(never()) // before the read: it does not end
+	_ = s.setDeadline(soon())
 	timeout("the last of three")
 }
 
 // sides are both ends of a connection.
-func sides(t *testing.T) (*readSide, net.Conn) {
+func sides(t *testing.T) (*socketReader, net.Conn) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -196,13 +196,13 @@ func sides(t *testing.T) (*readSide, net.Conn) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { client.Close(); server.Close() })
-	return &readSide{socket: server}, client
+	return &socketReader{socket: server}, client
 }
 
-func (s *readSide) busy() bool {
+func (s *socketReader) busy() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.reads
+	return s.reading
 }
 
 func soon() time.Time  { return time.Now().Add(20 * time.Millisecond) }
@@ -217,9 +217,9 @@ func TestReadInTime(t *testing.T) {
 	p := make([]byte, 8)
 	for _, deadline := range []time.Time{time.Now().Add(-time.Second), time.Now().Add(-time.Hour)} {
 		_, _ = client.Write([]byte("in time"))
-		_ = s.set(never())
+		_ = s.setDeadline(never())
 		_, _ = s.read(p[:1]) // all has come
-		_ = s.set(deadline)
+		_ = s.setDeadline(deadline)
 		for _, want := range []string{"n t", "ime"} {
 			if n, err := s.read(p[:3]); string(p[:n]) != want || err != nil {
 				t.Errorf("got %q, %v, want %q of the rest", p[:n], err, want)
@@ -232,12 +232,12 @@ func TestReadInTime(t *testing.T) {
 		if n, err := s.read(p); n != 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("got %d octets, %v, want the time to be over", n, err)
 		}
-		_ = s.set(never())
+		_ = s.setDeadline(never())
 		if n, err := s.read(p); string(p[:n]) != "late" || err != nil {
 			t.Errorf("got %q, %v with a new deadline", p[:n], err)
 		}
 	}
-	_ = s.set(past())
+	_ = s.setDeadline(past())
 	_, _ = client.Write([]byte("x"))
 	if n, err := s.read(p); n != 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("got %d octets, %v of a read that is to end at once", n, err)

@@ -68,7 +68,7 @@ func TestNextMember(t *testing.T) {
 			t.Errorf("request %d: got body %q, want it whole", i, s.Body)
 		}
 	}
-	if wait, ok := p.off.members.of("dead-1").admit(time.Now()); ok || wait <= 0 {
+	if wait, ok := p.off.peers.get("dead-1").admit(time.Now()); ok || wait <= 0 {
 		t.Errorf("got %s %v after 6 failed connects, want the member out", wait, ok)
 	}
 }
@@ -165,7 +165,7 @@ func TestNobodyThere(t *testing.T) {
 // TestEjection walks through the states of a member.
 func TestEjection(t *testing.T) {
 	now := time.Now()
-	m := &member{}
+	m := &peerHealth{}
 	try := func(at time.Duration, want bool) {
 		t.Helper()
 		if _, ok := m.admit(now.Add(at)); ok != want {
@@ -196,12 +196,12 @@ func TestEjection(t *testing.T) {
 
 // TestMembersAreBounded: names that come and go leave nothing.
 func TestMembersAreBounded(t *testing.T) {
-	s := newMembers()
-	for i := range 3 * maxMembers {
-		s.of(fmt.Sprint(i))
+	s := newPeerTable()
+	for i := range 3 * maxPeers {
+		s.get(fmt.Sprint(i))
 	}
-	if len(s.m) > maxMembers {
-		t.Errorf("got %d members, at most %d are kept", len(s.m), maxMembers)
+	if len(s.m) > maxPeers {
+		t.Errorf("got %d members, at most %d are kept", len(s.m), maxPeers)
 	}
 }
 
@@ -239,7 +239,7 @@ func TestOverload(t *testing.T) {
 // so, and no member is left out for it.
 func TestNoPortIsNobodysFault(t *testing.T) {
 	p := newRelayPair(t, mirror{}, mirror{}, nil)
-	addr := p.on.o.Relays.Addr().String()
+	addr := p.on.opts.Relays.Addr().String()
 	var starving atomic.Bool
 	starving.Store(true)
 	tr := NewTransport(func(ctx context.Context) (net.Conn, error) {

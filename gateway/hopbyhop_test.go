@@ -16,7 +16,7 @@ func TestStripHops(t *testing.T) {
 		"Http2-Settings": {"AA"}, "Proxy": {"http://evil"}, "Proxy-Authorization": {"a"}, "Proxy-Connection": {"close"}, "Host": {"y"}, "Trailer": {"X"},
 		"X-Forwarded-For": {"192.0.2.1"}, "Via": {"1.1 a"}, "Traceparent": {"x"}, "Content-Length": {"3"}, "Meridian-Relay": {"x"}, "Accept": {"*/*"},
 	}
-	stripHops(h)
+	stripHopByHop(h)
 	want := http.Header{
 		"X-Forwarded-For": {"192.0.2.1"}, "Via": {"1.1 a"}, "Traceparent": {"x"}, "Content-Length": {"3"}, "Meridian-Relay": {"x"}, "Accept": {"*/*"}, "Te": {"trailers"},
 	}
@@ -39,7 +39,7 @@ func FuzzStripHops(f *testing.F) {
 		}
 		to := http.Header{}
 		copyEndToEnd(to, h)
-		stripHops(h)
+		stripHopByHop(h)
 		for _, k := range kept {
 			if h[k] == nil || to[k] == nil {
 				t.Errorf("%q takes off %s", connection, k)

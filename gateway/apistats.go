@@ -1,0 +1,96 @@
+package gateway
+
+import (
+	"maps"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// maxSeries is the maximum number of location and API pairs with separate counters.
+// Further pairs are counted under APIOther.
+const maxSeries = 1024
+
+// APIOther is the API label of requests that exceed the limit on separate counters.
+const APIOther = "(other)"
+
+// apiSeries holds the counters for each pair of serving location and API. The map is
+// copied on write, so reads take no lock.
+type apiSeries struct {
+	mu      sync.Mutex // held while replacing the map
+	current atomic.Pointer[map[seriesKey]*apiStats]
+}
+
+// seriesKey identifies an apiStats.
+type seriesKey struct {
+	location string // location that served the requests; empty if none did
+	api      string // empty if no API matched or the request was not served by this node
+}
+
+// apiStats counts the requests of one API.
+type apiStats struct {
+	classes [6]atomic.Uint64 // by the first digit of the status; index 0 counts requests without a response
+	in, out atomic.Uint64    // bytes of bodies and tunnels
+	latency atomicHistogram
+}
+
+func (s *apiSeries) get(k seriesKey) *apiStats {
+	if now := s.current.Load(); now != nil {
+		if a := (*now)[k]; a != nil {
+			return a
+		}
+	}
+	return s.insert(k)
+}
+
+// insert creates the counters for k. If the limit is reached, it returns those of
+// APIOther.
+func (s *apiSeries) insert(k seriesKey) *apiStats {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	next := map[seriesKey]*apiStats{}
+	if now := s.current.Load(); now != nil {
+		next = maps.Clone(*now)
+	}
+	if next[k] == nil && len(next) >= maxSeries {
+		k = seriesKey{api: APIOther}
+	}
+	if next[k] == nil {
+		next[k] = &apiStats{}
+		s.current.Store(&next)
+	}
+	return next[k]
+}
+
+func (a *apiStats) count(x *exchange, took time.Duration) {
+	class := x.w.status / 100
+	if class < 0 || class >= len(a.classes) {
+		class = 0
+	}
+	a.classes[class].Add(1)
+	a.in.Add(uint64(max(0, x.body.size())))
+	a.out.Add(uint64(max(0, x.w.sent)))
+	if !x.w.tunnel {
+		a.latency.observe(took)
+	}
+}
+
+// seriesKey returns the key under which the exchange is counted.
+func (x *exchange) seriesKey() seriesKey {
+	switch x.outcome {
+	case OutcomeHere, OutcomeRelayedIn:
+		return seriesKey{location: x.g.opts.Location, api: x.record.API}
+	case OutcomeRelayed:
+		return seriesKey{location: string(x.route.Location)}
+	default:
+		return seriesKey{location: x.g.opts.Location}
+	}
+}
+
+// className returns the label of a status class, such as "2xx".
+func className(hundreds int) string {
+	if hundreds == 0 {
+		return "none"
+	}
+	return string(rune('0'+hundreds)) + "xx"
+}

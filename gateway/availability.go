@@ -1,0 +1,149 @@
+package gateway
+
+import (
+	"hash/maphash"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// State is the state of a gateway's location.
+type State struct {
+	Off   bool          // the location is disabled, by disableGateway or a drill
+	Bare  bool          // if Off, the reason is that the node has no plan to serve
+	Since time.Time     // if Off, when it was disabled, which also identifies the period
+	TTL   time.Duration // if Off, the largest TTL of the names that resolved to the location
+}
+
+// availability tracks whether the gateway wants clients. It determines the response on
+// the status paths and when connections are closed. The zero value is a gateway in
+// service.
+type availability struct {
+	mu      sync.Mutex // held while updating current
+	current atomic.Pointer[drainState]
+}
+
+// drainState describes a gateway that is disabled or leaving. It is immutable.
+type drainState struct {
+	State
+	leaving bool
+	changed time.Time // connections opened before this time are closed
+	delay   time.Duration
+	spread  time.Duration
+	seed    maphash.Seed
+}
+
+// Apply sets whether the gateway's location is disabled. It is safe to call repeatedly
+// with the same state.
+//
+// Connections that were open when the location was disabled are closed with a response
+// once the TTL has passed, spread over another TTL. Those that remain when the location
+// is enabled again stay open.
+func (g *Gateway) Apply(s State) {
+	g.availability.apply(s, time.Now())
+	if s.Off {
+		g.stats.late.begin(s.Since)
+	}
+}
+
+func (a *availability) apply(s State, now time.Time) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	old := a.current.Load()
+	if old != nil && old.leaving {
+		return
+	}
+	if !s.Off {
+		a.current.Store(nil)
+		return
+	}
+	next := &drainState{State: s, changed: now, delay: s.TTL, spread: s.TTL, seed: maphash.MakeSeed()}
+	if old != nil && old.Since.Equal(s.Since) {
+		next.changed, next.seed = old.changed, old.seed
+	}
+	a.current.Store(next)
+}
+
+// leave marks the gateway as leaving, which cannot be undone. Open connections are
+// closed over the duration spread. If spread is 0, every connection is closed with its
+// next response, even one that was opened after an earlier call.
+func (a *availability) leave(now time.Time, spread time.Duration) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if old := a.current.Load(); old != nil && old.leaving && spread > 0 {
+		return
+	}
+	a.current.Store(&drainState{leaving: true, changed: now, spread: spread, seed: maphash.MakeSeed()})
+}
+
+// headerValue returns the value of the Meridian-Gateway header, or "" if the gateway is
+// in service.
+func (a *availability) headerValue() string {
+	s := a.current.Load()
+	switch {
+	case s == nil:
+		return ""
+	case s.leaving:
+		return "leaving"
+	case s.Bare:
+		return "no-plan"
+	}
+	return "disabled"
+}
+
+// shouldClose reports whether it is time to close c. It returns true at most once per
+// connection.
+func (a *availability) shouldClose(c *conn, now time.Time) bool {
+	s := a.current.Load()
+	if s == nil || c.askedToClose.Load() || !c.opened.Before(s.changed) {
+		return false
+	}
+	share := float64(maphash.Comparable(s.seed, c.client)>>11) / (1 << 53) // in [0, 1), and constant for each client
+	wait := s.delay + time.Duration(share*float64(s.spread))
+	return now.Sub(s.changed) >= wait && !c.askedToClose.Swap(true)
+}
+
+// The status paths. StatusPath is reserved, whereas StatusPathShort works only as long
+// as no API uses it.
+const (
+	StatusPath      = "/status-0123456789abcdef"
+	StatusPathShort = "/status"
+)
+
+// serveStatus responds to the status paths. They need no subscription key and are never
+// relayed, because they describe this gateway only.
+func (x *exchange) serveStatus() bool {
+	switch o := x.g.opts; {
+	case x.r.URL.Path == StatusPath:
+	case x.r.URL.Path != StatusPathShort || o.Claims != nil && o.Claims(x.r):
+		return false
+	}
+	x.outcome = OutcomeStatus
+	h := x.w.Header()
+	h.Set("Cache-Control", "no-store")
+	if !x.requireGet() {
+		return true
+	}
+	switch state := x.g.availability.headerValue(); {
+	case state != "":
+		h.Set(headerGateway, state)
+		x.w.sendText(http.StatusServiceUnavailable, state+"\n")
+	case x.g.opts.Deep != nil && x.r.URL.RawQuery == "deep=1" && !x.g.opts.Deep(): // a deep check includes the health of the pools
+		h.Set(headerReason, string(ReasonPools))
+		x.w.sendText(http.StatusServiceUnavailable, "too few backends are healthy\n")
+	default:
+		x.w.sendText(http.StatusOK, "Service Operational\n")
+	}
+	return true
+}
+
+// requireGet reports whether the method is GET or HEAD, and responds with 405 if not.
+func (x *exchange) requireGet() bool {
+	if x.r.Method == http.MethodGet || x.r.Method == http.MethodHead {
+		return true
+	}
+	x.w.Header().Set("Allow", "GET, HEAD")
+	x.w.sendText(http.StatusMethodNotAllowed, "only GET and HEAD are allowed\n")
+	return false
+}

@@ -1,0 +1,104 @@
+package gateway
+
+import (
+	"sync"
+	"time"
+)
+
+// Ejection of relay peers. After three consecutive connection failures, a node gets no
+// relayed requests for ten seconds. After that, one request at a time is let through to
+// probe it.
+const (
+	ejectAfter   = 3
+	ejectFor     = 10 * time.Second
+	probeLease   = 10 * time.Second // a probe that has no result after this long is abandoned
+	maxPeers     = 1024
+	minRetryWait = time.Second // shortest wait that is recommended to clients
+)
+
+// peerTable holds the health of each node that requests have been relayed to.
+type peerTable struct {
+	mu sync.RWMutex
+	m  map[string]*peerHealth
+}
+
+func newPeerTable() *peerTable { return &peerTable{m: map[string]*peerHealth{}} }
+
+func (s *peerTable) get(node string) *peerHealth {
+	s.mu.RLock()
+	m := s.m[node]
+	s.mu.RUnlock()
+	if m != nil {
+		return m
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.m[node] == nil {
+		if len(s.m) >= maxPeers {
+			clear(s.m) // forget nodes that no longer exist; the state of the others is quickly rebuilt
+		}
+		s.m[node] = &peerHealth{}
+	}
+	return s.m[node]
+}
+
+// peerHealth tracks the connection failures to one node.
+type peerHealth struct {
+	mu           sync.Mutex
+	fails        int       // consecutive connection failures
+	ejectedUntil time.Time // zero if the node is not ejected
+	probeExpiry  time.Time // when the running probe expires; zero if there is none
+}
+
+// admit reports whether a request may be relayed to the node, and if not, how long to
+// wait. Every admitted request must call release.
+func (m *peerHealth) admit(now time.Time) (wait time.Duration, ok bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	switch {
+	case m.ejectedUntil.IsZero():
+		return 0, true
+	case now.Before(m.ejectedUntil):
+		return m.ejectedUntil.Sub(now), false
+	case now.Before(m.probeExpiry):
+		return minRetryWait, false
+	}
+	m.probeExpiry = now.Add(probeLease)
+	return 0, true
+}
+
+// connected records that the node is reachable.
+func (m *peerHealth) connected() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.fails, m.ejectedUntil, m.probeExpiry = 0, time.Time{}, time.Time{}
+}
+
+// failed records a failed connection.
+func (m *peerHealth) failed(now time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.fails++
+	m.probeExpiry = time.Time{}
+	if m.fails >= ejectAfter {
+		m.ejectedUntil = now.Add(ejectFor)
+	}
+}
+
+// release allows the next probe if this request ended without connecting, for example
+// because its client disconnected.
+func (m *peerHealth) release(connected bool) {
+	if connected {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.probeExpiry = time.Time{}
+}
+
+// retryAfter returns how long the node remains ejected, but at least minRetryWait.
+func (m *peerHealth) retryAfter(now time.Time) time.Duration {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return max(minRetryWait, m.ejectedUntil.Sub(now))
+}

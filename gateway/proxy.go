@@ -1,0 +1,165 @@
+package gateway
+
+import (
+	"errors"
+	"net"
+	"net/http"
+	"net/textproto"
+	"strconv"
+	"sync"
+	"syscall"
+
+	"meridian/gateway/record"
+)
+
+// nextHop is where an exchange is forwarded to: Options.Local or a peer.
+type nextHop struct {
+	transport http.RoundTripper
+	onFailure Reason // reason to report if the transport fails
+	onTimeout Reason // reason to report if the transport times out
+}
+
+// forward sends the request to the next hop and streams the response back, including
+// informational responses, trailers and protocol upgrades.
+func (x *exchange) forward(next nextHop) {
+	if x.body != nil && x.r.ProtoMajor < 2 {
+		_ = x.controller().EnableFullDuplex() // continue without it if it is not supported
+	}
+	res, err := next.transport.RoundTrip(x.r)
+	x.informational.stop()
+	switch {
+	case err != nil:
+		x.handleError(next, err)
+	case res.StatusCode == http.StatusSwitchingProtocols:
+		x.switchProtocols(next, res)
+	default:
+		x.respond(res)
+	}
+}
+
+// handleError sends the error response after the next hop has failed with err.
+func (x *exchange) handleError(next nextHop, err error) {
+	var unreachable *unreachableError
+	var refusal record.Refusal
+	var timeout net.Error
+	switch {
+	case errors.As(err, &unreachable) && !isExhausted(err):
+		x.sendRefusal(http.StatusServiceUnavailable, ReasonUnavailable, max(1, unreachable.wait), nil, "")
+	case x.body.slow():
+		x.refuse(ReasonSlowBody)
+	case x.body.malformed():
+		x.refuse(ReasonBadBody)
+	case x.clientGone():
+		panic(http.ErrAbortHandler)
+	case errors.As(err, &refusal):
+		status, reason, wait, text, contentType := refusal.Refusal()
+		if status < http.StatusBadRequest || status > 599 {
+			status = http.StatusBadGateway
+		}
+		x.sendRefusal(status, Reason(reason), wait, text, contentType)
+	case isExhausted(err):
+		x.refuse(ReasonExhausted)
+	case errors.As(err, &timeout) && timeout.Timeout():
+		x.refuse(next.onTimeout)
+	default:
+		x.refuse(next.onFailure)
+	}
+	x.g.log.Debug("request failed", "request_id", x.arrival.ID, "reason", string(x.reason), "error", err)
+}
+
+// isExhausted reports whether err means that this machine has run out of ports, file
+// descriptors or buffers.
+func isExhausted(err error) bool {
+	for _, e := range []syscall.Errno{syscall.EADDRNOTAVAIL, syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS} {
+		if errors.Is(err, e) {
+			return true
+		}
+	}
+	return false
+}
+
+// informationalGate lets 1xx responses through until the final response begins. A
+// transport may still deliver some after that, and those are dropped.
+type informationalGate struct {
+	mu     sync.Mutex
+	closed bool
+}
+
+func (e *informationalGate) stop() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.closed = true
+}
+
+// forwardInformational implements httptrace.ClientTrace.Got1xxResponse.
+func (x *exchange) forwardInformational(status int, header textproto.MIMEHeader) error {
+	x.informational.mu.Lock()
+	defer x.informational.mu.Unlock()
+	if x.informational.closed || status == http.StatusContinue || !x.r.ProtoAtLeast(1, 1) {
+		return nil // net/http sends 100 Continue itself when the body is first read
+	}
+	h := x.w.Header()
+	copyEndToEnd(h, http.Header(header))
+	stripInternal(h) // a backend must not set internal headers, and a peer sets them only in its final response
+	x.w.WriteHeader(status)
+	clear(h)
+	return nil
+}
+
+// respond streams a response to the client. If the response is cut short, it aborts the
+// client's connection or stream, so that the client notices.
+func (x *exchange) respond(res *http.Response) {
+	if res.Body != nil {
+		defer res.Body.Close()
+	}
+	h := x.w.Header()
+	copyEndToEnd(h, res.Header)
+	h["Via"] = x.g.via.appendTo(h["Via"], protocolOf(res.ProtoMajor, 1))
+	announced := declareTrailers(h, res.Trailer)
+	setContentHeaders(h, res)
+	x.w.WriteHeader(res.StatusCode)
+	if err := x.copyBody(res); err != nil {
+		panic(http.ErrAbortHandler)
+	}
+	if len(res.Trailer) == 0 || res.Body == nil {
+		return
+	}
+	_ = res.Body.Close() // the trailers are complete after this
+	if len(h["Content-Length"]) == 0 {
+		_ = x.w.FlushError() // forces chunked encoding, even for a short body
+	}
+	copyTrailer(h, res.Trailer, announced)
+}
+
+// setContentHeaders makes Content-Length match what will be sent, and stops net/http
+// from guessing a Content-Type.
+func setContentHeaders(h http.Header, res *http.Response) {
+	if _, declared := h["Content-Type"]; !declared {
+		h["Content-Type"] = nil
+	}
+	switch {
+	case res.StatusCode == http.StatusNoContent || res.StatusCode == http.StatusNotModified:
+		delete(h, "Content-Length") // a 204 must not have one, and after a 304 HTTP/2 clients would wait for that many bytes
+	case !hasBody(res):
+	case res.ContentLength <= 0:
+		delete(h, "Content-Length") // net/http sets it for short bodies
+	default:
+		var digits [20]byte
+		n := strconv.AppendInt(digits[:0], res.ContentLength, 10)
+		if declared := h["Content-Length"]; len(declared) != 1 || declared[0] != string(n) {
+			h["Content-Length"] = []string{string(n)}
+		}
+	}
+}
+
+// hasBody reports whether res can have a body. Responses to HEAD and those with status
+// 204 or 304 cannot.
+func hasBody(res *http.Response) bool {
+	switch {
+	case res.Body == nil || res.Body == http.NoBody:
+		return false
+	case res.Request != nil && res.Request.Method == http.MethodHead:
+		return false
+	}
+	return res.StatusCode != http.StatusNoContent && res.StatusCode != http.StatusNotModified
+}

@@ -1,0 +1,245 @@
+package gateway
+
+import (
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"strconv"
+	"sync"
+	"time"
+)
+
+// responseWriter is the http.ResponseWriter of an exchange. It records the status and
+// size of the response, and asks the client to close the connection when necessary.
+type responseWriter struct {
+	http.ResponseWriter
+	x      *exchange
+	status int // 0 until the response headers are written
+	failed bool
+	tunnel bool
+	sent   int64      // bytes of body or tunnel data sent
+	stall  stallTimer // detects HTTP/2 writes that stall on the client's flow control
+}
+
+// WriteHeader implements http.ResponseWriter.
+func (w *responseWriter) WriteHeader(status int) {
+	if status == http.StatusContinue {
+		return // net/http sends 100 Continue itself when the body is first read
+	}
+	if status < 200 && status != http.StatusSwitchingProtocols {
+		w.ResponseWriter.WriteHeader(status)
+		return
+	}
+	w.status = status
+	if w.shouldCloseConn() {
+		w.Header()["Connection"] = []string{"close"} // over HTTP/2, net/http turns this into GOAWAY
+	}
+	w.ResponseWriter.WriteHeader(status)
+}
+
+func (w *responseWriter) shouldCloseConn() bool {
+	if w.x.closeConn {
+		return true
+	}
+	g, c := w.x.g, w.x.conn
+	if g.availability.headerValue() != "" && g.availability.shouldClose(c, time.Now()) {
+		g.stats.closes.Add(1)
+		return true
+	}
+	return c.listener.nearlyFull()
+}
+
+// Write implements http.ResponseWriter.
+func (w *responseWriter) Write(p []byte) (int, error) {
+	if w.status == 0 {
+		w.WriteHeader(http.StatusOK)
+	}
+	w.beginWrite()
+	n, err := w.ResponseWriter.Write(p)
+	w.sent += int64(n)
+	w.endWrite(n)
+	if err != nil {
+		w.failed = true
+	}
+	return n, err
+}
+
+// http2BufferSize is how much of an HTTP/2 response net/http buffers until the handler
+// returns.
+const http2BufferSize = 4 << 10
+
+// writeSmall writes the entire body of a small HTTP/2 response without flushing, which
+// saves a frame because the body then carries END_STREAM. net/http sends it after the
+// handler has returned, so a write deadline replaces the stall timer as protection
+// against a client that withholds flow-control credit.
+func (w *responseWriter) writeSmall(p []byte) error {
+	_ = w.x.controller().SetWriteDeadline(time.Now().Add(w.x.g.opts.Limits.Stall)) // HTTP/2 streams always support deadlines
+	n, err := w.ResponseWriter.Write(p)
+	w.sent += int64(n)
+	w.failed = w.failed || err != nil
+	return err
+}
+
+// FlushError flushes the response. It is called by http.ResponseController.
+func (w *responseWriter) FlushError() error {
+	w.beginWrite()
+	err := w.x.controller().Flush()
+	w.endWrite(0)
+	if err != nil {
+		w.failed = true
+	}
+	return err
+}
+
+// beginWrite starts the stall timer for an HTTP/2 write. For HTTP/1.1, conn.Write
+// enforces the timeout instead.
+func (w *responseWriter) beginWrite() {
+	if w.x.in.ProtoMajor < 2 {
+		return
+	}
+	w.stall.begin(w.x.g.opts.Limits, func() { _ = w.x.controller().SetWriteDeadline(time.Unix(1, 0)) }, nil)
+}
+
+// endWrite reports a completed write of n bytes to the stall timer.
+func (w *responseWriter) endWrite(n int) {
+	if w.x.in.ProtoMajor >= 2 {
+		w.stall.done(n)
+	}
+}
+
+// finish stops the stall timer.
+func (w *responseWriter) finish() {
+	if w.x.in.ProtoMajor >= 2 {
+		w.stall.stop()
+	}
+}
+
+// hijack takes over the client's connection for a tunnel.
+func (w *responseWriter) hijack() (net.Conn, error) {
+	w.x.ctx.release()
+	c, brw, err := w.x.controller().Hijack()
+	if err != nil {
+		return nil, err
+	}
+	w.status, w.tunnel = http.StatusSwitchingProtocols, true
+	w.x.conn.budget.disable()
+	w.x.conn.deadlineSetAt.Store(0) // Hijack has cleared the deadlines
+	w.x.g.stats.tunnels.Add(1)
+	w.x.g.stats.tunnelsOpened.Add(1)
+	if early := brw.Reader.Buffered(); early > 0 {
+		c = &bufferedConn{Conn: c, buffer: brw.Reader, left: early}
+	}
+	return c, nil
+}
+
+// plainText is the content type of the responses that the gateway generates.
+const plainText = "text/plain; charset=utf-8"
+
+// sendText sends a plain text response.
+func (w *responseWriter) sendText(status int, text string) { w.send(status, []byte(text), plainText) }
+
+// send sends a complete response.
+func (w *responseWriter) send(status int, body []byte, contentType string) {
+	h := w.Header()
+	h.Set("Content-Type", contentType)
+	h.Set("X-Content-Type-Options", "nosniff")
+	h.Set("Content-Length", strconv.Itoa(len(body)))
+	w.WriteHeader(status)
+	if w.x.r.Method != http.MethodHead {
+		_, _ = w.Write(body) // an error means that the client is gone, which Write records
+	}
+}
+
+// refuse sends an error response for reason. It always returns true, so that a step can
+// end with "return x.refuse(reason)".
+func (x *exchange) refuse(reason Reason) bool {
+	unreadable := reason == ReasonBadBody || reason == ReasonSlowBody // the rest of the connection cannot be parsed
+	x.closeConn = x.closeConn || reason == ReasonBadRequest || unreadable && x.r.ProtoMajor < 2
+	x.sendRefusal(reason.Status(), reason, reason.retryAfter(), nil, "")
+	return true
+}
+
+// sendRefusal sends an error response. If text is nil, the body states the status and
+// the reason.
+func (x *exchange) sendRefusal(status int, reason Reason, wait time.Duration, text []byte, contentType string) {
+	x.outcome, x.reason = OutcomeRefused, reason
+	h := x.w.Header()
+	clear(h)
+	h.Set(headerReason, string(reason))
+	h.Set("Cache-Control", "no-store")
+	if wait > 0 {
+		h.Set("Retry-After", formatInt(int64((wait+time.Second-1)/time.Second)))
+	}
+	if text == nil {
+		text, contentType = []byte(strconv.Itoa(status)+" "+http.StatusText(status)+": "+string(reason)+"\n"), plainText
+	}
+	x.w.send(status, text, contentType)
+}
+
+// copyBody streams the response body to the client, flushing after each chunk. A
+// response that arrives in a single chunk is sent with a single write.
+func (x *exchange) copyBody(res *http.Response) error {
+	if !hasBody(res) || x.in.Method == http.MethodHead {
+		return nil
+	}
+	if res.ContentLength < 0 {
+		if err := x.w.FlushError(); err != nil { // a streaming client needs the headers before the first byte of the body
+			return err
+		}
+	}
+	buffer := x.g.buffers.get()
+	defer x.g.buffers.put(buffer)
+	sent := int64(0)
+	for {
+		n, err := res.Body.Read(buffer[:])
+		sent += int64(n)
+		if res.ContentLength > 0 && sent > res.ContentLength { // 0 may also mean that the length was not set
+			return http.ErrContentLength
+		}
+		if err := x.writeChunk(buffer[:n], sent == res.ContentLength); err != nil {
+			return err
+		}
+		if errors.Is(err, io.EOF) && sent >= res.ContentLength {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// writeChunk writes and flushes part of the response body. The last chunk is left for
+// net/http to flush when the handler returns, except for larger HTTP/2 responses, where
+// the flush may block on the client and needs the stall timer.
+func (x *exchange) writeChunk(p []byte, last bool) error {
+	if len(p) == 0 {
+		return nil
+	}
+	if last && x.in.ProtoMajor >= 2 && x.w.sent == 0 && len(p) <= http2BufferSize {
+		return x.w.writeSmall(p)
+	}
+	if _, err := x.w.Write(p); err != nil {
+		return err
+	}
+	if last && x.in.ProtoMajor < 2 {
+		return nil
+	}
+	return x.w.FlushError()
+}
+
+// bufferPool holds buffers for copying bodies. The zero value is ready to use.
+type bufferPool struct{ pool sync.Pool }
+
+const bufferSize = 32 << 10
+
+func (b *bufferPool) get() *[bufferSize]byte {
+	if p, ok := b.pool.Get().(*[bufferSize]byte); ok {
+		return p
+	}
+	return new([bufferSize]byte)
+}
+
+func (b *bufferPool) put(p *[bufferSize]byte) { b.pool.Put(p) }
+
+func formatInt(n int64) string { return strconv.FormatInt(n, 10) }
