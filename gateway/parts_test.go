@@ -145,13 +145,13 @@ func TestMetrics(t *testing.T) {
 		t.Errorf("got %v %v", problems, err)
 	}
 	want := `
-# HELP meridian_gateway_refused_requests_total Requests refused, by reason.
+# HELP meridian_gateway_refused_requests_total Number of refused requests, by reason.
 # TYPE meridian_gateway_refused_requests_total counter
 meridian_gateway_refused_requests_total{reason="no_match"} 1
-# HELP meridian_gateway_relayed_requests_total Requests that a node of another location took.
+# HELP meridian_gateway_relayed_requests_total Number of requests relayed to another location, by the location that accepted them.
 # TYPE meridian_gateway_relayed_requests_total counter
 meridian_gateway_relayed_requests_total{location="b"} 1
-# HELP meridian_gateway_late_requests_total Requests that came while the location or node was off.
+# HELP meridian_gateway_late_requests_total Number of requests that arrived while the location or node was disabled.
 # TYPE meridian_gateway_late_requests_total counter
 meridian_gateway_late_requests_total 2
 `

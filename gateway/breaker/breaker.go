@@ -7,35 +7,34 @@ import (
 	"time"
 )
 
-// Breaker is the breaker of one backend. It is not safe for use by several
-// goroutines at once.
+// Breaker is the circuit breaker of one backend. It is not safe for concurrent use.
 type Breaker struct {
-	rule       Rule
-	state      State
-	generation uint64
-	since      time.Time
-	until      time.Time // of the state; zero: no end
-	cause      string
-	latest     time.Time // the latest now so far: time never goes backwards
-	window     window
-	last       Failure
-	probes     probes
-	ramp       time.Time // when the ramp began; zero: none
+	rule        Rule
+	state       State
+	generation  uint64
+	since       time.Time
+	until       time.Time // when the current state ends; zero if it has no end
+	cause       string
+	latest      time.Time // latest time seen so far, so that time never runs backwards
+	window      window
+	lastFailure Failure
+	probes      probeLeases
+	rampStart   time.Time // when the ramp-up began; zero if there is none
 }
 
-// New returns a closed breaker. The rule must be valid (Rule.Validate); numbers
-// outside the limits are changed to the nearest limit.
+// New returns a closed Breaker. The rule should pass Rule.Validate. Values that are out
+// of range are clamped.
 func New(rule Rule) *Breaker {
-	rule = rule.normal()
+	rule = rule.normalized()
 	b := &Breaker{rule: rule, generation: 1, window: newWindow(rule)}
 	if rule.HalfOpen != nil {
-		b.probes = probes{o: *rule.HalfOpen, leases: make([]lease, 0, rule.HalfOpen.Probes)}
+		b.probes = probeLeases{config: *rule.HalfOpen, leases: make([]lease, 0, rule.HalfOpen.Probes)}
 	}
 	return b
 }
 
-// Admit requests a permit for an attempt. draw is in [0,1) and decides only on
-// the ramp.
+// Admit requests a permit for one attempt. draw is a random number in [0, 1), which
+// decides whether the attempt is admitted during ramp-up.
 func (b *Breaker) Admit(now time.Time, draw float64) (Permit, bool) {
 	b.Advance(now)
 	switch b.state {
@@ -48,8 +47,8 @@ func (b *Breaker) Admit(now time.Time, draw float64) (Permit, bool) {
 	return Permit{generation: b.generation}, draw < b.share(b.latest)
 }
 
-// Record counts the outcome of an admitted attempt. Each permit is recorded
-// once.
+// Record counts the outcome of an admitted attempt, and returns the transition that it
+// caused, if any. Call it once per permit.
 func (b *Breaker) Record(p Permit, o Outcome, now time.Time) (Transition, bool) {
 	b.Advance(now)
 	if p.generation != b.generation {
@@ -57,25 +56,25 @@ func (b *Breaker) Record(p Permit, o Outcome, now time.Time) (Transition, bool) 
 	}
 	failed := b.rule.fails(o)
 	if failed {
-		b.last = Failure{At: b.latest, Status: o.Status, Reason: o.Reason, Detail: clip(o.Detail)}
+		b.lastFailure = Failure{At: b.latest, Status: o.Status, Reason: o.Reason, Detail: clip(o.Detail)}
 	}
 	if p.Probe() {
-		return b.probed(p.lease, o, failed)
+		return b.recordProbe(p.lease, o, failed)
 	}
 	if o.Void() {
 		return Transition{}, false
 	}
 	b.window.add(b.latest, failed)
-	if b.state == Closed && failed && b.reached() {
+	if b.state == Closed && failed && b.thresholdReached() {
 		return b.trip(b.tripCause(), o), true
 	}
 	return Transition{}, false
 }
 
-// probed counts the outcome of a probe. A success after the lease has ended
-// still counts: otherwise a backend slower than the lease could never close its
-// breaker.
-func (b *Breaker) probed(lease uint64, o Outcome, failed bool) (Transition, bool) {
+// recordProbe counts the outcome of a probe. A success counts even after its lease has
+// expired, because otherwise a backend that is slower than the lease could never close
+// its breaker.
+func (b *Breaker) recordProbe(lease uint64, o Outcome, failed bool) (Transition, bool) {
 	inTime, known := b.probes.end(lease, b.latest)
 	if !known || o.Void() || failed && !inTime {
 		return Transition{}, false
@@ -84,117 +83,121 @@ func (b *Breaker) probed(lease uint64, o Outcome, failed bool) (Transition, bool
 	if failed {
 		return b.trip("a probe failed", o), true
 	}
-	if b.probes.good++; b.probes.good < b.rule.HalfOpen.Successes {
+	if b.probes.successes++; b.probes.successes < b.rule.HalfOpen.Successes {
 		return Transition{}, false
 	}
-	t := b.become(Closed, time.Time{}, count(b.probes.good, "probe")+" succeeded")
-	b.ramp = b.latest
+	t := b.transitionTo(Closed, time.Time{}, plural(b.probes.successes, "probe")+" succeeded")
+	b.rampStart = b.latest
 	return t, true
 }
 
-// trip opens the breaker for its time.
+// trip opens the breaker for TripDuration, or for the outcome's Retry-After if the rule
+// accepts it.
 func (b *Breaker) trip(cause string, o Outcome) Transition {
 	open := b.rule.TripDuration
 	if b.rule.AcceptRetryAfter && o.RetryAfter > 0 {
 		open = min(o.RetryAfter, maxRetryAfter)
 		cause += ", Retry-After " + open.String()
 	}
-	return b.become(Open, b.latest.Add(open), cause)
+	return b.transitionTo(Open, b.latest.Add(open), cause)
 }
 
-// reached reports whether the window fulfils the failure condition of the rule.
-func (b *Breaker) reached() bool {
+// thresholdReached reports whether the window meets the rule's failure condition.
+func (b *Breaker) thresholdReached() bool {
 	w, r := &b.window, &b.rule
-	if r.Count > 0 && w.held >= r.Count {
+	if r.Count > 0 && w.recentCount >= r.Count {
 		return true
 	}
 	return r.Percentage > 0 && w.attempts >= r.MinimumVolume && w.failures*100 >= r.Percentage*w.attempts
 }
 
 func (b *Breaker) tripCause() string {
-	text := count(b.window.failed(), "failure")
+	text := plural(b.window.failureCount(), "failure")
 	if b.rule.Percentage > 0 {
-		text += " of " + count(b.window.attempts, "attempt")
+		text += " of " + plural(b.window.attempts, "attempt")
 	}
 	return text + " in " + b.rule.Interval.String()
 }
 
-// become changes the state and starts a new generation.
-func (b *Breaker) become(to State, until time.Time, cause string) Transition {
+// transitionTo changes the state and starts a new generation.
+func (b *Breaker) transitionTo(to State, until time.Time, cause string) Transition {
 	b.generation++
 	b.window.advance(b.latest)
 	t := Transition{
 		From: b.state, To: to, At: b.latest, Until: until, Cause: cause,
-		Failures: b.window.failed(), Attempts: b.window.attempts,
-		LastError: b.last, Generation: b.generation,
+		Failures: b.window.failureCount(), Attempts: b.window.attempts,
+		LastError: b.lastFailure, Generation: b.generation,
 	}
 	b.state, b.since, b.until, b.cause = to, b.latest, until, cause
 	b.window.clear()
 	b.probes.clear()
-	b.ramp = time.Time{}
+	b.rampStart = time.Time{}
 	return t
 }
 
-// count returns "1 probe" or "3 probes".
-func count(n int, noun string) string {
+// plural formats a count with its noun, as in "1 probe" or "3 probes".
+func plural(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
 	}
 	return strconv.Itoa(n) + " " + noun + "s"
 }
 
-// Advance applies changes that depend on time only: the end of a trip or of an
-// order. Admit, Record and Force do the same without reporting it; callers that
-// publish transitions call Advance before them, and periodically for a breaker
-// without traffic.
+// causeExpired is the Cause of a transition at the end of a trip or an override.
+const causeExpired = "the previous state expired"
+
+// Advance applies the transition that is due if a trip or a forced state has expired.
+// Admit, Record and Force do this too, but do not report it. A caller that publishes
+// transitions must therefore call Advance before them, and periodically while there is
+// no traffic.
 func (b *Breaker) Advance(now time.Time) (Transition, bool) {
 	b.latest = b.notBefore(now)
-	if !b.ended(b.latest) {
+	if !b.expired(b.latest) {
 		return Transition{}, false
 	}
 	latest := b.latest
-	b.latest = b.until // when it happened
-	t := b.leave("its time is over")
+	b.latest = b.until // date the transition to when the state expired
+	t := b.endState(causeExpired)
 	b.latest = latest
 	return t, true
 }
 
-// ended reports whether the state had an end and is past it.
-func (b *Breaker) ended(now time.Time) bool {
+// expired reports whether the current state has an end time that has passed.
+func (b *Breaker) expired(now time.Time) bool {
 	return !b.until.IsZero() && !now.Before(b.until)
 }
 
-// after returns the state that follows the present one.
-func (b *Breaker) after() State {
+// nextState returns the state that follows when the current one ends.
+func (b *Breaker) nextState() State {
 	if b.rule.HalfOpen != nil && (b.state == Open || b.state == ForcedOpen) {
 		return HalfOpen
 	}
 	return Closed
 }
 
-// leave goes to the state that follows the present one.
-func (b *Breaker) leave(cause string) Transition {
-	return b.become(b.after(), time.Time{}, cause)
+// endState moves to the state that follows the current one.
+func (b *Breaker) endState(cause string) Transition {
+	return b.transitionTo(b.nextState(), time.Time{}, cause)
 }
 
-// Force is an operator's order until a time (zero: until it is cleared).
-// Repeating an order changes only its end and reason. After ForceOpen the
-// breaker goes on as after a trip.
+// Force applies an operator's override until the given time, or until it is cleared if
+// that time is zero. Repeating the same override changes only its end and reason. When
+// ForceOpen ends, the breaker recovers as it does after a trip.
 func (b *Breaker) Force(f Forced, until time.Time, reason string, now time.Time) (Transition, bool) {
 	b.Advance(now)
 	to, over := f.state(), !until.IsZero() && !until.After(b.latest)
 	if to == Closed || over {
-		return b.release(reason)
+		return b.clearForced(reason)
 	}
 	if b.state == to {
 		b.until, b.cause = until, reason
 		return Transition{}, false
 	}
-	return b.become(to, until, reason), true
+	return b.transitionTo(to, until, reason), true
 }
 
-// Reset forgets all failures and closes the breaker, unless its state is forced.
-// It reports whether the state has changed.
+// Reset clears all failures and closes the breaker, unless its state is forced. It
+// reports whether the state changed.
 func (b *Breaker) Reset(cause string, now time.Time) (Transition, bool) {
 	b.Advance(now)
 	switch b.state {
@@ -204,15 +207,15 @@ func (b *Breaker) Reset(cause string, now time.Time) (Transition, bool) {
 		b.window.clear()
 		return Transition{}, false
 	}
-	return b.become(Closed, time.Time{}, cause), true
+	return b.transitionTo(Closed, time.Time{}, cause), true
 }
 
-// release clears an order, if there is one.
-func (b *Breaker) release(reason string) (Transition, bool) {
+// clearForced ends a forced state, if there is one.
+func (b *Breaker) clearForced(reason string) (Transition, bool) {
 	if b.state != ForcedOpen && b.state != ForcedClosed {
 		return Transition{}, false
 	}
-	return b.leave(cmp.Or(reason, "the order was taken back")), true
+	return b.endState(cmp.Or(reason, "the override was cleared")), true
 }
 
 func (f Forced) state() State {
@@ -225,56 +228,55 @@ func (f Forced) state() State {
 	return Closed
 }
 
-// probes has the leases of a half-open breaker. A lease ends with its result or
-// by time, whichever is first.
-type probes struct {
-	o      Recovery
-	leases []lease // at most o.Probes
-	lapsed [16]uint64
-	next   uint64 // number of the newest lease; numbers are never reused
-	drop   int    // next position in lapsed
-	good   int    // successes since the breaker became half-open
+// probeLeases tracks the probes of a half-open breaker. Each probe holds a lease, which
+// ends when its outcome is recorded or when it times out.
+type probeLeases struct {
+	config     Recovery
+	leases     []lease // at most config.Probes
+	lapsed     [16]uint64
+	next       uint64 // number of the latest lease; numbers are never reused
+	lapsedNext int    // next index to write in lapsed
+	successes  int    // successes since the breaker became half-open
 }
 
 type lease struct {
-	number uint64
-	ends   time.Time
+	number  uint64
+	expires time.Time
 }
 
-// clear forgets all leases.
-func (p *probes) clear() {
-	p.leases, p.lapsed, p.good = p.leases[:0], [16]uint64{}, 0
+// clear discards all leases.
+func (p *probeLeases) clear() {
+	p.leases, p.lapsed, p.successes = p.leases[:0], [16]uint64{}, 0
 }
 
-// admit grants a lease if one is free.
-func (p *probes) admit(now time.Time) (number uint64, ok bool) {
+// admit grants a lease if one is available.
+func (p *probeLeases) admit(now time.Time) (number uint64, ok bool) {
 	p.expire(now)
-	if len(p.leases) >= p.o.Probes {
+	if len(p.leases) >= p.config.Probes {
 		return 0, false
 	}
 	p.next++
-	p.leases = append(p.leases, lease{p.next, now.Add(p.o.Lease)})
+	p.leases = append(p.leases, lease{p.next, now.Add(p.config.Lease)})
 	return p.next, true
 }
 
-// expire moves expired leases to the lapsed ones, of which only the newest are
-// kept.
-func (p *probes) expire(now time.Time) {
+// expire moves expired leases to lapsed, which remembers only the most recent ones.
+func (p *probeLeases) expire(now time.Time) {
 	kept := p.leases[:0]
 	for _, l := range p.leases {
-		if now.Before(l.ends) {
+		if now.Before(l.expires) {
 			kept = append(kept, l)
 			continue
 		}
-		p.lapsed[p.drop] = l.number
-		p.drop = (p.drop + 1) % len(p.lapsed)
+		p.lapsed[p.lapsedNext] = l.number
+		p.lapsedNext = (p.lapsedNext + 1) % len(p.lapsed)
 	}
 	p.leases = kept
 }
 
-// end ends a lease. known is false for one that has ended before or is no
-// longer recorded.
-func (p *probes) end(number uint64, now time.Time) (inTime, known bool) {
+// end ends a lease and reports whether it was still valid. known is false if the lease
+// had already been ended, or has dropped out of lapsed.
+func (p *probeLeases) end(number uint64, now time.Time) (inTime, known bool) {
 	p.expire(now)
 	for i, l := range p.leases {
 		if l.number == number {
@@ -289,43 +291,44 @@ func (p *probes) end(number uint64, now time.Time) (inTime, known bool) {
 	return false, false
 }
 
-// out returns how many leases are in use at now.
-func (p *probes) out(now time.Time) int {
+// active returns the number of leases that are in use at now.
+func (p *probeLeases) active(now time.Time) int {
 	n := 0
 	for _, l := range p.leases {
-		if now.Before(l.ends) {
+		if now.Before(l.expires) {
 			n++
 		}
 	}
 	return n
 }
 
-// wait returns the time until a lease is free. All leases have the same
-// duration, so the first is the oldest.
-func (p *probes) wait(now time.Time) time.Duration {
-	if p.out(now) < p.o.Probes {
+// wait returns the time until a lease is available. All leases have the same duration,
+// so the first one expires first.
+func (p *probeLeases) wait(now time.Time) time.Duration {
+	if p.active(now) < p.config.Probes {
 		return 0
 	}
-	return p.leases[0].ends.Sub(now)
+	return p.leases[0].expires.Sub(now)
 }
 
-// buckets is the number of parts of the interval in which attempts are counted,
-// so that memory is bounded: an attempt counts for the interval and up to a
-// 32nd of it longer.
+// buckets is the number of time slices in which a window counts attempts, which bounds
+// its memory. As a result, an attempt may count for up to 1/32 longer than the
+// interval.
 const buckets = 32
 
-// window counts the attempts of an interval that ends now. For a count rule the
-// failures are exact: the times of the newest Count of them are stored.
+// window counts attempts and failures over a sliding interval. For a rule with a Count,
+// the number of failures is exact, because the times of the latest Count failures are
+// stored.
 type window struct {
-	interval time.Duration
-	epoch    time.Time // when the first attempt was counted; zero: none yet
-	tallies  [buckets + 1]tally
-	head     int64 // number of the newest slice since epoch
-	attempts int   // in all tallies
-	failures int
-	recent   []time.Duration // ring of the newest failures, since epoch; empty for a share
-	next     int             // next position in the ring
-	held     int             // failures in the ring that are in the interval
+	interval    time.Duration
+	epoch       time.Time // time of the first attempt; zero before that
+	tallies     [buckets + 1]tally
+	head        int64 // index of the newest time slice, counted from epoch
+	attempts    int   // sum over all tallies
+	failures    int
+	recent      []time.Duration // ring buffer of the latest failure times, relative to epoch; empty for a percentage rule
+	next        int             // next index to write in recent
+	recentCount int             // number of entries in recent that are still within the interval
 }
 
 type tally struct {
@@ -336,13 +339,13 @@ func newWindow(r Rule) window {
 	return window{interval: max(r.Interval, buckets), recent: make([]time.Duration, r.Count)}
 }
 
-// clear removes all counts.
+// clear resets all counts.
 func (w *window) clear() {
 	w.tallies = [buckets + 1]tally{}
-	w.attempts, w.failures, w.held = 0, 0, 0
+	w.attempts, w.failures, w.recentCount = 0, 0, 0
 }
 
-// add counts an attempt. now is never before an earlier one.
+// add counts an attempt. now must not be earlier than in previous calls.
 func (w *window) add(now time.Time, failed bool) {
 	if w.epoch.IsZero() {
 		w.epoch = now
@@ -359,17 +362,17 @@ func (w *window) add(now time.Time, failed bool) {
 	w.remember(now.Sub(w.epoch))
 }
 
-// remember adds a failure to the ring in place of the oldest.
+// remember adds a failure time to the ring buffer, replacing the oldest.
 func (w *window) remember(at time.Duration) {
 	if len(w.recent) == 0 {
 		return
 	}
 	w.recent[w.next] = at
 	w.next = (w.next + 1) % len(w.recent)
-	w.held = min(w.held+1, len(w.recent))
+	w.recentCount = min(w.recentCount+1, len(w.recent))
 }
 
-// advance removes everything that is no longer in the interval at now.
+// advance drops everything that has left the interval by now.
 func (w *window) advance(now time.Time) {
 	if w.epoch.IsZero() {
 		return
@@ -383,20 +386,20 @@ func (w *window) advance(now time.Time) {
 		*t = tally{}
 	}
 	w.head = head
-	for w.held > 0 && at-w.oldest() >= w.interval {
-		w.held--
+	for w.recentCount > 0 && at-w.oldest() >= w.interval {
+		w.recentCount--
 	}
 }
 
-// oldest returns the time of the oldest stored failure.
+// oldest returns the time of the oldest failure that is still counted.
 func (w *window) oldest() time.Duration {
-	return w.recent[(w.next-w.held+len(w.recent))%len(w.recent)]
+	return w.recent[(w.next-w.recentCount+len(w.recent))%len(w.recent)]
 }
 
-// failed returns the failures in the interval.
-func (w *window) failed() int {
+// failureCount returns the number of failures in the interval.
+func (w *window) failureCount() int {
 	if len(w.recent) > 0 {
-		return w.held
+		return w.recentCount
 	}
 	return w.failures
 }

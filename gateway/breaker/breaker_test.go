@@ -69,7 +69,7 @@ func TestTripAndFullClose(t *testing.T) {
 	seen := w.b.Status(w.now)
 	got, ok = w.b.Advance(w.now)
 	closed := start.Add(12 * time.Minute)
-	want = Transition{From: Open, To: Closed, At: closed, Cause: "its time is over", LastError: last, Generation: 3}
+	want = Transition{From: Open, To: Closed, At: closed, Cause: "the previous state expired", LastError: last, Generation: 3}
 	if diff := cmp.Diff(want, got); !ok || diff != "" {
 		t.Errorf("close (-want +got):\n%s", diff)
 	}

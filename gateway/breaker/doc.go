@@ -1,23 +1,25 @@
-// Package breaker is the circuit breaker of one backend on one gateway. It is
-// pure: now and the draw are arguments, transitions are return values, there is
-// no lock, clock, log or goroutine. Its caller (gateway/backend) holds the lock
-// and publishes transitions after it has released it. The package imports
-// nothing of this module.
+// Package breaker implements the circuit breaker of one backend on one gateway.
 //
-//	Advance ─► Transition      changes by time alone: the end of a trip, of an order
-//	Admit   ─► Permit ─► the attempt ─► Outcome ─► Record ─► Transition
-//	Force   ─► Transition      an operator's order
-//	Status, Wait               the present state, without changing it
+// It is a pure state machine without locks, clocks, logging or goroutines. The time and
+// random numbers are passed in, and transitions are returned. The caller, package
+// backend, holds a lock and publishes transitions after releasing it. The package
+// imports nothing else from this module.
 //
-// It works as in Azure API Management: when the rule's condition is reached,
-// the breaker opens for tripDuration (or the time in Retry-After), the answer
-// that trips it is passed on, and after that time it closes fully with its
-// counters at zero. With HalfOpen, a few probes must succeed first. A probe is
-// a lease that expires, so that a missing result blocks nothing.
+// For each attempt, the caller obtains a Permit from Admit and passes it to Record
+// along with the Outcome. Advance applies transitions that are due to time alone, and
+// Force applies an operator's override. Status and Wait inspect the state without
+// changing it.
 //
-// A Row is what a gateway publishes about breakers that are not closed: small,
-// bounded, with times as durations, so that they are right by other clocks too.
+// By default a breaker behaves as in Azure API Management. When the rule's condition is
+// met, it opens for TripDuration, or for the time in Retry-After. The response that
+// trips it is still passed to the client. Afterwards it closes fully, with its counters
+// at zero. If the rule has HalfOpen set, some probes must succeed first. Each probe
+// holds a lease that expires, so a lost outcome cannot block recovery.
 //
-// Every state has a generation. A permit belongs to the generation that granted
-// it; its result does not count in any other.
+// Every state change starts a new generation. A permit belongs to the generation that
+// granted it, and its outcome is ignored in any other.
+//
+// A Row is the summary of its breakers that a gateway publishes to the cluster. It has
+// a bounded size, and encodes times as offsets so that it does not depend on
+// synchronized clocks.
 package breaker

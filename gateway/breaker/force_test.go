@@ -36,7 +36,7 @@ func TestForceWithoutEnd(t *testing.T) {
 	if got := w.b.Wait(w.now); got != Never {
 		t.Errorf("wait: got %s, want Never", got)
 	}
-	if tr, ok := w.b.Force(ForceNone, time.Time{}, "", w.now); !ok || tr.To != Closed || tr.Cause != "the order was taken back" {
+	if tr, ok := w.b.Force(ForceNone, time.Time{}, "", w.now); !ok || tr.To != Closed || tr.Cause != "the override was cleared" {
 		t.Errorf("taken back: got %+v", tr)
 	}
 	w.admits(true)

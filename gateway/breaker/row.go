@@ -10,39 +10,39 @@ import (
 	"time"
 )
 
-// MaxRow is the most bytes of an encoded row.
+// MaxRow is the maximum size of an encoded Row in bytes.
 const MaxRow = 8 << 10
 
-// Row is what a gateway publishes about its breakers, all at one time: those
-// that are not in their normal state.
+// Row is the snapshot that a gateway publishes of its breakers that are not in their
+// normal state.
 type Row struct {
-	Entries []Entry // by weight: no attempts first; then by name
-	Omitted int     // breakers without room
+	Entries []Entry // sorted by severity, with open breakers first, and then by name
+	Omitted int     // number of entries that did not fit
 }
 
-// Entry is a breaker in a row, or a backend that an operator has disabled. It
-// has State, Since, Until, Cause, Failures, Attempts and LastError of Status,
-// with texts cut to 96 bytes and times to the millisecond; Share is derived
-// from State.
+// Entry describes one breaker in a Row, or a backend that an operator has disabled. Of
+// the Status, the encoding carries State, Since, Until, Cause, Failures, Attempts and
+// LastError. Texts are truncated to 96 bytes and times to milliseconds. Share is
+// derived from State.
 type Entry struct {
 	Backend  string
 	Disabled bool // an operator has disabled the backend
 	Status
 }
 
-// Calm reports whether there is nothing to publish.
+// Calm reports whether the backend is in its normal state, so that there is nothing to
+// publish.
 func (e *Entry) Calm() bool { return e.State == Closed && !e.Disabled }
 
-// sorted returns the entries of a row in order of importance, in which they are
-// encoded.
+// sorted returns the entries in the order in which they are encoded, most severe first.
 func sorted(entries []Entry) []Entry {
 	return slices.SortedFunc(slices.Values(entries), func(a, b Entry) int {
-		return cmp.Or(cmp.Compare(a.weight(), b.weight()), cmp.Compare(a.Backend, b.Backend))
+		return cmp.Or(cmp.Compare(a.severityRank(), b.severityRank()), cmp.Compare(a.Backend, b.Backend))
 	})
 }
 
-// weight orders entries: the most important has the least.
-func (e *Entry) weight() int {
+// severityRank returns the sort key of an entry. Lower is more severe.
+func (e *Entry) severityRank() int {
 	switch e.State {
 	case Open:
 		return 0
@@ -57,65 +57,65 @@ func (e *Entry) weight() int {
 	return 4
 }
 
-// ErrRowFormat is returned for bytes that are no encoded row.
-var ErrRowFormat = errors.New("malformed row of breakers")
+// ErrRowFormat is returned for data that is not a valid encoded Row.
+var ErrRowFormat = errors.New("malformed circuit breaker report")
 
 const (
-	rowFormat   = 1
-	maxRowText  = 96
-	maxRowName  = 255
-	maxRowAgo   = uint64(10 * maxTime / time.Millisecond)
-	maxOmitted  = 1 << 20
-	flagState   = 7      // of an entry's flags: its state
-	flagOff     = 1 << 3 // it is disabled
-	flagFailure = 1 << 4 // it has a last error
+	rowFormat    = 1
+	maxRowText   = 96
+	maxRowName   = 255
+	maxRowOffset = uint64(10 * maxTime / time.Millisecond)
+	maxOmitted   = 1 << 20
+	flagState    = 7      // bits of an entry's flags that hold its state
+	flagDisabled = 1 << 3 // the backend is disabled
+	flagFailure  = 1 << 4 // the entry includes a last error
 )
 
-// EncodeRow writes the row to publish at now, in at most limit bytes. Entries
-// in their normal state are left out, and those without room are counted.
+// EncodeRow encodes entries in at most limit bytes, with times relative to now. It
+// leaves out entries in their normal state, and counts those that do not fit.
 func EncodeRow(entries []Entry, limit int, now time.Time) []byte {
 	var body []byte
-	left := 0
-	limit -= 1 + binary.MaxVarintLen32 // the front
+	omitted := 0
+	limit -= 1 + binary.MaxVarintLen32 // reserve space for the header
 	for _, e := range sorted(entries) {
 		if e.Calm() {
 			continue
 		}
-		if one := e.encode(now); left == 0 && len(body)+len(one) <= limit {
-			body = append(body, one...)
+		if encoded := e.encode(now); omitted == 0 && len(body)+len(encoded) <= limit {
+			body = append(body, encoded...)
 		} else {
-			left++
+			omitted++
 		}
 	}
-	front := binary.AppendUvarint([]byte{rowFormat}, uint64(min(left, maxOmitted))) //nolint:gosec // not negative
-	return append(front, body...)
+	header := binary.AppendUvarint([]byte{rowFormat}, uint64(min(omitted, maxOmitted))) //nolint:gosec // not negative
+	return append(header, body...)
 }
 
 func (e *Entry) encode(now time.Time) []byte {
 	flags := byte(e.State) & flagState
 	if e.Disabled {
-		flags |= flagOff
+		flags |= flagDisabled
 	}
 	if !e.LastError.At.IsZero() {
 		flags |= flagFailure
 	}
 	b := append(appendText(nil, e.Backend, maxRowName), flags)
-	b = appendSpan(b, e.Since, now.Sub(e.Since))
-	b = appendSpan(b, e.Until, e.Until.Sub(now))
+	b = appendOffset(b, e.Since, now.Sub(e.Since))
+	b = appendOffset(b, e.Until, e.Until.Sub(now))
 	b = appendCount(b, e.Failures)
 	b = appendCount(b, e.Attempts)
 	b = appendText(b, e.Cause, maxRowText)
 	if flags&flagFailure == 0 {
 		return b
 	}
-	b = appendSpan(b, e.LastError.At, now.Sub(e.LastError.At))
+	b = appendOffset(b, e.LastError.At, now.Sub(e.LastError.At))
 	b = appendCount(b, e.LastError.Status)
 	b = append(b, byte(e.LastError.Reason))
 	return appendText(b, e.LastError.Detail, maxRowText)
 }
 
-// appendText writes s, cut at a character to at most limit bytes, which are 255
-// at most.
+// appendText appends s with a length byte, truncated at a character boundary to limit
+// bytes. limit must be at most 255.
 func appendText(b []byte, s string, limit int) []byte {
 	if len(s) > limit {
 		s = strings.ToValidUTF8(s[:limit], "")
@@ -123,68 +123,69 @@ func appendText(b []byte, s string, limit int) []byte {
 	return append(append(b, byte(len(s))), s...)
 }
 
-// appendSpan writes the time between now and t, in ms plus one; 0 if t is zero.
-func appendSpan(b []byte, t time.Time, d time.Duration) []byte {
+// appendOffset appends d, the distance between now and t, in milliseconds plus one. It
+// appends 0 if t is zero.
+func appendOffset(b []byte, t time.Time, d time.Duration) []byte {
 	if t.IsZero() {
 		return binary.AppendUvarint(b, 0)
 	}
-	return binary.AppendUvarint(b, min(uint64(max(0, d)/time.Millisecond), maxRowAgo)+1)
+	return binary.AppendUvarint(b, min(uint64(max(0, d)/time.Millisecond), maxRowOffset)+1)
 }
 
 func appendCount(b []byte, n int) []byte {
 	return binary.AppendUvarint(b, uint64(max(0, n))) //nolint:gosec // not negative
 }
 
-// DecodeRow reads a row that EncodeRow wrote at a time that is now by the
-// reader's clock.
+// DecodeRow decodes the result of EncodeRow. now is the time of encoding according to
+// the local clock.
 func DecodeRow(data []byte, now time.Time) (Row, error) {
 	if len(data) > MaxRow {
-		return Row{}, fmt.Errorf("%w of %d bytes: want at most %d", ErrRowFormat, len(data), MaxRow)
+		return Row{}, fmt.Errorf("%w of %d bytes: must be at most %d bytes", ErrRowFormat, len(data), MaxRow)
 	}
 	d := rowDecoder{rest: data, now: now}
-	if d.octet() != rowFormat {
+	if d.readByte() != rowFormat {
 		return Row{}, fmt.Errorf("%w of %d bytes: unknown format", ErrRowFormat, len(data))
 	}
 	r := Row{Omitted: d.count()}
 	for len(d.rest) > 0 {
 		e := d.entry()
-		if d.broken || e.Backend == "" || e.State > ForcedClosed {
-			return Row{}, fmt.Errorf("%w of %d bytes: entry %d: want a name, a state and all that follows", ErrRowFormat, len(data), len(r.Entries))
+		if d.failed || e.Backend == "" || e.State > ForcedClosed {
+			return Row{}, fmt.Errorf("%w of %d bytes: entry %d is truncated, or has no name or an unknown state", ErrRowFormat, len(data), len(r.Entries))
 		}
 		r.Entries = append(r.Entries, e)
 	}
-	if d.broken {
-		return Row{}, fmt.Errorf("%w of %d bytes: cut short", ErrRowFormat, len(data))
+	if d.failed {
+		return Row{}, fmt.Errorf("%w of %d bytes: truncated", ErrRowFormat, len(data))
 	}
 	return r, nil
 }
 
-// rowDecoder reads values from an encoded row. After the end of the data all
-// values are zero.
+// rowDecoder reads values from an encoded Row. Reading past the end yields zero values
+// and sets failed.
 type rowDecoder struct {
 	rest   []byte
 	now    time.Time
-	broken bool
+	failed bool
 }
 
 func (d *rowDecoder) entry() (e Entry) {
 	e.Backend = d.text()
-	flags := d.octet()
-	e.State, e.Disabled = State(flags&flagState), flags&flagOff != 0
+	flags := d.readByte()
+	e.State, e.Disabled = State(flags&flagState), flags&flagDisabled != 0
 	e.Share = share(e.State)
-	e.Since, e.Until = d.moment(-1), d.moment(1)
+	e.Since, e.Until = d.readTime(-1), d.readTime(1)
 	e.Failures, e.Attempts = d.count(), d.count()
 	e.Cause = d.text()
 	if flags&flagFailure == 0 {
 		return e
 	}
-	e.LastError = Failure{At: d.moment(-1), Status: d.count(), Reason: Reason(d.octet()), Detail: d.text()}
+	e.LastError = Failure{At: d.readTime(-1), Status: d.count(), Reason: Reason(d.readByte()), Detail: d.text()}
 	return e
 }
 
 func (d *rowDecoder) take(n int) []byte {
 	if n > len(d.rest) {
-		d.rest, d.broken = nil, true
+		d.rest, d.failed = nil, true
 		return nil
 	}
 	out := d.rest[:n]
@@ -192,34 +193,35 @@ func (d *rowDecoder) take(n int) []byte {
 	return out
 }
 
-func (d *rowDecoder) octet() byte {
+func (d *rowDecoder) readByte() byte {
 	if b := d.take(1); b != nil {
 		return b[0]
 	}
 	return 0
 }
 
-func (d *rowDecoder) text() string { return string(d.take(int(d.octet()))) }
+func (d *rowDecoder) text() string { return string(d.take(int(d.readByte()))) }
 
 func (d *rowDecoder) uvarint() uint64 {
 	v, n := binary.Uvarint(d.rest)
 	if n <= 0 {
-		d.rest, d.broken = nil, true
+		d.rest, d.failed = nil, true
 		return 0
 	}
 	d.rest = d.rest[n:]
 	return v
 }
 
-// count reads a number, limited to a plausible maximum.
+// count reads a number, capped so that it fits an int32.
 func (d *rowDecoder) count() int { return int(min(d.uvarint(), 1<<31-1)) } //nolint:gosec // it fits
 
-// moment reads a time before now or, with sign 1, after it.
-func (d *rowDecoder) moment(sign int64) time.Time {
+// readTime reads an offset and returns the time that far before now if sign is -1, or
+// after now if sign is 1.
+func (d *rowDecoder) readTime(sign int64) time.Time {
 	v := d.uvarint()
 	if v == 0 {
 		return time.Time{}
 	}
-	ms := int64(min(v-1, maxRowAgo)) //nolint:gosec // it fits
+	ms := int64(min(v-1, maxRowOffset)) //nolint:gosec // it fits
 	return d.now.Add(time.Duration(sign*ms) * time.Millisecond)
 }

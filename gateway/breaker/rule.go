@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Limits: Azure's where it has them.
+// Limits of a Rule. They match Azure's where Azure has one.
 const (
 	maxCount      = 10_000
 	maxRanges     = 10
@@ -19,38 +19,38 @@ const (
 	maxRetryAfter = 24 * time.Hour
 )
 
-// Rule is the rule of a backend's circuit breaker. The zero rule never trips by
-// itself: its breaker changes by operators' orders only.
+// Rule configures a backend's circuit breaker. The zero Rule never trips, so only
+// overrides change the state of its breaker.
 type Rule struct {
-	Count         int           // failures in Interval that trip, 1..10000; 0: not by count
-	Percentage    int           // share of failed attempts in Interval that trips, 1..100; 0: not by share
-	MinimumVolume int           // attempts in Interval before Percentage applies; 0: 10
-	Interval      time.Duration // the sliding window; up to 366 days
-	TripDuration  time.Duration // time that it stays open; up to 366 days
-	Statuses      []Range       // upstream statuses that are failures; at most 10
-	Reasons       ReasonSet     // failures by reason
-	// AcceptRetryAfter uses the Retry-After of the answer that trips in place of
-	// TripDuration, up to a day.
+	Count         int           // trip after this many failures in Interval, up to 10000; 0 disables this condition
+	Percentage    int           // trip when this percentage of the attempts in Interval fails; 0 disables this condition
+	MinimumVolume int           // attempts in Interval that are needed before Percentage applies; default 10
+	Interval      time.Duration // length of the sliding window, up to 366 days
+	TripDuration  time.Duration // how long the breaker stays open, up to 366 days
+	Statuses      []Range       // response statuses that count as failures; at most 10 ranges
+	Reasons       ReasonSet     // error reasons that count as failures
+	// AcceptRetryAfter keeps the breaker open for the Retry-After of the response that
+	// tripped it, up to one day, instead of for TripDuration.
 	AcceptRetryAfter bool
-	HalfOpen         *Recovery // nil: closes fully after the trip, as Azure
-	FailureStatus    int       // status for callers while it is open; 0: 503
+	HalfOpen         *Recovery // if nil, the breaker closes fully after a trip, as in Azure
+	FailureStatus    int       // response status while the breaker is open; default 503
 }
 
-// Range is a range of HTTP statuses, both ends included.
+// Range is an inclusive range of HTTP status codes.
 type Range struct {
 	Min, Max int
 }
 
-// Recovery is how a half-open breaker closes.
+// Recovery configures how a half-open breaker closes.
 type Recovery struct {
-	Probes    int           // most probes at once; 0: 1
-	Successes int           // successful probes that close; 0: 1
-	Lease     time.Duration // a probe without a result ends after it; 0: the smaller of TripDuration and 30 s
-	Ramp      time.Duration // after closing, the share of admitted attempts rises from a tenth to all within it; 0: all at once
+	Probes    int           // maximum number of concurrent probes; default 1
+	Successes int           // successful probes needed to close; default 1
+	Lease     time.Duration // how long a probe may go without an outcome; default TripDuration, up to 30 s
+	Ramp      time.Duration // time after closing over which admitted attempts rise from 10 % to 100 %; 0 admits all immediately
 }
 
-// normal returns the rule with defaults set and within its limits.
-func (r Rule) normal() Rule {
+// normalized returns the rule with defaults applied and values clamped to their limits.
+func (r Rule) normalized() Rule {
 	r.Count = clamp(r.Count, 0, maxCount)
 	r.Percentage = clamp(r.Percentage, 0, 100)
 	if r.MinimumVolume <= 0 {
@@ -59,13 +59,13 @@ func (r Rule) normal() Rule {
 	r.Interval = clamp(r.Interval, 0, maxTime)
 	r.TripDuration = clamp(r.TripDuration, 0, maxTime)
 	if r.HalfOpen != nil {
-		h := r.HalfOpen.normal(r.TripDuration)
+		h := r.HalfOpen.normalized(r.TripDuration)
 		r.HalfOpen = &h
 	}
 	return r
 }
 
-func (h Recovery) normal(trip time.Duration) Recovery {
+func (h Recovery) normalized(trip time.Duration) Recovery {
 	h.Probes = clamp(h.Probes, 1, maxProbes)
 	h.Successes = clamp(h.Successes, 1, maxCount)
 	if h.Lease <= 0 {
@@ -78,8 +78,8 @@ func (h Recovery) normal(trip time.Duration) Recovery {
 
 func clamp[T int | time.Duration](v, lowest, highest T) T { return min(max(v, lowest), highest) }
 
-// fails reports whether the rule counts an outcome as a failure. A missing
-// response is a failure if the rule counts a 500, any server error, or this
+// fails reports whether the rule counts an outcome as a failure. An attempt without a
+// response is a failure if the rule covers status 500, ServerErrors, or the outcome's
 // reason.
 func (r *Rule) fails(o Outcome) bool {
 	switch {
@@ -95,13 +95,12 @@ func (r *Rule) covers(status int) bool {
 	return slices.ContainsFunc(r.Statuses, func(s Range) bool { return status >= s.Min && status <= s.Max })
 }
 
-// Reason is why an attempt had no response, or a class of failures that a rule
-// names.
+// Reason says why an attempt got no response. In a Rule, it names a class of failures.
 type Reason uint8
 
-// The reasons. For an outcome, ServerErrors means that the connection was
-// interrupted before an answer; in a rule it means 5xx or no response for
-// whatever reason.
+// The reasons. In an Outcome, ServerErrors means that the connection was interrupted
+// before the response. In a Rule, it covers any 5xx status and any attempt without a
+// response.
 const (
 	None Reason = iota
 	ServerErrors
@@ -112,7 +111,7 @@ const (
 // ReasonSet is a set of reasons.
 type ReasonSet uint8
 
-// Reasons returns the set of rs.
+// Reasons returns the set that contains rs.
 func Reasons(rs ...Reason) ReasonSet {
 	var s ReasonSet
 	for _, r := range rs {
@@ -124,9 +123,10 @@ func Reasons(rs ...Reason) ReasonSet {
 // Has reports whether r is in the set.
 func (s ReasonSet) Has(r Reason) bool { return r != None && s&(1<<r) != 0 }
 
-// ParseReason parses a reason as Azure's documents spell it ("Server errors",
-// "timeout", "BackendConnectionFailure"), in any case and spacing. Azure
-// accepts any string: for an unknown one the result is None and known is false.
+// ParseReason parses a reason as it is spelled in Azure documents, such as "Server
+// errors", "timeout" or "BackendConnectionFailure", ignoring case and spaces. Azure
+// accepts any string, so an unknown one is not an error. It yields None, and known is
+// false.
 func ParseReason(text string) (r Reason, known bool) {
 	switch strings.ToLower(strings.ReplaceAll(text, " ", "")) {
 	case "servererrors", "servererror":
@@ -139,7 +139,8 @@ func ParseReason(text string) (r Reason, known bool) {
 	return None, false
 }
 
-// String returns the reason in the spelling of documents; "" for None.
+// String returns the reason as it is spelled in configuration documents, or "" for
+// None.
 func (r Reason) String() string {
 	switch r {
 	case ServerErrors:
@@ -152,22 +153,22 @@ func (r Reason) String() string {
 	return ""
 }
 
-// Validate returns everything that is wrong with a rule of a document, joined:
-// each names the field, its value and the allowed range.
+// Validate returns all errors in the rule, joined. Each names the field, its value and
+// the allowed range.
 func (r Rule) Validate() error {
 	errs := []error{
-		within("count", r.Count, 0, maxCount),
-		within("percentage", r.Percentage, 0, 100),
-		within("minimum volume", r.MinimumVolume, 0, math.MaxInt32),
-		within("interval", r.Interval, 1, maxTime),
-		within("trip duration", r.TripDuration, 1, maxTime),
-		within("number of status ranges", len(r.Statuses), 0, maxRanges),
+		checkRange("count", r.Count, 0, maxCount),
+		checkRange("percentage", r.Percentage, 0, 100),
+		checkRange("minimum volume", r.MinimumVolume, 0, math.MaxInt32),
+		checkRange("interval", r.Interval, 1, maxTime),
+		checkRange("trip duration", r.TripDuration, 1, maxTime),
+		checkRange("number of status ranges", len(r.Statuses), 0, maxRanges),
 	}
 	if (r.Count == 0) == (r.Percentage == 0) {
-		errs = append(errs, fmt.Errorf("count %d and percentage %d: exactly one of them is needed", r.Count, r.Percentage))
+		errs = append(errs, fmt.Errorf("count is %d and percentage is %d, but exactly one of them is needed", r.Count, r.Percentage))
 	}
 	if r.FailureStatus != 0 {
-		errs = append(errs, within("failure status", r.FailureStatus, 100, 599))
+		errs = append(errs, checkRange("failure status", r.FailureStatus, 100, 599))
 	}
 	for _, s := range r.Statuses {
 		errs = append(errs, s.validate())
@@ -180,23 +181,23 @@ func (r Rule) Validate() error {
 
 func (s Range) validate() error {
 	if s.Min < 200 || s.Max > 599 || s.Min > s.Max {
-		return fmt.Errorf("status range %d to %d: allowed is 200 to 599, the smaller first", s.Min, s.Max)
+		return fmt.Errorf("status range %d to %d must be within 200 to 599, with the lower status first", s.Min, s.Max)
 	}
 	return nil
 }
 
 func (h Recovery) validate() error {
 	return errors.Join(
-		within("probes", h.Probes, 0, maxProbes),
-		within("successes", h.Successes, 0, maxCount),
-		within("lease", h.Lease, 0, maxTime),
-		within("ramp", h.Ramp, 0, maxTime),
+		checkRange("probes", h.Probes, 0, maxProbes),
+		checkRange("successes", h.Successes, 0, maxCount),
+		checkRange("lease", h.Lease, 0, maxTime),
+		checkRange("ramp", h.Ramp, 0, maxTime),
 	)
 }
 
-func within[T int | time.Duration](what string, v, lowest, highest T) error {
+func checkRange[T int | time.Duration](what string, v, lowest, highest T) error {
 	if v < lowest || v > highest {
-		return fmt.Errorf("%s %v: allowed is %v to %v", what, v, lowest, highest)
+		return fmt.Errorf("%s %v must be between %v and %v", what, v, lowest, highest)
 	}
 	return nil
 }

@@ -14,24 +14,25 @@ import (
 	"time"
 )
 
-// errFrozen ends a read that is limited to data already received.
-var errFrozen = errors.New("nothing more is read")
+// errBufferedOnly is returned by a read that may use only data that was already
+// received.
+var errBufferedOnly = errors.New("no more buffered data")
 
-// Read implements io.Reader for the body of the response. The last octets are
-// returned together with io.EOF.
+// Read implements io.Reader for the response body. It returns the last bytes together
+// with io.EOF.
 func (x *exchange) Read(p []byte) (int, error) {
-	if err := x.enter(); err != nil {
+	if err := x.beginRead(); err != nil {
 		return 0, err
 	}
 	n, err := x.decode(p)
-	if closed := x.leave(err); closed || err != nil {
+	if closed := x.endRead(err); closed || err != nil {
 		x.finish(!closed && errors.Is(err, io.EOF))
 	}
 	return n, err
 }
 
-// enter begins a read.
-func (x *exchange) enter() error {
+// beginRead marks a Read as in progress, or returns the error that it must return.
+func (x *exchange) beginRead() error {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	switch {
@@ -44,42 +45,43 @@ func (x *exchange) enter() error {
 	return nil
 }
 
-// leave ends a read. closed reports that Close was called meanwhile.
-func (x *exchange) leave(err error) (closed bool) {
+// endRead marks the Read as finished, and reports whether Close was called in the
+// meantime.
+func (x *exchange) endRead(err error) (closed bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.reading, x.err = false, err
 	return x.closed
 }
 
-// Close implements io.Closer. If the rest of the response is in the buffer, the
-// connection is kept; otherwise it is closed.
+// Close implements io.Closer. The connection is reused if the rest of the response is
+// already buffered, and closed otherwise.
 func (x *exchange) Close() error {
-	switch reading, over := x.shut(); {
+	switch reading, released := x.markClosed(); {
 	case reading:
-		x.c.abort() // the reader then releases the connection
-	case !over:
-		x.finish(x.drained())
+		x.conn.abort() // the pending Read then releases the connection
+	case !released:
+		x.finish(x.discardBuffered())
 	}
 	return nil
 }
 
-// shut marks the body as closed. reading: a Read is in progress; over: the
-// connection was released before.
-func (x *exchange) shut() (reading, over bool) {
+// markClosed marks the body as closed. It reports whether a Read is in progress, and
+// whether the connection was already released.
+func (x *exchange) markClosed() (reading, released bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	reading, over = x.reading, x.err != nil || x.closed
+	reading, released = x.reading, x.err != nil || x.closed
 	x.closed = true
-	return reading, over
+	return reading, released
 }
 
-// drained skips the rest of the response and reports whether it had all been
-// received.
-func (x *exchange) drained() bool {
-	x.frozen = true
+// discardBuffered discards the buffered rest of the response, and reports whether that
+// included its end.
+func (x *exchange) discardBuffered() bool {
+	x.bufferedOnly = true
 	var skipped [512]byte
-	for range 2 * readBuffer {
+	for range 2 * readBufferSize {
 		if _, err := x.decode(skipped[:]); err != nil {
 			return errors.Is(err, io.EOF)
 		}
@@ -87,62 +89,63 @@ func (x *exchange) drained() bool {
 	return false
 }
 
-// decode reads the body by its framing.
+// decode reads from the body according to its framing.
 func (x *exchange) decode(p []byte) (int, error) {
 	switch {
 	case len(p) == 0:
 		return 0, nil
-	case x.form == formChunked:
-		return x.chunked(p)
-	case x.form == formClose:
-		return x.data(p, math.MaxInt64)
+	case x.kind == bodyChunked:
+		return x.readChunked(p)
+	case x.kind == bodyUntilClose:
+		return x.readData(p, math.MaxInt64)
 	}
-	n, err := x.data(p, x.left)
+	n, err := x.readData(p, x.left)
 	x.left -= int64(n)
 	if err == nil && x.left == 0 {
 		return n, io.EOF
 	}
-	return n, ended(err)
+	return n, unexpectedEOF(err)
 }
 
-// data reads at most left octets: from the buffer, or directly from the
-// connection if p is larger than the buffer.
-func (x *exchange) data(p []byte, left int64) (int, error) {
+// readData reads at most left bytes. It bypasses the read buffer if that is empty and p
+// is at least as large.
+func (x *exchange) readData(p []byte, left int64) (int, error) {
 	p = p[:min(int64(len(p)), left)]
-	in := x.c.in
+	in := x.conn.in
 	if in.r == in.w {
-		if len(p) >= len(in.b) && !x.frozen {
+		if len(p) >= len(in.b) && !x.bufferedOnly {
 			return x.receive(p)
 		}
 		if err := x.fill(len(in.b)); err != nil {
 			return 0, err
 		}
 	}
-	n := copy(p, in.waiting())
+	n := copy(p, in.unread())
 	in.r += n
 	return n, nil
 }
 
-// ended turns an early io.EOF into io.ErrUnexpectedEOF.
-func ended(err error) error {
+// unexpectedEOF converts io.EOF to io.ErrUnexpectedEOF.
+func unexpectedEOF(err error) error {
 	if err == io.EOF { //nolint:errorlint // as Read returns it: what wraps it is another error
 		return io.ErrUnexpectedEOF
 	}
 	return err
 }
 
-// announced removes the Trailer field from a head and returns the names in it.
-func announced(fields http.Header) http.Header {
-	lists, ok := fields["Trailer"]
+// declaredTrailers removes the Trailer header from header, and returns a map with the
+// names that it lists.
+func declaredTrailers(header http.Header) http.Header {
+	lists, ok := header["Trailer"]
 	if !ok {
 		return nil
 	}
-	delete(fields, "Trailer")
+	delete(header, "Trailer")
 	var out http.Header
 	for _, list := range lists {
 		for name := range strings.SplitSeq(list, ",") {
 			name = http.CanonicalHeaderKey(trim(name))
-			if !validName(name) || isHop(name) || len(out) == maxFields {
+			if !validName(name) || isReservedHeader(name) || len(out) == maxHeaders {
 				continue
 			}
 			if out == nil {
@@ -156,32 +159,32 @@ func announced(fields http.Header) http.Header {
 
 const (
 	maxChunkLine  = 256
-	freeChunkLine = 16       // octets of a chunk line that are not counted
-	maxExtension  = 16 << 10 // most octets of extensions not offset by data; an octet of data offsets two
+	freeChunkLine = 16       // bytes of each chunk size line that do not count as extensions
+	maxExtension  = 16 << 10 // limit on extension bytes, of which each data byte forgives two
 )
 
-// chunks is the position in a chunked body (RFC 9112 §7.1).
-type chunks struct {
-	behind bool // after a chunk's data: CRLF is next
-	spent  int  // octets of extensions so far
+// chunkState is the state of the decoder for a chunked body (RFC 9112 §7.1).
+type chunkState struct {
+	expectCRLF     bool // the CRLF after a chunk's data comes next
+	extensionBytes int  // extension bytes that count towards maxExtension
 }
 
-// chunked reads from the current chunk, or from the next one.
-func (x *exchange) chunked(p []byte) (int, error) {
+// readChunked reads from the current chunk, advancing to the next one if necessary.
+func (x *exchange) readChunked(p []byte) (int, error) {
 	if x.left == 0 {
 		if err := x.nextChunk(); err != nil {
 			return 0, err
 		}
 	}
-	n, err := x.data(p, x.left)
+	n, err := x.readData(p, x.left)
 	x.left -= int64(n)
 	if err != nil {
-		return n, ended(err)
+		return n, unexpectedEOF(err)
 	}
 	if x.left == 0 {
-		x.body.behind = true
+		x.chunks.expectCRLF = true
 		const end = "\r\n0\r\n\r\n"
-		if in := x.c.in; bytes.HasPrefix(in.waiting(), []byte(end)) {
+		if in := x.conn.in; bytes.HasPrefix(in.unread(), []byte(end)) {
 			in.r += len(end)
 			return n, io.EOF
 		}
@@ -189,18 +192,18 @@ func (x *exchange) chunked(p []byte) (int, error) {
 	return n, nil
 }
 
-// nextChunk moves to the data of the next chunk. It returns io.EOF after the
-// last chunk, when the trailers have been read.
+// nextChunk advances to the data of the next chunk. After the last chunk, it reads the
+// trailers and returns io.EOF.
 func (x *exchange) nextChunk() error {
-	if x.body.behind {
+	if x.chunks.expectCRLF {
 		line, err := x.chunkLine(2)
 		if err != nil {
 			return err
 		}
 		if len(line) > 0 {
-			return &AnswerError{"a chunk is longer than its size"}
+			return &ResponseError{"a chunk is longer than its declared size"}
 		}
-		x.body.behind = false
+		x.chunks.expectCRLF = false
 	}
 	line, err := x.chunkLine(maxChunkLine)
 	if err != nil {
@@ -210,69 +213,69 @@ func (x *exchange) nextChunk() error {
 	if err != nil {
 		return err
 	}
-	x.body.spent += max(0, len(line)-freeChunkLine)
-	x.body.spent -= int(min(int64(x.body.spent), 2*min(size, maxExtension)))
-	if x.body.spent > maxExtension {
-		return &AnswerError{"more chunk extensions than data"}
+	x.chunks.extensionBytes += max(0, len(line)-freeChunkLine)
+	x.chunks.extensionBytes -= int(min(int64(x.chunks.extensionBytes), 2*min(size, maxExtension)))
+	if x.chunks.extensionBytes > maxExtension {
+		return &ResponseError{"the body has too many chunk extensions for its amount of data"}
 	}
 	x.left = size
 	if size > 0 {
 		return nil
 	}
-	return x.trailers()
+	return x.readTrailers()
 }
 
-// chunkLine returns the next line without its line end; with it, the line has
-// at most n octets. The result is valid until the next read.
+// chunkLine returns the next line without its CRLF. The line may be at most n bytes
+// long, including the CRLF. The result is valid until the next read.
 func (x *exchange) chunkLine(n int) ([]byte, error) {
 	for {
-		b := x.c.in.waiting()
+		b := x.conn.in.unread()
 		end := bytes.IndexByte(b, '\n')
 		switch {
 		case end > 0 && end < n && b[end-1] == '\r':
-			x.c.in.r += end + 1
+			x.conn.in.r += end + 1
 			return b[:end-1], nil
 		case end >= 0 && end < n:
-			return nil, &AnswerError{"a chunk line ends without CR"}
+			return nil, &ResponseError{"a chunk line ends with LF instead of CRLF"}
 		case len(b) >= n:
-			return nil, &AnswerError{fmt.Sprintf("a chunk line %.32q of %d octets or more, or a chunk without its end", b, n)}
+			return nil, &ResponseError{fmt.Sprintf("chunk line %.32q does not end within %d bytes", b, n)}
 		}
-		if err := x.fill(readBuffer); err != nil {
-			return nil, ended(err)
+		if err := x.fill(readBufferSize); err != nil {
+			return nil, unexpectedEOF(err)
 		}
 	}
 }
 
-// chunkSize parses 1 to 16 hexadecimal digits and skips the extensions after a
-// semicolon.
+// chunkSize parses the size in a chunk line, which has 1 to 16 hexadecimal digits. It
+// validates and ignores any extensions after a semicolon.
 func chunkSize(line []byte) (int64, error) {
 	digits, extensions, _ := bytes.Cut(line, []byte(";"))
 	size, err := strconv.ParseUint(string(digits), 16, 64)
 	if err != nil || len(digits) > 16 || size > 1<<62 {
-		return 0, &AnswerError{fmt.Sprintf("chunk size %.32q, want 0 .. 4000000000000000 in hexadecimal digits", line)}
+		return 0, &ResponseError{fmt.Sprintf("chunk size %.32q must be a hexadecimal number between 0 and 4000000000000000", line)}
 	}
 	if !validText(string(extensions)) {
-		return 0, &AnswerError{fmt.Sprintf("chunk extension %.32q", extensions)}
+		return 0, &ResponseError{fmt.Sprintf("chunk extension %.32q contains a control character", extensions)}
 	}
 	return int64(size), nil
 }
 
-// trailers reads the section after the last chunk and returns io.EOF. Fields
-// about framing or routing are dropped.
-func (x *exchange) trailers() error {
-	text, lines, err := x.section("")
+// readTrailers reads the trailers after the last chunk and returns io.EOF. It drops
+// trailers that would affect framing or routing.
+func (x *exchange) readTrailers() error {
+	text, lines, err := x.readSection("")
 	if err != nil {
-		return ended(err)
+		return unexpectedEOF(err)
 	}
 	if lines == 0 {
 		return io.EOF
 	}
-	fields, err := parseFields(text, lines)
+	header, err := parseHeaders(text, lines)
 	if err != nil {
 		return err
 	}
-	for name, values := range fields {
-		if isHop(name) {
+	for name, values := range header {
+		if isReservedHeader(name) {
 			continue
 		}
 		if x.res.Trailer == nil {
@@ -283,31 +286,31 @@ func (x *exchange) trailers() error {
 	return io.EOF
 }
 
-// tunnel is the Body of a 101 response: the connection, which now belongs to
-// the caller, and the data received after the head. It no longer depends on the
-// context of the request.
-type tunnel struct {
+// upgradedConn is the Body of a 101 response. It consists of the data that was received
+// after the headers, followed by the connection, which now belongs to the caller. It is
+// independent of the request's context.
+type upgradedConn struct {
 	net.Conn
 	c    *conn
 	rest []byte
 }
 
-// switched hands the connection over.
-func (x *exchange) switched() (*http.Response, error) {
+// switchProtocols validates a 101 response and hands the connection to the caller.
+func (x *exchange) switchProtocols() (*http.Response, error) {
 	if x.res.Close {
-		return nil, &AnswerError{"101 Switching Protocols with a body, or with Connection: close"}
+		return nil, &ResponseError{"101 Switching Protocols must not have a body or Connection: close"}
 	}
-	if !x.m.upgrade || x.res.Header["Upgrade"] == nil || !hasToken(x.res.Header["Connection"], "upgrade") {
-		return nil, &AnswerError{"101 Switching Protocols, which nobody asked for, or without Upgrade and Connection"}
+	if !x.msg.upgrade || x.res.Header["Upgrade"] == nil || !hasToken(x.res.Header["Connection"], "upgrade") {
+		return nil, &ResponseError{"101 Switching Protocols was not requested, or has no Upgrade and Connection headers"}
 	}
-	if x.stop != nil && !x.stop() {
-		return nil, context.Cause(x.r.Context())
+	if x.stopWatching != nil && !x.stopWatching() {
+		return nil, context.Cause(x.req.Context())
 	}
-	c := x.c
-	t := &tunnel{Conn: c.nc, c: c, rest: bytes.Clone(c.in.waiting())}
-	x.t.buffers.put(c.in)
+	c := x.conn
+	t := &upgradedConn{Conn: c.nc, c: c, rest: bytes.Clone(c.in.unread())}
+	x.transport.buffers.put(c.in)
 	c.in = nil
-	if c.timed {
+	if c.hasDeadline {
 		if err := c.nc.SetReadDeadline(time.Time{}); err != nil {
 			return nil, err
 		}
@@ -317,7 +320,7 @@ func (x *exchange) switched() (*http.Response, error) {
 }
 
 // Read implements io.Reader.
-func (t *tunnel) Read(p []byte) (int, error) {
+func (t *upgradedConn) Read(p []byte) (int, error) {
 	if len(t.rest) > 0 {
 		n := copy(p, t.rest)
 		t.rest = t.rest[n:]
@@ -327,7 +330,7 @@ func (t *tunnel) Read(p []byte) (int, error) {
 }
 
 // Close implements io.Closer.
-func (t *tunnel) Close() error {
+func (t *upgradedConn) Close() error {
 	t.c.close()
 	return nil
 }

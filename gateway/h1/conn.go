@@ -10,32 +10,32 @@ import (
 	"time"
 )
 
-// conn is one connection. It is used by one exchange at a time.
+// conn is a connection to the backend. One exchange uses it at a time.
 type conn struct {
-	nc      net.Conn
-	t       *Transport
-	in      *buffer         // nil while it is idle
-	raw     syscall.RawConn // nil: not a socket of the operating system
-	layered bool            // nc has layers above the socket, such as TLS
-	state   *tls.ConnectionState
-	reused  bool
-	timed   bool      // a read deadline may be set
-	due     time.Time // deadline set by soon; zero: another read deadline is set, or none
-	idle    time.Time // start of the idle time
-	abort   func()    // closes nc; may be called by others than the owner
-	turn    turn
-	talk    func(fd uintptr) bool // turn.step
-	look    func(fd uintptr)
-	noData  bool // result of look: open and no data
-	once    sync.Once
+	nc           net.Conn
+	transport    *Transport
+	in           *buffer         // read buffer; nil while the connection is idle
+	raw          syscall.RawConn // nil if there is no underlying operating system socket
+	layered      bool            // nc wraps the socket, for example with TLS
+	state        *tls.ConnectionState
+	reused       bool
+	hasDeadline  bool      // a read deadline may be set
+	fastDeadline time.Time // deadline that setFastDeadline set; zero if another or none is set
+	idleSince    time.Time // when the connection became idle
+	abort        func()    // closes nc; safe to call from any goroutine
+	writeRead    writeRead
+	stepFunc     func(fd uintptr) bool // writeRead.step, bound once to avoid an allocation per request
+	checkFunc    func(fd uintptr)
+	quiet        bool // result of checkFunc
+	once         sync.Once
 }
 
-// newConn takes nc over.
+// newConn takes ownership of nc.
 func newConn(t *Transport, nc net.Conn) *conn {
-	c := &conn{nc: nc, t: t}
+	c := &conn{nc: nc, transport: t}
 	c.abort = func() { nc.Close() }
-	c.talk = c.turn.step
-	c.look = func(fd uintptr) { c.noData = nothingCame(fd) }
+	c.stepFunc = c.writeRead.step
+	c.checkFunc = func(fd uintptr) { c.quiet = socketIsQuiet(fd) }
 	if s, ok := nc.(interface{ ConnectionState() tls.ConnectionState }); ok {
 		state := s.ConnectionState()
 		c.state = &state
@@ -49,37 +49,37 @@ func newConn(t *Transport, nc net.Conn) *conn {
 		socket, c.layered = inner.NetConn(), true
 	}
 	if s, ok := socket.(syscall.Conn); ok {
-		c.raw, _ = s.SyscallConn() // if it fails, quiet does the check
+		c.raw, _ = s.SyscallConn() // if this fails, reusable falls back to readWouldBlock
 	}
 	return c
 }
 
-// fresh reports whether an idle connection can be used for another request: it
-// is open and has received no unexpected data.
-func (c *conn) fresh() bool {
+// reusable reports whether an idle connection can be used for another request, which
+// requires that it is open and has received no unexpected data.
+func (c *conn) reusable() bool {
 	if c.raw != nil {
-		c.noData = false
-		if c.raw.Control(c.look) != nil || !c.noData {
+		c.quiet = false
+		if c.raw.Control(c.checkFunc) != nil || !c.quiet {
 			return false
 		}
 	}
-	return c.raw != nil && !c.layered || c.quiet()
+	return c.raw != nil && !c.layered || c.readWouldBlock()
 }
 
-// soon makes reads time out after patience to twice that time, so that the
-// socket's deadline need not be set for each read.
-func (c *conn) soon(now time.Time) error {
-	if left := c.due.Sub(now); left >= patience && left <= 2*patience {
+// setFastDeadline makes reads time out after between one and two times fastPathWait.
+// The slack means that most reads can keep the deadline that is already set.
+func (c *conn) setFastDeadline(now time.Time) error {
+	if left := c.fastDeadline.Sub(now); left >= fastPathWait && left <= 2*fastPathWait {
 		return nil
 	}
-	c.timed, c.due = true, now.Add(2*patience)
-	return c.nc.SetReadDeadline(c.due)
+	c.hasDeadline, c.fastDeadline = true, now.Add(2*fastPathWait)
+	return c.nc.SetReadDeadline(c.fastDeadline)
 }
 
-// quiet reports whether a read would block. It covers layers above the socket,
-// which may hold data that the socket no longer has.
-func (c *conn) quiet() bool {
-	c.timed, c.due = true, time.Time{}
+// readWouldBlock reports whether nc has nothing to read. Unlike socketIsQuiet, it also
+// detects data that a layer such as TLS has buffered.
+func (c *conn) readWouldBlock() bool {
+	c.hasDeadline, c.fastDeadline = true, time.Time{}
 	if c.nc.SetReadDeadline(time.Unix(1, 0)) != nil {
 		return false
 	}
@@ -88,31 +88,31 @@ func (c *conn) quiet() bool {
 	return n == 0 && errors.Is(err, os.ErrDeadlineExceeded)
 }
 
-// close ends the connection.
+// close closes the connection and releases its buffer.
 func (c *conn) close() {
 	c.once.Do(func() {
 		c.nc.Close()
-		c.t.buffers.put(c.in)
+		c.transport.buffers.put(c.in)
 		c.in = nil
 	})
 }
 
-// buffer holds octets that were received or are to be sent.
+// buffer holds bytes that were received or are about to be sent.
 type buffer struct {
 	b    []byte
-	r, w int // b[r:w] has been received and not yet read
+	r, w int // b[r:w] has been received but not yet read
 }
 
-func (b *buffer) waiting() []byte { return b.b[b.r:b.w] }
+func (b *buffer) unread() []byte { return b.b[b.r:b.w] }
 
-// room makes space for more data: the buffer grows up to limit octets. It
-// reports whether there is space.
-func (b *buffer) room(limit int) bool {
+// makeRoom makes space for more data, growing the buffer up to limit bytes. It reports
+// whether there is any space.
+func (b *buffer) makeRoom(limit int) bool {
 	switch {
 	case b.r == b.w:
 		b.r, b.w = 0, 0
 	case b.w == len(b.b) && b.r > 0:
-		b.w = copy(b.b, b.waiting())
+		b.w = copy(b.b, b.unread())
 		b.r = 0
 	}
 	if b.w == len(b.b) && len(b.b) < limit {
@@ -123,13 +123,13 @@ func (b *buffer) room(limit int) bool {
 	return b.w < len(b.b)
 }
 
-// buffers is a pool of buffers of one size.
-type buffers struct {
+// bufferPool holds buffers of one initial size.
+type bufferPool struct {
 	size int
 	pool sync.Pool
 }
 
-func (s *buffers) get() *buffer {
+func (s *bufferPool) get() *buffer {
 	if b, ok := s.pool.Get().(*buffer); ok {
 		return b
 	}
@@ -137,7 +137,7 @@ func (s *buffers) get() *buffer {
 }
 
 // put returns a buffer to the pool, unless it has grown too large.
-func (s *buffers) put(b *buffer) {
+func (s *bufferPool) put(b *buffer) {
 	if b == nil || len(b.b) > 4*s.size {
 		return
 	}

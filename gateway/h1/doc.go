@@ -1,18 +1,21 @@
-// Package h1 owns the client side of HTTP/1.1 towards one address: an
-// http.RoundTripper with its own connection pool.
+// Package h1 is an HTTP/1.1 client for a single address. Its Transport is an
+// http.RoundTripper with a connection pool, and needs fewer goroutines and allocations
+// than http.Transport.
 //
-// It imports nothing of this module. Name resolution, address checks and the
-// TLS handshake are up to Options.Dial; this package sees a byte stream.
+// Name resolution, address checks and the TLS handshake are left to Options.Dial. The
+// package imports nothing else from this module.
 //
-// A request without a body, or with a small one in memory, needs no goroutine
-// of its own: RoundTrip writes it at once and reads the response. Other bodies
-// are sent by a separate goroutine, so that the response may arrive first.
+// RoundTrip takes an idle connection from the pool or dials a new one, and runs an
+// exchange on it. If the request has no body, or a small one in memory, the calling
+// goroutine writes it and reads the response. Other bodies are sent by a separate
+// goroutine, so that the backend can respond before it has read them. The connection
+// returns to the pool once the whole response has been read, provided that no data is
+// left over.
 //
-//	RoundTrip ─► pool (alive?) or Dial ─► exchange: request ─► conn ─► head ─► framing ─► Body
-//	                ▲                                                                      │
-//	                └──────────── the whole response was read, nothing is left over ───────┘
+// Responses must follow RFC 9112 strictly: lines end with CRLF, only one framing is
+// declared, headers are not folded, and numbers have no sign. Any violation or
+// unexpected byte closes the connection.
 //
-// Responses must follow RFC 9112 strictly: lines end with CRLF, there is one
-// framing, no folded fields and no sign in a number. Anything else ends the
-// connection, and so does every unexpected byte.
+// In this package, "head" means the request or status line together
+// with the headers.
 package h1

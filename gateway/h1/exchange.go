@@ -16,152 +16,156 @@ import (
 )
 
 const (
-	// patience is how long a read waits, or up to twice as long, before the
-	// exchange watches for the end of the request's context and sends a head that
-	// waits for its body. Responses that arrive sooner need neither a goroutine
-	// nor a context registration.
-	patience = 10 * time.Millisecond
+	// fastPathWait is how long a read waits, give or take a factor of two, before the
+	// exchange leaves the fast path. It then starts watching the request's context, and
+	// sends a head that is still waiting for its body. Responses that arrive sooner need
+	// neither a goroutine nor a context registration.
+	fastPathWait = 10 * time.Millisecond
 
-	// small is how many octets an empty socket buffer accepts without blocking.
-	small = 4 << 10
+	// maxNonBlockingWrite is the number of bytes that an empty socket buffer is sure to
+	// accept without blocking.
+	maxNonBlockingWrite = 4 << 10
 )
 
-// exchange is one request with its response on one connection. It is the
+// exchange is one request and its response on one connection. It also serves as the
 // response's Body.
 type exchange struct {
-	res   http.Response
-	r     *http.Request
-	t     *Transport
-	c     *conn
-	m     *message
-	trace *httptrace.ClientTrace // nil: none
+	res       http.Response
+	req       *http.Request
+	transport *Transport
+	conn      *conn
+	msg       *message
+	trace     *httptrace.ClientTrace // may be nil
 
-	heads     int // octets of heads and trailers so far
-	began     bool
-	frozen    bool        // only data already received is read
-	close     bool        // the connection cannot be reused
-	at        time.Time   // the last time read from the clock, while the exchange is not watched
-	untouched bool        // no octet was sent
-	watched   bool        // written under mu
-	stop      func() bool // ends the watch; nil: the context cannot end
+	headBytes    int // bytes of heads, or of trailers, read so far
+	gotFirstByte bool
+	bufferedOnly bool        // reads may use only data that was already received
+	closeConn    bool        // the connection cannot be reused
+	now          time.Time   // latest clock reading; kept current only on the fast path
+	nothingSent  bool        // no byte of the request was sent
+	watched      bool        // watchContext has been called; written under mu
+	stopWatching func() bool // stops watching the context; nil if it is not watched or cannot be cancelled
 
-	sender *sender   // nil: there is none
-	until  time.Time // when a held body is sent without a 100
+	sender           *bodySender // nil unless a goroutine is sending the body
+	continueDeadline time.Time   // when to send the body even without 100 Continue
 
-	mu       sync.Mutex // guards the fields that follow
-	held     bool       // the body waits for a 100 response
-	sent     time.Time  // when the request was written; zero: not yet
-	answered bool       // the head of the response has been received
-	reading  bool
-	closed   bool
+	mu          sync.Mutex // guards the following fields
+	bodyHeld    bool       // the body is waiting for 100 Continue
+	sentAt      time.Time  // when the request was fully written; zero before that
+	gotResponse bool       // the response head has been received
+	reading     bool
+	closed      bool
 
-	body chunks
-	left int64
-	form form
-	err  error // the final result of Read
-	te   [1]string
+	chunks           chunkState
+	left             int64
+	kind             bodyKind
+	err              error // final result of Read
+	transferEncoding [1]string
 }
 
-// watch makes the connection close when the context ends.
-func (x *exchange) watch() {
+// watchContext leaves the fast path, and arranges for the connection to be closed when
+// the request's context is cancelled.
+func (x *exchange) watchContext() {
 	x.mu.Lock()
 	x.watched = true
 	x.mu.Unlock()
-	if x.r.Context().Done() != nil {
-		x.stop = context.AfterFunc(x.r.Context(), x.c.abort)
+	if x.req.Context().Done() != nil {
+		x.stopWatching = context.AfterFunc(x.req.Context(), x.conn.abort)
 	}
-	x.arm()
+	x.updateDeadline()
 }
 
-// arm sets the read deadline of a watched exchange to its next timeout.
-func (x *exchange) arm() {
+// updateDeadline sets the read deadline to the exchange's next timeout. It is used only
+// after watchContext.
+func (x *exchange) updateDeadline() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	var at time.Time
 	switch {
-	case x.held:
-		at = x.until
-	case !x.answered && !x.sent.IsZero() && x.t.o.ResponseHeaderTimeout > 0:
-		at = x.sent.Add(x.t.o.ResponseHeaderTimeout)
-	case !x.c.timed:
+	case x.bodyHeld:
+		at = x.continueDeadline
+	case !x.gotResponse && !x.sentAt.IsZero() && x.transport.opts.ResponseHeaderTimeout > 0:
+		at = x.sentAt.Add(x.transport.opts.ResponseHeaderTimeout)
+	case !x.conn.hasDeadline:
 		return
 	}
-	x.c.timed, x.c.due = !at.IsZero(), time.Time{}
-	_ = x.c.nc.SetReadDeadline(at) // if the connection is closed, the next read fails
+	x.conn.hasDeadline, x.conn.fastDeadline = !at.IsZero(), time.Time{}
+	_ = x.conn.nc.SetReadDeadline(at) // if the connection is closed, the next read fails
 }
 
-// wrote records that the request has been sent.
-func (x *exchange) wrote(at time.Time, err error) {
+// markSent records that writing the request has finished.
+func (x *exchange) markSent(at time.Time, err error) {
 	x.mu.Lock()
-	x.sent = at
-	again := x.watched && !x.answered
+	x.sentAt = at
+	rearm := x.watched && !x.gotResponse
 	x.mu.Unlock()
-	if again {
-		x.arm()
+	if rearm {
+		x.updateDeadline()
 	}
 	if x.trace != nil && x.trace.WroteRequest != nil {
 		x.trace.WroteRequest(httptrace.WroteRequestInfo{Err: err})
 	}
 }
 
-// receive reads once and returns when there is data.
+// receive blocks until it has read some data from the connection, or an error occurs.
 func (x *exchange) receive(p []byte) (int, error) {
 	for {
 		if !x.watched {
-			x.at = time.Now()
-			if x.c.soon(x.at) != nil {
-				x.watch()
+			x.now = time.Now()
+			if x.conn.setFastDeadline(x.now) != nil {
+				x.watchContext()
 			}
 		}
-		n, err := x.c.nc.Read(p)
+		n, err := x.conn.nc.Read(p)
 		if n > 0 {
-			x.first()
+			x.markFirstByte()
 			return n, nil
 		}
 		if !errors.Is(err, os.ErrDeadlineExceeded) {
 			return 0, x.cause(err)
 		}
-		if err := x.late(); err != nil {
+		if err := x.handleTimeout(); err != nil {
 			return 0, err
 		}
 	}
 }
 
-// late handles a read that timed out.
-func (x *exchange) late() error {
+// handleTimeout handles a read that reached its deadline. It returns nil if the read
+// should be retried.
+func (x *exchange) handleTimeout() error {
 	switch {
 	case !x.watched:
-		x.watch()
+		x.watchContext()
 		x.sender.flush()
 		return nil
-	case x.held: // written only by the goroutine that reads
-		x.release()
+	case x.bodyHeld: // no lock is needed, because only the reading goroutine writes it
+		x.sendHeldBody()
 		return nil
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	after := x.t.o.ResponseHeaderTimeout
-	if x.answered || x.sent.IsZero() || after <= 0 || time.Since(x.sent) < after {
+	after := x.transport.opts.ResponseHeaderTimeout
+	if x.gotResponse || x.sentAt.IsZero() || after <= 0 || time.Since(x.sentAt) < after {
 		return nil
 	}
 	return &TimeoutError{After: after}
 }
 
-func (x *exchange) first() {
-	if x.began {
+func (x *exchange) markFirstByte() {
+	if x.gotFirstByte {
 		return
 	}
-	x.began = true
+	x.gotFirstByte = true
 	if x.trace != nil && x.trace.GotFirstResponseByte != nil {
 		x.trace.GotFirstResponseByte()
 	}
 }
 
-// cause returns why the connection failed: the context ended, the request body
-// could not be read, or err itself.
+// cause returns the root cause of the connection error err: the cancellation of the
+// context, a failure to send the request body, or else err itself.
 func (x *exchange) cause(err error) error {
-	if x.r.Context().Err() != nil {
-		return context.Cause(x.r.Context())
+	if x.req.Context().Err() != nil {
+		return context.Cause(x.req.Context())
 	}
 	if failed := x.sender.failure(); failed != nil {
 		return failed
@@ -169,66 +173,67 @@ func (x *exchange) cause(err error) error {
 	return err
 }
 
-// fill reads into the buffer, which may grow to limit octets.
+// fill reads more data into the buffer, which may grow to limit bytes.
 func (x *exchange) fill(limit int) error {
-	in := x.c.in
-	if x.frozen {
-		return errFrozen
+	in := x.conn.in
+	if x.bufferedOnly {
+		return errBufferedOnly
 	}
-	if !in.room(limit) {
-		return &AnswerError{fmt.Sprintf("more than %d octets of head or chunk line", limit)}
+	if !in.makeRoom(limit) {
+		return &ResponseError{fmt.Sprintf("the headers or a chunk line are longer than %d bytes", limit)}
 	}
 	n, err := x.receive(in.b[in.w:])
 	in.w += n
 	return err
 }
 
-// finish releases the connection: to the pool if it can be reused.
+// finish releases the connection. It returns it to the pool if keep is true and the
+// connection can be reused, and closes it otherwise.
 func (x *exchange) finish(keep bool) {
-	if x.stop != nil && !x.stop() {
-		keep = false // the context has ended and closes it
+	if x.stopWatching != nil && !x.stopWatching() {
+		keep = false // the context was cancelled, which closes the connection
 	}
-	if keep && !x.close && x.c.in.r == x.c.in.w && x.sender.ended() {
+	if keep && !x.closeConn && x.conn.in.r == x.conn.in.w && x.sender.completed() {
 		if x.watched {
-			x.at = time.Now()
+			x.now = time.Now()
 		}
-		x.t.keep(x.c, x.at, x.trace)
+		x.transport.putIdle(x.conn, x.now, x.trace)
 		return
 	}
-	x.c.close()
+	x.conn.close()
 }
 
-// maxInformed limits the informational responses before the final one.
-const maxInformed = 64
+// maxInformational is the maximum number of 1xx responses before the final one.
+const maxInformational = 64
 
-// run sends the message and reads the head of the response.
+// run sends the request and reads the response head.
 func (x *exchange) run() (*http.Response, error) {
 	if err := x.start(); err != nil {
 		return nil, err
 	}
-	h, err := x.head()
+	h, err := x.readHead()
 	if err != nil {
 		return nil, err
 	}
 	x.mu.Lock()
-	x.answered = true
-	refused := x.held
-	x.held = false
+	x.gotResponse = true
+	bodyUnsent := x.bodyHeld
+	x.bodyHeld = false
 	x.mu.Unlock()
 	if x.watched {
-		x.arm()
+		x.updateDeadline()
 	}
-	x.close = x.m.close || refused // a backend that still waits for the body could take the next request for it
-	f, err := framingOf(&h, x.r.Method)
+	x.closeConn = x.msg.close || bodyUnsent // a backend that is still waiting for the body would mistake the next request for it
+	f, err := framingOf(&h, x.req.Method)
 	if err != nil {
 		return nil, err
 	}
-	x.fillIn(&h, f)
+	x.buildResponse(&h, f)
 	if h.code == http.StatusSwitchingProtocols {
-		return x.switched()
+		return x.switchProtocols()
 	}
-	x.close = x.close || !f.keep
-	if x.form == formNone {
+	x.closeConn = x.closeConn || !f.keepAlive
+	if x.kind == bodyNone {
 		x.res.Body = http.NoBody
 		x.err = io.EOF
 		x.finish(true)
@@ -238,50 +243,50 @@ func (x *exchange) run() (*http.Response, error) {
 	return &x.res, nil
 }
 
-// start writes the part of the message that is ready.
+// start writes as much of the request as is ready.
 func (x *exchange) start() error {
 	switch {
-	case x.m.body != nil && x.m.held && x.t.o.ExpectContinueTimeout > 0:
-		x.held, x.until = true, time.Now().Add(x.t.o.ExpectContinueTimeout)
-		x.watch()
-		if _, err := x.c.nc.Write(x.m.out.b); err != nil {
+	case x.msg.body != nil && x.msg.expectContinue && x.transport.opts.ExpectContinueTimeout > 0:
+		x.bodyHeld, x.continueDeadline = true, time.Now().Add(x.transport.opts.ExpectContinueTimeout)
+		x.watchContext()
+		if _, err := x.conn.nc.Write(x.msg.out.b); err != nil {
 			return x.cause(fmt.Errorf("sending the request: %w", err))
 		}
 		x.headWritten()
 		return nil
-	case x.m.body != nil:
-		x.send(true)
+	case x.msg.body != nil:
+		x.startSender(true)
 		return nil
-	case x.c.raw == nil || len(x.m.out.b) > small:
-		x.watch()
-	case !x.c.layered:
-		return x.ask()
+	case x.conn.raw == nil || len(x.msg.out.b) > maxNonBlockingWrite:
+		x.watchContext()
+	case !x.conn.layered:
+		return x.writeAndRead()
 	}
 	return x.writeRest(0)
 }
 
-// writeRest writes the rest of a message that is in memory.
+// writeRest writes an in-memory request, starting at offset sent.
 func (x *exchange) writeRest(sent int) error {
-	n, err := x.c.nc.Write(x.m.out.b[sent:])
+	n, err := x.conn.nc.Write(x.msg.out.b[sent:])
 	if err != nil {
-		return x.unsent(sent+n, err)
+		return x.writeFailed(sent+n, err)
 	}
-	x.asked()
+	x.requestWritten()
 	return nil
 }
 
-// asked records that the whole message has been written.
-func (x *exchange) asked() {
+// requestWritten records that the whole request has been written.
+func (x *exchange) requestWritten() {
 	x.headWritten()
-	x.wrote(x.at, nil)
+	x.markSent(x.now, nil)
 }
 
-// unsent returns the error for a message of which only sent octets were
-// written.
-func (x *exchange) unsent(sent int, err error) error {
+// writeFailed records that writing the request failed after sent bytes, and returns the
+// error.
+func (x *exchange) writeFailed(sent int, err error) error {
 	err = x.cause(fmt.Errorf("sending the request: %w", err))
-	x.untouched = sent == 0
-	x.wrote(x.at, err)
+	x.nothingSent = sent == 0
+	x.markSent(x.now, err)
 	return err
 }
 
@@ -291,52 +296,54 @@ func (x *exchange) headWritten() {
 	}
 }
 
-// release sends a held body.
-func (x *exchange) release() {
+// sendHeldBody starts sending a body that was waiting for 100 Continue.
+func (x *exchange) sendHeldBody() {
 	x.mu.Lock()
-	x.held = false
+	x.bodyHeld = false
 	x.mu.Unlock()
-	x.arm()
-	x.send(false)
+	x.updateDeadline()
+	x.startSender(false)
 }
 
-// head reads up to the head of the final response, or of a 101.
-func (x *exchange) head() (head, error) {
-	for range maxInformed {
-		text, lines, err := x.section("HTTP/1.")
+// readHead reads the head of the final response or of a 101, handling any 1xx responses
+// before it.
+func (x *exchange) readHead() (head, error) {
+	for range maxInformational {
+		text, lines, err := x.readSection("HTTP/1.")
 		if err != nil {
-			return head{}, x.unanswered(err)
+			return head{}, x.noResponseError(err)
 		}
 		line, rest, _ := strings.Cut(text, "\r\n")
 		h, err := parseStatus(line)
 		if err == nil {
-			h.fields, err = parseFields(rest, lines-1)
+			h.header, err = parseHeaders(rest, lines-1)
 		}
 		if err != nil || h.code >= 200 || h.code == http.StatusSwitchingProtocols {
 			return h, err
 		}
-		if err := x.informed(&h); err != nil {
+		if err := x.handleInformational(&h); err != nil {
 			return h, err
 		}
 	}
-	return head{}, &AnswerError{fmt.Sprintf("more than %d informational answers", maxInformed)}
+	return head{}, &ResponseError{fmt.Sprintf("more than %d informational responses", maxInformational)}
 }
 
-// unanswered returns the error for a connection that ended without a response.
-func (x *exchange) unanswered(err error) error {
+// noResponseError converts io.EOF to the error for a connection that was closed without
+// a response.
+func (x *exchange) noResponseError(err error) error {
 	if err == io.EOF { //nolint:errorlint // as Read returns it: what wraps it is another error
-		return fmt.Errorf("waiting for the answer: the connection was closed: %w", io.ErrUnexpectedEOF)
+		return fmt.Errorf("waiting for the response: the connection was closed: %w", io.ErrUnexpectedEOF)
 	}
 	return err
 }
 
-// informed passes on an informational response.
-func (x *exchange) informed(h *head) error {
-	if h.minor == 0 || h.fields["Content-Length"] != nil || h.fields["Transfer-Encoding"] != nil {
-		return &AnswerError{fmt.Sprintf("informational answer %.32q in HTTP/1.0, or with a body", h.status)}
+// handleInformational validates a 1xx response and passes it to the trace hooks.
+func (x *exchange) handleInformational(h *head) error {
+	if h.minor == 0 || h.header["Content-Length"] != nil || h.header["Transfer-Encoding"] != nil {
+		return &ResponseError{fmt.Sprintf("informational response %.32q must not use HTTP/1.0 or have a body", h.status)}
 	}
-	if h.code == http.StatusContinue && x.held {
-		x.release()
+	if h.code == http.StatusContinue && x.bodyHeld {
+		x.sendHeldBody()
 	}
 	if x.trace == nil {
 		return nil
@@ -347,28 +354,29 @@ func (x *exchange) informed(h *head) error {
 	if x.trace.Got1xxResponse == nil {
 		return nil
 	}
-	return x.trace.Got1xxResponse(h.code, textproto.MIMEHeader(h.fields))
+	return x.trace.Got1xxResponse(h.code, textproto.MIMEHeader(h.header))
 }
 
-// section reads lines up to an empty one. The first line must start with want.
-func (x *exchange) section(want string) (text string, lines int, err error) {
-	var s scan
-	limit := x.t.o.MaxHeaderBytes
+// readSection reads lines up to and including an empty line. The first line must start
+// with prefix.
+func (x *exchange) readSection(prefix string) (text string, lines int, err error) {
+	var s headScanner
+	limit := x.transport.opts.MaxHeaderBytes
 	for {
-		in := x.c.in
-		b := in.waiting()
-		if n := min(len(b), len(want)); string(b[:n]) != want[:n] {
-			return "", 0, &AnswerError{fmt.Sprintf("it starts with %.32q", b)}
+		in := x.conn.in
+		b := in.unread()
+		if n := min(len(b), len(prefix)); string(b[:n]) != prefix[:n] {
+			return "", 0, &ResponseError{fmt.Sprintf("the data starts with %.32q instead of an HTTP/1 status line", b)}
 		}
-		n, err := s.end(b)
+		n, err := s.findEnd(b)
 		if err != nil {
 			return "", 0, err
 		}
-		if x.heads+max(n, s.seen) > limit {
-			return "", 0, &AnswerError{fmt.Sprintf("more than %d octets of heads or trailers", limit)}
+		if x.headBytes+max(n, s.seen) > limit {
+			return "", 0, &ResponseError{fmt.Sprintf("the headers or trailers are longer than %d bytes", limit)}
 		}
 		if n > 0 {
-			x.heads += n
+			x.headBytes += n
 			in.r += n
 			return string(b[:n]), s.lines, nil
 		}
@@ -378,89 +386,91 @@ func (x *exchange) section(want string) (text string, lines int, err error) {
 	}
 }
 
-// fillIn fills in the http.Response.
-func (x *exchange) fillIn(h *head, f framing) {
-	x.form, x.left = f.form, f.length
+// buildResponse fills in x.res from the head and its framing.
+func (x *exchange) buildResponse(h *head, f framing) {
+	x.kind, x.left = f.kind, f.length
 	x.res = http.Response{
 		Status: h.status, StatusCode: h.code, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: h.minor,
-		Header: h.fields, ContentLength: f.length, Close: !f.keep, Request: x.r, TLS: x.c.state,
+		Header: h.header, ContentLength: f.length, Close: !f.keepAlive, Request: x.req, TLS: x.conn.state,
 	}
 	if h.minor == 0 {
 		x.res.Proto = "HTTP/1.0"
 	}
-	x.heads = 0 // trailers have their own limit
-	if f.form != formChunked {
+	x.headBytes = 0 // trailers have a separate limit
+	if f.kind != bodyChunked {
 		return
 	}
 	x.left = 0
-	x.te[0] = "chunked"
-	x.res.TransferEncoding = x.te[:]
-	x.res.Trailer = announced(h.fields)
+	x.transferEncoding[0] = "chunked"
+	x.res.TransferEncoding = x.transferEncoding[:]
+	x.res.Trailer = declaredTrailers(h.header)
 }
 
-// turn writes a request and reads the first octets of the response with a
-// single wait. The wait begins before the write, so that no extra check for an
-// early response is needed. Each connection has one turn.
-type turn struct {
-	out, in   []byte
-	sent, got int
-	over      bool  // the read is complete
-	err       error // of the system call
+// writeRead writes a request and reads the start of the response within a single
+// syscall.RawConn.Read. Because the wait for readability is registered before the
+// write, it saves the read that would otherwise be needed to check for an early
+// response. Each connection has one.
+type writeRead struct {
+	out, in        []byte
+	sent, received int
+	done           bool  // the read has completed
+	err            error // error of the latest system call
 }
 
-// step is called with the socket. If it returns false, it is called again when
+// step is the callback for RawConn.Read. If it returns false, it is called again when
 // the socket may have data.
-func (t *turn) step(fd uintptr) bool {
+func (t *writeRead) step(fd uintptr) bool {
 	if t.sent < len(t.out) {
 		t.sent, t.err = writeNow(fd, t.out)
 		return t.sent < len(t.out)
 	}
-	t.got, t.over, t.err = readNow(fd, t.in)
-	return t.over
+	t.received, t.done, t.err = readNow(fd, t.in)
+	return t.done
 }
 
-// end returns the error of the turn; err is that of the wait.
-func (t *turn) end(err error) error {
+// result returns the error of the whole operation, given the error err from
+// RawConn.Read.
+func (t *writeRead) result(err error) error {
 	switch {
 	case err != nil:
 		return err
-	case t.err != nil && t.over:
+	case t.err != nil && t.done:
 		return &net.OpError{Op: "read", Net: "tcp", Err: os.NewSyscallError("read", t.err)}
 	case t.err != nil:
 		return &net.OpError{Op: "write", Net: "tcp", Err: os.NewSyscallError("write", t.err)}
-	case t.over && t.got == 0:
+	case t.done && t.received == 0:
 		return io.EOF
 	}
 	return nil
 }
 
-// ask writes a message that is in memory and waits for the response, for as
-// long as patience.
-func (x *exchange) ask() error {
-	c := x.c
-	t := &c.turn
-	t.out, t.in, t.sent, t.got, t.over, t.err = x.m.out.b, c.in.b, 0, 0, false, nil
-	err := c.soon(x.at)
+// writeAndRead writes an in-memory request and waits for the start of the response, for
+// about fastPathWait.
+func (x *exchange) writeAndRead() error {
+	c := x.conn
+	t := &c.writeRead
+	t.out, t.in, t.sent, t.received, t.done, t.err = x.msg.out.b, c.in.b, 0, 0, false, nil
+	err := c.setFastDeadline(x.now)
 	if err == nil {
-		err = t.end(c.raw.Read(c.talk))
+		err = t.result(c.raw.Read(c.stepFunc))
 	}
 	t.out, t.in = nil, nil
-	late := errors.Is(err, os.ErrDeadlineExceeded)
+	timedOut := errors.Is(err, os.ErrDeadlineExceeded)
 	switch {
-	case t.sent == len(x.m.out.b):
-		x.asked()
-	case err == nil || t.sent == 0 && late: // the socket accepted only a part, or the deadline passed before the write
-		x.watch()
+	case t.sent == len(x.msg.out.b):
+		x.requestWritten()
+	case err == nil || t.sent == 0 && timedOut: // the socket accepted only part of the request, or the deadline passed before the write
+		x.watchContext()
 		return x.writeRest(t.sent)
 	default:
-		return x.unsent(t.sent, err)
+		return x.writeFailed(t.sent, err)
 	}
-	if c.in.w = t.got; t.got > 0 {
-		x.first()
+	if c.in.w = t.received; t.received > 0 {
+		x.markFirstByte()
 		return nil
 	}
-	if late {
-		return x.late()
+	if timedOut {
+		return x.handleTimeout()
 	}
-	return x.unanswered(x.cause(err))
+	return x.noResponseError(x.cause(err))
 }

@@ -9,19 +9,19 @@ import (
 	"strings"
 )
 
-// maxFields limits the fields in one head or one trailer section.
-const maxFields = 512
+// maxHeaders is the maximum number of headers in one head or trailer section.
+const maxHeaders = 512
 
-// scan looks for the empty line at the end of a head while data arrives.
-type scan struct {
-	line  int // start of the current line
-	seen  int // octets already scanned
-	lines int // complete lines
+// headScanner incrementally searches for the empty line that ends a head.
+type headScanner struct {
+	line  int // offset of the current line
+	seen  int // number of bytes already scanned
+	lines int // number of complete lines
 }
 
-// end returns the length of the head at the start of b, 0 while its end has not
-// arrived.
-func (s *scan) end(b []byte) (int, error) {
+// findEnd returns the length of the head at the start of b, or 0 if its end has not
+// arrived yet.
+func (s *headScanner) findEnd(b []byte) (int, error) {
 	for {
 		i := bytes.IndexByte(b[s.seen:], '\n')
 		if i < 0 {
@@ -30,28 +30,28 @@ func (s *scan) end(b []byte) (int, error) {
 		}
 		at := s.seen + i
 		if at == 0 || b[at-1] != '\r' {
-			return 0, &AnswerError{"a line ends without CR"}
+			return 0, &ResponseError{"a line ends with LF instead of CRLF"}
 		}
 		if at-1 == s.line {
 			return at + 1, nil
 		}
 		s.line, s.seen = at+1, at+1
-		if s.lines++; s.lines > maxFields {
-			return 0, &AnswerError{fmt.Sprintf("more than %d fields", maxFields)}
+		if s.lines++; s.lines > maxHeaders {
+			return 0, &ResponseError{fmt.Sprintf("more than %d headers", maxHeaders)}
 		}
 	}
 }
 
-// head is a status line with its fields. Its strings share one allocation.
+// head is a status line and its headers. All its strings share one allocation.
 type head struct {
-	minor  int // minor version: 0 or 1
+	minor  int // minor HTTP version, 0 or 1
 	code   int
-	status string // "200 OK"
-	fields http.Header
+	status string // for example "200 OK"
+	header http.Header
 }
 
-// parseStatus parses "HTTP/1.1 200 OK". The reason may be missing, also
-// together with the space before it.
+// parseStatus parses a status line such as "HTTP/1.1 200 OK". The reason phrase and the
+// space before it are optional.
 func parseStatus(line string) (head, error) {
 	version, status, _ := strings.Cut(line, " ")
 	if version != "HTTP/1.0" && version != "HTTP/1.1" || !validText(status) {
@@ -68,17 +68,17 @@ func parseStatus(line string) (head, error) {
 }
 
 func badStatus(line string) error {
-	return &AnswerError{fmt.Sprintf("status line %.64q, want HTTP/1.1 or HTTP/1.0 and 100 .. 999", line)}
+	return &ResponseError{fmt.Sprintf("status line %.64q must have version HTTP/1.1 or HTTP/1.0 and a status between 100 and 999", line)}
 }
 
-// parseFields parses n lines and the empty one after them.
-func parseFields(s string, n int) (http.Header, error) {
+// parseHeaders parses n header lines from s.
+func parseHeaders(s string, n int) (http.Header, error) {
 	h := make(http.Header, n)
 	values := make([]string, n)
 	for i := range n {
 		var line string
 		line, s, _ = strings.Cut(s, "\r\n")
-		name, value, err := parseField(line)
+		name, value, err := parseHeaderLine(line)
 		if err != nil {
 			return nil, err
 		}
@@ -93,45 +93,45 @@ func parseFields(s string, n int) (http.Header, error) {
 	return h, nil
 }
 
-func parseField(line string) (name, value string, err error) {
+func parseHeaderLine(line string) (name, value string, err error) {
 	colon := strings.IndexByte(line, ':')
 	switch {
 	case line[0] == ' ' || line[0] == '\t':
-		return "", "", &AnswerError{fmt.Sprintf("folded line %.64q", line)}
+		return "", "", &ResponseError{fmt.Sprintf("folded line %.64q is not allowed", line)}
 	case colon < 0:
-		return "", "", &AnswerError{fmt.Sprintf("no colon in line %.64q", line)}
+		return "", "", &ResponseError{fmt.Sprintf("no colon in header line %.64q", line)}
 	}
 	name, value = line[:colon], trim(line[colon+1:])
 	if !validName(name) {
-		return "", "", &AnswerError{fmt.Sprintf("field name %.64q", name)}
+		return "", "", &ResponseError{fmt.Sprintf("invalid header name %.64q", name)}
 	}
 	if !validText(value) {
-		return "", "", &AnswerError{fmt.Sprintf("value %.64q of field %.64q", value, name)}
+		return "", "", &ResponseError{fmt.Sprintf("invalid value %.64q in header %.64q", value, name)}
 	}
 	return name, value, nil
 }
 
-// form is how the end of a response body is determined.
-type form uint8
+// bodyKind says how the end of a response body is determined.
+type bodyKind uint8
 
 const (
-	formNone form = iota
-	formLength
-	formChunked
-	formClose
+	bodyNone bodyKind = iota
+	bodyFixedLength
+	bodyChunked
+	bodyUntilClose
 )
 
-// framing describes the body after a head.
+// framing describes the body that follows a head.
 type framing struct {
-	form   form
-	length int64 // as http.Response.ContentLength
-	keep   bool  // the connection can be reused after the body
+	kind      bodyKind
+	length    int64 // as in http.Response.ContentLength
+	keepAlive bool  // the connection can be reused after the body
 }
 
-// framingOf returns the framing of a response to a request with this method, by
-// RFC 9112 §6.3 without the leniencies it allows.
+// framingOf returns the framing of the response to a request with the given method. It
+// follows RFC 9112 §6.3, but without the leniency that the RFC permits.
 func framingOf(h *head, method string) (framing, error) {
-	length, err := contentLength(h.fields)
+	length, err := contentLength(h.header)
 	if err != nil {
 		return framing{}, err
 	}
@@ -140,70 +140,68 @@ func framingOf(h *head, method string) (framing, error) {
 		return framing{}, err
 	}
 	if chunked && length >= 0 {
-		return framing{}, &AnswerError{"both Content-Length and Transfer-Encoding"}
+		return framing{}, &ResponseError{"both Content-Length and Transfer-Encoding are present"}
 	}
-	f := framing{form: formClose, length: -1}
+	f := framing{kind: bodyUntilClose, length: -1}
 	switch {
 	case method == http.MethodHead:
-		f.form, f.length = formNone, length
-	case forbidden(h.code) || h.code == http.StatusNotModified || length == 0:
-		f.form, f.length = formNone, 0
+		f.kind, f.length = bodyNone, length
+	case forbidsBody(h.code) || h.code == http.StatusNotModified || length == 0:
+		f.kind, f.length = bodyNone, 0
 	case chunked:
-		f.form = formChunked
+		f.kind = bodyChunked
 	case length > 0:
-		f.form, f.length = formLength, length
+		f.kind, f.length = bodyFixedLength, length
 	}
-	announced := chunked || length > 0 // a backend that announces a body where none is allowed may send one
-	f.keep = f.form != formClose && keeps(h) && !(forbidden(h.code) && announced)
+	declared := chunked || length > 0 // a backend that declares a body where none is allowed might really send one
+	f.keepAlive = f.kind != bodyUntilClose && keepsAlive(h) && !(forbidsBody(h.code) && declared)
 	return f, nil
 }
 
-// forbidden reports whether a response with this status must not announce a
-// body.
-func forbidden(code int) bool { return code < 200 || code == http.StatusNoContent }
+// forbidsBody reports whether a response with this status must not declare a body.
+func forbidsBody(code int) bool { return code < 200 || code == http.StatusNoContent }
 
-// contentLength returns the Content-Length, -1 if there is none. Repeated lines
-// with the same value are reduced to one.
-func contentLength(fields http.Header) (int64, error) {
-	lines := fields["Content-Length"]
+// contentLength returns the value of Content-Length, or -1 if there is none. It merges
+// repeated headers that have the same value.
+func contentLength(header http.Header) (int64, error) {
+	lines := header["Content-Length"]
 	if len(lines) == 0 {
 		return -1, nil
 	}
 	for _, other := range lines[1:] {
 		if other != lines[0] {
-			return 0, &AnswerError{fmt.Sprintf("Content-Length %.24q and %.24q", lines[0], other)}
+			return 0, &ResponseError{fmt.Sprintf("Content-Length has the conflicting values %.24q and %.24q", lines[0], other)}
 		}
 	}
 	n, err := strconv.ParseUint(lines[0], 10, 63)
 	if err != nil || lines[0][0] == '+' {
-		return 0, &AnswerError{fmt.Sprintf("Content-Length %.24q, want 0 .. 9223372036854775807", lines[0])}
+		return 0, &ResponseError{fmt.Sprintf("Content-Length %.24q must be a number between 0 and 9223372036854775807", lines[0])}
 	}
 	if len(lines) > 1 {
-		fields["Content-Length"] = lines[:1:1]
+		header["Content-Length"] = lines[:1:1]
 	}
 	return int64(n), nil
 }
 
-// isChunked reports whether a body is chunked, and removes Transfer-Encoding
-// from the fields. Any other coding is an error, and so is the field in
-// HTTP/1.0.
+// isChunked reports whether the body is chunked, and removes the Transfer-Encoding
+// header. Any other coding is an error, and so is that header in an HTTP/1.0 response.
 func isChunked(h *head) (bool, error) {
-	lines, ok := h.fields["Transfer-Encoding"]
+	lines, ok := h.header["Transfer-Encoding"]
 	if !ok {
 		return false, nil
 	}
 	if h.minor == 0 {
-		return false, &AnswerError{"Transfer-Encoding in HTTP/1.0"}
+		return false, &ResponseError{"Transfer-Encoding is not allowed in HTTP/1.0"}
 	}
 	if len(lines) != 1 || !strings.EqualFold(lines[0], "chunked") {
-		return false, &AnswerError{fmt.Sprintf("Transfer-Encoding %.64q, want chunked", lines)}
+		return false, &ResponseError{fmt.Sprintf("Transfer-Encoding %.64q is not supported; it must be chunked", lines)}
 	}
-	delete(h.fields, "Transfer-Encoding")
+	delete(h.header, "Transfer-Encoding")
 	return true, nil
 }
 
-// keeps reports whether the connection stays open after a response.
-func keeps(h *head) bool {
-	options := h.fields["Connection"]
+// keepsAlive reports whether the connection stays open after the response.
+func keepsAlive(h *head) bool {
+	options := h.header["Connection"]
 	return !hasToken(options, "close") && (h.minor > 0 || hasToken(options, "keep-alive"))
 }

@@ -12,51 +12,52 @@ import (
 	"strings"
 )
 
-// inlineBody is the longest body that is written in one piece with the head.
-const inlineBody = 16 << 10
+// maxInlineBody is the size of the largest body that is sent in the same write as the
+// head.
+const maxInlineBody = 16 << 10
 
-// message is a request in the form in which it is sent.
+// message is a request that has been prepared for sending.
 type message struct {
-	out     *buffer       // the head, with the body if that is in memory
-	body    io.ReadCloser // nil: none, or part of out
-	length  int64         // length of body; -1: chunked
-	held    bool          // the body waits for a 100 response
-	upgrade bool
-	close   bool // the request asks to close the connection
-	again   bool // may be sent again
-	handed  bool // a sender owns it
-	trailer http.Header
+	out            *buffer       // the serialized head, followed by the body if that was inlined
+	body           io.ReadCloser // nil if there is no body or it was inlined
+	length         int64         // length of body, or -1 for chunked encoding
+	expectContinue bool          // the request has Expect: 100-continue
+	upgrade        bool
+	close          bool // the request asks to close the connection
+	retryable      bool // it is safe to send the request again
+	handedOff      bool // a bodySender has taken ownership of out and body
+	trailer        http.Header
 }
 
-// compose writes the head of r, with the body if that is in memory. Whatever r
-// contains, the result is exactly one request: the field that determines where
-// it ends is written once, here.
-func (t *Transport) compose(r *http.Request) (*message, error) {
+// newMessage serializes the head of r, and its body if that is small and in memory.
+// Whatever headers r has, the result is exactly one request, because the framing header
+// is always generated here and never copied.
+func (t *Transport) newMessage(r *http.Request) (*message, error) {
 	m := &message{close: r.Close || hasToken(r.Header["Connection"], "close")}
-	if err := m.frame(r); err != nil {
+	if err := m.chooseFraming(r); err != nil {
 		return nil, err
 	}
 	m.upgrade = m.body == nil && r.Header["Upgrade"] != nil && hasToken(r.Header["Connection"], "upgrade")
 	m.out = t.buffers.get()
 	b, err := m.appendHead(m.out.b[:0], r)
 	if err == nil {
-		b, err = m.inline(b, r)
+		b, err = m.inlineBody(b, r)
 	}
 	m.out.b = b
 	if err != nil {
 		t.buffers.put(m.out)
 		return nil, err
 	}
-	m.again = m.body == nil && repeatable(r)
+	m.retryable = m.body == nil && idempotent(r)
 	return m, nil
 }
 
-// frame determines how the body is sent.
-func (m *message) frame(r *http.Request) error {
+// chooseFraming determines how the body is sent.
+func (m *message) chooseFraming(r *http.Request) error {
 	none := r.Body == nil || r.Body == http.NoBody
 	switch {
 	case none && r.ContentLength > 0:
-		return &RequestError{fmt.Sprintf("content length %d without a body", r.ContentLength)}
+		return &RequestError{fmt.Sprintf("ContentLength is %d, but there is no body", r.ContentLength)}
 	case none:
 		return nil
 	}
@@ -65,22 +66,22 @@ func (m *message) frame(r *http.Request) error {
 		m.length, m.trailer = -1, r.Trailer
 	}
 	expect := r.Header["Expect"]
-	m.held = len(expect) == 1 && strings.EqualFold(trim(expect[0]), "100-continue")
+	m.expectContinue = len(expect) == 1 && strings.EqualFold(trim(expect[0]), "100-continue")
 	return nil
 }
 
-// inline appends a body that is in memory to the head.
-func (m *message) inline(b []byte, r *http.Request) ([]byte, error) {
-	if m.body == nil || r.GetBody == nil || m.held || m.length < 0 || m.length > inlineBody {
+// inlineBody appends the body to the head in b, if it is small and in memory.
+func (m *message) inlineBody(b []byte, r *http.Request) ([]byte, error) {
+	if m.body == nil || r.GetBody == nil || m.expectContinue || m.length < 0 || m.length > maxInlineBody {
 		return b, nil
 	}
 	start := len(b)
 	b = slices.Grow(b, int(m.length))[:start+int(m.length)]
 	if _, err := io.ReadFull(m.body, b[start:]); err != nil {
-		return b, &BodyError{Err: fmt.Errorf("content length %d: %w", m.length, err)}
+		return b, &BodyError{Err: fmt.Errorf("expected %d bytes: %w", m.length, err)}
 	}
-	if err := atEnd(m.body); err != nil {
-		return b, &BodyError{Err: fmt.Errorf("content length %d: %w", m.length, err)}
+	if err := expectEOF(m.body); err != nil {
+		return b, &BodyError{Err: fmt.Errorf("expected %d bytes: %w", m.length, err)}
 	}
 	err := m.body.Close()
 	m.body = nil
@@ -90,25 +91,24 @@ func (m *message) inline(b []byte, r *http.Request) ([]byte, error) {
 	return b, nil
 }
 
-// errLonger means that a body continues after its declared length.
-var errLonger = errors.New("the body is longer")
+// errBodyTooLong means that a body continues after its declared length.
+var errBodyTooLong = errors.New("the body is longer than its Content-Length")
 
-// atEnd returns an error unless body is at its end.
-func atEnd(body io.Reader) error {
+// expectEOF returns an error unless body is at EOF.
+func expectEOF(body io.Reader) error {
 	var one [1]byte
 	n, err := io.ReadFull(body, one[:])
 	switch {
 	case n > 0:
-		return errLonger
+		return errBodyTooLong
 	case errors.Is(err, io.EOF):
 		return nil
 	}
 	return err
 }
 
-// repeatable reports whether the request is idempotent, so that it may be sent
-// twice (RFC 9110 §9.2.2).
-func repeatable(r *http.Request) bool {
+// idempotent reports whether the request is safe to send twice (RFC 9110 §9.2.2).
+func idempotent(r *http.Request) bool {
 	switch r.Method {
 	case "", "GET", "HEAD", "OPTIONS", "TRACE", "PUT", "DELETE":
 		return true
@@ -116,22 +116,22 @@ func repeatable(r *http.Request) bool {
 	return r.Header["Idempotency-Key"] != nil || r.Header["X-Idempotency-Key"] != nil
 }
 
-// appendHead writes request line, Host, framing, connection options, and then
-// the fields.
+// appendHead appends the request line, Host, the framing and connection headers, and
+// then all other headers.
 func (m *message) appendHead(b []byte, r *http.Request) ([]byte, error) {
-	b, err := appendLine(b, r)
+	b, err := appendRequestLine(b, r)
 	if err != nil {
 		return b, err
 	}
 	b = m.appendFraming(b, r)
-	b = m.appendOptions(b, r)
+	b = m.appendConnectionHeaders(b, r)
 	if m.upgrade {
-		if b, err = appendLines(b, "Upgrade", r.Header["Upgrade"]); err != nil {
+		if b, err = appendHeaderLines(b, "Upgrade", r.Header["Upgrade"]); err != nil {
 			return b, err
 		}
 	}
 	for name, values := range r.Header {
-		if b, err = appendField(b, name, values); err != nil {
+		if b, err = appendHeader(b, name, values); err != nil {
 			return b, err
 		}
 	}
@@ -153,15 +153,15 @@ func (m *message) appendFraming(b []byte, r *http.Request) []byte {
 		b = strconv.AppendInt(b, m.length, 10)
 		b = append(b, "\r\n"...)
 	}
-	if m.held {
+	if m.expectContinue {
 		b = append(b, "Expect: 100-continue\r\n"...)
 	}
 	return b
 }
 
-// appendOptions writes the fields that concern this connection. Connection
-// options of r are dropped, except those that this package supports.
-func (m *message) appendOptions(b []byte, r *http.Request) []byte {
+// appendConnectionHeaders appends the Connection and TE headers. Of r's connection
+// options, only close, Upgrade and "TE: trailers" are passed on.
+func (m *message) appendConnectionHeaders(b []byte, r *http.Request) []byte {
 	trailers := hasToken(r.Header["Te"], "trailers")
 	if !m.close && !m.upgrade && !trailers {
 		return b
@@ -182,14 +182,14 @@ func (m *message) appendOptions(b []byte, r *http.Request) []byte {
 	return append(b, "\r\n"...)
 }
 
-// appendLine writes the request line and Host.
-func appendLine(b []byte, r *http.Request) ([]byte, error) {
+// appendRequestLine appends the request line and the Host header.
+func appendRequestLine(b []byte, r *http.Request) ([]byte, error) {
 	method := r.Method
 	if method == "" {
 		method = http.MethodGet
 	}
 	if !validName(method) || method == http.MethodConnect {
-		return b, &RequestError{fmt.Sprintf("method %.32q, want a token other than CONNECT", method)}
+		return b, &RequestError{fmt.Sprintf("method %.32q must be a valid token other than CONNECT", method)}
 	}
 	b = append(append(b, method...), ' ')
 	b, err := appendTarget(b, method, r.URL)
@@ -200,17 +200,16 @@ func appendLine(b []byte, r *http.Request) ([]byte, error) {
 	if host == "" {
 		host = r.URL.Host
 	}
-	if host == "" || strings.ContainsFunc(host, notInHost) {
-		return b, &RequestError{fmt.Sprintf("host %.64q, want host or host:port", host)}
+	if host == "" || strings.ContainsFunc(host, invalidHostRune) {
+		return b, &RequestError{fmt.Sprintf("host %.64q must have the form host or host:port", host)}
 	}
 	b = append(b, " HTTP/1.1\r\nHost: "...)
 	b = append(b, host...)
 	return append(b, "\r\n"...), nil
 }
 
-// notInHost reports whether a Host field must not hold a character (RFC 9110
-// §7.2).
-func notInHost(c rune) bool {
+// invalidHostRune reports whether c is not allowed in a Host header (RFC 9110 §7.2).
+func invalidHostRune(c rune) bool {
 	switch {
 	case c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z', c >= '0' && c <= '9':
 		return false
@@ -218,51 +217,51 @@ func notInHost(c rune) bool {
 	return !strings.ContainsRune("-._~%!$&'()*+,;=:[]", c)
 }
 
-// appendTarget writes the target in origin form, or "*".
+// appendTarget appends the request target in origin form, or "*".
 func appendTarget(b []byte, method string, u *url.URL) ([]byte, error) {
 	if u == nil || u.Opaque != "" {
-		return b, &RequestError{"no path in the URL"}
+		return b, &RequestError{"the URL has no path"}
 	}
 	path := u.EscapedPath()
 	if path == "" {
 		path = "/"
 	}
 	if path[0] != '/' && (path != "*" || method != http.MethodOptions) {
-		return b, &RequestError{fmt.Sprintf("path %.64q, want one that starts with /", path)}
+		return b, &RequestError{fmt.Sprintf("path %.64q must start with /", path)}
 	}
 	start := len(b)
 	b = append(b, path...)
 	if u.ForceQuery || u.RawQuery != "" {
 		b = append(append(b, '?'), u.RawQuery...)
 	}
-	if bytes.ContainsFunc(b[start:], notInTarget) {
-		return b, &RequestError{fmt.Sprintf("target %.64q has a blank, a control character or #", b[start:])}
+	if bytes.ContainsFunc(b[start:], invalidTargetRune) {
+		return b, &RequestError{fmt.Sprintf("target %.64q must not contain spaces, control characters or #", b[start:])}
 	}
 	return b, nil
 }
 
-func notInTarget(c rune) bool { return c <= ' ' || c == 0x7f || c == '#' }
+func invalidTargetRune(c rune) bool { return c <= ' ' || c == 0x7f || c == '#' }
 
-// appendField writes the lines of one field. Fields that this package writes
-// itself are skipped, in every spelling.
-func appendField(b []byte, name string, values []string) ([]byte, error) {
+// appendHeader appends one line for each value of a header. It skips reserved headers
+// in any spelling.
+func appendHeader(b []byte, name string, values []string) ([]byte, error) {
 	if !validName(name) {
-		return b, &RequestError{fmt.Sprintf("field name %.64q, want a token", name)}
+		return b, &RequestError{fmt.Sprintf("header name %.64q is not a valid token", name)}
 	}
-	if isHop(name) {
+	if isReservedHeader(name) {
 		return b, nil
 	}
-	return appendLines(b, name, values)
+	return appendHeaderLines(b, name, values)
 }
 
-func appendLines(b []byte, name string, values []string) ([]byte, error) {
+func appendHeaderLines(b []byte, name string, values []string) ([]byte, error) {
 	for _, value := range values {
 		if !validText(value) {
-			return b, &RequestError{fmt.Sprintf("value of field %.64q has a control character", name)}
+			return b, &RequestError{fmt.Sprintf("the value of header %.64q contains a control character", name)}
 		}
 		value = trim(value)
 		if value == "" && name == "User-Agent" {
-			continue // how callers ask net/http to write none
+			continue // by net/http's convention, this means no User-Agent
 		}
 		b = append(append(b, name...), ": "...)
 		b = append(append(b, value...), "\r\n"...)
@@ -270,11 +269,11 @@ func appendLines(b []byte, name string, values []string) ([]byte, error) {
 	return b, nil
 }
 
-// trailerNames returns the fields that may be sent as trailers, sorted.
+// trailerNames returns the sorted names in trailer that may be sent as trailers.
 func trailerNames(trailer http.Header) []string {
 	var names []string
 	for name := range trailer {
-		if validName(name) && !isHop(name) {
+		if validName(name) && !isReservedHeader(name) {
 			names = append(names, name)
 		}
 	}

@@ -6,24 +6,24 @@ import (
 	"time"
 )
 
-// pool holds the idle connections. It is a stack, so that connections that are
-// not needed stay at the bottom and expire.
-type pool struct {
-	most  int
-	after time.Duration // 0: no limit
+// idlePool holds the idle connections. It is a stack, so surplus connections stay at
+// the bottom and expire.
+type idlePool struct {
+	maxIdle     int
+	idleTimeout time.Duration // 0 means no limit
 
-	mu      sync.Mutex
-	idle    []*conn
-	turned  bool        // after CloseIdleConnections: connections are closed when they are released, until the next request
-	sweeper *time.Timer // nil: not armed
+	mu       sync.Mutex
+	idle     []*conn
+	draining bool        // set by CloseIdleConnections; until the next request, released connections are closed
+	sweeper  *time.Timer // nil if no sweep is scheduled
 }
 
-// take returns the connection that was released last, nil if there is none. The
-// caller closes those that have expired.
-func (p *pool) take() *conn {
+// take removes and returns the most recently released connection, or nil if there is
+// none. The caller must check whether it has expired.
+func (p *idlePool) take() *conn {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.turned = false
+	p.draining = false
 	n := len(p.idle)
 	if n == 0 {
 		return nil
@@ -35,48 +35,49 @@ func (p *pool) take() *conn {
 }
 
 // put adds a connection and reports whether there was room for it.
-func (p *pool) put(c *conn) bool {
+func (p *idlePool) put(c *conn) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.turned || len(p.idle) >= p.most {
+	if p.draining || len(p.idle) >= p.maxIdle {
 		return false
 	}
 	p.idle = append(p.idle, c)
-	if p.sweeper == nil && p.after > 0 {
-		p.sweeper = time.AfterFunc(p.after, p.sweep)
+	if p.sweeper == nil && p.idleTimeout > 0 {
+		p.sweeper = time.AfterFunc(p.idleTimeout, p.sweep)
 	}
 	return true
 }
 
-// sweep closes connections that were idle for too long.
-func (p *pool) sweep() {
-	for _, c := range p.stale(time.Now()) {
+// sweep closes the connections that have been idle for too long.
+func (p *idlePool) sweep() {
+	for _, c := range p.removeExpired(time.Now()) {
 		c.close()
 	}
 }
 
-// stale removes the expired connections and sets the timer for the next sweep.
-func (p *pool) stale(now time.Time) []*conn {
+// removeExpired removes and returns the expired connections, and schedules the next
+// sweep.
+func (p *idlePool) removeExpired(now time.Time) []*conn {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	n := 0
-	for n < len(p.idle) && now.Sub(p.idle[n].idle) >= p.after {
+	for n < len(p.idle) && now.Sub(p.idle[n].idleSince) >= p.idleTimeout {
 		n++
 	}
 	out := slices.Clone(p.idle[:n])
 	p.idle = slices.Delete(p.idle, 0, n)
 	p.sweeper = nil
-	if len(p.idle) > 0 && p.after > 0 {
-		p.sweeper = time.AfterFunc(p.after-now.Sub(p.idle[0].idle), p.sweep)
+	if len(p.idle) > 0 && p.idleTimeout > 0 {
+		p.sweeper = time.AfterFunc(p.idleTimeout-now.Sub(p.idle[0].idleSince), p.sweep)
 	}
 	return out
 }
 
-// turn removes all idle connections; the caller closes them.
-func (p *pool) turn() []*conn {
+// drain removes and returns all idle connections. The caller must close them.
+func (p *idlePool) drain() []*conn {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.turned = true
+	p.draining = true
 	out := p.idle
 	p.idle = nil
 	if p.sweeper != nil {

@@ -11,69 +11,69 @@ import (
 )
 
 const (
-	bodyBuffer = 32 << 10
-	chunkHead  = 10                    // space reserved before a chunk for its size: "7fffffff\r\n"
-	sendGrace  = 50 * time.Millisecond // how long a sender may take to finish after the response has ended
+	bodyBufferSize  = 32 << 10
+	chunkHeaderSize = 10                    // space reserved before a chunk for its size line, "7fffffff\r\n"
+	sendGrace       = 50 * time.Millisecond // how long a bodySender may take to finish after the response has ended
 )
 
-// sender writes the body of a request while the response is awaited. The head
-// is sent with the first octets of the body, or alone if these are late.
-type sender struct {
+// bodySender writes a request body in a separate goroutine while the exchange waits for
+// the response. It sends the head together with the first bytes of the body, unless
+// those are late and flush sends the head alone.
+type bodySender struct {
 	x    *exchange
-	m    *message
+	msg  *message
 	done chan struct{}
 
-	mu   sync.Mutex // locked while the head is sent alone
-	head []byte     // nil: sent, or about to be sent by run
+	mu   sync.Mutex // held while flush writes the head
+	head []byte     // nil once it is sent, or taken by write
 	err  error
 }
 
-// send starts a sender. If head is set, nothing of the message has been written
-// yet.
-func (x *exchange) send(head bool) {
-	s := &sender{x: x, m: x.m, done: make(chan struct{})}
-	x.m.handed = true
+// startSender starts a bodySender. If head is true, the sender also writes the head.
+func (x *exchange) startSender(head bool) {
+	s := &bodySender{x: x, msg: x.msg, done: make(chan struct{})}
+	x.msg.handedOff = true
 	if head {
-		s.head = x.m.out.b
+		s.head = x.msg.out.b
 	}
 	x.sender = s
 	go s.run()
 }
 
-func (s *sender) run() {
+func (s *bodySender) run() {
 	x := s.x
 	defer close(s.done)
 	err := s.copy()
-	if closing := s.m.body.Close(); err == nil && closing != nil {
+	if closing := s.msg.body.Close(); err == nil && closing != nil {
 		err = &BodyError{Err: closing}
 	}
-	s.settle(err)
+	s.finish(err)
 	if _, ok := errors.AsType[*BodyError](err); ok {
-		x.c.abort() // a truncated body must not look complete
+		x.conn.abort() // a truncated body must not look complete
 	}
-	x.wrote(time.Now(), err)
+	x.markSent(time.Now(), err)
 }
 
-// settle records the result and releases the head's buffer.
-func (s *sender) settle(err error) {
+// finish records the result and releases the head's buffer.
+func (s *bodySender) finish(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.err == nil {
 		s.err = err
 	}
 	s.head = nil
-	s.x.t.buffers.put(s.m.out)
+	s.x.transport.buffers.put(s.msg.out)
 }
 
-// copy writes the body, framed.
-func (s *sender) copy() error {
-	b := s.x.t.bodies.get()
-	defer s.x.t.bodies.put(b)
-	if s.m.length < 0 {
-		return s.chunked(b.b)
+// copy writes the body with its framing.
+func (s *bodySender) copy() error {
+	b := s.x.transport.bodies.get()
+	defer s.x.transport.bodies.put(b)
+	if s.msg.length < 0 {
+		return s.copyChunked(b.b)
 	}
-	for left := s.m.length; left > 0; {
-		n, err := s.m.body.Read(b.b[:min(left, int64(len(b.b)))])
+	for left := s.msg.length; left > 0; {
+		n, err := s.msg.body.Read(b.b[:min(left, int64(len(b.b)))])
 		left -= int64(n)
 		if n > 0 {
 			if failed := s.write(b.b[:n]); failed != nil {
@@ -82,80 +82,79 @@ func (s *sender) copy() error {
 		}
 		switch {
 		case errors.Is(err, io.EOF) && left > 0:
-			return &BodyError{Err: fmt.Errorf("content length %d, %d octets are missing: %w", s.m.length, left, io.ErrUnexpectedEOF)}
+			return &BodyError{Err: fmt.Errorf("expected %d bytes, but %d are missing: %w", s.msg.length, left, io.ErrUnexpectedEOF)}
 		case errors.Is(err, io.EOF):
 			return nil
 		case err != nil:
 			return &BodyError{Err: err}
 		}
 	}
-	if err := atEnd(s.m.body); err != nil {
-		return &BodyError{Err: fmt.Errorf("content length %d: %w", s.m.length, err)}
+	if err := expectEOF(s.msg.body); err != nil {
+		return &BodyError{Err: fmt.Errorf("expected %d bytes: %w", s.msg.length, err)}
 	}
 	return nil
 }
 
-// chunked writes the result of each Read as one chunk, then the trailers.
-func (s *sender) chunked(b []byte) error {
+// copyChunked writes the result of each Read as one chunk, followed by the trailers.
+func (s *bodySender) copyChunked(b []byte) error {
 	for {
-		n, err := s.m.body.Read(b[chunkHead : len(b)-2])
+		n, err := s.msg.body.Read(b[chunkHeaderSize : len(b)-2])
 		if n > 0 {
-			if failed := s.write(chunk(b, n)); failed != nil {
+			if failed := s.write(frameChunk(b, n)); failed != nil {
 				return failed
 			}
 		}
 		switch {
 		case errors.Is(err, io.EOF):
-			return s.last()
+			return s.writeLastChunk()
 		case err != nil:
 			return &BodyError{Err: err}
 		}
 	}
 }
 
-// chunk frames the n octets that follow the first chunkHead octets of b.
-func chunk(b []byte, n int) []byte {
-	var size [chunkHead]byte
+// frameChunk adds chunk framing around the n bytes at offset chunkHeaderSize in b.
+func frameChunk(b []byte, n int) []byte {
+	var size [chunkHeaderSize]byte
 	head := append(strconv.AppendInt(size[:0], int64(n), 16), "\r\n"...)
-	start := chunkHead - len(head)
+	start := chunkHeaderSize - len(head)
 	copy(b[start:], head)
-	copy(b[chunkHead+n:], "\r\n")
-	return b[start : chunkHead+n+2]
+	copy(b[chunkHeaderSize+n:], "\r\n")
+	return b[start : chunkHeaderSize+n+2]
 }
 
-// last writes the end of a chunked body. The trailers have been set by then:
-// the reader of the body sets them before its end.
-func (s *sender) last() error {
+// writeLastChunk writes the last chunk and the trailers. The trailers are complete by
+// now, because a body sets them before it returns io.EOF.
+func (s *bodySender) writeLastChunk() error {
 	b := []byte("0\r\n")
 	var err error
-	for _, name := range trailerNames(s.m.trailer) {
-		if b, err = appendLines(b, name, s.m.trailer[name]); err != nil {
+	for _, name := range trailerNames(s.msg.trailer) {
+		if b, err = appendHeaderLines(b, name, s.msg.trailer[name]); err != nil {
 			return &BodyError{Err: err}
 		}
 	}
 	return s.write(append(b, "\r\n"...))
 }
 
-// write sends octets of the body, after the head. It may block until the
-// backend reads; nothing else waits for it.
-func (s *sender) write(p []byte) error {
-	head := s.take()
+// write sends part of the body, preceded by the head if that is still pending. It may
+// block until the backend reads, but holds no lock while it does.
+func (s *bodySender) write(p []byte) error {
+	head := s.takeHead()
 	if head == nil {
-		return s.put(p)
+		return s.writeRaw(p)
 	}
 	if len(head)+len(p) <= cap(head) {
-		return s.put(append(head, p...))
+		return s.writeRaw(append(head, p...))
 	}
 	both := net.Buffers{head, p}
-	if _, err := both.WriteTo(s.x.c.nc); err != nil {
+	if _, err := both.WriteTo(s.x.conn.nc); err != nil {
 		return fmt.Errorf("sending the request: %w", err)
 	}
 	return nil
 }
 
-// take returns the head if it has not been sent yet. It waits while flush sends
-// it.
-func (s *sender) take() []byte {
+// takeHead returns the head if it has not been sent yet. It waits for a running flush.
+func (s *bodySender) takeHead() []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	head := s.head
@@ -163,8 +162,8 @@ func (s *sender) take() []byte {
 	return head
 }
 
-// flush sends the head if it still waits for the body.
-func (s *sender) flush() {
+// flush sends the head if it is still waiting for the body.
+func (s *bodySender) flush() {
 	if s == nil {
 		return
 	}
@@ -173,19 +172,19 @@ func (s *sender) flush() {
 	if s.head == nil {
 		return
 	}
-	s.err = s.put(s.head)
+	s.err = s.writeRaw(s.head)
 	s.head = nil
 }
 
-func (s *sender) put(p []byte) error {
-	if _, err := s.x.c.nc.Write(p); err != nil {
+func (s *bodySender) writeRaw(p []byte) error {
+	if _, err := s.x.conn.nc.Write(p); err != nil {
 		return fmt.Errorf("sending the request: %w", err)
 	}
 	return nil
 }
 
-// failure returns the sender's error.
-func (s *sender) failure() error {
+// failure returns the sender's error, if any.
+func (s *bodySender) failure() error {
 	if s == nil {
 		return nil
 	}
@@ -194,9 +193,9 @@ func (s *sender) failure() error {
 	return s.err
 }
 
-// ended reports whether the whole body was sent. It gives a sender that is
-// about to finish sendGrace.
-func (s *sender) ended() bool {
+// completed reports whether the whole body was sent. It waits up to sendGrace for a
+// sender that is still running.
+func (s *bodySender) completed() bool {
 	if s == nil {
 		return true
 	}

@@ -14,44 +14,45 @@ import (
 // Transport sends HTTP/1.1 requests to one address. It is safe for concurrent
 // use.
 type Transport struct {
-	o       Options
-	pool    pool
-	buffers buffers // for heads, and for reading from connections
-	bodies  buffers // for copying request bodies
+	opts    Options
+	pool    idlePool
+	buffers bufferPool // for request heads and for reading from connections
+	bodies  bufferPool // for copying request bodies
 }
 
 // New returns a Transport that has no connections yet.
 func New(o Options) *Transport {
 	o = o.withDefaults()
 	return &Transport{
-		o:       o,
-		pool:    pool{most: o.MaxIdle, after: max(o.IdleTimeout, 0)},
-		buffers: buffers{size: readBuffer},
-		bodies:  buffers{size: bodyBuffer},
+		opts:    o,
+		pool:    idlePool{maxIdle: o.MaxIdle, idleTimeout: max(o.IdleTimeout, 0)},
+		buffers: bufferPool{size: readBufferSize},
+		bodies:  bufferPool{size: bodyBufferSize},
 	}
 }
 
-// RoundTrip implements http.RoundTripper. Scheme and host of the URL are
-// ignored, except that the host is used for a request without a Host field. If
-// a kept connection turns out to be closed, one other connection is tried,
-// provided that repeating is harmless: nothing was sent, or the method is
+// RoundTrip implements http.RoundTripper. It ignores the URL's scheme and host, except
+// that the host is the default for r.Host.
+//
+// If a pooled connection turns out to be closed, RoundTrip retries once on a new
+// connection, provided that this is safe: either nothing was sent, or the request is
 // idempotent and nothing was received.
 //
-// Errors: *RequestError, the error of Dial (no byte was sent), *BodyError,
-// *AnswerError, *TimeoutError, the cause of the context's end, or the error of
-// the connection.
+// An error is a *RequestError, *BodyError, *ResponseError or *TimeoutError, the error
+// from Dial (in which case nothing was sent), the cause of the context's cancellation,
+// or an error from the connection.
 func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.Context().Err() != nil {
 		closeBody(r)
 		return nil, context.Cause(r.Context())
 	}
-	m, err := t.compose(r)
+	m, err := t.newMessage(r)
 	if err != nil {
 		closeBody(r)
 		return nil, err
 	}
-	res, err := t.carry(r, m)
-	if !m.handed { // otherwise the sender does this
+	res, err := t.send(r, m)
+	if !m.handedOff { // otherwise the bodySender releases both
 		t.buffers.put(m.out)
 		closeBody(r)
 	}
@@ -64,15 +65,15 @@ func closeBody(r *http.Request) {
 	}
 }
 
-// carry sends a message over a kept connection, or else over a new one.
-func (t *Transport) carry(r *http.Request, m *message) (*http.Response, error) {
+// send sends a message on a pooled connection if possible, and on a new one otherwise.
+func (t *Transport) send(r *http.Request, m *message) (*http.Response, error) {
 	trace := httptrace.ContextClientTrace(r.Context())
 	if trace != nil && trace.GetConn != nil {
 		trace.GetConn(r.URL.Host)
 	}
-	if c, at := t.kept(); c != nil {
-		res, again, err := t.attempt(r, m, c, at, trace)
-		if !again {
+	if c, at := t.getIdle(); c != nil {
+		res, retry, err := t.attempt(r, m, c, at, trace)
+		if !retry {
 			return res, err
 		}
 	}
@@ -84,45 +85,45 @@ func (t *Transport) carry(r *http.Request, m *message) (*http.Response, error) {
 	return res, err
 }
 
-// attempt sends a message over one connection. again reports that the
-// connection was stale and another one may be tried.
-func (t *Transport) attempt(r *http.Request, m *message, c *conn, at time.Time, trace *httptrace.ClientTrace) (res *http.Response, again bool, err error) {
-	x := &exchange{r: r, t: t, c: c, m: m, at: at, trace: trace}
+// attempt sends a message on one connection. retry is true if the connection was stale
+// and another one may be tried.
+func (t *Transport) attempt(r *http.Request, m *message, c *conn, at time.Time, trace *httptrace.ClientTrace) (res *http.Response, retry bool, err error) {
+	x := &exchange{req: r, transport: t, conn: c, msg: m, now: at, trace: trace}
 	if trace != nil && trace.GotConn != nil {
 		info := httptrace.GotConnInfo{Conn: c.nc, Reused: c.reused, WasIdle: c.reused}
 		if c.reused {
-			info.IdleTime = time.Since(c.idle)
+			info.IdleTime = time.Since(c.idleSince)
 		}
 		trace.GotConn(info)
 	}
 	if res, err = x.run(); err == nil {
 		return res, false, nil
 	}
-	again = x.stale(err)
+	retry = x.canRetry(err)
 	x.finish(false)
-	return nil, again, err
+	return nil, retry, err
 }
 
-// stale reports whether an exchange failed because its kept connection had been
-// closed, and may be repeated.
-func (x *exchange) stale(err error) bool {
+// canRetry reports whether the exchange failed because its pooled connection had been
+// closed, and is safe to repeat.
+func (x *exchange) canRetry(err error) bool {
 	var timeout *TimeoutError
-	if !x.c.reused || x.began || x.m.body != nil || x.r.Context().Err() != nil || errors.As(err, &timeout) {
+	if !x.conn.reused || x.gotFirstByte || x.msg.body != nil || x.req.Context().Err() != nil || errors.As(err, &timeout) {
 		return false
 	}
-	return x.m.again || x.untouched
+	return x.msg.retryable || x.nothingSent
 }
 
-// kept returns an idle connection that can be used, and the time; nil if there
-// is none.
-func (t *Transport) kept() (*conn, time.Time) {
+// getIdle returns a reusable idle connection and the current time, or nil if there is
+// none.
+func (t *Transport) getIdle() (*conn, time.Time) {
 	for {
 		c := t.pool.take()
 		if c == nil {
 			return nil, time.Time{}
 		}
 		now := time.Now()
-		if (t.pool.after == 0 || now.Sub(c.idle) < t.pool.after) && c.fresh() {
+		if (t.pool.idleTimeout == 0 || now.Sub(c.idleSince) < t.pool.idleTimeout) && c.reusable() {
 			c.reused, c.in = true, t.buffers.get()
 			return c, now
 		}
@@ -131,7 +132,7 @@ func (t *Transport) kept() (*conn, time.Time) {
 }
 
 func (t *Transport) dial(ctx context.Context) (*conn, error) {
-	nc, err := t.o.Dial(ctx)
+	nc, err := t.opts.Dial(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -140,49 +141,50 @@ func (t *Transport) dial(ctx context.Context) (*conn, error) {
 	return c, nil
 }
 
-// keep returns a connection that has been idle since at to the pool, or closes
-// it.
-func (t *Transport) keep(c *conn, at time.Time, trace *httptrace.ClientTrace) {
+// putIdle returns a connection that became idle at the given time to the pool, or
+// closes it if the pool does not accept it.
+func (t *Transport) putIdle(c *conn, at time.Time, trace *httptrace.ClientTrace) {
 	t.buffers.put(c.in)
-	c.in, c.idle = nil, at
-	kept := t.pool.put(c)
-	if !kept {
+	c.in, c.idleSince = nil, at
+	pooled := t.pool.put(c)
+	if !pooled {
 		c.close()
 	}
 	if trace != nil && trace.PutIdleConn != nil {
 		var err error
-		if !kept {
-			err = errNotKept
+		if !pooled {
+			err = errNotPooled
 		}
 		trace.PutIdleConn(err)
 	}
 }
 
-// errNotKept means that the pool is full.
-var errNotKept = errors.New("enough connections are kept, or none is to be")
+// errNotPooled is passed to the PutIdleConn trace hook when the pool does not accept a
+// connection.
+var errNotPooled = errors.New("the connection pool is full or is closing its connections")
 
-// CloseIdleConnections closes idle connections at once, and those in use when
-// they are released. The next request ends this.
+// CloseIdleConnections closes all idle connections. Until the next request, connections
+// that are in use are closed too when they are released.
 func (t *Transport) CloseIdleConnections() {
-	for _, c := range t.pool.turn() {
+	for _, c := range t.pool.drain() {
 		c.close()
 	}
 }
 
-// Options is what a Transport needs. A zero number means the default, a
-// negative one none.
+// Options configures a Transport. For numbers, zero selects the default, and a negative
+// value disables the feature.
 type Options struct {
 	Dial func(ctx context.Context) (net.Conn, error) // opens a connection to the address, with TLS if needed
 
-	MaxIdle               int           // idle connections kept; 64
-	IdleTimeout           time.Duration // for which a connection is kept; 90 s
-	ResponseHeaderTimeout time.Duration // from the last byte of the request to the head of the answer; none
-	ExpectContinueTimeout time.Duration // after which the body is sent without a 100 response; 1 s
-	MaxHeaderBytes        int           // of all heads of a response together, and of its trailers; 64 KiB
+	MaxIdle               int           // maximum number of idle connections; default 64
+	IdleTimeout           time.Duration // how long an idle connection stays open; default 90 s
+	ResponseHeaderTimeout time.Duration // time from the end of the request to the response headers; no timeout by default
+	ExpectContinueTimeout time.Duration // how long to wait for 100 Continue before sending the body; default 1 s
+	MaxHeaderBytes        int           // size limit for all heads of a response together, and separately for its trailers; default 64 KiB
 }
 
-// readBuffer is how many octets are read from a connection at a time.
-const readBuffer = 4 << 10
+// readBufferSize is the number of bytes that are read from a connection at a time.
+const readBufferSize = 4 << 10
 
 func (o Options) withDefaults() Options {
 	o.MaxIdle = cmp.Or(o.MaxIdle, 64)
@@ -192,30 +194,30 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// RequestError means that a request cannot be written as HTTP/1.1. Nothing was
-// sent; it is not the backend's fault.
+// RequestError means that a request cannot be expressed in HTTP/1.1. Nothing was sent,
+// and the backend is not at fault.
 type RequestError struct{ Detail string }
 
 func (e *RequestError) Error() string { return "writing the request: " + e.Detail }
 
-// BodyError means that the request body could not be read, or does not have its
-// declared length. It is not the backend's fault.
+// BodyError means that the request body could not be read or does not have its declared
+// length. The backend is not at fault.
 type BodyError struct{ Err error }
 
-func (e *BodyError) Error() string { return fmt.Sprintf("reading the request's body: %v", e.Err) }
+func (e *BodyError) Error() string { return fmt.Sprintf("reading the request body: %v", e.Err) }
 func (e *BodyError) Unwrap() error { return e.Err }
 
-// AnswerError means that the response violates RFC 9112 or exceeds a limit.
-type AnswerError struct{ Detail string }
+// ResponseError means that the response violates RFC 9112 or exceeds a limit.
+type ResponseError struct{ Detail string }
 
-func (e *AnswerError) Error() string { return "reading the answer: " + e.Detail }
+func (e *ResponseError) Error() string { return "reading the response: " + e.Detail }
 
-// TimeoutError means that the head of the response did not arrive within
-// Options.ResponseHeaderTimeout. It is a net.Error.
+// TimeoutError means that the response headers did not arrive within
+// Options.ResponseHeaderTimeout. It implements net.Error.
 type TimeoutError struct{ After time.Duration }
 
 func (e *TimeoutError) Error() string {
-	return fmt.Sprintf("waiting for the answer: no head within %v", e.After)
+	return fmt.Sprintf("no response headers within %v", e.After)
 }
 
 func (*TimeoutError) Timeout() bool   { return true }

@@ -136,20 +136,20 @@ func TestErrors(t *testing.T) {
 		wire string
 		want any
 	}{
-		{"no HTTP", "SSH-2.0\r\n", new(*h1.AnswerError)},
-		{"two framings", "HTTP/1.1 200 OK\r\nContent-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", new(*h1.AnswerError)},
-		{"CR in a value", "HTTP/1.1 200 OK\r\nX-A: b\rc\r\n\r\n", new(*h1.AnswerError)},
-		{"NUL in a value", "HTTP/1.1 200 OK\r\nX-A: b\x00c\r\n\r\n", new(*h1.AnswerError)},
-		{"folded", "HTTP/1.1 200 OK\r\nX-A: b\r\n c\r\n\r\n", new(*h1.AnswerError)},
-		{"bare LF", "HTTP/1.1 200 OK\nX-A: b\n\n", new(*h1.AnswerError)},
-		{"101 that nobody asked for", "HTTP/1.1 101 S\r\nConnection: upgrade\r\nUpgrade: x\r\n\r\n", new(*h1.AnswerError)},
-		{"102 with a body", "HTTP/1.1 102 P\r\nContent-Length: 1\r\n\r\nx", new(*h1.AnswerError)},
-		{"chunks in 1.0", "HTTP/1.0 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", new(*h1.AnswerError)},
-		{"blank behind a chunk size", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1 \r\nx\r\n0\r\n\r\n", new(*h1.AnswerError)},
-		{"LF behind a chunk size", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\nx\r\n0\r\n\r\n", new(*h1.AnswerError)},
-		{"many small extensions", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n" + strings.Repeat("1;"+strings.Repeat("a", 200)+"\r\nx\r\n", 1000), new(*h1.AnswerError)},
-		{"version 9.9", "HTTP/9.9 200 OK\r\n\r\n", new(*h1.AnswerError)},
-		{"600 fields", "HTTP/1.1 200 OK\r\n" + strings.Repeat("X-A: b\r\n", 600) + "\r\n", new(*h1.AnswerError)},
+		{"no HTTP", "SSH-2.0\r\n", new(*h1.ResponseError)},
+		{"two framings", "HTTP/1.1 200 OK\r\nContent-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", new(*h1.ResponseError)},
+		{"CR in a value", "HTTP/1.1 200 OK\r\nX-A: b\rc\r\n\r\n", new(*h1.ResponseError)},
+		{"NUL in a value", "HTTP/1.1 200 OK\r\nX-A: b\x00c\r\n\r\n", new(*h1.ResponseError)},
+		{"folded", "HTTP/1.1 200 OK\r\nX-A: b\r\n c\r\n\r\n", new(*h1.ResponseError)},
+		{"bare LF", "HTTP/1.1 200 OK\nX-A: b\n\n", new(*h1.ResponseError)},
+		{"101 that nobody asked for", "HTTP/1.1 101 S\r\nConnection: upgrade\r\nUpgrade: x\r\n\r\n", new(*h1.ResponseError)},
+		{"102 with a body", "HTTP/1.1 102 P\r\nContent-Length: 1\r\n\r\nx", new(*h1.ResponseError)},
+		{"chunks in 1.0", "HTTP/1.0 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", new(*h1.ResponseError)},
+		{"blank behind a chunk size", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1 \r\nx\r\n0\r\n\r\n", new(*h1.ResponseError)},
+		{"LF behind a chunk size", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\nx\r\n0\r\n\r\n", new(*h1.ResponseError)},
+		{"many small extensions", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n" + strings.Repeat("1;"+strings.Repeat("a", 200)+"\r\nx\r\n", 1000), new(*h1.ResponseError)},
+		{"version 9.9", "HTTP/9.9 200 OK\r\n\r\n", new(*h1.ResponseError)},
+		{"600 fields", "HTTP/1.1 200 OK\r\n" + strings.Repeat("X-A: b\r\n", 600) + "\r\n", new(*h1.ResponseError)},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := newPipes(c.wire)

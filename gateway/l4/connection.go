@@ -13,59 +13,59 @@ import (
 	"meridian/internal/network/tcp"
 )
 
-// connection is a TCP connection of a client.
+// connection is one client's TCP connection, together with its upstream connection.
 type connection struct {
 	flow
-	p      *Proxy
-	record Connection // for Options.Done; its own goroutine fills it in
-	opening
+	proxy  *Proxy
+	record Connection // passed to Options.Done; filled in by the connection's goroutine
+	preamble
 
 	accepted net.Conn // the client's socket; nil if another node relays the connection
 	schedule sampling.Schedule
 
 	mu         sync.Mutex
 	client     net.Conn
-	far        net.Conn // to a backend or another node; nil: not yet
-	ended      Reason   // the side whose stream ended first, by what its failure is called; "": none has
-	noResponse bool     // the backend's stream ended first, without any data
-	over       bool     // nothing is copied any more
-	release    func()   // gives it back from the loop that copies for it; nil: none does
-	reason     Reason   // why it was cut off; "": it was not
+	upstream   net.Conn // connection to a backend or another node; nil until it is established
+	firstEOF   Reason   // the side that sent EOF first, identified by its reset Reason; empty if neither has
+	noResponse bool     // the backend sent EOF first, without any data
+	stopped    bool     // copying has stopped
+	release    func()   // removes the connection from its event loop; nil if it is not in one
+	reason     Reason   // why the connection was aborted; empty if it was not
 	err        error
 }
 
-// serve handles a connection until it has ended. relayed is what another location
-// has learnt about it; nil: it comes from a client.
-func (p *Proxy) serve(client net.Conn, l *listener, relayed *opening) {
-	c := &connection{flow: flow{listener: l, opened: time.Now()}, p: p, client: client}
+// serve handles a new connection. If another node relayed it, relayed holds what that
+// node has learned about the client. Otherwise relayed is nil.
+func (p *Proxy) serve(client net.Conn, l *listener, relayed *preamble) {
+	c := &connection{flow: flow{listener: l, opened: time.Now()}, proxy: p, client: client}
 	c.owner = c
 	if relayed == nil {
 		c.accepted = client
 	}
-	if !l.enter(&c.flow) {
+	if !l.add(&c.flow) {
 		reset(client)
 		return
 	}
-	err := c.begin(relayed)
+	err := c.setUp(relayed)
 	var refused *refusal
 	switch {
 	case err == nil:
-		if c.carry() {
+		if c.transfer() {
 			return
 		}
-	case errors.Is(err, errCheck):
+	case errors.Is(err, errPortCheck):
 		c.record.Outcome = OutcomeCheck
 	case errors.As(err, &refused):
 		c.record.Outcome = OutcomeRefused
-		c.cut(refused.reason, refused.err)
+		c.abort(refused.reason, refused.err)
 	}
 	c.finish()
 }
 
-// errCut ends a connection that was cut off before anything could be copied.
-var errCut = errors.New("cut off meanwhile")
+// errAborted means that a connection was aborted before copying began.
+var errAborted = errors.New("the connection was aborted during setup")
 
-// refusal is the error of a connection that is not served.
+// refusal is the error for a connection that is refused.
 type refusal struct {
 	reason Reason
 	err    error
@@ -74,39 +74,40 @@ type refusal struct {
 func (r *refusal) Error() string { return fmt.Sprintf("%s: %v", r.reason, r.err) }
 func (r *refusal) Unwrap() error { return r.err }
 
-// begin does all that comes before the copying.
-func (c *connection) begin(relayed *opening) error {
+// setUp reads the client's preamble, connects upstream and forwards the data that was
+// read ahead.
+func (c *connection) setUp(relayed *preamble) error {
 	if relayed != nil {
-		c.opening, c.record.Outcome = *relayed, OutcomeRelayedIn
+		c.preamble, c.record.Outcome = *relayed, OutcomeRelayedIn
 	} else {
 		c.record.Outcome = OutcomeHere
-		c.from = backend.Client{Addr: addrOf(c.client.RemoteAddr()), Local: addrOf(c.client.LocalAddr())}
-		if err := c.readOpening(); err != nil {
+		c.clientInfo = backend.Client{Addr: addrOf(c.client.RemoteAddr()), Local: addrOf(c.client.LocalAddr())}
+		if err := c.readPreamble(); err != nil {
 			return err
 		}
 	}
-	far, err := c.connect()
+	upstream, err := c.connect()
 	if err != nil {
 		return err
 	}
 	c.mu.Lock()
-	c.far = far
-	over := c.over
+	c.upstream = upstream
+	stopped := c.stopped
 	c.mu.Unlock()
-	if over {
-		return errCut
+	if stopped {
+		return errAborted
 	}
-	if err := c.forward(far); err != nil {
+	if err := c.forwardPreamble(upstream); err != nil {
 		return &refusal{ReasonBackend, err}
 	}
 	return nil
 }
 
-// connect connects to whoever serves the connection.
+// connect routes the connection, and connects to a backend or to another node.
 func (c *connection) connect() (net.Conn, error) {
 	d := Decision{Here: true}
 	if c.record.Outcome == OutcomeHere {
-		d = c.p.o.Route(c.from.ServerName, c.from.Addr.Addr())
+		d = c.proxy.opts.Route(c.clientInfo.ServerName, c.clientInfo.Addr.Addr())
 	}
 	switch {
 	case d.Here:
@@ -117,46 +118,47 @@ func (c *connection) connect() (net.Conn, error) {
 	return nil, &refusal{d.Reason, nil}
 }
 
-// dial connects to the backend for the server name.
+// dial connects to the backend for the client's server name.
 func (c *connection) dial() (net.Conn, error) {
-	target := c.listener.target(c.from.ServerName)
+	target := c.listener.target(c.clientInfo.ServerName)
 	if target == "" {
 		return nil, &refusal{ReasonNoRoute, nil}
 	}
-	far, err := c.p.o.Dial(c.p.running(), target, c.from)
+	upstream, err := c.proxy.opts.Dial(c.proxy.baseContext(), target, c.clientInfo)
 	if err != nil {
 		return nil, &refusal{ReasonBackend, err}
 	}
-	c.record.Backend, c.record.Address = far.Backend, far.Addr
-	return far, nil
+	c.record.Backend, c.record.Address = upstream.Backend, upstream.Addr
+	return upstream, nil
 }
 
-// relay connects to the first node that can be reached.
+// relay connects to the first of nodes that is reachable.
 func (c *connection) relay(nodes []string) (net.Conn, error) {
 	var errs []error
 	for _, node := range nodes {
-		far, err := c.p.o.Relay(c.p.running(), node, c.listener.Name, c.from, c.from.ServerName)
+		upstream, err := c.proxy.opts.Relay(c.proxy.baseContext(), node, c.listener.Name, c.clientInfo, c.clientInfo.ServerName)
 		if err == nil {
 			c.record.Outcome, c.record.Node = OutcomeRelayed, node
-			return far, nil
+			return upstream, nil
 		}
 		errs = append(errs, fmt.Errorf("%s: %w", node, err))
 	}
 	return nil, &refusal{ReasonRelay, errors.Join(errs...)}
 }
 
-// carry copies in both directions until both have ended. lent: a loop does so, and
-// calls finish.
-func (c *connection) carry() (lent bool) {
-	far := c.far
-	if served, ok := far.(*backend.Conn); ok {
-		far = served.Conn
+// transfer copies data in both directions until both have ended. If an event loop takes
+// over the connection, transfer returns true immediately, and the loop calls finish
+// later.
+func (c *connection) transfer() (inLoop bool) {
+	upstream := c.upstream
+	if backendConn, ok := upstream.(*backend.Conn); ok {
+		upstream = backendConn.Conn
 	}
-	if c.record.Outcome != OutcomeRelayedIn && c.p.loops.add(c, far) { // Relayed returns at the end
+	if c.record.Outcome != OutcomeRelayedIn && c.proxy.loops.add(c, upstream) { // Proxy.Relayed must block until the connection ends
 		return true
 	}
-	up := lane{from: c.client, to: far, moved: &c.received, reading: ReasonClientReset, writing: ReasonBackendReset, buffers: &c.p.buffers}
-	down := lane{from: far, to: c.client, moved: &c.sent, reading: ReasonBackendReset, writing: ReasonClientReset, buffers: &c.p.buffers}
+	up := copier{from: c.client, to: upstream, copied: &c.received, onReadError: ReasonClientReset, onWriteError: ReasonBackendReset, buffers: &c.proxy.buffers}
+	down := copier{from: upstream, to: c.client, copied: &c.sent, onReadError: ReasonBackendReset, onWriteError: ReasonClientReset, buffers: &c.proxy.buffers}
 	var back sync.WaitGroup
 	back.Go(func() { c.run(&down) })
 	c.run(&up)
@@ -164,41 +166,41 @@ func (c *connection) carry() (lent bool) {
 	return false
 }
 
-// run copies one direction, and passes its end on. The end of the second one
-// closes both sides.
-func (c *connection) run(l *lane) {
-	why, err := l.copy()
+// run copies one direction and then forwards the EOF. After the second EOF there is no
+// need to, because finish closes both sides.
+func (c *connection) run(cp *copier) {
+	why, err := cp.copy()
 	if err != nil {
-		c.cut(why, err)
+		c.abort(why, err)
 		return
 	}
 	c.mu.Lock()
-	goes := c.ends(l.reading)
+	stillOpen := c.recordEOF(cp.onReadError)
 	c.mu.Unlock()
-	if goes {
-		_ = closeWrite(l.to) // if that side has gone, the other direction fails
+	if stillOpen {
+		_ = closeWrite(cp.to) // if that side is gone, the other direction fails
 	}
 }
 
-// ends notes the end of a side's stream, and reports whether the other one goes on.
-// The caller holds mu.
-func (c *connection) ends(side Reason) (goesOn bool) {
-	if c.ended != "" {
+// recordEOF records that one side has sent EOF, and reports whether the other side is
+// still open. The caller holds mu.
+func (c *connection) recordEOF(side Reason) (stillOpen bool) {
+	if c.firstEOF != "" {
 		return false
 	}
-	c.ended, c.noResponse = side, side == ReasonBackendReset && c.sent.Load() == 0
+	c.firstEOF, c.noResponse = side, side == ReasonBackendReset && c.sent.Load() == 0
 	return true
 }
 
-// end implements owner.
-func (c *connection) end(why Reason) { c.cut(why, nil) }
+// end implements flowOwner.
+func (c *connection) end(why Reason) { c.abort(why, nil) }
 
-// watch implements owner.
-func (c *connection) watch() {
+// enableKeepAlive implements flowOwner.
+func (c *connection) enableKeepAlive() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	peer := c.p.o.Limits.Peer
-	for _, side := range []net.Conn{c.client, c.far} {
+	peer := c.proxy.opts.Limits.Peer
+	for _, side := range []net.Conn{c.client, c.upstream} {
 		if socket := socketOf(side); socket != nil {
 			_ = socket.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: peer / 2, Interval: peer / 6, Count: 3})
 			tcp.Watch(socket, peer)
@@ -206,62 +208,62 @@ func (c *connection) watch() {
 	}
 }
 
-// cut breaks the connection off. Only the first reason counts.
-func (c *connection) cut(why Reason, err error) {
+// abort resets both sides of the connection. Only the first reason is recorded.
+func (c *connection) abort(why Reason, err error) {
 	c.sample(time.Now())
 	c.mu.Lock()
-	if c.over {
+	if c.stopped {
 		c.mu.Unlock()
 		return
 	}
-	if why != ReasonClientReset || c.ended != ReasonClientReset { // otherwise the client had finished sending, and closed the connection
+	if why != ReasonClientReset || c.firstEOF != ReasonClientReset { // a client that resets after its own EOF has simply closed the connection
 		c.reason, c.err = why, err
 	}
-	c.over = true
-	if why != ReasonHandshake { // the client should get the alert that says why
+	c.stopped = true
+	if why != ReasonHandshake { // let the client receive the TLS alert that explains the failure
 		reset(c.client)
 	}
-	if c.far != nil {
-		reset(c.far)
+	if c.upstream != nil {
+		reset(c.upstream)
 	}
-	lent := c.release != nil
+	inLoop := c.release != nil
 	c.mu.Unlock()
-	if lent {
+	if inLoop {
 		c.finish()
 	}
 }
 
-// finish closes and reports a connection that has ended.
+// finish closes both sides, updates the counters and calls Options.Done.
 func (c *connection) finish() {
 	c.sample(time.Now())
 	c.mu.Lock()
-	c.over = true
+	c.stopped = true
 	c.mu.Unlock()
 	if c.release != nil {
 		defer c.release()
 	}
 	_ = c.client.Close()
 	failed := c.noResponse || c.reason == ReasonBackendReset || c.reason == ReasonBackend
-	if served, ok := c.far.(*backend.Conn); ok && failed && c.sent.Load() == 0 {
-		served.Failed(c.err)
+	if backendConn, ok := c.upstream.(*backend.Conn); ok && failed && c.sent.Load() == 0 {
+		backendConn.Failed(c.err)
 	}
-	if c.far != nil {
-		_ = c.far.Close()
+	if c.upstream != nil {
+		_ = c.upstream.Close()
 	}
 	r := &c.record
-	c.listener.leave(&c.flow, r.Outcome, c.reason)
+	c.listener.remove(&c.flow, r.Outcome, c.reason)
 	if r.Outcome == OutcomeCheck {
 		return
 	}
-	r.Listener, r.Protocol, r.Client, r.ServerName = c.listener.Name, TCP, c.from.Addr, c.from.ServerName
+	r.Listener, r.Protocol, r.Client, r.ServerName = c.listener.Name, TCP, c.clientInfo.Addr, c.clientInfo.ServerName
 	r.Reason, r.Err = c.reason, c.err
 	r.Duration = time.Since(c.opened)
 	r.Received, r.Sent = c.received.Load(), c.sent.Load()
-	c.p.o.Done(*r)
+	c.proxy.opts.Done(*r)
 }
 
-// reset closes a connection so that the other side learns that something is
-// missing.
+// reset closes a connection with a TCP reset, so that the peer knows that the stream is
+// incomplete.
 func reset(c net.Conn) {
 	if t := socketOf(c); t != nil {
 		_ = t.SetLinger(0)
@@ -270,7 +272,7 @@ func reset(c net.Conn) {
 	_ = c.Close()
 }
 
-// closeWrite ends the sending direction of a connection.
+// closeWrite half-closes a connection.
 func closeWrite(c net.Conn) error {
 	half, ok := c.(interface{ CloseWrite() error })
 	if !ok {
@@ -278,12 +280,12 @@ func closeWrite(c net.Conn) error {
 	}
 	err := half.CloseWrite()
 	if t := socketOf(c); t != nil && t != c {
-		return errors.Join(err, t.CloseWrite()) // TLS leaves it open after its own end
+		return errors.Join(err, t.CloseWrite()) // tls.Conn sends close_notify but leaves the socket open
 	}
 	return err
 }
 
-// socketOf returns the TCP connection below c; nil: there is none.
+// socketOf returns the TCP connection underneath c, or nil if there is none.
 func socketOf(c net.Conn) *net.TCPConn {
 	for {
 		switch v := c.(type) {
@@ -299,7 +301,8 @@ func socketOf(c net.Conn) *net.TCPConn {
 	}
 }
 
-// addrOf converts an address of package net; the zero value if it has none.
+// addrOf converts a TCP or UDP address to a netip.AddrPort. For other types it returns
+// the zero value.
 func addrOf(a net.Addr) netip.AddrPort {
 	t, ok := a.(interface{ AddrPort() netip.AddrPort })
 	if !ok {

@@ -1,33 +1,32 @@
-// Package l4 passes TCP connections and UDP datagrams of clients on to backends:
-// it owns the ports of listeners, the choice of a backend by TLS server name,
-// the copying in both directions, the end of idle and of drained connections,
-// and the counts of all this.
+// Package l4 is the layer 4 proxy, which forwards TCP connections and UDP datagrams to
+// backends. It binds the listeners' ports, picks a backend by TLS server name, copies
+// data in both directions, and closes idle and drained connections.
 //
-// It imports gateway/backend for the type of a connection to a backend,
-// gateway/sampling, tcp and udp. Connections to backends (Options.Dial), the
-// decision where a connection is served (Options.Route), the way to other
-// locations (Options.Relay) and certificates are passed in.
+// The caller supplies the routing decision (Options.Route), connections to backends
+// (Options.Dial) and to other locations (Options.Relay), and certificates. Proxy.Apply
+// creates a frontend for each address of a listener, which is bound as soon as the
+// address is free.
 //
-//	Apply ─► front: one address, bound as soon as it is free
-//	          └► connection: PROXY header ─► TLS ─► Route ─► Dial, or Relay to a node
-//	                          ├► loop: plain TCP at both ends, many connections in one goroutine
-//	                          └► two lanes: all others, a goroutine for each direction
+// # TCP
 //
-// The first datagram of a UDP client begins a session, which chooses a backend and
-// keeps it:
+// The proxy reads the PROXY protocol header and the TLS ClientHello if the listener
+// needs them, routes the connection, and then dials a backend or relays it to another
+// node. On Linux, connections that are plain TCP on both sides are handled by a few
+// event loops. All others get one goroutine per direction.
 //
-//	Apply ─► front ─► port: the socket, and the sessions by client
-//	                   └► session: Route ─► Dial ─► a mover, until it is idle or the backend is gone
+// An EOF from one side is forwarded while the other direction stays open. Any other end
+// resets both sides, so that neither mistakes a partial stream for a complete one.
 //
-// Sessions are not relayed to other locations: a disabled one serves them until
-// connections have had their Drain, and refuses them then.
+// # UDP
 //
-// All that is open, a connection or a UDP session, is a flow. One loop looks at
-// all flows every second: it adds up what they have moved, and ends those that
-// are idle, or that have stayed too long after the location was disabled. It
-// also samples the round-trip times of TCP clients (Options.Samples).
+// The first datagram from a client starts a session, which picks a backend and keeps it
+// until the session is idle or the backend is unreachable. Sessions are never relayed.
+// A disabled location serves them until the listener's Drain time has passed, and
+// refuses them after that.
 //
-// An end of the stream is passed on while the other direction goes on. Whatever
-// else ends a connection resets both sides, so that nobody takes a part of a
-// stream for the whole.
+// # Timeouts and counters
+//
+// An open connection or session is called a flow. Once per second, a sweep adds up the
+// bytes that each flow has transferred. It ends flows that are idle or whose Drain time
+// has passed, and samples the round-trip times of TCP clients for Options.Samples.
 package l4

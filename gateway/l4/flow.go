@@ -10,166 +10,168 @@ import (
 	"time"
 )
 
-// flow is an open connection or UDP session, as the sweep sees it. Whoever
-// copies its octets adds them up in received and sent, and does nothing else for
-// the limits in time.
+// flow is the part of an open TCP connection or UDP session that the periodic sweep
+// inspects. The code that copies data only adds to received and sent. The sweep derives
+// all timeouts from those counters.
 type flow struct {
-	listener *listener // of the plan at its beginning
-	owner    owner
+	listener *listener // the listener as it was configured when the flow started
+	owner    flowOwner
 	opened   time.Time
-	received atomic.Int64 // octets from the client
-	sent     atomic.Int64 // octets to the client
-	sawEmpty atomic.Bool  // an empty datagram has passed
+	received atomic.Int64 // bytes from the client
+	sent     atomic.Int64 // bytes to the client
+	sawEmpty atomic.Bool  // an empty datagram was forwarded, which counts as activity
 
-	// The rest is protected by the account's mutex.
-	countedIn  int64 // part of received that the account has
+	// The remaining fields are guarded by flowTable.mu.
+	countedIn  int64 // part of received that the flowTable has already counted
 	countedOut int64
-	moved      time.Time // when the sweep last saw progress
-	watched    bool      // the owner watches both sides
-	share      float64   // in [0, 1): its place among those that are drained
+	lastActive time.Time // when the sweep last saw progress
+	keepAlive  bool      // TCP keep-alive has been enabled
+	jitter     float64   // random value in [0, 1) that spreads out the closing of drained flows
 }
 
-// owner is the connection or session of a flow. Its methods are called by the
-// sweep and must not block.
-type owner interface {
-	end(why Reason)       // ends it at once, unless it has ended
-	watch()               // from now on, notices if one side vanishes
+// flowOwner is the connection or session that a flow belongs to. The sweep calls its
+// methods, so they must not block.
+type flowOwner interface {
+	end(why Reason)       // ends the flow immediately, unless it has already ended
+	enableKeepAlive()     // starts detecting a peer that has vanished
 	sample(now time.Time) // measures the client's round-trip time if a sample is due
 }
 
-// account has the open flows of a listener, and counts what they did. It outlives
-// changes of the plan.
-type account struct {
-	limit  int
-	secure *tls.Config // of TLSTerminate; protected by the mutex of the Proxy
+// flowTable holds the open flows and the counters of one listener. It survives plan
+// changes.
+type flowTable struct {
+	limit     int
+	tlsConfig *tls.Config // for TLSTerminate; guarded by Proxy.mu
 
 	mu       sync.Mutex
 	open     map[*flow]struct{}
-	closed   bool // nothing may enter any more
+	closed   bool // no more flows may be added
 	outcomes map[Outcome]uint64
 	reasons  map[Reason]uint64
 	received int64
 	sent     int64
 }
 
-func newAccount(limit int) *account {
-	return &account{limit: limit, open: map[*flow]struct{}{}, outcomes: map[Outcome]uint64{}, reasons: map[Reason]uint64{}}
+func newFlowTable(limit int) *flowTable {
+	return &flowTable{limit: limit, open: map[*flow]struct{}{}, outcomes: map[Outcome]uint64{}, reasons: map[Reason]uint64{}}
 }
 
-// enter adds a flow, and reports false if there are too many. Whoever enters
-// leaves.
-func (a *account) enter(f *flow) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.closed || len(a.open) >= a.limit {
-		a.outcomes[OutcomeRefused]++
-		a.reasons[ReasonOverload]++
+// add adds a flow, or returns false if the table is full or closed. Every flow that was
+// added must be removed later.
+func (t *flowTable) add(f *flow) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.closed || len(t.open) >= t.limit {
+		t.outcomes[OutcomeRefused]++
+		t.reasons[ReasonOverload]++
 		return false
 	}
-	f.moved, f.share = f.opened, rand.Float64()
-	a.open[f] = struct{}{}
+	f.lastActive, f.jitter = f.opened, rand.Float64()
+	t.open[f] = struct{}{}
 	return true
 }
 
-// leave takes out a flow that has ended.
-func (a *account) leave(f *flow, outcome Outcome, reason Reason) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.count(f)
-	delete(a.open, f)
-	a.outcomes[outcome]++
+// remove removes a flow that has ended and counts its outcome.
+func (t *flowTable) remove(f *flow, outcome Outcome, reason Reason) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.count(f)
+	delete(t.open, f)
+	t.outcomes[outcome]++
 	if reason != "" {
-		a.reasons[reason]++
+		t.reasons[reason]++
 	}
 }
 
-// count adds what a flow has moved since the last call, and reports whether that
-// is anything. The caller holds mu.
-func (a *account) count(f *flow) bool {
+// count adds the bytes that f has transferred since the last call to the totals, and
+// reports whether f was active. The caller holds mu.
+func (t *flowTable) count(f *flow) bool {
 	in, out := f.received.Load()-f.countedIn, f.sent.Load()-f.countedOut
 	f.countedIn += in
 	f.countedOut += out
-	a.received += in
-	a.sent += out
+	t.received += in
+	t.sent += out
 	return in+out > 0 || f.sawEmpty.Load() && f.sawEmpty.Swap(false)
 }
 
-// sweep ends the flows whose time is over. Flows on which nothing has moved for the
-// time quiet get watched: most end before.
-func (a *account) sweep(now time.Time, off locationState, quiet time.Duration) {
-	over, still, active := a.due(now, off, quiet)
+// sweep ends the flows that are idle or drained, and samples the active ones. It
+// enables TCP keep-alive only on flows that have been inactive for the duration quiet,
+// which saves the system calls for most short connections.
+func (t *flowTable) sweep(now time.Time, state locationState, quiet time.Duration) {
+	expired, quietFlows, active := t.classify(now, state, quiet)
 	for _, f := range active {
 		f.owner.sample(now)
 	}
-	for f, why := range over {
+	for f, why := range expired {
 		f.owner.end(why)
 	}
-	for _, f := range still {
-		f.owner.watch()
+	for _, f := range quietFlows {
+		f.owner.enableKeepAlive()
 	}
 }
 
-func (a *account) due(now time.Time, off locationState, quiet time.Duration) (over map[*flow]Reason, still, active []*flow) {
-	over = map[*flow]Reason{}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for f := range a.open {
-		if a.count(f) {
-			f.moved = now
+func (t *flowTable) classify(now time.Time, state locationState, quiet time.Duration) (expired map[*flow]Reason, quietFlows, active []*flow) {
+	expired = map[*flow]Reason{}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for f := range t.open {
+		if t.count(f) {
+			f.lastActive = now
 			active = append(active, f)
 		}
-		if why := f.due(now, off); why != "" {
-			over[f] = why
-		} else if !f.watched && now.Sub(f.moved) >= quiet {
-			f.watched = true
-			still = append(still, f)
+		if why := f.expiryReason(now, state); why != "" {
+			expired[f] = why
+		} else if !f.keepAlive && now.Sub(f.lastActive) >= quiet {
+			f.keepAlive = true
+			quietFlows = append(quietFlows, f)
 		}
 	}
-	return over, still, active
+	return expired, quietFlows, active
 }
 
-// due returns why a flow has to end now; "": it may stay.
-func (f *flow) due(now time.Time, off locationState) Reason {
+// expiryReason returns why the flow must end now, or "" if it may continue.
+func (f *flow) expiryReason(now time.Time, state locationState) Reason {
 	switch l := f.listener; {
-	case l.Idle > 0 && now.Sub(f.moved) >= l.Idle:
+	case l.Idle > 0 && now.Sub(f.lastActive) >= l.Idle:
 		return ReasonIdle
-	case off.ends(f, now):
+	case state.drainExpired(f, now):
 		return ReasonDrained
 	}
 	return ""
 }
 
-// retire closes an account without open flows, and reports whether it had none.
-func (a *account) retire() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.closed = len(a.open) == 0
-	return a.closed
+// retire closes the table if it has no open flows, and reports whether it did.
+func (t *flowTable) retire() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.closed = len(t.open) == 0
+	return t.closed
 }
 
-// shut ends all flows, lets none enter, and returns how many there were.
-func (a *account) shut() int {
-	a.mu.Lock()
-	a.closed = true
-	open := slices.Collect(maps.Keys(a.open))
-	a.mu.Unlock()
+// shutdown closes the table and ends all its flows. It returns their number.
+func (t *flowTable) shutdown() int {
+	t.mu.Lock()
+	t.closed = true
+	open := slices.Collect(maps.Keys(t.open))
+	t.mu.Unlock()
 	for _, f := range open {
 		f.owner.end(ReasonShutdown)
 	}
 	return len(open)
 }
 
-// locationState is the state of the location, by the clock of this machine.
+// locationState is the location's State, with the time of the change according to the
+// local clock.
 type locationState struct {
 	State
-	changed time.Time     // flows that began before are drained
-	spread  time.Duration // over which they are ended
+	changed time.Time     // flows that started before this time are drained
+	spread  time.Duration // period over which drained flows are closed
 }
 
-// ends reports whether the time of a drained flow is over.
-func (s locationState) ends(f *flow, now time.Time) bool {
+// drainExpired reports whether f is being drained and its time is up.
+func (s locationState) drainExpired(f *flow, now time.Time) bool {
 	if !s.Off || !f.opened.Before(s.changed) {
 		return false
 	}
-	return now.Sub(s.changed) >= f.listener.Drain+time.Duration(f.share*float64(s.spread))
+	return now.Sub(s.changed) >= f.listener.Drain+time.Duration(f.jitter*float64(s.spread))
 }

@@ -12,7 +12,7 @@ type noting struct {
 }
 
 func (w *noting) end(why Reason)   { w.ended = why }
-func (w *noting) watch()           { w.watches++ }
+func (w *noting) enableKeepAlive()           { w.watches++ }
 func (w *noting) sample(time.Time) {}
 
 // TestSweep: what ends a flow, and when its sides are watched.
@@ -20,14 +20,14 @@ func TestSweep(t *testing.T) {
 	t.Parallel()
 	const period = 6 * time.Second
 	begin := time.Unix(1e9, 0)
-	l := &listener{Listener: Listener{Idle: time.Minute, Drain: 10 * time.Minute}, account: newAccount(10)}
+	l := &listener{Listener: Listener{Idle: time.Minute, Drain: 10 * time.Minute}, flowTable: newFlowTable(10)}
 	enter := func(opened time.Time, share float64) (*flow, *noting) {
 		w := &noting{}
 		f := &flow{listener: l, owner: w, opened: opened}
-		if !l.enter(f) {
+		if !l.add(f) {
 			t.Fatal("too many flows")
 		}
-		f.share = share
+		f.jitter = share
 		return f, w
 	}
 	busy, busyOwner := enter(begin, 0.5)

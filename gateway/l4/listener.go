@@ -5,51 +5,53 @@ import (
 	"strings"
 )
 
-// listener is a Listener of one plan, ready for use, with its account.
+// listener is the compiled form of a Listener in one plan, along with its flow table.
 type listener struct {
 	Listener
-	*account
-	names  map[string]string // targets by server name
-	below  map[string]string // targets by what follows "*."
-	secure *tls.Config       // with TLSTerminate
+	*flowTable
+	exact     map[string]string // targets by exact server name
+	wildcards map[string]string // targets by the part of a wildcard name after "*."
+	serverTLS *tls.Config       // set for TLSTerminate
 }
 
-func newListener(l Listener, a *account, certificates func(*tls.ClientHelloInfo) (*tls.Certificate, error)) *listener {
-	out := &listener{Listener: l, account: a, names: map[string]string{}, below: map[string]string{}}
+func newListener(l Listener, a *flowTable, certificates func(*tls.ClientHelloInfo) (*tls.Certificate, error)) *listener {
+	out := &listener{Listener: l, flowTable: a, exact: map[string]string{}, wildcards: map[string]string{}}
 	for _, r := range l.Routes {
 		for _, name := range r.ServerNames {
 			name = strings.ToLower(name)
 			if rest, wild := strings.CutPrefix(name, "*."); wild {
-				out.below[rest] = r.Target
+				out.wildcards[rest] = r.Target
 			} else {
-				out.names[name] = r.Target
+				out.exact[name] = r.Target
 			}
 		}
 	}
 	if l.TLS == TLSTerminate {
-		out.secure = a.secured(certificates)
+		out.serverTLS = a.tlsConfigFor(certificates)
 	}
 	return out
 }
 
-// secured returns the configuration of TLS. It stays the same from plan to
-// plan, because it has the keys with which clients resume sessions.
-func (a *account) secured(certificates func(*tls.ClientHelloInfo) (*tls.Certificate, error)) *tls.Config {
-	if a.secure == nil {
-		a.secure = &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: certificates}
+// tlsConfigFor returns the listener's TLS configuration. It is reused across plans,
+// because it holds the session ticket keys that clients need for resumption.
+func (t *flowTable) tlsConfigFor(certificates func(*tls.ClientHelloInfo) (*tls.Certificate, error)) *tls.Config {
+	if t.tlsConfig == nil {
+		t.tlsConfig = &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: certificates}
 	}
-	return a.secure
+	return t.tlsConfig
 }
 
-// reads reports whether the client's first octets matter.
-func (l *listener) reads() bool {
+// needsHello reports whether the proxy must read the TLS ClientHello before it can
+// route a connection.
+func (l *listener) needsHello() bool {
 	return l.TLS == TLSTerminate || l.TLS == TLSPassthrough && len(l.Routes) > 0
 }
 
-// target returns the backend or pool for a server name: that of the name itself,
-// of the longest "*." above it, or the listener's; "": there is none.
+// target returns the backend or pool for a server name. It prefers an exact match, then
+// the longest matching wildcard, and then the listener's default. It returns "" if
+// there is none.
 func (l *listener) target(serverName string) string {
-	if t, ok := l.names[serverName]; ok {
+	if t, ok := l.exact[serverName]; ok {
 		return t
 	}
 	for rest := serverName; ; {
@@ -57,7 +59,7 @@ func (l *listener) target(serverName string) string {
 		if !found {
 			return l.Target
 		}
-		if t, ok := l.below[above]; ok {
+		if t, ok := l.wildcards[above]; ok {
 			return t
 		}
 		rest = above

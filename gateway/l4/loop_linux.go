@@ -11,50 +11,50 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// loop copies for connections that are plain TCP at both ends: many of them in
-// one goroutine, which waits for their sockets with an epoll instance of its own.
-// A connection on which nothing moves has neither a goroutine nor a buffer.
-type loop struct {
-	poll   poller
-	buffer []byte
-	pipe   *pipe
-	more   []*side // had their share of a turn, and may have more
+// tcpLoop is an event loop that copies data for many plain TCP connections in one
+// goroutine, using a private epoll instance. An idle connection therefore needs neither
+// a goroutine nor a buffer.
+type tcpLoop struct {
+	poll    poller
+	buffer  []byte
+	pipe    *pipe
+	backlog []*side // sides that used up their quota for a round and may have more data
 
 	mu    sync.Mutex
-	sides map[int32]*side // by descriptor
+	sides map[int32]*side // by file descriptor
 }
 
 const (
-	loopBuffer = 64 << 10
-	loopBulk   = 128 << 10 // through the pipe at once
-	loopEvents = 128       // in a turn
-	loopShare  = 16        // buffers of one side in a turn
+	loopBufferSize = 64 << 10
+	spliceSize     = 128 << 10 // bytes per splice call
+	loopEvents     = 128       // events per round
+	readsPerRound  = 16        // reads per side and round, for fairness
 )
 
-// side is one end of a connection of a loop. It is protected by the mutex of the
-// connection.
+// side is one of the two sockets of a connection in a tcpLoop. It is guarded by
+// connection.mu.
 type side struct {
-	of      *connection
+	conn    *connection
 	fd      int
 	other   *side
-	moved   *atomic.Int64 // counts the octets that go from here to the other side
-	failure Reason        // why the connection is cut off if this side fails
-	rest    []byte        // from the other side, of which nothing more is read before this is sent
-	closing bool          // the end of the stream has come, or an error
-	ended   bool          // the end of the stream was read
+	copied  *atomic.Int64 // counts the bytes copied from this side to the other
+	failure Reason        // abort reason if this side fails
+	pending []byte        // data waiting to be written here; the other side is not read until it is sent
+	closing bool          // epoll has reported a hangup or an error
+	sawEOF  bool          // EOF has been read
 }
 
-// loops has a loop for every processor.
-type loops struct {
-	all    []*loop
+// tcpLoops holds one tcpLoop per processor.
+type tcpLoops struct {
+	all    []*tcpLoop
 	next   atomic.Uint32
 	closed sync.Once
 }
 
-func newLoops() (*loops, error) {
-	out := &loops{}
+func newTCPLoops() (*tcpLoops, error) {
+	out := &tcpLoops{}
 	for range runtime.GOMAXPROCS(0) {
-		l, err := newLoop()
+		l, err := newTCPLoop()
 		if err != nil {
 			out.close()
 			return nil, err
@@ -64,7 +64,7 @@ func newLoops() (*loops, error) {
 	return out, nil
 }
 
-func newLoop() (*loop, error) {
+func newTCPLoop() (*tcpLoop, error) {
 	pipe, err := newPipe()
 	if err != nil {
 		return nil, err
@@ -74,11 +74,11 @@ func newLoop() (*loop, error) {
 		pipe.close()
 		return nil, err
 	}
-	return &loop{poll: poll, buffer: make([]byte, loopBuffer), pipe: pipe, sides: map[int32]*side{}}, nil
+	return &tcpLoop{poll: poll, buffer: make([]byte, loopBufferSize), pipe: pipe, sides: map[int32]*side{}}, nil
 }
 
-// run copies until close is called.
-func (s *loops) run() {
+// run runs all loops until close is called.
+func (s *tcpLoops) run() {
 	var all sync.WaitGroup
 	for _, l := range s.all {
 		all.Go(l.run)
@@ -86,8 +86,9 @@ func (s *loops) run() {
 	all.Wait()
 }
 
-// close may be called again: the descriptors of the pipes may be others' by then.
-func (s *loops) close() {
+// close stops all loops. Further calls do nothing, because the pipes' file descriptors
+// may have been reused by then.
+func (s *tcpLoops) close() {
 	s.closed.Do(func() {
 		for _, l := range s.all {
 			l.poll.close()
@@ -96,25 +97,26 @@ func (s *loops) close() {
 	})
 }
 
-// add takes a connection over until it has ended, and reports false if it is not
-// for a loop.
-func (s *loops) add(c *connection, far net.Conn) bool {
-	client, server := descriptor(c.client), descriptor(far)
+// add hands a connection to one of the loops. It returns false if the loops cannot
+// handle it.
+func (s *tcpLoops) add(c *connection, upstream net.Conn) bool {
+	client, server := descriptor(c.client), descriptor(upstream)
 	if client < 0 || server < 0 {
 		return false
 	}
 	ends := &[2]side{
-		{of: c, fd: client, moved: &c.received, failure: ReasonClientReset},
-		{of: c, fd: server, moved: &c.sent, failure: ReasonBackendReset},
+		{conn: c, fd: client, copied: &c.received, failure: ReasonClientReset},
+		{conn: c, fd: server, copied: &c.sent, failure: ReasonBackendReset},
 	}
 	ends[0].other, ends[1].other = &ends[1], &ends[0]
 	l := s.all[int(s.next.Add(1))%len(s.all)]
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return !c.over && l.add(c, ends)
+	return !c.stopped && l.add(c, ends)
 }
 
-// descriptor returns that of a plain TCP connection; -1: it is none.
+// descriptor returns the file descriptor of a plain TCP connection, or -1 for any
+// other.
 func descriptor(c net.Conn) int {
 	out := -1
 	if t, ok := c.(*net.TCPConn); ok {
@@ -125,8 +127,8 @@ func descriptor(c net.Conn) int {
 	return out
 }
 
-// add registers both ends. The caller holds the mutex of the connection.
-func (l *loop) add(c *connection, ends *[2]side) bool {
+// add registers both sockets of a connection. The caller holds c.mu.
+func (l *tcpLoop) add(c *connection, ends *[2]side) bool {
 	l.mu.Lock()
 	for i := range ends {
 		l.sides[int32(ends[i].fd)] = &ends[i]
@@ -136,20 +138,21 @@ func (l *loop) add(c *connection, ends *[2]side) bool {
 		s := &ends[i]
 		e := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLOUT | unix.EPOLLRDHUP | unix.EPOLLET&(1<<32-1), Fd: int32(s.fd)}
 		if unix.EpollCtl(l.poll.fd, unix.EPOLL_CTL_ADD, s.fd, &e) != nil {
-			l.remove(ends) // what was registered has no side any more
+			l.remove(ends) // events for a socket that was already registered are then ignored
 			return false
 		}
 	}
-	c.p.serving.Add(1)
+	c.proxy.serving.Add(1)
 	c.release = func() {
 		l.remove(ends)
-		c.p.serving.Done()
+		c.proxy.serving.Done()
 	}
 	return true
 }
 
-// remove forgets both ends. Other connections may have their descriptors already.
-func (l *loop) remove(ends *[2]side) {
+// remove unregisters both sides, unless other connections have already reused their
+// file descriptors.
+func (l *tcpLoop) remove(ends *[2]side) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i := range ends {
@@ -159,27 +162,27 @@ func (l *loop) remove(ends *[2]side) {
 	}
 }
 
-func (l *loop) run() {
+func (l *tcpLoop) run() {
 	raw, err := l.poll.file.SyscallConn()
 	if err != nil {
 		return
 	}
 	events := make([]unix.EpollEvent, loopEvents)
 	_ = raw.Read(func(uintptr) (done bool) {
-		for l.turn(events) {
+		for l.runOnce(events) {
 		}
 		return false
 	})
 }
 
-// turn handles the events that have come, and reports whether there may be more.
-func (l *loop) turn(events []unix.EpollEvent) (again bool) {
-	n, err := ready(l.poll.fd, events)
+// runOnce handles one round of events, and reports whether more work may be pending.
+func (l *tcpLoop) runOnce(events []unix.EpollEvent) (again bool) {
+	n, err := pollEventsNow(l.poll.fd, events)
 	if err != nil {
 		return errors.Is(err, unix.EINTR)
 	}
-	more := l.more
-	l.more = nil
+	more := l.backlog
+	l.backlog = nil
 	for _, e := range events[:n] {
 		l.mu.Lock()
 		s := l.sides[e.Fd]
@@ -191,46 +194,46 @@ func (l *loop) turn(events []unix.EpollEvent) (again bool) {
 	for _, s := range more {
 		l.handle(s, 0)
 	}
-	return n == len(events) || len(l.more) > 0
+	return n == len(events) || len(l.backlog) > 0
 }
 
-// handle copies what an event is about, and ends the connection if that was the
-// last of it.
-func (l *loop) handle(s *side, events uint32) {
-	c := s.of
+// handle processes the events of one socket, and ends the connection if it has finished
+// or failed.
+func (l *tcpLoop) handle(s *side, events uint32) {
+	c := s.conn
 	c.mu.Lock()
-	if c.over {
+	if c.stopped {
 		c.mu.Unlock()
 		return
 	}
 	failure, err := l.move(s, events)
-	done := err == nil && s.ended && s.other.ended
-	c.over = done
+	done := err == nil && s.sawEOF && s.other.sawEOF
+	c.stopped = done
 	c.mu.Unlock()
 	if done {
 		c.finish()
 	} else if err != nil {
-		c.cut(failure, err)
+		c.abort(failure, err)
 	}
 }
 
-func (l *loop) move(s *side, events uint32) (Reason, error) {
+func (l *tcpLoop) move(s *side, events uint32) (Reason, error) {
 	s.closing = s.closing || events&(unix.EPOLLRDHUP|unix.EPOLLHUP|unix.EPOLLERR) != 0
-	if s.ended && events&unix.EPOLLERR != 0 { // no read will return it
+	if s.sawEOF && events&unix.EPOLLERR != 0 { // after EOF, no read would report the error
 		if code, err := unix.GetsockoptInt(s.fd, unix.SOL_SOCKET, unix.SO_ERROR); err != nil || code != 0 {
 			return s.failure, unix.Errno(code)
 		}
 	}
-	if len(s.rest) > 0 {
-		left, err := send(s.fd, s.rest)
+	if len(s.pending) > 0 {
+		left, err := send(s.fd, s.pending)
 		if err != nil {
 			return s.failure, err
 		}
-		s.other.moved.Add(int64(len(s.rest) - len(left)))
-		if s.rest = left; len(left) > 0 {
+		s.other.copied.Add(int64(len(s.pending) - len(left)))
+		if s.pending = left; len(left) > 0 {
 			return l.pull(s)
 		}
-		s.rest = nil
+		s.pending = nil
 		if failure, err := l.pull(s.other); err != nil {
 			return failure, err
 		}
@@ -238,16 +241,17 @@ func (l *loop) move(s *side, events uint32) (Reason, error) {
 	return l.pull(s)
 }
 
-// pull copies from s to the other side until nothing is left or the other side
-// takes no more. Each event comes once, so that it has to go on until then. After
-// a full buffer, the next octets take the pipe.
-func (l *loop) pull(s *side) (Reason, error) {
+// pull copies from s to the other side until s has no more data or the other side would
+// block. It must not stop earlier, because epoll is edge-triggered here, so if it runs
+// out of quota it queues s for the next round. After a read that fills the buffer, it
+// switches to splice.
+func (l *tcpLoop) pull(s *side) (Reason, error) {
 	bulk := false
-	for range loopShare {
-		if s.ended || len(s.other.rest) > 0 {
+	for range readsPerRound {
+		if s.sawEOF || len(s.other.pending) > 0 {
 			return "", nil
 		}
-		n, err := l.take(s.fd, bulk)
+		n, err := l.readChunk(s.fd, bulk)
 		switch {
 		case errors.Is(err, unix.EINTR):
 			continue
@@ -256,35 +260,36 @@ func (l *loop) pull(s *side) (Reason, error) {
 		case err != nil:
 			return s.failure, err
 		case n == 0:
-			s.end()
+			s.forwardEOF()
 			return "", nil
 		}
-		left, err := l.give(s.other.fd, n, bulk)
+		left, err := l.writeChunk(s.other.fd, n, bulk)
 		if err != nil {
 			return s.other.failure, err
 		}
-		s.other.rest = left
-		s.moved.Add(int64(n - len(left)))
-		if n < loopBuffer && !bulk && !s.closing {
-			return "", nil // that was all, and another event announces more
+		s.other.pending = left
+		s.copied.Add(int64(n - len(left)))
+		if n < loopBufferSize && !bulk && !s.closing {
+			return "", nil // the socket is drained, and new data will trigger a new event
 		}
-		bulk = n >= loopBuffer && !l.pipe.broken
+		bulk = n >= loopBufferSize && !l.pipe.broken
 	}
-	l.more = append(l.more, s)
+	l.backlog = append(l.backlog, s)
 	return "", nil
 }
 
-// take reads into the pipe or the buffer.
-func (l *loop) take(from int, bulk bool) (int, error) {
+// readChunk reads from a socket into the pipe if bulk is set, and into the buffer
+// otherwise.
+func (l *tcpLoop) readChunk(from int, bulk bool) (int, error) {
 	if bulk {
-		return l.pipe.fill(from, loopBulk)
+		return l.pipe.fill(from, spliceSize)
 	}
-	return read(from, l.buffer)
+	return rawRead(from, l.buffer)
 }
 
-// give sends what take has read, and returns what the kernel does not take now. An
-// event comes when it does.
-func (l *loop) give(to, n int, bulk bool) ([]byte, error) {
+// writeChunk writes the n bytes that readChunk has read, and returns those that the
+// kernel cannot accept yet. An event follows when it can.
+func (l *tcpLoop) writeChunk(to, n int, bulk bool) ([]byte, error) {
 	if bulk {
 		return l.pipe.drain(to, n)
 	}
@@ -293,7 +298,7 @@ func (l *loop) give(to, n int, bulk bool) ([]byte, error) {
 }
 
 func send(to int, b []byte) (left []byte, err error) {
-	n, err := write(to, b)
+	n, err := rawWrite(to, b)
 	switch {
 	case errors.Is(err, unix.EAGAIN):
 		return b, nil
@@ -305,11 +310,11 @@ func send(to int, b []byte) (left []byte, err error) {
 	return b[n:], nil
 }
 
-// end passes the end of the stream on. If it is the second one, both sides are
-// closed anyway.
-func (s *side) end() {
-	s.ended = true
-	if s.of.ends(s.failure) {
-		_ = unix.Shutdown(s.other.fd, unix.SHUT_WR) // if that side has gone, another event says so
+// forwardEOF half-closes the other side. After the second EOF there is no need to,
+// because both sides are closed.
+func (s *side) forwardEOF() {
+	s.sawEOF = true
+	if s.conn.recordEOF(s.failure) {
+		_ = unix.Shutdown(s.other.fd, unix.SHUT_WR) // if that side is gone, a later event reports it
 	}
 }

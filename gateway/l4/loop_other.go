@@ -4,11 +4,11 @@ package l4
 
 import "net"
 
-// loops is for Linux only: elsewhere all connections have lanes.
-type loops struct{}
+// tcpLoops does nothing on systems other than Linux, where all connections use copiers.
+type tcpLoops struct{}
 
-func newLoops() (*loops, error) { return &loops{}, nil }
+func newTCPLoops() (*tcpLoops, error) { return &tcpLoops{}, nil }
 
-func (*loops) run()                           {}
-func (*loops) close()                         {}
-func (*loops) add(*connection, net.Conn) bool { return false }
+func (*tcpLoops) run()                           {}
+func (*tcpLoops) close()                         {}
+func (*tcpLoops) add(*connection, net.Conn) bool { return false }

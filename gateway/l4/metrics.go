@@ -2,11 +2,10 @@ package l4
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// collector exports the counters as metrics. The names of listeners are those of
-// the plan.
+// collector exports the counters of the listeners in the active plan as metrics.
 type collector struct {
-	p                                         *Proxy
-	open, ended, broken, received, sent, lost *prometheus.Desc
+	p                                            *Proxy
+	open, ended, broken, received, sent, unbound *prometheus.Desc
 }
 
 func newCollector(p *Proxy) *collector {
@@ -15,18 +14,18 @@ func newCollector(p *Proxy) *collector {
 	}
 	return &collector{
 		p:        p,
-		open:     describe("connections", "TCP connections and UDP sessions open now."),
-		ended:    describe("connections_total", "TCP connections and UDP sessions that have ended, by outcome.", "outcome"),
-		broken:   describe("broken_connections_total", "Those that were refused or cut off, by reason.", "reason"),
-		received: describe("received_bytes_total", "Bytes from clients."),
-		sent:     describe("sent_bytes_total", "Bytes to clients."),
-		lost:     describe("unbound_addresses", "Addresses that the listener does not have now."),
+		open:     describe("connections", "Number of open TCP connections and UDP sessions."),
+		ended:    describe("connections_total", "Number of finished TCP connections and UDP sessions, by outcome.", "outcome"),
+		broken:   describe("broken_connections_total", "Number of TCP connections and UDP sessions that were refused or aborted, by reason.", "reason"),
+		received: describe("received_bytes_total", "Bytes received from clients."),
+		sent:     describe("sent_bytes_total", "Bytes sent to clients."),
+		unbound:  describe("unbound_addresses", "Number of the listener's addresses that are not bound."),
 	}
 }
 
 // Describe implements prometheus.Collector.
 func (c *collector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{c.open, c.ended, c.broken, c.received, c.sent, c.lost} {
+	for _, d := range []*prometheus.Desc{c.open, c.ended, c.broken, c.received, c.sent, c.unbound} {
 		out <- d
 	}
 }
@@ -46,7 +45,7 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 		}
 		put(c.received, prometheus.CounterValue, float64(l.Received))
 		put(c.sent, prometheus.CounterValue, float64(l.Sent))
-		put(c.lost, prometheus.GaugeValue, float64(l.unbound()))
+		put(c.unbound, prometheus.GaugeValue, float64(l.unbound()))
 	}
 }
 

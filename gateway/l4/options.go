@@ -16,95 +16,96 @@ import (
 	"meridian/gateway/sampling"
 )
 
-// Options is what a Proxy needs. All functions are called from many goroutines.
+// Options configures a Proxy. Its functions are called concurrently.
 type Options struct {
-	// Dial connects to a backend or pool. Required.
+	// Dial connects to a backend or pool. It is required.
 	Dial func(ctx context.Context, target string, client backend.Client) (*backend.Conn, error)
 
-	// Route decides where a connection is served. It is called once for each and
-	// must not block. serverName is empty if the client named none, or if nothing
-	// of the listener depends on it. nil: all are served here.
+	// Route decides where a connection is served. It is called once per connection and must
+	// not block. serverName is empty if the client sent no SNI or the listener does not
+	// read it. If Route is nil, all connections are served by this node.
 	Route func(serverName string, client netip.Addr) Decision
 
-	// Relay connects to a listener of another node, whose Proxy.Relayed serves the
-	// connection. It has CloseWrite. nil: nothing can be relayed.
+	// Relay connects to a listener on another node, where Proxy.Relayed serves the
+	// connection. The result must implement CloseWrite. If Relay is nil, connections cannot
+	// be relayed.
 	Relay func(ctx context.Context, node, listener string, client backend.Client, serverName string) (net.Conn, error)
 
-	Certificates func(*tls.ClientHelloInfo) (*tls.Certificate, error) // for listeners with TLSTerminate; nil: their handshakes fail
-	Trusted      []netip.Prefix                                       // front ends whose PROXY header is accepted
-	Done         func(Connection)                                     // called when a connection or session has ended; must not block; may be nil
+	Certificates func(*tls.ClientHelloInfo) (*tls.Certificate, error) // for listeners with TLSTerminate; if nil, their handshakes fail
+	Trusted      []netip.Prefix                                       // proxies whose PROXY protocol header is accepted
+	Done         func(Connection)                                     // optional; called when a connection or session has ended, and must not block
 	Samples      sampling.Sink                                        // receives the round-trip times of TCP clients; if nil, nothing is measured
 
 	Limits     Limits
-	Logger     *slog.Logger          // nil: no log
-	Registerer prometheus.Registerer // nil: none
+	Logger     *slog.Logger          // nil disables logging
+	Registerer prometheus.Registerer // nil disables metrics
 }
 
-// Limits are limits for clients. A zero field means the default.
+// Limits holds the limits and timeouts for clients. A zero value selects the default.
 type Limits struct {
-	Connections int           // open at a time at one listener, UDP sessions too; 16384
-	Hello       time.Duration // for all that a client sends before its connection can be routed: PROXY header, TLS handshake; 10 s
-	Peer        time.Duration // for which a client may acknowledge nothing that it is sent; 30 s
-	Sweep       time.Duration // between looks for idle connections; 1 s
-	Retry       time.Duration // between attempts to bind an address that is not free; 3 s
-	Spread      time.Duration // over which drained connections are closed; 5 s
+	Connections int           // open connections or UDP sessions per listener; default 16384
+	Hello       time.Duration // timeout for the PROXY protocol header and the TLS handshake; default 10 s
+	Peer        time.Duration // how long a peer may fail to acknowledge data; default 30 s
+	Sweep       time.Duration // interval between checks for idle connections; default 1 s
+	Retry       time.Duration // interval between attempts to bind an address that is in use; default 3 s
+	Spread      time.Duration // period over which drained connections are closed; default 5 s
 }
 
-// Protocol is what a listener accepts.
+// Protocol is the transport protocol of a listener.
 type Protocol string
 
-// Protocols.
+// The supported protocols.
 const (
 	TCP Protocol = "TCP"
 	UDP Protocol = "UDP"
 )
 
-// TLSMode is what a listener does with TLS.
+// TLSMode says how a listener handles TLS.
 type TLSMode string
 
-// Modes of TLS.
+// The TLS modes.
 const (
-	TLSNone        TLSMode = ""            // octets are passed on as they come
-	TLSPassthrough TLSMode = "passthrough" // likewise, and the client's server name chooses the backend
-	TLSTerminate   TLSMode = "terminate"   // the backend gets what was encrypted
+	TLSNone        TLSMode = ""            // forward the data without inspecting it
+	TLSPassthrough TLSMode = "passthrough" // forward the data unchanged, but pick the backend by SNI
+	TLSTerminate   TLSMode = "terminate"   // decrypt the connection and forward the plaintext
 )
 
-// Listener is a port and where its connections go. It is not modified after
-// Apply.
+// Listener configures a port and the backends for its connections. It must not be
+// modified after Apply.
 type Listener struct {
 	Name        string
 	Protocol    Protocol
-	Addresses   []netip.AddrPort // port 0: any free port
+	Addresses   []netip.AddrPort // port 0 picks a free port
 	TLS         TLSMode
-	Routes      []Route       // by server name
-	Target      string        // backend or pool for all others; "": they are refused
-	AcceptProxy bool          // connections begin with a PROXY header; only those of Options.Trusted are accepted
-	Idle        time.Duration // without an octet in either direction, after which a connection is reset, and a UDP session over; 0: no limit
-	Drain       time.Duration // for which open connections stay after the location was disabled
+	Routes      []Route       // backends by server name
+	Target      string        // backend or pool for connections that match no route; if empty, they are refused
+	AcceptProxy bool          // require a PROXY protocol header, and accept connections only from Options.Trusted
+	Idle        time.Duration // how long a connection or UDP session may transfer nothing before it is ended; 0 means no limit
+	Drain       time.Duration // how long connections stay open after the location is disabled
 }
 
-// Route sends the connections for some server names to a backend or pool.
+// Route sends connections with certain server names to a backend or pool.
 type Route struct {
-	ServerNames []string // "*.example.com" for all names below it
+	ServerNames []string // "*.example.com" matches all names below example.com
 	Target      string
 }
 
-// Decision is where a connection is served: Here, by the first of Nodes that can
-// be reached, or nowhere.
+// Decision says where a connection is served. Here takes precedence over Nodes, and if
+// neither is set, the connection is refused.
 type Decision struct {
 	Here   bool
-	Nodes  []string // in the order to try; must not be modified
-	Reason Reason   // why it is refused, if neither applies
+	Nodes  []string // nodes to relay to, in the order in which to try them; must not be modified
+	Reason Reason   // why the connection is refused
 }
 
-// State is the state of the location.
+// State says whether the proxy's location is disabled.
 type State struct {
 	Off   bool
-	Since time.Time // Off: since when; identifies the period
+	Since time.Time // if Off, when it was disabled, which also identifies the period
 }
 
-// Problem is an address that a listener does not have. Binding it is tried again
-// until it succeeds.
+// Problem describes a listener address that could not be bound. The proxy keeps
+// retrying until it succeeds.
 type Problem struct {
 	Listener string
 	Protocol Protocol
@@ -115,48 +116,48 @@ type Problem struct {
 // Outcome is how a connection was handled.
 type Outcome string
 
-// Outcomes. Each connection has one.
+// Each connection is counted under exactly one of these outcomes.
 const (
-	OutcomeHere      Outcome = "here"       // served here, for a client
-	OutcomeRelayedIn Outcome = "relayed_in" // served here, for another location
-	OutcomeRelayed   Outcome = "relayed"    // served by another location
-	OutcomeRefused   Outcome = "refused"    // with a Reason, before a backend was connected to
-	OutcomeCheck     Outcome = "check"      // a load balancer looked whether the port is open
+	OutcomeHere      Outcome = "here"       // served by this node for a client
+	OutcomeRelayedIn Outcome = "relayed_in" // served by this node for a peer that relayed it
+	OutcomeRelayed   Outcome = "relayed"    // relayed to another location
+	OutcomeRefused   Outcome = "refused"    // rejected with a Reason before it reached a backend
+	OutcomeCheck     Outcome = "check"      // a load balancer checked whether the port is open
 )
 
-// Reason is why a connection was refused or cut off.
+// Reason says why a connection was refused or aborted.
 type Reason string
 
-// Reasons.
+// The reasons for refusing or aborting a connection.
 const (
-	ReasonOverload     Reason = "overload"            // more connections than Limits.Connections
-	ReasonProxyHeader  Reason = "proxy_header"        // a PROXY header is missing, invalid or not from a trusted address
-	ReasonHandshake    Reason = "handshake"           // the TLS handshake failed, or its first message is invalid
+	ReasonOverload     Reason = "overload"            // Limits.Connections was exceeded
+	ReasonProxyHeader  Reason = "proxy_header"        // the PROXY protocol header is missing, invalid or from an untrusted address
+	ReasonHandshake    Reason = "handshake"           // the TLS handshake failed, or the ClientHello is invalid
 	ReasonNoRoute      Reason = "no_route"            // the listener has no backend for this server name
-	ReasonBackend      Reason = "backend_unreachable" // no backend could be connected to
-	ReasonRelay        Reason = "relay_unavailable"   // no node of another location could be connected to
-	ReasonClientReset  Reason = "client_reset"        // the client broke the connection off, or vanished
-	ReasonBackendReset Reason = "backend_reset"       // the backend did
+	ReasonBackend      Reason = "backend_unreachable" // no backend accepted a connection
+	ReasonRelay        Reason = "relay_unavailable"   // no node in another location accepted a connection
+	ReasonClientReset  Reason = "client_reset"        // the client reset the connection or vanished
+	ReasonBackendReset Reason = "backend_reset"       // the backend reset the connection or vanished
 	ReasonIdle         Reason = "idle"
 	ReasonDrained      Reason = "drained" // the location was disabled
 	ReasonShutdown     Reason = "shutdown"
 )
 
-// Connection is a connection or UDP session that has ended.
+// Connection describes a finished TCP connection or UDP session.
 type Connection struct {
 	Listener   string
 	Protocol   Protocol
 	Client     netip.AddrPort
-	ServerName string // of the TLS handshake
+	ServerName string // SNI that the client sent
 	Outcome    Outcome
-	Reason     Reason         // of a refusal, or why it was cut off; "": both sides ended it, or it is a UDP session and was idle
-	Backend    string         // that served it; "": none was connected to
-	Address    netip.AddrPort // of the backend
-	Node       string         // that it was relayed to
+	Reason     Reason         // why it was refused or aborted; empty after a normal close and for an idle UDP session
+	Backend    string         // backend that served it, if any
+	Address    netip.AddrPort // address of the backend
+	Node       string         // node that it was relayed to, if any
 	Duration   time.Duration
-	Received   int64 // octets from the client
-	Sent       int64 // octets to the client
-	Err        error // behind Reason; may be nil
+	Received   int64 // bytes from the client
+	Sent       int64 // bytes to the client
+	Err        error // error that caused Reason; may be nil
 }
 
 func (o Options) validate() error {
@@ -164,7 +165,7 @@ func (o Options) validate() error {
 		return errors.New("l4: Dial is required")
 	}
 	if l := o.Limits; l.Connections < 0 || min(l.Hello, l.Peer, l.Sweep, l.Retry, l.Spread) < 0 {
-		return errors.New("l4: a limit is negative, at least 0 (0: the default) is allowed")
+		return errors.New("l4: limits must be positive, or 0 for the default")
 	}
 	return nil
 }
@@ -178,12 +179,12 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Relay == nil {
 		o.Relay = func(context.Context, string, string, backend.Client, string) (net.Conn, error) {
-			return nil, errors.New("this node has no connection to others")
+			return nil, errors.New("relaying to other nodes is not configured")
 		}
 	}
 	if o.Certificates == nil {
 		o.Certificates = func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-			return nil, errors.New("there are no certificates")
+			return nil, errors.New("no TLS certificate is configured")
 		}
 	}
 	if o.Done == nil {

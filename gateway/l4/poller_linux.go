@@ -8,30 +8,30 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// poller waits for many sockets in one goroutine (epoll(7)).
+// poller lets one goroutine wait for many sockets, using epoll(7).
 type poller struct {
-	file *os.File // the epoll instance, which Go's runtime waits for like for a socket
-	fd   int      // of file
+	file *os.File // the epoll instance, which the Go runtime polls like a socket
+	fd   int      // file descriptor of file
 }
 
-const pollEvents = 128 // in a turn
+const pollEvents = 128 // events per round
 
 func newPoller() (poller, error) {
 	fd, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
 	if err != nil {
-		return poller{}, fmt.Errorf("making an epoll instance: %w", err)
+		return poller{}, fmt.Errorf("creating an epoll instance: %w", err)
 	}
 	_ = unix.SetNonblock(fd, true)
 	return poller{os.NewFile(uintptr(fd), "epoll"), fd}, nil
 }
 
-// watch has an event come as long as a socket has something to read.
+// watch registers a socket for level-triggered read events.
 func (p poller) watch(socket int) error {
 	return unix.EpollCtl(p.fd, unix.EPOLL_CTL_ADD, socket, &unix.EpollEvent{Events: unix.EPOLLIN, Fd: int32(socket)})
 }
 
-// run calls turn with the events that have come, until close is called.
-func (p poller) run(turn func([]unix.EpollEvent)) {
+// run calls handle with each batch of events until close is called.
+func (p poller) run(handle func([]unix.EpollEvent)) {
 	raw, err := p.file.SyscallConn()
 	if err != nil {
 		return
@@ -42,7 +42,7 @@ func (p poller) run(turn func([]unix.EpollEvent)) {
 			n, err := unix.EpollWait(p.fd, events, 0)
 			switch {
 			case err == nil && n > 0:
-				turn(events[:n])
+				handle(events[:n])
 			case !errors.Is(err, unix.EINTR):
 				return false
 			}
@@ -50,5 +50,5 @@ func (p poller) run(turn func([]unix.EpollEvent)) {
 	})
 }
 
-// close returns when run does not use the instance any more.
+// close closes the epoll instance. It returns once run has stopped using it.
 func (p poller) close() { _ = p.file.Close() }

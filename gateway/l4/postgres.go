@@ -7,42 +7,43 @@ import (
 	"meridian/gateway/backend"
 )
 
-// Clients of PostgreSQL ask for encryption before they begin with it
-// (https://www.postgresql.org/docs/current/protocol-flow.html): the server
-// answers with one octet. The requests have a length and a code:
+// A PostgreSQL client requests encryption with a message that consists of a length and
+// a code, and the server replies with a single byte. See
+// https://www.postgresql.org/docs/current/protocol-flow.html.
 const (
 	postgresTLS             = backend.PostgresTLS
 	postgresKerberos uint64 = 8<<32 | 80877104 // GSSENCRequest
 	postgresLength          = 8
 )
 
-// answerPostgres agrees to TLS, and returns the first octet of what comes then.
-// If it is another message, it stays for the backend.
-func (c *connection) answerPostgres() (byte, error) {
+// negotiatePostgres accepts a PostgreSQL request for TLS, declines one for GSS
+// encryption, and returns the next byte from the client. Any other message is left in
+// the buffer for the backend.
+func (c *connection) negotiatePostgres() (byte, error) {
 	for {
-		ask, err := c.ahead.Peek(postgresLength)
+		request, err := c.buffered.Peek(postgresLength)
 		if err != nil {
 			return 0, &refusal{ReasonHandshake, err}
 		}
-		answer := byte('S')
-		switch binary.BigEndian.Uint64(ask) {
+		reply := byte('S')
+		switch binary.BigEndian.Uint64(request) {
 		case postgresTLS:
 		case postgresKerberos:
-			answer = 'N'
+			reply = 'N'
 		default:
-			return ask[0], nil
+			return request[0], nil
 		}
-		if c.ahead.Buffered() > postgresLength {
-			// They would be taken for a part of the encrypted stream.
-			return 0, &refusal{ReasonHandshake, errors.New("unencrypted octets after a request for encryption")}
+		if c.buffered.Buffered() > postgresLength {
+			// Data sent before our reply would be mistaken for part of the encrypted stream.
+			return 0, &refusal{ReasonHandshake, errors.New("the client sent unencrypted data after requesting encryption")}
 		}
-		_, _ = c.ahead.Discard(postgresLength) // they are there
-		if _, err := c.client.Write([]byte{answer}); err != nil {
+		_, _ = c.buffered.Discard(postgresLength) // cannot fail, because the bytes are buffered
+		if _, err := c.client.Write([]byte{reply}); err != nil {
 			return 0, &refusal{ReasonClientReset, err}
 		}
-		kind, err := c.first(ReasonHandshake)
-		if err != nil || answer == 'S' {
-			c.from.Postgres = answer == 'S'
+		kind, err := c.peekByte(ReasonHandshake)
+		if err != nil || reply == 'S' {
+			c.clientInfo.Postgres = reply == 'S'
 			return kind, err
 		}
 	}

@@ -14,84 +14,84 @@ import (
 	"meridian/gateway/backend"
 )
 
-// Proxy serves the listeners of a plan.
+// Proxy serves the TCP and UDP listeners of a plan.
 type Proxy struct {
-	o         Options
-	log       *slog.Logger
-	sniffing  *tls.Config // reads server names
-	readers   readers
-	buffers   buffers
-	loops     *loops
-	datagrams mover
-	running   func() context.Context // done when everything that is left is cut off
-	cancel    context.CancelFunc     // of running
-	serving   sync.WaitGroup         // sockets, connections and sessions
-	looping   sync.WaitGroup
+	opts        Options
+	log         *slog.Logger
+	sniConfig   *tls.Config // for peekServerName
+	readers     readerPool
+	buffers     bufferPool
+	loops       *tcpLoops
+	udpEngine   udpEngine
+	baseContext func() context.Context // returns a context that is cancelled at the end of Shutdown
+	cancel      context.CancelFunc     // cancels that context
+	serving     sync.WaitGroup         // counts accept loops, connections and sessions
+	background  sync.WaitGroup
 
-	mu       sync.Mutex
-	closed   bool
-	fronts   map[place]*front
-	order    []*front            // of the plan
-	accounts map[string]*account // by name of the listener; also removed ones that have open flows
-	ports    []*port             // of UDP; also removed ones that have sessions
-	state    locationState
+	mu         sync.Mutex
+	closed     bool
+	frontends  map[bindKey]*frontend
+	ordered    []*frontend           // frontends in the order of the plan
+	flowTables map[string]*flowTable // by listener name; includes removed listeners that still have open flows
+	ports      []*udpPort            // includes removed ports that still have sessions
+	state      locationState
 }
 
-// New returns a proxy without listeners.
+// New returns a Proxy without listeners.
 func New(o Options) (*Proxy, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
 	o = o.withDefaults()
-	loops, err := newLoops()
+	loops, err := newTCPLoops()
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	p := &Proxy{
-		o: o, log: o.Logger, running: func() context.Context { return ctx }, cancel: cancel,
-		sniffing: sniffing(), loops: loops, fronts: map[place]*front{}, accounts: map[string]*account{},
+		opts: o, log: o.Logger, baseContext: func() context.Context { return ctx }, cancel: cancel,
+		sniConfig: newSNIConfig(), loops: loops, frontends: map[bindKey]*frontend{}, flowTables: map[string]*flowTable{},
 	}
-	p.datagrams = newMover(p)
+	p.udpEngine = newUDPEngine(p)
 	if o.Registerer != nil {
 		if err := o.Registerer.Register(newCollector(p)); err != nil {
 			cancel()
 			loops.close()
-			return nil, fmt.Errorf("registering metrics of listeners: %w", err)
+			return nil, fmt.Errorf("registering listener metrics: %w", err)
 		}
 	}
-	p.looping.Go(p.loop)
-	p.looping.Go(loops.run)
+	p.background.Go(p.maintain)
+	p.background.Go(loops.run)
 	return p, nil
 }
 
-// Apply puts the listeners of a plan in service. Those that are new are bound,
-// removed ones are closed; the others and all open connections stay. It returns
-// the addresses that could not be bound; Status has them later.
+// Apply makes listeners the active set. It binds new addresses and closes removed ones,
+// and does not affect open connections. It returns the addresses that could not be
+// bound, which Status also reports until a retry succeeds.
 func (p *Proxy) Apply(listeners []Listener) []Problem {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {
 		return nil
 	}
-	old := p.fronts
-	p.fronts, p.order = map[place]*front{}, nil
+	old := p.frontends
+	p.frontends, p.ordered = map[bindKey]*frontend{}, nil
 	for _, l := range listeners {
-		mine := newListener(l, p.account(l.Name), p.o.Certificates)
+		compiled := newListener(l, p.flowTableFor(l.Name), p.opts.Certificates)
 		for _, a := range l.Addresses {
-			where := placeOf(l, a)
-			f := old[where]
-			if f == nil || p.fronts[where] != nil {
-				f = &front{place: where, since: time.Now()}
+			key := bindKeyOf(l, a)
+			f := old[key]
+			if f == nil || p.frontends[key] != nil {
+				f = &frontend{bindKey: key, since: time.Now()}
 			}
-			f.listener.Store(mine)
-			p.order = append(p.order, f)
-			if p.fronts[where] == nil {
-				p.fronts[where] = f
+			f.listener.Store(compiled)
+			p.ordered = append(p.ordered, f)
+			if p.frontends[key] == nil {
+				p.frontends[key] = f
 			} else {
-				f.err = fmt.Errorf("listener %q has this address too", p.fronts[where].listener.Load().Name)
+				f.err = fmt.Errorf("the address is already used by listener %q", p.frontends[key].listener.Load().Name)
 			}
-			delete(old, where)
+			delete(old, key)
 		}
 	}
 	for _, f := range old {
@@ -99,7 +99,7 @@ func (p *Proxy) Apply(listeners []Listener) []Problem {
 	}
 	p.bind()
 	var out []Problem
-	for _, f := range p.order {
+	for _, f := range p.ordered {
 		if f.err != nil {
 			out = append(out, Problem{Listener: f.listener.Load().Name, Protocol: f.protocol, Address: f.address, Err: f.err})
 		}
@@ -107,76 +107,76 @@ func (p *Proxy) Apply(listeners []Listener) []Problem {
 	return out
 }
 
-// account returns the account of a listener. The caller holds mu.
-func (p *Proxy) account(name string) *account {
-	a := p.accounts[name]
+// flowTableFor returns the flow table of the named listener, creating it if necessary.
+// The caller holds mu.
+func (p *Proxy) flowTableFor(name string) *flowTable {
+	a := p.flowTables[name]
 	if a == nil {
-		a = newAccount(p.o.Limits.Connections)
-		p.accounts[name] = a
+		a = newFlowTable(p.opts.Limits.Connections)
+		p.flowTables[name] = a
 	}
 	return a
 }
 
-// Follow sets whether the location is disabled. It may be called repeatedly with
-// the same state. Connections that are open when the location is disabled are
-// closed once they have had their listener's Drain.
+// Follow sets whether the location is disabled. It is safe to call repeatedly with the
+// same state. Connections that are open when the location is disabled are closed after
+// their listener's Drain time.
 func (p *Proxy) Follow(s State) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.state.Off && s.Off && p.state.Since.Equal(s.Since) {
 		return
 	}
-	p.state = locationState{State: s, changed: time.Now(), spread: p.o.Limits.Spread}
+	p.state = locationState{State: s, changed: time.Now(), spread: p.opts.Limits.Spread}
 }
 
-// drained reports whether the location has been disabled for longer than connections
-// of a listener may stay.
+// drained reports whether the location has been disabled for at least l's Drain time.
 func (p *Proxy) drained(l *listener) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.state.Off && time.Since(p.state.changed) >= l.Drain
 }
 
-// loop looks at all flows, and binds addresses that have become free.
-func (p *Proxy) loop() {
-	sweep, retry := time.NewTicker(p.o.Limits.Sweep), time.NewTicker(p.o.Limits.Retry)
+// maintain periodically sweeps all flows and retries the addresses that are not bound.
+func (p *Proxy) maintain() {
+	sweep, retry := time.NewTicker(p.opts.Limits.Sweep), time.NewTicker(p.opts.Limits.Retry)
 	defer sweep.Stop()
 	defer retry.Stop()
 	for {
 		select {
 		case now := <-sweep.C:
-			accounts, state := p.current()
-			for _, a := range accounts {
-				a.sweep(now, state, p.o.Limits.Peer/5)
+			tables, state := p.current()
+			for _, a := range tables {
+				a.sweep(now, state, p.opts.Limits.Peer/5)
 			}
 		case <-retry.C:
 			p.mu.Lock()
 			p.bind()
 			p.mu.Unlock()
-		case <-p.running().Done():
+		case <-p.baseContext().Done():
 			return
 		}
 	}
 }
 
-// current returns the state of the location and all accounts, without those that
-// nothing needs any more.
-func (p *Proxy) current() ([]*account, locationState) {
+// current returns all flow tables and the location's state. It first drops the tables
+// of removed listeners that have no open flows.
+func (p *Proxy) current() ([]*flowTable, locationState) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	planned := map[*account]bool{}
-	for _, f := range p.order {
-		planned[f.listener.Load().account] = true
+	planned := map[*flowTable]bool{}
+	for _, f := range p.ordered {
+		planned[f.listener.Load().flowTable] = true
 	}
-	maps.DeleteFunc(p.accounts, func(_ string, a *account) bool { return !planned[a] && a.retire() })
-	return slices.Collect(maps.Values(p.accounts)), p.state
+	maps.DeleteFunc(p.flowTables, func(_ string, a *flowTable) bool { return !planned[a] && a.retire() })
+	return slices.Collect(maps.Values(p.flowTables)), p.state
 }
 
-// Relayed serves a connection that another location relays, whatever the state
-// of this one. It returns when the connection has ended. client and serverName
-// are those that the other node has determined.
+// Relayed serves a connection that another node has relayed, even if this location is
+// disabled. It blocks until the connection has ended. client and serverName are as the
+// other node reported them.
 func (p *Proxy) Relayed(c net.Conn, listener string, client backend.Client, serverName string) {
-	l := p.find(listener)
+	l := p.acquireListener(listener)
 	if l == nil {
 		p.log.Warn("relayed connection has unknown listener", "listener", listener)
 		reset(c)
@@ -184,15 +184,15 @@ func (p *Proxy) Relayed(c net.Conn, listener string, client backend.Client, serv
 	}
 	defer p.serving.Done()
 	client.ServerName = serverName
-	p.serve(c, l, &opening{from: client})
+	p.serve(c, l, &preamble{clientInfo: client})
 }
 
-// find returns the TCP listener of a name, and counts its caller in serving; nil:
-// there is none.
-func (p *Proxy) find(name string) *listener {
+// acquireListener returns the TCP listener with the given name, or nil if there is
+// none. If it returns a listener, the caller must call p.serving.Done.
+func (p *Proxy) acquireListener(name string) *listener {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, f := range p.order {
+	for _, f := range p.ordered {
 		if l := f.listener.Load(); l.Name == name && l.Protocol == TCP && !p.closed {
 			p.serving.Add(1)
 			return l
@@ -201,12 +201,12 @@ func (p *Proxy) find(name string) *listener {
 	return nil
 }
 
-// Shutdown closes all listeners and waits until their connections have ended.
-// When ctx ends, it resets the rest.
+// Shutdown closes all listeners and waits for their connections to end. When ctx is
+// done, it resets the remaining connections.
 func (p *Proxy) Shutdown(ctx context.Context) error {
 	p.mu.Lock()
 	p.closed = true
-	for _, f := range p.fronts {
+	for _, f := range p.frontends {
 		f.close()
 	}
 	p.mu.Unlock()
@@ -219,26 +219,26 @@ func (p *Proxy) Shutdown(ctx context.Context) error {
 	select {
 	case <-ended:
 	case <-ctx.Done():
-		if n := p.cut(); n > 0 {
-			err = fmt.Errorf("draining listeners: %d connections are cut off: %w", n, ctx.Err())
+		if n := p.abortAll(); n > 0 {
+			err = fmt.Errorf("draining listeners: %d connections were aborted: %w", n, ctx.Err())
 		}
 	}
 	p.cancel()
 	<-ended
 	p.loops.close()
-	p.datagrams.close()
-	p.looping.Wait()
+	p.udpEngine.close()
+	p.background.Wait()
 	return err
 }
 
-// cut ends everything that is open, and returns how much that was.
-func (p *Proxy) cut() int {
+// abortAll ends all open flows and returns their number.
+func (p *Proxy) abortAll() int {
 	p.mu.Lock()
-	accounts := slices.Collect(maps.Values(p.accounts))
+	tables := slices.Collect(maps.Values(p.flowTables))
 	p.mu.Unlock()
 	n := 0
-	for _, a := range accounts {
-		n += a.shut()
+	for _, a := range tables {
+		n += a.shutdown()
 	}
 	return n
 }

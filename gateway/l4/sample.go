@@ -6,11 +6,11 @@ import (
 	"meridian/gateway/sampling"
 )
 
-// sample implements owner. It is also called before the connection is closed, because
-// most connections end between two sweeps. A client that has sent nothing is not
-// measured, because it cannot be told from a health probe.
+// sample implements flowOwner. It is also called just before the connection is closed,
+// because most connections end between two sweeps. A client that has sent nothing is
+// not measured, because it looks the same as a health probe.
 func (c *connection) sample(now time.Time) {
-	sink := c.p.o.Samples
+	sink := c.proxy.opts.Samples
 	if c.received.Load() == 0 || !c.schedule.Due(sink, now.Sub(c.opened)) {
 		return
 	}
@@ -19,7 +19,7 @@ func (c *connection) sample(now time.Time) {
 		return
 	}
 	client := addrOf(c.accepted.RemoteAddr()).Addr()
-	if c.listener.AcceptProxy || within(c.p.o.Trusted, client) {
+	if c.listener.AcceptProxy || containsAddr(c.proxy.opts.Trusted, client) {
 		sink.Skip(sampling.Proxy)
 		return
 	}

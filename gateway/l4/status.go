@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// ListenerStatus is the state of a listener of the plan, with its counters since
-// the proxy was made.
+// ListenerStatus holds the state and the cumulative counters of a listener in the
+// active plan.
 type ListenerStatus struct {
 	Name      string
 	Protocol  Protocol
@@ -15,20 +15,20 @@ type ListenerStatus struct {
 	Counts
 }
 
-// AddressStatus is an address of a listener.
+// AddressStatus is the state of one address of a listener.
 type AddressStatus struct {
-	Address netip.AddrPort // that is bound, or that should be
-	Since   time.Time      // when it was bound, or when Err was first seen
-	Err     error          // why it is not bound; nil: it is
+	Address netip.AddrPort // the bound address, or the configured one if it is not bound
+	Since   time.Time      // when it was bound, or when Err first occurred
+	Err     error          // why it is not bound; nil if it is
 }
 
-// Counts are the counters of a listener.
+// Counts holds the counters of a listener.
 type Counts struct {
-	Open     int // connections or sessions now
+	Open     int // open connections or sessions
 	Outcomes map[Outcome]uint64
-	Reasons  map[Reason]uint64 // of those that were refused or cut off
-	Received int64             // octets from clients
-	Sent     int64             // octets to clients
+	Reasons  map[Reason]uint64 // refused or aborted connections, by reason
+	Received int64             // bytes from clients
+	Sent     int64             // bytes to clients
 }
 
 // Status returns the state of all listeners, in the order of the plan.
@@ -36,7 +36,7 @@ func (p *Proxy) Status() []ListenerStatus {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var out []ListenerStatus
-	for _, f := range p.order {
+	for _, f := range p.ordered {
 		l := f.listener.Load()
 		if len(out) == 0 || out[len(out)-1].Name != l.Name {
 			out = append(out, ListenerStatus{Name: l.Name, Protocol: l.Protocol, Counts: l.counts()})
@@ -52,7 +52,7 @@ func (p *Proxy) Status() []ListenerStatus {
 func (p *Proxy) Open() (connections, sessions int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, a := range p.accounts {
+	for _, a := range p.flowTables {
 		a.mu.Lock()
 		for f := range a.open {
 			if f.listener.Protocol == UDP {
@@ -66,9 +66,8 @@ func (p *Proxy) Open() (connections, sessions int) {
 	return connections, sessions
 }
 
-// status returns the state of an address. The caller holds the mutex of the
-// Proxy.
-func (f *front) status() AddressStatus {
+// status returns the state of the frontend's address. The caller holds Proxy.mu.
+func (f *frontend) status() AddressStatus {
 	out := AddressStatus{Address: f.address, Since: f.since, Err: f.err}
 	if f.bound != nil {
 		out.Address = netip.AddrPortFrom(f.address.Addr(), addrOf(f.bound.Addr()).Port())
@@ -76,11 +75,11 @@ func (f *front) status() AddressStatus {
 	return out
 }
 
-// counts returns the counters of an account.
-func (a *account) counts() Counts {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+// counts returns a snapshot of the table's counters.
+func (t *flowTable) counts() Counts {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	return Counts{
-		Open: len(a.open), Outcomes: maps.Clone(a.outcomes), Reasons: maps.Clone(a.reasons), Received: a.received, Sent: a.sent,
+		Open: len(t.open), Outcomes: maps.Clone(t.outcomes), Reasons: maps.Clone(t.reasons), Received: t.received, Sent: t.sent,
 	}
 }

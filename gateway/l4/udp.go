@@ -13,62 +13,63 @@ import (
 	"meridian/internal/network/udp"
 )
 
-// port is the socket of a UDP address with the sessions of its clients. A client is
-// an address and port that sends to one of our addresses.
-type port struct {
-	p       *Proxy
-	address netip.AddrPort // of the plan, with the port that it has
+// udpPort is a bound UDP socket and the sessions of its clients. A session is
+// identified by the client's address and port, and the local address that it sends to.
+type udpPort struct {
+	proxy   *Proxy
+	address netip.AddrPort // the configured address, with the port that was actually bound
 	bound   clientSocket
 
-	mu       *sync.Mutex // protects the rest, and the sessions
-	front    *front      // whose listener gets new sessions; nil: they are not served any more
-	sessions map[udp.Peer]*session
-	waiting  int  // octets that wait in all sessions
-	gone     bool // the socket is closed
+	mu           *sync.Mutex // guards the following fields and the sessions
+	frontend     *frontend   // its listener serves new sessions; nil if the port accepts none
+	sessions     map[udp.Peer]*session
+	queuedBytes  int  // bytes queued in all sessions
+	socketClosed bool // the socket is closed
 }
 
-// mover moves datagrams: it calls port.receive for those of clients, and sends them
-// those of backends. Linux has a loop for that (udploop_linux.go); other systems have
-// goroutines (udpplain.go).
-type mover interface {
-	// listen binds a socket. It sets bound and mu before the first datagram.
-	listen(at netip.AddrPort, u *port) error
+// udpEngine does the socket I/O for UDP. It passes datagrams from clients to
+// udpPort.receive, and sends datagrams from backends to the clients. Linux uses event
+// loops (udploop_linux.go), and other systems use goroutines (udpplain.go).
+type udpEngine interface {
+	// listen binds a socket for u. It sets u.bound and u.mu before it delivers the first
+	// datagram.
+	listen(at netip.AddrPort, u *udpPort) error
 	close()
 }
 
-// clientSocket is what clients send to. The caller holds the port's mutex.
+// clientSocket is the socket that clients send to. Callers hold udpPort.mu.
 type clientSocket interface {
 	Addr() net.Addr
-	// connect has what a backend sends go to a client.
+	// connect starts forwarding datagrams from the backend connection c to the client of s.
 	connect(s *session, c *backend.Conn) (backendSocket, error)
 	close()
 }
 
-// backendSocket is what a backend gets a session's datagrams from.
+// backendSocket is the socket through which one session sends to its backend.
 type backendSocket interface {
-	send(datagram []byte) error // does not wait
+	send(datagram []byte) error // does not block
 	close()
 }
 
 const (
-	receiveBuffer = 4 << 20 // octets, as far as the system grants them
-	// Datagrams wait until their session has a backend.
-	mostWaiting     = 64 << 10 // octets in a session
-	mostWaitingHere = 16 << 20 // in all sessions of a port
-	waitingCost     = 64       // octets that a datagram needs besides its own
+	receiveBuffer = 4 << 20 // socket buffer size to request, in bytes
+	// Datagrams are queued until their session has connected to a backend.
+	maxSessionQueue = 64 << 10 // bytes per session
+	maxPortQueue    = 16 << 20 // bytes in all sessions of a port
+	queueOverhead   = 64       // bytes of bookkeeping charged per datagram
 )
 
-// listenUDP binds a UDP address. If a former plan had it and its sessions go on, it
-// still has its socket. The caller holds mu.
-func (p *Proxy) listenUDP(f *front) (socket, error) {
-	p.ports = slices.DeleteFunc(p.ports, (*port).closed)
+// listenUDP binds a UDP address. It reuses the socket from an earlier plan if that is
+// still open for its remaining sessions. The caller holds mu.
+func (p *Proxy) listenUDP(f *frontend) (socket, error) {
+	p.ports = slices.DeleteFunc(p.ports, (*udpPort).closed)
 	for _, u := range p.ports {
 		if u.address == f.address && u.reopen(f) {
 			return u, nil
 		}
 	}
-	u := &port{p: p, front: f, sessions: map[udp.Peer]*session{}}
-	if err := p.datagrams.listen(f.address, u); err != nil {
+	u := &udpPort{proxy: p, frontend: f, sessions: map[udp.Peer]*session{}}
+	if err := p.udpEngine.listen(f.address, u); err != nil {
 		return nil, err
 	}
 	u.address = netip.AddrPortFrom(f.address.Addr(), addrOf(u.Addr()).Port())
@@ -77,83 +78,85 @@ func (p *Proxy) listenUDP(f *front) (socket, error) {
 }
 
 // Addr implements socket.
-func (u *port) Addr() net.Addr { return u.bound.Addr() }
+func (u *udpPort) Addr() net.Addr { return u.bound.Addr() }
 
-// Close implements socket. The sessions go on until they end by themselves.
-func (u *port) Close() error {
+// Close implements socket. Existing sessions continue until they end normally.
+func (u *udpPort) Close() error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.front = nil
-	u.release()
+	u.frontend = nil
+	u.closeIfUnused()
 	return nil
 }
 
-// release closes the socket once nobody needs it. The caller holds mu.
-func (u *port) release() {
-	if u.front == nil && len(u.sessions) == 0 && !u.gone {
-		u.gone = true
+// closeIfUnused closes the socket if it has neither a frontend nor sessions. The caller
+// holds mu.
+func (u *udpPort) closeIfUnused() {
+	if u.frontend == nil && len(u.sessions) == 0 && !u.socketClosed {
+		u.socketClosed = true
 		u.bound.close()
 	}
 }
 
-func (u *port) closed() bool {
+func (u *udpPort) closed() bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return u.gone
+	return u.socketClosed
 }
 
-// reopen serves new sessions again, and reports false if the socket is in use or
-// closed.
-func (u *port) reopen(f *front) bool {
+// reopen makes the port accept new sessions for f. It returns false if the socket is
+// closed or belongs to another frontend.
+func (u *udpPort) reopen(f *frontend) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.gone || u.front != nil {
+	if u.socketClosed || u.frontend != nil {
 		return false
 	}
-	u.front = f
+	u.frontend = f
 	return true
 }
 
-// receive passes a datagram on, which the caller may overwrite then. The caller holds
-// mu.
-func (u *port) receive(from udp.Peer, datagram []byte) {
+// receive forwards a datagram from a client. It does not retain datagram. The caller
+// holds mu.
+func (u *udpPort) receive(from udp.Peer, datagram []byte) {
 	s := u.sessions[from]
-	if s != nil && s.far != nil {
-		err := s.far.send(datagram)
+	if s != nil && s.upstream != nil {
+		err := s.upstream.send(datagram)
 		if err == nil {
-			s.moved(&s.received, len(datagram))
+			s.countDatagram(&s.received, len(datagram))
 		}
-		if !unreachable(err) {
-			return // even if it is lost: clients of UDP expect that
+		if !isUnreachable(err) {
+			return // other errors just lose the datagram, which UDP clients expect
 		}
-		s.stop(ReasonBackendReset, err) // the error is that of an earlier datagram: this one may choose again
+		s.stop(ReasonBackendReset, err) // the error stems from an earlier datagram, so start a new session for this one
 		s = nil
 	}
 	if s == nil {
-		s = u.begin(from)
+		s = u.newSession(from)
 	}
 	if s != nil {
-		s.keep(datagram)
+		s.enqueue(datagram)
 	}
 }
 
-// unreachable reports whether an error says that nobody receives at the other end.
-func unreachable(err error) bool {
+// isUnreachable reports whether err means that nothing is listening at the other end.
+func isUnreachable(err error) bool {
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.EHOSTUNREACH) || errors.Is(err, syscall.ENETUNREACH)
 }
 
-// begin adds a session; nil: it is not served. The caller holds mu.
-func (u *port) begin(from udp.Peer) *session {
-	if u.front == nil {
+// newSession starts a session, or returns nil if the port or listener accepts no more.
+// The caller holds mu.
+func (u *udpPort) newSession(from udp.Peer) *session {
+	if u.frontend == nil {
 		return nil
 	}
-	s := &session{flow: flow{listener: u.front.listener.Load(), opened: time.Now()}, port: u, peer: from}
+	s := &session{flow: flow{listener: u.frontend.listener.Load(), opened: time.Now()}, port: u, peer: from}
 	s.owner = s
-	if !s.listener.enter(&s.flow) {
+	if !s.listener.add(&s.flow) {
 		return nil
 	}
 	u.sessions[from] = s
-	u.p.serving.Add(1)
+	u.proxy.serving.Add(1)
 	go s.open()
 	return s
 }

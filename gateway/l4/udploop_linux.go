@@ -13,32 +13,33 @@ import (
 	"meridian/internal/network/udp"
 )
 
-// udpLoops has up to one loop for every processor. An address has one of them, so
-// that its sessions need no other lock.
+// udpLoops holds up to one udpLoop per processor. Each port belongs to one loop, so its
+// sessions need only that loop's lock.
 type udpLoops struct {
 	running *sync.WaitGroup
 	all     []*udpLoop
 	next    int
 }
 
-func newMover(p *Proxy) mover { return &udpLoops{running: &p.looping} }
+func newUDPEngine(p *Proxy) udpEngine { return &udpLoops{running: &p.background} }
 
-// udpLoop moves the datagrams of some ports in one goroutine: those of clients as
-// they come, and those for clients many at a time.
+// udpLoop is an event loop that serves several ports in one goroutine. It forwards
+// datagrams from clients one by one, and sends datagrams to clients in batches.
 type udpLoop struct {
 	poller
 
-	mu      sync.Mutex         // of all its ports
-	sockets map[int32]readable // by descriptor
-	batch   *udp.Batch         // what clients have sent, or what is sent to them
-	to      *loopClients       // that sends what the batch has; nil: nothing
+	mu          sync.Mutex         // shared by all its ports
+	sockets     map[int32]readable // by file descriptor
+	batch       *udp.Batch         // datagrams received from clients, or waiting to be sent to them
+	batchSocket *loopClientSocket  // socket from which batch is to be sent; nil if nothing is pending
 }
 
-// readable is a socket of a loop that has something to read. The caller holds mu.
-type readable interface{ ready() }
+// readable is a socket in a udpLoop. The loop calls onReadable with mu held when the
+// socket has data.
+type readable interface{ onReadable() }
 
-// listen implements mover. Its caller holds the mutex of the Proxy.
-func (s *udpLoops) listen(at netip.AddrPort, u *port) error {
+// listen implements udpEngine. The caller holds Proxy.mu.
+func (s *udpLoops) listen(at netip.AddrPort, u *udpPort) error {
 	if len(s.all) < runtime.GOMAXPROCS(0) {
 		poll, err := newPoller()
 		if err != nil {
@@ -46,7 +47,7 @@ func (s *udpLoops) listen(at netip.AddrPort, u *port) error {
 		}
 		l := &udpLoop{poller: poll, sockets: map[int32]readable{}, batch: udp.NewBatch()}
 		s.all = append(s.all, l)
-		s.running.Go(func() { l.run(l.turn) })
+		s.running.Go(func() { l.run(l.handleEvents) })
 	}
 	s.next++
 	return s.all[s.next%len(s.all)].listen(at, u)
@@ -58,7 +59,7 @@ func (s *udpLoops) close() {
 	}
 }
 
-func (l *udpLoop) listen(at netip.AddrPort, u *port) error {
+func (l *udpLoop) listen(at netip.AddrPort, u *udpPort) error {
 	c, err := udp.Listen(at, receiveBuffer)
 	if err != nil {
 		return err
@@ -70,12 +71,13 @@ func (l *udpLoop) listen(at netip.AddrPort, u *port) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	bound := &loopClients{l: l, fd: fd, port: u, address: c.LocalAddr()}
+	bound := &loopClientSocket{loop: l, fd: fd, port: u, address: c.LocalAddr()}
 	u.mu, u.bound = &l.mu, bound
 	return l.add(fd, bound)
 }
 
-// add takes over a socket, which it closes if that fails. The caller holds mu.
+// add registers a socket and takes ownership of it, closing it on failure. The caller
+// holds mu.
 func (l *udpLoop) add(fd int, r readable) error {
 	if err := l.watch(fd); err != nil {
 		_ = unix.Close(fd)
@@ -85,53 +87,53 @@ func (l *udpLoop) add(fd int, r readable) error {
 	return nil
 }
 
-// remove closes a socket. The caller holds mu.
+// remove unregisters and closes a socket. The caller holds mu.
 func (l *udpLoop) remove(fd int) {
 	delete(l.sockets, int32(fd))
 	_ = unix.Close(fd)
 }
 
-func (l *udpLoop) turn(events []unix.EpollEvent) {
+func (l *udpLoop) handleEvents(events []unix.EpollEvent) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, e := range events {
-		if r := l.sockets[e.Fd]; r != nil { // otherwise it was closed meanwhile
-			r.ready()
+		if r := l.sockets[e.Fd]; r != nil { // nil if the socket has just been closed
+			r.onReadable()
 		}
 	}
 	l.flush()
 }
 
-// flush sends clients what the batch has.
+// flush sends the pending batch to the clients.
 func (l *udpLoop) flush() {
-	if l.to != nil {
-		l.batch.Send(l.to.fd) // what the system does not accept is lost
-		l.to = nil
+	if l.batchSocket != nil {
+		l.batch.Send(l.batchSocket.fd) // datagrams that the kernel does not accept are dropped
+		l.batchSocket = nil
 	}
 }
 
-// loopClients is the socket that the clients of a port send to.
-type loopClients struct {
-	l       *udpLoop
+// loopClientSocket implements clientSocket for a udpLoop.
+type loopClientSocket struct {
+	loop    *udpLoop
 	fd      int
-	port    *port
+	port    *udpPort
 	address net.Addr
 }
 
 // Addr implements clientSocket.
-func (c *loopClients) Addr() net.Addr { return c.address }
+func (c *loopClientSocket) Addr() net.Addr { return c.address }
 
-func (c *loopClients) close() {
-	c.l.flush()
-	c.l.remove(c.fd)
+func (c *loopClientSocket) close() {
+	c.loop.flush()
+	c.loop.remove(c.fd)
 }
 
-const mostReceived = 32 // datagrams of a socket at a time
+const clientBatchSize = 32 // datagrams read from a client socket per event
 
-func (c *loopClients) ready() {
-	b := c.l.batch
-	c.l.flush()
-	_ = b.Receive(c.fd, mostReceived) // nobody else reads here, and the socket has no errors of its own
+func (c *loopClientSocket) onReadable() {
+	b := c.loop.batch
+	c.loop.flush()
+	_ = b.Receive(c.fd, clientBatchSize) // only this loop reads the socket, and an unconnected socket reports no errors
 	for i := range b.Len() {
 		c.port.receive(b.From(i), b.Datagram(i))
 	}
@@ -139,29 +141,29 @@ func (c *loopClients) ready() {
 }
 
 // connect implements clientSocket.
-func (c *loopClients) connect(s *session, to *backend.Conn) (backendSocket, error) {
+func (c *loopClientSocket) connect(s *session, to *backend.Conn) (backendSocket, error) {
 	socket, header := to.Datagrams()
 	fd, err := udp.Detach(socket)
 	if err != nil {
 		return nil, err
 	}
 	_ = socket.Close()
-	b := &loopBackend{clients: c, fd: fd, header: header, session: s}
-	return b, c.l.add(fd, b)
+	b := &loopBackendSocket{clients: c, fd: fd, header: header, session: s}
+	return b, c.loop.add(fd, b)
 }
 
-// loopBackend is the socket of a session to its backend.
-type loopBackend struct {
-	clients *loopClients
+// loopBackendSocket implements backendSocket for a udpLoop.
+type loopBackendSocket struct {
+	clients *loopClientSocket
 	fd      int
-	header  []byte // of the PROXY protocol, in front of each datagram; nil: none
+	header  []byte // PROXY protocol header that precedes each datagram, or nil
 	session *session
 }
 
-func (b *loopBackend) close() { b.clients.l.remove(b.fd) }
+func (b *loopBackendSocket) close() { b.clients.loop.remove(b.fd) }
 
 // send implements backendSocket.
-func (b *loopBackend) send(datagram []byte) (err error) {
+func (b *loopBackendSocket) send(datagram []byte) (err error) {
 	if b.header != nil {
 		_, err = unix.Writev(b.fd, [][]byte{b.header, datagram})
 	} else {
@@ -170,28 +172,28 @@ func (b *loopBackend) send(datagram []byte) (err error) {
 	return err
 }
 
-const mostAnswered = 8 // datagrams of a backend at a time
+const backendBatchSize = 8 // datagrams read from a backend socket per event
 
-func (b *loopBackend) ready() {
+func (b *loopBackendSocket) onReadable() {
 	err := b.receive()
-	if unreachable(err) {
-		_ = b.receive() // what came before it was gone
+	if isUnreachable(err) {
+		_ = b.receive() // forward the datagrams that arrived before the error
 		b.session.stop(ReasonBackendReset, err)
 	}
 }
 
-// receive adds datagrams of the backend to those that are sent to clients.
-func (b *loopBackend) receive() error {
-	l := b.clients.l
-	if l.to != b.clients || l.batch.Full() {
+// receive adds datagrams from the backend to the batch for the clients.
+func (b *loopBackendSocket) receive() error {
+	l := b.clients.loop
+	if l.batchSocket != b.clients || l.batch.Full() {
 		l.flush()
 	}
-	l.to = b.clients
+	l.batchSocket = b.clients
 	first := l.batch.Len()
-	err := l.batch.Receive(b.fd, mostAnswered)
+	err := l.batch.Receive(b.fd, backendBatchSize)
 	for i := first; i < l.batch.Len(); i++ {
 		l.batch.Address(i, &b.session.peer)
-		b.session.moved(&b.session.sent, len(l.batch.Datagram(i)))
+		b.session.countDatagram(&b.session.sent, len(l.batch.Datagram(i)))
 	}
 	if errors.Is(err, unix.EAGAIN) {
 		return nil

@@ -2,4 +2,4 @@
 
 package l4
 
-func newMover(p *Proxy) mover { return newPlainMover(p) }
+func newUDPEngine(p *Proxy) udpEngine { return newPlainEngine(p) }

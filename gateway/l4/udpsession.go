@@ -12,68 +12,68 @@ import (
 	"meridian/internal/network/udp"
 )
 
-// session is what a client of a UDP listener and a backend send each other. It ends
-// when neither has sent anything for a while. If the backend is gone, it ends too,
-// and the next datagram begins another.
+// session forwards datagrams between one UDP client and one backend. It ends when
+// neither has sent anything for the idle timeout. It also ends if the backend is
+// unreachable, and the client's next datagram then starts a new session.
 type session struct {
 	flow
-	port   *port
-	peer   udp.Peer
-	record Connection    // for Options.Done; open fills it in
-	served *backend.Conn // set by open
+	port        *udpPort
+	peer        udp.Peer
+	record      Connection    // passed to Options.Done; filled in by open
+	backendConn *backend.Conn // set by open
 
-	// The rest is protected by the mutex of the port.
-	far     backendSocket // nil: not yet
-	waiting [][]byte      // datagrams until then
-	size    int           // of waiting
-	over    bool
-	reason  Reason
-	err     error
+	// The remaining fields are guarded by udpPort.mu.
+	upstream    backendSocket // nil until the backend is connected
+	queue       [][]byte      // datagrams that arrived before that
+	queuedBytes int           // total cost of queue in bytes
+	stopped     bool
+	reason      Reason
+	err         error
 }
 
-// keep stores a datagram until there is a backend. The caller holds the port's
-// mutex.
-func (s *session) keep(datagram []byte) {
-	size := len(datagram) + waitingCost
-	if s.size > 0 && s.size+size > mostWaiting || s.port.waiting+size > mostWaitingHere {
+// enqueue stores a datagram until the backend is connected, or drops it if the queue is
+// full. The caller holds udpPort.mu.
+func (s *session) enqueue(datagram []byte) {
+	size := len(datagram) + queueOverhead
+	if s.queuedBytes > 0 && s.queuedBytes+size > maxSessionQueue || s.port.queuedBytes+size > maxPortQueue {
 		return
 	}
-	s.size += size
-	s.port.waiting += size
-	s.waiting = append(s.waiting, bytes.Clone(datagram))
+	s.queuedBytes += size
+	s.port.queuedBytes += size
+	s.queue = append(s.queue, bytes.Clone(datagram))
 }
 
-// open chooses a backend, which may take time, and sends it what has come meanwhile.
+// open connects to a backend, which may block, and then sends it the queued datagrams.
 func (s *session) open() {
 	refused := s.connect()
 	u := s.port
 	u.mu.Lock()
-	if refused == nil && !s.over {
-		if far, err := u.bound.connect(s, s.served); err != nil {
+	if refused == nil && !s.stopped {
+		if upstream, err := u.bound.connect(s, s.backendConn); err != nil {
 			refused = &refusal{ReasonBackend, err}
 		} else {
-			s.far = far
+			s.upstream = upstream
 		}
 	}
 	if refused != nil {
 		s.record.Outcome = OutcomeRefused
 		s.stop(refused.reason, refused.err)
 	}
-	for _, datagram := range s.waiting {
-		if s.far != nil && s.far.send(datagram) == nil {
-			s.moved(&s.received, len(datagram))
+	for _, datagram := range s.queue {
+		if s.upstream != nil && s.upstream.send(datagram) == nil {
+			s.countDatagram(&s.received, len(datagram))
 		}
 	}
-	u.waiting -= s.size
-	s.waiting, s.size = nil, 0
-	ended := s.far == nil
+	u.queuedBytes -= s.queuedBytes
+	s.queue, s.queuedBytes = nil, 0
+	ended := s.upstream == nil
 	u.mu.Unlock()
 	if ended {
 		s.finish()
 	}
 }
 
-// connect connects to a backend.
+// connect routes the session and dials its backend.
 func (s *session) connect() *refusal {
 	client := netip.AddrPortFrom(s.peer.Addr.Addr().Unmap().WithZone(""), s.peer.Addr.Port())
 	local := addrOf(s.port.Addr())
@@ -81,77 +81,79 @@ func (s *session) connect() *refusal {
 		local = netip.AddrPortFrom(to.Unmap(), local.Port())
 	}
 	s.record.Outcome, s.record.Client = OutcomeHere, client
-	if d := s.port.p.o.Route("", client.Addr()); !d.Here && (len(d.Nodes) == 0 || s.port.p.drained(s.listener)) {
+	if d := s.port.proxy.opts.Route("", client.Addr()); !d.Here && (len(d.Nodes) == 0 || s.port.proxy.drained(s.listener)) {
 		return &refusal{cmp.Or(d.Reason, ReasonDrained), nil}
 	}
 	if s.listener.Target == "" {
 		return &refusal{ReasonNoRoute, nil}
 	}
-	c, err := s.port.p.o.Dial(s.port.p.running(), s.listener.Target, backend.Client{Addr: client, Local: local})
+	c, err := s.port.proxy.opts.Dial(s.port.proxy.baseContext(), s.listener.Target, backend.Client{Addr: client, Local: local})
 	if err != nil {
 		return &refusal{ReasonBackend, err}
 	}
-	s.served, s.record.Backend, s.record.Address = c, c.Backend, c.Addr
+	s.backendConn, s.record.Backend, s.record.Address = c, c.Backend, c.Addr
 	if socket, _ := c.Datagrams(); socket == nil {
-		return &refusal{ReasonBackend, fmt.Errorf("backend %q takes no datagrams", c.Backend)}
+		return &refusal{ReasonBackend, fmt.Errorf("backend %q is not a UDP backend", c.Backend)}
 	}
 	return nil
 }
 
-// moved counts a datagram that was passed on.
-func (s *session) moved(octets *atomic.Int64, size int) {
+// countDatagram counts a forwarded datagram.
+func (s *session) countDatagram(counter *atomic.Int64, size int) {
 	if size == 0 {
 		s.sawEmpty.Store(true)
 		return
 	}
-	octets.Add(int64(size))
+	counter.Add(int64(size))
 }
 
-// end implements owner.
+// end implements flowOwner.
 func (s *session) end(why Reason) {
 	if why == ReasonIdle {
-		why = "" // there is no other end that both sides agree to
+		why = "" // going idle is the normal end of a UDP session
 	}
 	s.port.mu.Lock()
 	defer s.port.mu.Unlock()
 	s.stop(why, nil)
 }
 
-// watch implements owner. There is nothing to do: a client that vanishes is idle.
-func (s *session) watch() {}
+// enableKeepAlive implements flowOwner. It does nothing, because the idle timeout
+// covers a client that vanishes.
+func (s *session) enableKeepAlive() {}
 
-// sample implements owner. UDP has no round-trip time.
+// sample implements flowOwner. It does nothing, because the kernel measures no
+// round-trip time for UDP.
 func (s *session) sample(time.Time) {}
 
-// stop ends a session; only the first reason counts. The caller holds the port's
-// mutex.
+// stop ends the session. Only the first reason is recorded. The caller holds
+// udpPort.mu.
 func (s *session) stop(why Reason, err error) {
-	if s.over {
+	if s.stopped {
 		return
 	}
-	s.over, s.reason, s.err = true, why, err
+	s.stopped, s.reason, s.err = true, why, err
 	delete(s.port.sessions, s.peer)
-	if s.far != nil {
-		s.far.close()
-		go s.finish() // otherwise open does
+	if s.upstream != nil {
+		s.upstream.close()
+		go s.finish() // if there is no upstream yet, open calls finish
 	}
-	s.port.release()
+	s.port.closeIfUnused()
 }
 
-// finish reports a session that has ended.
+// finish releases the backend connection, updates the counters and calls Options.Done.
 func (s *session) finish() {
-	defer s.port.p.serving.Done()
-	if s.served != nil {
+	defer s.port.proxy.serving.Done()
+	if s.backendConn != nil {
 		if s.reason == ReasonBackendReset {
-			s.served.Failed(s.err)
+			s.backendConn.Failed(s.err)
 		}
-		_ = s.served.Close()
+		_ = s.backendConn.Close()
 	}
 	r := &s.record
-	s.listener.leave(&s.flow, r.Outcome, s.reason)
+	s.listener.remove(&s.flow, r.Outcome, s.reason)
 	r.Listener, r.Protocol = s.listener.Name, UDP
 	r.Reason, r.Err = s.reason, s.err
 	r.Duration = time.Since(s.opened)
 	r.Received, r.Sent = s.received.Load(), s.sent.Load()
-	s.port.p.o.Done(*r)
+	s.port.proxy.opts.Done(*r)
 }

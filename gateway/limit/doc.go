@@ -1,24 +1,23 @@
-// Package limit counts calls by key for the policies rate-limit and
-// rate-limit-by-key, per location. It imports nothing of this module.
+// Package limit implements the counters behind the rate-limit and rate-limit-by-key
+// policies. Limits apply per location. The package imports nothing else from this
+// module.
 //
-// Each key has a sliding window: at most calls in any period. One node counts
-// exactly. The nodes of one location send each other their usage every 200 ms:
+// Each key has a sliding window that allows a given number of calls per period. A
+// single node counts exactly. If a location has several nodes, each sends the result of
+// Limiter.Usage to the others every 200 ms, and they pass it to Limiter.Merge. This is
+// called an exchange.
 //
-//	Take ─► counter ─► Verdict
-//	Usage ─► (peer stream) ─► the other node's Merge
+// Between exchanges, a node holds a claim on each key, which is the number of calls
+// that it may have in the window. Peers count a claim as used, so the claims of all
+// nodes stay within the limit regardless of the order in which messages arrive. Claims
+// adapt to demand at each exchange. For periods of two seconds or more, the location as
+// a whole stays within 10 % of the limit, or within one call per node if that is more.
+// The price is that a burst on a new key at one node is limited to that node's share
+// for about half a second, until its peers have received its usage.
 //
-// Between two exchanges a node holds a claim: how many calls it may have in the
-// window. Peers count a claim as used, so that the claims of all nodes stay
-// within the limit in whatever order messages arrive. Claims follow the demand
-// from one exchange to the next. The location as a whole stays within ± 10 % of
-// the limit if the period is two seconds or more (or one call per node if that
-// is more). The cost: a burst at one node, on a key that was not used before,
-// is limited to that node's share until its peers have received its usage (half
-// a second).
+// Requests never wait for a peer. A peer that has sent nothing for a second is ignored,
+// so a node that has lost all its peers enforces the whole limit locally.
 //
-// A peer that has sent nothing for a second is not counted any more: the limit
-// is then local. Nothing here waits for a peer.
-//
-// Keys are held in shards, each with its own lock. A key whose window is empty
-// is deleted, and there are never more than Options.Keys of them.
+// Keys are sharded to reduce lock contention. A key is deleted when its window is
+// empty, and at most Options.Keys of them are stored.
 package limit

@@ -12,34 +12,34 @@ import (
 )
 
 const (
-	shards      = 64
+	numShards   = 64
 	defaultKeys = 1 << 16
 	maxKeys     = 1 << 20
 	maxPeriod   = 24 * time.Hour
 	maxCalls    = 1 << 30
 )
 
-// Options are a Limiter's.
+// Options configures a Limiter.
 type Options struct {
-	Keys int // maximum number of keys, at least 64 and at most 1<<20; 0: 65536
+	Keys int // maximum number of keys, between 64 and 1<<20; default 65536
 }
 
-// Verdict is whether a call is within its limit.
+// Verdict is the result of checking a call against its limit.
 type Verdict struct {
 	Allowed    bool
-	Remaining  int           // calls left to the location in the window, as far as this node has been informed; 0 when refused
-	RetryAfter time.Duration // time until a call may be allowed; 0 when allowed
+	Remaining  int           // calls that the location has left in the window, as far as this node knows; 0 if refused
+	RetryAfter time.Duration // time until a call may be allowed; 0 if allowed
 }
 
-// Limiter holds the counters of one node. It is safe for concurrent use. It is
-// a prometheus.Collector.
+// Limiter holds the counters of one node. It is safe for concurrent use, and implements
+// prometheus.Collector.
 type Limiter struct {
 	seed     maphash.Seed
 	epoch    time.Time
-	perCell  int
-	cells    [shards]cell
-	peers    atomic.Pointer[[]*peer] // never changed in place
-	changing sync.Mutex              // held while peers are changed
+	perShard int
+	shards   [numShards]shard
+	peers    atomic.Pointer[[]*peer] // copied on write
+	peersMu  sync.Mutex              // held while replacing peers
 	evicted  atomic.Uint64
 }
 
@@ -48,83 +48,84 @@ func New(o Options) *Limiter {
 	if o.Keys <= 0 {
 		o.Keys = defaultKeys
 	}
-	l := &Limiter{seed: maphash.MakeSeed(), epoch: time.Now(), perCell: min(max(o.Keys, shards), maxKeys) / shards}
-	for i := range l.cells {
-		l.cells[i].counters = make(map[name]*counter)
+	l := &Limiter{seed: maphash.MakeSeed(), epoch: time.Now(), perShard: min(max(o.Keys, numShards), maxKeys) / numShards}
+	for i := range l.shards {
+		l.shards[i].counters = make(map[counterID]*counter)
 	}
 	l.peers.Store(new([]*peer))
 	return l
 }
 
-// Take counts n calls of key if all of them fit into the limit of calls per
-// period, otherwise none. A counter is identified by key and period, so that
-// calls may change. With n below 1 it is Peek.
+// Take counts n calls for key if they all fit within the limit of calls per period, and
+// none otherwise. A counter is identified by key and period, so the limit may differ
+// between calls. If n is less than 1, Take behaves like Peek.
 func (l *Limiter) Take(key string, calls int, period time.Duration, n int, now time.Time) Verdict {
-	return l.count(key, ask{calls: calls, n: n}, period, now)
+	return l.count(key, request{calls: calls, n: n}, period, now)
 }
 
-// Add counts n calls of key even if they exceed the limit, for counts that are
-// known only after the response. The verdict is that for the next call.
+// Add counts n calls for key even if they exceed the limit. It is for counts that are
+// known only after the response. The result says whether the next call would be
+// allowed.
 func (l *Limiter) Add(key string, calls int, period time.Duration, n int, now time.Time) Verdict {
-	return l.count(key, ask{calls: calls, n: n, anyway: true}, period, now)
+	return l.count(key, request{calls: calls, n: n, force: true}, period, now)
 }
 
-// Peek returns what Take of one call would return, and counts nothing.
+// Peek returns what Take would return for one call, without counting it.
 func (l *Limiter) Peek(key string, calls int, period time.Duration, now time.Time) Verdict {
-	return l.count(key, ask{calls: calls}, period, now)
+	return l.count(key, request{calls: calls}, period, now)
 }
 
-func (l *Limiter) count(key string, a ask, period time.Duration, now time.Time) Verdict {
+func (l *Limiter) count(key string, a request, period time.Duration, now time.Time) Verdict {
 	a.calls, a.n = min(a.calls, maxCalls), min(a.n, maxCalls)
-	id := named(key, period)
-	c, at := l.cell(id), l.at(now)
+	id := newCounterID(key, period)
+	c, at := l.shardFor(id), l.sinceEpoch(now)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	k := c.counters[id]
 	switch {
 	case k == nil && a.n < 1:
-		k = &counter{name: id}
+		k = &counter{id: id}
 	case k == nil:
 		k = l.add(c, id, at)
 	}
 	if a.n < 1 {
 		k.log.slide(at, id.period)
-		return k.verdict(ask{calls: a.calls, n: 1}, l.view(k, at), at)
+		return k.check(request{calls: a.calls, n: 1}, l.peerTotals(k, at), at)
 	}
-	return k.take(a, l.view(k, at), at)
+	return k.take(a, l.peerTotals(k, at), at)
 }
 
-// at returns now as the time since the limiter was created: monotonic if now
-// is.
-func (l *Limiter) at(now time.Time) time.Duration { return now.Sub(l.epoch) }
+// sinceEpoch returns the time from the limiter's creation to now. It is monotonic if
+// now has a monotonic clock reading.
+func (l *Limiter) sinceEpoch(now time.Time) time.Duration { return now.Sub(l.epoch) }
 
-func (l *Limiter) cell(id name) *cell {
-	return &l.cells[maphash.Comparable(l.seed, id)%shards]
+func (l *Limiter) shardFor(id counterID) *shard {
+	return &l.shards[maphash.Comparable(l.seed, id)%numShards]
 }
 
-// add creates a counter and makes room for it. The caller holds the lock of the
-// cell.
-func (l *Limiter) add(c *cell, id name, at time.Duration) *counter {
-	c.tidy(at)
-	if len(c.counters) >= l.perCell {
+// add creates a counter, evicting another if the shard is full. The caller holds the
+// shard's lock.
+func (l *Limiter) add(c *shard, id counterID, at time.Duration) *counter {
+	c.dropIdle(at)
+	if len(c.counters) >= l.perShard {
 		c.evict(at)
 		l.evicted.Add(1)
 	}
-	k := &counter{name: name{strings.Clone(id.key), id.period}} // Clone, so that the string from which the key was cut can be freed
-	c.counters[k.name] = k
+	k := &counter{id: counterID{strings.Clone(id.key), id.period}} // the key may be a slice of a larger string, which must not stay alive
+	c.counters[k.id] = k
 	return k
 }
 
-// cell is one shard.
-type cell struct {
+// shard holds a subset of the counters under one lock.
+type shard struct {
 	mu       sync.Mutex
-	counters map[name]*counter
-	_        [40]byte // pads the cell to a cache line of its own
+	counters map[counterID]*counter
+	_        [40]byte // padding, so that each shard has a separate cache line
 }
 
-// tidy deletes idle counters. It looks at two for each new one, so that they
-// cannot accumulate.
-func (c *cell) tidy(at time.Duration) {
+// dropIdle inspects two counters and deletes them if they are idle. It runs for each
+// new counter, so idle ones cannot accumulate.
+func (c *shard) dropIdle(at time.Duration) {
 	seen := 0
 	for id, k := range c.counters {
 		if k.log.slide(at, id.period); k.idle() {
@@ -136,10 +137,10 @@ func (c *cell) tidy(at time.Duration) {
 	}
 }
 
-// evict deletes the counter furthest from its limit, out of a few picked at
-// random. A flood of new keys thus displaces itself and not the keys that are
+// evict deletes the counter that is furthest from its limit among a few random ones. A
+// flood of new keys therefore displaces its own keys rather than those that are being
 // limited.
-func (c *cell) evict(at time.Duration) {
+func (c *shard) evict(at time.Duration) {
 	var victim *counter
 	seen := 0
 	for id, k := range c.counters {
@@ -151,26 +152,26 @@ func (c *cell) evict(at time.Duration) {
 			break
 		}
 	}
-	delete(c.counters, victim.name)
+	delete(c.counters, victim.id)
 }
 
-// maxKey is the longest key that is stored as it is; longer ones are stored as
-// a digest.
+// maxKey is the length of the longest key that is stored verbatim. Longer keys are
+// stored as a hash.
 const maxKey = 128
 
-// name identifies a counter.
-type name struct {
+// counterID identifies a counter.
+type counterID struct {
 	key    string
 	period time.Duration
 }
 
-// named returns the name of a counter.
-func named(key string, period time.Duration) name {
+// newCounterID returns the ID of the counter for key and period.
+func newCounterID(key string, period time.Duration) counterID {
 	if len(key) > maxKey {
 		sum := sha256.Sum256([]byte(key))
 		key = string(sum[:])
 	}
-	return name{key, min(max(period, time.Millisecond), maxPeriod)}
+	return counterID{key, min(max(period, time.Millisecond), maxPeriod)}
 }
 
 // Describe implements prometheus.Collector.
@@ -181,20 +182,20 @@ func (l *Limiter) Collect(out chan<- prometheus.Metric) {
 	show := func(name, help string, kind prometheus.ValueType, n float64) {
 		out <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, nil, nil), kind, n)
 	}
-	peers, at := 0, l.at(time.Now())
+	peers, at := 0, l.sinceEpoch(time.Now())
 	for _, p := range *l.peers.Load() {
 		if p.live(at) {
 			peers++
 		}
 	}
-	show("meridian_limit_keys", "Keys of rate limits that are counted now.", prometheus.GaugeValue, float64(l.keys()))
-	show("meridian_limit_evicted_keys_total", "Keys forgotten before their window was empty, for want of room.", prometheus.CounterValue, float64(l.evicted.Load()))
-	show("meridian_limit_peers", "Nodes of this location whose use is taken into account.", prometheus.GaugeValue, float64(peers))
+	show("meridian_limit_keys", "Number of rate limit keys that are currently tracked.", prometheus.GaugeValue, float64(l.keys()))
+	show("meridian_limit_evicted_keys_total", "Number of rate limit keys evicted before their window was empty because the table was full.", prometheus.CounterValue, float64(l.evicted.Load()))
+	show("meridian_limit_peers", "Number of other nodes in this location whose usage counts towards rate limits.", prometheus.GaugeValue, float64(peers))
 }
 
 func (l *Limiter) keys() (n int) {
-	for i := range l.cells {
-		c := &l.cells[i]
+	for i := range l.shards {
+		c := &l.shards[i]
 		c.mu.Lock()
 		n += len(c.counters)
 		c.mu.Unlock()

@@ -15,7 +15,7 @@ import (
 func TestOneNodeIsExact(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		l, start := New(Options{}), time.Now()
-		calls := rapid.IntRange(1, spans).Draw(t, "calls")
+		calls := rapid.IntRange(1, resolution).Draw(t, "calls")
 		period := time.Duration(rapid.IntRange(1, 300).Draw(t, "period")) * time.Second
 		var passed []time.Duration
 		var now time.Duration
@@ -76,10 +76,10 @@ func TestGreatLimits(t *testing.T) {
 	if len(passed) < 3*calls {
 		t.Errorf("passed: got %d, want at least %d", len(passed), 3*calls)
 	}
-	for i := range l.cells {
-		for _, k := range l.cells[i].counters {
-			if len(k.log.marks) > 4*spans {
-				t.Errorf("marks: got %d", len(k.log.marks))
+	for i := range l.shards {
+		for _, k := range l.shards[i].counters {
+			if len(k.log.entries) > 4*resolution {
+				t.Errorf("marks: got %d", len(k.log.entries))
 			}
 		}
 	}
@@ -137,15 +137,15 @@ func TestAdd(t *testing.T) {
 
 // Keys are bounded: a flood of new ones displaces itself, not a key at its limit.
 func TestKeysAreBounded(t *testing.T) {
-	l, now := New(Options{Keys: shards * 8}), time.Now()
+	l, now := New(Options{Keys: numShards * 8}), time.Now()
 	for range 10 {
 		l.Take("victim", 10, time.Hour, 1, now)
 	}
 	for i := range 20_000 {
 		l.Take(fmt.Sprint("flood", i), 10, time.Hour, 1, now)
 	}
-	if got := l.keys(); got > shards*8 {
-		t.Errorf("keys: got %d, want at most %d", got, shards*8)
+	if got := l.keys(); got > numShards*8 {
+		t.Errorf("keys: got %d, want at most %d", got, numShards*8)
 	}
 	if l.Take("victim", 10, time.Hour, 1, now).Allowed {
 		t.Error("the key at its limit was displaced")

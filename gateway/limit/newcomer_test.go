@@ -23,13 +23,13 @@ func TestFirstBurst(t *testing.T) {
 			t.Errorf("seed %d: got %d at once, want %d", seed, got, calls/3)
 		}
 		passed := calls / 3
-		w.run(settle+3*Interval, func(i int) {
+		w.run(settleTime+3*Interval, func(i int) {
 			if i == 0 {
 				passed += burst(0)
 			}
 		})
 		if passed < calls-calls/10 || passed > calls {
-			t.Errorf("seed %d: got %d after %v, want %d within a tenth", seed, passed, settle+3*Interval, calls)
+			t.Errorf("seed %d: got %d after %v, want %d within a tenth", seed, passed, settleTime+3*Interval, calls)
 		}
 		w = newWorld(t, rand.New(rand.NewPCG(seed, 2)), 3)
 		if all := burst(0) + burst(1) + burst(2); all != calls {

@@ -13,17 +13,17 @@ import (
 )
 
 func TestUsageRoundTrip(t *testing.T) {
-	all := []keyUsage{
-		{use: use{hash: 1, used: 0, spare: maxCalls, demand: 1}},
-		{use: use{hash: 7, used: 300}},
-		{use: use{hash: 1<<64 - 1, used: maxCalls, demand: maxCalls}},
+	all := []rankedEntry{
+		{usageEntry: usageEntry{hash: 1, used: 0, spare: maxCalls, demand: 1}},
+		{usageEntry: usageEntry{hash: 7, used: 300}},
+		{usageEntry: usageEntry{hash: 1<<64 - 1, used: maxCalls, demand: maxCalls}},
 	}
 	got, err := decode(encode(all))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i, s := range all {
-		if diff := cmp.Diff(s.use, got[i], cmp.AllowUnexported(use{})); diff != "" {
+		if diff := cmp.Diff(s.usageEntry, got[i], cmp.AllowUnexported(usageEntry{})); diff != "" {
 			t.Errorf("use %d (-want +got):\n%s", i, diff)
 		}
 	}
@@ -53,7 +53,7 @@ func refused() map[string][]byte {
 func TestMalformedUsageIsRefused(t *testing.T) {
 	l, now := New(Options{}), time.Now()
 	for name, b := range refused() {
-		if err := l.Merge("b", b, now); err == nil || !strings.Contains(err.Error(), `usage of node "b"`) {
+		if err := l.Merge("b", b, now); err == nil || !strings.Contains(err.Error(), `usage report of node "b"`) {
 			t.Errorf("%s: got %v", name, err)
 		}
 	}
@@ -118,20 +118,20 @@ func TestUsageIsBounded(t *testing.T) {
 }
 
 func FuzzMerge(f *testing.F) {
-	f.Add(encode([]keyUsage{{use: use{hash: 5, used: 3, spare: 2, demand: 1}}, {use: use{hash: 9}}}))
+	f.Add(encode([]rankedEntry{{usageEntry: usageEntry{hash: 5, used: 3, spare: 2, demand: 1}}, {usageEntry: usageEntry{hash: 9}}}))
 	l := New(Options{})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		now := time.Now()
 		if err := l.Merge("b", b, now); err != nil {
 			return
 		}
-		uses := (*l.peers.Load())[0].uses
-		all := make([]keyUsage, len(uses))
+		uses := (*l.peers.Load())[0].entries
+		all := make([]rankedEntry, len(uses))
 		for i, u := range uses {
-			all[i] = keyUsage{use: u}
+			all[i] = rankedEntry{usageEntry: u}
 		}
 		again, err := decode(encode(all))
-		if diff := cmp.Diff(uses, again, cmp.AllowUnexported(use{})); err != nil || diff != "" {
+		if diff := cmp.Diff(uses, again, cmp.AllowUnexported(usageEntry{})); err != nil || diff != "" {
 			t.Errorf("%v (-taken +again):\n%s", err, diff)
 		}
 		l.Take("k", 10, time.Second, 1, now)

@@ -1,9 +1,9 @@
-// Package record defines what passes between the front of the gateway and the
-// packages that serve a request, besides the request and its response: a
-// Record, which they fill in and the access log shows; Refusal, an error that
-// determines the response; and which methods are refused.
+// Package record defines what package gateway shares with the packages that serve its
+// requests, apart from the request and response themselves. They fill in a Record for
+// the access log, and can return a Refusal to control the error response. The package
+// also lists the methods that are never forwarded.
 //
-// It imports nothing of this module. The front puts a Record into the context
-// of each request (With); the packages behind it retrieve it (Of) and write its
-// fields until their RoundTrip has returned.
+// The gateway adds a Record to each request's context by calling With. The serving code
+// retrieves it with Of, and may write to it until its RoundTrip returns. The package
+// imports nothing else from this module.
 package record

@@ -7,17 +7,17 @@ import (
 	"time"
 )
 
-// Record describes how a request was served. It belongs to the goroutine of the
-// request's RoundTrip until that has returned.
+// Record describes how a request was served. It belongs to the goroutine that runs the
+// request's RoundTrip until that returns.
 type Record struct {
-	API         string         // name; "" if no API matched
-	Operation   string         // name; "" without operations
-	Backend     string         // name of the last one tried; "" if none was
-	Address     netip.AddrPort // of the last attempt
-	Attempts    int            // over all backends
-	Breaker     string         // why a breaker refused the request, or tripped; "" if neither happened
-	Reason      string         // of a response created by the gateway, as in its Meridian-Reason; "" otherwise
-	BackendTime time.Duration  // until the header of the last attempt's response
+	API         string         // name of the API; empty if none matched
+	Operation   string         // name of the operation; empty if the API has none
+	Backend     string         // name of the last backend tried; empty if none was
+	Address     netip.AddrPort // address of the last attempt
+	Attempts    int            // total over all backends
+	Breaker     string         // why a circuit breaker rejected the request or tripped; empty if neither happened
+	Reason      string         // Meridian-Reason of a response that the gateway generated; otherwise empty
+	BackendTime time.Duration  // time until the response headers of the last attempt
 }
 
 // Holder provides a Record.
@@ -29,8 +29,8 @@ type key struct{}
 // With returns a context in which Of finds the Record of h.
 func With(ctx context.Context, h Holder) context.Context { return context.WithValue(ctx, key{}, h) }
 
-// Of returns the Record of a request, by its context. It is never nil: without
-// a Holder it returns a new Record that is not used.
+// Of returns the Record in a request's context. It never returns nil. If the context
+// has no Holder, it returns a throwaway Record.
 func Of(ctx context.Context) *Record {
 	if h, ok := ctx.Value(key{}).(Holder); ok {
 		return h.Record()
@@ -38,30 +38,31 @@ func Of(ctx context.Context) *Record {
 	return new(Record)
 }
 
-// HolderOf returns the Holder passed to With; nil if there is none.
+// HolderOf returns the Holder that was passed to With, or nil if there is none.
 func HolderOf(ctx context.Context) Holder {
 	h, _ := ctx.Value(key{}).(Holder)
 	return h
 }
 
-// Refusal is an error that determines the response to a request. The status is
-// 400 to 599. The reason becomes Meridian-Reason and a label of a metric, so it
-// must be a constant in the code and never come from a client. A retryAfter
-// above 0 becomes Retry-After, in whole seconds. With a nil body, the response
-// has a short standard text.
+// Refusal is an error that determines the response to a request.
+//
+// The status must be between 400 and 599. The reason becomes the Meridian-Reason header
+// and a metric label, so it must be a constant and never come from a client. A positive
+// retryAfter becomes the Retry-After header, in whole seconds. If body is nil, the
+// response has a short standard text.
 type Refusal interface {
 	error
 	Refusal() (status int, reason string, retryAfter time.Duration, body []byte, contentType string)
 }
 
-// Reasons for refusing a method with a 501: the values of Meridian-Reason.
+// The Meridian-Reason values for methods that are refused with status 501.
 const (
-	ReasonConnect = "connect_refused" // CONNECT: the gateway is not a forward proxy
-	ReasonTrace   = "trace_refused"   // TRACE: the response would reveal fields that were added for the backend
+	ReasonConnect = "connect_refused" // the gateway is not a forward proxy
+	ReasonTrace   = "trace_refused"   // the response would reveal headers that were added for the backend
 )
 
-// RefusesMethod returns why requests with a method are not sent to backends; ""
-// if they are.
+// RefusesMethod returns the reason why requests with this method are not sent to
+// backends, or "" if they are.
 func RefusesMethod(method string) string {
 	switch method {
 	case http.MethodConnect:

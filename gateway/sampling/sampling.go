@@ -20,15 +20,15 @@ type Sink interface {
 	Skip(Reason)
 }
 
-// Reason is why a sample was not taken.
+// Reason says why a sample was not taken.
 type Reason uint8
 
-// The reasons.
+// The reasons for skipping a sample.
 const (
 	Proxy      Reason = iota // the connection comes from a proxy or load balancer
 	Relay                    // it comes from another node
 	Probe                    // it is a health probe
-	Unmeasured               // the kernel has no reliable time for it
+	Unmeasured               // the kernel has no reliable measurement
 	Reasons                  // the number of reasons
 )
 
@@ -44,7 +44,7 @@ type Schedule struct {
 }
 
 // Due reports whether a connection of this age should be sampled now, and if so
-// schedules the next sample. It is true for only one of several concurrent callers,
+// schedules the next sample. It returns true to only one of several concurrent callers,
 // and never if the sink is nil or disabled.
 func (s *Schedule) Due(sink Sink, age time.Duration) bool {
 	next := s.next.Load()

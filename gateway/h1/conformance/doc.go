@@ -1,14 +1,11 @@
-// Package conformance holds the tests that every http.RoundTripper towards one
-// HTTP/1.1 backend must pass: net/http's Transport and gateway/h1 do, alone and
-// with all of gateway/backend around them (clients_test.go).
+// Package conformance holds the tests that every http.RoundTripper for an HTTP/1.1
+// backend must pass. They run against net/http's Transport and against
+// gateway/h1, both alone and through gateway/backend (see clients_test.go).
 //
-// The backend is a raw TCP server on loopback that records the octets it
-// receives and sends prepared ones:
+// The backend in these tests is a raw TCP server on loopback, which records the
+// bytes that it receives and replies with prepared ones.
 //
-//	conform ─► Factory(dial) ─► RoundTripper ─► backend ─► link: octets received, octets to send
-//
-// If a RoundTripper may behave in more than one way, the row of the test allows
-// it (lax). What it must never do: mix up the octets of two responses, write
-// what a backend can read as two requests, or repeat a request that is not
-// idempotent.
+// Where more than one behavior is acceptable, the test case is marked lax. But a
+// RoundTripper must never mix up the bytes of two responses, write something that
+// a backend could read as two requests, or retry a request that is not idempotent.
 package conformance

@@ -18,10 +18,10 @@ type world struct {
 	now     time.Duration
 	late    time.Duration // the longest a usage travels
 	passed  []time.Duration
-	key     name     // of the counters
-	held    int      // the most that all nodes claimed at once, of those that reach each other
-	one     *Limiter // gets all calls too: what a location of one node would let pass
-	passes  int      // of one
+	key     counterID // of the counters
+	held    int       // the most that all nodes claimed at once, of those that reach each other
+	one     *Limiter  // gets all calls too: what a location of one node would let pass
+	passes  int       // of one
 	flights []flight
 }
 
@@ -74,7 +74,7 @@ func (w *world) run(d time.Duration, what func(n int)) {
 
 // calls returns what makes calls under a limit at rates.
 func (w *world) calls(rates load, calls int, period time.Duration) func(int) {
-	w.key = named("k", period)
+	w.key = newCounterID("k", period)
 	return func(i int) {
 		for rate := rates[i] * step.Seconds(); rate > 0; rate-- {
 			if w.r.Float64() >= rate {
@@ -133,7 +133,7 @@ func (w *world) most(period time.Duration) int {
 func (w *world) claimed() (n int) {
 	for i := range w.nodes {
 		if k := w.counterOf(i); k != nil && k.claim.held {
-			n += max(k.claim.level, k.log.used)
+			n += max(k.claim.size, k.log.used)
 		} else if k != nil {
 			n += k.log.used
 		}
@@ -152,9 +152,9 @@ func (w *world) usedAt(i int) int {
 // counterOf returns a node's counter of the key as it is now; nil: it has none.
 func (w *world) counterOf(i int) *counter {
 	l := w.nodes[i].l
-	k := l.cell(w.key).counters[w.key]
+	k := l.shardFor(w.key).counters[w.key]
 	if k != nil {
-		k.log.slide(l.at(w.start.Add(w.now)), w.key.period)
+		k.log.slide(l.sinceEpoch(w.start.Add(w.now)), w.key.period)
 	}
 	return k
 }

@@ -4,17 +4,17 @@ package h1
 
 import "golang.org/x/sys/unix"
 
-// nothingCame reports whether a socket is open and has no data to read.
-func nothingCame(fd uintptr) bool {
+// socketIsQuiet reports whether a socket is open and has no data to read.
+func socketIsQuiet(fd uintptr) bool {
 	fds := [1]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}
 	n, err := unix.Poll(fds[:], 0)
-	for err == unix.EINTR { // the Go runtime interrupts threads that run for long
+	for err == unix.EINTR { // the Go runtime sends signals to preempt long-running goroutines
 		n, err = unix.Poll(fds[:], 0)
 	}
 	return n == 0 && err == nil
 }
 
-// writeNow writes as much as a socket accepts without blocking.
+// writeNow writes as much of p as the socket accepts without blocking.
 func writeNow(fd uintptr, p []byte) (int, error) {
 	for {
 		switch n, err := unix.Write(int(fd), p); err {
@@ -29,9 +29,9 @@ func writeNow(fd uintptr, p []byte) (int, error) {
 	}
 }
 
-// readNow reads the data that a socket has received. over is false if there is
-// none.
-func readNow(fd uintptr, p []byte) (n int, over bool, err error) {
+// readNow reads from a socket without blocking. done is false if no data is available
+// yet.
+func readNow(fd uintptr, p []byte) (n int, done bool, err error) {
 	for {
 		switch n, err := unix.Read(int(fd), p); err {
 		case nil:

@@ -2,8 +2,8 @@ package h1
 
 import "strings"
 
-// Bit masks of the characters that a token may have (RFC 9110 §5.6.2): below
-// 64, and from 64 on.
+// Bit masks of the characters that are allowed in a token (RFC 9110 §5.6.2), for byte
+// values below 64 and from 64 to 127.
 const (
 	tokenLow = 1<<'!' | 1<<'#' | 1<<'$' | 1<<'%' | 1<<'&' | 1<<'\'' | 1<<'*' | 1<<'+' | 1<<'-' | 1<<'.' |
 		(1<<10-1)<<'0'
@@ -18,8 +18,8 @@ func isToken(b byte) bool {
 	return b < 128 && uint64(tokenHigh)>>(b-64)&1 != 0
 }
 
-// isText reports whether a field's value may hold a byte: visible ASCII, space,
-// tab, or 0x80 and above (RFC 9110 §5.5).
+// isText reports whether b is allowed in a header value: visible ASCII, space, tab, or
+// 0x80 and above (RFC 9110 §5.5).
 func isText(b byte) bool { return b >= ' ' && b != 0x7f || b == '\t' }
 
 func validName(s string) bool {
@@ -32,7 +32,7 @@ func validName(s string) bool {
 }
 
 func validText(s string) bool {
-	for len(s) >= 8 && plain8(s) {
+	for len(s) >= 8 && printable8(s) {
 		s = s[8:]
 	}
 	for i := range len(s) {
@@ -43,15 +43,14 @@ func validText(s string) bool {
 	return true
 }
 
-// plain8 reports whether the first eight bytes of s are visible ASCII or
-// spaces.
-func plain8(s string) bool {
+// printable8 reports whether the first eight bytes of s are visible ASCII or spaces.
+func printable8(s string) bool {
 	const ones, tops = 0x0101010101010101, 0x8080808080808080
 	_ = s[7]
 	w := uint64(s[0]) | uint64(s[1])<<8 | uint64(s[2])<<16 | uint64(s[3])<<24 |
 		uint64(s[4])<<32 | uint64(s[5])<<40 | uint64(s[6])<<48 | uint64(s[7])<<56
-	// For bytes below 0x80: adding 1 sets the top bit of 0x7f, adding 0x60 that of
-	// all bytes from 0x20 on.
+	// For bytes below 0x80, adding 1 sets the top bit only for 0x7f, and adding 0x60 sets
+	// it for all bytes from 0x20 up.
 	return (w|(w+ones))&tops == 0 && (w+0x60*ones)&tops == tops
 }
 
@@ -66,7 +65,7 @@ func trim(s string) string {
 	return s
 }
 
-// hasToken reports whether comma-separated lists hold a token, ignoring case.
+// hasToken reports whether a comma-separated header contains token, ignoring case.
 func hasToken(lists []string, token string) bool {
 	for _, list := range lists {
 		for list != "" {
@@ -80,8 +79,8 @@ func hasToken(lists []string, token string) bool {
 	return false
 }
 
-// sameName compares a name with one in lower case as the most lenient backend
-// might: it ignores case and treats "_" as "-".
+// sameName compares a header name with the lower-case name lower as leniently as a
+// backend might. It ignores case and treats "_" as "-".
 func sameName(name, lower string) bool {
 	if len(name) != len(lower) {
 		return false
@@ -101,16 +100,15 @@ func sameName(name, lower string) bool {
 	return true
 }
 
-// isHop reports whether a field belongs to one connection only. This package
-// writes these fields itself, and trailers must not hold them.
-func isHop(name string) bool {
-	one, other := hopNames(len(name))
+// isReservedHeader reports whether name is a connection or framing header. This package
+// writes those headers itself, and they are not allowed in trailers.
+func isReservedHeader(name string) bool {
+	one, other := reservedNames(len(name))
 	return one != "" && (sameName(name, one) || sameName(name, other))
 }
 
-// hopNames returns the names for isHop that have n octets, "" if there are
-// none.
-func hopNames(n int) (one, other string) {
+// reservedNames returns the up to two reserved header names of length n.
+func reservedNames(n int) (one, other string) {
 	switch n {
 	case 2:
 		return "te", ""

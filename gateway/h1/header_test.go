@@ -27,12 +27,12 @@ func TestIsHop(t *testing.T) {
 		"Host", "content-length", "CONTENT_LENGTH", "Transfer-Encoding", "transfer_encoding", "Connection", "Trailer",
 		"upgrade", "tE", "Expect", "Keep-Alive", "keep_alive", "Proxy-Connection",
 	} {
-		if !isHop(name) {
+		if !isReservedHeader(name) {
 			t.Errorf("%s: got false", name)
 		}
 	}
 	for _, name := range []string{"", "t", "Vary", "Accept", "Cookies", "User-Agent", "Content-Lengthy", "Transfer-Encodings", "Proxy-Connections"} {
-		if isHop(name) {
+		if isReservedHeader(name) {
 			t.Errorf("%s: got true", name)
 		}
 	}

@@ -57,7 +57,7 @@ func TestWindowEqualsItsTwins(t *testing.T) {
 			events = append(events, e)
 			exact.add(start.Add(now), e.failed)
 			sliced.add(start.Add(now), e.failed)
-			if got, want := exact.failed(), min(count, twinCount(events, now, interval)); got != want {
+			if got, want := exact.failureCount(), min(count, twinCount(events, now, interval)); got != want {
 				t.Fatalf("count window at %d: got %d failures, want %d", now, got, want)
 			}
 			failures, attempts := twinShare(events, now, interval)

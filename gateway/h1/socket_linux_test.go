@@ -30,7 +30,7 @@ func TestSignalsCloseNothing(t *testing.T) {
 		}
 	}()
 	for range 100_000 {
-		if !nothingCame(uintptr(pair[0])) {
+		if !socketIsQuiet(uintptr(pair[0])) {
 			t.Error("an open socket with nothing to read is taken for a closed one")
 			break
 		}
