@@ -9,26 +9,26 @@ import (
 	"strings"
 )
 
-// apiFields are the fields of an API; the missing ones are for portals.
+// apiFields returns the conversions for the properties of an API.
 func apiFields() []field {
 	return append([]field{
-		{name: "displayName", do: note},
+		{name: "displayName", do: description},
 		{name: "path", do: keepText},
 		{name: "serviceUrl", do: serviceURL},
 		{name: "protocols", do: each(oneOf(schemes()...))},
 		{name: "apiRevision", key: "revision", do: keepText},
 		{name: "apiVersion", key: "version", do: keepText},
-		{name: "authenticationSettings", do: ignored("what the developer portal says of tokens; nothing checks them here")},
+		{name: "authenticationSettings", do: ignored("these settings only describe tokens in the developer portal and are not enforced")},
 		{name: "apiType", do: apiType},
 		{name: "type", do: apiType},
-	}, unread(`id name description isCurrent isOnline subscriptionRequired subscriptionKeyParameterNames apiVersionSetId apiVersionSet
+	}, dropped(`id name description isCurrent isOnline subscriptionRequired subscriptionKeyParameterNames apiVersionSetId apiVersionSet
 		format value contact license termsOfServiceUrl provisioningState sourceApiId apiVersionDescription
 		apiRevisionDescription contentFormat contentValue wsdlSelector translateRequiredQueryParameters etag`)...)
 }
 
 // api imports an API.
 func (im *importer) api(r *resource) {
-	full, ok := im.known(r, "API")
+	full, ok := im.resolvedName(r, "API")
 	if !ok {
 		return
 	}
@@ -38,11 +38,11 @@ func (im *importer) api(r *resource) {
 	}
 	p := r.properties
 	if strings.EqualFold(p.get("isOnline").text(), "false") {
-		im.ignore(p.get("isOnline"), "API %q is not online", name)
+		im.ignore(p.get("isOnline"), "API %q is offline (isOnline is false)", name)
 		return
 	}
-	if !p.get("path").there() {
-		im.refuse(r.node, "API %q without a path, as in an export of its definition: want the API itself, with that definition as its value", printable(name))
+	if !p.get("path").exists() {
+		im.refuse(r.node, "API %q has no path; if this file is an exported API definition, import the API resource instead, with the definition as its value", printable(name))
 		return
 	}
 	body := append(table{{"name", name}}, im.fields(p, apiFields())...)
@@ -55,20 +55,21 @@ func (im *importer) api(r *resource) {
 	}
 	im.apis[strings.ToLower(name)] = e
 	if !strings.EqualFold(p.get("subscriptionRequired").text(), "false") {
-		im.change(r.node, "subscription keys are not checked in this version: API %q is open to everybody who reaches the gateway", name)
+		im.change(r.node, "subscription keys are not checked in this version, so API %q is open to anyone who can reach the gateway", name)
 	}
-	im.encrypted(p.get("protocols"))
+	im.noteTLSOnly(p.get("protocols"))
 	im.definition(p, e)
 }
 
-// encrypted adds a note, once, that listeners decide whether TLS is used.
-func (im *importer) encrypted(protocols node) {
+// noteTLSOnly adds a note, once per import, if an API allows only TLS. In Meridian the
+// listeners decide whether TLS is used.
+func (im *importer) noteTLSOnly(protocols node) {
 	plain := func(n node) bool { return strings.EqualFold(n.text(), "http") || strings.EqualFold(n.text(), "ws") }
 	if len(protocols.items()) == 0 || im.tlsNoted || slices.ContainsFunc(protocols.items(), plain) {
 		return
 	}
 	im.tlsNoted = true
-	im.change(protocols, "APIs that are served over TLS alone in Azure are served at every address of gateway.listen here: want tls at each")
+	im.change(protocols, "Azure serves these APIs only over TLS, but Meridian serves them on every gateway.listen address; enable tls on each address")
 }
 
 // revision returns the name of an API without its revision, and whether it is
@@ -76,26 +77,26 @@ func (im *importer) encrypted(protocols node) {
 func (im *importer) revision(r *resource, full string) (name string, current bool) {
 	name, _, _ = strings.Cut(full, ";rev=")
 	if strings.EqualFold(r.properties.get("isCurrent").text(), "false") {
-		im.ignore(r.node, "a revision that is not the current one of API %q", printable(name))
+		im.ignore(r.node, "this is not the current revision of API %q", printable(name))
 		return name, false
 	}
-	if name != full && im.apis[strings.ToLower(name)] != nil && !r.properties.get("isCurrent").yes() {
-		im.ignore(r.node, "a revision of API %q, which is there without one", printable(name))
+	if name != full && im.apis[strings.ToLower(name)] != nil && !r.properties.get("isCurrent").isTrue() {
+		im.ignore(r.node, "this is a revision of API %q, which is already imported without a revision suffix", printable(name))
 		return name, false
 	}
 	return name, true
 }
 
-// serviceURL converts the URL of a backend; WebSockets are HTTP until they are
-// upgraded.
+// serviceURL converts a backend URL. It replaces ws and wss with http and https,
+// because a WebSocket starts as an HTTP request.
 func serviceURL(im *importer, n node) any {
-	if im.hole(n) || n.text() == "" {
+	if im.refuseUnresolved(n) || n.text() == "" {
 		return nil
 	}
 	scheme, rest, found := strings.Cut(n.text(), "://")
 	scheme = strings.ToLower(scheme)
 	if to := map[string]string{"wss": "https", "ws": "http"}[scheme]; found && to != "" {
-		im.change(n, "%s:// becomes %s://: a WebSocket begins as an HTTP request", scheme, to)
+		im.change(n, "%s:// is changed to %s:// because a WebSocket starts as an HTTP request", scheme, to)
 		return to + "://" + rest
 	}
 	return n.text()
@@ -104,43 +105,43 @@ func serviceURL(im *importer, n node) any {
 // apiType adds a note about kinds of APIs that are served as plain HTTP.
 func apiType(im *importer, n node) any {
 	switch text := strings.ToLower(n.text()); {
-	case text == "", text == "http", text == "websocket", strings.Contains(text, "/"): // the last is the resource's
+	case text == "", text == "http", text == "websocket", strings.Contains(text, "/"): // a value with a slash is the resource type, not the API type
 	default:
-		im.change(n, "%s: requests pass as plain HTTP", printable(text))
+		im.change(n, "API type %s gets no special handling; its requests are forwarded as plain HTTP", printable(text))
 	}
 	return nil
 }
 
-// versionSet reads where clients put the version of the APIs in the set.
+// versionSet records a version set, which defines how clients select an API version.
 func (im *importer) versionSet(r *resource) {
-	if name, ok := im.known(r, "version set"); ok {
+	if name, ok := im.resolvedName(r, "version set"); ok {
 		im.versionSets[strings.ToLower(name)] = r.properties
 	}
 }
 
-// version converts the version of an API according to its version set: Azure
-// has it in the path, in a header or in the query.
+// version converts the version of an API according to its version set. Azure reads the
+// version from the path, a header or the query string; only the path is supported.
 func (im *importer) version(e *element) {
 	p := propertiesOf(e.at)
 	version, set, from := printable(e.body.text("version")), p.get("apiVersionSet"), p.get("apiVersionSetId")
-	if !from.there() {
+	if !from.exists() {
 		from = set.get("id")
 	}
-	if !set.get("versioningScheme").there() {
+	if !set.get("versioningScheme").exists() {
 		set = im.versionSets[strings.ToLower(lastName(from.text()))]
 	}
 	scheme := set.get("versioningScheme")
 	switch way := strings.ToLower(scheme.text()); {
-	case holed(way):
-		im.change(scheme, "how clients say the version is not known (%s): taken for Segment", printable(whyHole(way)))
+	case hasUnresolved(way):
+		im.change(scheme, "cannot evaluate the versioning scheme (%s); assuming Segment", printable(unresolvedReason(way)))
 	case way == "header" || way == "query":
-		im.change(p.get("apiVersion"), "version %q is selected by the %s %q in Azure: API %q takes requests of every version here, and others need a path of their own",
+		im.change(p.get("apiVersion"), "Azure selects version %q by the %s parameter %q, which is not supported; API %q receives the requests for all versions, so give the other versions different paths",
 			version, way, printable(set.get("version"+way+"Name").text()), e.name)
 		return
-	case way == "" && from.there():
-		im.change(from, "none of the files has the version set %q: taken for one with the scheme Segment", printable(lastName(from.text())))
+	case way == "" && from.exists():
+		im.change(from, "version set %q is not in the input files; assuming the Segment versioning scheme", printable(lastName(from.text())))
 	}
-	im.change(p.get("apiVersion"), "version %q becomes the last part of the path, as with the scheme Segment", version)
+	im.change(p.get("apiVersion"), "version %q is appended to the path, as in the Segment versioning scheme", version)
 	path := strings.Trim(e.body.text("path"), "/") + "/" + e.body.text("version")
 	e.body = e.body.without("path")
 	e.body.set("path", strings.TrimPrefix(path, "/"))
@@ -149,38 +150,38 @@ func (im *importer) version(e *element) {
 // operation imports an operation into its API.
 func (im *importer) operation(r *resource) {
 	api := im.owner(r, "operation")
-	name, ok := im.known(r, "operation")
+	name, ok := im.resolvedName(r, "operation")
 	if api == nil || !ok {
 		return
 	}
-	fields := append([]field{{name: "displayName", do: note}, {name: "method", do: keepText}, {name: "urlTemplate", do: keepText}},
-		unread("id name description templateParameters request responses policies etag provisioningState")...)
+	fields := append([]field{{name: "displayName", do: description}, {name: "method", do: keepText}, {name: "urlTemplate", do: keepText}},
+		dropped("id name description templateParameters request responses policies etag provisioningState")...)
 	body := append(table{{"name", name}}, im.fields(r.properties, fields)...)
 	if text := r.properties.get("policies"); text.text() != "" {
-		im.refuse(text, "policies inside an operation: want a resource of their own")
+		im.refuse(text, "policies embedded in an operation are not supported; define them as a separate policy resource")
 		im.failed = true
 	}
-	im.part(api, &element{at: r.node, name: name, body: body})
+	im.addPart(api, &element{at: r.node, name: name, body: body})
 }
 
-// part adds an operation to its API. If it is refused, so is the API if it
-// would be unprotected otherwise.
-func (im *importer) part(api *element, part *element) {
-	if !im.free(partsOf(api), part) {
+// addPart adds an operation to its API, or an endpoint to its profile. The part is
+// marked as refused if its conversion failed.
+func (im *importer) addPart(api *element, part *element) {
+	if !im.reserveName(partsOf(api), part) {
 		return
 	}
 	if im.failed {
-		part.why = "a value that is not known"
+		part.refusal = "a value cannot be evaluated"
 	}
 	api.parts = append(api.parts, part)
 }
 
-// partsOf names the list of the operations of an API, or of the endpoints of a
-// profile.
+// partsOf returns the key under which the names of an element's operations or endpoints
+// are reserved.
 func partsOf(e *element) string { return "parts of " + e.at.file + e.at.path + "/" + e.name }
 
-// owner returns the API that an operation or a policy belongs to; nil if there
-// is none.
+// owner returns the API that an operation or a policy belongs to. It adds a note and
+// returns nil if that API is not imported.
 func (im *importer) owner(r *resource, what string) *element {
 	name := ""
 	if len(r.names) > 1 {
@@ -189,14 +190,14 @@ func (im *importer) owner(r *resource, what string) *element {
 	short, _, isRevision := strings.Cut(name, ";rev=")
 	api := im.apis[strings.ToLower(short)]
 	switch {
-	case name == "" || holed(name):
-		im.refuse(r.node, "whose %s it is cannot be determined: want its id, or the API's name before its own", what)
+	case name == "" || hasUnresolved(name):
+		im.refuse(r.node, "cannot determine which API this %s belongs to; give it an id, or put the API's name before its name", what)
 		return nil
 	case api == nil:
-		im.refuse(r.node, "%s of API %q, which is not imported", what, printable(name))
+		im.refuse(r.node, "this %s belongs to API %q, which is not imported", what, printable(name))
 		return nil
 	case isRevision && !strings.HasSuffix(api.at.get("name").text(), name) && api.body.text("revision") != name[len(short)+len(";rev="):]:
-		im.ignore(r.node, "%s of a revision that is not the current one", what)
+		im.ignore(r.node, "this %s belongs to a revision that is not the current one", what)
 		return nil
 	}
 	return api
@@ -205,35 +206,35 @@ func (im *importer) owner(r *resource, what string) *element {
 // maxReferences is the longest chain of $ref.
 const maxReferences = 8
 
-// definition adds the operations of an API that come from a definition (OpenAPI
-// or Swagger, in JSON or YAML). Other definitions are not read: the API takes
-// every method and path then.
+// definition imports the operations from the OpenAPI or Swagger definition (JSON or
+// YAML) embedded in an API. Other formats are skipped, and the API then accepts every
+// method and path.
 func (im *importer) definition(p node, e *element) {
 	format, value := strings.ToLower(p.get("format").text()), p.get("value")
 	if format == "" {
 		format, value = strings.ToLower(p.get("contentFormat").text()), p.get("contentValue")
 	}
-	if !value.there() {
+	if !value.exists() {
 		return
 	}
 	root := value
 	var err error
-	if text := value.text(); text != "" && !holed(text) && !strings.Contains(format, "link") && !strings.HasPrefix(format, "w") { // WADL, WSDL
+	if text := value.text(); text != "" && !hasUnresolved(text) && !strings.Contains(format, "link") && !strings.HasPrefix(format, "w") { // WADL, WSDL
 		root.v, err = im.parse([]byte(text), true)
 	}
-	im.defines(root, err, format, e, !strings.EqualFold(p.get("translateRequiredQueryParameters").text(), "query"))
+	im.applyDefinition(root, err, format, e, !strings.EqualFold(p.get("translateRequiredQueryParameters").text(), "query"))
 }
 
-// defines adds the operations and the backend of a definition, or adds a note
-// why it is not read. Required query parameters become part of the templates of
-// operations if inTemplate is set.
-func (im *importer) defines(root node, err error, format string, e *element, inTemplate bool) {
+// applyDefinition adds the operations and the backend of a parsed definition to an API,
+// or adds a note if the definition is unusable. If inTemplate is set, required query
+// parameters become part of the URL templates.
+func (im *importer) applyDefinition(root node, err error, format string, e *element, inTemplate bool) {
 	switch {
 	case err != nil:
-		im.refuse(root, "the definition is not read: %v", err)
+		im.refuse(root, "cannot read the API definition: %v", err)
 		return
 	case !root.get("paths").isObject():
-		im.change(root, "the definition (%s) is not read: want OpenAPI or Swagger with paths", printable(cmp.Or(format, "a file")))
+		im.change(root, "the API definition (%s) is skipped; only OpenAPI and Swagger definitions with a paths object are supported", printable(cmp.Or(format, "a file")))
 		return
 	}
 	for _, list := range []string{"paths", "x-ms-paths"} {
@@ -254,34 +255,34 @@ func (im *importer) defines(root node, err error, format string, e *element, inT
 
 // path adds the operations of a path.
 func (im *importer) path(root, at node, path string, e *element, inTemplate bool) {
-	item, why := referred(root, at)
+	item, why := resolveRef(root, at)
 	if why != "" {
-		im.refuse(at, "%s: the operations of this path are not imported", why)
+		im.refuse(at, "%s; the operations of this path are not imported", why)
 		return
 	}
-	im.servedElsewhere(item)
+	im.notePathServers(item)
 	for _, key := range item.keys() {
 		operation := item.get(key)
 		if !slices.Contains([]string{"get", "put", "post", "delete", "options", "head", "patch", "trace"}, strings.ToLower(key)) {
-			if operation.get("responses").there() {
-				im.refuse(operation, "the method %s is not known", printable(key))
+			if operation.get("responses").exists() {
+				im.refuse(operation, "unknown HTTP method %s", printable(key))
 			}
 			continue
 		}
-		im.servedElsewhere(operation)
+		im.notePathServers(operation)
 		template := path
 		if inTemplate {
 			template += im.requiredQuery(root, path, item.get("parameters"), operation.get("parameters"))
 		}
-		im.defined(operation, path, template, strings.ToUpper(key), e)
+		im.addDefinedOperation(operation, path, template, strings.ToUpper(key), e)
 	}
 }
 
-// servedElsewhere adds a note about servers for a part of an API: Azure ignores
-// them.
-func (im *importer) servedElsewhere(n node) {
+// notePathServers adds a note if a path or an operation has its own servers, which
+// Azure ignores too.
+func (im *importer) notePathServers(n node) {
 	if servers := n.get("servers"); len(servers.items()) > 0 {
-		im.ignore(servers, "the servers of a part of an API are not asked, as in Azure: want a set-backend-service policy")
+		im.ignore(servers, "servers of a single path or operation are not used, as in Azure; use a set-backend-service policy instead")
 	}
 }
 
@@ -306,7 +307,7 @@ func schemesOf(servers []node) any {
 // values of their variables.
 func serversOf(root node) []node {
 	list := root.get("servers")
-	if !list.there() {
+	if !list.exists() {
 		list = root.get("x-servers")
 	}
 	var out []node
@@ -338,9 +339,9 @@ func (im *importer) server(servers []node, e *element) {
 		at, err := url.Parse(server.text())
 		switch {
 		case err != nil || at.Host == "" || at.Scheme != "http" && at.Scheme != "https" || strings.Contains(at.Path, "{"):
-			im.change(server, "%q is no backend of API %q: want an absolute URL of http or https", printable(server.text()), e.name)
+			im.change(server, "%q is not used as the backend of API %q because it is not an absolute http or https URL", printable(server.text()), e.name)
 		case strings.HasSuffix(strings.ToLower(at.Hostname()), ".azure-api.net"):
-			im.change(server, "%s is the gateway in Azure, which exports name: it is no backend of API %q", printable(server.text()), e.name)
+			im.change(server, "%s is the address of the Azure gateway itself, so it is not used as the backend of API %q", printable(server.text()), e.name)
 		default:
 			usable[at.Scheme] = append(usable[at.Scheme], server)
 		}
@@ -353,7 +354,7 @@ func (im *importer) server(servers []node, e *element) {
 	e.body.set("serviceUrl", chosen)
 	_, place, _ := strings.Cut(chosen, "://")
 	if slices.ContainsFunc(all, func(n node) bool { return !strings.HasSuffix(n.text(), "://"+place) }) {
-		im.change(all[0], "%s is the backend of API %q, as in Azure: the other servers of the definition are not asked", printable(chosen), e.name)
+		im.change(all[0], "using %s as the backend of API %q, as Azure does; the other servers in the definition are not used", printable(chosen), e.name)
 	}
 }
 
@@ -363,12 +364,12 @@ func (im *importer) requiredQuery(root node, path string, lists ...node) string 
 	out, taken := "", map[string]bool{}
 	for _, list := range lists {
 		for _, at := range list.items() {
-			p, why := referred(root, at)
+			p, why := resolveRef(root, at)
 			if why != "" {
-				im.change(at, "%s: the parameter is taken for an optional one", why)
+				im.change(at, "%s; assuming that the parameter is optional", why)
 			}
 			name := p.get("name").text()
-			if p.get("in").text() != "query" || !p.get("required").yes() || taken[name] || strings.ContainsAny(name, "{}*") || strings.Contains(path, "{"+name+"}") {
+			if p.get("in").text() != "query" || !p.get("required").isTrue() || taken[name] || strings.ContainsAny(name, "{}*") || strings.Contains(path, "{"+name+"}") {
 				continue
 			}
 			taken[name] = true
@@ -378,9 +379,9 @@ func (im *importer) requiredQuery(root node, path string, lists ...node) string 
 	return out
 }
 
-// referred returns the value that a $ref of a definition points to, or the
-// value itself; why is the error of an invalid $ref.
-func referred(root, n node) (out node, why string) {
+// resolveRef follows the $ref of n, if it has one, within the definition root. If the
+// reference is invalid, why describes the problem.
+func resolveRef(root, n node) (out node, why string) {
 	for range maxReferences {
 		ref := n.get("$ref")
 		if ref.text() == "" {
@@ -388,21 +389,21 @@ func referred(root, n node) (out node, why string) {
 		}
 		way, local := strings.CutPrefix(unescaped(ref.text()), "#/")
 		if !local {
-			return n, printable(ref.text()) + " is in another file, want one definition with all"
+			return n, printable(ref.text()) + " refers to another file (only single-file definitions are supported)"
 		}
 		n = root
 		for name := range strings.SplitSeq(way, "/") {
 			n = n.get(strings.NewReplacer("~1", "/", "~0", "~").Replace(name))
 		}
-		if !n.there() {
-			return n, printable(ref.text()) + " is not in the definition"
+		if !n.exists() {
+			return n, printable(ref.text()) + " is not found in the definition"
 		}
 	}
-	return n, fmt.Sprintf("more than %d references behind each other", maxReferences)
+	return n, fmt.Sprintf("the $ref chain is longer than %d references", maxReferences)
 }
 
-// defined adds one operation of a definition.
-func (im *importer) defined(n node, path, template, method string, e *element) {
+// addDefinedOperation adds one operation from an API definition.
+func (im *importer) addDefinedOperation(n node, path, template, method string, e *element) {
 	name := operationName(n.get("operationId").text())
 	if name == "" {
 		own := operationName(method + path)
@@ -412,7 +413,7 @@ func (im *importer) defined(n node, path, template, method string, e *element) {
 		}
 	}
 	im.failed = false
-	im.part(e, &element{at: n, name: name, body: table{{"name", name}, {"method", method}, {"urlTemplate", template}}})
+	im.addPart(e, &element{at: n, name: name, body: table{{"name", name}, {"method", method}, {"urlTemplate", template}}})
 }
 
 // operationName converts a text to the name of an operation; empty if no valid

@@ -14,31 +14,31 @@ import (
 // autoscaleSettings is the type of settings that scale a resource by its load.
 const autoscaleSettings = "microsoft.insights/autoscalesettings"
 
-// scaling imports an autoscale setting of an API Management service. One with
-// rules that cannot be imported is not enabled: without them it would act
-// otherwise.
+// scaling imports an autoscale setting of an API Management service. If some of its
+// rules cannot be imported, the setting is imported as disabled, because it would
+// behave differently without them.
 func (im *importer) scaling(r *resource) {
 	target := r.properties.get("targetResourceUri")
 	kind, names := identityOf(target.text())
 	switch {
-	case kind == "" && holeIn(target.v) != "":
-		im.refuse(target, "what it scales is not known: %s", printable(holeIn(target.v)))
+	case kind == "" && firstUnresolved(target.v) != "":
+		im.refuse(target, "cannot determine the resource to scale: %s", printable(firstUnresolved(target.v)))
 		return
 	case kind != "microsoft.apimanagement/service":
-		im.ignore(r.node, "it scales %s: settings of API Management services alone are imported", cmp.Or(printable(kind), "nothing"))
+		im.ignore(r.node, "this setting scales %s; only autoscale settings for API Management services are imported", cmp.Or(printable(kind), "nothing"))
 		return
 	}
-	im.called(names[0])
+	im.setServiceName(names[0])
 	name := r.properties.get("name").text()
-	if name == "" || holed(name) {
+	if name == "" || hasUnresolved(name) {
 		var ok bool
-		if name, ok = im.known(r, "setting"); !ok {
+		if name, ok = im.resolvedName(r, "setting"); !ok {
 			return
 		}
 	}
 	location := im.scaledLocation(r, names[0])
 	if location == "" {
-		im.refuse(r.node, "no file has the service %q, and nothing here says where it is: want the service too", printable(names[0]))
+		im.refuse(r.node, "cannot determine the location of service %q; add the file that defines the service to the import", printable(names[0]))
 		return
 	}
 	partly := false
@@ -48,13 +48,13 @@ func (im *importer) scaling(r *resource) {
 	}
 	body := table{{"name", name}}
 	if partly {
-		im.change(r.node, "setting %q is not enabled, as not all of its rules are imported: want enabled: true when it is complete", printable(name))
+		im.change(r.node, "setting %q is imported as disabled because some of its rules could not be imported; complete the rules, then set enabled: true", printable(name))
 	}
 	if !im.enabled(r) || partly {
 		body.set("enabled", false)
 	}
 	if len(im.elements[locations]) > 1 {
-		im.change(r.node, "setting %q scales %s alone, as in Azure: without its locations it would scale each", printable(name), printable(location))
+		im.change(r.node, "setting %q scales only %s, as in Azure; remove its locations key to scale every location", printable(name), printable(location))
 	}
 	body.set("locations", []any{location})
 	im.add(scaled, &element{at: r.node, name: name, body: append(body, fields...)})
@@ -63,30 +63,31 @@ func (im *importer) scaling(r *resource) {
 // enabled reports whether Azure acts on a setting.
 func (im *importer) enabled(r *resource) bool {
 	flag := r.properties.get("enabled")
-	if why := holeIn(flag.v); why != "" {
-		im.change(flag, "whether it is enabled is not known (%s): taken for false", printable(why))
+	if why := firstUnresolved(flag.v); why != "" {
+		im.change(flag, "cannot evaluate whether the setting is enabled (%s); assuming false", printable(why))
 	}
-	if !flag.there() {
-		im.change(r.node, "does not say whether it is enabled: taken for true")
+	if !flag.exists() {
+		im.change(r.node, "enabled is not set; assuming true")
 	}
-	return !flag.there() || flag.yes()
+	return !flag.exists() || flag.isTrue()
 }
 
-// scaledLocation returns where the units are that a setting scales: in the
-// primary location of the service. If no file has the service, the setting says
-// where that is, and the location is added. It is empty if nothing says so.
+// scaledLocation returns the location that a setting scales, which is the primary
+// location of its service. If the service is not in the input, it takes the location
+// from the setting and adds it to the document. It returns "" if the location cannot be
+// determined.
 func (im *importer) scaledLocation(r *resource, service string) string {
 	if primary := im.primaries[strings.ToLower(service)]; primary != "" {
 		return primary
 	}
 	for _, at := range []node{measuredLocation(r.properties), r.properties.get("targetResourceLocation"), r.get("location")} {
 		location := at.text()
-		if location == "" || holed(location) || strings.EqualFold(location, "global") {
+		if location == "" || hasUnresolved(location) || strings.EqualFold(location, "global") {
 			continue
 		}
 		im.primaries[strings.ToLower(service)] = location
 		if im.taken[string(locations)+"/"+locationKey(location)] == nil {
-			im.change(at, "no file has the service %q: location %s is made for it", printable(service), printable(location))
+			im.change(at, "service %q is not in the input files, so location %s is created for it", printable(service), printable(location))
 			units := r.properties.get("profiles").first().get("capacity").get("default")
 			im.region(node{map[string]any{"sku": map[string]any{"capacity": units.v}}, at.file, at.path}, at, node{}, true)
 		}
@@ -104,13 +105,13 @@ func measuredLocation(p node) node {
 	return dimension.get("Values").first()
 }
 
-// scalingFields are the fields of an autoscale setting for a location. partly is
-// set when a rule is left out.
+// scalingFields returns the conversions for an autoscale setting that scales location.
+// They set *partly if they drop a rule.
 func scalingFields(partly *bool, location string) []field {
 	rule := func(im *importer, n node) any {
 		before := im.failed
 		im.failed = false
-		out := im.fields(n, []field{{name: "metricTrigger", do: trigger(location)}, {name: "scaleAction", do: inside(actionFields())}})
+		out := im.fields(n, []field{{name: "metricTrigger", do: trigger(location)}, {name: "scaleAction", do: object(actionFields())}})
 		left := im.failed
 		im.failed = before
 		if left {
@@ -120,91 +121,92 @@ func scalingFields(partly *bool, location string) []field {
 		return out
 	}
 	return append([]field{
-		{name: "profiles", do: each(inside([]field{
+		{name: "profiles", do: each(object([]field{
 			{name: "name", do: profileTitle},
-			{name: "capacity", do: inside(members("minimum maximum default", units))},
-			{name: "fixedDate", do: inside([]field{{name: "timeZone", do: keepText}, {name: "start", do: clock}, {name: "end", do: clock}})},
-			{name: "recurrence", do: inside([]field{
-				{name: "frequency", do: unless("Week", keepText)},
-				{name: "schedule", do: inside(append(members("timeZone", keepText), members("days hours minutes", each(whole))...))},
+			{name: "capacity", do: object(members("minimum maximum default", units))},
+			{name: "fixedDate", do: object([]field{{name: "timeZone", do: keepText}, {name: "start", do: localTime}, {name: "end", do: localTime}})},
+			{name: "recurrence", do: object([]field{
+				{name: "frequency", do: omitDefault("Week", keepText)},
+				{name: "schedule", do: object(append(members("timeZone", keepText), members("days hours minutes", each(integer))...))},
 			})},
 			{name: "rules", do: each(rule)},
 		}))},
-		{name: "notifications", do: each(inside([]field{
-			{name: "operation", do: unless("Scale", keepText)},
+		{name: "notifications", do: each(object([]field{
+			{name: "operation", do: omitDefault("Scale", keepText)},
 			{name: "email", do: mail},
-			{name: "webhooks", do: each(inside([]field{{name: "serviceUri", do: serviceURI}, {name: "properties", do: keepFilled}}))},
+			{name: "webhooks", do: each(object([]field{{name: "serviceUri", do: serviceURI}, {name: "properties", do: keepFilled}}))},
 		}))},
 		{name: "predictiveAutoscalePolicy", do: prediction},
-	}, unread("enabled targetResourceUri targetResourceLocation id name namePropertiesName type location tags etag kind resourceGroup systemData")...)
+	}, dropped("enabled targetResourceUri targetResourceLocation id name namePropertiesName type location tags etag kind resourceGroup systemData")...)
 }
 
-// actionFields are those of what a rule does.
+// actionFields returns the conversions for the scale action of a rule.
 func actionFields() []field {
 	return []field{
 		{name: "direction", do: oneOf("Increase", "Decrease")},
-		{name: "type", do: unless("ChangeCount", oneOf("ChangeCount", "PercentChangeCount", "ExactCount"))},
-		{name: "value", do: whole},
+		{name: "type", do: omitDefault("ChangeCount", oneOf("ChangeCount", "PercentChangeCount", "ExactCount"))},
+		{name: "value", do: integer},
 		{name: "cooldown", do: period},
 	}
 }
 
-// trigger converts what a rule compares: a metric of the service in a location.
+// trigger converts the metric trigger of a rule.
 func trigger(location string) conversion {
-	average := func(words ...string) conversion { return unless("Average", oneOf(words...)) }
+	average := func(words ...string) conversion { return omitDefault("Average", oneOf(words...)) }
 	return func(im *importer, n node) any {
 		if kind, _ := identityOf(n.get("metricResourceUri").text()); kind != "" && kind != "microsoft.apimanagement/service" {
-			im.refuse(n, "%s of %s is not measured here: want prometheus with a query", printable(n.get("metricName").text()), printable(kind))
+			im.refuse(n, "metric %s of %s is not available; use a prometheus query instead", printable(n.get("metricName").text()), printable(kind))
 			im.failed = true
 			return nil
 		}
 		return im.fields(n, append([]field{
 			{name: "metricName", do: metric},
-			{name: "timeGrain", do: unless("PT1M", unless("0:01:00", period))},
+			{name: "timeGrain", do: omitDefault("PT1M", omitDefault("0:01:00", period))},
 			{name: "statistic", do: average("Average", "Min", "Max", "Sum", "Count")},
 			{name: "timeWindow", do: period},
 			{name: "timeAggregation", do: average("Average", "Minimum", "Maximum", "Total", "Count", "Last")},
 			{name: "operator", do: oneOf("GreaterThan", "GreaterThanOrEqual", "LessThan", "LessThanOrEqual", "Equals", "NotEquals")},
 			{name: "threshold", do: numeric},
-			{name: "dividePerInstance", do: yes},
+			{name: "dividePerInstance", do: onlyTrue},
 			{name: "dimensions", do: dimensions(location)},
-		}, unread("metricNamespace metricResourceUri metricResourceLocation")...))
+		}, dropped("metricNamespace metricResourceUri metricResourceLocation")...))
 	}
 }
 
-// metric converts the name of a metric of API Management. Those that are not
-// measured refuse their rule.
+// metric converts the name of an API Management metric. If Meridian does not measure
+// the metric, the rule is refused.
 func metric(im *importer, n node) any {
 	instead := map[string]string{
-		"duration": "Latency95, which is higher than the average", "backendduration": "Latency95, which has the gateway's own time too",
-		"successfulrequests": "Requests, which has all", "failedrequests": "Requests, which has all",
-		"unauthorizedrequests": "Requests, which has all", "otherrequests": "Requests, which has all",
+		"duration": "Latency95 (which is higher than the average)", "backendduration": "Latency95 (which includes the time spent in the gateway)",
+		"successfulrequests": "Requests (which counts all requests)", "failedrequests": "Requests (which counts all requests)",
+		"unauthorizedrequests": "Requests (which counts all requests)", "otherrequests": "Requests (which counts all requests)",
 	}
 	name := strings.ToLower(n.text())
 	switch {
-	case im.hole(n):
+	case im.refuseUnresolved(n):
 		return nil
 	case name == "totalrequests":
-		im.change(n, "TotalRequests becomes Requests, which counts the same")
+		im.change(n, "TotalRequests is changed to the equivalent metric Requests")
 		return "Requests"
 	case slices.Contains([]string{"capacity", "cpupercent_gateway", "memorypercent_gateway", "requests"}, name):
 		return n.text()
 	}
-	im.refuse(n, "%s is not measured here: want %s, or prometheus with a query", printable(n.text()), cmp.Or(instead[name], "Capacity"))
+	im.refuse(n, "metric %s is not available; use %s or a prometheus query instead", printable(n.text()), cmp.Or(instead[name], "Capacity"))
 	im.failed = true
 	return nil
 }
 
-// dimensions drops a dimension that names the location, as every location goes by
-// its own metrics. Any other refuses its rule.
+// dimensions drops a dimension that selects the scaled location, because each location
+// is always scaled by its own metrics. Any other dimension causes the rule to be
+// refused.
 func dimensions(location string) conversion {
 	return func(im *importer, n node) any {
 		for _, item := range n.items() {
 			values := item.get("Values").items()
 			own := strings.EqualFold(item.get("DimensionName").text()+item.get("Operator").text(), "LocationEquals") &&
 				len(values) == 1 && locationKey(values[0].text()) == locationKey(location)
-			if !im.hole(item) && !own {
-				im.refuse(item, "a part of a metric: the gateways of %s are measured as a whole; want prometheus with a query", printable(location))
+			if !im.refuseUnresolved(item) && !own {
+				im.refuse(item, "this dimension is not supported because the gateways of %s are measured together; use a prometheus query instead", printable(location))
 				im.failed = true
 			}
 		}
@@ -212,25 +214,25 @@ func dimensions(location string) conversion {
 	}
 }
 
-// units converts a number of units, of which there is one at least.
+// units converts a number of units, raising 0 to 1.
 func units(im *importer, n node) any {
 	if n.text() == "0" {
-		im.change(n, "0 becomes 1: a location without a unit has no load by which it could grow")
+		im.change(n, "0 is changed to 1, because a location without units has no load that could trigger a scale-out")
 		return 1
 	}
-	return whole(im, n)
+	return integer(im, n)
 }
 
-// whole converts a number that is written as a text.
-func whole(im *importer, n node) any {
-	if i, ok := wholeOf(n.v); ok {
+// integer converts an integer that may be written as a string.
+func integer(im *importer, n node) any {
+	if i, ok := intOf(n.v); ok {
 		return i
 	}
 	return keep(im, n)
 }
 
-// unless leaves out the default.
-func unless(standard string, do conversion) conversion {
+// omitDefault applies do unless the value equals the default.
+func omitDefault(standard string, do conversion) conversion {
 	return func(im *importer, n node) any {
 		if strings.EqualFold(n.text(), standard) {
 			return nil
@@ -239,7 +241,7 @@ func unless(standard string, do conversion) conversion {
 	}
 }
 
-// numeric converts a number that is written as a text.
+// numeric converts a number that may be written as a string.
 func numeric(im *importer, n node) any {
 	var out float64
 	if json.Unmarshal([]byte(n.text()), &out) != nil {
@@ -256,8 +258,8 @@ func keepFilled(im *importer, n node) any {
 	return keep(im, n)
 }
 
-// serviceURI converts the URL of a webhook. One with a query, which often is a
-// key, becomes a secret, and is not copied.
+// serviceURI converts the URL of a webhook. A query string often contains a key, so
+// such a URL is not copied but replaced with a reference to a secret.
 func serviceURI(im *importer, n node) any {
 	if !strings.Contains(n.text(), "?") {
 		return keepText(im, n)
@@ -266,29 +268,30 @@ func serviceURI(im *importer, n node) any {
 	for i := 2; im.taken[string(namedValues)+"/"+name] != nil; i++ {
 		name = fmt.Sprintf("autoscale-webhook-%d", i)
 	}
-	im.change(n, "the URL may hold a key: put it with meridian secret set %s", name)
+	im.change(n, "the URL is not copied because it may contain a key; store it with: meridian secret set %s", name)
 	im.add(namedValues, &element{at: n, name: name, body: table{{"name", name}, {"secret", name}}})
 	return "{{" + name + "}}"
 }
 
-// mail drops who gets mail from Azure, with a note if anybody does.
+// mail drops the email settings, and adds a note if they have any recipients.
 func mail(im *importer, n node) any {
-	if n.get("sendToSubscriptionAdministrator").yes() || n.get("sendToSubscriptionCoAdministrators").yes() || len(n.get("customEmails").items()) > 0 {
-		im.ignore(n, "nobody gets mail from here: want webhooks, with a server that sends it")
+	if n.get("sendToSubscriptionAdministrator").isTrue() || n.get("sendToSubscriptionCoAdministrators").isTrue() || len(n.get("customEmails").items()) > 0 {
+		im.ignore(n, "email notifications are not supported; use a webhook to a service that sends email")
 	}
 	return nil
 }
 
-// prediction drops how Azure predicts the load, with a note if it does.
+// prediction drops the predictive autoscale settings, and adds a note if they are
+// enabled.
 func prediction(im *importer, n node) any {
 	if mode := n.get("scaleMode").text(); mode != "" && !strings.EqualFold(mode, "Disabled") {
-		im.ignore(n, "load is not predicted here: want a recurring profile that begins before it")
+		im.ignore(n, "predictive autoscale is not supported; use a recurring profile that starts before the expected load")
 	}
 	return nil
 }
 
-// period converts a length of time, which the az command writes as 1:30:00 or
-// as 7 days, 0:00:00.
+// period converts a duration. The az command writes durations as "1:30:00" or "7 days,
+// 0:00:00".
 func period(im *importer, n node) any {
 	match := regexp.MustCompile(`^(?:(\d{1,3}) days?, )?(\d{1,2}):(\d\d):(\d\d)$`).FindStringSubmatch(n.text())
 	if match == nil {
@@ -302,19 +305,19 @@ func period(im *importer, n node) any {
 	return sum.String()
 }
 
-// clock converts a time that is by the clocks of its time zone, though Azure
-// writes an offset to it.
-func clock(im *importer, n node) any {
-	if im.hole(n) {
+// localTime converts a time that is local to the profile's time zone. It removes the
+// UTC suffix that Azure appends regardless of the zone.
+func localTime(im *importer, n node) any {
+	if im.refuseUnresolved(n) {
 		return nil
 	}
 	return strings.TrimSuffix(strings.TrimSuffix(n.text(), "Z"), "+00:00")
 }
 
-// profileTitle converts the name of a profile. The portal writes an object where
-// the default profile goes on after a recurring one.
+// profileTitle converts the name of an autoscale profile. The Azure portal stores a
+// JSON object as the name of the profile that follows a recurring one.
 func profileTitle(im *importer, n node) any {
-	if im.hole(n) {
+	if im.refuseUnresolved(n) {
 		return nil
 	}
 	if v, err := parse([]byte(n.text())); err == nil {

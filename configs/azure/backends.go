@@ -7,37 +7,37 @@ import (
 
 // backendFields are those of a backend of API Management.
 func backendFields() []field {
-	const cluster = "a Service Fabric cluster is no backend here"
+	const cluster = "Service Fabric clusters are not supported as backends"
 	return append([]field{
 		{name: "type", do: oneOf("Single", "Pool")},
 		{name: "url", do: keepText},
 		{name: "protocol", do: protocol},
-		{name: "title", do: note},
-		{name: "description", do: note},
+		{name: "title", do: description},
+		{name: "description", do: description},
 		{name: "azureRegion", do: keepText},
-		{name: "credentials", do: inside(credentialFields())},
-		{name: "proxy", do: inside(append(members("url username", keepText), field{name: "password", do: reference}))},
-		{name: "tls", do: inside(append(members("validateCertificateChain validateCertificateName", flag),
-			field{name: "serverCertificateThumbprints", do: unsupported("certificates are not known by their thumbprints: want validateCertificateChain, or tls.caFile here")},
-			field{name: "serverX509Names", do: unsupported("certificates are not known by their names: want tls.serverName here")},
+		{name: "credentials", do: object(credentialFields())},
+		{name: "proxy", do: object(append(members("url username", keepText), field{name: "password", do: reference}))},
+		{name: "tls", do: object(append(members("validateCertificateChain validateCertificateName", flag),
+			field{name: "serverCertificateThumbprints", do: unsupported("certificate thumbprints are not supported; use tls.validateCertificateChain or tls.caFile instead")},
+			field{name: "serverX509Names", do: unsupported("X.509 name lists are not supported; use tls.serverName instead")},
 		))},
 		{name: "circuitBreaker", do: circuitBreaker},
-		{name: "pool", do: inside([]field{
+		{name: "pool", do: object([]field{
 			{name: "services", do: each(poolMember)},
-			{name: "sessionAffinity", do: inside([]field{{name: "sessionId", do: inside([]field{
+			{name: "sessionAffinity", do: object([]field{{name: "sessionId", do: object([]field{
 				{name: "source", do: oneOf("cookie")}, {name: "name", do: keepText},
 			})}})},
-			{name: "failureResponse", do: inside(members("statusCode", keep))},
+			{name: "failureResponse", do: object(members("statusCode", keep))},
 		})},
-		{name: "resourceId", do: ignored("the resource behind the url has no meaning here")},
+		{name: "resourceId", do: ignored("the Azure resource behind the url is not needed")},
 		{name: "properties", do: fatal(cluster)},
 		{name: "serviceFabricCluster", do: fatal(cluster)},
-	}, unread("id name etag provisioningState")...)
+	}, dropped("id name etag provisioningState")...)
 }
 
 // backend imports a backend or a pool.
 func (im *importer) backend(r *resource) {
-	name, ok := im.known(r, "backend")
+	name, ok := im.resolvedName(r, "backend")
 	im.failed = !ok // other problems are still reported
 	body := table{{"name", name}}
 	body = append(body, im.fields(r.properties, backendFields())...)
@@ -52,7 +52,7 @@ func (im *importer) backend(r *resource) {
 		refuse("url", "Url is not supported for backend pool") // Azure's message
 		refuse("protocol", "Protocol is not supported for backend pool")
 	} else {
-		refuse("pool", "a pool of a backend whose type is not Pool")
+		refuse("pool", "pool is only allowed on a backend of type Pool")
 	}
 	if !im.failed {
 		im.add(backends, &element{at: r.node, name: name, body: body})
@@ -61,14 +61,14 @@ func (im *importer) backend(r *resource) {
 
 // protocol accepts http; soap is sent over HTTP too.
 func protocol(im *importer, n node) any {
-	if im.hole(n) || n.text() == "" {
+	if im.refuseUnresolved(n) || n.text() == "" {
 		return nil
 	}
 	switch text := strings.ToLower(n.text()); text {
 	case "http":
 		return text
 	case "https", "soap":
-		im.change(n, "%s becomes http: the url says whether TLS is spoken, and bodies pass as they are", text)
+		im.change(n, "%s is changed to http; the url decides whether TLS is used, and bodies are forwarded unchanged", text)
 		return "http"
 	}
 	return n.v
@@ -78,37 +78,38 @@ func protocol(im *importer, n node) any {
 // backend.
 func credentialFields() []field {
 	return []field{
-		{name: "authorization", do: inside([]field{{name: "scheme", do: keepText}, {name: "parameter", do: plainly}})},
-		{name: "header", do: manyTexts},
-		{name: "query", do: manyTexts},
-		{name: "certificate", do: fatal("client certificates of backends are not supported in this version")},
-		{name: "certificateIds", do: fatal("client certificates of backends are not supported in this version")},
-		{name: "managedIdentity", do: fatal("there are no managed identities here: want credentials.authorization with a secret")},
+		{name: "authorization", do: object([]field{{name: "scheme", do: keepText}, {name: "parameter", do: plainCredential}})},
+		{name: "header", do: stringLists},
+		{name: "query", do: stringLists},
+		{name: "certificate", do: fatal("client certificates for backends are not supported in this version")},
+		{name: "certificateIds", do: fatal("client certificates for backends are not supported in this version")},
+		{name: "managedIdentity", do: fatal("managed identities are not supported; use credentials.authorization with a secret instead")},
 	}
 }
 
-// manyTexts takes an object of lists of texts; single texts become lists.
-func manyTexts(im *importer, n node) any {
-	if !im.shaped(n, n.isObject(), "an object of lists") {
+// stringLists converts an object whose values are lists of strings. A single string
+// becomes a list of one.
+func stringLists(im *importer, n node) any {
+	if !im.expectShape(n, n.isObject(), "an object whose values are lists") {
 		return nil
 	}
 	var out table
 	for _, key := range n.keys() {
 		member := n.get(key)
-		if im.hole(member) {
+		if im.refuseUnresolved(member) {
 			continue
 		}
 		switch {
 		case member.isObject():
-			im.shaped(member, false, "a list of texts")
+			im.expectShape(member, false, "a list of strings")
 		case member.isList() && len(member.items()) > 0:
 			var values []any
 			for _, item := range member.items() {
-				values = append(values, plainly(im, item))
+				values = append(values, plainCredential(im, item))
 			}
 			out.set(key, values)
 		case member.text() != "":
-			out.set(key, []any{plainly(im, member)})
+			out.set(key, []any{plainCredential(im, member)})
 		}
 	}
 	if len(out) == 0 {
@@ -117,17 +118,16 @@ func manyTexts(im *importer, n node) any {
 	return out
 }
 
-// plainly converts a credential, and adds a note if it is in plain text.
-func plainly(im *importer, n node) any {
+// plainCredential converts a credential, and adds a note if it is in plain text.
+func plainCredential(im *importer, n node) any {
 	text := keepText(im, n)
 	if text != nil && !strings.Contains(n.text(), "{{") {
-		im.change(n, "a credential that is written out: want a secret in its place, the plan is no place for it")
+		im.change(n, "this credential is copied in plain text, so anyone who can read the plan can see it; replace it with a secret")
 	}
 	return text
 }
 
-// reference converts a text that refers to a named value; other texts are not
-// copied.
+// reference keeps a {{named value}} reference and drops any other string.
 func reference(_ *importer, n node) any {
 	if text := n.text(); strings.HasPrefix(text, "{{") && strings.HasSuffix(text, "}}") {
 		return text
@@ -135,7 +135,7 @@ func reference(_ *importer, n node) any {
 	return nil
 }
 
-// proxyPassword makes a secret of a password in plain text.
+// proxyPassword replaces a plain-text proxy password with a reference to a secret.
 func (im *importer) proxyPassword(r *resource, name string, body table) {
 	written := r.properties.get("proxy").get("password")
 	for i, m := range body {
@@ -144,21 +144,21 @@ func (im *importer) proxyPassword(r *resource, name string, body table) {
 			continue
 		}
 		secret := secretName(name + "-proxy")
-		im.change(written, "a password is not copied: put it with meridian secret set %s", secret)
+		im.change(written, "the password is not copied; store it with: meridian secret set %s", secret)
 		body[i].value = append(proxy, member{"secret", secret})
 	}
 }
 
-// poolMember converts a member: the last name of its id is used.
+// poolMember converts a pool member. The last segment of its id is the backend name.
 func poolMember(im *importer, n node) any {
 	out := im.fields(n, []field{
 		{name: "id", do: memberName},
 		{name: "priority", do: keep},
 		{name: "weight", do: keep},
-		{name: "preferredCarbonEmission", do: ignored("carbon emission is not known here")},
+		{name: "preferredCarbonEmission", do: ignored("routing by carbon emission is not supported")},
 	})
-	if out.get("id") == nil && holeIn(n.get("id").v) == "" {
-		im.refuse(n, "a member of a pool without id: want the id of a backend")
+	if out.get("id") == nil && firstUnresolved(n.get("id").v) == "" {
+		im.refuse(n, "the pool member has no id; set it to the id of a backend")
 		im.failed = true
 	}
 	return out
@@ -166,8 +166,8 @@ func poolMember(im *importer, n node) any {
 
 func memberName(im *importer, n node) any {
 	name := lastName(n.text())
-	if holed(name) {
-		im.hole(node{name, n.file, n.path})
+	if hasUnresolved(name) {
+		im.refuseUnresolved(node{name, n.file, n.path})
 		return nil
 	}
 	if name == "" {
@@ -179,44 +179,45 @@ func memberName(im *importer, n node) any {
 // circuitBreaker converts the rules of a breaker: only the first one.
 func circuitBreaker(im *importer, n node) any {
 	rules := n.get("rules")
-	if !im.shaped(n, n.isObject(), "an object") || !im.shaped(rules, rules.isList(), "a list of rules") || len(rules.items()) == 0 {
+	if !im.expectShape(n, n.isObject(), "an object") || !im.expectShape(rules, rules.isList(), "a list of rules") || len(rules.items()) == 0 {
 		return nil
 	}
 	for _, rule := range rules.items()[1:] {
-		im.refuse(rule, "a second rule of a circuit breaker: one is supported, as in Azure")
+		im.refuse(rule, "a circuit breaker can have only one rule, as in Azure")
 	}
 	first := rules.items()[0]
 	rule := im.fields(first, []field{
 		{name: "name", do: keepText},
-		{name: "failureCondition", do: inside([]field{
-			{name: "count", do: counted},
-			{name: "percentage", do: counted},
+		{name: "failureCondition", do: object([]field{
+			{name: "count", do: nonZero},
+			{name: "percentage", do: nonZero},
 			{name: "interval", do: keepText},
 			{name: "statusCodeRanges", do: each(statusRange)},
 			{name: "errorReasons", do: each(keepText)},
 		})},
 		{name: "tripDuration", do: keepText},
-		{name: "acceptRetryAfter", do: yes},
-		{name: "failureResponse", do: inside(members("statusCode", keep))},
+		{name: "acceptRetryAfter", do: onlyTrue},
+		{name: "failureResponse", do: object(members("statusCode", keep))},
 	})
-	return table{{"rules", []any{named(im, first, rule)}}}
+	return table{{"rules", []any{withValidRuleName(im, first, rule)}}}
 }
 
 // statusRange converts a range of statuses, and swaps its ends if they are in
 // the wrong order.
 func statusRange(im *importer, n node) any {
 	out := im.fields(n, members("min max", keep))
-	least, ok1 := wholeOf(out.get("min"))
-	most, ok2 := wholeOf(out.get("max"))
+	least, ok1 := intOf(out.get("min"))
+	most, ok2 := intOf(out.get("max"))
 	if ok1 && ok2 && least > most {
-		im.change(n, "min %d and max %d are swapped", least, most)
+		im.change(n, "min %d is greater than max %d, so they are swapped", least, most)
 		return table{{"min", most}, {"max", least}}
 	}
 	return out
 }
 
-// named makes the name of a rule valid.
-func named(im *importer, n node, rule table) table {
+// withValidRuleName returns the circuit breaker rule with a name that the service
+// document accepts.
+func withValidRuleName(im *importer, n node, rule table) table {
 	old := rule.text("name")
 	name := strings.Trim(strings.Map(func(r rune) rune {
 		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' {
@@ -229,7 +230,7 @@ func named(im *importer, n node, rule table) table {
 	}
 	name = cmp.Or(name, "rule")
 	if name != old {
-		im.change(n.get("name"), "the rule's name %.80q becomes %q", printable(old), name)
+		im.change(n.get("name"), "the rule name %.80q is changed to %q", printable(old), name)
 	}
 	return append(table{{"name", name}}, rule.without("name")...)
 }

@@ -1,16 +1,21 @@
-// Package azure reads documents of Azure Resource Manager, from repositories or
-// from Azure's own answers, and makes a service document of their API
-// Management and Traffic Manager resources.
+// Package azure converts Azure API Management, Traffic Manager and autoscale resources
+// into a Meridian service document.
 //
-// It owns the shapes of the foreign documents (REST bodies, lists, deployment
-// templates), the expressions of templates as far as they can be evaluated
-// without Azure, and the mapping of each field. It does not import
-// configs: Options.Check decides whether the result is a valid service document,
-// and invalid parts are removed with a note.
+// The input can be REST API request or response bodies, resource lists, Azure Resource
+// Manager (ARM) deployment templates, or the directory tree that an API Management
+// extractor writes. Template expressions are evaluated as far as that is possible
+// without Azure. A value that only Azure can compute is represented by a marker inside
+// the string (see unresolved.go).
 //
-//	files ─► values (json, node) ─► resources (document, template, expression)
-//	      ─► elements (backends, policies, apis, profiles …) ─► settle: Check, remove ─► Result
+//	files ─► JSON values (json.go, node.go)
+//	      ─► resources (document.go, template.go, expression.go)
+//	      ─► elements (backends.go, policies.go, apis.go, profiles.go, …)
+//	      ─► validate and remove invalid elements (draft.go) ─► Result
 //
-// Nothing is left out silently but fields that only Azure sets: three lists
-// have what was changed, ignored and refused, each with file and JSON path.
+// The package does not import configs. The caller passes Options.Check, which validates
+// the generated document, and the importer removes whatever it rejects.
+//
+// Result lists everything that was changed, ignored or refused, with the file and JSON
+// path. Only read-only properties that Azure sets, and descriptions for the developer
+// portal, are dropped without a note.
 package azure

@@ -7,19 +7,19 @@ import (
 	"strings"
 )
 
-// maxResources is the most resources of all files.
+// maxResources is the maximum number of resources in all input files together.
 const maxResources = 20_000
 
 // document looks for resources in a file.
 func (im *importer) document(n node) {
 	switch {
-	case im.linksBeside(n):
+	case im.companionLinks(n):
 	case n.isList():
 		for _, item := range n.items() {
 			im.document(item)
 		}
 	case !n.isObject():
-		im.refuse(n, "no object: want a resource, a list of resources or a deployment template")
+		im.refuse(n, "expected a resource, a list of resources or a deployment template, but the value is not an object")
 	case isParameters(n): // read already
 	case isTemplate(n):
 		im.parameterized(n)
@@ -37,19 +37,19 @@ func (im *importer) object(n node) {
 		im.example(n)
 	case n.get("type").text() != "" || n.get("id").text() != "":
 		im.resource(resourceOf(n, nil))
-	case n.get("value").isList(): // the form of Azure's answers
+	case n.get("value").isList(): // a list response from Azure
 		if n.get("nextLink").text() != "" {
-			im.ignore(n.get("nextLink"), "the list goes on elsewhere: what follows is not in this file")
+			im.ignore(n.get("nextLink"), "this is one page of a longer list; the following pages are not in this file")
 		}
 		im.document(n.get("value"))
 	case n.get("error").isObject():
-		im.refuse(n.get("error"), "an answer with an error: %.200s", n.get("error").get("message").text())
+		im.refuse(n.get("error"), "the file contains an error response from Azure: %.200s", n.get("error").get("message").text())
 	case n.get("properties").isObject():
 		im.bare(n)
 	case n.get("openapi").text()+n.get("swagger").text() != "":
-		im.refuse(n, "a definition without the API that it is of: want it as specification.yaml or .json beside the API's apiInformation.json, or as value of the API")
+		im.refuse(n, "this API definition does not belong to any API; save it as specification.yaml or specification.json next to the API's apiInformation.json, or set it as the value of the API resource")
 	default:
-		im.refuse(n, "neither a resource (type, id, properties) nor a list (value) nor a deployment template (resources)")
+		im.refuse(n, "expected a resource (with type, id or properties), a list (with value) or a deployment template (with resources)")
 	}
 }
 
@@ -65,8 +65,8 @@ func isParameters(n node) bool {
 	return strings.Contains(strings.ToLower(n.get("$schema").text()), "deploymentparameters")
 }
 
-// example reads an example of the API's own definition: a request with its
-// response.
+// example reads an example from the Azure REST API specification, which consists of a
+// request and its responses.
 func (im *importer) example(n node) {
 	answers := n.get("responses")
 	for _, body := range []node{answers.get("200").get("body"), answers.get("201").get("body"), n.get("parameters").get("parameters")} {
@@ -75,20 +75,20 @@ func (im *importer) example(n node) {
 			return
 		}
 	}
-	im.ignore(n, "an example of an operation without a resource in it")
+	im.ignore(n, "this REST API example contains no resource")
 }
 
-// bare reads the body of a request without type and name, which are derived
-// from its properties and the file's name.
+// bare reads a request body that has no type or id. The type and name are derived from
+// the properties and the file name.
 func (im *importer) bare(n node) {
 	name := cmp.Or(n.get("name").text(), nameOfFile(n.file))
 	kind := kindOfFile(n.file)
 	if kind == "" {
 		if kind = kindOf(n.get("properties")); kind == "" {
-			im.refuse(n, "neither type nor id, and the properties do not say what it is")
+			im.refuse(n, "cannot determine the resource type; add a type or an id")
 			return
 		}
-		im.change(n, "has no type: taken for %s %q", kind, name)
+		im.change(n, "the resource has no type; assuming %s %q", kind, name)
 	}
 	r := resourceOf(n, nil)
 	r.kind = strings.ToLower(kind)
@@ -112,7 +112,7 @@ func kindOf(p node) string {
 		{"displayName", "value secret keyVault", "Microsoft.ApiManagement/service/namedValues"},
 		{"targetResourceUri profiles", "", "Microsoft.Insights/autoscaleSettings"},
 	} {
-		missing := func(key string) bool { return !p.get(key).there() }
+		missing := func(key string) bool { return !p.get(key).exists() }
 		some := strings.Fields(guess.any)
 		if !slices.ContainsFunc(strings.Fields(guess.all), missing) && (len(some) == 0 || slices.ContainsFunc(some, func(key string) bool { return !missing(key) })) {
 			return guess.kind

@@ -8,10 +8,10 @@ import (
 
 // expression is a parsed expression of a template.
 type expression struct {
-	text string // of a literal; the name of a call
+	text string // the value of a literal, or the function name of a call
 	call bool
-	args []*expression // of a call
-	of   *expression   // an access to a member or entry of it; args[0] is its name or index
+	args []*expression // arguments of a call
+	of   *expression   // if not nil, this expression accesses the property or index args[0] of it
 	num  bool          // a literal that is a number
 }
 
@@ -42,7 +42,7 @@ func parseExpression(text string) (*expression, error) {
 		return nil, err
 	}
 	if p.space(); p.at < len(p.text) {
-		return nil, fmt.Errorf("%.40q is left over", p.text[p.at:])
+		return nil, fmt.Errorf("unexpected %.40q after the expression", p.text[p.at:])
 	}
 	return e, nil
 }
@@ -65,7 +65,7 @@ func (p *parser) next(c byte) bool {
 
 func (p *parser) expression() (*expression, error) {
 	if p.depth++; p.depth > maxExpression {
-		return nil, fmt.Errorf("nested deeper than %d", maxExpression)
+		return nil, fmt.Errorf("nested more than %d levels deep", maxExpression)
 	}
 	defer func() { p.depth-- }()
 	e, err := p.primary()
@@ -74,7 +74,7 @@ func (p *parser) expression() (*expression, error) {
 		case p.next('.'):
 			name := p.name()
 			if name == "" {
-				return nil, fmt.Errorf("a name is missing at %.40q", p.text[p.at:])
+				return nil, fmt.Errorf("expected a name at %.40q", p.text[p.at:])
 			}
 			e = &expression{of: e, args: []*expression{{text: name}}}
 		case p.next('['):
@@ -83,7 +83,7 @@ func (p *parser) expression() (*expression, error) {
 				return nil, problem
 			}
 			if !p.next(']') {
-				return nil, fmt.Errorf("a ] is missing at %.40q", p.text[p.at:])
+				return nil, fmt.Errorf("expected ] at %.40q", p.text[p.at:])
 			}
 			e = &expression{of: e, args: []*expression{index}}
 		default:
@@ -108,7 +108,7 @@ func (p *parser) primary() (*expression, error) {
 		name += "." + p.name()
 	}
 	if name == "" || !p.next('(') {
-		return nil, fmt.Errorf("no expression at %.40q", p.text[start:])
+		return nil, fmt.Errorf("expected an expression at %.40q", p.text[start:])
 	}
 	return p.arguments(name)
 }
@@ -138,7 +138,7 @@ func (p *parser) arguments(name string) (*expression, error) {
 		case p.next(')'):
 			return e, nil
 		default:
-			return nil, fmt.Errorf("a ) is missing at %.40q", p.text[p.at:])
+			return nil, fmt.Errorf("expected ) at %.40q", p.text[p.at:])
 		}
 	}
 }
@@ -159,7 +159,7 @@ func (p *parser) quoted() (*expression, error) {
 		b.WriteByte('\'')
 		p.at++
 	}
-	return nil, fmt.Errorf("a string without end")
+	return nil, fmt.Errorf("unterminated string")
 }
 
 func (p *parser) name() string {

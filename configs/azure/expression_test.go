@@ -14,7 +14,7 @@ func testScope() *scope {
 		parameters: map[string]any{"name": "Contoso", "list": []any{"a", "b"}, "object": map[string]any{"Key": "v", "deep": []any{map[string]any{"x": json.Number("7")}}}, "nothing": nil},
 		unset:      map[string]string{"unset": "parameter 'unset' has no value"},
 		variables:  map[string]any{"v": "[concat(parameters('name'), '-', parameters('list')[1])]", "loop": "[variables('loop')]", "copy": []any{map[string]any{"name": "many", "count": json.Number("3"), "input": "[concat('n', copyIndex('many', 1))]"}}, "bomb": "[concat(variables('bomb'), variables('bomb'))]"},
-		known:      map[string]any{}, outputs: map[string]any{}, copies: map[string]int{"": 2, "outer": 1}, budget: &budget{maxSteps, maxOctets},
+		known:      map[string]any{}, outputs: map[string]any{}, copies: map[string]int{"": 2, "outer": 1}, budget: &budget{maxSteps, maxBytes},
 	}
 }
 
@@ -101,7 +101,7 @@ func TestExpressionsThatGrow(t *testing.T) {
 	for _, kind := range []string{"t", "l"} {
 		s := testScope()
 		s.variables = variables
-		if v := s.evaluate("[string(variables('" + name(kind, 25) + "'))]"); !holed(textOf(v)) {
+		if v := s.evaluate("[string(variables('" + name(kind, 25) + "'))]"); !hasUnresolved(textOf(v)) {
 			t.Errorf("%s: got a text of %d octets; want none", kind, len(textOf(v)))
 		}
 	}

@@ -6,9 +6,15 @@ import (
 	"strings"
 )
 
-// Extractors of API Management write a folder for each object: its description
-// in NAMEInformation.json, its policies in policy.xml, its definition in
-// specification.json or .yaml beside that.
+// API Management extractors write one directory per object. It contains the object's
+// properties in NAMEInformation.json, its policies in policy.xml, and its API
+// definition in specification.json or specification.yaml.
+//
+//	policy.xml
+//	apis/NAME/apiInformation.json, specification.yaml, policy.xml
+//	apis/NAME/operations/NAME/policy.xml
+//	policy fragments/NAME/policyFragmentInformation.json, policy.xml
+//	products/NAME/productInformation.json, policy.xml, apis.json
 //
 //	policy.xml
 //	apis/NAME/apiInformation.json, specification.yaml, policy.xml
@@ -16,16 +22,16 @@ import (
 //	policy fragments/NAME/policyFragmentInformation.json, policy.xml
 //	products/NAME/productInformation.json, policy.xml, apis.json
 
-// isBeside reports whether a file belongs to the object that another file
-// describes.
-func isBeside(name string) bool {
+// isCompanion reports whether a file is a policy or an API definition, which belongs to
+// the object described by another file in the same directory.
+func isCompanion(name string) bool {
 	last := strings.ToLower(path.Base(filepath.ToSlash(name)))
 	return strings.HasSuffix(last, ".xml") || strings.HasPrefix(last, "specification.")
 }
 
-// folder returns the folder of a file, the folder around it, and the name of
-// the latter: apis/stock/policy.xml gives apis/stock, apis and "apis".
-func folder(file string) (dir, above, kind string) {
+// directories returns the directory of a file, its parent, and the parent's base name.
+// For apis/stock/policy.xml they are apis/stock, apis and "apis".
+func directories(file string) (dir, above, kind string) {
 	dir = path.Dir(path.Clean(filepath.ToSlash(file)))
 	above = path.Dir(dir)
 	return dir, above, strings.ToLower(path.Base(above))
@@ -46,10 +52,10 @@ func kindOfFile(file string) string {
 	return "Microsoft.ApiManagement/service/" + types[last]
 }
 
-// linksBeside reads which APIs belong to a product, from
-// products/NAME/apis.json; the lists of other objects there are not used.
-func (im *importer) linksBeside(n node) bool {
-	dir, _, kind := folder(n.file)
+// companionLinks reads products/NAME/apis.json, which lists the APIs of a product, and
+// skips the other link lists of an extractor. It reports whether n is such a list.
+func (im *importer) companionLinks(n node) bool {
+	dir, _, kind := directories(n.file)
 	last := strings.ToLower(path.Base(filepath.ToSlash(n.file)))
 	if !n.isList() || n.path != "" || kind != "products" && kind != "apis" && kind != "gateways" {
 		return false
@@ -73,45 +79,46 @@ func (im *importer) linksBeside(n node) bool {
 func (im *importer) apisIn(dir string) []*element {
 	var out []*element
 	for _, e := range im.elements[apis] {
-		if in, _, _ := folder(e.at.file); in == dir {
+		if in, _, _ := directories(e.at.file); in == dir {
 			out = append(out, e)
 		}
 	}
 	return out
 }
 
-// definitionsBeside adds the operations of definitions to the APIs beside them.
-func (im *importer) definitionsBeside() {
-	for _, s := range im.beside {
+// companionDefinitions adds the operations from each API definition file to the API in
+// the same directory.
+func (im *importer) companionDefinitions() {
+	for _, s := range im.companions {
 		if strings.HasSuffix(strings.ToLower(s.Name), ".xml") {
 			continue
 		}
 		at := node{file: s.Name}
-		dir, _, _ := folder(s.Name)
+		dir, _, _ := directories(s.Name)
 		owners := im.apisIn(dir)
 		if len(owners) != 1 {
-			im.ignore(at, "a definition without the API that it is of")
+			im.ignore(at, "this API definition does not belong to exactly one imported API")
 			continue
 		}
 		if len(owners[0].parts) > 0 {
 			continue
 		}
 		v, err := im.parse(s.Data, isYAML(s.Name))
-		im.defines(node{v, s.Name, ""}, err, "", owners[0], true)
+		im.applyDefinition(node{v, s.Name, ""}, err, "", owners[0], true)
 	}
 }
 
-// policiesBeside adds policy documents to the objects beside them.
-func (im *importer) policiesBeside() {
-	for _, s := range im.beside {
+// companionPolicies adds each policy file to the object in the same directory.
+func (im *importer) companionPolicies() {
+	for _, s := range im.companions {
 		if strings.HasSuffix(strings.ToLower(s.Name), ".xml") {
-			im.policyBeside(node{file: s.Name}, policyDocument(string(s.Data)))
+			im.companionPolicy(node{file: s.Name}, policyDocument(string(s.Data)))
 		}
 	}
 }
 
-func (im *importer) policyBeside(at node, text string) {
-	dir, above, kind := folder(at.file)
+func (im *importer) companionPolicy(at node, text string) {
+	dir, above, kind := directories(at.file)
 	name := path.Base(dir)
 	operation := ""
 	switch kind {
@@ -128,19 +135,19 @@ func (im *importer) policyBeside(at node, text string) {
 	owners := im.apisIn(dir)
 	switch {
 	case len(owners) == 1:
-		im.guard(at, owners[0], operation, text, true)
+		im.attachPolicy(at, owners[0], operation, text, true)
 	case kind != "operations" && kind != "apis" && im.isRoot(dir):
 		im.add(policies, &element{at: at, name: "global", file: &File{"policies/global.xml", []byte(text)}})
 	default:
-		im.refuse(at, "policies without the API that they are of")
+		im.refuse(at, "this policy file does not belong to any imported API")
 		im.keepUnused("policies/"+fileName(name), text)
 	}
 }
 
-// isRoot reports whether a folder is the one that has the APIs' folders.
+// isRoot reports whether dir is the directory that contains apis/.
 func (im *importer) isRoot(dir string) bool {
 	for _, e := range im.elements[apis] {
-		if _, above, kind := folder(e.at.file); kind == "apis" && path.Dir(above) == dir {
+		if _, above, kind := directories(e.at.file); kind == "apis" && path.Dir(above) == dir {
 			return true
 		}
 	}

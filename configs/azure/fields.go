@@ -6,29 +6,29 @@ import (
 	"strings"
 )
 
-// conversion returns the value of a field of the service document; nil if it is
-// left out.
+// conversion converts an Azure property to its value in the service document. It
+// returns nil to omit the key.
 type conversion func(im *importer, n node) any
 
-// field defines how a field of a foreign document is converted.
+// field defines how an Azure property is converted.
 type field struct {
-	name string // in the foreign document
-	key  string // in the service document; empty: the same name
+	name string // property name in Azure
+	key  string // key in the service document; empty if it equals name
 	do   conversion
 }
 
-// fields converts the members of an object in the order of the table. Unknown
-// members are left out with a note.
+// fields converts the properties of an object in the order of all. Unknown properties
+// are dropped with a note.
 func (im *importer) fields(n node, all []field) table {
 	for _, key := range n.keys() {
-		if !slices.ContainsFunc(all, func(f field) bool { return strings.EqualFold(f.name, key) }) && n.get(key).there() {
-			im.ignore(n.get(key), "no field that is known here")
+		if !slices.ContainsFunc(all, func(f field) bool { return strings.EqualFold(f.name, key) }) && n.get(key).exists() {
+			im.ignore(n.get(key), "unknown property")
 		}
 	}
 	var out table
 	for _, f := range all {
 		member := n.get(f.name)
-		if !member.there() {
+		if !member.exists() {
 			continue
 		}
 		out.set(cmp.Or(f.key, f.name), f.do(im, member))
@@ -38,7 +38,7 @@ func (im *importer) fields(n node, all []field) table {
 
 // keep copies a value unchanged.
 func keep(im *importer, n node) any {
-	if im.hole(n) {
+	if im.refuseUnresolved(n) {
 		return nil
 	}
 	return n.v
@@ -53,11 +53,12 @@ func members(names string, do conversion) (out []field) {
 	return out
 }
 
-// hole refuses the present resource if a value is not completely known.
-func (im *importer) hole(n node) bool {
-	why := holeIn(n.v)
+// refuseUnresolved refuses the current resource if any part of the value is unresolved,
+// and reports whether it did.
+func (im *importer) refuseUnresolved(n node) bool {
+	why := firstUnresolved(n.v)
 	if why != "" {
-		im.refuse(n, "the value is not known: %s", printable(why))
+		im.refuse(n, "cannot evaluate the value: %s", printable(why))
 		im.failed = true
 	}
 	return why != ""
@@ -65,23 +66,23 @@ func (im *importer) hole(n node) bool {
 
 // keepText copies a text; a blank one is left out.
 func keepText(im *importer, n node) any {
-	if im.hole(n) || strings.TrimSpace(n.text()) == "" {
+	if im.refuseUnresolved(n) || strings.TrimSpace(n.text()) == "" {
 		return nil
 	}
 	return n.text()
 }
 
-// note copies a text for people, unless it is unknown.
-func note(im *importer, n node) any {
-	if holeIn(n.v) != "" || strings.TrimSpace(n.text()) == "" {
+// description copies descriptive text, and drops it if it is blank or unresolved.
+func description(im *importer, n node) any {
+	if firstUnresolved(n.v) != "" || strings.TrimSpace(n.text()) == "" {
 		return nil
 	}
 	return n.text()
 }
 
-// unread are fields that are left out without a note: those that only Azure
-// sets, and texts for portals.
-func unread(names string) []field {
+// dropped returns fields that are dropped without a note: read-only properties that
+// Azure sets, and text for the portals.
+func dropped(names string) []field {
 	return members(names, func(*importer, node) any { return nil })
 }
 
@@ -110,20 +111,21 @@ func empty(v any) bool {
 	return v == nil || lengthOf(v) == 0
 }
 
-// shaped refuses the present resource if a value is neither empty nor of the
-// expected shape.
-func (im *importer) shaped(n node, ok bool, want string) bool {
-	if im.hole1(n) {
+// expectShape refuses the current resource if ok is false and the value is not empty.
+// expected describes the required shape. It returns ok, or false if the value is
+// unresolved.
+func (im *importer) expectShape(n node, ok bool, expected string) bool {
+	if im.refuseFullyUnresolved(n) {
 		return false
 	}
 	if !ok && !empty(n.v) {
-		im.refuse(n, "%.80q: want %s", printable(n.text()), want)
+		im.refuse(n, "%.80q: must be %s", printable(n.text()), expected)
 		im.failed = true
 	}
 	return ok
 }
 
-// unsupported refuses a part; the rest is imported.
+// unsupported refuses one property but imports the rest of the resource.
 func unsupported(why string) conversion {
 	return func(im *importer, n node) any {
 		if !empty(n.v) {
@@ -133,7 +135,7 @@ func unsupported(why string) conversion {
 	}
 }
 
-// fatal refuses the present resource.
+// fatal refuses the current resource if the property is set.
 func fatal(why string) conversion {
 	return func(im *importer, n node) any {
 		if !empty(n.v) {
@@ -147,7 +149,7 @@ func fatal(why string) conversion {
 // oneOf converts an enumerated value to the spelling of the service document.
 func oneOf(words ...string) conversion {
 	return func(im *importer, n node) any {
-		if im.hole(n) || n.text() == "" {
+		if im.refuseUnresolved(n) || n.text() == "" {
 			return nil
 		}
 		for _, word := range words {
@@ -159,11 +161,11 @@ func oneOf(words ...string) conversion {
 	}
 }
 
-// inside converts an object by a table of its own; it is left out if no member
-// remains.
-func inside(all []field) conversion {
+// object converts a nested object with the given fields. It omits the object if no
+// property remains.
+func object(all []field) conversion {
 	return func(im *importer, n node) any {
-		if !im.shaped(n, n.isObject(), "an object") {
+		if !im.expectShape(n, n.isObject(), "an object") {
 			return nil
 		}
 		if out := im.fields(n, all); len(out) > 0 {
@@ -173,13 +175,16 @@ func inside(all []field) conversion {
 	}
 }
 
-// hole1 refuses the present resource if a value is completely unknown.
-func (im *importer) hole1(n node) bool { return isHole(n.v) && im.hole(n) }
+// refuseFullyUnresolved refuses the current resource if the value as a whole is
+// unresolved, and reports whether it did.
+func (im *importer) refuseFullyUnresolved(n node) bool {
+	return isUnresolved(n.v) && im.refuseUnresolved(n)
+}
 
 // each converts the entries of a list; an empty list is left out.
 func each(do conversion) conversion {
 	return func(im *importer, n node) any {
-		if !im.shaped(n, n.isList(), "a list") {
+		if !im.expectShape(n, n.isList(), "a list") {
 			return nil
 		}
 		var out []any
@@ -195,9 +200,9 @@ func each(do conversion) conversion {
 	}
 }
 
-// yes keeps a true; anything else is the default.
-func yes(im *importer, n node) any {
-	if im.hole(n) || !n.yes() {
+// onlyTrue keeps the value true and omits any other value.
+func onlyTrue(im *importer, n node) any {
+	if im.refuseUnresolved(n) || !n.isTrue() {
 		return nil
 	}
 	return true
@@ -205,15 +210,15 @@ func yes(im *importer, n node) any {
 
 // flag converts a boolean, also one written as a text.
 func flag(im *importer, n node) any {
-	if im.hole(n) {
+	if im.refuseUnresolved(n) {
 		return nil
 	}
-	return n.yes()
+	return n.isTrue()
 }
 
-// counted converts a number; 0 means that there is none.
-func counted(im *importer, n node) any {
-	if im.hole(n) || n.text() == "0" {
+// nonZero copies a number, and omits 0, which Azure uses for "not set".
+func nonZero(im *importer, n node) any {
+	if im.refuseUnresolved(n) || n.text() == "0" {
 		return nil
 	}
 	return n.v

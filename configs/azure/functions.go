@@ -12,8 +12,8 @@ import (
 	"unicode/utf8"
 )
 
-// call evaluates a call of a function. Unknown functions, and those that only
-// Azure can evaluate, give holes.
+// call evaluates a function call. The result is unresolved if the function is unknown
+// or only Azure can evaluate it.
 func (s *scope) call(e *expression) any {
 	name := strings.TrimPrefix(strings.ToLower(e.text), "sys.")
 	switch {
@@ -24,7 +24,7 @@ func (s *scope) call(e *expression) any {
 		case "false":
 			return s.run(e.args[2])
 		}
-		return hole("the condition of if() is not known")
+		return unresolved("the condition of if() cannot be evaluated")
 	case name == "coalesce":
 		for _, arg := range e.args {
 			if v := s.run(arg); v != nil {
@@ -33,7 +33,7 @@ func (s *scope) call(e *expression) any {
 		}
 		return nil
 	case slices.Contains([]string{"map", "filter", "sort", "toobject", "reduce"}, name):
-		return s.paid(s.lambdas(name, e.args))
+		return s.charge(s.lambdas(name, e.args))
 	}
 	c := &call{scope: s, name: name}
 	for _, arg := range e.args {
@@ -44,22 +44,23 @@ func (s *scope) call(e *expression) any {
 	}
 	if answer := s.functions[name]; answer != nil {
 		if v := answer(c); v != (unknown{}) {
-			return s.paid(v)
+			return s.charge(v)
 		}
 	}
-	return hole(fmt.Sprintf("%.60s() is known to Azure only", e.text))
+	return unresolved(fmt.Sprintf("%.60s() can only be evaluated by Azure", e.text))
 }
 
-// paid returns a value unless it exceeds the budget.
-func (s *scope) paid(v any) any {
-	if !s.budget.take(sizeOf(v, s.budget.octets)) {
-		return hole("the expressions make too much")
+// charge deducts the size of v from the budget. It returns v, or an unresolved value if
+// the budget is exhausted.
+func (s *scope) charge(v any) any {
+	if !s.budget.take(sizeOf(v, s.budget.size)) {
+		return unresolved("the expressions produce too much data")
 	}
 	return v
 }
 
-// sizeOf returns the approximate size of a value in octets, with shared parts
-// counted each time; it stops counting beyond most.
+// sizeOf returns the approximate size of a value in bytes, counting shared parts each
+// time they occur. It stops counting once the size exceeds most.
 func sizeOf(v any, most int) int {
 	size := 16
 	switch v := v.(type) {
@@ -113,8 +114,8 @@ func (c *call) list() ([]any, bool) {
 	return list, ok
 }
 
-// hole returns an unknown result with its reason.
-func (c *call) hole(why string) any { return hole(c.name + "() " + why) }
+// unresolved returns an unresolved result whose reason starts with the function name.
+func (c *call) unresolved(why string) any { return unresolved(c.name + "() " + why) }
 
 // functions are the functions evaluated here, by name in lower case.
 func functions() map[string]function {
@@ -134,16 +135,16 @@ func functions() map[string]function {
 		"null":  func(*call) any { return nil },
 		"and":   func(c *call) any { return junction(false, c.args) },
 		"or":    func(c *call) any { return junction(true, c.args) },
-		"not":   known(1, func(c *call) any { return !strings.EqualFold(c.text(0), "true") }),
-		"bool":  known(1, func(c *call) any { return strings.EqualFold(c.text(0), "true") || c.text(0) == "1" }),
-		"int":   known(1, func(c *call) any { return json.Number(c.text(0)) }),
-		"json":  known(1, parsedJSON),
-		"empty": known(1, func(c *call) any { return lengthOf(c.args[0]) == 0 }),
+		"not":   withResolvedArgs(1, func(c *call) any { return !strings.EqualFold(c.text(0), "true") }),
+		"bool":  withResolvedArgs(1, func(c *call) any { return strings.EqualFold(c.text(0), "true") || c.text(0) == "1" }),
+		"int":   withResolvedArgs(1, func(c *call) any { return json.Number(c.text(0)) }),
+		"json":  withResolvedArgs(1, parsedJSON),
+		"empty": withResolvedArgs(1, func(c *call) any { return lengthOf(c.args[0]) == 0 }),
 
-		"equals":     known(2, func(c *call) any { return reflect.DeepEqual(c.args[0], c.args[1]) }),
-		"contains":   known(2, func(c *call) any { return contains(c.args[0], c.args[1]) }),
-		"startswith": known(2, func(c *call) any { return strings.HasPrefix(strings.ToLower(c.text(0)), strings.ToLower(c.text(1))) }),
-		"endswith":   known(2, func(c *call) any { return strings.HasSuffix(strings.ToLower(c.text(0)), strings.ToLower(c.text(1))) }),
+		"equals":     withResolvedArgs(2, func(c *call) any { return reflect.DeepEqual(c.args[0], c.args[1]) }),
+		"contains":   withResolvedArgs(2, func(c *call) any { return contains(c.args[0], c.args[1]) }),
+		"startswith": withResolvedArgs(2, func(c *call) any { return strings.HasPrefix(strings.ToLower(c.text(0)), strings.ToLower(c.text(1))) }),
+		"endswith":   withResolvedArgs(2, func(c *call) any { return strings.HasSuffix(strings.ToLower(c.text(0)), strings.ToLower(c.text(1))) }),
 
 		"add":             ofNumbers(func(a, b int64) any { return a + b }),
 		"sub":             ofNumbers(func(a, b int64) any { return a - b }),
@@ -172,8 +173,8 @@ func functions() map[string]function {
 		"first":     func(c *call) any { return edge(c, func(n int) int { return 0 }) },
 		"last":      func(c *call) any { return edge(c, func(n int) int { return n - 1 }) },
 
-		"length":       inspected(func(c *call) any { return number(lengthOf(c.args[0])) }),
-		"tryget":       inspected(func(c *call) any { _, v := lookup(c.args[0], c.text(1)); return v }),
+		"length":       withPartialArg(func(c *call) any { return number(lengthOf(c.args[0])) }),
+		"tryget":       withPartialArg(func(c *call) any { _, v := lookup(c.args[0], c.text(1)); return v }),
 		"createarray":  func(c *call) any { return append([]any{}, c.args...) },
 		"array":        arrayOf,
 		"range":        rangeOf,
@@ -184,12 +185,12 @@ func functions() map[string]function {
 	}
 }
 
-// known evaluates calls with n arguments without holes. If an argument has a
-// hole, that is the result.
-func known(n int, answer function) function {
+// withResolvedArgs wraps a function that needs exactly n fully resolved arguments. If
+// an argument is unresolved, so is the result.
+func withResolvedArgs(n int, answer function) function {
 	return func(c *call) any {
-		if why := holeIn(c.args); why != "" {
-			return hole(why)
+		if why := firstUnresolved(c.args); why != "" {
+			return unresolved(why)
 		}
 		if len(c.args) != n {
 			return unknown{}
@@ -198,10 +199,10 @@ func known(n int, answer function) function {
 	}
 }
 
-// inspected evaluates calls for a value that may have holes inside.
-func inspected(answer function) function {
+// withPartialArg wraps a function whose first argument may contain unresolved parts.
+func withPartialArg(answer function) function {
 	return func(c *call) any {
-		if len(c.args) == 0 || isHole(c.args[0]) {
+		if len(c.args) == 0 || isUnresolved(c.args[0]) {
 			return unknown{}
 		}
 		return answer(c)
@@ -210,14 +211,14 @@ func inspected(answer function) function {
 
 // ofNumbers evaluates functions of two whole numbers.
 func ofNumbers(answer func(a, b int64) any) function {
-	two := known(2, func(c *call) any {
+	two := withResolvedArgs(2, func(c *call) any {
 		a, errA := strconv.ParseInt(c.text(0), 10, 64)
 		b, errB := strconv.ParseInt(c.text(1), 10, 64)
 		switch {
 		case errA != nil || errB != nil:
-			return c.hole("of something that is no whole number")
+			return c.unresolved("requires integer arguments")
 		case b == 0 && (c.name == "div" || c.name == "mod"):
-			return c.hole("by zero")
+			return c.unresolved("divides by zero")
 		}
 		if n, ok := answer(a, b).(int64); ok {
 			return json.Number(strconv.FormatInt(n, 10))
@@ -226,7 +227,7 @@ func ofNumbers(answer func(a, b int64) any) function {
 	})
 	return func(c *call) any {
 		if len(c.args) != 2 {
-			return c.hole("wants two numbers")
+			return c.unresolved("requires two numbers")
 		}
 		return two(c)
 	}
@@ -239,14 +240,14 @@ func lambdaVariable(c *call) any {
 	if v, known := c.lambda[strings.ToLower(c.text(0))]; known {
 		return v
 	}
-	return hole(fmt.Sprintf("lambda variable %.60q is not there", c.text(0)))
+	return unresolved(fmt.Sprintf("lambda variable %.60q is not defined", c.text(0)))
 }
 
-// copyIndex returns the round of a loop, plus an offset.
+// copyIndex returns the current iteration of a copy loop, plus an optional offset.
 func copyIndex(c *call) any {
 	loop, offset := "", 0
 	for _, arg := range c.args {
-		if n, ok := wholeOf(arg); ok {
+		if n, ok := intOf(arg); ok {
 			offset = n
 		} else {
 			loop = strings.ToLower(textOf(arg))
@@ -254,7 +255,7 @@ func copyIndex(c *call) any {
 	}
 	at, known := c.copies[loop]
 	if !known {
-		return hole("copyIndex() outside of a loop")
+		return unresolved("copyIndex() is used outside a loop")
 	}
 	return number(at + offset)
 }
@@ -265,12 +266,12 @@ func resourceID(c *call) any {
 	for i, arg := range c.args {
 		kind := textOf(arg)
 		namespace, types, found := strings.Cut(kind, "/")
-		if holed(kind) || !found || !strings.Contains(namespace, ".") || strings.HasPrefix(kind, "/") {
+		if hasUnresolved(kind) || !found || !strings.Contains(namespace, ".") || strings.HasPrefix(kind, "/") {
 			continue
 		}
 		id := "/providers/" + namespace
 		for j, one := range strings.Split(strings.TrimRight(types, "/"), "/") {
-			name := hole("a name is missing in resourceId()")
+			name := unresolved("resourceId() is missing a resource name")
 			if i+1+j < len(c.args) {
 				name = c.text(i + 1 + j)
 			}
@@ -278,7 +279,7 @@ func resourceID(c *call) any {
 		}
 		return id
 	}
-	return hole("resourceId() without a type")
+	return unresolved("resourceId() is missing the resource type")
 }
 
 // joinURI is uri(): the relative part is appended to a URL that ends in a
@@ -288,8 +289,8 @@ func joinURI(c *call) any {
 		return unknown{}
 	}
 	from, relative := c.text(0), c.text(1)
-	if holed(from + relative) {
-		return hole(whyHole(from + relative))
+	if hasUnresolved(from + relative) {
+		return unresolved(unresolvedReason(from + relative))
 	}
 	if strings.HasSuffix(from, "/") && !strings.HasPrefix(relative, "//") {
 		relative = strings.TrimPrefix(relative, "/")
@@ -297,7 +298,7 @@ func joinURI(c *call) any {
 	start, err := url.Parse(from)
 	to, err2 := url.Parse(relative)
 	if err != nil || err2 != nil {
-		return c.hole("of something that is no URI")
+		return c.unresolved("has an argument that is not a URI")
 	}
 	return start.ResolveReference(to).String()
 }
@@ -305,20 +306,20 @@ func joinURI(c *call) any {
 // replaced is replace(text, old, new).
 func replaced(c *call) any {
 	text, old, now := c.text(0), c.text(1), c.text(2)
-	if len(c.args) != 3 || holed(old) || old == "" {
-		return c.hole("of something that is not known")
+	if len(c.args) != 3 || hasUnresolved(old) || old == "" {
+		return c.unresolved("has an invalid or unknown argument")
 	}
 	if !c.budget.take(strings.Count(text, old) * len(now)) {
-		return hole("the expressions make too much text")
+		return unresolved("the expressions produce too much text")
 	}
 	return strings.ReplaceAll(text, old, now)
 }
 
-// eachText applies f to a text around its holes.
+// eachText applies f to the resolved parts of a string.
 func eachText(f func(string) string) function {
 	return func(c *call) any {
 		if len(c.args) != 1 {
-			return hole("a call with the wrong number of arguments")
+			return unresolved("a function is called with the wrong number of arguments")
 		}
 		parts := strings.Split(c.text(0), "\x00")
 		for i := 0; i < len(parts); i += 2 {
@@ -336,10 +337,10 @@ func concat(args []any) any {
 			for _, arg := range args {
 				list, ok := arg.([]any)
 				if !ok {
-					return hole("a list of concat() is not known")
+					return unresolved("an argument of concat() is not a known list")
 				}
 				if out = append(out, list...); len(out) > maxResources {
-					return hole("concat() makes too long a list")
+					return unresolved("the result of concat() has too many entries")
 				}
 			}
 			return out
@@ -348,7 +349,7 @@ func concat(args []any) any {
 	var out strings.Builder
 	for _, arg := range args {
 		if out.WriteString(textOf(arg)); out.Len() > maxSource {
-			return hole("concat() makes too much text")
+			return unresolved("the result of concat() is too long")
 		}
 	}
 	return out.String()
@@ -357,14 +358,14 @@ func concat(args []any) any {
 // format replaces {0}, {1} … by arguments.
 func format(c *call) any {
 	if len(c.args) == 0 {
-		return c.hole("without arguments")
+		return c.unresolved("requires at least one argument")
 	}
 	size := 0
 	pairs := []string{"{{", "{", "}}", "}"}
 	for i, arg := range c.args[1:] {
 		mark := fmt.Sprintf("{%d}", i)
 		if size += strings.Count(c.text(0), mark) * len(textOf(arg)); size > maxSource {
-			return c.hole("makes too much text")
+			return c.unresolved("produces too much text")
 		}
 		pairs = append(pairs, mark, textOf(arg))
 	}
@@ -374,16 +375,16 @@ func format(c *call) any {
 // stringOf returns a value as text: lists and objects as JSON.
 func stringOf(c *call) any {
 	if len(c.args) != 1 {
-		return c.hole("wants one argument")
+		return c.unresolved("requires one argument")
 	}
 	switch v := c.args[0].(type) {
 	case []any, map[string]any:
-		if why := holeIn(v); why != "" {
-			return hole(why)
+		if why := firstUnresolved(v); why != "" {
+			return unresolved(why)
 		}
 		data, err := json.Marshal(v)
 		if err != nil {
-			return hole(err.Error())
+			return unresolved(err.Error())
 		}
 		return string(data)
 	}
@@ -393,20 +394,19 @@ func stringOf(c *call) any {
 func parsedJSON(c *call) any {
 	out, err := parse([]byte(c.text(0)))
 	if err != nil {
-		return c.hole("of something else")
+		return c.unresolved("has an argument that is not valid JSON")
 	}
 	return out
 }
 
-// part evaluates functions that return a part of a list, or of a text between
-// its letters: substring(text, from, length), take(value, length), skip(value,
-// from).
+// part implements substring(text, from, length), take(value, length) and skip(value,
+// from). It never splits a UTF-8 character.
 func part(c *call) any {
 	if len(c.args) < 2 {
 		return unknown{}
 	}
-	if why := holeIn(c.args); why != "" {
-		return hole(why)
+	if why := firstUnresolved(c.args); why != "" {
+		return unresolved(why)
 	}
 	length := lengthOf(c.args[0])
 	n, err := strconv.Atoi(c.text(1))
@@ -423,21 +423,21 @@ func part(c *call) any {
 	if text, ok := c.args[0].(string); ok && err == nil && utf8.ValidString(text[from:to]) {
 		return text[from:to]
 	}
-	return c.hole("of something that is not known")
+	return c.unresolved("has an invalid or unknown argument")
 }
 
 // lambdas evaluates the functions that apply a lambda to the entries of a list.
 func (s *scope) lambdas(name string, args []*expression) any {
 	if len(args) < 2 || name == "reduce" && len(args) < 3 {
-		return hole(name + "() wants a list and a lambda")
+		return unresolved(name + "() requires a list and a lambda")
 	}
 	first := s.run(args[0])
 	list, ok := first.([]any)
-	if isHole(first) {
+	if isUnresolved(first) {
 		return first
 	}
 	if !ok {
-		return hole(name + "() of something that is no list")
+		return unresolved(name + "() requires a list as its first argument")
 	}
 	switch name {
 	case "reduce":
@@ -454,11 +454,11 @@ func (s *scope) lambdas(name string, args []*expression) any {
 	out := make([]any, 0, len(list))
 	for i, item := range list {
 		v := s.apply(args[1], item, number(i))
-		switch why := holeIn(v); {
+		switch why := firstUnresolved(v); {
 		case name == "map":
 			out = append(out, v)
 		case why != "":
-			return hole(why)
+			return unresolved(why)
 		case textOf(v) == "true":
 			out = append(out, item)
 		}
@@ -470,7 +470,7 @@ func (s *scope) lambdas(name string, args []*expression) any {
 func (s *scope) apply(lambda *expression, values ...any) any {
 	last := len(lambda.args) - 1
 	if !lambda.call || !strings.EqualFold(lambda.text, "lambda") || last < 0 {
-		return hole("an argument that is no lambda")
+		return unresolved("expected a lambda as the argument")
 	}
 	inner := *s
 	inner.lambda = maps.Clone(s.lambda)
@@ -489,7 +489,7 @@ func (s *scope) sorted(list []any, lambda *expression) any {
 	unknown := ""
 	before := func(a, b any) bool {
 		v := s.apply(lambda, a, b)
-		if why := holeIn(v); why != "" {
+		if why := firstUnresolved(v); why != "" {
 			unknown = why
 		}
 		return textOf(v) == "true"
@@ -505,7 +505,7 @@ func (s *scope) sorted(list []any, lambda *expression) any {
 		return 0
 	})
 	if unknown != "" {
-		return hole(unknown)
+		return unresolved(unknown)
 	}
 	return out
 }
@@ -515,8 +515,8 @@ func (s *scope) toObject(list []any, lambdas []*expression) any {
 	out := map[string]any{}
 	for _, item := range list {
 		key := textOf(s.apply(lambdas[0], item))
-		if holed(key) {
-			return hole(whyHole(key))
+		if hasUnresolved(key) {
+			return unresolved(unresolvedReason(key))
 		}
 		out[key] = item
 		if len(lambdas) > 1 {
@@ -537,7 +537,7 @@ func union(c *call) any {
 		case []any:
 			return joined(c.args)
 		default:
-			return hole("an argument of union() is not known")
+			return unresolved("an argument of union() is not a known object or list")
 		}
 	}
 	return merged
@@ -561,7 +561,7 @@ func merge(a, b map[string]any) map[string]any {
 func joined(args []any) any {
 	all, ok := concat(args).([]any)
 	if !ok {
-		return hole("a list of union() is not known")
+		return unresolved("an argument of union() is not a known list")
 	}
 	out, seen := make([]any, 0, len(all)), map[string]bool{}
 	for _, item := range all {
@@ -579,13 +579,13 @@ func joined(args []any) any {
 func shallowMerge(c *call) any {
 	list, ok := c.list()
 	if !ok || len(c.args) != 1 {
-		return hole("shallowMerge() of a list that is not known")
+		return unresolved("the argument of shallowMerge() is not a known list")
 	}
 	merged := map[string]any{}
 	for _, item := range list {
 		object, ok := item.(map[string]any)
 		if !ok {
-			return hole("an object of shallowMerge() is not known")
+			return unresolved("an entry passed to shallowMerge() is not a known object")
 		}
 		maps.Copy(merged, object)
 	}
@@ -600,17 +600,18 @@ func junction(decides bool, args []any) any {
 		switch text := textOf(arg); {
 		case strings.EqualFold(text, fmt.Sprint(decides)):
 			return decides
-		case holed(text):
-			unknown = whyHole(text)
+		case hasUnresolved(text):
+			unknown = unresolvedReason(text)
 		}
 	}
 	if unknown != "" {
-		return hole(unknown)
+		return unresolved(unknown)
 	}
 	return !decides
 }
 
-// lengthOf returns the number of entries, members or octets of a value.
+// lengthOf returns the number of entries in a list, properties in an object, or bytes
+// in a string.
 func lengthOf(v any) int {
 	switch v := v.(type) {
 	case []any:
@@ -646,7 +647,7 @@ func objectOf(c *call) any {
 // arrayOf returns a value as a list.
 func arrayOf(c *call) any {
 	if len(c.args) == 1 {
-		if _, list := c.list(); list || isHole(c.args[0]) {
+		if _, list := c.list(); list || isUnresolved(c.args[0]) {
 			return c.args[0]
 		}
 	}
@@ -659,7 +660,7 @@ func rangeOf(c *call) any {
 	start, err := strconv.Atoi(c.text(0))
 	count, err2 := strconv.Atoi(c.text(1))
 	if err != nil || err2 != nil || count < 0 || count > 10_000 {
-		return c.hole("of something that is not known")
+		return c.unresolved("has an invalid or unknown argument")
 	}
 	out := make([]any, count)
 	for i := range out {
@@ -679,14 +680,14 @@ func itemsOf(c *call) any {
 			return out
 		}
 	}
-	return c.hole("of an object that is not known")
+	return c.unresolved("requires a known object")
 }
 
 // joinedText returns the texts of a list with another one between them.
 func joinedText(c *call) any {
 	list, ok := c.list()
 	if !ok || len(c.args) != 2 {
-		return c.hole("of a list that is not known")
+		return c.unresolved("requires a known list and a delimiter")
 	}
 	texts := make([]string, len(list))
 	for i, item := range list {
@@ -704,15 +705,15 @@ func edge(c *call, which func(n int) int) any {
 	if list, ok := c.list(); ok && len(list) > 0 {
 		return list[which(len(list))]
 	}
-	if text := []rune(c.text(0)); len(text) > 0 && !holed(c.text(0)) {
+	if text := []rune(c.text(0)); len(text) > 0 && !hasUnresolved(c.text(0)) {
 		return string(text[which(len(text))])
 	}
-	return hole("the entry of a list that is not known")
+	return unresolved("the argument of first() or last() is empty or unknown")
 }
 
 func split(c *call) any {
-	if len(c.args) != 2 || holed(c.text(0)) || c.text(1) == "" {
-		return hole("the parts of a text that is not known")
+	if len(c.args) != 2 || hasUnresolved(c.text(0)) || c.text(1) == "" {
+		return unresolved("split() has an invalid or unknown argument")
 	}
 	var out []any
 	for part := range strings.SplitSeq(c.text(0), c.text(1)) {

@@ -2,27 +2,25 @@ package azure
 
 import "strings"
 
-// Source is one foreign document.
+// Source is one input file.
 type Source struct {
-	Name string // for the notes
+	Name string // file name, shown in notes
 	Data []byte
 }
 
 // Options configures the name of the service document and how it is checked.
 type Options struct {
-	Name string // of the service; empty: the API Management service's, else "imported"
-	Zone string // empty: a placeholder
+	Name string // service name; defaults to the name of the API Management service, or "imported"
+	Zone string // DNS zone; a placeholder is used if empty
 
-	// WithoutPolicies imports APIs whose policies are refused without these
-	// policies. Otherwise the APIs are refused too, because the policies may
-	// protect them.
+	// WithoutPolicies imports an API without its policies if the policies are refused. By
+	// default the API is refused too, because its policies may be what protects it.
 	WithoutPolicies bool
 
-	// FromYAML returns a document in YAML as JSON; without it JSON alone is read.
+	// FromYAML converts a YAML document to JSON. If it is nil, only JSON input is accepted.
 	FromYAML func(document []byte) ([]byte, error)
 
-	// Check returns the problems that keep a service document and its files from
-	// being used. The document is JSON.
+	// Check validates a service document, given as JSON, and its files.
 	Check func(document []byte, files []File) []Problem
 }
 
@@ -31,26 +29,26 @@ type importer struct {
 	notes
 	fromYAML func([]byte) ([]byte, error)
 
-	given   map[string]any  // parameters of templates, by name in lower case
-	givenAt map[string]node // where their values are set
-	asked   map[string]bool // those that a template declares
-	budget  budget
-	nested  int
-	count   int // resources
+	given              map[string]any  // parameters of templates, by name in lower case
+	givenAt            map[string]node // where their values are set
+	declaredParameters map[string]bool // parameters that some template declares
+	budget             budget
+	nested             int
+	count              int // number of resources read so far
 
-	service   string            // name of the API Management service, if any is known
-	primaries map[string]string // primary locations of such services, by name in lower case
-	elements  map[section][]*element
-	apis      map[string]*element // by name in lower case
-	profiles  map[string]*element // by resource name in lower case
-	late      []*resource         // resources that belong to others: read after those
-	beside    []Source            // definitions and policy documents of an extractor, also read later
-	products  map[string]*product // by name in lower case
+	service    string            // name of the API Management service, if any is known
+	primaries  map[string]string // primary locations of such services, by name in lower case
+	elements   map[section][]*element
+	apis       map[string]*element // by name in lower case
+	profiles   map[string]*element // by resource name in lower case
+	children   []*resource         // child resources, which are read after their parents
+	companions []Source            // API definitions and policy files of an extractor, which are also read last
+	products   map[string]*product // by name in lower case
 
 	versionSets map[string]node     // by name in lower case
-	failed      bool                // the present resource cannot be imported
-	tlsNoted    bool                // there is a note that listeners decide whether TLS is used
-	taken       map[string]*element // names in their lists, and files
+	failed      bool                // the current resource cannot be imported
+	tlsNoted    bool                // the note about TLS-only APIs has been added
+	taken       map[string]*element // reserved element names and file names
 	unused      []File              // policies that were removed
 }
 
@@ -71,37 +69,38 @@ const (
 
 // element is an entry of a list of the service document.
 type element struct {
-	at    node
-	name  string
-	body  table
-	parts []*element // operations of an API, endpoints of a profile
-	file  *File      // its policies, or the fragment
-	why   string     // reason if it is refused; empty: it is in the document
+	at      node
+	name    string
+	body    table
+	parts   []*element // operations of an API, endpoints of a profile
+	file    *File      // the element's policy document, or the content of a fragment
+	refusal string     // why the element was refused; empty if it is imported
 
-	unguarded bool // its policies are refused
+	policyRefused bool // its policies were refused
 
-	nested []string // of an endpoint: possible names of its profile; nil: it is not nested
+	nested []string // for a nested endpoint, the possible names of its profile; otherwise nil
 }
 
-// Import makes a service document of foreign documents. Notes in the result
-// list everything that it cannot contain; it is empty if nothing is left.
+// Import converts Azure documents to a service document. The notes in the result list
+// everything that could not be converted exactly. Result.Document is nil if nothing
+// could be imported.
 func Import(sources []Source, o Options) *Result {
 	im := &importer{
 		fromYAML: o.FromYAML,
-		given:    map[string]any{}, givenAt: map[string]node{}, asked: map[string]bool{}, budget: budget{maxSteps, maxOctets},
+		given:    map[string]any{}, givenAt: map[string]node{}, declaredParameters: map[string]bool{}, budget: budget{maxSteps, maxBytes},
 		elements: map[section][]*element{}, apis: map[string]*element{}, profiles: map[string]*element{}, taken: map[string]*element{},
 		products: map[string]*product{}, versionSets: map[string]node{}, primaries: map[string]string{},
 	}
 	var roots []node
 	for _, s := range sources {
-		if isBeside(s.Name) {
-			im.beside = append(im.beside, s)
+		if isCompanion(s.Name) {
+			im.companions = append(im.companions, s)
 			continue
 		}
 		v, err := im.parse(s.Data, isYAML(s.Name))
 		n := node{v: v, file: s.Name}
 		if err != nil {
-			im.refuse(n, "%v; want a document of Resource Manager (for Bicep: az bicep build)", err)
+			im.refuse(n, "%v; expected an Azure Resource Manager document (convert Bicep files with az bicep build)", err)
 			continue
 		}
 		im.checkText(n, s.Data)
@@ -116,38 +115,38 @@ func Import(sources []Source, o Options) *Result {
 	im.unusedParameters()
 	im.readDependents()
 	im.nestedProfiles()
-	return im.settle(o)
+	return im.finish(o)
 }
 
 // resource imports one resource.
 func (im *importer) resource(r *resource) {
 	if im.count++; im.count > maxResources {
 		if im.count == maxResources+1 {
-			im.refuse(r.node, "more than %d resources: want at most that in all files together", maxResources)
+			im.refuse(r.node, "the input files contain more than %d resources; import fewer at a time", maxResources)
 		}
 		return
 	}
-	if holed(r.kind) || r.kind == "" {
-		im.refuse(r.get("type"), "the type is not known: %s", whyHole(r.kind))
+	if hasUnresolved(r.kind) || r.kind == "" {
+		im.refuse(r.get("type"), "cannot determine the resource type: %s", unresolvedReason(r.kind))
 		return
 	}
 	if strings.HasPrefix(r.kind, "microsoft.apimanagement/service/") && len(r.names) > 0 {
-		im.called(r.names[0])
+		im.setServiceName(r.names[0])
 	}
 	switch read := im.reader(r.kind); {
 	case read == nil && strings.HasPrefix(r.kind, "microsoft.apimanagement/service/workspaces/"):
 		im.refuse(r.node, "%s: workspaces are not supported", r.kind)
 	case read == nil:
-		im.ignore(r.node, "%s is not imported", printable(r.kind))
-	case !im.hole1(r.get("properties")):
+		im.ignore(r.node, "resources of type %s are not imported", printable(r.kind))
+	case !im.refuseFullyUnresolved(r.get("properties")):
 		im.failed = false
 		read(r)
 	}
 }
 
-// called sets the name of the API Management service, if it is the first.
-func (im *importer) called(name string) {
-	if im.service == "" && !holed(name) {
+// setServiceName records the name of the first API Management service found.
+func (im *importer) setServiceName(name string) {
+	if im.service == "" && !hasUnresolved(name) {
 		im.service = name
 	}
 }
@@ -181,7 +180,7 @@ func (im *importer) reader(kind string) func(*resource) {
 		"microsoft.network/trafficmanagerprofiles/azureendpoints", "microsoft.network/trafficmanagerprofiles/externalendpoints",
 		"microsoft.network/trafficmanagerprofiles/nestedendpoints",
 		autoscaleSettings:
-		return func(r *resource) { im.late = append(im.late, r) }
+		return func(r *resource) { im.children = append(im.children, r) }
 	}
 	return nil
 }
@@ -194,14 +193,14 @@ func (im *importer) readDependents() {
 			im.version(e)
 		}
 	}
-	im.definitionsBeside()
+	im.companionDefinitions()
 	for _, e := range im.elements[apis] {
 		if e.body.get("protocols") == nil {
 			e.body.set("protocols", []any{"https"}) // Azure's default
 		}
 	}
 	for _, policies := range []bool{false, true} {
-		for _, r := range im.late {
+		for _, r := range im.children {
 			im.failed = false
 			switch isPolicy := strings.HasSuffix(r.kind, "/policies"); {
 			case isPolicy != policies:
@@ -216,40 +215,40 @@ func (im *importer) readDependents() {
 			}
 		}
 	}
-	im.policiesBeside()
+	im.companionPolicies()
 	im.productPolicies()
 }
 
 // add puts an element into its list, unless another one has its name.
 func (im *importer) add(to section, e *element) bool {
-	if !im.free(string(to), e) {
+	if !im.reserveName(string(to), e) {
 		return false
 	}
 	im.elements[to] = append(im.elements[to], e)
 	return true
 }
 
-// free reserves the name of an element in a list; the element is refused if
-// another one has it.
-func (im *importer) free(list string, e *element) bool {
+// reserveName reserves the name of an element in a list. It refuses the element and
+// returns false if the name is already taken.
+func (im *importer) reserveName(list string, e *element) bool {
 	key := list + "/" + strings.ToLower(e.name)
 	if other := im.taken[key]; other != nil {
-		im.refuse(e.at, "%q is there already, from %s: %s", printable(e.name), other.at.file, other.at.path)
+		im.refuse(e.at, "%q is already defined in %s: %s", printable(e.name), other.at.file, other.at.path)
 		return false
 	}
 	im.taken[key] = e
 	return true
 }
 
-// known returns a name that has no holes; otherwise the element is refused with
-// a note.
-func (im *importer) known(r *resource, what string) (string, bool) {
+// resolvedName returns the name of a resource. It refuses the resource and returns
+// false if the name is missing or unresolved.
+func (im *importer) resolvedName(r *resource, what string) (string, bool) {
 	name := r.name()
 	switch {
-	case holed(name):
-		im.refuse(r.get("name"), "the name of the %s is not known: %s", what, whyHole(name))
+	case hasUnresolved(name):
+		im.refuse(r.get("name"), "cannot evaluate the name of the %s: %s", what, unresolvedReason(name))
 	case name == "":
-		im.refuse(r.node, "a %s without a name", what)
+		im.refuse(r.node, "the %s has no name", what)
 	default:
 		return name, true
 	}

@@ -11,10 +11,10 @@ import (
 	"unicode/utf8"
 )
 
-// Limits of a foreign document.
+// Limits for an input file.
 const (
-	maxSource = 16 << 20 // octets
-	maxDepth  = 100      // values inside values
+	maxSource = 16 << 20 // bytes
+	maxDepth  = 100      // levels of nesting
 )
 
 // isYAML reports whether a file is in YAML by its name.
@@ -36,22 +36,22 @@ func (im *importer) parse(data []byte, mayBeYAML bool) (any, error) {
 	return parse(data)
 }
 
-// parse reads JSON as Resource Manager does: with comments, with line ends
-// inside strings, with a comma after the last entry of a list.
+// parse parses JSON as leniently as Resource Manager does. It accepts comments, line
+// breaks inside strings, and trailing commas.
 func parse(data []byte) (any, error) {
 	if len(data) > maxSource {
-		return nil, fmt.Errorf("%d octets: want at most %d", len(data), maxSource)
+		return nil, fmt.Errorf("the document has %d bytes; the limit is %d", len(data), maxSource)
 	}
 	data = bytes.TrimPrefix(data, []byte("\ufeff")) // of a definition inside
 	number := 0
 	for line := range bytes.Lines(data) {
 		if number++; !utf8.Valid(line) {
-			return nil, fmt.Errorf("line %d: no text in UTF-8: want that, not a code page such as Windows-1252", number)
+			return nil, fmt.Errorf("line %d is not valid UTF-8; save the file as UTF-8, not in a code page such as Windows-1252", number)
 		}
 	}
 	plain, depth := plainJSON(data)
 	if depth > maxDepth {
-		return nil, fmt.Errorf("values %d levels deep: want at most %d", depth, maxDepth)
+		return nil, fmt.Errorf("values are nested %d levels deep; the limit is %d", depth, maxDepth)
 	}
 	decoder := json.NewDecoder(bytes.NewReader(plain))
 	decoder.UseNumber()
@@ -60,7 +60,7 @@ func parse(data []byte) (any, error) {
 		return nil, cmp.Or(pastedCause(data, plain, err), notJSON(plain, err))
 	}
 	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
-		return nil, cmp.Or(pastedCause(data, plain, err), errors.New("something follows the JSON value: want one value"))
+		return nil, cmp.Or(pastedCause(data, plain, err), errors.New("invalid JSON: unexpected data after the top-level value"))
 	}
 	return out, nil
 }
@@ -70,15 +70,15 @@ func notJSON(data []byte, err error) error {
 	var syntax *json.SyntaxError
 	switch {
 	case len(bytes.TrimSpace(data)) == 0:
-		return errors.New("no JSON: there is nothing in it")
+		return errors.New("invalid JSON: the document is empty")
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return errors.New("no JSON: it ends inside a value, want all of it")
+		return errors.New("invalid JSON: the document ends in the middle of a value")
 	case !errors.As(err, &syntax):
-		return fmt.Errorf("no JSON: %w", err)
+		return fmt.Errorf("invalid JSON: %w", err)
 	}
 	before := data[:min(int(syntax.Offset), len(data))]
 	line := bytes.Count(before, []byte("\n")) + 1
-	return fmt.Errorf("no JSON, line %d: %w", line, err)
+	return fmt.Errorf("invalid JSON on line %d: %w", line, err)
 }
 
 // plainJSON replaces comments by blanks and escapes line ends and tabs inside

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// node is a value of a foreign document with its place.
+// node is a JSON value together with its file and path, which notes refer to.
 type node struct {
 	v    any // map[string]any, []any, string, json.Number, bool or nil
 	file string
@@ -77,8 +77,8 @@ func (n node) isObject() bool { _, ok := n.v.(map[string]any); return ok }
 // isList reports whether n is a list.
 func (n node) isList() bool { _, ok := n.v.([]any); return ok }
 
-// there reports whether n has a value that is not null.
-func (n node) there() bool { return n.v != nil }
+// exists reports whether n has a value other than null.
+func (n node) exists() bool { return n.v != nil }
 
 // text returns a single value as text; empty for anything else.
 func (n node) text() string { return textOf(n.v) }
@@ -96,5 +96,5 @@ func textOf(v any) string {
 	return ""
 }
 
-// yes reports whether n is true, as a boolean or as text.
-func (n node) yes() bool { return strings.EqualFold(n.text(), "true") }
+// isTrue reports whether n is the boolean true or the string "true".
+func (n node) isTrue() bool { return strings.EqualFold(n.text(), "true") }

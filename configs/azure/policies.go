@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// globalPolicy imports the policies of every API.
+// globalPolicy imports the policy document that applies to all APIs.
 func (im *importer) globalPolicy(r *resource) {
 	if text, ok := im.policyText(r); ok && text != "" {
 		im.add(policies, &element{at: r.node, name: "global", file: &File{"policies/global.xml", []byte(text)}})
 	} else if !ok {
-		im.add(policies, &element{at: r.node, name: "global", why: "refused"})
+		im.add(policies, &element{at: r.node, name: "global", refusal: "refused"})
 	}
 }
 
@@ -27,36 +27,37 @@ func (im *importer) policyOf(r *resource) {
 	if strings.HasSuffix(r.kind, "/operations/policies") {
 		operation = r.parent()
 	}
-	im.guard(r.node, e, operation, text, ok)
+	im.attachPolicy(r.node, e, operation, text, ok)
 }
 
-// guard adds policies to an API, or to an operation of it. If they cannot be
-// used, ok is false, or there is no such operation, it is refused, because the
-// policies may protect it.
-func (im *importer) guard(at node, api *element, operation, text string, ok bool) {
+// attachPolicy attaches a policy document to an API or to one of its operations. If ok
+// is false, the operation does not exist or it already has a different policy, the
+// element is marked so that it will be refused, because the policy may be what protects
+// it.
+func (im *importer) attachPolicy(at node, api *element, operation, text string, ok bool) {
 	e, file := api, "policies/"+fileName(api.name)
 	if operation != "" {
 		file += "." + fileName(operation)
 		if e = api.find(operation); e == nil {
-			im.refuse(at, "policy of operation %q of API %q: no file has that operation", printable(operation), api.name)
-			api.unguarded = true
+			im.refuse(at, "this policy belongs to operation %q of API %q, which is not in the input files", printable(operation), api.name)
+			api.policyRefused = true
 			im.keepUnused(file, text)
 			return
 		}
 	}
 	switch {
 	case !ok:
-		e.unguarded = true
+		e.policyRefused = true
 	case text != "" && e.file != nil && string(e.file.Data) != text:
-		im.refuse(at, "%q has other policies already", e.name)
-		e.unguarded = true
+		im.refuse(at, "%q already has a different policy document", e.name)
+		e.policyRefused = true
 		im.keepUnused(file, text)
 	case text != "" && e.file == nil:
 		e.file = &File{im.freeName(file), []byte(text)}
 	}
 }
 
-// keepUnused keeps policies that are not in the document, to be repaired by hand.
+// keepUnused saves a refused policy document so that the user can fix it by hand.
 func (im *importer) keepUnused(file, text string) {
 	if text != "" {
 		im.unused = append(im.unused, File{im.freeName(file), []byte(text)})
@@ -92,15 +93,15 @@ func normalized(name string) string {
 func (im *importer) policyText(r *resource) (text string, ok bool) {
 	p := r.properties
 	value, format := p.get("value"), strings.ToLower(p.get("format").text())
-	if !value.there() {
+	if !value.exists() {
 		value, format = p.get("policyContent"), strings.ToLower(p.get("contentFormat").text())
 	}
 	text = value.text()
 	switch trimmed := strings.TrimSpace(text); {
-	case im.hole(value):
+	case im.refuseUnresolved(value):
 		return "", false
 	case strings.HasSuffix(format, "link") || strings.HasPrefix(trimmed, "http://") || strings.HasPrefix(trimmed, "https://"):
-		im.refuse(value, "a link to a policy document: want the document itself")
+		im.refuse(value, "links to policy documents are not supported; include the document itself")
 		return "", false
 	case trimmed == "":
 		return "", true
@@ -113,9 +114,9 @@ func policyDocument(text string) string {
 	return strings.TrimRight(strings.TrimPrefix(text, "\ufeff"), " \t\r\n") + "\n"
 }
 
-// fragment imports a part of policies.
+// fragment imports a policy fragment.
 func (im *importer) fragment(r *resource) {
-	name, ok := im.known(r, "fragment")
+	name, ok := im.resolvedName(r, "fragment")
 	if !ok {
 		return
 	}
@@ -147,25 +148,25 @@ func (im *importer) freeName(name string) string {
 	return out
 }
 
-// namedValue imports a text that {{name}} refers to: Azure uses its display
-// name. Secret values are not copied.
+// namedValue imports a named value. Policies refer to it by its display name. Secret
+// values are not copied.
 func (im *importer) namedValue(r *resource) {
 	p := r.properties
 	name := p.get("displayName").text()
-	if name == "" || holed(name) {
+	if name == "" || hasUnresolved(name) {
 		var ok bool
-		if name, ok = im.known(r, "named value"); !ok {
+		if name, ok = im.resolvedName(r, "named value"); !ok {
 			return
 		}
 	}
 	body := table{{"name", name}}
 	value := p.get("value")
-	switch why := holeIn(value.v); {
-	case p.get("secret").yes() || p.get("keyVault").isObject():
-		im.change(r.node, "secret: put it with meridian secret set %s", secretName(name))
+	switch why := firstUnresolved(value.v); {
+	case p.get("secret").isTrue() || p.get("keyVault").isObject():
+		im.change(r.node, "secret values are not copied; store this one with: meridian secret set %s", secretName(name))
 		body.set("secret", secretName(name))
 	case why != "":
-		im.change(value, "the value is not known (%s): it becomes a secret, put it with meridian secret set %s", printable(why), secretName(name))
+		im.change(value, "cannot evaluate the value (%s), so it is imported as a secret; store it with: meridian secret set %s", printable(why), secretName(name))
 		body.set("secret", secretName(name))
 	default:
 		body.set("value", value.text())

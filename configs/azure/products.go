@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// product is a product: it has no equivalent here, but its policies may protect
-// its APIs.
+// product is an API Management product. Meridian has no products, but a product's
+// policies may protect its APIs, so those APIs must not be imported without them.
 type product struct {
-	at   node   // its policies
-	text string // likewise; empty: none
-	ok   bool   // they are known
+	at   node   // where the product's policy document is defined
+	text string // the policy document; empty if there is none
+	ok   bool   // false if the policy document could not be read
 	apis []string
 }
 
@@ -37,8 +37,8 @@ func (im *importer) productAPI(r *resource) {
 	if id := r.properties.get("apiId").text(); id != "" {
 		api = lastName(id)
 	}
-	if holed(api) {
-		im.refuse(r.node, "which API belongs to product %q is not known: %s", printable(r.parent()), printable(whyHole(api)))
+	if hasUnresolved(api) {
+		im.refuse(r.node, "cannot determine which API belongs to product %q: %s", printable(r.parent()), printable(unresolvedReason(api)))
 		return
 	}
 	p := im.product(r.parent())
@@ -53,12 +53,12 @@ func (im *importer) productPolicies() {
 		if p.ok && isEmptyPolicy(p.text) {
 			continue
 		}
-		im.refuse(p.at, "policies of product %q: products are not supported in this version, and its APIs are not imported without them", printable(name))
+		im.refuse(p.at, "product %q has policies, but products are not supported in this version; its APIs are not imported, because they would run without those policies", printable(name))
 		im.keepUnused("policies/products/"+fileName(name), p.text)
 		for _, api := range p.apis {
 			short, _, _ := strings.Cut(api, ";rev=")
 			if e := im.apis[strings.ToLower(short)]; e != nil {
-				e.unguarded = true
+				e.policyRefused = true
 			}
 		}
 	}

@@ -14,20 +14,20 @@ func profileFields() []field {
 		{name: "profileStatus", do: oneOf("Enabled", "Disabled")},
 		{name: "trafficRoutingMethod", do: oneOf(routing.Methods()...)},
 		{name: "dnsConfig", key: "ttl", do: dnsTTL},
-		{name: "maxReturn", do: counted},
+		{name: "maxReturn", do: nonZero},
 		{name: "monitorConfig", do: monitor},
-		{name: "trafficViewEnrollmentStatus", do: ignored("Traffic View has no counterpart")},
-		{name: "allowedEndpointRecordTypes", do: ignored("the endpoints say which types there are")},
-		{name: "recordType", do: ignored("the endpoints say which types there are")},
-	}, unread("endpoints profileMonitorStatus profileMonitorStatuses id name type location tags etag resourceGroup provisioningState")...)
+		{name: "trafficViewEnrollmentStatus", do: ignored("Traffic View is not supported")},
+		{name: "allowedEndpointRecordTypes", do: ignored("the record types are derived from the endpoints")},
+		{name: "recordType", do: ignored("the record types are derived from the endpoints")},
+	}, dropped("endpoints profileMonitorStatus profileMonitorStatuses id name type location tags etag resourceGroup provisioningState")...)
 }
 
 // dnsTTL takes the TTL of a dnsConfig.
 func dnsTTL(im *importer, n node) any {
-	if !im.shaped(n, n.isObject(), "an object") {
+	if !im.expectShape(n, n.isObject(), "an object") {
 		return nil
 	}
-	return im.fields(n, append(members("ttl", keep), unread("relativeName fqdn")...)).get("ttl")
+	return im.fields(n, append(members("ttl", keep), dropped("relativeName fqdn")...)).get("ttl")
 }
 
 // profile imports a Traffic Manager profile.
@@ -41,7 +41,7 @@ func (im *importer) profile(r *resource) {
 		body = body.without("maxReturn")
 	}
 	endpoints := r.properties.get("endpoints")
-	im.shaped(endpoints, endpoints.isList(), "a list of endpoints")
+	im.expectShape(endpoints, endpoints.isList(), "a list of endpoints")
 	if im.failed {
 		return
 	}
@@ -50,7 +50,7 @@ func (im *importer) profile(r *resource) {
 		return
 	}
 	for _, reference := range []string{r.name(), r.properties.get("dnsConfig").get("relativeName").text(), r.properties.get("dnsConfig").get("fqdn").text()} {
-		if key := strings.ToLower(reference); key != "" && !holed(key) && im.profiles[key] == nil {
+		if key := strings.ToLower(reference); key != "" && !hasUnresolved(key) && im.profiles[key] == nil {
 			im.profiles[key] = e
 		}
 	}
@@ -65,12 +65,12 @@ func (im *importer) profile(r *resource) {
 func (im *importer) profileName(r *resource) (string, bool) {
 	at := r.properties.get("dnsConfig").get("relativeName")
 	name := strings.ToLower(strings.Trim(at.text(), "."))
-	if name == "" || holed(name) {
-		if holed(name) {
-			im.change(at, "the name is not known (%s): the resource's own name counts", printable(whyHole(at.text())))
+	if name == "" || hasUnresolved(name) {
+		if hasUnresolved(name) {
+			im.change(at, "cannot evaluate the DNS name (%s); using the name of the resource", printable(unresolvedReason(at.text())))
 		}
 		var ok bool
-		if name, ok = im.known(r, "profile"); !ok {
+		if name, ok = im.resolvedName(r, "profile"); !ok {
 			return "", false
 		}
 		name = strings.ToLower(name)
@@ -81,22 +81,22 @@ func (im *importer) profileName(r *resource) (string, bool) {
 // monitor converts a monitorConfig. Azure accepts any certificate, and so do
 // the probes of an imported profile.
 func monitor(im *importer, n node) any {
-	if !im.shaped(n, n.isObject(), "an object") {
+	if !im.expectShape(n, n.isObject(), "an object") {
 		return nil
 	}
 	out := im.fields(n, append([]field{
 		{name: "protocol", do: oneOf("HTTP", "HTTPS", "TCP")},
 		{name: "port", do: keep},
 		{name: "path", do: keepText},
-		{name: "intervalInSeconds", do: counted},
-		{name: "timeoutInSeconds", do: counted},
+		{name: "intervalInSeconds", do: nonZero},
+		{name: "timeoutInSeconds", do: nonZero},
 		{name: "toleratedNumberOfFailures", do: keep},
-		{name: "expectedStatusCodeRanges", do: each(inside(members("min max", keep)))},
-		{name: "customHeaders", do: each(inside(members("name value", keepText)))},
-	}, unread("profileMonitorStatus")...))
+		{name: "expectedStatusCodeRanges", do: each(object(members("min max", keep)))},
+		{name: "customHeaders", do: each(object(members("name value", keepText)))},
+	}, dropped("profileMonitorStatus")...))
 	switch out.text("protocol") {
 	case "HTTPS":
-		im.change(n.get("protocol"), "certificates are not checked by probes, as in Azure: want tls.validateCertificateChain: true to check them")
+		im.change(n.get("protocol"), "probes do not verify certificates, as in Azure; set tls.validateCertificateChain: true to verify them")
 		out.set("tls", table{{"validateCertificateChain", false}})
 	case "TCP":
 		out = out.without("path").without("expectedStatusCodeRanges").without("customHeaders")
@@ -115,14 +115,14 @@ func (im *importer) nestedProfiles() {
 			im.priorities(e)
 		case "Geographic":
 			e.body.set("geographic", "strict")
-			im.misses(e, func(part *element) bool {
+			im.allowNoMatch(e, func(part *element) bool {
 				codes, _ := part.body.get("geoMapping").([]any)
 				return slices.ContainsFunc(codes, func(code any) bool { return strings.EqualFold(textOf(code), "WORLD") })
 			})
 		case "Subnet":
-			im.misses(e, func(part *element) bool { return part.body.get("subnets") == nil })
+			im.allowNoMatch(e, func(part *element) bool { return part.body.get("subnets") == nil })
 		}
-		im.families(e)
+		im.allowMixedFamilies(e)
 	}
 }
 
@@ -137,23 +137,23 @@ func (im *importer) nest(part *element) {
 			return
 		}
 	}
-	im.refuse(part.at, "nested endpoint %q: none of the files has its profile %q", part.name, printable(strings.Join(part.nested, ", ")))
-	part.why = "refused"
+	im.refuse(part.at, "nested endpoint %q refers to profile %q, which is not in the input files", part.name, printable(strings.Join(part.nested, ", ")))
+	part.refusal = "refused"
 }
 
-// misses accepts that clients without a matching endpoint get no data, as in
-// Azure, unless an endpoint is the fallback.
-func (im *importer) misses(e *element, rest func(*element) bool) {
-	if slices.ContainsFunc(e.parts, func(part *element) bool { return part.why == "" && rest(part) }) {
+// allowNoMatch sets noMatch: nodata, which is how Azure behaves, unless the profile has
+// a catch-all endpoint.
+func (im *importer) allowNoMatch(e *element, rest func(*element) bool) {
+	if slices.ContainsFunc(e.parts, func(part *element) bool { return part.refusal == "" && rest(part) }) {
 		return
 	}
-	im.change(e.at, "clients that no endpoint is meant for get no data, as in Azure (noMatch: nodata)")
+	im.change(e.at, "added noMatch: nodata, so clients that match no endpoint get an empty answer, as in Azure")
 	e.body.set("noMatch", "nodata")
 }
 
-// families accepts, as Azure does, that endpoints have addresses of both
-// families.
-func (im *importer) families(e *element) {
+// allowMixedFamilies sets partialFamilies if the profile has both IPv4 and IPv6
+// endpoints, which Azure allows.
+func (im *importer) allowMixedFamilies(e *element) {
 	var v4, v6 bool
 	for _, part := range e.parts {
 		target := part.body.text("target")
@@ -161,7 +161,7 @@ func (im *importer) families(e *element) {
 		v4 = v4 || target != "" && strings.Trim(target, "0123456789.") == ""
 	}
 	if v4 && v6 {
-		im.change(e.at, "endpoints of both address families: each is answered from its own (partialFamilies: true)")
+		im.change(e.at, "added partialFamilies: true because the profile mixes IPv4 and IPv6 endpoints; each query is answered from the endpoints of its address family")
 		e.body.set("partialFamilies", true)
 	}
 }
@@ -172,16 +172,16 @@ func endpointFields() []field {
 	return append([]field{
 		{name: "endpointStatus", do: toggle},
 		{name: "weight", do: keep},
-		{name: "priority", do: counted},
+		{name: "priority", do: nonZero},
 		{name: "endpointLocation", do: keepText},
 		{name: "geoMapping", do: each(keepText)},
-		{name: "subnets", do: each(inside(append(members("first last", keepText), field{name: "scope", do: keep})))},
-		{name: "customHeaders", do: each(inside(members("name value", keepText)))},
-		{name: "minChildEndpoints", do: counted},
-		{name: "minChildEndpointsIPv4", do: counted},
-		{name: "minChildEndpointsIPv6", do: counted},
+		{name: "subnets", do: each(object(append(members("first last", keepText), field{name: "scope", do: keep})))},
+		{name: "customHeaders", do: each(object(members("name value", keepText)))},
+		{name: "minChildEndpoints", do: nonZero},
+		{name: "minChildEndpointsIPv4", do: nonZero},
+		{name: "minChildEndpointsIPv6", do: nonZero},
 		{name: "alwaysServe", do: toggle},
-	}, unread("id name type target targetResourceId endpointMonitorStatus etag resourceGroup")...)
+	}, dropped("id name type target targetResourceId endpointMonitorStatus etag resourceGroup")...)
 }
 
 // toggle converts Enabled and Disabled, also written as booleans.
@@ -199,7 +199,7 @@ func toggle(im *importer, n node) any {
 func (im *importer) endpointOf(r *resource) {
 	e := im.profiles[strings.ToLower(r.parent())]
 	if r.parent() == "" || e == nil {
-		im.refuse(r.node, "endpoint of profile %q, which is not imported", printable(r.parent()))
+		im.refuse(r.node, "this endpoint belongs to profile %q, which is not imported", printable(r.parent()))
 		return
 	}
 	im.endpoint(e, r)
@@ -207,7 +207,7 @@ func (im *importer) endpointOf(r *resource) {
 
 // endpoint imports an endpoint into its profile.
 func (im *importer) endpoint(e *element, r *resource) {
-	name, ok := im.known(r, "endpoint")
+	name, ok := im.resolvedName(r, "endpoint")
 	if !ok {
 		return
 	}
@@ -228,9 +228,9 @@ func (im *importer) endpoint(e *element, r *resource) {
 	}
 	part.body = body
 	if im.failed {
-		part.why = "refused"
+		part.refusal = "refused"
 	}
-	im.part(e, part)
+	im.addPart(e, part)
 }
 
 // meaningful reports whether a field of an endpoint is used by the method of
@@ -242,7 +242,7 @@ func (im *importer) meaningful(r *resource, m member, method string, nested bool
 	switch {
 	case only != "" && only != method:
 		if m.key == "geoMapping" || m.key == "subnets" {
-			im.ignore(r.properties.get(m.key), "has no meaning with %s", method)
+			im.ignore(r.properties.get(m.key), "not used by the %s routing method", method)
 		}
 		return false
 	case m.key == "alwaysServe":
@@ -255,10 +255,10 @@ func (im *importer) meaningful(r *resource, m member, method string, nested bool
 // have.
 func (im *importer) nestedReferences(r *resource) []string {
 	out := []string{}
-	if id := r.properties.get("targetResourceId").text(); id != "" && !holed(lastName(id)) {
+	if id := r.properties.get("targetResourceId").text(); id != "" && !hasUnresolved(lastName(id)) {
 		out = append(out, lastName(id))
 	}
-	if target := strings.Trim(r.properties.get("target").text(), "."); target != "" && !holed(target) {
+	if target := strings.Trim(r.properties.get("target").text(), "."); target != "" && !hasUnresolved(target) {
 		label, _, _ := strings.Cut(target, ".")
 		out = append(out, target, label)
 	}
@@ -273,7 +273,7 @@ func webApp(id string) string {
 		return ""
 	}
 	name := strings.ToLower(strings.Join(names, "-"))
-	if holed(name) {
+	if hasUnresolved(name) {
 		return ""
 	}
 	return name + ".azurewebsites.net"
@@ -284,30 +284,30 @@ func (im *importer) target(r *resource, kind string, body *table) {
 	target := r.properties.get("target")
 	id := r.properties.get("targetResourceId")
 	switch {
-	case target.there() && im.hole(target):
+	case target.exists() && im.refuseUnresolved(target):
 	case strings.ContainsAny(target.text(), ".:"): // a name without a dot is that of a resource
 		body.set("target", strings.TrimSuffix(strings.TrimSpace(target.text()), "."))
 	case webApp(id.text()) != "":
 		host := webApp(id.text())
-		im.change(id, "the app is taken for %s, its default host name: want target where it has another", host)
+		im.change(id, "assuming the app's default host name %s; change target if the app uses a different one", host)
 		body.set("target", host)
-	case id.there() || kind == "azureendpoints":
-		im.refuse(id, "an Azure resource without target: its host name is not in the file")
+	case id.exists() || kind == "azureendpoints":
+		im.refuse(id, "the endpoint refers to an Azure resource whose host name is not in the file; add a target")
 		im.failed = true
 	case strings.TrimSpace(target.text()) != "":
-		im.refuse(target, "%q is neither a host name with a domain nor an address", printable(target.text()))
+		im.refuse(target, "%q is neither a fully qualified host name nor an IP address", printable(target.text()))
 		im.failed = true
 	default:
-		im.refuse(r.node, "an endpoint without target")
+		im.refuse(r.node, "the endpoint has no target")
 		im.failed = true
 	}
 }
 
-// priorities removes numbers that are missing or duplicate: then the order of
-// the list is used, together with the remaining numbers.
+// priorities handles missing and duplicate priorities. It sorts the endpoints by the
+// priorities they have and removes the numbers, so that the order of the list applies.
 func (im *importer) priorities(e *element) {
 	number := func(part *element) int {
-		n, _ := wholeOf(part.body.get("priority"))
+		n, _ := intOf(part.body.get("priority"))
 		return n
 	}
 	seen, broken := map[int]bool{}, false
@@ -324,6 +324,6 @@ func (im *importer) priorities(e *element) {
 		part.body = part.body.without("priority")
 	}
 	if len(seen) > 1 || !seen[0] {
-		im.change(e.at, "priorities that are missing or there twice: the order of the list counts")
+		im.change(e.at, "some priorities are missing or duplicated, so the order of the endpoint list is used instead")
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// resource is one resource of a foreign document.
+// resource is one Azure resource in the input.
 type resource struct {
 	node                // the whole resource, with expressions evaluated
 	kind       string   // as microsoft.apimanagement/service/backends, in lower case
@@ -24,7 +24,7 @@ func (r *resource) name() string {
 // parent returns the name of the resource it belongs to; empty if unknown.
 func (r *resource) parent() string {
 	at := len(r.names) - 2
-	if at < 0 || holed(r.names[at]) {
+	if at < 0 || hasUnresolved(r.names[at]) {
 		return ""
 	}
 	return r.names[at]
@@ -57,14 +57,14 @@ func resourceOf(n node, above *resource) *resource {
 // propertiesOf returns the properties of a resource; the az command shows them
 // beside its name.
 func propertiesOf(n node) node {
-	if p := n.get("properties"); p.isObject() || isHole(p.v) {
+	if p := n.get("properties"); p.isObject() || isUnresolved(p.v) {
 		return p
 	}
 	return n
 }
 
-// inherit returns all names: one for each part of kind after the first, with
-// the first ones from the resource around it, or unknown.
+// inherit returns one name for each segment of kind after the namespace. Missing
+// leading names are taken from the parent resource, or left empty.
 func inherit(names []string, kind string, above *resource) []string {
 	want := strings.Count(kind, "/")
 	if want == 1 { // it has no parent, so a slash is part of its name

@@ -15,12 +15,12 @@ type File struct {
 
 // Problem is a reason why a document cannot be used.
 type Problem struct {
-	File    string // of Files; empty: the document itself
+	File    string // name of an entry in Result.Files; empty for the service document itself
 	Path    string // in the document, as backends[3].url
 	Message string // with line and column where File is set
 }
 
-// Note is a remark about one place of a foreign document.
+// Note is a message about one place in an input file.
 type Note struct {
 	File    string
 	Path    string // JSON path, as resources[0].properties.url; empty: the whole file
@@ -39,14 +39,15 @@ func (n Note) String() string {
 type Result struct {
 	Document []byte // JSON without problems according to Check
 	Files    []File // files that the document names, by name
-	Unused   []File // policies that were refused, to be repaired by hand
+	Unused   []File // refused policy documents, for the user to fix by hand
 
 	Changed, Ignored, Refused []Note
 
 	Locations, Backends, APIs, Operations, Profiles, Autoscale int // in the document
 }
 
-// maxNotes is the most notes of one kind; one more says that there are others.
+// maxNotes is the maximum number of notes of each kind. A final note says that more
+// were omitted.
 const maxNotes = 2000
 
 // notes are those of one import.

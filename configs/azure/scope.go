@@ -10,20 +10,20 @@ import (
 // Limits for evaluating the expressions of all files.
 const (
 	maxSteps    = 10_000_000 // calls, accesses and values
-	maxOctets   = 64 << 20   // of the resulting texts
-	maxCopies   = 800        // Resource Manager's own
+	maxBytes    = 64 << 20   // total size of the resulting strings
+	maxCopies   = 800        // the limit of Resource Manager
 	maxEvaluate = 60         // nesting of variables and parameters that refer to each other
 )
 
-// budget is what remains of these limits.
-type budget struct{ steps, octets int }
+// budget tracks how much of these limits remains.
+type budget struct{ steps, size int }
 
-// take reports whether another step with a text of so many octets is within the
-// budget.
-func (b *budget) take(octets int) bool {
+// take deducts one step and size bytes, and reports whether the budget
+// still has room.
+func (b *budget) take(size int) bool {
 	b.steps--
-	b.octets -= octets
-	return b.steps > 0 && b.octets > 0
+	b.size -= size
+	return b.steps > 0 && b.size > 0
 }
 
 // scope has the values for the expressions of one template.
@@ -45,11 +45,11 @@ type scope struct {
 func (s *scope) evaluate(v any) any {
 	if s.depth++; s.depth > maxEvaluate+maxDepth {
 		s.depth--
-		return hole("expressions that stand for each other")
+		return unresolved("the expressions are nested too deeply or refer to each other")
 	}
 	defer func() { s.depth-- }()
 	if !s.budget.take(len(textOf(v))) {
-		return hole("the template makes too much")
+		return unresolved("the template produces too much data")
 	}
 	switch v := v.(type) {
 	case string:
@@ -74,12 +74,12 @@ func (s *scope) members(v map[string]any) map[string]any {
 		if loops, ok := v[key].([]any); ok && key == "copy" {
 			for _, loop := range loops {
 				object, _ := loop.(map[string]any)
-				out[node{v: loop}.get("name").text()] = s.rounds(object)
+				out[node{v: loop}.get("name").text()] = s.expandLoop(object)
 			}
 			continue
 		}
 		name := key
-		if text, ok := s.text(key).(string); ok && !holed(text) {
+		if text, ok := s.text(key).(string); ok && !hasUnresolved(text) {
 			name = text
 		}
 		out[name] = s.evaluate(v[key])
@@ -98,18 +98,18 @@ func (s *scope) text(text string) any {
 	}
 	e, err := parseExpression(source)
 	if err != nil {
-		return hole(fmt.Sprintf("expression %.80q cannot be read: %v", text, err))
+		return unresolved(fmt.Sprintf("cannot parse expression %.80q: %v", text, err))
 	}
 	return s.run(e)
 }
 
-// rounds returns the list that a loop makes.
-func (s *scope) rounds(loop map[string]any) any {
+// expandLoop returns the list that a copy loop produces.
+func (s *scope) expandLoop(loop map[string]any) any {
 	n := node{v: loop}
 	name := n.get("name").text()
-	count, ok := wholeOf(s.evaluate(n.get("count").v))
+	count, ok := intOf(s.evaluate(n.get("count").v))
 	if !ok || count < 0 || count > maxCopies {
-		return hole(fmt.Sprintf("the count of copy %.40q is not known", name))
+		return unresolved(fmt.Sprintf("the count of copy loop %.40q is unknown or out of range", name))
 	}
 	list := make([]any, 0, count)
 	for i := range count {
@@ -118,7 +118,7 @@ func (s *scope) rounds(loop map[string]any) any {
 	return list
 }
 
-// with returns the scope inside a round of a loop.
+// with returns the scope for iteration i of a copy loop.
 func (s *scope) with(name string, i int) *scope {
 	inner := *s
 	inner.copies = map[string]int{"": i, strings.ToLower(name): i}
@@ -133,7 +133,7 @@ func (s *scope) with(name string, i int) *scope {
 // run evaluates an expression.
 func (s *scope) run(e *expression) any {
 	if !s.budget.take(len(e.text)) {
-		return hole("the expressions cost too much")
+		return unresolved("the expressions take too many steps to evaluate")
 	}
 	switch {
 	case e.of != nil:
@@ -148,24 +148,24 @@ func (s *scope) run(e *expression) any {
 
 // access returns a member or an entry of a value.
 func access(of, which any) any {
-	if isHole(of) {
+	if isUnresolved(of) {
 		return of
 	}
 	if list, ok := of.([]any); ok {
-		if i, ok := wholeOf(which); ok && i >= 0 && i < len(list) {
+		if i, ok := intOf(which); ok && i >= 0 && i < len(list) {
 			return list[i]
 		}
-		return hole(fmt.Sprintf("there is no entry %.20s", textOf(which)))
+		return unresolved(fmt.Sprintf("the list has no entry at index %.20s", textOf(which)))
 	}
 	name := textOf(which)
 	if _, v := lookup(of, name); v != nil {
 		return v
 	}
-	return hole(fmt.Sprintf("there is no member %.40q", name))
+	return unresolved(fmt.Sprintf("the object has no property %.40q", name))
 }
 
-// wholeOf returns a whole number.
-func wholeOf(v any) (int, bool) {
+// intOf returns a whole number.
+func intOf(v any) (int, bool) {
 	n, err := strconv.Atoi(textOf(v))
 	return n, err == nil
 }
@@ -177,9 +177,9 @@ func (s *scope) parameter(name string) any {
 		return v
 	}
 	if why := s.unset[key]; why != "" {
-		return hole(why)
+		return unresolved(why)
 	}
-	return hole(fmt.Sprintf("parameter %.60q is not declared", name))
+	return unresolved(fmt.Sprintf("parameter %.60q is not declared", name))
 }
 
 // variable returns the value of a variable.
@@ -191,13 +191,13 @@ func (s *scope) variable(name string) any {
 	_, raw := lookup(s.variables, name)
 	loop := s.looped(name)
 	if raw == nil && loop == nil {
-		return hole(fmt.Sprintf("variable %.60q is not declared", name))
+		return unresolved(fmt.Sprintf("variable %.60q is not declared", name))
 	}
-	s.known[key] = hole(fmt.Sprintf("variable %.60q stands for itself", name))
+	s.known[key] = unresolved(fmt.Sprintf("variable %.60q refers to itself", name))
 	if raw != nil {
 		s.known[key] = s.evaluate(raw)
 	} else {
-		s.known[key] = s.rounds(loop)
+		s.known[key] = s.expandLoop(loop)
 	}
 	return s.known[key]
 }

@@ -15,7 +15,7 @@ const maxNested = 8
 // template reads a deployment template; s has the values for its expressions.
 func (im *importer) template(n node, s *scope) {
 	if im.nested >= maxNested {
-		im.refuse(n, "deployments nested deeper than %d", maxNested)
+		im.refuse(n, "deployments are nested more than %d levels deep", maxNested)
 		return
 	}
 	im.nested++
@@ -32,7 +32,7 @@ func scopeOf(n node, given map[string]any, b *budget) *scope {
 	}
 	declared := n.get("parameters")
 	for _, name := range declared.keys() {
-		s.unset[strings.ToLower(name)] = "parameter '" + name + "' has no value: want a defaultValue, or a file of parameters"
+		s.unset[strings.ToLower(name)] = "parameter '" + name + "' has no value; give it a defaultValue or add a parameters file"
 	}
 	for _, name := range declared.keys() {
 		key := strings.ToLower(name)
@@ -41,7 +41,7 @@ func scopeOf(n node, given map[string]any, b *budget) *scope {
 		switch {
 		case v == nil && fallback != nil: // null takes the default, too
 			s.parameters[key] = s.evaluate(fallback)
-		case there || declared.get(name).get("nullable").yes():
+		case there || declared.get(name).get("nullable").isTrue():
 			s.parameters[key] = v
 		}
 	}
@@ -69,24 +69,24 @@ func declared(resources node) iter.Seq2[string, node] {
 func (im *importer) resources(n node, above *resource, s *scope) {
 	for _, entry := range declared(n) {
 		switch loop := entry.get("copy"); {
-		case entry.get("existing").yes():
+		case entry.get("existing").isTrue():
 		case loop.isObject():
-			im.rounds(entry, loop, above, s)
+			im.expandLoop(entry, loop, above, s)
 		default:
 			im.single(entry, above, s)
 		}
 	}
 }
 
-// rounds reads a resource that a loop repeats.
-func (im *importer) rounds(n, loop node, above *resource, s *scope) {
-	count, ok := wholeOf(s.evaluate(loop.get("count").v))
+// expandLoop reads a resource once for each iteration of its copy loop.
+func (im *importer) expandLoop(n, loop node, above *resource, s *scope) {
+	count, ok := intOf(s.evaluate(loop.get("count").v))
 	if !ok || count < 0 || count > maxCopies {
 		if kind := strings.ToLower(n.get("type").text()); above == nil && im.reader(kind) == nil && kind != deployments {
-			im.ignore(n, "%s is not imported", printable(kind))
+			im.ignore(n, "resources of type %s are not imported", printable(kind))
 			return
 		}
-		im.refuse(loop.get("count"), "a loop of an unknown number of rounds: %s", printable(loop.get("count").text()))
+		im.refuse(loop.get("count"), "the count of the copy loop is unknown or out of range: %s", printable(loop.get("count").text()))
 		return
 	}
 	name := textOf(s.evaluate(loop.get("name").v))
@@ -95,8 +95,8 @@ func (im *importer) rounds(n, loop node, above *resource, s *scope) {
 	}
 }
 
-// single reads a resource of a template, or the resources inside of a nested
-// deployment, which Bicep makes of a module.
+// single reads one resource of a template. If it is a nested deployment, which is what
+// Bicep generates for a module, it reads the resources inside.
 func (im *importer) single(raw node, above *resource, s *scope) {
 	if !im.wanted(raw.get("condition"), s) {
 		return
@@ -105,7 +105,7 @@ func (im *importer) single(raw node, above *resource, s *scope) {
 		if inner := raw.get("properties").get("template"); inner.isObject() {
 			im.template(inner, s.inside(raw))
 		} else {
-			im.refuse(raw.get("properties"), "a deployment whose template is elsewhere: want it as a file of its own")
+			im.refuse(raw.get("properties"), "linked templates are not supported; add the template to the import as a separate file")
 		}
 		return
 	}
@@ -122,15 +122,15 @@ func (im *importer) single(raw node, above *resource, s *scope) {
 
 // wanted evaluates the condition of a resource.
 func (im *importer) wanted(n node, s *scope) bool {
-	if !n.there() {
+	if !n.exists() {
 		return true
 	}
 	switch v := s.evaluate(n.v); {
 	case strings.EqualFold(textOf(v), "false"):
 		im.ignore(n, "the condition is false: %s", printable(n.text()))
 		return false
-	case holeIn(v) != "":
-		im.change(n, "the condition is not known (%s): taken for true", holeIn(v))
+	case firstUnresolved(v) != "":
+		im.change(n, "cannot evaluate the condition (%s); assuming true", firstUnresolved(v))
 	}
 	return true
 }
@@ -141,14 +141,14 @@ func (im *importer) parametersOf(n node) {
 	for _, name := range n.get("parameters").keys() {
 		at, key := n.get("parameters").get(name), strings.ToLower(name)
 		v := at.get("value").v
-		if at.get("reference").there() {
-			v = hole("parameter '" + name + "' is in a key vault")
+		if at.get("reference").exists() {
+			v = unresolved("parameter '" + name + "' is stored in a key vault")
 		}
 		if v == nil {
 			continue
 		}
 		if before, twice := im.givenAt[key]; twice && !reflect.DeepEqual(im.given[key], v) {
-			im.change(at, "parameter %q counts as it is here, not as in %s", printable(name), before.file)
+			im.change(at, "this value of parameter %q overrides the one in %s", printable(name), before.file)
 		}
 		im.given[key], im.givenAt[key] = v, at
 	}
@@ -157,7 +157,7 @@ func (im *importer) parametersOf(n node) {
 // parameterized reads a template with the parameters of other files.
 func (im *importer) parameterized(n node) {
 	for _, name := range n.get("parameters").keys() {
-		im.asked[strings.ToLower(name)] = true
+		im.declaredParameters[strings.ToLower(name)] = true
 	}
 	im.template(n, scopeOf(n, im.given, &im.budget))
 }
@@ -165,8 +165,8 @@ func (im *importer) parameterized(n node) {
 // unusedParameters adds notes about values that no template declares.
 func (im *importer) unusedParameters() {
 	for _, key := range slices.Sorted(maps.Keys(im.givenAt)) {
-		if !im.asked[key] {
-			im.ignore(im.givenAt[key], "no template has this parameter")
+		if !im.declaredParameters[key] {
+			im.ignore(im.givenAt[key], "no template declares this parameter")
 		}
 	}
 }
@@ -183,23 +183,23 @@ func (s *scope) inside(raw node) *scope {
 	}
 	given := map[string]any{}
 	for _, name := range p.get("parameters").keys() {
-		if v := p.get("parameters").get(name).get("value"); v.there() {
+		if v := p.get("parameters").get(name).get("value"); v.exists() {
 			given[strings.ToLower(name)] = s.evaluate(v.v)
 		}
 	}
 	return scopeOf(inner, given, s.budget)
 }
 
-// deployed evaluates reference() of a nested deployment, which has outputs; for
-// anything else the result is unknown.
+// deployed evaluates reference() for a nested deployment, whose outputs can be
+// computed. The result is unknown for any other resource.
 func (s *scope) deployed(reference string) any {
 	key := strings.ToLower(reference)
 	if answer, done := s.outputs[key]; done {
 		return answer
 	}
-	s.outputs[key] = hole("a deployment that refers to itself")
+	s.outputs[key] = unresolved("a deployment refers to itself")
 	found, among := s.deploymentCalled(key)
-	if !found.there() {
+	if !found.exists() {
 		delete(s.outputs, key)
 		return unknown{}
 	}
@@ -230,7 +230,7 @@ func (s *scope) deploymentCalled(key string) (found node, in *scope) {
 		case !loop.isObject():
 			match(n, symbol, s)
 		default:
-			count, _ := wholeOf(s.evaluate(loop.get("count").v))
+			count, _ := intOf(s.evaluate(loop.get("count").v))
 			for i := range min(count, maxCopies) {
 				match(n, fmt.Sprintf("%s[%d]", symbol, i), s.with(textOf(s.evaluate(loop.get("name").v)), i))
 			}

@@ -29,11 +29,11 @@ func pastedCause(data, plain []byte, cause error) error {
 	if (len(between) > near || bytes.ContainsRune(between, '\n')) && !json.Valid(corrected) {
 		return nil
 	}
-	return fmt.Errorf("no JSON, line %d: %v (%w)", bytes.Count(plain[:c.Offset], []byte("\n"))+1, c, cause)
+	return fmt.Errorf("invalid JSON on line %d: %v (%w)", bytes.Count(plain[:c.Offset], []byte("\n"))+1, c, cause)
 }
 
-// checkText adds notes about valid JSON that is probably not what was meant: a member
-// that is there twice, and pasted characters in names and values.
+// checkText adds notes about valid JSON that is probably a mistake: duplicate keys, and
+// pasted characters in keys and values.
 func (im *importer) checkText(root node, data []byte) {
 	plain, _ := plainJSON(bytes.TrimPrefix(data, []byte("\ufeff")))
 	if json.Valid(plain) { // otherwise it was YAML
@@ -70,7 +70,7 @@ func (im *importer) checkMembers(d *json.Decoder, at node, prose bool) {
 		member := node{file: at.file, path: join(at.path, key)}
 		if !prose {
 			if seen[key] {
-				im.change(member, "%q is there twice; using the last one", printable(key))
+				im.change(member, "duplicate key %q; using the last value", printable(key))
 			}
 			im.notePasted(member, key)
 		}

@@ -1,6 +1,6 @@
-// Package calendar says when the clocks of a time zone show a time of a day, also
-// on days on which they change. It also parses dates and times as spreadsheets write
-// them (Stamp).
+// Package calendar converts a local date and time of day to an instant, including on
+// days when daylight saving time starts or ends (see Day). It also parses the date and
+// time formats that spreadsheets write (see Stamp).
 //
-// It is pure, and imports nothing of this module.
+// The package never reads the clock and imports no other package of this module.
 package calendar

@@ -22,15 +22,15 @@ const (
 // DateOrders lists the date orders.
 func DateOrders() []DateOrder { return []DateOrder{DayFirst, MonthFirst, YearFirst} }
 
-// Stamp is a date, a time of day, or both, as they were written. A date such as
-// 01/02/2026 becomes a time only with a DateOrder.
+// Stamp is a parsed date, time of day, or both. An ambiguous date such as 01/02/2026
+// needs a DateOrder to be converted to a time.
 type Stamp struct {
 	HasDate, HasClock bool
 	Clock             time.Duration // since midnight
 
-	numbers [3]int    // of the date
-	order   DateOrder // empty if the text does not show it
-	usual   DateOrder // the order that this spelling has wherever it is used; may be empty
+	numbers [3]int    // the three numbers of the date, in the order in which they were written
+	order   DateOrder // empty if the text does not determine the order
+	usual   DateOrder // the order that is conventional for this format; may be empty
 	offset  time.Duration
 }
 
@@ -44,8 +44,8 @@ func (s Stamp) WithClock(other Stamp) Stamp {
 // DayFirst. It is empty if the spelling implies none.
 func (s Stamp) UsualOrder() DateOrder { return s.usual }
 
-// Time returns the time in UTC. order applies only if the text does not show its
-// own. It reports false if there is no such day.
+// Time returns the time in UTC. It uses order only if the text does not determine the
+// order. It reports false if the date does not exist.
 func (s Stamp) Time(order DateOrder) (time.Time, bool) {
 	if s.order != "" {
 		order = s.order
@@ -115,7 +115,7 @@ func numberStamp(n float64) (Stamp, bool) {
 		return Stamp{HasClock: true, Clock: time.Duration(math.Round(n*day)) * time.Second}, true
 	case n >= 30_000 && n < 80_000: // days since 30 December 1899: the years 1982 to 2118
 		t = time.Unix(int64(math.Round((n-25569)*day)), 0)
-	case n >= 1e8 && n < 1e19: // since 1970, in seconds or a thousandth, millionth or billionth of them
+	case n >= 1e8 && n < 1e19: // Unix time in seconds, milliseconds, microseconds or nanoseconds
 		for n *= 1000; n >= 1e14; {
 			n /= 1000
 		}

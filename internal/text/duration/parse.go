@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// Max is the longest duration that is taken.
+// Max is the longest duration that configuration files and the admin API accept.
 const Max = 366 * 24 * time.Hour
 
-// Parse reads a Go duration (2m30s) or an ISO 8601 one (PT2M30S, P1DT12H)
-// without years and months, whose length varies.
+// Parse parses a duration in Go syntax (2m30s) or ISO 8601 syntax (PT2M30S, P1DT12H).
+// Years and months are not supported because their length varies.
 func Parse(text string) (time.Duration, error) {
 	rest, iso := strings.CutPrefix(text, "P")
 	if !iso {
@@ -26,14 +26,14 @@ func Parse(text string) (time.Duration, error) {
 	return days + hours, errors.Join(dateErr, clockErr)
 }
 
-// unit is a letter of an ISO 8601 duration, and what it counts.
+// unit is an ISO 8601 unit designator and its length.
 type unit struct {
 	letter string
 	length time.Duration
 }
 
-// sum adds up one part of an ISO 8601 duration. Each unit may come once, in this
-// order.
+// sum adds up the date part or the time part of an ISO 8601 duration. Each unit may
+// appear once, in the order of units.
 func sum(text string, units []unit) (total time.Duration, err error) {
 	for _, u := range units {
 		number, rest, found := strings.Cut(text, u.letter)

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Short writes a duration without zeros at its end: 30m, 1h, 1m30s.
+// Short formats a duration without trailing zero units, for example 30m, 1h or 1m30s.
 func Short(d time.Duration) string {
 	text := d.String()
 	if strings.HasSuffix(text, "m0s") {

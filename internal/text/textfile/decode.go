@@ -8,15 +8,15 @@ import (
 	"unicode/utf8"
 )
 
-// Decode returns the text of a file in UTF-8 without a byte-order mark. UTF-16,
-// as PowerShell writes it, is recognized by its mark or by the zeros beside
-// ASCII. Lines that end in CR alone end in LF afterwards. Text in a code page
-// is returned unchanged: the code page cannot be detected, and the caller
-// reports the place.
+// Decode converts the content of a file to UTF-8 without a byte-order mark. It detects
+// UTF-16, which PowerShell writes, by the byte-order mark or by the zero byte in the
+// first ASCII character. If the file uses CR line endings, they are converted to LF.
+// Text in a legacy code page is returned unchanged, because the code page cannot be
+// detected; the caller reports the invalid bytes.
 func Decode(data []byte) ([]byte, error) {
 	if order := utf16Order(data); order != nil {
 		if len(data)%2 != 0 {
-			return nil, errors.New("text in UTF-16 with half a character at its end: want the whole file, or text in UTF-8")
+			return nil, errors.New("the UTF-16 text ends in the middle of a character; check that the file is complete, or save it as UTF-8")
 		}
 		units := make([]uint16, 0, len(data)/2)
 		for ; len(data) > 0; data = data[2:] {
@@ -28,13 +28,13 @@ func Decode(data []byte) ([]byte, error) {
 	if bytes.IndexByte(data, '\n') < 0 {
 		data = bytes.ReplaceAll(data, []byte("\r"), []byte("\n"))
 	}
-	return parted(data), nil
+	return repairConcatenated(data), nil
 }
 
-// parted repairs a text of several files joined by cat: it removes the marks of
-// the later ones, and starts a new line before a PEM block if the file before
-// ended without one.
-func parted(data []byte) []byte {
+// repairConcatenated fixes text that was produced by concatenating files. It removes
+// the byte-order marks of the later files, and inserts a line break between two PEM
+// blocks if the first file did not end with one.
+func repairConcatenated(data []byte) []byte {
 	for _, joint := range [][2]string{
 		{"\n\ufeff", "\n"},
 		{"-----\ufeff-----BEGIN ", "-----\n-----BEGIN "},
@@ -45,8 +45,7 @@ func parted(data []byte) []byte {
 	return data
 }
 
-// utf16Order returns the order of octets of a text in UTF-16; nil where it is in
-// another encoding.
+// utf16Order returns the byte order of UTF-16 text, or nil if data is not UTF-16.
 func utf16Order(data []byte) binary.ByteOrder {
 	switch {
 	case len(data) < 2:

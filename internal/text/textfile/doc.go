@@ -1,10 +1,12 @@
-// Package textfile reads the text files that people save: documents, policies,
-// tables, keys, certificates and tokens. Whatever editor, shell or spreadsheet
-// has saved them, the result is the same: UTF-8 without a byte-order mark, with
-// lines that end in LF or CRLF.
+// Package textfile reads text files written by users, such as configuration documents,
+// policies, tables, keys, certificates and tokens.
 //
-// Its subpackages read tables (table) and recognize pasted typography (pasted).
+// Editors, shells and spreadsheets save text in different encodings. The functions of
+// this package always return UTF-8 without a byte-order mark, with lines that end in LF
+// or CRLF, and they enforce a size limit.
 //
-// It imports nothing of this module, so that every package that opens a user's
-// file can use it.
+// The subpackage table parses CSV-like files, and pasted detects typographic characters
+// in text that was copied from a word processor or a web page.
+//
+// The package imports no other package of this module, so any package can use it.
 package textfile

@@ -9,13 +9,14 @@ import (
 	"strings"
 )
 
-// maxKeys is the most keys of a file.
+// maxKeys is the maximum number of keys in a key file.
 const maxKeys = 8
 
-// ReadKeys reads a file of secret keys, one a line; blank lines and those that
-// begin with # are ignored. want describes the allowed lengths. Errors have the
-// line number, never its content.
-func ReadKeys(name, want string, lengths ...int) ([][]byte, error) {
+// ReadKeys reads a file with one secret key per line. It skips blank lines and lines
+// that start with #. lengths are the allowed key sizes in bytes, and lengthsText
+// describes them for error messages. An error includes the line number but never the
+// content of the line.
+func ReadKeys(name, lengthsText string, lengths ...int) ([][]byte, error) {
 	data, err := ReadPrivate(name)
 	if err != nil {
 		return nil, fmt.Errorf("reading key file: %w", err)
@@ -31,26 +32,25 @@ func ReadKeys(name, want string, lengths ...int) ([][]byte, error) {
 		key := ParseKey(text, lengths...)
 		switch {
 		case key == nil:
-			return nil, fmt.Errorf("reading key file %s: line %d is no key: want %s octets in base64 or hexadecimal digits", name, n, want)
+			return nil, fmt.Errorf("reading key file %s: line %d is not a valid key; a key must be %s bytes, encoded in base64 or hexadecimal", name, n, lengthsText)
 		case slices.ContainsFunc(out, func(k []byte) bool { return bytes.Equal(k, key) }):
-			return nil, fmt.Errorf("reading key file %s: line %d is a key that is there already: want each key once", name, n)
+			return nil, fmt.Errorf("reading key file %s: line %d repeats an earlier key", name, n)
 		}
 		out = append(out, key)
 	}
 	if len(out) == 0 || len(out) > maxKeys {
-		return nil, fmt.Errorf("reading key file %s: %d keys: want 1 .. %d, one a line", name, len(out), maxKeys)
+		return nil, fmt.Errorf("reading key file %s: found %d keys; the file must contain between 1 and %d, one per line", name, len(out), maxKeys)
 	}
 	return out, nil
 }
 
-// ParseKey parses a key of one of the lengths, in base64 or hexadecimal digits;
-// nil if it is invalid. A text of hexadecimal digits only is parsed as
-// hexadecimal first.
+// ParseKey decodes a base64 or hexadecimal key. It returns nil unless the key has one
+// of the given lengths in bytes. Hexadecimal is tried first.
 func ParseKey(text string, lengths ...int) []byte {
 	if raw, err := hex.DecodeString(text); err == nil && slices.Contains(lengths, len(raw)) {
 		return raw
 	}
-	trimmed := strings.TrimRight(strings.TrimPrefix(text, "whsec_"), "=") // so Standard Webhooks marks its keys
+	trimmed := strings.TrimRight(strings.TrimPrefix(text, "whsec_"), "=") // the key prefix of Standard Webhooks
 	for _, encoding := range []*base64.Encoding{base64.RawStdEncoding, base64.RawURLEncoding} {
 		if raw, err := encoding.DecodeString(trimmed); err == nil && slices.Contains(lengths, len(raw)) {
 			return raw

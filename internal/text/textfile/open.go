@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// Open opens a regular file for reading. Others are refused, without blocking
-// on a named pipe.
+// Open opens a regular file for reading. It returns an error for any other kind of
+// file, and does not block on a named pipe.
 func Open(name string) (*os.File, error) {
 	f, err := os.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
@@ -22,7 +22,7 @@ func Open(name string) (*os.File, error) {
 func regular(f *os.File, name string) (*os.File, error) {
 	info, err := f.Stat()
 	if err == nil && !info.Mode().IsRegular() {
-		err = &fs.PathError{Op: "open", Path: name, Err: fmt.Errorf("is a %s: want a regular file", kindOf(info.Mode()))}
+		err = &fs.PathError{Op: "open", Path: name, Err: fmt.Errorf("is a %s, not a regular file", kindOf(info.Mode()))}
 	}
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
@@ -33,7 +33,7 @@ func regular(f *os.File, name string) (*os.File, error) {
 func kindOf(m fs.FileMode) string {
 	switch {
 	case m.IsDir():
-		return "folder"
+		return "directory"
 	case m&fs.ModeNamedPipe != 0:
 		return "named pipe"
 	case m&fs.ModeSocket != 0:

@@ -10,27 +10,27 @@ import (
 	"syscall"
 )
 
-// Read returns the text of a regular file of at most limit octets.
+// Read returns the decoded text of a regular file of at most limit bytes.
 func Read(name string, limit int64) ([]byte, error) {
 	f, err := Open(name)
 	if err != nil {
 		return nil, err
 	}
-	return text(f, name, limit)
+	return readAndClose(f, name, limit)
 }
 
-// ReadGiven is Read for a file from the command line: it may be a pipe, such as
-// the shell's <(command).
+// ReadGiven is like Read but also accepts a pipe, such as the shell's <(command). Use
+// it for file names given on the command line.
 func ReadGiven(name string, limit int64) ([]byte, error) {
 	f, err := os.Open(name)
 	if err != nil {
 		return nil, err
 	}
-	return text(f, name, limit)
+	return readAndClose(f, name, limit)
 }
 
-// ReadInside is Read for a file in a folder; links that lead out of it are
-// refused.
+// ReadInside is like Read for a file in the directory dir. It rejects symbolic links
+// that point outside dir.
 func ReadInside(dir, name string, limit int64) (data []byte, err error) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
@@ -44,14 +44,14 @@ func ReadInside(dir, name string, limit int64) (data []byte, err error) {
 	if err != nil {
 		return nil, err
 	}
-	return text(f, name, limit)
+	return readAndClose(f, name, limit)
 }
 
-// maxPrivate is the most octets of a file with secrets.
+// maxPrivate is the size limit, in bytes, of a file that contains secrets.
 const maxPrivate = 64 << 10
 
-// ReadPrivate returns the text of a file with secrets: a regular file of at
-// most 64 KiB that only its owner may read or write.
+// ReadPrivate is like Read for a file that contains secrets. The file must be at most
+// 64 KiB and accessible only to its owner.
 func ReadPrivate(name string) ([]byte, error) {
 	f, err := Open(name)
 	if err != nil {
@@ -59,22 +59,22 @@ func ReadPrivate(name string) ([]byte, error) {
 	}
 	info, err := f.Stat()
 	if err == nil && info.Mode().Perm()&0o077 != 0 {
-		err = &fs.PathError{Op: "read", Path: name, Err: fmt.Errorf("has the mode %04o, so that others than its owner may use it: want 0600 or less", info.Mode().Perm())}
+		err = &fs.PathError{Op: "read", Path: name, Err: fmt.Errorf("permissions %04o allow access by other users; restrict them with chmod 600", info.Mode().Perm())}
 	}
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	return text(f, name, maxPrivate)
+	return readAndClose(f, name, maxPrivate)
 }
 
-// text returns the text of f and closes it.
-func text(f *os.File, name string, limit int64) ([]byte, error) {
+// readAndClose returns the decoded text of f and closes it.
+func readAndClose(f *os.File, name string, limit int64) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(f, limit+1))
 	if err = errors.Join(err, f.Close()); err != nil {
 		return nil, err
 	}
 	if int64(len(data)) > limit {
-		err = fmt.Errorf("more than %d octets: want at most that", limit)
+		err = fmt.Errorf("the file is larger than the limit of %d bytes", limit)
 	} else if err = checkNotOffice(data); err == nil {
 		data, err = Decode(data)
 	}

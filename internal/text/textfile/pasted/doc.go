@@ -1,9 +1,10 @@
-// Package pasted recognizes the characters that word processors, web pages and
-// input methods put in place of ASCII: curly quotes, dashes, special spaces,
+// Package pasted detects the characters that word processors, web pages and input
+// methods substitute for ASCII: curly quotes, typographic dashes, special spaces,
 // invisible characters and full-width forms.
 //
-// Readers of tables replace them with Plain. Readers of documents, where the exact
-// text may matter, leave them alone and name them in errors and warnings.
+// Table parsers replace these characters by calling Plain. Configuration parsers leave
+// them unchanged, because the exact text may matter, and point them out in errors and
+// warnings.
 //
-// The package is pure and imports nothing of this module.
+// The package performs no I/O and imports no other package of this module.
 package pasted

@@ -6,14 +6,14 @@ import (
 	"unicode"
 )
 
-// Char is a character that looks like ASCII, or like nothing at all.
+// Char is a non-ASCII character that is invisible or looks like an ASCII character.
 type Char struct {
 	Rune   rune
 	Offset int // in bytes, in the text that was searched
 
 	name  string
-	plain string // what was probably meant
-	wide  bool   // it is normal in Chinese, Japanese and Korean text
+	plain string // the ASCII replacement
+	wide  bool   // true if the character is normal in Chinese, Japanese and Korean text
 }
 
 // String names the character and says how to correct it.
@@ -86,9 +86,9 @@ func Nearest(text string, offset int) (found Char, ok bool) {
 	return found, ok
 }
 
-// Suspect returns the first character of a valid value that is probably a mistake.
-// Full-width forms in Chinese, Japanese or Korean text are not, and neither are the
-// joiners that emoji and some scripts need.
+// Suspect returns the first character in text that was probably pasted by mistake. It
+// ignores full-width forms in Chinese, Japanese or Korean text, and the joiners that
+// emoji and some scripts need.
 func Suspect(text string) (Char, bool) {
 	eastAsian := strings.ContainsFunc(text, func(r rune) bool {
 		return r > unicode.MaxLatin1 && unicode.In(r, unicode.Han, unicode.Hiragana, unicode.Katakana, unicode.Hangul)

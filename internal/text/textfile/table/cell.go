@@ -24,12 +24,13 @@ func (c Cell) Problemf(format string, args ...any) *Problem {
 	return &Problem{c.Line, c.Column, fmt.Sprintf(format, args...)}
 }
 
-// Invalid returns the problem that a cell is not what its column requires, for
-// example "a number such as 71.5". It names the cause if that is known.
+// Invalid returns a Problem saying that the cell does not hold the required kind of
+// value, for example "a number such as 71.5". The message includes the cause if it is
+// known.
 func (c Cell) Invalid(required string) *Problem {
 	switch {
 	case !utf8.ValidString(c.Text):
-		return c.Problemf("not UTF-8; save the table as UTF-8, not in a code page such as Windows-1252 or Shift JIS")
+		return c.Problemf("the cell is not valid UTF-8; save the table as UTF-8, not in a code page such as Windows-1252 or Shift JIS")
 	case c.IsError():
 		return c.Problemf("%s; the cell must be %s", c.ErrorCause(), required)
 	}

@@ -1,10 +1,11 @@
-// Package table reads tables as spreadsheets and people save them: with commas,
-// semicolons or tabs, a title above the header, empty rows, error values, decimal
-// commas and pasted typography.
+// Package table parses CSV-like files that were exported from a spreadsheet or written
+// by hand. It accepts commas, semicolons or tabs as separators, title rows above the
+// header, empty rows, spreadsheet error values, decimal commas and typographic
+// characters.
 //
 //	text ─► Open (finds the separator and the header) ─► Reader.Next ─► Row ─► Cell
 //
-// It knows nothing about what the columns mean. Callers find theirs with Row.Find,
-// and decide what to do about a column that is there twice or a number that is
-// ambiguous. The package is pure.
+// The package does not interpret columns. Callers look up the columns they need with
+// Row.Find, and decide how to handle a duplicate column or an ambiguous number. The
+// package performs no I/O.
 package table

@@ -36,7 +36,7 @@ type Reader struct {
 
 	comments     bool
 	rest         string
-	line, column int // of rest, from 1
+	line, column int // position of rest, starting at 1
 }
 
 // Open finds the separator and the header of a table. Without a header, the
@@ -78,8 +78,8 @@ func (r *Reader) findHeader(o Options) bool {
 }
 
 // Next returns the next row, or nil at the end. It skips empty rows, Excel's "sep="
-// line, and repetitions of the header, which tables have that were joined. After an
-// error, which is a *Problem, reading continues on the next line.
+// line, and repeated headers, which occur in concatenated tables. Errors have the type
+// *Problem. After an error, reading continues on the next line.
 func (r *Reader) Next() (Row, error) {
 	for r.rest != "" {
 		row, err := r.row()
@@ -122,7 +122,7 @@ func (r *Reader) cell() (Cell, error) {
 	switch {
 	case length > 0:
 	case strings.HasPrefix(r.rest, `"`):
-		return c, c.Problemf("the quote that starts this cell is not closed at its end; write a quote inside a cell as \"\"")
+		return c, c.Problemf("the quoted cell has no closing quote; write a quote inside a cell as \"\"")
 	default:
 		if length = strings.IndexFunc(r.rest, func(c rune) bool { return c == r.Separator || c == '\n' }); length < 0 {
 			length = len(r.rest)

@@ -13,13 +13,13 @@ import (
 // placeholder is the zone where none is given.
 const placeholder = "gtm.example.com"
 
-// maxRounds is how often the result is checked: after each check the refused
-// parts are removed.
+// maxRounds limits how often the document is validated. Each round removes the elements
+// that were rejected.
 const maxRounds = 100
 
-// settle makes the service document and removes everything that Check refuses,
-// until the rest is valid.
-func (im *importer) settle(o Options) *Result {
+// finish builds the service document and removes whatever Check rejects, until the
+// remainder is valid.
+func (im *importer) finish(o Options) *Result {
 	d := &draft{importer: im, options: o}
 	d.name()
 	for range maxRounds {
@@ -29,9 +29,9 @@ func (im *importer) settle(o Options) *Result {
 		if len(problems) == 0 {
 			return d.result(document, files)
 		}
-		if !d.takeOut(problems) {
+		if !d.removeRejected(problems) {
 			for _, p := range problems {
-				im.refuse(node{file: "the whole"}, "%s: %s", cmp.Or(p.File, p.Path), p.Message)
+				im.refuse(node{file: "service document"}, "%s: %s", cmp.Or(p.File, p.Path), p.Message)
 			}
 			break
 		}
@@ -55,8 +55,8 @@ func (d *draft) name() {
 	d.options.Zone = cmp.Or(d.options.Zone, placeholder)
 }
 
-// backendless refuses APIs without a backend.
-func (d *draft) backendless() {
+// noteMissingBackends adds a note for each API that has no backend.
+func (d *draft) noteMissingBackends() {
 	chosen := func(list []*element) bool {
 		return slices.ContainsFunc(list, func(e *element) bool {
 			return e.file != nil && regexp.MustCompile(`<(set-backend-service|return-response|mock-response)\b`).Match(e.file.Data)
@@ -67,7 +67,7 @@ func (d *draft) backendless() {
 	}
 	for _, e := range d.live[apis] {
 		if e.body.get("serviceUrl") == nil && !chosen(append([]*element{e}, d.parts[e]...)) {
-			d.refuse(e.at, "API %q has no backend, and its requests get 500: want serviceUrl, a set-backend-service policy, or gateway.backend in the node files", e.name)
+			d.refuse(e.at, "API %q has no backend, so its requests will fail with status 500; add a serviceUrl, a set-backend-service policy, or gateway.backend in the node files", e.name)
 		}
 	}
 }
@@ -78,23 +78,23 @@ func (d *draft) cascade() {
 		d.unguarded()
 	}
 	for _, e := range slices.Concat(d.elements[apis], d.elements[profiles]) {
-		left := slices.ContainsFunc(e.parts, func(part *element) bool { return part.why == "" })
+		left := slices.ContainsFunc(e.parts, func(part *element) bool { return part.refusal == "" })
 		if len(e.parts) > 0 && !left {
-			d.drop(e, "all that is in it is refused")
+			d.drop(e, "all of its operations or endpoints were refused")
 		}
 	}
 }
 
 // unguarded refuses the APIs and operations whose policies are refused.
 func (d *draft) unguarded() {
-	global := slices.ContainsFunc(d.elements[policies], func(e *element) bool { return e.why != "" })
+	global := slices.ContainsFunc(d.elements[policies], func(e *element) bool { return e.refusal != "" })
 	for _, e := range d.elements[apis] {
 		if global {
-			d.drop(e, "the policies of every API are refused")
+			d.drop(e, "the global policy was refused")
 		}
 		for _, one := range append([]*element{e}, e.parts...) {
-			if one.unguarded {
-				d.drop(one, "its policies are refused")
+			if one.policyRefused {
+				d.drop(one, "its policy document was refused")
 			}
 		}
 	}
@@ -102,10 +102,10 @@ func (d *draft) unguarded() {
 
 // drop removes an element with a note.
 func (d *draft) drop(e *element, why string) {
-	if e.why != "" {
+	if e.refusal != "" {
 		return
 	}
-	e.why = why
+	e.refusal = why
 	d.refuse(e.at, "%s: %s", cmp.Or(e.name, "it"), why)
 }
 
@@ -120,7 +120,7 @@ func (d *draft) document() ([]byte, []File) {
 	for _, to := range []section{locations, backends, namedValues, fragments, policies, apis, profiles, scaled} {
 		var list []any
 		for _, e := range d.elements[to] {
-			if e.why == "" {
+			if e.refusal == "" {
 				d.live[to] = append(d.live[to], e)
 				list = append(list, d.body(to, e, &files))
 			}
@@ -156,7 +156,7 @@ func (d *draft) body(to section, e *element, files *[]File) table {
 	}
 	var list []any
 	for _, part := range e.parts {
-		if part.why == "" {
+		if part.refusal == "" {
 			d.parts[e] = append(d.parts[e], part)
 			list = append(list, d.body(apis, part, files))
 		}
@@ -168,19 +168,19 @@ func (d *draft) body(to section, e *element, files *[]File) table {
 	return out
 }
 
-// takeOut refuses the elements that problems refer to; it reports whether there
-// were any.
-func (d *draft) takeOut(problems []Problem) bool {
+// removeRejected refuses the elements that the problems refer to, and reports whether
+// there were any.
+func (d *draft) removeRejected(problems []Problem) bool {
 	progress := false
 	for _, p := range problems {
 		for _, e := range d.about(p) {
-			if e.why != "" {
+			if e.refusal != "" {
 				continue
 			}
 			progress = true
 			whole := e.body.get("file") == nil && len(e.body) > 0 // it has other content besides its policies
 			if d.options.WithoutPolicies && p.File != "" && e.file != nil && whole {
-				d.refuse(e.at, "policies of %s: %s: %s; imported without them", e.name, p.File, p.Message)
+				d.refuse(e.at, "%s is imported without its policies because of an error in %s: %s", e.name, p.File, p.Message)
 				d.unused = append(d.unused, *e.file)
 				e.file = nil
 				continue
@@ -239,7 +239,7 @@ func (d *draft) result(document []byte, files []File) *Result {
 	if len(d.live[locations])+len(d.live[backends])+len(d.live[apis])+len(d.live[profiles]) == 0 {
 		document, files = nil, nil
 	} else if document != nil {
-		d.last()
+		d.addFinalNotes()
 	}
 	out := &Result{
 		Document: document, Files: files, Changed: byFile(d.changed), Ignored: byFile(d.ignored), Refused: byFile(d.refused), Unused: d.unused,
@@ -252,7 +252,7 @@ func (d *draft) result(document []byte, files []File) *Result {
 	for _, list := range d.elements {
 		for _, e := range list {
 			for _, one := range append([]*element{e}, e.parts...) {
-				if one.file != nil && (one.why != "" || e.why != "") {
+				if one.file != nil && (one.refusal != "" || e.refusal != "") {
 					out.Unused = append(out.Unused, *one.file)
 				}
 			}
@@ -262,18 +262,18 @@ func (d *draft) result(document []byte, files []File) *Result {
 	return out
 }
 
-// last adds notes about placeholders in the document, and about APIs that match
-// other requests here than in Azure.
-func (d *draft) last() {
+// addFinalNotes adds notes about placeholders in the document, and about APIs that
+// match different requests than they do in Azure.
+func (d *draft) addFinalNotes() {
 	at := node{file: "service.yaml"}
 	if d.options.Zone == placeholder {
-		d.change(at, "zone %s is a placeholder: want the zone delegated to the service", placeholder)
+		d.change(at, "zone %s is a placeholder; replace it with the zone that you delegate to the service", placeholder)
 	}
-	d.change(at, "nameServers are placeholders: want the name servers of the zone with their addresses")
-	d.backendless()
+	d.change(at, "nameServers contains placeholders; replace them with the names and addresses of your name servers")
+	d.noteMissingBackends()
 	for _, e := range d.live[apis] {
 		if len(e.parts) == 0 {
-			d.change(e.at, "no file has an operation of API %q: it takes every method and path below its own", e.name)
+			d.change(e.at, "the input files define no operations for API %q, so it accepts every method and every path under its base path", e.name)
 		}
 	}
 }
