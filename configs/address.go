@@ -15,11 +15,11 @@ import (
 func parseAddr(text string) (netip.Addr, error) {
 	a, err := netip.ParseAddr(text)
 	if err != nil || a.Zone() != "" {
-		return netip.Addr{}, fmt.Errorf("%s is no IP address: want one such as 203.0.113.10 or 2001:db8::10", quote(text))
+		return netip.Addr{}, fmt.Errorf("%s is not an IP address; use an address such as 203.0.113.10 or 2001:db8::10", quote(text))
 	}
 	a = a.Unmap()
 	if a.IsUnspecified() || a.IsMulticast() || a == netip.AddrFrom4([4]byte{255, 255, 255, 255}) {
-		return netip.Addr{}, fmt.Errorf("%s is not the address of one host: want a unicast address", quote(text))
+		return netip.Addr{}, fmt.Errorf("%s must be a unicast address, not a wildcard, broadcast or multicast address", quote(text))
 	}
 	return a, nil
 }
@@ -30,7 +30,7 @@ func distinctAddrs(r *report, texts []string, p *path) []netip.Addr {
 	return parseEach(r, texts, p, func(text string) (netip.Addr, error) {
 		a, err := parseAddr(text)
 		if err == nil && taken[a] {
-			return a, fmt.Errorf("%s is there twice: want each address once", a)
+			return a, fmt.Errorf("%s is listed twice", a)
 		}
 		taken[a] = true
 		return a, err
@@ -49,14 +49,14 @@ func appendOnce(addrs []netip.Addr, a netip.Addr) []netip.Addr {
 func parseClient(text string) (netip.Addr, error) {
 	a, err := netip.ParseAddr(text)
 	if err != nil || a.Zone() != "" || a.Is4In6() {
-		return netip.Addr{}, fmt.Errorf("%s is no IP address: want one such as 2001:db8:: or 203.0.113.0", quote(text))
+		return netip.Addr{}, fmt.Errorf("%s is not an IP address; use an address such as 203.0.113.0 or 2001:db8::", quote(text))
 	}
 	return a, nil
 }
 
 // parseNetwork reads a prefix in its masked form, or one address.
 func parseNetwork(text string) (netip.Prefix, error) {
-	wrong := fmt.Errorf("%s: want a network such as 203.0.113.0/24 or one address", quote(text))
+	wrong := fmt.Errorf("%s must be an IP address or a network in CIDR notation, such as 203.0.113.0/24", quote(text))
 	if !strings.Contains(text, "/") {
 		a, err := parseClient(text)
 		if err != nil {
@@ -69,7 +69,7 @@ func parseNetwork(text string) (netip.Prefix, error) {
 		return netip.Prefix{}, wrong
 	}
 	if prefix != prefix.Masked() {
-		return netip.Prefix{}, fmt.Errorf("%s is no network address: want %s", quote(text), prefix.Masked())
+		return netip.Prefix{}, fmt.Errorf("%s has host bits set; did you mean %s?", quote(text), prefix.Masked())
 	}
 	return prefix, nil
 }
@@ -92,7 +92,7 @@ func parseServer(text string, port uint16) (netip.AddrPort, error) {
 	}
 	ap, err := netip.ParseAddrPort(text)
 	if err != nil || ap.Port() == 0 {
-		return netip.AddrPort{}, fmt.Errorf("%s: want address:port, such as 192.0.2.53:53 or [2001:db8::53]:53", quote(text))
+		return netip.AddrPort{}, fmt.Errorf("%s must be an IP address and a port, such as 192.0.2.53:53 or [2001:db8::53]:53", quote(text))
 	}
 	a, err := parseAddr(ap.Addr().String())
 	return netip.AddrPortFrom(a, ap.Port()), err
@@ -101,7 +101,7 @@ func parseServer(text string, port uint16) (netip.AddrPort, error) {
 // parseListen parses the address of a listener, host:port or :port. Without a
 // host it is the zero Addr.
 func parseListen(text string) (netip.Addr, error) {
-	wrong := fmt.Errorf("%s: want address:port or :port, such as 0.0.0.0:53 or [::]:53, port 0 .. 65535", quote(text))
+	wrong := fmt.Errorf("%s must be IP:port or :port with a port between 0 and 65535, such as 0.0.0.0:53 or [::]:53", quote(text))
 	host, port, err := net.SplitHostPort(text)
 	if err != nil {
 		return netip.Addr{}, wrong
@@ -148,7 +148,7 @@ func checkLabel(s string) error {
 		return (r < 'a' || r > 'z') && (r < '0' || r > '9') && r != '-'
 	})
 	if s == "" || len(s) > 63 || bad >= 0 || s[0] == '-' || s[len(s)-1] == '-' {
-		return fmt.Errorf("%s is no DNS label: want 1 to 63 letters, digits and hyphens, no hyphen at either end", quote(s))
+		return fmt.Errorf("%s is not a valid DNS label; use 1 to 63 letters, digits and hyphens, and do not start or end with a hyphen", quote(s))
 	}
 	return nil
 }

@@ -1,70 +1,85 @@
 package configs
 
-// NamedValueDocument is a text that {{name}} stands for in policies and
-// credentials.
+// NamedValueDocument defines a value that policies and credentials refer to as
+// {{name}}.
 type NamedValueDocument struct {
-	// Name of the value: letters, digits, dots, dashes and underscores.
+	// Name of the value. It may contain letters, digits, dots, dashes and underscores.
 	Name string `json:"name" rule:"required,length=256"`
-	// The text; this or secret.
+	// The value in plain text. Set either value or secret.
 	Value *string `json:"value,omitempty" rule:"blank,free,length=4096"`
-	// Name of the secret that is the text; this or value.
+	// Name of the secret that holds the value. Set either value or secret.
 	Secret string `json:"secret,omitempty" rule:"length=64"`
 }
 
-// FragmentDocument is a part of policies that include-fragment names.
+// FragmentDocument defines a reusable policy fragment.
 type FragmentDocument struct {
-	// Name of the fragment: what fragment-id says.
+	// Name of the fragment. Policies include it with include-fragment and this name as
+	// fragment-id.
 	Name string `json:"name" rule:"required,length=80"`
-	// File with its policy document, relative to this document and inside its folder.
+	// Path of the fragment's XML file, relative to this document. The file must be in the
+	// document's directory or a subdirectory.
 	File string `json:"file" rule:"required,length=1024"`
 }
 
-// PoliciesDocument names a policy document.
+// PoliciesDocument refers to a policy file.
 type PoliciesDocument struct {
-	// File with the policy document, relative to this document and inside its folder.
+	// Path of the policy XML file, relative to this document. The file must be in the
+	// document's directory or a subdirectory.
 	File string `json:"file" rule:"required,length=1024"`
 }
 
-// APIDocument is a set of operations below one path.
+// APIDocument defines an API: the requests under a base path, and how the gateways
+// handle them.
 type APIDocument struct {
-	// Name of the API, unique: context.Api.Id.
+	// Unique name of the API. Policies read it as context.Api.Id.
 	Name string `json:"name" rule:"required,length=256"`
-	// Name for people: context.Api.Name. Default: the name.
+	// Human-readable name of the API. Policies read it as context.Api.Name. Default: the
+	// value of name.
 	DisplayName string `json:"displayName,omitempty" rule:"free,length=300"`
-	// Path it takes requests below; the longest that matches counts. Default: /.
+	// Base path of the API. If a request matches several APIs, the one with the longest
+	// path is used. Default: /.
 	Path string `json:"path,omitempty" rule:"blank,length=400"`
-	// Host names it takes requests for. Default: all.
+	// Host names that the API serves, such as api.example.com or *.example.com. Default:
+	// all hosts.
 	Hosts []string `json:"hosts,omitempty" rule:"items=100"`
-	// Backend or pool that requests go to; this or serviceUrl. Default: that of the node file.
+	// Name of the backend or pool that receives the requests. Cannot be combined with
+	// serviceUrl. Default: gateway.backend in the node file.
 	Backend string `json:"backend,omitempty" rule:"length=80"`
-	// URL that requests go to; this or backend.
+	// URL that requests are forwarded to. Cannot be combined with backend.
 	ServiceURL string `json:"serviceUrl,omitempty" rule:"length=2000"`
-	// Protocols it answers over; a request over another one is not found. A WebSocket is opened over ws or wss. Default: all.
+	// Protocols that clients may use. A request over any other protocol gets status 404.
+	// WebSocket connections need ws or wss. Default: all protocols.
 	Protocols []string `json:"protocols,omitempty" rule:"items=4,enum=http|https|ws|wss"`
-	// What becomes of a path that a backend may take for one of another operation, as /a%2Fb for /a/b. Default: refuse.
+	// How to handle a path that a backend could decode as the path of a different
+	// operation, such as /a%2Fb for /a/b. With refuse, the request gets status 400. With
+	// asWritten, it is forwarded unchanged. Default: refuse.
 	AmbiguousPaths string `json:"ambiguousPaths,omitempty" rule:"enum=refuse|asWritten"`
-	// Its policies.
+	// Policies that apply to all requests to this API.
 	Policies *PoliciesDocument `json:"policies,omitempty"`
-	// Methods and paths it has. Default: every one.
+	// Operations of the API. If any are listed, a request must match one of them. Default:
+	// all methods and paths are accepted.
 	Operations []OperationDocument `json:"operations,omitempty" rule:"items=1000"`
-	// Its revision. Default: 1.
+	// Revision of the API, which policies can read. Default: 1.
 	Revision string `json:"revision,omitempty" rule:"length=100"`
-	// Its version; none is added to the path.
+	// Version of the API, which policies can read. It is not added to the path.
 	Version string `json:"version,omitempty" rule:"length=100"`
 
 	_ struct{} `later:"subscriptionRequired,products"`
 }
 
-// OperationDocument is a method and a path of an API.
+// OperationDocument defines one operation of an API by its method and URL template.
 type OperationDocument struct {
-	// Name of the operation, unique in the API: context.Operation.Id.
+	// Name of the operation, unique within the API. Policies read it as
+	// context.Operation.Id.
 	Name string `json:"name" rule:"required,length=80"`
-	// Name for people: context.Operation.Name. Default: the name.
+	// Human-readable name of the operation. Policies read it as context.Operation.Name.
+	// Default: the value of name.
 	DisplayName string `json:"displayName,omitempty" rule:"free,length=300"`
-	// HTTP method; * is every one.
+	// HTTP method of the operation, or * for all methods.
 	Method string `json:"method" rule:"required,length=32"`
-	// Path below the API's, as /orders/{id}; /* at its end is every path below.
+	// URL template relative to the API's base path, such as /orders/{id}. A template that
+	// ends in /* also matches every path under it.
 	URLTemplate string `json:"urlTemplate" rule:"required,length=1000"`
-	// Its policies.
+	// Policies that apply to this operation.
 	Policies *PoliciesDocument `json:"policies,omitempty"`
 }

@@ -40,20 +40,20 @@ func (c *compiler) apis() {
 		d, p := &c.doc.APIs[i], top("apis").item(i)
 		operations += len(d.Operations)
 		hosts += len(d.Hosts)
-		c.r.once(names, lower(d.Name), i, p.key("name"), "%s is the name of apis[%d] already: want a name of its own", quote(d.Name))
+		c.r.once(names, lower(d.Name), i, p.key("name"), "%s is already the name of apis[%d]; names must be unique", quote(d.Name))
 		t.api(d, i, p)
 	}
 	if operations > maxOperations {
-		c.r.fail(top("apis"), "%d operations: want at most %d in all", operations, maxOperations)
+		c.r.fail(top("apis"), "the APIs have %d operations in total; the limit is %d", operations, maxOperations)
 	}
 	if hosts > maxAPIHosts {
-		c.r.fail(top("apis"), "%d hosts: want at most %d in all", hosts, maxAPIHosts)
+		c.r.fail(top("apis"), "the APIs have %d hosts in total; the limit is %d", hosts, maxAPIHosts)
 	}
 }
 
 // api converts one API.
 func (t *apiTable) api(d *APIDocument, i int, p *path) {
-	t.r.distinct(d.Protocols, p.key("protocols"), "each protocol")
+	t.r.distinct(d.Protocols, p.key("protocols"))
 	out := pipeline.API{
 		Name: d.Name, DisplayName: cmp.Or(d.DisplayName, d.Name), Revision: cmp.Or(d.Revision, "1"), Version: d.Version,
 		Protocols: d.Protocols, AsWritten: d.AmbiguousPaths == "asWritten",
@@ -78,11 +78,11 @@ func (c *compiler) apiPath(text string, p *path) string {
 	out := "/" + strings.Trim(text, "/")
 	switch {
 	case strings.ContainsAny(text, "*#&+:<>?{}%\\ ") || !isPrintable(text):
-		c.r.fail(p, "%s: want a path such as /shop/v1, without any of * # & + : < > ? { } %% \\ and spaces", quote(text))
+		c.r.fail(p, "%s must be a path such as /shop/v1, without spaces or any of * # & + : < > ? { } %% \\", quote(text))
 	case strings.Contains(out, "//") || strings.Contains(out+"/", "/./") || strings.Contains(out+"/", "/../"):
-		c.r.fail(p, "%s: want a path such as /shop/v1, without empty parts, . and ..", quote(text))
+		c.r.fail(p, "%s must be a path such as /shop/v1, without empty, \".\" or \"..\" segments", quote(text))
 	case lower(out+"/") == statusPath+"/" || strings.HasPrefix(lower(out), statusPath+"/"):
-		c.r.fail(p, "%s: %s is reserved for the state of the gateway", quote(text), statusPath)
+		c.r.fail(p, "%s cannot be used because %s is reserved for the gateway's health check", quote(text), statusPath)
 	}
 	return out
 }
@@ -93,11 +93,11 @@ func (c *compiler) hostPatterns(texts []string, p *path) []string {
 	for i, text := range texts {
 		host := strings.TrimSuffix(lower(text), ".")
 		if !isHostName(strings.TrimPrefix(host, "*.")) {
-			c.r.fail(p.item(i), "%s: want a host name such as api.example.com or *.example.com, without port", quote(text))
+			c.r.fail(p.item(i), "%s must be a host name without a port, such as api.example.com or *.example.com", quote(text))
 			continue
 		}
 		if slices.Contains(out, host) {
-			c.r.fail(p.item(i), "%s is there twice: want each host once", quote(text))
+			c.r.fail(p.item(i), "%s is listed twice", quote(text))
 			continue
 		}
 		out = append(out, host)
@@ -118,7 +118,7 @@ func (t *apiTable) place(a *pipeline.API, i int, p *path) {
 			t.places[key] = i
 			continue
 		}
-		where := "every host"
+		where := "all hosts"
 		if host != "" {
 			where = "host " + host
 		}
@@ -126,7 +126,7 @@ func (t *apiTable) place(a *pipeline.API, i int, p *path) {
 		if _, given := t.r.root.find(at); !given {
 			at = p
 		}
-		t.r.fail(at, "%s at %s is apis[%d] (%s) already: want a path or hosts of its own", quote(a.Path), where, first, t.doc.APIs[first].Name)
+		t.r.fail(at, "%s on %s is already used by apis[%d] (%s); use a different path or different hosts", quote(a.Path), where, first, t.doc.APIs[first].Name)
 		return
 	}
 }
@@ -136,7 +136,7 @@ func (c *compiler) destination(d *APIDocument, p *path) (backend string, u *url.
 	switch {
 	case d.Backend != "":
 		if d.ServiceURL != "" {
-			c.r.fail(p, "backend and serviceUrl: want one of them")
+			c.r.fail(p, "backend and serviceUrl cannot both be set")
 		}
 		b, known := c.findBackend(d.Backend)
 		if !known {
@@ -158,7 +158,7 @@ func (t *apiTable) operationsOf(d *APIDocument, api *policy.Tree, shared *policy
 	var out []pipeline.Operation
 	for i := range d.Operations {
 		o, at := &d.Operations[i], p.item(i)
-		t.r.once(names, lower(o.Name), i, at.key("name"), "%s is the name of operations[%d] already: want a name of its own", quote(o.Name))
+		t.r.once(names, lower(o.Name), i, at.key("name"), "%s is already the name of operations[%d]; names must be unique within an API", quote(o.Name))
 		t.matches(d, i, matched, at)
 		op := pipeline.Operation{
 			Name: o.Name, DisplayName: cmp.Or(o.DisplayName, o.Name), Method: strings.ToUpper(o.Method), URLTemplate: o.URLTemplate, Program: shared,
@@ -176,7 +176,7 @@ func (t *apiTable) operationsOf(d *APIDocument, api *policy.Tree, shared *policy
 func (t *apiTable) matches(d *APIDocument, i int, matched map[string]int, p *path) {
 	o := &d.Operations[i]
 	if o.Method != "" && o.Method != "*" && !httpguts.ValidHeaderFieldName(o.Method) {
-		t.r.fail(p.key("method"), "%s: want an HTTP method such as GET, or *", quote(o.Method))
+		t.r.fail(p.key("method"), "%s must be an HTTP method such as GET, or * for all methods", quote(o.Method))
 	}
 	if o.URLTemplate == "" {
 		return
@@ -187,7 +187,7 @@ func (t *apiTable) matches(d *APIDocument, i int, matched map[string]int, p *pat
 	}
 	key := strings.ToUpper(o.Method) + " " + template
 	if first, twice := matched[key]; twice {
-		t.r.fail(p.key("urlTemplate"), "%s matches the same requests as operations[%d] (%s): want another method or template", quote(o.URLTemplate), first, d.Operations[first].Name)
+		t.r.fail(p.key("urlTemplate"), "%s matches the same requests as operations[%d] (%s); use a different method or URL template", quote(o.URLTemplate), first, d.Operations[first].Name)
 	}
 	matched[key] = i
 }

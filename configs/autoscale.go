@@ -32,7 +32,7 @@ func (c *compiler) autoscale() {
 	names := map[string]int{}
 	for i := range c.doc.Autoscale {
 		d, p := &c.doc.Autoscale[i], top("autoscale").item(i)
-		c.r.once(names, lower(d.Name), i, p.key("name"), "%s is the name of autoscale[%d] already: want a name of its own", quote(d.Name))
+		c.r.once(names, lower(d.Name), i, p.key("name"), "%s is already the name of autoscale[%d]; names must be unique", quote(d.Name))
 		setting := Autoscale{
 			Setting:  autoscale.Setting{Name: d.Name, Profiles: c.autoscaleProfiles(d.Profiles, p.key("profiles"))},
 			Disabled: !orDefault(d.Enabled, true),
@@ -59,7 +59,7 @@ func (c *compiler) samples() {
 		}
 	}
 	if p := top("autoscale"); n > most && !c.r.brokenBelow(p) {
-		c.r.fail(p, "rules look at %d grains in all locations together: want at most %d, by longer grains or shorter windows", n, most)
+		c.r.fail(p, "the rules need %d samples across all locations, but the limit is %d; use a longer timeGrain or a shorter timeWindow", n, most)
 	}
 }
 
@@ -83,7 +83,7 @@ func (c *compiler) scaled(d *AutoscaleDocument, p *path) map[routing.LocationNam
 				if only == nil {
 					only = measured
 				} else if !maps.Equal(only, measured) {
-					c.r.fail(values, "other locations than those that the setting covers: want the same, as each goes by its own metrics")
+					c.r.fail(values, "must list the same locations as the autoscale setting, because each location is scaled by its own metrics")
 				}
 			}
 		}
@@ -103,7 +103,7 @@ func (c *compiler) cover(setting *Autoscale, only map[routing.LocationName]bool,
 			continue
 		}
 		if other := c.out.Autoscale[id]; other != nil {
-			c.r.fail(p.key("locations"), "%s covers %s, and so does %s: want one setting for each location",
+			c.r.fail(p.key("locations"), "setting %s applies to location %s, but so does setting %s; a location can have only one autoscale setting",
 				quote(setting.Setting.Name), quote(l.Name), quote(other.Setting.Name))
 			continue
 		}
@@ -114,7 +114,7 @@ func (c *compiler) cover(setting *Autoscale, only map[routing.LocationName]bool,
 	}
 	c.consistent(setting.Setting, zoned, p)
 	if len(c.doc.Locations) == 0 {
-		c.r.fail(p, "there are no locations: want those that it covers under locations")
+		c.r.fail(p, "the service has no locations to scale; add them under locations")
 	}
 	for _, l := range covered {
 		if !setting.Disabled {
@@ -151,16 +151,16 @@ func (c *compiler) fits(s *autoscale.Setting, l *LocationDocument, p *path) {
 	for i := range s.Profiles {
 		profile, at := &s.Profiles[i], p.key("profiles").item(i).key("capacity")
 		if l.SKU.Maximum != 0 && profile.Maximum > l.SKU.Maximum {
-			c.r.fail(at.key("maximum"), "%d: want at most %d, the sku.maximum of %s", profile.Maximum, l.SKU.Maximum, quote(l.Name))
+			c.r.fail(at.key("maximum"), "%d is greater than %d, the sku.maximum of location %s", profile.Maximum, l.SKU.Maximum, quote(l.Name))
 		}
 		if len(l.Gateways) == 0 && profile.Minimum < l.MinHealthyGateways {
-			c.r.fail(at.key("minimum"), "%d: want at least %d, without which %s is down (minHealthyGateways)",
+			c.r.fail(at.key("minimum"), "%d is less than %d, the minHealthyGateways of location %s, so scaling in could make the location unhealthy",
 				profile.Minimum, l.MinHealthyGateways, quote(l.Name))
 		}
 		normal = normal || profile.Minimum <= l.SKU.Capacity && l.SKU.Capacity <= profile.Maximum
 	}
 	if !normal && !c.r.brokenBelow(p) {
-		c.r.fail(p.key("profiles"), "%s has the sku.capacity %d, which no profile allows: want one with that between its minimum and maximum",
+		c.r.fail(p.key("profiles"), "location %s has sku.capacity %d, but no profile allows that number; it must be between the minimum and maximum of at least one profile",
 			quote(l.Name), l.SKU.Capacity)
 	}
 }
@@ -170,7 +170,7 @@ func (c *compiler) autoscaleProfiles(docs []AutoscaleProfileDocument, p *path) [
 	names := map[string]int{}
 	for i := range docs {
 		d, at := &docs[i], p.item(i)
-		c.r.once(names, lower(d.Name), i, at.key("name"), "%s is the name of profiles[%d] already: want a name of its own", quote(d.Name))
+		c.r.once(names, lower(d.Name), i, at.key("name"), "%s is already the name of profiles[%d]; names must be unique within a setting", quote(d.Name))
 		least := cmp.Or(d.Capacity.Minimum, 1)
 		profile := autoscale.Profile{Name: d.Name, Minimum: least, Maximum: d.Capacity.Maximum, Default: cmp.Or(d.Capacity.Default, least)}
 		for j := range d.Rules {
@@ -206,18 +206,18 @@ func parseMoment(text string, zone *time.Location) (time.Time, error) {
 	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00"} {
 		if t, err := time.Parse(layout, text); err == nil {
 			if own := t.In(zone).Format("-07:00"); own != t.Format("-07:00") {
-				return time.Time{}, fmt.Errorf("%s: timeZone has the offset %s at that time; use that offset or none", quote(text), own)
+				return time.Time{}, fmt.Errorf("%s does not match timeZone, whose UTC offset at that time is %s; use that offset or omit it", quote(text), own)
 			}
 			return t.In(zone), nil
 		}
 	}
-	return time.Time{}, fmt.Errorf("%s: want a time by the clocks of timeZone, such as 2026-12-24T18:00", quote(text))
+	return time.Time{}, fmt.Errorf("%s must be a local date and time in timeZone, such as 2026-12-24T18:00", quote(text))
 }
 
 func (c *compiler) weekly(d *AutoscaleScheduleDocument, p *path) *autoscale.Weekly {
 	out := &autoscale.Weekly{Zone: parsed(c.r, d.TimeZone, p.key("timeZone"), parseZone), Days: c.weekdays(d.Days, p.key("days"))}
 	if len(d.Hours) == 0 {
-		c.r.fail(p.key("hours"), "no hour: want one, 0 .. 23")
+		c.r.fail(p.key("hours"), "must contain one hour between 0 and 23")
 		return out
 	}
 	out.Hour = d.Hours[0]
@@ -264,19 +264,19 @@ func (c *compiler) series(d *AutoscaleTriggerDocument, p *path) autoscale.Series
 	switch q := d.Prometheus; {
 	case (d.MetricName == "") == (q == nil):
 		if !c.r.brokenBelow(p) {
-			c.r.fail(p, "neither or both of metricName and prometheus: want exactly one")
+			c.r.fail(p, "exactly one of metricName and prometheus must be set")
 		}
 	case q == nil:
 		out.Metric = parsed(c.r, d.MetricName, p.key("metricName"), parseMetric)
 	default:
 		at := p.key("prometheus")
 		if out.URL, out.Query = q.URL, q.Query; q.URL != "" && !validWebURL(q.URL) {
-			c.r.fail(at.key("url"), "%s: want a URL such as http://prometheus.example.com:9090, without user and fragment", quoteURL(q.URL))
+			c.r.fail(at.key("url"), "%s must be a URL such as http://prometheus.example.com:9090, without credentials or a fragment", quoteURL(q.URL))
 		}
 		if a := q.Authorization; a != nil {
 			out.Scheme, out.Secret = cmp.Or(a.Scheme, "Bearer"), a.Secret
 			if !httpguts.ValidHeaderFieldName(out.Scheme) {
-				c.r.fail(at.key("authorization").key("scheme"), "%s: want a scheme such as Bearer or Basic", quote(a.Scheme))
+				c.r.fail(at.key("authorization").key("scheme"), "%s must be an authentication scheme such as Bearer or Basic", quote(a.Scheme))
 			}
 			c.secret(a.Secret, at.key("authorization").key("secret"))
 		}
@@ -289,8 +289,7 @@ func parseMetric(name string) (string, error) {
 	known := autoscale.Metrics()
 	i := slices.IndexFunc(known, func(m string) bool { return strings.EqualFold(m, name) })
 	if i < 0 {
-		return "", fmt.Errorf("%s is not measured%s: want one of %s, or prometheus with a query",
-			quote(name), Meant(name, known), strings.Join(known, ", "))
+		return "", fmt.Errorf("%s is not a built-in metric (other metrics need a prometheus query); %s", quote(name), suggest(name, known, "metrics"))
 	}
 	return known[i], nil
 }
@@ -301,7 +300,7 @@ func (c *compiler) webhooks(docs []AutoscaleNotificationDocument, p *path) []dri
 	for i := range docs {
 		at := p.item(i)
 		if m := docs[i].Email; m != nil && (m.SendToSubscriptionAdministrator || m.SendToSubscriptionCoAdministrators || len(m.CustomEmails) > 0) {
-			c.r.warn(at.key("email"), "nobody gets mail from here: want webhooks, with a server that sends it")
+			c.r.warn(at.key("email"), "email notifications are not supported; use a webhook to a service that sends email")
 		}
 		for j, d := range docs[i].Webhooks {
 			uri := at.key("webhooks").item(j).key("serviceUri")

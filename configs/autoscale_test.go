@@ -162,7 +162,7 @@ autoscale:
 func TestMailIsNotSent(t *testing.T) {
 	s := mustCompile(t, places+`autoscale: [{name: a, locations: [West Europe], profiles: [{name: default, capacity: {minimum: 2, maximum: 2}}],
   notifications: [{email: {customEmails: [ops@example.com]}}]}]`)
-	if got := s.Warnings.Error(); !strings.Contains(got, "notifications[0].email: nobody gets mail from here: want webhooks") {
+	if got := s.Warnings.Error(); !strings.Contains(got, "notifications[0].email: email notifications are not supported; use a webhook") {
 		t.Errorf("got warnings %s; want one about mail", got)
 	}
 }

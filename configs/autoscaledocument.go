@@ -1,186 +1,210 @@
 package configs
 
-// AutoscaleDocument says how many units locations have: nodes with a gateway.
-// Its keys are those of Azure Monitor's autoscale settings.
+// AutoscaleDocument defines how the number of units (gateway nodes) in a location
+// follows its load. The keys are those of an Azure Monitor autoscale setting.
 type AutoscaleDocument struct {
-	// Name of the setting, unique in the service.
+	// Unique name of the autoscale setting.
 	Name string `json:"name" rule:"required,length=255"`
-	// Whether anything acts on it. Default: true.
+	// Whether the setting is in effect. A disabled setting is displayed but never changes
+	// the number of units. Default: true.
 	Enabled *bool `json:"enabled,omitempty"`
-	// The locations it covers, each by itself. Default: those that dimensions name, else all.
+	// Locations that the setting applies to. Each location is scaled independently.
+	// Default: the locations named in the rules' dimensions, or else all locations.
 	Locations []string `json:"locations,omitempty" rule:"items=300,length=255"`
-	// Limits and rules; one of them is active at a time.
+	// Autoscale profiles, each with its own limits and rules. One profile is active at a
+	// time.
 	Profiles []AutoscaleProfileDocument `json:"profiles" rule:"required,items=20"`
-	// Who is notified of every change.
+	// Webhooks to call whenever the number of units changes.
 	Notifications []AutoscaleNotificationDocument `json:"notifications,omitempty" rule:"items=10"`
-	// What Azure scales; ignored.
+	// Accepted for compatibility with Azure and ignored.
 	TargetResourceURI Ignored `json:"-" ignored:"targetResourceUri"`
-	// Where that is; ignored.
+	// Accepted for compatibility with Azure and ignored.
 	TargetResourceLocation Ignored `json:"-" ignored:"targetResourceLocation"`
-	// For virtual machines only; ignored.
+	// Accepted for compatibility with Azure and ignored.
 	PredictiveAutoscalePolicy Ignored `json:"-" ignored:"predictiveAutoscalePolicy"`
 }
 
-// AutoscaleProfileDocument has limits and rules. It is active at a fixed date,
-// else every week, else while no other profile is.
+// AutoscaleProfileDocument is a set of limits and rules. A profile with a fixed date
+// takes precedence over a recurring one, and a profile with neither applies at all
+// other times.
 type AutoscaleProfileDocument struct {
-	// Name of the profile, unique in the setting.
+	// Name of the profile, unique within the setting.
 	Name string `json:"name" rule:"required,free,length=512"`
-	// Limits of the number of units.
+	// Minimum, maximum and default number of units.
 	Capacity AutoscaleCapacityDocument `json:"capacity" rule:"required"`
-	// When the number changes. Without rules it is the default one.
+	// Rules that add or remove units. A profile without rules keeps capacity.default units.
 	Rules []AutoscaleRuleDocument `json:"rules,omitempty" rule:"items=10"`
-	// A span of time in which the profile is active.
+	// Activates the profile for one period of time.
 	FixedDate *AutoscaleDateDocument `json:"fixedDate,omitempty"`
-	// Times of the week at which the profile begins; it lasts until the next recurring one does.
+	// Activates the profile every week. It stays active until the next recurring profile
+	// starts.
 	Recurrence *AutoscaleRecurrenceDocument `json:"recurrence,omitempty"`
 }
 
 // AutoscaleCapacityDocument limits the number of units.
 type AutoscaleCapacityDocument struct {
-	// Fewest units. Default: 1.
+	// Minimum number of units. Default: 1.
 	Minimum int `json:"minimum,omitempty" rule:"min=1,max=512"`
-	// Most units.
+	// Maximum number of units.
 	Maximum int `json:"maximum" rule:"required,min=1,max=512"`
-	// Units at least while a metric is missing. Default: the minimum.
+	// If a metric is unavailable, the location is scaled out to at least this number of
+	// units. Default: the value of minimum.
 	Default int `json:"default,omitempty" rule:"min=1,max=512"`
 }
 
-// AutoscaleDateDocument is a span of time.
+// AutoscaleDateDocument is the period during which a profile is active.
 type AutoscaleDateDocument struct {
-	// Time zone of start and end, as Europe/Berlin or W. Europe Standard Time. Default: UTC.
+	// Time zone of start and end, such as Europe/Berlin or W. Europe Standard Time.
+	// Default: UTC.
 	TimeZone string `json:"timeZone,omitempty" rule:"length=64"`
-	// First moment by the clocks there, as 2026-12-24T18:00; a Z at its end has no meaning, as in Azure.
+	// Start of the period in local time, such as 2026-12-24T18:00. A trailing Z is ignored,
+	// as in Azure.
 	Start string `json:"start" rule:"required,length=40"`
-	// End, as 2026-12-27T06:00.
+	// End of the period in local time, such as 2026-12-27T06:00.
 	End string `json:"end" rule:"required,length=40"`
 }
 
-// AutoscaleRecurrenceDocument says how often a profile begins.
+// AutoscaleRecurrenceDocument defines when a recurring profile starts.
 type AutoscaleRecurrenceDocument struct {
-	// Azure's frequency. Default: Week.
+	// How often the schedule repeats. Only Week is supported. Default: Week.
 	Frequency string `json:"frequency,omitempty" rule:"enum=Week"`
-	// When in the week.
+	// Days of the week and time of day at which the profile starts.
 	Schedule AutoscaleScheduleDocument `json:"schedule" rule:"required"`
 }
 
-// AutoscaleScheduleDocument is a time of some days of the week.
+// AutoscaleScheduleDocument is a weekly schedule.
 type AutoscaleScheduleDocument struct {
-	// Time zone of days, hours and minutes, as Europe/Berlin or W. Europe Standard Time. Default: UTC.
+	// Time zone of the schedule, such as Europe/Berlin or W. Europe Standard Time. Default:
+	// UTC.
 	TimeZone string `json:"timeZone,omitempty" rule:"length=64"`
-	// Days of the week.
+	// Days of the week on which the profile starts.
 	Days []string `json:"days" rule:"required,items=7,enum=Monday|Tuesday|Wednesday|Thursday|Friday|Saturday|Sunday"`
-	// The hour, in a list as in Azure.
+	// Hour at which the profile starts (0 to 23), written as a list with one entry, as in
+	// Azure.
 	Hours []int `json:"hours" rule:"required,items=1,min=0,max=23"`
-	// The minute, in a list as in Azure. Default: 0.
+	// Minute at which the profile starts (0 to 59), written as a list with one entry, as in
+	// Azure. Default: 0.
 	Minutes []int `json:"minutes,omitempty" rule:"items=1,min=0,max=59"`
 }
 
-// AutoscaleRuleDocument changes the number of units when a metric passes a
-// threshold.
+// AutoscaleRuleDocument changes the number of units when a metric crosses a threshold.
 type AutoscaleRuleDocument struct {
-	// What is measured, and compared to what.
+	// Condition that triggers the rule.
 	MetricTrigger AutoscaleTriggerDocument `json:"metricTrigger" rule:"required"`
-	// What is done then.
+	// Scaling action to take when the condition is met.
 	ScaleAction AutoscaleActionDocument `json:"scaleAction" rule:"required"`
 }
 
-// AutoscaleTriggerDocument compares a metric of the location to a threshold.
+// AutoscaleTriggerDocument compares a metric of the location with a threshold.
 type AutoscaleTriggerDocument struct {
-	// Metric of the gateways: Capacity, CpuPercent_Gateway, MemoryPercent_Gateway, ConnectionsPercent, Requests, RequestsPerSecond, Latency95 or QueueLength.
+	// Built-in gateway metric to watch: Capacity, CpuPercent_Gateway,
+	// MemoryPercent_Gateway, ConnectionsPercent, Requests, RequestsPerSecond, Latency95 or
+	// QueueLength. Set either metricName or prometheus.
 	MetricName string `json:"metricName,omitempty" rule:"length=255"`
-	// Any other metric, instead of metricName.
+	// Prometheus query that provides the metric. Set either metricName or prometheus.
 	Prometheus *AutoscaleQueryDocument `json:"prometheus,omitempty"`
-	// Length of a grain, the values of which are merged by statistic, 5s to 12h. Default: 1m.
+	// Length of one sampling interval (a grain), between 5s and 12h. Default: 1m.
 	TimeGrain *Duration `json:"timeGrain,omitempty"`
-	// How the values of the units in a grain are merged. Default: Average.
+	// How the values that the units report during one grain are combined into one sample.
+	// Default: Average.
 	Statistic string `json:"statistic,omitempty" rule:"enum=Average|Min|Max|Sum|Count"`
-	// How much of the past counts, 1 to 720 grains. Default: 30m.
+	// How far back the rule looks. The window must be between 1 and 720 grains long.
+	// Default: 30m.
 	TimeWindow *Duration `json:"timeWindow,omitempty"`
-	// How the grains of the window are merged. Default: Average.
+	// How the samples in the time window are combined into one value. Default: Average.
 	TimeAggregation string `json:"timeAggregation,omitempty" rule:"enum=Average|Minimum|Maximum|Total|Count|Last"`
-	// How the result is compared to the threshold.
+	// Operator that compares the combined value with the threshold.
 	Operator string `json:"operator" rule:"required,enum=GreaterThan|GreaterThanOrEqual|LessThan|LessThanOrEqual|Equals|NotEquals"`
-	// What the result is compared to.
+	// Threshold that the combined value is compared with.
 	Threshold *float64 `json:"threshold" rule:"required"`
-	// Whether the result is divided by the number of units first.
+	// Whether to divide the value by the number of units before comparing it. Default:
+	// false.
 	DividePerInstance bool `json:"dividePerInstance,omitempty"`
-	// Where Azure measures; here each location goes by its own load, so want those that the setting covers.
+	// Azure's way to select the locations that are measured. Each location is scaled by its
+	// own metrics, so the dimensions must name the same locations as the setting.
 	Dimensions []AutoscaleDimensionDocument `json:"dimensions,omitempty" rule:"items=10"`
-	// dimensions, as the portal of Azure writes it.
+	// Same as dimensions. The Azure portal writes the key with a capital letter.
 	PortalDimensions []AutoscaleDimensionDocument `json:"Dimensions,omitempty" rule:"items=10"`
-	// Azure's namespace of the metric; ignored.
+	// Accepted for compatibility with Azure and ignored.
 	MetricNamespace Ignored `json:"-" ignored:"metricNamespace"`
-	// What Azure measures; ignored.
+	// Accepted for compatibility with Azure and ignored.
 	MetricResourceURI Ignored `json:"-" ignored:"metricResourceUri"`
-	// Where that is; ignored.
+	// Accepted for compatibility with Azure and ignored.
 	MetricResourceLocation Ignored `json:"-" ignored:"metricResourceLocation"`
 }
 
-// AutoscaleDimensionDocument says whose values of a metric count.
+// AutoscaleDimensionDocument selects the locations whose metrics are used.
 type AutoscaleDimensionDocument struct {
-	// Name of the dimension.
+	// Name of the dimension. Only Location is supported.
 	DimensionName string `json:"DimensionName" rule:"required,enum=Location"`
-	// How it is compared.
+	// Comparison operator. Only Equals is supported.
 	Operator string `json:"Operator" rule:"required,enum=Equals"`
-	// The locations.
+	// Names of the locations.
 	Values []string `json:"Values" rule:"required,items=300,length=255"`
 }
 
-// AutoscaleQueryDocument is a query for a Prometheus server.
+// AutoscaleQueryDocument reads a metric from a Prometheus server.
 type AutoscaleQueryDocument struct {
-	// Where the server is, as http://prometheus.example.com:9090.
+	// Base URL of the Prometheus server, such as http://prometheus.example.com:9090.
 	URL string `json:"url" rule:"required,length=1024"`
-	// The query in PromQL, with one number as its result.
+	// PromQL query. It must return a single number.
 	Query string `json:"query" rule:"required,free,length=4096"`
-	// What the server wants in the Authorization header.
+	// Authorization header to send to the Prometheus server.
 	Authorization *AutoscaleAuthorizationDocument `json:"authorization,omitempty"`
 }
 
-// AutoscaleAuthorizationDocument is an Authorization header with a secret.
+// AutoscaleAuthorizationDocument is an Authorization header whose credentials come from
+// a secret.
 type AutoscaleAuthorizationDocument struct {
-	// The scheme. Default: Bearer.
+	// Authentication scheme, such as Bearer or Basic. Default: Bearer.
 	Scheme string `json:"scheme,omitempty" rule:"length=100"`
-	// Name of the secret that follows the scheme.
+	// Name of the secret that holds the credentials.
 	Secret string `json:"secret" rule:"required,length=64"`
 }
 
 // AutoscaleActionDocument changes the number of units.
 type AutoscaleActionDocument struct {
-	// Where to.
+	// Whether to add units (Increase) or remove units (Decrease).
 	Direction string `json:"direction" rule:"required,enum=Increase|Decrease"`
-	// What value means: units more or less, percent more or less, or the number itself. Default: ChangeCount.
+	// How to interpret value: as a number of units to add or remove (ChangeCount), as a
+	// percentage of the current units (PercentChangeCount), or as the new number of units
+	// (ExactCount). Default: ChangeCount.
 	Type string `json:"type,omitempty" rule:"enum=ChangeCount|PercentChangeCount|ExactCount,later=ServiceAllowedNextValue"`
-	// Units or percent. Default: 1.
+	// Number of units or percentage, depending on type. Default: 1.
 	Value int `json:"value,omitempty" rule:"min=1,max=10000"`
-	// Time since the last action of any rule before this rule may act, 0 to 7 days. Default: 5m.
+	// How long this rule waits after the last scaling action of any rule, between 0 and 7
+	// days. Default: 5m.
 	Cooldown *Duration `json:"cooldown,omitempty"`
 }
 
-// AutoscaleNotificationDocument says who is notified of every change.
+// AutoscaleNotificationDocument lists the receivers of scaling notifications.
 type AutoscaleNotificationDocument struct {
-	// Azure's operation. Default: Scale.
+	// Kind of event to report. Only Scale is supported. Default: Scale.
 	Operation string `json:"operation,omitempty" rule:"enum=Scale"`
-	// Who gets mail from Azure. Nobody does from here: want webhooks, with a server that sends it.
+	// Accepted for compatibility with Azure. Meridian does not send email, and warns if any
+	// recipients are set. Use a webhook instead.
 	Email *AutoscaleEmailDocument `json:"email,omitempty"`
-	// Servers that get a POST request.
+	// Webhooks that receive a POST request for each scaling action.
 	Webhooks []AutoscaleWebhookDocument `json:"webhooks,omitempty" rule:"items=10"`
 }
 
-// AutoscaleEmailDocument says who gets mail from Azure.
+// AutoscaleEmailDocument lists the recipients of Azure's email notifications. It has no
+// effect in Meridian.
 type AutoscaleEmailDocument struct {
-	// Whether the administrator does.
+	// In Azure, sends email to the subscription administrator. It has no effect in
+	// Meridian.
 	SendToSubscriptionAdministrator bool `json:"sendToSubscriptionAdministrator,omitempty"`
-	// Whether other administrators do.
+	// In Azure, sends email to the subscription co-administrators. It has no effect in
+	// Meridian.
 	SendToSubscriptionCoAdministrators bool `json:"sendToSubscriptionCoAdministrators,omitempty"`
-	// Addresses.
+	// In Azure, lists additional email recipients. It has no effect in Meridian.
 	CustomEmails []string `json:"customEmails,omitempty" rule:"items=100,length=320"`
 }
 
-// AutoscaleWebhookDocument is a server that gets a POST request.
+// AutoscaleWebhookDocument is a webhook that receives scaling notifications.
 type AutoscaleWebhookDocument struct {
-	// Where it is: an http or https URL; {{name}} stands for a named value.
+	// URL of the webhook (http or https). It may refer to a named value as {{name}}.
 	ServiceURI string `json:"serviceUri" rule:"required,free,length=2000"`
-	// Values that every request has with it.
+	// Custom key-value pairs to include in every notification.
 	Properties map[string]string `json:"properties,omitempty" rule:"items=50,free,blank,length=1024"`
 }

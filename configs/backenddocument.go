@@ -1,54 +1,72 @@
 package configs
 
-// BackendDocument is a server that APIs forward to, or a pool of such.
+// BackendDocument defines a server that gateways forward traffic to, or a pool of such
+// servers. Keys other than name, type, title, description and pool apply only to single
+// backends.
 type BackendDocument struct {
-	// Name of the backend, unique without regard to case: what backend-id says in policies.
+	// Unique name of the backend (case-insensitive). APIs, pools and listeners refer to it
+	// by this name, and policies use it as backend-id.
 	Name string `json:"name" rule:"required,length=80"`
-	// Single has a url, Pool has members. Default: Single.
+	// Whether this is one server with a url (Single) or a group of backends (Pool). A pool
+	// takes only the keys name, type, title, description and pool. Default: Single.
 	Type string `json:"type,omitempty" rule:"enum=Single|Pool"`
-	// Single: where it is: http or https, a host, a port if need be, a path that is put before the request's; for listeners tcp, tls or udp, a host and a port.
+	// URL of the server. For APIs, use http or https with a host, an optional port, and an
+	// optional path that is prepended to the request path. For listeners, use tcp, tls or
+	// udp with a host and a port.
 	URL string `json:"url,omitempty" rule:"length=2000"`
-	// Single: Azure's protocol. Default: http, over TLS where the url says https.
+	// Accepted for compatibility with Azure. The scheme of url decides whether TLS is used.
+	// Default: http.
 	Protocol string `json:"protocol,omitempty" rule:"enum=http,later=soap"`
-	// A title, for people.
+	// Human-readable title of the backend.
 	Title string `json:"title,omitempty" rule:"blank,free,length=300"`
-	// A description, for people.
+	// Free-form description of the backend.
 	Description string `json:"description,omitempty" rule:"blank,free,length=2000"`
-	// Single: what every request to it carries.
+	// Credentials to add to every request to this backend.
 	Credentials *CredentialsDocument `json:"credentials,omitempty"`
-	// Single: version of the PROXY protocol by which a tcp, tls or udp backend gets the client's address; udp has v2 only. Default: none.
+	// Version of the PROXY protocol used to pass the client's address to a tcp, tls or udp
+	// backend. UDP supports only v2. Default: not used.
 	ProxyProtocol string `json:"proxyProtocol,omitempty" rule:"enum=v1|v2"`
-	// Single: the proxy on the way to it.
+	// HTTP proxy through which the gateways connect to this backend.
 	Proxy *ProxyDocument `json:"proxy,omitempty"`
-	// Single: how its certificate is checked.
+	// How the backend's TLS certificate is verified.
 	TLS BackendTLSDocument `json:"tls,omitzero"`
-	// Single: when requests to it are paused.
+	// Circuit breaker that temporarily stops requests to this backend after too many
+	// failures.
 	CircuitBreaker CircuitBreakerDocument `json:"circuitBreaker,omitzero"`
-	// Single: how each gateway probes it: pools leave it out while its probes fail, unless no other member is left. Default: not at all; the circuit breaker counts requests and connections.
+	// Active health check that each gateway runs against this backend. Pools skip an
+	// unhealthy member unless no other member is available. Without a probe, only the
+	// circuit breaker detects failures. Default: no probe.
 	Probe *BackendProbeDocument `json:"probe,omitempty"`
-	// Pool: its members, all with urls for requests, for connections or for datagrams, and how they share them.
+	// Members of the pool and how traffic is distributed among them. Required with type:
+	// Pool. The members must be all HTTP, all TCP or all UDP backends.
 	Pool *PoolDocument `json:"pool,omitempty"`
-	// Single: the location or cloud region that the backend is in, such as "West US 2" or us-east-1. Pools avoid the backend while that location is disabled. Also used by prefer: region, healthOf and context.Backend.
+	// Location or cloud region that the backend runs in, such as "West US 2" or us-east-1. Pools avoid the backend while that location is disabled. The value is also used by prefer: region, healthOf and context.Backend.
 	Region string `json:"region,omitempty" rule:"length=255"`
-	// Single: Azure's name for region. Stored plans use this spelling, so that older releases can read them.
+	// Same as region, under the name that Azure uses. Stored plans use this spelling so that older releases can read them.
 	AzureRegion string `json:"azureRegion,omitempty" rule:"length=255"`
-	// Single: dns looks up a host in our own zone too, as Azure does; without, such a host is decided for the gateway's own location and follows a change at once.
+	// Set to dns to resolve the host name through DNS even if it is in this service's zone,
+	// as Azure does. Otherwise the gateway routes such a name directly for its own
+	// location, and follows changes immediately.
 	Resolve string `json:"resolve,omitempty" rule:"enum=dns"`
-	// Single: what a host without addresses means: keep uses the last ones, drain takes the backend out. Default: keep.
+	// What to do when the host name no longer resolves to any address. With keep, the
+	// gateway continues to use the last known addresses. With drain, it stops sending
+	// traffic to the backend. Default: keep.
 	EmptyAnswer string `json:"emptyAnswer,omitempty" rule:"enum=keep|drain"`
-	// Single: HTTP version spoken to it, in quotes. Default: 1; with https 2or1.
+	// HTTP version to use for this backend. 2or1 uses HTTP/2 if the backend offers it.
+	// Quote the values "1" and "2" in YAML. Default: 1 for http, 2or1 for https.
 	HTTPVersion string `json:"httpVersion,omitempty" rule:"enum=1|2|2or1"`
-	// Single: how long the parts of a request may take.
+	// Timeouts for connections and requests to this backend.
 	Timeouts BackendTimeoutsDocument `json:"timeouts,omitzero"`
 }
 
-// CredentialsDocument is what every request to a backend carries.
+// CredentialsDocument lists the credentials that are added to every request to a
+// backend.
 type CredentialsDocument struct {
-	// The Authorization header.
+	// Authorization header to send.
 	Authorization *AuthorizationDocument `json:"authorization,omitempty"`
-	// Request headers by name, each with its values.
+	// Request headers to send. Each header name maps to a list of values.
 	Header map[string][]CredentialDocument `json:"header,omitempty" rule:"items=32"`
-	// Query parameters by name, each with its values.
+	// Query parameters to add. Each parameter name maps to a list of values.
 	Query map[string][]CredentialDocument `json:"query,omitempty" rule:"items=32"`
 
 	_ struct{} `later:"certificate,certificateIds,managedIdentity"`
@@ -56,191 +74,221 @@ type CredentialsDocument struct {
 
 // AuthorizationDocument is an Authorization header.
 type AuthorizationDocument struct {
-	// The scheme, as Bearer.
+	// Authentication scheme, such as Bearer or Basic.
 	Scheme string `json:"scheme" rule:"required,length=100"`
-	// What follows the scheme; {{name}} stands for a named value.
+	// Credentials that follow the scheme. They may refer to a named value as {{name}}.
+	// Cannot be combined with secret.
 	Parameter string `json:"parameter,omitempty" rule:"free,length=4096"`
-	// Name of the secret that follows the scheme, instead of parameter.
+	// Name of the secret that holds the credentials. Cannot be combined with parameter.
 	Secret string `json:"secret,omitempty" rule:"length=64"`
 }
 
-// CredentialDocument is one value of a header or query parameter; a single
-// value is short for {value: …}.
+// CredentialDocument is one value of a header or query parameter. A plain string is
+// shorthand for {value: …}.
 type CredentialDocument struct {
-	// The value itself; {{name}} stands for a named value.
+	// The value in plain text. It may refer to a named value as {{name}}. Set either value
+	// or secret.
 	Value string `json:"value,omitempty" rule:"free,length=4096"`
-	// Name of the secret that is the value.
+	// Name of the secret that holds the value. Set either value or secret.
 	Secret string `json:"secret,omitempty" rule:"length=64"`
 }
 
 func (*CredentialDocument) shortFor() string { return "value" }
 
-// ProxyDocument is a proxy on the way to a backend.
+// ProxyDocument is an HTTP proxy through which a backend is reached.
 type ProxyDocument struct {
-	// Where it is: http, a host and a port if need be.
+	// URL of the proxy, such as http://192.0.2.8:3128. The scheme must be http.
 	URL string `json:"url" rule:"required,length=2000"`
-	// User name.
+	// User name for proxy authentication.
 	Username string `json:"username,omitempty" rule:"length=256"`
-	// Password; {{name}} stands for a named value.
+	// Password for proxy authentication. It may refer to a named value as {{name}}. Cannot
+	// be combined with secret.
 	Password string `json:"password,omitempty" rule:"free,length=256"`
-	// Name of the secret that is the password, instead of password.
+	// Name of the secret that holds the password. Cannot be combined with password.
 	Secret string `json:"secret,omitempty" rule:"length=64"`
 }
 
-// BackendTLSDocument says how a backend's certificate is checked.
+// BackendTLSDocument configures how a backend's certificate is verified.
 type BackendTLSDocument struct {
-	// Whether the certificate must chain to a known root and be valid now. Default: true.
+	// Whether to verify that the certificate is signed by a trusted CA and is currently
+	// valid. Default: true.
 	ValidateCertificateChain *bool `json:"validateCertificateChain,omitempty"`
-	// Whether the certificate must be for the server name. Default: as validateCertificateChain.
+	// Whether to verify that the certificate matches the server name. Default: the value of
+	// validateCertificateChain.
 	ValidateCertificateName *bool `json:"validateCertificateName,omitempty"`
-	// Server name sent and checked. Default: the host of the url.
+	// Server name to send (SNI) and to verify. Default: the host in url.
 	ServerName string `json:"serverName,omitempty"`
-	// File with authorities in PEM form that are trusted beside the system's, relative to this document and inside its folder.
+	// Path of a PEM file with CA certificates to trust in addition to the system's,
+	// relative to this document. The file must be in the document's directory or a
+	// subdirectory.
 	CAFile string `json:"caFile,omitempty" rule:"length=1024"`
 }
 
-// BackendTimeoutsDocument says how long the parts of a request may take.
+// BackendTimeoutsDocument sets the timeouts for a backend.
 type BackendTimeoutsDocument struct {
-	// For a connection, TLS included, 1ms to 5m. Default: 5s.
+	// Timeout for establishing a connection, including the TLS handshake, between 1ms and
+	// 5m. Default: 5s.
 	Connect Duration `json:"connect,omitempty"`
-	// From the end of the request to the header of the answer, 1ms to 1h; the timeout of forward-request counts before it. Default: 300s.
+	// How long to wait for the response headers after the request has been sent, between
+	// 1ms and 1h. A timeout in the forward-request policy takes precedence. Default: 300s.
 	Response Duration `json:"response,omitempty"`
-	// How long a connection is kept without a request, 1s to 1h. Default: 90s.
+	// How long an idle connection stays in the connection pool, between 1s and 1h. Default:
+	// 90s.
 	Idle Duration `json:"idle,omitempty"`
-	// How long a connection is used, 1s to 366 days. Default: 1h.
+	// Maximum age of a connection, after which it is no longer reused, between 1s and 366
+	// days. Default: 1h.
 	Age Duration `json:"age,omitempty"`
 }
 
-// BackendProbeDocument says how gateways probe a backend. HTTPS certificates are
-// checked as its tls says.
+// BackendProbeDocument configures the health check of a backend. HTTPS probes use the
+// backend's tls settings.
 type BackendProbeDocument struct {
-	// Protocol of probes; TCP only connects. Default: TCP; with an http or https url HTTP or HTTPS.
+	// Protocol of the probe. A TCP probe only opens a connection. Default: HTTP or HTTPS to
+	// match url, otherwise TCP.
 	Protocol string `json:"protocol,omitempty" rule:"enum=HTTP|HTTPS|TCP"`
-	// Port of probes, required with a udp url. Default: that of the url.
+	// Port to probe. Required for a udp backend. Default: the port in url.
 	Port int `json:"port,omitempty" rule:"min=1,max=65535"`
-	// Path of HTTP and HTTPS probes. Default: /.
+	// Path that HTTP and HTTPS probes request. Default: /.
 	Path string `json:"path,omitempty" rule:"length=2048"`
-	// Time from one probe to the next, 1s to 10m. Default: 5s.
+	// Time between probes, between 1s and 10m. Default: 5s.
 	Interval Duration `json:"interval,omitempty"`
-	// How long a probe may take, 100ms to the interval. Default: 3s, or a shorter interval.
+	// Timeout for one probe. It must be at least 100ms and no longer than interval.
+	// Default: 3s, or interval if that is shorter.
 	Timeout Duration `json:"timeout,omitempty"`
-	// Failures in a row that take the backend out. Default: 3.
+	// Number of consecutive failed probes after which the backend is unhealthy. Default: 3.
 	Failures int `json:"failures,omitempty" rule:"min=1,max=10"`
-	// Successes in a row that bring it back. Default: 2.
+	// Number of consecutive successful probes after which the backend is healthy again.
+	// Default: 2.
 	Successes int `json:"successes,omitempty" rule:"min=1,max=10"`
-	// Statuses that count as success. Default: exactly 200.
+	// HTTP status codes that count as success. Default: 200 only.
 	ExpectedStatusCodeRanges []StatusRangeDocument `json:"expectedStatusCodeRanges,omitempty" rule:"items=8"`
-	// Request headers of probes. Host replaces that of the url.
+	// Headers to send with each probe. A Host header replaces the host in url.
 	CustomHeaders []HeaderDocument `json:"customHeaders,omitempty" rule:"items=8"`
 }
 
-// CircuitBreakerDocument says when a backend is left alone for a while.
+// CircuitBreakerDocument configures the circuit breaker of a backend.
 type CircuitBreakerDocument struct {
-	// The rule; Azure has a list here and takes one.
+	// List with the circuit breaker rule. Only one rule is allowed, as in Azure.
 	Rules []BreakerRuleDocument `json:"rules" rule:"required,items=1"`
 }
 
-// BreakerRuleDocument is the rule of a breaker.
+// BreakerRuleDocument defines when a circuit breaker opens and how it closes again.
 type BreakerRuleDocument struct {
-	// Name of the rule: letters, digits and hyphens, 1 to 80, a letter or digit at both ends.
+	// Name of the rule. It consists of 1 to 80 letters, digits and hyphens, and starts and
+	// ends with a letter or digit.
 	Name string `json:"name" rule:"required,length=80"`
-	// What opens the breaker.
+	// Condition that opens the circuit breaker.
 	FailureCondition FailureConditionDocument `json:"failureCondition" rule:"required"`
-	// How long it stays open, 1ms to 366 days.
+	// How long the circuit breaker stays open, between 1ms and 366 days.
 	TripDuration Duration `json:"tripDuration" rule:"required"`
-	// Whether Retry-After of the failing answer counts instead of tripDuration. Default: false.
+	// Whether a Retry-After header in the failing response overrides tripDuration. Default:
+	// false.
 	AcceptRetryAfter bool `json:"acceptRetryAfter,omitempty"`
-	// halfOpen lets few requests through before it closes; Azure's closes fully. Default: closed.
+	// How traffic resumes after tripDuration. With closed, all traffic resumes immediately,
+	// as in Azure. With halfOpen, a few trial requests must succeed first. Default: closed.
 	Recovery string `json:"recovery,omitempty" rule:"enum=closed|halfOpen"`
-	// recovery: halfOpen: how it closes.
+	// Settings for the trial requests. Requires recovery: halfOpen.
 	HalfOpen *HalfOpenDocument `json:"halfOpen,omitempty"`
-	// What is answered while it is open.
+	// Response that clients receive while the circuit breaker is open.
 	FailureResponse *FailureResponseDocument `json:"failureResponse,omitempty"`
 }
 
-// FailureConditionDocument is what opens a breaker.
+// FailureConditionDocument is the condition that opens a circuit breaker.
 type FailureConditionDocument struct {
-	// Failures in the interval; this or percentage.
+	// Number of failures within interval that opens the circuit breaker. Set either count
+	// or percentage.
 	Count int `json:"count,omitempty" rule:"min=1,max=10000"`
-	// Share of failures in the interval; this or count.
+	// Percentage of failed requests within interval that opens the circuit breaker. Set
+	// either count or percentage.
 	Percentage int `json:"percentage,omitempty" rule:"min=1,max=100"`
-	// percentage: requests in the interval below which it does not count. Default: 10.
+	// Minimum number of requests within interval before percentage is evaluated. Default:
+	// 10.
 	MinimumVolume int `json:"minimumVolume,omitempty" rule:"min=1,max=1000000"`
-	// The sliding interval, 1ms to 366 days.
+	// Length of the sliding window in which failures are counted, between 1ms and 366 days.
 	Interval Duration `json:"interval" rule:"required"`
-	// Statuses that are failures.
+	// HTTP status codes that count as failures.
 	StatusCodeRanges []FailureRangeDocument `json:"statusCodeRanges,omitempty" rule:"items=10"`
-	// Reasons that are failures: Server errors, Timeout, BackendConnectionFailure; others are taken and never match.
+	// Kinds of errors that count as failures: "Server errors", "Timeout" or
+	// "BackendConnectionFailure". Other values are accepted with a warning and never match.
 	ErrorReasons []string `json:"errorReasons,omitempty" rule:"items=10"`
 }
 
-// FailureRangeDocument is an inclusive range of statuses that are failures.
+// FailureRangeDocument is an inclusive range of HTTP status codes that count as
+// failures.
 type FailureRangeDocument struct {
-	// Lowest status.
+	// Lowest status code in the range.
 	Min int `json:"min" rule:"required,min=200,max=599"`
-	// Highest status.
+	// Highest status code in the range.
 	Max int `json:"max" rule:"required,min=200,max=599"`
 }
 
-// HalfOpenDocument says how a breaker closes.
+// HalfOpenDocument configures the trial requests of a half-open circuit breaker.
 type HalfOpenDocument struct {
-	// Requests let through at once. Default: 1.
+	// Maximum number of concurrent trial requests. Default: 1.
 	Probes int `json:"probes,omitempty" rule:"min=1,max=1000"`
-	// Successes in a row that close it. Default: 1.
+	// Number of consecutive successful trial requests that closes the circuit breaker.
+	// Default: 1.
 	Successes int `json:"successes,omitempty" rule:"min=1,max=1000"`
-	// How long the result of such a request is waited for, 1ms to 1h. Default: 30s,
-	// tripDuration where that is less.
+	// How long to wait for the result of a trial request, between 1ms and 1h. Default: 30s,
+	// or tripDuration if that is shorter.
 	Lease Duration `json:"lease,omitempty"`
-	// Time in which the share of requests grows to all, 0 to 1h. Default: 0.
+	// Time over which the backend's share of requests grows back to 100%, between 0 and 1h.
+	// Default: 0.
 	Ramp Duration `json:"ramp,omitempty"`
 }
 
-// FailureResponseDocument is what is answered instead of a backend.
+// FailureResponseDocument is the response that a gateway sends when a backend is
+// unavailable.
 type FailureResponseDocument struct {
-	// The status. Default: 503.
+	// HTTP status code of the response. Default: 503.
 	StatusCode int `json:"statusCode,omitempty" rule:"min=100,max=599"`
 }
 
-// PoolDocument says which backends share requests, and how.
+// PoolDocument lists the members of a pool and how traffic is distributed among them.
 type PoolDocument struct {
-	// The members, each once.
+	// Members of the pool. Each backend may be listed once.
 	Services []PoolServiceDocument `json:"services" rule:"required,items=30"`
-	// region tries nearer members first, inside each priority; latency those whose probes are answered sooner, seen from each gateway.
+	// Which members each gateway prefers among those with the same priority. With region,
+	// it prefers the geographically nearest. With latency, it prefers those that respond
+	// fastest to its probes. Default: no preference.
 	Prefer string `json:"prefer,omitempty" rule:"enum=region|latency"`
-	// prefer: latency: by how much a member may be slower than the quickest one and still share its requests, up to 10s. Default: 10ms.
+	// With prefer: latency, how much slower than the fastest member a member may be and
+	// still receive requests, between 0 and 10s. Default: 10ms.
 	LatencySensitivity Duration `json:"latencySensitivity,omitempty"`
-	// location reports a gateway that uses this pool as down while too few members take requests, so that DNS
-	// sends its clients elsewhere.
+	// Set to location to make a gateway report itself as unhealthy while too few members of
+	// this pool are healthy. DNS then sends its clients elsewhere.
 	HealthOf string `json:"healthOf,omitempty" rule:"enum=location"`
-	// Ties clients to members.
+	// Sends all requests of a client to the same member (sticky sessions).
 	SessionAffinity *SessionAffinityDocument `json:"sessionAffinity,omitempty"`
-	// What is answered while no member takes requests.
+	// Response that clients receive while no member is available.
 	FailureResponse *FailureResponseDocument `json:"failureResponse,omitempty"`
 }
 
 // PoolServiceDocument is a member of a pool.
 type PoolServiceDocument struct {
-	// The backend: its name, /backends/name, or a whole Azure resource id that ends so.
+	// Name of the backend. The forms /backends/NAME and a full Azure resource ID are also
+	// accepted.
 	ID string `json:"id" rule:"required,length=1024"`
-	// Lower numbers first; others get requests while all of those have open breakers. Default:
-	// 0.
+	// Priority of the member. Members with a higher number receive traffic only while all
+	// members with lower numbers are unavailable. Default: 0.
 	Priority int `json:"priority,omitempty" rule:"min=0,max=100"`
-	// Share of the requests inside the priority. Default: 1; 0 is none while another member has more.
+	// Relative share of the traffic among members with the same priority. A member with
+	// weight 0 receives no traffic while another member has a higher weight. Default: 1.
 	Weight *int `json:"weight,omitempty" rule:"min=0,max=100"`
-	// Azure's; ignored.
+	// Accepted for compatibility with Azure and ignored.
 	PreferredCarbonEmission Ignored `json:"-" ignored:"preferredCarbonEmission"`
 }
 
-// SessionAffinityDocument ties clients to members.
+// SessionAffinityDocument configures sticky sessions.
 type SessionAffinityDocument struct {
-	// How clients are known.
+	// How a client's session is identified.
 	SessionID SessionIDDocument `json:"sessionId" rule:"required"`
 }
 
-// SessionIDDocument says how clients are known.
+// SessionIDDocument defines how a session is identified.
 type SessionIDDocument struct {
-	// Where the id is.
+	// Where the session ID is stored. Only cookie is supported.
 	Source string `json:"source" rule:"required,enum=cookie"`
-	// Name of the cookie.
+	// Name of the session cookie.
 	Name string `json:"name" rule:"required,length=128"`
 }

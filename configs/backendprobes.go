@@ -56,11 +56,11 @@ func (c *compiler) probePort(d *BackendDocument, b *backend.Backend, p *path) in
 	requests := d.Probe.Protocol == "HTTP" || d.Probe.Protocol == "HTTPS"
 	switch {
 	case b.Proxy != nil:
-		c.r.fail(p, "with a proxy on the way: want one of them, as probes go straight to the backend")
+		c.r.fail(p, "a backend with a proxy cannot be probed, because probes connect directly; remove either probe or proxy")
 	case b.Kind() == backend.Datagrams && d.Probe.Port == 0 && !c.r.broken(p.key("port")):
-		c.r.fail(p, "without port: want a port at which the backend of datagrams takes connections")
+		c.r.fail(p, "port is required for a udp backend; set it to a TCP port on which the backend accepts connections")
 	case requests && b.ProxyProtocol != 0 && cmp.Or(d.Probe.Port, own) == own:
-		c.r.fail(p.key("protocol"), "%s at a port that expects the PROXY protocol: want TCP, or another port", d.Probe.Protocol)
+		c.r.fail(p.key("protocol"), "%s probes cannot use a port that expects the PROXY protocol; use protocol TCP or a different port", d.Probe.Protocol)
 	}
 	return cmp.Or(d.Probe.Port, own)
 }

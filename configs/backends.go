@@ -21,9 +21,9 @@ func (c *compiler) backends() {
 	for i := range c.doc.Backends {
 		d, p := &c.doc.Backends[i], top("backends").item(i)
 		if strings.ContainsAny(d.Name, "*#&+:<>?/\\%{}\"'") || !isPrintable(d.Name) {
-			c.r.fail(p.key("name"), "%s: want letters, digits, spaces, dots, dashes and underscores", quote(d.Name))
+			c.r.fail(p.key("name"), "%s contains a character that is not allowed; use letters, digits, spaces, dots, dashes and underscores", quote(d.Name))
 		}
-		c.r.once(c.backendAt, lower(d.Name), i, p.key("name"), "%s is the name of backends[%d] already: want a name of its own", quote(d.Name))
+		c.r.once(c.backendAt, lower(d.Name), i, p.key("name"), "%s is already the name of backends[%d]; names must be unique", quote(d.Name))
 		if d.Type != "Pool" {
 			c.single(d, p)
 		}
@@ -58,10 +58,10 @@ func (c *compiler) single(d *BackendDocument, p *path) {
 		out.Breaker = c.breakerRule(&d.CircuitBreaker.Rules[i], p.key("circuitBreaker").key("rules").item(i))
 	}
 	if d.Pool != nil {
-		c.r.fail(p.key("pool"), "a pool without type: Pool: want both or neither")
+		c.r.fail(p.key("pool"), "requires type: Pool")
 	}
 	if d.URL == "" {
-		c.r.fail(p.key("url"), "is missing: want a URL such as https://backend.example.com/api, or type: Pool")
+		c.r.fail(p.key("url"), "is missing: set a URL such as https://backend.example.com/api, or set type: Pool")
 	} else {
 		out.URL = parsed(c.r, d.URL, p.key("url"), parseDestination)
 	}
@@ -78,13 +78,13 @@ func (c *compiler) single(d *BackendDocument, p *path) {
 func (c *compiler) suited(d *BackendDocument, b *backend.Backend, p *path) {
 	scheme, kind := b.URL.Scheme, b.Kind()
 	if d.TLS != (BackendTLSDocument{}) && scheme != "https" && scheme != "tls" {
-		c.r.warn(p.key("tls"), "is not used: the url is %s", scheme)
+		c.r.warn(p.key("tls"), "is ignored because the url scheme is %s", scheme)
 	}
 	switch at := p.key("proxyProtocol"); {
 	case d.ProxyProtocol == "v1" && kind == backend.Datagrams:
-		c.r.fail(at, "v1 has no datagrams: want v2 with a udp url")
+		c.r.fail(at, "v1 does not support UDP; use v2 with a udp url")
 	case d.ProxyProtocol != "" && kind == backend.Requests:
-		c.r.fail(at, "%s with the url of an http backend: want it with tcp, tls or udp; requests have X-Forwarded-For", d.ProxyProtocol)
+		c.r.fail(at, "%s requires a tcp, tls or udp url; HTTP backends receive the client address in X-Forwarded-For", d.ProxyProtocol)
 	}
 	if kind == backend.Requests {
 		return
@@ -93,7 +93,7 @@ func (c *compiler) suited(d *BackendDocument, b *backend.Backend, p *path) {
 		"protocol": d.Protocol != "", "credentials": d.Credentials != nil, "proxy": d.Proxy != nil, "httpVersion": d.HTTPVersion != "",
 	} {
 		if given {
-			c.r.fail(p.key(key), "with a %s url: want it with http or https only", scheme)
+			c.r.fail(p.key(key), "cannot be used with a %s url; it requires an http or https url", scheme)
 		}
 	}
 }
@@ -119,7 +119,7 @@ func (c *compiler) kindOf(d *BackendDocument) backend.Kind {
 // takesRequests reports a backend that requests cannot be sent to.
 func (c *compiler) takesRequests(d *BackendDocument, p *path) {
 	if kind := c.kindOf(d); kind != backend.Requests {
-		c.r.fail(p, "%s takes %s, not requests: want one whose url is http or https", quote(d.Name), kind)
+		c.r.fail(p, "backend %s accepts %s, not HTTP requests; use a backend with an http or https url", quote(d.Name), kind)
 	}
 }
 
@@ -134,7 +134,7 @@ func (c *compiler) certificateChecks(checkChain, checkName *bool, server string,
 	chain = orDefault(checkChain, true)
 	name = orDefault(checkName, chain)
 	if !chain && name {
-		c.r.fail(p.key("validateCertificateName"), "true without validateCertificateChain: want the chain checked too; a name means nothing in an unknown certificate")
+		c.r.fail(p.key("validateCertificateName"), "cannot be true while validateCertificateChain is false, because the name in an unverified certificate proves nothing")
 	}
 	if server != "" {
 		parsed(c.r, server, p.key("serverName"), dnswire.ParseHostName)
@@ -149,7 +149,7 @@ func (c *compiler) proxy(d *ProxyDocument, p *path) *url.URL {
 	}
 	u, err := parseBackend(d.URL)
 	if err != nil || u.Scheme != "http" || u.Path != "" && u.Path != "/" {
-		c.r.fail(p.key("url"), "%s: want the URL of a proxy, such as http://192.0.2.8:3128", quoteURL(d.URL))
+		c.r.fail(p.key("url"), "%s must be the URL of an HTTP proxy, such as http://192.0.2.8:3128", quoteURL(d.URL))
 		return nil
 	}
 	password := c.credential(d.Password, d.Secret, "password", p)
@@ -157,7 +157,7 @@ func (c *compiler) proxy(d *ProxyDocument, p *path) *url.URL {
 	case d.Username != "":
 		u.User = url.UserPassword(d.Username, password)
 	case password != "":
-		c.r.fail(p, "a password without username: want both or neither")
+		c.r.fail(p, "a password requires a username")
 	}
 	return u
 }
@@ -178,20 +178,12 @@ func (c *compiler) findBackend(reference string) (*BackendDocument, bool) {
 
 // unknownBackend reports a reference to a backend that does not exist.
 func (c *compiler) unknownBackend(reference string, p *path) {
-	const most = 20
 	var names []string
 	for i := range c.doc.Backends {
 		names = append(names, c.doc.Backends[i].Name)
 	}
-	switch hint := Meant(reference, names); {
-	case len(names) == 0:
-		c.r.fail(p, "%s is no backend: the document has none", quote(reference))
-	case len(names) > most:
-		c.r.fail(p, "%s%s is no backend: want one of the %d under backends", quote(reference), hint, len(names))
-	default:
-		slices.Sort(names)
-		c.r.fail(p, "%s%s is no backend: want one of %s", quote(reference), hint, strings.Join(names, ", "))
-	}
+	slices.Sort(names)
+	c.r.fail(p, "unknown backend %s; %s", quote(reference), suggest(reference, names, "backends"))
 }
 
 // pool converts a backend of type Pool.
@@ -199,7 +191,7 @@ func (c *compiler) pool(d *BackendDocument, p *path) {
 	c.poolAlone(d, p)
 	at := p.key("pool")
 	if d.Pool == nil {
-		c.r.fail(at, "is missing with type Pool: want its services")
+		c.r.fail(at, "is missing: a backend of type Pool must list its members under pool.services")
 		return
 	}
 	out := backend.Pool{
@@ -210,13 +202,13 @@ func (c *compiler) pool(d *BackendDocument, p *path) {
 	if affinity := d.Pool.SessionAffinity; affinity != nil {
 		out.SessionCookie = affinity.SessionID.Name
 		if out.SessionCookie != "" && !httpguts.ValidHeaderFieldName(out.SessionCookie) {
-			c.r.fail(at.key("sessionAffinity").key("sessionId").key("name"), "%s is no name of a cookie: want letters, digits, dashes and underscores", quote(out.SessionCookie))
+			c.r.fail(at.key("sessionAffinity").key("sessionId").key("name"), "%s is not a valid cookie name; use letters, digits, dashes and underscores", quote(out.SessionCookie))
 		}
 	}
 	if kind := c.kindOf(d); kind != backend.Requests {
 		for key, given := range map[string]bool{"sessionAffinity": d.Pool.SessionAffinity != nil, "failureResponse": d.Pool.FailureResponse != nil} {
 			if given {
-				c.r.fail(at.key(key), "its members take %s: want it with http or https only", kind)
+				c.r.fail(at.key(key), "requires members with http or https urls, but the members of this pool accept %s", kind)
 			}
 		}
 	}
@@ -235,14 +227,14 @@ func (c *compiler) pool(d *BackendDocument, p *path) {
 func (c *compiler) latency(d *PoolDocument, out *backend.Pool, p *path) {
 	if !out.PreferLatency {
 		if _, given := c.r.root.find(p.key("latencySensitivity")); given {
-			c.r.fail(p.key("latencySensitivity"), "without prefer: latency: want both or neither")
+			c.r.fail(p.key("latencySensitivity"), "requires prefer: latency")
 		}
 		return
 	}
 	out.Sensitivity = c.within(d.LatencySensitivity, 10*time.Millisecond, 0, 10*time.Second, p.key("latencySensitivity"))
 	for _, m := range out.Members {
 		if b, _ := c.findBackend(m.Backend); b != nil && b.Probe == nil {
-			c.r.fail(p.key("prefer"), "latency, and member %s has no probe that measures it: want probe: {} on every member", quote(m.Backend))
+			c.r.fail(p.key("prefer"), "latency requires a probe on every member, but %s has none; add probe: {} to it", quote(m.Backend))
 		}
 	}
 }
@@ -251,10 +243,10 @@ func (c *compiler) latency(d *PoolDocument, out *backend.Pool, p *path) {
 // sentences are Azure's.
 func (c *compiler) poolAlone(d *BackendDocument, p *path) {
 	if d.URL != "" {
-		c.r.fail(p.key("url"), "Url is not supported for backend pool: want it on the members")
+		c.r.fail(p.key("url"), "Url is not supported for backend pool; set it on the members instead")
 	}
 	if d.Protocol != "" {
-		c.r.fail(p.key("protocol"), "Protocol is not supported for backend pool: want it on the members")
+		c.r.fail(p.key("protocol"), "Protocol is not supported for backend pool; set it on the members instead")
 	}
 	for key, given := range map[string]bool{
 		"credentials": d.Credentials != nil, "proxy": d.Proxy != nil, "tls": d.TLS != (BackendTLSDocument{}),
@@ -262,7 +254,7 @@ func (c *compiler) poolAlone(d *BackendDocument, p *path) {
 		"emptyAnswer": d.EmptyAnswer != "", "httpVersion": d.HTTPVersion != "", "proxyProtocol": d.ProxyProtocol != "", "probe": d.Probe != nil, "timeouts": d.Timeouts != (BackendTimeoutsDocument{}),
 	} {
 		if given {
-			c.r.fail(p.key(key), "is not for type Pool: want it on the members")
+			c.r.fail(p.key(key), "cannot be set on a pool; set it on the members instead")
 		}
 	}
 }
@@ -271,7 +263,7 @@ func (c *compiler) poolAlone(d *BackendDocument, p *path) {
 // differs from what their weight suggests.
 func (c *compiler) members(d *PoolDocument, p *path) []backend.Member {
 	if len(d.Services) == 0 {
-		c.r.fail(p, "no members: want 1 .. 30")
+		c.r.fail(p, "a pool must have between 1 and 30 members")
 	}
 	kind := c.kindOf(&BackendDocument{Pool: d})
 	var out []backend.Member
@@ -287,17 +279,17 @@ func (c *compiler) members(d *PoolDocument, p *path) []backend.Member {
 			c.unknownBackend(s.ID, at)
 			continue
 		case b.Type == "Pool":
-			c.r.fail(at, "%s is a Pool: want Single backends as members", quote(b.Name))
+			c.r.fail(at, "%s is a pool, and pools cannot be nested", quote(b.Name))
 		case c.kindOf(b) != kind:
-			c.r.fail(at, "%s takes %s, others of the pool %s: want members whose urls are all http or https, all tcp or tls, or all udp", quote(b.Name), c.kindOf(b), kind)
+			c.r.fail(at, "%s accepts %s, but other members accept %s; the members' urls must be all http or https, all tcp or tls, or all udp", quote(b.Name), c.kindOf(b), kind)
 		}
-		c.r.once(taken, b.Name, i, at, "%s is services[%d] already: want each member once", quote(b.Name))
+		c.r.once(taken, b.Name, i, at, "%s is already listed as services[%d]", quote(b.Name))
 		out = append(out, backend.Member{Backend: b.Name, Priority: s.Priority, Weight: orDefault(s.Weight, 1)})
 	}
 	weighted := slices.ContainsFunc(d.Services, func(s PoolServiceDocument) bool { return s.Weight != nil })
 	for i, s := range d.Services {
 		if s.Weight == nil && weighted && largest[s.Priority] > 1 {
-			c.r.warn(p.item(i), "has no weight beside members that have one: it counts as 1")
+			c.r.warn(p.item(i), "has no weight although other members do, so it gets the default weight of 1")
 		}
 	}
 	return out
@@ -315,12 +307,12 @@ func (c *compiler) breakerRule(d *BreakerRuleDocument, p *path) *breaker.Rule {
 		FailureStatus:    orDefault(d.FailureResponse, FailureResponseDocument{}).StatusCode,
 	}
 	if d.Name != "" && !regexp.MustCompile(`^[a-zA-Z0-9]([a-zA-Z0-9-]{0,78}[a-zA-Z0-9])?$`).MatchString(d.Name) { // Azure's
-		c.r.fail(p.key("name"), "%s: want 1 .. 80 letters, digits and hyphens, a letter or digit at both ends", quote(d.Name))
+		c.r.fail(p.key("name"), "%s must be 1 to 80 letters, digits and hyphens, and must start and end with a letter or digit", quote(d.Name))
 	}
 	c.failureCount(f, at)
 	for i, r := range f.StatusCodeRanges {
 		if r.Min > r.Max && r.Max != 0 {
-			c.r.fail(at.key("statusCodeRanges").item(i), "%d .. %d: want min not above max, 200 .. 599", r.Min, r.Max)
+			c.r.fail(at.key("statusCodeRanges").item(i), "min %d is greater than max %d", r.Min, r.Max)
 		}
 		out.Statuses = append(out.Statuses, breaker.Range(r))
 	}
@@ -328,7 +320,7 @@ func (c *compiler) breakerRule(d *BreakerRuleDocument, p *path) *breaker.Rule {
 		known, ok := breaker.ParseReason(reason)
 		out.Reasons |= breaker.Reasons(known)
 		if !ok && reason != "" {
-			c.r.warn(at.key("errorReasons").item(i), "%s never happens here: known are Server errors, Timeout and BackendConnectionFailure", quote(reason))
+			c.r.warn(at.key("errorReasons").item(i), "unknown reason %s never matches; known reasons are Server errors, Timeout and BackendConnectionFailure", quote(reason))
 		}
 	}
 	return out
@@ -342,13 +334,13 @@ func (c *compiler) failureCount(f *FailureConditionDocument, p *path) {
 	whole := !c.r.brokenBelow(p)
 	switch {
 	case whole && f.Count+f.Percentage == 0:
-		c.r.fail(p, "neither count nor percentage: want one of them")
+		c.r.fail(p, "either count or percentage must be set")
 	case f.Count != 0 && f.Percentage != 0:
-		c.r.fail(p, "count and percentage: want one of them")
+		c.r.fail(p, "count and percentage cannot both be set")
 	case f.MinimumVolume != 0 && f.Count != 0:
-		c.r.fail(p.key("minimumVolume"), "%d with count: want it with percentage only", f.MinimumVolume)
+		c.r.fail(p.key("minimumVolume"), "%d cannot be used with count; minimumVolume requires percentage", f.MinimumVolume)
 	case len(f.StatusCodeRanges)+len(f.ErrorReasons) == 0 && whole:
-		c.r.fail(p, "neither statusCodeRanges nor errorReasons: want at least one of what is a failure")
+		c.r.fail(p, "set statusCodeRanges, errorReasons or both to define what counts as a failure")
 	}
 }
 
@@ -356,14 +348,12 @@ func (c *compiler) failureCount(f *FailureConditionDocument, p *path) {
 func (c *compiler) halfOpen(d *BreakerRuleDocument, p *path) *breaker.Recovery {
 	if d.Recovery != "halfOpen" {
 		if d.HalfOpen != nil {
-			c.r.fail(p.key("halfOpen"), "without recovery: halfOpen: want both, or recovery alone")
+			c.r.fail(p.key("halfOpen"), "requires recovery: halfOpen")
 		}
 		return nil
 	}
 	h, at := orDefault(d.HalfOpen, HalfOpenDocument{}), p.key("halfOpen")
-	if h.Ramp > Duration(time.Hour) {
-		c.r.fail(at.key("ramp"), "%v is out of range: want 0 .. %v", time.Duration(h.Ramp), time.Hour)
-	}
+	c.r.span(time.Duration(h.Ramp), 0, time.Hour, at.key("ramp"))
 	return &breaker.Recovery{
 		Probes: max(h.Probes, 1), Successes: max(h.Successes, 1), Lease: c.duration(h.Lease, time.Hour, at.key("lease")), Ramp: time.Duration(h.Ramp),
 	}

@@ -139,11 +139,11 @@ func TestSecrets(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = b.Compile(configs.Options{Secret: func(name string) (string, bool) { return "a\nb", name != "key" }})
-	const want = `no secret has the name "key": want it there first (meridian secret set key)`
+	const want = `secret "key" does not exist; create it first with: meridian secret set key`
 	if got := problemAt(t, err, "backends[1].credentials.header.x-key[0].secret"); got != want {
 		t.Errorf("missing secret: got %q; want %q", got, want)
 	}
-	const unfit = "a value with line ends or control characters: want visible characters on one line"
+	const unfit = "the value must not contain line breaks or control characters"
 	if got := problemAt(t, err, "backends[1].credentials.authorization"); got != unfit {
 		t.Errorf("secret with a line end: got %q; want %q", got, unfit)
 	}

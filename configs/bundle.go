@@ -73,10 +73,10 @@ func NewBundle(name string, data []byte, read func(file string) ([]byte, error))
 	b.Document = document
 	b.Hash = b.hash()
 	if size := b.Size(); size > MaxBundle {
-		r.fail(nil, "document and files of %d octets: want at most %d", size, MaxBundle)
+		r.fail(nil, "the document and its files total %d bytes; the limit is %d", size, MaxBundle)
 	}
 	if problem := oversize(document); problem != "" {
-		r.fail(nil, "written out, %s", problem)
+		r.fail(nil, "after conversion to JSON, %s", problem)
 	}
 	return b, nil
 }
@@ -172,7 +172,7 @@ func (b *Bundle) writeTo(dir string) error {
 	return errors.Join(append(errs, root.Close())...)
 }
 
-var errBroken = errors.New("its document has errors")
+var errBroken = errors.New("the service document has errors")
 
 // indented returns JSON indented for people, unless that would make it larger
 // than a document may be.
@@ -240,11 +240,11 @@ func (b *Bundle) readFiles(read func(string) ([]byte, error)) {
 		}
 		done[f.name] = true
 		if len(done) > maxFiles {
-			b.r.fail(f.at, "more than %d files: want at most that", maxFiles)
+			b.r.fail(f.at, "the document refers to more than %d files", maxFiles)
 			return
 		}
 		if !filepath.IsLocal(filepath.FromSlash(f.name)) || f.name == bundleName {
-			b.r.fail(f.at, "%s: want the relative path of a file in the document's folder or below, other than %s", quote(f.name), bundleName)
+			b.r.fail(f.at, "%s must be a relative path inside the document's directory, and must not be %s", quote(f.name), bundleName)
 			continue
 		}
 		data, err := read(f.name)
@@ -252,11 +252,11 @@ func (b *Bundle) readFiles(read func(string) ([]byte, error)) {
 			err = inner.Err // without the path, because the caller reports the name in the document
 		}
 		if err != nil {
-			b.r.fail(f.at, "%s cannot be read: %v; want a file in the document's folder or below", quote(f.name), err)
+			b.r.fail(f.at, "cannot read %s: %v; the file must be in the document's directory or a subdirectory", quote(f.name), err)
 			continue
 		}
 		if left -= len(data); left < 0 {
-			b.r.fail(f.at, "%s is larger than %d octets, alone or with the files before: want at most that for the document and its files together", quote(f.name), MaxBundle)
+			b.r.fail(f.at, "with %s, the document and its files exceed the total size limit of %d bytes", quote(f.name), MaxBundle)
 			return
 		}
 		b.Files = append(b.Files, File{Name: f.name, Data: data})
@@ -299,14 +299,14 @@ func (b *Bundle) Encode() ([]byte, error) {
 // document are reported under name and at the lines of its indented form.
 func DecodeBundle(name string, data []byte) (*Bundle, error) {
 	if limit := 3 * MaxBundle; len(data) > limit {
-		return nil, fmt.Errorf("decoding bundle: %d octets: want at most %d", len(data), limit)
+		return nil, fmt.Errorf("decoding bundle: the data has %d bytes; the limit is %d", len(data), limit)
 	}
 	var stored storedBundle
 	if err := json.Unmarshal(data, &stored); err != nil {
 		return nil, fmt.Errorf("decoding bundle: %w", err)
 	}
 	if stored.Format != bundleFormat {
-		return nil, fmt.Errorf("decoding bundle: format %d: want %d", stored.Format, bundleFormat)
+		return nil, fmt.Errorf("decoding bundle: unsupported format %d; this version reads format %d", stored.Format, bundleFormat)
 	}
 	b, err := NewBundle(name, indented(stored.Document), func(file string) ([]byte, error) {
 		if content, ok := stored.Files[file]; ok {
@@ -321,7 +321,7 @@ func DecodeBundle(name string, data []byte) (*Bundle, error) {
 		return nil, fmt.Errorf("decoding bundle: %w", b.r.sorted())
 	}
 	if b.Hash != stored.Hash {
-		return nil, fmt.Errorf("decoding bundle: hash %q of the content: want %q, the stored one", b.Hash, stored.Hash)
+		return nil, fmt.Errorf("decoding bundle: the content has hash %q, but the stored hash is %q", b.Hash, stored.Hash)
 	}
 	return b, nil
 }

@@ -129,7 +129,7 @@ func TestBundleLinksStayInside(t *testing.T) {
 	if err := os.Symlink(outside, filepath.Join(inside, "link.csv")); err != nil {
 		t.Fatal(err)
 	}
-	for file, want := range map[string]string{"link.csv": "escapes", ".": "regular file", "service.json": "other than service.json"} {
+	for file, want := range map[string]string{"link.csv": "escapes", ".": "regular file", "service.json": "must not be service.json"} {
 		name := filepath.Join(inside, "service.yaml")
 		if err := os.WriteFile(name, []byte(head+"geo: {latency: "+file+"}\n"), 0o600); err != nil {
 			t.Fatal(err)
@@ -244,9 +244,9 @@ func TestAuthorities(t *testing.T) {
 	good := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
 	for text, want := range map[string]string{
 		good + good: "",
-		good + strings.Replace(good, "\n", "\n!", 1) + good: `"ca.pem": 1 of its 3 PEM blocks cannot be read`,
-		good + good[:60]: `"ca.pem": 1 of its 2 PEM blocks cannot be read`,
-		"no certificate": `"ca.pem" has no certificate in PEM form`,
+		good + strings.Replace(good, "\n", "\n!", 1) + good: `"ca.pem": 1 of its 3 PEM blocks are not valid certificates`,
+		good + good[:60]: `"ca.pem": 1 of its 2 PEM blocks are not valid certificates`,
+		"no certificate": `"ca.pem" contains no PEM certificate`,
 	} {
 		document := "name: contoso\nzone: gtm.example.com\nnameServers: [{name: ns1.gtm.example.com, addresses: [203.0.113.10]}, {name: ns2.gtm.example.com, addresses: [198.51.100.7]}]\nbackends: [{name: a, url: 'https://a.example.net', tls: {caFile: ca.pem}}]\n"
 		b, err := configs.NewBundle("service.yaml", []byte(document), func(string) ([]byte, error) { return []byte(text), nil })

@@ -1,31 +1,39 @@
 package configs
 
-// CertificateDocument says which certificates the service orders, and where. They
-// are renewed in time, and every node with node.secretsKeyFile has them.
+// CertificateDocument configures automatic TLS certificates (ACME). The service obtains
+// and renews them, and distributes them to every node that has node.secretsKeyFile.
 type CertificateDocument struct {
-	// URL of the authority's ACME directory (RFC 8555): https. Default: https://acme-v02.api.letsencrypt.org/directory.
+	// URL of the certificate authority's ACME directory (RFC 8555). It must use https.
+	// Default: https://acme-v02.api.letsencrypt.org/directory.
 	Directory string `json:"directory,omitempty" rule:"length=2048"`
-	// Where the authority writes to about certificates, as ops@example.com. Default: nowhere.
+	// Contact address for the ACME account, such as ops@example.com. Default: none.
 	Email string `json:"email,omitempty" rule:"length=254"`
-	// Whether you agree to the authority's terms of service; most give no certificate without it.
+	// Whether you accept the certificate authority's terms of service. Most authorities
+	// issue no certificates unless this is true. Default: false.
 	TermsAgreed bool `json:"termsAgreed,omitempty"`
-	// Account that you have at the authority already, where it asks for one.
+	// External account binding (EAB), for authorities that require an existing account.
 	ExternalAccount *ExternalAccountDocument `json:"externalAccount,omitempty"`
-	// File with the root certificates of a private authority in PEM form, relative to this document and inside its folder. Default: those of the system; the authority is a public one.
+	// Path of a PEM file with the root certificates of a private authority, relative to
+	// this document. The file must be in the document's directory or a subdirectory.
+	// Default: a public authority, verified with the system's roots.
 	Roots string `json:"roots,omitempty" rule:"length=1024"`
-	// Names besides those that the gateways answer for, also as *.example.com, which stands for all names one label below.
+	// Additional host names to obtain certificates for. Names that the gateways serve are
+	// included automatically. A wildcard such as *.example.com covers all names one level
+	// below it.
 	Hosts []string `json:"hosts,omitempty" rule:"items=1000"`
-	// Kind of the certificates' keys. Default: P256.
+	// Key algorithm of the certificates. Default: P256.
 	KeyType string `json:"keyType,omitempty" rule:"enum=P256|P384|RSA2048|RSA4096"`
-	// Kind of certificate that the authority offers by this name, as shortlived. Default: what the authority gives.
+	// ACME certificate profile to request, such as shortlived. Default: the authority's
+	// default profile.
 	Profile string `json:"profile,omitempty" rule:"length=64"`
 }
 
-// ExternalAccountDocument binds the service's account to one that you have at the
-// authority (RFC 8555 §7.3.4).
+// ExternalAccountDocument binds the service's ACME account to an existing account at
+// the certificate authority (RFC 8555 §7.3.4).
 type ExternalAccountDocument struct {
-	// Key identifier that the authority gave you.
+	// Key identifier issued by the certificate authority.
 	KeyID string `json:"keyId" rule:"required"`
-	// Secret with the MAC key that the authority gave you, in base64url or base64, with or without padding.
+	// Name of the secret that holds the MAC key issued by the certificate authority, in
+	// base64url or base64, with or without padding.
 	Secret string `json:"secret" rule:"required,length=64"`
 }

@@ -51,7 +51,7 @@ func (c *compiler) certificates() {
 	}
 	if d.Email != "" {
 		if a, err := mail.ParseAddress(d.Email); err != nil || a.Address != d.Email {
-			c.r.fail(p.key("email"), "%s: want a mail address such as ops@example.com", quote(d.Email))
+			c.r.fail(p.key("email"), "%s must be an email address such as ops@example.com", quote(d.Email))
 		}
 	}
 	if e := d.ExternalAccount; e != nil {
@@ -60,7 +60,7 @@ func (c *compiler) certificates() {
 	}
 	out.Hosts = c.certified(c.hostPatterns(d.Hosts, p.key("hosts")), d.Roots == "", p)
 	if len(out.Hosts) > maxCertificates {
-		c.r.fail(p, "%d names: want at most %d; one such as *.example.com stands for many", len(out.Hosts), maxCertificates)
+		c.r.fail(p, "%d host names need a certificate, but the limit is %d; use a wildcard such as *.example.com to cover several", len(out.Hosts), maxCertificates)
 	}
 	c.out.Certificates = out
 }
@@ -68,7 +68,7 @@ func (c *compiler) certificates() {
 func parseDirectory(text string) (string, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "https" || u.User != nil || u.Fragment != "" || !validHostPort(u.Hostname(), u.Port(), false) {
-		return "", fmt.Errorf("%s: want the https URL of an ACME directory such as %s", quoteURL(text), DefaultDirectory)
+		return "", fmt.Errorf("%s must be the https URL of an ACME directory, such as %s", quoteURL(text), DefaultDirectory)
 	}
 	return text, nil
 }
@@ -93,7 +93,7 @@ func (c *compiler) certified(further []string, public bool, p *path) []string {
 	}
 	if len(private) > 0 {
 		few := strings.Join(private[:min(len(private), 10)], ", ")
-		c.r.warn(p, "no certificate for %s: no public authority gives one for such a name; for a private authority give roots", few)
+		c.r.warn(p, "no certificate is ordered for %s because public CAs do not issue certificates for such names; to use a private CA, set roots", few)
 	}
 	return out
 }
@@ -152,9 +152,9 @@ func (c *compiler) authorities(name string, p *path) []byte {
 	}
 	switch {
 	case usable == 0:
-		c.r.fail(p, "%s has no certificate in PEM form: want one or more", quote(name))
+		c.r.fail(p, "%s contains no PEM certificate", quote(name))
 	case usable < all:
-		c.r.warn(p, "%s: %d of its %d PEM blocks cannot be read as certificates, and what they sign is not trusted", quote(name), all-usable, all)
+		c.r.warn(p, "%s: %d of its %d PEM blocks are not valid certificates and are ignored", quote(name), all-usable, all)
 	}
 	return bytes.Clone(f.Data)
 }

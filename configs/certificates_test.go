@@ -25,15 +25,15 @@ listeners:
 		{"no certificates", "", "", ""},
 		{
 			"public", "certificates: {hosts: [x.eu.shop.de, y.x.eu.shop.de]}\n",
-			"contoso.gtm.example.com www.shop.de api.shop.de *.eu.shop.de db.shop.de y.x.eu.shop.de", "no certificate for db.internal",
+			"contoso.gtm.example.com www.shop.de api.shop.de *.eu.shop.de db.shop.de y.x.eu.shop.de", "no certificate is ordered for db.internal",
 		},
 		{
 			"beacon", "certificates: {hosts: ['*.shop.de']}\ngeo: {beacon: true}\n",
-			"contoso.gtm.example.com *.regional.gtm.example.com *.eu.shop.de *.shop.de", "no certificate for db.internal",
+			"contoso.gtm.example.com *.regional.gtm.example.com *.eu.shop.de *.shop.de", "no certificate is ordered for db.internal",
 		},
 		{
 			"a wildcard for all", "certificates: {hosts: ['*.shop.de']}\n",
-			"contoso.gtm.example.com *.eu.shop.de *.shop.de", "no certificate for db.internal",
+			"contoso.gtm.example.com *.eu.shop.de *.shop.de", "no certificate is ordered for db.internal",
 		},
 	} {
 		s := mustCompile(t, head+steered+plan+c.text)

@@ -28,7 +28,7 @@ func (b *Bundle) AddLocation(l NewLocation) (*Bundle, error) {
 			SKU: SKUDocument{Capacity: l.Capacity}, UnitCapacity: UnitCapacityDocument{l.UnitRPS},
 		}
 		if i := locationAt(doc, added.id()); i >= 0 {
-			return fmt.Errorf("%s is there already as %s: want a name of its own, or another id", quote(l.Name), quote(doc.Locations[i].Name))
+			return fmt.Errorf("location %s already exists as %s; use a different name or id", quote(l.Name), quote(doc.Locations[i].Name))
 		}
 		doc.Locations = append(doc.Locations, added)
 		return nil
@@ -45,7 +45,7 @@ func (b *Bundle) RemoveLocation(id routing.LocationName) (*Bundle, error) {
 			return err
 		}
 		if doc.Locations[i].Primary {
-			return fmt.Errorf("%s is the primary location: want another one primary first", quote(doc.Locations[i].Name))
+			return fmt.Errorf("%s is the primary location; make another location primary first", quote(doc.Locations[i].Name))
 		}
 		doc.Locations = slices.Delete(doc.Locations, i, i+1)
 		return nil
@@ -61,7 +61,7 @@ func (b *Bundle) ScaleLocation(id routing.LocationName, capacity int) (*Bundle, 
 			return err
 		}
 		if capacity < 1 {
-			return fmt.Errorf("a capacity of %d: want 1 .. 512 nodes; a location without any is removed or disabled", capacity)
+			return fmt.Errorf("capacity %d must be between 1 and 512; to run no nodes in a location, disable or remove it", capacity)
 		}
 		doc.Locations[i].SKU.Capacity = capacity
 		return nil
@@ -106,10 +106,7 @@ func findLocation(doc *ServiceDocument, id routing.LocationName) (int, error) {
 	}
 	var names []string
 	for _, l := range doc.Locations {
-		names = append(names, quote(l.Name))
+		names = append(names, l.Name)
 	}
-	if len(names) == 0 {
-		names = []string{"none, the service has no locations"}
-	}
-	return -1, fmt.Errorf("%s is no location of this service: want one of %s", quote(string(id)), listed(names))
+	return -1, fmt.Errorf("unknown location %s; %s", quote(string(id)), suggest(string(id), names, "locations"))
 }

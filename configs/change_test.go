@@ -84,17 +84,17 @@ func TestRefusedChanges(t *testing.T) {
 		change func() (*configs.Bundle, error)
 		want   string
 	}{
-		{"twice", func() (*configs.Bundle, error) { return b.AddLocation(configs.NewLocation{Name: "WestUS2"}) }, `"WestUS2" is there already as "West US 2"`},
-		{"no name", func() (*configs.Bundle, error) { return b.AddLocation(configs.NewLocation{}) }, "locations[2].name: is blank"},
+		{"twice", func() (*configs.Bundle, error) { return b.AddLocation(configs.NewLocation{Name: "WestUS2"}) }, `"WestUS2" already exists as "West US 2"`},
+		{"no name", func() (*configs.Bundle, error) { return b.AddLocation(configs.NewLocation{}) }, "locations[2].name: has no value"},
 		{"too large", func() (*configs.Bundle, error) {
 			return b.AddLocation(configs.NewLocation{Name: "x", Capacity: 513})
-		}, `locations[2].sku.capacity: "513": want a whole number, 1 .. 512`},
+		}, `locations[2].sku.capacity: "513": must be an integer between 1 and 512`},
 		{"primary", func() (*configs.Bundle, error) { return b.RemoveLocation("westus2") }, `"West US 2" is the primary location`},
-		{"unknown", func() (*configs.Bundle, error) { return b.RemoveLocation("nowhere") }, `"nowhere" is no location of this service: want one of "West US 2", "Tokyo DC"`},
-		{"empty", func() (*configs.Bundle, error) { return b.ScaleLocation("", 1) }, `"" is no location`},
-		{"to nothing", func() (*configs.Bundle, error) { return b.ScaleLocation("tokyodc", 0) }, "a capacity of 0: want 1 .. 512"},
-		{"to too much", func() (*configs.Bundle, error) { return b.ScaleLocation("tokyodc", 513) }, `"513": want a whole number, 1 .. 512`},
-		{"of a broken one", func() (*configs.Bundle, error) { return broken.ScaleLocation("a", 1) }, "its document has errors"},
+		{"unknown", func() (*configs.Bundle, error) { return b.RemoveLocation("nowhere") }, `unknown location "nowhere"; known locations are West US 2, Tokyo DC`},
+		{"empty", func() (*configs.Bundle, error) { return b.ScaleLocation("", 1) }, `unknown location ""`},
+		{"to nothing", func() (*configs.Bundle, error) { return b.ScaleLocation("tokyodc", 0) }, "capacity 0 must be between 1 and 512"},
+		{"to too much", func() (*configs.Bundle, error) { return b.ScaleLocation("tokyodc", 513) }, `"513": must be an integer between 1 and 512`},
+		{"of a broken one", func() (*configs.Bundle, error) { return broken.ScaleLocation("a", 1) }, "the service document has errors"},
 	} {
 		got, err := tt.change()
 		if err == nil || !strings.Contains(err.Error(), tt.want) || got != nil {
@@ -123,7 +123,7 @@ drills: [{name: b, location: West Europe, for: 1m, window: {days: [Monday], star
 	}
 	_, err = b.Compile(configs.Options{})
 	for _, want := range []string{"profiles[0].endpoints[0].location:", "drills[0].location:"} {
-		if err == nil || !strings.Contains(err.Error(), want+` "West Europe" is no location of this service`) {
+		if err == nil || !strings.Contains(err.Error(), want+` unknown location "West Europe"`) {
 			t.Errorf("got %v; want it to name %s", err, want)
 		}
 	}

@@ -106,9 +106,9 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 func (c *compiler) gatewayName() routing.ProfileName { return routing.ProfileName(c.out.Name) }
 
 // label checks the name of entry i of a list: a unique DNS label.
-func (c *compiler) label(name, what string, taken map[string]int, i int, p *path) {
+func (c *compiler) label(name string, taken map[string]int, i int, p *path) {
 	if c.r.check(p, checkLabel(name)) {
-		c.r.once(taken, name, i, p, "%s is the name of "+what+" %d already: want a name of its own", quote(name))
+		c.r.once(taken, name, i, p, "%s is already the name of %s[%d]; names must be unique", quote(name), p.up.up.name)
 	}
 }
 
@@ -147,12 +147,12 @@ func (c *compiler) safety() {
 	c.out.MinEnabledLocations = least
 	switch {
 	case least > declared:
-		c.r.fail(p, "%d of %d locations: want 0 .. %d", least, declared, declared)
+		c.r.fail(p, "%d is more than the number of locations (%d); must be between 0 and %d", least, declared, declared)
 	case enabled < least:
 		if c.doc.Safety.MinEnabledLocations == nil {
 			p = top("locations")
 		}
-		c.r.fail(p, "%d of %d locations are enabled: want at least %d (safety.minEnabledLocations)", enabled, declared, least)
+		c.r.fail(p, "%d of %d locations are enabled, but safety.minEnabledLocations requires at least %d", enabled, declared, least)
 	}
 }
 

@@ -26,11 +26,11 @@ func (c *compiler) credentials(d *CredentialsDocument, p *path) backend.Credenti
 		at := p.key("header").key(name)
 		c.headerName(name, at)
 		if lower(name) == "host" {
-			c.r.fail(at, "%s comes from the url: want another header", quote(name))
+			c.r.fail(at, "the %s header cannot be set here because it is taken from the url", quote(name))
 		}
 		key := http.CanonicalHeaderKey(name)
 		if out.Header[key] != nil {
-			c.r.fail(at, "%s is there already in another spelling: want each header once", quote(name))
+			c.r.fail(at, "header %s is listed twice (header names are case-insensitive)", quote(name))
 		}
 		out.Header[key] = c.credentialValues(d.Header[name], at)
 	}
@@ -46,13 +46,13 @@ func (c *compiler) credentials(d *CredentialsDocument, p *path) backend.Credenti
 
 func (c *compiler) credentialValues(docs []CredentialDocument, p *path) []string {
 	if len(docs) == 0 && !c.r.brokenBelow(p) {
-		c.r.fail(p, "no values: want at least one")
+		c.r.fail(p, "must have at least one value")
 	}
 	var out []string
 	for i := range docs {
 		at := p.item(i)
 		if docs[i] == (CredentialDocument{}) && !c.r.brokenBelow(at) {
-			c.r.fail(at, "neither value nor secret: want one of them")
+			c.r.fail(at, "either value or secret must be set")
 		}
 		out = append(out, c.credential(docs[i].Value, docs[i].Secret, "value", at))
 	}
@@ -65,10 +65,10 @@ func (c *compiler) authorization(d *AuthorizationDocument, out *backend.Credenti
 		return
 	}
 	if !httpguts.ValidHeaderFieldName(d.Scheme) {
-		c.r.fail(p.key("scheme"), "%s: want a scheme such as Bearer or Basic", quote(d.Scheme))
+		c.r.fail(p.key("scheme"), "%s must be an authentication scheme such as Bearer or Basic", quote(d.Scheme))
 	}
 	if out.Header["Authorization"] != nil {
-		c.r.fail(p, "and an Authorization header: want one of them")
+		c.r.fail(p, "cannot be combined with an Authorization entry under header; remove one of them")
 		return
 	}
 	out.Header["Authorization"] = []string{strings.TrimSpace(d.Scheme + " " + c.credential(d.Parameter, d.Secret, "parameter", p))}
@@ -81,13 +81,13 @@ func (c *compiler) credential(value, secret, key string, p *path) string {
 		value = c.substituted(value, p)
 	} else {
 		if value != "" {
-			c.r.fail(p, "%s and secret: want one of them", key)
+			c.r.fail(p, "%s and secret cannot both be set", key)
 		}
 		c.used = append(c.used, secret)
 		value = c.secret(secret, p.key("secret"))
 	}
 	if !httpguts.ValidHeaderFieldValue(value) || strings.ContainsAny(value, "\r\n") {
-		c.r.fail(p, "a value with line ends or control characters: want visible characters on one line")
+		c.r.fail(p, "the value must not contain line breaks or control characters")
 		return ""
 	}
 	return value

@@ -53,21 +53,21 @@ func (d *decoder) blank(allowed string, rule *rule, p *path) {
 	case p != nil && p.name == "":
 		allowed += ", or remove the entry"
 	case !rule.required:
-		allowed += ", or leave the key out"
+		allowed += ", or remove the key"
 	}
-	d.r.fail(p, "is blank: want %s", allowed)
+	d.r.fail(p, "has no value; set it to %s", allowed)
 }
 
 // shaped reports whether n has the shape that the field requires, and reports
 // an error if not.
-func (d *decoder) shaped(n *value, want shape, wants string, p *path) bool {
+func (d *decoder) shaped(n *value, want shape, description string, p *path) bool {
 	if n.shape == want {
 		return true
 	}
 	if n.shape == scalar {
-		d.r.fail(p, "%s: want %s", quote(n.text), wants)
+		d.r.fail(p, "%s: must be %s", quote(n.text), description)
 	} else {
-		d.r.fail(p, "is %s: want %s", n.shape, wants)
+		d.r.fail(p, "is %s, but must be %s", n.shape, description)
 	}
 	return false
 }
@@ -80,8 +80,8 @@ func (d *decoder) textual(n *value, text textual, rule *rule, p *path) {
 		d.blank(text.want(), rule, p)
 		return
 	}
-	if err := text.set(n.tag, n.text); err != nil {
-		d.r.fail(p, "%v: want %s", err, text.want())
+	if !text.set(n.text) {
+		d.r.fail(p, "%s: must be %s", quote(n.text), text.want())
 	}
 }
 
@@ -120,7 +120,8 @@ func (d *decoder) required(n *value, s *spec, p *path) {
 	for i := range s.fields {
 		f := &s.fields[i]
 		if f.rule.required && n.lookup(f.name) == nil {
-			d.r.fail(p.key(f.name), "is missing: want %s", f.rule.want(f.typ))
+			// Released scripts recognize required keys by the prefix "is missing:".
+			d.r.fail(p.key(f.name), "is missing: this required key must be set to %s", f.rule.want(f.typ))
 		}
 	}
 }
@@ -130,7 +131,7 @@ func (d *decoder) list(n *value, v reflect.Value, rule *rule, p *path) {
 		return
 	}
 	if len(n.items) > rule.items {
-		d.r.fail(p, "%d entries: want at most %d", len(n.items), rule.items)
+		d.r.fail(p, "has %d entries; the limit is %d", len(n.items), rule.items)
 		return
 	}
 	v.Set(reflect.MakeSlice(v.Type(), len(n.items), len(n.items)))
@@ -150,7 +151,7 @@ func (d *decoder) named(n *value, v reflect.Value, rule *rule, p *path) {
 		return
 	}
 	if len(n.keys) > rule.items {
-		d.r.fail(p, "%d entries: want at most %d", len(n.keys), rule.items)
+		d.r.fail(p, "has %d entries; the limit is %d", len(n.keys), rule.items)
 		return
 	}
 	v.Set(reflect.MakeMap(v.Type()))
@@ -194,7 +195,7 @@ func (d *decoder) scalar(n *value, v reflect.Value, rule *rule, p *path) {
 		panic("document field of kind " + v.Kind().String())
 	}
 	if !ok {
-		d.r.fail(p, "%s: want %s", quote(n.text), rule.want(v.Type()))
+		d.r.fail(p, "%s: must be %s", quote(n.text), rule.want(v.Type()))
 	}
 }
 
@@ -202,13 +203,17 @@ func (d *decoder) scalar(n *value, v reflect.Value, rule *rule, p *path) {
 // it.
 func (d *decoder) text(n *value, v reflect.Value, rule *rule, p *path) {
 	if n.tag != "!!str" {
-		d.r.fail(p, "%s is not a string: want %s; put it in quotes", n.text, rule.want(v.Type()))
+		if rule.enum != nil && !slices.Contains(rule.enum, n.text) { // quotes would not make it valid
+			d.r.fail(p, "%s: must be %s", n.text, rule.want(v.Type()))
+		} else {
+			d.r.fail(p, "%s must be a string; put it in quotes", n.text)
+		}
 		return
 	}
 	text := n.text
 	if !rule.free && strings.Contains(text, "${") {
 		if !rule.env || d.env == nil {
-			d.r.fail(p, "%s: environment variables are not expanded here; want the value itself", quote(text))
+			d.r.fail(p, "%s refers to an environment variable, but variables are not expanded in this key; write the value directly", quote(text))
 			return
 		}
 		var err error
@@ -218,9 +223,9 @@ func (d *decoder) text(n *value, v reflect.Value, rule *rule, p *path) {
 	}
 	switch {
 	case strings.TrimSpace(text) == "" && !rule.blank:
-		d.r.fail(p, "is blank: want %s", rule.want(v.Type()))
+		d.r.fail(p, "has no value; set it to %s", rule.want(v.Type()))
 	case len(text) > rule.length:
-		d.r.fail(p, "%d characters: want at most %d", len(text), rule.length)
+		d.r.fail(p, "is %d characters long; the limit is %d", len(text), rule.length)
 	case rule.enum != nil:
 		d.enum(text, v, rule, p)
 	default:
@@ -239,23 +244,33 @@ func (d *decoder) enum(text string, v reflect.Value, rule *rule, p *path) {
 		}
 	}
 	if slices.Contains(rule.later, text) {
-		d.r.fail(p, "%s is not supported in this version: want one of %s", quote(text), strings.Join(rule.enum, ", "))
+		d.r.fail(p, "%s is not supported in this version; use one of %s", quote(text), strings.Join(rule.enum, ", "))
 		return
 	}
-	d.r.fail(p, "%s%s: want one of %s", quote(text), Meant(text, rule.enum), strings.Join(rule.enum, ", "))
+	if similar := closest(text, rule.enum); similar != "" {
+		d.r.fail(p, "unknown value %s; did you mean %q?", quote(text), similar)
+		return
+	}
+	// Released scripts parse this wording to list the allowed values.
+	d.r.fail(p, "%s: want one of %s", quote(text), strings.Join(rule.enum, ", "))
 }
 
 // unknown reports an unknown key of a table.
 func (d *decoder) unknown(k key, s *spec, p *path) {
 	if slices.Contains(s.later, k.name) {
-		d.r.failAt(k.pos, p.key(k.name), "not supported in this version: want one of %s", strings.Join(s.names(), ", "))
+		d.r.failAt(k.pos, p.key(k.name), "this key is not supported in this version; supported keys are %s", strings.Join(s.names(), ", "))
 		return
 	}
 	if space := oddSpace(k.name); space != "" {
-		d.r.failAt(k.pos, p.key(k.name), "%s in a key: want plain spaces before it and none in it", space)
+		d.r.failAt(k.pos, p.key(k.name), "the key contains %s; remove it, and indent with plain spaces", space)
 		return
 	}
-	d.r.failAt(k.pos, p.key(k.name), "unknown key%s: want one of %s", Meant(k.name, s.names()), strings.Join(s.names(), ", "))
+	if similar := closest(k.name, s.names()); similar != "" {
+		d.r.failAt(k.pos, p.key(k.name), "unknown key; did you mean %q?", similar)
+		return
+	}
+	// Released scripts parse this wording to list the allowed keys.
+	d.r.failAt(k.pos, p.key(k.name), "unknown key: want one of %s", strings.Join(s.names(), ", "))
 }
 
 // expand replaces ${NAME} and ${NAME:-default} by the values of env. An
@@ -275,14 +290,14 @@ func expand(text string, env func(string) (string, bool)) (string, error) {
 		}
 		name, fallback, hasFallback := strings.Cut(inside, ":-")
 		if !regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`).MatchString(name) {
-			return "", fmt.Errorf("${%s} is no environment variable: want ${NAME} or ${NAME:-default}", inside)
+			return "", fmt.Errorf("${%s} is not a valid variable reference; use ${NAME} or ${NAME:-default}", inside)
 		}
 		value, ok := env(name)
 		switch {
 		case hasFallback && value == "":
 			b.WriteString(fallback)
 		case !ok:
-			return "", fmt.Errorf("environment variable %s is not defined: want it set, or a default as in ${%s:-value}", name, name)
+			return "", fmt.Errorf("environment variable %s is not set; set it, or give a default with ${%s:-value}", name, name)
 		default:
 			b.WriteString(value)
 		}

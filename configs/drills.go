@@ -22,7 +22,7 @@ func (c *compiler) drills() {
 	for i := range c.doc.Drills {
 		d, p := &c.doc.Drills[i], top("drills").item(i)
 		name := lower(d.Name)
-		c.label(name, "drill", taken, i, p.key("name"))
+		c.label(name, taken, i, p.key("name"))
 		out := drill.Schedule{
 			Spec: drill.Spec{
 				Schedule: name, Mode: drill.Mode(cmp.Or(d.Mode, string(drill.Drain))),
@@ -65,7 +65,7 @@ func (c *compiler) window(d *WindowDocument, p *path) drill.Window {
 	const layout = "15:04"
 	at, err := time.Parse(layout, d.Start)
 	if err != nil || len(d.Start) != len(layout) {
-		c.r.fail(p.key("start"), "%s: want a time of day, 00:00 .. 23:59", quote(d.Start))
+		c.r.fail(p.key("start"), "%s must be a time of day between 00:00 and 23:59", quote(d.Start))
 		return out
 	}
 	out.Start = time.Duration(at.Hour())*time.Hour + time.Duration(at.Minute())*time.Minute
@@ -81,11 +81,11 @@ func (c *compiler) weekdays(names []string, p *path) []time.Weekday {
 		}
 	}
 	if len(names) == 0 {
-		c.r.fail(p, "no day: want 1 .. 7 of them")
+		c.r.fail(p, "must list at least one day")
 	}
 	for i, day := range names {
 		if slices.Contains(names[:i], day) && day != "" {
-			c.r.fail(p.item(i), "%s is there twice: want each day once", day)
+			c.r.fail(p.item(i), "%s is listed twice", day)
 		}
 	}
 	return out
@@ -95,7 +95,7 @@ func (c *compiler) weekdays(names []string, p *path) []time.Weekday {
 func (c *compiler) blocked(d *BlockedDocument, zone *time.Location, p *path) drill.Interval {
 	from, to := parsed(c.r, d.From, p.key("from"), parseDay), parsed(c.r, d.To, p.key("to"), parseDay)
 	if !from.IsZero() && !to.IsZero() && to.Before(from) {
-		c.r.fail(p.key("to"), "%s is before %s: want the last day, not before the first", d.To, d.From)
+		c.r.fail(p.key("to"), "the last day %s is before the first day %s", d.To, d.From)
 	}
 	return drill.Days(calendar.DayOf(from, time.UTC), calendar.DayOf(to, time.UTC), zone)
 }
@@ -104,7 +104,7 @@ func (c *compiler) blocked(d *BlockedDocument, zone *time.Location, p *path) dri
 func parseDay(text string) (time.Time, error) {
 	t, err := time.Parse(time.DateOnly, text)
 	if err != nil {
-		return time.Time{}, fmt.Errorf("%s: want a day such as 2026-12-20", quote(text))
+		return time.Time{}, fmt.Errorf("%s must be a date such as 2026-12-20", quote(text))
 	}
 	return t, nil
 }
@@ -136,7 +136,7 @@ func (c *compiler) signals(docs []SignalDocument, p *path) []drill.Signal {
 	taken := map[string]int{}
 	for i := range docs {
 		d, at := &docs[i], p.item(i)
-		c.label(lower(d.Name), "signal", taken, i, at.key("name"))
+		c.label(lower(d.Name), taken, i, at.key("name"))
 		s := drill.Signal{
 			Name: lower(d.Name), URL: d.URL, Metric: d.Metric, Op: d.Op, Threshold: orDefault(d.Threshold, 0),
 			Every: time.Duration(orDefault(d.Every, Duration(time.Second))), Failures: cmp.Or(d.Failures, 2),
@@ -155,20 +155,20 @@ func (c *compiler) signal(d *SignalDocument, p *path) {
 	switch {
 	case c.r.brokenBelow(p):
 	case (d.URL == "") == (d.Metric == ""):
-		c.r.fail(p, "signal %s has neither or both of url and metric: want exactly one", quote(d.Name))
+		c.r.fail(p, "signal %s must have exactly one of url and metric", quote(d.Name))
 	case d.URL != "":
 		if d.Op != "" || d.Threshold != nil {
-			c.r.fail(p, "signal %s has a url with op or threshold: want them with metric only", quote(d.Name))
+			c.r.fail(p, "signal %s has a url, so it cannot have op or threshold; those keys require metric", quote(d.Name))
 		}
 		if !validWebURL(d.URL) {
-			c.r.fail(p.key("url"), "%s: want an http or https URL, without user and fragment", quoteURL(d.URL))
+			c.r.fail(p.key("url"), "%s must be an http or https URL without credentials or a fragment", quoteURL(d.URL))
 		}
 	default:
 		if d.Status != 0 {
-			c.r.fail(p.key("status"), "%d with metric: want it with url only", d.Status)
+			c.r.fail(p.key("status"), "%d cannot be used with metric; status requires url", d.Status)
 		}
 		if d.Op == "" || d.Threshold == nil {
-			c.r.fail(p, "signal %s has a metric without op or threshold: want both", quote(d.Name))
+			c.r.fail(p, "signal %s has a metric, so it needs both op and threshold", quote(d.Name))
 		}
 	}
 }

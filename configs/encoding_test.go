@@ -34,10 +34,10 @@ func TestSpellings(t *testing.T) {
 // TestOddSpaces: what looks like a space and is none is named.
 func TestOddSpaces(t *testing.T) {
 	for text, want := range map[string]string{
-		"name: contoso\nnameServers:\n\t- {name: ns1.example.com}\n": "f:3:1: a tab before a key or a value: want plain spaces",
+		"name: contoso\nnameServers:\n\t- {name: ns1.example.com}\n": "f:3:1: a tab precedes a key or value; use plain spaces",
 		"name: contoso\n\u00a0zone: gtm.example.com\n":               "no-break space (U+00A0)",
-		"name:\u00a0contoso\nzone: gtm.example.com\n":                "f:1:6: a no-break space (U+00A0) before a key or a value",
-		"name: contoso\nzone: @home\n":                               `f:2:7: "@" cannot begin a value: want the value in quotes`,
+		"name:\u00a0contoso\nzone: gtm.example.com\n":                "f:1:6: a no-break space (U+00A0) precedes a key or value",
+		"name: contoso\nzone: @home\n":                               `f:2:7: a YAML value cannot start with "@"; put the value in quotes`,
 	} {
 		b, err := configs.NewBundle("f", []byte(text), nil)
 		if err == nil {
@@ -76,8 +76,8 @@ records: |
 		{"health-check", "health\u2011check", "f:8:.*a typographic dash"},
 		{"192.0.2.1", "192.0.2.1\u00a0", "f:9:.*a no-break space"},
 		{`"v=spf1 -all"`, "“v=spf1 -all”", "f:11:12: warning: .*a curly quote"},
-		{"ttl: 30", "ttl:", "f:7:.*or leave the key out"},
-		{"name: shop", "name:", "(?m)f:6:.*is blank: want a string$"},
+		{"ttl: 30", "ttl:", "f:7:.*or remove the key"},
+		{"name: shop", "name:", "(?m)f:6:.*has no value; set it to a string$"},
 		{"", "", ""},
 	} {
 		b, err := configs.NewBundle("f", []byte(strings.Replace(clean, c[0], c[1], 1)), nil)

@@ -27,7 +27,7 @@ func (c *compiler) gatewayAddresses(out *Gateway, d *GatewayDocument, p *path, t
 			return t, err
 		}
 		if other, twice := taken[t]; twice {
-			return t, fmt.Errorf("%s is already an address of gateway %s: each address must be listed once", text, quote(other))
+			return t, fmt.Errorf("%s is already an address of gateway %s", text, quote(other))
 		}
 		taken[t] = d.Name
 		return t, nil
@@ -111,7 +111,7 @@ func (c *compiler) selfHosts(zone *dnsserver.Zone) {
 	for i := range c.out.Gateways {
 		for _, host := range c.out.Gateways[i].Hosts {
 			if _, isProfile := zone.Profiles[host]; isProfile || own[host] {
-				c.r.fail(c.listed[i].key("addresses"), "%s is a name of this service: must be the host name of a gateway or its load balancer", quote(string(host)))
+				c.r.fail(c.listed[i].key("addresses"), "%s is a name of this service, which would cause a loop; use the host name of the gateway or its load balancer", quote(string(host)))
 			}
 		}
 	}

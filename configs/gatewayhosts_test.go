@@ -60,8 +60,8 @@ func TestBadHosts(t *testing.T) {
 	for address, want := range map[string]string{
 		"us.alb.example.":         `is already an address of gateway "us"`,
 		"www.gtm.test":            "is a name of this service",
-		`"https://alb.example/x"`: "without scheme, port and path",
-		`"alb.example:443"`:       "without scheme, port and path",
+		`"https://alb.example/x"`: "without a scheme, port or path",
+		`"alb.example:443"`:       "without a scheme, port or path",
 	} {
 		_, err := compileText(t, hostsHead+"  - {name: westus2, gateways: [{name: w, addresses: ["+address+"]}]}\n")
 		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "locations[2].gateways[0].addresses") {

@@ -80,12 +80,12 @@ func (c *compiler) impliedGateways(gateways []int, ttl uint32) {
 func (c *compiler) addRegistered(profile routing.Profile, g *Gateway) {
 	p := c.remote[c.places[g.Location]]
 	if at, taken := c.byName[profile.Name]; taken {
-		c.r.warn(c.origins[at].at.key("name"), "%s is the name of a node too, which has no name of its own now: want another", quote(string(profile.Name)))
+		c.r.warn(c.origins[at].at.key("name"), "%s is also the generated DNS name of a node, so that node gets no DNS name; rename the profile", quote(string(profile.Name)))
 		return
 	}
 	if c.zone != "" {
 		if _, err := c.zone.Child(string(profile.Name)); err != nil {
-			c.r.warn(p, "node %s has no name of its own, which would be too long: %v", g.Name, err)
+			c.r.warn(p, "node %s gets no DNS name because the name would be too long: %v", g.Name, err)
 			return
 		}
 	}
@@ -139,7 +139,7 @@ func (c *compiler) nameable(name routing.ProfileName, p *path) bool {
 	}
 	_, err := c.zone.Child(string(name))
 	if err != nil {
-		err = fmt.Errorf("its own name would be too long: %w", err)
+		err = fmt.Errorf("the DNS name generated from it would be too long: %w", err)
 	}
 	return c.r.check(p, err)
 }
@@ -147,7 +147,7 @@ func (c *compiler) nameable(name routing.ProfileName, p *path) bool {
 // addImplied adds a profile that is derived from the value at p.
 func (c *compiler) addImplied(profile routing.Profile, p *path) {
 	if at, taken := c.byName[profile.Name]; taken {
-		c.r.fail(c.origins[at].at.key("name"), "%s is the name of a location's or gateway's own profile: want another", quote(string(profile.Name)))
+		c.r.fail(c.origins[at].at.key("name"), "%s conflicts with the generated DNS name of a location or gateway; rename the profile", quote(string(profile.Name)))
 		return
 	}
 	c.addProfile(profile, origin{at: p})
@@ -196,11 +196,11 @@ func (c *compiler) distances() {
 			if !known || c.out.Places[at].Coordinates != nil || c.r.brokenBelow(c.remote[at].up) {
 				continue
 			}
-			want := "%s is no well-known cloud region: want one, or a location of this service with latitude and longitude"
+			format := "%s is not a known cloud region; use a known region, or a location of this service that has latitude and longitude"
 			if c.out.Places[at].Declared {
-				want = "%s has no known coordinates, which Performance needs: want latitude and longitude"
+				format = "the Performance method needs the coordinates of %s; set latitude and longitude on the location"
 			}
-			c.r.fail(c.remote[at], want, quote(c.out.Plan.Locations[at].Display))
+			c.r.fail(c.remote[at], format, quote(c.out.Plan.Locations[at].Display))
 		}
 	}
 }

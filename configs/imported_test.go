@@ -132,8 +132,8 @@ func TestParameters(t *testing.T) {
 	}, azure.Options{Check: configs.JudgeImport(configs.Options{})})
 	got := importReport(t, r)
 	for _, want := range []string{
-		`changed: prod.json: parameters.Host: parameter "Host" counts as it is here, not as in dev.json`, "ignored: dev.json: parameters.hots: no template has this parameter",
-		"the value is not known: parameter 'key' is in a key vault", "url: 'https://prod.example.net'",
+		`changed: prod.json: parameters.Host: this value of parameter "Host" overrides the one in dev.json`, "ignored: dev.json: parameters.hots: no template declares this parameter",
+		"cannot evaluate the value: parameter 'key' is stored in a key vault", "url: 'https://prod.example.net'",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("got %s; want %s", got, want)

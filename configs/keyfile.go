@@ -82,7 +82,7 @@ func checkCAs(name string) error {
 	}
 	data, err := textfile.Read(name, maxPEM)
 	if err == nil && !x509.NewCertPool().AppendCertsFromPEM(data) {
-		err = fmt.Errorf("reading %s: no certificate in PEM form: want one or more", name)
+		err = fmt.Errorf("reading %s: the file contains no PEM certificate", name)
 	}
 	return err
 }

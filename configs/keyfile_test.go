@@ -50,13 +50,13 @@ func TestBrokenKeyFiles(t *testing.T) {
 		read       func(string) ([][]byte, error)
 		text, want string
 	}{
-		"nothing":       {configs.ReadGossipKeys, "", "0 keys: want 1 .. 8"},
-		"only a remark": {configs.ReadGossipKeys, "# key\n", "0 keys: want 1 .. 8"},
-		"a word":        {configs.ReadGossipKeys, key + "\ntop-secret-word\n", "line 2 is no key: want 16, 24 or 32 octets"},
-		"too short":     {configs.ReadSecretsKeys, key, "line 1 is no key: want 32 octets"},
-		"twice":         {configs.ReadGossipKeys, key + "\n" + strings.ToUpper(key), "line 2 is a key that is there already"},
-		"too many":      {configs.ReadSecretsKeys, many, "17 keys: want 1 .. 8"},
-		"too long":      {configs.ReadGossipKeys, strings.Repeat("#", 64<<10+1), "more than 65536 octets"},
+		"nothing":       {configs.ReadGossipKeys, "", "0 keys; the file must contain between 1 and 8"},
+		"only a remark": {configs.ReadGossipKeys, "# key\n", "0 keys; the file must contain between 1 and 8"},
+		"a word":        {configs.ReadGossipKeys, key + "\ntop-secret-word\n", "line 2 is not a valid key; a key must be 16, 24 or 32 bytes"},
+		"too short":     {configs.ReadSecretsKeys, key, "line 1 is not a valid key; a key must be 32 bytes"},
+		"twice":         {configs.ReadGossipKeys, key + "\n" + strings.ToUpper(key), "line 2 repeats an earlier key"},
+		"too many":      {configs.ReadSecretsKeys, many, "17 keys; the file must contain between 1 and 8"},
+		"too long":      {configs.ReadGossipKeys, strings.Repeat("#", 64<<10+1), "larger than the limit of 65536 bytes"},
 	} {
 		_, err := tt.read(secretFile(t, tt.text))
 		if err == nil || !strings.Contains(err.Error(), tt.want) {

@@ -23,22 +23,22 @@ func TestOversizeDocuments(t *testing.T) {
 		return head + "profiles:\n  - name: a\n    trafficRoutingMethod: Weighted\n    endpoints:\n" + b.String()
 	}
 	for name, c := range map[string]struct{ text, want string }{
-		"octets":         {strings.Repeat("#", configs.MaxDocument+1), "octets: want at most 8388608"},
-		"values":         {repeat("x: [", "a,", 1_300_000) + "]", "want at most 1200000"},
+		"octets":         {strings.Repeat("#", configs.MaxDocument+1), "bytes; the limit is 8388608"},
+		"values":         {repeat("x: [", "a,", 1_300_000) + "]", "the limit is 1200000"},
 		"nesting":        {repeat("x: ", "[", 100_000), "max depth of 96"},
 		"block nesting":  {repeat("x:\n", "- ", 100_000), "max depth of 96"},
-		"problems":       {repeat("profiles:\n", "- {x: 1}\n", 10_000), "more errors and 0 more warnings are not shown: want at most 200 errors and 50 warnings at a time"},
-		"profiles":       {repeat("profiles:\n", "- {name: x}\n", 10_001), "10001 entries: want at most 10000"},
-		"endpoints":      {endpoints(201), "201 entries: want at most 200"},
-		"locations":      {repeat("locations:\n", "- {name: x}\n", 301), "301 entries: want at most 300"},
-		"name servers":   {strings.Replace(head, "{name: ns2.example.net}", strings.Repeat("{name: ns.example.net},", 13), 1), "14 entries: want at most 13"},
-		"a long string":  {head + "profiles: [{name: " + strings.Repeat("a", 300) + "}]", "300 characters: want at most 253"},
-		"a long key":     {head + strings.Repeat("k", 129) + ": 1", "want a name of at most 128 characters"},
+		"problems":       {repeat("profiles:\n", "- {x: 1}\n", 10_000), "more errors and 0 more warnings are not shown; at most 200 errors and 50 warnings are listed at a time"},
+		"profiles":       {repeat("profiles:\n", "- {name: x}\n", 10_001), "10001 entries; the limit is 10000"},
+		"endpoints":      {endpoints(201), "201 entries; the limit is 200"},
+		"locations":      {repeat("locations:\n", "- {name: x}\n", 301), "301 entries; the limit is 300"},
+		"name servers":   {strings.Replace(head, "{name: ns2.example.net}", strings.Repeat("{name: ns.example.net},", 13), 1), "14 entries; the limit is 13"},
+		"a long string":  {head + "profiles: [{name: " + strings.Repeat("a", 300) + "}]", "300 characters long; the limit is 253"},
+		"a long key":     {head + strings.Repeat("k", 129) + ": 1", "a key must be a string of 1 to 128 characters"},
 		"records":        {repeat("records: |\n", "  a A 192.0.2.1\n", 100_001), "more than 100000 records"},
 		"a set":          {head + "records: |\n" + recordSet(1001), "1000"},
-		"overrides":      {repeat("geo:\n  overrides:\n", "  - {cidr: 192.0.2.0/24}\n", 10_001), "10001 entries: want at most 10000"},
-		"samples":        {hungry(300), "1080000 grains in all locations together: want at most 1000000"},
-		"laughs in maps": {"a: &a {x: 1, y: 2}\n" + laughs(), "want at most 50000"},
+		"overrides":      {repeat("geo:\n  overrides:\n", "  - {cidr: 192.0.2.0/24}\n", 10_001), "10001 entries; the limit is 10000"},
+		"samples":        {hungry(300), "1080000 samples across all locations, but the limit is 1000000"},
+		"laughs in maps": {"a: &a {x: 1, y: 2}\n" + laughs(), "more than 50000 values"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := compileText(t, c.text)
@@ -58,7 +58,7 @@ func TestWarningsDoNotHideErrors(t *testing.T) {
 		fmt.Fprintf(&b, "- {name: l%d, latitude: 1, longitude: 2}\n", i)
 	}
 	const profiles = "profiles: [{name: a, trafficRoutingMethod: Weighted, endpoints: [{name: e, target: %s}]}]\n"
-	last := "0 more errors and 150 more warnings are not shown: want at most 200 errors and 50 warnings at a time"
+	last := "0 more errors and 150 more warnings are not shown; at most 200 errors and 50 warnings are listed at a time"
 
 	s := mustCompile(t, b.String()+fmt.Sprintf(profiles, "192.0.2.1"))
 	if n := len(s.Warnings); n != configs.MaxWarnings+1 || s.Warnings[n-1].Message != last || !s.Warnings[n-1].Warning {

@@ -1,35 +1,41 @@
 package configs
 
-// ListenerDocument is a port at which gateways accept connections or datagrams
-// of any protocol.
+// ListenerDocument defines a port on which the gateways proxy TCP connections or UDP
+// datagrams.
 type ListenerDocument struct {
-	// Name of the listener: a DNS label, unique in the service.
+	// Unique name of the listener. It must be a DNS label.
 	Name string `json:"name" rule:"required,length=63"`
-	// What arrives at the port. Default: TCP.
+	// Transport protocol of the listener. Default: TCP.
 	Protocol string `json:"protocol,omitempty" rule:"enum=TCP|UDP"`
-	// The port, at the addresses of gateway.listen in the node files.
+	// Port to listen on. Each gateway opens it on the IP addresses in its gateway.listen.
 	Port int `json:"port" rule:"required,min=1,max=65535"`
-	// Backend or pool that gets the clients that no route names; its URLs are tcp, tls or udp. Required without routes; with them the others are refused.
+	// Backend or pool for clients that match no route. It must have tcp, tls or udp URLs.
+	// Required unless routes is set. Without it, clients that match no route are rejected.
 	Backend string `json:"backend,omitempty" rule:"length=80"`
-	// TCP: terminate ends the client's TLS here, with a certificate of the gateway; passthrough reads the server name only. Default: all is passed on as it comes.
+	// How a TCP listener handles TLS. With terminate, the gateway decrypts the connection
+	// using its own certificate. With passthrough, it only reads the server name and
+	// forwards the encrypted connection. Default: bytes are forwarded without inspection.
 	TLS string `json:"tls,omitempty" rule:"enum=terminate|passthrough"`
-	// tls: other backends by TLS server name (SNI); a whole name counts before one with *, a longer one before a shorter.
+	// Routes that select a backend by TLS server name (SNI). An exact name takes precedence
+	// over a wildcard, and a longer wildcard over a shorter one. Requires tls.
 	Routes []ListenerRouteDocument `json:"routes,omitempty" rule:"items=1000"`
-	// TCP: whether front ends in gateway.trustedProxies send the client's address by PROXY protocol, version 1 or 2. Default: false.
+	// Whether a TCP listener reads the client's address from a PROXY protocol header
+	// (version 1 or 2) on connections from gateway.trustedProxies. Default: false.
 	AcceptProxyProtocol bool `json:"acceptProxyProtocol,omitempty"`
-	// How long a client may be idle in both directions, 1s to 366 days. Default: 1h; UDP: 1m.
+	// How long a connection or UDP flow may be idle in both directions before it is closed,
+	// between 1s and 366 days. Default: 1h for TCP, 1m for UDP.
 	IdleTimeout Duration `json:"idleTimeout,omitempty"`
-	// How long open connections stay after their location was disabled, 1s to 24h. Default: 10m.
+	// How long existing connections stay open after their location is disabled, between 1s
+	// and 24h. Default: 10m.
 	DrainTimeout Duration `json:"drainTimeout,omitempty"`
-	// Locations whose gateways have the listener. Default: all.
+	// Locations whose gateways open this listener. Default: all locations.
 	Locations []string `json:"locations,omitempty" rule:"items=300,length=255"`
 }
 
-// ListenerRouteDocument sends clients to a backend by the server name that they
-// ask for.
+// ListenerRouteDocument selects a backend by TLS server name.
 type ListenerRouteDocument struct {
-	// TLS server names, as db.example.com or *.db.example.com.
+	// TLS server names that the route matches, such as db.example.com or *.db.example.com.
 	ServerNames []string `json:"serverNames" rule:"required,items=100"`
-	// Backend or pool that gets these clients.
+	// Backend or pool that receives the matching connections.
 	Backend string `json:"backend" rule:"required,length=80"`
 }

@@ -47,7 +47,7 @@ func (c *compiler) listeners() {
 	for i := range c.doc.Listeners {
 		d, p := &c.doc.Listeners[i], top("listeners").item(i)
 		if c.r.check(p.key("name"), checkLabel(lower(d.Name))) {
-			c.r.once(names, lower(d.Name), i, p.key("name"), "%s is the name of listeners[%d] already: want a name of its own", quote(d.Name))
+			c.r.once(names, lower(d.Name), i, p.key("name"), "%s is already the name of listeners[%d]; names must be unique", quote(d.Name))
 		}
 		out := c.listener(d, p)
 		c.ownPort(&out, ports, p.key("port"))
@@ -74,7 +74,7 @@ func (c *compiler) listener(d *ListenerDocument, p *path) Listener {
 	case d.Backend != "":
 		out.Backend = c.streamed(d.Backend, &out, p.key("backend"))
 	case len(d.Routes) == 0 && !c.r.broken(p.key("backend")) && !c.r.broken(p.key("routes")):
-		c.r.fail(p, "neither backend nor routes: want the backend or pool that gets its clients")
+		c.r.fail(p, "a listener needs a backend, routes, or both")
 	}
 	out.Routes = c.listenerRoutes(d, &out, p.key("routes"))
 	return out
@@ -83,10 +83,10 @@ func (c *compiler) listener(d *ListenerDocument, p *path) Listener {
 // onlyTCP reports keys that mean nothing for datagrams.
 func (c *compiler) onlyTCP(d *ListenerDocument, p *path) {
 	if d.TLS != "" {
-		c.r.fail(p.key("tls"), "%s with protocol: UDP: want it with TCP only", d.TLS)
+		c.r.fail(p.key("tls"), "%s cannot be used with protocol: UDP; tls requires TCP", d.TLS)
 	}
 	if d.AcceptProxyProtocol {
-		c.r.fail(p.key("acceptProxyProtocol"), "true with protocol: UDP: want it with TCP only")
+		c.r.fail(p.key("acceptProxyProtocol"), "cannot be used with protocol: UDP; it requires TCP")
 	}
 }
 
@@ -98,7 +98,7 @@ func (c *compiler) lasting(d Duration, usual, most time.Duration, p *path) time.
 // listenerRoutes converts the routes of a listener.
 func (c *compiler) listenerRoutes(d *ListenerDocument, l *Listener, p *path) []ListenerRoute {
 	if len(d.Routes) > 0 && d.TLS == "" && !c.r.broken(p.up.key("tls")) {
-		c.r.fail(p, "routes without tls: want tls: terminate or passthrough, as clients say a server name in TLS only")
+		c.r.fail(p, "routes require tls: terminate or tls: passthrough, because clients send the server name in the TLS handshake")
 	}
 	var out []ListenerRoute
 	taken := map[string]int{}
@@ -106,10 +106,10 @@ func (c *compiler) listenerRoutes(d *ListenerDocument, l *Listener, p *path) []L
 		r, at := &d.Routes[i], p.item(i)
 		names := c.hostPatterns(r.ServerNames, at.key("serverNames"))
 		for j, name := range names {
-			c.r.once(taken, name, i, at.key("serverNames").item(j), "%s is in routes[%d] already: want each name once", quote(name))
+			c.r.once(taken, name, i, at.key("serverNames").item(j), "%s is already listed in routes[%d]", quote(name))
 		}
 		if len(r.ServerNames) == 0 && !c.r.broken(at.key("serverNames")) {
-			c.r.fail(at.key("serverNames"), "no name: want at least one, such as db.example.com")
+			c.r.fail(at.key("serverNames"), "must list at least one name, such as db.example.com")
 		}
 		out = append(out, ListenerRoute{ServerNames: names, Backend: c.streamed(r.Backend, l, at.key("backend"))})
 	}
@@ -132,10 +132,10 @@ func (c *compiler) streamed(reference string, l *Listener, p *path) string {
 		want, schemes = backend.Datagrams, "udp"
 	}
 	if kind := c.kindOf(b); kind != want {
-		c.r.fail(p, "%s takes %s: want one whose url is %s, for protocol: %s", quote(b.Name), kind, schemes, l.Protocol)
+		c.r.fail(p, "backend %s accepts %s; use a backend with a %s url for a %s listener", quote(b.Name), kind, schemes, l.Protocol)
 	}
 	if strings.HasPrefix(lower(b.URL), "tls:") && l.TLS == "passthrough" {
-		c.r.warn(p, "%s gets the client's TLS inside another one: want the url with tcp, or tls: terminate", quote(b.Name))
+		c.r.warn(p, "backend %s has a tls url, so the client's TLS would be wrapped in a second TLS connection; use a tcp url, or tls: terminate", quote(b.Name))
 	}
 	return b.Name
 }
@@ -157,7 +157,7 @@ func (c *compiler) ownPort(l *Listener, ports map[string]string, p *path) {
 		}
 		key := portKey(l.Protocol, l.Port, at.Name)
 		if owner, taken := ports[key]; taken {
-			c.r.fail(p, "%s port %d at %s is that of %s: want another port", l.Protocol, l.Port, quote(at.Display), owner)
+			c.r.fail(p, "%s port %d in %s is already used by %s", l.Protocol, l.Port, quote(at.Display), owner)
 			return
 		}
 		ports[key] = "listener " + l.Name

@@ -20,7 +20,7 @@ func (c *compiler) locations() {
 		l, p := &c.doc.Locations[i], top("locations").item(i)
 		id := c.locationID(l, p)
 		if l.Primary && primary >= 0 {
-			c.r.fail(p.key("primary"), "locations[%d] is primary already: want one primary location", primary)
+			c.r.fail(p.key("primary"), "locations[%d] is already primary; only one location can be primary", primary)
 		} else if l.Primary {
 			primary = i
 			c.out.Primary = id
@@ -31,7 +31,7 @@ func (c *compiler) locations() {
 		c.addPlace(Place{Place: geo.Place{Name: id}, Declared: true}, l.Name, p.key("name"))
 		c.out.Regions = append(c.out.Regions, c.region(l, id, p))
 		if (l.Latitude == nil) != (l.Longitude == nil) && !c.r.broken(p.key("latitude")) && !c.r.broken(p.key("longitude")) {
-			c.r.fail(p, "one of latitude and longitude: want both or none")
+			c.r.fail(p, "latitude and longitude must be set together")
 		} else if l.Latitude != nil && l.Longitude != nil {
 			c.out.Places[len(c.out.Places)-1].Coordinates = &geo.Coordinates{Latitude: *l.Latitude, Longitude: *l.Longitude}
 		}
@@ -54,21 +54,21 @@ func (c *compiler) locationID(l *LocationDocument, p *path) routing.LocationName
 	id, name := l.id(), p.key("name")
 	switch {
 	case l.ID != "" && !id.Valid():
-		c.r.fail(p.key("id"), "%s: want lower-case letters a to z and digits, such as westus2", quote(l.ID))
+		c.r.fail(p.key("id"), "%s must contain only lowercase letters a to z and digits, as in westus2", quote(l.ID))
 		return ""
 	case id == "":
-		c.r.fail(name, "%s: want a name with letters or digits, such as \"West US 2\", or an id beside it", quote(l.Name))
+		c.r.fail(name, "cannot derive an id from %s; use a name with letters or digits, such as \"West US 2\", or set id", quote(l.Name))
 		return ""
 	}
 	other := func(at int) string {
-		return fmt.Sprintf("%s in line %d", quote(c.out.Plan.Locations[at].Display), c.r.place(c.remote[at]).line)
+		return fmt.Sprintf("%s on line %d", quote(c.out.Plan.Locations[at].Display), c.r.place(c.remote[at]).line)
 	}
 	if at, taken := c.places[id]; taken {
-		c.r.fail(name, "%s has the id %s of %s: want another, given by id", quote(l.Name), id, other(at))
+		c.r.fail(name, "%s has the same id (%s) as %s; give one of them a different id", quote(l.Name), id, other(at))
 		return ""
 	}
 	if at, taken := c.confused(l.Name, id); taken {
-		c.r.fail(name, "%s with the id %s is called like %s, which has the id %s: want another name or id",
+		c.r.fail(name, "%s (id %s) could be confused with %s (id %s); use a different name or id",
 			quote(l.Name), id, other(at), c.out.Places[at].Name)
 		return ""
 	}
@@ -93,7 +93,7 @@ func (c *compiler) confused(name string, id routing.LocationName) (at int, found
 func (c *compiler) locationOf(text string, p *path) routing.LocationName {
 	id, named := c.out.Names.Find(text)
 	if at, taken := c.places[id]; taken && !named {
-		c.r.warn(p, "%s is taken for %s, whose id %s it would have: want that name, or a location with an id of its own",
+		c.r.warn(p, "%s is treated as location %s because both have the id %s; use that location's name, or add a location with a different id",
 			quote(text), quote(c.out.Plan.Locations[at].Display), id)
 	}
 	return id
@@ -103,7 +103,7 @@ func (c *compiler) locationOf(text string, p *path) routing.LocationName {
 func (c *compiler) declared(text string, p *path) routing.LocationName {
 	id := c.locationOf(text, p)
 	if at, known := c.places[id]; !known || !c.out.Places[at].Declared {
-		c.r.fail(p, "%s is no location of this service: want one of %s", quote(text), c.declaredNames())
+		c.r.fail(p, "unknown location %s; %s", quote(text), c.suggestLocation(text))
 	}
 	return id
 }
@@ -111,7 +111,7 @@ func (c *compiler) declared(text string, p *path) routing.LocationName {
 // allDeclared returns the ids of locations.
 func (c *compiler) allDeclared(names []string, p *path) map[routing.LocationName]bool {
 	if len(names) == 0 && !c.r.broken(p) {
-		c.r.fail(p, "no location: want at least one, or the key left out for all")
+		c.r.fail(p, "must list at least one location; remove the key to select all locations")
 	}
 	out := map[routing.LocationName]bool{}
 	for i, name := range names {
@@ -120,17 +120,16 @@ func (c *compiler) allDeclared(names []string, p *path) map[routing.LocationName
 	return out
 }
 
-func (c *compiler) declaredNames() string {
+// suggestLocation returns the advice for a name that is not a location of the
+// document.
+func (c *compiler) suggestLocation(name string) string {
 	var names []string
 	for i, place := range c.out.Places {
 		if place.Declared {
-			names = append(names, quote(c.out.Plan.Locations[i].Display))
+			names = append(names, c.out.Plan.Locations[i].Display)
 		}
 	}
-	if len(names) == 0 {
-		return "those under locations, of which there are none"
-	}
-	return listed(names)
+	return suggest(name, names, "locations")
 }
 
 // unnamed reports whether the name or the id of the location at p is invalid.
@@ -163,11 +162,11 @@ func (c *compiler) gateways(l *LocationDocument, id routing.LocationName, p *pat
 		g, at := &l.Gateways[j], p.key("gateways").item(j)
 		name := lower(g.Name)
 		if other, twice := names[name]; c.r.check(at.key("name"), checkLabel(name)) && twice {
-			c.r.fail(at.key("name"), "%s is a gateway of %s already: want a name of its own", quote(name), other)
+			c.r.fail(at.key("name"), "%s is already the name of a gateway in %s; gateway names must be unique in the service", quote(name), other)
 		}
 		names[name] = l.Name
 		if len(g.Addresses) == 0 {
-			c.r.fail(at.key("addresses"), "gateway %s has no address: want 1 .. 8", quote(g.Name))
+			c.r.fail(at.key("addresses"), "gateway %s must have between 1 and 8 addresses", quote(g.Name))
 		}
 		gateway := Gateway{Location: id, Name: name, Port: cmp.Or(uint16(g.Port), httpPort(g.TLS)), TLS: g.TLS}
 		c.gatewayAddresses(&gateway, g, at.key("addresses"), addrs)
@@ -213,9 +212,9 @@ func (c *compiler) staffed() {
 		case c.r.brokenBelow(p.key("sku")):
 		case meant == 0 && l.DisableGateway: // a location that only runs name servers
 		case meant == 0:
-			c.r.warn(p, "%s has no gateways: its names have no answer until a node registers one; want gateways with addresses, or sku", quote(l.Name))
+			c.r.warn(p, "%s has no gateways, so its DNS names have no answer until a node registers one; list its gateways, or set sku if nodes will register them", quote(l.Name))
 		case l.MinHealthyGateways > meant:
-			c.r.warn(p.key("minHealthyGateways"), "%d of %d gateways: the location can never be up; want 1 .. %d", l.MinHealthyGateways, meant, meant)
+			c.r.warn(p.key("minHealthyGateways"), "%d is more than the number of gateways (%d), so the location can never be healthy; use a value between 1 and %d", l.MinHealthyGateways, meant, meant)
 		}
 	}
 }
@@ -249,18 +248,16 @@ func (c *compiler) region(l *LocationDocument, id routing.LocationName, p *path)
 		Name: id, Display: l.Name, Capacity: l.SKU.Capacity, Maximum: l.SKU.Maximum, UnitRPS: l.UnitCapacity.RequestsPerSecond,
 		Zones: l.Zones, Internal: l.VirtualNetworkType == "Internal", Warmup: time.Duration(orDefault(l.SlowStart, 0)),
 	}
-	if out.Warmup > time.Hour {
-		c.r.fail(p.key("slowStart"), "%v is out of range: want 0 .. %v", out.Warmup, time.Hour)
-	}
+	c.r.span(out.Warmup, 0, time.Hour, p.key("slowStart"))
 	if l.SKU.Maximum != 0 && l.SKU.Maximum < l.SKU.Capacity {
-		c.r.fail(p.key("sku").key("maximum"), "%d: want %d or more, the capacity", l.SKU.Maximum, l.SKU.Capacity)
+		c.r.fail(p.key("sku").key("maximum"), "%d is less than sku.capacity; must be at least %d", l.SKU.Maximum, l.SKU.Capacity)
 	}
-	c.r.distinct(l.Zones, p.key("zones"), "each zone")
+	c.r.distinct(l.Zones, p.key("zones"))
 	networks := p.key("internalNetworks")
 	for i, text := range l.InternalNetworks {
 		prefix, err := parseNetwork(text)
 		if twin := slices.IndexFunc(out.Networks, prefix.Overlaps); err == nil && twin >= 0 {
-			err = fmt.Errorf("%s overlaps %s: want each address once", prefix, out.Networks[twin])
+			err = fmt.Errorf("%s overlaps %s; the networks must not overlap", prefix, out.Networks[twin])
 		}
 		if c.r.check(networks.item(i), err) {
 			out.Networks = append(out.Networks, prefix)
@@ -268,9 +265,9 @@ func (c *compiler) region(l *LocationDocument, id routing.LocationName, p *path)
 	}
 	switch {
 	case out.Internal && len(l.InternalNetworks) == 0:
-		c.r.fail(p.key("virtualNetworkType"), "Internal without internalNetworks: want the networks of its clients, such as 10.0.0.0/8")
+		c.r.fail(p.key("virtualNetworkType"), "Internal requires internalNetworks, the networks of the location's clients, such as 10.0.0.0/8")
 	case !out.Internal && len(l.InternalNetworks) > 0:
-		c.r.fail(networks, "%d networks without virtualNetworkType: Internal: want both or neither", len(l.InternalNetworks))
+		c.r.fail(networks, "requires virtualNetworkType: Internal")
 	case out.Internal:
 		ranges := []routing.AddrRange{}
 		for _, prefix := range out.Networks {
@@ -306,8 +303,8 @@ func (c *compiler) insiders(profile *routing.Profile, d *ProfileDocument, p *pat
 			continue
 		}
 		if profile.Method != routing.Subnet || !within(profile.Endpoints[i].Subnets, c.inside[id]) {
-			c.r.fail(p.key("endpoints").item(i).key("location"), "%s is Internal, and clients outside its internalNetworks would get no data: "+
-				"want method Subnet with subnets inside them, or noMatch: nodata", quote(d.Endpoints[i].Location))
+			c.r.fail(p.key("endpoints").item(i).key("location"), "%s is an Internal location, so clients outside its internalNetworks would get an empty answer; "+
+				"use the Subnet method with subnets inside those networks, or accept this with noMatch: nodata", quote(d.Endpoints[i].Location))
 		}
 	}
 }

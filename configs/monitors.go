@@ -45,7 +45,7 @@ func (c *compiler) monitors() {
 			next++
 		}
 		if o.doc != nil && o.doc.MonitorConfig != nil && !probed && profile.Name != c.gatewayName() && len(profile.Endpoints) > 0 {
-			c.r.warn(o.at.key("monitorConfig"), "no endpoint of this profile is probed by it: gateways, nested profiles and alwaysServe have their own rules")
+			c.r.warn(o.at.key("monitorConfig"), "has no effect because it applies to none of this profile's endpoints; it is not used for locations, nested profiles or endpoints with alwaysServe")
 		}
 	}
 	c.gatewayMonitors()
@@ -202,15 +202,13 @@ func (c *compiler) monitorDocument(d *ProfileDocument, gateway bool, p *path) {
 		return
 	}
 	if interval := intervalOf(m, gateway); m.TimeoutInSeconds > interval {
-		c.r.fail(p.key("timeoutInSeconds"), "%d with an interval of %d s: want 1 .. %d", m.TimeoutInSeconds, interval, interval)
+		c.r.fail(p.key("timeoutInSeconds"), "%d is longer than the probe interval of %d seconds; must be between 1 and %d", m.TimeoutInSeconds, interval, interval)
 	}
 	c.probeRequest(m, p)
-	if hold := time.Duration(orDefault(m.HoldDown, 0)); hold > time.Hour {
-		c.r.fail(p.key("holdDown"), "%v is out of range: want 0 .. %v", hold, time.Hour)
-	}
+	c.r.span(time.Duration(orDefault(m.HoldDown, 0)), 0, time.Hour, p.key("holdDown"))
 	if m.TLS != (ProbeTLSDocument{}) {
 		if m.Protocol == "HTTP" || m.Protocol == "TCP" {
-			c.r.fail(p.key("tls"), "with protocol %s: want it with HTTPS only", m.Protocol)
+			c.r.fail(p.key("tls"), "cannot be used with protocol %s; it requires HTTPS", m.Protocol)
 		}
 		c.certificateChecks(m.TLS.ValidateCertificateChain, m.TLS.ValidateCertificateName, m.TLS.ServerName, p.key("tls"))
 	}
@@ -222,11 +220,11 @@ func (c *compiler) probeRequest(m *MonitorDocument, p *path) {
 		c.tcpMonitor(m, p)
 	}
 	if m.Path != "" && !validPath(m.Path) {
-		c.r.fail(p.key("path"), "%s: want a path that begins with one slash, without spaces and fragment", quote(m.Path))
+		c.r.fail(p.key("path"), "%s must be a path that starts with a single slash and has no spaces or fragment", quote(m.Path))
 	}
 	for i, r := range m.ExpectedStatusCodeRanges {
 		if r.Min > r.Max && r.Max != 0 {
-			c.r.fail(p.key("expectedStatusCodeRanges").item(i), "%d .. %d: want min not above max, 100 .. 999", r.Min, r.Max)
+			c.r.fail(p.key("expectedStatusCodeRanges").item(i), "min %d is greater than max %d", r.Min, r.Max)
 		}
 	}
 	c.headers(m.CustomHeaders, p.key("customHeaders"))
@@ -235,13 +233,13 @@ func (c *compiler) probeRequest(m *MonitorDocument, p *path) {
 // tcpMonitor reports fields that a TCP probe does not use.
 func (c *compiler) tcpMonitor(m *MonitorDocument, p *path) {
 	if m.Path != "" {
-		c.r.fail(p.key("path"), "%s with protocol TCP: want no path", quote(m.Path))
+		c.r.fail(p.key("path"), "%s cannot be used with protocol TCP; a path requires HTTP or HTTPS", quote(m.Path))
 	}
 	if len(m.ExpectedStatusCodeRanges) > 0 {
-		c.r.fail(p.key("expectedStatusCodeRanges"), "ranges with protocol TCP: want none")
+		c.r.fail(p.key("expectedStatusCodeRanges"), "cannot be used with protocol TCP; status codes require HTTP or HTTPS")
 	}
 	if len(m.CustomHeaders) > 0 {
-		c.r.fail(p.key("customHeaders"), "headers with protocol TCP: want none")
+		c.r.fail(p.key("customHeaders"), "cannot be used with protocol TCP; headers require HTTP or HTTPS")
 	}
 }
 
@@ -258,13 +256,13 @@ func (c *compiler) headers(docs []HeaderDocument, p *path) {
 	taken := map[string]int{}
 	for i, h := range docs {
 		at := p.item(i)
-		c.r.once(taken, lower(h.Name), i, at.key("name"), "%s is header %d already: want each header once", quote(h.Name))
+		c.r.once(taken, lower(h.Name), i, at.key("name"), "%s is already listed as customHeaders[%d]", quote(h.Name))
 		c.headerName(h.Name, at.key("name"))
 		if lower(h.Name) == "host" && (!httpguts.ValidHostHeader(h.Value) || strings.ContainsAny(h.Value, "*/ ") || len(h.Value) > 260) {
-			c.r.fail(at.key("value"), "%s: want a host name, with a port if need be, without *", quote(h.Value))
+			c.r.fail(at.key("value"), "%s must be a host name with an optional port, and cannot contain a wildcard", quote(h.Value))
 		}
 		if !httpguts.ValidHeaderFieldValue(h.Value) {
-			c.r.fail(at.key("value"), "%s is no header value: want visible characters on one line", quote(h.Value))
+			c.r.fail(at.key("value"), "%s is not a valid header value; it must not contain line breaks or control characters", quote(h.Value))
 		}
 	}
 }
@@ -272,9 +270,9 @@ func (c *compiler) headers(docs []HeaderDocument, p *path) {
 func (c *compiler) headerName(name string, p *path) {
 	switch lower(name) {
 	case "connection", "content-length", "transfer-encoding", "upgrade", "te", "trailer":
-		c.r.fail(p, "%s frames the message: want another header", quote(name))
+		c.r.fail(p, "the %s header cannot be set because it controls the connection or the message framing", quote(name))
 	}
 	if !httpguts.ValidHeaderFieldName(name) {
-		c.r.fail(p, "%s is no header name: want letters, digits and hyphens", quote(name))
+		c.r.fail(p, "%s is not a valid header name; use letters, digits and hyphens", quote(name))
 	}
 }

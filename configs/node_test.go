@@ -32,8 +32,8 @@ func TestNodeDefaults(t *testing.T) {
 		PlanSource: "file", Service: "/etc/meridian/service.yaml",
 		Warnings: configs.Problems{{
 			File: "/etc/meridian/node.yaml", Line: 1, Column: 1, Path: "probe.references", Warning: true, Source: first,
-			Message: "none are given: when this node loses its network it takes every target for down; " +
-				"list 1 to 16 addresses that answer, such as the name servers of the parent zone",
+			Message: "is not set, so this node will report every target as unhealthy if it loses its own network connection; " +
+				"list 1 to 16 addresses that are always reachable, such as the name servers of the parent zone",
 		}},
 	}
 	if diff := cmp.Diff(want, got, cmpAddr()); diff != "" {

@@ -266,7 +266,7 @@ service: s
 	n.Admin.ClientCAs = filepath.Join(dir, "gossip.key")
 	err = n.CheckFiles()
 	for _, want := range []string{
-		"dns.cookieSecretFile: ", "has the mode 0644", "node.secretsKeyFile: reading key file", "cluster.keyFile: reading key file",
+		"dns.cookieSecretFile: ", "permissions 0644", "node.secretsKeyFile: reading key file", "cluster.keyFile: reading key file",
 		"admin.tls: reading certificate", "admin.clientCAs: reading", "gateway.listen[1]: reading certificate",
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {

@@ -44,8 +44,8 @@ func ParseNode(name string, data []byte, env func(string) (string, bool)) (*Node
 		return nil, problems
 	}
 	if n.Roles.Probe && len(n.Probe.References) == 0 { // it cannot detect that it is isolated
-		r.warn(top("probe").key("references"), "none are given: when this node loses its network it takes every target for down; "+
-			"list 1 to 16 addresses that answer, such as the name servers of the parent zone")
+		r.warn(top("probe").key("references"), "is not set, so this node will report every target as unhealthy if it loses its own network connection; "+
+			"list 1 to 16 addresses that are always reachable, such as the name servers of the parent zone")
 	}
 	n.Warnings = r.sorted()
 	return n, nil
@@ -79,9 +79,9 @@ func (c *nodeCompiler) node() *Node {
 	if !c.r.broken(p) {
 		c.r.check(p.key("name"), checkLabel(n.Name))
 		if n.Location == "" {
-			c.r.fail(p.key("location"), "%s: want a name with letters or digits", quote(n.Display))
+			c.r.fail(p.key("location"), "%s must contain letters or digits", quote(n.Display))
 		}
-		c.r.distinct(d.Node.Roles, p.key("roles"), "it")
+		c.r.distinct(d.Node.Roles, p.key("roles"))
 		c.forgetting(n.ForgetAfter, p.key("forgetAfter"))
 	}
 	n.Geo.BuiltIn = cmp.Or(geo.BuiltIn(d.Geo.BuiltIn), geo.Regions)
@@ -104,7 +104,7 @@ func (c *nodeCompiler) forgetting(after time.Duration, p *path) {
 	switch {
 	case after == 0:
 	case c.doc.Cluster == nil:
-		c.r.fail(p, "without cluster: there are no other nodes that could forget this one")
+		c.r.fail(p, "requires a cluster section, because a standalone node has no peers that could forget it")
 	default:
 		c.r.span(after, 10*time.Minute, 30*24*time.Hour, p)
 	}
@@ -124,10 +124,10 @@ func rolesOf(names []string, gateway bool) Roles {
 func (c *nodeCompiler) plans(n *Node) {
 	switch {
 	case c.doc.Cluster == nil && n.PlanSource == "api":
-		c.r.fail(top("planSource"), "api without cluster: want file, a node that decides alone serves its service document")
+		c.r.fail(top("planSource"), "api requires a cluster section; a standalone node always reads its plan from the service document, so use file")
 	case n.Service != "" || n.Cluster != nil && (n.PlanSource == "api" || len(n.Cluster.Join) > 0):
 	default:
-		c.r.fail(top("service"), "is missing: want the path of the service document; only a node with cluster and either planSource api or cluster.join waits for the plan of others")
+		c.r.fail(top("service"), "is missing: set it to the path of the service document; it is optional only for a cluster node with cluster.join or planSource: api")
 	}
 }
 
@@ -192,7 +192,7 @@ func (c *nodeCompiler) admin() NodeAdmin {
 		if c.r.check(p.key("listen"), err) && !host.IsLoopback() {
 			out.AuthRequired = true
 			if out.TLS == nil {
-				c.r.fail(p.key("listen"), "%s is not a loopback address: want one, such as %s, or admin.tls", quote(d.Listen), defaultAdminListen)
+				c.r.fail(p.key("listen"), "%s is not a loopback address, so it requires admin.tls; configure TLS or use an address such as %s", quote(d.Listen), defaultAdminListen)
 			}
 		}
 	} else if d.Socket == "" {
@@ -206,13 +206,13 @@ func (c *nodeCompiler) admin() NodeAdmin {
 func (c *nodeCompiler) adminClients(out *NodeAdmin, p *path) {
 	switch {
 	case out.TLS != nil && out.Listen == "":
-		c.r.fail(p.key("tls"), "without listen: want an address too; the socket speaks no TLS")
+		c.r.fail(p.key("tls"), "requires admin.listen, because the Unix socket does not use TLS")
 	case out.ClientCAs != "" && out.TLS == nil:
-		c.r.fail(p.key("clientCAs"), "%s without tls: want tls too, or no client certificates", quote(c.doc.Admin.ClientCAs))
+		c.r.fail(p.key("clientCAs"), "%s cannot be used without admin.tls", quote(c.doc.Admin.ClientCAs))
 	case out.ClientCAs != "" && len(out.ClientRoles) == 0:
-		c.r.fail(p.key("clientCAs"), "%s without clientRoles: want the roles of the certificates, such as {deploy: operator}", quote(c.doc.Admin.ClientCAs))
+		c.r.fail(p.key("clientCAs"), "%s cannot be used without admin.clientRoles, which maps certificate names to roles, as in {deploy: operator}", quote(c.doc.Admin.ClientCAs))
 	case out.ClientCAs == "" && len(out.ClientRoles) > 0:
-		c.r.fail(p.key("clientRoles"), "roles without clientCAs: want the file of those who sign the certificates")
+		c.r.fail(p.key("clientRoles"), "requires admin.clientCAs, the file of the CAs that sign the client certificates")
 	}
 }
 
@@ -221,7 +221,7 @@ func (c *nodeCompiler) cluster() *NodeCluster {
 	d, p, peer := c.doc.Cluster, top("cluster"), top("gateway").key("peer")
 	if d == nil {
 		if text := c.doc.Gateway.Peer; text != "" && !c.r.broken(p) {
-			c.r.fail(peer, "%s without cluster: want cluster too, or leave it out; only nodes of a cluster prove who they are", quote(text))
+			c.r.fail(peer, "%s cannot be used without a cluster section, which nodes need to authenticate each other; add cluster or remove peer", quote(text))
 		}
 		return nil
 	}
@@ -233,14 +233,14 @@ func (c *nodeCompiler) cluster() *NodeCluster {
 	bind := parsed(c.r, out.Bind, p.key("bind"), parseListen)
 	own := parsed(c.r, d.Advertise, p.key("advertise"), parseAnnounced)
 	if d.Advertise == "" && !named(bind) && !c.r.broken(p.key("advertise")) {
-		c.r.fail(p.key("advertise"), "is missing: want the IP:port at which other nodes reach this one; bind %s names no address", quote(out.Bind))
+		c.r.fail(p.key("advertise"), "is missing: set it to the IP:port at which other nodes reach this node; it cannot be derived from bind %s", quote(out.Bind))
 	}
 	parsed(c.r, d.PeerAdvertise, p.key("peerAdvertise"), parseAnnounced)
 	if out.StreamsAdvertise == "" {
 		out.StreamsAdvertise = c.streamsAt(out.Streams, own, bind, p.key("peerAdvertise"))
 	}
 	if out.Streams == out.Bind && !strings.HasSuffix(out.Bind, ":0") {
-		c.r.fail(peer, "%s is cluster.bind already: want a port of its own", quote(out.Streams))
+		c.r.fail(peer, "%s is already used by cluster.bind; use a different port", quote(out.Streams))
 	}
 	return out
 }
@@ -273,7 +273,7 @@ func (c *nodeCompiler) streamsAt(streams string, own netip.AddrPort, bind netip.
 		return net.JoinHostPort(bind.String(), port)
 	}
 	if !c.r.broken(top("cluster").key("advertise")) {
-		c.r.fail(p, "is missing: want the IP:port at which other nodes reach gateway.peer %s", quote(streams))
+		c.r.fail(p, "is missing: set it to the IP:port at which other nodes reach gateway.peer %s", quote(streams))
 	}
 	return ""
 }
@@ -282,7 +282,7 @@ func (c *nodeCompiler) streamsAt(streams string, own netip.AddrPort, bind netip.
 // and a port.
 func parseJoin(text string) (string, error) {
 	if host, port, _ := net.SplitHostPort(text); !validHostPort(host, port, true) {
-		return "", fmt.Errorf("%s: want host:port, such as 198.51.100.7:7946 or node.example.com:7946", quote(text))
+		return "", fmt.Errorf("%s must be host:port, such as 198.51.100.7:7946 or node.example.com:7946", quote(text))
 	}
 	return text, nil
 }

@@ -42,9 +42,9 @@ func (c *nodeCompiler) gateway(role bool) *NodeGateway {
 	}
 	switch {
 	case role && len(d.Listen) == 0:
-		c.r.fail(p.key("listen"), "is missing with the role gateway: want 1 .. 16 addresses, such as [{address: \":80\"}]")
+		c.r.fail(p.key("listen"), "is missing: the gateway role needs 1 to 16 listen addresses, such as [{address: \":80\"}]")
 	case !role && d.serves():
-		c.r.warn(p, "is not used but for peer: node.roles has no gateway")
+		c.r.warn(p, "is ignored, except for peer, because node.roles does not include gateway")
 	}
 	if !role {
 		return nil
@@ -75,7 +75,7 @@ func (c *nodeCompiler) listeners(docs []ListenerSection, p *path) []GatewayListe
 			parsed(c.r, d.Address, at.key("address"), parseListen)
 		}
 		if !strings.HasSuffix(d.Address, ":0") {
-			c.r.once(taken, d.Address, i, at.key("address"), "%s is listen[%d] already: want each address once", quote(d.Address))
+			c.r.once(taken, d.Address, i, at.key("address"), "%s is already listed as listen[%d]", quote(d.Address))
 		}
 		out = append(out, GatewayListener{Address: d.Address, TLS: c.keyPair(d, at)})
 	}
@@ -86,11 +86,11 @@ func (c *nodeCompiler) listeners(docs []ListenerSection, p *path) []GatewayListe
 func (c *nodeCompiler) keyPair(d *ListenerSection, p *path) *KeyPair {
 	switch {
 	case d.TLS && (d.Certificate == "") != (d.Key == ""):
-		c.r.fail(p.key("tls"), "true with only one of certificate and key: want both files, or neither for certificates of the service")
+		c.r.fail(p.key("tls"), "certificate and key must be set together; omit both to use the service's ACME certificates")
 	case d.TLS && d.Certificate == "" && c.doc.Node.SecretsKeyFile == "":
-		c.r.fail(p.key("tls"), "true without certificate and key: want both files, or node.secretsKeyFile, which opens the certificates of the service")
+		c.r.fail(p.key("tls"), "needs a certificate; set certificate and key, or set node.secretsKeyFile so that the node can decrypt the service's ACME certificates")
 	case !d.TLS && (d.Certificate != "" || d.Key != ""):
-		c.r.fail(p, "a certificate or key without tls: want tls: true, or neither")
+		c.r.fail(p, "certificate and key require tls: true")
 	}
 	if !d.TLS {
 		return nil
@@ -113,11 +113,11 @@ func (c *nodeCompiler) advertised(d *GatewaySection, listeners []GatewayListener
 		case err == nil && named(host):
 			out = appendOnce(out, host.WithZone("").Unmap())
 		case err == nil && role:
-			c.r.fail(p.key("advertise"), "is missing: want the addresses that DNS answers for this gateway; %s names none", quote(l.Address))
+			c.r.fail(p.key("advertise"), "is missing: list the IP addresses that DNS should return for this gateway; they cannot be derived from listen address %s", quote(l.Address))
 		}
 	}
 	if len(out) > 8 {
-		c.r.fail(p.key("advertise"), "%d addresses of listen: want at most 8, listed here", len(out))
+		c.r.fail(p.key("advertise"), "gateway.listen has %d different IP addresses, but at most 8 can be advertised; list the ones to advertise here", len(out))
 	}
 	return out
 }
@@ -138,7 +138,7 @@ func (c *nodeCompiler) gatewayLimits(d *GatewayLimitsSection, p *path) gateway.L
 func (c *nodeCompiler) backendRefresh(d *BackendsSection, p *path) time.Duration {
 	switch {
 	case d.RespectTTL && d.Refresh != 0:
-		c.r.fail(p.key("refresh"), "%v with respectTtl: want one of them", time.Duration(d.Refresh))
+		c.r.fail(p.key("refresh"), "%v cannot be combined with respectTtl; remove one of them", time.Duration(d.Refresh))
 	case d.RespectTTL:
 		return 0
 	}

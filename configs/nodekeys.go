@@ -28,9 +28,9 @@ func (c *compiler) writers() {
 		if id, err := hex.DecodeString(d.Key); err == nil && len(id) == 16 {
 			key.ID = hex.EncodeToString(id)
 		} else if key.Key = textfile.ParseKey(d.Key, ed25519.PublicKeySize); key.Key == nil {
-			c.r.fail(p.key("key"), "%s: want a public key of 32 octets in base64 or hexadecimal digits, or a node id of 32 hexadecimal digits", quote(d.Key))
+			c.r.fail(p.key("key"), "%s must be a 32-byte public key in base64 or hexadecimal, or a node id of 32 hexadecimal digits", quote(d.Key))
 		}
-		const already = "is that of nodeKeys[%d] already: want each node once"
+		const already = "is the same as in nodeKeys[%d]; list each node once"
 		c.r.once(names, key.Name, i, p.key("name"), already)
 		c.r.once(keys, string(key.Key)+key.ID, i, p.key("key"), already)
 		c.out.NodeKeys = append(c.out.NodeKeys, key)

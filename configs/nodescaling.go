@@ -30,7 +30,7 @@ func (c *nodeCompiler) scaling(dataDir string) *driver.Options {
 		given, out.Process = append(given, "process"), c.process(d.Process, p.key("process"), dataDir)
 	}
 	if len(given) != 1 {
-		c.r.fail(p, "%s: want exactly one of kubernetes, webhook, command, process", cmp.Or(strings.Join(given, " and "), "nothing"))
+		c.r.fail(p, "must have exactly one of kubernetes, webhook, command and process, but has %s", cmp.Or(strings.Join(given, " and "), "none"))
 	}
 	if d.Process != nil && c.unit() {
 		return nil
@@ -50,11 +50,11 @@ func (c *nodeCompiler) unit() bool {
 
 func (c *nodeCompiler) kubernetes(d *KubernetesSection, p *path) *driver.Kubernetes {
 	if d.Context != "" && d.Kubeconfig == "" {
-		c.r.fail(p.key("context"), "%s without kubeconfig: want both, or neither", quote(d.Context))
+		c.r.fail(p.key("context"), "%s cannot be used without kubeconfig", quote(d.Context))
 	}
 	for key, name := range map[string]string{"name": d.Name, "namespace": d.Namespace} {
 		if name != "" && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-.") != "" {
-			c.r.fail(p.key(key), "%s: want lower-case letters, digits and hyphens", quote(name))
+			c.r.fail(p.key(key), "%s must contain only lowercase letters, digits, hyphens and dots", quote(name))
 		}
 	}
 	return &driver.Kubernetes{
@@ -98,7 +98,7 @@ func (c *nodeCompiler) program(run []string, p *path) []string {
 		return nil
 	}
 	if len(run) == 0 || run[0] == "" {
-		c.r.fail(p, "names no program: want it and its arguments, such as [/usr/local/bin/scale, gateways]")
+		c.r.fail(p, "must list a program and its arguments, such as [/usr/local/bin/scale, gateways]")
 		return nil
 	}
 	if strings.Contains(run[0], "/") {

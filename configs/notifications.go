@@ -44,7 +44,7 @@ func (c *compiler) notifications() {
 	for i := range c.doc.Notifications {
 		d, p := &c.doc.Notifications[i], top("notifications").item(i)
 		out := Notification{Name: lower(d.Name), Type: d.Type, Events: d.Events}
-		c.label(out.Name, "receiver", taken, i, p.key("name"))
+		c.label(out.Name, taken, i, p.key("name"))
 		if d.Locations != nil {
 			out.Locations = slices.Sorted(maps.Keys(c.allDeclared(d.Locations, p.key("locations"))))
 		}
@@ -66,23 +66,23 @@ func (c *compiler) receiver(d *NotificationDocument, out *Notification, p *path)
 	switch d.Type {
 	case Slack, Teams:
 		if (url == "") == (secret == "") {
-			c.r.fail(p, "neither or both of url and secret: want the name of a secret that holds the URL of the webhook (meridian secret set)")
+			c.r.fail(p, "exactly one of url and secret must be set; preferably, store the webhook URL with meridian secret set and put the secret's name in secret")
 		}
 		if plain {
-			c.r.warn(p.key("url"), "whoever may read the plan can write to this channel: want secret, with the URL as its value")
+			c.r.warn(p.key("url"), "anyone who can read the plan can use this URL to post to the channel; store it as a secret and set secret instead")
 		}
 		out.URL = cmp.Or(secret, url)
 	case PagerDuty:
 		if secret == "" {
-			c.r.fail(p, "no secret: want the name of one that holds the integration key of PagerDuty's Events API v2")
+			c.r.fail(p, "secret is required; set it to the name of a secret that holds a PagerDuty Events API v2 integration key")
 		}
 		out.URL, out.Key = cmp.Or(url, DefaultPagerDuty), secret
 		if slices.ContainsFunc(d.Events, func(e string) bool { return e != AboutVerdicts && e != AboutProblems }) {
-			c.r.fail(p.key("events"), "PagerDuty is for what somebody has to mend: want verdicts, problems, or both")
+			c.r.fail(p.key("events"), "PagerDuty only receives events that need a response; use verdicts (health status changes), problems, or both")
 		}
 	default:
 		if url == "" {
-			c.r.fail(p, "no url: want that of the server that gets the messages")
+			c.r.fail(p, "url is required; set it to the URL that receives the notifications")
 		}
 		out.URL, out.Key = url, secret
 	}

@@ -54,16 +54,16 @@ func TestNotifications(t *testing.T) {
 // TestWrongNotifications: messages say what is wanted, and repeat no URL.
 func TestWrongNotifications(t *testing.T) {
 	for text, want := range map[string]string{
-		"{name: a, type: Slack}": "neither or both of url and secret",
-		"{name: a, type: Slack, secret: s, url: \"http://a.test/b\"}":          "neither or both of url and secret",
-		"{name: a, type: Teams, url: \"ftp://hooks.test/token\"}":              "not the URL of a web service",
-		"{name: a, type: PagerDuty}":                                           "want the name of one that holds the integration key",
-		"{name: a, type: PagerDuty, secret: s, events: [orders]}":              "want verdicts, problems, or both",
-		"{name: a, type: Webhook, secret: s}":                                  "no url",
+		"{name: a, type: Slack}": "exactly one of url and secret",
+		"{name: a, type: Slack, secret: s, url: \"http://a.test/b\"}":          "exactly one of url and secret",
+		"{name: a, type: Teams, url: \"ftp://hooks.test/token\"}":              "must be an http or https URL",
+		"{name: a, type: PagerDuty}":                                           "the name of a secret that holds a PagerDuty Events API v2 integration key",
+		"{name: a, type: PagerDuty, secret: s, events: [orders]}":              "use verdicts (health status changes), problems, or both",
+		"{name: a, type: Webhook, secret: s}":                                  "url is required",
 		"{name: a, type: Pager, secret: s}":                                    "Slack",
 		"{name: a, type: Slack, secret: s, events: [all]}":                     "verdicts",
 		"{name: a, type: Slack, secret: s, locations: [Mars]}":                 "Mars",
-		"{name: a, type: Slack, secret: s}, {name: A, type: Slack, secret: s}": "want a name of its own",
+		"{name: a, type: Slack, secret: s}, {name: A, type: Slack, secret: s}": "is already the name of notifications[0]",
 	} {
 		_, err := receivers(t, "notifications: ["+text+"]")
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "token") {

@@ -12,7 +12,7 @@ func (c *compiler) overrides() {
 		d, p := &c.doc.Geo.Overrides[i], top("geo").key("overrides").item(i)
 		prefix, err := parseNetwork(d.CIDR)
 		if !c.r.check(p.key("cidr"), err) ||
-			!c.r.once(taken, prefix.String(), i, p.key("cidr"), "%s is geo.overrides[%d] already: want each network once", prefix) {
+			!c.r.once(taken, prefix.String(), i, p.key("cidr"), "%s is already listed as geo.overrides[%d]", prefix) {
 			continue
 		}
 		out := geo.Override{Prefix: prefix}
@@ -30,11 +30,11 @@ func (c *compiler) overridePlace(d *OverrideDocument, out *geo.Override, p *path
 	switch {
 	case c.r.brokenBelow(p):
 	case lat != lon:
-		c.r.fail(p, "one of latitude and longitude for %s: want both or none", d.CIDR)
+		c.r.fail(p, "the override for %s must set latitude and longitude together", d.CIDR)
 	case lat && d.Location != "":
-		c.r.fail(p, "latitude, longitude and location for %s: want coordinates or a location", d.CIDR)
+		c.r.fail(p, "the override for %s cannot have both coordinates and a location", d.CIDR)
 	case !lat && d.Location == "" && d.Code == "":
-		c.r.fail(p, "nothing is set for %s: want code, location, or latitude and longitude", d.CIDR)
+		c.r.fail(p, "the override for %s must set code, location, or latitude and longitude", d.CIDR)
 	case lat:
 		out.Coordinates = &geo.Coordinates{Latitude: *d.Latitude, Longitude: *d.Longitude}
 	case d.Location != "":
@@ -43,7 +43,7 @@ func (c *compiler) overridePlace(d *OverrideDocument, out *geo.Override, p *path
 		} else if at, known := geo.RegionOf(d.Location); known {
 			out.Coordinates = &at
 		} else {
-			c.r.fail(p.key("location"), "%s has no known coordinates: want a location of this service that has, or a well-known cloud region", quote(d.Location))
+			c.r.fail(p.key("location"), "the coordinates of %s are unknown; use a known cloud region, or a location of this service that has coordinates", quote(d.Location))
 		}
 	}
 }

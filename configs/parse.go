@@ -42,17 +42,17 @@ func read(src *source, r *report) *yaml.Node {
 		return nil
 	}
 	if at, bad := src.invalid(); bad {
-		r.add(at, "", false, "an octet that is not UTF-8: want text in UTF-8, not in a code page such as Windows-1252")
+		r.add(at, "", false, "invalid UTF-8; save the file as UTF-8, not in a code page such as Windows-1252")
 		return nil
 	}
 	doc, second, err := compose(src.data)
 	switch {
 	case errors.Is(err, io.EOF) || err == nil && len(doc.Content) != 1:
-		r.add(pos{1, 1}, "", false, "the document is empty: want a mapping")
+		r.add(pos{1, 1}, "", false, "the document is empty")
 	case err != nil:
 		syntaxProblems(err, r)
 	case second != nil:
-		r.add(posOf(second), "", false, "a second document begins here: want one document")
+		r.add(posOf(second), "", false, "a second YAML document starts here; the file must contain only one")
 	default:
 		return doc.Content[0]
 	}
@@ -68,7 +68,7 @@ func plant(n *yaml.Node, r *report) *value {
 		return nil
 	}
 	if root.shape != table {
-		r.add(root.pos, "", false, fmt.Sprintf("the document is %s: want a mapping", root.shape))
+		r.add(root.pos, "", false, fmt.Sprintf("the document is %s, but must be a mapping of keys to values", root.shape))
 		return nil
 	}
 	return root
@@ -77,7 +77,7 @@ func plant(n *yaml.Node, r *report) *value {
 // oversize returns which limit the text exceeds; empty if none.
 func oversize(data []byte) string {
 	if len(data) > MaxDocument {
-		return fmt.Sprintf("document of %d octets: want at most %d", len(data), MaxDocument)
+		return fmt.Sprintf("the document has %d bytes; the limit is %d", len(data), MaxDocument)
 	}
 	tokens := 0
 	for _, c := range data {
@@ -87,7 +87,7 @@ func oversize(data []byte) string {
 		}
 	}
 	if tokens > maxTokens {
-		return fmt.Sprintf("document of %d lines, commas and brackets: want at most %d", tokens, maxTokens)
+		return fmt.Sprintf("the document has %d lines, commas and brackets; the limit is %d", tokens, maxTokens)
 	}
 	return ""
 }
@@ -138,20 +138,20 @@ func syntaxProblem(e *yaml.LoadError, r *report) {
 	}
 	for _, line := range []int{at.line, at.line - 1} { // an unterminated value is detected one line later
 		if space, column := separation(r.src.line(line)); space != "" {
-			r.add(pos{line, column}, "", false, space+" before a key or a value: want plain spaces")
+			r.add(pos{line, column}, "", false, space+" precedes a key or value; use plain spaces instead")
 			return
 		}
 	}
 	if text := []rune(r.src.line(at.line)); strings.Contains(e.Message, "cannot start any token") && at.column <= len(text) {
-		r.add(at, "", false, fmt.Sprintf("%q cannot begin a value: want the value in quotes", string(text[at.column-1])))
+		r.add(at, "", false, fmt.Sprintf("a YAML value cannot start with %q; put the value in quotes", string(text[at.column-1])))
 		return
 	}
-	message := "not valid YAML: " + strings.TrimPrefix(e.Message, "yaml: ")
+	message := "invalid YAML: " + strings.TrimPrefix(e.Message, "yaml: ")
 	if e.ContextMsg != "" {
 		message += ", " + e.ContextMsg
 	}
 	if where, c, found := r.src.pastedCause(at, e.ContextMark.Line); found {
-		at, message = where, message+"; the line has "+c.String()
+		at, message = where, message+"; the line contains "+c.String()
 	}
 	r.add(at, "", false, message)
 }
@@ -186,13 +186,13 @@ type treeBuilder struct {
 func (p *treeBuilder) plant(n *yaml.Node, at *path) *value {
 	if p.depth++; p.depth > maxDepth {
 		p.depth--
-		p.r.failAt(posOf(n), at, "nested too deep: want at most %d levels", maxDepth)
+		p.r.failAt(posOf(n), at, "is nested more than %d levels deep", maxDepth)
 		return nil
 	}
 	defer func() { p.depth-- }()
 	if p.through > 0 {
 		if p.aliased++; p.aliased > maxAliased {
-			p.r.failAt(posOf(n), nil, "aliases stand for more values than fit: want at most %d", maxAliased)
+			p.r.failAt(posOf(n), nil, "the aliases expand to more than %d values", maxAliased)
 			return nil
 		}
 	}
@@ -209,7 +209,7 @@ func (p *treeBuilder) plant(n *yaml.Node, at *path) *value {
 	case yaml.ScalarNode:
 		p.scalar(v, n, at)
 	default:
-		p.r.failAt(v.pos, at, "want a value")
+		p.r.failAt(v.pos, at, "expected a value")
 		return nil
 	}
 	return v
@@ -219,7 +219,7 @@ func posOf(n *yaml.Node) pos { return pos{max(n.Line, 1), max(n.Column, 1)} }
 
 func (p *treeBuilder) alias(n *yaml.Node, at *path) *value {
 	if n.Alias == nil || p.open[n.Alias] {
-		p.r.failAt(posOf(n), at, "alias *%s stands for a value that holds it: want a value of its own", n.Value)
+		p.r.failAt(posOf(n), at, "alias *%s refers to a value that contains the alias itself", n.Value)
 		return nil
 	}
 	p.open[n.Alias] = true
@@ -248,7 +248,7 @@ func (p *treeBuilder) table(v *value, n *yaml.Node, at *path) {
 			continue
 		}
 		if earlier, twice := first[k.name]; twice {
-			p.r.failAt(k.pos, at.key(k.name), "the key is there twice, first on line %d: want it once", earlier.line)
+			p.r.failAt(k.pos, at.key(k.name), "duplicate key; it is first set on line %d", earlier.line)
 			continue
 		}
 		first[k.name] = k.pos
@@ -269,11 +269,11 @@ func (p *treeBuilder) child(n *yaml.Node, at *path) *value {
 func (p *treeBuilder) tableKey(n *yaml.Node, at *path) (key, bool) {
 	where := posOf(n)
 	if n.Kind == yaml.AliasNode || n.Kind == yaml.ScalarNode && n.ShortTag() == "!!merge" {
-		p.r.failAt(where, at.key("<<"), "merge keys and aliases as keys are not supported: want the keys written out, or an alias as a value")
+		p.r.failAt(where, at.key("<<"), "merge keys and aliases used as keys are not supported; write out the keys, or use the alias as a value")
 		return key{}, false
 	}
 	if n.Kind != yaml.ScalarNode || n.Value == "" || len(n.Value) > maxKeyLength {
-		p.r.failAt(where, at, "a key that is no name: want a name of at most %d characters", maxKeyLength)
+		p.r.failAt(where, at, "a key must be a string of 1 to %d characters", maxKeyLength)
 		return key{}, false
 	}
 	return key{name: n.Value, pos: where}, true
@@ -287,7 +287,7 @@ func (p *treeBuilder) scalar(v *value, n *yaml.Node, at *path) {
 	case "!!timestamp":
 		v.tag = "!!str"
 	default:
-		p.r.failAt(v.pos, at, "tag %s: want no tags", strings.TrimSpace(v.tag))
+		p.r.failAt(v.pos, at, "YAML tags such as %s are not supported", strings.TrimSpace(v.tag))
 		v.tag = "!!str"
 	}
 }

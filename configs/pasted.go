@@ -47,7 +47,7 @@ func pastedHint(message, line string, column int) string {
 	if !found || strings.Contains(message, "(U+") || max(c.Offset-offset, offset-c.Offset) > near {
 		return ""
 	}
-	return "; the line has " + c.String()
+	return "; the line contains " + c.String()
 }
 
 // pastedCause returns the pasted character that probably causes a syntax error. The

@@ -15,15 +15,6 @@ func quote(text string) string {
 	return strconv.Quote(text)
 }
 
-// listed joins names for an error message, at most the first dozen.
-func listed(names []string) string {
-	const shown = 12
-	if len(names) > shown {
-		return strings.Join(names[:shown], ", ") + ", …"
-	}
-	return strings.Join(names, ", ")
-}
-
 // Listed writes names that are allowed, of many the first.
 func Listed(names []string) string {
 	const most = 30
@@ -33,21 +24,40 @@ func Listed(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-// Meant returns `, did you mean "weight"?` if one of words is similar to word.
+// Meant returns a hint to append to an error message, such as
+// ` (did you mean "weight"?)`, or "" if none of words is similar to word.
 func Meant(word string, words []string) string {
-	best, least := "", 3
+	if similar := closest(word, words); similar != "" {
+		return " (did you mean " + strconv.Quote(similar) + "?)"
+	}
+	return ""
+}
+
+// suggest returns the advice for an unknown name: the closest known name if there
+// is one, and otherwise the list of known names. plural says what they are.
+func suggest(name string, known []string, plural string) string {
+	if len(known) == 0 {
+		return "the document defines no " + plural
+	}
+	if similar := closest(name, known); similar != "" {
+		return fmt.Sprintf("did you mean %q?", similar)
+	}
+	return "known " + plural + " are " + Listed(known)
+}
+
+// closest returns the entry of words that word is most likely a misspelling of, or
+// "" if none is similar enough.
+func closest(word string, words []string) string {
 	if len(word) > maxKeyLength {
 		return ""
 	}
+	best, least := "", 3
 	for _, w := range words {
 		if n := distance(strings.ToLower(word), strings.ToLower(w)); n < least && n < len(w)/2+1 {
 			best, least = w, n
 		}
 	}
-	if best == "" {
-		return ""
-	}
-	return " (did you mean " + strconv.Quote(best) + "?)"
+	return best
 }
 
 // distance is the number of single-octet edits between a and b (Levenshtein).

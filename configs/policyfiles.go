@@ -47,7 +47,7 @@ func (c *compiler) newPolicyReader() *policyReader {
 	taken := map[string]int{}
 	for i, d := range c.doc.Fragments {
 		p := top("fragments").item(i)
-		if d.Name == "" || !c.r.once(taken, lower(d.Name), i, p.key("name"), "%s is fragments[%d] already: want each name once", quote(d.Name)) {
+		if d.Name == "" || !c.r.once(taken, lower(d.Name), i, p.key("name"), "%s is already the name of fragments[%d]; names must be unique", quote(d.Name)) {
 			continue
 		}
 		if f := c.bundle.file(d.File); f != nil {

@@ -1,134 +1,167 @@
 package configs
 
-// ProfileDocument is a name of the zone and the rule by which its answer is
-// chosen.
+// ProfileDocument defines a DNS name and the routing method that chooses its answer.
 type ProfileDocument struct {
-	// Name of the profile, relative to the zone; @ for the zone itself.
+	// DNS name of the profile, relative to the zone. Use @ for the zone apex.
 	Name string `json:"name" rule:"required,length=253"`
-	// Disabled takes the name out of service. Default: Enabled.
+	// Set to Disabled to stop answering queries for this name. Default: Enabled.
 	ProfileStatus Toggle `json:"profileStatus,omitempty"`
-	// How an endpoint is chosen. Default: Performance.
+	// Routing method that selects the endpoint for each query. Default: Performance.
 	TrafficRoutingMethod string `json:"trafficRoutingMethod,omitempty" rule:"enum=Performance|Priority|Weighted|Geographic|MultiValue|Subnet"`
-	// How long resolvers may keep an answer, in seconds. Default: 30.
+	// TTL of the answers, in seconds. Default: 30.
 	TTL *int `json:"ttl,omitempty" rule:"min=0,max=2147483647"`
-	// MultiValue: endpoints in one answer, 1 to 10; 0 is ignored with other methods. Default: 2.
+	// Maximum number of endpoints in a MultiValue answer, between 1 and 10. Other methods
+	// accept only 0, which is ignored. Default: 2.
 	MaxReturn *int `json:"maxReturn,omitempty" rule:"min=0,max=10"`
-	// How endpoints are probed.
+	// Health check settings for the endpoints.
 	MonitorConfig *MonitorDocument `json:"monitorConfig,omitempty"`
-	// The candidates. The gateway profile has one per location unless it lists others.
+	// Endpoints that the profile chooses from. If the gateway profile lists none, it gets
+	// one endpoint for each location.
 	Endpoints []EndpointDocument `json:"endpoints,omitempty" rule:"items=200"`
-	// Geographic: strict answers the mapped endpoint even while it is down and nobody outside the mapping, as Azure does; fallback goes on to the next coarser match, then to any. Default: fallback.
+	// Failover behavior of the Geographic method. With strict, a client always gets its
+	// mapped endpoint, even an unhealthy one, and unmapped clients get no answer, as in
+	// Azure. With fallback, the next broader match is tried, and then any endpoint.
+	// Default: fallback.
 	Geographic string `json:"geographic,omitempty" rule:"enum=strict|fallback"`
-	// Accepts that clients no endpoint is meant for get no data (strict Geographic, Subnet, an Internal location).
+	// Set to nodata to accept that clients who match no endpoint get an empty answer. This
+	// can happen with geographic: strict, the Subnet method, and Internal locations.
 	NoMatch string `json:"noMatch,omitempty" rule:"enum=nodata"`
-	// Weighted: another number redistributes all clients. Default: 0.
+	// Seed that the Weighted method uses to assign clients to endpoints. Changing it
+	// reassigns all clients. Default: 0.
 	Reroll int `json:"reroll,omitempty" rule:"min=0,max=2147483647"`
-	// Weighted: multiplies the weight of each location by the number of its gateways that are up; by their unitCapacity too if all endpoints are locations that have it.
+	// Whether the Weighted method multiplies each location's weight by its number of
+	// healthy gateways. If every endpoint is a location with unitCapacity, the weight is
+	// also multiplied by that capacity. Default: false.
 	WeightByCapacity bool `json:"weightByCapacity,omitempty"`
-	// Answers addresses for endpoints that are names.
+	// Whether to resolve host name targets and answer with their IP addresses instead of a
+	// CNAME. Default: false.
 	Flatten bool `json:"flatten,omitempty"`
-	// Answers an address family that only some endpoints have.
+	// Whether to allow an address family (IPv4 or IPv6) that only some endpoints have.
+	// Queries for that family are answered from those endpoints. Default: false.
 	PartialFamilies bool `json:"partialFamilies,omitempty"`
-	// What Azure answers; ignored.
+	// Accepted for compatibility with Azure and ignored.
 	ProfileMonitorStatus Ignored `json:"-" ignored:"profileMonitorStatus"`
 }
 
-// EndpointDocument is one candidate of a profile: a target, a location or a
-// nested profile.
+// EndpointDocument is one possible answer of a profile. Exactly one of target, location
+// and profile must be set.
 type EndpointDocument struct {
-	// Name of the endpoint, unique in the profile.
+	// Name of the endpoint, unique within the profile.
 	Name string `json:"name" rule:"required,length=128"`
-	// A host name or IP address, without scheme, port and path.
+	// Host name or IP address to answer with, without a scheme, port or path. Set exactly
+	// one of target, location and profile.
 	Target string `json:"target,omitempty"`
-	// A location of this service.
+	// Name of a location of this service. The endpoint answers with that location's
+	// gateways.
 	Location string `json:"location,omitempty" rule:"length=255"`
-	// A nested profile of this document.
+	// Name of another profile in this document to nest. That profile then chooses the
+	// answer.
 	Profile string `json:"profile,omitempty" rule:"length=253"`
-	// Disabled takes the endpoint out of the answers. Default: Enabled.
+	// Set to Disabled to remove the endpoint from DNS answers. Default: Enabled.
 	EndpointStatus Toggle `json:"endpointStatus,omitempty"`
-	// Weighted: share of the clients; for none, endpointStatus: Disabled. Default: 1.
+	// Relative share of the clients, for the Weighted method. To send no clients to an
+	// endpoint, set endpointStatus: Disabled. Default: 1.
 	Weight int `json:"weight,omitempty" rule:"min=1,max=1000"`
-	// Priority: the lowest available number is answered. Default: the place in the list.
+	// Priority for the Priority method. The available endpoint with the lowest number is
+	// returned. Default: the position in the list.
 	Priority int `json:"priority,omitempty" rule:"min=1,max=1000"`
-	// Performance: where a target or a nested profile is, as "North Europe" or northeurope.
+	// Location or cloud region of a target or nested profile, such as "North Europe" or
+	// northeurope. The Performance method uses it to find the nearest endpoint.
 	EndpointLocation string `json:"endpointLocation,omitempty" rule:"length=255"`
-	// Geographic: the codes mapped here.
+	// Geographic codes of the clients that this endpoint serves, for the Geographic method.
+	// Examples are WORLD, GEO-EU, DE and US-WA.
 	GeoMapping []string `json:"geoMapping,omitempty" rule:"items=400,length=16"`
-	// Subnet: the client networks mapped here; none makes the endpoint the fallback.
+	// Client networks that this endpoint serves, for the Subnet method. An endpoint without
+	// subnets serves all remaining clients.
 	Subnets []SubnetDocument `json:"subnets,omitempty" rule:"items=10000"`
-	// Request headers of probes; one of the profile's with the same name is replaced.
+	// Headers to send when probing this endpoint. They replace headers of the same name in
+	// the profile's monitorConfig.
 	CustomHeaders []HeaderDocument `json:"customHeaders,omitempty" rule:"items=8"`
-	// Nested: available endpoints the child must have. Default: 1.
+	// Minimum number of available endpoints that the nested profile needs for this endpoint
+	// to be available. Default: 1.
 	MinChildEndpoints int `json:"minChildEndpoints,omitempty" rule:"min=1,max=200"`
-	// Nested: available endpoints with IPv4 the child must have. Default: no such minimum.
+	// Minimum number of available IPv4 endpoints that the nested profile needs. Default: no
+	// minimum.
 	MinChildEndpointsIPv4 int `json:"minChildEndpointsIPv4,omitempty" rule:"min=1,max=200"`
-	// Nested: available endpoints with IPv6 the child must have. Default: no such minimum.
+	// Minimum number of available IPv6 endpoints that the nested profile needs. Default: no
+	// minimum.
 	MinChildEndpointsIPv6 int `json:"minChildEndpointsIPv6,omitempty" rule:"min=1,max=200"`
-	// Enabled answers the endpoint without probing it. Default: Disabled.
+	// Set to Enabled to skip health checks and always treat the endpoint as healthy.
+	// Default: Disabled.
 	AlwaysServe Toggle `json:"alwaysServe,omitempty"`
-	// What Azure answers; ignored.
+	// Accepted for compatibility with Azure and ignored.
 	EndpointMonitorStatus Ignored `json:"-" ignored:"endpointMonitorStatus"`
 }
 
-// SubnetDocument is a range of client addresses: first and scope, or first and
-// last.
+// SubnetDocument is a range of client addresses, given either as first and scope or as
+// first and last.
 type SubnetDocument struct {
-	// First address; with scope, the network address.
+	// First address of the range. With scope, it must be the network address.
 	First string `json:"first" rule:"required"`
-	// Last address.
+	// Last address of the range. Set either last or scope.
 	Last string `json:"last,omitempty"`
-	// Prefix length.
+	// Prefix length of the network, in bits. Set either last or scope.
 	Scope *int `json:"scope,omitempty" rule:"min=0,max=128"`
 }
 
-// MonitorDocument says how endpoints are probed.
+// MonitorDocument configures the health checks of a profile's endpoints.
 type MonitorDocument struct {
-	// Protocol of probes. Default: HTTP; for gateways HTTPS where they have tls.
+	// Protocol of the probe. Default: HTTP, or HTTPS for gateways with tls.
 	Protocol string `json:"protocol,omitempty" rule:"enum=HTTP|HTTPS|TCP"`
-	// Port of probes. Default: 80, with HTTPS 443; for gateways their own.
+	// Port to probe. Default: 80 for HTTP and TCP, 443 for HTTPS; for gateways, the
+	// gateway's port.
 	Port int `json:"port,omitempty" rule:"min=1,max=65535"`
-	// Path of HTTP and HTTPS probes. Default: /; for gateways /status-0123456789abcdef.
+	// Path that HTTP and HTTPS probes request. Default: /; for gateways,
+	// /status-0123456789abcdef.
 	Path string `json:"path,omitempty" rule:"length=2048"`
-	// Seconds from one probe to the next. Default: 30; for gateways 5.
+	// Time between probes, in seconds. Default: 30; for gateways, 5.
 	IntervalInSeconds int `json:"intervalInSeconds,omitempty" rule:"min=1,max=600"`
-	// Seconds a probe may take, at most the interval. Default: 10, or one less than a shorter interval; for gateways at most 3.
+	// Timeout for one probe, in seconds. It must not be longer than the interval. Default:
+	// 10, or the interval minus 1 if that is less; for gateways, at most 3.
 	TimeoutInSeconds int `json:"timeoutInSeconds,omitempty" rule:"min=1,max=600"`
-	// Failures in a row that are tolerated; one more is down. Default: 3; for gateways 2.
+	// Number of consecutive failed probes to tolerate. The next failure makes the endpoint
+	// unhealthy. Default: 3; for gateways, 2.
 	ToleratedNumberOfFailures *int `json:"toleratedNumberOfFailures,omitempty" rule:"min=0,max=9"`
-	// Statuses that count as success. Default: exactly 200.
+	// HTTP status codes that count as success. Default: 200 only.
 	ExpectedStatusCodeRanges []StatusRangeDocument `json:"expectedStatusCodeRanges,omitempty" rule:"items=8"`
-	// Request headers of probes. Host replaces the target's name.
+	// Headers to send with each probe. A Host header replaces the target's host name.
 	CustomHeaders []HeaderDocument `json:"customHeaders,omitempty" rule:"items=8"`
-	// Successes in a row that bring a target back. Default: 1.
+	// Number of consecutive successful probes after which an endpoint is healthy again.
+	// Default: 1.
 	Rise int `json:"rise,omitempty" rule:"min=1,max=10"`
-	// Who lets an endpoint back in: auto, its probes; manual, an operator. Default: auto.
+	// How a recovered endpoint returns to DNS answers. With auto, it returns when its
+	// probes succeed. With manual, an operator must allow it. Default: auto.
 	Failback string `json:"failback,omitempty" rule:"enum=auto|manual"`
-	// Before the first verdict: serve answers the endpoint, as Azure does, wait does not.
-	// Default: serve.
+	// How to treat an endpoint whose health status is not yet known. With serve, it is
+	// included in answers, as in Azure. With wait, it is left out. Default: serve.
 	Initial string `json:"initial,omitempty" rule:"enum=serve|wait"`
-	// How HTTPS certificates are checked.
+	// How HTTPS probes verify the certificate.
 	TLS ProbeTLSDocument `json:"tls,omitzero"`
-	// Longest time a flapping endpoint is held down, 0 to 1h. Default: 10m.
+	// Maximum time for which a flapping endpoint is kept out of DNS answers, between 0 and
+	// 1h. 0 disables the hold-down. Default: 10m.
 	HoldDown *Duration `json:"holdDown,omitempty"`
-	// What Azure answers; ignored.
+	// Accepted for compatibility with Azure and ignored.
 	ProfileMonitorStatus Ignored `json:"-" ignored:"profileMonitorStatus"`
 }
 
-// ProbeTLSDocument says how certificates are checked by HTTPS probes.
+// ProbeTLSDocument configures how HTTPS probes verify certificates.
 type ProbeTLSDocument struct {
-	// Whether the certificate must chain to a known root and be valid now. Default: true.
+	// Whether to verify that the certificate is signed by a trusted CA and is currently
+	// valid. Default: true.
 	ValidateCertificateChain *bool `json:"validateCertificateChain,omitempty"`
-	// Whether the certificate must be for the server name. Default: as validateCertificateChain.
+	// Whether to verify that the certificate matches the server name. Default: the value of
+	// validateCertificateChain.
 	ValidateCertificateName *bool `json:"validateCertificateName,omitempty"`
-	// Server name sent and checked. Default: the Host header, else the target.
+	// Server name to send (SNI) and to verify. Default: the Host header, or else the
+	// target.
 	ServerName string `json:"serverName,omitempty"`
 }
 
-// StatusRangeDocument is an inclusive range of HTTP statuses.
+// StatusRangeDocument is an inclusive range of HTTP status codes.
 type StatusRangeDocument struct {
-	// Lowest status.
+	// Lowest status code in the range.
 	Min int `json:"min" rule:"required,min=100,max=999"`
-	// Highest status.
+	// Highest status code in the range.
 	Max int `json:"max" rule:"required,min=100,max=999"`
 }
 

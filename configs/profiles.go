@@ -31,9 +31,9 @@ const apexProfile = "@"
 func (c *compiler) profileName(text string, p *path) {
 	name := lower(text)
 	if _, err := dnswire.ParseHostName(name + ".x"); name != apexProfile && (err != nil || strings.HasSuffix(name, ".")) {
-		c.r.fail(p, "%s: want labels of letters, digits and hyphens, relative to the zone, such as shop or eu.shop, or @ for the zone itself", quote(text))
+		c.r.fail(p, "%s must be a DNS name relative to the zone, such as shop or eu.shop, or @ for the zone apex; use only letters, digits, hyphens and dots", quote(text))
 	} else if at, taken := c.byName[routing.ProfileName(name)]; taken {
-		c.r.fail(p, "%s is the name of %s already: want a name of its own", quote(text), c.origins[at].at)
+		c.r.fail(p, "%s is already the name of %s; names must be unique", quote(text), c.origins[at].at)
 	} else if c.zone != "" {
 		parsed(c.r, name, p, c.zone.Child)
 	}
@@ -89,9 +89,9 @@ func (c *compiler) profile(name routing.ProfileName, d *ProfileDocument, p *path
 	}
 	switch {
 	case method == routing.MultiValue && d.MaxReturn != nil && out.MaxReturn == 0:
-		c.r.fail(p.key("maxReturn"), "0 with MultiValue: want 1 .. %d", routing.MaxReturn)
+		c.r.fail(p.key("maxReturn"), "0 cannot be used with MultiValue; must be between 1 and %d", routing.MaxReturn)
 	case method != routing.MultiValue && out.MaxReturn != 0:
-		c.r.fail(p.key("maxReturn"), "%d with %s: want it with MultiValue only (0 is ignored)", out.MaxReturn, method)
+		c.r.fail(p.key("maxReturn"), "%d cannot be used with the %s method; maxReturn requires MultiValue", out.MaxReturn, method)
 		out.MaxReturn = 0
 	}
 	c.monitorDocument(d, name == c.gatewayName(), p.key("monitorConfig"))
@@ -114,7 +114,7 @@ func (c *compiler) capacities(profile *routing.Profile, p *path) {
 		return
 	}
 	if profile.Method != routing.Weighted {
-		c.r.fail(p, "true with %s: want it with Weighted only", profile.Method)
+		c.r.fail(p, "cannot be used with the %s method; it requires Weighted", profile.Method)
 		return
 	}
 	units, without := make([]int, len(profile.Endpoints)), ""
@@ -134,7 +134,7 @@ func (c *compiler) capacities(profile *routing.Profile, p *path) {
 			profile.Endpoints[i].Unit = unit
 		}
 	case slices.Max(units) > 0:
-		c.r.warn(p, "endpoint %s has no unitCapacity: gateways are counted, whatever they can take", quote(without))
+		c.r.warn(p, "endpoint %s has no unitCapacity, so all weights are based only on the number of healthy gateways", quote(without))
 	}
 }
 
@@ -145,7 +145,7 @@ func (c *compiler) unanswered(profile *routing.Profile, d *ProfileDocument, p *p
 	if d.ProfileStatus == Disabled || len(profile.Endpoints) > 0 && (len(d.Endpoints) == 0 || slices.ContainsFunc(d.Endpoints, on)) || d.Name == "" || c.r.brokenBelow(p) {
 		return
 	}
-	c.r.warn(p.key("endpoints"), "no endpoint that is Enabled: %s is answered with NXDOMAIN, as if it did not exist", quote(d.Name))
+	c.r.warn(p.key("endpoints"), "no endpoint is enabled, so queries for %s are answered with NXDOMAIN", quote(d.Name))
 }
 
 // endpoints converts the endpoints of a profile, whose names are unique in it.
@@ -155,9 +155,9 @@ func (c *compiler) endpoints(docs []EndpointDocument, method routing.Method, p *
 	for i := range docs {
 		name, at := docs[i].Name, p.item(i)
 		if odd := strings.IndexFunc(name, func(r rune) bool { return r == '/' || r < ' ' || r == 0x7f }); odd >= 0 {
-			c.r.fail(at.key("name"), "%s holds %q: want a name without slashes and control characters", quote(name), name[odd])
+			c.r.fail(at.key("name"), "%s contains %q; endpoint names must not contain slashes or control characters", quote(name), name[odd])
 		} else {
-			c.r.once(taken, lower(name), i, at.key("name"), "%s is the name of endpoints[%d] already: want a name of its own", quote(name))
+			c.r.once(taken, lower(name), i, at.key("name"), "%s is already the name of endpoints[%d]; names must be unique within a profile", quote(name))
 		}
 		out = append(out, c.endpoint(&docs[i], method, at))
 	}
@@ -224,7 +224,7 @@ func (c *compiler) target(d *EndpointDocument, p *path) routing.Target {
 	case broken:
 		return routing.Target{}
 	case given != 1:
-		c.r.fail(p, "endpoint %s has %d of target, location and profile: want exactly 1", quote(d.Name), given)
+		c.r.fail(p, "endpoint %s must have exactly one of target, location and profile, but has %d", quote(d.Name), given)
 		return routing.Target{}
 	case d.Location != "":
 		return c.locationTarget(c.declared(d.Location, p.key("location")))
@@ -239,7 +239,7 @@ func parseTarget(text string) (routing.Target, error) {
 	if strings.ContainsAny(text, ":/[]%") || !strings.ContainsAny(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ") {
 		a, err := parseAddr(text)
 		if err != nil {
-			err = fmt.Errorf("%s: want a host name or a unicast IP address, without scheme, port and path", quote(text))
+			err = fmt.Errorf("%s must be a host name or a unicast IP address, without a scheme, port or path", quote(text))
 		}
 		return routing.Target{Kind: routing.TargetAddress, Addr: a}, err
 	}
@@ -254,7 +254,7 @@ func (c *compiler) endpointLocation(d *EndpointDocument, out *routing.Endpoint, 
 	if d.Location != "" {
 		out.Location, _ = c.out.Names.Find(d.Location)
 		if d.EndpointLocation != "" {
-			c.r.fail(p, "%s beside location: want it with target and profile only; a location implies it", quote(d.EndpointLocation))
+			c.r.fail(p, "%s cannot be combined with location, which already says where the endpoint is", quote(d.EndpointLocation))
 		}
 		return
 	}
@@ -263,7 +263,7 @@ func (c *compiler) endpointLocation(d *EndpointDocument, out *routing.Endpoint, 
 	}
 	out.Location = c.locationOf(d.EndpointLocation, p)
 	if out.Location == "" {
-		c.r.fail(p, "%s: want a name with letters or digits, such as \"North Europe\"", quote(d.EndpointLocation))
+		c.r.fail(p, "%s must contain letters or digits, as in \"North Europe\"", quote(d.EndpointLocation))
 		return
 	}
 	if _, known := c.places[out.Location]; !known {
@@ -281,16 +281,16 @@ func (c *compiler) misplaced(d *EndpointDocument, method routing.Method, p *path
 		present bool
 		where   string
 	}{
-		{"alwaysServe", d.AlwaysServe == Enabled && nested, "want it with target and location only"},
-		{"alwaysServe", d.AlwaysServe == Enabled && internal, "want it with locations that are not Internal"},
-		{"minChildEndpoints", d.MinChildEndpoints != 0 && !nested, "want it with profile only"},
-		{"minChildEndpointsIPv4", d.MinChildEndpointsIPv4 != 0 && !nested, "want it with profile only"},
-		{"minChildEndpointsIPv6", d.MinChildEndpointsIPv6 != 0 && !nested, "want it with profile only"},
-		{"customHeaders", len(d.CustomHeaders) > 0 && !target, "want it with target only; others are probed as their own profile says"},
+		{"alwaysServe", d.AlwaysServe == Enabled && nested, "it applies only to target and location endpoints"},
+		{"alwaysServe", d.AlwaysServe == Enabled && internal, "it does not apply to Internal locations"},
+		{"minChildEndpoints", d.MinChildEndpoints != 0 && !nested, "it applies only to nested profiles"},
+		{"minChildEndpointsIPv4", d.MinChildEndpointsIPv4 != 0 && !nested, "it applies only to nested profiles"},
+		{"minChildEndpointsIPv6", d.MinChildEndpointsIPv6 != 0 && !nested, "it applies only to nested profiles"},
+		{"customHeaders", len(d.CustomHeaders) > 0 && !target, "it applies only to target endpoints; locations and nested profiles have their own probe settings"},
 	}
 	for _, f := range fields {
 		if f.present {
-			c.r.fail(p.key(f.name), "has no meaning for endpoint %s of a %s profile: %s", quote(d.Name), method, f.where)
+			c.r.fail(p.key(f.name), "cannot be set on endpoint %s of this %s profile; %s", quote(d.Name), method, f.where)
 		}
 	}
 }
@@ -303,14 +303,14 @@ func (c *compiler) subnet(d *SubnetDocument, p *path) (out routing.AddrRange, ok
 	case !c.r.check(p.key("first"), err):
 	case c.r.broken(p.key("scope")) || c.r.broken(p.key("last")):
 	case (d.Scope == nil) == (d.Last == ""):
-		c.r.fail(p, "range from %s with neither or both of scope and last: want exactly one", d.First)
+		c.r.fail(p, "the range that starts at %s must have exactly one of scope and last", d.First)
 	case d.Scope != nil:
 		prefix := netip.PrefixFrom(first, *d.Scope)
 		switch {
 		case !prefix.IsValid():
-			c.r.fail(p.key("scope"), "%d: want 0 .. %d", *d.Scope, first.BitLen())
+			c.r.fail(p.key("scope"), "%d: must be between 0 and %d", *d.Scope, first.BitLen())
 		case prefix != prefix.Masked():
-			c.r.fail(p.key("first"), "%s is not the network address of /%d: want %s", first, *d.Scope, prefix.Masked().Addr())
+			c.r.fail(p.key("first"), "%s is not the first address of a /%d network; did you mean %s?", first, *d.Scope, prefix.Masked().Addr())
 		default:
 			return routing.AddrRange{First: first, Last: lastOf(prefix)}, true
 		}
@@ -319,7 +319,7 @@ func (c *compiler) subnet(d *SubnetDocument, p *path) (out routing.AddrRange, ok
 		if err == nil && last.BitLen() == first.BitLen() && !last.Less(first) {
 			return routing.AddrRange{First: first, Last: last}, true
 		}
-		c.r.fail(p.key("last"), "%s: want an address of the same family, %s or above", quote(d.Last), d.First)
+		c.r.fail(p.key("last"), "%s must be an address of the same family as first (%s), and must not be lower", quote(d.Last), d.First)
 	}
 	return routing.AddrRange{}, false
 }

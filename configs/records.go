@@ -86,9 +86,9 @@ func (c *compiler) clashes(zone *dnsserver.Zone) {
 		switch {
 		case kind == "NS" && rec.Name == zone.Origin: // dnswire has reported it
 		case dynamic && (answered(kind) || c.namesAt(id)):
-			c.recordProblem(rec.Line, 0, false, "record "+kind+" at "+rec.Name.String()+", which is a profile: want another name or type")
+			c.recordProblem(rec.Line, 0, false, "the "+kind+" record at "+rec.Name.String()+" conflicts with the profile of that name; use a different name or record type")
 		case server && isAddress(kind):
-			c.recordProblem(rec.Line, 0, false, "record "+kind+" at "+rec.Name.String()+", which is a name server: want its addresses under nameServers")
+			c.recordProblem(rec.Line, 0, false, "the "+kind+" record at "+rec.Name.String()+" conflicts with the name server of that name; list its addresses under nameServers instead")
 		}
 	}
 }
@@ -112,7 +112,7 @@ func (c *compiler) delegations(zone *dnsserver.Zone) {
 	for _, name := range slices.Sorted(maps.Keys(zone.Profiles)) {
 		for above := name.Parent(); len(cuts) > 0 && above != zone.Origin && above.IsSubdomainOf(zone.Origin); above = above.Parent() {
 			if cut := cuts[above]; cut != nil {
-				c.recordProblem(cut.Line, 0, false, above.String()+" is given away, but "+name.String()+" below it is a profile: want another name")
+				c.recordProblem(cut.Line, 0, false, above.String()+" is delegated to other name servers, so queries for the profile "+name.String()+" would never arrive here; rename the profile or remove the delegation")
 				delete(cuts, above)
 			}
 		}
@@ -234,10 +234,10 @@ func (s *shadowing) above(from dnswire.Name, report func(problem string)) {
 			continue
 		}
 		s.reported[name] = true
-		because := "has records of its own"
+		because := "has other records"
 		if name != from {
-			because = "exists because of " + from.String()
+			because = "exists as a parent of " + from.String()
 		}
-		report(name.String() + " " + because + ", so that " + w.name.String() + " does not answer for it (RFC 4592): want its own address, if it is to have one")
+		report(name.String() + " " + because + ", so the wildcard " + w.name.String() + " does not match it (RFC 4592); add an address record for it if it needs one")
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestReferenceIsCurrent holds the tables of docs/configuration.md: they are
-// made from the document types and their comments.
+// TestReferenceIsCurrent checks the tables of docs/configuration.md, which are
+// generated from the document types and their comments.
 func TestReferenceIsCurrent(t *testing.T) {
 	const name = "../docs/configuration.md"
 	data, err := os.ReadFile(name)
@@ -86,57 +86,61 @@ func (m *referenceMaker) String() string {
 		if len(s.places) > 0 {
 			fmt.Fprintf(&b, "\n#### `%s`\n", strings.Join(s.places, "`, `"))
 		}
-		b.WriteString("\n| key | value | default | meaning |\n|---|---|---|---|\n")
+		b.WriteString("\n| Key | Type | Default | Description |\n|---|---|---|---|\n")
 		for _, f := range specOf(s.typ).fields {
 			if f.typ == reflect.TypeFor[Ignored]() {
 				continue // the page says so once
 			}
 			meaning, standard, _ := strings.Cut(m.comments[s.typ.Name()+"."+s.typ.Field(f.index).Name], "Default: ")
-			standard = strings.TrimSuffix(standard, ".")
+			standard = cell(strings.TrimSuffix(standard, "."))
 			if f.rule.required {
 				standard = "**required**"
 			}
-			fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", f.name, referenceValue(f), cell(standard), cell(meaning))
+			fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", f.name, referenceValue(f), standard, cell(meaning))
 		}
 	}
 	return b.String()
 }
 
-// cell is text as it stands in a table.
-func cell(s string) string { return strings.ReplaceAll(strings.TrimSpace(s), "|", "\\|") }
+// cell escapes text for a Markdown table cell.
+func cell(s string) string {
+	return strings.NewReplacer("|", `\|`, "*", `\*`).Replace(strings.TrimSpace(s))
+}
 
-// referenceValue says in few words what a key takes.
+// referenceValue describes the type of a key.
 func referenceValue(f field) string {
 	t, r := f.typ, f.rule
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
-	value := "text"
+	value := "string"
 	switch reflect.New(t).Interface().(type) {
 	case *Toggle:
 		return "`Enabled`, `Disabled`"
 	case *Duration:
 		return "duration"
 	case *ZoneTime:
-		return "seconds or `1h30m`, `2w`"
+		return "seconds, or a duration such as `1h30m`"
 	case *Percent:
-		return "share, as `50%`"
+		return "percentage, such as `50%`"
 	}
 	switch t.Kind() {
-	case reflect.Int, reflect.Float64:
-		value = r.span()
+	case reflect.Int:
+		value = r.describeNumber("integer")
+	case reflect.Float64:
+		value = r.describeNumber("number")
 	case reflect.Bool:
-		value = "true, false"
+		value = "boolean"
 	case reflect.Slice:
-		value = fmt.Sprintf("up to %d", r.items)
+		value = fmt.Sprintf("list of up to %d", r.items)
 	case reflect.Struct, reflect.Map:
 		value = "mapping"
 	}
 	if r.enum != nil {
-		value = strings.Replace(value+" of ", "text of ", "", 1) + "`" + strings.Join(r.enum, "`, `") + "`"
+		value = strings.Replace(value+": ", "string: ", "", 1) + "`" + strings.Join(r.enum, "`, `") + "`"
 	}
 	if r.env {
-		value += ", `${ENV}`"
+		value += "; expands `${ENV}`"
 	}
 	return value
 }

@@ -110,7 +110,7 @@ func TestLocationsWait(t *testing.T) {
 	for text, want := range map[string]string{
 		"{name: West US 2, sku: {capacity: 3}}":                        "",
 		"{name: West US 2, sku: {capacity: 3}, minHealthyGateways: 3}": "",
-		"{name: West US 2, sku: {capacity: 3}, minHealthyGateways: 4}": "4 of 3 gateways",
+		"{name: West US 2, sku: {capacity: 3}, minHealthyGateways: 4}": "4 is more than the number of gateways (3)",
 		"{name: West US 2}": "has no gateways",
 	} {
 		s := mustCompile(t, head+"locations: ["+text+"]")

@@ -18,7 +18,7 @@ const maxGatewayAddrs = 8
 // Unassigned is a registered gateway that is not used.
 type Unassigned struct {
 	Gateway
-	Why string // "…: want …", for people
+	Why string // human-readable reason
 }
 
 // registration merges registered gateways into those of the document.
@@ -86,21 +86,21 @@ func (r *registration) unfit(g *Gateway) string {
 	label := checkLabel(g.Name)
 	switch {
 	case !known || !r.out.Places[at].Declared:
-		return fmt.Sprintf("location %s is not in the plan: want one of %s", quote(string(g.Location)), r.declaredNames())
+		return fmt.Sprintf("location %s is not in the plan; %s", quote(string(g.Location)), r.suggestLocation(string(g.Location)))
 	case r.count[g.Location] >= maxRegistered:
-		return fmt.Sprintf("location %s has %d registered gateways already: want at most as many", g.Location, maxRegistered)
+		return fmt.Sprintf("location %s already has the maximum of %d registered gateways", g.Location, maxRegistered)
 	case r.names[g.Name]:
-		return fmt.Sprintf("another node has registered the name %s: want a name of its own", quote(g.Name))
+		return fmt.Sprintf("another node has already registered the name %s; node names must be unique", quote(g.Name))
 	case slices.ContainsFunc(r.out.Gateways, func(listed Gateway) bool { return listed.Name == g.Name && len(listed.Hosts) > 0 }):
-		return fmt.Sprintf("the document has a gateway %s with a host name: the node must have a different name", quote(g.Name))
+		return fmt.Sprintf("the service document lists a gateway %s with a host name; give the node a different name", quote(g.Name))
 	case label != nil:
 		return label.Error()
 	case len(g.Addrs) == 0 || len(g.Addrs) > maxGatewayAddrs:
-		return fmt.Sprintf("%d addresses that are its own: want 1 .. %d that no other node has registered", len(g.Addrs), maxGatewayAddrs)
+		return fmt.Sprintf("the gateway has %d usable addresses; it needs between 1 and %d that no other node has registered", len(g.Addrs), maxGatewayAddrs)
 	case g.Port == 0:
-		return "port 0: want 1 .. 65535"
+		return "port 0 is invalid; must be between 1 and 65535"
 	case g.Status != "" && !validPath(g.Status):
-		return fmt.Sprintf("status path %s: want a path that begins with one slash", quote(g.Status))
+		return fmt.Sprintf("status path %s must start with a single slash", quote(g.Status))
 	}
 	return ""
 }
@@ -121,14 +121,14 @@ func (r *registration) supersede() {
 	for i := range gateways {
 		g, at := &gateways[i], listed[i]
 		if r.names[g.Name] {
-			r.r.warn(at.key("name"), "node %s has registered itself, and what it says counts: want it out of the document", quote(g.Name))
+			r.r.warn(at.key("name"), "node %s has registered its own gateway, which replaces this entry; remove the entry from the document", quote(g.Name))
 			continue
 		}
 		before := len(g.Addrs)
 		g.Addrs = slices.DeleteFunc(g.Addrs, func(a netip.Addr) bool {
 			node, taken := r.addrs[a]
 			if taken {
-				r.r.warn(at.key("addresses"), "%s of gateway %s is registered by node %s, which counts: want it out of the document", a, quote(g.Name), quote(node))
+				r.r.warn(at.key("addresses"), "address %s of gateway %s is ignored because node %s has registered it; remove it from the document", a, quote(g.Name), quote(node))
 			}
 			return taken
 		})

@@ -95,8 +95,8 @@ func TestRegisteredGatewaysWin(t *testing.T) {
 		t.Errorf("gateways (-want +got):\n%s", diff)
 	}
 	if len(s.Warnings) != 3 || !strings.Contains(s.Warnings[0].String(), `gateways[0]: DNS returns both "us-1"`) ||
-		!strings.Contains(s.Warnings[1].String(), `gateways[0].addresses: 192.0.2.2 of gateway "us-1" is registered by node "us-2"`) ||
-		!strings.Contains(s.Warnings[2].String(), "gateways[1].name: node \"us-2\" has registered itself") {
+		!strings.Contains(s.Warnings[1].String(), `gateways[0].addresses: address 192.0.2.2 of gateway "us-1" is ignored because node "us-2" has registered it`) ||
+		!strings.Contains(s.Warnings[2].String(), "gateways[1].name: node \"us-2\" has registered its own gateway") {
 		t.Errorf("warnings: got %v; want one each about the mix, the address and the name", s.Warnings)
 	}
 }
@@ -120,12 +120,12 @@ func TestUnassigned(t *testing.T) {
 		got[u.Name+" "+u.Addrs[0].String()] = u.Why
 	}
 	for name, want := range map[string]string{
-		"tokyo-1 192.0.2.40": `location "tokyodc" is not in the plan: want one of "West US 2", "West Europe"`,
-		"eu-1 192.0.2.12":    `another node has registered the name "eu-1"`,
-		"eu-2 192.0.2.11":    "0 addresses that are its own: want 1 .. 8",
-		"eu 3 192.0.2.13":    `"eu 3" is no DNS label`,
-		"eu-4 0.0.0.0":       "0 addresses that are its own: want 1 .. 8",
-		"eu-5 192.0.2.15":    "port 0: want 1 .. 65535",
+		"tokyo-1 192.0.2.40": `location "tokyodc" is not in the plan; known locations are West US 2, West Europe`,
+		"eu-1 192.0.2.12":    `another node has already registered the name "eu-1"`,
+		"eu-2 192.0.2.11":    "0 usable addresses; it needs between 1 and 8",
+		"eu 3 192.0.2.13":    `"eu 3" is not a valid DNS label`,
+		"eu-4 0.0.0.0":       "0 usable addresses; it needs between 1 and 8",
+		"eu-5 192.0.2.15":    "port 0 is invalid; must be between 1 and 65535",
 		"eu-6 192.0.2.16":    `status path "alive"`,
 	} {
 		if !strings.Contains(got[name], want) {

@@ -39,12 +39,12 @@ func TestOnlyRegularFilesAreRead(t *testing.T) {
 		name string
 		want string
 	}{
-		{"node file", node, pipe, "pipe: is a named pipe: want a regular file"},
-		{"node file", node, "/dev/zero", "/dev/zero: is a device: want a regular file"},
-		{"node file", node, dir, "is a folder: want a regular file"},
-		{"service document", compile, pipe, "pipe: is a named pipe: want a regular file"},
-		{"service document", compile, "/dev/zero", "/dev/zero: is a device: want a regular file"},
-		{"latency table", compile, document, `geo.latency: "pipe" cannot be read: is a named pipe: want a regular file`},
+		{"node file", node, pipe, "pipe: is a named pipe, not a regular file"},
+		{"node file", node, "/dev/zero", "/dev/zero: is a device, not a regular file"},
+		{"node file", node, dir, "is a directory, not a regular file"},
+		{"service document", compile, pipe, "pipe: is a named pipe, not a regular file"},
+		{"service document", compile, "/dev/zero", "/dev/zero: is a device, not a regular file"},
+		{"latency table", compile, document, `geo.latency: cannot read "pipe": is a named pipe, not a regular file`},
 	} {
 		if err := tt.load(tt.name); err == nil || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%s %s: got %v, want an error with %q", tt.what, tt.name, err, tt.want)

@@ -75,7 +75,7 @@ func (s Compiled) RemovedBy(next Compiled) []Removal {
 		out = append(out, removedOfAPI(&s.Bundle.doc.APIs[i], next.Bundle.doc.APIs)...)
 	}
 	if s.Bundle.doc.Policies != nil && next.Bundle.doc.Policies == nil {
-		out = append(out, Removal{"policies", "the policies of all APIs", AnyAPITraffic})
+		out = append(out, Removal{"policies", "the global policies", AnyAPITraffic})
 	}
 	if s.Bundle.doc.Certificates != nil && next.Bundle.doc.Certificates == nil {
 		out = append(out, Removal{"certificates", "the certificates", AnyAPITraffic})

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/text/width"
 
 	"meridian/gateway/policy"
+	"meridian/internal/text/duration"
 )
 
 // MaxProblems is the most errors reported for one document, MaxWarnings the
@@ -169,12 +170,11 @@ func (r *report) once(taken map[string]int, key string, i int, p *path, format s
 	return true
 }
 
-// distinct reports duplicate entries of a list; want describes what must be
-// unique.
-func (r *report) distinct(texts []string, p *path, want string) {
+// distinct reports duplicate entries of a list.
+func (r *report) distinct(texts []string, p *path) {
 	for i, text := range texts {
 		if text != "" && slices.Contains(texts[:i], text) {
-			r.fail(p.item(i), "%s is there twice: want %s once", quote(text), want)
+			r.fail(p.item(i), "%s is listed twice", quote(text))
 		}
 	}
 }
@@ -183,7 +183,7 @@ func (r *report) distinct(texts []string, p *path, want string) {
 // invalid.
 func (r *report) span(d, least, most time.Duration, p *path) {
 	if most >= least && (d < least || d > most) {
-		r.fail(p, "%v is out of range: want %v .. %v", d, least, most)
+		r.fail(p, "%s is out of range; must be between %s and %s", duration.Short(d), duration.Short(least), duration.Short(most))
 	}
 }
 
@@ -251,7 +251,7 @@ func (r *report) sorted() Problems {
 	if r.errors.dropped+r.warnings.dropped > 0 {
 		last := out[len(out)-1]
 		last.Path, last.Warning = "", r.errors.dropped == 0
-		last.Message = fmt.Sprintf("%d more errors and %d more warnings are not shown: want at most %d errors and %d warnings at a time",
+		last.Message = fmt.Sprintf("%d more errors and %d more warnings are not shown; at most %d errors and %d warnings are listed at a time",
 			r.errors.dropped, r.warnings.dropped, MaxProblems, MaxWarnings)
 		out = append(out, last)
 	}

@@ -80,19 +80,20 @@ func (r *rule) set(word, arg string) {
 // within reports whether a number is in range; infinity never is.
 func (r rule) within(n float64) bool { return n >= r.min && n <= r.max && !math.IsInf(n, 0) }
 
-// span formats the range: "1 .. 1000".
-func (r rule) span() string {
+// describeNumber describes the allowed numbers, as in "an integer between 1 and
+// 1000". noun is "an integer" or "a number".
+func (r rule) describeNumber(noun string) string {
 	low, high := math.IsInf(r.min, -1), math.IsInf(r.max, 1)
 	number := func(n float64) string { return strconv.FormatFloat(n, 'f', -1, 64) }
 	switch {
 	case low && high:
-		return "a number"
+		return noun
 	case high:
-		return "at least " + number(r.min)
+		return noun + " of at least " + number(r.min)
 	case low:
-		return "at most " + number(r.max)
+		return noun + " of at most " + number(r.max)
 	}
-	return number(r.min) + " .. " + number(r.max)
+	return noun + " between " + number(r.min) + " and " + number(r.max)
 }
 
 // want describes the allowed values of a field of type t.
@@ -105,16 +106,13 @@ func (r rule) want(t reflect.Type) string {
 	}
 	switch t.Kind() {
 	case reflect.Int:
-		return "a whole number, " + r.span()
+		return r.describeNumber("an integer")
 	case reflect.Float64:
-		if math.IsInf(r.min, -1) && math.IsInf(r.max, 1) {
-			return "a number"
-		}
-		return "a number, " + r.span()
+		return r.describeNumber("a number")
 	case reflect.Bool:
 		return "true or false"
 	case reflect.Slice:
-		return fmt.Sprintf("a list of at most %d", r.items)
+		return fmt.Sprintf("a list of at most %d entries", r.items)
 	case reflect.Struct, reflect.Map:
 		return "a mapping"
 	}

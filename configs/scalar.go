@@ -2,8 +2,6 @@ package configs
 
 import (
 	"encoding/json"
-	"errors"
-	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -12,9 +10,11 @@ import (
 	"meridian/internal/text/duration"
 )
 
-// textual is a type with its own parser for single values.
+// textual is a type that parses itself from a YAML scalar.
 type textual interface {
-	set(tag, text string) error // the error describes what is wrong, not what is allowed
+	// set parses text into the receiver and reports whether it is valid.
+	set(text string) bool
+	// want describes the valid values, to follow "must be" in an error message.
 	want() string
 }
 
@@ -28,12 +28,9 @@ const (
 	Disabled
 )
 
-func (t *Toggle) set(_, text string) error {
-	known := map[string]Toggle{"enabled": Enabled, "true": Enabled, "disabled": Disabled, "false": Disabled}
-	if *t = known[lower(text)]; *t == Unset {
-		return errors.New(quote(text))
-	}
-	return nil
+func (t *Toggle) set(text string) bool {
+	*t = map[string]Toggle{"enabled": Enabled, "true": Enabled, "disabled": Disabled, "false": Disabled}[lower(text)]
+	return *t != Unset
 }
 
 func (Toggle) want() string { return "Enabled or Disabled" }
@@ -46,16 +43,16 @@ func (t Toggle) MarshalText() ([]byte, error) {
 // Duration is a length of time, written as PT2M30S or 2m30s.
 type Duration time.Duration
 
-func (d *Duration) set(_, text string) error {
-	parsed, err := parseDuration(text)
-	if err != nil {
-		return err
+func (d *Duration) set(text string) bool {
+	parsed, err := duration.Parse(text)
+	if err != nil || parsed < 0 || parsed > duration.Max {
+		return false
 	}
 	*d = Duration(parsed)
-	return nil
+	return true
 }
 
-func (Duration) want() string { return "a duration such as 30s, 2m or PT2M, 0 .. 366 days" }
+func (Duration) want() string { return "a duration between 0 and 366 days, such as 30s, 2m or PT2M" }
 
 // MarshalText implements encoding.TextMarshaler.
 func (d Duration) MarshalText() ([]byte, error) { return []byte(time.Duration(d).String()), nil }
@@ -64,24 +61,24 @@ func (d Duration) MarshalText() ([]byte, error) { return []byte(time.Duration(d)
 // 1h30m, 2w.
 type ZoneTime uint32
 
-func (z *ZoneTime) set(_, text string) error {
+func (z *ZoneTime) set(text string) bool {
 	seconds, err := dnswire.ParseTTL(text)
 	if err != nil {
-		return errors.New(quote(text))
+		return false
 	}
 	*z = ZoneTime(seconds)
-	return nil
+	return true
 }
 
-func (ZoneTime) want() string { return "whole seconds, or a time such as 1h30m or 2w" }
+func (ZoneTime) want() string { return "a number of seconds, or a duration such as 1h30m or 2w" }
 
 // Ignored is a value that is accepted and ignored: fields of Azure's answers
 // that users copy into documents.
 type Ignored struct{}
 
-func (*Ignored) set(_, _ string) error { return nil }
+func (*Ignored) set(string) bool { return true }
 
-func (Ignored) want() string { return "a single value; it is ignored" }
+func (Ignored) want() string { return "any single value" }
 
 // MarshalJSON implements json.Marshaler.
 func (Ignored) MarshalJSON() ([]byte, error) { return json.Marshal(nil) }
@@ -96,31 +93,19 @@ func parseWhole(text string) (int, bool) {
 	return n, err == nil
 }
 
-// parseDuration reads 0 or a duration of at most 366 days.
-func parseDuration(text string) (time.Duration, error) {
-	d, err := duration.Parse(text)
-	if err != nil {
-		return 0, fmt.Errorf("%s is not a duration", quote(text))
-	}
-	if d < 0 || d > duration.Max {
-		return 0, fmt.Errorf("%s is out of range", quote(text))
-	}
-	return d, nil
-}
-
 // Percent is a share, written as 50%.
 type Percent int
 
-func (p *Percent) set(_, text string) error {
+func (p *Percent) set(text string) bool {
 	n, ok := parseWhole(strings.TrimSuffix(text, "%"))
 	if !ok || !strings.HasSuffix(text, "%") || n < 1 || n > 100 {
-		return fmt.Errorf("%s is no share", quote(text))
+		return false
 	}
 	*p = Percent(n)
-	return nil
+	return true
 }
 
-func (Percent) want() string { return "a share such as 50%, 1% .. 100%" }
+func (Percent) want() string { return "a percentage between 1% and 100%, such as 50%" }
 
 // MarshalText implements encoding.TextMarshaler.
 func (p Percent) MarshalText() ([]byte, error) { return []byte(strconv.Itoa(int(p)) + "%"), nil }

@@ -15,22 +15,23 @@ func TestParseDuration(t *testing.T) {
 		"PT2M": 2 * time.Minute, "PT1H30M5S": time.Hour + 30*time.Minute + 5*time.Second, "P1D": 24 * time.Hour,
 		"P1DT12H": 36 * time.Hour, "P2W": 14 * 24 * time.Hour, "PT0.5S": 500 * time.Millisecond, "PT0S": 0,
 	} {
-		if got, err := parseDuration(text); err != nil || got != want {
-			t.Errorf("%s: got %v, %v; want %v", text, got, err, want)
+		var got Duration
+		if ok := got.set(text); !ok || time.Duration(got) != want {
+			t.Errorf("%s: got %v, %t; want %v", text, time.Duration(got), ok, want)
 		}
 	}
 	for _, text := range []string{
 		"", "30", "P", "PT", "P1", "PT5", "P1Y", "P1M", "PTM", "PT1M1H", "PT1S1S", "P1H", "PT1D", "-5s", "-PT5S", "PT-5S",
 		"PT1.2.3S", "PT1e9S", "367d", "P367D", "9000h", "PT99999999999999999999S", "P1DT", "pt5s",
 	} {
-		if got, err := parseDuration(text); err == nil {
-			t.Errorf("%q: got %v; want an error", text, got)
+		var got Duration
+		if got.set(text) {
+			t.Errorf("%q: got %v; want it rejected", text, time.Duration(got))
 		}
 	}
 }
 
-// TestDurationsComeBack: what a duration is written as is read as the same.
-func TestDurationsComeBack(t *testing.T) {
+func TestDurationRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		d := Duration(rapid.Int64Range(0, int64(duration.Max)).Draw(t, "duration"))
 		text, err := d.MarshalText()
@@ -38,8 +39,8 @@ func TestDurationsComeBack(t *testing.T) {
 			t.Fatal(err)
 		}
 		var back Duration
-		if err := back.set("!!str", string(text)); err != nil || back != d {
-			t.Fatalf("%s: got %d, %v; want %d", text, back, err, d)
+		if ok := back.set(string(text)); !ok || back != d {
+			t.Fatalf("%s: got %d, %t; want %d", text, back, ok, d)
 		}
 	})
 }
@@ -84,6 +85,22 @@ func TestMeant(t *testing.T) {
 	} {
 		if got := Meant(word, words); got != want {
 			t.Errorf("%s: got %q; want %q", word, got, want)
+		}
+	}
+}
+
+func TestSuggest(t *testing.T) {
+	for _, c := range []struct {
+		name  string
+		known []string
+		want  string
+	}{
+		{"ordres", []string{"orders", "search"}, `did you mean "orders"?`},
+		{"billing", []string{"orders", "search"}, "known backends are orders, search"},
+		{"billing", nil, "the document defines no backends"},
+	} {
+		if got := suggest(c.name, c.known, "backends"); got != c.want {
+			t.Errorf("%s among %q: got %q; want %q", c.name, c.known, got, c.want)
 		}
 	}
 }

@@ -18,7 +18,7 @@ func (c *compiler) substituted(text string, p *path) string {
 		name := strings.TrimSpace(mark[2 : len(mark)-2])
 		value, known := c.namedValues[name]
 		if !known {
-			c.r.fail(p, "%s is no named value: want one under namedValues", quote(name))
+			c.r.fail(p, "unknown named value %s; define it under namedValues", quote(name))
 		}
 		if secret := c.hidden[name]; secret != "" {
 			c.used = append(c.used, secret)
@@ -34,7 +34,7 @@ func (c *compiler) secret(name string, p *path) string {
 		return ""
 	}
 	if !regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9._-]{0,63}$`).MatchString(name) {
-		c.r.fail(p, "%s: want 1 .. 64 letters, digits, dots, dashes and underscores, beginning with a letter or a digit", quote(name))
+		c.r.fail(p, "secret name %s must be 1 to 64 letters, digits, dots, dashes and underscores, and must start with a letter or digit", quote(name))
 		return ""
 	}
 	if !slices.Contains(c.out.Secrets, name) {
@@ -50,13 +50,13 @@ func (c *compiler) secret(name string, p *path) string {
 	}
 	if c.options.Secret == nil {
 		if len(c.out.Secrets) == 1 {
-			c.r.warn(p, "secrets are not looked up here: %s and all others are taken to be there", quote(name))
+			c.r.warn(p, "secrets can only be looked up on a running node; assuming that %s and all other secrets exist", quote(name))
 		}
 		return placeholder
 	}
 	value, ok := c.options.Secret(name)
 	if !ok {
-		c.r.fail(p, "no secret has the name %s: want it there first (meridian secret set %s)", quote(name), name)
+		c.r.fail(p, "secret %s does not exist; create it first with: meridian secret set %s", quote(name), name)
 		return placeholder
 	}
 	return value
@@ -72,19 +72,19 @@ func (c *compiler) named() {
 			continue
 		}
 		if !legal.MatchString(d.Name) {
-			c.r.fail(p.key("name"), "%s: want letters, digits, dots, dashes and underscores", quote(d.Name))
+			c.r.fail(p.key("name"), "%s must contain only letters, digits, dots, dashes and underscores", quote(d.Name))
 		}
-		c.r.once(taken, lower(d.Name), i, p.key("name"), "%s is namedValues[%d] already: want each name once", quote(d.Name))
+		c.r.once(taken, lower(d.Name), i, p.key("name"), "%s is already the name of namedValues[%d]; names must be unique", quote(d.Name))
 		if d.Secret != "" {
 			if d.Value != nil {
-				c.r.fail(p, "value and secret: want one of them")
+				c.r.fail(p, "value and secret cannot both be set")
 			}
 			c.hidden[d.Name] = d.Secret
 			c.namedValues[d.Name] = c.secret(d.Secret, p.key("secret"))
 			continue
 		}
 		if d.Value == nil && !c.r.brokenBelow(p) {
-			c.r.fail(p, "neither value nor secret: want one of them")
+			c.r.fail(p, "either value or secret must be set")
 		}
 		c.namedValues[d.Name] = orDefault(d.Value, "")
 	}

@@ -1,285 +1,341 @@
 package configs
 
-// ServiceDocument is a service document: one for the whole service, the same
-// on every node.
+// ServiceDocument is a service document, which describes the whole service and is the
+// same on every node.
 type ServiceDocument struct {
-	// Name of the service: a DNS label. The gateway profile has this name.
+	// Name of the service. It must be a DNS label. The gateway profile, which sends clients
+	// to the gateways, has the same name.
 	Name string `json:"name" rule:"required,length=63"`
-	// The zone delegated to the service.
+	// DNS zone that is delegated to the service, such as gtm.example.com.
 	Zone string `json:"zone" rule:"required"`
-	// The zone's name servers, as the parent zone lists them.
+	// Name servers of the zone. They should match the delegation in the parent zone.
 	NameServers []NameServerDocument `json:"nameServers" rule:"required,items=13"`
-	// Names outside the zone that lead to the gateway profile.
+	// Host names outside the zone that point to the gateway profile, such as
+	// api.example.com.
 	Hostnames []HostnameDocument `json:"hostnames,omitempty" rule:"items=1000"`
-	// What the SOA records of the zones say. Default: what a SOA record in records says.
+	// Fields of the zones' SOA records. Default: the values of an SOA record in records, if
+	// there is one.
 	SOA SOADocument `json:"soa,omitzero"`
-	// Static records of the zone and of hostnames with dns: zone, in zone-file syntax; names without a trailing dot are relative to the zone.
+	// Static DNS records in zone file syntax, for the zone and for hostnames with dns:
+	// zone. Names without a trailing dot are relative to the zone.
 	Records string `json:"records,omitempty" rule:"free,blank,length=8388608"`
-	// Keys with which other programs may set TXT records by DNS updates (RFC 2136), as for ACME challenges.
+	// TSIG keys that allow other programs, such as ACME clients, to set TXT records through
+	// dynamic DNS updates (RFC 2136).
 	Updates []UpdateDocument `json:"updates,omitempty" rule:"items=100"`
-	// Where clients are and how far they are from locations.
+	// Settings for locating clients and estimating their latency to each location.
 	Geo GeoDocument `json:"geo,omitzero"`
-	// The regions of the service.
+	// Locations (regions or data centers) in which the service runs.
 	Locations []LocationDocument `json:"locations,omitempty" rule:"items=300"`
-	// Node that writes the plan: its name. Default: the first that registered in the primary location.
+	// Name of the primary node, which is the only node that writes the plan. Default: the
+	// first node that registered in the primary location.
 	PrimaryNode string `json:"primaryNode,omitempty" rule:"length=63"`
-	// Nodes that are trusted where a node file has cluster.trust: pinned.
+	// Nodes that are trusted by nodes with cluster.trust: pinned.
 	NodeKeys []NodeKeyDocument `json:"nodeKeys,omitempty" rule:"items=1000"`
-	// Names of the zone that are answered by a traffic-routing method.
+	// Traffic profiles. Each one defines a DNS name in the zone and the routing method that
+	// chooses its answer.
 	Profiles []ProfileDocument `json:"profiles,omitempty" rule:"items=10000"`
-	// Servers that APIs forward to, and pools of them.
+	// Servers, and pools of servers, that the gateways forward traffic to.
 	Backends []BackendDocument `json:"backends,omitempty" rule:"items=2000"`
-	// Texts that {{name}} stands for in policies and credentials.
+	// Values that policies and credentials can refer to as {{name}}.
 	NamedValues []NamedValueDocument `json:"namedValues,omitempty" rule:"items=2000"`
-	// Parts of policies that include-fragment names.
+	// Reusable policy fragments, which policies include with include-fragment.
 	Fragments []FragmentDocument `json:"fragments,omitempty" rule:"items=1000"`
-	// Policies of every API.
+	// Global policies, which apply to all APIs.
 	Policies *PoliciesDocument `json:"policies,omitempty"`
-	// What the gateways serve, by host and path.
+	// HTTP APIs that the gateways serve. Requests are matched to an API by host and path.
 	APIs []APIDocument `json:"apis,omitempty" rule:"items=1000"`
-	// Ports for TCP connections and UDP datagrams of any protocol.
+	// Ports on which the gateways proxy TCP connections or UDP datagrams.
 	Listeners []ListenerDocument `json:"listeners,omitempty" rule:"items=256"`
-	// Certificates that the service orders and renews by itself (ACME), for the names that its gateways answer for. Default: none.
+	// Obtains and renews TLS certificates automatically (ACME) for the names that the
+	// gateways serve. Default: no automatic certificates.
 	Certificates *CertificateDocument `json:"certificates,omitempty"`
-	// Limits for every change.
+	// Safety limits for plan changes, overrides and retries.
 	Safety SafetyDocument `json:"safety,omitzero"`
-	// Drills that start by themselves.
+	// Failover drills that run on a schedule.
 	Drills []DrillDocument `json:"drills,omitempty" rule:"items=100"`
-	// How many units locations have, and by which rules.
+	// Autoscale settings, which adjust the number of gateway nodes in each location to its
+	// load.
 	Autoscale []AutoscaleDocument `json:"autoscale,omitempty" rule:"items=300"`
-	// Receivers of notifications: chats, pagers, programs.
+	// Slack, Teams, PagerDuty and webhook receivers to notify about events.
 	Notifications []NotificationDocument `json:"notifications,omitempty" rule:"items=50"`
 }
 
 // NameServerDocument is one name server of the zone.
 type NameServerDocument struct {
-	// Host name of the server.
+	// Host name of the name server.
 	Name string `json:"name" rule:"required"`
-	// Its IP addresses: glue, required where the name lies in the zone.
+	// IP addresses of the name server. Required if its name is inside the zone, because
+	// they are then served as glue records.
 	Addresses []string `json:"addresses,omitempty" rule:"items=16"`
 }
 
-// HostnameDocument is a name outside the zone that leads to the gateway
-// profile.
+// HostnameDocument is a host name outside the zone that points to the gateway profile.
 type HostnameDocument struct {
-	// The host name.
+	// Fully qualified host name.
 	Name string `json:"name" rule:"required"`
-	// cname: its owner points it to the service's name; zone: it is delegated as a zone of its
-	// own.
+	// How the name points to the service. With cname, you create a CNAME record for it that
+	// points to the service's name. With zone, you delegate it to the service's name
+	// servers as a separate zone.
 	DNS string `json:"dns" rule:"required,enum=cname|zone"`
 }
 
-// SOADocument is what the SOA records of the zones say beside their serial number,
-// which is the version of the plan, and their primary server, the first of
-// nameServers. Times are seconds, or have units as in zone files: 1h30m, 2w.
+// SOADocument sets fields of the SOA records. The serial number is always the plan
+// version, and the primary server is the first entry of nameServers. Times are in
+// seconds, or have units as in zone files (1h30m, 2w).
 type SOADocument struct {
-	// Mailbox of who is responsible, as hostmaster@example.com. Default: hostmaster at the zone's name.
+	// Email address of the zone's administrator, such as hostmaster@example.com. Default:
+	// hostmaster@ followed by the zone name.
 	Contact string `json:"contact,omitempty"`
-	// How often secondaries would look for a new version, 1m to 30d. Default: 1h.
+	// Interval at which secondary servers would check for a new version of the zone,
+	// between 1m and 30d. Default: 1h.
 	Refresh *ZoneTime `json:"refresh,omitempty"`
-	// How soon they would try again, 1m to 30d. Default: 10m.
+	// Interval at which secondary servers would retry a failed refresh, between 1m and 30d.
+	// Default: 10m.
 	Retry *ZoneTime `json:"retry,omitempty"`
-	// How long they would go on without an answer, 1h to 366d, longer than refresh. Default: 2w.
+	// How long secondary servers would keep serving the zone without a successful refresh,
+	// between 1h and 366d. It must be longer than refresh. Default: 2w.
 	Expire *ZoneTime `json:"expire,omitempty"`
-	// How long resolvers remember that a name or type is not there, 1s to 1d. Default: the smallest TTL of the zone's profiles, 5s to 30s.
+	// How long resolvers cache negative answers, between 1s and 1d. Default: the smallest
+	// TTL of the zone's profiles, clamped to between 5s and 30s.
 	Minimum *ZoneTime `json:"minimum,omitempty"`
 }
 
-// GeoDocument says where clients are and how far they are from locations.
+// GeoDocument configures how clients are located and how their latency is estimated.
 type GeoDocument struct {
-	// Corrections of the geographic databases.
+	// Client networks whose location you set yourself, overriding the geolocation
+	// databases.
 	Overrides []OverrideDocument `json:"overrides,omitempty" rule:"items=10000"`
-	// File of measured round-trip times, lines client,location,ms, relative to this document and inside its folder.
+	// Path of a CSV file with measured round-trip times, relative to this document. Each
+	// line has the form client,location,ms. The file must be in the document's directory or
+	// a subdirectory.
 	Latency string `json:"latency,omitempty" rule:"length=1024"`
-	// Whether to measure the round-trip times of clients (observe), and also route by them (apply). Default: observe.
+	// Whether to learn latency from real traffic. With observe, the gateways measure the
+	// round-trip times of clients. With apply, Performance profiles also route by these
+	// measurements. Default: observe.
 	Learn string `json:"learn,omitempty" rule:"enum=off|observe|apply"`
-	// With learn: apply, the percentage of answers that go to a location that may be faster for a client but has not been measured. 0 turns exploration off. Default: 2.
+	// With learn: apply, the percentage of answers that send a client to a location that
+	// may be faster but has not been measured yet. 0 disables exploration. Default: 2.
 	ExplorationPercent *float64 `json:"explorationPercent,omitempty" rule:"min=0,max=50"`
-	// How often the learned table is updated, 1s to 1h. A large table is updated less often. Default: 15s.
+	// How often the learned latency table is updated, between 1s and 1h. A large table is
+	// updated less often. Default: 15s.
 	LearnInterval Duration `json:"learnInterval,omitempty"`
-	// Whether gateways serve the script that makes browsers contact every location. Default: false.
+	// Whether the gateways serve the beacon, a script that makes browsers contact every
+	// location so that its latency can be measured. Default: false.
 	Beacon bool `json:"beacon,omitempty"`
 }
 
-// OverrideDocument says where the addresses of a prefix are: by code, by
-// coordinates or by location.
+// OverrideDocument sets the location of a client network by geographic code, by
+// coordinates or by location name.
 type OverrideDocument struct {
-	// The prefix, as 203.0.113.0/24, or one address.
+	// Client network in CIDR notation, such as 203.0.113.0/24, or a single IP address.
 	CIDR string `json:"cidr" rule:"required"`
-	// Geographic code: WORLD, a grouping (GEO-EU), a country (DE) or a state of AU, CA or US (US-WA).
+	// Geographic code of the network: WORLD, a regional group (GEO-EU), a country (DE), or
+	// a state or province of AU, CA or US (US-WA).
 	Code string `json:"code,omitempty" rule:"length=16"`
-	// Degrees north.
+	// Latitude of the network in degrees. North is positive.
 	Latitude *float64 `json:"latitude,omitempty" rule:"min=-90,max=90"`
-	// Degrees east.
+	// Longitude of the network in degrees. East is positive.
 	Longitude *float64 `json:"longitude,omitempty" rule:"min=-180,max=180"`
-	// A location or a well-known cloud region whose coordinates count.
+	// Location or known cloud region whose coordinates to use for the network. Cannot be
+	// combined with latitude and longitude.
 	Location string `json:"location,omitempty" rule:"length=255"`
 }
 
-// LocationDocument is a region of the service.
+// LocationDocument defines a region or data center in which the service runs.
 type LocationDocument struct {
-	// Name of the location in any script, as "West US 2", westus2 or 東京.
+	// Name of the location, in any script, such as "West US 2", westus2 or 東京.
 	Name string `json:"name" rule:"required,length=255"`
-	// Id of the location: letters a to z and digits. Default: follows from the name, as westus2 from "West US 2".
+	// ID of the location, used in DNS names, API paths and metrics. It may contain the
+	// letters a to z and digits. Default: derived from the name, so "West US 2" becomes
+	// westus2.
 	ID string `json:"id,omitempty" rule:"length=63"`
-	// Whether this is the primary location; at most one is.
+	// Whether this is the primary location, from which the primary node is chosen. At most
+	// one location can be primary. Default: false.
 	Primary bool `json:"primary,omitempty"`
-	// Degrees north; built in for well-known cloud regions.
+	// Latitude of the location in degrees. North is positive. Default: built in for known
+	// cloud regions.
 	Latitude *float64 `json:"latitude,omitempty" rule:"min=-90,max=90"`
-	// Degrees east; built in for well-known cloud regions.
+	// Longitude of the location in degrees. East is positive. Default: built in for known
+	// cloud regions.
 	Longitude *float64 `json:"longitude,omitempty" rule:"min=-180,max=180"`
-	// Takes the location out of every answer.
+	// Whether to disable the location, which removes it from DNS answers. Default: false.
 	DisableGateway bool `json:"disableGateway,omitempty"`
-	// Gateways that must be up for the location to be; one with several addresses is up if any of them is. Default: 1.
+	// Minimum number of healthy gateways that the location needs to be healthy. A gateway
+	// with several addresses is healthy if any of them is. Default: 1.
 	MinHealthyGateways int `json:"minHealthyGateways,omitempty" rule:"min=1,max=512"`
-	// The gateways that stand in the location.
+	// Addresses that DNS returns for this location, such as those of your own servers or
+	// load balancers. Do not list Meridian gateway nodes here, because they register
+	// automatically.
 	Gateways []GatewayDocument `json:"gateways,omitempty" rule:"items=64"`
-	// How large the location is meant to be. With it the location waits for nodes that register their gateways.
+	// Expected number of gateway nodes. Setting it also declares that nodes will register
+	// the location's gateways.
 	SKU SKUDocument `json:"sku,omitzero"`
-	// Zones of the location that nodes may stand in, as "1".
+	// Availability zones in which the location's nodes may run, such as "1".
 	Zones []string `json:"zones,omitempty" rule:"items=16,length=63"`
-	// What one node can take. Default: unknown.
+	// Load that one gateway node can handle. Default: unknown.
 	UnitCapacity UnitCapacityDocument `json:"unitCapacity,omitzero"`
-	// How long a gateway that comes up beside others takes until it has its full share of the location's answers, 0 to 1h. Default: 1m where autoscale covers the location, else 0.
+	// Time over which a new gateway's share of the location's DNS answers grows to its full
+	// share, between 0 and 1h. It applies only if other gateways are already healthy.
+	// Default: 1m if the location has an autoscale setting, otherwise 0.
 	SlowStart *Duration `json:"slowStart,omitempty"`
-	// Internal answers the location to clients inside internalNetworks only and keeps it out of the gateway profile's default endpoints. Default: External.
+	// Set to Internal to return the location only to clients in internalNetworks. An
+	// Internal location is not added to the gateway profile automatically. Default:
+	// External.
 	VirtualNetworkType string `json:"virtualNetworkType,omitempty" rule:"enum=External|Internal"`
-	// Internal: the client networks, as 10.0.0.0/8.
+	// Client networks of an Internal location, such as 10.0.0.0/8.
 	InternalNetworks []string `json:"internalNetworks,omitempty" rule:"items=1000"`
 }
 
-// SKUDocument says how large a location is meant to be.
+// SKUDocument sets the expected size of a location.
 type SKUDocument struct {
-	// Nodes with a gateway; fewer are shown, and alarmed unless autoscale acts there.
+	// Number of gateway nodes that the location should have. A shortfall is shown in the
+	// status, and is reported as a problem unless autoscale manages the location.
 	Capacity int `json:"capacity" rule:"required,min=1,max=512"`
-	// Most nodes with a gateway that autoscale settings may ask for, at least capacity. Default: no limit.
+	// Maximum number of gateway nodes that autoscale settings may request. It must be at
+	// least capacity. Default: no limit.
 	Maximum int `json:"maximum,omitempty" rule:"min=1,max=512"`
 }
 
-// UnitCapacityDocument says what one node can take.
+// UnitCapacityDocument is the load that one gateway node can handle.
 type UnitCapacityDocument struct {
-	// Requests a second.
+	// Requests per second that one gateway node can serve.
 	RequestsPerSecond int `json:"requestsPerSecond" rule:"required,min=1,max=100000000"`
 }
 
-// NodeKeyDocument is a node that is trusted.
+// NodeKeyDocument identifies a trusted node.
 type NodeKeyDocument struct {
-	// Name of the node, for people.
+	// Name of the node. It is only a label; the node is identified by key.
 	Name string `json:"name" rule:"required,length=63"`
-	// Its public key, 32 octets in base64 or hexadecimal digits, or its id, 32 hexadecimal digits.
+	// Public key of the node (32 bytes in base64 or hexadecimal), or its node ID (32
+	// hexadecimal digits).
 	Key string `json:"key" rule:"required,length=128"`
 }
 
-// GatewayDocument is a gateway of a location.
+// GatewayDocument is a gateway that is listed in the document instead of being
+// registered by a node.
 type GatewayDocument struct {
-	// Name of the gateway: a DNS label, unique in the service.
+	// Name of the gateway. It must be a DNS label and unique in the service.
 	Name string `json:"name" rule:"required,length=63"`
-	// Its IP addresses or host names, such as that of a load balancer. They are probed and answered in DNS; a host name is answered as a CNAME where possible, and otherwise flattened.
+	// IP addresses or host names of the gateway, such as the host name of a load balancer.
+	// They are probed and returned in DNS answers. A host name is returned as a CNAME where
+	// possible, and is otherwise resolved to its addresses.
 	Addresses []string `json:"addresses" rule:"required,items=8"`
-	// Port it serves and is probed at. Default: 443 with tls, else 80.
+	// Port on which the gateway serves requests and is probed. Default: 443 with tls,
+	// otherwise 80.
 	Port int `json:"port,omitempty" rule:"min=1,max=65535"`
-	// Whether it speaks TLS at that port.
+	// Whether the gateway uses TLS on that port. Default: false.
 	TLS bool `json:"tls,omitempty"`
 }
 
-// SafetyDocument says what no change may do.
+// SafetyDocument sets limits that protect the service from harmful changes.
 type SafetyDocument struct {
-	// Locations that stay enabled. Default: 1, or 0 without locations.
+	// Minimum number of locations that must stay enabled. Default: 1, or 0 if there are no
+	// locations.
 	MinEnabledLocations *int `json:"minEnabledLocations,omitempty" rule:"min=0,max=300"`
-	// Share of the clients that plan changes and automatic weights may move in a minute, 1% .. 100%; operators, drills and verdicts are not bound by it. Default: 100%.
+	// Maximum percentage of clients that plan changes and automatic weight changes may move
+	// per minute. It does not limit overrides, drills or failover. Default: 100%.
 	MaxShiftPerMinute Percent `json:"maxShiftPerMinute,omitempty"`
-	// Repeated attempts, as a share of the requests to a backend or pool, 1% .. 100%: for the
-	// built-in second attempt and for retry of policies. Default: 20% for the first, no limit
-	// for the second.
+	// Maximum number of retries, as a percentage of the requests to a backend or pool. It
+	// limits both the built-in retry and the retry policy. Default: 20% for the built-in
+	// retry, no limit for the retry policy.
 	RetryBudget Percent `json:"retryBudget,omitempty"`
-	// Parts of the previous plan that this plan may remove even though they receive traffic, such as api/orders. The message of a held plan gives the entries to add.
+	// Parts of the previous plan that this plan may remove even though they still receive
+	// traffic, such as api/orders. When a plan is held for that reason, the message lists
+	// the entries to add.
 	AllowRemoval []string `json:"allowRemoval,omitempty" rule:"items=1000,length=600"`
 }
 
-// DrillDocument is a drill that starts by itself: a location is taken out of
-// the answers for a while.
+// DrillDocument schedules a drill, which takes a location out of service for a limited
+// time to test failover.
 type DrillDocument struct {
-	// Name of the drill: a DNS label, unique in the service.
+	// Unique name of the drill. It must be a DNS label.
 	Name string `json:"name" rule:"required,length=63"`
-	// The location that is taken out.
+	// Location to take out of service.
 	Location string `json:"location" rule:"required,length=255"`
-	// How the location is taken out: drain and loss change DNS answers immediately, and relay or refuse late requests; outage fails its probes and requests, so that health checks have to detect it. Default: drain.
+	// Kind of drill. Both drain and loss remove the location from DNS answers immediately.
+	// Requests that still arrive are relayed to other locations with drain, and rejected
+	// with loss. With outage, the location fails its probes and requests, so health checks
+	// must detect the failure. Default: drain.
 	Mode string `json:"mode,omitempty" rule:"enum=drain|loss|outage"`
-	// How long the drill lasts, 1m to 24h, at most as long as its window.
+	// Duration of the drill, between 1m and 24h. It must not be longer than the window.
 	For *Duration `json:"for" rule:"required"`
-	// Share of the clients it takes away, 1% .. 100%. Default: 100%.
+	// Percentage of the location's clients that the drill affects. Default: 100%.
 	Share Percent `json:"share,omitempty"`
-	// When it may run: it starts as soon as nothing blocks it, in time to end with the window.
+	// Weekly time window for the drill. The drill starts as soon as nothing blocks it,
+	// provided that it can finish within the window.
 	Window WindowDocument `json:"window" rule:"required"`
-	// How often it runs. Default: weekly, at most once on each of the window's days.
+	// How often the drill runs. With weekly, it runs at most once on each of the window's
+	// days. Default: weekly.
 	Every string `json:"every,omitempty" rule:"enum=weekly"`
-	// Days on which it does not start.
+	// Date ranges during which the drill does not start, such as holidays.
 	Blocked []BlockedDocument `json:"blocked,omitempty" rule:"items=100"`
-	// What the report is measured against.
+	// Limits that the measured results must meet for the drill to pass.
 	Hypothesis HypothesisDocument `json:"hypothesis,omitzero"`
-	// What keeps it from starting and what ends it early.
+	// Checks that prevent the drill from starting or abort it.
 	Signals SignalsDocument `json:"signals,omitzero"`
 }
 
-// WindowDocument is a time of the week.
+// WindowDocument is a weekly time window.
 type WindowDocument struct {
-	// Days of the week.
+	// Days of the week on which the window opens.
 	Days []string `json:"days" rule:"required,items=7,enum=Monday|Tuesday|Wednesday|Thursday|Friday|Saturday|Sunday"`
-	// Time of day at which it opens, as 09:30.
+	// Time of day at which the window opens, such as 09:30.
 	Start string `json:"start" rule:"required,length=5"`
-	// How long it is open, 1m to 24h.
+	// How long the window stays open, between 1m and 24h.
 	Duration *Duration `json:"duration" rule:"required"`
-	// Time zone of days, start and blocked, as Europe/Berlin. Default: UTC.
+	// Time zone of the window and of the blocked dates, such as Europe/Berlin. Default:
+	// UTC.
 	TimeZone string `json:"timeZone,omitempty" rule:"length=64"`
 }
 
-// BlockedDocument is a range of days.
+// BlockedDocument is an inclusive range of dates.
 type BlockedDocument struct {
-	// First day, as 2026-12-20.
+	// First day of the range, such as 2026-12-20.
 	From string `json:"from" rule:"required,length=10"`
-	// Last day, as 2027-01-06.
+	// Last day of the range, such as 2027-01-06.
 	To string `json:"to" rule:"required,length=10"`
 }
 
-// HypothesisDocument is what a drill is expected to show; what is left out is
-// not judged.
+// HypothesisDocument lists the limits that a drill must meet to pass. Limits that are
+// not set are not checked.
 type HypothesisDocument struct {
-	// Largest share of requests that fail, 0 .. 1.
+	// Maximum fraction of requests that may fail. For example, 0.01 means 1%.
 	MaxErrorRate *float64 `json:"maxErrorRate,omitempty" rule:"min=0,max=1"`
-	// Most requests that fail.
+	// Maximum number of requests that may fail.
 	MaxErrors *int `json:"maxErrors,omitempty" rule:"min=0"`
-	// Longest time until 95 % of the clients have left the location.
+	// Maximum time until 95% of the clients have left the location.
 	MaxShiftTime *Duration `json:"maxShiftTime,omitempty"`
-	// Longest time that 99 % of the requests take.
+	// Maximum 99th-percentile request latency.
 	MaxP99 *Duration `json:"maxP99,omitempty"`
 }
 
-// SignalsDocument lists what a drill listens to.
+// SignalsDocument lists the checks that guard a drill.
 type SignalsDocument struct {
-	// Keep it from starting while they are bad.
+	// Signals that prevent the drill from starting while any of them fails.
 	Block []SignalDocument `json:"block,omitempty" rule:"items=16"`
-	// End it when they turn bad.
+	// Signals that abort the drill if any of them fails.
 	Abort []SignalDocument `json:"abort,omitempty" rule:"items=16"`
 }
 
-// SignalDocument is a URL that answers, or a metric that stays within bounds,
-// while all is well.
+// SignalDocument is a check of either a URL or a metric.
 type SignalDocument struct {
-	// Name of the signal: a DNS label, unique in its list.
+	// Name of the signal. It must be a DNS label and unique within its list.
 	Name string `json:"name" rule:"required,length=63"`
-	// URL that is fetched; no answer or another status is bad.
+	// URL to request. The check fails if there is no response or the status code is not the
+	// expected one. Set either url or metric.
 	URL string `json:"url,omitempty" rule:"length=1024"`
-	// The good status. Default: 200.
+	// Status code that url is expected to return. Default: 200.
 	Status int `json:"status,omitempty" rule:"min=100,max=599"`
-	// Metric of the node, with labels if need be. It is good while it compares to the threshold
-	// as op says.
+	// Name of one of the node's Prometheus metrics, with optional labels. The check passes
+	// while comparing the metric with threshold using op is true. Set either url or metric.
 	Metric string `json:"metric,omitempty" rule:"length=1024,free"`
-	// Comparison of the metric with the threshold.
+	// Operator that compares the metric (on the left) with the threshold. Required with
+	// metric.
 	Op string `json:"op,omitempty" rule:"enum=<|<=|>|>=|==|!="`
-	// What the metric is compared to.
+	// Value that the metric is compared with. Required with metric.
 	Threshold *float64 `json:"threshold,omitempty"`
-	// Time between two readings, 1s to 1m. Default: 1s.
+	// Time between checks, between 1s and 1m. Default: 1s.
 	Every *Duration `json:"every,omitempty"`
-	// Bad readings in a row that count. Default: 2.
+	// Number of consecutive failed checks after which the signal fails. Default: 2.
 	Failures int `json:"failures,omitempty" rule:"min=1,max=10"`
 }

@@ -18,7 +18,7 @@ func parseZone(text string) (*time.Location, error) {
 			return time.LoadLocation(name)
 		}
 	}
-	return time.UTC, fmt.Errorf("%s: want a time zone such as Europe/Berlin or UTC", quote(text))
+	return time.UTC, fmt.Errorf("unknown time zone %s; use a name such as Europe/Berlin or UTC", quote(text))
 }
 
 // windowsZones are the time zones of Windows with their names elsewhere, as in

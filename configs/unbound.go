@@ -73,10 +73,10 @@ func (l *locator) listEndpoints() {
 			path := string(profile.Name) + "/" + string(e.Name)
 			u := Unbound{
 				Location: location, IsEndpoint: true, Endpoint: id, Subject: fmt.Sprintf("endpoint %s (%s)", path, why),
-				Remedy: "take it out with: meridian endpoint disable " + shellWord(path),
+				Remedy: "remove it from DNS with: meridian endpoint disable " + shellWord(path),
 			}
 			if profile.Method != routing.MultiValue { // which takes only addresses
-				u.Remedy = fmt.Sprintf("to bind it, %s; until then, %s", l.bindingAdvice(e, location), u.Remedy)
+				u.Remedy = fmt.Sprintf("to make it follow the location, %s; until then, %s", l.bindingAdvice(e, location), u.Remedy)
 			}
 			l.out.Unbound = append(l.out.Unbound, u)
 			if l.out.Switches.Profiles[i] == routing.On && l.out.Switches.Endpoints[id] == routing.On && !l.nodes[e.Target] {
@@ -107,14 +107,14 @@ func (u *Unbound) warning() string {
 func (l *locator) endpointIn(e *routing.Endpoint) (location routing.LocationName, why string) {
 	t := &e.Target
 	if location := l.gateways[*t]; location != "" {
-		return location, "its target is a gateway there"
+		return location, "its target is a gateway of the location"
 	}
 	switch t.Kind {
 	case routing.TargetLocation, routing.TargetGateway:
 		return "", ""
 	case routing.TargetProfile:
 		if location := l.direct[t.Profile]; location != "" {
-			return location, "it nests the direct name"
+			return location, "it nests the location's direct name"
 		}
 		if !l.hasUnplaced(t.Profile) { // the endpoints below it are bound, or are listed themselves
 			return "", ""
@@ -122,7 +122,7 @@ func (l *locator) endpointIn(e *routing.Endpoint) (location routing.LocationName
 	case routing.TargetName, routing.TargetAddress:
 	}
 	if at, known := l.places[e.Location]; known && l.out.Places[at].Declared {
-		return e.Location, "endpointLocation alone does not bind it"
+		return e.Location, "endpointLocation only sets its position"
 	}
 	return "", ""
 }
@@ -153,7 +153,7 @@ func (l *locator) listRecords(zone *dnsserver.Zone) {
 		}
 		u := Unbound{
 			Location: location, Subject: fmt.Sprintf("static record %s %s", r.Name, dnswire.TypeName(r.Type)),
-			Remedy: "to take it out, replace it with a profile or point it at " + string(l.locationName(location, "regional")),
+			Remedy: "to remove it from DNS together with the location, replace it with a profile or point it at " + string(l.locationName(location, "regional")),
 		}
 		l.out.Unbound = append(l.out.Unbound, u)
 		if a, _ := r.Addr(); !l.nodes[routing.Target{Kind: routing.TargetAddress, Addr: a}] {

@@ -15,7 +15,7 @@ func parseDestination(text string) (*url.URL, error) {
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Host != rest || u.Port() == "" || !validHostPort(u.Hostname(), u.Port(), false) {
-		return nil, fmt.Errorf("%s: want a host and a port, such as %s://10.0.0.5:5432", quoteURL(text), scheme)
+		return nil, fmt.Errorf("%s must have a host and a port and nothing else, as in %s://10.0.0.5:5432", quoteURL(text), scheme)
 	}
 	return u, nil
 }
@@ -23,7 +23,7 @@ func parseDestination(text string) (*url.URL, error) {
 // parseBackend reads an http or https URL of a host, without user, query and
 // fragment.
 func parseBackend(text string) (*url.URL, error) {
-	wrong := fmt.Errorf("%s: want a URL such as http://127.0.0.1:8080 or https://backend.example.com/api, without user, query and fragment", quoteURL(text))
+	wrong := fmt.Errorf("%s must be a URL such as http://127.0.0.1:8080 or https://backend.example.com/api, without credentials, a query or a fragment", quoteURL(text))
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || strings.ContainsAny(text, "?#@") {
 		return nil, wrong
@@ -39,7 +39,7 @@ func parseBackend(text string) (*url.URL, error) {
 func parseServiceURI(text string) (*url.URL, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || !validHostPort(u.Hostname(), u.Port(), false) {
-		return nil, fmt.Errorf("not the URL of a web service: want one such as https://hooks.example.com/scale")
+		return nil, fmt.Errorf("must be an http or https URL, such as https://hooks.example.com/scale")
 	}
 	return u, nil
 }
@@ -52,7 +52,7 @@ func validWebURL(text string) bool {
 // quoteURL quotes a URL unless it may have a password.
 func quoteURL(text string) string {
 	if strings.Contains(text, "@") {
-		return "a URL with an @, perhaps after a password"
+		return "the value (hidden because it may contain a password)"
 	}
 	return quote(text)
 }

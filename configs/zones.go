@@ -2,7 +2,6 @@ package configs
 
 import (
 	"cmp"
-	"errors"
 
 	"meridian/dnsserver"
 	"meridian/internal/network/dnswire"
@@ -27,13 +26,13 @@ func (c *compiler) zones() {
 	for i, d := range c.doc.NameServers {
 		name, err := dnswire.ParseHostName(d.Name)
 		if id, clash := zone.Profiles[name]; err == nil && clash {
-			c.r.fail(top("nameServers").item(i).key("name"), "%s is the name of a profile (%s): want a name of its own", quote(d.Name), c.origins[id].at)
+			c.r.fail(top("nameServers").item(i).key("name"), "%s is already the name of a profile (%s); use a different name", quote(d.Name), c.origins[id].at)
 		}
 	}
 	c.selfTargets(&zone)
 	c.selfHosts(&zone)
 	if id, steered := zone.Profiles[zone.Origin]; steered && c.namesAt(id) {
-		c.r.fail(c.origins[id].at.key("name"), "%s answers names, which the apex of a zone cannot: want flatten: true", quote(apexProfile))
+		c.r.fail(c.origins[id].at.key("name"), "profile %s answers with a CNAME, which is not allowed at the zone apex; set flatten: true", quote(apexProfile))
 	}
 	c.out.Zones = append(c.out.Zones, zone)
 	c.hostnames(servers)
@@ -57,17 +56,17 @@ func (c *compiler) nameServers() []dnsserver.NameServer {
 		if !c.r.check(p.key("name"), err) {
 			continue
 		}
-		c.r.once(taken, string(name), i, p.key("name"), "%s is nameServers[%d] already: want each name server once", quote(d.Name))
+		c.r.once(taken, string(name), i, p.key("name"), "%s is already listed as nameServers[%d]", quote(d.Name))
 		if len(d.Addresses) == 0 && c.zone != "" && name.IsSubdomainOf(c.zone) {
-			c.r.fail(p.key("addresses"), "%s lies in the zone and has no address: want 1 .. 16, the parent zone needs glue", quote(d.Name))
+			c.r.fail(p.key("addresses"), "%s is inside the zone, so the parent zone needs glue records for it; list 1 to 16 addresses", quote(d.Name))
 		}
 		out = append(out, dnsserver.NameServer{Name: name, Addresses: distinctAddrs(c.r, d.Addresses, p.key("addresses"))})
 	}
 	switch len(c.doc.NameServers) {
 	case 0:
-		c.r.fail(list, "no name server: want 1 .. 13")
+		c.r.fail(list, "must list between 1 and 13 name servers")
 	case 1:
-		c.r.warn(list, "one name server: want two or more in different networks (RFC 2182)")
+		c.r.warn(list, "only one name server is listed; use at least two in different networks (RFC 2182)")
 	}
 	return out
 }
@@ -83,7 +82,7 @@ func (c *compiler) selfTargets(zone *dnsserver.Zone) {
 				continue
 			}
 			if id, own := zone.Profiles[dnswire.Name(target.Name)]; own {
-				c.r.fail(c.origins[i].at.key("endpoints").item(j).key("target"), "%s is a profile of this zone: want profile: %s",
+				c.r.fail(c.origins[i].at.key("endpoints").item(j).key("target"), "%s is a profile in this zone; nest it with \"profile: %s\" instead of using target",
 					quote(target.Name), c.out.Plan.Profiles[id].Name)
 			}
 		}
@@ -97,15 +96,15 @@ func (c *compiler) hostnames(servers []dnsserver.NameServer) {
 		p := top("hostnames").item(i)
 		name, err := dnswire.ParseHostName(d.Name)
 		if !c.r.check(p.key("name"), err) ||
-			!c.r.once(taken, string(name), i, p.key("name"), "%s is hostnames[%d] already: want each host name once", quote(d.Name)) {
+			!c.r.once(taken, string(name), i, p.key("name"), "%s is already listed as hostnames[%d]", quote(d.Name)) {
 			continue
 		}
 		gateway, ok := c.byName[c.gatewayName()]
 		switch {
 		case name.IsSubdomainOf(c.zone):
-			c.r.fail(p.key("name"), "%s lies in the zone %s: want a name outside it; names inside are profiles and records", quote(d.Name), c.doc.Zone)
+			c.r.fail(p.key("name"), "%s is inside the zone %s; hostnames is for names outside the zone, so use a profile or a static record instead", quote(d.Name), c.doc.Zone)
 		case !ok:
-			c.r.fail(p, "%s leads to the gateway profile, which is missing: want locations, or a profile named %s", quote(d.Name), c.out.Name)
+			c.r.fail(p, "%s points to the gateway profile, which does not exist; add locations, or a profile named %s", quote(d.Name), c.out.Name)
 		case d.DNS == "zone":
 			c.apex(name, servers, routing.ProfileID(gateway), p)
 		default:
@@ -117,12 +116,12 @@ func (c *compiler) hostnames(servers []dnsserver.NameServer) {
 // apex adds a zone whose apex is the gateway profile.
 func (c *compiler) apex(name dnswire.Name, servers []dnsserver.NameServer, gateway routing.ProfileID, p *path) {
 	if c.answersNames(c.gatewayName(), map[routing.ProfileName]bool{}) {
-		c.r.fail(p.key("dns"), "zone, but profile %s answers names, which the apex of a zone cannot: want flatten: true there, or dns: cname", c.out.Name)
+		c.r.fail(p.key("dns"), "zone cannot be used because profile %s answers with a CNAME, which is not allowed at a zone apex; set flatten: true on the profile, or use dns: cname", c.out.Name)
 		return
 	}
 	for _, s := range servers {
 		if len(s.Addresses) == 0 && s.Name.IsSubdomainOf(name) {
-			c.r.fail(p.key("name"), "name server %s lies in this zone and has no address: want 1 .. 16 under nameServers", s.Name)
+			c.r.fail(p.key("name"), "name server %s is inside this zone, so it needs glue records; list 1 to 16 addresses for it under nameServers", s.Name)
 		}
 	}
 	c.out.Zones = append(c.out.Zones, dnsserver.Zone{
@@ -158,7 +157,7 @@ func (c *compiler) soa() {
 	}
 	soa := c.out.Zones[0].SOA
 	if refresh, expire := cmp.Or(soa.Refresh, soaRefresh), cmp.Or(soa.Expire, soaExpire); expire <= refresh && !c.r.brokenBelow(p) {
-		c.r.fail(p, "expire of %d s with a refresh of %d s: want it longer (RFC 1912 §2.2)", expire, refresh)
+		c.r.fail(p, "expire (%d seconds) must be longer than refresh (%d seconds); see RFC 1912 §2.2", expire, refresh)
 	}
 }
 
@@ -168,8 +167,8 @@ func (c *compiler) zoneTime(z *ZoneTime, least, most string, p *path) uint32 {
 		return 0
 	}
 	var low, high ZoneTime
-	if err := errors.Join(low.set("", least), high.set("", most)); err != nil || *z < low || *z > high {
-		c.r.fail(p, "%d s is out of range: want %s .. %s", *z, least, most)
+	if !low.set(least) || !high.set(most) || *z < low || *z > high {
+		c.r.fail(p, "%d seconds is out of range; must be between %s and %s", *z, least, most)
 	}
 	return uint32(*z)
 }
@@ -226,7 +225,7 @@ func (c *compiler) nodeNames(zone *dnsserver.Zone) {
 		switch {
 		case err != nil || !c.origins[id].node:
 		case taken[name] || below(cuts, name):
-			c.r.warn(c.origins[id].at, "%s would be the name of a node, but the document has something else there: the node has no name of its own", name)
+			c.r.warn(c.origins[id].at, "a node gets no DNS name because the document already uses %s for something else", name)
 		default:
 			zone.Profiles[name] = routing.ProfileID(id)
 		}

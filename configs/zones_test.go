@@ -113,22 +113,22 @@ func TestNamesThatAreNotAnswered(t *testing.T) {
 		{"a wildcard alone", "records: |\n  *.apps A 192.0.2.1\n", ""},
 		{
 			"a name between", "records: |\n  *.apps A 192.0.2.1\n  _acme-challenge.shop.apps TXT x\n",
-			"6:3: warning: records: shop.apps.gtm.example.com. exists because of _acme-challenge.shop.apps.gtm.example.com., so that *.apps.gtm.example.com. does not answer for it",
+			"6:3: warning: records: shop.apps.gtm.example.com. exists as a parent of _acme-challenge.shop.apps.gtm.example.com., so the wildcard *.apps.gtm.example.com. does not match it",
 		},
 		{
 			"a name with other data", "records: |\n  *.apps A 192.0.2.1\n  shop.apps TXT x\n",
-			"6:3: warning: records: shop.apps.gtm.example.com. has records of its own, so that",
+			"6:3: warning: records: shop.apps.gtm.example.com. has other records, so the wildcard",
 		},
 		{"a name with an address", "records: |\n  *.apps A 192.0.2.1\n  shop.apps A 192.0.2.2\n  _x.shop.apps TXT x\n", ""},
 		{"a name that is no host", "records: |\n  *.apps A 192.0.2.1\n  _x._tcp.apps TXT x\n", ""},
 		{"wildcards for mail", "records: |\n  *.apps MX 1 mail.example.net.\n  shop.apps TXT x\n", ""},
 		{
 			"a profile below", "records: |\n  * A 192.0.2.1\n" + one("name: eu.shop, endpoints: [{name: a, target: 192.0.2.1}]"),
-			"6:51: warning: profiles[0].name: shop.gtm.example.com. exists because of eu.shop.gtm.example.com., so that",
+			"6:51: warning: profiles[0].name: shop.gtm.example.com. exists as a parent of eu.shop.gtm.example.com., so the wildcard",
 		},
-		{"no endpoint", one("name: shop, endpoints: []"), `4:68: warning: profiles[0].endpoints: no endpoint that is Enabled: "shop" is answered with NXDOMAIN`},
-		{"no endpoints at all", one("name: shop"), `warning: profiles[0].endpoints: no endpoint that is Enabled`},
-		{"all endpoints off", one("name: shop, endpoints: [{name: a, target: 192.0.2.1, endpointStatus: Disabled}]"), `no endpoint that is Enabled`},
+		{"no endpoint", one("name: shop, endpoints: []"), `4:68: warning: profiles[0].endpoints: no endpoint is enabled, so queries for "shop" are answered with NXDOMAIN`},
+		{"no endpoints at all", one("name: shop"), `warning: profiles[0].endpoints: no endpoint is enabled`},
+		{"all endpoints off", one("name: shop, endpoints: [{name: a, target: 192.0.2.1, endpointStatus: Disabled}]"), `no endpoint is enabled`},
 		{"off on purpose", one("name: shop, profileStatus: Disabled, endpoints: []"), ""},
 	}
 	for _, tt := range tests {

@@ -108,7 +108,7 @@ func TestExamplesCheck(t *testing.T) {
 			t.Parallel()
 			out, errs, code := checkIn(t, dir, file)
 			warned := strings.Count(errs, ": warning: ")
-			known := strings.Count(errs, "secrets are not looked up here")
+			known := strings.Count(errs, "secrets can only be looked up on a running node")
 			if code != 0 || warned != known || known > 1 || errs != "" && known == 0 || !strings.HasPrefix(out, file+": ok, ") {
 				t.Errorf("exit %d\n%s%s\nwant exit 0, ok, no warning", code, out, errs)
 			}

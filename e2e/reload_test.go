@@ -92,7 +92,7 @@ func TestBadDocumentChangesNothing(t *testing.T) {
 	n, at := lone(t, "192.0.2.81")
 	before := n.status(t)
 	for _, c := range []struct{ name, document, says string }{
-		{"range", strings.Replace(loneService("192.0.2.82"), "alwaysServe: Enabled", "alwaysServe: Enabled, weight: 1001", 1), `service\.yaml:13:\d+: .*weight: "1001": want a whole number, 1 \.\. 1000`},
+		{"range", strings.Replace(loneService("192.0.2.82"), "alwaysServe: Enabled", "alwaysServe: Enabled, weight: 1001", 1), `service\.yaml:13:\d+: .*weight: "1001": must be an integer between 1 and 1000`},
 		{"unknown key", "frobnicate: 1\n" + loneService("192.0.2.82"), `service\.yaml:1:1: frobnicate: unknown key`},
 		{"half a file", loneService("192.0.2.82")[:80], `service\.yaml:\d+:\d+: `},
 		{"empty", "", `service\.yaml`},

@@ -35,8 +35,8 @@ func TestCheckWantsFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, want := range map[string]string{
-		pipe:        "is a named pipe: want a regular file",
-		"/dev/zero": "is a device: want a regular file",
+		pipe:        "is a named pipe, not a regular file",
+		"/dev/zero": "is a device, not a regular file",
 	} {
 		if _, err := Check(name); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want an error with %q", name, err, want)

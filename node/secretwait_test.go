@@ -23,7 +23,7 @@ backends: [{name: b, url: "http://192.0.2.40", credentials: {header: {x-key: [{s
 `)
 		wait(t, "the document is rejected", func() bool {
 			r := us.plan(t).Rejected
-			return r != nil && strings.Contains(r.Why, `no secret has the name "`+name+`"`)
+			return r != nil && strings.Contains(r.Why, `secret "`+name+`" does not exist`)
 		})
 		must[api.Change](t)(at.Node.secrets.SetSecret(t.Context(), name, []byte("one"), asked()))
 		wait(t, "plan at all three", func() bool { return us.seq() == serial && eu.seq() == serial && jp.seq() == serial })

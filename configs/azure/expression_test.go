@@ -45,11 +45,11 @@ func TestExpressions(t *testing.T) {
 		"[string(json('{\"a\": [1]}'))]":                                                  `{"a":[1]}`,
 		"[if(greater(length(parameters('list')), 1), sub(5, 2), add(1, 1))]":              json.Number("3"),
 		"[and(less(1, 2), lessOrEquals(2, 2), greaterOrEquals(2, 3))]":                    false,
-		"[greater('x', 1)]":                 "\x00greater() of something that is no whole number\x00",
-		"[add(1)]":                          "\x00add() wants two numbers\x00",
+		"[greater('x', 1)]":                 "\x00greater() requires integer arguments\x00",
+		"[add(1)]":                          "\x00add() requires two numbers\x00",
 		"[greater(parameters('unset'), 1)]": "\x00parameter 'unset' has no value\x00",
 		"[concat(substring('abcdef', 2, 3), take('xyz', 9), skip('uvw', 2))]": "cdexyzw",
-		"[substring('é', 1, 1)]":           "\x00substring() of something that is not known\x00",
+		"[substring('é', 1, 1)]":           "\x00substring() has an invalid or unknown argument\x00",
 		"[take(parameters('list'), 1)[0]]": "a",
 
 		"[shallowMerge(createArray(createObject('a', 1), createObject('a', 2))).a]": json.Number("2"),
@@ -77,9 +77,9 @@ func TestExpressions(t *testing.T) {
 		"[replace('a.b.c', '.', '-')]":                       "a-b-c",
 		"[concat('before-', parameters('unset'), '-after')]": "before-\x00parameter 'unset' has no value\x00-after",
 		"[toUpper(concat('a', parameters('unset')))]":        "A\x00parameter 'unset' has no value\x00",
-		"[reference(resourceId('a.b/c', 'd')).url]":          "\x00reference() is known to Azure only\x00",
-		"[variables('loop')]":                                "\x00variable \"loop\" stands for itself\x00",
-		"[concat('a']":                                       "\x00expression \"[concat('a']\" cannot be read: a ) is missing at \"\"\x00",
+		"[reference(resourceId('a.b/c', 'd')).url]":          "\x00reference() can only be evaluated by Azure\x00",
+		"[variables('loop')]":                                "\x00variable \"loop\" refers to itself\x00",
+		"[concat('a']":                                       "\x00cannot parse expression \"[concat('a']\": expected ) at \"\"\x00",
 		"[equals(parameters('unset'), 'a')]":                 "\x00parameter 'unset' has no value\x00",
 	} {
 		if diff := cmp.Diff(want, testScope().evaluate(text)); diff != "" {
@@ -120,8 +120,8 @@ func TestPlainJSON(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"{\"a\": \n}": "no JSON, line 2", "{} {}": "something follows", "\xff": "no text in UTF-8", strings.Repeat("[", 101): "101 levels deep", "": "no JSON",
-		"[,]": "no JSON", ",]": "no JSON", "{\"a\":,}": "no JSON", "[1,,]": "no JSON",
+		"{\"a\": \n}": "invalid JSON on line 2", "{} {}": "unexpected data after", "\xff": "is not valid UTF-8", strings.Repeat("[", 101): "101 levels deep", "": "invalid JSON",
+		"[,]": "invalid JSON", ",]": "invalid JSON", "{\"a\":,}": "invalid JSON", "[1,,]": "invalid JSON",
 	} {
 		if _, err := parse([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.20q: got %v; want %q", text, err, want)

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../schema/service.json
-# Two regions, each with a gateway and a backend of its own: requests of a client
-# go to the nearest gateway and from there to the nearest backend that lives.
+# Two regions, each with a gateway and a backend. DNS sends a client to the nearest
+# gateway, which forwards its requests to the nearest healthy backend.
 name: contoso
 zone: gtm.example.com
 nameServers:
@@ -34,15 +34,15 @@ backends:
     region: West Europe
     circuitBreaker: *breaker
     timeouts: {connect: 2s, response: 30s}
-    probe: {path: /ready, interval: 10s} # its pool leaves it out while that fails
-  - name: orders                         # one line of configuration instead of a policy for each region
+    probe: {path: /ready, interval: 10s} # the pool skips this backend while the probe fails
+  - name: orders                         # a pool replaces Azure's per-region routing policy
     type: Pool
     pool:
       services: [{id: orders-us}, {id: /backends/orders-eu}]
       prefer: region
-      healthOf: location                 # a gateway none of whose backends live gives its clients away
+      healthOf: location                 # withdraw a gateway from DNS if too few members are healthy
   - name: search
-    url: http://search.gtm.example.com   # a name of this zone: no lookup, it follows health at once
+    url: http://search.gtm.example.com   # a name in this zone follows health changes immediately
     circuitBreaker:
       rules:
         - name: share

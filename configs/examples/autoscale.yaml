@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../schema/service.json
-# Locations that grow and shrink with their load, each by itself. A unit is a node
-# with a gateway; the scaling section of the node files says how one is started.
+# Scales each location independently according to its load. A unit is one gateway node.
+# The scaling section of the node files defines how units are started and stopped.
 name: contoso
 zone: gtm.example.com
 nameServers:
@@ -10,10 +10,10 @@ locations:
   - {name: West US 2, primary: true, sku: {capacity: 2, maximum: 6}}
   - {name: Japan East, sku: {capacity: 1}}
 autoscale:
-  - name: gateways                       # covers every location, as none is named
+  - name: gateways                       # lists no locations, so it applies to all of them
     profiles:
       - name: default
-        capacity: {minimum: 1, maximum: 4, default: 2}     # default: at least so many while a metric is missing
+        capacity: {minimum: 1, maximum: 4, default: 2}     # default is the minimum while a metric is unavailable
         rules:
           - metricTrigger: {metricName: Capacity, timeWindow: 30m, operator: GreaterThan, threshold: 70}
             scaleAction: {direction: Increase, value: 1, cooldown: 60m}

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../schema/service.json
-# Regions as one cluster: three locations whose nodes register their gateways.
-# node-westus2.yaml, node-westeurope.yaml and node-tokyo.yaml are a node of each.
+# A cluster of three locations. The nodes register their gateways automatically.
+# Their node files are node-westus2.yaml, node-westeurope.yaml and node-tokyo.yaml.
 name: contoso
 zone: gtm.example.com
 nameServers:
@@ -9,28 +9,28 @@ nameServers:
 locations:
   - name: West US 2
     primary: true
-    sku: {capacity: 2}                                  # nodes it is meant to have
+    sku: {capacity: 2}                                  # expected number of gateway nodes
     zones: ["1", "2"]
-    unitCapacity: {requestsPerSecond: 2000}             # what one node can take
+    unitCapacity: {requestsPerSecond: 2000}             # load that one node can handle
   - name: West Europe
     sku: {capacity: 1}
     unitCapacity: {requestsPerSecond: 2000}
-  - name: Tokyo DC                                      # answered to clients inside internalNetworks only
+  - name: Tokyo DC                                      # returned only to clients in internalNetworks
     latitude: 35.6
     longitude: 139.7
     sku: {capacity: 1}
     virtualNetworkType: Internal
     internalNetworks: [10.0.0.0/8, "fd00::/8"]
-primaryNode: westus2-1                                  # writes the plan
-nodeKeys:                                               # trusted where a node file says trust: pinned
+primaryNode: westus2-1                                  # the only node that writes the plan
+nodeKeys:                                               # trusted by nodes with cluster.trust: pinned
   - {name: westus2-1, key: nWGxne/9WmC6hEr0kuwsxERJxWl7MmkZcDusAxyuf2A=}
   - {name: westeurope-1, key: "3d4017c3e843895a92b70aa74d1b7ebc9c982ccf2ec4968cc0cd55f12af4660c"}
-  - {name: tokyo-1, key: "5b0c9fd1e7a2468c93b1f0d2a4c68e70"}   # a node id
+  - {name: tokyo-1, key: "5b0c9fd1e7a2468c93b1f0d2a4c68e70"}   # a node ID instead of a public key
 profiles:
-  - name: contoso                                       # the gateway profile: West US 2 and West Europe
+  - name: contoso                                       # the gateway profile, with West US 2 and West Europe
     trafficRoutingMethod: Performance
     ttl: 30
-  - name: intranet                                      # Tokyo for those inside, the rest for everybody else
+  - name: intranet                                      # Tokyo for internal clients, the other locations for everyone else
     trafficRoutingMethod: Subnet
     endpoints:
       - {name: tokyo, location: Tokyo DC, subnets: [{first: 10.0.0.0, scope: 8}, {first: "fd00::", scope: 8}]}

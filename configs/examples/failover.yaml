@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/service.json
-# Failover: what is probed, how soon it is given up, who lets it back in.
+# Failover with custom health checks and manual failback.
 name: contoso
 zone: gtm.example.com
 nameServers:
@@ -15,13 +15,13 @@ profiles:
       path: /status
       intervalInSeconds: 5
       timeoutInSeconds: 3
-      toleratedNumberOfFailures: 1        # down after two failures in a row
+      toleratedNumberOfFailures: 1        # unhealthy after two consecutive failures
       expectedStatusCodeRanges: [{min: 200, max: 202}, {min: 301, max: 301}]
       customHeaders:
         - {name: Host, value: shop.example.com}
         - {name: X-Probe, value: meridian}
-      rise: 3                             # up after three successes in a row
-      failback: manual                    # an operator lets it back in
+      rise: 3                             # healthy after three consecutive successes
+      failback: manual                    # an operator must approve its return to DNS
       initial: serve
       holdDown: PT5M
       tls: {validateCertificateChain: true, validateCertificateName: true, serverName: shop.example.com}

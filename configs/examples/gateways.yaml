@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/service.json
-# Three locations with gateways: contoso.gtm.example.com is the nearest one.
+# Three locations with listed gateways. contoso.gtm.example.com resolves to the nearest one.
 name: contoso
 zone: gtm.example.com
 nameServers:
@@ -14,13 +14,13 @@ locations:
       - {name: westus2-2, addresses: [198.51.100.21, "2001:db8::21"], port: 443, tls: true}
   - name: West Europe
     gateways: [{name: westeurope-1, addresses: [203.0.113.30, "2001:db8::30"], port: 443, tls: true}]
-  - name: Tokyo DC                       # not a cloud region: say where it is
+  - name: Tokyo DC                       # not a cloud region, so it needs coordinates
     latitude: 35.6
     longitude: 139.7
     disableGateway: true
     gateways: [{name: tokyo-1, addresses: [192.0.2.40, "2001:db8::40"], port: 443, tls: true}]
 profiles:
-  - name: contoso                        # the gateway profile; one endpoint per location
+  - name: contoso                        # the gateway profile, which gets one endpoint per location
     trafficRoutingMethod: Performance
     ttl: 30
     monitorConfig: {intervalInSeconds: 5, timeoutInSeconds: 3, toleratedNumberOfFailures: 2}

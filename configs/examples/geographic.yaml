@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/service.json
-# Geographic: by where the client is; the most specific code counts.
+# The Geographic method routes by the client's location. The most specific matching code wins.
 name: contoso
 zone: gtm.example.com
 nameServers:
@@ -8,7 +8,7 @@ nameServers:
 profiles:
   - name: shop
     trafficRoutingMethod: Geographic
-    geographic: fallback        # strict: as Azure, no failover
+    geographic: fallback        # use strict for Azure's behavior, which has no failover
     ttl: 60
     endpoints:
       - {name: de, target: 203.0.113.30, geoMapping: [DE, AT, CH]}

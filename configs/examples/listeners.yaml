@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../schema/service.json
-# Other protocols than HTTP: a message broker, databases behind one port, and a
-# game server over UDP.
+# Listeners for protocols other than HTTP: a message broker, several databases on one
+# port, and a UDP game server.
 name: contoso
 zone: gtm.example.com
 nameServers:
@@ -15,12 +15,12 @@ locations:
 listeners:
   - name: mqtt
     port: 8883
-    tls: terminate                       # devices speak TLS, the brokers do not
+    tls: terminate                       # devices use TLS, but the brokers do not
     backend: brokers
-    drainTimeout: 30m                    # a disabled location lets go of its devices slowly
+    drainTimeout: 30m                    # connections stay open this long after the location is disabled
   - name: databases
     port: 5432
-    tls: passthrough                     # the databases have the certificates
+    tls: passthrough                     # the databases terminate TLS themselves
     routes:
       - {serverNames: [orders.db.example.com], backend: orders-db}
       - {serverNames: ["*.db.example.com"], backend: other-db}

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/service.json
-# MultiValue: several healthy addresses in one answer.
+# The MultiValue method returns several healthy addresses in one answer.
 name: contoso
 zone: gtm.example.com
 nameServers:

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/service.json
-# Nested profiles: the nearest continent, and inside it weighted or by priority.
+# Nested profiles. The outer profile picks the nearest continent, and the inner ones choose by weight or priority.
 name: contoso
 zone: gtm.example.com
 nameServers:

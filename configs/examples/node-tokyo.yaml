@@ -1,10 +1,10 @@
 # yaml-language-server: $schema=../schema/node.json
-# A gateway without name server in an Internal location, behind an address
-# translation: other nodes reach it at 192.0.2.40.
+# A gateway node without a DNS server, in an Internal location. It is behind NAT,
+# so other nodes reach it at 192.0.2.40.
 node: {name: tokyo-1, location: Tokyo DC, roles: [gateway, probe, admin], dataDir: /var/lib/meridian, secretsKeyFile: secrets.key}
 probe: {references: ["192.0.2.53:53"]}
 gateway:
-  listen: [{address: "10.1.2.3:80"}]                    # DNS answers this address too
+  listen: [{address: "10.1.2.3:80"}]                    # also the address that DNS returns
   peer: 10.1.2.3:7947
   backend: http://127.0.0.1:8080
 admin: {socket: /run/meridian/admin.sock}

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/node.json
-# A node: one machine of the service. Paths are relative to this file.
+# A node file configures one machine. Paths are relative to this file.
 node:
   name: ${MERIDIAN_NODE:-westus2-1}
   location: West US 2
@@ -10,12 +10,12 @@ dns:
   tcp: {maxConnections: 1000, maxConnectionsPerClient: 64, idleTimeout: 10s}
   rateLimit: {enabled: true, responsesPerSecond: 1000}
 probe:
-  references: ["192.0.2.53:53"]     # what must answer for this node to trust its own bad news
+  references: ["192.0.2.53:53"]     # failed probes are ignored while this address is unreachable too
 resolver:
   servers: ["192.0.2.53"]
 admin:
   listen: 127.0.0.1:8053
-  socket: /run/meridian/admin.sock       # made by the systemd unit; of a node that is started by hand, a folder that exists
+  socket: /run/meridian/admin.sock       # the directory must exist; the systemd unit creates it
 log: {level: info, format: json}
 planSource: file
 service: service.yaml

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/service.json
-# What is known better than the geographic databases.
+# Overrides the geolocation databases for some client networks, and adds measured latencies.
 name: contoso
 zone: gtm.example.com
 nameServers:

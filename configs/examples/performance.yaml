@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/service.json
-# Performance: the endpoint nearest to the client that is available.
+# The Performance method returns the available endpoint that is nearest to the client.
 name: contoso
 zone: gtm.example.com
 nameServers:
@@ -11,5 +11,5 @@ profiles:
     ttl: 30
     endpoints:
       - {name: us, target: 198.51.100.20, endpointLocation: West US 2}
-      - {name: eu, target: 203.0.113.30, endpointLocation: westeurope}     # both spellings will do
+      - {name: eu, target: 203.0.113.30, endpointLocation: westeurope}     # a region's ID works as well as its name
       - {name: asia, target: 192.0.2.40, endpointLocation: Southeast Asia}

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/service.json
-# Priority: the available endpoint with the lowest number.
+# The Priority method returns the available endpoint with the lowest priority number.
 name: contoso
 zone: gtm.example.com
 nameServers:

@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../schema/service.json
-# Static records of the zone, and names outside it that lead to the gateways.
+# Static records in the zone, and host names outside the zone that point to the gateways.
 name: contoso
 zone: gtm.example.com
 nameServers:
   - {name: ns1.gtm.example.com, addresses: [203.0.113.10]}
   - {name: ns2.gtm.example.com, addresses: [198.51.100.7]}
 hostnames:
-  - {name: www.example.org, dns: cname}   # its owner aliases it to contoso.gtm.example.com
-  - {name: api.example.net, dns: zone}    # delegated to us: its apex answers addresses
+  - {name: www.example.org, dns: cname}   # you create a CNAME to contoso.gtm.example.com
+  - {name: api.example.net, dns: zone}    # you delegate it, and its apex resolves to the gateways
 records: |
   @       CAA   0 issue "ca.example.net"
   @       TXT   "v=spf1 -all"

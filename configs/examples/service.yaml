@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/service.json
-# The least there is: one zone, one name with two endpoints.
+# A minimal service document: one zone, and one name with two endpoints.
 name: contoso
 zone: gtm.example.com
 nameServers:

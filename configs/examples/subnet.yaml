@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/service.json
-# Subnet: by the client's network; an endpoint without subnets takes the rest.
+# The Subnet method routes by the client's network. An endpoint without subnets serves all other clients.
 name: contoso
 zone: gtm.example.com
 nameServers:

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../schema/service.json
-# Weighted: clients are dealt by weight; the same client stays where it is.
+# The Weighted method distributes clients by weight. Each client keeps getting the same endpoint.
 name: contoso
 zone: gtm.example.com
 nameServers:

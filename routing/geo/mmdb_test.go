@@ -370,7 +370,7 @@ func TestReadFileWantsAFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, path := range []string{pipe, "/dev/zero"} {
-		if _, err := readFile(path, 10); err == nil || !strings.Contains(err.Error(), "want a regular file") {
+		if _, err := readFile(path, 10); err == nil || !strings.Contains(err.Error(), "not a regular file") {
 			t.Errorf("%s: got %v, want that it is not a regular file", path, err)
 		}
 	}

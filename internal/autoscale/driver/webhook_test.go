@@ -178,7 +178,7 @@ func TestWebhookUnreachable(t *testing.T) {
 }
 
 func TestWebhookKeys(t *testing.T) {
-	for text, want := range map[string]string{"whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw": "", "MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw": "", "short": "line 1 is no key"} {
+	for text, want := range map[string]string{"whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw": "", "MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw": "", "short": "line 1 is not a valid key"} {
 		err := (&Options{Webhook: &Webhook{KeyFile: secret(t, text)}}).Check()
 		if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
 			t.Errorf("%s: got %v, want %q", text, err, want)

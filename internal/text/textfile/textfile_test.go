@@ -54,7 +54,7 @@ func TestEncodings(t *testing.T) {
 			t.Errorf("%q: got %q, %v; want %q", data, got, err, want)
 		}
 	}
-	if _, err := textfile.Read(save(t, utf16Text(text, binary.LittleEndian)+"x"), 1000); err == nil || !strings.Contains(err.Error(), "half a character") {
+	if _, err := textfile.Read(save(t, utf16Text(text, binary.LittleEndian)+"x"), 1000); err == nil || !strings.Contains(err.Error(), "middle of a character") {
 		t.Errorf("half a character: got %v; want it named", err)
 	}
 }
@@ -65,7 +65,7 @@ func TestLimit(t *testing.T) {
 	if got, err := textfile.Read(name, 5); err != nil || string(got) != "12345" {
 		t.Errorf("got %q, %v; want the text", got, err)
 	}
-	if _, err := textfile.Read(name, 4); err == nil || !strings.Contains(err.Error(), name+": more than 4 octets: want at most that") {
+	if _, err := textfile.Read(name, 4); err == nil || !strings.Contains(err.Error(), name+": the file is larger than the limit of 4 bytes") {
 		t.Errorf("got %v; want the file and its limit", err)
 	}
 }
@@ -74,7 +74,7 @@ func TestLimit(t *testing.T) {
 func TestPrivateFiles(t *testing.T) {
 	name := save(t, "x")
 	for mode, want := range map[os.FileMode]string{
-		0o600: "", 0o400: "", 0o640: "has the mode 0640", 0o604: "has the mode 0604", 0o620: "has the mode 0620", 0o601: "has the mode 0601",
+		0o600: "", 0o400: "", 0o640: "permissions 0640", 0o604: "permissions 0604", 0o620: "permissions 0620", 0o601: "permissions 0601",
 	} {
 		if err := os.Chmod(name, mode); err != nil {
 			t.Fatal(err)
@@ -83,7 +83,7 @@ func TestPrivateFiles(t *testing.T) {
 		if want == "" && (err != nil || string(data) != "x") {
 			t.Errorf("mode %o: got %q, %v; want x", mode, data, err)
 		}
-		if want != "" && (err == nil || !strings.Contains(err.Error(), want+", so that others than its owner may use it: want 0600 or less") || !strings.Contains(err.Error(), name)) {
+		if want != "" && (err == nil || !strings.Contains(err.Error(), want+" allow access by other users; restrict them with chmod 600") || !strings.Contains(err.Error(), name)) {
 			t.Errorf("mode %o: got %q, %v; want an error with the file and %q", mode, data, err, want)
 		}
 	}
@@ -102,7 +102,7 @@ func TestPipes(t *testing.T) {
 		"one of a folder":  func() ([]byte, error) { return textfile.ReadInside(dir, "pipe", 10) },
 		"outside a folder": func() ([]byte, error) { return textfile.ReadInside(dir, "../x", 10) },
 	} {
-		if _, err := read(); err == nil || what != "outside a folder" && !strings.Contains(err.Error(), "is a named pipe: want a regular file") {
+		if _, err := read(); err == nil || what != "outside a folder" && !strings.Contains(err.Error(), "is a named pipe, not a regular file") {
 			t.Errorf("%s: got %v; want it refused", what, err)
 		}
 	}

@@ -30,7 +30,7 @@ func (c Cell) Problemf(format string, args ...any) *Problem {
 func (c Cell) Invalid(required string) *Problem {
 	switch {
 	case !utf8.ValidString(c.Text):
-		return c.Problemf("the cell is not valid UTF-8; save the table as UTF-8, not in a code page such as Windows-1252 or Shift JIS")
+		return c.Problemf("not UTF-8; save the table as UTF-8, not in a code page such as Windows-1252 or Shift JIS")
 	case c.IsError():
 		return c.Problemf("%s; the cell must be %s", c.ErrorCause(), required)
 	}
