@@ -8,6 +8,7 @@ import (
 
 	"meridian/admin"
 	"meridian/admin/api"
+	"meridian/cluster"
 	"meridian/configs"
 	"meridian/internal/network/dnswire"
 	"meridian/node/base"
@@ -35,8 +36,8 @@ import (
 	"meridian/node/views"
 )
 
-// assembly is a node whose parts are being made, with what is needed only to
-// connect them.
+// assembly is a Node under construction, plus the components that are needed only to
+// build others.
 type assembly struct {
 	*Node
 	options   Options
@@ -45,11 +46,12 @@ type assembly struct {
 	beacon    *beacon.Beacon
 }
 
-// New makes a node and binds its sockets: port 0 picks one. Nothing is served
-// before Start. When it fails, nothing stays bound. If the service document
-// cannot be compiled, it uses the last good plan from disk; without that it
-// fails with all errors. A node that has served before starts without any other
-// part that fails, and reports that (base.Spare).
+// New creates a node and binds its sockets. Nothing is served until Start, and nothing
+// stays bound if New fails.
+//
+// If the service document is invalid, the node uses the last good plan from disk. If
+// there is none, New returns all errors in the document. A node that has had a plan
+// before also tolerates the failure of other components; see package startup.
 func New(o Options) (*Node, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
@@ -77,6 +79,7 @@ func New(o Options) (*Node, error) {
 		func() error { return n.edge.OpenPipeline() },
 		func() error { return n.plans.Open() },
 		n.newGateway,
+		n.newRoster,
 		n.newDNS,
 		n.newViews,
 		n.newAdmin,
@@ -93,10 +96,10 @@ func (n *assembly) newBasics() (err error) {
 	if n.current, err = current.NewPublisher(n.Log, n.Registry); err != nil {
 		return fmt.Errorf("registering metrics: %w", err)
 	}
-	if err := registerMetrics(n.Registry, n.Version, &n.current.Current); err != nil {
+	if err := registerMetrics(n.Registry, n.Version, n.current.Load); err != nil {
 		return err
 	}
-	planApplied := afterLast(n.Base, planWorkTime, n.options.Settled)
+	planApplied := debounce(n.Group, planSettleTime, n.options.Settled)
 	n.current.Published = func(prev, next *current.Live) {
 		n.Journal.Published(prev, next)
 		n.usage.Follow(prev, next)
@@ -118,8 +121,8 @@ func (n *assembly) newBasics() (err error) {
 	return nil
 }
 
-// checkFiles refuses a first start where a file of keys or certificates cannot
-// be used. Later each part that needs one decides.
+// checkFiles fails a first start if a key or certificate file is unusable. On later
+// starts, each component handles its own files.
 func (n *assembly) checkFiles() error {
 	if n.HadPlan {
 		return nil
@@ -127,11 +130,16 @@ func (n *assembly) checkFiles() error {
 	return n.Config.CheckFiles()
 }
 
-// newMembers makes the registry, and the parts that need no plan.
+// newMembers creates the membership and the components that need no plan.
 func (n *assembly) newMembers() (err error) {
-	if n.members, err = members.New(n.Base); err != nil {
+	n.members, err = members.New(members.Options{
+		Self: members.Describe(n.Config, n.Version), Cluster: n.Config.Cluster,
+		Group: n.Group, State: n.State, Startup: n.Startup, Logger: n.Log, Event: n.Journal.Event,
+	})
+	if err != nil {
 		return err
 	}
+	n.members.Base = n.Base
 	if n.load, err = load.New(n.members, func(name string) (string, bool) { return n.secrets.Value(name) }); err != nil {
 		return err
 	}
@@ -139,35 +147,35 @@ func (n *assembly) newMembers() (err error) {
 	if err := n.Registry.Register(n.samples); err != nil {
 		return fmt.Errorf("registering metrics: %w", err)
 	}
-	n.edge = edge.New(n.members, n.current, n.spreadReport)
+	n.edge = edge.New(n.members, n.current, n.sendReport)
 	n.usage = usage.New(n.members, usage.Sources{Live: n.current.Load, APIs: n.edge.TakeUsedAPIs, Listeners: n.edge.ListenerCounts})
 	n.observer = observer.New(n.members, n.current)
-	n.delivery = delivery.New(n.members, n.applyPush)
+	n.delivery = delivery.New(delivery.Options{Name: n.Config.Name, Location: n.Config.Location, Cluster: n.members, Group: n.Group, Logger: n.Log})
+	n.delivery.Members = n.members
+	n.members.Handle(delivery.Method, n.delivery.Handler(n.members.Tables().States(), n.applyPush))
 	n.orders = overrides.New(n.delivery, n.current, n.edge.Relayable)
 	n.edge.Orders = n.orders
 	return nil
 }
 
-// newPlans makes the plans, what they are compiled with, and the parts that change them.
+// newPlans creates the compiler, the plan store and the components that change plans.
 func (n *assembly) newPlans() (err error) {
 	compiler := &current.Compiler{
 		Atlas: n.options.atlas, Databases: n.Config.Geo.Databases, Log: n.Component("geo"),
 		Changed: n.current.CheckClientTable, Learned: n.current.Learned,
 		Node: n.Config, Secret: func(name string) (string, bool) { return n.secrets.Value(name) },
 	}
-	gateways := n.members.RegisteredGateways() // from the last run, so that the first plan answers them at once
-	compiler.Registered.Store(&gateways)
-	n.current.Intents = n.members.Replicas.Held
+	compiler.SetGateways(n.members.RegisteredGateways()) // from the previous run, so that the first answers include them
+	n.current.Intents = n.members.Tables().Held
 	n.challenges = challenges.New(n.delivery, n.current)
 	n.current.Texts = n.challenges.Texts
 	n.plans, err = plans.New(n.orders, n.delivery, n.current, compiler, plans.Hooks{
-		Serve: n.serve, Report: n.report,
+		Serve: n.applyPlan, Report: n.report,
 		SafeToRemove: n.edge.Drained,
 	})
 	if err != nil {
 		return fmt.Errorf("registering metrics: %w", err)
 	}
-	n.roster = roster.New(n.delivery, n.current, n.plans, n.edge)
 	n.forecasts = preview.New(n.members, n.current, n.orders, n.plans, n.load)
 	n.secrets = secretstore.New(n.delivery, n.current, n.plans, func() bool { return n.admin != nil && n.admin.Loopback() })
 	return nil
@@ -195,7 +203,7 @@ func (n *assembly) newDrills() (err error) {
 }
 
 func (n *assembly) newScaling() (err error) {
-	n.scaling, err = scaling.New(n.members, n.current, n.orders, n.load, n.spreadReport, n.observer.InTouch)
+	n.scaling, err = scaling.New(n.members, n.current, n.orders, n.load, n.sendReport, n.observer.InTouch)
 	if err != nil {
 		return err
 	}
@@ -209,15 +217,15 @@ func (n *assembly) newNotices() (err error) {
 	return err
 }
 
-// newCluster binds gossip and streams. Where a node that has served before
-// cannot, startCluster tries again.
+// newCluster binds the gossip and stream addresses. If that fails on a node that has
+// had a plan before, startCluster retries.
 func (n *assembly) newCluster() error {
-	if !n.Clustered() || n.members.Apart {
+	if n.members.Standalone() {
 		return nil
 	}
 	n.current.Home = n.Config.Location
 	n.edge.Relayed = base.NewLateListener("relays")
-	n.OnStop("cluster", n.endCluster)
+	n.OnStop("cluster", n.stopCluster)
 	if err := n.bindCluster(); err != nil && !n.HadPlan {
 		return err
 	}
@@ -235,6 +243,22 @@ func (n *assembly) newGateway() error {
 	}
 	n.load.Gateway, n.drills.Gateway = n.edge.Gateway, n.edge.Gateway
 	return n.edge.OpenListeners(n.samples)
+}
+
+func (n *assembly) newRoster() error {
+	o := roster.Options{
+		Registry: n.members, Membership: n.members, Tables: n.members.Tables(), Publisher: n.current,
+		StoreLater: n.members.StoreLater, PushAll: n.delivery.PushAll,
+		Primary: n.plans.Primary, ForgetAfter: n.Config.ForgetAfter, GatewaysChanged: n.plans.FollowGateways,
+		DescribeGateway: n.edge.DescribeGateway, CloseListeners: n.edge.CloseListeners,
+		NodesChanged: func(ids map[string]cluster.NodeID) { n.edge.NodeIDs.Store(&ids) },
+		Group:        n.Group, Logger: n.Log,
+	}
+	if n.edge.Gateway != nil {
+		o.Gateway = n.edge.Gateway
+	}
+	n.roster = roster.New(o)
+	return nil
 }
 
 func (n *assembly) newDNS() (err error) {
@@ -277,7 +301,7 @@ func (n *assembly) newAdmin() (err error) {
 	if err != nil {
 		err = fmt.Errorf("opening the audit log: %w", err)
 	}
-	if err := n.Forgo("audit", "no audit log is written", err); err != nil {
+	if err := n.Forgo("audit", "the audit log is not being written", err); err != nil {
 		return err
 	}
 	if audit != nil {

@@ -5,11 +5,11 @@ import (
 	"meridian/node/beacon"
 )
 
-// newBeacon makes the beacon, which the gateway and the name server share.
+// newBeacon creates the beacon, which the gateway and the name server share.
 func (n *assembly) newBeacon() (err error) {
 	o := beacon.Options{Location: n.Config.Location, Gateways: n.members.RegisteredGateways, Resolver: n.samples.RecordResolver}
 	if c := n.Config.Cluster; c != nil {
-		// If the file is unreadable, newCluster reports it. The other name servers then
+		// If the file is unreadable, newCluster reports the error, and the other name servers
 		// ignore this node's tokens.
 		o.Keys, _ = configs.ReadGossipKeys(c.KeyFile)
 	}

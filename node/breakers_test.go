@@ -95,8 +95,8 @@ apis: [{name: bad, path: /page, backend: bad}]
 		open, _ := eu.openAt(t, "jp-1")
 		return open == "bad/open/jp-1/false other/closed/jp-1/true other/closed/eu-1/true other/closed/us-1/true"
 	})
-	jp.members.Reporting.Lock() // it says nothing any more
-	t.Cleanup(jp.members.Reporting.Unlock)
+	jp.reportMu.Lock() // it says nothing any more
+	t.Cleanup(jp.reportMu.Unlock)
 	wait(t, "the news of jp-1 to grow old", func() bool {
 		open, news := us.openAt(t, "jp-1")
 		if !strings.Contains(open, "bad/open/jp-1/false") || news.At == nil {

@@ -15,15 +15,15 @@ import (
 	"meridian/node/nameserver"
 )
 
-// CheckReport is what Check found in a file that can be served.
+// CheckReport is the result of checking a valid file.
 type CheckReport struct {
 	Warnings   configs.Problems
-	Summary    string   // what it holds, for people
-	Delegation []string // records for the parent zones; none for a node without a service document
+	Summary    string   // one line that describes the contents
+	Delegation []string // records to add to the parent zones; empty if there is no service document
 }
 
-// Check takes a file through every step that New takes up to binding sockets: a
-// node file with the service document it names, or a service document alone.
+// Check validates a node file together with the service document that it names, or a
+// service document alone. It takes the same steps as New, but binds no sockets.
 func Check(path string) (CheckReport, error) {
 	head, err := configs.ReadDocument(path)
 	if err != nil {
@@ -41,7 +41,7 @@ func Check(path string) (CheckReport, error) {
 	}
 	c.Warnings = append(c.Warnings, nameserver.Occupied(path, c)...)
 	if c.Service == "" {
-		return CheckReport{Warnings: c.Warnings, Summary: "node " + c.Name + ": its plan comes from the other nodes"}, nil
+		return CheckReport{Warnings: c.Warnings, Summary: "node " + c.Name + " gets its plan from the other nodes"}, nil
 	}
 	r, err := checkService(c.Service, c)
 	r.Warnings = slices.Concat(c.Warnings, r.Warnings)

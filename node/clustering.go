@@ -7,74 +7,53 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/configs"
 	"meridian/node/base"
-	"meridian/node/current"
 	"meridian/node/delivery"
 	"meridian/node/observer"
 	"meridian/node/plans"
 	"meridian/node/replica"
 )
 
-func (n *Node) endCluster(ctx context.Context) error {
-	if c := n.members.Cluster.Load(); c != nil {
+func (n *Node) stopCluster(ctx context.Context) error {
+	if c := n.members.Transport(); c != nil {
 		return c.Shutdown(ctx)
 	}
 	return n.edge.Relayed.Close()
 }
 
 func (n *Node) bindCluster() error {
-	c := n.Config.Cluster
-	keys, err := configs.ReadGossipKeys(c.KeyFile)
-	if err != nil {
+	if err := n.members.Bind(n.System.Network, n.stateChanged, n.Registry); err != nil {
 		return err
 	}
-	var proved []cluster.Kind
-	if c.Pinned { // the ages of these records end leases, votes and challenges
-		proved = []cluster.Kind{replica.KindIntent, replica.KindRow, replica.KindReport, replica.KindChallenge}
-	}
-	bound, err := cluster.New(cluster.Options{
-		Label: c.Label, Identity: n.members.Replicas.Self, Name: n.Config.Name,
-		Bind: c.Bind, Advertise: c.Advertise, Join: c.Join, Keys: keys, Streams: c.Streams,
-		Network: n.Startup.Network(n.System.Network),
-		States:  n.members.Replicas.States(), Proved: proved, Changed: n.stateChanged, Trusted: n.members.StreamsFrom, Roster: n.members.Roster,
-		Handlers: n.members.Handlers(),
-		Logger:   n.Component("cluster"), Registerer: n.Registry,
-	})
-	if err != nil {
-		return fmt.Errorf("binding the cluster: %w", err)
-	}
-	n.members.Cluster.Store(bound)
-	return n.edge.Relayed.Bind(func() (net.Listener, error) { return bound.Relays(), nil })
+	return n.edge.Relayed.Bind(func() (net.Listener, error) { return n.members.Transport().Relays(), nil })
 }
 
-// startCluster registers this node, starts gossip and follows the records it
-// receives.
+// startCluster registers this node, starts its periodic tasks and joins the cluster.
 func (n *Node) startCluster() error {
 	n.roster.Join()
-	n.spreadReport() // the admin API reads the reports of all nodes, this one too
+	n.sendReport() // the admin API needs this node's own report too
 	n.Every("reports", observer.Interval, n.tick)
 	n.Every("challenges", time.Second, n.challenges.Expire)
 	n.Every("drills", observer.Interval, n.drills.Measure)
 	n.Every("scaling", observer.Interval, n.scaling.Step)
-	if !n.Clustered() || n.members.Apart {
+	if n.members.Standalone() {
 		return nil
 	}
-	return n.Spare(base.Part{Subject: "cluster", Without: "this node receives no changes and reaches no other node", Get: n.joinCluster})
+	return n.Spare(base.Part{Subject: "cluster", Without: "this node is disconnected from the cluster and receives no changes", Get: n.joinCluster})
 }
 
-// joinCluster starts gossip, and follows the plan of the cluster.
+// joinCluster starts gossip and begins to follow the cluster's plan.
 func (n *Node) joinCluster() error {
-	if n.members.Cluster.Load() == nil {
+	if !n.members.Connected() {
 		if err := n.bindCluster(); err != nil {
 			return err
 		}
-		if n.Running().Err() != nil { // it is stopping, and endCluster may have run already
-			return n.endCluster(context.Background())
+		if n.Running().Err() != nil { // the node is stopping, and stopCluster may already have run
+			return n.stopCluster(context.Background())
 		}
-		n.members.Register() // with its addresses
+		n.members.Register() // the registration now includes the bound addresses
 	}
-	if err := n.members.Cluster.Load().Start(); err != nil {
+	if err := n.members.Transport().Start(); err != nil {
 		return fmt.Errorf("starting the cluster: %w", err)
 	}
 	n.Spawn(func() { n.plans.Follow(n.Running()) })
@@ -85,11 +64,11 @@ func (n *Node) joinCluster() error {
 // catchUpPlanTimeout limits how long a starting node waits for a newer plan.
 const catchUpPlanTimeout = 2 * time.Second
 
-// catchUp applies what has changed while this node was stopped, so that its first
-// answers are current. Queries and connections wait in their sockets meanwhile.
-// If no other node responds, this node serves what it has stored.
+// catchUp applies the changes made while this node was stopped, so that its first
+// answers are current. Queries and connections wait in their sockets in the meantime.
+// If no other node responds, this node serves its stored state.
 func (n *Node) catchUp() error {
-	if n.members.Cluster.Load() == nil {
+	if !n.members.Connected() {
 		return nil
 	}
 	n.members.CatchUp(n.Running())
@@ -102,17 +81,17 @@ func (n *Node) catchUp() error {
 	return nil
 }
 
-// stateChanged is notified when records of a kind have changed. The cluster's
-// single worker calls it, so it hands all work on.
+// stateChanged is called when replicated records have changed. It runs on the cluster's
+// only worker goroutine, so it must not do slow work itself.
 func (n *Node) stateChanged(kind cluster.Kind) {
 	switch kind {
 	case replica.KindPlan:
 		n.plans.Wake()
 	case replica.KindIntent:
-		n.current.Do((*current.Publisher).IntentsChanged)
+		n.current.Republish()
 		n.members.StoreLater(kind)
 	case replica.KindRegistry:
-		if replica.Outlive(n.members.Replicas, n.members.Replicas.Registry, string(n.members.Replicas.Id())) { // others had a later registration of this node than its disk
+		if replica.Outlive(n.members.Tables(), n.members.Tables().Registry, string(n.members.ID())) { // another node had a newer registration of this node than the one on disk
 			n.Spawn(n.members.Register)
 		}
 		n.roster.Update()
@@ -123,7 +102,7 @@ func (n *Node) stateChanged(kind cluster.Kind) {
 		n.secrets.Changed()
 		n.members.StoreLater(kind)
 	case replica.KindChallenge:
-		n.current.Do((*current.Publisher).TextsChanged)
+		n.current.Republish()
 		n.members.StoreLater(kind)
 	case replica.KindCertificate:
 		n.certs.Changed()
@@ -133,15 +112,14 @@ func (n *Node) stateChanged(kind cluster.Kind) {
 	}
 }
 
-// applyPush puts records received from another node into service. news is false
-// if this node already had all of them; they may not be in service yet.
-func (n *Node) applyPush(ctx context.Context, kind cluster.Kind, news bool) delivery.Reply {
+// applyPush implements delivery.Apply.
+func (n *Node) applyPush(ctx context.Context, kind cluster.Kind, changed bool) delivery.Reply {
 	switch kind {
 	case replica.KindPlan:
 		if err := n.plans.ApplyNewest(ctx); err != nil {
 			return delivery.Reply{Why: plans.Reason(err)}
 		}
-		n.current.Flush() // it may have come by gossip too, and be on its way to the gateway
+		n.current.Flush() // the plan may also have arrived by gossip and not have reached the gateway yet
 		l := n.current.Load()
 		return delivery.Reply{Applied: true, Durable: l != nil && l.Durable}
 	case replica.KindRegistry:
@@ -149,13 +127,13 @@ func (n *Node) applyPush(ctx context.Context, kind cluster.Kind, news bool) deli
 		n.current.Flush()
 		return delivery.Reply{Applied: true, Durable: n.members.Store(replica.KindRegistry) == nil}
 	case replica.KindSecret:
-		if news {
+		if changed {
 			n.secrets.Changed()
 		}
 		n.secrets.ReloadTokens()
 		reply := delivery.Reply{Applied: n.plans.SyncSecrets(ctx), Durable: n.members.Store(replica.KindSecret) == nil}
 		if !reply.Applied {
-			reply.Why = "the plan is not yet compiled with it"
+			reply.Why = "the plan has not been recompiled with the new secret yet"
 		}
 		return reply
 	case replica.KindChallenge:

@@ -20,9 +20,9 @@ const catchUpTableTimeout = 250 * time.Millisecond
 // first plan is compiled, so that the first answers use the stored table.
 func (n *assembly) newLatency() (err error) {
 	n.latency, err = latency.New(latency.Options{
-		Self: n.members.Replicas.Id(), Cluster: latencyCluster{n.members}, Samples: n.samples,
+		Self: n.members.ID(), Cluster: latencyCluster{n.members}, Samples: n.samples,
 		NewEstimator: func(previous *rtt.Table) latency.Estimator { return rtt.NewEstimator(previous) },
-		Settings:     n.learningSettings, Conditions: n.learningConditions, Apply: n.applyLearned, Announce: n.spreadReport,
+		Settings:     n.learningSettings, Conditions: n.learningConditions, Apply: n.applyLearned, Announce: n.sendReport,
 		Disk: n.Disk, Restore: n.Restore,
 		Now: time.Now, Event: n.Journal.Event, Logger: n.Component("latency"), Registerer: n.Registry,
 	})
@@ -83,7 +83,7 @@ func (c latencyCluster) Nodes() []latency.Node {
 }
 
 func (c latencyCluster) Seniority() []cluster.NodeID {
-	return c.members.Able(time.Now(), func(r *replica.Report) bool { return r.Hash != "" })
+	return c.members.Candidates(time.Now(), func(r *replica.Report) bool { return r.Hash != "" })
 }
 
 func (c latencyCluster) Call(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error) {

@@ -3,19 +3,18 @@ package node
 import (
 	"errors"
 	"fmt"
-	"sync/atomic"
-
-	"meridian/node/current"
-	"meridian/routing"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
+
+	"meridian/node/current"
+	"meridian/routing"
 )
 
-// registerMetrics registers the metrics that belong to no other part.
-func registerMetrics(r prometheus.Registerer, version string, live *atomic.Pointer[current.Live]) error {
+// registerMetrics registers the metrics that do not belong to a component.
+func registerMetrics(r prometheus.Registerer, version string, live func() *current.Live) error {
 	info := prometheus.NewGaugeVec(prometheus.GaugeOpts{
-		Name: "meridian_build_info", Help: "Always 1; the version of the program.",
+		Name: "meridian_build_info", Help: "Always 1. The version label holds the version of Meridian.",
 	}, []string{"version"})
 	info.WithLabelValues(version).Set(1)
 	if err := errors.Join(r.Register(info), r.Register(newTableSizes(live)), registerProcess(r)); err != nil {
@@ -24,8 +23,8 @@ func registerMetrics(r prometheus.Registerer, version string, live *atomic.Point
 	return nil
 }
 
-// registerProcess adds the metrics of the process: memory, goroutines,
-// descriptors. Nodes that share a registry share them.
+// registerProcess registers the Go runtime and process metrics, unless another node in
+// the same process already has.
 func registerProcess(r prometheus.Registerer) error {
 	for _, c := range []prometheus.Collector{
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
@@ -38,17 +37,17 @@ func registerProcess(r prometheus.Registerer) error {
 	return nil
 }
 
-// tableSizes counts the entries of the tables in service when metrics are read,
-// so that publishing need not.
+// tableSizes counts the entries of the active routing tables at scrape time, which
+// keeps that work out of publishing.
 type tableSizes struct {
-	live             *atomic.Pointer[current.Live]
+	live             func() *current.Live
 	profiles, tables *prometheus.Desc
 }
 
-func newTableSizes(of *atomic.Pointer[current.Live]) *tableSizes {
+func newTableSizes(of func() *current.Live) *tableSizes {
 	return &tableSizes{
 		live:     of,
-		profiles: prometheus.NewDesc("meridian_profiles", "Profiles by the tier of the endpoints they answer.", []string{"tier"}, nil),
+		profiles: prometheus.NewDesc("meridian_profiles", "Number of profiles, by the tier of the endpoints they return.", []string{"tier"}, nil),
 		tables:   prometheus.NewDesc("meridian_routing_table_size", "Sizes of the routing tables.", []string{"table"}, nil),
 	}
 }
@@ -61,7 +60,7 @@ func (c *tableSizes) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c *tableSizes) Collect(ch chan<- prometheus.Metric) {
-	l := c.live.Load()
+	l := c.live()
 	if l == nil {
 		return
 	}

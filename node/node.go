@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"net/netip"
 	"sync"
-	"time"
 
 	"meridian/admin"
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/gateway"
+	"meridian/healthprobe"
 	"meridian/node/base"
 	"meridian/node/certificates"
 	"meridian/node/challenges"
@@ -35,7 +35,7 @@ import (
 	"meridian/routing/geo/rtt"
 )
 
-// Node is one running process of a service.
+// Node is one running instance of Meridian.
 type Node struct {
 	*base.Base
 
@@ -59,7 +59,9 @@ type Node struct {
 	names      *lookup.Names
 	roster     *roster.Roster
 	dns        *nameserver.NameServer
-	admin      *admin.Server // nil without the role
+	admin      *admin.Server // nil without the admin role
+
+	reportMu sync.Mutex // serializes sendReport
 
 	stopped struct {
 		sync.Once
@@ -67,9 +69,9 @@ type Node struct {
 	}
 }
 
-// Start publishes the first plan, catches up with the other nodes, and serves.
-// When it returns, queries are answered, or refused if the plan comes from other
-// nodes and has not arrived yet.
+// Start publishes the first plan, catches up with the other nodes and starts serving.
+// If the plan comes from other nodes and has not arrived yet, queries are refused until
+// it does.
 func (n *Node) Start() error {
 	if c := n.Config; c.Roles.Probe {
 		n.current.Voters, n.current.Anchors = []routing.LocationName{c.Location}, len(c.Probe.References) > 0
@@ -85,7 +87,7 @@ func (n *Node) Start() error {
 	})
 	n.names.Start()
 	n.observer.Load()
-	if err := n.serveFirst(); err != nil {
+	if err := n.applyFirstPlan(); err != nil {
 		return err
 	}
 	for _, start := range []func() error{n.startCluster, n.catchUp, n.startLatency, n.startListeners, n.observer.Start} {
@@ -99,14 +101,14 @@ func (n *Node) Start() error {
 	n.certs.Start()
 	n.notices.Start()
 	n.plans.Start()
-	if n.admin != nil { // last: it answers from all parts, and callers wait in its backlog until then
+	if n.admin != nil { // last, because it reads from all other components; clients wait in the listen backlog until then
 		n.admin.Start()
 	}
 	return nil
 }
 
-// serveFirst puts the first plan into service, if there is one.
-func (n *Node) serveFirst() error {
+// applyFirstPlan applies the plan that was loaded at start-up, if there is one.
+func (n *Node) applyFirstPlan() error {
 	first := n.plans.TakeInitial()
 	if first.Generation == nil {
 		n.Log.Info("node started without a plan")
@@ -115,16 +117,16 @@ func (n *Node) serveFirst() error {
 		}
 		return nil
 	}
-	n.serve(first.Generation, first.Durable, first.Rejected)
+	n.applyPlan(first.Generation, first.Durable, first.Rejected)
 	l := n.current.Load()
 	if l == nil {
-		return fmt.Errorf("starting the node: %w: the answers of the first plan could not be built", plans.ErrNotServing)
+		return fmt.Errorf("starting the node: %w: the DNS answers for the first plan could not be built", plans.ErrNotServing)
 	}
 	n.Log.Info("node started", "plan", l.Serial, "source", l.Source, "profiles", len(l.Service.Plan.Profiles))
 	return nil
 }
 
-// startListeners starts to answer the queries and requests of clients.
+// startListeners starts serving DNS queries and client requests.
 func (n *Node) startListeners() error {
 	n.dns.Start()
 	n.edge.AdmitConnections()
@@ -136,9 +138,8 @@ func (n *Node) startListeners() error {
 	return nil
 }
 
-// Shutdown stops everything, last started first, and returns when all is done
-// or ctx has ended. It may be called without Start; further calls return the
-// same result.
+// Shutdown stops all components in reverse order, and returns when they have stopped or
+// ctx is canceled. It may be called without Start. Later calls return the same result.
 func (n *Node) Shutdown(ctx context.Context) error {
 	n.stopped.Do(func() {
 		n.roster.Leave(ctx)
@@ -152,7 +153,8 @@ func (n *Node) Shutdown(ctx context.Context) error {
 // DNSAddrs returns the addresses the DNS server is bound to.
 func (n *Node) DNSAddrs() []netip.AddrPort { return n.dns.Addrs() }
 
-// AdminAddr returns the address of the admin listener; empty without one.
+// AdminAddr returns the address of the admin API's TCP listener, or "" if there is
+// none.
 func (n *Node) AdminAddr() string {
 	if n.admin == nil || n.admin.Addr() == nil {
 		return ""
@@ -160,9 +162,9 @@ func (n *Node) AdminAddr() string {
 	return n.admin.Addr().String()
 }
 
-// serve puts a generation into service and updates all parts. rejected is why a
-// newer document is not served.
-func (n *Node) serve(g *current.Generation, durable bool, rejected string) {
+// applyPlan makes g the active plan and updates the components that depend on it. If
+// rejected is not empty, it says why a newer document was rejected.
+func (n *Node) applyPlan(g *current.Generation, durable bool, rejected string) {
 	before := n.current.Load()
 	if n.observer.Prober != nil {
 		targets, err := g.Targets()
@@ -173,37 +175,35 @@ func (n *Node) serve(g *current.Generation, durable bool, rejected string) {
 			n.Log.Error("probe targets not set", "error", err)
 		}
 	}
-	adopted := false
-	n.current.Wait(func(p *current.Publisher) {
-		if n.observer.Prober != nil { // verdicts of the last run, before the first decision
-			p.Observe(time.Now(), n.observer.Prober.Row())
-		}
-		adopted = p.Adopt(g, durable, rejected)
-	})
-	if !adopted {
+	var localRow func() healthprobe.Row
+	if n.observer.Prober != nil { // so that the first answers use the health statuses of the previous run
+		localRow = n.observer.Prober.Row
+	}
+	if !n.current.Apply(g, durable, rejected, localRow) {
 		return
 	}
-	n.trust(g.Service)
+	n.updateTrust(g.Service)
 	if err := n.names.Follow(g); err != nil {
 		n.Log.Error("endpoint names not watched", "error", err)
 	}
-	n.follow(before, g)
+	n.switchGeoSource(before, g)
 	if before == nil {
 		n.roster.GatewayReady()
 	}
 }
 
-// trust sets the trusted nodes to those that a plan lists, if trust is pinned.
-func (n *Node) trust(s *configs.Service) {
+// updateTrust trusts the nodes that a plan lists, if trust is pinned.
+func (n *Node) updateTrust(s *configs.Service) {
 	if n.members.Trust(plans.TrustedNodes(s)) {
 		n.roster.Update()
 		n.secrets.Changed()
-		n.current.Do((*current.Publisher).IntentsChanged)
+		n.current.Republish()
 	}
 }
 
-// follow starts the geo source of a new generation and stops that of the old.
-func (n *Node) follow(before *current.Live, g *current.Generation) {
+// switchGeoSource starts the geo source of a new plan and stops that of the previous
+// one.
+func (n *Node) switchGeoSource(before *current.Live, g *current.Generation) {
 	if before != nil && before.Geo == g.Geo {
 		return
 	}
@@ -219,10 +219,10 @@ func (n *Node) follow(before *current.Live, g *current.Generation) {
 	}
 }
 
-// applyLearned puts a learned table, which may be nil, into service in the
-// background. It may be called before the first plan is compiled.
+// applyLearned applies a learned latency table, which may be nil, in the background. It
+// may be called before the first plan is compiled.
 func (n *Node) applyLearned(t *rtt.Table) { n.current.SetLearned(t) }
 
-// Reload reads the service document and, if it can be compiled, serves it. It
-// returns the difference in answers. On an error no answer changes.
+// Reload reads the service document and applies it. It returns the changes to the DNS
+// answers. If it fails, the active plan stays in effect.
 func (n *Node) Reload(ctx context.Context) (api.AnswerChanges, error) { return n.plans.Reload(ctx) }

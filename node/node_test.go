@@ -106,7 +106,7 @@ func TestNewFails(t *testing.T) {
 		edit func(*testing.T, *world, *Options)
 		want string
 	}{
-		{"no configuration", func(_ *testing.T, _ *world, o *Options) { o.Config = nil }, "no configuration"},
+		{"no configuration", func(_ *testing.T, _ *world, o *Options) { o.Config = nil }, "Options.Config is required"},
 		{"metrics", func(_ *testing.T, _ *world, o *Options) { o.Registry = used }, "registering metrics"},
 		{"data directory is a file", func(t *testing.T, w *world, o *Options) { w.write(t, "data", "x") }, "opening the data directory"},
 		{"resolver", func(_ *testing.T, _ *world, o *Options) { o.Config.Resolver.Servers = []netip.AddrPort{{}} }, "configuring the resolver"},

@@ -12,28 +12,27 @@ import (
 	"meridian/routing/geo"
 )
 
-// AuditDir returns where a node with the given data directory keeps its audit
-// log.
+// AuditDir returns the directory of the audit log inside a data directory.
 func AuditDir(dataDir string) string { return filepath.Join(dataDir, "audit") }
 
-// VerifyAudit checks an audit log's files; the node need not run. noted is a
-// head recorded earlier, which must be in the log; zero: none.
+// VerifyAudit verifies the files of an audit log without a running node. If noted is
+// not zero, it is a previously recorded head that the log must contain.
 func VerifyAudit(dir string, noted api.AuditHead) (api.AuditReport, error) {
 	return admin.VerifyAudit(dir, noted)
 }
 
-// IsCloudRegion reports whether the place of a cloud region of that name is
-// known.
+// IsCloudRegion reports whether name is a cloud region with known coordinates.
 func IsCloudRegion(name string) bool {
 	_, known := geo.RegionOf(name)
 	return known
 }
 
-// LocationID returns the id of a location's name; empty where it has none.
+// LocationID derives a location's ID from its name. It returns "" if that is
+// impossible.
 func LocationID(name string) string { return string(routing.ParseLocationName(name)) }
 
-// NamesLocation reports whether text means the location with a name and an id;
-// an empty id is the one that follows from the name.
+// NamesLocation reports whether text refers to the location with the given name and ID.
+// If id is empty, it is derived from the name.
 func NamesLocation(text, name, id string) bool {
 	names := routing.LocationNames{}
 	names.Add(routing.LocationName(cmp.Or(id, LocationID(name))), name)

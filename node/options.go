@@ -17,24 +17,24 @@ import (
 // Options are the parameters of New.
 type Options struct {
 	Config   *configs.Node        // required
-	Version  string               // of the program
-	Logger   *slog.Logger         // nil: logs nothing
-	Registry *prometheus.Registry // what /metrics shows; nil: a new one
+	Version  string               // version of the program
+	Logger   *slog.Logger         // defaults to discarding the log
+	Registry *prometheus.Registry // served at /metrics; defaults to a new registry
 
-	// Settled is called when the work after a new plan is done and its memory can
-	// be released. May be nil.
+	// Settled, if not nil, is called when the work that follows a new plan has finished,
+	// which is a good time to release memory.
 	Settled func()
 
-	atlas  func(geo.Options) (current.Atlas, error)                   // where clients are; nil: current.OpenAtlas
-	driver func(*driver.Options, *slog.Logger) (driver.Driver, error) // changes the number of units; nil: driver.New
+	atlas  func(geo.Options) (current.Atlas, error)                   // locates clients; defaults to current.OpenAtlas
+	driver func(*driver.Options, *slog.Logger) (driver.Driver, error) // creates the autoscaling driver; defaults to driver.New
 
-	notices notify.Timing // how soon notifications are sent; zero: notices.UsualPace
-	system  *base.System  // network and file events; nil means base.OperatingSystem
+	notices notify.Timing // defaults to notify.DefaultTiming
+	system  *base.System  // defaults to the real network and file events
 }
 
 func (o *Options) validate() error {
 	if o.Config == nil {
-		return errors.New("node: no configuration given")
+		return errors.New("node: Options.Config is required")
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)

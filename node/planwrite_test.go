@@ -439,8 +439,8 @@ func TestStalePlan(t *testing.T) {
 	old := n.current.Load().Generation
 	next := old.As(old.Version, old.Source)
 	next.Version.Seq++
-	n.serve(next, true, "")
-	n.serve(old, true, "")
+	n.applyPlan(next, true, "")
+	n.applyPlan(old, true, "")
 	if got := n.current.Load(); got.Generation != next {
 		t.Errorf("got plan %d in service, want %d", got.Version.Seq, next.Version.Seq)
 	}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"encoding/json"
 	"time"
 
 	"meridian/gateway"
@@ -8,8 +9,8 @@ import (
 	"meridian/node/replica"
 )
 
-// arrivalCounts are the requests that this node's gateway has received, by
-// outcome, and how many of its clients' failed.
+// arrivalCounts returns the number of requests that this node's gateway has received,
+// by outcome, and the number of failed requests that came directly from clients.
 func (n *Node) arrivalCounts() (by map[string]uint64, failed uint64) {
 	if n.edge.Gateway == nil {
 		return nil, 0
@@ -24,7 +25,7 @@ func (n *Node) arrivalCounts() (by map[string]uint64, failed uint64) {
 	return by, failed
 }
 
-// answerCounts are the answers this node gave, by location.
+// answerCounts returns the number of DNS answers that this node has given, by location.
 func (n *Node) answerCounts(l *current.Live) map[string]uint64 {
 	if n.dns.Server == nil || l.View == nil {
 		return nil
@@ -36,33 +37,38 @@ func (n *Node) answerCounts(l *current.Live) map[string]uint64 {
 	return out
 }
 
-// tick sends this node's report once a second, whether anything has changed or
-// not: the traffic stays the same in an outage.
+// tick runs every second. It sends a report even if nothing has changed, so that an
+// outage does not increase cluster traffic.
 func (n *Node) tick() {
 	now := time.Now()
 	if n.observer.Tick(now) {
-		n.roster.Update() // a node that is leaving may have given its name to another
+		n.roster.Update() // a leaving node may have been replaced by another node with the same name
 	}
 	n.members.Renew()
 	n.load.Measure(now)
-	n.spreadReport()
+	n.sendReport()
 	n.load.Collect(now)
 	n.scaling.Watch(now)
 }
 
-// spreadReport sends to the others what this node serves and counts, and which
-// of its breakers are open.
-func (n *Node) spreadReport() {
-	n.members.Reporting.Lock() // so that a later message never has older content
-	defer n.members.Reporting.Unlock()
-	n.members.Spread(replica.KindReport, string(n.members.Replicas.Id()), n.report())
+// sendReport sends this node's current report to the other nodes.
+func (n *Node) sendReport() {
+	n.reportMu.Lock() // so that a later version never has older content
+	defer n.reportMu.Unlock()
+	body, err := json.Marshal(n.report())
+	if err == nil {
+		err = n.members.Write(replica.KindReport, string(n.members.ID()), body)
+	}
+	if err != nil {
+		n.Log.Error("cluster state not updated", "kind", string(replica.KindReport), "error", err)
+	}
 }
 
-// report makes this node's report.
+// report builds this node's report.
 func (n *Node) report() replica.Report {
 	now := time.Now()
 	r := replica.Report{
-		Started: n.Since(now).UTC(), Alone: n.current.AloneNow.Load(),
+		Started: n.Since(now).UTC(), Alone: n.current.Isolated(),
 		Breakers: n.edge.BreakerRow(now), Unresponsive: n.edge.OwnUnresponsive(now), Load: n.load.Own(), Scaling: n.scaling.Report(now),
 		Certificates: n.certs.CanOrder(), Notifies: n.current.Load() != nil, Own: n.notices.LocalProblems(), Latency: n.latency.Report(),
 	}

@@ -77,7 +77,7 @@ func TestGossipKeys(t *testing.T) {
 	_, err := us.Node.views.ChangeKeys(t.Context(), api.KeyOrder{Do: "use", Fingerprint: before[0]}, asked())
 	refused(t, "a key nobody has", err, api.Conflict, "does not have it")
 	_, err = us.Node.views.ChangeKeys(t.Context(), api.KeyOrder{Do: "remove", Fingerprint: us.members.Cluster.Load().Keys().Fingerprints()[0]}, asked())
-	refused(t, "removing the key in use", err, api.Conflict, "uses it")
+	refused(t, "removing the key in use", err, api.Conflict, "is using it")
 	c.down(t, eu)
 	for _, do := range []string{"add", "rotate", "use"} {
 		_, err = us.Node.views.ChangeKeys(t.Context(), api.KeyOrder{Do: do, Fingerprint: cluster.Fingerprint(key)}, asked())

@@ -4,18 +4,17 @@ import (
 	"sync/atomic"
 	"time"
 
-	"meridian/node/base"
+	"meridian/node/lifecycle"
 )
 
-// planWorkTime is how long after a new plan its work counts as done: several
-// plans may follow each other, and exact scopes are computed after a plan is in
-// service.
-const planWorkTime = time.Second
+// planSettleTime is how long after a new plan its follow-up work is assumed to be done.
+// Several plans may arrive in a row, and ECS scopes are refined after a plan is active.
+const planSettleTime = time.Second
 
-// afterLast returns a trigger: do runs a delay after the trigger's last call,
-// unless the node has begun to stop. One task waits, however many calls there are.
-func afterLast(b *base.Base, delay time.Duration, do func()) (trigger func()) {
-	var due atomic.Pointer[time.Time] // nil: no task waits
+// debounce returns a trigger function. do runs once the trigger has not been called for
+// delay, unless the node stops first. At most one goroutine waits at a time.
+func debounce(g *lifecycle.Group, delay time.Duration, do func()) (trigger func()) {
+	var due atomic.Pointer[time.Time] // nil if no goroutine is waiting
 	wait := func() {
 		for {
 			at := due.Load()
@@ -25,14 +24,14 @@ func afterLast(b *base.Base, delay time.Duration, do func()) (trigger func()) {
 					do()
 					return
 				}
-			case <-b.Running().Done():
+			case <-g.Context().Done():
 				return
 			}
 		}
 	}
 	return func() {
 		if due.Swap(new(time.Now().Add(delay))) == nil {
-			b.Spawn(wait)
+			g.Go(wait)
 		}
 	}
 }

@@ -1,12 +1,13 @@
 package node
 
 import (
+	"log/slog"
 	"runtime"
 	"testing"
 	"time"
 
 	"meridian/internal/testing/clocktest"
-	"meridian/node/base"
+	"meridian/node/lifecycle"
 )
 
 // TestSettled: the owner of the process hears when the work of a plan is done,
@@ -37,7 +38,9 @@ func TestSettled(t *testing.T) {
 func TestAfterLast(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		done := make(chan time.Time, 1001)
-		trigger := afterLast(&base.Base{Running: t.Context}, time.Minute, func() { done <- time.Now() })
+		g := lifecycle.New(slog.New(slog.DiscardHandler))
+		defer g.Cancel()
+		trigger := debounce(g, time.Minute, func() { done <- time.Now() })
 		before := runtime.NumGoroutine()
 		for range 1000 {
 			trigger()

@@ -47,12 +47,14 @@ apis: [{name: lone, path: /page, backend: Lone}]
 	if got := jp.edge.Unresponsive(later); len(got["jp-1"]) != 1 || len(got["us-1"])+len(got["eu-1"]) != 0 {
 		t.Errorf("10 s later: got %+v, want one at jp-1", got)
 	}
-	jp.members.Reporting.Lock() // the next word is ours
-	unlock := sync.OnceFunc(jp.members.Reporting.Unlock)
+	jp.reportMu.Lock() // the next word is ours
+	unlock := sync.OnceFunc(jp.reportMu.Unlock)
 	t.Cleanup(unlock)
 	r := jp.report()
 	r.Unresponsive = jp.edge.OwnUnresponsive(later)
-	jp.members.Spread(replica.KindReport, string(jp.members.Replicas.Id()), r)
+	if err := jp.members.Write(replica.KindReport, string(jp.members.ID()), must[[]byte](t)(json.Marshal(r))); err != nil {
+		t.Fatal(err)
+	}
 	wait(t, "the word of jp-1", func() bool { return out(eu) != "" })
 	want := "backend Lone answers no request at jp-1 (japaneast): Lone has answered none of 2 attempts since "
 	if got := out(eu); !strings.HasPrefix(got, want) || !strings.Contains(got, ", last asked 1") || !strings.HasSuffix(got, "connection refused") || strings.Count(got, "connecting") != 1 {

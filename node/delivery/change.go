@@ -14,43 +14,43 @@ import (
 	"meridian/routing"
 )
 
-// Change is an accepted change on its way to all nodes.
+// Change tracks the delivery of one accepted change to all nodes.
 type Change struct {
 	kind     cluster.Kind
-	body     []byte // of the push message
+	body     []byte // the encoded Push
 	Accepted time.Time
-	limit    time.Duration // for one node to apply it
+	timeout  time.Duration // for one node to apply the change
 
 	mu      sync.Mutex
-	ordered api.Change
-	nodes   map[cluster.NodeID]*delivery
-	news    chan struct{} // closed and replaced when the state of a node's delivery changes
+	change  api.Change
+	nodes   map[cluster.NodeID]*progress
+	updated chan struct{} // closed and replaced whenever a node's progress changes
 }
 
-// delivery is the state of a change at one node.
-type delivery struct {
+// progress is the state of a change at one node.
+type progress struct {
 	name     string
 	location routing.LocationName
 	applied  bool
 	durable  bool
-	tried    bool // at least one attempt has ended
+	tried    bool // at least one attempt has finished
 	ms       float64
-	since    time.Time // unreachable since; zero: it is reachable
-	lost     time.Time // when gossip lost it, if that was before the change
-	stopped  bool      // it had shut down cleanly before the change
+	since    time.Time // when the node became unreachable; zero if it is reachable
+	lost     time.Time // when gossip lost the node, if that was before the change
+	stopped  bool      // the node had shut down cleanly before the change
 	why      string
 }
 
-// maxChanges is how many changes a node remembers.
+// maxChanges is the number of changes that a node remembers.
 const maxChanges = 1000
 
-// changes are the changes that this node has accepted, oldest first.
-type changes struct {
+// history holds the changes that this node has accepted, oldest first.
+type history struct {
 	mu  sync.Mutex
 	all []*Change
 }
 
-func (c *changes) add(x *Change) {
+func (c *history) add(x *Change) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.all = append(c.all, x)
@@ -59,18 +59,20 @@ func (c *changes) add(x *Change) {
 	}
 }
 
-func (c *changes) Accepted(id string) *Change {
+// Accepted returns the change with the given ID, or nil if this node does not remember it.
+func (c *history) Accepted(id string) *Change {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, x := range c.all {
-		if x.ordered.ID == id {
+		if x.change.ID == id {
 			return x
 		}
 	}
 	return nil
 }
 
-func (c *changes) Newest(limit int) []*Change {
+// Newest returns up to limit changes, newest first.
+func (c *history) Newest(limit int) []*Change {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	out := slices.Clone(c.all)
@@ -78,8 +80,8 @@ func (c *changes) Newest(limit int) []*Change {
 	return out[:min(limit, len(out))]
 }
 
-// note records the result of an attempt.
-func (c *Change) note(id cluster.NodeID, r Reply, err error) {
+// record stores the result of one attempt to push the change to a node.
+func (c *Change) record(id cluster.NodeID, r Reply, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	d := c.nodes[id]
@@ -91,30 +93,31 @@ func (c *Change) note(id cluster.NodeID, r Reply, err error) {
 	case err == nil, errors.As(err, &remote):
 		d.since, d.lost, d.stopped = time.Time{}, time.Time{}, false
 		if err != nil {
-			d.why = d.spell(id, err)
+			d.why = d.describe(id, err)
 		}
 	default:
-		if d.why = d.spell(id, err); d.stopped {
-			d.why = "it was shut down, and gets the change if it starts again"
+		if d.why = d.describe(id, err); d.stopped {
+			d.why = "the node was shut down; it will get the change when it starts again"
 		}
 		if d.since.IsZero() {
 			d.since = cmp.Or(d.lost, time.Now()).UTC()
 		}
 	}
-	close(c.news)
-	c.news = make(chan struct{})
+	close(c.updated)
+	c.updated = make(chan struct{})
 }
 
-// spell writes an error with the node's name in place of its id.
-func (d *delivery) spell(id cluster.NodeID, err error) string {
+// describe returns the text of err with the node's ID replaced by its name.
+func (d *progress) describe(id cluster.NodeID, err error) string {
 	return strings.ReplaceAll(err.Error(), string(id), d.name)
 }
 
-// View is the present state of the change. Reached is relative to wait.
+// View returns the current state of the change. Its Reached field says whether the wait
+// condition is met.
 func (c *Change) View(wait string) api.Change {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	out := c.ordered
+	out := c.change
 	out.Wait, out.Applied, out.Missing = wait, nil, nil
 	for id, d := range c.nodes {
 		if d.durable {
@@ -124,17 +127,17 @@ func (c *Change) View(wait string) api.Change {
 			out.Applied = append(out.Applied, api.Applied{Node: string(id), Name: d.name, Location: string(d.location), Ms: d.ms})
 			continue
 		}
-		m := api.Missing{Node: string(id), Name: d.name, Location: string(d.location), Reachable: d.since.IsZero(), Reason: cmp.Or(d.why, "on the way")}
+		m := api.Missing{Node: string(id), Name: d.name, Location: string(d.location), Reachable: d.since.IsZero(), Reason: cmp.Or(d.why, "delivery is in progress")}
 		m.UnreachableSince = api.Instant(d.since)
 		out.Missing = append(out.Missing, m)
 	}
 	slices.SortFunc(out.Applied, func(a, b api.Applied) int { return cmp.Compare(a.Ms, b.Ms) })
 	slices.SortFunc(out.Missing, func(a, b api.Missing) int { return cmp.Compare(a.Name, b.Name) })
-	out.Reached = c.reached(wait) && out.Durable > 0 // a change that is on no disk is lost after a restart
+	out.Reached = c.reached(wait) && out.Durable > 0 // a change that no node has stored would be lost in a restart
 	return out
 }
 
-// reached reports whether the condition named by wait is met. The lock is held.
+// reached reports whether the wait condition is met. The caller must hold c.mu.
 func (c *Change) reached(wait string) bool {
 	for _, d := range c.nodes {
 		switch {
@@ -146,8 +149,8 @@ func (c *Change) reached(wait string) bool {
 	return true
 }
 
-// safe reports whether the change is on two disks, or on all disks if there are
-// fewer. The lock is held.
+// safe reports whether two nodes have stored the change, or every node has been tried.
+// The caller must hold c.mu.
 func (c *Change) safe() bool {
 	durable, open := 0, false
 	for _, d := range c.nodes {
@@ -159,20 +162,21 @@ func (c *Change) safe() bool {
 	return durable >= 2 || !open
 }
 
-// Await returns when the change is safe and the condition named by wait is met,
-// when the timeout has passed, or when ctx ends.
+// Await waits until the change is safely stored and the wait condition is met, the
+// timeout expires, or ctx is canceled. It returns the state of the change at that
+// point.
 func (c *Change) Await(ctx context.Context, wait string, timeout time.Duration) api.Change {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for {
 		c.mu.Lock()
-		done, news := c.safe() && c.reached(wait), c.news
+		done, updated := c.safe() && c.reached(wait), c.updated
 		c.mu.Unlock()
 		if done {
 			return c.View(wait)
 		}
 		select {
-		case <-news:
+		case <-updated:
 		case <-ctx.Done():
 			return c.View(wait)
 		}

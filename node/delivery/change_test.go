@@ -12,9 +12,9 @@ import (
 // TestUnreachableSince: it is when the node was lost, not when a change missed it.
 func TestUnreachableSince(t *testing.T) {
 	lost := time.Now().Add(-time.Hour)
-	c := &Change{nodes: map[cluster.NodeID]*delivery{"b": {lost: lost}}, news: make(chan struct{})}
+	c := &Change{nodes: map[cluster.NodeID]*progress{"b": {lost: lost}}, updated: make(chan struct{})}
 	after := func(err error) *time.Time {
-		c.note("b", Reply{}, err)
+		c.record("b", Reply{}, err)
 		return c.View(api.WaitAll).Missing[0].UnreachableSince
 	}
 	if got := after(io.EOF); got == nil || !got.Equal(lost) {
@@ -28,14 +28,14 @@ func TestUnreachableSince(t *testing.T) {
 	}
 }
 
-// TestStopped: that a node which was shut down refuses connections is no news.
+// TestStopped: that a node which was shut down refuses connections is no updated.
 func TestStopped(t *testing.T) {
-	c := &Change{nodes: map[cluster.NodeID]*delivery{"b": {name: "n2", stopped: true}}, news: make(chan struct{})}
+	c := &Change{nodes: map[cluster.NodeID]*progress{"b": {name: "n2", stopped: true}}, updated: make(chan struct{})}
 	after := func(err error) string {
-		c.note("b", Reply{}, err)
+		c.record("b", Reply{}, err)
 		return c.View(api.WaitAll).Missing[0].Reason
 	}
-	if got, want := after(io.EOF), "it was shut down, and gets the change if it starts again"; got != want {
+	if got, want := after(io.EOF), "the node was shut down; it will get the change when it starts again"; got != want {
 		t.Errorf("no reply: got %q, want %q", got, want)
 	}
 	for _, reply := range []error{nil, &cluster.RemoteError{}} {

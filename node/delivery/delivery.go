@@ -1,101 +1,111 @@
 package delivery
 
 import (
-	"context"
 	"encoding/json"
+	"log/slog"
 	"slices"
 	"time"
 
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
+	"meridian/node/lifecycle"
 	"meridian/node/members"
 	"meridian/node/replica"
+	"meridian/routing"
 )
 
-// Delivery delivers changes to all nodes.
+// Cluster lists and calls the other nodes.
+type Cluster interface {
+	members.Caller
+	Others() []members.Registration
+	NameOf(cluster.NodeID) string
+}
+
+// Options are the parameters of New. All are required.
+type Options struct {
+	Name     string               // of this node
+	Location routing.LocationName // of this node
+	Cluster  Cluster
+	Group    *lifecycle.Group
+	Logger   *slog.Logger
+}
+
+// Delivery pushes changes to the other nodes and tracks their progress.
 type Delivery struct {
 	*members.Members
-	apply Apply
-	changes
+	o Options
+	history
 }
 
-// Apply puts received records into service. news is false if this node already
-// had all of them; they may not be in service yet.
-type Apply func(ctx context.Context, kind cluster.Kind, news bool) Reply
+// New returns a Delivery.
+func New(o Options) *Delivery { return &Delivery{o: o} }
 
-// New makes the delivery of a node.
-func New(m *members.Members, apply Apply) *Delivery {
-	d := &Delivery{Members: m, apply: apply}
-	m.Handle(callPush, d.pushed)
-	return d
-}
+// planTimeout is how long a node may take to compile and apply a plan.
+const planTimeout = 20 * time.Second
 
-// planTime is how long a node may take to compile a plan and apply it.
-const planTime = 20 * time.Second
-
-// Deliver sends a change that is in service here to every other node, and
-// repeats that until each has applied it.
-func (d *Delivery) Deliver(kind cluster.Kind, messages [][]byte, ordered api.Change, durable bool) (*Change, error) {
+// Deliver pushes a change that this node has applied to all other nodes, and retries in
+// the background until each has applied it. durable says whether this node has stored
+// it.
+func (d *Delivery) Deliver(kind cluster.Kind, messages [][]byte, change api.Change, durable bool) (*Change, error) {
 	body, err := json.Marshal(Push{kind, messages})
 	if err != nil {
 		return nil, err
 	}
 	now := time.Now()
 	c := &Change{
-		// The time of the order, with a monotonic clock reading.
-		kind: kind, body: body, Accepted: now.Add(ordered.At.Sub(now)), limit: NodeTime, ordered: ordered,
-		nodes: map[cluster.NodeID]*delivery{}, news: make(chan struct{}),
+		// Accepted is change.At with a monotonic clock reading.
+		kind: kind, body: body, Accepted: now.Add(change.At.Sub(now)), timeout: NodeTime, change: change,
+		nodes: map[cluster.NodeID]*progress{}, updated: make(chan struct{}),
 	}
 	if kind == replica.KindPlan {
-		c.limit = planTime
+		c.timeout = planTimeout
 	}
-	here := d.Config
-	c.nodes[d.Replicas.Id()] = &delivery{
-		name: here.Name, location: here.Location, applied: true, durable: durable, tried: true, ms: api.Millis(time.Since(c.Accepted)),
+	c.nodes[d.o.Cluster.ID()] = &progress{
+		name: d.o.Name, location: d.o.Location, applied: true, durable: durable, tried: true, ms: api.Millis(time.Since(c.Accepted)),
 	}
-	peers := d.Others()
-	if kind == replica.KindChallenge { // only name servers put it into service; the others get it by gossip
+	peers := d.o.Cluster.Others()
+	if kind == replica.KindChallenge { // only name servers apply TXT records; the other nodes get them by gossip
 		peers = slices.DeleteFunc(peers, func(r members.Registration) bool { return !r.Has(intent.RoleDNS) })
 	}
-	gossip := d.Gossip()
+	gossip := d.o.Cluster.Gossip()
 	for _, p := range peers {
-		c.nodes[p.ID] = &delivery{name: p.Name, location: p.Place}
+		c.nodes[p.ID] = &progress{name: p.Name, location: p.Place}
 		if m := gossip[p.ID]; m.State != cluster.Alive {
 			c.nodes[p.ID].lost, c.nodes[p.ID].stopped = m.Since, p.State == intent.Leaving
 		}
 	}
 	d.add(c)
 	for _, p := range peers {
-		d.Spawn(func() { d.bring(c, p.ID) })
+		d.o.Group.Go(func() { d.deliverTo(c, p.ID) })
 	}
 	return c, nil
 }
 
 const (
 	firstRetry = 250 * time.Millisecond
-	lastRetry  = 5 * time.Second
-	// giveUp is when a change is no longer pushed to an unreachable node: gossip
-	// delivers it when the node is back.
-	giveUp = 10 * time.Minute
+	maxRetry   = 5 * time.Second
+	// maxRetryAge is how long a change is retried. After that, gossip delivers it when the
+	// node returns.
+	maxRetryAge = 10 * time.Minute
 )
 
-// bring delivers a change to one node.
-func (d *Delivery) bring(c *Change, to cluster.NodeID) {
+// deliverTo pushes a change to one node until the node has applied it.
+func (d *Delivery) deliverTo(c *Change, to cluster.NodeID) {
 	pause := firstRetry
-	for time.Since(c.Accepted) < giveUp {
-		reply, err := d.pushTo(d.Running(), to, c.body, c.limit)
-		if d.Running().Err() != nil {
+	for time.Since(c.Accepted) < maxRetryAge {
+		reply, err := d.pushTo(d.o.Group.Context(), to, c.body, c.timeout)
+		if d.o.Group.Context().Err() != nil {
 			return
 		}
-		if c.note(to, reply, err); err == nil && reply.Applied {
+		if c.record(to, reply, err); err == nil && reply.Applied {
 			return
 		}
 		select {
 		case <-time.After(pause):
-		case <-d.Running().Done():
+		case <-d.o.Group.Context().Done():
 			return
 		}
-		pause = min(2*pause, lastRetry)
+		pause = min(2*pause, maxRetry)
 	}
 }

@@ -1,6 +1,6 @@
-// Package delivery delivers a change that one node has accepted to all others.
+// Package delivery pushes a change that one node has accepted to all other nodes.
 //
-// It is pushed to each node until that node has it in service, for ten minutes
-// at most: gossip delivers it to nodes that come back later. The caller that
-// made the change can wait until all reachable nodes have applied it.
+// A push is retried for up to ten minutes, until the receiving node has applied the
+// change. A node that returns later gets the change by gossip. The caller can wait
+// until all nodes, or all reachable nodes, have applied it.
 package delivery

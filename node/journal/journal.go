@@ -16,20 +16,21 @@ import (
 	"meridian/routing"
 )
 
-// MaxEvents is how many events the node keeps.
+// MaxEvents is the number of events that a node retains.
 const MaxEvents = 10_000
 
-// Journal records what happened: events, and for each target the timeline of
-// its last change.
+// Journal holds the event log and the latest incident of each target. It is safe for
+// concurrent use.
 type Journal struct {
 	*admin.EventLog
 	log *slog.Logger
 
 	mu          sync.Mutex
-	transitions map[healthprobe.TargetID]healthprobe.Transition // of this node's own prober
+	transitions map[healthprobe.TargetID]healthprobe.Transition // latest transitions seen by this node's prober
 	incidents   map[healthprobe.TargetID]api.Incident
 }
 
+// New returns an empty Journal for a node that started at the given time.
 func New(start time.Time, log *slog.Logger) (*Journal, error) {
 	events, err := admin.NewEventLog(fmt.Sprintf("%x", start.UnixNano()), MaxEvents)
 	return &Journal{
@@ -40,35 +41,38 @@ func New(start time.Time, log *slog.Logger) (*Journal, error) {
 	}, err
 }
 
+// Event records an event. The text is formatted as by fmt.Sprintf.
 func (j *Journal) Event(kind, subject, format string, args ...any) {
 	j.Append(api.Event{At: time.Now().UTC(), Kind: kind, Subject: subject, Text: fmt.Sprintf(format, args...)})
 }
 
-// Observe keeps a changed verdict of this node's prober for the timeline. It runs under
-// the prober's lock, so nothing that holds mu may call the prober.
+// Observe records a health transition seen by this node's prober, for the incident
+// timeline. It is called with the prober's lock held, so code that holds j.mu must not
+// call the prober.
 func (j *Journal) Observe(t healthprobe.Transition) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.transitions[t.Target] = t
 }
 
-// Published records what a publish changed.
+// Published records events for the differences between two published states. prev is
+// nil for the first one.
 func (j *Journal) Published(prev, next *current.Live) {
 	if prev == nil {
-		j.Event("plan_published", "plan", "plan %d of %s is in service (%.12s)", next.Serial, next.Source, next.Service.Hash)
-		j.orderEvents(nil, next)
+		j.Event("plan_published", "plan", "plan %d from %s is active (%.12s)", next.Serial, next.Source, next.Service.Hash)
+		j.overrideEvents(nil, next)
 		return
 	}
-	j.orderEvents(prev, next)
+	j.overrideEvents(prev, next)
 	var changed []routing.ProfileID
 	if !next.Recompiled(prev) {
 		changed = next.Snapshot.Changed(prev.Snapshot)
 	} else {
-		j.Event("plan_published", "plan", "plan %d of %s is in service (%.12s)", next.Serial, next.Source, next.Service.Hash)
+		j.Event("plan_published", "plan", "plan %d from %s is active (%.12s)", next.Serial, next.Source, next.Service.Hash)
 	}
 	for _, id := range next.NewlyRuled() {
 		if was, is := prev.Verdicts[id].Health, next.Verdicts[id].Health; was != is {
-			j.turned(id, was, is, next, changed)
+			j.healthChanged(id, was, is, next, changed)
 		}
 	}
 	for _, id := range changed {
@@ -76,12 +80,12 @@ func (j *Journal) Published(prev, next *current.Live) {
 	}
 }
 
-// turned records a changed verdict with its timeline.
-func (j *Journal) turned(id healthprobe.TargetID, from, to routing.Health, l *current.Live, changed []routing.ProfileID) {
+// healthChanged records the event and the incident for a changed health status.
+func (j *Journal) healthChanged(id healthprobe.TargetID, from, to routing.Health, l *current.Live, changed []routing.ProfileID) {
 	j.mu.Lock()
 	t, known := j.transitions[id]
 	in := api.Incident{Target: string(id), From: from.String(), To: to.String(), Verdict: l.At.UTC()}
-	known = known && t.New == to && t.At.After(j.incidents[id].Verdict) // else it belongs to an earlier change
+	known = known && t.New == to && t.At.After(j.incidents[id].Verdict) // otherwise t belongs to an earlier change
 	if known {
 		in.Reason, in.Verdict = string(t.Reason), t.At.UTC()
 		in.FirstProbe = api.Instant(t.First)
@@ -100,17 +104,18 @@ func (j *Journal) turned(id healthprobe.TargetID, from, to routing.Health, l *cu
 	j.Event("target_"+to.String(), "target/"+string(id), "%s is %s%s", id, to, detail)
 }
 
-// tierEvent records that a profile now answers endpoints of another tier.
+// tierEvent records an event if a profile's answers now come from a different tier.
 func (j *Journal) tierEvent(prev, next *current.Live, id routing.ProfileID) {
 	was, is := prev.Snapshot.ProfileTier(id), next.Snapshot.ProfileTier(id)
 	if was == is {
 		return
 	}
 	name := next.Snapshot.Plan().Profiles[id].Name
-	j.Event("profile_"+ServingOf(is), "profile/"+string(name), "%s now answers endpoints of tier %s, before it was %s", name, is, was)
+	j.Event("profile_"+ServingOf(is), "profile/"+string(name), "profile %s now returns endpoints of tier %s (previously %s)", name, is, was)
 }
 
-// Incident returns the timeline of a target's last change.
+// Incident returns the timeline of a target's latest health change, or nil if there is
+// none.
 func (j *Journal) Incident(id healthprobe.TargetID) *api.Incident {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -121,39 +126,39 @@ func (j *Journal) Incident(id healthprobe.TargetID) *api.Incident {
 	return &in
 }
 
-// orderEvents records what a publish changed of holds, conflicts and switches.
-func (j *Journal) orderEvents(prev, next *current.Live) {
+// overrideEvents records new holds, new conflicts and changed settings.
+func (j *Journal) overrideEvents(prev, next *current.Live) {
 	first := prev == nil
 	was := &intent.Outcome{}
 	if !first {
 		was = prev.Outcome
 	}
-	j.disputed(was, next.Outcome)
-	j.switched(was, next, first)
+	j.holdAndConflictEvents(was, next.Outcome)
+	j.settingEvents(was, next, first)
 }
 
-// disputed records new holds and conflicts.
-func (j *Journal) disputed(was, is *intent.Outcome) {
+// holdAndConflictEvents records the holds and conflicts that are new.
+func (j *Journal) holdAndConflictEvents(was, is *intent.Outcome) {
 	for _, h := range is.Holds {
 		if !current.HeldIn(was, &h) {
-			j.Event("intent_held", string(h.Object), "%s of %s by %s is held: %s", h.Property, h.Object, h.By, h.Why)
+			j.Event("intent_held", string(h.Object), "the override of %s on %s by %s is on hold: %s", h.Property, h.Object, h.By, h.Why)
 		}
 	}
 	for _, c := range is.Conflicts {
 		if !slices.ContainsFunc(was.Conflicts, func(o intent.Conflict) bool { return o.Key == c.Key && slices.Equal(o.IDs, c.IDs) }) {
-			j.Event("intent_conflict", string(c.Object), "%s of %s was set to different values at the same time, off wins: %s", c.Property, c.Object, Spell(c.Values))
+			j.Event("intent_conflict", string(c.Object), "%s of %s was set to different values at the same time; the value that disables it wins: %s", c.Property, c.Object, Spell(c.Values))
 		}
 	}
 }
 
-// switched records which settings in force have changed; at the first publish
-// only those set by operators.
-func (j *Journal) switched(was *intent.Outcome, next *current.Live, first bool) {
+// settingEvents records the settings whose effective value has changed. On the first
+// publish it records only those that an operator has overridden.
+func (j *Journal) settingEvents(was *intent.Outcome, next *current.Live, first bool) {
 	is := next.Outcome
 	for t, e := range is.Effective {
 		former := was.Effective[t]
 		if EffectiveText(&e) != EffectiveText(&former) && (!first || e.By != nil) {
-			j.set(t, EffectiveText(&e)+ByWhom(Counting(&e)))
+			j.settingEvent(t, EffectiveText(&e)+ByWhom(Counting(&e)))
 		}
 	}
 	for t, former := range was.Effective {
@@ -161,42 +166,43 @@ func (j *Journal) switched(was *intent.Outcome, next *current.Live, first bool) 
 			continue
 		}
 		if plan, known := next.PlanText(t); known && plan != EffectiveText(&former) {
-			j.set(t, Unordered(t.Property, plan))
+			j.settingEvent(t, Unordered(t.Property, plan))
 		}
 	}
 }
 
-// set records and logs the new value of a setting, with its origin.
-func (j *Journal) set(t intent.Target, value string) {
+// settingEvent records and logs the new value of a setting. The value includes its
+// author.
+func (j *Journal) settingEvent(t intent.Target, value string) {
 	j.Event("switched", string(t.Object), "%s of %s is %s", t.Property, t.Object, value)
 	j.log.Info("setting changed", "object", string(t.Object), "setting", string(t.Property), "value", value)
 }
 
-// Unordered describes what is in force without an operator's order.
+// Unordered describes the value of a setting that has no override.
 func Unordered(p intent.Property, plan string) string {
 	switch {
 	case plan != "":
-		return plan + ", as the plan says"
+		return plan + ", as set in the plan"
 	case p == intent.Breaker:
-		return "what its rule makes it"
+		return "controlled by its circuit breaker rule"
 	}
-	return "what probes find"
+	return "determined by health checks"
 }
 
-// Spell lists values of one key.
+// Spell formats the conflicting values of one setting, with their authors.
 func Spell(values []intent.Value) string {
 	var parts []string
 	for _, v := range values {
 		text := v.Text
 		if v.Clear {
-			text = "nothing"
+			text = "cleared"
 		}
 		parts = append(parts, text+" by "+v.By+" ("+v.ID.String()+")")
 	}
 	return strings.Join(parts, ", ")
 }
 
-// ServingOf names what a profile of a tier answers.
+// ServingOf returns the API's name for the serving state of a profile in tier t.
 func ServingOf(t routing.Tier) string {
 	switch t {
 	case routing.TierAvailable:
@@ -210,8 +216,8 @@ func ServingOf(t routing.Tier) string {
 	}
 }
 
-// Counting returns the order in force; nil: there is none, and the plan
-// decides.
+// Counting returns the override that determines a setting, or nil if the plan
+// determines it.
 func Counting(e *intent.Effective) *intent.Held {
 	if e.Drill != nil && (e.By == nil || !e.By.Property.Off(e.Text)) {
 		return e.Drill
@@ -219,7 +225,7 @@ func Counting(e *intent.Effective) *intent.Held {
 	return e.By
 }
 
-// EffectiveText is the setting in force, drills included.
+// EffectiveText returns the effective value of a setting, taking drills into account.
 func EffectiveText(e *intent.Effective) string {
 	if e.Drill != nil && e.Drill.Property == intent.DisableGateway {
 		return current.True
@@ -227,10 +233,11 @@ func EffectiveText(e *intent.Effective) string {
 	return e.Text
 }
 
+// ByWhom returns a suffix that names the author of an override, or the plan if h is nil.
 func ByWhom(h *intent.Held) string {
 	switch {
 	case h == nil:
-		return ", as the plan says"
+		return ", as set in the plan"
 	case h.Reason != "":
 		return ", by " + h.By + ": " + h.Reason
 	default:

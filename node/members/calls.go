@@ -11,25 +11,25 @@ import (
 	"meridian/cluster"
 )
 
-// aliveEvery is how often the gossip state of a node is checked during a call.
-const aliveEvery = 250 * time.Millisecond
+// livenessInterval is how often CallAlive checks the gossip state of the node it calls.
+const livenessInterval = 250 * time.Millisecond
 
-// refuteTime is how long a call waits for a suspected node. Most are only busy,
-// or have just been started again, and refute the suspicion.
-const refuteTime = 2 * time.Second
+// refuteTimeout is how long a call waits for a suspected node. Most suspected nodes are
+// only busy or have just restarted, and refute the suspicion.
+const refuteTimeout = 2 * time.Second
 
-var errUnreachable = errors.New("node does not respond to gossip")
+var errUnreachable = errors.New("the node is not responding to gossip")
 
-// Handle sets what answers a method that other nodes call. Parts do that in
-// their constructors, before the cluster is bound.
+// Handle registers the handler of a method that other nodes can call. It must be called
+// before Bind.
 func (m *Members) Handle(method string, h cluster.Handler) { m.handlers[method] = h }
 
-// Handlers returns what Handle has set, by method.
+// Handlers returns the registered handlers by method name.
 func (m *Members) Handlers() map[string]cluster.Handler { return m.handlers }
 
-// CallAlive calls a node with a method that may take long, and gives up when
-// gossip finds the node unreachable: a frozen process keeps its streams open
-// and never replies.
+// CallAlive is like Call, for methods that may take a long time. It gives up when
+// gossip reports the node as unreachable, because a frozen process keeps its streams
+// open and never replies.
 func (m *Members) CallAlive(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var watcher sync.WaitGroup
@@ -42,16 +42,16 @@ func (m *Members) CallAlive(ctx context.Context, to cluster.NodeID, method strin
 	return m.Call(ctx, to, method, body)
 }
 
-// awaitLoss returns when a node is gone or has been suspected for refuteTime,
-// or ctx has ended. state is its gossip state; empty if gossip has not met it.
+// awaitLoss waits until a node is gone, has been suspected for refuteTimeout, or ctx is
+// canceled. state returns the node's gossip state, or "" if gossip has not seen it yet.
 func awaitLoss(ctx context.Context, state func() cluster.MemberState) {
-	ticker := time.NewTicker(aliveEvery)
+	ticker := time.NewTicker(livenessInterval)
 	defer ticker.Stop()
 	for alive := time.Now(); ; {
 		switch s := state(); {
 		case s == cluster.Alive || s == "":
 			alive = time.Now()
-		case s != cluster.Suspect || time.Since(alive) >= refuteTime:
+		case s != cluster.Suspect || time.Since(alive) >= refuteTimeout:
 			return
 		}
 		select {
@@ -62,7 +62,7 @@ func awaitLoss(ctx context.Context, state func() cluster.MemberState) {
 	}
 }
 
-// Call calls a method of another node.
+// Call calls a method on another node.
 func (m *Members) Call(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error) {
 	if m.Cluster.Load() == nil {
 		return nil, cluster.ErrStopped
@@ -70,50 +70,43 @@ func (m *Members) Call(ctx context.Context, to cluster.NodeID, method string, bo
 	return m.Cluster.Load().Call(ctx, to, method, body)
 }
 
-// AskAll calls a method on several nodes concurrently, and waits at most limit for their
-// replies. own is the handler on this node. Replies and errors are keyed by node name.
-// A node that gossip reports as dead or left fails immediately, without being called.
-func AskAll[T any](ctx context.Context, m *Members, nodes []Registration, method string, body []byte, limit time.Duration, own cluster.Handler) (answers map[string]T, failed map[string]error) {
-	nodes, dead := splitDead(nodes, m.Gossip())
-	answers, failed = askEach[T](ctx, m, nodes, method, body, limit, own)
-	for _, r := range dead {
-		failed[r.Name] = errUnreachable
-	}
-	return answers, failed
+// Caller calls methods on other nodes. Members implements it.
+type Caller interface {
+	ID() cluster.NodeID
+	Gossip() map[cluster.NodeID]cluster.Member
+	Call(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error)
 }
 
-// splitDead separates the nodes that gossip reports as dead or left from the rest.
-func splitDead(nodes []Registration, gossip map[cluster.NodeID]cluster.Member) (rest, dead []Registration) {
-	for _, r := range nodes {
-		if s := gossip[r.ID].State; s == cluster.Dead || s == cluster.Left {
-			dead = append(dead, r)
-		} else {
-			rest = append(rest, r)
+// CallAll calls a method on several nodes concurrently and decodes their JSON replies.
+// If nodes includes this node, the local handler is called for it. A node that gossip
+// reports as dead or left fails immediately. Both results are keyed by node name.
+func CallAll[T any](ctx context.Context, c Caller, nodes []Registration, method string, body []byte, timeout time.Duration, local cluster.Handler) (replies map[string]T, failed map[string]error) {
+	gossip := c.Gossip()
+	return collect[T](ctx, nodes, timeout, func(ctx context.Context, id cluster.NodeID) ([]byte, error) {
+		switch state := gossip[id].State; {
+		case id == c.ID():
+			return local(ctx, id, body)
+		case state == cluster.Dead || state == cluster.Left:
+			return nil, errUnreachable
 		}
-	}
-	return rest, dead
+		return c.Call(ctx, id, method, body)
+	})
 }
 
-// askEach is like AskAll, but also calls the nodes that gossip reports as dead or left.
-func askEach[T any](ctx context.Context, m *Members, nodes []Registration, method string, body []byte, limit time.Duration, own cluster.Handler) (answers map[string]T, failed map[string]error) {
-	answers, failed = map[string]T{}, map[string]error{}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+// collect runs call for each node concurrently and decodes the JSON replies.
+func collect[T any](ctx context.Context, nodes []Registration, timeout time.Duration, call func(context.Context, cluster.NodeID) ([]byte, error)) (replies map[string]T, failed map[string]error) {
+	replies, failed = map[string]T{}, map[string]error{}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var mu sync.Mutex
-	var all sync.WaitGroup
+	var calls sync.WaitGroup
 	for _, r := range nodes {
-		all.Go(func() {
-			call := own
-			if r.ID != m.Replicas.Id() {
-				call = func(ctx context.Context, id cluster.NodeID, body []byte) ([]byte, error) {
-					return m.Call(ctx, id, method, body)
-				}
-			}
+		calls.Go(func() {
 			var value T
-			answer, err := call(ctx, r.ID, body)
+			reply, err := call(ctx, r.ID)
 			if err == nil {
-				if err = json.Unmarshal(answer, &value); err != nil {
-					err = fmt.Errorf("reading the answer of node %s: %w", r.Name, err)
+				if err = json.Unmarshal(reply, &value); err != nil {
+					err = fmt.Errorf("reading the reply of node %s: %w", r.Name, err)
 				}
 			}
 			mu.Lock()
@@ -122,9 +115,9 @@ func askEach[T any](ctx context.Context, m *Members, nodes []Registration, metho
 				failed[r.Name] = err
 				return
 			}
-			answers[r.Name] = value
+			replies[r.Name] = value
 		})
 	}
-	all.Wait()
-	return answers, failed
+	calls.Wait()
+	return replies, failed
 }

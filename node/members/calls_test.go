@@ -2,11 +2,14 @@ package members
 
 import (
 	"context"
+	"encoding/json"
+	"maps"
 	"slices"
 	"testing"
 	"time"
 
 	"meridian/cluster"
+	"meridian/cluster/intent"
 	"meridian/internal/testing/clocktest"
 )
 
@@ -21,7 +24,7 @@ func TestAwaitLoss(t *testing.T) {
 		{[]cluster.MemberState{"alive"}, never},
 		{[]cluster.MemberState{""}, never},
 		{[]cluster.MemberState{"suspect", "alive", "suspect", "alive", "suspect", "alive"}, never},
-		{[]cluster.MemberState{"suspect"}, refuteTime},
+		{[]cluster.MemberState{"suspect"}, refuteTimeout},
 		{[]cluster.MemberState{"suspect", "dead"}, time.Second},
 		{[]cluster.MemberState{"left"}, 0},
 	} {
@@ -39,23 +42,34 @@ func TestAwaitLoss(t *testing.T) {
 	}
 }
 
-// TestSplitDead checks that a node is still called if gossip has not met it yet, or only
-// suspects it.
-func TestSplitDead(t *testing.T) {
-	gossip := map[cluster.NodeID]cluster.Member{
-		"a": {State: cluster.Alive}, "s": {State: cluster.Suspect}, "d": {State: cluster.Dead}, "l": {State: cluster.Left},
+// fakeCaller replies with the ID of the node that is called.
+type fakeCaller map[cluster.NodeID]cluster.Member
+
+func (fakeCaller) ID() cluster.NodeID { return "self" }
+
+func (c fakeCaller) Gossip() map[cluster.NodeID]cluster.Member { return c }
+
+func (fakeCaller) Call(_ context.Context, to cluster.NodeID, _ string, _ []byte) ([]byte, error) {
+	if to == "garbled" {
+		return []byte("{"), nil
 	}
-	ids := func(nodes []Registration) (out []cluster.NodeID) {
-		for _, r := range nodes {
-			out = append(out, r.ID)
-		}
-		return out
+	return json.Marshal(to)
+}
+
+// TestCallAll checks that dead nodes are skipped, but that a node is still called if gossip
+// only suspects it or has not seen it yet.
+func TestCallAll(t *testing.T) {
+	c := fakeCaller{"alive": {State: cluster.Alive}, "suspect": {State: cluster.Suspect}, "dead": {State: cluster.Dead}, "left": {State: cluster.Left}}
+	var nodes []Registration
+	for _, name := range []string{"self", "alive", "suspect", "dead", "left", "new", "garbled"} {
+		nodes = append(nodes, Registration{ID: cluster.NodeID(name), Node: intent.Node{Name: name}})
 	}
-	rest, dead := splitDead([]Registration{{ID: "a"}, {ID: "s"}, {ID: "d"}, {ID: "l"}, {ID: "new"}}, gossip)
-	if got, want := ids(rest), []cluster.NodeID{"a", "s", "new"}; !slices.Equal(got, want) {
-		t.Errorf("called: got %q, want %q", got, want)
+	local := func(context.Context, cluster.NodeID, []byte) ([]byte, error) { return json.Marshal("local") }
+	replies, failed := CallAll[string](t.Context(), c, nodes, "method", nil, time.Minute, local)
+	if want := map[string]string{"self": "local", "alive": "alive", "suspect": "suspect", "new": "new"}; !maps.Equal(replies, want) {
+		t.Errorf("replies: got %v, want %v", replies, want)
 	}
-	if got, want := ids(dead), []cluster.NodeID{"d", "l"}; !slices.Equal(got, want) {
-		t.Errorf("skipped: got %q, want %q", got, want)
+	if got, want := slices.Sorted(maps.Keys(failed)), []string{"dead", "garbled", "left"}; !slices.Equal(got, want) {
+		t.Errorf("failed: got %q, want %q", got, want)
 	}
 }

@@ -1,6 +1,7 @@
 package members
 
 import (
+	"context"
 	"time"
 
 	"meridian/cluster"
@@ -19,3 +20,8 @@ func (m *Members) Able(now time.Time, can func(*replica.Report) bool) []cluster.
 
 // Missing is the old name of AnyUnreachable.
 func (m *Members) Missing() bool { return m.AnyUnreachable() }
+
+// AskAll is the old name of CallAll.
+func AskAll[T any](ctx context.Context, m Caller, nodes []Registration, method string, body []byte, timeout time.Duration, local cluster.Handler) (map[string]T, map[string]error) {
+	return CallAll[T](ctx, m, nodes, method, body, timeout, local)
+}

@@ -1,8 +1,10 @@
-// Package members holds which nodes there are, how they are reached, and the
-// records that this node shares with them.
+// Package members tracks the nodes of the cluster and exchanges records with them.
 //
-// The registry lists which nodes exist, gossip which of them respond now. Being
-// unreachable changes no registration, and by itself no DNS answer. Records are
-// signed by their writer and kept on disk; Broadcast and Call send them to the
-// others.
+// The registry says which nodes exist, and gossip says which of them are responding. A
+// node that becomes unreachable stays registered, and that alone changes no DNS answer.
+//
+// Members also owns this node's identity and its copy of the replicated records
+// (package replica). It restores them at start-up, saves them to disk, broadcasts them,
+// and calls methods on other nodes. A standalone node uses the same code without a
+// transport.
 package members

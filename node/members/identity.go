@@ -5,37 +5,37 @@ import (
 	"fmt"
 
 	"meridian/cluster"
-	"meridian/node/base"
+	"meridian/node/statefile"
 )
 
-// identityBlob is the state file with the identity.
-const identityBlob = "identity"
+// identityFile is the state file that holds the node's identity.
+const identityFile = "identity"
 
-// IdentityBytes is the length of the seed that is a node's identity.
+// IdentityBytes is the length of the seed from which a node's key is derived.
 const IdentityBytes = 32
 
-// identity reads this node's identity from disk; a node without one creates it.
-// A damaged identity is not replaced: the node would register as a new one, and
-// its old registration would stay for ever.
-func (m *Members) identity() (*cluster.Identity, error) {
+// loadIdentity reads this node's identity from disk, or creates one on the first start.
+// A damaged identity is not replaced, because the node would register as a new node and
+// its old registration would never go away.
+func (m *Members) loadIdentity() (*cluster.Identity, error) {
 	seed := make([]byte, IdentityBytes)
-	saved, known, err := m.Load(identityBlob)
+	saved, known, err := m.o.State.Load(identityFile)
 	if known && err == nil {
-		err = base.Exactly(seed)(saved)
+		err = statefile.Bytes(seed)(saved)
 	}
 	if err != nil {
-		err = fmt.Errorf("reading the node's identity: %w; restore it from a backup, or remove it and have the other nodes forget this one, and start the node again", err)
-		if err = m.Forgo("state/"+identityBlob, "this node takes no part in the cluster", err); err != nil {
+		err = fmt.Errorf("reading the node's identity: %w; restore it from a backup, or delete it and have the other nodes forget this node", err)
+		if err = m.o.Startup.ContinueWithout("state/"+identityFile, "this node has not joined the cluster", err); err != nil {
 			return nil, err
 		}
-		m.Apart = true
+		m.identityLost = true
 	}
-	if m.Apart || !known {
-		_, _ = rand.Read(seed) // never fails: it ends the process instead
+	if m.identityLost || !known {
+		_, _ = rand.Read(seed) // never returns an error
 	}
-	if !known { // else it is used for this run only
-		if err := m.Disk.Save(identityBlob, seed); err != nil {
-			m.Log.Error("node identity not saved", "error", err)
+	if !known { // the stand-in for a damaged identity is used for this run only
+		if err := m.o.State.Disk().Save(identityFile, seed); err != nil {
+			m.o.Logger.Error("node identity not saved", "error", err)
 		}
 	}
 	return cluster.NewIdentity(seed)

@@ -15,22 +15,22 @@ import (
 	"meridian/cluster"
 )
 
-// keyOrder has a node list its gossip keys, or change them first.
-type keyOrder struct {
-	Do          string `json:"do,omitempty"` // add, use, remove; empty: only list
+// keyRequest asks a node to list its gossip keys, optionally after changing them.
+type keyRequest struct {
+	Do          string `json:"do,omitempty"` // "add", "use", "remove", or empty to only list the keys
 	Key         []byte `json:"key,omitempty"`
 	Fingerprint string `json:"fingerprint,omitempty"`
 }
 
-// callKeys has a node list or change its gossip keys.
-const callKeys = "keys"
+// methodKeys is the cluster method that receives a keyRequest.
+const methodKeys = "keys"
 
-// keysAsked changes and lists the gossip keys of this node, the one in use
-// first.
-func (m *Members) keysAsked(_ context.Context, from cluster.NodeID, body []byte) ([]byte, error) {
-	var o keyOrder
+// handleKeys executes a keyRequest. It returns the fingerprints of this node's keys,
+// starting with the key in use.
+func (m *Members) handleKeys(_ context.Context, from cluster.NodeID, body []byte) ([]byte, error) {
+	var o keyRequest
 	if err := json.Unmarshal(body, &o); err != nil {
-		return nil, fmt.Errorf("reading an order: %w", err)
+		return nil, fmt.Errorf("reading a gossip key request: %w", err)
 	}
 	if m.Cluster.Load() == nil {
 		return nil, cluster.ErrStopped
@@ -49,28 +49,33 @@ func (m *Members) keysAsked(_ context.Context, from cluster.NodeID, body []byte)
 		return nil, err
 	}
 	if o.Do != "" {
-		m.Journal.Event("gossip_key", "cluster", "gossip key %s: %s, asked for by node %s", cmp.Or(o.Fingerprint, "new"), o.Do, m.NameOf(from))
+		m.o.Event("gossip_key", "cluster", "gossip key %s: %s, requested by node %s", cmp.Or(o.Fingerprint, "new"), o.Do, m.NameOf(from))
 	}
 	return json.Marshal(ring.Fingerprints())
 }
 
-// keyTime is how long one node may take to change its keys.
-const keyTime = 3 * time.Second
+// keyTimeout is how long one node may take to change its keys.
+const keyTimeout = 3 * time.Second
 
-// keysOf has every registered node carry out an order and list its keys. failed
-// has the errors of nodes that did not.
-func (m *Members) keysOf(ctx context.Context, o keyOrder) (held map[string][]string, failed map[string]error) {
+// requestKeys sends a request to every registered node. It returns their fingerprints
+// and the errors of the nodes that failed, both by node name.
+func (m *Members) requestKeys(ctx context.Context, o keyRequest) (held map[string][]string, failed map[string]error) {
 	body, err := json.Marshal(o)
 	if err != nil {
-		return nil, map[string]error{m.Config.Name: err}
+		return nil, map[string]error{m.o.Self.Name: err}
 	}
 	// A node with the wrong key looks dead to gossip, but can still be reached over streams.
-	return askEach[[]string](ctx, m, m.Registered(), callKeys, body, keyTime, m.keysAsked)
+	return collect[[]string](ctx, m.Registered(), keyTimeout, func(ctx context.Context, id cluster.NodeID) ([]byte, error) {
+		if id == m.ID() {
+			return m.handleKeys(ctx, id, body)
+		}
+		return m.Call(ctx, id, methodKeys, body)
+	})
 }
 
-// KeyUse lists which nodes have which gossip key.
+// KeyUse reports which nodes have and use each gossip key.
 func (m *Members) KeyUse(ctx context.Context) []api.KeyUse {
-	held, failed := m.keysOf(ctx, keyOrder{})
+	held, failed := m.requestKeys(ctx, keyRequest{})
 	uses := map[string]*api.KeyUse{}
 	for name, keys := range held {
 		for i, k := range keys {
@@ -102,21 +107,21 @@ func (m *Members) KeyUse(ctx context.Context) []api.KeyUse {
 	return out
 }
 
-// gossipKeyBytes is the length of gossip keys made here.
+// gossipKeyBytes is the length of a generated gossip key.
 const gossipKeyBytes = 32
 
-// ChangeKeys changes the gossip keys of all nodes. A step is taken only after
-// every registered node has completed the one before.
+// ChangeKeys adds, activates, removes or rotates a gossip key on all nodes. Each step
+// starts only after every registered node has completed the previous one.
 func (m *Members) ChangeKeys(ctx context.Context, o api.KeyOrder, t api.Terms) (api.Change, error) {
 	out := api.Change{
 		Kind: "cluster", Object: "cluster/keys", Value: o.Do, At: time.Now().UTC(), By: t.By, Reason: t.Reason,
-		Node: m.Config.Name, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
+		Node: m.o.Self.Name, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
 	}
-	if !m.Clustered() {
-		return out, api.Errorf(api.Conflict, "this node has no cluster block: it has no gossip keys")
+	if m.o.Cluster == nil {
+		return out, api.Errorf(api.Conflict, "this node has no gossip keys because its node file has no cluster section")
 	}
 	if m.Cluster.Load() == nil {
-		return out, api.Errorf(api.Unavailable, "gossip keys not changed: this node has no contact to its cluster: see meridian status")
+		return out, api.Errorf(api.Unavailable, "the gossip keys were not changed because this node is not connected to its cluster; run \"meridian status\" for details")
 	}
 	if t.DryRun {
 		return out, nil
@@ -130,53 +135,53 @@ func (m *Members) changeKeys(ctx context.Context, o api.KeyOrder) (notes []strin
 	key := o.Key
 	if len(key) == 0 && (o.Do == "add" || o.Do == "rotate") {
 		key = make([]byte, gossipKeyBytes)
-		_, _ = rand.Read(key) // never fails
+		_, _ = rand.Read(key) // never returns an error
 	}
 	switch o.Do {
 	case "add":
 		return m.addKey(ctx, key)
 	case "use", "remove":
-		return nil, m.stepKeys(ctx, keyOrder{Do: o.Do, Fingerprint: o.Fingerprint})
+		return nil, m.keyStep(ctx, keyRequest{Do: o.Do, Fingerprint: o.Fingerprint})
 	}
 	old := m.Cluster.Load().Keys().Fingerprints()[0]
 	if notes, err = m.addKey(ctx, key); err != nil {
 		return notes, err
 	}
-	if err := m.stepKeys(ctx, keyOrder{Do: "use", Fingerprint: cluster.Fingerprint(key)}); err != nil {
+	if err := m.keyStep(ctx, keyRequest{Do: "use", Fingerprint: cluster.Fingerprint(key)}); err != nil {
 		return notes, err
 	}
-	return notes, m.stepKeys(ctx, keyOrder{Do: "remove", Fingerprint: old})
+	return notes, m.keyStep(ctx, keyRequest{Do: "remove", Fingerprint: old})
 }
 
 func (m *Members) addKey(ctx context.Context, key []byte) (notes []string, err error) {
-	if err := m.stepKeys(ctx, keyOrder{Do: "add", Key: key, Fingerprint: cluster.Fingerprint(key)}); err != nil {
+	if err := m.keyStep(ctx, keyRequest{Do: "add", Key: key, Fingerprint: cluster.Fingerprint(key)}); err != nil {
 		return nil, err
 	}
-	return []string{fmt.Sprintf("key %s: put it into the key file of every node, first line once it is used: %x", cluster.Fingerprint(key), key)}, nil
+	return []string{fmt.Sprintf("add key %s to the key file of every node, and make it the first line once it is in use: %x", cluster.Fingerprint(key), key)}, nil
 }
 
-// stepKeys has every registered node take one step. Before a key is used, every
-// node must have it; before one is removed, no node may use it.
-func (m *Members) stepKeys(ctx context.Context, o keyOrder) error {
-	held, failed := m.keysOf(ctx, keyOrder{})
+// keyStep executes one step on every registered node. A key can be activated only if
+// every node has it, and removed only if no node uses it.
+func (m *Members) keyStep(ctx context.Context, o keyRequest) error {
+	held, failed := m.requestKeys(ctx, keyRequest{})
 	if len(failed) > 0 {
-		return api.Errorf(api.Conflict, "gossip key not changed: %s: bring these nodes back, or have them forgotten, first", spellFailed(failed))
+		return api.Errorf(api.Conflict, "the gossip keys were not changed because some nodes did not respond: %s; restore or forget these nodes first", formatFailures(failed))
 	}
 	for name, keys := range held {
 		switch at := slices.Index(keys, o.Fingerprint); {
 		case o.Do == "use" && at < 0:
-			return api.Errorf(api.Conflict, "gossip key %s not used: node %s does not have it", o.Fingerprint, name)
+			return api.Errorf(api.Conflict, "cannot use gossip key %s because node %s does not have it", o.Fingerprint, name)
 		case o.Do == "remove" && at == 0:
-			return api.Errorf(api.Conflict, "gossip key %s not removed: node %s uses it", o.Fingerprint, name)
+			return api.Errorf(api.Conflict, "cannot remove gossip key %s because node %s is using it", o.Fingerprint, name)
 		}
 	}
-	if _, failed = m.keysOf(ctx, o); len(failed) > 0 {
-		return api.Errorf(api.Unavailable, "gossip key %s: %s did not follow: %s", o.Fingerprint, o.Do, spellFailed(failed))
+	if _, failed = m.requestKeys(ctx, o); len(failed) > 0 {
+		return api.Errorf(api.Unavailable, "gossip key %s: %s failed on %s", o.Fingerprint, o.Do, formatFailures(failed))
 	}
 	return nil
 }
 
-func spellFailed(failed map[string]error) string {
+func formatFailures(failed map[string]error) string {
 	var parts []string
 	for name, why := range failed {
 		parts = append(parts, fmt.Sprintf("node %s (%s)", name, why))

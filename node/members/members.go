@@ -1,67 +1,80 @@
 package members
 
 import (
-	"encoding/json"
 	"fmt"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
+	"meridian/configs"
 	"meridian/internal/storage/store"
 	"meridian/node/base"
+	"meridian/node/lifecycle"
 	"meridian/node/replica"
+	"meridian/node/startup"
+	"meridian/node/statefile"
 )
 
-// Members holds which nodes there are, how they are reached, and the records
-// that this node shares with them.
-type Members struct {
-	*base.Base
-	Replicas  *replica.Set
-	Cluster   atomic.Pointer[cluster.Cluster] // nil: there is no cluster, or its address is not bound yet
-	Apart     bool                            // this node has lost its identity, and does not take part in the cluster
-	Departing atomic.Bool                     // this node is leaving
+// Options are the parameters of New. All are required, except where noted.
+type Options struct {
+	Self    intent.Node          // the fixed part of this node's registration; see Describe
+	Cluster *configs.NodeCluster // nil on a standalone node
 
-	// Describe adds the data of other parts to this node's registration.
-	Describe func(*intent.Node)
-	// ForgetAfter returns how long this node may be unreachable before the others forget
-	// it; 0: for ever.
-	ForgetAfter func() time.Duration
-
-	handlers  map[string]cluster.Handler // by method
-	savers    map[cluster.Kind]*store.Saver
-	listed    atomic.Pointer[[]cluster.NodeID] // nodes that the plan on disk lists under nodeKeys
-	clock     intent.Clock                     // guarded by ticking
-	ticking   sync.Mutex
-	Reporting sync.Mutex // held to write a report or the registration
+	Group   *lifecycle.Group
+	State   *statefile.Dir
+	Startup *startup.Starter
+	Logger  *slog.Logger
+	Event   func(kind, subject, format string, args ...any)
 }
 
-// SoloLabel signs the records of a node without a cluster.
+// Members is this node's view of the cluster: the registered nodes, the transport that
+// reaches them, and the records that it shares with them.
+type Members struct {
+	*base.Base
+	o            Options
+	Replicas     *replica.Set
+	Cluster      atomic.Pointer[cluster.Cluster] // nil until Bind has succeeded
+	identityLost bool                            // the identity file is damaged
+	Departing    atomic.Bool                     // MarkLeaving has been called
+
+	handlers map[string]cluster.Handler // by method name
+	savers   map[cluster.Kind]*store.Saver
+	pins     atomic.Pointer[[]cluster.NodeID] // contents of pinsFile
+
+	describe   atomic.Pointer[func(*intent.Node)] // nil until Join
+	registerMu sync.Mutex
+
+	clockMu sync.Mutex
+	clock   intent.Clock
+}
+
+// SoloLabel is the cluster label with which a standalone node signs its records.
 const SoloLabel = "meridian"
 
-// New reads this node's identity, and the shared records that it stored in its
-// last run.
-func New(b *base.Base) (*Members, error) {
-	m := &Members{Base: b, handlers: map[string]cluster.Handler{}}
-	m.Handle(callKeys, m.keysAsked)
-	self, err := m.identity()
+// New loads this node's identity and the replicated records that it stored earlier.
+func New(o Options) (*Members, error) {
+	m := &Members{o: o, handlers: map[string]cluster.Handler{}}
+	m.Handle(methodKeys, m.handleKeys)
+	self, err := m.loadIdentity()
 	if err != nil {
 		return nil, err
 	}
 	label, pinned := SoloLabel, false
-	if c := b.Config.Cluster; c != nil {
+	if c := o.Cluster; c != nil {
 		label, pinned = c.Label, c.Pinned
 	}
-	r := replica.New(label, self, uint64(b.Started.UnixNano()), pinned)
+	r := replica.New(label, self, uint64(o.Group.Started().UnixNano()), pinned)
 	m.Replicas = r
-	m.restoreListed()
+	m.restorePins()
 	m.savers = map[cluster.Kind]*store.Saver{}
 	for _, l := range []struct {
-		kind cluster.Kind
-		blob string
-		take func([]byte, time.Duration) error
-		give func() []byte
+		kind   cluster.Kind
+		file   string
+		load   func([]byte, time.Duration) error
+		export func() []byte
 	}{
 		{replica.KindIntent, replica.IntentBlob, r.Orders.Import, r.Orders.Export},
 		{replica.KindRegistry, replica.RegistryBlob, r.Registry.Import, r.Registry.Export},
@@ -71,8 +84,8 @@ func New(b *base.Base) (*Members, error) {
 		{replica.KindCertificate, replica.CertificateBlob, r.Certificates.Import, r.Certificates.Export},
 		{replica.KindNotice, replica.NoticeBlob, r.Notices.Import, r.Notices.Export},
 	} {
-		m.savers[l.kind] = &store.Saver{Save: func() error { return b.Disk.Save(l.blob, l.give()) }}
-		m.importBlob(l.blob, l.take, l.give)
+		m.savers[l.kind] = &store.Saver{Save: func() error { return o.State.Disk().Save(l.file, l.export()) }}
+		m.restore(l.file, l.load, l.export)
 	}
 	for _, h := range r.Held() {
 		if h.ID.Node == intent.NodeID(r.Id()) {
@@ -88,72 +101,43 @@ func (m *Members) ID() cluster.NodeID { return m.Replicas.Id() }
 // Tables returns this node's copy of the replicated records.
 func (m *Members) Tables() *replica.Set { return m.Replicas }
 
-// Transport returns the gossip and stream transport. It is nil on a standalone node
-// and until the cluster address is bound.
-func (m *Members) Transport() *cluster.Cluster { return m.Cluster.Load() }
-
-// Connected reports whether the transport exists. Other nodes may still be
-// unreachable.
-func (m *Members) Connected() bool { return m.Cluster.Load() != nil }
-
-// Awareness returns gossip's local health score, which rises when this node misses
-// replies. It is 0 if the node is healthy or has no transport.
-func (m *Members) Awareness() int {
-	if c := m.Cluster.Load(); c != nil {
-		return c.Awareness()
-	}
-	return 0
-}
-
-// Leaving reports whether this node is shutting down.
-func (m *Members) Leaving() bool { return m.Departing.Load() }
-
-// importBlob loads a state file. A damaged one is replaced at once by its
-// previous generation, which may be the only copy until the next save.
-func (m *Members) importBlob(name string, take func(data []byte, since time.Duration) error, export func() []byte) {
-	without := "it comes back from other nodes; a node without others lost it: restore the data directory from a backup, or give what it held again"
+// restore loads a state file. If it had to fall back to the previous generation, it
+// saves the file again immediately, so that there is more than one good copy.
+func (m *Members) restore(name string, load func(data []byte, since time.Duration) error, export func() []byte) {
+	consequence := "its contents will be fetched from the other nodes; on a standalone node, restore the data directory from a backup or repeat the lost changes"
 	previous := false
-	if m.Restore(name, without, func(g store.Generation) error {
+	if m.o.State.Restore(name, consequence, func(g store.Generation) error {
 		previous = g.Previous
-		return take(g.Data, time.Since(g.SavedAt))
+		return load(g.Data, time.Since(g.SavedAt))
 	}) && previous {
-		m.Saved(name, m.Disk.Save(name, export()))
+		m.o.State.LogSaveError(name, m.o.State.Disk().Save(name, export()))
 	}
 }
 
-// Store writes all records of a kind to disk.
+// Store saves all records of a kind to disk.
 func (m *Members) Store(kind cluster.Kind) error {
 	err := m.savers[kind].Do()
 	if err != nil {
 		err = fmt.Errorf("saving %s records: %w", kind, err)
 	}
-	m.Saved(string(kind), err)
+	m.o.State.LogSaveError(string(kind), err)
 	return err
 }
 
-// StoreLater writes them in the background.
-func (m *Members) StoreLater(kind cluster.Kind) { m.Spawn(func() { _ = m.Store(kind) }) }
+// StoreLater calls Store in the background.
+func (m *Members) StoreLater(kind cluster.Kind) { m.o.Group.Go(func() { _ = m.Store(kind) }) }
 
 // Broadcast sends records to all reachable nodes in the background.
 func (m *Members) Broadcast(kind cluster.Kind, messages ...[]byte) {
-	if c := m.Cluster.Load(); c != nil { // else other nodes get them when they are reachable
+	if c := m.Cluster.Load(); c != nil { // otherwise the other nodes get the records when they next synchronize
 		for _, message := range messages {
 			c.Broadcast(kind, message)
 		}
 	}
 }
 
-// Spread writes one of this node's own records and sends it to all nodes.
-func (m *Members) Spread(kind cluster.Kind, key string, value any) {
-	body, err := json.Marshal(value)
-	if err == nil {
-		err = m.Write(kind, key, body)
-	}
-	if err != nil {
-		m.Log.Error("cluster state not updated", "kind", string(kind), "error", err)
-	}
-}
-
+// Write writes one of this node's own records (probe results, report or registration)
+// and broadcasts it.
 func (m *Members) Write(kind cluster.Kind, key string, body []byte) (err error) {
 	var message []byte
 	var earlier bool
@@ -169,18 +153,18 @@ func (m *Members) Write(kind cluster.Kind, key string, body []byte) (err error) 
 		m.Broadcast(kind, message)
 	}
 	if earlier {
-		m.Spawn(m.Register) // others may hold the registration with a later version too
+		m.o.Group.Go(m.Register) // the other nodes may also hold a registration with a higher version
 	}
 	return err
 }
 
-// Tick returns the next reading of this node's hybrid logical clock, after
-// updating it with the times in all stored orders.
+// Tick returns the next value of this node's hybrid logical clock, after advancing the
+// clock past the timestamps of all stored overrides.
 func (m *Members) Tick(now time.Time) intent.Time {
-	m.ticking.Lock()
-	defer m.ticking.Unlock()
+	m.clockMu.Lock()
+	defer m.clockMu.Unlock()
 	for _, h := range m.Replicas.Held() {
-		m.clock.Met(h.Value, intent.NodeID(m.Replicas.Id()), now)
+		m.clock.Met(h.Value, intent.NodeID(m.ID()), now)
 	}
 	return m.clock.Next(now)
 }

@@ -8,37 +8,37 @@ import (
 	"meridian/cluster"
 )
 
-// listedBlob is the state file with the nodes that the last plan lists under
-// nodeKeys.
-const listedBlob = "pins"
+// pinsFile is the state file that holds the nodes listed under nodeKeys in the last
+// plan.
+const pinsFile = "pins"
 
-// Trust sets the trusted nodes to those that a plan lists, if trust is pinned.
-// The list is saved in any case: a node that starts pinned needs it to read
-// others' records from disk before there is a plan. It reports whether the
-// trusted nodes have changed.
+// Trust sets the nodes that the plan lists under nodeKeys, and reports whether the set
+// of trusted nodes has changed. The list only has an effect if trust is pinned. It is
+// saved regardless, because a node that restarts with pinned trust needs it to verify
+// stored records before it has a plan.
 func (m *Members) Trust(ids []cluster.NodeID) bool {
-	if !m.Clustered() {
+	if m.o.Cluster == nil {
 		return false
 	}
-	if last := m.listed.Load(); last == nil || !slices.Equal(*last, ids) {
-		err := m.Save(listedBlob, ids)
+	if last := m.pins.Load(); last == nil || !slices.Equal(*last, ids) {
+		err := m.o.State.SaveJSON(pinsFile, ids)
 		if err == nil {
-			m.listed.Store(&ids)
+			m.pins.Store(&ids)
 		}
-		m.Saved(listedBlob, err)
+		m.o.State.LogSaveError(pinsFile, err)
 	}
 	return m.Replicas.Pin(ids)
 }
 
-// restoreListed reads that state file.
-func (m *Members) restoreListed() {
+// restorePins loads the list that Trust saved.
+func (m *Members) restorePins() {
 	var kept []byte
-	m.importBlob(listedBlob, func(data []byte, _ time.Duration) error {
+	m.restore(pinsFile, func(data []byte, _ time.Duration) error {
 		var ids []cluster.NodeID
 		if err := json.Unmarshal(data, &ids); err != nil {
 			return err
 		}
-		m.listed.Store(&ids)
+		m.pins.Store(&ids)
 		m.Replicas.Pin(ids)
 		kept = data
 		return nil

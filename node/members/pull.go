@@ -47,8 +47,8 @@ func (m *Members) pullAll(ctx context.Context) (responded bool) {
 	for range others {
 		r := <-results
 		responded = responded || r.err == nil
-		// A node of this location may have been away for the same reason as this one.
-		if r.err == nil && r.node.Place != m.Config.Location && !shortened {
+		// A node in this location may have been down for the same reason as this one.
+		if r.err == nil && r.node.Location != m.o.Self.Location && !shortened {
 			grace.Reset(catchUpGrace)
 			shortened = true
 		}
@@ -95,7 +95,7 @@ func (m *Members) pull(ctx context.Context, nodes []Registration, kinds ...clust
 		go func() {
 			err := m.Cluster.Load().Pull(ctx, node.ID, kinds...)
 			if err != nil {
-				m.Log.Debug("records not fetched", "peer", node.Name, "error", err)
+				m.o.Logger.Debug("records not fetched", "peer", node.Name, "error", err)
 			}
 			results <- pullResult{node, err}
 		}()

@@ -14,8 +14,7 @@ import (
 	"meridian/routing"
 )
 
-// Gossip returns the gossip state of every node. This one is alive, with or
-// without a cluster.
+// Gossip returns the gossip state of every node. This node is always included as alive.
 func (m *Members) Gossip() map[cluster.NodeID]cluster.Member {
 	out := map[cluster.NodeID]cluster.Member{}
 	if m.Cluster.Load() != nil {
@@ -23,13 +22,13 @@ func (m *Members) Gossip() map[cluster.NodeID]cluster.Member {
 			out[other.ID] = other
 		}
 	}
-	self := out[m.Replicas.Id()]
-	self.ID, self.State = m.Replicas.Id(), cluster.Alive
+	self := out[m.ID()]
+	self.ID, self.State = m.ID(), cluster.Alive
 	out[self.ID] = self
 	return out
 }
 
-// Find returns a registered node by id or name.
+// Find looks up a registered node by ID or name.
 func (m *Members) Find(node string) (intent.Node, error) {
 	dir := m.Directory()
 	if r, known := dir.Node(intent.NodeID(node)); known {
@@ -43,7 +42,7 @@ func (m *Members) Find(node string) (intent.Node, error) {
 			return r.Node, nil
 		}
 	}
-	return intent.Node{}, api.Errorf(api.NotFound, "node %q: no node of that id or name is registered", node)
+	return intent.Node{}, api.Errorf(api.NotFound, "no node with the ID or name %q is registered", node)
 }
 
 // AnyUnreachable reports whether some node is unreachable without having left.
@@ -56,22 +55,21 @@ func (m *Members) AnyUnreachable() bool {
 	return false
 }
 
-// Registration is a registered node with typed id and location.
+// Registration is a registered node, with its ID and location converted to their types.
 type Registration struct {
 	ID    cluster.NodeID
 	Place routing.LocationName
 	intent.Node
 }
 
-// Directory returns which nodes exist, without those that operators have marked
-// as gone.
+// Directory returns the registry, leaving out the nodes that an operator has forgotten.
 func (m *Members) Directory() intent.Registry {
 	var nodes []intent.Node
 	var unreachable, forgotten []intent.NodeID
 	c := m.Cluster.Load()
 	for _, e := range m.Replicas.Registry.Entries() {
 		nodes = append(nodes, e.Value.Node)
-		if id := cluster.NodeID(e.Value.ID); id != m.Replicas.Id() && (c == nil || !c.Reaches(id)) {
+		if id := cluster.NodeID(e.Value.ID); id != m.ID() && (c == nil || !c.Reaches(id)) {
 			unreachable = append(unreachable, e.Value.ID)
 		}
 	}
@@ -94,26 +92,27 @@ func (m *Members) Registered() []Registration {
 	return out
 }
 
-// Others lists the registered nodes that are not this one.
+// Others lists the registered nodes except this one. It is empty if there is no
+// transport.
 func (m *Members) Others() []Registration {
 	if m.Cluster.Load() == nil {
 		return nil
 	}
-	return slices.DeleteFunc(m.Registered(), func(r Registration) bool { return r.ID == m.Replicas.Id() })
+	return slices.DeleteFunc(m.Registered(), func(r Registration) bool { return r.ID == m.ID() })
 }
 
-// Reachable lists the other nodes that gossip has not found to be unreachable.
+// Reachable lists the other nodes that gossip reports as alive or suspected.
 func (m *Members) Reachable() []Registration {
 	return ReachableOf(m.Others(), m.Gossip())
 }
 
-// ReachableOf lists the nodes that are alive or suspected.
+// ReachableOf filters others in place, keeping the nodes that are alive or suspected.
 func ReachableOf(others []Registration, members map[cluster.NodeID]cluster.Member) []Registration {
 	return slices.DeleteFunc(others, func(r Registration) bool { return !members[r.ID].State.Live() })
 }
 
-// Roster lists the registered nodes in the form the cluster uses.
-func (m *Members) Roster() []cluster.Peer {
+// peers lists the registered nodes for the transport.
+func (m *Members) peers() []cluster.Peer {
 	var out []cluster.Peer
 	for _, r := range m.Directory().Nodes() {
 		out = append(out, cluster.Peer{ID: cluster.NodeID(r.ID), Name: r.Name, Gossip: r.Gossip, Streams: r.Streams})
@@ -121,20 +120,20 @@ func (m *Members) Roster() []cluster.Peer {
 	return out
 }
 
-// StreamsFrom returns why the node with a key may not open streams to this one;
-// nil: it may. It has to be registered, which takes the gossip key, and if
-// trust is pinned the plan has to list it.
-func (m *Members) StreamsFrom(key ed25519.PublicKey) error {
+// authorizeStream returns an error if the node with the given key may not open streams
+// to this one. The node must be registered, which requires the gossip key. If trust is
+// pinned, the plan must also list it.
+func (m *Members) authorizeStream(key ed25519.PublicKey) error {
 	if err := m.Replicas.Trusted(key); err != nil {
 		return err
 	}
 	if _, known := m.Directory().Node(intent.NodeID(cluster.IDOf(key))); !known {
-		return errors.New("it is not registered here")
+		return errors.New("it is not registered on this node")
 	}
 	return nil
 }
 
-// NameOf returns the name of a node, its id where it has none.
+// NameOf returns the name of a node, or its ID if it is not registered.
 func (m *Members) NameOf(id cluster.NodeID) string {
 	if r, known := m.Directory().Node(intent.NodeID(id)); known {
 		return r.Name
@@ -142,7 +141,7 @@ func (m *Members) NameOf(id cluster.NodeID) string {
 	return string(id)
 }
 
-// Voters returns the locations of the nodes that may vote about targets.
+// Voters returns the nodes that vote on health, with their locations.
 func (m *Members) Voters() map[cluster.NodeID]routing.LocationName {
 	out := map[cluster.NodeID]routing.LocationName{}
 	for _, r := range m.Registered() {
@@ -176,6 +175,6 @@ func gatewayOf(r Registration) configs.Gateway {
 	return g
 }
 
-// Relieves reports whether a reachable node can serve the clients of another
-// one.
+// Relieves reports whether the node has an active gateway that can take over the
+// clients of another node.
 func (r Registration) Relieves() bool { return r.State == intent.Active && r.Has(intent.RoleGateway) }

@@ -7,11 +7,12 @@ import (
 	"meridian/node/replica"
 )
 
-// ContactTime is the greatest age of a node's last report at which this node
-// counts as in contact with it.
+// ContactTime is the maximum age of a node's last report for the node to count as in
+// contact.
 const ContactTime = 5 * time.Second
 
-// Report is a node's report with the time it was written, by our clock.
+// Report is a node's report together with the time it was written, on this node's
+// clock.
 type Report struct {
 	replica.Report
 	LastSeen time.Time

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -15,7 +14,6 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/internal/testing/geotest"
-	"meridian/node/base"
 	"meridian/node/current"
 	"meridian/node/delivery"
 	"meridian/node/lifecycle"
@@ -64,15 +62,18 @@ func Open(t testing.TB, dataDir string) *Fixture {
 	f := &Fixture{Logger: slog.New(slog.DiscardHandler), Registry: prometheus.NewRegistry()}
 	c := &configs.Node{Name: Name, Location: Location, DataDir: dataDir}
 	c.Roles.DNS, c.Roles.Gateway, c.Roles.Probe, c.Roles.Admin = true, true, true, true
-	b, err := base.New(c, base.System{}, "test", f.Logger, f.Registry)
+	f.Group, f.Problems = lifecycle.New(f.Logger), &problems.List{}
+	var err error
+	f.State, err = statefile.Open(statefile.Options{Path: dataDir, Started: f.Group.Started(), Logger: f.Logger, Problems: f.Problems, Event: f.Event})
 	check(t, err)
-	f.Group, f.Problems, f.State, f.Startup = b.Group, b.Problems, b.State, b.Startup
 	t.Cleanup(func() { f.Stop(t) })
-	f.Members, err = members.New(b)
+	f.Startup = startup.New(startup.Options{HadPlan: f.State.Exists(statefile.Plan), Group: f.Group, Logger: f.Logger, Problems: f.Problems, Event: f.Event})
+	f.Members, err = members.New(members.Options{
+		Self: members.Describe(c, "test"), Group: f.Group, State: f.State, Startup: f.Startup, Logger: f.Logger, Event: f.Event,
+	})
 	check(t, err)
-	f.Members.Describe, f.Members.ForgetAfter = func(*intent.Node) {}, func() time.Duration { return 0 }
-	f.Members.Register()
-	f.Delivery = delivery.New(f.Members, nil)
+	f.Members.Join(func(*intent.Node) {})
+	f.Delivery = delivery.New(delivery.Options{Name: Name, Location: Location, Cluster: f.Members, Group: f.Group, Logger: f.Logger})
 	return f
 }
 

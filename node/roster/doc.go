@@ -1,10 +1,10 @@
-// Package roster puts the registry of nodes into service, and takes this node
-// into it and out of it.
+// Package roster applies the node registry to the rest of a node, and handles this
+// node's joining and leaving.
 //
-//	registry ─┬─► current.Publisher: which locations vote, which nodes are leaving
-//	          ├─► plans: whose gateways are answered
-//	          └─► edge: to which nodes requests can be relayed
+// When the registry changes, the roster tells the publisher which locations vote on
+// health and which nodes are leaving, the plan compiler which gateways exist, and the
+// gateway which nodes it can relay to.
 //
-// A node that stops leaves the answers first, then drains its gateway, and
+// A node that shuts down first withdraws itself from DNS, then drains its gateway, and
 // leaves gossip last, so that no client is sent to a closed port.
 package roster

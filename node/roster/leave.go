@@ -5,80 +5,75 @@ import (
 	"slices"
 	"time"
 
+	"meridian/gateway"
 	"meridian/node/members"
 	"meridian/node/replica"
 )
 
-// restTime is the part of the time to stop that is reserved for everything but
-// late clients.
-const restTime = 10 * time.Second
+// Gateway is the HTTP gateway of this node.
+type Gateway interface {
+	Leave(ctx context.Context, ttl time.Duration) error
+	Counts() gateway.Counts
+	Shutdown(context.Context) error
+}
 
-// Leave takes this node out of answers before anything stops, and relays
-// requests that still arrive until its clients' caches have expired.
+// shutdownReserve is the part of the shutdown timeout that a step leaves for later steps.
+const shutdownReserve = 10 * time.Second
+
+// Leave withdraws this node from DNS before any component stops, relays the requests
+// that still arrive until clients' DNS caches have expired, and then leaves gossip.
 func (r *Roster) Leave(ctx context.Context) {
 	if !r.joined.Load() {
 		return
 	}
-	r.members.Departing.Store(true)
+	r.o.Membership.MarkLeaving()
 	r.announce(ctx)
-	r.closeGateway(ctx)
-	if r.members.Cluster.Load() == nil {
-		return
-	}
-	if err := r.members.Cluster.Load().Leave(ctx); err != nil {
-		r.members.Log.Debug("leave message not acknowledged", "error", err)
+	r.drainGateway(ctx)
+	if err := r.o.Membership.LeaveGossip(ctx); err != nil {
+		r.o.Logger.Debug("leave message not acknowledged", "error", err)
 	}
 }
 
-// closeGateway drains the gateway while everything else still runs: DNS queries
-// are answered, and status reports the remaining requests.
-func (r *Roster) closeGateway(ctx context.Context) {
-	if r.edge.Gateway == nil {
+// announce withdraws this node's gateway from its own answers first and then from those
+// of the other nodes, so that the clients it relays are not sent back to it.
+func (r *Roster) announce(ctx context.Context) {
+	r.Update()
+	r.o.Publisher.Flush()
+	r.o.Membership.Register()
+	r.Update()
+	for _, e := range r.o.Tables.Registry.Of(string(r.o.Tables.Id())) {
+		r.o.PushAll(ctx, replica.KindRegistry, [][]byte{e.Message()})
+	}
+}
+
+// drainGateway stops the gateway while the rest of the node is still running, so that DNS
+// queries are answered and the status shows the remaining requests.
+func (r *Roster) drainGateway(ctx context.Context) {
+	gw := r.o.Gateway
+	if gw == nil {
 		return
 	}
-	most, cancel := allBut(ctx, restTime)
+	drain, cancel := allBut(ctx, shutdownReserve)
 	defer cancel()
-	if l := r.current.Load(); l != nil && r.members.Cluster.Load() != nil && r.relieved() {
-		relaying, done := allBut(most, restTime) // requests in progress need some time after it
-		if err := r.edge.Gateway.Leave(relaying, l.Index.LargestTTL); err != nil {
-			r.members.Log.Warn("gateway stopped before client caches expired", "error", err)
+	if l := r.o.Publisher.Load(); l != nil && slices.ContainsFunc(r.o.Registry.Reachable(), members.Registration.Relieves) {
+		relay, done := allBut(drain, shutdownReserve) // in-flight requests need time to finish afterwards
+		if err := gw.Leave(relay, l.Index.LargestTTL); err != nil {
+			r.o.Logger.Warn("gateway stopped before client caches expired", "error", err)
 		}
 		done()
 	}
-	r.edge.CloseListeners(most)
-	c := r.edge.Gateway.Counts()
-	r.members.Log.Info("gateway draining", "requests", c.InFlight-c.Tunnels, "tunnels", c.Tunnels, "connections", c.Connections)
-	_ = r.edge.Gateway.Shutdown(most) // the gateway's own stop step returns the error again
+	r.o.CloseListeners(drain)
+	c := gw.Counts()
+	r.o.Logger.Info("gateway draining", "requests", c.InFlight-c.Tunnels, "tunnels", c.Tunnels, "connections", c.Connections)
+	_ = gw.Shutdown(drain) // the gateway's stop hook returns the same error
 }
 
-// announce publishes that this node is leaving. Its gateways are taken out of its
-// own answers first, then out of those of other nodes, so that clients relayed
-// from here are not sent back.
-func (r *Roster) announce(ctx context.Context) {
-	r.Update()
-	r.current.Flush()
-	r.members.Register()
-	r.Update()
-	if r.members.Cluster.Load() == nil {
-		return
-	}
-	for _, e := range r.members.Replicas.Registry.Of(string(r.members.Replicas.Id())) {
-		r.delivery.PushAll(ctx, replica.KindRegistry, [][]byte{e.Message()})
-	}
-}
-
-// relieved reports whether the gateway of another node can take this one's
-// clients.
-func (r *Roster) relieved() bool {
-	return slices.ContainsFunc(r.members.Reachable(), members.Registration.Relieves)
-}
-
-// allBut returns a context that ends some time before ctx does, but not before
-// half of the remaining time has passed.
-func allBut(ctx context.Context, rest time.Duration) (context.Context, context.CancelFunc) {
-	end, limited := ctx.Deadline()
-	if !limited {
+// allBut returns a context that expires earlier than ctx by reserve, or by half of the
+// remaining time if that is less.
+func allBut(ctx context.Context, reserve time.Duration) (context.Context, context.CancelFunc) {
+	deadline, ok := ctx.Deadline()
+	if !ok {
 		return context.WithCancel(ctx)
 	}
-	return context.WithDeadline(ctx, end.Add(-min(rest, time.Until(end)/2)))
+	return context.WithDeadline(ctx, deadline.Add(-min(reserve, time.Until(deadline)/2)))
 }

@@ -1,6 +1,8 @@
 package roster
 
 import (
+	"context"
+	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -8,89 +10,133 @@ import (
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
+	"meridian/configs"
 	"meridian/node/current"
-	"meridian/node/delivery"
-	"meridian/node/edge"
+	"meridian/node/lifecycle"
 	"meridian/node/members"
-	"meridian/node/plans"
 	"meridian/node/replica"
 	"meridian/routing"
 )
 
-// Roster keeps the parts of a node in step with the registry.
+// Registry reads the node registry.
+type Registry interface {
+	Registered() []members.Registration
+	Reachable() []members.Registration
+	RegisteredGateways() []configs.Gateway
+	Voters() map[cluster.NodeID]routing.LocationName
+}
+
+// Membership changes this node's own registration.
+type Membership interface {
+	Join(describe func(*intent.Node))
+	Register()
+	MarkLeaving()
+	Leaving() bool
+	LeaveGossip(context.Context) error
+}
+
+// Publisher publishes the DNS answers.
+type Publisher interface {
+	Load() *current.Live
+	UpdateVoters(voters []routing.LocationName, leaving map[string]bool)
+	Flush()
+}
+
+// Options are the parameters of New. All are required, except where noted.
+type Options struct {
+	Registry   Registry
+	Membership Membership
+	Tables     *replica.Set
+	Publisher  Publisher
+	StoreLater func(cluster.Kind)                            // saves records in the background
+	PushAll    func(context.Context, cluster.Kind, [][]byte) // pushes records to all other nodes
+
+	Primary     func() cluster.NodeID // returns "" if the primary is not known yet
+	ForgetAfter time.Duration         // node.forgetAfter in the node file
+
+	Gateway         Gateway               // nil without the gateway role
+	DescribeGateway func(*intent.Node)    // adds the gateway's addresses to a registration
+	CloseListeners  func(context.Context) // drains the TCP and UDP listeners
+
+	NodesChanged    func(byName map[string]cluster.NodeID)
+	GatewaysChanged func([]configs.Gateway)
+
+	Group  *lifecycle.Group
+	Logger *slog.Logger
+}
+
+// Roster keeps a node's components consistent with the registry.
 type Roster struct {
-	members  *members.Members
-	delivery *delivery.Delivery
-	current  *current.Publisher
-	plans    *plans.Plans
-	edge     *edge.Edge
-
-	mu     sync.Mutex  // held by Update
-	joined atomic.Bool // this node has registered since it started
+	o      Options
+	mu     sync.Mutex  // serializes Update, so that an older registry never replaces a newer one
+	joined atomic.Bool // Join has been called
 }
 
-// New makes the roster of a node, and sets what its registration says of the
-// gateway and of being forgotten.
-func New(d *delivery.Delivery, c *current.Publisher, p *plans.Plans, e *edge.Edge) *Roster {
-	r := &Roster{members: d.Members, delivery: d, current: c, plans: p, edge: e}
-	r.members.Describe, r.members.ForgetAfter = e.DescribeGateway, r.forgetAfter
-	return r
-}
+// New returns a Roster. The node is not registered until Join.
+func New(o Options) *Roster { return &Roster{o: o} }
 
 // Join registers this node.
 func (r *Roster) Join() {
-	r.members.Register()
+	r.o.Membership.Join(r.describe)
 	r.joined.Store(true)
 	r.Update()
 }
 
-// Update updates all parts after a change of the registry: which nodes
-// vote, whose gateways are answered, which nodes are leaving.
+// describe completes this node's registration. The primary must never be forgotten
+// automatically, and neither must a node that does not know yet whether it is the primary.
+func (r *Roster) describe(n *intent.Node) {
+	if primary := r.o.Primary(); primary != "" && primary != r.o.Tables.Id() {
+		n.ForgetAfter = r.o.ForgetAfter
+	}
+	r.o.DescribeGateway(n)
+}
+
+// Update passes the current registry to the components that depend on it.
 func (r *Roster) Update() {
-	r.mu.Lock() // else an older registry could replace a newer one
+	r.mu.Lock()
 	defer r.mu.Unlock()
 	voters := []routing.LocationName{}
-	for _, location := range r.members.Voters() {
+	for _, location := range r.o.Registry.Voters() {
 		voters = append(voters, location)
 	}
 	slices.Sort(voters)
 	voters = slices.Compact(voters)
 	leaving, names := map[string]bool{}, map[string]cluster.NodeID{}
-	for _, node := range r.members.Registered() {
+	for _, node := range r.o.Registry.Registered() {
 		names[node.Name] = node.ID
-		if node.State != intent.Active || node.ID == r.members.Replicas.Id() && r.members.Departing.Load() {
+		if node.State != intent.Active || node.ID == r.o.Tables.Id() && r.o.Membership.Leaving() {
 			leaving[node.Name] = true
 		}
 	}
-	gateways := r.members.RegisteredGateways()
-	r.edge.NodeIDs.Store(&names)
-	r.current.Do(func(p *current.Publisher) { p.SetVoters(voters, leaving) })
-	r.plans.FollowGateways(gateways)
+	gateways := r.o.Registry.RegisteredGateways()
+	r.o.NodesChanged(names)
+	r.o.Publisher.UpdateVoters(voters, leaving)
+	r.o.GatewaysChanged(gateways)
 }
 
-// Follow updates the roster after operators have marked nodes as gone,
-// at whichever node they did it.
+// Follow is called after each publish. It applies the overrides that forget nodes or
+// remove them after a scale-in.
 func (r *Roster) Follow(prev, next *current.Live) {
 	if prev != nil && !slices.Equal(forgottenIn(prev.Outcome), forgottenIn(next.Outcome)) {
-		r.members.Spawn(r.Update)
+		r.o.Group.Go(r.Update)
 	}
-	r.followRemovals(next.Outcome)
+	r.applyRemovals(next.Outcome)
 }
 
-// followRemovals drops the registrations of nodes that were scaled away. If this
-// node is among them, it was only unreachable and registers again.
-func (r *Roster) followRemovals(o *intent.Outcome) {
-	dropped, self := r.members.Replicas.ApplyRemovals(o)
+// applyRemovals drops the registrations of nodes that a scale-in has removed. If this
+// node is one of them, it was only unreachable, and it registers again.
+func (r *Roster) applyRemovals(o *intent.Outcome) {
+	dropped, self := r.o.Tables.ApplyRemovals(o)
 	if self && r.joined.Load() {
-		r.members.Spawn(r.members.Register)
+		r.o.Group.Go(r.o.Membership.Register)
 	}
 	if dropped {
-		r.members.StoreLater(replica.KindRegistry)
-		r.members.Spawn(r.Update)
+		r.o.StoreLater(replica.KindRegistry)
+		r.o.Group.Go(r.Update)
 	}
 }
 
-// forgottenIn lists the nodes that operators have marked as gone, sorted.
+// forgottenIn returns the nodes that operators have forgotten, sorted.
 func forgottenIn(o *intent.Outcome) []intent.Object {
 	var out []intent.Object
 	for t, e := range o.Effective {
@@ -102,24 +148,14 @@ func forgottenIn(o *intent.Outcome) []intent.Object {
 	return out
 }
 
-// GatewayReady registers this node again, with its gateway, if it was registered
-// before the gateway could serve.
+// GatewayReady adds the gateway to this node's registration, if the node joined before
+// the gateway had a plan to serve.
 func (r *Roster) GatewayReady() {
-	if !r.joined.Load() || r.members.Departing.Load() {
+	if !r.joined.Load() || r.o.Membership.Leaving() {
 		return
 	}
-	r.members.Spawn(func() {
-		r.members.Register()
+	r.o.Group.Go(func() {
+		r.o.Membership.Register()
 		r.Update()
 	})
-}
-
-// forgetAfter is how long this node may be unreachable before the others forget it; 0:
-// for ever. The node that writes the plan stays, and so does one that cannot know yet
-// whether it does.
-func (r *Roster) forgetAfter() time.Duration {
-	if w := r.plans.Primary(); w == "" || w == r.members.Replicas.Id() {
-		return 0
-	}
-	return r.members.Config.ForgetAfter
 }

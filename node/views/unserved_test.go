@@ -62,7 +62,7 @@ func TestProfileSwitchedOff(t *testing.T) {
 profiles:
   - {name: contoso, profileStatus: Disabled, trafficRoutingMethod: Priority, endpoints: [{name: a, target: 192.0.2.1}]}
 `, nil)
-	if got := (shown{l}).withdrawn(nil); len(got) != 1 || got[0].Severity != "critical" || !strings.Contains(got[0].Text, ", as the plan says: its name") {
+	if got := (shown{l}).withdrawn(nil); len(got) != 1 || got[0].Severity != "critical" || !strings.Contains(got[0].Text, ", as set in the plan: its name") {
 		t.Errorf("disabled by the plan: got %+v", got)
 	}
 	for _, name := range []string{"contoso", "shop", "old"} {

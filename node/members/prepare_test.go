@@ -10,9 +10,9 @@ import (
 	"meridian/node/replica"
 )
 
-// TestKeepFirstRefusesAsAWhole checks that a change is refused before any of its
+// TestPrepareIsAllOrNothing checks that a change is refused before any of its
 // records is written if the ledger would not accept one of them.
-func TestKeepFirstRefusesAsAWhole(t *testing.T) {
+func TestPrepareIsAllOrNothing(t *testing.T) {
 	self, err := cluster.NewIdentity([]byte(strings.Repeat("1", IdentityBytes)))
 	if err != nil {
 		t.Fatal(err)
@@ -42,7 +42,7 @@ func TestKeepFirstRefusesAsAWhole(t *testing.T) {
 		{"malformed", Draft{Key: "a"}, api.Invalid},
 		{"too large", Draft{Key: "a", Body: make([]byte, cluster.MaxRecord)}, api.Invalid},
 	} {
-		err := KeepFirst(m, "text", ledger, []string{RuleStored}, fits, tt.second)
+		err := m.Prepare("text", ledger, []string{RuleStored}, fits, tt.second)
 		var got api.Kind
 		if refusal, ok := errors.AsType[*api.Error](err); ok {
 			got = refusal.Kind

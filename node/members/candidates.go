@@ -11,17 +11,16 @@ import (
 )
 
 const (
-	// goneAfter is the age of a node's last report at which another one goes on in its
-	// place.
-	goneAfter = 2 * ContactTime
-	// settleTime is how long after its start a node waits for reports and records of
-	// others.
-	settleTime = 15 * time.Second
+	// takeoverAge is how old a node's last report must be before another node takes over
+	// its work.
+	takeoverAge = 2 * ContactTime
+	// startupGrace is how long a starting node waits for the reports of the other nodes.
+	startupGrace = 15 * time.Second
 )
 
-// Candidates lists the nodes that can do something, as their reports say, and still send
-// reports, the one that runs longest first: it acts for the service. None as long as this
-// node cannot know that.
+// Candidates lists the nodes that are still reporting and whose report satisfies can,
+// longest-running first. The first one performs the task for the whole cluster. The list
+// is empty while a starting node is still waiting for reports.
 func (m *Members) Candidates(now time.Time, can func(*replica.Report) bool) []cluster.NodeID {
 	type candidate struct {
 		id      cluster.NodeID
@@ -29,17 +28,17 @@ func (m *Members) Candidates(now time.Time, can func(*replica.Report) bool) []cl
 	}
 	var out []candidate
 	reports, registered := m.Reports(), m.Registered()
-	// In a new cluster the others are known as soon as they have started too.
-	complete := len(registered) > 1 || !m.Clustered() || len(m.Config.Cluster.Join) == 0
+	// A node that is configured to join others does not assume that it is the only one.
+	complete := len(registered) > 1 || m.o.Cluster == nil || len(m.o.Cluster.Join) == 0
 	for _, n := range registered {
 		report, known := reports[n.ID]
 		age := now.Sub(report.LastSeen)
 		complete = complete && (n.State != intent.Active || known && age < ContactTime)
-		if known && age < goneAfter && can(&report.Report) {
+		if known && age < takeoverAge && can(&report.Report) {
 			out = append(out, candidate{n.ID, report.Started})
 		}
 	}
-	if !complete && now.Sub(m.Started) < settleTime {
+	if !complete && now.Sub(m.o.Group.Started()) < startupGrace {
 		return nil
 	}
 	slices.SortFunc(out, func(a, b candidate) int { return cmp.Or(a.started.Compare(b.started), cmp.Compare(a.id, b.id)) })

@@ -1,0 +1,22 @@
+package journal
+
+import (
+	"testing"
+
+	"meridian/cluster/intent"
+)
+
+func TestUnordered(t *testing.T) {
+	for _, tt := range []struct {
+		property   intent.Property
+		plan, want string
+	}{
+		{intent.BackendStatus, "Enabled", "Enabled, as set in the plan"},
+		{intent.Breaker, "", "controlled by its circuit breaker rule"},
+		{intent.Verdict, "", "determined by health checks"},
+	} {
+		if got := Unordered(tt.property, tt.plan); got != tt.want {
+			t.Errorf("%s: got %q, want %q", tt.property, got, tt.want)
+		}
+	}
+}
