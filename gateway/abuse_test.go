@@ -7,9 +7,10 @@ import (
 	"meridian/internal/testing/clocktest"
 )
 
-// TestBareConnection: much may be on its way only where there is a body, whose
-// handler may come late; without, a fraction is too much.
-func TestBareConnection(t *testing.T) {
+// TestOverheadWithoutBody checks that a lot of unread data is tolerated only while a body
+// is expected, even if its handler starts late. Without a body the limit is much
+// lower.
+func TestOverheadWithoutBody(t *testing.T) {
 	for name, c := range map[string]struct {
 		bytes int
 		says  func(*frameBudget) // what a handler says in time

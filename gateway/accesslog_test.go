@@ -20,7 +20,7 @@ import (
 	"meridian/gateway/record"
 )
 
-// logged is an access log in memory.
+// logged is an in-memory access log.
 type logged struct {
 	mu  sync.Mutex
 	all bytes.Buffer
@@ -32,7 +32,7 @@ func (l *logged) Write(p []byte) (int, error) {
 	return l.all.Write(p)
 }
 
-// lines returns what was written, line by line.
+// lines returns the lines written so far.
 func (l *logged) lines(t *testing.T) (out []map[string]any) {
 	t.Helper()
 	l.mu.Lock()
@@ -47,8 +47,8 @@ func (l *logged) lines(t *testing.T) (out []map[string]any) {
 	return out
 }
 
-// TestAccessLog: a line says all that is known of a request, of what served it
-// too, and nothing of its query.
+// TestAccessLog checks that a line has all details of a request and of the backend
+// that served it, but not the query string.
 func TestAccessLog(t *testing.T) {
 	var log logged
 	p := newRelayPair(t, roundTrip(func(r *http.Request) (*http.Response, error) {
@@ -102,8 +102,8 @@ func TestAccessLog(t *testing.T) {
 	}
 }
 
-// TestAccessLogBlocks: a writer that takes nothing delays nobody; what it
-// misses is counted, and Shutdown does not wait for ever.
+// TestAccessLogBlocks checks that a blocked output delays neither requests nor
+// Shutdown, and that dropped lines are counted.
 func TestAccessLogBlocks(t *testing.T) {
 	r, w := io.Pipe()
 	g := start(t, Options{Router: routeFunc(here), Local: mirror{}, AccessLog: w, Limits: Limits{LogRate: 1 << 30}})
@@ -132,8 +132,8 @@ func TestAccessLogBlocks(t *testing.T) {
 	}
 }
 
-// TestSampler: lines are few whatever comes, and the factors add up to what
-// came.
+// TestSampler checks that the number of lines stays small under any load, and that
+// their factors add up to the number of events.
 func TestSampler(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := sampler{rate: uint64(rapid.IntRange(1, 200).Draw(t, "rate"))}
@@ -163,7 +163,7 @@ func TestSampler(t *testing.T) {
 	})
 }
 
-// TestSamplerSettles: under a steady load a second has about the rate.
+// TestSamplerSettles checks that a steady load yields about the configured rate.
 func TestSamplerSettles(t *testing.T) {
 	s := sampler{rate: 100}
 	for second := range 4 {
@@ -179,7 +179,7 @@ func TestSamplerSettles(t *testing.T) {
 	}
 }
 
-// FuzzLogString: whatever clients write, a line is one line of JSON.
+// FuzzLogString checks that any client input yields a single line of JSON.
 func FuzzLogString(f *testing.F) {
 	f.Add("/a\"\\\n\x00\xff\u2028")
 	f.Fuzz(func(t *testing.T, s string) {
@@ -194,7 +194,8 @@ func FuzzLogString(f *testing.F) {
 	})
 }
 
-// TestSeriesAreBounded: APIs come and go; what is kept does not grow.
+// TestSeriesAreBounded checks that the number of series stays bounded as APIs come and
+// go.
 func TestSeriesAreBounded(t *testing.T) {
 	var s apiSeries
 	var wg sync.WaitGroup

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// raw sends bytes over a connection and returns the answer; kept reports whether
-// the connection serves on.
+// raw sends bytes over a connection and returns the response. kept reports whether the
+// connection stays usable.
 func raw(t *testing.T, addr, data string) (status int, reason string, kept bool) {
 	t.Helper()
 	c, err := net.Dial("tcp", addr)
@@ -38,9 +38,9 @@ func raw(t *testing.T, addr, data string) (status int, reason string, kept bool)
 	return res.StatusCode, res.Header.Get("Meridian-Reason"), !res.Close
 }
 
-// TestAim: targets and hosts that cannot be read in one way are refused, before
-// anything looks at them.
-func TestAim(t *testing.T) {
+// TestValidateTarget checks that ambiguous targets and hosts are refused before any other step
+// sees them.
+func TestValidateTarget(t *testing.T) {
 	g := start(t, Options{Local: mirror{}, Router: newSwitchable(Route{Here: true})})
 	addr := g.Addrs()[0].String()
 	for name, c := range map[string]struct {
@@ -92,8 +92,8 @@ func TestAim(t *testing.T) {
 	}
 }
 
-// TestSharedConnections: over a front end's connection, a request whose end the
-// front end may have seen elsewhere is the last one (RFC 9112 §6.3).
+// TestSharedConnections checks that a proxy's connection is closed after a request
+// whose end the proxy may have seen elsewhere (RFC 9112 §6.3).
 func TestSharedConnections(t *testing.T) {
 	front := start(t, Options{Local: mirror{}, Router: newSwitchable(Route{Here: true}), Trusted: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}})
 	open := start(t, Options{Local: mirror{}, Router: newSwitchable(Route{Here: true})})
@@ -127,9 +127,9 @@ func TestSharedConnections(t *testing.T) {
 	}
 }
 
-// TestIdentityFields: what backends believe of clients is not what clients say,
-// in whatever spelling; a trusted front end says it.
-func TestIdentityFields(t *testing.T) {
+// TestIdentityHeaders checks that identity headers, in any spelling, reach a backend
+// only from a trusted proxy.
+func TestIdentityHeaders(t *testing.T) {
 	names := []string{
 		"X-Real-IP", "X_Real_IP", "X-Client-IP", "True-Client-IP", "CF-Connecting-IP", "X-Azure-ClientIP", "X-Azure-SocketIP", "Fastly-Client-IP",
 		"X-Original-URL", "X-Rewrite-URL", "X-Original-Host", "Client-Cert", "X-ARR-ClientCert", "x_arr_clientcert",

@@ -47,7 +47,8 @@ func TestBeaconScript(t *testing.T) {
 	}
 }
 
-// The beacon is served by a disabled location, and is not traffic there.
+// TestBeaconIsNotTraffic checks that a disabled location serves the beacon without
+// counting it as traffic.
 func TestBeaconIsNotTraffic(t *testing.T) {
 	beacon := &fakeBeacon{}
 	p := newRelayPair(t, instant{}, instant{body: []byte("backend")}, func(off, _ *Options) { off.Beacon = beacon })

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// instant is an Options.Local that has its answer ready.
+// instant is an Options.Local that responds immediately.
 type instant struct{ body []byte }
 
 func (i instant) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -22,9 +22,9 @@ func (i instant) RoundTrip(r *http.Request) (*http.Response, error) {
 	}, nil
 }
 
-// BenchmarkFront is what the front costs for an answer that is there: ours, and
-// httputil.ReverseProxy, on the same server over one loopback connection, and
-// the server that answers itself.
+// BenchmarkFront measures the cost of forwarding an immediate response over one
+// loopback connection. It compares the gateway with httputil.ReverseProxy and with a
+// server that responds directly.
 func BenchmarkFront(b *testing.B) {
 	local := instant{body: bytes.Repeat([]byte("a"), 1024)}
 	b.Run("ours", func(b *testing.B) {
@@ -61,7 +61,7 @@ func askServer(b *testing.B, h http.Handler) {
 	ask(b, l.Addr().String())
 }
 
-// ask sends b.N requests over one connection, and allocates nothing.
+// ask sends b.N requests over one connection without allocating.
 func ask(b *testing.B, addr string) {
 	c, err := net.Dial("tcp", addr)
 	if err != nil {

@@ -35,11 +35,11 @@ func (g *Gateway) drain(ctx context.Context) error {
 // drainKeepAlives gives each keep-alive connection the chance to be closed with the
 // response to its next request, because closing an idle connection could lose a request
 // that the client is just sending. It returns when only tunnels are left, or when no
-// connection has been closed for Limits.Farewell.
+// connection has been closed for Limits.KeepAliveGrace.
 func (g *Gateway) drainKeepAlives(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, maxFarewells*g.opts.Limits.Farewell)
+	ctx, cancel := context.WithTimeout(ctx, maxKeepAliveGraces*g.opts.Limits.KeepAliveGrace)
 	defer cancel()
-	ticker := time.NewTicker(max(1, g.opts.Limits.Farewell/50))
+	ticker := time.NewTicker(max(1, g.opts.Limits.KeepAliveGrace/50))
 	defer ticker.Stop()
 	closes, since := g.stats.closes.Load(), time.Now()
 	for g.stats.conns.open.Load() > g.stats.tunnels.Load() {
@@ -51,7 +51,7 @@ func (g *Gateway) drainKeepAlives(ctx context.Context) {
 		if now := g.stats.closes.Load(); now != closes {
 			closes, since = now, time.Now()
 		}
-		if time.Since(since) >= g.opts.Limits.Farewell {
+		if time.Since(since) >= g.opts.Limits.KeepAliveGrace {
 			return
 		}
 	}
@@ -75,9 +75,9 @@ func (g *Gateway) finishRequests(ctx context.Context) error {
 	return err
 }
 
-// maxFarewells limits the total duration of drainKeepAlives, as a multiple of
-// Limits.Farewell.
-const maxFarewells = 6
+// maxKeepAliveGraces limits the total duration of drainKeepAlives, as a multiple of
+// Limits.KeepAliveGrace.
+const maxKeepAliveGraces = 6
 
 // tunnelGrace is how long both ends of a WebSocket may take for the closing
 // handshake.

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// keptOpen asks on a new connection, and leaves it open.
+// keptOpen sends a request on a new connection and leaves it open.
 func keptOpen(t *testing.T, g *Gateway) (net.Conn, *bufio.Reader) {
 	t.Helper()
 	c, err := net.Dial("tcp", g.Addrs()[0].String())
@@ -28,7 +28,7 @@ func keptOpen(t *testing.T, g *Gateway) (net.Conn, *bufio.Reader) {
 	return c, br
 }
 
-// askOn makes a request; nil: it was lost.
+// askOn sends a request. It returns nil if the request was lost.
 func askOn(t *testing.T, c net.Conn, br *bufio.Reader) *http.Response {
 	t.Helper()
 	_, _ = io.WriteString(c, "GET / HTTP/1.1\r\nHost: a.example\r\n\r\n") // what fails shows in the answer
@@ -41,13 +41,13 @@ func askOn(t *testing.T, c net.Conn, br *bufio.Reader) *http.Response {
 	return res
 }
 
-// TestFarewell: Shutdown loses no request of a client that asks again on its kept
-// connection, whether that was there before Leave or came since; each is asked to
-// connect elsewhere, and then Shutdown does not wait any longer.
-func TestFarewell(t *testing.T) {
+// TestKeepAliveGrace checks that Shutdown loses no request on a keep-alive connection,
+// whether that was opened before or after Leave. Each client is asked to close its
+// connection, and Shutdown then stops waiting.
+func TestKeepAliveGrace(t *testing.T) {
 	t.Parallel()
 	const quiet = 20 * time.Second
-	g := start(t, Options{Router: routeFunc(here), Local: backend(t, says("yes")), Limits: Limits{Farewell: quiet, Linger: time.Hour}})
+	g := start(t, Options{Router: routeFunc(here), Local: backend(t, says("yes")), Limits: Limits{KeepAliveGrace: quiet, Linger: time.Hour}})
 	var conns []net.Conn
 	var readers []*bufio.Reader
 	open := func() {
@@ -76,10 +76,10 @@ func TestFarewell(t *testing.T) {
 	}
 }
 
-// TestFarewellIsBounded: who says nothing is not waited for.
-func TestFarewellIsBounded(t *testing.T) {
+// TestKeepAliveGraceIsBounded checks that Shutdown does not wait for a silent client.
+func TestKeepAliveGraceIsBounded(t *testing.T) {
 	t.Parallel()
-	g := start(t, Options{Router: routeFunc(here), Local: backend(t, says("yes")), Limits: Limits{Farewell: 50 * time.Millisecond}})
+	g := start(t, Options{Router: routeFunc(here), Local: backend(t, says("yes")), Limits: Limits{KeepAliveGrace: 50 * time.Millisecond}})
 	_, silent := keptOpen(t, g)
 	ended := make(chan error, 1)
 	go func() { ended <- g.Shutdown(context.Background()) }()
@@ -91,10 +91,10 @@ func TestFarewellIsBounded(t *testing.T) {
 	}
 }
 
-// TestTunnelsAreNotifiedWithoutTime: a Shutdown whose time is over cuts requests
-// off, and says how many; both sides of each WebSocket get their Close all the
-// same.
-func TestTunnelsAreNotifiedWithoutTime(t *testing.T) {
+// TestTunnelsAreNotifiedAfterDeadline checks that a Shutdown whose context has expired
+// aborts requests and reports their number, but still sends a Close frame to both
+// sides of each WebSocket.
+func TestTunnelsAreNotifiedAfterDeadline(t *testing.T) {
 	t.Parallel()
 	const tunnels = 20
 	backs := make(chan net.Conn, tunnels)

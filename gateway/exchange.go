@@ -35,8 +35,8 @@ type exchange struct {
 	hooks         httptrace.ClientTrace
 	ctx           requestContext
 	headerValues  [numHeaderSlots]string
-	writer        responseWriter
-	reader        requestBody
+	writer        responseWriter // storage for w
+	reader        requestBody    // storage for body
 }
 
 // Record implements record.Holder.
@@ -139,7 +139,7 @@ func (x *exchange) serveLocal() {
 // recovers from panics, sending a 500 response if none has been started.
 func (x *exchange) finish() {
 	recovered := recover()
-	if recovered != nil && recovered != http.ErrAbortHandler { //nolint:errorlint // recover returns the very value
+	if recovered != nil && recovered != http.ErrAbortHandler { //nolint:errorlint // recover returns the unwrapped value
 		x.g.stats.panics.Add(1)
 		x.g.log.Error("request panicked", "panic", recovered, "request_id", x.arrival.ID)
 		x.informational.stop()

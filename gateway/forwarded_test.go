@@ -11,9 +11,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestForwardingFields: who is believed, who the client is, and what Local is
-// given. The client of the test is 127.0.0.1.
-func TestForwardingFields(t *testing.T) {
+// TestForwardingHeaders checks which peers are trusted, which address counts as the
+// client, and which headers Local receives. The test's client is 127.0.0.1.
+func TestForwardingHeaders(t *testing.T) {
 	front := []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("fd00::/8")}
 	type fields struct{ For, Proto, Host, Forwarded, Client string }
 	plain := fields{For: "127.0.0.1", Proto: "http", Host: "api.contoso.com", Forwarded: `for="127.0.0.1";host="api.contoso.com";proto=http`, Client: "127.0.0.1"}
@@ -128,7 +128,8 @@ func TestForwardingFields(t *testing.T) {
 	}
 }
 
-// TestRelayedClient: what a trusted front end says holds behind a relay too.
+// TestRelayedClient checks that the client that a trusted proxy reports survives a
+// relay.
 func TestRelayedClient(t *testing.T) {
 	p := newRelayPair(t, mirror{}, mirror{}, func(off, _ *Options) { off.Trusted = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")} })
 	req, err := http.NewRequest(http.MethodGet, p.url(), nil)
@@ -147,8 +148,8 @@ func TestRelayedClient(t *testing.T) {
 	}
 }
 
-// TestLoop: a gateway that is its own backend ends a request with 508, after a
-// few rounds; an answer names every round.
+// TestLoop checks that a gateway that is its own backend responds with 508 after a few
+// rounds, and that the response lists every round.
 func TestLoop(t *testing.T) {
 	var addr string
 	tr := &http.Transport{}
@@ -174,8 +175,8 @@ func TestLoop(t *testing.T) {
 	}
 }
 
-// TestTraceContext: what is a trace is carried on, what is not is replaced, and
-// a tracestate is worth nothing alone.
+// TestTraceContext checks that a valid traceparent is forwarded, an invalid one is
+// replaced, and a tracestate without a traceparent is dropped.
 func TestTraceContext(t *testing.T) {
 	const good = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
 	g := start(t, Options{Router: routeFunc(here), Local: mirror{}})
@@ -219,7 +220,7 @@ func TestTraceContext(t *testing.T) {
 	}
 }
 
-// FuzzTraceParent: what is taken for a trace id is one.
+// FuzzTraceParent checks that only valid trace IDs are accepted.
 func FuzzTraceParent(f *testing.F) {
 	f.Add("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01", "a=1")
 	f.Add(newTraceParent(), strings.Repeat("a=1,", 40))
@@ -235,7 +236,8 @@ func FuzzTraceParent(f *testing.F) {
 	})
 }
 
-// TestElementIsKept: the element of a connection follows host and scheme.
+// TestElementIsKept checks that a connection's cached Forwarded element changes with
+// the host and scheme.
 func TestElementIsKept(t *testing.T) {
 	c := &conn{client: addrOf(&net.TCPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 7})}
 	for _, host := range []string{"a", "a", `b"`, "a"} {

@@ -147,7 +147,7 @@ func (g *Gateway) Leave(ctx context.Context, ttl time.Duration) error {
 }
 
 // Shutdown drains the gateway. It stops accepting connections, closes keep-alive
-// connections with their next response if a request arrives within Limits.Farewell,
+// connections with their next response if a request arrives within Limits.KeepAliveGrace,
 // waits for in-flight requests, and then closes the tunnels.
 //
 // When ctx is done, the remaining requests are aborted, but WebSockets still get a

@@ -17,7 +17,7 @@ import (
 	"golang.org/x/net/http2/hpack"
 )
 
-// h2raw is an HTTP/2 client that sends whatever it is told to.
+// h2raw is an HTTP/2 client that sends arbitrary frames.
 type h2raw struct {
 	t      *testing.T
 	c      net.Conn
@@ -43,7 +43,7 @@ func rawH2(t *testing.T, addr string) *h2raw {
 	return h
 }
 
-// ask opens a stream with exactly these fields and an optional body.
+// ask opens a stream with exactly these headers and an optional body.
 func (h *h2raw) ask(fields [][2]string, body string) (id uint32) {
 	h.block.Reset()
 	for _, f := range fields {
@@ -58,7 +58,7 @@ func (h *h2raw) ask(fields [][2]string, body string) (id uint32) {
 	return id
 }
 
-// times sends what step writes so often, in one piece.
+// times repeats the frames that step writes, and sends them in one write.
 func (h *h2raw) times(n int, step func(*h2raw) error) error {
 	var piece bytes.Buffer
 	direct := h.framer
@@ -72,13 +72,13 @@ func (h *h2raw) times(n int, step func(*h2raw) error) error {
 	return err
 }
 
-// plainFields are those of a good request.
+// plainFields returns the headers of a valid request.
 func plainFields(more ...[2]string) [][2]string {
 	return append([][2]string{{":method", "GET"}, {":scheme", "http"}, {":authority", "x"}, {":path", "/a"}}, more...)
 }
 
-// end reads until the stream or the connection ends, and returns the status of
-// the answer; 0: none.
+// end reads until the stream or the connection ends. It returns the response status,
+// or 0 if there was none.
 func (h *h2raw) end(id uint32) (status string) {
 	dec := hpack.NewDecoder(4096, func(f hpack.HeaderField) {
 		if f.Name == ":status" {
@@ -116,8 +116,9 @@ func (h *h2raw) end(id uint32) (status string) {
 	}
 }
 
-// TestSmugglingFromHTTP2: what HTTP/2 can carry and HTTP/1.1 cannot is refused,
-// or reaches a backend as exactly one request, here and behind a relay.
+// TestSmugglingFromHTTP2 checks that a request that HTTP/2 can express but HTTP/1.1
+// cannot is either refused or reaches the backend as exactly one request, both locally
+// and through a relay.
 func TestSmugglingFromHTTP2(t *testing.T) {
 	const after = "GET /smuggled HTTP/1.1\r\nHost: x\r\n\r\n"
 	post := func(more ...[2]string) [][2]string {
@@ -206,8 +207,8 @@ func smuggleH2(t *testing.T, fields [][2]string, body string, relayed, good bool
 	}
 }
 
-// TestHTTP2Abuse: who floods is closed, and others are served
-// while it does.
+// TestHTTP2Abuse checks that a flooding client is disconnected while other clients are
+// still served.
 func TestHTTP2Abuse(t *testing.T) {
 	slow := make(chan struct{})
 	defer close(slow)
@@ -264,11 +265,11 @@ func TestHTTP2Abuse(t *testing.T) {
 
 func chatterClosed(c Counts) uint64 { return c.ChatterClosed }
 
-// flood sends one piece of what is too much. gone: the connection is closed.
+// flood sends one batch of a flood. gone reports whether the connection is closed.
 type flood func(h *h2raw, gone <-chan struct{}) error
 
-// flooded sends a flood and wants its connection closed, and another client
-// served.
+// flooded sends a flood, and checks that its connection is closed and another client
+// is served.
 func flooded(t *testing.T, addr string, send flood) {
 	t.Helper()
 	h := rawH2(t, addr)
@@ -290,7 +291,8 @@ func flooded(t *testing.T, addr string, send flood) {
 	}
 }
 
-// TestPenalty: who was closed for abuse is not listened to for a while.
+// TestPenalty checks that new connections are delayed after a client was disconnected
+// for abuse.
 func TestPenalty(t *testing.T) {
 	g := startWith(t, Options{Router: routeFunc(here), Local: mirror{}}, func(g *Gateway) { g.frontends[0].listener.overheadLimit = 1 << 10 })
 	begun := time.Now()
@@ -306,7 +308,8 @@ func TestPenalty(t *testing.T) {
 	}
 }
 
-// TestPenalties: they are for a network, they end, and they are not many.
+// TestPenalties checks that penalties apply per network, expire, and are bounded in
+// number.
 func TestPenalties(t *testing.T) {
 	now := time.Now()
 	var p penalties
@@ -328,7 +331,7 @@ func TestPenalties(t *testing.T) {
 	}
 }
 
-// TestContinuationFlood: a header without an end is given up.
+// TestContinuationFlood checks that a header block that never ends is rejected.
 func TestContinuationFlood(t *testing.T) {
 	_, url := served(t, mirror{})
 	h := rawH2(t, strings.TrimPrefix(url, "http://"))
@@ -348,8 +351,8 @@ func TestContinuationFlood(t *testing.T) {
 	}
 }
 
-// TestHonestHTTP2Clients: those who upload, download and cancel now and then
-// are never taken for abusers.
+// TestHonestHTTP2Clients checks that clients that upload, download and occasionally
+// cancel are never treated as abusive.
 func TestHonestHTTP2Clients(t *testing.T) {
 	g, url := served(t, backend(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/wait" {
@@ -386,7 +389,8 @@ func TestHonestHTTP2Clients(t *testing.T) {
 	}
 }
 
-// TestUnreadBodies: bodies that nobody reads are no chatter either.
+// TestUnreadBodies checks that unread bodies do not count as a flood of control
+// frames.
 func TestUnreadBodies(t *testing.T) {
 	g, url := served(t, roundTrip(func(r *http.Request) (*http.Response, error) {
 		return &http.Response{StatusCode: 401, ProtoMajor: 1, Header: http.Header{}, Body: http.NoBody, Request: r}, nil
@@ -404,8 +408,9 @@ func TestUnreadBodies(t *testing.T) {
 	}
 }
 
-// TestDebt: what is of use is not owed, and a little is forgiven each second.
-func TestDebt(t *testing.T) {
+// TestFrameBudget checks that useful data is credited, and that a little overhead is forgiven
+// each second.
+func TestFrameBudget(t *testing.T) {
 	var d frameBudget
 	now := time.Now()
 	for range 1000 {

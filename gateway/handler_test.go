@@ -19,8 +19,8 @@ func (d *discard) Write(p []byte) (int, error) { return len(p), nil }
 func (d *discard) WriteHeader(int)             {}
 func (d *discard) FlushError() error           { return nil }
 
-// BenchmarkHandler is the front without the server: the handler and an answer
-// that is there.
+// BenchmarkHandler measures the handler alone, without a server, for an immediate
+// response.
 func BenchmarkHandler(b *testing.B) {
 	local := instant{body: bytes.Repeat([]byte("a"), 1024)}
 	g, err := New(Options{Listen: []Listener{{Address: "127.0.0.1:0"}}, Router: routeFunc(here), Local: local, AccessLog: io.Discard, Node: "n", Location: "a"})

@@ -26,15 +26,15 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// routeFunc is a Router made of a function.
+// routeFunc adapts a function to Router.
 type routeFunc func(host string, client netip.Addr) Route
 
 func (f routeFunc) Arrive(host string, client netip.Addr) Route { return f(host, client) }
 
-// here serves everything.
+// here routes every request to this node.
 func here(string, netip.Addr) Route { return Route{Location: "a", Here: true} }
 
-// switchable is a Router that tests turn.
+// switchable is a Router whose route a test can change.
 type switchable struct{ now atomic.Pointer[Route] }
 
 func newSwitchable(r Route) *switchable {
@@ -46,7 +46,7 @@ func newSwitchable(r Route) *switchable {
 func (s *switchable) set(r Route)                     { s.now.Store(&r) }
 func (s *switchable) Arrive(string, netip.Addr) Route { return *s.now.Load() }
 
-// peerMap is Peers by name.
+// peerMap implements Peers with a map.
 type peerMap struct {
 	mu sync.Mutex
 	m  map[string]http.RoundTripper
@@ -74,7 +74,8 @@ func (p *peerMap) add(t *testing.T, node, addr string) *http.Transport {
 	return tr
 }
 
-// backend serves h; it is Options.Local and the requests it gets.
+// backend starts a server for h and returns an Options.Local that sends requests to
+// it.
 func backend(t *testing.T, h http.Handler) http.RoundTripper {
 	t.Helper()
 	s := httptest.NewServer(h)
@@ -87,7 +88,7 @@ func backend(t *testing.T, h http.Handler) http.RoundTripper {
 	return plainly{tr}
 }
 
-// plainly sends every request as http.
+// plainly sends every request over plain HTTP.
 type plainly struct{ next http.RoundTripper }
 
 func (p plainly) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -96,7 +97,7 @@ func (p plainly) RoundTrip(r *http.Request) (*http.Response, error) {
 	return p.next.RoundTrip(out)
 }
 
-// says answers every request with a text.
+// says returns a handler that responds with a fixed text.
 func says(text string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
@@ -104,21 +105,21 @@ func says(text string) http.Handler {
 	})
 }
 
-// start makes and starts a gateway with one plain listener, unless o has
-// others, and shuts it down at the end.
+// start starts a gateway, with one plain listener unless o specifies others, and shuts
+// it down when the test ends.
 func start(t *testing.T, o Options) *Gateway {
 	t.Helper()
 	return startWith(t, o, func(*Gateway) {})
 }
 
-// startWith changes the gateway before it serves.
+// startWith is like start, but lets the caller modify the gateway before it serves.
 func startWith(t *testing.T, o Options, change func(*Gateway)) *Gateway {
 	t.Helper()
 	if len(o.Listen) == 0 {
 		o.Listen = []Listener{{Address: "127.0.0.1:0"}}
 	}
-	if o.Limits.Farewell == 0 {
-		o.Limits.Farewell = 10 * time.Millisecond // most tests leave idle connections
+	if o.Limits.KeepAliveGrace == 0 {
+		o.Limits.KeepAliveGrace = 10 * time.Millisecond // most tests leave idle connections
 	}
 	g, err := New(o)
 	if err != nil {
@@ -136,7 +137,8 @@ func startWith(t *testing.T, o Options, change func(*Gateway)) *Gateway {
 	return g
 }
 
-// relayPair is a location that can be off, and one that takes its relays.
+// relayPair is a location that can be disabled, and a second one that accepts its
+// relayed requests.
 type relayPair struct {
 	off, on *Gateway
 	route   *switchable
@@ -145,8 +147,9 @@ type relayPair struct {
 	away    Route // of the location that is off
 }
 
-// newRelayPair: requests that arrive at off are served by offLocal or, as it
-// begins, relayed to on, which serves them by onLocal.
+// newRelayPair returns a relayPair. Requests that arrive at off are initially relayed
+// to on, which serves them with onLocal. If off is enabled, it serves them with
+// offLocal.
 func newRelayPair(t *testing.T, offLocal, onLocal http.RoundTripper, change func(off, on *Options)) *relayPair {
 	t.Helper()
 	p := &relayPair{peers: &peerMap{}}
@@ -172,7 +175,7 @@ func newRelayPair(t *testing.T, offLocal, onLocal http.RoundTripper, change func
 
 func (p *relayPair) url() string { return "http://" + p.off.Addrs()[0].String() }
 
-// h1 is a client with kept connections.
+// h1 returns an HTTP/1.1 client with keep-alive.
 func h1(t *testing.T) *http.Client {
 	t.Helper()
 	tr := &http.Transport{MaxIdleConnsPerHost: 100, DisableCompression: true}

@@ -7,8 +7,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestStripHops: what is of one connection stays behind, what Connection names
-// too, but nothing that says who asks.
+// TestStripHops checks that hop-by-hop headers and those that Connection lists are
+// removed, except for headers that identify the client.
 func TestStripHops(t *testing.T) {
 	h := http.Header{
 		"Connection": {"close, X-Secret,, authorization ", "X-Forwarded-For, Via, traceparent, content-length, Meridian-Relay"},
@@ -25,8 +25,8 @@ func TestStripHops(t *testing.T) {
 	}
 }
 
-// FuzzStripHops: whatever Connection names, the fields that say who asks stay,
-// and no field of one connection does.
+// FuzzStripHops checks that whatever Connection lists, headers that identify the
+// client remain and hop-by-hop headers do not.
 func FuzzStripHops(f *testing.F) {
 	f.Add("close, x-forwarded-for, Via", "x-secret")
 	f.Add("\x00,,;=, Meridian-relay", "meridian-relay")

@@ -13,8 +13,8 @@ import (
 	"unicode/utf8"
 )
 
-// TestLogInjection: whatever a client writes, each request is one line, and the
-// line one object with each key once.
+// TestLogInjection checks that for any client input, each request yields one line with
+// one JSON object and no duplicate keys.
 func TestLogInjection(t *testing.T) {
 	var out logged
 	g := start(t, Options{Local: mirror{}, Router: newSwitchable(Route{Here: true}), AccessLog: &out, Limits: Limits{LogRate: 1000}})

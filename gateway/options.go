@@ -80,19 +80,19 @@ type Certificate struct {
 
 // Limits holds the limits and timeouts for clients. A zero value selects the default.
 type Limits struct {
-	Connections int           // open connections per listener, with keep-alive disabled above 90 %; default 16384
-	HeaderBytes int           // size of the request headers; default 64 KiB
-	Streams     int           // concurrent streams per HTTP/2 connection; default 250
-	Header      time.Duration // timeout for the TLS handshake and for the request headers; default 10 s
-	Idle        time.Duration // how long an idle connection stays open; default 2 min
-	Stall       time.Duration // how long a request body, response or tunnel write may make no progress; default 1 min
-	BodyGrace   time.Duration // time before BodyRate is enforced; default 20 s
-	BodyRate    int           // minimum bytes per second for a body with a declared length; default 500
-	Relays      int           // concurrent relayed requests, including tunnels; default 4096
-	Linger      time.Duration // how long Leave keeps relaying after the TTL has passed; default 5 s
-	Farewell    time.Duration // how long Shutdown waits for another request on any keep-alive connection; default 500 ms
-	Reload      time.Duration // interval between checks of the certificate files; default 2 s
-	LogRate     int           // access log lines per second above which the log is sampled; default 100
+	Connections    int           // open connections per listener, with keep-alive disabled above 90 %; default 16384
+	HeaderBytes    int           // size of the request headers; default 64 KiB
+	Streams        int           // concurrent streams per HTTP/2 connection; default 250
+	Header         time.Duration // timeout for the TLS handshake and for the request headers; default 10 s
+	Idle           time.Duration // how long an idle connection stays open; default 2 min
+	Stall          time.Duration // how long a request body, response or tunnel write may make no progress; default 1 min
+	BodyGrace      time.Duration // time before BodyRate is enforced; default 20 s
+	BodyRate       int           // minimum bytes per second for a body with a declared length; default 500
+	Relays         int           // concurrent relayed requests, including tunnels; default 4096
+	Linger         time.Duration // how long Leave keeps relaying after the TTL has passed; default 5 s
+	KeepAliveGrace time.Duration // how long Shutdown waits for another request on any keep-alive connection; default 500 ms
+	Reload         time.Duration // interval between checks of the certificate files; default 2 s
+	LogRate        int           // access log lines per second above which the log is sampled; default 100
 }
 
 func (o Options) validate() error {
@@ -148,19 +148,19 @@ func (l Limits) validate() error {
 
 func (l Limits) withDefaults() Limits {
 	all, defaults := reflect.ValueOf(&l).Elem(), reflect.ValueOf(Limits{
-		Connections: 16384,
-		HeaderBytes: 64 << 10,
-		Streams:     250,
-		Header:      10 * time.Second,
-		Idle:        2 * time.Minute,
-		Stall:       time.Minute,
-		BodyGrace:   20 * time.Second,
-		BodyRate:    500,
-		Relays:      4096,
-		Linger:      5 * time.Second,
-		Farewell:    500 * time.Millisecond,
-		Reload:      2 * time.Second,
-		LogRate:     100,
+		Connections:    16384,
+		HeaderBytes:    64 << 10,
+		Streams:        250,
+		Header:         10 * time.Second,
+		Idle:           2 * time.Minute,
+		Stall:          time.Minute,
+		BodyGrace:      20 * time.Second,
+		BodyRate:       500,
+		Relays:         4096,
+		Linger:         5 * time.Second,
+		KeepAliveGrace: 500 * time.Millisecond,
+		Reload:         2 * time.Second,
+		LogRate:        100,
 	})
 	for i := range all.NumField() {
 		if all.Field(i).IsZero() {

@@ -49,8 +49,8 @@ func TestHistogram(t *testing.T) {
 	})
 }
 
-// TestNetworksAreBounded: however many come, the frequent ones are kept, and
-// counted at least as often as they came and at most by Over too often.
+// TestNetworksAreBounded checks that the most frequent networks are retained, and that
+// their counts are never too low and at most Over too high.
 func TestNetworksAreBounded(t *testing.T) {
 	n := newTopNetworks()
 	now := time.Now()
@@ -76,9 +76,9 @@ func TestNetworksAreBounded(t *testing.T) {
 	}
 }
 
-// TestLateness: a newer time off starts anew, a straggler of the old one
-// changes nothing about when the new one began.
-func TestLateness(t *testing.T) {
+// TestLateTracker checks that disabling the location again starts a new period, and that
+// a straggler from the old period does not change its start.
+func TestLateTracker(t *testing.T) {
 	var l lateTracker
 	start := time.Now()
 	client := netip.MustParseAddr("192.0.2.1")
@@ -108,7 +108,7 @@ func TestLateness(t *testing.T) {
 	}
 }
 
-// TestCountsTogether: nothing is lost when many count at once.
+// TestCountsTogether checks that concurrent updates lose no counts.
 func TestCountsTogether(t *testing.T) {
 	g := &Gateway{stats: newStats()}
 	var wg sync.WaitGroup
@@ -132,7 +132,7 @@ func TestCountsTogether(t *testing.T) {
 	}
 }
 
-// TestMetrics: they pass the linter and say what the account says.
+// TestMetrics checks that the metrics pass the linter and match the counters.
 func TestMetrics(t *testing.T) {
 	reg := prometheus.NewPedanticRegistry()
 	p := newRelayPair(t, mirror{}, mirror{}, func(off, _ *Options) { off.Registerer = reg })
@@ -169,8 +169,8 @@ meridian_gateway_late_requests_total 2
 	}
 }
 
-// TestCertificates: chosen by name, replaced when the files change, kept when
-// they cannot be read.
+// TestCertificates checks that certificates are chosen by name, reloaded when their
+// files change, and retained when the files are unreadable.
 func TestCertificates(t *testing.T) {
 	one, two := t.TempDir(), t.TempDir()
 	first, _ := certFiles(t, one, "a.example")
@@ -207,8 +207,8 @@ func TestCertificates(t *testing.T) {
 	}
 }
 
-// TestOptions: what cannot work is refused, with the value, and leaves nothing
-// bound.
+// TestOptions checks that invalid options are rejected with the offending value and
+// leave nothing bound.
 func TestOptions(t *testing.T) {
 	good := Options{Listen: []Listener{{Address: "127.0.0.1:0"}}, Local: mirror{}, Router: routeFunc(here)}
 	for name, change := range map[string]func(*Options){
@@ -247,7 +247,7 @@ func taken(t *testing.T) prometheus.Registerer {
 	return reg
 }
 
-// TestHostOf: the Router sees one form of a name.
+// TestHostOf checks that the Router sees host names in a normalized form.
 func TestHostOf(t *testing.T) {
 	for in, want := range map[string]string{
 		"API.Contoso.com.:443": "api.contoso.com", "x": "x", "[2001:DB8::1]:80": "2001:db8::1", "[2001:db8::1]": "2001:db8::1", "": "", "x:": "x", "a:b:c": "a:b:c",
@@ -258,8 +258,8 @@ func TestHostOf(t *testing.T) {
 	}
 }
 
-// FuzzRelayField: nothing a peer sends ends the process, and what can be read
-// is written the same way again.
+// FuzzRelayField checks that no header from a peer causes a panic, and that valid ones
+// survive a round trip.
 func FuzzRelayField(f *testing.F) {
 	f.Add(encodeRelayHeader(Arrival{ID: "a", Client: netip.MustParseAddrPort("192.0.2.1:1"), Scheme: "http", Via: "a;b&c=d\"\n\x00é"}))
 	f.Add("hops=1&client=[fe80::1%25eth0]:1&id=a&scheme=http&ttl=1")
@@ -282,9 +282,9 @@ func FuzzRelayField(f *testing.F) {
 	})
 }
 
-// FuzzClientFields: whatever a client or its front ends claim, the address that
-// counts is never one of the trusted, our own element can be told from claims,
-// and an id is harmless.
+// FuzzClientFields checks that for any headers from a client or its proxies, the
+// client address is never a trusted one, the gateway's own Forwarded element is
+// distinguishable, and the request ID is safe.
 func FuzzClientFields(f *testing.F) {
 	f.Add("api.contoso.com:80", "192.0.2.1", "id", "for=192.0.2.1;proto=https, for=10.0.0.1")
 	f.Add("a\"b\\", strings.Repeat("1, ", 2000), "", `for="[2001:db8::1]:80";host="a,b"`)

@@ -16,8 +16,7 @@ import (
 	"time"
 )
 
-// rawPeer is a member that does what serve does with each connection, and
-// counts them.
+// rawPeer is a peer that passes each connection to serve and counts the connections.
 func rawPeer(t *testing.T, serve func(net.Conn, *http.Request)) (addr string, conns *atomic.Int64) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -45,12 +44,12 @@ func rawPeer(t *testing.T, serve func(net.Conn, *http.Request)) (addr string, co
 	return l.Addr().String(), conns
 }
 
-// closedAddr is where nobody listens. A port that was free a moment ago may be
-// another test's by now; this one nobody is given.
+// closedAddr is an address on which nothing listens. Unlike a port that was free a
+// moment ago, it is never assigned to another test.
 const closedAddr = "127.0.0.1:9"
 
-// TestNextMember: a member that cannot be connected to is passed over, with
-// the body untouched; an unknown one too.
+// TestNextMember checks that an unreachable or unknown node is skipped without
+// consuming the request body.
 func TestNextMember(t *testing.T) {
 	p := newRelayPair(t, mirror{}, mirror{}, nil)
 	p.peers.add(t, "dead-1", closedAddr)
@@ -73,8 +72,8 @@ func TestNextMember(t *testing.T) {
 	}
 }
 
-// TestNeverTwice: once a byte of the request may have left, no other member is
-// tried, however the first one ends.
+// TestNeverTwice checks that no other node is tried once any part of the request may
+// have been sent.
 func TestNeverTwice(t *testing.T) {
 	for name, serve := range map[string]func(net.Conn, *http.Request){
 		"closed without an answer": func(net.Conn, *http.Request) {},
@@ -107,8 +106,9 @@ func TestNeverTwice(t *testing.T) {
 	}
 }
 
-// TestPeerDiesInMidAnswer: the client must see that the answer is not whole.
-func TestPeerDiesInMidAnswer(t *testing.T) {
+// TestPeerDiesMidResponse checks that the client can tell that the response is
+// incomplete.
+func TestPeerDiesMidResponse(t *testing.T) {
 	p := newRelayPair(t, mirror{}, mirror{}, nil)
 	for kind, head := range map[string]string{"length": "Content-Length: 100", "chunks": "Transfer-Encoding: chunked"} {
 		addr, _ := rawPeer(t, func(c net.Conn, _ *http.Request) {
@@ -133,8 +133,9 @@ func TestPeerDiesInMidAnswer(t *testing.T) {
 	eventually(t, "they are counted as errors", func() bool { return p.off.Counts().Outcomes[OutcomeRelayed].Errors == 4 })
 }
 
-// TestNobodyThere: 503 with a reason, at once while the members are out.
-func TestNobodyThere(t *testing.T) {
+// TestNoReachablePeer checks that the response is a 503 with a reason, and is immediate
+// while the nodes are ejected.
+func TestNoReachablePeer(t *testing.T) {
 	p := newRelayPair(t, mirror{}, mirror{}, nil)
 	dials := &atomic.Int64{}
 	tr := NewTransport(func(context.Context) (net.Conn, error) {
@@ -162,7 +163,7 @@ func TestNobodyThere(t *testing.T) {
 	}
 }
 
-// TestEjection walks through the states of a member.
+// TestEjection walks through the states of a peerHealth.
 func TestEjection(t *testing.T) {
 	now := time.Now()
 	m := &peerHealth{}
@@ -194,7 +195,7 @@ func TestEjection(t *testing.T) {
 	try(2*ejectFor+probeLease, true)
 }
 
-// TestMembersAreBounded: names that come and go leave nothing.
+// TestMembersAreBounded checks that the peer table stays bounded as nodes come and go.
 func TestMembersAreBounded(t *testing.T) {
 	s := newPeerTable()
 	for i := range 3 * maxPeers {
@@ -205,7 +206,7 @@ func TestMembersAreBounded(t *testing.T) {
 	}
 }
 
-// TestOverload: above the limit of relays, 503 with a reason.
+// TestOverload checks that requests beyond the relay limit get a 503 with a reason.
 func TestOverload(t *testing.T) {
 	begun, end := make(chan struct{}), make(chan struct{})
 	p := newRelayPair(t, mirror{}, backend(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
@@ -235,9 +236,9 @@ func TestOverload(t *testing.T) {
 	}
 }
 
-// TestNoPortIsNobodysFault: a machine that has no port left says
-// so, and no member is left out for it.
-func TestNoPortIsNobodysFault(t *testing.T) {
+// TestPortExhaustionEjectsNoPeer checks that running out of local ports is reported as such
+// and ejects no node.
+func TestPortExhaustionEjectsNoPeer(t *testing.T) {
 	p := newRelayPair(t, mirror{}, mirror{}, nil)
 	addr := p.on.opts.Relays.Addr().String()
 	var starving atomic.Bool

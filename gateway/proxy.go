@@ -85,10 +85,10 @@ type informationalGate struct {
 	closed bool
 }
 
-func (e *informationalGate) stop() {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.closed = true
+func (g *informationalGate) stop() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.closed = true
 }
 
 // forwardInformational implements httptrace.ClientTrace.Got1xxResponse.

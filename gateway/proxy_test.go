@@ -20,7 +20,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// answers is an Options.Local made of one answer.
+// answers is an Options.Local that returns one fixed response.
 func answers(make func() *http.Response) http.RoundTripper {
 	return roundTrip(func(r *http.Request) (*http.Response, error) {
 		if r.Body != nil {
@@ -32,20 +32,20 @@ func answers(make func() *http.Response) http.RoundTripper {
 	})
 }
 
-// served starts a gateway before an answer, and returns where.
+// served starts a gateway in front of a fixed response and returns its location.
 func served(t *testing.T, local http.RoundTripper) (*Gateway, string) {
 	t.Helper()
 	g := start(t, Options{Router: routeFunc(here), Local: local})
 	return g, "http://" + g.Addrs()[0].String()
 }
 
-// clients are one of each protocol.
+// clients returns one client for each protocol.
 func clients(t *testing.T) map[string]*http.Client {
 	return map[string]*http.Client{"h1": h1(t), "h2c": h2c(t)}
 }
 
-// TestStreams: what has no known length, and what is slow, reaches the client
-// as it comes: header first, then each piece.
+// TestStreams checks that a slow response, or one of unknown length, is streamed to
+// the client: first the headers, then each chunk as it arrives.
 func TestStreams(t *testing.T) {
 	for kind, length := range map[string]int64{"events": -1, "a long answer": 6} {
 		r, w := io.Pipe()
@@ -104,9 +104,9 @@ func (c *cut) Read(p []byte) (int, error) {
 
 func (c *cut) Close() error { return nil }
 
-// TestBrokenAnswers: an answer that breaks off, or is not as long as it says,
-// never looks whole to a client.
-func TestBrokenAnswers(t *testing.T) {
+// TestBrokenResponses checks that a response that is cut short or has the wrong length
+// never looks complete to the client.
+func TestBrokenResponses(t *testing.T) {
 	for kind, c := range map[string]struct {
 		length int64
 		body   cut
@@ -134,7 +134,8 @@ func TestBrokenAnswers(t *testing.T) {
 	}
 }
 
-// TestLengths: Content-Length says what is sent, whatever fields Local set.
+// TestLengths checks that Content-Length matches what is sent, regardless of the
+// headers that Local set.
 func TestLengths(t *testing.T) {
 	for kind, c := range map[string]struct {
 		declared []string
@@ -162,7 +163,8 @@ func TestLengths(t *testing.T) {
 	}
 }
 
-// TestNoBody: HEAD and statuses without a body keep their fields and send none.
+// TestNoBody checks that responses to HEAD and bodiless statuses keep their headers
+// and have no body.
 func TestNoBody(t *testing.T) {
 	for _, status := range []int{200, 204, 304} {
 		_, url := served(t, answers(func() *http.Response {
@@ -188,9 +190,9 @@ func TestNoBody(t *testing.T) {
 	}
 }
 
-// TestAnswerFields: hop-by-hop fields of an answer stay behind, those that
-// Connection names too, but none that say who we are.
-func TestAnswerFields(t *testing.T) {
+// TestResponseHeaders checks that hop-by-hop response headers and those that Connection
+// lists are removed, except for headers that identify the gateway.
+func TestResponseHeaders(t *testing.T) {
 	shared := http.Header{
 		"Connection": {"X-Secret, Via, Meridian-Reason"}, "X-Secret": {"1"}, "Keep-Alive": {"timeout=5"}, "Proxy-Authenticate": {"Basic"}, "Upgrade": {"h2c"},
 		"Trailer": {"X"}, "Via": {"1.1 other"}, "Meridian-Reason": {"backend_open"}, "Set-Cookie": {"a=1", "b=2"}, "Date": {"Mon, 02 Jan 2006 15:04:05 GMT"},
@@ -216,8 +218,8 @@ func TestAnswerFields(t *testing.T) {
 	}
 }
 
-// TestTrailers: announced ones and those that come unannounced, as gRPC's, but
-// none that frames or directs.
+// TestTrailers checks that declared trailers are forwarded, and undeclared ones as in
+// gRPC, but none that affect framing or routing.
 func TestTrailers(t *testing.T) {
 	for _, announced := range []bool{true, false} {
 		_, url := served(t, answers(func() *http.Response {
@@ -254,7 +256,7 @@ func (a *atEnd) Read(p []byte) (int, error) {
 
 func (a *atEnd) Close() error { return nil }
 
-// refusal is an error that says how it is to be answered.
+// refusal is an error that implements record.Refusal.
 type refusal struct{ body []byte }
 
 func (refusal) Error() string { return "every breaker is open" }
@@ -262,8 +264,8 @@ func (r refusal) Refusal() (int, string, time.Duration, []byte, string) {
 	return 429, "breaker_open", 1500 * time.Millisecond, r.body, "application/json"
 }
 
-// TestLocalRefuses: an error of Local that says how is answered so; one of this
-// machine's own says that it is, and to come again.
+// TestLocalRefuses checks that a record.Refusal from Local determines the response,
+// and that a local resource error is reported with a Retry-After.
 func TestLocalRefuses(t *testing.T) {
 	for name, c := range map[string]struct {
 		err                      error
@@ -285,8 +287,8 @@ func TestLocalRefuses(t *testing.T) {
 	}
 }
 
-// TestAttemptsReadTheBody: a transport closes the body of a request it did not
-// send; another attempt may still read all of it, and nobody after the answer.
+// TestAttemptsReadTheBody checks that a second attempt can read the whole body after a
+// transport has closed it unsent, and that it cannot be read after the response.
 func TestAttemptsReadTheBody(t *testing.T) {
 	var kept io.ReadCloser
 	_, url := served(t, roundTrip(func(r *http.Request) (*http.Response, error) {
@@ -309,13 +311,14 @@ func TestAttemptsReadTheBody(t *testing.T) {
 	})
 }
 
-// hinting returns what a transport calls for an informational answer.
+// hinting returns the hook that a transport calls for an informational response.
 func hinting(r *http.Request) func() {
 	trace := httptrace.ContextClientTrace(r.Context())
 	return func() { _ = trace.Got1xxResponse(http.StatusEarlyHints, textproto.MIMEHeader{"Link": {"</a>"}}) }
 }
 
-// TestLateEarlyHints: an informational answer after the final one is dropped.
+// TestLateEarlyHints checks that an informational response after the final one is
+// dropped.
 func TestLateEarlyHints(t *testing.T) {
 	var late func()
 	_, url := served(t, roundTrip(func(r *http.Request) (*http.Response, error) {

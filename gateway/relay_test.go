@@ -27,14 +27,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// seen is what a backend reports of a request.
+// seen is a backend's report of the request that it received.
 type seen struct {
 	Method, URI, Host, Body string
 	Header, Trailer         http.Header
 	Arrival                 Arrival
 }
 
-// mirror is an Options.Local that answers with what it sees.
+// mirror is an Options.Local that responds with a description of the request.
 type mirror struct{}
 
 func (mirror) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -64,8 +64,8 @@ func parseSeen(t *testing.T, text string) seen {
 	return s
 }
 
-// TestRelayedEqualsLocal sends the same requests to a gateway that serves and
-// to one that relays: what serves them must see no difference but Relayed.
+// TestRelayedEqualsLocal sends the same requests to a gateway that serves them and to
+// one that relays them. The backend must see no difference except for Relayed.
 func TestRelayedEqualsLocal(t *testing.T) {
 	p := newRelayPair(t, mirror{}, mirror{}, nil)
 	requests := map[string]func(*http.Request){
@@ -169,7 +169,7 @@ func compareRelayed(t *testing.T, p *relayPair, client *http.Client, change func
 	}
 }
 
-// TestArrivalOverTLS: the peer knows how the client came.
+// TestArrivalOverTLS checks that the peer learns that the client used TLS.
 func TestArrivalOverTLS(t *testing.T) {
 	files, leaf := certFiles(t, t.TempDir(), "api.contoso.com")
 	p := newRelayPair(t, mirror{}, mirror{}, func(off, _ *Options) {
@@ -205,9 +205,9 @@ func TestArrivalOverTLS(t *testing.T) {
 	}
 }
 
-// TestRelayIsServedWhereItArrives: the relay listener never asks the Router
-// (the fixture's fails the test when asked), so that no loop is possible: also
-// not where both locations take each other for the one that is on.
+// TestRelayIsServedWhereItArrives checks that the relay listener never calls the
+// Router (the fixture's Router fails the test if it does). Relaying therefore cannot
+// loop, even if each location thinks that the other is the enabled one.
 func TestRelayIsServedWhereItArrives(t *testing.T) {
 	peers := &peerMap{}
 	var gates [2]*Gateway
@@ -233,9 +233,10 @@ func TestRelayIsServedWhereItArrives(t *testing.T) {
 	}
 }
 
-// TestOnlyPeersAreBelieved: a request over the relay listener without a good
-// field is refused; a client's field is worth nothing.
-func TestOnlyPeersAreBelieved(t *testing.T) {
+// TestOnlyPeersAreTrusted checks that a relayed request without a valid
+// Meridian-Relay header is refused, and that the header is ignored when a client sends
+// it.
+func TestOnlyPeersAreTrusted(t *testing.T) {
 	p := newRelayPair(t, mirror{}, mirror{}, func(_, on *Options) {
 		on.PeerOf = func(net.Conn) string { return "proved" }
 	})
@@ -263,7 +264,7 @@ func TestOnlyPeersAreBelieved(t *testing.T) {
 	}
 }
 
-// sumReader makes n pseudo-random bytes and their sum.
+// sumReader produces n pseudo-random bytes and their checksum.
 type sumReader struct {
 	rng  *rand.ChaCha8
 	left int
@@ -284,8 +285,8 @@ func (s *sumReader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// TestBigBodiesBothWays streams 12 MiB up and the same bytes down at the same
-// time, over HTTP/1.1 and HTTP/2: nothing on the way may wait for the end.
+// TestBigBodiesBothWays streams 12 MiB up and the same bytes down concurrently, over
+// HTTP/1.1 and HTTP/2. No hop may wait for the end of the body.
 func TestBigBodiesBothWays(t *testing.T) {
 	const size = 12 << 20
 	echo := backend(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -317,7 +318,7 @@ func TestBigBodiesBothWays(t *testing.T) {
 	}
 }
 
-// TestRequestTrailers: announced ones come after the body, and only these.
+// TestRequestTrailers checks that declared trailers, and only those, follow the body.
 func TestRequestTrailers(t *testing.T) {
 	p := newRelayPair(t, mirror{}, mirror{}, nil)
 	c, err := net.Dial("tcp", p.off.Addrs()[0].String())
@@ -342,9 +343,9 @@ func TestRequestTrailers(t *testing.T) {
 	}
 }
 
-// TestInformationalAnswers: 103s come through, before the answer, and say nothing
-// in our name.
-func TestInformationalAnswers(t *testing.T) {
+// TestInformationalResponses checks that 103 responses are forwarded before the final
+// response, without internal headers.
+func TestInformationalResponses(t *testing.T) {
 	p := newRelayPair(t, mirror{}, backend(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Link", "</a.css>; rel=preload")
 		w.Header().Set("Meridian-Reason", "breaker_open")
@@ -371,9 +372,9 @@ func TestInformationalAnswers(t *testing.T) {
 	}
 }
 
-// TestExpect: a body is asked for only by what serves it; where that answers
-// without, the body is never sent, and the connection is not used again out of
-// step (CVE-2024-24791).
+// TestExpect checks that only the backend triggers 100 Continue. If it responds
+// without reading the body, the body is never sent and the connection is not reused
+// out of sync (CVE-2024-24791).
 func TestExpect(t *testing.T) {
 	p := newRelayPair(t, mirror{}, backend(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/refuse" {
@@ -412,8 +413,8 @@ func TestExpect(t *testing.T) {
 	}
 }
 
-// TestClientGoesAway: what serves the request is notified, the account says
-// aborted and no member is blamed.
+// TestClientGoesAway checks that a disconnect is passed on to the backend, is counted
+// as aborted, and ejects no node.
 func TestClientGoesAway(t *testing.T) {
 	for name, client := range map[string]func(*testing.T) *http.Client{"h1": h1, "h2c": h2c} {
 		t.Run(name, func(t *testing.T) {

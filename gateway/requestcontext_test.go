@@ -16,13 +16,13 @@ import (
 	"time"
 )
 
-// localFunc is Options.Local made of a function.
+// localFunc adapts a function to Options.Local.
 type localFunc func(*http.Request) (*http.Response, error)
 
 func (f localFunc) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
-// TestClientGone: who waits for the end of a request's context learns that its
-// client has gone, and why.
+// TestClientGone checks that a request's context is cancelled, with the right error,
+// when its client disconnects.
 func TestClientGone(t *testing.T) {
 	t.Parallel()
 	asked, ended := make(chan struct{}), make(chan error)
@@ -46,10 +46,10 @@ func TestClientGone(t *testing.T) {
 	}
 }
 
-// TestPipelined: what a client sends while its request is served is the next
-// request, whole and in order, whether or not anybody looked meanwhile, with a
-// body of known or unknown length or without, and the client is not taken for
-// gone.
+// TestPipelined checks that data that a client sends during a request becomes the next
+// request, complete and in order, and is not mistaken for a disconnect. It covers
+// watched and unwatched sockets, and bodies of known length, of unknown length and
+// absent.
 func TestPipelined(t *testing.T) {
 	t.Parallel()
 	asked, goOn := make(chan struct{}), make(chan struct{})
@@ -105,8 +105,8 @@ func TestPipelined(t *testing.T) {
 	}
 }
 
-// TestPipelinedFurther: of a request that comes in pieces while others are
-// served, each look leaves what the one before has found.
+// TestPipelinedFurther checks that when a request arrives in pieces while others are
+// being served, each watcher preserves the byte that the previous one read.
 func TestPipelinedFurther(t *testing.T) {
 	t.Parallel()
 	s, client := sides(t)
@@ -129,8 +129,8 @@ func TestPipelinedFurther(t *testing.T) {
 	}
 }
 
-// TestReadDeadlines: of a socket whose deadlines come late, each read has its
-// own all the same.
+// TestReadDeadlines checks that every read honors its deadline although deadlines are
+// applied lazily.
 func TestReadDeadlines(t *testing.T) {
 	t.Parallel()
 	s, client := sides(t)
@@ -179,7 +179,7 @@ func TestReadDeadlines(t *testing.T) {
 	timeout("the last of three")
 }
 
-// sides are both ends of a connection.
+// sides holds both ends of a connection.
 func sides(t *testing.T) (*socketReader, net.Conn) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -209,9 +209,9 @@ func soon() time.Time  { return time.Now().Add(20 * time.Millisecond) }
 func never() time.Time { return time.Now().Add(time.Hour) }
 func past() time.Time  { return time.Unix(1, 0) }
 
-// TestReadInTime: what a client sent before a deadline is read after it, in
-// several reads; a client that sends for longer is late, as is one that sent
-// nothing.
+// TestReadInTime checks that data sent before a deadline can still be read after it,
+// in several reads, and that a client that keeps sending or has sent nothing times
+// out.
 func TestReadInTime(t *testing.T) {
 	s, client := sides(t)
 	p := make([]byte, 8)

@@ -124,7 +124,8 @@ func TestConnectionsThatAreNotSampled(t *testing.T) {
 	}
 }
 
-// A relayed client is measured only by the gateway that it is connected to.
+// TestRelayIsNotSampled checks that a relayed client is measured only by the gateway
+// that it is connected to.
 func TestRelayIsNotSampled(t *testing.T) {
 	near, far := &sampleLog{}, &sampleLog{}
 	p := newRelayPair(t, instant{}, instant{body: []byte("a")}, func(off, on *Options) { off.Samples, on.Samples = near, far })
@@ -134,7 +135,8 @@ func TestRelayIsNotSampled(t *testing.T) {
 	}
 }
 
-// A connection without new requests is sampled again when it is written to.
+// TestStreamIsSampledAgain checks that a connection without new requests is sampled
+// again when it is written to.
 func TestStreamIsSampledAgain(t *testing.T) {
 	for _, direct := range []bool{true, false} {
 		l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -15,13 +15,13 @@ import (
 	"golang.org/x/net/http2/hpack"
 )
 
-// impatient are limits that tests can wait for.
+// impatient returns timeouts that are short enough for tests.
 func impatient() Limits {
 	return Limits{Header: 200 * time.Millisecond, Idle: 200 * time.Millisecond, Stall: 400 * time.Millisecond, BodyGrace: 400 * time.Millisecond, BodyRate: 1 << 20}
 }
 
-// unhurried is impatient with bodies alone: a client that gets no processor is
-// not slow.
+// unhurried is like impatient, but only for bodies, so that a client that is starved
+// of CPU does not count as slow.
 func unhurried() Limits {
 	l := impatient()
 	l.Header, l.Idle = 10*time.Second, 10*time.Second
@@ -39,9 +39,8 @@ func dial(t *testing.T, g *Gateway) net.Conn {
 	return c
 }
 
-// TestSlowClients has one client of each kind: who sends nothing,
-// half a header, nothing after an answer, a stalled body, a body byte by byte,
-// and who does not read.
+// TestSlowClients covers clients that send nothing, half of the headers, nothing after
+// a response, a stalled body or a body byte by byte, and one that does not read.
 func TestSlowClients(t *testing.T) {
 	t.Parallel()
 	serve := func(l Limits) *Gateway {
@@ -116,8 +115,8 @@ func trickle(c net.Conn, every time.Duration) (stop func()) {
 	return func() { close(done); <-ended }
 }
 
-// TestSlowStreams: a stream of unknown length may be slow, as long as it moves;
-// waiting for the backend is not the client's fault.
+// TestSlowStreams checks that a stream of unknown length may be slow as long as it
+// makes progress, and that waiting for the backend does not count against the client.
 func TestSlowStreams(t *testing.T) {
 	t.Parallel()
 	limits := unhurried()
@@ -167,9 +166,8 @@ func TestSlowStreams(t *testing.T) {
 	}
 }
 
-// TestTinyWindow: an HTTP/2 client that never opens its window for an answer
-// is given up: while its answer is written, or, where that is
-// short, when the server has all of it.
+// TestTinyWindow checks that an HTTP/2 client that never opens its flow-control window
+// times out, both during a long response and after a short one has been buffered.
 func TestTinyWindow(t *testing.T) {
 	for text, aborted := range map[string]uint64{"a short answer": 0, strings.Repeat("a long answer", 1000): 1} {
 		t.Run(text[:6], func(t *testing.T) {
@@ -214,8 +212,8 @@ func tinyWindow(t *testing.T, text string, aborted uint64) {
 	})
 }
 
-// TestConnectionLimit: above it connections are closed; near it they are not
-// kept.
+// TestConnectionLimit checks that connections beyond the limit are closed, and that
+// keep-alive is disabled near it.
 func TestConnectionLimit(t *testing.T) {
 	g := start(t, Options{Limits: Limits{Connections: 2}, Router: routeFunc(here), Local: mirror{}})
 	first, second := dial(t, g), dial(t, g)
@@ -235,7 +233,7 @@ func TestConnectionLimit(t *testing.T) {
 	second.Close()
 }
 
-// TestPanic: a defect of what serves is one request's, and is counted.
+// TestPanic checks that a panic affects only its request and is counted.
 func TestPanic(t *testing.T) {
 	g := start(t, Options{Router: routeFunc(here), Local: roundTrip(func(*http.Request) (*http.Response, error) { panic("a defect") })})
 	res, _ := get(t, h1(t), "http://"+g.Addrs()[0].String())
@@ -252,8 +250,8 @@ type roundTrip func(*http.Request) (*http.Response, error)
 
 func (f roundTrip) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
-// TestLocalFails: no answer is 502, none in time 502 too; the reason says
-// which side it was.
+// TestLocalFails checks that both an error and a timeout of Local yield a 502, with a
+// reason that identifies the side that failed.
 func TestLocalFails(t *testing.T) {
 	g := start(t, Options{Router: routeFunc(here), Local: roundTrip(func(*http.Request) (*http.Response, error) { return nil, context.DeadlineExceeded })})
 	res, _ := get(t, h1(t), "http://"+g.Addrs()[0].String())

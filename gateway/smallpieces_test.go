@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// counting answers with how many octets a body has.
+// counting responds with the size of the request body.
 func counting(t *testing.T) http.RoundTripper {
 	t.Helper()
 	return localFunc(func(r *http.Request) (*http.Response, error) {
@@ -19,7 +19,8 @@ func counting(t *testing.T) http.RoundTripper {
 	})
 }
 
-// TestSmallChunks: a body in chunks of one octet is no chatter, however long.
+// TestSmallChunks checks that a body in one-byte chunks is not treated as a flood,
+// however long it is.
 func TestSmallChunks(t *testing.T) {
 	t.Parallel()
 	const n = 1 << 19
@@ -38,8 +39,8 @@ func TestSmallChunks(t *testing.T) {
 	}
 }
 
-// TestSmallFrames: nor is one in frames of one octet, as a stream of short
-// messages sends them, where many have come before they are read.
+// TestSmallFrames checks that a body in one-byte frames is not treated as a flood,
+// even if many arrive before they are read, as with a stream of short messages.
 func TestSmallFrames(t *testing.T) {
 	t.Parallel()
 	const n, frame = 1000, 10

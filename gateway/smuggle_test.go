@@ -18,8 +18,8 @@ import (
 	"time"
 )
 
-// recorder is a strict HTTP/1.1 backend that keeps every byte it gets, and
-// every request it reads out of them, by a parser of its own.
+// recorder is a strict HTTP/1.1 backend with a separate parser. It records all bytes
+// that it receives and the requests that it parses from them.
 type recorder struct {
 	listener net.Listener
 	wg       sync.WaitGroup
@@ -57,12 +57,12 @@ func (r *recorder) serve(c net.Conn) {
 	}
 }
 
-// cutOff: a message without its end is no message.
+// cutOff discards a message that is incomplete.
 func cutOff(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
 }
 
-// message reads fields and body, strictly.
+// message strictly parses the headers and body.
 func (r *recorder) message(br *bufio.Reader) error {
 	length, chunked := -1, false
 	for {
@@ -169,8 +169,8 @@ func (r *recorder) stop() {
 	r.wg.Wait()
 }
 
-// vectors are the known classes of request smuggling. Each asks for /a; /smuggled
-// is what a backend that reads it differently would see.
+// vectors returns the known classes of request smuggling. Each requests /a, and a
+// backend that parses it differently would also see /smuggled.
 func vectors() map[string]string {
 	const after = "GET /smuggled HTTP/1.1\r\nHost: x\r\n\r\n"
 	post := func(fields, body string) string {
@@ -250,8 +250,8 @@ func vectors() map[string]string {
 	return out
 }
 
-// TestSmuggling: every vector is refused, or forwarded in a form
-// that a strict reader reads as exactly one request; served here and relayed.
+// TestSmuggling checks that every vector is either refused or forwarded in a form that
+// a strict parser reads as exactly one request, both locally and through a relay.
 func TestSmuggling(t *testing.T) {
 	for name, data := range vectors() {
 		for way, relayed := range map[string]bool{"here": false, "relayed": true} {
@@ -296,8 +296,8 @@ func smuggle(t *testing.T, data string, relayed bool) {
 	}
 }
 
-// throw sends bytes and returns the statuses of the answers, when the server
-// has closed the connection.
+// throw sends bytes, waits for the server to close the connection, and returns the
+// response statuses.
 func throw(t *testing.T, addr, data string) []int {
 	t.Helper()
 	c, err := net.Dial("tcp", addr)

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// TestStatusPaths: they speak of this gateway, are never relayed and need
-// nothing; over the relay listener too.
+// TestStatusPaths checks that the status paths describe this gateway, are never
+// relayed and need no credentials, also on the relay listener.
 func TestStatusPaths(t *testing.T) {
 	p := newRelayPair(t, mirror{}, mirror{}, nil)
 	check := func(g *Gateway, status int, word string) {
@@ -46,7 +46,7 @@ func TestStatusPaths(t *testing.T) {
 	}
 }
 
-// TestRefusals: reasons, their statuses, and what is counted.
+// TestRefusals checks the status and the counters for each refusal reason.
 func TestRefusals(t *testing.T) {
 	route := newSwitchable(Route{})
 	g := start(t, Options{Local: mirror{}, Router: route})
@@ -75,8 +75,8 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-// TestLeave: relays for the TTL and a little more, says so, then listens no
-// longer; requests under way end well.
+// TestLeave checks that a leaving gateway reports that, relays for slightly longer
+// than the TTL and then stops listening, and that in-flight requests complete.
 func TestLeave(t *testing.T) {
 	t.Parallel()
 	p := newRelayPair(t, mirror{}, backend(t, says("there")), func(off, _ *Options) { off.Limits.Linger = 2 * time.Second })
@@ -117,8 +117,8 @@ func TestLeave(t *testing.T) {
 	}
 }
 
-// TestShutdown: what is under way ends well; what does not end is cut off with
-// the context.
+// TestShutdown checks that in-flight requests complete, and that the rest are aborted
+// when the context is done.
 func TestShutdown(t *testing.T) {
 	begun, end := make(chan struct{}, 2), make(chan struct{})
 	g := start(t, Options{Router: routeFunc(here), Local: backend(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

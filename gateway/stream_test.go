@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// relayStream asks a gateway's relay listener for a stream.
+// relayStream opens a stream on a gateway's relay listener.
 func relayStream(t *testing.T, relays net.Addr, s Stream) (net.Conn, error) {
 	t.Helper()
 	g := &Gateway{peers: newPeerTable()}
@@ -34,8 +34,8 @@ func relayListener(t *testing.T) net.Listener {
 	return l
 }
 
-// TestListenerStreams: a relayed connection of another protocol arrives with all that is
-// known of its client, the server may speak first, and ends of streams pass.
+// TestListenerStreams checks that a relayed layer 4 connection carries all client
+// details, lets the server speak first, and forwards half-closes.
 func TestListenerStreams(t *testing.T) {
 	want := Stream{
 		Listener: "mqtt", Client: netip.MustParseAddrPort("[2001:db8::7]:40000"), Local: netip.MustParseAddrPort("192.0.2.1:8883"),
@@ -80,8 +80,8 @@ func TestListenerStreams(t *testing.T) {
 	}
 }
 
-// TestStreamsRefused: whoever cannot serve a stream says so, and touches no
-// backend: nodes without the listener, and those that know no streams.
+// TestStreamsRefused checks that a node refuses a stream without contacting a backend
+// if it does not have the listener or does not support streams.
 func TestStreamsRefused(t *testing.T) {
 	none := func(Stream) func(net.Conn) { return nil }
 	for name, test := range map[string]struct {
@@ -114,7 +114,7 @@ func TestStreamsRefused(t *testing.T) {
 	}
 }
 
-// TestStreamsOfClients: a client's connection cannot pass for that of a peer.
+// TestStreamsOfClients checks that a client cannot pose as a peer to open a stream.
 func TestStreamsOfClients(t *testing.T) {
 	g := start(t, Options{Router: routeFunc(here), Local: backend(t, says("a request")), Streams: func(Stream) func(net.Conn) {
 		t.Error("a client opened a stream")
@@ -126,9 +126,9 @@ func TestStreamsOfClients(t *testing.T) {
 	}
 }
 
-// TestStreamToNobody: a node that accepts and says nothing does not hold a client
-// for longer than it wants to wait.
-func TestStreamToNobody(t *testing.T) {
+// TestStreamToSilentNode checks that a node that accepts but never responds holds up the
+// caller only until its context is done.
+func TestStreamToSilentNode(t *testing.T) {
 	l := relayListener(t)
 	defer l.Close()
 	c, err := net.Dial("tcp", l.Addr().String())
@@ -145,7 +145,7 @@ func TestStreamToNobody(t *testing.T) {
 	}
 }
 
-// TestStreamsToDeadNode: after three failures nobody waits for a node.
+// TestStreamsToDeadNode checks that a node is ejected after three failed connections.
 func TestStreamsToDeadNode(t *testing.T) {
 	g, dials := &Gateway{peers: newPeerTable()}, 0
 	for range 5 {
@@ -162,8 +162,8 @@ func TestStreamsToDeadNode(t *testing.T) {
 	}
 }
 
-// TestConnectionsInAccessLog: a listener's connection is a line with the fields of
-// a request, and a late one counts among the late requests.
+// TestConnectionsInAccessLog checks that a layer 4 connection is logged with the same
+// keys as a request, and that a late one counts as a late request.
 func TestConnectionsInAccessLog(t *testing.T) {
 	var out logged
 	g := start(t, Options{Local: mirror{}, Router: routeFunc(here), AccessLog: &out, Location: "a"})

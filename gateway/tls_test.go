@@ -11,8 +11,8 @@ import (
 	"testing"
 )
 
-// trusting is a client's configuration for a test's self-signed certificates:
-// the tests look at them themselves.
+// trusting returns a client configuration that accepts the tests' self-signed
+// certificates, which the tests inspect directly.
 func trusting(name string) *tls.Config {
 	return &tls.Config{ServerName: name, InsecureSkipVerify: true} //nolint:gosec // see above
 }
@@ -28,8 +28,7 @@ func overTLS(t *testing.T, names ...string) *Gateway {
 	return start(t, o)
 }
 
-// TestHandshake: versions and protocols that are spoken, and those that are
-// not.
+// TestHandshake checks which TLS versions and protocols are accepted.
 func TestHandshake(t *testing.T) {
 	addr := overTLS(t, "a.example").Addrs()[0].String()
 	for name, c := range map[string]struct {
@@ -57,8 +56,7 @@ func TestHandshake(t *testing.T) {
 	}
 }
 
-// TestResumption: a client comes back without a full handshake, under both
-// versions.
+// TestResumption checks that a client can resume its session with both TLS versions.
 func TestResumption(t *testing.T) {
 	g := overTLS(t, "a.example")
 	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
@@ -80,8 +78,8 @@ func TestResumption(t *testing.T) {
 	}
 }
 
-// TestMisdirected: a name that has a certificate of its own is not served over
-// a connection for another one; all else is.
+// TestMisdirected checks that a request is refused only if its host has a different
+// certificate than its connection.
 func TestMisdirected(t *testing.T) {
 	g := overTLS(t, "a.example", "b.example")
 	for _, c := range []struct {
@@ -114,9 +112,9 @@ func TestMisdirected(t *testing.T) {
 	}
 }
 
-// TestIssued: certificates of the service are presented for names that no file has, and
-// requests for them are not served over connections for others. Without one, and without
-// files, a handshake fails.
+// TestIssued checks that issued certificates are used for names that no file matches,
+// and that requests for those names are refused on other names' connections. With no
+// certificate at all, the handshake fails.
 func TestIssued(t *testing.T) {
 	issued := map[string]*tls.Certificate{}
 	for _, name := range []string{"a.example", "c.example"} {
@@ -174,7 +172,8 @@ func TestIssued(t *testing.T) {
 	}
 }
 
-// starved is a listener of a process without descriptors, for some time.
+// starved is a listener that temporarily fails as if the process had no file
+// descriptors left.
 type starved struct {
 	net.Listener
 	refused atomic.Int64
@@ -187,8 +186,7 @@ func (s *starved) Accept() (net.Conn, error) {
 	return s.Listener.Accept()
 }
 
-// TestNoDescriptors: a listener that cannot
-// accept goes on when it can.
+// TestNoDescriptors checks that a listener recovers once it can accept again.
 func TestNoDescriptors(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

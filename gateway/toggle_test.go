@@ -18,10 +18,10 @@ import (
 	"golang.org/x/net/websocket"
 )
 
-// TestNoRequestFails: clients that never resolve again, with
-// and without kept connections, over HTTP/1.1, h2c and TLS, with bodies and
-// WebSockets, while the location is switched off and on and connections are
-// asked to close. Not one request may fail.
+// TestNoRequestFails checks that no request fails while the location is repeatedly
+// disabled and enabled and connections are closed. The clients never resolve the name
+// again. They use HTTP/1.1, h2c and TLS, with and without keep-alive, bodies and
+// WebSockets.
 func TestNoRequestFails(t *testing.T) {
 	files, leaf := certFiles(t, t.TempDir(), "api.contoso.com")
 	mux := http.NewServeMux()
@@ -74,7 +74,7 @@ func TestNoRequestFails(t *testing.T) {
 	}
 }
 
-// flip switches the location every 20 ms and returns how often.
+// flip toggles the location every 20 ms and returns the number of toggles.
 func flip(ctx context.Context, p *relayPair) int {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
@@ -94,7 +94,7 @@ func flip(ctx context.Context, p *relayPair) int {
 	}
 }
 
-// load asks until the end, by turns without and with a body.
+// load sends requests until the test ends, alternately without and with a body.
 func load(ctx context.Context, t *testing.T, c *http.Client, url string, done, failed *atomic.Int64) {
 	for i := 0; ctx.Err() == nil; i++ {
 		want := ""
@@ -116,7 +116,7 @@ func load(ctx context.Context, t *testing.T, c *http.Client, url string, done, f
 	}
 }
 
-// echoSocket answers every message with itself.
+// echoSocket echoes every WebSocket message.
 func echoSocket(name string) http.Handler {
 	return websocket.Handler(func(ws *websocket.Conn) {
 		for {
@@ -128,8 +128,8 @@ func echoSocket(name string) http.Handler {
 	})
 }
 
-// TestWebSockets: those open here stay when the location goes off, new ones
-// are tunnelled, and these stay when it comes back. Shutdown ends them.
+// TestWebSockets checks that open WebSockets survive disabling the location, that new
+// ones are relayed and survive enabling it again, and that Shutdown closes them.
 func TestWebSockets(t *testing.T) {
 	t.Parallel()
 	p := newRelayPair(t, backend(t, echoSocket("here ")), backend(t, echoSocket("there ")), nil)
@@ -182,8 +182,9 @@ func TestWebSockets(t *testing.T) {
 	}
 }
 
-// TestConnectionsAreAskedToCloseOnce: a connection open at the change is asked to close
-// after the TTL, over HTTP/1.1 and HTTP/2 (GOAWAY); one opened later is not.
+// TestConnectionsAreAskedToCloseOnce checks that a connection that is open when the
+// location is disabled is asked to close after the TTL, over HTTP/1.1 and HTTP/2
+// (GOAWAY), and that one opened later is not.
 func TestConnectionsAreAskedToCloseOnce(t *testing.T) {
 	for name, client := range map[string]func(*testing.T) *http.Client{"h1": h1, "h2c": h2c} {
 		t.Run(name, func(t *testing.T) {
@@ -220,8 +221,8 @@ func TestConnectionsAreAskedToCloseOnce(t *testing.T) {
 	}
 }
 
-// TestSpread: over many connections, none is asked to close before the TTL, all by twice
-// the TTL, evenly; none after the location is back.
+// TestSpread checks that connections are closed evenly between one and two TTLs, and
+// not at all once the location is enabled again.
 func TestSpread(t *testing.T) {
 	const ttl = 30 * time.Second
 	now := time.Now()

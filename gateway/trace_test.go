@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestTraceIsRefused: no backend is asked to repeat what it was sent.
+// TestTraceIsRefused checks that TRACE requests never reach a backend.
 func TestTraceIsRefused(t *testing.T) {
 	asked := false
 	p := newRelayPair(t, mirror{}, backend(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { asked = true })), nil)

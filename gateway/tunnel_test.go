@@ -20,8 +20,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestWebSocketsSurviveGenerations: 500 WebSockets live through
-// 50 changes of what serves requests, and go on with the connection they have.
+// TestWebSocketsSurviveGenerations checks that 500 WebSockets keep their connections
+// through 50 replacements of the code that serves requests.
 func TestWebSocketsSurviveGenerations(t *testing.T) {
 	const sockets, generations = 500, 50
 	var local atomic.Pointer[http.RoundTripper]
@@ -89,7 +89,7 @@ func exchangeText(t *testing.T, ws *websocket.Conn, text, want string) {
 	}
 }
 
-// pipeBackend answers with a 101 over a pipe that the test holds the end of.
+// pipeBackend responds with a 101 over a pipe whose other end the test holds.
 func pipeBackend(t *testing.T) (http.RoundTripper, net.Conn) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -112,8 +112,8 @@ func pipeBackend(t *testing.T) (http.RoundTripper, net.Conn) {
 	}), far
 }
 
-// askUpgrade sends a handshake, and some bytes with it, and returns the
-// client's end after the header of the answer.
+// askUpgrade sends an upgrade request followed by some bytes, and returns the client's
+// connection after the response headers.
 func askUpgrade(t *testing.T, g *Gateway, early string) (net.Conn, *bufio.Reader, *http.Response) {
 	t.Helper()
 	c := dial(t, g)
@@ -147,8 +147,8 @@ func wsFrame(masked bool, payload string) []byte {
 	return append(b, payload...)
 }
 
-// TestDrainEndsFrames: at Shutdown both sides of a WebSocket get a Close with
-// 1001, after the frame under way, and nothing after it.
+// TestDrainEndsFrames checks that on Shutdown both sides of a WebSocket get a Close
+// frame with status 1001 after the current frame, and nothing after that.
 func TestDrainEndsFrames(t *testing.T) {
 	local, back := pipeBackend(t)
 	g := start(t, Options{Router: routeFunc(here), Local: local})
@@ -193,7 +193,8 @@ func TestDrainEndsFrames(t *testing.T) {
 	}
 }
 
-// TestDrainIsBounded: sides that do not listen are cut off.
+// TestDrainIsBounded checks that a tunnel whose sides ignore the Close frame is closed
+// anyway.
 func TestDrainIsBounded(t *testing.T) {
 	t.Parallel()
 	local, back := pipeBackend(t)
@@ -212,8 +213,8 @@ func TestDrainIsBounded(t *testing.T) {
 	}
 }
 
-// TestHalfClose: the end of one side is reported to the other, which may still
-// speak.
+// TestHalfClose checks that an EOF from one side reaches the other, which can still
+// send.
 func TestHalfClose(t *testing.T) {
 	local, back := pipeBackend(t)
 	g := start(t, Options{Router: routeFunc(here), Local: local})
@@ -230,8 +231,8 @@ func TestHalfClose(t *testing.T) {
 	eventually(t, "the tunnel is over", func() bool { return g.Counts().Tunnels == 0 })
 }
 
-// TestOtherUpgrades: what two ends switch to passes as it is, until the node
-// stops; what carries HTTP is not asked for.
+// TestOtherUpgrades checks that other protocols pass through unchanged until the node
+// stops, and that upgrades to protocols that carry HTTP are not forwarded.
 func TestOtherUpgrades(t *testing.T) {
 	for _, c := range []struct{ method, upgrade, want string }{
 		{"POST", "tcp", "tcp"},
@@ -273,7 +274,8 @@ func TestOtherUpgrades(t *testing.T) {
 	}
 }
 
-// unframed sends octets that are no frames both ways through a tunnel, and ends it.
+// unframed sends bytes that are not WebSocket frames through a tunnel in both
+// directions, and then ends it.
 func unframed(t *testing.T, g *Gateway, client net.Conn, br io.Reader, back net.Conn) {
 	t.Helper()
 	for text, way := range map[string]struct {
@@ -300,8 +302,8 @@ func unframed(t *testing.T, g *Gateway, client net.Conn, br io.Reader, back net.
 	}
 }
 
-// TestNoSwitch: a 101 that nobody asked for, or to something else, is a 502 and
-// never a tunnel.
+// TestNoSwitch checks that an unsolicited 101, or one for a different protocol, yields
+// a 502 and no tunnel.
 func TestNoSwitch(t *testing.T) {
 	for name, h := range map[string]http.Header{
 		"to something else": {"Connection": {"Upgrade"}, "Upgrade": {"h2c"}},
@@ -326,7 +328,7 @@ func TestNoSwitch(t *testing.T) {
 	}
 }
 
-// TestFrames: however the bytes are cut, frames end where they end.
+// TestFrames checks that frame boundaries are found however the bytes are split.
 func TestFrames(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var all []byte

@@ -12,7 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestUnsentIsLimited: the kernel keeps little for a connection.
+// TestUnsentIsLimited checks that the kernel queues only a little unsent data per
+// connection.
 func TestUnsentIsLimited(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -40,8 +41,8 @@ func TestUnsentIsLimited(t *testing.T) {
 	}
 }
 
-// TestUnreadIsForgotten: of an answer that fits into the kernel's buffers and is
-// not read, nothing is kept when its client is given up.
+// TestUnreadIsForgotten checks that when a client times out, the kernel discards a
+// buffered response that it has not read.
 func TestUnreadIsForgotten(t *testing.T) {
 	t.Parallel()
 	g := start(t, Options{Limits: impatient(), Router: routeFunc(here), Local: backend(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -56,12 +56,12 @@ func (s *Set) At(u *url.URL) *Target {
 		matched.setURL(u)
 		return &Target{name: e.name, kind: e.origin.config.kind, single: &matched, counts: e.counts, budget: s.targets[strings.ToLower(e.name)].budget}
 	}
-	return s.Bare(u)
+	return s.AtUntrusted(u)
 }
 
-// Bare is like At, but never uses a configured backend or its credentials. Use it for
+// AtUntrusted is like At, but never uses a configured backend or its credentials. Use it for
 // URLs from untrusted sources.
-func (s *Set) Bare(u *url.URL) *Target {
+func (s *Set) AtUntrusted(u *url.URL) *Target {
 	o, err := s.owner.originForURL(u)
 	if err != nil {
 		return s.owner.invalidTarget(u, err)

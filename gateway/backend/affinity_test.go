@@ -9,7 +9,7 @@ import (
 	"meridian/gateway/backend"
 )
 
-// TestSessionCookie: who gets a cookie, and with which attributes.
+// TestSessionCookie checks which clients get a cookie, and its attributes.
 func TestSessionCookie(t *testing.T) {
 	https := map[string]string{"X-Forwarded-Proto": "https"}
 	abroad := map[string]string{"X-Forwarded-Proto": "https", "Sec-Fetch-Site": "cross-site"}

@@ -8,8 +8,7 @@ import (
 	"meridian/gateway/backend"
 )
 
-// BenchmarkDo is one pick and one attempt with a round tripper that does
-// nothing: go test -bench Do -benchmem ./gateway/backend
+// BenchmarkDo measures one pick and one attempt with a no-op transport.
 func BenchmarkDo(b *testing.B) {
 	f := newFarm(b, rule(3, time.Hour), "a", "b")
 	res := answer(200)
@@ -37,7 +36,7 @@ func BenchmarkDo(b *testing.B) {
 	}
 }
 
-// BenchmarkPickParallel is many goroutines on one schedule.
+// BenchmarkPickParallel measures many goroutines that share one schedule.
 func BenchmarkPickParallel(b *testing.B) {
 	f := newFarm(b, rule(3, time.Hour), "a", "b")
 	same := &trip{do: func(*http.Request) (*http.Response, error) {

@@ -19,8 +19,8 @@ import (
 	"meridian/gateway/backend"
 )
 
-// selfSigned is a certificate for a name, valid from and to so long from now,
-// and what trusts it.
+// selfSigned returns a certificate for a name, with a validity period relative to now,
+// and the roots that trust it.
 func selfSigned(t *testing.T, name string, from, to time.Duration) (tls.Certificate, []byte) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -38,8 +38,8 @@ func selfSigned(t *testing.T, name string, from, to time.Duration) (tls.Certific
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
 }
 
-// TestCertificateReason: why a backend's certificate is not trusted stands within
-// what the other gateways receive of the last error.
+// TestCertificateReason checks that the reason for rejecting a certificate survives
+// the truncation of errors that are reported to other gateways.
 func TestCertificateReason(t *testing.T) {
 	for name, c := range map[string]struct {
 		host     string // of the certificate

@@ -20,15 +20,15 @@ import (
 	"meridian/internal/testing/clocktest"
 )
 
-// halfOpen is a rule that closes by one probe.
+// halfOpen returns a rule that closes after one successful probe.
 func halfOpen(trip, lease time.Duration) *breaker.Rule {
 	r := rule(1, trip)
 	r.HalfOpen = &breaker.Recovery{Probes: 1, Successes: 1, Lease: lease}
 	return r
 }
 
-// TestHalfOpenIsNotWedged: a probe that panics, is cancelled, gets a 4xx or never comes back does not keep
-// the breaker from closing.
+// TestHalfOpenIsNotWedged checks that a probe that panics, is cancelled, gets a 4xx or
+// never returns does not stop the breaker from closing.
 func TestHalfOpenIsNotWedged(t *testing.T) {
 	probes := map[string]func(r *http.Request) (*http.Response, error){
 		"panic": func(*http.Request) (*http.Response, error) { panic("probe") },
@@ -69,7 +69,7 @@ func TestHalfOpenIsNotWedged(t *testing.T) {
 	}
 }
 
-// TestOneProbe: while a breaker is half open, one request passes at a time.
+// TestOneProbe checks that a half-open breaker admits one request at a time.
 func TestOneProbe(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		f := newFarm(t, halfOpen(10*time.Second, time.Minute), "a")
@@ -94,8 +94,8 @@ func TestOneProbe(t *testing.T) {
 	})
 }
 
-// TestWhatCounts: cancelled requests, and bodies of clients that break off, are
-// no failures; statuses are, in all ways of passing them.
+// TestWhatCounts checks that cancelled requests and truncated request bodies are not
+// failures, whereas matching statuses always are.
 func TestWhatCounts(t *testing.T) {
 	reached := make(chan struct{}, 1)
 	s := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -138,12 +138,13 @@ func TestWhatCounts(t *testing.T) {
 	}
 }
 
-// failing is a reader with an error.
+// failing is a reader that returns an error.
 type failing struct{ err error }
 
 func (f *failing) Read([]byte) (int, error) { return 0, f.err }
 
-// TestTimeouts: the call's and the backend's, as Timeout.
+// TestTimeouts checks that both the call's timeout and the backend's are reported as
+// breaker.Timeout.
 func TestTimeouts(t *testing.T) {
 	s := serve(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
 	one := single(t, "a", s.URL, nil)
@@ -162,7 +163,8 @@ func TestTimeouts(t *testing.T) {
 	}
 }
 
-// TestCallTimeoutSparesBody: the timeout is to the header.
+// TestCallTimeoutSparesBody checks that the call's timeout ends with the response
+// headers.
 func TestCallTimeoutSparesBody(t *testing.T) {
 	release := make(chan struct{})
 	s := serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -184,7 +186,8 @@ func TestCallTimeoutSparesBody(t *testing.T) {
 	_ = res.Body.Close()
 }
 
-// TestEjectionCap, for pools of all sizes: never more than half, never the only one, counted with the one to come.
+// TestEjectionCap checks that for any number of addresses at most half are ejected,
+// counting the one about to be, and never the only one.
 func TestEjectionCap(t *testing.T) {
 	for n := 1; n <= 50; n++ {
 		list := make([]string, n)
@@ -211,7 +214,7 @@ func TestEjectionCap(t *testing.T) {
 	}
 }
 
-// dialOnly connects and answers 200.
+// dialOnly connects and then responds with 200.
 func dialOnly(o backend.TransportOptions) http.RoundTripper {
 	return &trip{do: func(r *http.Request) (*http.Response, error) {
 		if _, err := o.Dial(r.Context()); err != nil {
@@ -221,8 +224,8 @@ func dialOnly(o backend.TransportOptions) http.RoundTripper {
 	}}
 }
 
-// TestEjectionGrows: doubling, a cap of a minute, decay, and one step for a
-// burst of failures.
+// TestEjectionGrows checks that ejections double up to one minute and decay, and that
+// a burst of failures counts once.
 func TestEjectionGrows(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		d := &names{}
@@ -260,7 +263,7 @@ func TestEjectionGrows(t *testing.T) {
 	})
 }
 
-// TestPanic: where only ejected addresses are left all are used.
+// TestPanic checks that ejected addresses are used when no others are left.
 func TestPanic(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		d := &names{}
@@ -285,9 +288,9 @@ func TestPanic(t *testing.T) {
 	})
 }
 
-// TestSlowClientIsNoTimeout: a call whose time is over while its client still
-// sends is no failure of the backend, over HTTP/1.1 and HTTP/2, closed or half
-// open; one whose backend does not take what the client has sent is.
+// TestSlowClientIsNoTimeout checks that a call that times out while the client is
+// still sending does not count against the backend, over HTTP/1.1 and HTTP/2, closed
+// or half-open. It does count if the backend is not reading.
 func TestSlowClientIsNoTimeout(t *testing.T) {
 	for _, test := range []struct {
 		name, version string

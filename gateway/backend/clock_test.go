@@ -9,8 +9,7 @@ import (
 	"meridian/internal/testing/clocktest"
 )
 
-// TestClockSet: what waits for a time waits neither longer nor shorter when the
-// machine's clock is set meanwhile.
+// TestClockSet checks that timers are unaffected by changes to the system clock.
 func TestClockSet(t *testing.T) {
 	for _, by := range []time.Duration{-time.Hour, time.Hour, -20 * 365 * 24 * time.Hour} {
 		names := &steps{now: []netip.Addr{netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("192.0.2.2")}}

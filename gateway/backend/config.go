@@ -18,8 +18,8 @@ type Config struct {
 	Pools    []Pool
 
 	// RetryBudget limits retries to this percentage of the requests in the last 10 s,
-	// including retries requested with Target.Repeat. If it is 0, built-in retries are
-	// limited to 20 % and Target.Repeat is unlimited. Three retries per 10 s are always
+	// including retries requested with Target.TakeRetry. If it is 0, built-in retries are
+	// limited to 20 % and Target.TakeRetry is unlimited. Three retries per 10 s are always
 	// allowed.
 	RetryBudget int
 }

@@ -55,9 +55,9 @@ func stateOf(t *testing.T, s *backend.Set, name string) backend.Status {
 	return backend.Status{}
 }
 
-// TestDialGoesOn: an address that refuses is followed by the next one, a backend
-// that refuses by the next member of the pool; both count.
-func TestDialGoesOn(t *testing.T) {
+// TestDialFailsOver checks that Dial fails over to the next address and then to the next
+// pool member, and counts both.
+func TestDialFailsOver(t *testing.T) {
 	open, port := listen(t, "127.0.0.1")
 	hello(t, open["127.0.0.1"], "hi")
 	n := &names{}
@@ -96,7 +96,7 @@ func TestDialGoesOn(t *testing.T) {
 	}
 }
 
-// TestDialErrors are the errors of Do.
+// TestDialErrors checks that Dial returns the same errors as Do.
 func TestDialErrors(t *testing.T) {
 	config := backend.Config{Backends: []backend.Backend{
 		single(t, "a", "tcp://127.0.0.1:1", rule(1, time.Hour)), single(t, "web", "http://127.0.0.1:1", nil), single(t, "u", "udp://127.0.0.1:1", nil),
@@ -134,7 +134,7 @@ func TestDialErrors(t *testing.T) {
 	}
 }
 
-// TestDialTLS checks certificates as for https.
+// TestDialTLS checks that Dial verifies certificates in the same way as for https.
 func TestDialTLS(t *testing.T) {
 	server := httptest.NewUnstartedServer(http.NotFoundHandler())
 	server.Config.ErrorLog = discard()
@@ -159,9 +159,9 @@ func TestDialTLS(t *testing.T) {
 	}
 }
 
-// TestDialOverTime: a backend that does not answer is left for the next member
-// after its connect timeout; one that closes at once has failed, one that closes
-// an idle connection has not.
+// TestDialOverTime checks that Dial fails over after the connect timeout, and that
+// closing a connection immediately counts as a failure whereas closing an idle one
+// does not.
 func TestDialOverTime(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		unresponsive := netip.MustParseAddrPort("192.0.2.1:25")
@@ -204,8 +204,8 @@ func TestDialOverTime(t *testing.T) {
 	})
 }
 
-// TestDatagramRefused: an ICMP refusal is a failure to connect, also of a
-// session that worked.
+// TestDatagramRefused checks that an ICMP refusal counts as a connection failure, even
+// in a session that has worked.
 func TestDatagramRefused(t *testing.T) {
 	peer, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {

@@ -20,20 +20,20 @@ type connPool struct {
 
 // release ends one request's use of the pool. The last user of a retired pool closes
 // the remaining connections.
-func (pool *connPool) release() {
-	if pool.users.Add(-1) == 0 && pool.retired.Load() {
-		pool.closeIdle()
+func (p *connPool) release() {
+	if p.users.Add(-1) == 0 && p.retired.Load() {
+		p.closeIdle()
 	}
 }
 
 // retire closes idle connections now, and the others when the last request finishes.
-func (pool *connPool) retire() {
-	pool.retired.Store(true)
-	pool.closeIdle()
+func (p *connPool) retire() {
+	p.retired.Store(true)
+	p.closeIdle()
 }
 
-func (pool *connPool) closeIdle() {
-	if c, ok := pool.transport.(interface{ CloseIdleConnections() }); ok {
+func (p *connPool) closeIdle() {
+	if c, ok := p.transport.(interface{ CloseIdleConnections() }); ok {
 		c.CloseIdleConnections()
 	}
 }
@@ -47,8 +47,8 @@ type connPools struct {
 // get returns the pool for an HTTP version. It creates a new one if there is none or
 // the current one has expired.
 func (s *connPools) get(v httpVersion, now time.Time, connect func(httpVersion) http.RoundTripper, age time.Duration) *connPool {
-	if pool := s.byVersion[v].Load(); pool != nil && now.Before(pool.expires) {
-		return pool
+	if p := s.byVersion[v].Load(); p != nil && now.Before(p.expires) {
+		return p
 	}
 	s.mu.Lock()
 	old := s.byVersion[v].Load()
@@ -56,21 +56,21 @@ func (s *connPools) get(v httpVersion, now time.Time, connect func(httpVersion) 
 		s.mu.Unlock()
 		return old
 	}
-	pool := &connPool{transport: connect(v), expires: now.Add(age*4/5 + rand.N(age*2/5+1))} // age with 20 % jitter
-	s.byVersion[v].Store(pool)
+	p := &connPool{transport: connect(v), expires: now.Add(age*4/5 + rand.N(age*2/5+1))} // age with 20 % jitter
+	s.byVersion[v].Store(p)
 	s.mu.Unlock()
 	if old != nil {
 		old.retire()
 	}
-	return pool
+	return p
 }
 
 // retire retires all pools. A request that has already picked this address may still
 // create one more, which is closed when that request finishes.
 func (s *connPools) retire() {
 	for v := range s.byVersion {
-		if pool := s.byVersion[v].Swap(nil); pool != nil {
-			pool.retire()
+		if p := s.byVersion[v].Swap(nil); p != nil {
+			p.retire()
 		}
 	}
 }
@@ -78,9 +78,9 @@ func (s *connPools) retire() {
 // expire retires the pools that have expired but that no request has replaced.
 func (s *connPools) expire(now time.Time) {
 	for v := range s.byVersion {
-		pool := s.byVersion[v].Load()
-		if pool != nil && !now.Before(pool.expires) && s.byVersion[v].CompareAndSwap(pool, nil) {
-			pool.retire()
+		p := s.byVersion[v].Load()
+		if p != nil && !now.Before(p.expires) && s.byVersion[v].CompareAndSwap(p, nil) {
+			p.retire()
 		}
 	}
 }
@@ -88,8 +88,8 @@ func (s *connPools) expire(now time.Time) {
 func (s *connPools) users() int {
 	n := int64(0)
 	for v := range s.byVersion {
-		if pool := s.byVersion[v].Load(); pool != nil {
-			n += pool.users.Load()
+		if p := s.byVersion[v].Load(); p != nil {
+			n += p.users.Load()
 		}
 	}
 	return int(n)

@@ -17,7 +17,7 @@ import (
 	"meridian/internal/testing/clocktest"
 )
 
-// frozen is a connection that can lose its other end without a sign.
+// frozen is a connection whose peer can vanish silently.
 type frozen struct {
 	net.Conn
 	ice    chan struct{} // closed: nothing passes
@@ -54,7 +54,7 @@ func (f *frozen) Close() error {
 	return f.Conn.Close()
 }
 
-// pipes is a listener in memory.
+// pipes is an in-memory listener.
 type pipes struct {
 	conns  chan net.Conn
 	closed chan struct{}
@@ -73,8 +73,8 @@ func (p *pipes) Accept() (net.Conn, error) {
 func (p *pipes) Close() error   { p.once.Do(func() { close(p.closed) }); return nil }
 func (p *pipes) Addr() net.Addr { return &net.UnixAddr{Name: "memory"} }
 
-// TestDeadHTTP2Connection: a connection without an answer to a ping is given up
-// after 15 s, and the next request has another.
+// TestDeadHTTP2Connection checks that a connection whose ping times out is closed
+// after 15 s, and that the next request uses a new one.
 func TestDeadHTTP2Connection(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		l := &pipes{conns: make(chan net.Conn), closed: make(chan struct{})}
@@ -121,8 +121,8 @@ func TestDeadHTTP2Connection(t *testing.T) {
 	})
 }
 
-// TestAnyProbesAndItCloses draws outcomes at random: whatever became of probes,
-// a breaker closes within twice its time after the backend is well.
+// TestAnyProbesAndItCloses draws probe outcomes at random, and checks that the breaker
+// always closes within twice its trip duration once the backend has recovered.
 func TestAnyProbesAndItCloses(t *testing.T) {
 	const trip = 10 * time.Second
 	for seed := range uint64(100) {

@@ -99,7 +99,7 @@ func (d *dialer) prepare(ctx context.Context, c net.Conn) (net.Conn, error) {
 		}
 	}
 	if d.postgres {
-		if err := AskPostgres(ctx, c); err != nil {
+		if err := RequestPostgresTLS(ctx, c); err != nil {
 			return nil, err
 		}
 	}
@@ -150,7 +150,7 @@ func openTunnel(ctx context.Context, c net.Conn, target string, user *url.Userin
 	// The buffered reader cannot swallow tunnel data, because the client speaks first in
 	// TLS.
 	limited := &io.LimitedReader{R: c, N: maxProxyResponse}
-	res, err := http.ReadResponse(bufio.NewReader(limited), req) //nolint:bodyclose // it is the tunnel
+	res, err := http.ReadResponse(bufio.NewReader(limited), req) //nolint:bodyclose // the body is the tunnel
 	if err != nil && limited.N == 0 {
 		return fmt.Errorf("the proxy's response is longer than %d bytes", maxProxyResponse)
 	}

@@ -11,9 +11,9 @@ import (
 	"meridian/gateway/backend"
 )
 
-// TestGoneWithoutAWord: idle connections of any dialer are asked for a sign of
-// life.
-func TestGoneWithoutAWord(t *testing.T) {
+// TestKeepAliveIsEnabled checks that idle connections get TCP keep-alive with any
+// dialer.
+func TestKeepAliveIsEnabled(t *testing.T) {
 	s := serve(t, &hits{status: 200})
 	var conn net.Conn
 	o := backend.Options{Dial: func(ctx context.Context, _ string, a netip.AddrPort) (c net.Conn, err error) {

@@ -164,7 +164,7 @@ func (t TLS) config(host string) (*tls.Config, error) {
 		c.RootCAs = pool
 	}
 	if t.SkipChain || t.SkipName {
-		c.InsecureSkipVerify = true //nolint:gosec // the operator's choice; what is left to check, VerifyConnection checks
+		c.InsecureSkipVerify = true //nolint:gosec // configured by the operator; VerifyConnection does the remaining checks
 		c.VerifyConnection = func(s tls.ConnectionState) error { return t.verify(s, c.RootCAs, name) }
 	}
 	return c, nil

@@ -20,8 +20,8 @@ import (
 	"meridian/internal/testing/clocktest"
 )
 
-// load sends n requests with some in parallel and counts what came of them, by
-// status or type of error.
+// load sends n requests, some in parallel, and counts the results by status or error
+// type.
 func load(t testing.TB, target *backend.Target, n, parallel int, c backend.Call) map[string]int {
 	t.Helper()
 	out := map[string]int{}
@@ -48,7 +48,7 @@ func load(t testing.TB, target *backend.Target, n, parallel int, c backend.Call)
 	return out
 }
 
-// unresponsive accepts connections and never answers.
+// unresponsive accepts connections and never responds.
 func unresponsive(t testing.TB, l net.Listener) {
 	t.Helper()
 	var mu sync.Mutex
@@ -74,7 +74,7 @@ func unresponsive(t testing.TB, l net.Listener) {
 	})
 }
 
-// resetting ends every connection with a reset after the request.
+// resetting resets every connection after reading the request.
 func resetting(t testing.TB, l net.Listener) *atomic.Int64 {
 	t.Helper()
 	var n atomic.Int64
@@ -94,8 +94,8 @@ func resetting(t testing.TB, l net.Listener) *atomic.Int64 {
 	return &n
 }
 
-// TestOneOfThreeDies: a member refuses, resets, hangs, fails or
-// is slow. After its breaker has tripped nobody notices.
+// TestOneOfThreeDies covers a member that refuses, resets, hangs, fails or is slow.
+// Once its breaker has tripped, callers must see no errors.
 func TestOneOfThreeDies(t *testing.T) {
 	fault := map[string]func(t *testing.T, l net.Listener){
 		"refuse": func(_ *testing.T, l net.Listener) { _ = l.Close() },
@@ -147,9 +147,9 @@ func TestOneOfThreeDies(t *testing.T) {
 	}
 }
 
-// TestRepetitionHides shows that the built-in repetition keeps transport
-// failures of one member from callers.
-func TestRepetitionHides(t *testing.T) {
+// TestRetriesHideFailures checks that built-in retries hide one member's transport
+// failures from callers.
+func TestRetriesHideFailures(t *testing.T) {
 	good := serve(t, &hits{status: 200})
 	config := backend.Config{
 		Backends: []backend.Backend{single(t, "a", "http://127.0.0.1:9", rule(3, time.Hour)), single(t, "b", good.URL, nil)},
@@ -165,7 +165,7 @@ func TestRepetitionHides(t *testing.T) {
 	}
 }
 
-// TestAllFail: everything refuses, then comes back.
+// TestAllFail covers all members refusing connections and then recovering.
 func TestAllFail(t *testing.T) {
 	hosts := []string{"127.0.11.4", "127.0.11.5"}
 	ls, port := listen(t, hosts...)
@@ -196,8 +196,8 @@ func TestAllFail(t *testing.T) {
 	}
 }
 
-// TestRetryStorm: half of the attempts break off, and the
-// attempts stay within the budget.
+// TestRetryStorm checks that retries stay within the budget when half of the attempts
+// are interrupted.
 func TestRetryStorm(t *testing.T) {
 	var attempts atomic.Int64
 	flaky := func(*http.Request) (*http.Response, error) {
@@ -220,8 +220,8 @@ func TestRetryStorm(t *testing.T) {
 	}
 }
 
-// TestAddressChanges: the name moves while the old address
-// refuses; nobody notices, the lookup is asked for early.
+// TestAddressChanges checks that callers see no errors when a name moves while its old
+// address refuses connections, and that an early lookup is requested.
 func TestAddressChanges(t *testing.T) {
 	ls, port := listen(t, "127.0.11.6", "127.0.11.7")
 	old, fresh := &hits{status: 200}, &hits{status: 200}
@@ -249,8 +249,8 @@ func TestAddressChanges(t *testing.T) {
 	})
 }
 
-// TestOnlyAddressMoves is TestAddressChanges with one address: who meets the old one
-// waits for the early lookup under way, and no longer than that.
+// TestOnlyAddressMoves is TestAddressChanges with a single address. A request that
+// hits the old address waits for the early lookup, and no longer.
 func TestOnlyAddressMoves(t *testing.T) {
 	ls, port := listen(t, "127.0.11.8", "127.0.11.9")
 	stop := on(t, ls["127.0.11.8"], &hits{status: 200})
@@ -277,8 +277,8 @@ func TestOnlyAddressMoves(t *testing.T) {
 	}
 }
 
-// TestLookupThatIsNoHelp: a request waits for an early lookup a quarter of a
-// second at most, and not before the last member was tried.
+// TestLookupThatIsNoHelp checks that a request waits at most 250 ms for an early
+// lookup, and only after the last member was tried.
 func TestLookupThatIsNoHelp(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		n := &names{early: make(chan struct{})}
@@ -307,8 +307,8 @@ func TestLookupThatIsNoHelp(t *testing.T) {
 	})
 }
 
-// TestRemovedAddress: it still answers, but gets no request and keeps no idle
-// connection; what is under way ends there.
+// TestRemovedAddress checks that a removed address gets no new requests and keeps no
+// idle connections although it still works, and that in-flight requests complete.
 func TestRemovedAddress(t *testing.T) {
 	ls, port := listen(t, "127.0.0.1", "127.0.0.2")
 	var open sync.Map
@@ -373,8 +373,8 @@ func TestRemovedAddress(t *testing.T) {
 	wait(t, "the last connection closed", func() bool { return left() == 0 })
 }
 
-// TestNamesBreak: errors, nothing, many addresses. The last good
-// ones stay, ejections and breakers too.
+// TestNamesBreak checks that lookups with errors, no addresses or many addresses
+// preserve the last good addresses, the ejections and the breakers.
 func TestNamesBreak(t *testing.T) {
 	var asked sync.Map
 	n := &names{}
@@ -445,8 +445,8 @@ func TestNamesBreak(t *testing.T) {
 	})
 }
 
-// TestLocalFailures: this machine has no ports left. That counts
-// nowhere.
+// TestLocalFailures checks that running out of local ports does not count against any
+// backend.
 func TestLocalFailures(t *testing.T) {
 	for _, number := range []syscall.Errno{syscall.EADDRNOTAVAIL, syscall.EMFILE, syscall.ENFILE} {
 		n := &names{}
@@ -475,8 +475,8 @@ func TestLocalFailures(t *testing.T) {
 	}
 }
 
-// TestFailedConnection: a request of which nothing was sent goes to another
-// member, whatever its method, body and budget.
+// TestFailedConnection checks that an unsent request fails over to another member
+// regardless of its method, its body and the retry budget.
 func TestFailedConnection(t *testing.T) {
 	ls, port := listen(t, "127.0.11.6", "127.0.11.7", "127.0.11.8")
 	config := backend.Config{RetryBudget: 1, Pools: []backend.Pool{pool("p", "a", "b", "c")}}

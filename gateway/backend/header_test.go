@@ -11,8 +11,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestHeaderIsRead: a reader of the PROXY protocol gets the client that the
-// header was made for, whatever its addresses.
+// TestHeaderIsRead checks that a PROXY protocol parser recovers the client from the
+// header for any kind of address.
 func TestHeaderIsRead(t *testing.T) {
 	address := rapid.Custom(func(t *rapid.T) netip.AddrPort {
 		a := netip.AddrFrom16([16]byte(rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, "IPv6")))
@@ -51,7 +51,7 @@ func TestHeaderIsRead(t *testing.T) {
 
 func plain(a netip.AddrPort) netip.AddrPort { return netip.AddrPortFrom(a.Addr().Unmap(), a.Port()) }
 
-// checkFields compares what version 2 says beside the addresses.
+// checkFields compares the TLVs of a version 2 header.
 func checkFields(t *rapid.T, h *proxyproto.Header, c Client) {
 	fields, err := h.TLVs()
 	name, version := "", ""
@@ -72,8 +72,8 @@ func checkFields(t *rapid.T, h *proxyproto.Header, c Client) {
 	}
 }
 
-// TestHeaderOfNobody: the gateway's own connections say that they are.
-func TestHeaderOfNobody(t *testing.T) {
+// TestHeaderWithoutClient checks that the gateway's own connections are marked as local.
+func TestHeaderWithoutClient(t *testing.T) {
 	first, err := dialConfig{proxyProtocol: 1, kind: Connections}.proxyHeader(Client{})
 	if string(first) != "PROXY UNKNOWN\r\n" || err != nil {
 		t.Errorf("version 1: got %q, %v", first, err)

@@ -24,7 +24,7 @@ import (
 	"meridian/internal/testing/porttest"
 )
 
-// names is a hand-written resolver.
+// names is a fake resolver.
 type names struct {
 	mu        sync.Mutex
 	answers   map[string][]netip.Addr
@@ -80,12 +80,12 @@ func (f *trip) RoundTrip(r *http.Request) (*http.Response, error) { return f.do(
 
 func (f *trip) CloseIdleConnections() { f.closed.Add(1) }
 
-// answer makes a response without a body.
+// answer returns a response without a body.
 func answer(status int) *http.Response {
 	return &http.Response{StatusCode: status, Header: http.Header{}, Body: http.NoBody}
 }
 
-// byHost is a Transport whose round trips are answered by the host of the URL.
+// byHost returns a Transport that picks its response by the URL's host.
 func byHost(do map[string]func(r *http.Request) (*http.Response, error)) func(backend.TransportOptions) http.RoundTripper {
 	return func(backend.TransportOptions) http.RoundTripper {
 		return &trip{do: func(r *http.Request) (*http.Response, error) {
@@ -106,7 +106,7 @@ func fails(err error) func(*http.Request) (*http.Response, error) {
 	return func(*http.Request) (*http.Response, error) { return nil, err }
 }
 
-// start returns Backends that end with the test.
+// start returns Backends that are shut down when the test ends.
 func start(t testing.TB, o backend.Options) *backend.Backends {
 	t.Helper()
 	if o.Logger == nil {
@@ -174,8 +174,7 @@ func request(t testing.TB, method, path string, body io.Reader) *http.Request {
 	return r
 }
 
-// ask sends one GET and returns the status, or 0 and the error, and who was
-// asked.
+// ask sends one GET and returns the status, or 0 and the error.
 func ask(t testing.TB, target *backend.Target, c *backend.Call) (int, error) {
 	t.Helper()
 	return send(target, get(t, "/foo"), c)
@@ -190,7 +189,7 @@ func send(target *backend.Target, r *http.Request, c *backend.Call) (int, error)
 	return res.StatusCode, errors.Join(err, res.Body.Close())
 }
 
-// rule trips after n failures for a time.
+// rule returns a rule that trips for the given time after n failures.
 func rule(n int, trip time.Duration) *breaker.Rule {
 	return &breaker.Rule{
 		Count: n, Interval: time.Minute, TripDuration: trip,
@@ -247,7 +246,7 @@ func on(t testing.TB, l net.Listener, h http.Handler) (stop func()) {
 	return stop
 }
 
-// hits counts requests and answers with a status.
+// hits counts requests and responds with a fixed status.
 type hits struct {
 	n      atomic.Int64
 	status int
@@ -274,5 +273,5 @@ func wait(t testing.TB, what string, ok func() bool) {
 
 func lower(s []string) string { return strings.Join(s, " ") }
 
-// discard is a log that nobody reads.
+// discard returns a logger that discards its output.
 func discard() *log.Logger { return log.New(io.Discard, "", 0) }

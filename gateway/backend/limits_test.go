@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// steps is Names whose answers are set.
+// steps is a Names whose results the test sets.
 type steps struct{ now []netip.Addr }
 
 func (s *steps) Addresses(context.Context, string) ([]netip.Addr, error) { return s.now, nil }
@@ -30,8 +30,8 @@ func open(t *testing.T, n Names) *Backends {
 	return b
 }
 
-// TestURLsAreBounded: the origins of URLs are 256 at most, the most recently
-// used ones; those that go keep nothing open.
+// TestURLsAreBounded checks that only the 256 most recently used ad hoc origins are
+// retained, and that evicted ones close their connections.
 func TestURLsAreBounded(t *testing.T) {
 	b := open(t, &steps{})
 	s, err := b.Build(Config{})
@@ -56,8 +56,8 @@ func TestURLsAreBounded(t *testing.T) {
 	}
 }
 
-// TestRecordsAreBounded: the record of an address outlives it by an hour, and
-// records are 512 at most.
+// TestRecordsAreBounded checks that an ejection record outlives its address by an
+// hour, and that there are at most 512.
 func TestRecordsAreBounded(t *testing.T) {
 	o := &origin{
 		names: &steps{}, lookupName: "app.example", log: slog.New(slog.DiscardHandler), counts: &counters{},

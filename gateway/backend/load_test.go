@@ -22,8 +22,8 @@ import (
 	"meridian/internal/testing/clocktest"
 )
 
-// TestExamplePoolOnSockets is the table of TestExamplePool with two servers, its times
-// divided by a thousand.
+// TestExamplePoolOnSockets runs the table of TestExamplePool against two real servers,
+// a thousand times faster.
 func TestExamplePoolOnSockets(t *testing.T) {
 	test1, test2 := &hits{status: 200}, &hits{status: 503}
 	const trip = 600 * time.Millisecond
@@ -63,8 +63,8 @@ func TestExamplePoolOnSockets(t *testing.T) {
 	}
 }
 
-// TestLoad: requests, plans, orders, lookups and questions at once; nobody sees
-// an error, since one member is always good.
+// TestLoad runs requests, plan changes, overrides, lookups and status queries
+// concurrently. No request may fail, because one member is always healthy.
 func TestLoad(t *testing.T) {
 	ls, port := listen(t, "127.0.0.1", "127.0.0.2")
 	on(t, ls["127.0.0.1"], &hits{status: 200})
@@ -129,8 +129,8 @@ func TestLoad(t *testing.T) {
 	}
 }
 
-// TestHangingAddress: the call's time is shorter than the one to connect. The
-// address is ejected all the same, by whichever way the transport dials.
+// TestHangingAddress checks that an address is ejected even if the call times out
+// before the connection does, however the transport dials.
 func TestHangingAddress(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		d := &names{}
@@ -209,7 +209,8 @@ meridian_backend_requests_total{backend="p"} 3
 	}
 }
 
-// TestMemberKeepsItsTurnWithoutBreaker: failures alone change nothing.
+// TestMemberKeepsItsTurnWithoutBreaker checks that without a breaker, failures do not
+// change the schedule.
 func TestMemberKeepsItsTurnWithoutBreaker(t *testing.T) {
 	f := newFarm(t, nil, "a", "b")
 	f.answers["192.0.2.2"] = func(*http.Request) (*http.Response, error) { return answer(500), nil }

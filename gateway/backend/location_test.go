@@ -82,8 +82,8 @@ func TestSessionsLeaveAvoidedLocations(t *testing.T) {
 	}
 }
 
-// A pool finds out about a lost location through failed attempts, and uses it again
-// as soon as the drill ends.
+// TestLostLocation checks that a pool detects a lost location through failed attempts,
+// and uses it again as soon as the drill ends.
 func TestLostLocation(t *testing.T) {
 	trips := rule(2, time.Hour)
 	trips.Reasons = breaker.Reasons(breaker.BackendConnectionFailure)

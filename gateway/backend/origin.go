@@ -213,7 +213,7 @@ func (o *origin) next(r *addressList, tried []*address, now time.Time) *address 
 // choose picks an untried address in round-robin order, starting at index turn. It
 // picks an ejected address only if no other is left.
 func (r *addressList) choose(turn uint32, tried []*address, now time.Time) *address {
-	n := uint32(len(r.all)) //nolint:gosec // at most mostAddresses
+	n := uint32(len(r.all)) //nolint:gosec // at most maxAddresses
 	var ejected *address
 	for i := range n {
 		a := r.all[(turn+i)%n]

@@ -16,7 +16,8 @@ import (
 	"meridian/internal/testing/clocktest"
 )
 
-// farm is backends a, b, c … at 192.0.2.1, .2, .3 … with their answers.
+// farm holds the backends a, b, c and so on, at 192.0.2.1 and the following addresses,
+// with their responses.
 type farm struct {
 	config  backend.Config
 	answers map[string]func(*http.Request) (*http.Response, error)
@@ -34,7 +35,8 @@ func newFarm(t testing.TB, rule *breaker.Rule, list ...string) *farm {
 
 func (f *farm) options() backend.Options { return backend.Options{Transport: byHost(f.answers)} }
 
-// calls asks n times and returns who answered what; "-" where nobody was asked.
+// calls sends n requests and returns the backend and result of each, or "-" if no
+// backend was tried.
 func calls(t testing.TB, target *backend.Target, n int) []string {
 	t.Helper()
 	var out []string
@@ -182,8 +184,8 @@ func TestAllOpenSaysWhen(t *testing.T) {
 	})
 }
 
-// TestFailureResponse: a backend whose rule names a status answers it while its
-// breaker is open.
+// TestFailureResponse checks that an open breaker yields the failure status of its
+// rule.
 func TestFailureResponse(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		r := rule(1, time.Minute)
@@ -392,7 +394,7 @@ func TestExplain(t *testing.T) {
 	}
 }
 
-// TestSharedBreaker: a backend in several pools has one breaker.
+// TestSharedBreaker checks that a backend in several pools has a single breaker.
 func TestSharedBreaker(t *testing.T) {
 	f := newFarm(t, rule(2, time.Hour), "a", "b")
 	f.answers["192.0.2.1"] = status(500)

@@ -13,9 +13,9 @@ import (
 // https://www.postgresql.org/docs/current/protocol-flow.html.
 const PostgresTLS uint64 = 8<<32 | 80877103
 
-// AskPostgres sends an SSLRequest to the PostgreSQL server on c and checks that the
+// RequestPostgresTLS sends an SSLRequest to the PostgreSQL server on c and checks that the
 // server agrees to TLS.
-func AskPostgres(ctx context.Context, c net.Conn) error {
+func RequestPostgresTLS(ctx context.Context, c net.Conn) error {
 	defer interruptOnCancel(ctx, c)()
 	var answer [1]byte
 	_, err := c.Write(binary.BigEndian.AppendUint64(nil, PostgresTLS))

@@ -9,8 +9,8 @@ import (
 	"meridian/gateway/backend"
 )
 
-// TestProbes: a pool passes over members whose probes fail, whatever their
-// priority, unless no other admits; a backend by itself is used all the same.
+// TestProbes checks that a pool skips members whose probes fail, regardless of
+// priority, unless no other is available. A backend outside a pool is used anyway.
 func TestProbes(t *testing.T) {
 	f := newFarm(t, nil, "a", "b", "c")
 	f.config.Pools = []backend.Pool{{Name: "p", HealthOfLocation: true, Members: []backend.Member{
@@ -66,7 +66,7 @@ func TestProbes(t *testing.T) {
 	}
 }
 
-// probed is what probes say of backends: true if they succeed.
+// probed returns probe results for backends, where true means success.
 func probed(succeeding map[string]bool) map[string]backend.Probe {
 	out := map[string]backend.Probe{}
 	for name, ok := range succeeding {
@@ -75,8 +75,8 @@ func probed(succeeding map[string]bool) map[string]backend.Probe {
 	return out
 }
 
-// TestPreferLatency: of a priority those members share the requests that are
-// about as quick as the quickest one that takes requests.
+// TestPreferLatency checks that within a priority, requests go to the members that are
+// about as fast as the fastest available one.
 func TestPreferLatency(t *testing.T) {
 	f := newFarm(t, nil, "a", "b", "c", "d")
 	f.config.Pools = []backend.Pool{{Name: "p", PreferLatency: true, Sensitivity: 10 * time.Millisecond, Members: []backend.Member{

@@ -9,9 +9,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestSequenceIsFair: each index has its share exactly, and at no point is one
-// more than one turn away from it for two indexes, or the number of indexes for
-// more.
+// TestSequenceIsFair checks that each index gets exactly its share. At no point may it
+// deviate by more than one turn with two indexes, or by more than the number of
+// indexes otherwise.
 func TestSequenceIsFair(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		weights := rapid.SliceOfN(rapid.IntRange(0, 100), 1, 30).Draw(t, "weights")
@@ -44,8 +44,8 @@ func TestSequenceIsFair(t *testing.T) {
 	})
 }
 
-// TestBudgetHolds: no repetition is granted that would make more of them, in the
-// ten seconds before, than the share of the requests and the minimum.
+// TestBudgetHolds checks that retries in any ten seconds never exceed the percentage
+// of requests plus the minimum.
 func TestBudgetHolds(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		b := newRetryBudget(0)
@@ -84,7 +84,8 @@ func TestBudgetHolds(t *testing.T) {
 	})
 }
 
-// TestBudgetAlwaysHasItsMinimum: also while there is nothing but failure.
+// TestBudgetAlwaysHasItsMinimum checks that the minimum number of retries is available
+// even while everything fails.
 func TestBudgetAlwaysHasItsMinimum(t *testing.T) {
 	b := newRetryBudget(0)
 	now := time.Unix(1_700_000_000, 0)

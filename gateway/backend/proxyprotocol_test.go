@@ -19,7 +19,7 @@ func client() backend.Client {
 	return backend.Client{Addr: netip.MustParseAddrPort("192.0.2.7:4711"), Local: netip.MustParseAddrPort("198.51.100.1:443")}
 }
 
-// TestProxyProtocol: the header comes before TLS, once for a connection.
+// TestProxyProtocol checks that the header is sent once per connection, before TLS.
 func TestProxyProtocol(t *testing.T) {
 	for _, scheme := range []string{"tcp", "tls"} {
 		server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, r.RemoteAddr) }))
@@ -49,7 +49,7 @@ func TestProxyProtocol(t *testing.T) {
 	}
 }
 
-// TestProxyProtocolOfDatagrams: each has the header.
+// TestProxyProtocolOfDatagrams checks that every datagram has the header.
 func TestProxyProtocolOfDatagrams(t *testing.T) {
 	peer, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {

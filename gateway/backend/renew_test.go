@@ -9,8 +9,8 @@ import (
 	"meridian/internal/testing/clocktest"
 )
 
-// TestRenew: without any request, addresses change when Renew says so, at once,
-// and not by the passing of time.
+// TestRenew checks that without requests, addresses change immediately on Renew and
+// not merely because time passes.
 func TestRenew(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		n := &names{}
@@ -46,5 +46,5 @@ func TestRenew(t *testing.T) {
 	})
 }
 
-// sweeps is longer than anything that is done by time takes to come round.
+// sweeps is long enough for all periodic maintenance to run.
 const sweeps = 10 * time.Second

@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// Repeat charges one retry to the retry budget and reports whether the budget allows
+// TakeRetry charges one retry to the retry budget and reports whether the budget allows
 // it. It is for retries that the caller initiates, such as those of a policy. It always
 // returns true if Config.RetryBudget is 0.
-func (t *Target) Repeat(now time.Time) bool {
+func (t *Target) TakeRetry(now time.Time) bool {
 	if t.budget == nil || !t.budget.configured || t.budget.takeRetry(now) {
 		return true
 	}
@@ -28,7 +28,7 @@ func (t *Target) prepareRetries(x *callState, now time.Time) (bool, error) {
 		return false, nil
 	}
 	retryable := x.call.Retry && idempotent(x.req) && t.hasMultipleDestinations()
-	if retryable && !t.budget.configured || t.budget.configured && !x.call.Repetition {
+	if retryable && !t.budget.configured || t.budget.configured && !x.call.IsRetry {
 		t.budget.countRequest(now)
 	}
 	if !retryable {

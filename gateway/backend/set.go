@@ -72,7 +72,7 @@ func (s *Set) Breakers(now time.Time) []breaker.Entry {
 	var out []breaker.Entry
 	for _, e := range s.endpoints {
 		one := breaker.Entry{Backend: e.name, Disabled: e.circuit.disabledFor(now) > 0, Status: e.circuit.status(now)}
-		if one.Calm() {
+		if one.Normal() {
 			continue
 		}
 		if o := e.circuit.override.Load(); one.Disabled && one.State == breaker.Closed && o != nil {

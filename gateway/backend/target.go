@@ -14,11 +14,11 @@ import (
 // Call holds the options and results of one Target.Do. The zero value is ready to use.
 // A Call must not be reused.
 type Call struct {
-	Timeout     time.Duration // timeout for the response headers, across all attempts; if 0, only each backend's own timeouts apply
-	Retry       bool          // allow built-in retries
-	Repetition  bool          // this is a retry that Target.Repeat allowed, so it does not count as a request in the retry budget
-	HTTPVersion string        // "1", "2" or "2or1"; defaults to the backend's setting
-	Asked       []string      // backends that earlier calls tried for the same request, which a pool avoids if possible
+	Timeout      time.Duration // timeout for the response headers, across all attempts; if 0, only each backend's own timeouts apply
+	Retry        bool          // allow built-in retries
+	IsRetry      bool          // this is a retry that Target.TakeRetry allowed, so it does not count as a request in the retry budget
+	HTTPVersion  string        // "1", "2" or "2or1"; defaults to the backend's setting
+	AlreadyTried []string      // backends that earlier calls tried for the same request, which a pool avoids if possible
 
 	Attempts []Attempt      // set by Do: all attempts, in order
 	Backend  string         // set by Do: name of the last backend tried; empty for a plain URL
@@ -106,7 +106,7 @@ func (t *Target) run(x *callState) (*http.Response, error) {
 		now = time.Now()
 	}
 	if t.pool != nil {
-		x.session, x.tried = t.pool.sessionFrom(x.req), t.pool.memberBits(x.call.Asked)
+		x.session, x.tried = t.pool.sessionFrom(x.req), t.pool.memberBits(x.call.AlreadyTried)
 	}
 	e, m, permit := t.choose(x.session, x.tried, now)
 	if e == nil {

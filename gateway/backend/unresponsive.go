@@ -26,7 +26,7 @@ type Unresponsive struct {
 
 // trackUnresponsive extends or ends the current streak of attempts without a response.
 func (c *circuit) trackUnresponsive(o breaker.Outcome, now time.Time) {
-	for !o.Void() {
+	for !o.Inconclusive() {
 		before := c.unresponsive.Load()
 		if o.Status > 0 && before == nil {
 			return // the usual case

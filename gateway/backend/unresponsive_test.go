@@ -12,9 +12,9 @@ import (
 	"meridian/internal/testing/clocktest"
 )
 
-// TestUnresponsiveBackends: a backend is silent when at least two attempts and all of 10 s
-// had no answer; an answer of any status, five minutes without a request, or a
-// change of its URL ends it. What clients cancel is no news.
+// TestUnresponsiveBackends checks that a backend becomes unresponsive after at least
+// two attempts and 10 s without a response. Any response, five minutes without a
+// request or a new URL ends that state. Cancelled requests have no effect.
 func TestUnresponsiveBackends(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		f := newFarm(t, nil, "a", "b")

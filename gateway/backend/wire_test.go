@@ -23,7 +23,7 @@ import (
 	"meridian/gateway/breaker"
 )
 
-// echo answers with what it sees of a request.
+// echo responds with a description of the request.
 func echo(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	w.Header().Set("Uri", r.RequestURI)
@@ -116,8 +116,8 @@ func TestCredentials(t *testing.T) {
 	}
 }
 
-// secure runs an HTTPS server for example.com and 127.0.0.1 that speaks HTTP/1.1
-// and, where h2, HTTP/2.
+// secure runs an HTTPS server for example.com and 127.0.0.1, with HTTP/1.1 and, if h2
+// is set, HTTP/2.
 func secure(t testing.TB, h http.Handler, h2 bool) (*httptest.Server, []byte) {
 	t.Helper()
 	s := httptest.NewUnstartedServer(h)
@@ -223,7 +223,8 @@ func TestVersions(t *testing.T) {
 	}
 }
 
-// TestStreaming: both directions at once, and trailers, without buffering.
+// TestStreaming checks that both bodies stream concurrently without buffering, and
+// that trailers arrive.
 func TestStreaming(t *testing.T) {
 	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Trailer", "Grpc-Status")
@@ -268,7 +269,7 @@ func TestStreaming(t *testing.T) {
 	_ = res.Body.Close()
 }
 
-// upgrade answers 101 and then sends back what comes.
+// upgrade responds with 101 and then echoes all data.
 func upgrade(w http.ResponseWriter, r *http.Request) {
 	if r.Header.Get("Connection") != "Upgrade" || r.Header.Get("Upgrade") != "websocket" {
 		w.WriteHeader(400)
@@ -284,8 +285,8 @@ func upgrade(w http.ResponseWriter, r *http.Request) {
 	_, _ = io.Copy(c, rw)
 }
 
-// TestUpgrade: a WebSocket passes, also to a backend that has HTTP/2 otherwise,
-// and survives plans that change its backend.
+// TestUpgrade checks that a WebSocket works even with a backend that otherwise uses
+// HTTP/2, and survives plans that change the backend.
 func TestUpgrade(t *testing.T) {
 	s, roots := secure(t, http.HandlerFunc(upgrade), true)
 	one := single(t, "a", s.URL, nil)
@@ -317,7 +318,8 @@ func TestUpgrade(t *testing.T) {
 	_ = rw.Close()
 }
 
-// TestProxy: https by CONNECT, http in absolute form, both with credentials.
+// TestProxy checks that https uses CONNECT and http uses the absolute form, both with
+// proxy credentials.
 func TestProxy(t *testing.T) {
 	tlsServer, roots := secure(t, http.HandlerFunc(echo), true)
 	var seen []string
@@ -367,8 +369,8 @@ func TestProxy(t *testing.T) {
 	}
 }
 
-// TestBodyGoesToTheNextAddress: a body that was not begun is not lost when an
-// address refuses, whatever the method.
+// TestBodyGoesToTheNextAddress checks that an unread body is sent to the next address
+// after a refused connection, for any method.
 func TestBodyGoesToTheNextAddress(t *testing.T) {
 	ls, port := listen(t, "127.0.0.1", "127.0.0.2")
 	_ = ls["127.0.0.1"].Close()
@@ -398,8 +400,8 @@ type closing struct {
 
 func (c *closing) Close() error { c.closed.Add(1); return nil }
 
-// TestRepetition: what is repeated, and with which body.
-func TestRepetition(t *testing.T) {
+// TestRetries checks which requests are retried, and with which body.
+func TestRetries(t *testing.T) {
 	tests := []struct {
 		name, method, body string
 		key                bool
@@ -458,7 +460,7 @@ func TestRepetition(t *testing.T) {
 	}
 }
 
-// TestGuard: addresses that are not allowed get no connection.
+// TestGuard checks that addresses that are not allowed are never connected to.
 func TestGuard(t *testing.T) {
 	d := &names{}
 	d.set("app.example", nil, "127.0.0.2", "127.0.0.1")
@@ -478,7 +480,8 @@ func TestGuard(t *testing.T) {
 	}
 }
 
-// TestAt: URLs of policies, with what configured backends lend them.
+// TestAt checks that URLs from policies use the settings of matching configured
+// backends.
 func TestAt(t *testing.T) {
 	s := serve(t, http.HandlerFunc(echo))
 	api := single(t, "api", s.URL+"/api", rule(1, time.Hour))
@@ -517,7 +520,7 @@ func TestAt(t *testing.T) {
 	}
 }
 
-// TestAge: connections are given up after a while, without an error.
+// TestAge checks that old connections are replaced without causing errors.
 func TestAge(t *testing.T) {
 	var opened atomic.Int64
 	s := httptest.NewUnstartedServer(&hits{status: 200})
@@ -544,7 +547,7 @@ func TestAge(t *testing.T) {
 	})
 }
 
-// TestUnresponsiveProxy: a proxy that does not answer is given up in time.
+// TestUnresponsiveProxy checks that a connection to an unresponsive proxy times out.
 func TestUnresponsiveProxy(t *testing.T) {
 	ls, port := listen(t, "127.0.0.1")
 	unresponsive(t, ls["127.0.0.1"])

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// rules are the two kinds of rule, as they stand in documents.
+// rules returns one rule of each kind.
 func rules() map[string]Rule {
 	share := exampleRule()
 	share.Count, share.Percentage = 0, 50
@@ -26,7 +26,8 @@ func BenchmarkAdmitRecord(b *testing.B) {
 	}
 }
 
-// A closed breaker costs no allocation, whether attempts fail or not.
+// TestClosedAllocatesNothing checks that a closed breaker does not allocate, whether
+// or not attempts fail.
 func TestClosedAllocatesNothing(t *testing.T) {
 	for name, r := range rules() {
 		r.Count, r.MinimumVolume = r.Count*1000, 1<<30

@@ -61,7 +61,7 @@ func (b *Breaker) Record(p Permit, o Outcome, now time.Time) (Transition, bool) 
 	if p.Probe() {
 		return b.recordProbe(p.lease, o, failed)
 	}
-	if o.Void() {
+	if o.Inconclusive() {
 		return Transition{}, false
 	}
 	b.window.add(b.latest, failed)
@@ -76,7 +76,7 @@ func (b *Breaker) Record(p Permit, o Outcome, now time.Time) (Transition, bool) 
 // its breaker.
 func (b *Breaker) recordProbe(lease uint64, o Outcome, failed bool) (Transition, bool) {
 	inTime, known := b.probes.end(lease, b.latest)
-	if !known || o.Void() || failed && !inTime {
+	if !known || o.Inconclusive() || failed && !inTime {
 		return Transition{}, false
 	}
 	b.window.add(b.latest, failed)

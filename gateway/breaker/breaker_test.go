@@ -8,8 +8,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestExampleTable: one call a second to a pool of test1 (healthy) and test2 (always
-// 503), each with a breaker of exampleRule, in turn over those that are not open.
+// TestExampleTable makes one call per second to a pool of test1 (healthy) and test2
+// (always 503). Each has a breaker with exampleRule, and calls alternate between those
+// that are not open.
 func TestExampleTable(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0)
 	statuses := [2]int{200, 503}
@@ -85,8 +86,8 @@ func TestTripAndFullClose(t *testing.T) {
 	}
 }
 
-// The interval slides: failures spread wider than it never trip (peers item 4:
-// totals are not what the rule says).
+// TestIntervalSlides checks that failures spread over more than the interval never
+// trip the breaker.
 func TestIntervalSlides(t *testing.T) {
 	w := newBench(t, exampleRule())
 	for range 50 {
@@ -152,8 +153,8 @@ func TestAcceptRetryAfter(t *testing.T) {
 	}
 }
 
-// Peers items 9 and 11: what a rule counts is what its ranges and reasons say,
-// every status included.
+// TestWhatCounts checks that a rule counts exactly what its ranges and reasons
+// specify, for every status.
 func TestWhatCounts(t *testing.T) {
 	none := Rule{}
 	ranges := Rule{Statuses: []Range{{408, 408}, {429, 429}, {499, 500}, {502, 504}}}
@@ -190,7 +191,8 @@ func TestWhatCounts(t *testing.T) {
 	}
 }
 
-// What is ignored is no attempt either: it must not thin a share out.
+// TestIgnoredIsNoAttempt checks that ignored outcomes do not count as attempts, which
+// would dilute the failure percentage.
 func TestIgnoredIsNoAttempt(t *testing.T) {
 	w := newBench(t, Rule{Percentage: 100, MinimumVolume: 2, Interval: time.Minute, TripDuration: time.Minute, Statuses: []Range{{500, 500}}})
 	w.status(500)
@@ -205,8 +207,8 @@ func TestIgnoredIsNoAttempt(t *testing.T) {
 	w.want(Open)
 }
 
-// A permit of before a trip counts nowhere after it: not while open, and not
-// after the close.
+// TestLateResults checks that a permit from before a trip is ignored, both while the
+// breaker is open and after it has closed.
 func TestLateResults(t *testing.T) {
 	w := newBench(t, exampleRule())
 	var late []Permit
@@ -233,7 +235,8 @@ func TestLateResults(t *testing.T) {
 	}
 }
 
-// Peers item 3: trip after trip, the time it is open stays what the rule says.
+// TestTripDurationDoesNotGrow checks that repeated trips do not lengthen the open
+// time.
 func TestTripDurationDoesNotGrow(t *testing.T) {
 	r := exampleRule()
 	r.HalfOpen = &Recovery{}
@@ -249,7 +252,8 @@ func TestTripDurationDoesNotGrow(t *testing.T) {
 	}
 }
 
-// Time that runs backwards between two callers changes nothing.
+// TestClockBackwards checks that time running backwards between two callers has no
+// effect.
 func TestClockBackwards(t *testing.T) {
 	w := newBench(t, exampleRule())
 	w.status(503)
@@ -274,7 +278,7 @@ func TestDetailIsBounded(t *testing.T) {
 	}
 }
 
-// A rule of nothing never trips; operators still can.
+// TestZeroRule checks that the zero rule never trips, but can still be forced open.
 func TestZeroRule(t *testing.T) {
 	w := &bench{t: t, b: New(Rule{}), now: time.Unix(1_700_000_000, 0)}
 	for range 100 {

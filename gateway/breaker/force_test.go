@@ -42,7 +42,7 @@ func TestForceWithoutEnd(t *testing.T) {
 	w.admits(true)
 }
 
-// An order that has ended already orders nothing.
+// TestForceInThePast checks that an override that has already expired has no effect.
 func TestForceInThePast(t *testing.T) {
 	w := newBench(t, exampleRule())
 	if tr, ok := w.b.Force(ForceOpen, w.now, "late", w.now); ok {
@@ -51,8 +51,8 @@ func TestForceInThePast(t *testing.T) {
 	w.want(Closed)
 }
 
-// ForceNone leaves the rule's own trip alone: the shell applies orders again and
-// again.
+// TestForceNoneLeavesATrip checks that ForceNone does not end a trip by the rule,
+// because callers apply overrides repeatedly.
 func TestForceNoneLeavesATrip(t *testing.T) {
 	w := newBench(t, exampleRule())
 	w.trip()
@@ -85,8 +85,8 @@ func TestForceClosed(t *testing.T) {
 	w.want(Open)
 }
 
-// What follows an operator's trip is what follows the rule's: with half-open,
-// probes first. Force never wedges the probes.
+// TestForceAndHalfOpen checks that a breaker recovers from ForceOpen as from a trip,
+// with probes if it is half-open, and that Force never blocks the probes.
 func TestForceAndHalfOpen(t *testing.T) {
 	r := exampleRule()
 	r.HalfOpen = &Recovery{Successes: 2}

@@ -26,7 +26,7 @@ func halfOpen(t *testing.T, h Recovery) *bench {
 	return w
 }
 
-// Peers item 2: no more than Probes at once, and no more until one has ended.
+// TestProbesAreFew checks that at most Probes probes are in flight at a time.
 func TestProbesAreFew(t *testing.T) {
 	w := halfOpen(t, Recovery{Probes: 2, Successes: 3, Lease: time.Minute})
 	first := w.admits(true)
@@ -76,7 +76,7 @@ func TestOneFailureOpensAgain(t *testing.T) {
 	w.want(Open)
 }
 
-// Peers item 1: whatever becomes of a probe, the breaker is not wedged.
+// TestLostProbe checks that the breaker never gets stuck, whatever happens to a probe.
 func TestLostProbe(t *testing.T) {
 	for name, end := range map[string]func(*bench, Permit){
 		"never recorded": func(w *bench, _ Permit) { w.pass(time.Minute) },
@@ -93,8 +93,9 @@ func TestLostProbe(t *testing.T) {
 	}
 }
 
-// A backend slower than the lease closes its breaker all the same; its failure
-// after the lease opens nothing again, and nothing counts twice.
+// TestResultAfterTheLease checks that a backend slower than the lease still closes its
+// breaker, that a failure after the lease does not reopen it, and that nothing counts
+// twice.
 func TestResultAfterTheLease(t *testing.T) {
 	w := halfOpen(t, Recovery{Successes: 2, Lease: time.Second})
 	slow := w.admits(true)
@@ -115,7 +116,7 @@ func TestResultAfterTheLease(t *testing.T) {
 	w.want(Closed)
 }
 
-// What has lapsed is bounded.
+// TestManyLostProbes checks that the memory for lapsed leases is bounded.
 func TestManyLostProbes(t *testing.T) {
 	w := halfOpen(t, Recovery{Probes: 3, Lease: time.Second})
 	for range 1000 {

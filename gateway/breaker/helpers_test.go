@@ -13,7 +13,7 @@ func exampleRule() Rule {
 	}
 }
 
-// bench is a breaker with a clock of its own.
+// bench is a breaker with a fake clock.
 type bench struct {
 	t   testing.TB
 	b   *Breaker
@@ -30,7 +30,7 @@ func newBench(t testing.TB, r Rule) *bench {
 
 func (w *bench) pass(d time.Duration) { w.now = w.now.Add(d) }
 
-// call makes one attempt that ends at once, if the breaker lets it pass.
+// call makes one instantaneous attempt, if the breaker admits it.
 func (w *bench) call(o Outcome) (Transition, bool) {
 	w.t.Helper()
 	p, ok := w.b.Admit(w.now, 0)

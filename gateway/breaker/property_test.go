@@ -8,15 +8,15 @@ import (
 	"pgregory.net/rapid"
 )
 
-// given is a permit whose result is still out.
+// given is a permit whose outcome has not been recorded.
 type given struct {
 	p  Permit
 	at time.Time
 }
 
-// Whatever is asked, recorded, lost, forced and in whatever order: no more than
-// Probes leases at once, Wait and Status tell the truth about the next Admit,
-// and a generation never comes back.
+// TestLaws runs random operations in random order. There must never be more than
+// Probes leases, Wait and Status must predict the next Admit, and no generation may
+// recur.
 func TestLaws(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := Recovery{
@@ -100,10 +100,10 @@ func TestLaws(t *testing.T) {
 	})
 }
 
-// Results get lost, come late or come twice while the backend
-// fails. Once it has recovered, the breaker closes within the open time, one
-// lease and the probes it takes.
-func TestE3ClosesAfterRecovery(t *testing.T) {
+// TestClosesAfterRecovery loses, delays and duplicates outcomes while the backend
+// fails. After it recovers, the breaker must close within the open time, one lease and
+// the required probes.
+func TestClosesAfterRecovery(t *testing.T) {
 	const open, period, tick = 10 * time.Second, 5 * time.Second, 100 * time.Millisecond
 	for trial := range 1000 {
 		r := rand.New(rand.NewPCG(uint64(trial), 3))
@@ -134,8 +134,8 @@ func TestE3ClosesAfterRecovery(t *testing.T) {
 	}
 }
 
-// misbehave is one request to a failing backend, whose result may get lost, be
-// late or come twice.
+// misbehave makes one request to a failing backend, whose outcome may be lost, late or
+// duplicated.
 func misbehave(b *Breaker, r *rand.Rand, stuck *[]Permit, now time.Time) {
 	p, ok := b.Admit(now, 0)
 	if !ok {
@@ -155,7 +155,8 @@ func misbehave(b *Breaker, r *rand.Rand, stuck *[]Permit, now time.Time) {
 	}
 }
 
-// Without half-open nothing can wedge either: it closes when the trip ends.
+// TestFullCloseNeedsNoResult checks that without HalfOpen, the breaker closes as soon
+// as the trip ends.
 func TestFullCloseNeedsNoResult(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		b := New(exampleRule())

@@ -7,14 +7,14 @@ import (
 	"pgregory.net/rapid"
 )
 
-// event is one counted attempt, as the twins keep them: all of them, for ever.
+// event is one counted attempt. The reference implementations store all of them.
 type event struct {
 	at     time.Duration
 	failed bool
 }
 
-// twinCount is the slow obvious window of a count rule: the failures younger
-// than the interval.
+// twinCount is the reference implementation for a count rule. It counts the failures
+// within the interval.
 func twinCount(events []event, now, interval time.Duration) (failures int) {
 	for _, e := range events {
 		if e.failed && now-e.at < interval {
@@ -24,8 +24,8 @@ func twinCount(events []event, now, interval time.Duration) (failures int) {
 	return failures
 }
 
-// twinShare is the slow obvious window cut into buckets: what lies in this bucket
-// and the 32 before it.
+// twinShare is the reference implementation for a percentage rule. It counts the
+// current bucket and the 32 before it.
 func twinShare(events []event, now, interval time.Duration) (failures, attempts int) {
 	width := interval / buckets
 	for _, e := range events {
@@ -68,8 +68,8 @@ func TestWindowEqualsItsTwins(t *testing.T) {
 	})
 }
 
-// What the buckets count lies between the exact window and one that is a slice
-// longer: an attempt is never forgotten early.
+// TestSlicesHoldAtLeastTheInterval checks that the buckets count at least the exact
+// window and at most one slice more, so that no attempt is forgotten early.
 func TestSlicesHoldAtLeastTheInterval(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		interval := time.Duration(rapid.IntRange(buckets, 10_000).Draw(t, "interval"))

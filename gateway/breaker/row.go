@@ -30,9 +30,9 @@ type Entry struct {
 	Status
 }
 
-// Calm reports whether the backend is in its normal state, so that there is nothing to
+// Normal reports whether the backend is in its normal state, so that there is nothing to
 // publish.
-func (e *Entry) Calm() bool { return e.State == Closed && !e.Disabled }
+func (e *Entry) Normal() bool { return e.State == Closed && !e.Disabled }
 
 // sorted returns the entries in the order in which they are encoded, most severe first.
 func sorted(entries []Entry) []Entry {
@@ -78,7 +78,7 @@ func EncodeRow(entries []Entry, limit int, now time.Time) []byte {
 	omitted := 0
 	limit -= 1 + binary.MaxVarintLen32 // reserve space for the header
 	for _, e := range sorted(entries) {
-		if e.Calm() {
+		if e.Normal() {
 			continue
 		}
 		if encoded := e.encode(now); omitted == 0 && len(body)+len(encoded) <= limit {

@@ -14,7 +14,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// entryOf draws what a row can carry whole.
+// entryOf generates an entry that a row can encode without loss.
 func entryOf(t *rapid.T, name string, now time.Time) Entry {
 	text := rapid.StringMatching(`[a-z é%]{0,30}`)
 	some := func(what string, sign int64) time.Time {
@@ -39,8 +39,9 @@ func entryOf(t *rapid.T, name string, now time.Time) Entry {
 	return e
 }
 
-// TestRowLaws: what is encoded comes back, the clocks of the two ends apart; who
-// is calm is not reported; what has no room is counted, and is what matters least.
+// TestRowLaws checks that entries survive a round trip despite clock skew, that normal
+// ones are left out, and that the least severe ones are omitted and counted when space
+// runs out.
 func TestRowLaws(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		here, there := time.Unix(1_700_000_000, 0), time.Unix(1_900_000_000, 0)
@@ -48,7 +49,7 @@ func TestRowLaws(t *testing.T) {
 		for i := range rapid.IntRange(0, 40).Draw(t, "entries") {
 			e := entryOf(t, fmt.Sprint("b", i), here)
 			entries = append(entries, e)
-			if !e.Calm() {
+			if !e.Normal() {
 				reported = append(reported, e)
 			}
 		}
@@ -81,8 +82,8 @@ func TestRowLaws(t *testing.T) {
 	})
 }
 
-// TestRowIsBounded: a thousand open breakers are a row of the usual size, which
-// keeps what is open before what is off by an operator's word.
+// TestRowIsBounded checks that a thousand open breakers still fit the size limit, and
+// that open breakers take precedence over disabled backends.
 func TestRowIsBounded(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0)
 	var entries []Entry
@@ -105,7 +106,7 @@ func TestRowIsBounded(t *testing.T) {
 	}
 }
 
-// malformed are rows that are refused, by what is wrong with them.
+// malformed returns invalid rows, keyed by their defect.
 func malformed() map[string][]byte {
 	now := time.Unix(1_700_000_000, 0)
 	e := Entry{Backend: "test2", Status: Status{State: Open, Since: now, Cause: "3 failures", LastError: Failure{At: now, Status: 503}}}
@@ -134,7 +135,7 @@ func TestMalformedRows(t *testing.T) {
 	}
 }
 
-// FuzzDecodeRow: whatever comes in is refused, or comes back when it is encoded
+// FuzzDecodeRow checks that any input is either rejected or survives being encoded
 // again.
 func FuzzDecodeRow(f *testing.F) {
 	now := time.Unix(1_700_000_000, 0)

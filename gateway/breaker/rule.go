@@ -83,7 +83,7 @@ func clamp[T int | time.Duration](v, lowest, highest T) T { return min(max(v, lo
 // reason.
 func (r *Rule) fails(o Outcome) bool {
 	switch {
-	case o.Void():
+	case o.Inconclusive():
 		return false
 	case o.Reason != None:
 		return r.Reasons.Has(ServerErrors) || r.Reasons.Has(o.Reason) || r.covers(500)

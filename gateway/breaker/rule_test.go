@@ -38,7 +38,7 @@ func TestValidate(t *testing.T) {
 	}
 }
 
-// New takes any rule: nothing of it may make it fall over or grow without end.
+// TestNewTakesAnyRule checks that no rule makes New panic or allocate without bound.
 func TestNewTakesAnyRule(t *testing.T) {
 	b := New(Rule{
 		Count: 1 << 40, Percentage: -7, MinimumVolume: -1, Interval: -1, TripDuration: -1,

@@ -162,8 +162,8 @@ type Outcome struct {
 	Detail     string        // error text for Status, truncated to 200 bytes
 }
 
-// Void reports whether the outcome says nothing about the backend's health.
-func (o Outcome) Void() bool {
+// Inconclusive reports whether the outcome says nothing about the backend's health.
+func (o Outcome) Inconclusive() bool {
 	return o.Ignored || o.Status == 0 && o.Reason == None
 }
 

@@ -11,8 +11,8 @@ import (
 	"meridian/gateway/h1"
 )
 
-// BenchmarkRoundTrip compares this client with the standard library's, against
-// a backend that costs next to nothing.
+// BenchmarkRoundTrip compares this client with the standard library's, against a
+// trivial backend.
 func BenchmarkRoundTrip(b *testing.B) {
 	for _, c := range []struct {
 		name string
@@ -63,7 +63,7 @@ func benchmark(b *testing.B, make func(dial func(context.Context) (net.Conn, err
 	}
 }
 
-// echo answers every request of one connection alike.
+// echo sends the same response to every request on a connection.
 func echo(l net.Listener) {
 	c, err := l.Accept()
 	if err != nil {

@@ -127,7 +127,7 @@ func (x *exchange) readData(p []byte, left int64) (int, error) {
 
 // unexpectedEOF converts io.EOF to io.ErrUnexpectedEOF.
 func unexpectedEOF(err error) error {
-	if err == io.EOF { //nolint:errorlint // as Read returns it: what wraps it is another error
+	if err == io.EOF { //nolint:errorlint // only an unwrapped io.EOF means the end of the stream
 		return io.ErrUnexpectedEOF
 	}
 	return err

@@ -331,7 +331,7 @@ func (x *exchange) readHead() (head, error) {
 // noResponseError converts io.EOF to the error for a connection that was closed without
 // a response.
 func (x *exchange) noResponseError(err error) error {
-	if err == io.EOF { //nolint:errorlint // as Read returns it: what wraps it is another error
+	if err == io.EOF { //nolint:errorlint // only an unwrapped io.EOF means the end of the stream
 		return fmt.Errorf("waiting for the response: the connection was closed: %w", io.ErrUnexpectedEOF)
 	}
 	return err

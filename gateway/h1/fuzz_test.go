@@ -17,7 +17,7 @@ import (
 	"meridian/gateway/h1"
 )
 
-// script is a connection whose other end says what it says, and records.
+// script is a connection that returns scripted data and records what is written.
 type script struct {
 	answer io.Reader
 	wrote  bytes.Buffer
@@ -36,8 +36,8 @@ func over(s *script) *h1.Transport {
 	return h1.New(h1.Options{MaxIdle: -1, Dial: func(context.Context) (net.Conn, error) { return s, nil }})
 }
 
-// FuzzResponse reads octets of a backend. What is accepted, net/http accepts,
-// and reads the same.
+// FuzzResponse checks that any response that this client accepts is also accepted by
+// net/http, with the same result.
 func FuzzResponse(f *testing.F) {
 	for _, wire := range []string{
 		hello,
@@ -83,7 +83,7 @@ func FuzzResponse(f *testing.F) {
 	})
 }
 
-// readAnswer reads as net/http does, past informational answers.
+// readAnswer reads a response with net/http, skipping informational responses.
 func readAnswer(wire []byte, r *http.Request) (*http.Response, []byte, error) {
 	in := bufio.NewReader(bytes.NewReader(wire))
 	for {
@@ -99,8 +99,8 @@ func readAnswer(wire []byte, r *http.Request) (*http.Response, []byte, error) {
 	}
 }
 
-// FuzzRequest writes requests that hold anything: what is written is one
-// request, and net/http reads from it what was meant.
+// FuzzRequest checks that any request is written as exactly one request, which
+// net/http parses back correctly.
 func FuzzRequest(f *testing.F) {
 	f.Add("GET", "/a b", "x=1", "api.test", "X-A", "b", "hello", int64(5))
 	f.Add("POST", "/", "", "api.test:80", "Content-Length", "7", "hello", int64(-1))
@@ -153,7 +153,7 @@ func compareRequest(t *testing.T, r *http.Request, body string, wire []byte) {
 	}
 }
 
-// closing is a body that says when it is closed.
+// closing is a body that signals when it is closed.
 type closing struct {
 	io.Reader
 	close func()

@@ -2,8 +2,8 @@ package h1
 
 import "testing"
 
-// TestValidText: every octet at every place of a short and a long value, against
-// the rule octet by octet.
+// TestValidText compares validText with a naive implementation, for every byte at
+// every position of a short and a long value.
 func TestValidText(t *testing.T) {
 	for length := range 20 {
 		for at := range length {
@@ -21,8 +21,9 @@ func TestValidText(t *testing.T) {
 	}
 }
 
-// TestIsHop: each name in other spellings, and no other name of its length.
-func TestIsHop(t *testing.T) {
+// TestIsReservedHeader checks that each reserved name matches in other spellings, and that no
+// other name of the same length does.
+func TestIsReservedHeader(t *testing.T) {
 	for _, name := range []string{
 		"Host", "content-length", "CONTENT_LENGTH", "Transfer-Encoding", "transfer_encoding", "Connection", "Trailer",
 		"upgrade", "tE", "Expect", "Keep-Alive", "keep_alive", "Proxy-Connection",

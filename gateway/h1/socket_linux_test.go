@@ -7,7 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A signal is no reason to give a kept connection up: the runtime sends many.
+// TestSignalsCloseNothing checks that a signal, of which the runtime sends many, does
+// not cause an idle connection to be discarded.
 func TestSignalsCloseNothing(t *testing.T) {
 	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM, 0)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 	"meridian/internal/testing/clocktest"
 )
 
-// pipes is a backend in memory: what Dial opens, and how many were opened.
+// pipes is an in-memory backend. It provides the connections for Dial and counts them.
 type pipes struct {
 	dials int
 	ends  chan error // how each connection ended at the backend
@@ -190,8 +190,8 @@ func TestErrorsOfOurs(t *testing.T) {
 	}
 }
 
-// TestFramingInDisguise writes no field that a backend may take for framing,
-// however it is spelled.
+// TestFramingInDisguise checks that no header that a backend could mistake for framing
+// is written, however it is spelled.
 func TestFramingInDisguise(t *testing.T) {
 	near, far := net.Pipe()
 	rt := h1.New(h1.Options{Dial: func(context.Context) (net.Conn, error) { return near, nil }})
@@ -215,8 +215,8 @@ func TestFramingInDisguise(t *testing.T) {
 	}
 }
 
-// TestLateSurplus sends an answer that nobody asked for over an idle connection:
-// the next request must not get it.
+// TestLateSurplus sends an unsolicited response on an idle connection. The next
+// request must not receive it.
 func TestLateSurplus(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"meridian/gateway/l4"
 )
 
-// BenchmarkExchange measures 100 octets to an echo server and back.
+// BenchmarkExchange measures a round trip of 100 bytes to an echo server.
 func BenchmarkExchange(b *testing.B) {
 	w := start(b, map[string]string{"echo": echo(b)}, nil, l4.Listener{Name: "l", Target: "echo"})
 	c := w.connect("l")

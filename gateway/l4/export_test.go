@@ -1,5 +1,5 @@
 package l4
 
-// Plain has datagrams moved as on systems without a loop for them. It is called before
-// there are listeners.
+// Plain switches to the portable UDP engine. It must be called before there are any
+// listeners.
 func Plain(p *Proxy) { p.udpEngine = newPlainEngine(p) }

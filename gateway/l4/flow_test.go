@@ -5,17 +5,17 @@ import (
 	"time"
 )
 
-// noting is an owner that notes what it is asked.
+// noting is a flowOwner that records the calls to it.
 type noting struct {
 	ended   Reason
 	watches int
 }
 
 func (w *noting) end(why Reason)   { w.ended = why }
-func (w *noting) enableKeepAlive()           { w.watches++ }
+func (w *noting) enableKeepAlive() { w.watches++ }
 func (w *noting) sample(time.Time) {}
 
-// TestSweep: what ends a flow, and when its sides are watched.
+// TestSweep checks when the sweep ends a flow and when it enables keep-alive.
 func TestSweep(t *testing.T) {
 	t.Parallel()
 	const period = 6 * time.Second

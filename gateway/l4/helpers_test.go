@@ -18,7 +18,7 @@ import (
 	"meridian/gateway/l4"
 )
 
-// soon bounds what a test waits for.
+// soon is the timeout for anything that a test waits for.
 const soon = 30 * time.Second
 
 // world is a proxy with backends on loopback addresses.
@@ -29,8 +29,8 @@ type world struct {
 	done     chan l4.Connection
 }
 
-// start returns a proxy with listeners, which have a port each. backends has
-// addresses by name; set may change the options.
+// start returns a proxy with the given listeners, each on one port. backends holds
+// addresses by name, and set may modify the options.
 func start(t testing.TB, backends map[string]string, set func(*l4.Options), listeners ...l4.Listener) *world {
 	t.Helper()
 	w := &world{t: t, backends: build(t, backends), done: make(chan l4.Connection, 4096)}
@@ -128,7 +128,7 @@ func (w *world) connect(name string) *net.TCPConn {
 	return c.(*net.TCPConn)
 }
 
-// last returns the next connection that ended.
+// last returns the next connection that ends.
 func (w *world) last() l4.Connection {
 	w.t.Helper()
 	select {

@@ -16,8 +16,8 @@ import (
 	"meridian/gateway/l4"
 )
 
-// hold opens a connection through a listener, and returns it when octets have
-// passed in both directions.
+// hold opens a connection through a listener, and returns it after data has passed in
+// both directions.
 func hold(w *world, name string) *net.TCPConn {
 	w.t.Helper()
 	c := w.connect(name)
@@ -25,7 +25,7 @@ func hold(w *world, name string) *net.TCPConn {
 	return c
 }
 
-// exchange sends a message to an echo server and reads the answer.
+// exchange sends a message to an echo server and reads the reply.
 func exchange(t testing.TB, c net.Conn) {
 	t.Helper()
 	_, _ = io.WriteString(c, "ping")
@@ -35,7 +35,7 @@ func exchange(t testing.TB, c net.Conn) {
 	}
 }
 
-// wantReset reports a connection that does not end with a reset.
+// wantReset fails the test unless the connection ends with a reset.
 func wantReset(t *testing.T, c net.Conn) {
 	t.Helper()
 	if _, err := io.ReadAll(c); !errors.Is(err, syscall.ECONNRESET) {
@@ -43,7 +43,7 @@ func wantReset(t *testing.T, c net.Conn) {
 	}
 }
 
-// wantRefused connects to a listener, which has to reset the connection.
+// wantRefused connects to a listener and expects a reset.
 func wantRefused(w *world, name string) {
 	w.t.Helper()
 	c, err := net.Dial("tcp", w.address(name))
@@ -59,7 +59,7 @@ func wantRefused(w *world, name string) {
 	}
 }
 
-// TestIdle: a connection on which nothing moves is reset.
+// TestIdle checks that an idle connection is reset.
 func TestIdle(t *testing.T) {
 	t.Parallel()
 	w := start(t, map[string]string{"echo": echo(t)}, nil, l4.Listener{Name: "l", Target: "echo", Idle: time.Second})
@@ -69,8 +69,8 @@ func TestIdle(t *testing.T) {
 	}
 }
 
-// TestIdleWhileDialling: a connection that is cut off before there is a backend
-// leaves nothing behind.
+// TestIdleWhileDialling checks that a connection that is aborted while dialing leaks
+// nothing.
 func TestIdleWhileDialling(t *testing.T) {
 	t.Parallel()
 	set, connect := build(t, map[string]string{"echo": echo(t)}), make(chan struct{})
@@ -88,8 +88,8 @@ func TestIdleWhileDialling(t *testing.T) {
 	}
 }
 
-// TestPlans: with a new plan, old connections stay, removed ports are closed, and
-// the same ports go to new backends.
+// TestPlans checks that a new plan leaves open connections alone, closes removed
+// ports, and sends new connections to the new backends.
 func TestPlans(t *testing.T) {
 	t.Parallel()
 	greeting := serve(t, func(c *net.TCPConn) { _, _ = io.WriteString(c, "new") })
@@ -133,8 +133,8 @@ func TestPlans(t *testing.T) {
 	}
 }
 
-// TestTaken: a port that is taken is bound as soon as it is free, and the others
-// work meanwhile.
+// TestTaken checks that a port in use is bound as soon as it is free, and that the
+// other ports work in the meantime.
 func TestTaken(t *testing.T) {
 	t.Parallel()
 	other, err := net.Listen("tcp", "127.0.0.1:0")
@@ -162,7 +162,7 @@ func TestTaken(t *testing.T) {
 	hold(w, "taken")
 }
 
-// TestOverload: connections above the limit are reset.
+// TestOverload checks that connections beyond the limit are reset.
 func TestOverload(t *testing.T) {
 	t.Parallel()
 	w := start(t, map[string]string{"echo": echo(t)}, func(o *l4.Options) { o.Limits.Connections = 1 }, l4.Listener{Name: "l", Target: "echo"})
@@ -174,7 +174,8 @@ func TestOverload(t *testing.T) {
 	}
 }
 
-// TestUnreachable: without a backend the client sees no empty stream.
+// TestUnreachable checks that a client whose backend is unreachable does not see a
+// clean, empty stream.
 func TestUnreachable(t *testing.T) {
 	t.Parallel()
 	w := start(t, nil, nil, l4.Listener{Name: "l", Target: "gone"})
@@ -184,8 +185,8 @@ func TestUnreachable(t *testing.T) {
 	}
 }
 
-// TestDrain: connections that were open when the location was disabled are closed
-// later, and new ones are still served.
+// TestDrain checks that connections that were open when the location was disabled are
+// closed later, and that new ones are still served.
 func TestDrain(t *testing.T) {
 	t.Parallel()
 	const drain = 2 * time.Second
@@ -207,8 +208,8 @@ func TestDrain(t *testing.T) {
 	}
 }
 
-// TestRelay: a disabled location passes connections on to the first node that can
-// be reached; there they are served whatever the state.
+// TestRelay checks that a disabled location relays connections to the first reachable
+// node, which serves them regardless of its own state.
 func TestRelay(t *testing.T) {
 	t.Parallel()
 	there := start(t, map[string]string{"echo": echo(t)}, func(o *l4.Options) {
@@ -266,7 +267,7 @@ func pair(t testing.TB) (near, far *net.TCPConn) {
 	return a.(*net.TCPConn), b.(*net.TCPConn)
 }
 
-// TestShutdown: open connections may end by themselves until the time is over.
+// TestShutdown checks that open connections may finish until the context is done.
 func TestShutdown(t *testing.T) {
 	t.Parallel()
 	w := start(t, map[string]string{"echo": echo(t)}, nil, l4.Listener{Name: "l", Target: "echo"})

@@ -10,9 +10,9 @@ import (
 	"meridian/gateway/l4"
 )
 
-// TestMuchAndLittle: what comes back is what was sent, whether it was copied or
-// the kernel moved it, and in whatever order that changes.
-func TestMuchAndLittle(t *testing.T) {
+// TestCopyAndSplice checks that data arrives intact as the proxy switches between
+// copying and splicing.
+func TestCopyAndSplice(t *testing.T) {
 	t.Parallel()
 	w := start(t, map[string]string{"echo": echo(t)}, nil, l4.Listener{Name: "l", Target: "echo"})
 	c := w.connect("l")

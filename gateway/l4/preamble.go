@@ -163,7 +163,7 @@ func (c *connection) forwardPreamble(upstream net.Conn) error {
 	if c.clientInfo.Postgres {
 		ctx, cancel := context.WithTimeout(c.proxy.baseContext(), c.proxy.opts.Limits.Hello)
 		defer cancel()
-		if err := backend.AskPostgres(ctx, upstream); err != nil {
+		if err := backend.RequestPostgresTLS(ctx, upstream); err != nil {
 			return err
 		}
 	}

@@ -13,7 +13,8 @@ import (
 	"meridian/gateway/l4"
 )
 
-// TestProxyHeader: the client's address comes from trusted front ends only.
+// TestProxyHeader checks that the client's address is accepted only from trusted
+// proxies.
 func TestProxyHeader(t *testing.T) {
 	t.Parallel()
 	source, there := &net.TCPAddr{IP: net.IPv4(192, 0, 2, 7), Port: 4711}, &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 443}

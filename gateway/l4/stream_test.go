@@ -16,7 +16,7 @@ import (
 	"meridian/gateway/l4"
 )
 
-// TestHalfClose: the end of one direction is passed on, and the other goes on.
+// TestHalfClose checks that an EOF is forwarded while the other direction stays open.
 func TestHalfClose(t *testing.T) {
 	t.Parallel()
 	backends := map[string]string{
@@ -56,7 +56,8 @@ func TestHalfClose(t *testing.T) {
 	}
 }
 
-// TestReset: a broken stream is not taken for a whole one at the other side.
+// TestReset checks that an interrupted stream does not look complete to the other
+// side.
 func TestReset(t *testing.T) {
 	t.Parallel()
 	seen := make(chan error, 1)
@@ -98,7 +99,7 @@ func TestReset(t *testing.T) {
 	}
 }
 
-// TestMany: a thousand connections at once, each with its own octets.
+// TestMany runs a thousand concurrent connections, each with different data.
 func TestMany(t *testing.T) {
 	t.Parallel()
 	const many = 1000
@@ -129,8 +130,8 @@ func TestMany(t *testing.T) {
 	}
 }
 
-// TestSlowReader: a backend that sends faster than the client reads is held back,
-// and the client gets everything in the end.
+// TestSlowReader checks that a fast backend is throttled to the client's pace, and
+// that the client receives everything.
 func TestSlowReader(t *testing.T) {
 	t.Parallel()
 	const size = 64 << 20
@@ -160,8 +161,8 @@ func TestSlowReader(t *testing.T) {
 	}
 }
 
-// TestBulk: much at once over many connections stays in order and apart, also while
-// some clients are slow.
+// TestBulk checks that bulk transfers over many connections stay in order and
+// separate, even if some clients are slow.
 func TestBulk(t *testing.T) {
 	t.Parallel()
 	const many, size = 16, 4 << 20

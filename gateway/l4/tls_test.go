@@ -19,7 +19,7 @@ import (
 	"meridian/gateway/l4"
 )
 
-// certificate returns a certificate for some names, signed by itself.
+// certificate returns a self-signed certificate for the names.
 func certificate(t testing.TB, names ...string) *tls.Certificate {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -45,7 +45,7 @@ func trusting(c *tls.Certificate, name string) *tls.Config {
 	return &tls.Config{RootCAs: roots, ServerName: name}
 }
 
-// secure is a TLS server that says its name and returns what it gets.
+// secure is a TLS server that sends its name and then echoes all data.
 func secure(t testing.TB, name string, c *tls.Certificate) string {
 	return serve(t, func(raw *net.TCPConn) {
 		s := tls.Server(raw, &tls.Config{Certificates: []tls.Certificate{*c}})
@@ -55,7 +55,8 @@ func secure(t testing.TB, name string, c *tls.Certificate) string {
 	})
 }
 
-// TestPassthrough: the server name chooses the backend, which does the TLS.
+// TestPassthrough checks that the server name selects the backend, which terminates
+// TLS.
 func TestPassthrough(t *testing.T) {
 	t.Parallel()
 	cert := certificate(t, "db.example.com", "*.example.com", "*.a.example.com", "other.test")
@@ -96,8 +97,8 @@ func TestPassthrough(t *testing.T) {
 	exchange(t, w.connect("plain")) // without TLS there is no name
 }
 
-// TestBigHello: a message in several records is read, and what is too long or
-// never comes is refused.
+// TestBigHello checks that a ClientHello in several records is accepted, and that one
+// that is too long or never arrives is refused.
 func TestBigHello(t *testing.T) {
 	t.Parallel()
 	cert := certificate(t, "db.example.com")
@@ -128,7 +129,7 @@ func TestBigHello(t *testing.T) {
 	}
 }
 
-// pieces is a connection that sends its first octets one by one.
+// pieces is a connection that sends its first bytes one at a time.
 type pieces struct{ *net.TCPConn }
 
 func (p *pieces) Write(b []byte) (int, error) {
@@ -141,8 +142,8 @@ func (p *pieces) Write(b []byte) (int, error) {
 	return min(len(b), 100) + n, err
 }
 
-// TestTerminate: the backend gets what was encrypted, and both directions end as
-// without TLS.
+// TestTerminate checks that the backend receives the plaintext, and that both
+// directions end as they do without TLS.
 func TestTerminate(t *testing.T) {
 	t.Parallel()
 	cert := certificate(t, "a.example.com", "b.example.com")
@@ -201,7 +202,7 @@ func TestTerminate(t *testing.T) {
 	}
 }
 
-// TestResume: a client resumes its session under the next plan.
+// TestResume checks that a client can resume its TLS session after a plan change.
 func TestResume(t *testing.T) {
 	t.Parallel()
 	cert := certificate(t, "a.example.com")
@@ -221,13 +222,13 @@ func TestResume(t *testing.T) {
 	}
 }
 
-// Requests of PostgreSQL's clients.
+// The encryption requests of PostgreSQL clients.
 const (
 	sslRequest = 8<<32 | 80877103
 	gssRequest = 8<<32 | 80877104
 )
 
-// postgres is a server that speaks TLS once it was asked for it.
+// postgres is a server that starts TLS after an SSLRequest.
 func postgres(t testing.TB, cert *tls.Certificate) string {
 	return serve(t, func(c *net.TCPConn) {
 		ask := make([]byte, 8)
@@ -241,8 +242,8 @@ func postgres(t testing.TB, cert *tls.Certificate) string {
 	})
 }
 
-// TestPostgres: a client that asks for Kerberos and then for TLS gets to the
-// backend of its server name, which is asked the same.
+// TestPostgres checks that a client that requests Kerberos and then TLS reaches the
+// backend for its server name, which also receives an SSLRequest.
 func TestPostgres(t *testing.T) {
 	t.Parallel()
 	cert := certificate(t, "db.example.com")

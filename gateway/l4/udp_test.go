@@ -24,7 +24,7 @@ import (
 // opener starts a proxy with UDP listeners.
 type opener func(backends backend.Config, set func(*l4.Options), listeners ...l4.Listener) *world
 
-// movers runs a test with every way to move datagrams that this system has.
+// movers runs a test with each UDP engine that this system supports.
 func movers(t *testing.T, test func(t *testing.T, open opener)) {
 	t.Helper()
 	for name, use := range map[string]func(*l4.Proxy){"chosen": func(*l4.Proxy) {}, "plain": l4.Plain} {
@@ -56,7 +56,7 @@ func at(name string, server *net.UDPConn) backend.Backend {
 	return backend.Backend{Name: name, URL: &url.URL{Scheme: "udp", Host: server.LocalAddr().String()}}
 }
 
-// cut ends what is open.
+// cut ends all open sessions.
 func (w *world) cut() {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
@@ -69,7 +69,7 @@ func echoDatagrams(t testing.TB) *net.UDPConn {
 	return answering(t, "127.0.0.1:0", func(d []byte) []byte { return d })
 }
 
-// answering is a server that answers each datagram with another.
+// answering is a server that replies to each datagram.
 func answering(t testing.TB, at string, answer func([]byte) []byte) *net.UDPConn {
 	t.Helper()
 	c, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.MustParseAddrPort(at)))
@@ -97,7 +97,7 @@ func answering(t testing.TB, at string, answer func([]byte) []byte) *net.UDPConn
 	return c
 }
 
-// client returns a socket that takes datagrams from one address of a listener only.
+// client returns a socket that accepts datagrams from only one listener address.
 func (w *world) client(address string) *net.UDPConn {
 	w.t.Helper()
 	c, err := net.Dial("udp", address)
@@ -112,7 +112,7 @@ func (w *world) client(address string) *net.UDPConn {
 	return c.(*net.UDPConn)
 }
 
-// ask sends a datagram and returns the answer.
+// ask sends a datagram and returns the reply.
 func ask(t testing.TB, c net.Conn, datagram []byte) []byte {
 	t.Helper()
 	if _, err := c.Write(datagram); err != nil {
@@ -131,7 +131,7 @@ func answer(t testing.TB, c net.Conn) []byte {
 	return b[:n]
 }
 
-// TestDatagrams: datagrams of all sizes arrive unchanged and in order.
+// TestDatagrams checks that datagrams of all sizes arrive unchanged and in order.
 func TestDatagrams(t *testing.T) {
 	movers(t, func(t *testing.T, open opener) {
 		w := open(to("echo", echoDatagrams(t)), nil, l4.Listener{Name: "l", Target: "echo"})
@@ -168,7 +168,7 @@ func TestDatagrams(t *testing.T) {
 	})
 }
 
-// TestManyClients: each of a thousand clients has a session of its own.
+// TestManyClients checks that a thousand clients each get a separate session.
 func TestManyClients(t *testing.T) {
 	movers(t, func(t *testing.T, open opener) {
 		const many = 1000
@@ -195,8 +195,8 @@ func TestManyClients(t *testing.T) {
 	})
 }
 
-// TestAskedAddress: at a wildcard address, answers come from the address that the
-// client sends to, and each address has sessions of its own.
+// TestAskedAddress checks that on a wildcard address, replies come from the address
+// that the client sent to, and that each address has separate sessions.
 func TestAskedAddress(t *testing.T) {
 	for _, at := range []string{"0.0.0.0:0", "[::]:0"} {
 		t.Run(at, func(t *testing.T) {
@@ -213,8 +213,8 @@ func TestAskedAddress(t *testing.T) {
 	}
 }
 
-// TestProxyHeaders: each datagram has the client's address in front if the backend
-// wants that.
+// TestProxyHeaders checks that each datagram starts with a PROXY protocol header if
+// the backend is configured for it.
 func TestProxyHeaders(t *testing.T) {
 	movers(t, func(t *testing.T, open opener) {
 		seen := make(chan string, 10)
@@ -244,8 +244,8 @@ func TestProxyHeaders(t *testing.T) {
 	})
 }
 
-// TestIdleSession: a session ends after the idle time, which empty datagrams prolong
-// as well.
+// TestIdleSession checks that a session ends after the idle timeout, and that empty
+// datagrams count as activity.
 func TestIdleSession(t *testing.T) {
 	movers(t, func(t *testing.T, open opener) {
 		const idle = time.Second
@@ -265,7 +265,8 @@ func TestIdleSession(t *testing.T) {
 	})
 }
 
-// TestSessionLimit: at the limit, datagrams of new clients are dropped and counted.
+// TestSessionLimit checks that at the limit, datagrams from new clients are dropped
+// and counted.
 func TestSessionLimit(t *testing.T) {
 	movers(t, func(t *testing.T, open opener) {
 		w := open(to("echo", echoDatagrams(t)), func(o *l4.Options) { o.Limits.Connections = 1 }, l4.Listener{Name: "l", Target: "echo"})
@@ -279,7 +280,8 @@ func TestSessionLimit(t *testing.T) {
 	})
 }
 
-// TestDeadBackend: when a backend is gone, the client's next datagram goes to another.
+// TestDeadBackend checks that when a backend is gone, the client's next datagram goes
+// to another.
 func TestDeadBackend(t *testing.T) {
 	movers(t, func(t *testing.T, open opener) {
 		named := func(name string) *net.UDPConn {
@@ -314,7 +316,7 @@ func TestDeadBackend(t *testing.T) {
 	})
 }
 
-// TestNoBackend: a client without a backend is counted, and may come again.
+// TestNoBackend checks that a client without a backend is counted and can try again.
 func TestNoBackend(t *testing.T) {
 	movers(t, func(t *testing.T, open opener) {
 		w := open(backend.Config{}, nil, l4.Listener{Name: "l", Target: "gone"})
@@ -328,8 +330,8 @@ func TestNoBackend(t *testing.T) {
 	})
 }
 
-// TestSessionPlans: with a new plan, sessions stay, also those of removed ports, and
-// new ones go where it says.
+// TestSessionPlans checks that sessions survive a plan change, even on removed ports,
+// and that new sessions follow the new plan.
 func TestSessionPlans(t *testing.T) {
 	movers(t, func(t *testing.T, open opener) {
 		other := answering(t, "127.0.0.1:0", func([]byte) []byte { return []byte("new") })
@@ -367,7 +369,8 @@ func TestSessionPlans(t *testing.T) {
 	})
 }
 
-// TestSessionDrain: a disabled location serves datagrams until the drain is over.
+// TestSessionDrain checks that a disabled location serves datagrams until the drain
+// time has passed.
 func TestSessionDrain(t *testing.T) {
 	movers(t, func(t *testing.T, open opener) {
 		const drain = 2 * time.Second

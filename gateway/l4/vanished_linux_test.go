@@ -13,8 +13,8 @@ import (
 	"meridian/gateway/l4"
 )
 
-// TestVanished: a client that is gone without closing its connection is noticed,
-// whether it is sent something or not, and the backend learns it.
+// TestVanished checks that a client that vanishes is detected, whether or not data is
+// being sent to it, and that the backend is notified.
 func TestVanished(t *testing.T) {
 	t.Parallel()
 	for name, talks := range map[string]bool{"idle": false, "sent to": true} {
@@ -48,8 +48,7 @@ func TestVanished(t *testing.T) {
 	}
 }
 
-// mute has the kernel throw away what comes for c: its other end receives nothing
-// more, as of a machine without power.
+// mute makes the kernel drop all packets for c, as if its machine had lost power.
 func mute(t *testing.T, c *net.TCPConn) {
 	t.Helper()
 	raw, err := c.SyscallConn()

@@ -9,8 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// BenchmarkTake is a limit that lets everything pass, by how many peers there
-// are and whether callers share a key.
+// BenchmarkTake measures a limit that allows everything, with different numbers of
+// peers and with shared or separate keys.
 func BenchmarkTake(b *testing.B) {
 	for _, peers := range []int{0, 2} {
 		for _, keys := range []int{1, 1024} {
@@ -37,7 +37,7 @@ func BenchmarkTake(b *testing.B) {
 	}
 }
 
-// BenchmarkUsage is one exchange of many keys.
+// BenchmarkUsage measures one exchange with many keys.
 func BenchmarkUsage(b *testing.B) {
 	l, now := New(Options{}), time.Now()
 	for i := range 10_000 {
@@ -49,7 +49,7 @@ func BenchmarkUsage(b *testing.B) {
 	}
 }
 
-// A call on a known key costs no allocation.
+// TestTakeAllocatesNothing checks that a call for a known key does not allocate.
 func TestTakeAllocatesNothing(t *testing.T) {
 	l, now := New(Options{}), time.Now()
 	if err := l.Merge("b", []byte{version}, now); err != nil {

@@ -36,7 +36,7 @@ func (k *counter) hashed() uint64 {
 
 // take counts the calls of a request if they are allowed or forced, and returns the
 // result.
-func (k *counter) take(req request, peers peerTotals, at time.Duration) Verdict {
+func (k *counter) take(req request, peers peerTotals, at time.Duration) Result {
 	k.log.slide(at, k.id.period)
 	k.calls = max(k.calls, req.calls)
 	k.claim.recordDemand(k, peers, req, at)
@@ -46,7 +46,7 @@ func (k *counter) take(req request, peers peerTotals, at time.Duration) Verdict 
 		k.claim.peak = max(k.claim.peak, k.log.used)
 	}
 	if fits && !req.force {
-		return Verdict{Allowed: true, Remaining: max(req.calls-k.log.used-peers.used, 0)}
+		return Result{Allowed: true, Remaining: max(req.calls-k.log.used-peers.used, 0)}
 	}
 	if req.force {
 		req.n = 1
@@ -55,18 +55,18 @@ func (k *counter) take(req request, peers peerTotals, at time.Duration) Verdict 
 }
 
 // check returns whether the calls of a request are allowed, without counting them.
-func (k *counter) check(req request, peers peerTotals, at time.Duration) Verdict {
+func (k *counter) check(req request, peers peerTotals, at time.Duration) Result {
 	if k.log.used+req.n <= k.allowance(req.calls, peers) {
-		return Verdict{Allowed: true, Remaining: max(req.calls-k.log.used-peers.used, 0)}
+		return Result{Allowed: true, Remaining: max(req.calls-k.log.used-peers.used, 0)}
 	}
 	excess := k.log.used + peers.used + req.n - req.calls
 	switch {
 	case excess <= 0: // the location is below its limit, but this node has not claimed enough yet
-		return Verdict{RetryAfter: Interval}
+		return Result{RetryAfter: Interval}
 	case req.n > req.calls:
-		return Verdict{RetryAfter: k.id.period}
+		return Result{RetryAfter: k.id.period}
 	}
-	return Verdict{RetryAfter: k.log.timeUntilFree(excess, at, k.id.period)}
+	return Result{RetryAfter: k.log.timeUntilFree(excess, at, k.id.period)}
 }
 
 // allowance returns how many calls this node may have in the window.

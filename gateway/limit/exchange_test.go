@@ -8,10 +8,10 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Whatever the demand at three nodes, from cold, in bursts and with changes, no
-// window holds more than the limit and a tenth, or a call per node where that is
-// more; and where there is demand for it, two periods hold no less than a
-// tenth and two calls per node under what one node would let pass.
+// TestThreeNodesStayWithinATenth applies varying demand to three nodes: from a cold
+// start, in bursts and with changes. No window may exceed the limit by more than 10 %,
+// or by one call per node if that is more. Given enough demand, two periods may fall
+// short of a single node by at most 10 % plus two calls per node.
 func TestThreeNodesStayWithinATenth(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		seed := rapid.Uint64().Draw(t, "seed")
@@ -45,9 +45,9 @@ func TestThreeNodesStayWithinATenth(t *testing.T) {
 	})
 }
 
-// A window as short as five exchanges, full at one node while the others have a
-// trickle: what slides out is taken again, and not given away for want of use
-// just then.
+// TestShortPeriodStaysFull uses a window of only five exchanges, which is full at one
+// node while the others get a trickle. That node must keep the capacity that slides
+// out of its window.
 func TestShortPeriodStaysFull(t *testing.T) {
 	for seed := range uint64(4) {
 		w := newWorld(t, rand.New(rand.NewPCG(seed, 1)), 3)

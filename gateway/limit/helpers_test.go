@@ -8,8 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// world is a location of several nodes with an exchange between them, in time
-// that the test makes.
+// world is a location with several nodes that exchange usage, under a fake clock.
 type world struct {
 	t       rapid.TB
 	r       *rand.Rand
@@ -32,7 +31,7 @@ type node struct {
 	cut  bool          // neither receives nor sends
 }
 
-// flight is a usage on its way.
+// flight is a usage report in transit.
 type flight struct {
 	at    time.Duration
 	from  *node
@@ -52,14 +51,13 @@ func newWorld(t rapid.TB, r *rand.Rand, n int) *world {
 // warm lets the nodes discover each other.
 func (w *world) warm() { w.run(2*Interval, nil) }
 
-// load is how many calls each node gets in a second.
+// load is the number of calls per second at each node.
 type load []float64
 
-// step is how finely time passes.
+// step is the resolution of the fake clock.
 const step = 2 * time.Millisecond
 
-// run lets time pass in steps, with calls of one key at random
-// times.
+// run advances the clock in steps, making calls for one key at random times.
 func (w *world) run(d time.Duration, what func(n int)) {
 	for end := w.now + d; w.now < end; w.now += step {
 		w.exchange()
@@ -72,7 +70,7 @@ func (w *world) run(d time.Duration, what func(n int)) {
 	}
 }
 
-// calls returns what makes calls under a limit at rates.
+// calls returns a function that makes calls against a limit at the given rates.
 func (w *world) calls(rates load, calls int, period time.Duration) func(int) {
 	w.key = newCounterID("k", period)
 	return func(i int) {
@@ -117,7 +115,7 @@ func (w *world) exchange() {
 	})
 }
 
-// most returns the most calls that passed in any window of a period.
+// most returns the highest number of calls allowed in any window of one period.
 func (w *world) most(period time.Duration) int {
 	most, from := 0, 0
 	for to, at := range w.passed {
@@ -129,7 +127,7 @@ func (w *world) most(period time.Duration) int {
 	return most
 }
 
-// claimed returns what all nodes hold of the key now, used or not.
+// claimed returns the total claims of all nodes on the key, whether used or not.
 func (w *world) claimed() (n int) {
 	for i := range w.nodes {
 		if k := w.counterOf(i); k != nil && k.claim.held {
@@ -141,7 +139,7 @@ func (w *world) claimed() (n int) {
 	return n
 }
 
-// usedAt returns what one node has let pass in the last window.
+// usedAt returns the number of calls that one node allowed in the last window.
 func (w *world) usedAt(i int) int {
 	if k := w.counterOf(i); k != nil {
 		return k.log.used
@@ -149,7 +147,7 @@ func (w *world) usedAt(i int) int {
 	return 0
 }
 
-// counterOf returns a node's counter of the key as it is now; nil: it has none.
+// counterOf returns a node's current counter for the key, or nil if it has none.
 func (w *world) counterOf(i int) *counter {
 	l := w.nodes[i].l
 	k := l.shardFor(w.key).counters[w.key]

@@ -24,8 +24,8 @@ type Options struct {
 	Keys int // maximum number of keys, between 64 and 1<<20; default 65536
 }
 
-// Verdict is the result of checking a call against its limit.
-type Verdict struct {
+// Result is the result of checking a call against its limit.
+type Result struct {
 	Allowed    bool
 	Remaining  int           // calls that the location has left in the window, as far as this node knows; 0 if refused
 	RetryAfter time.Duration // time until a call may be allowed; 0 if allowed
@@ -59,23 +59,23 @@ func New(o Options) *Limiter {
 // Take counts n calls for key if they all fit within the limit of calls per period, and
 // none otherwise. A counter is identified by key and period, so the limit may differ
 // between calls. If n is less than 1, Take behaves like Peek.
-func (l *Limiter) Take(key string, calls int, period time.Duration, n int, now time.Time) Verdict {
+func (l *Limiter) Take(key string, calls int, period time.Duration, n int, now time.Time) Result {
 	return l.count(key, request{calls: calls, n: n}, period, now)
 }
 
 // Add counts n calls for key even if they exceed the limit. It is for counts that are
 // known only after the response. The result says whether the next call would be
 // allowed.
-func (l *Limiter) Add(key string, calls int, period time.Duration, n int, now time.Time) Verdict {
+func (l *Limiter) Add(key string, calls int, period time.Duration, n int, now time.Time) Result {
 	return l.count(key, request{calls: calls, n: n, force: true}, period, now)
 }
 
 // Peek returns what Take would return for one call, without counting it.
-func (l *Limiter) Peek(key string, calls int, period time.Duration, now time.Time) Verdict {
+func (l *Limiter) Peek(key string, calls int, period time.Duration, now time.Time) Result {
 	return l.count(key, request{calls: calls}, period, now)
 }
 
-func (l *Limiter) count(key string, a request, period time.Duration, now time.Time) Verdict {
+func (l *Limiter) count(key string, a request, period time.Duration, now time.Time) Result {
 	a.calls, a.n = min(a.calls, maxCalls), min(a.n, maxCalls)
 	id := newCounterID(key, period)
 	c, at := l.shardFor(id), l.sinceEpoch(now)

@@ -10,8 +10,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// One node is exact: what it lets pass is what the slow obvious twin, which
-// keeps every call for ever, lets pass.
+// TestOneNodeIsExact compares a single node with a reference implementation that
+// stores every call.
 func TestOneNodeIsExact(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		l, start := New(Options{}), time.Now()
@@ -34,7 +34,7 @@ func TestOneNodeIsExact(t *testing.T) {
 			if want := used < calls; peeked.Allowed != want {
 				t.Fatalf("peek at %s with %d of %d: got %+v", now, used, calls, peeked)
 			}
-			want := Verdict{Allowed: used+n <= calls}
+			want := Result{Allowed: used+n <= calls}
 			if want.Allowed {
 				want.Remaining = calls - used - n
 			} else {
@@ -53,9 +53,9 @@ func TestOneNodeIsExact(t *testing.T) {
 	})
 }
 
-// Above 256 calls the count stays exact in any window; a call comes back at
-// most a 128th of the period late.
-func TestGreatLimits(t *testing.T) {
+// TestLargeLimits checks that above 256 calls the limit still holds in every window,
+// and that capacity returns at most 1/128 of the period late.
+func TestLargeLimits(t *testing.T) {
 	const calls, period = 5000, time.Minute
 	l, start := New(Options{}), time.Now()
 	var passed []time.Duration
@@ -119,7 +119,7 @@ func TestPeriodsAndKeysAreCountersOfTheirOwn(t *testing.T) {
 	}
 }
 
-// Add counts what has happened already, beyond the limit too.
+// TestAdd checks that Add counts calls even beyond the limit.
 func TestAdd(t *testing.T) {
 	l, now := New(Options{}), time.Now()
 	if got := l.Add("k", 2, time.Minute, 2, now); got.Allowed || got.RetryAfter != time.Minute {
@@ -135,7 +135,8 @@ func TestAdd(t *testing.T) {
 	}
 }
 
-// Keys are bounded: a flood of new ones displaces itself, not a key at its limit.
+// TestKeysAreBounded checks that a flood of new keys displaces its own keys, and not a
+// key at its limit.
 func TestKeysAreBounded(t *testing.T) {
 	l, now := New(Options{Keys: numShards * 8}), time.Now()
 	for range 10 {
@@ -155,8 +156,8 @@ func TestKeysAreBounded(t *testing.T) {
 	}
 }
 
-// Keys whose window is empty go by themselves: when new ones come, and at each
-// exchange.
+// TestKeysExpire checks that keys with an empty window are deleted, both when new keys
+// arrive and at each exchange.
 func TestKeysExpire(t *testing.T) {
 	l, now := New(Options{}), time.Now()
 	for i := range 1000 {
@@ -180,7 +181,7 @@ func TestKeysExpire(t *testing.T) {
 	}
 }
 
-// Many goroutines take no more than there is.
+// TestConcurrentTake checks that concurrent callers cannot exceed the limit.
 func TestConcurrentTake(t *testing.T) {
 	l, now := New(Options{}), time.Now()
 	var wg sync.WaitGroup

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// TestFirstBurst: of a key that nobody has used, one node of three lets a third
-// of the limit pass at once, and all but a tenth within 1.1 s; all three at once
-// let no more pass than the limit.
+// TestFirstBurst checks that for a new key, one of three nodes allows a third of the
+// limit immediately and 90 % within 1.1 s, and that all three together do not exceed
+// the limit.
 func TestFirstBurst(t *testing.T) {
 	const calls, period = 60, time.Minute
 	for seed := range uint64(8) {

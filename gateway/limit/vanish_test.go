@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// When peers vanish the limit becomes local within a second, and when they come
-// back it is the location's again.
+// TestLocalWhenPeersVanish checks that the limit becomes local within a second when
+// peers vanish, and is shared again when they return.
 func TestLocalWhenPeersVanish(t *testing.T) {
 	const calls, period = 100, 4 * time.Second
 	w := newWorld(t, rand.New(rand.NewPCG(1, 1)), 3)
@@ -33,7 +33,8 @@ func TestLocalWhenPeersVanish(t *testing.T) {
 	}
 }
 
-// A single node whose peers died is exact again.
+// TestExactOnceAlone checks that a node counts exactly again after its peers have
+// died.
 func TestExactOnceAlone(t *testing.T) {
 	l, now := New(Options{}), time.Now()
 	if err := l.Merge("b", l.Usage(now), now); err != nil {
@@ -62,8 +63,8 @@ func TestExactOnceAlone(t *testing.T) {
 	}
 }
 
-// A node left without demand hands the room to those who have it; a hot node
-// that has all leaves a newcomer its share.
+// TestShareFollowsDemand checks that a node without demand gives up its claim to those
+// with demand, and that a busy node leaves a newcomer its share.
 func TestShareFollowsDemand(t *testing.T) {
 	const calls, period = 100, 4 * time.Second
 	w := newWorld(t, rand.New(rand.NewPCG(2, 1)), 3)

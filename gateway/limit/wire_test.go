@@ -29,7 +29,7 @@ func TestUsageRoundTrip(t *testing.T) {
 	}
 }
 
-// refused are malformed usages, by their defect.
+// refused returns malformed usage reports, keyed by their defect.
 func refused() map[string][]byte {
 	key := func(hash byte, numbers ...byte) []byte {
 		return append([]byte{0, 0, 0, 0, 0, 0, 0, hash}, numbers...)
@@ -67,7 +67,8 @@ func TestMalformedUsageIsRefused(t *testing.T) {
 	}
 }
 
-// A location has a bound on its nodes; those that are silent make room.
+// TestPeersAreBounded checks that the number of peers is bounded, and that silent ones
+// make room for others.
 func TestPeersAreBounded(t *testing.T) {
 	l, now := New(Options{}), time.Now()
 	for i := range maxPeers {
@@ -89,7 +90,8 @@ func TestPeersAreBounded(t *testing.T) {
 	}
 }
 
-// A Usage is bounded, and what is left out is what is furthest from its limit.
+// TestUsageIsBounded checks that a report is bounded in size, and omits the keys that
+// are furthest from their limit.
 func TestUsageIsBounded(t *testing.T) {
 	l, now := New(Options{Keys: maxKeys}), time.Now()
 	for i := range 20_000 {
@@ -141,7 +143,8 @@ func FuzzMerge(f *testing.F) {
 	})
 }
 
-// The corpus is what TestMalformedUsageIsRefused takes, one file a defect.
+// TestCorpus checks that the fuzz corpus has one file for each case of
+// TestMalformedUsageIsRefused.
 func TestCorpus(t *testing.T) {
 	for name, b := range refused() {
 		if len(b) > 100 {

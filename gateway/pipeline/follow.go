@@ -129,7 +129,7 @@ func (h *host) forward(ctx context.Context, y *policy.Exchange, f policy.Forward
 		return nil, err
 	}
 	r := y.Request.HTTP.WithContext(ctx)
-	call := backend.Call{Timeout: f.Timeout, HTTPVersion: f.HTTPVersion, Retry: true, Asked: h.asked, Repetition: h.again}
+	call := backend.Call{Timeout: f.Timeout, HTTPVersion: f.HTTPVersion, Retry: true, AlreadyTried: h.asked, IsRetry: h.again}
 	h.target, h.again = target, false
 	resp, err := target.Do(r, &call)
 	h.x.note(&call, err)
@@ -174,7 +174,7 @@ func (h *host) Count(_ context.Context, c policy.Count) (policy.Verdict, error) 
 }
 
 func count(l *limit.Limiter, c policy.Count, now time.Time) policy.Verdict {
-	var v limit.Verdict
+	var v limit.Result
 	switch {
 	case c.Later:
 		v = l.Add(c.Key, c.Calls, c.Period, c.N, now)
@@ -189,7 +189,7 @@ func count(l *limit.Limiter, c policy.Count, now time.Time) policy.Verdict {
 // Wait implements policy.Host. If the last pass has sent something, the next
 // one is charged to the retry budget of that target.
 func (h *host) Wait(ctx context.Context, d time.Duration) error {
-	if h.target != nil && !h.target.Repeat(time.Now()) {
+	if h.target != nil && !h.target.TakeRetry(time.Now()) {
 		return policy.ErrNoBudget
 	}
 	h.again, h.target = h.target != nil, nil

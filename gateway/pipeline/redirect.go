@@ -28,7 +28,7 @@ func (x *exchange) redirected(ctx context.Context, r *http.Request, resp *http.R
 		}
 		_ = resp.Body.Close() // only the next response is used
 		if !sameOrigin(resp.Request.URL, next.URL) {
-			send = x.g.set.Bare
+			send = x.g.set.AtUntrusted
 		}
 		call := backend.Call{Timeout: f.Timeout, HTTPVersion: f.HTTPVersion, Retry: true}
 		var err error

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// world is a backend and a RoundTripper to it.
+// world holds a backend and a RoundTripper that connects to it.
 type world struct {
 	*testing.T
 	listener net.Listener
@@ -68,7 +68,7 @@ func (w *world) dial(ctx context.Context) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "tcp", w.address)
 }
 
-// dialled returns how many connections were opened, or tried.
+// dialled returns the number of connection attempts.
 func (w *world) dialled() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -121,7 +121,7 @@ func (l *link) readHead() (string, error) {
 	return b.String(), nil
 }
 
-// octets reads n of them.
+// octets reads n bytes.
 func (l *link) octets(n int) string {
 	l.w.Helper()
 	_ = l.c.SetReadDeadline(time.Now().Add(patience)) // as in readHead
@@ -132,7 +132,7 @@ func (l *link) octets(n int) string {
 	return string(b)
 }
 
-// rest reads until the other end closes, and fails where it does not.
+// rest reads until the other end closes, and fails the test if it does not.
 func (l *link) rest() string {
 	l.w.Helper()
 	_ = l.c.SetReadDeadline(time.Now().Add(patience)) // as in readHead
@@ -151,7 +151,7 @@ func (l *link) write(text string) {
 	}
 }
 
-// call is a request under way.
+// call is an in-flight request.
 type call struct {
 	w    *world
 	done chan struct{}
@@ -159,7 +159,7 @@ type call struct {
 	err  error
 }
 
-// reply is an answer's head, with its body still open.
+// reply is a response whose body has not been read.
 type reply struct{ *http.Response }
 
 // send starts a round trip.
@@ -172,7 +172,7 @@ func (w *world) send(r *http.Request) *call {
 	return c
 }
 
-// answer waits for the head.
+// answer waits for the response headers.
 func (c *call) answer() (reply, error) {
 	c.w.Helper()
 	select {
@@ -183,7 +183,7 @@ func (c *call) answer() (reply, error) {
 	return c.res, c.err
 }
 
-// ok waits for the head, and fails without one.
+// ok waits for the response headers and fails the test on an error.
 func (c *call) ok() reply {
 	c.w.Helper()
 	res, err := c.answer()
@@ -205,7 +205,7 @@ func (c *call) body() string {
 	return string(b)
 }
 
-// request makes one for the backend.
+// request returns a request for the backend.
 func (w *world) request(method, path string, body io.Reader) *http.Request {
 	w.Helper()
 	r, err := http.NewRequestWithContext(w.Context(), method, "http://backend.test"+path, body)
@@ -218,7 +218,7 @@ func (w *world) request(method, path string, body io.Reader) *http.Request {
 
 func (w *world) get(path string) *http.Request { return w.request(http.MethodGet, path, nil) }
 
-// plain is an answer with a body.
+// plain returns a response with a body.
 func plain(body string) string {
 	return "HTTP/1.1 200 OK\r\nContent-Length: " + itoa(len(body)) + "\r\n\r\n" + body
 }

@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// errBody is what a request's body fails with.
+// errBody is the error of a failing request body.
 var errBody = errors.New("the client is gone")
 
-// testBodies looks at bodies that stream, both ways at once.
+// testBodies tests bodies that stream in both directions concurrently.
 func testBodies(t *testing.T, factory Factory) {
 	play(t, factory, []scenario{
 		{"the answer comes first", answerFirst},
@@ -25,7 +25,7 @@ func testBodies(t *testing.T, factory Factory) {
 	})
 }
 
-// answerFirst needs a client that sends and reads at the same time.
+// answerFirst requires a client that sends and reads concurrently.
 func answerFirst(w *world) {
 	in, out := io.Pipe()
 	call := w.send(w.request(http.MethodPost, "/", in))
@@ -77,8 +77,8 @@ func pieces(w *world) {
 	}
 }
 
-// earlyAnswer refuses a body that goes on for ever, and is not read: it must end,
-// closed, and its connection with it.
+// earlyAnswer rejects an endless body without reading it. Both the body and the
+// connection must be closed.
 func earlyAnswer(w *world, after time.Duration) {
 	body := &closing{Reader: endless{}}
 	call := w.send(w.request(http.MethodPost, "/", body))
@@ -120,7 +120,7 @@ func (broken) Read([]byte) (int, error) { return 0, errBody }
 func failingBody(w *world)   { failsWith(w, 10) }
 func failingChunks(w *world) { failsWith(w, -1) }
 
-// failsWith breaks a body off: the backend must see that it is not complete.
+// failsWith makes a body fail partway. The backend must see that it is incomplete.
 func failsWith(w *world, length int64) {
 	body := failing("hello")
 	r := w.request(http.MethodPost, "/", body)
@@ -139,7 +139,7 @@ func failsWith(w *world, length int64) {
 	}
 }
 
-// largeBothWays has more on the way than buffers hold.
+// largeBothWays sends more data in both directions than the buffers can hold.
 func largeBothWays(w *world) {
 	sent := strings.Repeat(large(), 20)
 	call := w.send(w.request(http.MethodPut, "/", &closing{Reader: strings.NewReader(sent)}))

@@ -21,8 +21,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(leaktest.Settled(m)) }
 
-// clients are the RoundTrippers towards one backend; they wait for 100 Continue as
-// long as expect.
+// clients returns the RoundTrippers under test. They wait up to expect for 100
+// Continue.
 func clients(expect time.Duration) map[string]func(backend.TransportOptions) http.RoundTripper {
 	return map[string]func(backend.TransportOptions) http.RoundTripper{
 		"standard": func(o backend.TransportOptions) http.RoundTripper {
@@ -39,7 +39,7 @@ func clients(expect time.Duration) map[string]func(backend.TransportOptions) htt
 	}
 }
 
-// TestH1: the client of gateway/h1 alone.
+// TestH1 tests the client of gateway/h1 alone.
 func TestH1(t *testing.T) {
 	t.Parallel()
 	conform(t, func(dial func(context.Context) (net.Conn, error), expect time.Duration) http.RoundTripper {
@@ -47,7 +47,7 @@ func TestH1(t *testing.T) {
 	})
 }
 
-// TestStandard: the client of the standard library alone.
+// TestStandard tests the standard library's client alone.
 func TestStandard(t *testing.T) {
 	t.Parallel()
 	conform(t, func(dial func(context.Context) (net.Conn, error), expect time.Duration) http.RoundTripper {
@@ -62,7 +62,7 @@ func TestStandard(t *testing.T) {
 	})
 }
 
-// TestBackend: either client with everything of gateway/backend around it.
+// TestBackend tests both clients through gateway/backend.
 func TestBackend(t *testing.T) {
 	t.Parallel()
 	for name := range clients(0) {
@@ -74,7 +74,7 @@ func TestBackend(t *testing.T) {
 	}
 }
 
-// whole is a RoundTripper that goes through everything of gateway/backend.
+// whole is a RoundTripper that sends requests through gateway/backend.
 type whole struct {
 	target *backend.Target
 
@@ -127,7 +127,7 @@ func isStandard(client http.RoundTripper) bool {
 	return ok
 }
 
-// RoundTrip implements http.RoundTripper. The error is what the transport said.
+// RoundTrip implements http.RoundTripper. It returns the transport's own error.
 func (w *whole) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.Host == "" {
 		r = r.Clone(r.Context())
@@ -141,7 +141,7 @@ func (w *whole) RoundTrip(r *http.Request) (*http.Response, error) {
 	return res, err
 }
 
-// CloseIdleConnections closes those of every transport made so far.
+// CloseIdleConnections closes the idle connections of all transports created so far.
 func (w *whole) CloseIdleConnections() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

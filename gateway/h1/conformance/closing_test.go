@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// closing is a request body that knows whether it was closed.
+// closing is a request body that records whether it was closed.
 type closing struct {
 	io.Reader
 	once sync.Once

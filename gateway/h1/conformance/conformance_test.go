@@ -8,18 +8,18 @@ import (
 	"time"
 )
 
-// patience bounds every wait of a test.
+// patience is the timeout for anything that a test waits for.
 const patience = 10 * time.Second
 
-// Factory makes a RoundTripper whose connections, to the backend of a test, dial
-// opens; with these settings: no compression, at least 4 idle connections, heads of answers up to
-// 64 KiB, expect for a 100 Continue, 3 s for the head of an answer.
+// Factory creates a RoundTripper that connects with dial. It must disable compression,
+// keep at least 4 idle connections, accept response headers of up to 64 KiB, and wait
+// up to expect for 100 Continue and 3 s for the response headers.
 type Factory func(dial func(ctx context.Context) (net.Conn, error), expect time.Duration) http.RoundTripper
 
-// closer is what every RoundTripper here also has.
+// closer is an additional interface that every RoundTripper under test implements.
 type closer interface{ CloseIdleConnections() }
 
-// conform checks the RoundTrippers of a factory.
+// conform runs all tests on the RoundTrippers from a factory.
 func conform(t *testing.T, factory Factory) {
 	for _, part := range []struct {
 		name string
@@ -43,7 +43,7 @@ func conform(t *testing.T, factory Factory) {
 	}
 }
 
-// scenario is one step of a test: its own backend and RoundTripper.
+// scenario runs one test case with a new backend and RoundTripper.
 type scenario struct {
 	name string
 	play func(*world)

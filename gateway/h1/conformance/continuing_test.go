@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// testContinue looks at bodies that wait to be asked for.
+// testContinue tests requests with Expect: 100-continue.
 func testContinue(t *testing.T, factory Factory) {
 	play(t, factory, []scenario{
 		{"asked", func(w *world) {
@@ -23,7 +23,7 @@ func testContinue(t *testing.T, factory Factory) {
 	})
 }
 
-// expecting is a request whose body waits. read: somebody read from it.
+// expecting is the body of such a request. It records whether it was read.
 func (w *world) expecting() (r *http.Request, body *closing, read *atomic.Bool) {
 	read = new(atomic.Bool)
 	body = &closing{Reader: watched{strings.NewReader("hello"), read}}
@@ -67,8 +67,9 @@ func asked(w *world) {
 	}
 }
 
-// notAsked answers for good at once: the body is sent nevertheless, or the
-// connection closed. No other request may come in its place (CVE-2024-24791).
+// notAsked sends the final response immediately. The client must either send the body
+// anyway or close the connection, and never send another request in its place
+// (CVE-2024-24791).
 func notAsked(w *world) {
 	r, body, read := w.expecting()
 	call := w.send(r)
@@ -97,7 +98,7 @@ func notAsked(w *world) {
 	}
 }
 
-// unasked never answers 100: the body goes after a while.
+// unasked never sends 100 Continue. The body must be sent after a timeout.
 func unasked(w *world) {
 	r, _, _ := w.expecting()
 	call := w.send(r)

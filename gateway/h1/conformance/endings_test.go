@@ -10,10 +10,10 @@ import (
 	"time"
 )
 
-// errDial is what a dial fails with.
+// errDial is the error of a failing dial.
 var errDial = errors.New("no route")
 
-// testEndings looks at round trips that end before their time.
+// testEndings tests round trips that end prematurely.
 func testEndings(t *testing.T, factory Factory) {
 	play(t, factory, []scenario{
 		{"a dial that fails", failedDial},
@@ -51,7 +51,7 @@ func ended(w *world) {
 	}
 }
 
-// cancelled cancels when the backend has the request and has sent a part.
+// cancelled cancels the request after the backend has sent part of the response.
 func cancelled(w *world, part string) {
 	ctx, cancel := context.WithCancelCause(w.Context())
 	call := w.send(w.get("/").WithContext(ctx))
@@ -100,7 +100,7 @@ func cancelledUpload(w *world) {
 	}
 }
 
-// noAnswer waits for longer than the RoundTripper does.
+// noAnswer delays the response beyond the RoundTripper's timeout.
 func noAnswer(w *world) {
 	call := w.send(w.get("/"))
 	l := w.next()
@@ -126,7 +126,7 @@ func deadline(w *world) {
 	l.rest()
 }
 
-// closedRead closes a body while somebody reads it.
+// closedRead closes a body during a Read.
 func closedRead(w *world) {
 	call := w.send(w.get("/"))
 	l := w.next()

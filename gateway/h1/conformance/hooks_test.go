@@ -22,7 +22,7 @@ func testHooks(t *testing.T, factory Factory) {
 	})
 }
 
-// hookLog writes down which hooks were called.
+// hookLog records which hooks were called.
 type hookLog struct {
 	mu    sync.Mutex
 	lines []string

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// errStop is what a hook ends a round trip with.
+// errStop is the error with which a hook aborts a round trip.
 var errStop = errors.New("stop")
 
 func testInformational(t *testing.T, factory Factory) {
@@ -45,7 +45,7 @@ func hints(w *world, stop error) {
 	}
 }
 
-// flood answers 102 for ever.
+// flood sends 102 responses forever.
 func flood(w *world) {
 	call := w.send(w.get("/"))
 	l := w.next()
@@ -115,7 +115,8 @@ func (w *world) talk(l *link, in *bufio.Reader, out io.Writer, want string) {
 	}
 }
 
-// noTunnel answers an upgrade as any request; the connection serves on.
+// noTunnel responds to an upgrade as to any other request. The connection must stay
+// usable.
 func noTunnel(w *world) {
 	call := w.send(w.upgrade())
 	l := w.next()
@@ -132,8 +133,8 @@ func noTunnel(w *world) {
 	}
 }
 
-// unaskedSwitch switches a plain request: an error, or an answer whose
-// connection serves nobody else.
+// unaskedSwitch sends a 101 to a plain request. The result must be an error, or a
+// response whose connection is not reused.
 func unaskedSwitch(w *world) {
 	call := w.send(w.get("/"))
 	l := w.next()

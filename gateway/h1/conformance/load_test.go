@@ -15,7 +15,7 @@ const (
 	requests = 40
 )
 
-// testLoad mixes kinds of requests and looks whether each gets its own answer.
+// testLoad mixes different requests and checks that each gets its own response.
 func testLoad(t *testing.T, factory Factory) {
 	w := newWorld(t, factory)
 	server := httptest.NewServer(http.HandlerFunc(reflect))
@@ -32,7 +32,7 @@ func testLoad(t *testing.T, factory Factory) {
 	wg.Wait()
 }
 
-// reflect answers with what was asked, in several framings.
+// reflect echoes the request, using various framings.
 func reflect(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// smuggle is a request that must not be written as it stands.
+// smuggle is a request that must not be written verbatim.
 type smuggle struct {
 	name string
 	make func(*http.Request)
@@ -49,8 +49,8 @@ func smuggles() []smuggle {
 	}
 }
 
-// testRefusals sends what must not be sent, from memory and as a stream: there is
-// an error, or what is written is one harmless request.
+// testRefusals sends dangerous requests, both from memory and as a stream. Each must
+// either fail or be written as one harmless request.
 func testRefusals(t *testing.T, factory Factory) {
 	for _, c := range smuggles() {
 		t.Run(c.name, func(t *testing.T) { refusal(newWorld(t, factory), c, false) })
@@ -60,7 +60,7 @@ func testRefusals(t *testing.T, factory Factory) {
 	}
 }
 
-// smuggler makes the request of c.
+// smuggler builds the request for c.
 func (w *world) smuggler(c smuggle, body *closing, streamed bool) *http.Request {
 	r := w.request(http.MethodGet, "/", c.body)
 	if memory, ok := c.body.(*strings.Reader); ok {
@@ -99,8 +99,8 @@ func refusal(w *world, c smuggle, streamed bool) {
 	}
 }
 
-// record answers the first request once its head is there, and returns all that
-// comes over the first connection.
+// record responds to the first request once its headers have arrived, and returns all
+// data received on the first connection.
 func (w *world) record() string {
 	l, ok := <-w.accepted
 	if !ok {

@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// requestCase is a request, and the lines of the head that must come of it; those with
-// "!" in front must not. The first line and Host are always the first two.
+// requestCase is a request and the header lines that it must produce. Lines that start
+// with "!" must be absent. The request line and Host always come first.
 type requestCase struct {
 	name  string
 	make  func(*http.Request)
@@ -61,11 +61,11 @@ func requestCases() []requestCase {
 	}
 }
 
-// large does not fit into buffers.
+// large is too large for any buffer.
 func large() string { return strings.Repeat("0123456789", 10_000) }
 
-// testRequests looks at what is written: one request, that reads as it was
-// meant.
+// testRequests checks that each request is written as exactly one request with the
+// intended content.
 func testRequests(t *testing.T, factory Factory) {
 	for _, c := range requestCases() {
 		t.Run(c.name, func(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 func itoa(n int) string { return strconv.Itoa(n) }
 
-// row is an answer as octets, and what becomes of it.
+// row is a raw response and the expected result.
 type row struct {
 	name   string
 	wire   string
@@ -21,8 +21,8 @@ type row struct {
 	lax    bool // refused or read so: both are right
 }
 
-// testAnswers sends each row, and then asks for something else: the second
-// answer must be the second request's, whatever was in the first.
+// testAnswers serves each row and then makes a second request, which must get its own
+// response regardless of the first.
 func testAnswers(t *testing.T, factory Factory) {
 	for _, r := range append(append(goodAnswers(), badHeads()...), append(badFraming(), badChunks()...)...) {
 		t.Run(r.name, func(t *testing.T) {
@@ -55,7 +55,7 @@ func (w *world) judge(r row, status int, body string, err error) {
 	}
 }
 
-// fetch makes a whole round trip.
+// fetch makes a complete round trip.
 func (w *world) fetch(method, path string) (status int, body string, err error) {
 	w.Helper()
 	if method == "" {
@@ -70,8 +70,8 @@ func (w *world) fetch(method, path string) (status int, body string, err error) 
 	return res.StatusCode, string(b), err
 }
 
-// serve answers every request on every connection by its target, until the
-// listener closes.
+// serve responds to every request according to its target, until the listener is
+// closed.
 func (w *world) serve(answer func(target string) (wire string, hangup bool)) {
 	for l := range w.accepted {
 		go func() {
@@ -92,7 +92,7 @@ func (w *world) serve(answer func(target string) (wire string, hangup bool)) {
 
 const good = "HTTP/1.1 200 OK\r\n"
 
-// poison is an answer that nobody asked for.
+// poison is an unsolicited response.
 const poison = "HTTP/1.1 200 OK\r\nContent-Length: 8\r\n\r\npoisoned"
 
 func goodAnswers() []row {

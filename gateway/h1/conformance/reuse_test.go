@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// testReuse looks at which connections serve again.
+// testReuse tests which connections are reused.
 func testReuse(t *testing.T, factory Factory) {
 	play(t, factory, []scenario{
 		{"one after the other", oneAfterTheOther},
@@ -52,8 +52,7 @@ func oneAfterTheOther(w *world) {
 	}
 }
 
-// closesAfter expects the end of the connection behind an answer that has this
-// line.
+// closesAfter expects the connection to be closed after a response with this line.
 func closesAfter(w *world, r *http.Request, line string) {
 	call := w.send(r)
 	l := w.next()
@@ -78,7 +77,7 @@ func closes10(w *world) {
 	l.rest()
 }
 
-// surplus sends more than one answer: the connection must go.
+// surplus sends more than one response. The connection must be discarded.
 func surplus(w *world, r *http.Request, wire, want string) {
 	call := w.send(r)
 	l := w.next()
@@ -92,7 +91,7 @@ func surplus(w *world, r *http.Request, wire, want string) {
 	}
 }
 
-// unread closes bodies before their end: they must not come back as answers.
+// unread closes bodies early. Their remaining data must not be taken for a response.
 func unread(w *world) {
 	go w.serve(func(target string) (string, bool) {
 		switch target {
@@ -126,8 +125,8 @@ func closeAll(w *world) {
 	settle(w, l)
 }
 
-// settle closes idle connections until l is: a RoundTripper may need a moment
-// to take a connection back.
+// settle closes idle connections until l is closed, because a RoundTripper may take a
+// moment to return a connection to its pool.
 func settle(w *world, l *link) {
 	w.Helper()
 	done := make(chan struct{})
@@ -145,7 +144,7 @@ func settle(w *world, l *link) {
 	}
 }
 
-// twoAtATime needs two connections, and then again both.
+// twoAtATime needs two connections, and then reuses both.
 func twoAtATime(w *world) {
 	var links []*link
 	for range 2 {

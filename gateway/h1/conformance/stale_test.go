@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// pause is a short wait for what cannot be waited for.
+// pause is a short delay for events that cannot be observed.
 func pause() <-chan time.Time { return time.After(5 * time.Millisecond) }
 
-// testStale looks at kept connections that are closed by the backend.
+// testStale tests pooled connections that the backend closes.
 func testStale(t *testing.T, factory Factory) {
 	play(t, factory, []scenario{
 		{"closed while idle", closedIdle},
@@ -23,7 +23,7 @@ func testStale(t *testing.T, factory Factory) {
 	})
 }
 
-// warm makes one kept connection.
+// warm puts one connection into the pool.
 func (w *world) warm() *link {
 	w.Helper()
 	call := w.send(w.get("/warm"))
@@ -34,7 +34,7 @@ func (w *world) warm() *link {
 	return l
 }
 
-// closedIdle closes a kept connection, long before a POST: it must not notice.
+// closedIdle closes a pooled connection long before a POST, which must succeed.
 func closedIdle(w *world) {
 	l := w.warm()
 	if isStandard(w.tripper) { // it learns of the end on another goroutine, and then closes too
@@ -54,7 +54,7 @@ func closedIdle(w *world) {
 	}
 }
 
-// closedInstead closes a kept connection when the next request has come.
+// closedInstead closes a pooled connection when the next request arrives.
 func closedInstead(w *world, method string, again bool) {
 	l := w.warm()
 	var body io.Reader
@@ -83,7 +83,8 @@ func closedInstead(w *world, method string, again bool) {
 	}
 }
 
-// closedWithin closes behind the first octets of an answer: it has come.
+// closedWithin closes the connection after the first bytes of a response, so the
+// request has arrived.
 func closedWithin(w *world) {
 	l := w.warm()
 	call := w.send(w.get("/once"))
@@ -98,7 +99,7 @@ func closedWithin(w *world) {
 	}
 }
 
-// closedNew closes a new connection: that is no stale one.
+// closedNew closes a new connection, which must not count as stale.
 func closedNew(w *world) {
 	call := w.send(w.get("/once"))
 	l := w.next()

@@ -16,7 +16,7 @@ func testTrailers(t *testing.T, factory Factory) {
 	})
 }
 
-// trailed answers with chunks and trailers, and returns the answer, read.
+// trailed sends a chunked response with trailers and returns it fully read.
 func (w *world) trailed(head, trailers string) reply {
 	w.Helper()
 	call := w.send(w.get("/"))
@@ -50,7 +50,8 @@ func surpriseTrailers(w *world) {
 	}
 }
 
-// framingTrailers must not change what was read of the head.
+// framingTrailers checks that trailers cannot change the headers that were already
+// read.
 func framingTrailers(w *world) {
 	res := w.trailed("X-A: head\r\n", "Content-Length: 1\r\nX-A: trailer\r\n")
 	if res.Header.Get("X-A") != "head" || res.Header.Get("Content-Length") != "" || res.ContentLength != -1 {
@@ -58,7 +59,7 @@ func framingTrailers(w *world) {
 	}
 }
 
-// requestTrailers sets a value while the body is read, as servers do.
+// requestTrailers sets a trailer while the body is being read, as servers do.
 func requestTrailers(w *world) {
 	r := w.request(http.MethodPost, "/", nil)
 	r.Trailer = http.Header{"X-Sum": nil}
@@ -77,7 +78,7 @@ func requestTrailers(w *world) {
 	call.body()
 }
 
-// setting is the end of a body that calls a function.
+// setting is a body that calls a function at EOF.
 type setting func()
 
 // Read implements io.Reader.
