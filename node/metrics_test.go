@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"meridian/node/current"
@@ -22,7 +21,7 @@ func TestProcessMetrics(t *testing.T) {
 	shared := prometheus.NewRegistry()
 	for range 2 {
 		own := prometheus.NewRegistry()
-		if err := errors.Join(registerMetrics(own, "test", new(atomic.Pointer[current.Live])), registerProcess(shared)); err != nil {
+		if err := errors.Join(registerMetrics(own, "test", func() *current.Live { return nil }), registerProcess(shared)); err != nil {
 			t.Fatal(err)
 		}
 		for _, r := range []*prometheus.Registry{own, shared} {

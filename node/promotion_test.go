@@ -232,7 +232,7 @@ func TestRefusedPlanChangesNothing(t *testing.T) {
 		obstacle := us.world.path("data/" + blob + ".new")
 		must[struct{}](t)(struct{}{}, os.MkdirAll(obstacle+"/taken", 0o700))
 		_, err := us.apply(t, "192.0.2.2", noWait())
-		refused(t, "apply without room for "+blob, err, api.Unavailable, "nothing has changed")
+		refused(t, "apply without room for "+blob, err, api.Unavailable, "the change was not applied")
 		must[struct{}](t)(struct{}{}, os.RemoveAll(obstacle))
 	}
 	c.down(t, us)
