@@ -171,7 +171,8 @@ apis: [{name: b, path: /, backend: b}]
 		return 100 * float64(cpu(t, n.cmd.Process.Pid)-used) / float64(time.Since(begin))
 	}
 	h := startHonest(t, url+"/x", 100, true)
-	calm, before := share(func() { <-time.After(window) }), n.watchMemory(t)
+	calm := share(func() { <-time.After(window) })
+	before, peakMemory := n.watchMemory(t)
 	for _, f := range floods() {
 		var closed int
 		var sent int64
@@ -185,7 +186,7 @@ apis: [{name: b, path: /, backend: b}]
 		}
 	}
 	// 250 streams with a piece of 32 KiB each are 8 MiB; the collector lets it double.
-	used := n.memory(t, "VmHWM") - before
+	used := peakMemory() - before
 	t.Logf("floods took %d KiB", used>>10)
 	if used > 32<<20 {
 		t.Errorf("floods took %d MiB, want at most 32", used>>20)

@@ -8,9 +8,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -142,30 +139,4 @@ func serveOn(t *testing.T, l net.Listener, h http.Handler) {
 		_ = s.Close()
 		<-done
 	})
-}
-
-// memory returns a field of the process's status in bytes: VmRSS is what it
-// holds in memory, VmHWM the most since watchMemory.
-func (p *process) memory(t *testing.T, field string) int {
-	t.Helper()
-	for line := range strings.Lines(read(t, fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid))) {
-		if f := strings.Fields(line); f[0] == field+":" {
-			kb, err := strconv.Atoi(f[1])
-			if err != nil {
-				t.Fatal(err)
-			}
-			return kb << 10
-		}
-	}
-	t.Fatalf("process %d has no %s", p.cmd.Process.Pid, field)
-	return 0
-}
-
-// watchMemory has VmHWM begin anew and returns VmRSS.
-func (p *process) watchMemory(t *testing.T) int {
-	t.Helper()
-	if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", p.cmd.Process.Pid), []byte("5"), 0); err != nil {
-		t.Fatal(err)
-	}
-	return p.memory(t, "VmRSS")
 }

@@ -48,7 +48,7 @@ backends: [{name: b, url: %q}]
 apis: [{name: b, path: /, backend: b}]
 `, backend)))
 	h := startHonest(t, url+"/x", 20, false)
-	before := n.watchMemory(t)
+	before, peakMemory := n.watchMemory(t)
 	slow := start(t, []string{"TERM=dumb"}, append([]string{
 		"prlimit", "--nofile=4096:", "slowhttptest", "-c", fmt.Sprint(slowConnections), "-r", "1000", "-l", "240", "-u", url + path,
 	}, words...)...)
@@ -68,7 +68,7 @@ apis: [{name: b, path: /, backend: b}]
 		open := connections(t, port)
 		return open == 0, fmt.Sprint(open)
 	})
-	peak := n.memory(t, "VmHWM")
+	peak := peakMemory()
 	t.Logf("%d at once, closed within %v; %d MiB at most, %d more than before", most, closed, peak>>20, (peak-before)>>20)
 	// All that the node has counts, since what its start took is given back and
 	// taken again: half of the bound is the node, the other half 64 KiB for each

@@ -3,10 +3,13 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"net/netip"
+	"os"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -27,7 +30,7 @@ func TestMemory(t *testing.T) {
 	n := newNode(t, "", fmt.Sprintf("node: {name: a, location: West Europe, roles: [dns], dataDir: state}\ndns: {listen: [%q]}\nservice: service.yaml\n", at), memoryService("West US 2", 0))
 	n.start(t)
 	answered(t, startTime, at, german, memoryAnswer(0))
-	n.small(t, "started")
+	n.awaitMemoryLimit(t, "after startup")
 
 	const flows, queries = 4, 10_000
 	errs := make(chan error)
@@ -39,14 +42,14 @@ func TestMemory(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	n.small(t, "asked")
+	n.awaitMemoryLimit(t, "after queries")
 
 	for i, location := range []string{"West US 2", "East US", "Brazil South", "Brazil South", "West US 2"} {
 		write(t, n.dir, "service.yaml", memoryService(location, i+1))
 		n.signal(t, syscall.SIGHUP)
 		answered(t, converge, at, german, memoryAnswer(i+1))
 	}
-	n.small(t, "five new plans")
+	n.awaitMemoryLimit(t, "after five new plans")
 }
 
 // memoryService is a service with an answer of its own for each version.
@@ -76,34 +79,73 @@ func askMany(at netip.AddrPort, n int) error {
 	return nil
 }
 
-// small wants that the process soon has little in memory for two seconds in a row:
-// what its start or a plan took is given back a second later.
-func (n *node) small(t *testing.T, when string) {
+// awaitMemoryLimit waits until the node has stayed within maxNameServer for two
+// seconds. It has to wait because a node releases the memory that it used for
+// startup or for a new plan about a second later.
+func (n *node) awaitMemoryLimit(t *testing.T, when string) {
 	t.Helper()
-	last := time.Now() // that it was not little
-	eventually(t, converge, when+": little memory", func() (bool, string) {
-		resident, proportional := n.resident(t)
-		if resident > maxNameServer || proportional > maxNameServer {
-			last = time.Now()
+	var used float64
+	lastExceeded := time.Now()
+	eventually(t, converge, when+": memory within the limit", func() (bool, string) {
+		bytes, err := n.anonymousMemory()
+		if err != nil {
+			t.Fatal(err)
 		}
-		return time.Since(last) > 2*time.Second, fmt.Sprintf("%.1f MiB resident, %.1f MiB proportional", resident, proportional)
+		if used = float64(bytes) / (1 << 20); used > maxNameServer {
+			lastExceeded = time.Now()
+		}
+		return time.Since(lastExceeded) > 2*time.Second, fmt.Sprintf("%.1f MiB", used)
 	})
+	t.Logf("%s: %.1f MiB", when, used)
 }
 
-// resident returns the resident and the proportional set size of the process in
-// MiB (proc_pid_smaps(5)).
-func (p *process) resident(t *testing.T) (rss, pss float64) {
-	t.Helper()
-	text := read(t, fmt.Sprintf("/proc/%d/smaps_rollup", p.cmd.Process.Pid))
-	sizes := map[string]float64{}
-	for line := range strings.Lines(text) {
-		if f := strings.Fields(line); len(f) == 3 && f[2] == "kB" {
-			kb, _ := strconv.Atoi(f[1])
-			sizes[f[0]] = float64(kb) / 1024
+// anonymousMemory returns the resident anonymous memory of the process in bytes
+// (RssAnon in proc_pid_status(5)), which is its heap and stacks. It excludes the
+// pages of the binary, because the kernel can drop those at any time.
+func (p *process) anonymousMemory() (int, error) {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid))
+	if err != nil {
+		return 0, err
+	}
+	for line := range strings.Lines(string(status)) {
+		if f := strings.Fields(line); len(f) == 3 && f[0] == "RssAnon:" {
+			kb, err := strconv.Atoi(f[1])
+			return kb << 10, err
 		}
 	}
-	if sizes["Rss:"] == 0 || sizes["Pss:"] == 0 {
-		t.Fatalf("no sizes in %q", text)
+	return 0, fmt.Errorf("the status of process %d has no RssAnon", p.cmd.Process.Pid)
+}
+
+// watchMemory returns the current anonymous memory of the process, and a function
+// that stops watching and returns the highest value since. The kernel keeps no
+// high-water mark for anonymous memory, so it is sampled.
+func (p *process) watchMemory(t *testing.T) (before int, peak func() int) {
+	t.Helper()
+	before, err := p.anonymousMemory()
+	if err != nil {
+		t.Fatal(err)
 	}
-	return sizes["Rss:"], sizes["Pss:"]
+	highest := before
+	ctx, stop := context.WithCancel(t.Context())
+	var sampler sync.WaitGroup
+	t.Cleanup(sampler.Wait)
+	sampler.Go(func() {
+		ticker := time.NewTicker(10 * time.Millisecond)
+		defer ticker.Stop()
+		for err == nil && ctx.Err() == nil {
+			<-ticker.C
+			var used int
+			used, err = p.anonymousMemory()
+			highest = max(highest, used)
+		}
+	})
+	return before, func() int {
+		t.Helper()
+		stop()
+		sampler.Wait()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return highest
+	}
 }

@@ -13,25 +13,25 @@ import (
 	"meridian/admin/api"
 )
 
-// In all orders the reason and the bypassed rules are those of the terms; they
-// replace those of the body.
+// Methods that change something take the reason and the bypassed safety checks from
+// api.Terms, and overwrite those fields in the request body.
 
-// Status returns the one-screen summary.
+// Status returns a summary of the node, the cluster and their problems.
 func (c *Client) Status(ctx context.Context) (api.Status, error) {
 	return get[api.Status](ctx, c, "/v1/status", nil)
 }
 
-// Ready reports whether the node serves a plan, and why not.
+// Ready reports whether the node is serving a plan, and if not, why.
 func (c *Client) Ready(ctx context.Context) (api.Ready, error) {
-	return ask[api.Ready](ctx, c, call{
+	return doJSON[api.Ready](ctx, c, call{
 		method: http.MethodGet, path: "/readyz",
 		accept: func(status int) bool { return status == http.StatusServiceUnavailable },
 	})
 }
 
-// Resolve returns the answer that a client would get.
+// Resolve returns the DNS answer that a client would get.
 func (c *Client) Resolve(ctx context.Context, q api.ResolveRequest) (api.ResolveResult, error) {
-	query := given("type", q.Type)
+	query := queryOf("type", q.Type)
 	query.Set("name", q.Name)
 	if q.Client.IsValid() {
 		query.Set("client", q.Client.String())
@@ -45,35 +45,35 @@ func (c *Client) Resolve(ctx context.Context, q api.ResolveRequest) (api.Resolve
 	return get[api.ResolveResult](ctx, c, "/v1/resolve", query)
 }
 
-// HealthFilter narrows a list of targets; empty fields do not.
+// HealthFilter selects health check targets. Empty fields match everything.
 type HealthFilter struct {
 	Profile  string
-	Location string // id
+	Location string // location ID
 	Verdict  string // unchecked, up or down
-	Limit    int    // 1 to 10000; 0: the server's default
+	Limit    int    // between 1 and 10000; 0 uses the server's default
 }
 
-// Health lists targets.
+// Health lists the health check targets that match f.
 func (c *Client) Health(ctx context.Context, f HealthFilter) (api.Health, error) {
-	return get[api.Health](ctx, c, "/v1/health", given("profile", f.Profile, "location", f.Location, "verdict", f.Verdict, "limit", number(f.Limit)))
+	return get[api.Health](ctx, c, "/v1/health", queryOf("profile", f.Profile, "location", f.Location, "verdict", f.Verdict, "limit", nonZero(f.Limit)))
 }
 
-// Probe probes a target now, from the node that answers.
+// Probe probes a target once, from the node that handles the request.
 func (c *Client) Probe(ctx context.Context, target string) (api.ProbeReport, error) {
-	return ask[api.ProbeReport](ctx, c, call{method: http.MethodPost, path: "/v1/health/" + url.PathEscape(target) + "/probe"})
+	return doJSON[api.ProbeReport](ctx, c, call{method: http.MethodPost, path: "/v1/health/" + url.PathEscape(target) + "/probe"})
 }
 
-// Release lets a target that is down come back, at every reachable node.
+// Release lifts manual failback and hold-down from a target, on every reachable node.
 func (c *Client) Release(ctx context.Context, target string) (api.Released, error) {
-	return ask[api.Released](ctx, c, call{method: http.MethodPost, path: "/v1/health/" + url.PathEscape(target) + "/release"})
+	return doJSON[api.Released](ctx, c, call{method: http.MethodPost, path: "/v1/health/" + url.PathEscape(target) + "/release"})
 }
 
-// Profiles lists profiles; limit 0 is the server's default.
+// Profiles lists the profiles. A limit of 0 uses the server's default.
 func (c *Client) Profiles(ctx context.Context, limit int) (api.Profiles, error) {
-	return get[api.Profiles](ctx, c, "/v1/profiles", given("limit", number(limit)))
+	return get[api.Profiles](ctx, c, "/v1/profiles", queryOf("limit", nonZero(limit)))
 }
 
-// Profile shows one profile.
+// Profile returns one profile.
 func (c *Client) Profile(ctx context.Context, name string) (api.Profile, error) {
 	return get[api.Profile](ctx, c, "/v1/profiles/"+url.PathEscape(name), nil)
 }
@@ -83,32 +83,33 @@ func (c *Client) Locations(ctx context.Context) (api.Locations, error) {
 	return get[api.Locations](ctx, c, "/v1/locations", nil)
 }
 
-// Zone shows the delegation data.
+// Zone returns the records that delegate the zone.
 func (c *Client) Zone(ctx context.Context) (api.Zone, error) {
 	return get[api.Zone](ctx, c, "/v1/zone", nil)
 }
 
-// CheckZone compares the delegation with what is served, now.
+// CheckZone compares the delegation in the parent zone with what the name servers
+// serve.
 func (c *Client) CheckZone(ctx context.Context) (api.ZoneCheck, error) {
-	return ask[api.ZoneCheck](ctx, c, call{method: http.MethodPost, path: "/v1/zone/check"})
+	return doJSON[api.ZoneCheck](ctx, c, call{method: http.MethodPost, path: "/v1/zone/check"})
 }
 
-// Events lists the events after the one with the given id ("": all); limit 0 is
-// the server's default.
+// Events lists the events after the given event ID, or all events if after is empty. A
+// limit of 0 uses the server's default.
 func (c *Client) Events(ctx context.Context, after string, limit int) (api.Events, error) {
-	return get[api.Events](ctx, c, "/v1/events", given("after", after, "limit", number(limit)))
+	return get[api.Events](ctx, c, "/v1/events", queryOf("after", after, "limit", nonZero(limit)))
 }
 
 // Metrics returns the node's metrics in the Prometheus text format.
 func (c *Client) Metrics(ctx context.Context) (string, error) {
-	text, _, err := c.text(ctx, call{method: http.MethodGet, path: "/metrics", header: http.Header{"Accept": {"text/plain"}}})
+	text, _, err := c.doRaw(ctx, call{method: http.MethodGet, path: "/metrics", header: http.Header{"Accept": {"text/plain"}}})
 	return string(text), err
 }
 
-// Audit lists entries of the node's audit log after the one numbered after; 0:
-// the newest. limit 0 is the server's default.
+// Audit lists the entries of the node's audit log after the given sequence number, or
+// the newest entries if after is 0. A limit of 0 uses the server's default.
 func (c *Client) Audit(ctx context.Context, after uint64, limit int) (api.Audit, error) {
-	return get[api.Audit](ctx, c, "/v1/audit", given("after", number(after), "limit", number(limit)))
+	return get[api.Audit](ctx, c, "/v1/audit", queryOf("after", nonZero(after), "limit", nonZero(limit)))
 }
 
 // Backends lists the plan's backends.
@@ -116,7 +117,7 @@ func (c *Client) Backends(ctx context.Context) (api.Backends, error) {
 	return get[api.Backends](ctx, c, "/v1/backends", nil)
 }
 
-// Backend shows one backend.
+// Backend returns one backend.
 func (c *Client) Backend(ctx context.Context, name string) (api.Backend, error) {
 	return get[api.Backend](ctx, c, "/v1/backends/"+url.PathEscape(name), nil)
 }
@@ -128,7 +129,7 @@ func (c *Client) Notifications(ctx context.Context) (api.Notifications, error) {
 
 // TestNotification sends a test message to a receiver.
 func (c *Client) TestNotification(ctx context.Context, name string) (api.NotificationTest, error) {
-	return ask[api.NotificationTest](ctx, c, call{method: http.MethodPost, path: "/v1/notifications/" + url.PathEscape(name) + "/test"})
+	return doJSON[api.NotificationTest](ctx, c, call{method: http.MethodPost, path: "/v1/notifications/" + url.PathEscape(name) + "/test"})
 }
 
 // Listeners lists the plan's listeners.
@@ -136,40 +137,40 @@ func (c *Client) Listeners(ctx context.Context) (api.Listeners, error) {
 	return get[api.Listeners](ctx, c, "/v1/listeners", nil)
 }
 
-// Listener shows one listener.
+// Listener returns one listener.
 func (c *Client) Listener(ctx context.Context, name string) (api.Listener, error) {
 	return get[api.Listener](ctx, c, "/v1/listeners/"+url.PathEscape(name), nil)
 }
 
-// Breakers lists the breakers that are not closed, at every gateway.
+// Breakers lists the circuit breakers that are not closed, across all gateways.
 func (c *Client) Breakers(ctx context.Context) (api.Breakers, error) {
 	return get[api.Breakers](ctx, c, "/v1/breakers", nil)
 }
 
-// PatchBackend switches a backend.
+// PatchBackend disables or enables a backend, or removes its override.
 func (c *Client) PatchBackend(ctx context.Context, name string, p api.BackendPatch, t api.Terms) (api.Change, error) {
 	p.Reason, p.Bypass = t.Reason, t.Bypass
 	return c.change(ctx, http.MethodPatch, "/v1/backends/"+url.PathEscape(name), p, t)
 }
 
-// TripBreaker opens a backend's breaker, for a time.
+// TripBreaker opens a backend's circuit breaker for a limited time.
 func (c *Client) TripBreaker(ctx context.Context, name string, o api.BreakerTrip, t api.Terms) (api.Change, error) {
 	o.Reason, o.Bypass = t.Reason, t.Bypass
 	return c.change(ctx, http.MethodPost, "/v1/breakers/"+url.PathEscape(name)+"/trip", o, t)
 }
 
-// ResetBreaker closes a backend's breaker.
+// ResetBreaker closes a backend's circuit breaker.
 func (c *Client) ResetBreaker(ctx context.Context, name string, o api.BreakerReset, t api.Terms) (api.Change, error) {
 	o.Reason, o.Bypass = t.Reason, t.Bypass
 	return c.change(ctx, http.MethodPost, "/v1/breakers/"+url.PathEscape(name)+"/reset", o, t)
 }
 
-// Autoscale shows how many units each location has.
+// Autoscale returns the scaling state of every location.
 func (c *Client) Autoscale(ctx context.Context) (api.AutoscaleList, error) {
 	return get[api.AutoscaleList](ctx, c, "/v1/autoscale", nil)
 }
 
-// AutoscaleOf shows how many units a location has, by id or name.
+// AutoscaleOf returns the scaling state of one location, given by ID or name.
 func (c *Client) AutoscaleOf(ctx context.Context, id string) (api.Autoscale, error) {
 	return get[api.Autoscale](ctx, c, "/v1/autoscale/"+url.PathEscape(id), nil)
 }
@@ -179,61 +180,61 @@ func (c *Client) Certificates(ctx context.Context) (api.Certificates, error) {
 	return get[api.Certificates](ctx, c, "/v1/certificates", nil)
 }
 
-// Certificate shows the certificate for a host.
+// Certificate returns the certificate for a host.
 func (c *Client) Certificate(ctx context.Context, host string) (api.Certificate, error) {
 	return get[api.Certificate](ctx, c, "/v1/certificates/"+url.PathEscape(host), nil)
 }
 
-// RenewCertificate has the certificate for a host ordered now.
+// RenewCertificate orders a new certificate for a host immediately.
 func (c *Client) RenewCertificate(ctx context.Context, host string, t api.Terms) (api.Change, error) {
 	return c.change(ctx, http.MethodPost, "/v1/certificates/"+url.PathEscape(host)+"/renew", api.Reason{Reason: t.Reason}, t)
 }
 
-// Scalings lists changes of the number of units, newest first, of a location or
-// for "" of all; limit 0 is the server's default.
+// Scalings lists the scaling operations of a location, newest first. An empty location
+// selects all locations, and a limit of 0 uses the server's default.
 func (c *Client) Scalings(ctx context.Context, location string, limit int) (api.Scalings, error) {
-	return get[api.Scalings](ctx, c, "/v1/scalings", given("location", location, "limit", number(limit)))
+	return get[api.Scalings](ctx, c, "/v1/scalings", queryOf("location", location, "limit", nonZero(limit)))
 }
 
-// OrderUnits gives a location a number of units, by id or name.
+// OrderUnits sets the number of units of a location, given by ID or name.
 func (c *Client) OrderUnits(ctx context.Context, id string, units int, t api.Terms) (api.Change, error) {
 	return c.change(ctx, http.MethodPut, "/v1/autoscale/"+url.PathEscape(id)+"/units", api.UnitsOrder{Units: units, Reason: t.Reason}, t)
 }
 
-// Request explains what would happen to a request. Nothing is sent.
+// Request traces an HTTP request through a gateway without sending it.
 func (c *Client) Request(ctx context.Context, q api.RequestQuery) (api.RequestResult, error) {
-	return ask[api.RequestResult](ctx, c, call{method: http.MethodPost, path: "/v1/request", body: q})
+	return doJSON[api.RequestResult](ctx, c, call{method: http.MethodPost, path: "/v1/request", body: q})
 }
 
-// Simulate returns what a scenario would do to clients. Nothing changes.
+// Simulate predicts the effect of a scenario on clients, without applying it.
 func (c *Client) Simulate(ctx context.Context, s api.Scenario) (api.Forecast, error) {
-	return ask[api.Forecast](ctx, c, call{method: http.MethodPost, path: "/v1/simulate", body: s})
+	return doJSON[api.Forecast](ctx, c, call{method: http.MethodPost, path: "/v1/simulate", body: s})
 }
 
-// StartDrill starts a drill; the change's object is "drill/ID".
+// StartDrill starts a drill. The Object of the returned change is "drill/ID".
 func (c *Client) StartDrill(ctx context.Context, o api.DrillOrder, t api.Terms) (api.Change, error) {
 	o.Reason, o.Bypass = t.Reason, t.Bypass
 	return c.change(ctx, http.MethodPost, "/v1/drills", o, t)
 }
 
-// AbortDrill ends a drill now.
+// AbortDrill ends a drill early.
 func (c *Client) AbortDrill(ctx context.Context, id string, t api.Terms) (api.Change, error) {
 	return c.change(ctx, http.MethodPost, "/v1/drills/"+url.PathEscape(id)+"/abort", api.Reason{Reason: t.Reason}, t)
 }
 
-// Drills lists drills, newest first; limit 0 is the server's default.
+// Drills lists drills, newest first. A limit of 0 uses the server's default.
 func (c *Client) Drills(ctx context.Context, limit int) (api.Drills, error) {
-	return get[api.Drills](ctx, c, "/v1/drills", given("limit", number(limit)))
+	return get[api.Drills](ctx, c, "/v1/drills", queryOf("limit", nonZero(limit)))
 }
 
-// Drill shows one drill.
+// Drill returns one drill.
 func (c *Client) Drill(ctx context.Context, id string) (api.Drill, error) {
 	return get[api.Drill](ctx, c, "/v1/drills/"+url.PathEscape(id), nil)
 }
 
-// DrillReport returns what a drill measured, as json, markdown or html.
+// DrillReport returns the report of a drill. The format is json, markdown or html.
 func (c *Client) DrillReport(ctx context.Context, id, format string) (out api.DrillReport, err error) {
-	out.Body, out.ContentType, err = c.text(ctx, call{
+	out.Body, out.ContentType, err = c.doRaw(ctx, call{
 		method: http.MethodGet, path: "/v1/drills/" + url.PathEscape(id) + "/report", query: url.Values{"format": {format}},
 		header: http.Header{"Accept": {"*/*"}},
 	})
@@ -245,17 +246,17 @@ func (c *Client) Nodes(ctx context.Context) (api.Nodes, error) {
 	return get[api.Nodes](ctx, c, "/v1/nodes", nil)
 }
 
-// ForgetNode forgets a node for good, by id or name.
+// ForgetNode permanently removes a node, given by ID or name, from the registry.
 func (c *Client) ForgetNode(ctx context.Context, node string, t api.Terms) (api.Change, error) {
 	return c.remove(ctx, "/v1/nodes/"+url.PathEscape(node), nil, t)
 }
 
-// Promote makes a node the writer of the plan, by id or name.
+// Promote makes a node, given by ID or name, the primary.
 func (c *Client) Promote(ctx context.Context, node string, t api.Terms) (api.Change, error) {
 	return c.change(ctx, http.MethodPost, "/v1/management/promote", api.PromoteOrder{Node: node, Reason: t.Reason, Bypass: t.Bypass}, t)
 }
 
-// Cluster shows the other nodes as the answering node sees them.
+// Cluster returns the gossip membership as seen by the node that handles the request.
 func (c *Client) Cluster(ctx context.Context) (api.Cluster, error) {
 	return get[api.Cluster](ctx, c, "/v1/cluster", nil)
 }
@@ -266,7 +267,7 @@ func (c *Client) ChangeKeys(ctx context.Context, o api.KeyOrder, t api.Terms) (a
 	return c.change(ctx, http.MethodPost, "/v1/cluster/keys", o, t)
 }
 
-// Secrets lists secrets without values.
+// Secrets lists the secrets, without their values.
 func (c *Client) Secrets(ctx context.Context) (api.Secrets, error) {
 	return get[api.Secrets](ctx, c, "/v1/secrets", nil)
 }
@@ -276,7 +277,7 @@ func (c *Client) SetSecret(ctx context.Context, name string, value []byte, t api
 	return c.change(ctx, http.MethodPut, "/v1/secrets/"+url.PathEscape(name), api.SecretValue{Value: value, Reason: t.Reason}, t)
 }
 
-// RotateSecret gives a secret a new random value.
+// RotateSecret replaces a secret with a random value.
 func (c *Client) RotateSecret(ctx context.Context, name string, t api.Terms) (api.Change, error) {
 	return c.change(ctx, http.MethodPost, "/v1/secrets/"+url.PathEscape(name)+"/rotate", api.Reason{Reason: t.Reason}, t)
 }
@@ -291,26 +292,27 @@ func (c *Client) Tokens(ctx context.Context) (api.Tokens, error) {
 	return get[api.Tokens](ctx, c, "/v1/tokens", nil)
 }
 
-// AddToken makes a bearer token; its text is only in the answer.
+// AddToken creates a bearer token. The token cannot be read again later.
 func (c *Client) AddToken(ctx context.Context, o api.TokenOrder, t api.Terms) (api.NewToken, error) {
 	o.Reason = t.Reason
-	return order[api.NewToken](ctx, c, call{method: http.MethodPost, path: "/v1/tokens", body: o}, t)
+	return mutate[api.NewToken](ctx, c, call{method: http.MethodPost, path: "/v1/tokens", body: o}, t)
 }
 
-// Records lists the TXT records that live for a while.
+// Records lists the temporary TXT records.
 func (c *Client) Records(ctx context.Context) (api.TextRecords, error) {
 	return get[api.TextRecords](ctx, c, "/v1/records", nil)
 }
 
-// SetRecord sets a TXT record for a while.
+// SetRecord adds a temporary TXT record.
 func (c *Client) SetRecord(ctx context.Context, name string, o api.RecordOrder, t api.Terms) (api.Change, error) {
 	o.Reason = t.Reason
 	return c.change(ctx, http.MethodPut, "/v1/records/"+url.PathEscape(name), o, t)
 }
 
-// DeleteRecord deletes a TXT record; without a text, all at the name.
+// DeleteRecord deletes a temporary TXT record. If text is empty, it deletes all records
+// with that name.
 func (c *Client) DeleteRecord(ctx context.Context, name, text string, t api.Terms) (api.Change, error) {
-	return c.remove(ctx, "/v1/records/"+url.PathEscape(name), given("text", text), t)
+	return c.remove(ctx, "/v1/records/"+url.PathEscape(name), queryOf("text", text), t)
 }
 
 // DeleteToken deletes a bearer token.
@@ -318,43 +320,44 @@ func (c *Client) DeleteToken(ctx context.Context, name string, t api.Terms) (api
 	return c.remove(ctx, "/v1/tokens/"+url.PathEscape(name), nil, t)
 }
 
-// Plan shows the plan, which node writes it, and which plan each node serves.
+// Plan returns the active plan, the primary, and the plan version on each node.
 func (c *Client) Plan(ctx context.Context) (api.PlanState, error) {
 	return get[api.PlanState](ctx, c, "/v1/plan", nil)
 }
 
-// PlanDocument returns document and files of a plan; "" is the one in service.
+// PlanDocument returns the service document and files of a plan. An empty version
+// selects the active plan.
 func (c *Client) PlanDocument(ctx context.Context, version string) (api.Bundle, error) {
-	return get[api.Bundle](ctx, c, "/v1/plan/document", given("version", version))
+	return get[api.Bundle](ctx, c, "/v1/plan/document", queryOf("version", version))
 }
 
-// PlanHistory lists plans, newest first; limit 0 is the server's default.
+// PlanHistory lists plans, newest first. A limit of 0 uses the server's default.
 func (c *Client) PlanHistory(ctx context.Context, limit int) (api.PlanHistory, error) {
-	return get[api.PlanHistory](ctx, c, "/v1/plan/history", given("limit", number(limit)))
+	return get[api.PlanHistory](ctx, c, "/v1/plan/history", queryOf("limit", nonZero(limit)))
 }
 
-// PlanDiff compares the answers of two plans; "" for from is the one before to,
-// "" for to the one in service.
+// PlanDiff compares two plans. If to is empty, it is the active plan. If from is empty,
+// it is the plan before the active one.
 func (c *Client) PlanDiff(ctx context.Context, from, to string) (api.PlanDiff, error) {
-	return get[api.PlanDiff](ctx, c, "/v1/plan/diff", given("from", from, "to", to))
+	return get[api.PlanDiff](ctx, c, "/v1/plan/diff", queryOf("from", from, "to", to))
 }
 
-// CheckPlan compiles a plan at every reachable node. Nothing changes.
+// CheckPlan validates a plan on every reachable node, without applying it.
 func (c *Client) CheckPlan(ctx context.Context, b api.Bundle) (api.PlanCheck, error) {
-	return ask[api.PlanCheck](ctx, c, call{method: http.MethodPost, path: "/v1/plan/check", body: b})
+	return doJSON[api.PlanCheck](ctx, c, call{method: http.MethodPost, path: "/v1/plan/check", body: b})
 }
 
-// PutPlan replaces the plan. version is the one it was made from, as
-// PlanVersion.Text; "" replaces any.
+// PutPlan replaces the plan. Unless version is empty, the request fails if it is not
+// the PlanVersion.Text of the active plan.
 func (c *Client) PutPlan(ctx context.Context, b api.Bundle, version string, t api.Terms) (api.Change, error) {
-	what := call{method: http.MethodPut, path: "/v1/plan", body: api.PlanOrder{Plan: b, Reason: t.Reason, Bypass: t.Bypass}}
+	req := call{method: http.MethodPut, path: "/v1/plan", body: api.PlanOrder{Plan: b, Reason: t.Reason, Bypass: t.Bypass}}
 	if version != "" {
-		what.header = http.Header{"If-Match": {`"` + version + `"`}}
+		req.header = http.Header{"If-Match": {`"` + version + `"`}}
 	}
-	return order[api.Change](ctx, c, what, t)
+	return mutate[api.Change](ctx, c, req, t)
 }
 
-// RollbackPlan makes an older plan the newest.
+// RollbackPlan applies an earlier plan as a new version.
 func (c *Client) RollbackPlan(ctx context.Context, to string, t api.Terms) (api.Change, error) {
 	return c.change(ctx, http.MethodPost, "/v1/plan/rollback", api.RollbackOrder{To: to, Reason: t.Reason, Bypass: t.Bypass}, t)
 }
@@ -370,94 +373,97 @@ func (c *Client) AddLocation(ctx context.Context, o api.LocationOrder, t api.Ter
 	return c.change(ctx, http.MethodPost, "/v1/locations", o, t)
 }
 
-// RemoveLocation takes a location out of the plan; now does not wait until no
-// more clients arrive.
+// RemoveLocation drains a location and removes it from the plan. If now is set, it does
+// not wait for traffic to end.
 func (c *Client) RemoveLocation(ctx context.Context, id string, now bool, t api.Terms) (api.Change, error) {
-	query := given()
+	query := queryOf()
 	if now {
 		query.Set("now", "true")
 	}
 	return c.remove(ctx, "/v1/locations/"+url.PathEscape(id), query, t)
 }
 
-// ScaleLocation sets how many nodes a location should have.
+// ScaleLocation sets the number of nodes that the plan expects in a location.
 func (c *Client) ScaleLocation(ctx context.Context, id string, capacity int, t api.Terms) (api.Change, error) {
 	return c.change(ctx, http.MethodPut, "/v1/locations/"+url.PathEscape(id)+"/sku", api.Sku{Capacity: capacity, Reason: t.Reason}, t)
 }
 
-// Location shows one location, by id or name.
+// Location returns one location, given by ID or name.
 func (c *Client) Location(ctx context.Context, id string) (api.Location, error) {
 	return get[api.Location](ctx, c, "/v1/locations/"+url.PathEscape(id), nil)
 }
 
-// PatchLocation switches a location.
+// PatchLocation disables or enables a location, or removes its overrides.
 func (c *Client) PatchLocation(ctx context.Context, id string, p api.LocationPatch, t api.Terms) (api.Change, error) {
 	p.Reason, p.Bypass = t.Reason, t.Bypass
 	return c.change(ctx, http.MethodPatch, "/v1/locations/"+url.PathEscape(id), p, t)
 }
 
-// PatchProfile switches a profile.
+// PatchProfile disables or enables a profile, or removes its overrides.
 func (c *Client) PatchProfile(ctx context.Context, name string, p api.ProfilePatch, t api.Terms) (api.Change, error) {
 	p.Reason, p.Bypass = t.Reason, t.Bypass
 	return c.change(ctx, http.MethodPatch, "/v1/profiles/"+url.PathEscape(name), p, t)
 }
 
-// PatchEndpoint switches an endpoint of a profile.
+// PatchEndpoint disables or enables an endpoint, or removes its overrides.
 func (c *Client) PatchEndpoint(ctx context.Context, profile, endpoint string, p api.EndpointPatch, t api.Terms) (api.Change, error) {
 	p.Reason, p.Bypass = t.Reason, t.Bypass
 	return c.change(ctx, http.MethodPatch, "/v1/profiles/"+url.PathEscape(profile)+"/endpoints/"+url.PathEscape(endpoint), p, t)
 }
 
-// PatchTarget forces the verdict of a target, or returns it to the probes.
+// PatchTarget overrides the health status of a target, or removes the override.
 func (c *Client) PatchTarget(ctx context.Context, target string, p api.TargetPatch, t api.Terms) (api.Change, error) {
 	p.Reason, p.Bypass = t.Reason, t.Bypass
 	return c.change(ctx, http.MethodPatch, "/v1/targets/"+url.PathEscape(target), p, t)
 }
 
-// ReadFreeze shows whether verdicts are frozen.
+// ReadFreeze reports whether automatic failover is paused.
 func (c *Client) ReadFreeze(ctx context.Context) (api.Freeze, error) {
 	return get[api.Freeze](ctx, c, "/v1/freeze", nil)
 }
 
-// Freeze freezes verdicts for a time: they change no answer.
+// Freeze pauses automatic failover for a limited time.
 func (c *Client) Freeze(ctx context.Context, o api.FreezeOrder, t api.Terms) (api.Change, error) {
 	o.Reason = t.Reason
 	return c.change(ctx, http.MethodPost, "/v1/freeze", o, t)
 }
 
-// Thaw ends a freeze.
+// Thaw resumes automatic failover.
 func (c *Client) Thaw(ctx context.Context, t api.Terms) (api.Change, error) {
 	return c.remove(ctx, "/v1/freeze", nil, t)
 }
 
-// Changes lists changes, newest first; limit 0 is the server's default.
+// Changes lists the changes that the node has accepted, newest first. A limit of 0 uses
+// the server's default.
 func (c *Client) Changes(ctx context.Context, limit int) (api.Changes, error) {
-	return get[api.Changes](ctx, c, "/v1/changes", given("limit", number(limit)))
+	return get[api.Changes](ctx, c, "/v1/changes", queryOf("limit", nonZero(limit)))
 }
 
-// Change returns one change, after waiting for as long as the terms demand.
+// Change returns one change, after waiting for nodes to apply it as specified by t.
 func (c *Client) Change(ctx context.Context, id string, t api.Terms) (api.Change, error) {
-	return ask[api.Change](ctx, c, call{
-		method: http.MethodGet, path: "/v1/changes/" + url.PathEscape(id), query: waiting(t), wait: t.Timeout,
+	return doJSON[api.Change](ctx, c, call{
+		method: http.MethodGet, path: "/v1/changes/" + url.PathEscape(id), query: waitQuery(t), wait: t.Timeout,
 		accept: func(status int) bool { return status == http.StatusAccepted },
 	})
 }
 
-// Matrix shows every observer's result for every target, or for those with one
-// conclusion; limit 0 is the server's default.
+// Matrix returns each observer's probe result for each target. If conclusion is not
+// empty, it includes only targets with that conclusion. A limit of 0 uses the server's
+// default.
 func (c *Client) Matrix(ctx context.Context, conclusion string, limit int) (api.Matrix, error) {
-	return get[api.Matrix](ctx, c, "/v1/health/matrix", given("conclusion", conclusion, "limit", number(limit)))
+	return get[api.Matrix](ctx, c, "/v1/health/matrix", queryOf("conclusion", conclusion, "limit", nonZero(limit)))
 }
 
-// maxLine is the most bytes of one line of a stream.
+// maxLine is the size limit of a line in the event stream, in bytes.
 const maxLine = 1 << 20
 
-// Stream calls handle with each event after the one with the given id ("":
-// all), then with each as it happens, until the context ends, the connection
-// breaks or handle returns an error. An event of kind api.EventLost means that
-// some in between are lost. The error is never nil: io.EOF when the server
-// ended the stream, as it does when it shuts down. To continue, call it again
-// with the last event's ID.
+// Stream calls handle for each stored event after the given event ID (all of them if
+// after is empty), and then for each new event. An event of kind api.EventLost marks a
+// gap.
+//
+// Stream runs until ctx is canceled, the connection breaks or handle returns an error,
+// so it never returns nil. It returns io.EOF if the server closed the stream, as it
+// does on shutdown. To resume, call Stream again with the ID of the last event.
 func (c *Client) Stream(ctx context.Context, after string, handle func(api.Event) error) error {
 	header := http.Header{"Accept": {"text/event-stream"}}
 	if after != "" {
@@ -473,7 +479,7 @@ func (c *Client) Stream(ctx context.Context, after string, handle func(api.Event
 	for lines.Scan() {
 		data, ok := strings.CutPrefix(lines.Text(), "data: ")
 		if !ok {
-			continue // the data has id and event too
+			continue // the data line also contains the ID and the event type
 		}
 		var e api.Event
 		if err := json.Unmarshal([]byte(data), &e); err != nil {

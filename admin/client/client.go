@@ -13,34 +13,33 @@ import (
 	"time"
 )
 
-// Options are the parameters of New.
+// Options configures a Client.
 type Options struct {
-	Servers []string      // http://host:port, https://host:port, host:port or unix:///path; 1 to 64
-	Token   string        // bearer token; sent to https, loopback and unix servers only; empty: none
-	TLS     TLSFiles      // for https servers
-	Connect time.Duration // until a connection is established: 1 s when zero
-	Timeout time.Duration // of a whole call: 30 s when zero; orders add the time they wait for nodes; streams have none
+	Servers []string      // 1 to 64 addresses: http://host:port, https://host:port, host:port or unix:///path
+	Token   string        // optional bearer token; requires HTTPS, a loopback address or a Unix socket
+	TLS     TLSFiles      // used for HTTPS servers
+	Connect time.Duration // connect timeout; defaults to 1 s
+	Timeout time.Duration // request timeout, excluding streams and time spent waiting for nodes; defaults to 30 s
 }
 
 func (o Options) validate() error {
 	if n := len(o.Servers); n < 1 || n > 64 {
-		return fmt.Errorf("%d admin servers: want 1 to 64", n)
+		return fmt.Errorf("the number of admin servers must be between 1 and 64, but is %d", n)
 	}
 	if o.Connect < 0 || o.Timeout < 0 {
-		return fmt.Errorf("admin client timeouts %v and %v: want 0 (the default) or more", o.Connect, o.Timeout)
+		return fmt.Errorf("the connect timeout (%v) and the request timeout (%v) must not be negative", o.Connect, o.Timeout)
 	}
 	return nil
 }
 
-// Client calls the admin API. Its methods may be called by many goroutines at
-// once.
+// Client calls the admin API. It is safe for concurrent use.
 type Client struct {
 	servers []*server
 	timeout time.Duration
-	first   atomic.Uint32 // the server that connected last
+	first   atomic.Uint32 // index of the server that responded last, which is tried first
 }
 
-// New makes a client. It does not connect yet.
+// New returns a client. It does not connect until the first call.
 func New(o Options) (*Client, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
@@ -68,62 +67,62 @@ func (c *Client) Close() {
 	}
 }
 
-// maxAnswer is the most bytes of an answer that are read.
-const maxAnswer = 256 << 20
+// maxResponse is the size limit of a response body, in bytes.
+const maxResponse = 256 << 20
 
-// call is one request with the form of its answer.
+// call describes one API request and the responses that it accepts.
 type call struct {
-	method string
-	path   string // percent-encoded
-	query  url.Values
-	header http.Header
-	accept func(status int) bool // statuses besides 200 with a valid answer; nil: none
-	body   any                   // written as JSON; nil: none
-	order  bool                  // it is mutating
-	wait   time.Duration         // for nodes, in addition to the time of every call
+	method   string
+	path     string // percent-encoded
+	query    url.Values
+	header   http.Header
+	accept   func(status int) bool // reports whether a status other than 200 is a success; may be nil
+	body     any                   // encoded as JSON; nil for no body
+	mutating bool                  // the request changes something
+	wait     time.Duration         // time to wait for nodes, added to the request timeout
 }
 
 // get sends a GET request for path.
 func get[T any](ctx context.Context, c *Client, path string, query url.Values) (T, error) {
-	return ask[T](ctx, c, call{method: http.MethodGet, path: path, query: query})
+	return doJSON[T](ctx, c, call{method: http.MethodGet, path: path, query: query})
 }
 
-// ask makes a call within the client's timeout and returns its answer.
-func ask[T any](ctx context.Context, c *Client, what call) (out T, err error) {
-	ctx, cancel := context.WithTimeout(ctx, c.timeout+what.wait)
+// doJSON makes a call within the client's timeout and decodes the JSON response.
+func doJSON[T any](ctx context.Context, c *Client, req call) (out T, err error) {
+	ctx, cancel := context.WithTimeout(ctx, c.timeout+req.wait)
 	defer cancel()
-	resp, err := c.do(ctx, what)
+	resp, err := c.do(ctx, req)
 	if err != nil {
 		return out, err
 	}
 	defer func() { _ = resp.Body.Close() }() // read only
-	err = json.NewDecoder(io.LimitReader(resp.Body, maxAnswer)).Decode(&out)
+	err = json.NewDecoder(io.LimitReader(resp.Body, maxResponse)).Decode(&out)
 	switch {
-	case err != nil && what.order:
+	case err != nil && req.mutating:
 		err = &UnknownError{Server: resp.Request.URL.Host, Err: err}
 	case err != nil:
-		err = fmt.Errorf("reading the answer to %s %s: %w", what.method, what.path, err)
+		err = fmt.Errorf("reading the response to %s %s: %w", req.method, req.path, err)
 	}
 	return out, err
 }
 
-// text makes a call whose answer is not JSON, or is returned unparsed.
-func (c *Client) text(ctx context.Context, what call) (body []byte, contentType string, err error) {
+// doRaw makes a call and returns the response body without decoding it.
+func (c *Client) doRaw(ctx context.Context, req call) (body []byte, contentType string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
-	resp, err := c.do(ctx, what)
+	resp, err := c.do(ctx, req)
 	if err != nil {
 		return nil, "", err
 	}
 	defer func() { _ = resp.Body.Close() }() // read only
-	if body, err = io.ReadAll(io.LimitReader(resp.Body, maxAnswer)); err != nil {
-		err = fmt.Errorf("reading the answer to %s %s: %w", what.method, what.path, err)
+	if body, err = io.ReadAll(io.LimitReader(resp.Body, maxResponse)); err != nil {
+		err = fmt.Errorf("reading the response to %s %s: %w", req.method, req.path, err)
 	}
 	return body, resp.Header.Get("Content-Type"), err
 }
 
-// given makes a query of names and values; empty values are left out.
-func given(pairs ...string) url.Values {
+// queryOf builds a query string from pairs of names and values, and omits empty values.
+func queryOf(pairs ...string) url.Values {
 	query := url.Values{}
 	for i := 0; i < len(pairs); i += 2 {
 		if pairs[i+1] != "" {
@@ -133,53 +132,55 @@ func given(pairs ...string) url.Values {
 	return query
 }
 
-// number formats a number for a query; empty for 0.
-func number[N int | uint64](n N) string {
+// nonZero formats n for a query string, or returns "" if n is 0.
+func nonZero[N int | uint64](n N) string {
 	if n == 0 {
 		return ""
 	}
 	return fmt.Sprint(n)
 }
 
-// do makes a call at the first server that responds. The caller closes the body.
-func (c *Client) do(ctx context.Context, what call) (*http.Response, error) {
+// do sends a call to the first server that responds. The caller must close the response
+// body.
+func (c *Client) do(ctx context.Context, req call) (*http.Response, error) {
 	failed := &ConnectError{}
 	first := int(c.first.Load())
 	for i := range c.servers {
 		n := (first + i) % len(c.servers)
 		s := c.servers[n]
-		resp, err := c.try(ctx, s, what, i == len(c.servers)-1)
+		resp, err := c.try(ctx, s, req, i == len(c.servers)-1)
 		if err == nil {
 			c.first.Store(uint32(n))
 			return resp, nil
 		}
 		var unknown *UnknownError
 		if !isUnanswered(err) || errors.As(err, &unknown) || errors.Is(ctx.Err(), context.Canceled) {
-			return nil, fmt.Errorf("asking %s: %w", s.name, err)
+			return nil, fmt.Errorf("request to %s: %w", s.name, err)
 		}
 		failed.Servers, failed.Errs = append(failed.Servers, s.name), append(failed.Errs, err)
-		if ctx.Err() != nil || !isConnect(err) && what.method != http.MethodGet {
+		if ctx.Err() != nil || !isUnsent(err) && req.method != http.MethodGet {
 			break
 		}
 	}
 	return nil, failed
 }
 
-// try makes a call at one server, so that one that hangs leaves time for the
-// next. A call that cannot be given up halfway is sent only after a ping.
-func (c *Client) try(ctx context.Context, s *server, what call, last bool) (*http.Response, error) {
+// try sends a call to one server. Unless this is the last server, it makes sure that a
+// hung server leaves time for the next: a plain GET gets half of the remaining time,
+// and any other call is sent only after a successful ping.
+func (c *Client) try(ctx context.Context, s *server, req call, last bool) (*http.Response, error) {
 	end, limited := ctx.Deadline()
 	switch {
 	case last:
-	case what.method == http.MethodGet && what.wait == 0 && limited:
-		return s.sendWithin(ctx, time.Until(end)/2, what)
+	case req.method == http.MethodGet && req.wait == 0 && limited:
+		return s.sendWithin(ctx, time.Until(end)/2, req)
 	default:
 		if err := s.ping(ctx, c.timeout/4); err != nil {
 			return nil, &unsentError{err}
 		}
 	}
-	if what.order {
-		return s.sendOrder(ctx, what)
+	if req.mutating {
+		return s.sendMutation(ctx, req)
 	}
-	return s.send(ctx, what)
+	return s.send(ctx, req)
 }

@@ -10,13 +10,13 @@ import (
 	"meridian/internal/text/textfile"
 )
 
-// Limits of the files that are read, in bytes.
+// File size limits, in bytes.
 const (
 	maxTokenFile = 4096
-	maxPEM       = 16 << 20 // the certificates of a whole system
+	maxPEM       = 16 << 20 // enough for a system's CA bundle
 )
 
-// ReadToken reads a bearer token from a file, which holds nothing else.
+// ReadToken reads a bearer token from a file that contains nothing else.
 func ReadToken(path string) (string, error) {
 	data, err := textfile.ReadGiven(path, maxTokenFile)
 	if err != nil {
@@ -24,15 +24,15 @@ func ReadToken(path string) (string, error) {
 	}
 	token := strings.TrimSpace(string(data))
 	if token == "" || strings.ContainsAny(token, " \t\r\n") {
-		return "", fmt.Errorf("token file %q: want one token on one line", path)
+		return "", fmt.Errorf("token file %q must contain exactly one token, on one line", path)
 	}
 	return token, nil
 }
 
-// TLSFiles are PEM files for https servers; empty names are none.
+// TLSFiles names the PEM files to use with HTTPS servers. All are optional.
 type TLSFiles struct {
-	CA   string // certificates that sign servers; the system's without
-	Cert string // the caller's certificate, with Key
+	CA   string // CA certificates that verify the server; defaults to the system's
+	Cert string // client certificate; requires Key
 	Key  string
 }
 
@@ -40,10 +40,10 @@ type TLSFiles struct {
 func (f TLSFiles) config() (*tls.Config, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	if (f.Cert == "") != (f.Key == "") {
-		return nil, errors.New("client certificate and key: want both or none")
+		return nil, errors.New("a client certificate and its key must be given together")
 	}
 	if f.Cert != "" {
-		pair, err := f.pair()
+		pair, err := f.keyPair()
 		if err != nil {
 			return nil, fmt.Errorf("reading client certificate %q and key %q: %w", f.Cert, f.Key, err)
 		}
@@ -58,13 +58,13 @@ func (f TLSFiles) config() (*tls.Config, error) {
 	}
 	c.RootCAs = x509.NewCertPool()
 	if !c.RootCAs.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("CA file %q: want certificates in PEM form, found none", f.CA)
+		return nil, fmt.Errorf("CA file %q contains no PEM certificates", f.CA)
 	}
 	return c, nil
 }
 
-// pair reads the caller's certificate and its key.
-func (f TLSFiles) pair() (tls.Certificate, error) {
+// keyPair reads the client certificate and its key.
+func (f TLSFiles) keyPair() (tls.Certificate, error) {
 	certificate, err := textfile.ReadGiven(f.Cert, maxPEM)
 	if err != nil {
 		return tls.Certificate{}, err

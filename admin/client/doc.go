@@ -1,9 +1,17 @@
-// Package client calls the admin API of one of several nodes.
+// Package client calls the admin API, and fails over between several nodes.
 //
-// A Client has a list of servers and uses the one that connected last,
-// initially the first. It tries the next when no connection is established
-// within a second, or the server hangs. Only a GET is ever sent to two servers.
-// Error answers are *api.Fault, no answer at all is a *ConnectError or, if an
-// order was sent, an *UnknownError. The package shares admin/api with the
-// server, and does not import the server.
+// A Client starts with the first server in its list, and then stays with the server
+// that responded last. It moves on to the next server if it cannot connect within a
+// second, or if the server hangs. Only GET requests are ever sent to more than one
+// server. A request that changes something is retried on the same server, with the same
+// idempotency key.
+//
+// A failed call returns one of three errors:
+//
+//	*api.Fault     the server responded with an error
+//	*ConnectError  no server responded, and no change was sent
+//	*UnknownError  a change was sent, but its outcome is unknown
+//
+// The package shares the types in admin/api with the server, and does not import the
+// server itself.
 package client

@@ -14,19 +14,19 @@ import (
 	"meridian/admin/api"
 )
 
-// ConnectError is returned if no server responded, and no order was sent.
+// ConnectError is returned if no server responded and no change was sent.
 type ConnectError struct {
 	Servers []string // in the order they were tried
-	Errs    []error  // one for each
+	Errs    []error  // the error of each server
 }
 
 // Error implements error.
 func (e *ConnectError) Error() string {
 	var b strings.Builder
-	if slices.ContainsFunc(e.Errs, func(err error) bool { return !isConnect(err) || errors.Is(err, errNoResponse) }) {
+	if slices.ContainsFunc(e.Errs, func(err error) bool { return !isUnsent(err) || errors.Is(err, errNoResponse) }) {
 		b.WriteString("no server responded")
 	} else {
-		b.WriteString("no server could be connected to")
+		b.WriteString("could not connect to any server")
 	}
 	for i, name := range e.Servers {
 		fmt.Fprintf(&b, "%s %s (%v)", [...]string{":", ";"}[min(i, 1)], name, e.Errs[i])
@@ -34,53 +34,52 @@ func (e *ConnectError) Error() string {
 	return b.String()
 }
 
-// Unwrap returns what failed at each server.
+// Unwrap returns the error of each server.
 func (e *ConnectError) Unwrap() []error { return e.Errs }
 
-// UnknownError is returned if an order was sent and there was no conclusive
-// answer: it may have been carried out, or not.
+// UnknownError is returned if a change was sent but there was no conclusive response,
+// so it may or may not have been applied.
 type UnknownError struct {
-	Server string // where it was sent
+	Server string // the server to which the change was sent
 	Err    error
 }
 
 // Error implements error.
 func (e *UnknownError) Error() string {
-	return fmt.Sprintf("the order was sent to %s and may have been carried out or not; look before you repeat it: %v", e.Server, e.Err)
+	return fmt.Sprintf("the change was sent to %s, but its outcome is unknown; check whether it was applied before retrying: %v", e.Server, e.Err)
 }
 
-// Unwrap returns what failed.
+// Unwrap returns the underlying error.
 func (e *UnknownError) Unwrap() error { return e.Err }
 
-// maxFault is the most bytes of an error answer that are read.
+// maxFault is the size limit of an error response, in bytes.
 const maxFault = 1 << 20
 
-// readFault makes the error of an answer with a status of 400 or more, and of
-// any other that is not from Meridian.
+// readFault converts an unsuccessful response to an error. The response may come from
+// something other than Meridian, such as a proxy.
 func readFault(server string, resp *http.Response) error {
 	unknown := func(problem string) error {
 		return &api.Fault{
 			Type: "about:blank", Title: http.StatusText(resp.StatusCode), Status: resp.StatusCode, Code: api.Unknown,
-			Detail: fmt.Sprintf("server %s answered %s, %s", server, resp.Status, problem),
+			Detail: fmt.Sprintf("server %s responded %s, %s", server, resp.Status, problem),
 		}
 	}
 	if got := resp.Header.Get("Content-Type"); !strings.HasPrefix(got, "application/problem+json") {
-		return unknown(fmt.Sprintf("with content type %q: it does not seem to be a Meridian admin API", got))
+		return unknown(fmt.Sprintf("with content type %q; it does not appear to be a Meridian admin API", got))
 	}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxFault))
 	if err != nil {
-		return fmt.Errorf("reading the error answer of %s: %w", server, err)
+		return fmt.Errorf("reading the error response from %s: %w", server, err)
 	}
 	var f api.Fault
 	if err := json.Unmarshal(body, &f); err != nil {
-		return unknown("with a broken problem document")
+		return unknown("with an invalid problem document")
 	}
 	f.Status = resp.StatusCode
 	return &f
 }
 
-// KindOf returns the kind of an error answer anywhere in err's tree; "" when
-// there is none.
+// KindOf returns the code of the *api.Fault in err's tree, or "" if there is none.
 func KindOf(err error) api.Kind {
 	if f, ok := errors.AsType[*api.Fault](err); ok {
 		return f.Code
@@ -88,37 +87,37 @@ func KindOf(err error) api.Kind {
 	return ""
 }
 
-// unsentError is an error before anything of a call was sent.
+// unsentError is an error that occurred before any part of the request was sent.
 type unsentError struct{ error }
 
-// Unwrap returns what failed.
+// Unwrap returns the underlying error.
 func (e *unsentError) Unwrap() error { return e.error }
 
-// errNoResponse is the error of a server that has used up its part of the time.
+// errNoResponse means that a server did not respond within its share of the timeout.
 var errNoResponse = errors.New("no response in time")
 
-// isUnanswered reports whether a request was tried and got no response.
+// isUnanswered reports whether err means that a request got no response.
 func isUnanswered(err error) bool {
 	var transport *url.Error
 	return errors.As(err, &transport) || errors.Is(err, errNoResponse)
 }
 
-// isDial reports whether err is an error of dialling.
+// isDial reports whether err occurred while dialing.
 func isDial(err error) bool {
 	var op *net.OpError
 	return errors.As(err, &op) && op.Op == "dial"
 }
 
-// isConnect reports whether err occurred before anything of a call was sent.
-func isConnect(err error) bool {
+// isUnsent reports whether err occurred before any part of the request was sent.
+func isUnsent(err error) bool {
 	var unsent *unsentError
 	var unknown *UnknownError
 	return errors.As(err, &unsent) && !errors.As(err, &unknown)
 }
 
-// isUndecided reports whether err is an answer that leaves open whether the
-// order was carried out.
-func isUndecided(err error) bool {
+// isInconclusive reports whether err is an error response that leaves open whether the
+// change was applied.
+func isInconclusive(err error) bool {
 	switch KindOf(err) {
 	case api.Internal, api.Timeout, api.Unknown:
 		return true
@@ -126,8 +125,9 @@ func isUndecided(err error) bool {
 	return false
 }
 
-// isBroken reports whether err is anything but an answer.
-func isBroken(err error) bool {
+// isTransportError reports whether err is an error other than an error response from
+// the server.
+func isTransportError(err error) bool {
 	var f *api.Fault
 	return err != nil && !errors.As(err, &f)
 }

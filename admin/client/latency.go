@@ -19,7 +19,7 @@ func (c *Client) Latency(ctx context.Context) (api.Latency, error) {
 // LatencyEntries lists the entries for an address, a network or a geographic code, or all
 // entries if client is empty. A limit of 0 means the server's default.
 func (c *Client) LatencyEntries(ctx context.Context, client string, limit int) (api.LatencyEntries, error) {
-	return get[api.LatencyEntries](ctx, c, "/v1/latency/entries", given("client", client, "limit", number(limit)))
+	return get[api.LatencyEntries](ctx, c, "/v1/latency/entries", queryOf("client", client, "limit", nonZero(limit)))
 }
 
 // ExportLatency returns the learned table as CSV. Unless all is set, it is limited to
@@ -27,12 +27,12 @@ func (c *Client) LatencyEntries(ctx context.Context, client string, limit int) (
 func (c *Client) ExportLatency(ctx context.Context, all bool) (api.LatencyExport, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
-	resp, err := c.do(ctx, call{method: http.MethodGet, path: "/v1/latency/export", query: given("all", strconv.FormatBool(all))})
+	resp, err := c.do(ctx, call{method: http.MethodGet, path: "/v1/latency/export", query: queryOf("all", strconv.FormatBool(all))})
 	if err != nil {
 		return api.LatencyExport{}, err
 	}
 	defer func() { _ = resp.Body.Close() }() // read only
-	csv, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
+	csv, err := io.ReadAll(io.LimitReader(resp.Body, maxResponse))
 	if err != nil {
 		return api.LatencyExport{}, fmt.Errorf("reading the export: %w", err)
 	}
@@ -47,8 +47,8 @@ const samplesWait = 25 * time.Second
 // AddSamples posts a CSV file of samples. The name appears in error messages. Of the
 // terms, only Reason, DryRun and Key apply.
 func (c *Client) AddSamples(ctx context.Context, name string, csv []byte, t api.Terms) (api.AcceptedSamples, error) {
-	return order[api.AcceptedSamples](ctx, c, call{
-		method: http.MethodPost, path: "/v1/latency/samples", query: given("name", name, "reason", t.Reason),
+	return mutate[api.AcceptedSamples](ctx, c, call{
+		method: http.MethodPost, path: "/v1/latency/samples", query: queryOf("name", name, "reason", t.Reason),
 		header: http.Header{"Content-Type": {"text/csv"}}, body: rawBody(csv), wait: samplesWait,
 	}, api.Terms{DryRun: t.DryRun, Key: t.Key})
 }

@@ -19,24 +19,24 @@ import (
 	"time"
 )
 
-// server is one of the servers of a client.
+// server is one admin API address of a client.
 type server struct {
-	name   string // as given
+	name   string // as configured
 	prefix string // URL without trailing slash
-	token  string // bearer token; empty: none
+	token  string // bearer token; empty if there is none
 	http   *http.Client
 }
 
-// parseServer reads http://host:port, https://host:port, host:port or
-// unix:///path. A token is not sent in the clear over a network: to http
-// servers that are not on this machine it is an error.
+// parseServer parses http://host:port, https://host:port, host:port or unix:///path. It
+// rejects a plain HTTP server on another machine if a token is set, because the token
+// would cross the network unencrypted.
 func parseServer(name string, o Options, secure *tls.Config) (*server, error) {
 	u, socket, err := parseURL(name)
 	if err != nil {
-		return nil, fmt.Errorf("server %q: %w", name, err)
+		return nil, fmt.Errorf("invalid server %q: %w", name, err)
 	}
 	if o.Token != "" && u.Scheme == "http" && !isLoopback(u.Hostname()) {
-		return nil, fmt.Errorf("server %q: a token is sent over https, to a loopback address or to a unix socket only", name)
+		return nil, fmt.Errorf("refusing to send a token to %q over plain HTTP; use https://, a loopback address or a Unix socket", name)
 	}
 	network := "tcp"
 	if socket != "" {
@@ -46,11 +46,12 @@ func parseServer(name string, o Options, secure *tls.Config) (*server, error) {
 		name:   name,
 		token:  o.Token,
 		prefix: strings.TrimSuffix(u.String(), "/"),
-		http:   &http.Client{Transport: transport(network, socket, o.Connect, secure), CheckRedirect: stay},
+		http:   &http.Client{Transport: transport(network, socket, o.Connect, secure), CheckRedirect: noRedirects},
 	}, nil
 }
 
-// parseURL returns the URL for requests, and the socket to dial, if it is one.
+// parseURL returns the base URL for requests and, for a unix:// address, the socket
+// path.
 func parseURL(s string) (u *url.URL, socket string, err error) {
 	if !strings.Contains(s, "://") {
 		s = "http://" + s
@@ -68,7 +69,7 @@ func parseURL(s string) (u *url.URL, socket string, err error) {
 			return u, "", nil
 		}
 	}
-	return nil, "", errors.New("want http://host:port, https://host:port, host:port or unix:///path")
+	return nil, "", errors.New("must be http://host:port, https://host:port, host:port or unix:///path")
 }
 
 // isLoopback reports whether a host is this machine.
@@ -80,11 +81,12 @@ func isLoopback(host string) bool {
 	return err == nil && a.Unmap().IsLoopback()
 }
 
-// stay refuses redirects: the API has none.
-func stay(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+// noRedirects stops the HTTP client from following redirects, which the API never
+// sends.
+func noRedirects(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 
-// transport dials within connect. A fixed address overrides the URL's. Proxies
-// are not used.
+// transport returns an HTTP transport with the given connect timeout. If fixed is not
+// empty, it dials that address instead of the one in the URL. It never uses a proxy.
 func transport(network, fixed string, connect time.Duration, secure *tls.Config) *http.Transport {
 	dialer := &net.Dialer{Timeout: connect}
 	return &http.Transport{
@@ -102,8 +104,8 @@ func transport(network, fixed string, connect time.Duration, secure *tls.Config)
 	}
 }
 
-// ping fails unless the server responds in time, with any status. A connection
-// proves nothing: the kernel accepts them for a process that hangs.
+// ping fails unless the server responds within limit, with any status. Connecting is
+// not enough, because the kernel accepts connections for a process that hangs.
 func (s *server) ping(ctx context.Context, limit time.Duration) error {
 	resp, err := s.sendWithin(ctx, limit, call{method: http.MethodGet, path: "/healthz"})
 	if isUnanswered(err) {
@@ -115,57 +117,58 @@ func (s *server) ping(ctx context.Context, limit time.Duration) error {
 	return nil
 }
 
-// send makes a call at one server.
-func (s *server) send(ctx context.Context, what call) (*http.Response, error) {
+// send sends a call to this server once.
+func (s *server) send(ctx context.Context, req call) (*http.Response, error) {
 	var connected atomic.Bool
 	r, err := s.request(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
-	}), what)
+	}), req)
 	if err != nil {
 		return nil, err
 	}
 	resp, err := s.http.Do(r)
 	switch {
 	case err == nil:
-		return s.read(resp, what)
-	case !connected.Load(), isDial(err) && !what.order:
-		return nil, &unsentError{err} // if a kept connection broke, only an order counts as sent
+		return s.checkStatus(resp, req)
+	case !connected.Load(), isDial(err) && !req.mutating:
+		return nil, &unsentError{err} // after a keep-alive connection broke, only a mutation counts as sent
 	default:
 		return nil, err
 	}
 }
 
-// sendWithin is send with a limit on the time until the response begins.
-func (s *server) sendWithin(ctx context.Context, limit time.Duration, what call) (*http.Response, error) {
+// sendWithin is like send, but fails if the response does not begin within limit.
+func (s *server) sendWithin(ctx context.Context, limit time.Duration, req call) (*http.Response, error) {
 	brief, cancel := context.WithCancelCause(ctx)
 	slow := time.AfterFunc(limit, func() { cancel(errNoResponse) })
-	resp, err := s.send(brief, what)
+	resp, err := s.send(brief, req)
 	if slow.Stop() || err == nil {
-		return resp, err // its body is read within the time of ctx
+		return resp, err // reading the body is limited only by ctx
 	}
 	return nil, errNoResponse
 }
 
-// read returns the response if it has a valid answer, else its error.
-func (s *server) read(resp *http.Response, what call) (*http.Response, error) {
-	if resp.StatusCode == http.StatusOK || what.accept != nil && what.accept(resp.StatusCode) {
+// checkStatus returns resp if the call accepts its status, and otherwise converts it to
+// an error.
+func (s *server) checkStatus(resp *http.Response, req call) (*http.Response, error) {
+	if resp.StatusCode == http.StatusOK || req.accept != nil && req.accept(resp.StatusCode) {
 		return resp, nil
 	}
 	defer func() { _ = resp.Body.Close() }() // read only
 	return nil, readFault(s.name, resp)
 }
 
-// request makes the request of a call.
-func (s *server) request(ctx context.Context, what call) (*http.Request, error) {
-	target := s.prefix + what.path
-	if len(what.query) > 0 {
-		target += "?" + what.query.Encode()
+// request builds the HTTP request for a call.
+func (s *server) request(ctx context.Context, req call) (*http.Request, error) {
+	target := s.prefix + req.path
+	if len(req.query) > 0 {
+		target += "?" + req.query.Encode()
 	}
-	body, err := what.encode()
+	body, err := req.encode()
 	if err != nil {
 		return nil, err
 	}
-	r, err := http.NewRequestWithContext(ctx, what.method, target, body)
+	r, err := http.NewRequestWithContext(ctx, req.method, target, body)
 	if err != nil {
 		return nil, err
 	}
@@ -176,24 +179,25 @@ func (s *server) request(ctx context.Context, what call) (*http.Request, error) 
 	if s.token != "" {
 		r.Header.Set("Authorization", "Bearer "+s.token)
 	}
-	maps.Copy(r.Header, what.header)
+	maps.Copy(r.Header, req.header)
 	return r, nil
 }
 
 // rawBody is a request body that is sent unchanged.
 type rawBody []byte
 
-// encode returns a call's body, as JSON unless it is a rawBody; nil where it has none.
-func (what *call) encode() (io.Reader, error) {
-	if what.body == nil {
+// encode returns the body of a call, or nil if it has none. The body is encoded as JSON
+// unless it is a rawBody.
+func (req *call) encode() (io.Reader, error) {
+	if req.body == nil {
 		return nil, nil
 	}
-	if raw, is := what.body.(rawBody); is {
+	if raw, is := req.body.(rawBody); is {
 		return bytes.NewReader(raw), nil
 	}
-	data, err := json.Marshal(what.body)
+	data, err := json.Marshal(req.body)
 	if err != nil {
-		return nil, fmt.Errorf("writing the body of %s %s: %w", what.method, what.path, err)
+		return nil, fmt.Errorf("encoding the body of %s %s: %w", req.method, req.path, err)
 	}
 	return bytes.NewReader(data), nil
 }

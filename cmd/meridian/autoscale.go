@@ -15,37 +15,29 @@ import (
 	"meridian/internal/text/duration"
 )
 
-func newAutoscale(a *adminAccess) *cobra.Command {
-	cmd := &cobra.Command{Use: "autoscale", Short: "How many gateways locations have, and why"}
+func newAutoscale(a *globalFlags) *cobra.Command {
+	cmd := &cobra.Command{Use: "autoscale"}
 	limit := 20
 	history := &cobra.Command{
-		Use: "history [NAME]", Short: "Changes of the number of units, newest first; without NAME of all locations", Args: cobra.MaximumNArgs(1),
-		Long: "Lists changes of the number of units, newest first. One that is marked as replaced was\n" +
-			"ordered, but a later order came before it was carried out.",
-		RunE: shows(a, func(ctx context.Context, c *client.Client, args []string) (api.Scalings, error) {
+		Use: "history [NAME]", Args: cobra.MaximumNArgs(1),
+		RunE: runQuery(a, func(ctx context.Context, c *client.Client, args []string) (api.Scalings, error) {
 			return c.Scalings(ctx, strings.Join(args, ""), limit)
 		}, writeScalings),
 	}
-	history.Flags().IntVar(&limit, "limit", limit, "most changes to list")
+	history.Flags().IntVar(&limit, "limit", limit, "maximum number of operations to list")
 	cmd.AddCommand(
-		verb("list", "All locations: how many units they have, and who changes that", shows(a, noArgument((*client.Client).Autoscale), writeAutoscales)),
-		verb("show NAME", "One location: its rules, and what they read", shows(a, firstArgument((*client.Client).AutoscaleOf), writeAutoscale)),
+		subcommand("list", runQuery(a, noArgument((*client.Client).Autoscale), writeAutoscales)),
+		subcommand("show NAME", runQuery(a, firstArgument((*client.Client).AutoscaleOf), writeAutoscale)),
 		history, newAutoscaleSimulate(a),
 	)
 	return cmd
 }
 
-func newScale(a *adminAccess) *cobra.Command {
-	return a.order(&cobra.Command{
-		Use: "scale NAME N", Short: "Give a location a number of gateways, until a rule acts", Args: cobra.ExactArgs(2),
-		Long: "Gives a location a number of units: nodes with a gateway. A node of the location\n" +
-			"starts or stops them, in the way that its node file says (scaling). The number\n" +
-			"stays until a rule of an autoscale setting acts or a limit of it is broken.\n\n" +
-			"How many nodes the plan expects is another number: meridian location scale.",
-	}, func(ctx context.Context, c *client.Client, args []string, t api.Terms) (api.Change, error) {
+func newScale(a *globalFlags) *cobra.Command {
+	return a.mutation(&cobra.Command{Use: "scale NAME N", Args: cobra.ExactArgs(2)}, func(ctx context.Context, c *client.Client, args []string, t api.Terms) (api.Change, error) {
 		n, err := strconv.Atoi(args[1])
 		if err != nil {
-			return api.Change{}, fmt.Errorf("units %q: want a number, such as 3", args[1])
+			return api.Change{}, fmt.Errorf("invalid number of units %q: must be a whole number, such as 3", args[1])
 		}
 		return c.OrderUnits(ctx, args[0], n, t)
 	})
@@ -58,49 +50,50 @@ func writeAutoscales(w io.Writer, all *api.AutoscaleList) {
 			limits, profile = fmt.Sprintf("%d to %d", e.Minimum, e.Maximum), e.Profile
 		}
 		if s.Error != "" {
-			why += "; " + trouble(s)
+			why += "; " + scalingErrorText(s)
 		}
-		if waits := waiting(s); waits != "" {
+		if waits := pauseText(s); waits != "" {
 			why += "; " + waits
 		}
-		return []any{s.Location, s.Name, s.Units, s.Wanted, limits, dash(s.Setting), dash(profile), dash(s.Node), dash(s.Driver), why}
+		return []any{s.Location, s.Name, s.Units, s.Wanted, limits, orDash(s.Setting), orDash(profile), orDash(s.Node), orDash(s.Driver), why}
 	})
 }
 
-// waiting describes why rules do not act now; it is empty if they may.
-func waiting(s *api.Autoscale) string {
+// pauseText explains why the autoscale rules cannot act right now. It returns "" if
+// they can.
+func pauseText(s *api.Autoscale) string {
 	switch {
 	case s.Evaluation != nil && s.Evaluation.Waits != "":
-		return "rules change nothing now: " + s.Evaluation.Waits
+		return "rules are paused: " + s.Evaluation.Waits
 	case s.Setting != "" && s.CooldownUntil != nil:
-		return "no rule acts before " + moment(s.CooldownUntil)
+		return "cooling down until " + formatTime(s.CooldownUntil)
 	}
 	return ""
 }
 
-// trouble describes why the number of units cannot be changed.
-func trouble(s *api.Autoscale) string {
-	return fmt.Sprintf("%s failed, next try %s: %s", api.Counted(s.Attempts, "attempt"), moment(s.Retry), s.Error)
+// scalingErrorText describes the failed attempts to change the number of units.
+func scalingErrorText(s *api.Autoscale) string {
+	return fmt.Sprintf("%s failed, next retry at %s: %s", api.Counted(s.Attempts, "attempt"), formatTime(s.Retry), s.Error)
 }
 
 func writeAutoscale(w io.Writer, s *api.Autoscale) {
-	say(w, "%s (%s): %s, %d wanted: %s", s.Location, s.Name, api.Counted(s.Units, "unit"), s.Wanted, s.Why)
+	printLine(w, "%s (%s): %s, %d wanted: %s", s.Location, s.Name, api.Counted(s.Units, "unit"), s.Wanted, s.Why)
 	switch {
 	case s.Node == "":
-		say(w, "no node can change that: none has a section scaling in its node file and can be reached")
+		printLine(w, "this location cannot be scaled, because no reachable node has a scaling section in its node file")
 	case s.Answer == "":
-		say(w, "changed by %s (%s)", s.Node, s.Driver)
+		printLine(w, "scaled by %s (%s driver)", s.Node, s.Driver)
 	default:
-		say(w, "changed by %s (%s), last answer: %s", s.Node, s.Driver, s.Answer)
+		printLine(w, "scaled by %s (%s driver), last response: %s", s.Node, s.Driver, s.Answer)
 	}
 	if s.Error != "" {
-		say(w, "%s", trouble(s))
+		printLine(w, "%s", scalingErrorText(s))
 	}
 	if s.CooldownUntil != nil {
-		fmt.Fprintf(w, "no rule acts before %s\n", moment(s.CooldownUntil))
+		fmt.Fprintf(w, "cooling down until %s\n", formatTime(s.CooldownUntil))
 	}
 	if s.Setting == "" {
-		fmt.Fprintln(w, "no autoscale setting covers it")
+		fmt.Fprintln(w, "no autoscale setting applies to this location")
 	}
 	if e := s.Evaluation; e != nil {
 		writeEvaluation(w, s.Setting, e)
@@ -112,15 +105,15 @@ func writeAutoscale(w io.Writer, s *api.Autoscale) {
 	fmt.Fprintln(w)
 	writeScalings(w, &api.Scalings{Scalings: s.History[:min(most, len(s.History))]})
 	if len(s.History) > most {
-		fmt.Fprintf(w, "the latest %d of %d changes; all: meridian autoscale history %s --limit %d\n", most, len(s.History), s.Location, len(s.History))
+		fmt.Fprintf(w, "Showing the latest %d of %d changes. To see all, run: meridian autoscale history %s --limit %d\n", most, len(s.History), s.Location, len(s.History))
 	}
 }
 
 func writeEvaluation(w io.Writer, setting string, e *api.Evaluation) {
-	fmt.Fprintf(w, "setting %s, profile %s: %d to %d units, %d while a metric is missing\n", setting, e.Profile, e.Minimum, e.Maximum, e.Default)
-	say(w, "%s: %s", moment(&e.At), e.Text)
+	fmt.Fprintf(w, "setting %s, profile %s: %d to %d units, default %d if a metric is missing\n", setting, e.Profile, e.Minimum, e.Maximum, e.Default)
+	printLine(w, "%s: %s", formatTime(&e.At), e.Text)
 	if e.Waits != "" {
-		say(w, "rules change nothing now: %s", e.Waits)
+		printLine(w, "rules are paused: %s", e.Waits)
 	}
 	if len(e.Rules) == 0 {
 		return
@@ -134,15 +127,15 @@ func writeEvaluation(w io.Writer, setting string, e *api.Evaluation) {
 		case r.Value != nil:
 			value = fmt.Sprintf("%.4g", *r.Value)
 		}
-		cooldown := length(r.Cooldown)
+		cooldown := formatSeconds(r.Cooldown)
 		if r.CooldownUntil != nil {
-			cooldown += ", until " + moment(r.CooldownUntil)
+			cooldown += ", until " + formatTime(r.CooldownUntil)
 		}
-		return []any{r.Metric, length(r.Window), value, fmt.Sprintf("%s %g", r.Operator, r.Threshold), r.Holds, r.Action, cooldown, dash(r.Error)}
+		return []any{r.Metric, formatSeconds(r.Window), value, fmt.Sprintf("%s %g", r.Operator, r.Threshold), r.Holds, r.Action, cooldown, orDash(r.Error)}
 	})
 }
 
-func length(seconds float64) string {
+func formatSeconds(seconds float64) string {
 	return duration.Short(time.Duration(seconds * float64(time.Second)))
 }
 
@@ -152,6 +145,6 @@ func writeScalings(w io.Writer, all *api.Scalings) {
 		if s.Replaced {
 			reason = strings.TrimSpace("(replaced) " + reason)
 		}
-		return []any{moment(&s.At), place(s.Location), s.From, s.To, s.By, reason}
+		return []any{formatTime(&s.At), locationLabel(s.Location), s.From, s.To, s.By, reason}
 	})
 }

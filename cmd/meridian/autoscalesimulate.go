@@ -19,56 +19,45 @@ import (
 	"meridian/internal/text/textfile"
 )
 
-// maxMeasurements is the most octets of a table of measurements.
+// maxMeasurements is the size limit of the metrics file, in bytes.
 const maxMeasurements = 64 << 20
 
-// simulation has the flags of meridian autoscale simulate.
+// simulation holds the flags of "autoscale simulate".
 type simulation struct {
 	metrics, setting, location, dateOrder string
 	units                                 int
 }
 
-func newAutoscaleSimulate(a *adminAccess) *cobra.Command {
+func newAutoscaleSimulate(a *globalFlags) *cobra.Command {
 	s := &simulation{}
 	cmd := &cobra.Command{
-		Use:   "simulate FILE --metrics CSV",
-		Short: "Play past load against the autoscale setting of a service document",
-		Long: "Shows when a setting would have changed the number of units, and why. No node is\n" +
-			"asked or changed.\n\n" +
-			"The table has a line for each time, with the columns time, the metrics that the\n" +
-			"rules compare (for prometheus: the query), each with the value of one unit, and\n" +
-			"units, how many ran then (default: as many as at the beginning). Columns are\n" +
-			"separated by comma, semicolon or tab; times without an offset are UTC.\n\n" +
-			"All units together have the same load whatever their number is: with twice as many,\n" +
-			"each has half of it. New units help at once.",
-		Example: "  meridian autoscale simulate service.yaml --metrics monday.csv\n" +
-			"  meridian autoscale simulate service.yaml --metrics monday.csv --location \"West US 2\" -o json",
+		Use:  "simulate FILE --metrics CSV",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error { return s.run(cmd, a, args[0]) },
 	}
 	f := cmd.Flags()
-	f.StringVar(&s.metrics, "metrics", "", "table with the measured load")
-	f.StringVar(&s.setting, "setting", "", "name of the setting, if the document has several")
-	f.StringVar(&s.location, "location", "", "location whose setting is played")
-	f.IntVar(&s.units, "units", 0, "units at the beginning (default: those of the table, else the default of the profile)")
+	f.StringVar(&s.metrics, "metrics", "", "CSV file with the recorded load")
+	f.StringVar(&s.setting, "setting", "", "name of the autoscale setting to use, if the document has several")
+	f.StringVar(&s.location, "location", "", "use the autoscale setting of this location")
+	f.IntVar(&s.units, "units", 0, "initial number of units (default: from the metrics file, or else the autoscale profile's default)")
 	f.StringVar(&s.dateOrder, "date-order", "", "order of day, month and year in dates such as 01/02/2026: dmy, mdy or ymd")
 	_ = cmd.MarkFlagRequired("metrics")
 	return cmd
 }
 
-// simulated is the result of a simulation.
-type simulated struct {
+// simulationResult is the output of "autoscale simulate".
+type simulationResult struct {
 	Setting string          `json:"setting"`
 	From    time.Time       `json:"from"`
 	To      time.Time       `json:"to"`
-	Units   int             `json:"units"`   // at the beginning
-	Least   int             `json:"least"`   // fewest units at any time
-	Most    int             `json:"most"`    // most units at any time
-	Average float64         `json:"average"` // number of units
+	Units   int             `json:"units"`   // initial number of units
+	Least   int             `json:"least"`   // lowest number of units
+	Most    int             `json:"most"`    // highest number of units
+	Average float64         `json:"average"` // time-weighted number of units
 	Changes []simulatedStep `json:"changes"`
 }
 
-// simulatedStep is a change of the number of units.
+// simulatedStep is one change in the number of units.
 type simulatedStep struct {
 	At      time.Time `json:"at"`
 	From    int       `json:"from"`
@@ -77,20 +66,20 @@ type simulatedStep struct {
 	Why     string    `json:"why"`
 }
 
-func (s *simulation) run(cmd *cobra.Command, a *adminAccess, file string) error {
-	if err := a.check(); err != nil {
+func (s *simulation) run(cmd *cobra.Command, a *globalFlags, file string) error {
+	if err := a.validate(); err != nil {
 		return err
 	}
-	setting, err := s.find(cmd.ErrOrStderr(), file)
+	setting, err := s.loadSetting(cmd.ErrOrStderr(), file)
 	if err != nil {
 		return err
 	}
-	load, err := s.read(cmd.ErrOrStderr(), setting)
+	load, err := s.readMetrics(cmd.ErrOrStderr(), setting)
 	if err != nil {
 		return err
 	}
 	if s.units < 0 || s.units > autoscale.MaxUnits {
-		return fmt.Errorf("--units %d: want 1 .. %d", s.units, autoscale.MaxUnits)
+		return fmt.Errorf("--units %d: must be between 1 and %d", s.units, autoscale.MaxUnits)
 	}
 	units := cmp.Or(s.units, load[0].Units)
 	if p := setting.Active(load[0].At); units == 0 && p != nil {
@@ -104,8 +93,8 @@ func (s *simulation) run(cmd *cobra.Command, a *adminAccess, file string) error 
 	return a.show(cmd.OutOrStdout(), result, func(w io.Writer) { writeSimulated(w, result, played) })
 }
 
-// read returns the measurements of the table, and writes its warnings to w.
-func (s *simulation) read(w io.Writer, setting *autoscale.Setting) ([]autoscale.Measurement, error) {
+// readMetrics parses the metrics file, and writes any warnings to w.
+func (s *simulation) readMetrics(w io.Writer, setting *autoscale.Setting) ([]autoscale.Measurement, error) {
 	order := calendar.DateOrder(strings.ToLower(s.dateOrder))
 	if order != "" && !slices.Contains(calendar.DateOrders(), order) {
 		return nil, fmt.Errorf("--date-order %q: must be dmy, mdy or ymd", s.dateOrder)
@@ -124,9 +113,9 @@ func (s *simulation) read(w io.Writer, setting *autoscale.Setting) ([]autoscale.
 	return load, nil
 }
 
-// find returns the setting to play. What is wrong with the settings of the document
-// but does not keep them from being used is written to w.
-func (s *simulation) find(w io.Writer, file string) (*autoscale.Setting, error) {
+// loadSetting returns the autoscale setting to simulate. It writes the document's
+// autoscale warnings to w.
+func (s *simulation) loadSetting(w io.Writer, file string) (*autoscale.Setting, error) {
 	bundle, err := configs.LoadBundle(file)
 	if err != nil {
 		return nil, err
@@ -139,13 +128,14 @@ func (s *simulation) find(w io.Writer, file string) (*autoscale.Setting, error) 
 	if err := warnings.Print(w); err != nil {
 		return nil, err
 	}
-	return s.choose(service)
+	return s.selectSetting(service)
 }
 
-// choose returns the only setting that the flags leave.
-func (s *simulation) choose(service *configs.Service) (*autoscale.Setting, error) {
+// selectSetting returns the setting that --setting and --location select. It fails
+// unless exactly one matches.
+func (s *simulation) selectSetting(service *configs.Service) (*autoscale.Setting, error) {
 	var found *autoscale.Setting
-	var names, places []string // of settings that could have been chosen
+	var names, places []string // candidates, for error messages
 	id, named := service.Names.Find(s.location)
 	for _, region := range service.Regions {
 		covering := service.Autoscale[region.Name]
@@ -165,19 +155,19 @@ func (s *simulation) choose(service *configs.Service) (*autoscale.Setting, error
 	}
 	switch {
 	case len(places) == 0:
-		return nil, errors.New("no location has an autoscale setting: want one under autoscale in the service document")
+		return nil, errors.New("no location has an autoscale setting; add one under \"autoscale\" in the service document")
 	case len(names) == 0:
-		return nil, fmt.Errorf("location %q has no autoscale setting: want one of %s", s.location, strings.Join(places, ", "))
+		return nil, fmt.Errorf("location %q has no autoscale setting; locations with a setting are %s", s.location, strings.Join(places, ", "))
 	case found == nil:
-		return nil, fmt.Errorf("setting %q: want one of %s", s.setting, strings.Join(names, ", "))
+		return nil, fmt.Errorf("unknown autoscale setting %q; known settings are %s", s.setting, strings.Join(names, ", "))
 	case s.setting == "" && len(names) > 1:
-		return nil, fmt.Errorf("several autoscale settings: want --setting with one of %s", strings.Join(names, ", "))
+		return nil, fmt.Errorf("the document has several autoscale settings; use --setting to choose one of %s", strings.Join(names, ", "))
 	}
 	return found, nil
 }
 
-func summarize(name string, p *autoscale.Playback) *simulated {
-	out := &simulated{Setting: name, From: p.From, To: p.To, Units: p.Units, Least: p.Units, Most: p.Units, Changes: []simulatedStep{}}
+func summarize(name string, p *autoscale.Playback) *simulationResult {
+	out := &simulationResult{Setting: name, From: p.From, To: p.To, Units: p.Units, Least: p.Units, Most: p.Units, Changes: []simulatedStep{}}
 	since, unitTime := p.From, 0.0
 	for _, s := range p.Steps {
 		out.Changes = append(out.Changes, simulatedStep(s))
@@ -190,8 +180,8 @@ func summarize(name string, p *autoscale.Playback) *simulated {
 	return out
 }
 
-func writeSimulated(w io.Writer, s *simulated, p *autoscale.Playback) {
-	say(w, "%s, %s to %s: %s, %d to %s, %.1f on average", s.Setting, moment(&s.From), moment(&s.To),
+func writeSimulated(w io.Writer, s *simulationResult, p *autoscale.Playback) {
+	printLine(w, "%s, %s to %s: %s, %d to %s, %.1f on average", s.Setting, formatTime(&s.From), formatTime(&s.To),
 		api.Counted(len(s.Changes), "change"), s.Least, api.Counted(s.Most, "unit"), s.Average)
 	fmt.Fprintln(w)
 	drawUnits(w, s, p)
@@ -201,21 +191,21 @@ func writeSimulated(w io.Writer, s *simulated, p *autoscale.Playback) {
 	fmt.Fprintln(w)
 	tableOf(w, []any{"TIME", "UNITS", "PROFILE", "BECAUSE"}, s.Changes, func(c *simulatedStep) []any {
 		_, why, _ := strings.Cut(c.Why, ": ")
-		return []any{moment(&c.At), fmt.Sprintf("%d -> %d", c.From, c.To), c.Profile, why}
+		return []any{formatTime(&c.At), fmt.Sprintf("%d -> %d", c.From, c.To), c.Profile, why}
 	})
 }
 
-// Size of the drawing, which fits a terminal of 80 columns.
+// Size of the chart, chosen to fit an 80-column terminal.
 const (
 	drawnColumns = 72
 	drawnRows    = 10
 )
 
-// drawUnits draws the number of units over time: the most in each column's part of
-// it.
-func drawUnits(w io.Writer, s *simulated, p *autoscale.Playback) {
+// drawUnits draws a bar chart of the number of units over time. Each column shows the
+// highest number in its time slice.
+func drawUnits(w io.Writer, s *simulationResult, p *autoscale.Playback) {
 	part := p.To.Sub(p.From) / drawnColumns
-	each := (s.Most + drawnRows - 1) / drawnRows // units that a row stands for
+	each := (s.Most + drawnRows - 1) / drawnRows // units per row
 	var columns [drawnColumns]int
 	for i := range columns {
 		from := p.From.Add(time.Duration(i) * part)

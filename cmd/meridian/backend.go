@@ -14,21 +14,19 @@ import (
 	"meridian/admin/client"
 )
 
-func newBackend(a *adminAccess) *cobra.Command {
-	cmd := &cobra.Command{Use: "backend", Short: "Backends of the gateways: see them, take them out of service"}
+func newBackend(a *globalFlags) *cobra.Command {
+	cmd := &cobra.Command{Use: "backend"}
 	cmd.AddCommand(
-		verb("list", "All backends: what operators ordered, and the breaker at each gateway",
-			shows(a, noArgument((*client.Client).Backends), writeBackends)),
-		verb("show NAME", "One backend: switches, pools, and at each gateway its breaker and addresses",
-			shows(a, firstArgument((*client.Client).Backend), writeBackend)),
+		subcommand("list", runQuery(a, noArgument((*client.Client).Backends), writeBackends)),
+		subcommand("show NAME", runQuery(a, firstArgument((*client.Client).Backend), writeBackend)),
 	)
-	cmd.AddCommand(a.switches(switchable{
-		argument: "NAME", disable: "Take a backend out of service at every gateway", enable: "Put a backend back into service",
-		order: func(ctx context.Context, c *client.Client, name string, p api.EndpointPatch, t api.Terms) (api.Change, error) {
+	cmd.AddCommand(a.switchCommands(switchable{
+		argument: "NAME",
+		patch: func(ctx context.Context, c *client.Client, name string, p api.EndpointPatch, t api.Terms) (api.Change, error) {
 			return c.PatchBackend(ctx, name, api.BackendPatch{Disabled: isDisabled(p.Status), For: p.For}, t)
 		},
 	})...)
-	cmd.AddCommand(newEdits(a, backendKind())...)
+	cmd.AddCommand(editCommands(a, backendKind())...)
 	return cmd
 }
 
@@ -39,7 +37,7 @@ func writeBackends(w io.Writer, all *api.Backends) {
 	}
 	var lines [][]any
 	for i := range all.Backends {
-		lines = append(lines, backendLines(&all.Backends[i])...)
+		lines = append(lines, backendRows(&all.Backends[i])...)
 	}
 	header := []any{"BACKEND", "EFFECTIVE", "LOCATION", "NODE", "BREAKER", "UNTIL", "FAILURES", "LAST ERROR", "PROBES"}
 	if !slices.ContainsFunc(all.Backends, isProbed) {
@@ -54,13 +52,14 @@ func writeBackends(w io.Writer, all *api.Backends) {
 	}
 }
 
-// writeLocationState explains why a backend is avoided or lost, if it is.
+// writeLocationState explains why a backend is avoided or lost. It writes nothing for
+// other backends.
 func writeLocationState(w io.Writer, b *api.Backend) {
 	switch b.LocationState {
 	case "disabled":
-		say(w, "%s: location %s is disabled, so pools use it only if no other member is available", b.Name, b.Region)
+		printLine(w, "%s: location %s is disabled, so pools use it only if no other member is available", b.Name, b.Region)
 	case "lost":
-		say(w, "%s: a drill simulates the loss of location %s, so attempts to reach it fail", b.Name, b.Region)
+		printLine(w, "%s: a drill is simulating the loss of location %s, so requests to this backend fail", b.Name, b.Region)
 	}
 }
 
@@ -68,7 +67,7 @@ func isProbed(b api.Backend) bool {
 	return slices.ContainsFunc(b.Nodes, func(n api.BackendState) bool { return n.Probe != nil })
 }
 
-// probeText formats what probes say on one line.
+// probeText formats the probe result of a backend on one line.
 func probeText(p *api.BackendProbe) string {
 	switch {
 	case p == nil:
@@ -79,8 +78,9 @@ func probeText(p *api.BackendProbe) string {
 	return p.Health + ", " + p.Reason
 }
 
-// backendLines are a backend's lines of the list: one for each gateway, or one.
-func backendLines(b *api.Backend) (lines [][]any) {
+// backendRows returns one table row for each gateway, or a single row if no gateway has
+// reported on the backend.
+func backendRows(b *api.Backend) (lines [][]any) {
 	name, effective := b.Name, "Enabled"
 	switch {
 	case b.Disabled:
@@ -93,8 +93,8 @@ func backendLines(b *api.Backend) (lines [][]any) {
 	for i := range b.Nodes {
 		n := &b.Nodes[i]
 		lines = append(lines, []any{
-			name, effective, place(n.Location), n.Node, n.Breaker.State, moment(n.Breaker.Until),
-			tally(&n.Breaker), dash(failureText(n.Breaker.LastError)), dash(probeText(n.Probe)),
+			name, effective, locationLabel(n.Location), n.Node, n.Breaker.State, formatTime(n.Breaker.Until),
+			failureCount(&n.Breaker), orDash(failureText(n.Breaker.LastError)), orDash(probeText(n.Probe)),
 		})
 	}
 	if len(lines) == 0 {
@@ -103,15 +103,15 @@ func backendLines(b *api.Backend) (lines [][]any) {
 	return lines
 }
 
-// tally formats the number of failed attempts.
-func tally(b *api.Breaker) string { return fmt.Sprintf("%d of %d", b.Failures, b.Attempts) }
+// failureCount formats the number of failed attempts out of all attempts.
+func failureCount(b *api.Breaker) string { return fmt.Sprintf("%d of %d", b.Failures, b.Attempts) }
 
 // failureText formats a failed attempt on one line.
 func failureText(e *api.BackendError) string {
 	if e == nil {
 		return ""
 	}
-	words := []string{moment(&e.At), number(e.Status), e.Reason, e.Text}
+	words := []string{formatTime(&e.At), nonZero(e.Status), e.Reason, e.Text}
 	return strings.Join(slices.DeleteFunc(words, func(word string) bool { return word == "" }), " ")
 }
 
@@ -122,7 +122,7 @@ func writeBackend(w io.Writer, b *api.Backend) {
 	}
 	fmt.Fprintln(w)
 	writeLocationState(w, b)
-	fmt.Fprintf(w, "breaker rule: %s\n", cmp.Or(b.Rule, "none; operators can trip it"))
+	fmt.Fprintf(w, "breaker rule: %s\n", cmp.Or(b.Rule, "none (the breaker can only be tripped manually)"))
 	for _, p := range b.Pools {
 		fmt.Fprintf(w, "member of %s, priority %d, weight %d\n", p.Pool, p.Priority, p.Weight)
 	}
@@ -133,14 +133,14 @@ func writeBackend(w io.Writer, b *api.Backend) {
 }
 
 func writeBackendState(w io.Writer, n *api.BackendState) {
-	fmt.Fprintf(w, "\nat %s in %s: %s\n", n.Node, place(n.Location), breakerText(&n.Breaker))
+	fmt.Fprintf(w, "\nat %s in %s: %s\n", n.Node, locationLabel(n.Location), breakerText(&n.Breaker))
 	if e := failureText(n.Breaker.LastError); e != "" {
-		fmt.Fprintf(w, "last error: %s\n", harmless(e))
+		fmt.Fprintf(w, "last error: %s\n", sanitize(e))
 	}
 	if p := n.Probe; p != nil {
-		fmt.Fprintf(w, "probes: %s since %s", probeText(p), moment(p.Since))
+		fmt.Fprintf(w, "probes: %s since %s", probeText(p), formatTime(p.Since))
 		if p.Text != "" {
-			fmt.Fprintf(w, " (%s)", harmless(p.Text))
+			fmt.Fprintf(w, " (%s)", sanitize(p.Text))
 		}
 		fmt.Fprintln(w)
 	}
@@ -156,26 +156,26 @@ func writeBackendState(w io.Writer, n *api.BackendState) {
 			state = "stale"
 		}
 		if d.EjectedUntil != nil {
-			state = "ejected until " + moment(d.EjectedUntil)
+			state = "ejected until " + formatTime(d.EjectedUntil)
 		}
-		return []any{d.Address, d.Source, fmt.Sprintf("%.0fs", d.AgeSeconds), state, d.InFlight, dash(d.LastError)}
+		return []any{d.Address, d.Source, fmt.Sprintf("%.0fs", d.AgeSeconds), state, d.InFlight, orDash(d.LastError)}
 	})
 }
 
-// breakerText formats a breaker on one line.
+// breakerText formats the state of a circuit breaker on one line.
 func breakerText(b *api.Breaker) string {
 	text := b.State
 	if b.Cause != "" {
 		text += " (" + b.Cause + ")"
 	}
 	if b.Since != nil {
-		text += " since " + moment(b.Since)
+		text += " since " + formatTime(b.Since)
 	}
 	if b.Until != nil {
-		text += " until " + moment(b.Until)
+		text += " until " + formatTime(b.Until)
 	}
 	if b.Share > 0 && b.Share < 1 {
-		text += fmt.Sprintf(", lets %.0f %% pass", b.Share*100)
+		text += fmt.Sprintf(", allows %.0f%% of requests", b.Share*100)
 	}
-	return text + ", failures " + tally(b) + " attempts"
+	return text + ", " + failureCount(b) + " attempts failed"
 }

@@ -11,10 +11,10 @@ import (
 	"meridian/admin/client"
 )
 
-func newBreaker(a *adminAccess) *cobra.Command {
-	cmd := &cobra.Command{Use: "breaker", Short: "Circuit breakers of backends: see which are open, trip them, reset them (backend show NAME shows all of one)"}
+func newBreaker(a *globalFlags) *cobra.Command {
+	cmd := &cobra.Command{Use: "breaker"}
 	cmd.AddCommand(
-		verb("list", "Breakers that are not closed, at every gateway, as last reported", shows(a, noArgument((*client.Client).Breakers), writeBreakers)),
+		subcommand("list", runQuery(a, noArgument((*client.Client).Breakers), writeBreakers)),
 		newBreakerTrip(a), newBreakerReset(a),
 	)
 	return cmd
@@ -22,62 +22,57 @@ func newBreaker(a *adminAccess) *cobra.Command {
 
 func writeBreakers(w io.Writer, all *api.Breakers) {
 	if len(all.Breakers) == 0 {
-		fmt.Fprintln(w, "no breaker is known to be open")
+		fmt.Fprintln(w, "no gateway reports an open circuit breaker")
 	} else {
-		tableOf(w, []any{"BACKEND", "STATE", "LOCATION", "NODE", "SINCE", "UNTIL", "CAUSE", "LAST ERROR", "AGE"}, all.Breakers, breakerLine)
+		tableOf(w, []any{"BACKEND", "STATE", "LOCATION", "NODE", "SINCE", "UNTIL", "CAUSE", "LAST ERROR", "AGE"}, all.Breakers, breakerRow)
 	}
 	for i := range all.Nodes {
-		writeBreakerNews(w, &all.Nodes[i])
+		writeBreakerWarnings(w, &all.Nodes[i])
 	}
 }
 
-func breakerLine(o *api.OpenBreaker) []any {
-	state, since, cause := o.Breaker.State, moment(o.Breaker.Since), dash(o.Breaker.Cause)
+func breakerRow(o *api.OpenBreaker) []any {
+	state, since, cause := o.Breaker.State, formatTime(o.Breaker.Since), orDash(o.Breaker.Cause)
 	if o.Disabled && state == "closed" {
-		since, cause = "-", "-" // these are of the breaker, which lets requests pass
+		since, cause = "-", "-" // they describe the closed breaker, not the override
 	}
 	if o.Disabled {
 		state += ", disabled"
 	}
 	return []any{
-		o.Backend, state, place(o.Location), o.Node, since, moment(o.Breaker.Until), cause,
-		dash(failureText(o.Breaker.LastError)), fmt.Sprintf("%.0fs", o.AgeSeconds),
+		o.Backend, state, locationLabel(o.Location), o.Node, since, formatTime(o.Breaker.Until), cause,
+		orDash(failureText(o.Breaker.LastError)), fmt.Sprintf("%.0fs", o.AgeSeconds),
 	}
 }
 
-// writeBreakerNews reports that a gateway's breakers are missing or outdated in
-// the list.
-func writeBreakerNews(w io.Writer, n *api.BreakerNews) {
+// writeBreakerWarnings warns if a gateway's report is incomplete, outdated or missing.
+func writeBreakerWarnings(w io.Writer, n *api.BreakerNews) {
 	if n.Omitted > 0 {
-		fmt.Fprintf(w, "%s in %s: %d more are not shown\n", n.Node, place(n.Location), n.Omitted)
+		fmt.Fprintf(w, "%s in %s: %d more breakers are not shown\n", n.Node, locationLabel(n.Location), n.Omitted)
 	}
 	switch {
 	case n.Problem != "" && n.At != nil:
-		fmt.Fprintf(w, "%s in %s, %.0fs ago: %s\n", n.Node, place(n.Location), n.AgeSeconds, n.Problem)
+		fmt.Fprintf(w, "%s in %s, %.0fs ago: %s\n", n.Node, locationLabel(n.Location), n.AgeSeconds, n.Problem)
 	case n.Problem != "":
-		fmt.Fprintf(w, "%s in %s: %s\n", n.Node, place(n.Location), n.Problem)
+		fmt.Fprintf(w, "%s in %s: %s\n", n.Node, locationLabel(n.Location), n.Problem)
 	}
 }
 
-func newBreakerTrip(a *adminAccess) *cobra.Command {
+func newBreakerTrip(a *globalFlags) *cobra.Command {
 	o := api.BreakerTrip{}
-	cmd := a.orderReasoned(&cobra.Command{
-		Use: "trip NAME --for 10m --reason WHY", Short: "Open a backend's breaker at every gateway, for a time", Args: cobra.ExactArgs(1),
-	}, func(ctx context.Context, c *client.Client, args []string, t api.Terms) (api.Change, error) {
+	cmd := a.mutationWithReason(&cobra.Command{Use: "trip NAME --for DURATION --reason TEXT", Args: cobra.ExactArgs(1)}, func(ctx context.Context, c *client.Client, args []string, t api.Terms) (api.Change, error) {
 		return c.TripBreaker(ctx, args[0], o, t)
 	})
-	cmd.Flags().StringVar(&o.For, "for", "", "how long, such as 10m; then it recovers as after a trip of its own")
+	cmd.Flags().StringVar(&o.For, "for", "", "how long to keep the breaker open, such as 10m")
 	_ = cmd.MarkFlagRequired("for")
 	return cmd
 }
 
-func newBreakerReset(a *adminAccess) *cobra.Command {
+func newBreakerReset(a *globalFlags) *cobra.Command {
 	o := api.BreakerReset{}
-	cmd := a.orderSafe(&cobra.Command{
-		Use: "reset NAME", Short: "Close a backend's breaker at every gateway; its rule counts from zero", Args: cobra.ExactArgs(1),
-	}, func(ctx context.Context, c *client.Client, args []string, t api.Terms) (api.Change, error) {
+	cmd := a.guardedMutation(&cobra.Command{Use: "reset NAME", Args: cobra.ExactArgs(1)}, func(ctx context.Context, c *client.Client, args []string, t api.Terms) (api.Change, error) {
 		return c.ResetBreaker(ctx, args[0], o, t)
 	})
-	cmd.Flags().StringVar(&o.For, "for", "", "how long nothing trips it, such as 10m (default 10s)")
+	cmd.Flags().StringVar(&o.For, "for", "", "how long to prevent the breaker from tripping again, such as 10m (default 10s)")
 	return cmd
 }

@@ -12,9 +12,9 @@ import (
 	"meridian/admin/client"
 )
 
-// showChange shows a change. If it has not reached the awaited nodes, the exit
-// code is another one.
-func (a *adminAccess) showChange(w io.Writer, c *api.Change) error {
+// showChange prints a change. The command exits 3 if some of the requested nodes have
+// not applied it yet.
+func (a *globalFlags) showChange(w io.Writer, c *api.Change) error {
 	if err := a.show(w, c, func(w io.Writer) { writeChange(w, c) }); err != nil {
 		return err
 	}
@@ -30,33 +30,34 @@ func incomplete(c *api.Change) error {
 
 func writeChange(w io.Writer, c *api.Change) {
 	for i := range c.Findings {
-		say(w, "%s: %s", c.Findings[i].Severity, c.Findings[i].Text)
+		printLine(w, "%s: %s", c.Findings[i].Severity, c.Findings[i].Text)
 	}
-	writeHead(w, c)
+	writeChangeSummary(w, c)
 	if c.Held != "" {
-		say(w, "held: %s", c.Held)
+		printLine(w, "held: %s", c.Held)
 	}
 	for _, note := range c.Notes {
-		say(w, "%s", note)
+		printLine(w, "%s", note)
 	}
 	if c.Answers != nil {
-		writeAnswers(w, c.Answers)
+		writeAnswerChanges(w, c.Answers)
 	}
 	if c.Forecast != nil {
 		fmt.Fprintln(w)
 		writeForecast(w, c.Forecast)
 	}
-	writeNodesOf(w, c)
+	writeChangeProgress(w, c)
 	if incomplete(c) != nil {
-		fmt.Fprintf(w, "accepted and not yet everywhere; it stands. See: meridian change wait %s\n", c.ID)
+		fmt.Fprintf(w, "accepted, but not yet applied on all requested nodes. To keep waiting, run: meridian change wait %s\n", c.ID)
 	}
 }
 
-// writeNodesOf writes which nodes have a change in service, and which do not.
-func writeNodesOf(w io.Writer, c *api.Change) {
+// writeChangeProgress lists the nodes that have applied a change, and those that have
+// not.
+func writeChangeProgress(w io.Writer, c *api.Change) {
 	if len(c.Applied) > 0 {
 		tableOf(w, []any{"APPLIED AT", "LOCATION", "MS"}, c.Applied, func(n *api.Applied) []any {
-			return []any{n.Name, place(n.Location), fmt.Sprintf("%.1f", n.Ms)}
+			return []any{n.Name, locationLabel(n.Location), fmt.Sprintf("%.1f", n.Ms)}
 		})
 	}
 	for i := range c.Missing {
@@ -64,42 +65,42 @@ func writeNodesOf(w io.Writer, c *api.Change) {
 	}
 }
 
-func writeHead(w io.Writer, c *api.Change) {
-	what := subject(c)
+func writeChangeSummary(w io.Writer, c *api.Change) {
+	what := changeSubject(c)
 	switch {
 	case c.DryRun:
-		fmt.Fprintf(w, "%s: dry run, nothing has changed\n", what)
+		fmt.Fprintf(w, "%s: dry run, nothing was changed\n", what)
 		return
 	case c.Noop:
-		fmt.Fprintf(w, "%s: nothing had to change\n", what)
+		fmt.Fprintf(w, "%s: no change needed\n", what)
 		return
 	case c.ID == "":
 		fmt.Fprintf(w, "%s: done by %s\n", what, c.Node)
 		return
 	}
-	fmt.Fprintf(w, "%s: accepted by %s as %s, on disk at %s", what, c.Node, c.ID, api.Counted(c.Durable, "node"))
+	fmt.Fprintf(w, "%s: accepted by %s as %s, saved on %s", what, c.Node, c.ID, api.Counted(c.Durable, "node"))
 	if c.Until != nil {
-		fmt.Fprintf(w, ", until %s", moment(c.Until))
+		fmt.Fprintf(w, ", until %s", formatTime(c.Until))
 	}
 	fmt.Fprintln(w)
 }
 
-// subject describes the object of a change.
-func subject(c *api.Change) string {
+// changeSubject describes the object and the value that a change sets.
+func changeSubject(c *api.Change) string {
 	text := c.Object
 	if id, is := strings.CutPrefix(text, "location/"); is {
-		text = "location/" + place(id)
+		text = "location/" + locationLabel(id)
 	}
 	if c.Property != "" {
 		text += " " + c.Property
 	}
 	switch {
 	case c.Property == "shed" && c.Value != "":
-		return text + " " + word(c.Property, c.Value)
+		return text + " " + valueText(c.Property, c.Value)
 	case c.Value != "":
 		return text + " " + c.Value
 	case c.Property != "" && !c.Noop && !c.DryRun:
-		return text + " order removed"
+		return text + " override removed"
 	}
 	return text
 }
@@ -107,22 +108,22 @@ func subject(c *api.Change) string {
 func writeMissing(w io.Writer, m *api.Missing) {
 	fmt.Fprintf(w, "missing at %s", m.Name)
 	if m.Location != "" {
-		fmt.Fprintf(w, " in %s", place(m.Location))
+		fmt.Fprintf(w, " in %s", locationLabel(m.Location))
 	}
 	if m.UnreachableSince != nil {
-		fmt.Fprintf(w, ", unreachable since %s", moment(m.UnreachableSince))
+		fmt.Fprintf(w, ", unreachable since %s", formatTime(m.UnreachableSince))
 	}
 	fmt.Fprintf(w, ": %s\n", m.Reason)
 }
 
-// writeAnswers writes a change in answers.
-func writeAnswers(w io.Writer, d *api.AnswerChanges) {
+// writeAnswerChanges describes how DNS answers change.
+func writeAnswerChanges(w io.Writer, d *api.AnswerChanges) {
 	if d.Text != "" {
 		fmt.Fprintln(w, strings.TrimSuffix(d.Text, "\n"))
 		return
 	}
 	if len(d.Profiles)+len(d.Zone) == 0 {
-		fmt.Fprintf(w, "no answer changes, of %s\n", api.Counted(d.Groups, "client group"))
+		fmt.Fprintf(w, "no DNS answers change (%s compared)\n", api.Counted(d.Groups, "client group"))
 	}
 	for i := range d.Profiles {
 		p := &d.Profiles[i]
@@ -136,11 +137,11 @@ func writeAnswers(w io.Writer, d *api.AnswerChanges) {
 	}
 }
 
-func newChange(a *adminAccess) *cobra.Command {
-	cmd := &cobra.Command{Use: "change", Short: "Accepted changes, and which nodes serve them"}
+func newChange(a *globalFlags) *cobra.Command {
+	cmd := &cobra.Command{Use: "change"}
 	cmd.AddCommand(
-		lists(a, &cobra.Command{Use: "list", Short: "Changes that the asked node has accepted since its start, newest first"}, "changes", (*client.Client).Changes, writeChanges),
-		verb("show ID", "One change, as it stands", shows(a, func(ctx context.Context, c *client.Client, args []string) (api.Change, error) {
+		listCommand(a, &cobra.Command{Use: "list"}, "changes", (*client.Client).Changes, writeChanges),
+		subcommand("show ID", runQuery(a, func(ctx context.Context, c *client.Client, args []string) (api.Change, error) {
 			return findChange(ctx, c, args[0], api.Terms{})
 		}, writeChange)),
 		newChangeWait(a),
@@ -150,11 +151,11 @@ func newChange(a *adminAccess) *cobra.Command {
 
 func writeChanges(w io.Writer, all *api.Changes) {
 	tableOf(w, []any{"CHANGE", "AT", "OBJECT", "PROPERTY", "VALUE", "BY", "APPLIED", "REASON"}, all.Changes, func(c *api.Change) []any {
-		return []any{c.ID, moment(&c.At), c.Object, c.Property, c.Value, c.By, fmt.Sprintf("%d of %d", len(c.Applied), len(c.Applied)+len(c.Missing)), c.Reason}
+		return []any{c.ID, formatTime(&c.At), c.Object, c.Property, c.Value, c.By, fmt.Sprintf("%d of %d", len(c.Applied), len(c.Applied)+len(c.Missing)), c.Reason}
 	})
 }
 
-// findChange returns a change, after waiting for as long as the terms demand.
+// findChange returns the change with the given ID, after waiting as specified by t.
 func findChange(ctx context.Context, c *client.Client, text string, t api.Terms) (api.Change, error) {
 	id, err := changeID(ctx, c, text)
 	if err != nil {
@@ -163,10 +164,10 @@ func findChange(ctx context.Context, c *client.Client, text string, t api.Terms)
 	return c.Change(ctx, id, t)
 }
 
-// changeID returns the id of a change from the whole id or its beginning, as a
-// table shows it: "01a296ab479...".
+// changeID expands an ID that was truncated in a table, such as "01a296ab479...". A
+// complete ID is returned unchanged.
 func changeID(ctx context.Context, c *client.Client, text string) (string, error) {
-	start, short := strings.CutSuffix(text, cutMark)
+	start, short := strings.CutSuffix(text, ellipsis)
 	if !short {
 		return text, nil
 	}
@@ -181,21 +182,21 @@ func changeID(ctx context.Context, c *client.Client, text string) (string, error
 		}
 	}
 	if len(found) != 1 {
-		return "", fmt.Errorf("change %q: it is the beginning of %d of the latest changes: want a whole number, as -o tsv has it", text, len(found))
+		return "", fmt.Errorf("shortened change ID %q matches %d recent changes; use the full ID from \"meridian change list -o tsv\"", text, len(found))
 	}
 	return found[0], nil
 }
 
-func newChangeWait(a *adminAccess) *cobra.Command {
+func newChangeWait(a *globalFlags) *cobra.Command {
 	var wait string
-	cmd := verb("wait ID", "Wait up to --timeout until nodes serve a change; exit 3 if they do not",
-		a.with(func(cmd *cobra.Command, args []string, c *client.Client) error {
+	cmd := subcommand("wait ID",
+		a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
 			change, err := findChange(cmd.Context(), c, args[0], api.Terms{Wait: wait, Timeout: a.timeout})
 			if err != nil {
 				return err
 			}
 			return a.showChange(cmd.OutOrStdout(), &change)
 		}))
-	cmd.Flags().StringVar(&wait, "wait", api.WaitReachable, "nodes to wait for: reachable or all")
+	cmd.Flags().StringVar(&wait, "wait", api.WaitReachable, "which nodes must apply the change: reachable or all")
 	return cmd
 }

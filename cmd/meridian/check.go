@@ -12,42 +12,38 @@ import (
 	"meridian/node"
 )
 
-func newCheck(a *adminAccess) *cobra.Command {
+func newCheck(a *globalFlags) *cobra.Command {
 	return &cobra.Command{
-		Use:   "check FILE...",
-		Short: "Check node files and service documents",
-		Long: "Takes every step that serve takes up to binding sockets, for each file: a node\n" +
-			"file with the service document it names, or a service document alone. It prints\n" +
-			"everything that is wrong, with line, value and what is allowed.",
+		Use:  "check FILE...",
 		Args: cobra.MinimumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error { return check(cmd, a, args) },
+		RunE: func(cmd *cobra.Command, args []string) error { return checkFiles(cmd, a, args) },
 	}
 }
 
-// checked is the result of checking a file.
-type checked struct {
+// checkResult is the result of checking one file.
+type checkResult struct {
 	File     string            `json:"file"`
 	OK       bool              `json:"ok"`
 	Summary  string            `json:"summary,omitempty"`
 	Problems []api.PlanProblem `json:"problems"`
 }
 
-func check(cmd *cobra.Command, a *adminAccess, files []string) error {
-	if err := a.check(); err != nil {
+func checkFiles(cmd *cobra.Command, a *globalFlags, files []string) error {
+	if err := a.validate(); err != nil {
 		return err
 	}
-	all, ok := []checked{}, true
+	all, ok := []checkResult{}, true
 	for _, file := range files {
 		one, err := checkFile(cmd.ErrOrStderr(), file)
 		if err != nil {
 			return err
 		}
-		if one.OK && !a.forPrograms() {
+		if one.OK && !a.structuredOutput() {
 			fmt.Fprintf(cmd.OutOrStdout(), "%s: ok, %s\n", file, one.Summary)
 		}
 		all, ok = append(all, one), ok && one.OK
 	}
-	if a.forPrograms() {
+	if a.structuredOutput() {
 		if err := a.show(cmd.OutOrStdout(), all, nil); err != nil {
 			return err
 		}
@@ -58,10 +54,10 @@ func check(cmd *cobra.Command, a *adminAccess, files []string) error {
 	return nil
 }
 
-// checkFile checks one file, and writes its problems for people.
-func checkFile(w io.Writer, file string) (checked, error) {
+// checkFile checks one file, and writes its problems to w as text.
+func checkFile(w io.Writer, file string) (checkResult, error) {
 	r, err := node.Check(file)
-	out := checked{File: file, OK: err == nil, Summary: r.Summary, Problems: listProblems(r.Warnings)}
+	out := checkResult{File: file, OK: err == nil, Summary: r.Summary, Problems: listProblems(r.Warnings)}
 	if err := r.Warnings.Print(w); err != nil || out.OK {
 		return out, err
 	}
@@ -71,11 +67,11 @@ func checkFile(w io.Writer, file string) (checked, error) {
 		err = fmt.Errorf("%s: %w", file, err)
 	}
 	out.Problems = append(out.Problems, listProblems(problems)...)
-	report(w, err)
+	printError(w, err)
 	return out, nil
 }
 
-// listProblems returns problems in the form of the admin API.
+// listProblems converts problems to their admin API representation.
 func listProblems(all configs.Problems) []api.PlanProblem {
 	out := []api.PlanProblem{}
 	for _, p := range all {

@@ -14,15 +14,15 @@ import (
 	"meridian/internal/text/textfile"
 )
 
-func newCluster(a *adminAccess) *cobra.Command {
+func newCluster(a *globalFlags) *cobra.Command {
 	see := noArgument((*client.Client).Cluster)
-	cmd := &cobra.Command{Use: "cluster", Short: "What a node sees of the others", Args: cobra.NoArgs, RunE: shows(a, see, writeCluster)}
-	keys := &cobra.Command{Use: "keys", Short: "Gossip keys, and which nodes have them", Args: cobra.NoArgs, RunE: shows(a, see, writeKeys)}
+	cmd := &cobra.Command{Use: "cluster", Args: cobra.NoArgs, RunE: runQuery(a, see, writeCluster)}
+	keys := &cobra.Command{Use: "keys", Args: cobra.NoArgs, RunE: runQuery(a, see, writeKeys)}
 	keys.AddCommand(
 		newKeyAdd(a),
-		newKeyOrder(a, "use", "Encrypt with a key that every node has"),
-		newKeyOrder(a, "remove", "Take a key away from every node"),
-		a.order(&cobra.Command{Use: "rotate", Short: "Add a new key, use it, and remove the others", Args: cobra.NoArgs},
+		newKeyCommand(a, "use"),
+		newKeyCommand(a, "remove"),
+		a.mutation(&cobra.Command{Use: "rotate", Args: cobra.NoArgs},
 			func(ctx context.Context, c *client.Client, _ []string, t api.Terms) (api.Change, error) {
 				return c.ChangeKeys(ctx, api.KeyOrder{Do: "rotate"}, t)
 			}),
@@ -31,16 +31,16 @@ func newCluster(a *adminAccess) *cobra.Command {
 	return cmd
 }
 
-func newKeyOrder(a *adminAccess, verb, short string) *cobra.Command {
-	return a.order(&cobra.Command{Use: verb + " FINGERPRINT", Short: short, Args: cobra.ExactArgs(1)},
+func newKeyCommand(a *globalFlags, action string) *cobra.Command {
+	return a.mutation(&cobra.Command{Use: action + " FINGERPRINT", Args: cobra.ExactArgs(1)},
 		func(ctx context.Context, c *client.Client, args []string, t api.Terms) (api.Change, error) {
-			return c.ChangeKeys(ctx, api.KeyOrder{Do: verb, Fingerprint: args[0]}, t)
+			return c.ChangeKeys(ctx, api.KeyOrder{Do: action, Fingerprint: args[0]}, t)
 		})
 }
 
-func newKeyAdd(a *adminAccess) *cobra.Command {
+func newKeyAdd(a *globalFlags) *cobra.Command {
 	var file string
-	cmd := a.order(&cobra.Command{Use: "add", Short: "Give every node one more key to read with", Args: cobra.NoArgs},
+	cmd := a.mutation(&cobra.Command{Use: "add", Args: cobra.NoArgs},
 		func(ctx context.Context, c *client.Client, _ []string, t api.Terms) (api.Change, error) {
 			o := api.KeyOrder{Do: "add"}
 			if file != "" {
@@ -51,11 +51,11 @@ func newKeyAdd(a *adminAccess) *cobra.Command {
 			}
 			return c.ChangeKeys(ctx, o, t)
 		})
-	cmd.Flags().StringVar(&file, "file", "", "file with the key in base64; a new one is made without")
+	cmd.Flags().StringVar(&file, "file", "", "file that contains the base64-encoded key (default: generate a random key)")
 	return cmd
 }
 
-// readKey reads a gossip key: base64 of 16, 24 or 32 bytes.
+// readKey reads a base64-encoded gossip key of 16, 24 or 32 bytes.
 func readKey(file string) ([]byte, error) {
 	text, err := textfile.ReadGiven(file, maxSecret)
 	if err != nil {
@@ -63,19 +63,19 @@ func readKey(file string) ([]byte, error) {
 	}
 	key, err := base64.StdEncoding.DecodeString(strings.TrimSpace(string(text)))
 	if n := len(key); err != nil || n != 16 && n != 24 && n != 32 {
-		return nil, fmt.Errorf("gossip key %q: want base64 of 16, 24 or 32 bytes", file)
+		return nil, fmt.Errorf("gossip key file %q must contain 16, 24 or 32 bytes, encoded as base64", file)
 	}
 	return key, nil
 }
 
 func writeCluster(w io.Writer, c *api.Cluster) {
 	if !c.Enabled {
-		fmt.Fprintf(w, "%s is alone: its node file has no cluster block\n", c.Name)
+		fmt.Fprintf(w, "%s is a standalone node, because its node file has no cluster section\n", c.Name)
 		return
 	}
-	fmt.Fprintf(w, "seen from %s (%s), label %s, trust %s, awareness %d\n", c.Name, c.Node, dash(c.Label), dash(c.Trust), c.Awareness)
+	fmt.Fprintf(w, "seen from %s (%s), label %s, trust %s, awareness %d\n", c.Name, c.Node, orDash(c.Label), orDash(c.Trust), c.Awareness)
 	if c.Isolated {
-		fmt.Fprintln(w, "ISOLATED: no contact to a majority of the locations")
+		fmt.Fprintln(w, "ISOLATED: this node cannot reach a majority of the locations")
 	}
 	tableOf(w, []any{"NODE", "ADDRESS", "STATE", "FOR", "UDP", "RTT MS", "ID"}, c.Members, func(m *api.Member) []any {
 		return []any{m.Name, m.Address, m.State, age(m.Since), m.UDP, fmt.Sprintf("%.1f", m.RTTMs), m.ID}
@@ -84,17 +84,15 @@ func writeCluster(w io.Writer, c *api.Cluster) {
 }
 
 func writeKeys(w io.Writer, c *api.Cluster) {
-	list := func(names []string) string { return dash(strings.Join(names, " ")) }
+	list := func(names []string) string { return orDash(strings.Join(names, " ")) }
 	tableOf(w, []any{"KEY", "NODES", "USED BY", "LACKING", "NOT ASKED"}, c.Keys, func(k *api.KeyUse) []any {
 		return []any{k.Fingerprint, list(k.Nodes), list(k.Using), list(k.Lacking), list(k.Unknown)}
 	})
 }
 
-func newNodes(a *adminAccess) *cobra.Command {
-	cmd := verb("nodes", "The registered nodes", shows(a, noArgument((*client.Client).Nodes), writeNodes))
-	cmd.AddCommand(a.orderSafe(&cobra.Command{
-		Use: "forget NODE", Short: "Forget a node for good", Args: cobra.ExactArgs(1),
-	}, orderNamed((*client.Client).ForgetNode)))
+func newNodes(a *globalFlags) *cobra.Command {
+	cmd := subcommand("nodes", runQuery(a, noArgument((*client.Client).Nodes), writeNodes))
+	cmd.AddCommand(a.guardedMutation(&cobra.Command{Use: "forget NODE", Args: cobra.ExactArgs(1)}, mutateNamed((*client.Client).ForgetNode)))
 	return cmd
 }
 
@@ -104,14 +102,12 @@ func writeNodes(w io.Writer, all *api.Nodes) {
 		if n.Primary {
 			name += " (primary)"
 		}
-		return []any{name, place(n.Location), n.State, n.Member, strings.Join(n.Roles, ","), dash(n.Plan), n.Version, n.ID, n.Why}
+		return []any{name, locationLabel(n.Location), n.State, n.Member, strings.Join(n.Roles, ","), orDash(n.Plan), n.Version, n.ID, n.Why}
 	})
 }
 
-func newManagement(a *adminAccess) *cobra.Command {
-	cmd := &cobra.Command{Use: "management", Short: "Who writes the plan"}
-	cmd.AddCommand(a.orderReasoned(&cobra.Command{
-		Use: "promote NODE --reason WHY", Short: "Make another node the writer of the plan", Args: cobra.ExactArgs(1),
-	}, orderNamed((*client.Client).Promote)))
+func newManagement(a *globalFlags) *cobra.Command {
+	cmd := &cobra.Command{Use: "management"}
+	cmd.AddCommand(a.mutationWithReason(&cobra.Command{Use: "promote NODE --reason TEXT", Args: cobra.ExactArgs(1)}, mutateNamed((*client.Client).Promote)))
 	return cmd
 }

@@ -83,7 +83,7 @@ func TestServeUntilInputEnds(t *testing.T) {
 		if code != exitOK {
 			t.Errorf("got exit %d and\n%s", code, errs.String())
 		}
-	case <-time.After(shutdownTime + 5*time.Second):
+	case <-time.After(shutdownTimeout + 5*time.Second):
 		t.Fatal("it serves on although its input has ended")
 	}
 }
@@ -109,14 +109,14 @@ func TestDemoEnds(t *testing.T) {
 
 func TestInterrupted(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
-	if err := interrupted(ctx, context.Canceled); !errors.Is(err, context.Canceled) {
+	if err := ignoreInterrupt(ctx, context.Canceled); !errors.Is(err, context.Canceled) {
 		t.Errorf("before anybody said so: got %v, want the error", err)
 	}
 	cancel()
-	if err := interrupted(ctx, context.Canceled); err != nil {
+	if err := ignoreInterrupt(ctx, context.Canceled); err != nil {
 		t.Errorf("told to stop: got %v, want none", err)
 	}
-	if err := interrupted(ctx, net.ErrClosed); !errors.Is(err, net.ErrClosed) {
+	if err := ignoreInterrupt(ctx, net.ErrClosed); !errors.Is(err, net.ErrClosed) {
 		t.Errorf("another error: got %v, want it", err)
 	}
 }

@@ -17,13 +17,13 @@ import (
 	"meridian/admin/client"
 )
 
-func newDrill(a *adminAccess) *cobra.Command {
-	cmd := &cobra.Command{Use: "drill", Short: "Take a location out of service for a while, and measure what happens"}
+func newDrill(a *globalFlags) *cobra.Command {
+	cmd := &cobra.Command{Use: "drill"}
 	cmd.AddCommand(
 		newDrillStart(a), newDrillAbort(a), newDrillReport(a),
 		&cobra.Command{
-			Use: "status [ID]", Short: "One drill; without ID the newest", Args: cobra.MaximumNArgs(1),
-			RunE: shows(a, func(ctx context.Context, c *client.Client, args []string) (api.Drill, error) {
+			Use: "status [ID]", Args: cobra.MaximumNArgs(1),
+			RunE: runQuery(a, func(ctx context.Context, c *client.Client, args []string) (api.Drill, error) {
 				id, err := drillID(ctx, c, args, false)
 				if err != nil {
 					return api.Drill{}, err
@@ -31,13 +31,13 @@ func newDrill(a *adminAccess) *cobra.Command {
 				return c.Drill(ctx, id)
 			}, writeDrill),
 		},
-		lists(a, &cobra.Command{Use: "list", Short: "Drills, newest first, and those that start by themselves"}, "drills", (*client.Client).Drills, writeDrills),
+		listCommand(a, &cobra.Command{Use: "list"}, "drills", (*client.Client).Drills, writeDrills),
 	)
 	return cmd
 }
 
-// drillID returns the id of the drill that is named, else of the newest, or of
-// the only one that has not ended.
+// drillID returns the ID given in args. Without one, it returns the only running drill
+// if running is set, and otherwise the most recent drill.
 func drillID(ctx context.Context, c *client.Client, args []string, running bool) (string, error) {
 	if len(args) > 0 {
 		return args[0], nil
@@ -47,16 +47,17 @@ func drillID(ctx context.Context, c *client.Client, args []string, running bool)
 		return "", err
 	}
 	if running {
-		return underWay(all.Drills)
+		return runningDrill(all.Drills)
 	}
 	if len(all.Drills) == 0 {
-		return "", errors.New("there has been no drill")
+		return "", errors.New("no drill has been run yet")
 	}
 	return all.Drills[0].ID, nil
 }
 
-// underWay returns the only drill that has not ended.
-func underWay(all []api.Drill) (string, error) {
+// runningDrill returns the ID of the running drill. It fails unless there is exactly
+// one.
+func runningDrill(all []api.Drill) (string, error) {
 	var found []string
 	for i := range all {
 		if all[i].State != "ended" {
@@ -65,47 +66,47 @@ func underWay(all []api.Drill) (string, error) {
 	}
 	switch len(found) {
 	case 0:
-		return "", errors.New("no drill is under way")
+		return "", errors.New("no drill is running")
 	case 1:
 		return found[0], nil
 	}
-	return "", fmt.Errorf("%d drills are under way: want one of %s", len(found), strings.Join(found, ", "))
+	return "", fmt.Errorf("%d drills are running; specify one of %s", len(found), strings.Join(found, ", "))
 }
 
 func writeDrill(w io.Writer, d *api.Drill) {
-	fmt.Fprintf(w, "drill %s of %s, mode %s, %s %s\n", d.ID, place(d.Location), d.Mode, d.State, strings.TrimSpace(d.End+" "+d.Why))
-	fmt.Fprintf(w, "by %s %q, %s to %s, ended %s\n", d.By, d.Reason, moment(&d.At), moment(&d.Until), moment(d.Ended))
+	fmt.Fprintf(w, "drill %s of %s, mode %s, %s %s\n", d.ID, locationLabel(d.Location), d.Mode, d.State, strings.TrimSpace(d.End+" "+d.Why))
+	fmt.Fprintf(w, "by %s %q, %s to %s, ended %s\n", d.By, d.Reason, formatTime(&d.At), formatTime(&d.Until), formatTime(d.Ended))
 	for i := range d.Findings {
-		say(w, "%s: %s", d.Findings[i].Severity, d.Findings[i].Text)
+		printLine(w, "%s: %s", d.Findings[i].Severity, d.Findings[i].Text)
 	}
 	for i := range d.Signals {
 		s := &d.Signals[i]
-		fmt.Fprintf(w, "%s signal %s: good %t, %s\n", s.Kind, s.Name, s.Good, dash(s.Value))
+		fmt.Fprintf(w, "%s signal %s: good %t, %s\n", s.Kind, s.Name, s.Good, orDash(s.Value))
 	}
 	if n := len(d.Curve); n > 0 && d.Curve[n-1].Second > 0 {
 		p := d.Curve[n-1]
 		fmt.Fprintf(w, "after %.0f s: %.1f %% of answers, %s\n", p.Second, 100*p.Answers, drillRequests(d))
 	} else if d.State == "running" {
-		fmt.Fprintln(w, "nothing is measured yet")
+		fmt.Fprintln(w, "no measurements yet")
 	}
 	if d.DetectionSeconds != nil {
 		fmt.Fprintf(w, "health checks detected the outage after %.1f s\n", *d.DetectionSeconds)
 	}
 	if d.Arrivals != nil && d.State == "running" { // these are current counts, not those of the drill
-		fmt.Fprintln(w, "its gateways: "+d.Arrivals.Text)
+		fmt.Fprintln(w, "gateways in this location: "+d.Arrivals.Text)
 	}
 	if d.Verdict != "" {
 		fmt.Fprintln(w, "hypothesis: "+strings.ReplaceAll(d.Verdict, "_", " "))
 	}
 	if len(d.Missing) > 0 {
-		say(w, "warning: without the measurements of %s, which could not be read", strings.Join(d.Missing, ", "))
+		printLine(w, "warning: the measurements of %s could not be read and are not included", strings.Join(d.Missing, ", "))
 	}
 	if len(d.Incomplete) > 0 {
-		say(w, "warning: some requests were not counted: %s", strings.Join(d.Incomplete, "; "))
+		printLine(w, "warning: some requests were not counted: %s", strings.Join(d.Incomplete, "; "))
 	}
 }
 
-// drillRequests describes the request counts of a drill that has a curve.
+// drillRequests summarizes the request counts of a drill. d.Curve must not be empty.
 func drillRequests(d *api.Drill) string {
 	var failed uint64
 	for _, p := range d.Curve {
@@ -122,7 +123,7 @@ func drillRequests(d *api.Drill) string {
 	return "number of errors unknown"
 }
 
-// drillResult is the result of a drill's hypothesis for a table.
+// drillResult formats the result of a drill for the HYPOTHESIS column.
 func drillResult(d *api.Drill) string {
 	switch {
 	case d.Verdict != "":
@@ -135,18 +136,16 @@ func drillResult(d *api.Drill) string {
 
 func writeDrills(w io.Writer, all *api.Drills) {
 	tableOf(w, []any{"DRILL", "LOCATION", "MODE", "STATE", "END", "STARTED", "HYPOTHESIS", "BY", "REASON"}, all.Drills, func(d *api.Drill) []any {
-		return []any{d.ID, place(d.Location), d.Mode, d.State, dash(d.End), moment(&d.At), drillResult(d), d.By, d.Reason}
+		return []any{d.ID, locationLabel(d.Location), d.Mode, d.State, orDash(d.End), formatTime(&d.At), drillResult(d), d.By, d.Reason}
 	})
 	for i := range all.Schedules {
 		s := &all.Schedules[i]
-		fmt.Fprintf(w, "schedule %s of %s: %s, next %s %s\n", s.Name, place(s.Location), s.Window, moment(s.Next), s.Blocked)
+		fmt.Fprintf(w, "schedule %s of %s: %s, next %s %s\n", s.Name, locationLabel(s.Location), s.Window, formatTime(s.Next), s.Blocked)
 	}
 }
 
-func newDrillAbort(a *adminAccess) *cobra.Command {
-	return a.order(&cobra.Command{
-		Use: "abort [ID]", Short: "End a drill now; without ID the one under way", Args: cobra.MaximumNArgs(1),
-	}, func(ctx context.Context, c *client.Client, args []string, t api.Terms) (api.Change, error) {
+func newDrillAbort(a *globalFlags) *cobra.Command {
+	return a.mutation(&cobra.Command{Use: "abort [ID]", Args: cobra.MaximumNArgs(1)}, func(ctx context.Context, c *client.Client, args []string, t api.Terms) (api.Change, error) {
 		id, err := drillID(ctx, c, args, true)
 		if err != nil {
 			return api.Change{}, err
@@ -155,17 +154,17 @@ func newDrillAbort(a *adminAccess) *cobra.Command {
 	})
 }
 
-// drillReport holds the flags of drill report.
+// drillReport holds the flags of "drill report".
 type drillReport struct {
 	format, out string
 	check       bool
 }
 
-func newDrillReport(a *adminAccess) *cobra.Command {
+func newDrillReport(a *globalFlags) *cobra.Command {
 	r := &drillReport{}
 	cmd := &cobra.Command{
-		Use: "report [ID]", Short: "Show the report of a drill (default: the newest)", Args: cobra.MaximumNArgs(1),
-		RunE: a.with(func(cmd *cobra.Command, args []string, c *client.Client) error {
+		Use: "report [ID]", Args: cobra.MaximumNArgs(1),
+		RunE: a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
 			id, err := drillID(cmd.Context(), c, args, false)
 			if err != nil {
 				return err
@@ -181,21 +180,21 @@ func newDrillReport(a *adminAccess) *cobra.Command {
 				return err
 			}
 			if problem := drillProblem(&d); problem != "" {
-				say(cmd.ErrOrStderr(), "drill %s: %s", id, problem)
+				printLine(cmd.ErrOrStderr(), "drill %s: %s", id, problem)
 				return exitError(exitRefused)
 			}
 			return nil
 		}),
 	}
-	cmd.Flags().StringVar(&r.format, "format", "markdown", "markdown, html or json; -o json implies json")
-	cmd.Flags().StringVar(&r.out, "out", "", "write it to this file")
-	cmd.Flags().BoolVar(&r.check, "check", false, "exit 1 unless the drill has ended and its hypothesis is met")
+	cmd.Flags().StringVar(&r.format, "format", "markdown", "report format: markdown, html or json; -o json implies json")
+	cmd.Flags().StringVar(&r.out, "out", "", "write the report to this file instead of standard output")
+	cmd.Flags().BoolVar(&r.check, "check", false, "exit 1 unless the drill has ended and met its hypothesis")
 	return cmd
 }
 
 // write prints the report of a drill, or writes it to a file.
-func (r *drillReport) write(cmd *cobra.Command, a *adminAccess, c *client.Client, id string) error {
-	format, programs := r.format, a.forPrograms() && !cmd.Flags().Changed("format")
+func (r *drillReport) write(cmd *cobra.Command, a *globalFlags, c *client.Client, id string) error {
+	format, programs := r.format, a.structuredOutput() && !cmd.Flags().Changed("format")
 	if programs {
 		format = "json"
 	}
@@ -218,8 +217,8 @@ func (r *drillReport) write(cmd *cobra.Command, a *adminAccess, c *client.Client
 	})
 }
 
-// settledDrill returns a drill. If it has just ended, it waits the few seconds until the
-// result is no longer provisional.
+// settledDrill returns a drill. If the drill has just ended, it waits a few seconds for
+// the result to become final.
 func settledDrill(ctx context.Context, c *client.Client, id string) (api.Drill, error) {
 	for {
 		d, err := c.Drill(ctx, id)
@@ -238,18 +237,18 @@ func settledDrill(ctx context.Context, c *client.Client, id string) (api.Drill, 
 func drillProblem(d *api.Drill) string {
 	switch {
 	case d.State != "ended":
-		return "it is still running, so it has no result yet"
+		return "the drill is still running, so it has no result yet"
 	case d.Verdict == "met":
 		return ""
 	case d.Verdict == "not_met":
-		return "the hypothesis is not met"
+		return "the hypothesis was not met"
 	case d.Verdict == "":
-		return "it has no hypothesis to check; start drills with a limit such as --max-errors"
+		return "the drill has no hypothesis to check; start drills with a limit such as --max-errors"
 	}
-	return "the hypothesis could not be verified; the report says why"
+	return "the hypothesis could not be verified; see the report for the reason"
 }
 
-// drillStart holds the flags of drill start.
+// drillStart holds the flags of "drill start".
 type drillStart struct {
 	body         api.DrillOrder
 	errorRate    float64
@@ -259,21 +258,14 @@ type drillStart struct {
 	block, abort []string
 }
 
-func newDrillStart(a *adminAccess) *cobra.Command {
+func newDrillStart(a *globalFlags) *cobra.Command {
 	s := &drillStart{}
-	cmd := &cobra.Command{
-		Use: "start LOCATION --for 10m", Short: "Start a drill", Args: cobra.ExactArgs(1),
-		Long: "Takes a location out of service for a while. It comes back by itself, at every\n" +
-			"node, whatever becomes of the one that was asked. The precheck's findings are\n" +
-			"shown; with --dry-run that is all.",
-		Example: "  meridian drill start westus2 --for 10m --max-error-rate 0.001 --abort-unless https://shop.example.com/ok\n" +
-			"  meridian drill start westus2 --for 10m --abort-unless 'meridian_gateway_errors_per_second < 5'",
-	}
+	cmd := &cobra.Command{Use: "start LOCATION --for DURATION", Args: cobra.ExactArgs(1)}
 	s.addFlags(cmd)
 	_ = cmd.MarkFlagRequired("for")
-	return a.orderSafe(cmd, func(ctx context.Context, c *client.Client, args []string, t api.Terms) (api.Change, error) {
+	return a.guardedMutation(cmd, func(ctx context.Context, c *client.Client, args []string, t api.Terms) (api.Change, error) {
 		s.body.Location = args[0]
-		if err := s.finish(cmd); err != nil {
+		if err := s.buildRequest(cmd); err != nil {
 			return api.Change{}, err
 		}
 		return c.StartDrill(ctx, s.body, t)
@@ -282,20 +274,20 @@ func newDrillStart(a *adminAccess) *cobra.Command {
 
 func (s *drillStart) addFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&s.body.For, "for", "", "how long, such as 10m")
-	f.StringVar(&s.body.Mode, "mode", "drain", "drain (relay late requests), loss (refuse them), or outage (fail probes and requests, and let health checks detect it)")
-	f.StringVar(&s.body.Share, "share", "", "take only this share of the clients away, such as 20%")
-	f.BoolVar(&s.body.Force, "force", false, "start although the precheck refuses")
-	f.Float64Var(&s.errorRate, "max-error-rate", 0, "hypothesis: at most this share of requests fails (0 to 1)")
-	f.Int64Var(&s.errors, "max-errors", 0, "hypothesis: at most so many requests fail")
-	f.Float64Var(&s.shiftSeconds, "max-shift-seconds", 0, "hypothesis: 95 % of the clients have left after so many seconds")
-	f.Float64Var(&s.p99, "max-p99-ms", 0, "hypothesis: the 99th percentile of latency stays at or below this")
-	f.StringArrayVar(&s.block, "block-unless", nil, "do not start unless this URL answers 200, or this holds: METRIC OP NUMBER")
-	f.StringArrayVar(&s.abort, "abort-unless", nil, "end as soon as this URL does not answer 200, or this does not hold: METRIC OP NUMBER")
+	f.StringVar(&s.body.For, "for", "", "duration of the drill, such as 10m")
+	f.StringVar(&s.body.Mode, "mode", "drain", "how to take the location out of service: drain, loss or outage")
+	f.StringVar(&s.body.Share, "share", "", "move only this percentage of the clients, such as 20%")
+	f.BoolVar(&s.body.Force, "force", false, "start the drill even if the precheck fails")
+	f.Float64Var(&s.errorRate, "max-error-rate", 0, "maximum fraction of requests that may fail, between 0 and 1")
+	f.Int64Var(&s.errors, "max-errors", 0, "maximum number of requests that may fail")
+	f.Float64Var(&s.shiftSeconds, "max-shift-seconds", 0, "maximum time, in seconds, until 95% of the clients have left the location")
+	f.Float64Var(&s.p99, "max-p99-ms", 0, "maximum 99th percentile latency, in milliseconds")
+	f.StringArrayVar(&s.block, "block-unless", nil, "do not start the drill unless this condition is true; can be repeated")
+	f.StringArrayVar(&s.abort, "abort-unless", nil, "abort the drill as soon as this condition is false; can be repeated")
 }
 
-// finish makes the order from the flags.
-func (s *drillStart) finish(cmd *cobra.Command) (err error) {
+// buildRequest fills in the hypothesis and the conditions from the flags.
+func (s *drillStart) buildRequest(cmd *cobra.Command) (err error) {
 	h := api.DrillHypothesis{}
 	set := func(name string, use func()) {
 		if cmd.Flags().Changed(name) {
@@ -329,7 +321,7 @@ func parseSignals(all []string) ([]api.DrillSignal, error) {
 	return out, nil
 }
 
-// parseSignal reads a URL, or METRIC OP NUMBER.
+// parseSignal parses a condition, which is a URL or METRIC OP NUMBER.
 func parseSignal(text string) (api.DrillSignal, error) {
 	if strings.HasPrefix(text, "http://") || strings.HasPrefix(text, "https://") {
 		return api.DrillSignal{URL: text}, nil
@@ -344,5 +336,5 @@ func parseSignal(text string) (api.DrillSignal, error) {
 			}
 		}
 	}
-	return api.DrillSignal{}, fmt.Errorf("signal %q: want a URL, or METRIC OP NUMBER with <, <=, >, >=, == or !=", text)
+	return api.DrillSignal{}, fmt.Errorf("invalid condition %q: must be a URL or \"METRIC OP NUMBER\", where OP is <, <=, >, >=, == or !=", text)
 }

@@ -14,15 +14,14 @@ import (
 	"meridian/admin/client"
 )
 
-var errNoEndpoint = errors.New("there is no such endpoint")
+var errNoEndpoint = errors.New("not found")
 
-func newEndpoint(a *adminAccess) *cobra.Command {
-	cmd := &cobra.Command{Use: "endpoint", Short: "Endpoints of profiles, as PROFILE/ENDPOINT"}
+func newEndpoint(a *globalFlags) *cobra.Command {
+	cmd := &cobra.Command{Use: "endpoint"}
 	cmd.AddCommand(newEndpointList(a), newEndpointShow(a))
-	cmd.AddCommand(a.switches(switchable{
-		argument: "PROFILE/ENDPOINT", shares: true, disable: "Take an endpoint out of service", enable: "Put an endpoint back into service",
-		reset: "Remove the overrides of an endpoint: the plan counts",
-		order: func(ctx context.Context, c *client.Client, name string, p api.EndpointPatch, t api.Terms) (api.Change, error) {
+	cmd.AddCommand(a.switchCommands(switchable{
+		argument: "PROFILE/ENDPOINT", shares: true, resettable: true,
+		patch: func(ctx context.Context, c *client.Client, name string, p api.EndpointPatch, t api.Terms) (api.Change, error) {
 			profile, endpoint, err := splitEndpoint(name)
 			if err != nil {
 				return api.Change{}, err
@@ -30,35 +29,35 @@ func newEndpoint(a *adminAccess) *cobra.Command {
 			return c.PatchEndpoint(ctx, profile, endpoint, p, t)
 		},
 	})...)
-	cmd.AddCommand(newEdits(a, endpointKind())...)
+	cmd.AddCommand(editCommands(a, endpointKind())...)
 	return cmd
 }
 
-// splitEndpoint reads PROFILE/ENDPOINT.
+// splitEndpoint parses PROFILE/ENDPOINT.
 func splitEndpoint(arg string) (profile, endpoint string, err error) {
 	profile, endpoint, found := strings.Cut(arg, "/")
 	if !found || profile == "" || endpoint == "" {
-		return "", "", fmt.Errorf("endpoint %q: want PROFILE/ENDPOINT, such as shop/us", arg)
+		return "", "", fmt.Errorf("invalid endpoint %q: must be PROFILE/ENDPOINT, such as shop/us", arg)
 	}
 	return profile, endpoint, nil
 }
 
-func newEndpointList(a *adminAccess) *cobra.Command {
-	return verb("list PROFILE", "The endpoints of a profile", a.with(func(cmd *cobra.Command, args []string, c *client.Client) error {
+func newEndpointList(a *globalFlags) *cobra.Command {
+	return subcommand("list PROFILE", a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
 		p, err := c.Profile(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
 		return a.show(cmd.OutOrStdout(), p.Endpoints, func(w io.Writer) {
 			tableOf(w, []any{"ENDPOINT", "STATUS", "EFFECTIVE", "PLAN", "INTENT", "WHY"}, p.Endpoints, func(e *api.Endpoint) []any {
-				return slices.Concat([]any{p.Name + "/" + e.Name, e.MonitorStatus}, columns(e.Settings, "endpointStatus"), []any{e.Why})
+				return slices.Concat([]any{p.Name + "/" + e.Name, e.MonitorStatus}, settingCells(e.Settings, "endpointStatus"), []any{e.Why})
 			})
 		})
 	}))
 }
 
-func newEndpointShow(a *adminAccess) *cobra.Command {
-	return verb("show PROFILE/ENDPOINT", "One endpoint", a.with(func(cmd *cobra.Command, args []string, c *client.Client) error {
+func newEndpointShow(a *globalFlags) *cobra.Command {
+	return subcommand("show PROFILE/ENDPOINT", a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
 		profile, name, err := splitEndpoint(args[0])
 		if err != nil {
 			return err
@@ -75,6 +74,6 @@ func newEndpointShow(a *adminAccess) *cobra.Command {
 				})
 			}
 		}
-		return fmt.Errorf("endpoint %q: %w in profile %s", name, errNoEndpoint, profile)
+		return fmt.Errorf("endpoint %q %w in profile %s", name, errNoEndpoint, profile)
 	}))
 }

@@ -8,34 +8,34 @@ import (
 	"meridian/configs"
 )
 
-// place returns the readable name for the id of a location; it has no blanks,
-// so that tables can be split there.
-func place(id string) string { return dash(configs.LocationLabel(id)) }
+// locationLabel returns the readable name for a location ID. It contains no spaces, so
+// that scripts can split table rows on spaces.
+func locationLabel(id string) string { return orDash(configs.LocationLabel(id)) }
 
-func dash(s string) string { return cmp.Or(s, "-") }
+func orDash(s string) string { return cmp.Or(s, "-") }
 
-// number formats a number; empty for 0.
-func number(n int) string {
+// nonZero formats n, or returns "" if n is 0.
+func nonZero(n int) string {
 	if n == 0 {
 		return ""
 	}
 	return strconv.Itoa(n)
 }
 
-// momentLayout is the format of instants.
-const momentLayout = "2006-01-02 15:04:05Z"
+// timeLayout is the format of timestamps.
+const timeLayout = "2006-01-02 15:04:05Z"
 
-// moment formats an instant; "-" for none.
-func moment(t *time.Time) string {
+// formatTime formats t in UTC, or returns "-" if t is nil.
+func formatTime(t *time.Time) string {
 	if t == nil {
 		return "-"
 	}
-	return t.UTC().Format(momentLayout)
+	return t.UTC().Format(timeLayout)
 }
 
-func clock(t time.Time) string { return t.Format("15:04:05.000Z") }
+func timeOfDay(t time.Time) string { return t.Format("15:04:05.000Z") }
 
-// age formats how long ago an instant was.
+// age formats the time that has passed since t.
 func age(t time.Time) string {
 	if t.IsZero() {
 		return "-"

@@ -17,47 +17,39 @@ import (
 	"meridian/configs/azure"
 )
 
-// importOptions are the flags of import azure.
+// importOptions holds the flags of "import azure".
 type importOptions struct {
 	out, name, zone string
 	withoutPolicies bool
 }
 
-func newImport(a *adminAccess) *cobra.Command {
-	cmd := &cobra.Command{Use: "import", Short: "Make a service document of documents of other systems"}
+func newImport(a *globalFlags) *cobra.Command {
+	cmd := &cobra.Command{Use: "import"}
 	cmd.AddCommand(newImportAzure(a))
 	return cmd
 }
 
-func newImportAzure(a *adminAccess) *cobra.Command {
+func newImportAzure(a *globalFlags) *cobra.Command {
 	var o importOptions
 	cmd := &cobra.Command{
-		Use: "azure FILE|FOLDER...", Short: "Import API Management and Traffic Manager from ARM JSON", Args: cobra.MinimumNArgs(1),
-		Long: "Reads REST bodies, lists and deployment templates of Azure Resource Manager with\n" +
-			"backends, pools, APIs, operations, policies, named values, fragments, autoscale\n" +
-			"settings and Traffic Manager profiles, and writes a service document with its\n" +
-			"policy files that check accepts. It reports what it changed, ignored and refused,\n" +
-			"each with file and JSON path. Files of deployment parameters among FILE... set the\n" +
-			"parameters of templates.\n" +
-			"Of a folder as extractors write it, policies and definitions are read too.\n" +
-			"Exit status 3: something was refused; 1: nothing was imported.",
+		Use: "azure FILE|DIRECTORY...", Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error { return importAzure(cmd, a, args, o) },
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.out, "out", "imported", "folder to write to; it must not have a service.yaml yet")
-	f.StringVar(&o.name, "name", "", "name of the service (default: the API Management service's)")
-	f.StringVar(&o.zone, "zone", "", "zone of the service (default: a placeholder)")
-	f.BoolVar(&o.withoutPolicies, "without-refused-policies", false, "import APIs whose policies are refused, without these policies")
+	f.StringVar(&o.out, "out", "imported", "output directory; it must not already contain a service.yaml")
+	f.StringVar(&o.name, "name", "", "name of the service (default: the name of the API Management service)")
+	f.StringVar(&o.zone, "zone", "", "DNS zone of the service (default: a placeholder)")
+	f.BoolVar(&o.withoutPolicies, "without-refused-policies", false, "if an API's policy cannot be imported, import the API without it")
 	return cmd
 }
 
-func importAzure(cmd *cobra.Command, a *adminAccess, files []string, o importOptions) error {
-	if err := a.check(); err != nil {
+func importAzure(cmd *cobra.Command, a *globalFlags, files []string, o importOptions) error {
+	if err := a.validate(); err != nil {
 		return err
 	}
 	document := filepath.Join(o.out, "service.yaml")
 	if _, err := os.Lstat(document); err == nil {
-		return fmt.Errorf("%s is there already: want another --out, or the file out of the way", document)
+		return fmt.Errorf("%s already exists; move it away or choose another directory with --out", document)
 	}
 	sources, err := importSources(cmd.ErrOrStderr(), files)
 	if err != nil {
@@ -67,20 +59,20 @@ func importAzure(cmd *cobra.Command, a *adminAccess, files []string, o importOpt
 		Name: o.name, Zone: o.zone, WithoutPolicies: o.withoutPolicies, FromYAML: configs.FormatJSON,
 		Check: configs.JudgeImport(configs.Options{}),
 	})
-	if !a.forPrograms() {
+	if !a.structuredOutput() {
 		writeNotes(cmd.OutOrStdout(), r)
 	}
 	if r.Document == nil {
 		fmt.Fprintln(cmd.ErrOrStderr(), "meridian: nothing was imported")
 	} else if err := writeImported(o.out, r, files); err != nil {
-		return fmt.Errorf("writing what was imported: %w", err)
+		return fmt.Errorf("writing the imported files: %w", err)
 	}
 	return a.showImported(cmd.OutOrStdout(), document, r)
 }
 
-// showImported shows the result of an import, with its notes if it is for
-// programs; the error is the exit status.
-func (a *adminAccess) showImported(w io.Writer, document string, r *azure.Result) error {
+// showImported prints the summary of an import. JSON and YAML output also includes the
+// notes. The returned error carries the exit code.
+func (a *globalFlags) showImported(w io.Writer, document string, r *azure.Result) error {
 	texts := func(notes []azure.Note) []string {
 		out := []string{}
 		for _, n := range notes {
@@ -114,7 +106,7 @@ func (a *adminAccess) showImported(w io.Writer, document string, r *azure.Result
 	return code
 }
 
-// writeNotes writes what was changed, ignored and refused.
+// writeNotes lists the items that were changed, ignored or refused.
 func writeNotes(w io.Writer, r *azure.Result) {
 	for _, list := range []struct {
 		title string
@@ -130,10 +122,10 @@ func writeNotes(w io.Writer, r *azure.Result) {
 	}
 }
 
-// writeImported writes the document and its files into a folder, the files of
-// refused policies into its folder refused.
+// writeImported writes the service document and its files to dir. Policies that were
+// refused go to the subdirectory "refused".
 func writeImported(dir string, r *azure.Result, from []string) error {
-	text, err := configs.FormatYAML(r.Document, "Imported from "+strings.Join(from, ", ")+".\nBefore it is served: zone, nameServers and secrets.")
+	text, err := configs.FormatYAML(r.Document, "Imported from "+strings.Join(from, ", ")+".\nBefore you serve this document, set zone and nameServers, and create its secrets.")
 	if err != nil {
 		return err
 	}
@@ -158,8 +150,8 @@ func writeImported(dir string, r *azure.Result, from []string) error {
 	return errors.Join(append(errs, root.Close())...)
 }
 
-// importSources reads the files to import: those that are given, all of a
-// folder, and the files that an extractor has written beside them.
+// importSources reads the given files, the files in the given directories, and the
+// related files that an extractor wrote next to them.
 func importSources(w io.Writer, given []string) ([]azure.Source, error) {
 	names, err := importFiles(w, given)
 	if err != nil {
@@ -176,7 +168,7 @@ func importSources(w io.Writer, given []string) ([]azure.Source, error) {
 	return out, nil
 }
 
-// importFiles lists the files to import, each once.
+// importFiles lists the files to import, without duplicates.
 func importFiles(w io.Writer, given []string) ([]string, error) {
 	var out []string
 	add := func(names ...string) {
@@ -200,11 +192,11 @@ func importFiles(w io.Writer, given []string) ([]string, error) {
 			add(extractedBeside(filepath.Dir(name))...)
 		}
 	}
-	warnOfPolicies(w, out)
+	warnAboutSkippedPolicies(w, out)
 	return out, nil
 }
 
-// filesBelow lists the files of a folder that can be imported, and reports the
+// filesBelow lists the importable files in a directory tree, and warns about the
 // others.
 func filesBelow(w io.Writer, dir string) ([]string, error) {
 	var out []string
@@ -219,18 +211,18 @@ func filesBelow(w io.Writer, dir string) ([]string, error) {
 		case strings.HasSuffix(file, ".json") || file == "policy.xml" || strings.HasPrefix(file, "specification."):
 			out = append(out, name)
 		default:
-			fmt.Fprintf(w, "meridian: warning: %s is not read: want JSON, policy.xml or specification.yaml\n", name)
+			fmt.Fprintf(w, "meridian: warning: skipping %s: only JSON files, policy.xml and specification.yaml are imported\n", name)
 		}
 		return nil
 	})
 	if err != nil {
-		return nil, fmt.Errorf("reading folder: %w", err)
+		return nil, fmt.Errorf("reading directory: %w", err)
 	}
 	return out, nil
 }
 
-// extractedBeside lists the policies and the definition that an extractor has
-// written beside a file of a folder, and the policies of the service above it.
+// extractedBeside lists the policies and the API definition that an extractor wrote to
+// dir, and the service-level policy two directories above it.
 func extractedBeside(dir string) []string {
 	var out []string
 	for _, pattern := range [][]string{
@@ -243,9 +235,9 @@ func extractedBeside(dir string) []string {
 	return out
 }
 
-// warnOfPolicies warns of each policy document beside the files that is not
-// read: it may protect an API.
-func warnOfPolicies(w io.Writer, files []string) {
+// warnAboutSkippedPolicies warns about each policy.xml next to the given files that
+// will not be imported, because it may protect an API.
+func warnAboutSkippedPolicies(w io.Writer, files []string) {
 	reported := map[string]bool{}
 	for _, file := range files {
 		beside := filepath.Join(filepath.Dir(file), "policy.xml")
@@ -253,6 +245,6 @@ func warnOfPolicies(w io.Writer, files []string) {
 			continue
 		}
 		reported[beside] = true
-		fmt.Fprintf(w, "meridian: warning: %s is not read: policies count where they are in the JSON\n", beside)
+		fmt.Fprintf(w, "meridian: warning: skipping %s: only the policies inside the JSON files are imported\n", beside)
 	}
 }

@@ -15,31 +15,24 @@ import (
 	"meridian/admin/client"
 )
 
-func newLocation(a *adminAccess) *cobra.Command {
-	cmd := &cobra.Command{Use: "location", Short: "Locations of the service: see them, take them out of service, add and remove them"}
+func newLocation(a *globalFlags) *cobra.Command {
+	cmd := &cobra.Command{Use: "location"}
 	cmd.AddCommand(
-		verb("list", "All locations: what counts, what the plan says, what operators ordered",
-			shows(a, noArgument((*client.Client).Locations), writeLocations)),
-		verb("show NAME", "One location: switches, gateways, and what still arrives",
-			shows(a, firstArgument((*client.Client).Location), writeLocation)),
+		subcommand("list", runQuery(a, noArgument((*client.Client).Locations), writeLocations)),
+		subcommand("show NAME", runQuery(a, firstArgument((*client.Client).Location), writeLocation)),
 		newLocationAdd(a), newLocationRemove(a), newLocationScale(a),
 	)
-	cmd.AddCommand(a.switches(switchable{
-		argument: "NAME", shares: true, disable: "Take a location out of service", enable: "Put a location back into service",
-		reset: "Remove the overrides of a location: the plan counts",
-		long: "Takes a location out of service, at whichever node is asked: its name servers'\n" +
-			"answers leave it out, and requests that still arrive are carried elsewhere.\n" +
-			"The exit code is 0 when all reachable nodes serve it (see --wait), 3 when it is\n" +
-			"accepted and some do not yet, 1 when it is refused, and 4 when that is unknown.",
-		order: func(ctx context.Context, c *client.Client, name string, p api.EndpointPatch, t api.Terms) (api.Change, error) {
+	cmd.AddCommand(a.switchCommands(switchable{
+		argument: "NAME", shares: true, resettable: true,
+		patch: func(ctx context.Context, c *client.Client, name string, p api.EndpointPatch, t api.Terms) (api.Change, error) {
 			return c.PatchLocation(ctx, name, api.LocationPatch{DisableGateway: isDisabled(p.Status), For: p.For, Share: p.Share}, t)
 		},
 	})...)
-	cmd.AddCommand(newEdits(a, locationKind())...)
+	cmd.AddCommand(editCommands(a, locationKind())...)
 	return cmd
 }
 
-// isDisabled reports whether a status is Disabled; nil for none.
+// isDisabled reports whether status is "Disabled". It returns nil if status is nil.
 func isDisabled(status *string) *bool {
 	if status == nil {
 		return nil
@@ -53,37 +46,37 @@ func writeLocations(w io.Writer, all *api.Locations) {
 	})
 }
 
-// locationColumns are the columns of disableGateway; if the node reports no
-// operators' orders, the value in force.
+// locationColumns returns the EFFECTIVE, PLAN and INTENT cells for disableGateway. If
+// the node reports no settings, only the effective value is known.
 func locationColumns(l *api.Location) []any {
 	if len(l.Settings) == 0 {
-		return []any{word("disableGateway", strconv.FormatBool(l.DisableGateway)), "-", "-"}
+		return []any{valueText("disableGateway", strconv.FormatBool(l.DisableGateway)), "-", "-"}
 	}
-	return columns(l.Settings, "disableGateway")
+	return settingCells(l.Settings, "disableGateway")
 }
 
 func writeLocation(w io.Writer, l *api.Location) {
-	say(w, "%s (%s), %s: %s", l.ID, l.Name, l.Status, l.Why)
-	fmt.Fprintf(w, "capacity %s, live nodes %d of %d: %s\n", cmp.Or(number(l.Capacity), "not set"), l.LiveNodes, len(l.Nodes), dash(strings.Join(l.Nodes, " ")))
+	printLine(w, "%s (%s), %s: %s", l.ID, l.Name, l.Status, l.Why)
+	fmt.Fprintf(w, "capacity %s, live nodes %d of %d: %s\n", cmp.Or(nonZero(l.Capacity), "not set"), l.LiveNodes, len(l.Nodes), orDash(strings.Join(l.Nodes, " ")))
 	writeSettings(w, l.Settings)
 	tableOf(w, []any{"NODE", "GATEWAY", "VERDICT", "STATE"}, l.Gateways, func(g *api.Gateway) []any {
-		return []any{g.Node, g.Address, gatewayVerdict(g), dash(g.State)}
+		return []any{g.Node, g.Address, gatewayHealth(g), orDash(g.State)}
 	})
 	if n := l.Arrivals; n != nil {
-		fmt.Fprintf(w, "arrivals: %d served, %d relayed, %d refused, last late %s\n", n.Served, n.Relayed, n.Refused, moment(n.LastLate))
+		fmt.Fprintf(w, "arrivals: %d served, %d relayed, %d refused, last late request at %s\n", n.Served, n.Relayed, n.Refused, formatTime(n.LastLate))
 		if n.T50 != nil && n.T95 != nil && n.T99 != nil {
-			fmt.Fprintf(w, "half of the late requests came within %.0f s after it was disabled, 95 %% within %.0f s, 99 %% within %.0f s\n", *n.T50, *n.T95, *n.T99)
+			fmt.Fprintf(w, "50%% of the late requests arrived within %.0f s of disabling the location, 95%% within %.0f s, 99%% within %.0f s\n", *n.T50, *n.T95, *n.T99)
 		}
 		if n.PastTTL > 0 {
-			fmt.Fprintf(w, "%s kept DNS answers for longer than the TTL: %s\n", api.Counted(n.PastTTL, "network"), strings.Join(n.PastFrom, " "))
+			fmt.Fprintf(w, "%s cached DNS answers for longer than the TTL: %s\n", api.Counted(n.PastTTL, "network"), strings.Join(n.PastFrom, " "))
 		}
 		writeOpenTraffic(w, n)
 		fmt.Fprintln(w, n.Text)
 	}
 }
 
-// gatewayVerdict is the verdict on a gateway, with how far it has warmed up.
-func gatewayVerdict(g *api.Gateway) string {
+// gatewayHealth formats the health status of a gateway, with its warm-up progress.
+func gatewayHealth(g *api.Gateway) string {
 	if g.Behind {
 		return g.Verdict + ", behind the load balancer"
 	}
@@ -93,20 +86,20 @@ func gatewayVerdict(g *api.Gateway) string {
 	return fmt.Sprintf("%s, warming up, %d/%d", g.Verdict, g.Warmup, api.WarmupSteps)
 }
 
-func newLocationAdd(a *adminAccess) *cobra.Command {
+func newLocationAdd(a *globalFlags) *cobra.Command {
 	o := api.LocationOrder{}
 	disabled := true
 	var latitude, longitude float64
-	cmd := &cobra.Command{Use: "add NAME", Short: "Add a location to the plan; it starts disabled", Args: cobra.ExactArgs(1)}
+	cmd := &cobra.Command{Use: "add NAME", Args: cobra.ExactArgs(1)}
 	f := cmd.Flags()
-	f.StringVar(&o.ID, "id", "", "its id, of letters a to z and digits; follows from the name without")
-	f.IntVar(&o.Capacity, "capacity", 0, "nodes it shall have")
-	f.StringSliceVar((*[]string)(&o.Zones), "zones", nil, "its zones")
-	f.BoolVar(&disabled, "disabled", true, "start out of service")
-	f.Float64Var(&latitude, "latitude", 0, "where it is; not needed for well-known cloud regions")
-	f.Float64Var(&longitude, "longitude", 0, "where it is")
+	f.StringVar(&o.ID, "id", "", "ID of the location, consisting of a-z and 0-9 (default: derived from the name)")
+	f.IntVar(&o.Capacity, "capacity", 0, "number of nodes that the location is expected to have")
+	f.StringSliceVar((*[]string)(&o.Zones), "zones", nil, "availability zones of the location")
+	f.BoolVar(&disabled, "disabled", true, "add the location in the disabled state")
+	f.Float64Var(&latitude, "latitude", 0, "latitude in degrees; not needed for well-known cloud regions")
+	f.Float64Var(&longitude, "longitude", 0, "longitude in degrees; not needed for well-known cloud regions")
 	cmd.MarkFlagsRequiredTogether("latitude", "longitude")
-	return a.order(cmd, func(ctx context.Context, c *client.Client, args []string, t api.Terms) (api.Change, error) {
+	return a.mutation(cmd, func(ctx context.Context, c *client.Client, args []string, t api.Terms) (api.Change, error) {
 		o.Name, o.Disabled = args[0], &disabled
 		if f.Changed("latitude") {
 			o.Latitude, o.Longitude = &latitude, &longitude
@@ -115,24 +108,20 @@ func newLocationAdd(a *adminAccess) *cobra.Command {
 	})
 }
 
-func newLocationRemove(a *adminAccess) *cobra.Command {
+func newLocationRemove(a *globalFlags) *cobra.Command {
 	now := false
-	cmd := a.orderSafe(&cobra.Command{
-		Use: "remove NAME", Short: "Take a location out of the plan, once nobody arrives there", Args: cobra.ExactArgs(1),
-	}, func(ctx context.Context, c *client.Client, args []string, t api.Terms) (api.Change, error) {
+	cmd := a.guardedMutation(&cobra.Command{Use: "remove NAME", Args: cobra.ExactArgs(1)}, func(ctx context.Context, c *client.Client, args []string, t api.Terms) (api.Change, error) {
 		return c.RemoveLocation(ctx, args[0], now, t)
 	})
-	cmd.Flags().BoolVar(&now, "now", false, "do not wait until arrivals end")
+	cmd.Flags().BoolVar(&now, "now", false, "delete the location immediately, without waiting for its traffic to end")
 	return cmd
 }
 
-func newLocationScale(a *adminAccess) *cobra.Command {
-	return a.order(&cobra.Command{
-		Use: "scale NAME N", Short: "Say how many nodes a location shall have", Args: cobra.ExactArgs(2),
-	}, func(ctx context.Context, c *client.Client, args []string, t api.Terms) (api.Change, error) {
+func newLocationScale(a *globalFlags) *cobra.Command {
+	return a.mutation(&cobra.Command{Use: "scale NAME N", Args: cobra.ExactArgs(2)}, func(ctx context.Context, c *client.Client, args []string, t api.Terms) (api.Change, error) {
 		n, err := strconv.Atoi(args[1])
 		if err != nil || n < 1 {
-			return api.Change{}, fmt.Errorf("capacity %q: want a number of nodes from 1", args[1])
+			return api.Change{}, fmt.Errorf("invalid number of nodes %q: must be a whole number of at least 1", args[1])
 		}
 		return c.ScaleLocation(ctx, args[0], n, t)
 	})

@@ -16,12 +16,14 @@ func TestPlaces(t *testing.T) {
 			"nodes": func(w io.Writer) {
 				writeNodes(w, &api.Nodes{Nodes: []api.Node{{Name: "a-1", Location: id, Display: "Some Name"}}})
 			},
-			"changes":  func(w io.Writer) { writeNodesOf(w, &api.Change{Applied: []api.Applied{{Name: "a-1", Location: id}}}) },
-			"heads":    func(w io.Writer) { writeHead(w, &api.Change{Object: "location/" + id}) },
+			"changes": func(w io.Writer) {
+				writeChangeProgress(w, &api.Change{Applied: []api.Applied{{Name: "a-1", Location: id}}})
+			},
+			"heads":    func(w io.Writer) { writeChangeSummary(w, &api.Change{Object: "location/" + id}) },
 			"missing":  func(w io.Writer) { writeMissing(w, &api.Missing{Name: "a-1", Location: id}) },
 			"drills":   func(w io.Writer) { writeDrills(w, &api.Drills{Drills: []api.Drill{{ID: "d1", Location: id}}}) },
 			"drill":    func(w io.Writer) { writeDrill(w, &api.Drill{ID: "d1", Location: id}) },
-			"backends": func(w io.Writer) { rows(w, nil, backendLines(&api.Backend{Nodes: []api.BackendState{{Location: id}}})) },
+			"backends": func(w io.Writer) { rows(w, nil, backendRows(&api.Backend{Nodes: []api.BackendState{{Location: id}}})) },
 			"breakers": func(w io.Writer) { writeBreakers(w, &api.Breakers{Breakers: []api.OpenBreaker{{Location: id}}}) },
 			"profile":  func(w io.Writer) { writeProfile(w, &api.Profile{Endpoints: []api.Endpoint{{Name: "a", Location: id}}}) },
 			"matrix":   func(w io.Writer) { writeMatrix(w, &api.Matrix{Observers: []api.Observer{{Location: id}}}) },

@@ -9,7 +9,6 @@ import (
 	"runtime"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"meridian/admin/api"
 	"meridian/admin/client"
@@ -17,15 +16,15 @@ import (
 	"meridian/node"
 )
 
-// version is stamped by the linker.
+// version is set by the linker.
 var version = "devel"
 
 // Exit codes.
 const (
 	exitOK         = 0
-	exitRefused    = 1 // refused, wrong, or some state is bad
-	exitIncomplete = 3 // accepted, but the awaited nodes have not applied it yet
-	exitUnknown    = 4 // no node could be reached, or none answered: the order may have been carried out or not
+	exitRefused    = 1 // the command failed, was rejected, or found a problem
+	exitIncomplete = 3 // the change was accepted, but not all requested nodes have applied it
+	exitUnknown    = 4 // no node responded, so the outcome of a change is unknown
 )
 
 func main() {
@@ -47,17 +46,17 @@ func run(args []string, in io.Reader, out, errs io.Writer) int {
 	if errors.As(err, &code) {
 		return int(code)
 	}
-	report(errs, err)
-	return exitOf(err)
+	printError(errs, err)
+	return exitCodeOf(err)
 }
 
-// exitError is an exit code for an outcome that has been reported already.
+// exitError carries the exit code of an outcome that has already been printed.
 type exitError int
 
 func (e exitError) Error() string { return fmt.Sprintf("exit status %d", int(e)) }
 
-// exitOf is the table from errors to exit codes.
-func exitOf(err error) int {
+// exitCodeOf maps an error to an exit code.
+func exitCodeOf(err error) int {
 	var connect *client.ConnectError
 	var unknown *client.UnknownError
 	switch {
@@ -68,8 +67,9 @@ func exitOf(err error) int {
 	}
 }
 
-// report writes an error; the problems of a document with their lines.
-func report(w io.Writer, err error) {
+// printError writes err to w. Problems in a document are printed with their source
+// lines.
+func printError(w io.Writer, err error) {
 	var problems configs.Problems
 	if errors.As(err, &problems) {
 		_ = problems.Print(w)
@@ -78,58 +78,42 @@ func report(w io.Writer, err error) {
 	fmt.Fprintf(w, "meridian: %v\n", err)
 	var connect *client.ConnectError
 	if errors.As(err, &connect) {
-		fmt.Fprintln(w, "ask a node that is up: --server ADDRESS, or MERIDIAN_SERVERS")
+		fmt.Fprintln(w, "Use --server or MERIDIAN_SERVERS to connect to a running node.")
 	}
 }
 
 func newRoot() *cobra.Command {
 	root := &cobra.Command{
-		Use:   "meridian",
-		Short: "DNS-based global traffic management",
-		Long: "Meridian answers a delegated DNS zone by latency, geography, priority, weight,\n" +
-			"subnet or several values, from endpoints that its probes find alive.",
+		Use:           "meridian",
 		Version:       version,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
 	root.SetVersionTemplate("meridian {{.Version}}\n")
-	ask := &adminAccess{}
-	ask.addFlags(root)
+	a := &globalFlags{}
+	a.addFlags(root)
 	root.AddCommand(
-		newInit(), newServe(), newCheck(ask), newDemo(), newImport(ask),
-		newStatus(ask), newResolve(ask), newHealth(ask), newProfile(ask), newLocation(ask), newSimulate(ask), newLatency(ask), newZone(ask), newEvents(ask), newAudit(ask),
-		newEndpoint(ask), newFreeze(ask), newChange(ask), newPlan(ask), newManagement(ask), newNodes(ask), newCluster(ask),
-		newSecret(ask), newToken(ask), newRecord(ask), newDrill(ask),
-		newBackend(ask), newBreaker(ask), newListener(ask), newRequest(ask),
-		newAutoscale(ask), newScale(ask), newCertificate(ask), newNotify(ask),
-		newPolicy(ask), newVersion(ask), newShare(),
+		newInit(), newServe(), newCheck(a), newDemo(), newImport(a),
+		newStatus(a), newResolve(a), newHealth(a), newProfile(a), newLocation(a), newSimulate(a), newLatency(a), newZone(a), newEvents(a), newAudit(a),
+		newEndpoint(a), newFreeze(a), newChange(a), newPlan(a), newManagement(a), newNodes(a), newCluster(a),
+		newSecret(a), newToken(a), newRecord(a), newDrill(a),
+		newBackend(a), newBreaker(a), newListener(a), newRequest(a),
+		newAutoscale(a), newScale(a), newCertificate(a), newNotify(a),
+		newPolicy(a), newVersion(a), newShare(),
 	)
-	ask.finish(root)
+	a.addCommonFeatures(root)
 	return root
 }
 
-// execute runs a command line. Cobra answers a group's unknown or missing
-// command with help and success, so that a script would go on as if it had
-// worked: here each is an error, at every level.
+// execute runs the command line. If a subcommand is unknown or missing, cobra would
+// print the help and exit 0, so a script would continue as if the command had worked.
+// execute returns an error instead.
 func execute(root *cobra.Command) error {
-	root.InitDefaultHelpCmd()
-	root.InitDefaultCompletionCmd()
-	strict(root)
-	if c, _, err := root.Find([]string{"help"}); err == nil {
-		c.Args, c.Run, c.RunE = cobra.ArbitraryArgs, nil, showHelp
-	}
+	prepare(root)
 	var wrong error
-	help := root.HelpFunc()
-	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
-		if wrong = misuse(cmd); wrong != nil {
-			return
-		}
-		if cmd.HasParent() { // only the program's own help lists the flags of all commands
-			root.PersistentFlags().VisitAll(func(f *pflag.Flag) { f.Hidden = true })
-		}
-		help(cmd, args)
-		if cmd.HasParent() {
-			fmt.Fprintf(cmd.OutOrStdout(), "\nFlags of every command, such as --server and --output: %s --help\n", root.Name())
+	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) {
+		if wrong = subcommandError(cmd); wrong == nil {
+			writeHelp(cmd.OutOrStdout(), cmd)
 		}
 	})
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
@@ -144,9 +128,22 @@ func execute(root *cobra.Command) error {
 	return wrong
 }
 
-// finish adds to every command below cmd what all of its kind have: short
-// names, completion of names, and --watch.
-func (a *adminAccess) finish(cmd *cobra.Command) {
+// prepare completes the command tree with cobra's built-in commands, the help texts
+// and argument validation. It must run after SetOut, because the completion command
+// captures the output writer.
+func prepare(root *cobra.Command) {
+	root.InitDefaultHelpCmd()
+	root.InitDefaultCompletionCmd()
+	addHelp(root, helpSections())
+	validateArgs(root)
+	if c, _, err := root.Find([]string{"help"}); err == nil {
+		c.Args, c.Run, c.RunE = cobra.ArbitraryArgs, nil, showHelp
+	}
+}
+
+// addCommonFeatures adds aliases, --watch and name completion to cmd and its
+// subcommands, depending on their names.
+func (a *globalFlags) addCommonFeatures(cmd *cobra.Command) {
 	switch cmd.Name() {
 	case "list":
 		cmd.Aliases = append(cmd.Aliases, "ls")
@@ -158,37 +155,36 @@ func (a *adminAccess) finish(cmd *cobra.Command) {
 	switch cmd.Name() {
 	case "list", "show", "history", "status", "health", "nodes", "cluster", "keys", "audit", "resolve":
 		if cmd.RunE != nil {
-			watchable(cmd)
+			addWatchFlag(cmd)
 		}
 	}
-	a.complete(cmd)
+	a.addCompletion(cmd)
 	for _, c := range cmd.Commands() {
-		a.finish(c)
+		a.addCommonFeatures(c)
 	}
 }
 
-// build describes how the program was built.
-type build struct {
+// buildInfo is the output of "version".
+type buildInfo struct {
 	Version  string `json:"version"`
 	Go       string `json:"go"`
 	Platform string `json:"platform"`
-	Geo      string `json:"geo"` // the built-in tables of client locations
+	Geo      string `json:"geo"` // source of the built-in location data
 }
 
-func newVersion(a *adminAccess) *cobra.Command {
+func newVersion(a *globalFlags) *cobra.Command {
 	return &cobra.Command{
-		Use:   "version",
-		Short: "Show the version and what is built in",
-		Args:  cobra.NoArgs,
+		Use:  "version",
+		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := a.check(); err != nil {
+			if err := a.validate(); err != nil {
 				return err
 			}
 			origin, err := node.EmbeddedGeo()
 			if err != nil {
 				return err
 			}
-			b := build{Version: version, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH, Geo: origin}
+			b := buildInfo{Version: version, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH, Geo: origin}
 			return a.show(cmd.OutOrStdout(), b, func(w io.Writer) {
 				fmt.Fprintf(w, "meridian %s (%s, %s)\n%s\n", b.Version, b.Go, b.Platform, b.Geo)
 			})

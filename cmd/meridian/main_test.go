@@ -387,10 +387,10 @@ func TestSignalsDuringReload(t *testing.T) {
 	signals := make(chan os.Signal)
 	h := &hanging{begun: make(chan struct{}), letGo: make(chan struct{})}
 	shown := 0
-	r := &reloads{node: h, show: func(api.AnswerChanges, error) { shown++ }}
+	r := &reloadQueue{node: h, show: func(api.AnswerChanges, error) { shown++ }}
 	stopped := make(chan struct{})
 	go func() {
-		follow(t.Context(), r, signals, slog.New(slog.DiscardHandler))
+		handleSignals(t.Context(), r, signals, slog.New(slog.DiscardHandler))
 		close(stopped)
 	}()
 	signals <- syscall.SIGHUP
@@ -457,7 +457,7 @@ func TestSecondSignal(t *testing.T) {
 	case <-time.After(100 * time.Millisecond):
 	}
 	signals <- syscall.SIGTERM
-	if err := <-ended; err == nil || time.Since(start) > shutdownTime/2 {
+	if err := <-ended; err == nil || time.Since(start) > shutdownTimeout/2 {
 		t.Errorf("got %v after %v, want an error at once", err, time.Since(start))
 	}
 }

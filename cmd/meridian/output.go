@@ -17,38 +17,38 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// show writes a result: as a table for people, for programs as JSON, YAML or
-// lines of values separated by tabs.
-func (a *adminAccess) show(w io.Writer, result any, table func(io.Writer)) error {
+// show writes result in the format selected by --output and --query. The function table
+// writes the human-readable form.
+func (a *globalFlags) show(w io.Writer, result any, table func(io.Writer)) error {
 	format := a.format
-	if a.query != "" && !a.chosen() {
+	if a.query != "" && !a.formatSet() {
 		format = "json"
 	}
-	s := newScreen(w, format == "tsv")
+	s := newPrinter(w, format == "tsv")
 	if a.query == "" && (format == "table" || format == "tsv") {
 		table(s)
-		return s.end()
+		return s.flush()
 	}
-	plain, err := a.found(result)
+	plain, err := a.applyQuery(result)
 	if err != nil {
 		return err
 	}
 	if format == "table" || format == "tsv" {
 		header, lines := tabulate(plain, a.query)
 		rows(s, header, lines)
-		return s.end()
+		return s.flush()
 	}
 	return encode(w, format, plain)
 }
 
-// found applies the query to a result; without one it returns the whole result.
-func (a *adminAccess) found(result any) (any, error) {
-	plain, err := generic(result)
+// applyQuery filters result with --query. Without a query, it returns the whole result.
+func (a *globalFlags) applyQuery(result any) (any, error) {
+	plain, err := toJSONValue(result)
 	if err != nil || a.query == "" {
 		return plain, err
 	}
 	if plain, err = jmespath.Search(a.query, plain); err != nil {
-		return nil, fmt.Errorf("query %q: %w", a.query, err)
+		return nil, fmt.Errorf("invalid query %q: %w", a.query, err)
 	}
 	return plain, nil
 }
@@ -69,23 +69,23 @@ func encode(w io.Writer, format string, plain any) error {
 	return e.Encode(plain)
 }
 
-// forPrograms reports whether the output is JSON or YAML, not text.
-func (a *adminAccess) forPrograms() bool {
+// structuredOutput reports whether the output is JSON, YAML or a query result, rather
+// than the command's own text.
+func (a *globalFlags) structuredOutput() bool {
 	return a.query != "" || a.format == "json" || a.format == "yaml"
 }
 
-// generic converts a result to maps with its JSON names.
-func generic(result any) (out any, err error) {
+// toJSONValue converts result to plain maps and slices, keyed by its JSON field names.
+func toJSONValue(result any) (out any, err error) {
 	data, err := json.Marshal(result)
 	if err == nil {
 		err = json.Unmarshal(data, &out)
 	}
-	return rounded(out), err
+	return roundFloats(out), err
 }
 
-// rounded removes digits that come only from binary fractions: 1.543 instead of
-// 1.5430000000000001.
-func rounded(value any) any {
+// roundFloats removes floating-point noise, so that 1.5430000000000001 becomes 1.543.
+func roundFloats(value any) any {
 	switch v := value.(type) {
 	case float64:
 		if v != math.Trunc(v) {
@@ -94,25 +94,25 @@ func rounded(value any) any {
 		return v
 	case []any:
 		for i := range v {
-			v[i] = rounded(v[i])
+			v[i] = roundFloats(v[i])
 		}
 	case map[string]any:
 		for k := range v {
-			v[k] = rounded(v[k])
+			v[k] = roundFloats(v[k])
 		}
 	}
 	return value
 }
 
-// tabulate makes a table of a query's result: a line for each object or list, a
-// single value by itself. Columns are in the order of the query.
+// tabulate converts a query result to a table, with one row for each element. The
+// columns are in the same order as in the query.
 func tabulate(found any, query string) (header []any, lines [][]any) {
 	all, list := found.([]any)
 	if !list {
 		all = []any{found}
 	}
-	names := namesIn(all)
-	arrange(names, query)
+	names := objectKeys(all)
+	sortByQuery(names, query)
 	for _, name := range names {
 		header = append(header, strings.ToUpper(name))
 	}
@@ -122,8 +122,8 @@ func tabulate(found any, query string) (header []any, lines [][]any) {
 	return header, lines
 }
 
-// namesIn returns the names that occur in any of the objects.
-func namesIn(all []any) []string {
+// objectKeys returns the sorted union of the keys of all objects.
+func objectKeys(all []any) []string {
 	set := map[string]any{}
 	for _, one := range all {
 		if object, is := one.(map[string]any); is {
@@ -149,9 +149,9 @@ func lineOfValues(one any, names []string) (line []any) {
 	return line
 }
 
-// arrange sorts names by their order in a query such as {id: name}, and the
-// others alphabetically.
-func arrange(names []string, query string) {
+// sortByQuery sorts names by their position in a query such as {id: name}. Names that
+// are not in the query come last, in alphabetical order.
+func sortByQuery(names []string, query string) {
 	at := map[string]int{}
 	for _, name := range names {
 		at[name] = len(query)
@@ -167,7 +167,7 @@ func arrange(names []string, query string) {
 	})
 }
 
-// plainText formats a value of JSON; objects and lists within a table stay
+// plainText formats a JSON value for a table cell. Objects and arrays are written as
 // JSON.
 func plainText(value any) string {
 	switch v := value.(type) {
@@ -178,16 +178,16 @@ func plainText(value any) string {
 	case float64:
 		return strconv.FormatFloat(v, 'f', -1, 64)
 	}
-	data, _ := json.Marshal(value) // it was read from JSON
+	data, _ := json.Marshal(value) // cannot fail, because value was decoded from JSON
 	return string(data)
 }
 
-// usualWidth is the number of columns assumed for a terminal that does not
-// report any.
-const usualWidth = 100
+// defaultWidth is the number of columns to assume if the terminal does not report its
+// size.
+const defaultWidth = 100
 
-// terminal reports whether w is a terminal.
-func terminal(w io.Writer) bool {
+// isTerminal reports whether w is a terminal.
+func isTerminal(w io.Writer) bool {
 	f, is := w.(*os.File)
 	if !is {
 		return false
@@ -196,26 +196,27 @@ func terminal(w io.Writer) bool {
 	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }
 
-// colourful reports whether colours are wanted on w (no-color.org).
-func colourful(w io.Writer) bool {
-	return os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb" && terminal(w)
+// useColor reports whether output to w should be colored (see no-color.org).
+func useColor(w io.Writer) bool {
+	return os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb" && isTerminal(w)
 }
 
-// columnsOf returns the width of the terminal w: that of COLUMNS, else the one
-// it reports. Without a terminal it is 0: no text is cut or wrapped.
-func columnsOf(w io.Writer) int {
-	if !terminal(w) {
+// terminalWidth returns the number of columns of w. COLUMNS takes precedence over the
+// size that the terminal reports. If w is not a terminal, the result is 0, which
+// disables truncation and wrapping.
+func terminalWidth(w io.Writer) int {
+	if !isTerminal(w) {
 		return 0
 	}
 	if n, err := strconv.Atoi(os.Getenv("COLUMNS")); err == nil && n > 0 {
 		return n
 	}
-	columns := usualWidth
+	columns := defaultWidth
 	raw, err := w.(*os.File).SyscallConn()
 	if err != nil {
 		return columns
 	}
-	_ = raw.Control(func(fd uintptr) { // a closed file has no width either
+	_ = raw.Control(func(fd uintptr) { // on error, keep the default
 		if size, err := unix.IoctlGetWinsize(int(fd), unix.TIOCGWINSZ); err == nil && size.Col > 0 {
 			columns = int(size.Col)
 		}

@@ -53,7 +53,7 @@ func TestFormats(t *testing.T) {
 			t.Errorf("%q: got exit %d, %q, %q; want %q", tt.args, code, out, errs, tt.want)
 		}
 	}
-	if _, out, _ := lineOf("location", "list", "--server", node, "-o", "tsv"); strings.Count(out, "\n") != 2 || !strings.HasPrefix(out, "westus2\tWest US 2\tDisabled\t") || strings.Contains(out, cutMark) {
+	if _, out, _ := lineOf("location", "list", "--server", node, "-o", "tsv"); strings.Count(out, "\n") != 2 || !strings.HasPrefix(out, "westus2\tWest US 2\tDisabled\t") || strings.Contains(out, ellipsis) {
 		t.Errorf("tsv: got %q, want whole cells of two lines", out)
 	}
 }
@@ -144,16 +144,16 @@ func TestColours(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = null.Close() }()
-	if !colourful(null) || colourful(&strings.Builder{}) {
+	if !useColor(null) || useColor(&strings.Builder{}) {
 		t.Error("got no colours on a terminal, or some elsewhere")
 	}
 	var b strings.Builder
-	rows(&screen{Writer: &b, out: &b, colour: true}, []any{"A", "B"}, [][]any{{"x", "Online"}, {"y", "fine"}})
+	rows(&printer{Writer: &b, out: &b, color: true}, []any{"A", "B"}, [][]any{{"x", "Online"}, {"y", "fine"}})
 	if got, want := b.String(), "\x1b[1mA\x1b[0m  \x1b[1mB\x1b[0m\nx  \x1b[32mOnline\x1b[0m\ny  fine\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	t.Setenv("NO_COLOR", "1")
-	if colourful(null) {
+	if useColor(null) {
 		t.Error("got colours in spite of NO_COLOR")
 	}
 }

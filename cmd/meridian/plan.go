@@ -15,41 +15,37 @@ import (
 	"meridian/configs"
 )
 
-func newPlan(a *adminAccess) *cobra.Command {
-	cmd := &cobra.Command{Use: "plan", Short: "The plan: what is in service, its history, and changing it"}
+func newPlan(a *globalFlags) *cobra.Command {
+	cmd := &cobra.Command{Use: "plan"}
 	cmd.AddCommand(
 		newPlanShow(a), newPlanApply(a),
-		lists(a, &cobra.Command{Use: "history", Short: "All plans, newest first"}, "plans", (*client.Client).PlanHistory, writePlans),
+		listCommand(a, &cobra.Command{Use: "history"}, "plans", (*client.Client).PlanHistory, writePlans),
 		&cobra.Command{
-			Use: "diff [FROM [TO]]", Short: "What differs between two plans, in answers", Args: cobra.MaximumNArgs(2),
-			RunE: shows(a, func(ctx context.Context, c *client.Client, args []string) (api.PlanDiff, error) {
+			Use: "diff [FROM [TO]]", Args: cobra.MaximumNArgs(2),
+			RunE: runQuery(a, func(ctx context.Context, c *client.Client, args []string) (api.PlanDiff, error) {
 				versions := append(args, "", "")
 				return c.PlanDiff(ctx, versions[0], versions[1])
 			}, writePlanDiff),
 		},
-		verb("check FILE", "Compile a plan at every node that can be reached; nothing changes",
-			judges(a, func(ctx context.Context, c *client.Client, args []string) (api.PlanCheck, error) {
+		subcommand("check FILE",
+			runCheck(a, func(ctx context.Context, c *client.Client, args []string) (api.PlanCheck, error) {
 				b, err := readPlan(args[0])
 				if err != nil {
 					return api.PlanCheck{}, err
 				}
 				return c.CheckPlan(ctx, b)
 			}, writePlanCheck, func(found *api.PlanCheck) bool { return found.OK })),
-		a.orderReasoned(&cobra.Command{
-			Use: "rollback VERSION --reason WHY", Short: "Roll back to an earlier plan, or restore a superseded one", Args: cobra.ExactArgs(1),
-		}, orderNamed((*client.Client).RollbackPlan)),
-		a.order(&cobra.Command{
-			Use: "dismiss VERSION", Short: "Keep the current plan and stop reporting a superseded one", Args: cobra.ExactArgs(1),
-		}, orderNamed((*client.Client).DismissPlan)),
+		a.mutationWithReason(&cobra.Command{Use: "rollback VERSION --reason TEXT", Args: cobra.ExactArgs(1)}, mutateNamed((*client.Client).RollbackPlan)),
+		a.mutation(&cobra.Command{Use: "dismiss VERSION", Args: cobra.ExactArgs(1)}, mutateNamed((*client.Client).DismissPlan)),
 	)
 	return cmd
 }
 
-func newPlanShow(a *adminAccess) *cobra.Command {
+func newPlanShow(a *globalFlags) *cobra.Command {
 	var out, version string
-	cmd := verb("show", "The plan, who writes it, and which node serves what", a.with(func(cmd *cobra.Command, _ []string, c *client.Client) error {
+	cmd := subcommand("show", a.withClient(func(cmd *cobra.Command, _ []string, c *client.Client) error {
 		if out != "" {
-			return writePlan(cmd, a, c, version, out)
+			return exportPlan(cmd, a, c, version, out)
 		}
 		p, err := c.Plan(cmd.Context())
 		if err != nil {
@@ -57,13 +53,13 @@ func newPlanShow(a *adminAccess) *cobra.Command {
 		}
 		return a.show(cmd.OutOrStdout(), p, func(w io.Writer) { writePlanState(w, &p) })
 	}))
-	cmd.Flags().StringVar(&out, "out", "", "write document and files into this folder")
-	cmd.Flags().StringVar(&version, "version", "", "with --out: another version than the one in service")
+	cmd.Flags().StringVar(&out, "out", "", "export the service document and its files to this directory")
+	cmd.Flags().StringVar(&version, "version", "", "plan version to export with --out (default: the active plan)")
 	return cmd
 }
 
-// writePlan writes a plan's document and files into a folder.
-func writePlan(cmd *cobra.Command, a *adminAccess, c *client.Client, version, dir string) error {
+// exportPlan writes a plan's service document and files to dir.
+func exportPlan(cmd *cobra.Command, a *globalFlags, c *client.Client, version, dir string) error {
 	sent, err := c.PlanDocument(cmd.Context(), version)
 	if err != nil {
 		return err
@@ -75,7 +71,7 @@ func writePlan(cmd *cobra.Command, a *adminAccess, c *client.Client, version, di
 	b, err := configs.NewBundle("service.json", []byte(sent.Document), func(name string) ([]byte, error) {
 		data, found := files[name]
 		if !found {
-			return nil, fmt.Errorf("file %q: it is not in the plan", name)
+			return nil, fmt.Errorf("file %q is not part of the plan", name)
 		}
 		return data, nil
 	})
@@ -105,7 +101,7 @@ func writePlanState(w io.Writer, p *api.PlanState) {
 		if n.Version != nil {
 			version = n.Version.Text
 		}
-		return []any{n.Name, place(n.Location), version, n.Current, n.Reachable, moment(n.LastSeen)}
+		return []any{n.Name, locationLabel(n.Location), version, n.Current, n.Reachable, formatTime(n.LastSeen)}
 	})
 	for i := range p.Nodes {
 		if r := p.Nodes[i].Refusal; r != nil {
@@ -114,30 +110,29 @@ func writePlanState(w io.Writer, p *api.PlanState) {
 	}
 	for i := range p.Schedules {
 		s := &p.Schedules[i]
-		fmt.Fprintf(w, "drill %s of %s: %s, next %s %s\n", s.Name, place(s.Location), s.Window, moment(s.Next), s.Blocked)
+		fmt.Fprintf(w, "drill %s of %s: %s, next %s %s\n", s.Name, locationLabel(s.Location), s.Window, formatTime(s.Next), s.Blocked)
 	}
 }
 
-// writePlanHead writes which plan is in service, which node writes it, and its
-// problems.
+// writePlanHead writes the version of the active plan, the primary, and any problems.
 func writePlanHead(w io.Writer, p *api.PlanState) {
-	fmt.Fprintf(w, "plan %s, committed %s by %s", p.Version.Text, moment(p.At), dash(p.By))
+	fmt.Fprintf(w, "plan %s, committed %s by %s", p.Version.Text, formatTime(p.At), orDash(p.By))
 	if p.Reason != "" {
 		fmt.Fprintf(w, " %q", p.Reason)
 	}
 	fmt.Fprintf(w, "\nplanSource %s\n", strings.TrimSpace(p.Source+" "+p.File))
-	fmt.Fprintf(w, "writer %s: %s\n", dash(p.Writer.Name), p.Writer.Why)
+	fmt.Fprintf(w, "writer %s: %s\n", orDash(p.Writer.Name), p.Writer.Why)
 	if p.Provisional {
-		fmt.Fprintln(w, "PROVISIONAL: read from a file by a node that is not the writer")
+		fmt.Fprintln(w, "PROVISIONAL: this node read the plan from a file, and has not received one from the primary yet")
 	}
 	if p.Fork {
-		fmt.Fprintln(w, "FORK: two plans of one version were seen")
+		fmt.Fprintln(w, "FORK: two different plans have the same version number")
 	}
 	if r := p.Rejected; r != nil {
-		fmt.Fprintf(w, "REJECTED since %s, the plan above serves: %s of node %s: %s\n", moment(&r.Since), r.File, r.Node, r.Why)
+		fmt.Fprintf(w, "REJECTED since %s: %s on node %s was not applied, so the plan above remains active: %s\n", formatTime(&r.Since), r.File, r.Node, r.Why)
 	}
 	if h := p.Held; h != nil {
-		fmt.Fprintf(w, "HELD since %s: %s\n", moment(&h.Since), h.Why)
+		fmt.Fprintf(w, "HELD since %s: %s\n", formatTime(&h.Since), h.Why)
 		for i := range h.Problems {
 			writeRefusal(w, &h.Problems[i])
 		}
@@ -170,27 +165,27 @@ func writePlans(w io.Writer, all *api.PlanHistory) {
 		if p.Parent != nil {
 			parent = fmt.Sprintf("%d.%d", p.Parent.Term, p.Parent.Seq)
 		}
-		return []any{p.Version.Text, moment(&p.At), p.Writer, p.By, p.Serving, parent, p.Reason}
+		return []any{p.Version.Text, formatTime(&p.At), p.Writer, p.By, p.Serving, parent, p.Reason}
 	})
 	for i := range all.Plans {
 		switch p := &all.Plans[i]; {
 		case p.Restore != "":
-			say(w, "plan %s was superseded. To restore it, run: %s", p.Version.Text, p.Restore)
+			printLine(w, "plan %s was superseded. To restore it, run: %s", p.Version.Text, p.Restore)
 		case p.Superseded:
-			say(w, "plan %s was superseded", p.Version.Text)
+			printLine(w, "plan %s was superseded", p.Version.Text)
 		}
 	}
 }
 
 func writePlanDiff(w io.Writer, d *api.PlanDiff) {
 	fmt.Fprintf(w, "%s -> %s\n", d.From.Text, d.To.Text)
-	writeAnswers(w, &d.Answers)
+	writeAnswerChanges(w, &d.Answers)
 	fmt.Fprint(w, d.Document)
 }
 
-// readPlan reads a service document and the files it names. If it has errors,
-// it is not sent, and they are reported with their lines. It is sent unchanged,
-// so that errors found by a node have the lines of the same file.
+// readPlan reads a service document and the files that it refers to. It returns an
+// error with line numbers if the document cannot be parsed. The original text is sent
+// to the node, so that the node's errors have the same line numbers as the file.
 func readPlan(file string) (api.Bundle, error) {
 	b, err := configs.LoadBundle(file)
 	if err != nil {
@@ -213,24 +208,18 @@ func readPlan(file string) (api.Bundle, error) {
 	return out, nil
 }
 
-// problemsOf returns the problems of a bundle that has no document.
+// problemsOf returns the errors of a bundle whose document could not be parsed.
 func problemsOf(b *configs.Bundle) error {
 	_, err := b.Compile(configs.Options{})
 	if err == nil {
-		return fmt.Errorf("the plan has errors that compiling does not find")
+		return fmt.Errorf("the service document could not be parsed, but the compiler reported no error")
 	}
 	return err
 }
 
-func newPlanApply(a *adminAccess) *cobra.Command {
+func newPlanApply(a *globalFlags) *cobra.Command {
 	var version string
-	cmd := a.orderSafe(&cobra.Command{
-		Use: "apply FILE", Short: "Replace the plan by a service document and the files it names", Args: cobra.ExactArgs(1),
-		Long: "Replaces the plan, at whichever node is asked. Every node that can be reached\n" +
-			"compiles it first; a refusal holds it. Overrides stay, and each one that\n" +
-			"hides a value of the plan is reported. The plan is replaced only if it is the one\n" +
-			"that was in service when the command began, or the one of --if-version.",
-	}, func(ctx context.Context, c *client.Client, args []string, t api.Terms) (api.Change, error) {
+	cmd := a.guardedMutation(&cobra.Command{Use: "apply FILE", Args: cobra.ExactArgs(1)}, func(ctx context.Context, c *client.Client, args []string, t api.Terms) (api.Change, error) {
 		b, err := readPlan(args[0])
 		if err != nil {
 			return api.Change{}, err
@@ -244,7 +233,7 @@ func newPlanApply(a *adminAccess) *cobra.Command {
 		}
 		return c.PutPlan(ctx, b, version, t)
 	})
-	cmd.Flags().StringVar(&version, "if-version", "", "the version it was made from; another one in service is refused")
+	cmd.Flags().StringVar(&version, "if-version", "", "apply only if this version is still the active plan")
 	return cmd
 }
 
@@ -260,10 +249,10 @@ func writePlanCheck(w io.Writer, p *api.PlanCheck) {
 	}
 	for i := range p.Hidden {
 		h := &p.Hidden[i]
-		fmt.Fprintf(w, "hidden: %s %s %s of the plan by %s\n", h.Object, h.Property, h.Plan, describe(h.Property, &h.Intent))
+		fmt.Fprintf(w, "hidden: the plan sets %s %s to %s, but an override takes precedence: %s\n", h.Object, h.Property, h.Plan, overrideText(h.Property, &h.Intent))
 	}
 	if p.Answers != nil {
-		writeAnswers(w, p.Answers)
+		writeAnswerChanges(w, p.Answers)
 	}
 	if p.OK {
 		fmt.Fprintln(w, "ok")

@@ -16,56 +16,50 @@ import (
 	"meridian/internal/text/textfile"
 )
 
-func newPolicy(a *adminAccess) *cobra.Command {
-	cmd := &cobra.Command{Use: "policy", Short: "Policy documents"}
+func newPolicy(a *globalFlags) *cobra.Command {
+	cmd := &cobra.Command{Use: "policy"}
 	cmd.AddCommand(newPolicyTest(a))
 	return cmd
 }
 
-// policyTest has the flags of meridian policy test.
+// policyTest holds the flags of "policy test".
 type policyTest struct {
-	method, body, region     string
-	scope, client, template  string
-	headers, answers         []string
-	protocols                []string
-	variables, named, secret map[string]string
-	matched, fragments       map[string]string
-	unmatched                bool
+	method, body, region      string
+	scope, client, template   string
+	headers, backendResponses []string
+	protocols                 []string
+	variables, named, secret  map[string]string
+	matched, fragments        map[string]string
+	unmatched                 bool
 }
 
-func newPolicyTest(a *adminAccess) *cobra.Command {
+func newPolicyTest(a *globalFlags) *cobra.Command {
 	t := &policyTest{}
 	cmd := &cobra.Command{
-		Use:   "test FILE [--request GET http://gateway/path]",
-		Short: "Run a policy document offline, with a trace",
-		Long: "Reads a policy document as a gateway does and runs one request through it, with a\n" +
-			"backend that is not there. It prints each step, what would be sent, and what the\n" +
-			"client would get; where the document does not compile, every reason with its place.",
-		Example: "  meridian policy test api.xml --request GET https://api.contoso.com/orders/7 --region \"West US\"\n" +
-			"  meridian policy test api.xml --backend-response 503,timeout,200 -o json",
+		Use:  "test FILE [URL]",
 		Args: cobra.RangeArgs(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error { return t.run(cmd, a, args) },
 	}
 	f := cmd.Flags()
-	f.StringVar(&t.method, "request", "GET", "method of the request; its URL follows the flags (default http://gateway.example.com/)")
-	f.StringArrayVar(&t.headers, "header", nil, "header field of the request, \"Name: value\"; may be repeated")
-	f.StringVar(&t.body, "body", "", "body of the request; @FILE reads a file")
-	f.StringVar(&t.client, "client", "203.0.113.7", "address of the client")
-	f.StringVar(&t.region, "region", "West US", "display name of the gateway's location, context.Deployment.Region")
-	f.StringVar(&t.scope, "scope", "api", "what the document belongs to: global, workspace, product, api or operation")
-	f.StringVar(&t.template, "url-template", "", "template of the operation, such as /orders/{id}")
-	f.StringSliceVar(&t.protocols, "protocols", nil, "protocols of the API, as protocols in the service document: http, https, ws, wss (default all)")
-	f.StringSliceVar(&t.answers, "backend-response", nil, "what the backend answers, one for each call: a status, timeout or refused (default 200)")
-	f.StringToStringVar(&t.variables, "variables", nil, "context.Variables to begin with, name=value; strings")
-	f.StringToStringVar(&t.named, "named-value", nil, "value of {{name}}, name=value")
-	f.StringToStringVar(&t.secret, "secret", nil, "value of {{name}} that the trace does not show, name=value")
-	f.StringToStringVar(&t.matched, "matched", nil, "parameters of the operation's template, name=value")
-	f.BoolVar(&t.unmatched, "unmatched", false, "no operation claims the request, and with --scope global no API: on-error alone runs")
-	f.StringToStringVar(&t.fragments, "fragment", nil, "fragment-id=FILE")
+	f.StringVar(&t.method, "request", "GET", "HTTP method of the request")
+	f.StringArrayVar(&t.headers, "header", nil, "request header, as \"Name: value\"; can be repeated")
+	f.StringVar(&t.body, "body", "", "request body, or @FILE to read it from a file")
+	f.StringVar(&t.client, "client", "203.0.113.7", "IP address of the client")
+	f.StringVar(&t.region, "region", "West US", "name of the gateway's location, as returned by context.Deployment.Region")
+	f.StringVar(&t.scope, "scope", "api", "scope of the policy: global, workspace, product, api or operation")
+	f.StringVar(&t.template, "url-template", "", "URL template of the operation, such as /orders/{id}")
+	f.StringSliceVar(&t.protocols, "protocols", nil, "protocols that the API accepts: http, https, ws, wss (default all)")
+	f.StringSliceVar(&t.backendResponses, "backend-response", nil, "outcome of each backend request, in order: a status code, \"timeout\" or \"refused\" (default 200)")
+	f.StringToStringVar(&t.variables, "variables", nil, "initial string values of context.Variables, as name=value")
+	f.StringToStringVar(&t.named, "named-value", nil, "named value to substitute for {{name}}, as name=value")
+	f.StringToStringVar(&t.secret, "secret", nil, "like --named-value, but the value is hidden in the trace")
+	f.StringToStringVar(&t.matched, "matched", nil, "values of the URL template's parameters, as name=value")
+	f.BoolVar(&t.unmatched, "unmatched", false, "treat the request as matching no operation (no API with --scope global), so that only on-error runs")
+	f.StringToStringVar(&t.fragments, "fragment", nil, "policy fragment that the document includes, as ID=FILE")
 	return cmd
 }
 
-func (t *policyTest) run(cmd *cobra.Command, a *adminAccess, args []string) error {
+func (t *policyTest) run(cmd *cobra.Command, a *globalFlags, args []string) error {
 	o, err := t.options(args)
 	if err != nil {
 		return err
@@ -83,27 +77,27 @@ func (t *policyTest) run(cmd *cobra.Command, a *adminAccess, args []string) erro
 	return a.show(cmd.OutOrStdout(), result, func(w io.Writer) { writePolicyTest(w, result) })
 }
 
-// options reads the flags and the files they name.
+// options builds the test options from the flags and the files that they refer to.
 func (t *policyTest) options(args []string) (o policy.TestOptions, err error) {
 	if o.Scope, err = policy.ParseScope(t.scope); err != nil {
 		return o, err
 	}
-	if o.Document, err = policyFile(args[0]); err != nil {
+	if o.Document, err = readPolicy(args[0]); err != nil {
 		return o, err
 	}
 	if o.Client, err = netip.ParseAddr(t.client); err != nil {
-		return o, fmt.Errorf("client %q: want an IP address", t.client)
+		return o, fmt.Errorf("invalid client %q: must be an IP address", t.client)
 	}
-	if o.Request, err = t.message(args[1:]); err != nil {
+	if o.Request, err = t.request(args[1:]); err != nil {
 		return o, err
 	}
 	for _, p := range t.protocols {
 		if !slices.Contains([]string{"http", "https", "ws", "wss"}, p) {
-			return o, fmt.Errorf("protocols %q: want http, https, ws or wss", p)
+			return o, fmt.Errorf("invalid protocol %q: must be http, https, ws or wss", p)
 		}
 	}
 	policy.Arrive(o.Request, o.Client, policy.TestID)
-	o.Region, o.Template, o.Answers, o.Protocols = t.region, t.template, t.answers, t.protocols
+	o.Region, o.Template, o.Answers, o.Protocols = t.region, t.template, t.backendResponses, t.protocols
 	o.Variables, o.Matched, o.Unmatched = t.variables, t.matched, t.unmatched
 	o.Options.NamedValues = map[string]string{}
 	maps.Copy(o.Options.NamedValues, t.named)
@@ -111,29 +105,29 @@ func (t *policyTest) options(args []string) (o policy.TestOptions, err error) {
 	o.Options.Secret = func(name string) bool { _, is := t.secret[name]; return is }
 	o.Options.Fragments = map[string]policy.Document{}
 	for id, file := range t.fragments {
-		if o.Options.Fragments[id], err = policyFile(file); err != nil {
+		if o.Options.Fragments[id], err = readPolicy(file); err != nil {
 			return o, err
 		}
 	}
 	return o, nil
 }
 
-// message makes the request.
-func (t *policyTest) message(args []string) (*http.Request, error) {
+// request builds the HTTP request to test.
+func (t *policyTest) request(args []string) (*http.Request, error) {
 	target := "http://gateway.example.com/"
 	if len(args) == 1 {
 		target = args[0]
 	}
-	body, err := t.content()
+	body, err := t.requestBody()
 	if err != nil {
 		return nil, err
 	}
 	req, err := http.NewRequest(strings.ToUpper(t.method), target, strings.NewReader(body))
 	if err != nil {
-		return nil, fmt.Errorf("making the request: %w", err)
+		return nil, fmt.Errorf("building the request: %w", err)
 	}
 	for _, text := range t.headers {
-		name, value, err := parseField(text)
+		name, value, err := parseHeader(text)
 		if err != nil {
 			return nil, err
 		}
@@ -142,8 +136,8 @@ func (t *policyTest) message(args []string) (*http.Request, error) {
 	return req, nil
 }
 
-// content returns the body of the request.
-func (t *policyTest) content() (string, error) {
+// requestBody returns the value of --body, or the contents of the file that it names.
+func (t *policyTest) requestBody() (string, error) {
 	file, is := strings.CutPrefix(t.body, "@")
 	if !is {
 		return t.body, nil
@@ -155,8 +149,8 @@ func (t *policyTest) content() (string, error) {
 	return string(data), nil
 }
 
-// policyFile reads a document.
-func policyFile(name string) (policy.Document, error) {
+// readPolicy reads a policy document.
+func readPolicy(name string) (policy.Document, error) {
 	text, err := textfile.ReadGiven(name, policy.MaxText)
 	if err != nil {
 		return policy.Document{}, fmt.Errorf("reading the policy: %w", err)
@@ -164,10 +158,10 @@ func policyFile(name string) (policy.Document, error) {
 	return policy.Document{Name: name, Text: text}, nil
 }
 
-// writePolicyTest writes a result for people.
+// writePolicyTest writes the trace, the backend requests and the response.
 func writePolicyTest(w io.Writer, r *policy.TestResult) {
 	if r.NotFound != "" {
-		fmt.Fprintf(w, "no operation claims the request: %s\n", r.NotFound)
+		fmt.Fprintf(w, "no operation matches the request: %s\n", r.NotFound)
 	}
 	last := ""
 	for _, e := range r.Trace {
@@ -185,7 +179,7 @@ func writePolicyTest(w io.Writer, r *policy.TestResult) {
 		}
 	}
 	for i, m := range r.Sent {
-		fmt.Fprintf(w, "\nsent (%d of %d), answered %s\n%s %s\n", i+1, len(r.Sent), m.Status, m.Method, m.URL)
+		fmt.Fprintf(w, "\nsent (%d of %d), backend response %s\n%s %s\n", i+1, len(r.Sent), m.Status, m.Method, m.URL)
 		if m.Backend != "" {
 			fmt.Fprintf(w, "backend: %s\n", m.Backend)
 		}
@@ -195,7 +189,7 @@ func writePolicyTest(w io.Writer, r *policy.TestResult) {
 		writeMessage(w, m)
 	}
 	if len(r.Sent) == 0 {
-		fmt.Fprintln(w, "\nnothing sent")
+		fmt.Fprintln(w, "\nnothing was sent to the backend")
 	}
 	fmt.Fprintf(w, "\nresponse\n%s\n", r.Response.Status)
 	writeMessage(w, r.Response)

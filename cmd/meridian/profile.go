@@ -11,20 +11,19 @@ import (
 	"meridian/admin/client"
 )
 
-func newProfile(a *adminAccess) *cobra.Command {
-	cmd := &cobra.Command{Use: "profile", Short: "Profiles: see them, switch them"}
+func newProfile(a *globalFlags) *cobra.Command {
+	cmd := &cobra.Command{Use: "profile"}
 	cmd.AddCommand(
-		verb("list", "All profiles", shows(a, noArgument(newest((*client.Client).Profiles)), writeProfiles)),
-		verb("show NAME", "One profile with its endpoints", shows(a, firstArgument((*client.Client).Profile), writeProfile)),
+		subcommand("list", runQuery(a, noArgument(withDefaultLimit((*client.Client).Profiles)), writeProfiles)),
+		subcommand("show NAME", runQuery(a, firstArgument((*client.Client).Profile), writeProfile)),
 	)
-	cmd.AddCommand(a.switches(switchable{
-		argument: "NAME", disable: "Switch a profile off: its name is answered by nothing", enable: "Switch a profile on again",
-		reset: "Remove the overrides of a profile: the plan counts",
-		order: func(ctx context.Context, c *client.Client, name string, p api.EndpointPatch, t api.Terms) (api.Change, error) {
+	cmd.AddCommand(a.switchCommands(switchable{
+		argument: "NAME", resettable: true,
+		patch: func(ctx context.Context, c *client.Client, name string, p api.EndpointPatch, t api.Terms) (api.Change, error) {
 			return c.PatchProfile(ctx, name, api.ProfilePatch{Status: p.Status, For: p.For}, t)
 		},
 	})...)
-	cmd.AddCommand(newEdits(a, profileKind())...)
+	cmd.AddCommand(editCommands(a, profileKind())...)
 	return cmd
 }
 
@@ -37,7 +36,7 @@ func writeProfiles(w io.Writer, all *api.Profiles) {
 func writeProfile(w io.Writer, p *api.Profile) {
 	fmt.Fprintf(w, "%s %s, ttl %d, %s, serving %s\n", p.FQDN, p.Method, p.TTL, p.MonitorStatus, p.Serving)
 	if f := p.Failover; f != nil {
-		fmt.Fprintf(w, "a dead endpoint is left after %.0f to %.0f s by new answers, %.0f to %.0f s by clients with caches\n",
+		fmt.Fprintf(w, "failover time: %.0f to %.0f s for new queries, %.0f to %.0f s for clients with cached answers\n",
 			f.DetectionBest, f.DetectionWorst, f.ClientsBest, f.ClientsWorst)
 	}
 	writeSettings(w, p.Settings)
@@ -46,10 +45,10 @@ func writeProfile(w io.Writer, p *api.Profile) {
 	})
 }
 
-// targetOf returns the target of an endpoint.
+// targetOf returns the location, address or nested profile to which an endpoint points.
 func targetOf(e *api.Endpoint) string {
 	if e.Location != "" {
-		return place(e.Location)
+		return locationLabel(e.Location)
 	}
 	return e.Target + e.Profile
 }

@@ -13,38 +13,35 @@ import (
 	"meridian/admin/client"
 )
 
-func newResolve(a *adminAccess) *cobra.Command {
+func newResolve(a *globalFlags) *cobra.Command {
 	var from, through, rrtype string
 	var explain bool
 	cmd := &cobra.Command{
-		Use:   "resolve NAME [--client 203.0.113.7]",
-		Short: "What would this client get, and why",
-		Example: "  meridian resolve contoso --client 203.0.113.7 --explain\n" +
-			"  meridian resolve contoso --client 2001:db8::/48 --type AAAA",
+		Use:  "resolve NAME",
 		Args: cobra.ExactArgs(1),
-		RunE: shows(a, func(ctx context.Context, c *client.Client, args []string) (out api.ResolveResult, err error) {
+		RunE: runQuery(a, func(ctx context.Context, c *client.Client, args []string) (out api.ResolveResult, err error) {
 			q := api.ResolveRequest{Name: args[0], Type: strings.ToUpper(rrtype), Explain: explain}
 			if q.Client, err = parseClient(from); err != nil {
 				return out, err
 			}
 			if through != "" {
 				if q.Resolver, err = netip.ParseAddr(through); err != nil {
-					return out, fmt.Errorf("resolver %q: want an IP address", through)
+					return out, fmt.Errorf("invalid resolver %q: must be an IP address", through)
 				}
 			}
 			return c.Resolve(ctx, q)
 		}, writeResolve),
 	}
 	f := cmd.Flags()
-	f.StringVar(&from, "client", "", "client address or network, as a resolver would send it in EDNS client subnet")
-	f.StringVar(&through, "resolver", "", "address of the resolver that asks; it decides where there is no --client (default 127.0.0.1)")
-	f.StringVar(&rrtype, "type", "A", "question type")
-	f.BoolVar(&explain, "explain", false, "show every step and why each candidate stayed or was skipped")
+	f.StringVar(&from, "client", "", "IP address or network of the client, sent as the EDNS client subnet")
+	f.StringVar(&through, "resolver", "", "IP address of the resolver, used for routing if --client is not set (default 127.0.0.1)")
+	f.StringVar(&rrtype, "type", "A", "DNS record type to query")
+	f.BoolVar(&explain, "explain", false, "show every routing step, and why each endpoint was selected or skipped")
 	return cmd
 }
 
-// parseClient parses an address or a network; an address stands for the network
-// that resolvers commonly send, /24 or /56.
+// parseClient parses a network or an address. An address is widened to the /24 or /56
+// that resolvers commonly send.
 func parseClient(s string) (netip.Prefix, error) {
 	if s == "" {
 		return netip.Prefix{}, nil
@@ -54,7 +51,7 @@ func parseClient(s string) (netip.Prefix, error) {
 	}
 	addr, err := netip.ParseAddr(s)
 	if err != nil {
-		return netip.Prefix{}, fmt.Errorf("client %q: want an IP address or a network in CIDR form", s)
+		return netip.Prefix{}, fmt.Errorf("invalid client %q: must be an IP address or a network in CIDR notation", s)
 	}
 	bits := 24
 	if addr.Unmap().Is6() {

@@ -24,38 +24,35 @@ import (
 	"meridian/node"
 )
 
-// shutdownTime is how long a node may take to leave: it relays late clients
-// until their caches have expired.
-const shutdownTime = 5 * time.Minute
+// shutdownTimeout limits a graceful shutdown, during which the node relays requests
+// until clients' cached DNS answers have expired.
+const shutdownTimeout = 5 * time.Minute
 
 func newServe() *cobra.Command {
 	var path string
 	guarded := false
 	cmd := &cobra.Command{
-		Use:   "serve -c node.yaml",
-		Short: "Run a node",
-		Long: "Runs a node until it receives SIGINT or SIGTERM. The service document is\n" +
-			"read again when it changes and on SIGHUP; one that cannot be used changes nothing.",
+		Use:  "serve",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx := cmd.Context()
 			if guarded {
-				ctx = untilEnd(ctx, cmd.InOrStdin())
+				ctx = cancelOnEOF(ctx, cmd.InOrStdin())
 			}
 			return serve(ctx, path, cmd.ErrOrStderr())
 		},
 	}
-	cmd.Flags().StringVarP(&path, "config", "c", "node.yaml", "node file")
-	cmd.Flags().BoolVar(&guarded, "until-input-ends", false, "stop also when standard input ends, as it does when a program that started the node is gone")
+	cmd.Flags().StringVarP(&path, "config", "c", "node.yaml", "path of the node file")
+	cmd.Flags().BoolVar(&guarded, "until-input-ends", false, "also stop when standard input is closed, for example because the parent process exited")
 	return cmd
 }
 
-// untilEnd returns a context that ends at the end of in. Its goroutine ends
-// then, or with the process.
-func untilEnd(ctx context.Context, in io.Reader) context.Context {
+// cancelOnEOF returns a context that is canceled when in reaches EOF. Its goroutine
+// runs until then, or until the process exits.
+func cancelOnEOF(ctx context.Context, in io.Reader) context.Context {
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
-		_, _ = io.Copy(io.Discard, in) // an error is an end too
+		_, _ = io.Copy(io.Discard, in) // treat a read error as EOF
 		cancel()
 	}()
 	return ctx
@@ -73,7 +70,9 @@ func serve(ctx context.Context, path string, logTo io.Writer) error {
 	signals := make(chan os.Signal, 8)
 	signal.Notify(signals, syscall.SIGHUP, syscall.SIGINT, syscall.SIGTERM)
 	defer signal.Stop(signals)
-	n, err := node.New(node.Options{Config: c, Version: version, Logger: log, Settled: settle})
+	// A running node allocates so little that the runtime would hold on to the memory
+	// used for compiling a plan for minutes, so release it explicitly.
+	n, err := node.New(node.Options{Config: c, Version: version, Logger: log, Settled: debug.FreeOSMemory})
 	if err != nil {
 		return err
 	}
@@ -83,16 +82,16 @@ func serve(ctx context.Context, path string, logTo io.Writer) error {
 	if err := n.Start(); err != nil {
 		return errors.Join(err, shutdown(n, signals))
 	}
-	notify("READY=1")
-	r := &reloads{node: n, show: shower(c.Log.Format, logTo, log)}
-	follow(ctx, r, signals, log)
+	sdNotify("READY=1")
+	r := &reloadQueue{node: n, show: reloadReporter(c.Log.Format, logTo, log)}
+	handleSignals(ctx, r, signals, log)
 	err = shutdown(n, signals)
 	r.wait()
 	return err
 }
 
-// follow handles signals; it returns when the node has to stop.
-func follow(ctx context.Context, r *reloads, signals <-chan os.Signal, log *slog.Logger) {
+// handleSignals reloads on SIGHUP, and returns when the node should stop.
+func handleSignals(ctx context.Context, r *reloadQueue, signals <-chan os.Signal, log *slog.Logger) {
 	defer r.cancel()
 	for {
 		select {
@@ -101,24 +100,25 @@ func follow(ctx context.Context, r *reloads, signals <-chan os.Signal, log *slog
 				log.Info("node stopping", "signal", s.String())
 				return
 			}
-			r.ask(ctx)
+			r.request(ctx)
 		case <-r.done:
-			r.ended(ctx)
+			r.finished(ctx)
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// stopper is implemented by a node. Shutdown returns soon after ctx ends.
+// stopper is the part of a node that shutdown needs. Shutdown must return soon after
+// ctx is canceled.
 type stopper interface {
 	Shutdown(ctx context.Context) error
 }
 
-// shutdown stops a node; after a second signal it stops at once.
+// shutdown stops a node gracefully, or immediately after a second signal.
 func shutdown(n stopper, signals <-chan os.Signal) error {
-	notify("STOPPING=1")
-	ctx, cancel := context.WithTimeout(context.Background(), shutdownTime)
+	sdNotify("STOPPING=1")
+	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
 	defer cancel()
 	go func() {
 		for {
@@ -143,17 +143,9 @@ func newLogger(c configs.NodeLog, w io.Writer) *slog.Logger {
 	return slog.New(slog.NewTextHandler(w, options))
 }
 
-// settle returns memory to the system that only the work of a new plan needed.
-// A node that answers allocates next to nothing, so the runtime by itself would
-// keep that memory for minutes.
-func settle() {
-	debug.FreeOSMemory()
-	leaveCode()
-}
-
-// notify sends the node's state to the supervisor (sd_notify(3)), if there is
-// one. An error is ignored: the node serves all the same.
-func notify(state string) {
+// sdNotify sends the node's state to systemd (sd_notify(3)), if it is the supervisor.
+// Errors are ignored, because the node works without it.
+func sdNotify(state string) {
 	name := os.Getenv("NOTIFY_SOCKET")
 	if name == "" {
 		return
@@ -169,51 +161,53 @@ func notify(state string) {
 	_ = c.Close()
 }
 
-// monotonic returns the monotonic clock in microseconds, which the notification
-// of a reload must include.
+// monotonic returns the monotonic clock in microseconds, which systemd requires in a
+// reload notification.
 func monotonic() string {
 	var t unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_MONOTONIC, &t) // the clock is always there
+	_ = unix.ClockGettime(unix.CLOCK_MONOTONIC, &t) // cannot fail for this clock
 	return strconv.FormatInt(t.Nano()/1000, 10)
 }
 
-// addProcessor gives the runtime one processor more than its default, unless
-// GOMAXPROCS is set. The loops of a name server, one for each of the processors
-// when its sockets were opened, wait in system calls most of the time. With a
-// spare processor each loop keeps its own meanwhile; without, it loses it and
-// has to get it back for every packet, which doubles the cost of a query on a
-// quiet server. The number does not change afterwards: a container whose CPU
-// limit changes needs a restart.
+// addProcessor raises GOMAXPROCS by one, unless the environment sets it.
+//
+// The name server runs one read loop for each processor, and the loops spend most of
+// their time blocked in system calls. If no processor is idle, the Go scheduler takes
+// the processor away from a blocked loop, which then has to reacquire it for every
+// packet. That doubles the cost of a query on a lightly loaded server.
+//
+// Setting GOMAXPROCS disables its automatic adjustment, so a container must be
+// restarted after its CPU limit changes.
 func addProcessor() {
 	if os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 1)
 	}
 }
 
-// lastWait is how long to wait for a reload in progress after the node has
+// reloadExitTimeout is how long to wait for a running reload after the node has
 // stopped.
-const lastWait = time.Second
+const reloadExitTimeout = time.Second
 
-// reloader is implemented by a node.
+// reloader is the part of a node that reloadQueue needs.
 type reloader interface {
 	Reload(ctx context.Context) (api.AnswerChanges, error)
 }
 
-// reloads runs reloads in the background, one at a time: however many are
-// requested during one, only one follows. It belongs to the goroutine of the
-// signal loop.
-type reloads struct {
-	node  reloader
-	show  func(api.AnswerChanges, error)
-	stop  context.CancelFunc // cancels the one in progress
-	done  chan struct{}      // closed when it has ended; nil: none is in progress
-	again bool
+// reloadQueue runs reloads in the background, one at a time. Any number of requests
+// made during a reload result in one more reload. Only the signal-handling goroutine
+// may use it.
+type reloadQueue struct {
+	node   reloader
+	show   func(api.AnswerChanges, error)
+	stop   context.CancelFunc // cancels the running reload
+	done   chan struct{}      // closed when the running reload ends; nil if none is running
+	queued bool
 }
 
-// ask starts a reload, or schedules one after that in progress.
-func (r *reloads) ask(ctx context.Context) {
+// request starts a reload, or queues one if a reload is already running.
+func (r *reloadQueue) request(ctx context.Context) {
 	if r.done != nil {
-		r.again = true
+		r.queued = true
 		return
 	}
 	ctx, r.stop = context.WithCancel(ctx)
@@ -221,46 +215,46 @@ func (r *reloads) ask(ctx context.Context) {
 	r.done = done
 	go func() {
 		defer close(done)
-		notify("RELOADING=1\nMONOTONIC_USEC=" + monotonic())
+		sdNotify("RELOADING=1\nMONOTONIC_USEC=" + monotonic())
 		r.show(r.node.Reload(ctx))
 		if ctx.Err() == nil {
-			notify("READY=1")
+			sdNotify("READY=1")
 		}
 	}()
 }
 
-// ended is called when done is closed.
-func (r *reloads) ended(ctx context.Context) {
+// finished must be called when done is closed. It starts the queued reload, if any.
+func (r *reloadQueue) finished(ctx context.Context) {
 	r.stop()
-	again := r.again
-	r.done, r.again = nil, false
+	again := r.queued
+	r.done, r.queued = nil, false
 	if again {
-		r.ask(ctx)
+		r.request(ctx)
 	}
 }
 
 // cancel cancels the reload in progress.
-func (r *reloads) cancel() {
+func (r *reloadQueue) cancel() {
 	if r.done != nil {
 		r.stop()
 	}
 }
 
-// wait waits for the reload in progress, but not for one that is blocked in
-// reading.
-func (r *reloads) wait() {
+// wait waits for the running reload, but gives up on one that is stuck reading a file.
+func (r *reloadQueue) wait() {
 	if r.done == nil {
 		return
 	}
 	select {
 	case <-r.done:
-	case <-time.After(lastWait):
+	case <-time.After(reloadExitTimeout):
 	}
 }
 
-// shower returns the function that reports a reload: for people the difference
-// in answers, or the problems with their lines; for programs a line in the log.
-func shower(format string, w io.Writer, log *slog.Logger) func(api.AnswerChanges, error) {
+// reloadReporter returns a function that reports the result of a reload. With JSON
+// logging it writes a log record. Otherwise it prints the changed DNS answers, or the
+// errors with their source lines.
+func reloadReporter(format string, w io.Writer, log *slog.Logger) func(api.AnswerChanges, error) {
 	if format == "json" {
 		return func(d api.AnswerChanges, err error) {
 			if err != nil {
@@ -272,7 +266,7 @@ func shower(format string, w io.Writer, log *slog.Logger) func(api.AnswerChanges
 	}
 	return func(d api.AnswerChanges, err error) {
 		if err != nil {
-			report(w, err)
+			printError(w, err)
 			return
 		}
 		fmt.Fprintln(w, cmp.Or(d.Text, d.Summary()))

@@ -71,7 +71,7 @@ func TestTerminal(t *testing.T) {
 	} {
 		args := append(strings.Fields(tt.verb), "--server", node)
 		_, piped, errs := lineOf(args...)
-		if piped == "" || errs != "" || strings.Contains(piped, cutMark) {
+		if piped == "" || errs != "" || strings.Contains(piped, ellipsis) {
 			t.Errorf("%s: got %q, %q, want all of it", tt.verb, piped, errs)
 		}
 		for _, columns := range []int{tt.least, 140} {
@@ -84,7 +84,7 @@ func TestTerminal(t *testing.T) {
 					t.Errorf("%s: got %d columns, want %d: %s", tt.verb, got, columns, line)
 				}
 			}
-			if strings.Join(strings.Fields(out), " ") != strings.Join(strings.Fields(piped), " ") && !strings.Contains(out, cutMark) {
+			if strings.Join(strings.Fields(out), " ") != strings.Join(strings.Fields(piped), " ") && !strings.Contains(out, ellipsis) {
 				t.Errorf("%s: got %q, want the words of %q", tt.verb, out, piped)
 			}
 		}
@@ -101,7 +101,7 @@ func TestCutNumbers(t *testing.T) {
 	node := fakeNode(t, all)
 	_, out := onTerminal(t, 100, "change", "list", "--server", node)
 	shown := strings.Fields(strings.Split(out, "\n")[1])[0]
-	if code, out, errs := lineOf("change", "show", shown, "--server", node); code != exitOK || !strings.HasSuffix(shown, cutMark) || !strings.Contains(out, id) {
+	if code, out, errs := lineOf("change", "show", shown, "--server", node); code != exitOK || !strings.HasSuffix(shown, ellipsis) || !strings.Contains(out, id) {
 		t.Errorf("%s: got exit %d, %q, %q, want %s", shown, code, out, errs, id)
 	}
 	if code, _, errs := lineOf("change", "show", "ff...", "--server", node); code != exitRefused || !strings.Contains(errs, "beginning of 0") {

@@ -13,8 +13,9 @@ import (
 	"meridian/internal/text/textfile/pasted"
 )
 
-// strict makes every command below cmd report what is wrong with its arguments.
-func strict(cmd *cobra.Command) {
+// validateArgs makes cmd and its subcommands report precisely what is wrong with their
+// arguments.
+func validateArgs(cmd *cobra.Command) {
 	accepts := cmd.Args
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if err := unknownCommand(cmd, args); err != nil || accepts == nil {
@@ -39,31 +40,31 @@ func strict(cmd *cobra.Command) {
 		return nil
 	}
 	for _, c := range cmd.Commands() {
-		strict(c)
+		validateArgs(c)
 	}
 }
 
-// pastedHint returns an addition to a usage error if the arguments contain a
-// character such as the dash that a word processor makes of two hyphens.
+// pastedHint returns a hint for a usage error if the arguments contain a typographic
+// character, such as the dash that a word processor substitutes for two hyphens.
 func pastedHint(args string) string {
 	c, found := pasted.Suspect(args)
 	if !found {
 		return ""
 	}
-	return fmt.Sprintf("; the command line has %q (%U), perhaps from pasted text; retype its dashes, quotes and spaces", c.Rune, c.Rune)
+	return fmt.Sprintf("; the command line contains %q (%U), perhaps from pasted text; retype its dashes, quotes and spaces", c.Rune, c.Rune)
 }
 
 // missingFlag returns an error if a required flag is missing.
 func missingFlag(cmd *cobra.Command) (err error) {
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
 		if _, required := f.Annotations[cobra.BashCompOneRequiredFlag]; required && !f.Changed {
-			err = fmt.Errorf("want --%s: %s", f.Name, f.Usage)
+			err = fmt.Errorf("--%s is required (%s)", f.Name, f.Usage)
 		}
 	})
 	return err
 }
 
-// showHelp is the command help: that of the command that args name.
+// showHelp implements the help command.
 func showHelp(cmd *cobra.Command, args []string) error {
 	topic, rest, err := cmd.Root().Find(args)
 	if err != nil {
@@ -79,10 +80,10 @@ func showHelp(cmd *cobra.Command, args []string) error {
 	return topic.Help()
 }
 
-// misuse returns the error when cobra is about to show help: an unknown
-// command, or a missing one if the group does nothing by itself. Only the
-// program's name alone shows help.
-func misuse(cmd *cobra.Command) error {
+// subcommandError is called when cobra is about to show the help of cmd. It returns an
+// error if the reason is an unknown or missing subcommand rather than a request for
+// help. Running "meridian" without arguments counts as such a request.
+func subcommandError(cmd *cobra.Command) error {
 	if err := unknownCommand(cmd, cmd.Flags().Args()); err != nil {
 		return err
 	}
@@ -90,15 +91,16 @@ func misuse(cmd *cobra.Command) error {
 	if asked || cmd.Runnable() || !cmd.HasParent() || cmd.Flags().NArg() > 0 {
 		return nil
 	}
-	return fmt.Errorf("%s: a command is missing: want one of %s", cmd.CommandPath(), strings.Join(commandsOf(cmd), ", "))
+	return fmt.Errorf("%s requires a subcommand; available commands are %s", cmd.CommandPath(), strings.Join(subcommandNames(cmd), ", "))
 }
 
-// takesArgument is the annotation of a group that also takes an argument of its own.
-// Only a lower-case word of three or more letters is then taken for a command.
+// takesArgument annotates a command that has subcommands and also accepts an argument.
+// For such a command, only a lowercase word of three or more letters is treated as a
+// subcommand.
 const takesArgument = "takes-argument"
 
-// unknownCommand returns an error if a group's first argument is no command of
-// it. "help" shows the group's help.
+// unknownCommand returns an error if cmd has subcommands and the first argument is not
+// one of them. The argument "help" is allowed, and shows the help of cmd.
 func unknownCommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 || !cmd.HasSubCommands() || args[0] == "help" && !cmd.Runnable() {
 		return nil
@@ -106,25 +108,26 @@ func unknownCommand(cmd *cobra.Command, args []string) error {
 	if cmd.Annotations[takesArgument] != "" && (len(args[0]) < 3 || strings.ContainsFunc(args[0], func(r rune) bool { return r < 'a' || r > 'z' })) {
 		return nil
 	}
-	names := commandsOf(cmd)
+	names := subcommandNames(cmd)
 	meant := configs.Meant(args[0], names)
-	if verbs := below(cmd, args[0]); meant == "" && len(verbs) > 0 {
-		meant = " (did you mean " + strings.Join(verbs, " or ") + "?)"
+	if nested := nestedCommands(cmd, args[0]); meant == "" && len(nested) > 0 {
+		meant = " (did you mean " + strings.Join(nested, " or ") + "?)"
 	}
-	return fmt.Errorf("unknown command %q for %q%s: want one of %s", args[0], cmd.CommandPath(), meant, strings.Join(names, ", "))
+	return fmt.Errorf("unknown command %q for %q%s; available commands are %s", args[0], cmd.CommandPath(), meant, strings.Join(names, ", "))
 }
 
-// below returns the groups of cmd that have a verb, each with that verb.
-func below(cmd *cobra.Command, verb string) (out []string) {
+// nestedCommands returns the quoted paths of the commands with the given name that are
+// two levels below cmd, such as "location disable".
+func nestedCommands(cmd *cobra.Command, name string) (out []string) {
 	for _, group := range cmd.Commands() {
-		if slices.Contains(commandsOf(group), verb) {
-			out = append(out, fmt.Sprintf("%q", group.Name()+" "+verb))
+		if slices.Contains(subcommandNames(group), name) {
+			out = append(out, fmt.Sprintf("%q", group.Name()+" "+name))
 		}
 	}
 	return out
 }
 
-func commandsOf(cmd *cobra.Command) (names []string) {
+func subcommandNames(cmd *cobra.Command) (names []string) {
 	for _, c := range cmd.Commands() {
 		if c.IsAvailableCommand() {
 			names = append(names, c.Name())
@@ -133,17 +136,17 @@ func commandsOf(cmd *cobra.Command) (names []string) {
 	return names
 }
 
-// flagError adds a suggestion to the error of an unknown flag.
+// flagError adds a suggestion to the error for an unknown flag.
 func flagError(cmd *cobra.Command, err error) error {
 	var unknown *pflag.NotExistError
 	if !errors.As(err, &unknown) {
 		return err
 	}
-	if hint := pastedHint(unknown.GetSpecifiedShortnames()); hint != "" { // pflag would show only its first byte
+	if hint := pastedHint(unknown.GetSpecifiedShortnames()); hint != "" { // pflag would print only the first byte of the character
 		return fmt.Errorf("unknown flag: -%s%s", unknown.GetSpecifiedShortnames(), hint)
 	}
 	if strings.Contains(cmd.Use, "KEY=VALUE") && unknown.GetSpecifiedShortnames() == "" {
-		err = fmt.Errorf("%w: keys of the document have no dashes, as %s=VALUE", err, unknown.GetSpecifiedName())
+		err = fmt.Errorf("%w; keys of the service document are written without dashes, as in %s=VALUE", err, unknown.GetSpecifiedName())
 	}
 	var names []string
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, "--"+f.Name) })

@@ -20,8 +20,7 @@ func walk(cmd *cobra.Command, words []string, do func(*cobra.Command, []string))
 // tree is the program's commands, with those that cobra adds.
 func tree() *cobra.Command {
 	root := newRoot()
-	root.InitDefaultHelpCmd()
-	root.InitDefaultCompletionCmd()
+	prepare(root)
 	return root
 }
 

@@ -11,20 +11,19 @@ import (
 	"meridian/admin/client"
 )
 
-func newZone(a *adminAccess) *cobra.Command {
-	cmd := &cobra.Command{Use: "zone", Short: "The delegation of the zone"}
+func newZone(a *globalFlags) *cobra.Command {
+	cmd := &cobra.Command{Use: "zone"}
 	cmd.AddCommand(
-		verb("delegation", "NS and glue records for the parent zone",
-			shows(a, func(ctx context.Context, c *client.Client, _ []string) (api.List[string], error) {
-				z, err := c.Zone(ctx)
-				return z.Lines, err
-			}, func(w io.Writer, lines *api.List[string]) {
-				for _, line := range *lines {
-					fmt.Fprintln(w, line)
-				}
-			})),
-		verb("check", "Compare the parent and every name server; exit 0 only if all agree",
-			judges(a, noArgument((*client.Client).CheckZone), writeZoneCheck, func(z *api.ZoneCheck) bool { return z.OK })),
+		subcommand("delegation", runQuery(a, func(ctx context.Context, c *client.Client, _ []string) (api.List[string], error) {
+			z, err := c.Zone(ctx)
+			return z.Lines, err
+		}, func(w io.Writer, lines *api.List[string]) {
+			for _, line := range *lines {
+				fmt.Fprintln(w, line)
+			}
+		})),
+		subcommand("check",
+			runCheck(a, noArgument((*client.Client).CheckZone), writeZoneCheck, func(z *api.ZoneCheck) bool { return z.OK })),
 	)
 	return cmd
 }
@@ -34,7 +33,7 @@ func writeZoneCheck(w io.Writer, z *api.ZoneCheck) {
 		return []any{p.Server, p.Role, p.Transport, map[bool]string{true: "ok", false: "FAILED"}[p.OK], p.Detail}
 	})
 	for _, t := range z.Text {
-		say(w, "%s", t)
+		printLine(w, "%s", t)
 	}
 	if z.OK {
 		fmt.Fprintln(w, "parent and name servers agree")

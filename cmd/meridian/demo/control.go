@@ -14,29 +14,31 @@ import (
 	"time"
 )
 
-// outcome is the HTTP trailer with the error of a request; empty: it succeeded.
-const outcome = "Meridian-Outcome"
+// outcomeTrailer is the HTTP trailer that carries the error of a control request. It is
+// empty on success.
+const outcomeTrailer = "Meridian-Outcome"
 
-// control is the server on the unix socket that controls a running demo.
+// control is the server on the Unix socket through which "demo stop", "demo start" and
+// "demo load" reach a running demo.
 type control struct {
 	path     string
 	listener net.Listener
-	web      *web
-	act      func(ctx context.Context, verb, location string, w io.Writer) error
+	web      *webServer
+	act      func(ctx context.Context, action, location string, w io.Writer) error
 }
 
-// socketPath is the socket of the demo with a DNS port.
+// socketPath returns the control socket of the demo that uses the given DNS port.
 func socketPath(dir string, dnsPort int) string {
 	return filepath.Join(dir, fmt.Sprintf("%d.sock", dnsPort))
 }
 
-// newControl binds the socket in a folder that only this user can access.
+// newControl binds the control socket, in a directory that only this user can access.
 func newControl(dir string, dnsPort int, act func(context.Context, string, string, io.Writer) error) (*control, error) {
-	if err := ownFolder(dir); err != nil {
+	if err := makePrivateDir(dir); err != nil {
 		return nil, err
 	}
 	c := &control{path: socketPath(dir, dnsPort), act: act}
-	if err := alone(dir, dnsPort); err != nil {
+	if err := checkNotRunning(dir, dnsPort); err != nil {
 		return nil, err
 	}
 	if err := os.Remove(c.path); err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -49,71 +51,73 @@ func newControl(dir string, dnsPort int, act func(context.Context, string, strin
 	return c, nil
 }
 
-// alone returns an error if a demo with a DNS port is running already.
-func alone(dir string, dnsPort int) error {
+// checkNotRunning returns an error if a demo is already running on the given DNS port.
+func checkNotRunning(dir string, dnsPort int) error {
 	conn, err := net.DialTimeout("unix", socketPath(dir, dnsPort), time.Second)
 	if running := err == nil; running {
 		conn.Close()
-		return fmt.Errorf("a demo with dns port %d runs already: end it, or choose other ports with --dns-port, --gateway-port and --admin-port", dnsPort)
+		return fmt.Errorf("a demo is already running on DNS port %d; stop it, or choose other ports with --dns-port, --gateway-port and --admin-port", dnsPort)
 	}
 	return nil
 }
 
-// ownFolder makes a folder that only this user can enter.
-func ownFolder(dir string) error {
+// makePrivateDir creates a directory that only this user can access, or verifies an
+// existing one.
+func makePrivateDir(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("making the demo's socket folder: %w", err)
+		return fmt.Errorf("creating the demo's socket directory: %w", err)
 	}
 	info, err := os.Lstat(dir)
 	if err != nil {
-		return fmt.Errorf("looking at the demo's socket folder: %w", err)
+		return fmt.Errorf("checking the demo's socket directory: %w", err)
 	}
-	if !info.IsDir() || info.Mode().Perm() != 0o700 || !ours(info) {
-		return fmt.Errorf("socket folder %s: want a folder of your own with mode 0700, got %s", dir, info.Mode())
+	if !info.IsDir() || info.Mode().Perm() != 0o700 || !ownedByUser(info) {
+		return fmt.Errorf("%s must be a directory that you own, with mode 0700; its mode is %s", dir, info.Mode())
 	}
 	return nil
 }
 
-// ours reports whether a file belongs to this user.
-func ours(info os.FileInfo) bool {
+// ownedByUser reports whether a file belongs to this user.
+func ownedByUser(info os.FileInfo) bool {
 	owner, ok := info.Sys().(*syscall.Stat_t)
 	return ok && int(owner.Uid) == os.Getuid()
 }
 
-// serve answers until shutdown. Nodes are stopped and started under ctx, to the
-// end even if the caller has disconnected: the next one finds a settled state.
+// serve handles requests until shutdown. Stopping or starting a node runs to completion
+// under ctx even if the caller disconnects, so that the next request finds a stable
+// state.
 func (c *control) serve(ctx context.Context) {
 	mux := http.NewServeMux()
-	mux.HandleFunc("POST /{verb}", func(w http.ResponseWriter, r *http.Request) {
+	mux.HandleFunc("POST /{action}", func(w http.ResponseWriter, r *http.Request) {
 		c.handle(ctx, w, r)
 	})
 	c.web = serveWeb(c.listener, mux)
 }
 
-// handle carries out a request and writes each step as it happens.
+// handle executes a request and streams its progress.
 func (c *control) handle(ctx context.Context, w http.ResponseWriter, r *http.Request) {
-	verb, location := r.PathValue("verb"), r.URL.Query().Get("location")
-	if verb != "stop" && verb != "start" && verb != "load" {
+	action, location := r.PathValue("action"), r.URL.Query().Get("location")
+	if action != "stop" && action != "start" && action != "load" {
 		http.NotFound(w, r)
 		return
 	}
-	if verb == "load" { // it changes nothing that must be settled
+	if action == "load" { // safe to cancel when the caller disconnects
 		bounded, cancel := context.WithCancel(ctx)
 		defer cancel()
 		defer context.AfterFunc(r.Context(), cancel)()
 		ctx = bounded
 	}
-	w.Header().Set("Trailer", outcome)
+	w.Header().Set("Trailer", outcomeTrailer)
 	w.WriteHeader(http.StatusOK)
-	if err := c.act(ctx, verb, location, flushing{w}); err != nil {
-		w.Header().Set(outcome, oneLine(err.Error()))
+	if err := c.act(ctx, action, location, flushWriter{w}); err != nil {
+		w.Header().Set(outcomeTrailer, oneLine(err.Error()))
 	}
 }
 
-// flushing sends every line at once.
-type flushing struct{ http.ResponseWriter }
+// flushWriter flushes after every write.
+type flushWriter struct{ http.ResponseWriter }
 
-func (f flushing) Write(b []byte) (int, error) {
+func (f flushWriter) Write(b []byte) (int, error) {
 	n, err := f.ResponseWriter.Write(b)
 	if err == nil {
 		err = http.NewResponseController(f.ResponseWriter).Flush()
@@ -121,7 +125,7 @@ func (f flushing) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// oneLine makes a text valid for a header field.
+// oneLine makes s a valid header value.
 func oneLine(s string) string {
 	out := []byte(s)
 	for i, b := range out {
@@ -132,8 +136,8 @@ func oneLine(s string) string {
 	return string(out)
 }
 
-// shutdown closes and removes the socket and waits for requests in progress;
-// the context of serve has ended.
+// shutdown closes and removes the socket, and waits for in-flight requests. The context
+// passed to serve must already be canceled.
 func (c *control) shutdown(ctx context.Context) error {
 	if c.web == nil {
 		return c.listener.Close()
@@ -142,13 +146,13 @@ func (c *control) shutdown(ctx context.Context) error {
 }
 
 // ErrNotRunning is returned if this user has no running demo.
-var ErrNotRunning = errors.New("no demo runs; start one with: meridian demo")
+var ErrNotRunning = errors.New("no demo is running; start one with \"meridian demo\"")
 
-// Command has the running demo whose name servers have dnsPort stop or start
-// (verb) the gateway of a location, and copies its report to w. The folder of
-// its socket is runtime, or RuntimeDir() if that is empty. An error says what
-// failed, or which promise was not kept.
-func Command(ctx context.Context, runtime string, dnsPort int, verb, location string, w io.Writer) error {
+// Command sends an action ("stop", "start" or "load") for a location to the demo that
+// is running on dnsPort, and copies its report to w. runtime is the directory of the
+// control socket, and defaults to RuntimeDir(). Command also returns an error if the
+// action ran but one of its checks failed.
+func Command(ctx context.Context, runtime string, dnsPort int, action, location string, w io.Writer) error {
 	if _, err := findPlace(location); err != nil {
 		return err
 	}
@@ -157,17 +161,17 @@ func Command(ctx context.Context, runtime string, dnsPort int, verb, location st
 	}
 	transport := socketTransport(socketPath(runtime, dnsPort))
 	defer transport.CloseIdleConnections()
-	target := "http://demo/" + verb + "?" + url.Values{"location": {location}}.Encode()
+	target := "http://demo/" + action + "?" + url.Values{"location": {location}}.Encode()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, target, http.NoBody)
 	if err != nil {
 		return err
 	}
 	resp, err := transport.RoundTrip(req)
 	if err != nil {
-		return unreached(err)
+		return connectError(err)
 	}
 	defer func() { _ = resp.Body.Close() }() // read only
-	return pass(resp, w)
+	return copyReport(resp, w)
 }
 
 // socketTransport sends HTTP over a unix socket.
@@ -180,23 +184,23 @@ func socketTransport(path string) *http.Transport {
 	}
 }
 
-// unreached explains why a demo could not be reached.
-func unreached(err error) error {
+// connectError explains why a demo could not be reached.
+func connectError(err error) error {
 	if dial, ok := errors.AsType[*net.OpError](err); ok && dial.Op == "dial" {
 		return fmt.Errorf("%w (%w)", ErrNotRunning, err)
 	}
 	return fmt.Errorf("calling the demo: %w", err)
 }
 
-// pass copies the demo's report, and returns its error.
-func pass(resp *http.Response, w io.Writer) error {
+// copyReport copies the demo's report to w, and returns the error in its trailer.
+func copyReport(resp *http.Response, w io.Writer) error {
 	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("calling the demo: it answered %s", resp.Status)
+		return fmt.Errorf("calling the demo: unexpected status %s", resp.Status)
 	}
 	if _, err := io.Copy(w, resp.Body); err != nil {
-		return fmt.Errorf("the demo ended before its answer was complete: %w", err)
+		return fmt.Errorf("the demo exited before its report was complete: %w", err)
 	}
-	if failure := resp.Trailer.Get(outcome); failure != "" {
+	if failure := resp.Trailer.Get(outcomeTrailer); failure != "" {
 		return errors.New(failure)
 	}
 	return nil

@@ -22,27 +22,27 @@ const (
 	DefaultAdminPort   = 8053
 )
 
-// Options are the parameters of New.
+// Options configures a Demo.
 type Options struct {
-	// Ports of the name servers, gateways and admin APIs, the same at every
-	// location; 0 picks a free one.
+	// Ports of the name servers, gateways and admin APIs. They are the same in every
+	// location, and 0 picks a free port.
 	DNSPort, GatewayPort, AdminPort int
 
-	// Runtime is the folder of the control socket of a running demo, which kills
-	// and starts nodes; made with mode 0700. Empty: RuntimeDir().
+	// Runtime is the directory for the control socket. It is created with mode 0700, and
+	// defaults to RuntimeDir().
 	Runtime string
 
-	// Out gets reports of what happens. Nil: they are dropped.
+	// Out receives the demo's output. If it is nil, the output is discarded.
 	Out io.Writer
 
-	// Program is the command line of meridian, to run nodes with: program and
-	// first arguments. Empty: the running program.
+	// Program is the meridian executable that runs the nodes, followed by any leading
+	// arguments. It defaults to the running executable.
 	Program []string
 
-	// Pause is how long the tour pauses after each finding.
+	// Pause is how long the tour pauses after each step.
 	Pause time.Duration
 
-	gossipPort, peerPort int // free ones
+	gossipPort, peerPort int // always picked automatically
 }
 
 func (o *Options) validate() error {
@@ -51,11 +51,11 @@ func (o *Options) validate() error {
 		port int
 	}{{"dns", o.DNSPort}, {"gateway", o.GatewayPort}, {"admin", o.AdminPort}} {
 		if p.port < 0 || p.port > 65535 {
-			return fmt.Errorf("%s port %d: want 0 (a free one) to 65535", p.name, p.port)
+			return fmt.Errorf("%s port %d: must be between 0 and 65535; 0 picks a free port", p.name, p.port)
 		}
 	}
 	if o.Pause < 0 || o.Pause > time.Minute {
-		return fmt.Errorf("pause %v: want 0 to 1m", o.Pause)
+		return fmt.Errorf("pause %v: must be between 0 and 1m", o.Pause)
 	}
 	if o.Runtime == "" {
 		o.Runtime = RuntimeDir()
@@ -68,14 +68,14 @@ func (o *Options) validate() error {
 	}
 	self, err := os.Executable()
 	if err != nil {
-		return fmt.Errorf("finding the program that runs: %w", err)
+		return fmt.Errorf("finding the meridian executable: %w", err)
 	}
 	o.Program = []string{self}
 	return nil
 }
 
-// RuntimeDir returns the folder of this user's demo sockets: below
-// $XDG_RUNTIME_DIR, else below the folder for temporary files.
+// RuntimeDir returns the directory for this user's control sockets. It is under
+// $XDG_RUNTIME_DIR if that is set, and otherwise under the temporary directory.
 func RuntimeDir() string {
 	if dir := os.Getenv("XDG_RUNTIME_DIR"); filepath.IsAbs(dir) {
 		return filepath.Join(dir, "meridian-demo")
@@ -83,7 +83,8 @@ func RuntimeDir() string {
 	return filepath.Join(os.TempDir(), fmt.Sprintf("meridian-demo-%d", os.Getuid()))
 }
 
-// zoneName is the zone of the demo, serviceName its gateway profile.
+// zoneName is the demo's zone, and serviceName is the profile that routes to its
+// gateways.
 const (
 	zoneName    = "gtm.test."
 	serviceName = "contoso"
@@ -92,33 +93,32 @@ const (
 // Demo is a running demo.
 type Demo struct {
 	options  Options
-	dir      string  // of the documents
+	dir      string  // holds the configuration, data and logs
 	service  string  // path of the service document
-	sites    []*site // of places(), in order
+	sites    []*site // in the same order as places()
 	control  *control
 	watching sync.WaitGroup
-	end      context.CancelFunc // cancels everything in the background
+	end      context.CancelFunc // cancels the background goroutines
 
-	grace   time.Duration // tolerance when measured times are compared with promises: 0, except in tests of slowed code
-	touring atomic.Bool
-	turn    chan struct{} // held while nodes are killed or started
-	homes   []netip.Addr  // of sampleClients(), in order: the gateway of each while all are up
+	grace      time.Duration // extra time allowed by every check; only tests set it
+	touring    atomic.Bool
+	actionLock chan struct{} // lock that is held while nodes are killed or started
+	homes      []netip.Addr  // the gateway of each sample client while all locations are up
 }
 
-// New writes the documents of the demo into a new folder and makes its
-// locations; no node runs yet. When it fails nothing stays. An error about
-// sockets that cannot be had says what to do.
+// New writes the demo's configuration to a temporary directory and starts the sample
+// backends, but not the nodes. It cleans up after itself if it fails.
 func New(o Options) (d *Demo, err error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	if err := alone(o.Runtime, o.DNSPort); err != nil {
+	if err := checkNotRunning(o.Runtime, o.DNSPort); err != nil {
 		return nil, err
 	}
-	if err := claim(&o); err != nil {
+	if err := choosePorts(&o); err != nil {
 		return nil, err
 	}
-	d = &Demo{options: o, turn: make(chan struct{}, 1), end: func() {}}
+	d = &Demo{options: o, actionLock: make(chan struct{}, 1), end: func() {}}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, d.Shutdown(context.Background()))
@@ -131,10 +131,10 @@ func New(o Options) (d *Demo, err error) {
 	return d, d.build()
 }
 
-// build makes the locations and writes the documents.
+// build creates the sites and writes their configuration.
 func (d *Demo) build() (err error) {
 	if d.dir, err = os.MkdirTemp("", "meridian-demo-"); err != nil {
-		return fmt.Errorf("making the demo's folder: %w", err)
+		return fmt.Errorf("creating the demo's directory: %w", err)
 	}
 	var backends []string
 	for _, p := range places() {
@@ -148,18 +148,17 @@ func (d *Demo) build() (err error) {
 	return err
 }
 
-// Start runs the nodes, and returns when they are one cluster with one plan and
-// every node finds every gateway up. Its error has the end of the log of a node
-// that failed.
+// Start runs the nodes, and returns when they have formed a cluster, share a plan and
+// see every gateway as healthy. If a node fails, the error includes the end of its log.
 func (d *Demo) Start(ctx context.Context) error {
 	for _, s := range d.sites {
 		if _, err := s.node.start(); err != nil {
 			return err
 		}
 	}
-	g, starting := errgroup.WithContext(ctx) // without one node the others never settle
+	g, starting := errgroup.WithContext(ctx) // if one node fails, the others would wait forever
 	for _, s := range d.sites {
-		g.Go(func() error { return s.await(starting, readyTime, "waiting for the first verdicts", s.settled) })
+		g.Go(func() error { return s.await(starting, readyTimeout, "waiting for the first health checks", s.isReady) })
 	}
 	if err := g.Wait(); err != nil {
 		return err
@@ -170,15 +169,15 @@ func (d *Demo) Start(ctx context.Context) error {
 	lasting, cancel := context.WithCancel(context.Background())
 	d.end = cancel
 	d.control.serve(lasting)
-	d.watching.Go(func() { d.follow(lasting) })
+	d.watching.Go(func() { d.followEvents(lasting) })
 	return nil
 }
 
-// readyTime is how long a node may take to find everything up.
-const readyTime = 2 * time.Minute
+// readyTimeout is how long a node may take to see every target as healthy.
+const readyTimeout = 2 * time.Minute
 
-// living lists the locations whose node runs.
-func (d *Demo) living() []*site {
+// runningSites lists the sites whose node is running.
+func (d *Demo) runningSites() []*site {
 	var out []*site
 	for _, s := range d.sites {
 		if s.node.alive() {
@@ -188,7 +187,7 @@ func (d *Demo) living() []*site {
 	return out
 }
 
-// findHomes learns where each sample client lives.
+// findHomes records the gateway to which each sample client is sent.
 func (d *Demo) findHomes() error {
 	l, err := dial(d.sites[0].dns)
 	if err != nil {
@@ -199,8 +198,9 @@ func (d *Demo) findHomes() error {
 	return err
 }
 
-// until calls a condition every so often until it holds, fails, or ctx ends.
-func until(ctx context.Context, every time.Duration, holds func() (bool, error)) error {
+// poll calls holds at the given interval until it returns true or an error, or until
+// ctx is canceled.
+func poll(ctx context.Context, every time.Duration, holds func() (bool, error)) error {
 	ticker := time.NewTicker(every)
 	defer ticker.Stop()
 	for {
@@ -215,8 +215,8 @@ func until(ctx context.Context, every time.Duration, holds func() (bool, error))
 	}
 }
 
-// wait waits for d, or until ctx ends.
-func wait(ctx context.Context, d time.Duration) error {
+// sleep waits for d, or until ctx is canceled.
+func sleep(ctx context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
@@ -227,8 +227,8 @@ func wait(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// say writes a line of progress to w.
-func say(w io.Writer, format string, args ...any) { fmt.Fprintf(w, format+"\n", args...) }
+// printLine writes a line of progress to w.
+func printLine(w io.Writer, format string, args ...any) { fmt.Fprintf(w, format+"\n", args...) }
 
 func clock(t time.Time) string { return t.Local().Format("15:04:05.000") }
 
@@ -236,8 +236,8 @@ func seconds(d time.Duration) string { return fmt.Sprintf("%.2f s", d.Seconds())
 
 func millis(d time.Duration) string { return fmt.Sprintf("%.0f ms", float64(d.Microseconds())/1000) }
 
-// Shutdown stops everything and removes the demo's folder. It returns when all
-// is done or ctx has ended.
+// Shutdown stops everything and removes the demo's directory. It returns when that is
+// done or ctx is canceled.
 func (d *Demo) Shutdown(ctx context.Context) error {
 	d.end()
 	d.watching.Wait()

@@ -150,13 +150,13 @@ func checkCountries(t *testing.T, d *Demo) {
 		defer l.close()
 		for _, c := range sampleClients() {
 			q := question{name: profileName(serviceName), client: c.Net}
-			over, err := l.askTCP(q)
+			over, err := l.queryTCP(q)
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, err := l.ask(q)
-			if err != nil || at(got.first()) != want[c.Code] || got.TTL != 5 || got.Scope < 1 || over.first() != got.first() {
-				t.Errorf("%s at %s: got %s, ttl %d, scope %d, %v, over tcp %s; want %s, ttl 5 and a scope", c.Country, s.Display, at(got.first()), got.TTL, got.Scope, err, at(over.first()), want[c.Code])
+			got, err := l.query(q)
+			if err != nil || placeName(got.first()) != want[c.Code] || got.TTL != 5 || got.Scope < 1 || over.first() != got.first() {
+				t.Errorf("%s at %s: got %s, ttl %d, scope %d, %v, over tcp %s; want %s, ttl 5 and a scope", c.Country, s.Display, placeName(got.first()), got.TTL, got.Scope, err, placeName(over.first()), want[c.Code])
 			}
 		}
 	}
@@ -169,11 +169,11 @@ func checkGateway(t *testing.T, d *Demo) {
 		for _, path := range []string{"/status-0123456789abcdef", "/status"} {
 			get(t, c, s.gateway, path) // fails unless it is 200
 		}
-		var got sample
+		var got sampleResponse
 		if err := json.Unmarshal([]byte(get(t, c, s.gateway, "/orders/7?x=1")), &got); err != nil {
 			t.Fatal(err)
 		}
-		if want := (sample{s.Display, "/orders/7", got.Client}); got != want || !strings.HasPrefix(got.Client, "127.") {
+		if want := (sampleResponse{s.Display, "/orders/7", got.Client}); got != want || !strings.HasPrefix(got.Client, "127.") {
 			t.Errorf("got %+v, want %+v with the client's address", got, want)
 		}
 	}
@@ -218,8 +218,8 @@ func checkTurns(t *testing.T, d *Demo, out *record) {
 		if err != nil || !strings.Contains(text, step.want) || !strings.Contains(text, "measured  at most") {
 			t.Errorf("%s: got error %v and\n%swant it to say %q", step.verb, err, text, step.want)
 		}
-		if took := time.Since(start); took > failPromise+answerDelay+grace {
-			t.Errorf("%s: got a report after %v, want it within %v", step.verb, took, failPromise+answerDelay+grace)
+		if took := time.Since(start); took > failoverLimit+answerDelay+grace {
+			t.Errorf("%s: got a report after %v, want it within %v", step.verb, took, failoverLimit+answerDelay+grace)
 		}
 	}
 	bounded, cancel := context.WithTimeout(t.Context(), 10*time.Second)
@@ -228,7 +228,7 @@ func checkTurns(t *testing.T, d *Demo, out *record) {
 		text := out.String()
 		return strings.Contains(text, "is down") && strings.Contains(text, "is up"), nil
 	}
-	if err := until(bounded, 10*time.Millisecond, printed); err != nil {
+	if err := poll(bounded, 10*time.Millisecond, printed); err != nil {
 		t.Errorf("the demo told\n%swant the verdicts", out.String())
 	}
 }
@@ -268,9 +268,9 @@ func TestOrphans(t *testing.T) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	bounded, cancel := context.WithTimeout(t.Context(), readyTime+10*time.Second)
+	bounded, cancel := context.WithTimeout(t.Context(), readyTimeout+10*time.Second)
 	defer cancel()
-	err := until(bounded, 20*time.Millisecond, func() (bool, error) { return strings.Contains(out.String(), "ready after"), nil })
+	err := poll(bounded, 20*time.Millisecond, func() (bool, error) { return strings.Contains(out.String(), "ready after"), nil })
 	if kill := cmd.Process.Kill(); err != nil || kill != nil {
 		t.Errorf("got %v, %v and\n%s", err, kill, out)
 	}
@@ -280,7 +280,7 @@ func TestOrphans(t *testing.T) {
 		t.Fatalf("got %d name servers in\n%s", len(servers), out)
 	}
 	for _, s := range servers {
-		err := until(bounded, 20*time.Millisecond, func() (bool, error) {
+		err := poll(bounded, 20*time.Millisecond, func() (bool, error) {
 			conn, err := net.DialTimeout("tcp", s[1], time.Second)
 			if served := err == nil; served {
 				return false, conn.Close()

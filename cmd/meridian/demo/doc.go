@@ -1,15 +1,16 @@
-// Package demo runs a whole service on loopback addresses: three locations,
-// each a node in a process of its own with name server, gateway, prober and
-// admin API, in front of a sample backend; gossip makes them one cluster. It
-// kills and starts nodes on request and measures the failover on real sockets.
+// Package demo runs a three-location service on loopback addresses. Each location has
+// one node, with a name server, a gateway, a prober and an admin API, in front of a
+// sample backend. The demo kills and restarts nodes on request, and measures the
+// failover over real sockets.
 //
-//	Options ─► claim of all sockets ─► backends ─► documents and keys on disk ─► processes ─► ready
-//	meridian demo stop ─► unix socket ─► SIGKILL ─► watch of the other servers ─► report
+//	New ─► choose ports ─► start backends ─► write configuration and keys
+//	Start ─► start node processes ─► wait until all are healthy
+//	Command ─► control socket ─► SIGKILL ─► watch the other name servers ─► report
 //
-// Nodes are processes so that a lost region is a killed one: a shutdown within
-// this process would be orderly.
+// Each node is a separate process so that it can be killed. Stopping a node inside this
+// process would be a graceful shutdown, which is not what losing a region looks like.
 //
-// It sees the nodes only as any user does: through DNS answers, the gateways,
-// the admin API and their files. It runs them as "meridian serve" and does not
-// import node.
+// The package interacts with the nodes only as a user would: through DNS, the gateways,
+// the admin API and their files. It runs them with "meridian serve", and does not
+// import package node.
 package demo

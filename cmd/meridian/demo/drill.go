@@ -10,16 +10,17 @@ import (
 	"meridian/admin/api"
 )
 
-// The length of the tour's drill, and how much its end may differ at any node.
+// drillTime is the duration of the tour's drill. drillSlack is how early or late it may
+// end on any node.
 const (
 	drillTime  = 6 * time.Second
 	drillSlack = 2 * time.Second
 )
 
-// drill drains West US 2 for a while, under load. It is started at the node of
-// West Europe and ends by itself at every node.
+// drill drains West US 2 under load. The drill is started on the node in West Europe,
+// and ends automatically on every node.
 func (t *tour) drill(ctx context.Context) error {
-	before, err := t.relayedBy(ctx)
+	before, err := t.relayedCount(ctx)
 	if err != nil {
 		return err
 	}
@@ -31,31 +32,31 @@ func (t *tour) drill(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	after, err := t.relayedBy(ctx)
+	after, err := t.relayedCount(ctx)
 	if err != nil {
 		return err
 	}
-	say(t.out, "  the gateways counted %d relayed requests, the clients %d", after-before, counts.relayed)
+	printLine(t.out, "  relayed requests: %d counted by the gateways, %d by the clients", after-before, counts.relayed)
 	if after-before != counts.relayed {
-		t.fault(fmt.Errorf("gateways and clients count the same: %d and %d", after-before, counts.relayed))
+		t.fail(fmt.Errorf("the gateways counted %d relayed requests, but the clients counted %d", after-before, counts.relayed))
 	}
 	d, err := t.sites[1].api.Drill(ctx, id)
 	if err != nil {
 		return err
 	}
-	say(t.out, "  verdict of the hypothesis that no request fails: %s", d.Verdict)
+	printLine(t.out, "  hypothesis (no request fails): %s", d.Verdict)
 	if d.Verdict != "met" {
-		t.fault(fmt.Errorf("the drill meets its hypothesis: it is %q", d.Verdict))
+		t.fail(fmt.Errorf("the drill did not meet its hypothesis; the result is %q", d.Verdict))
 	}
 	return nil
 }
 
-// relayedBy is how many late requests the gateways of West US 2 have relayed
+// relayedCount returns how many late requests the gateways of West US 2 have relayed
 // since they started.
-func (t *tour) relayedBy(ctx context.Context) (uint64, error) {
+func (t *tour) relayedCount(ctx context.Context) (uint64, error) {
 	l, err := t.sites[1].api.Location(ctx, string(t.sites[0].ID))
 	if err != nil || l.Arrivals == nil {
-		return 0, errors.Join(errors.New("arrivals of West US 2 are not known"), err)
+		return 0, errors.Join(errors.New("the request counts of West US 2 are not available"), err)
 	}
 	return l.Arrivals.Relayed, nil
 }
@@ -64,29 +65,30 @@ func (t *tour) relayedBy(ctx context.Context) (uint64, error) {
 func (t *tour) drain(ctx context.Context) (string, error) {
 	none := int64(0)
 	s, node := t.sites[0], t.sites[1]
-	c, err := t.carry(ctx, order{"drill (drain, " + seconds(drillTime) + ") of", s, node, func(ctx context.Context) (api.Change, error) {
+	c, err := t.applyOverride(ctx, override{"start a " + seconds(drillTime) + " drain drill in", s, node, func(ctx context.Context) (api.Change, error) {
 		return node.api.StartDrill(ctx, api.DrillOrder{
 			Location: string(s.ID), Mode: "drain", For: drillTime.String(), Hypothesis: &api.DrillHypothesis{MaxErrors: &none},
-		}, api.Terms{Reason: "the demo's tour"})
+		}, api.Terms{Reason: "demo tour"})
 	}})
 	if err != nil {
 		return "", err
 	}
 	id := strings.TrimPrefix(c.Object, "drill/")
 	if c.Until == nil {
-		return id, fmt.Errorf("drill %s: the node does not say when it ends", id)
+		return id, fmt.Errorf("drill %s: the node did not report an end time", id)
 	}
-	return id, t.expire(ctx, id, *c.Until)
+	return id, t.awaitDrillEnd(ctx, id, *c.Until)
 }
 
-// expire waits until a drill has ended at every node, and the answers are back.
-func (t *tour) expire(ctx context.Context, id string, until time.Time) error {
-	watches, err := watchesOf(t.sites, t.livingAt(t.sites[0].Addr))
+// awaitDrillEnd waits until a drill has ended on every node and the location is back in
+// DNS.
+func (t *tour) awaitDrillEnd(ctx context.Context, id string, until time.Time) error {
+	watches, err := watchesOf(t.sites, t.clientsOf(t.sites[0].Addr))
 	defer closeWatches(watches)
 	if err != nil {
 		return err
 	}
-	if err := runAll(ctx, watches, until.Add(drillSlack+t.grace+overtime), func(s *site) known {
+	if err := runWatches(ctx, watches, until.Add(drillSlack+t.grace+overtime), func(s *site) incidentFunc {
 		return func(ctx context.Context) (*api.Incident, error) {
 			d, err := s.api.Drill(ctx, id)
 			if err != nil || d.Ended == nil {
@@ -97,22 +99,22 @@ func (t *tour) expire(ctx context.Context, id string, until time.Time) error {
 	}); err != nil {
 		return err
 	}
-	say(t.out, "  it ends by itself at %s; promised: everywhere within %s of that", clock(until), seconds(drillSlack))
+	printLine(t.out, "  the drill ends automatically at %s; expected on every node within %s of that time", clock(until), seconds(drillSlack))
 	for _, w := range watches {
 		t.printEnd(&w.seen, until)
 	}
 	return nil
 }
 
-// printEnd writes when a server answered the location again.
-func (t *tour) printEnd(seen *sighting, until time.Time) {
+// printEnd reports when a name server began to return the location again.
+func (t *tour) printEnd(seen *observation, until time.Time) {
 	if seen.changed.IsZero() {
-		t.fault(fmt.Errorf("the drill ends at %s: no answer changed back", seen.server.Display))
+		t.fail(fmt.Errorf("%s did not return the location again after the drill", seen.server.Display))
 		return
 	}
 	off := seen.changed.Sub(until)
-	say(t.out, "    %-12s answers it again %+.0f ms after that", seen.server.Display, float64(off.Microseconds())/1000)
+	printLine(t.out, "    %-12s returned the location again at %+.0f ms", seen.server.Display, float64(off.Microseconds())/1000)
 	if off.Abs() > drillSlack+t.grace {
-		t.fault(fmt.Errorf("the drill ends at %s within %s of its time: it was %s off", seen.server.Display, seconds(drillSlack), seconds(off)))
+		t.fail(fmt.Errorf("the drill should end in %s within %s of its end time, but was off by %s", seen.server.Display, seconds(drillSlack), seconds(off)))
 	}
 }

@@ -7,35 +7,34 @@ import (
 	"meridian/admin/api"
 )
 
-// followAgain is how soon another node is followed when one is lost.
-const followAgain = 200 * time.Millisecond
+// reconnectDelay is the pause before following another node's events after one is lost.
+const reconnectDelay = 200 * time.Millisecond
 
-// follow reports, until ctx ends, the events of a running node: new plans,
-// refused ones, switches, and gateways that go down or come up. The tour
-// reports these itself.
-func (d *Demo) follow(ctx context.Context) {
+// followEvents prints the events of a running node until ctx is canceled. It prints
+// nothing during the tour, which has its own reports.
+func (d *Demo) followEvents(ctx context.Context) {
 	for ctx.Err() == nil {
-		if all := d.living(); len(all) > 0 {
+		if all := d.runningSites(); len(all) > 0 {
 			d.followSite(ctx, all[0])
 		}
-		_ = wait(ctx, followAgain) // ctx is checked above
+		_ = sleep(ctx, reconnectDelay) // ctx is checked above
 	}
 }
 
-// followSite reports the events of a node until that is lost.
+// followSite prints the events of one node until its stream ends.
 func (d *Demo) followSite(ctx context.Context, s *site) {
 	after := ""
 	if all, err := s.api.Events(ctx, "", 0); err == nil && len(all.Events) > 0 {
 		after = all.Events[len(all.Events)-1].ID
 	}
-	_ = s.api.Stream(ctx, after, func(e api.Event) error { // ends with the node, or with the demo
+	_ = s.api.Stream(ctx, after, func(e api.Event) error { // ends when the node or the demo stops
 		d.printEvent(s, &e)
 		return nil
 	})
 }
 
-// printed reports whether a kind of event is shown.
-func printed(kind string) bool {
+// isPrinted reports whether the demo prints events of this kind.
+func isPrinted(kind string) bool {
 	switch kind {
 	case "plan_changed", "plan_rejected", "plan_held", "target_down", "target_up", "switched", "drill_started", "drill_ended":
 		return true
@@ -44,9 +43,8 @@ func printed(kind string) bool {
 	}
 }
 
-// printEvent writes an event.
 func (d *Demo) printEvent(s *site, e *api.Event) {
-	if printed(e.Kind) && !d.touring.Load() {
-		say(d.options.Out, "%s  at %s: %s", clock(e.At), s.Display, e.Text)
+	if isPrinted(e.Kind) && !d.touring.Load() {
+		printLine(d.options.Out, "%s  at %s: %s", clock(e.At), s.Display, e.Text)
 	}
 }

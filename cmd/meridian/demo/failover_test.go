@@ -13,15 +13,15 @@ import (
 // measured is a failover of West Europe as one server saw it, after a verdict
 // and a change that took so long; 0: it never came.
 func measured(verdict, changed time.Duration) *failover {
-	f := &failover{verb: "stop", place: places()[1], at: time.Now(), living: sampleClients()[3:4], clients: sampleClients()[3:4], expected: true}
-	s := sighting{server: places()[0], before: []netip.Addr{places()[1].Addr}, after: []netip.Addr{places()[0].Addr}}
+	f := &failover{action: "stop", place: places()[1], at: time.Now(), usualClients: sampleClients()[3:4], clients: sampleClients()[3:4], expected: true}
+	s := observation{server: places()[0], before: []netip.Addr{places()[1].Addr}, after: []netip.Addr{places()[0].Addr}}
 	if verdict > 0 {
-		s.firstProbe, s.verdict = f.at.Add(verdict/2), f.at.Add(verdict)
+		s.firstProbe, s.statusChanged = f.at.Add(verdict/2), f.at.Add(verdict)
 	}
 	if changed > 0 {
 		s.changed = f.at.Add(changed)
 	}
-	f.seen = []sighting{s}
+	f.seen = []observation{s}
 	return f
 }
 
@@ -32,14 +32,14 @@ func TestPromise(t *testing.T) {
 		want string // in the error; empty: none
 	}{
 		"kept":           {measured(3*time.Second, 3*time.Second), ""},
-		"late verdict":   {measured(failPromise+1, failPromise+1), "the verdict of West US 2 came after 5.00 s"},
-		"late answer":    {measured(time.Second, failPromise+time.Second), "first changed answer of West US 2 came after 6.00 s"},
+		"late verdict":   {measured(failoverLimit+1, failoverLimit+1), "the verdict of West US 2 came after 5.00 s"},
+		"late answer":    {measured(time.Second, failoverLimit+time.Second), "first changed answer of West US 2 came after 6.00 s"},
 		"no verdict":     {measured(0, 0), "West US 2 never found the gateway down"},
 		"no answer":      {measured(time.Second, 0), "no answer of West US 2 changed"},
-		"none expected":  {&failover{verb: "stop", why: "x", at: time.Now(), seen: []sighting{{verdict: time.Now()}}}, ""},
-		"start too late": {&failover{verb: "start", at: time.Now().Add(-time.Minute), seen: []sighting{{server: places()[2], verdict: time.Now()}}}, "the verdict of Japan East"},
+		"none expected":  {&failover{action: "stop", why: "x", at: time.Now(), seen: []observation{{statusChanged: time.Now()}}}, ""},
+		"start too late": {&failover{action: "start", at: time.Now().Add(-time.Minute), seen: []observation{{server: places()[2], statusChanged: time.Now()}}}, "the verdict of Japan East"},
 	} {
-		err := tt.f.broken()
+		err := tt.f.check()
 		if (err != nil) != (tt.want != "") || err != nil && !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%s: got %v, want %q", name, err, tt.want)
 		}
@@ -84,9 +84,9 @@ func TestCounts(t *testing.T) {
 	} {
 		var c queryCounts
 		for _, r := range tt.replies {
-			c.take(r, tt.err)
+			c.record(r, tt.err)
 		}
-		if err := c.broken(); (err != nil) != tt.broken || c.asked() != uint64(len(tt.replies)) {
+		if err := c.check(); (err != nil) != tt.broken || c.total() != uint64(len(tt.replies)) {
 			t.Errorf("%s: got %v from %s, want broken %v", name, err, c, tt.broken)
 		}
 	}
@@ -96,22 +96,22 @@ func TestCounts(t *testing.T) {
 // the promise.
 func TestLoadCounts(t *testing.T) {
 	s := &site{place: places()[0]}
-	here, away, lost := arrival{location: "West US 2"}, arrival{location: "Japan East"}, arrival{err: io.ErrUnexpectedEOF}
+	here, away, lost := requestResult{location: "West US 2"}, requestResult{location: "Japan East"}, requestResult{err: io.ErrUnexpectedEOF}
 	for name, tt := range map[string]struct {
-		arrivals []arrival
+		arrivals []requestResult
 		broken   bool
 		want     string
 	}{
-		"good":         {[]arrival{here, away, away}, false, "3 requests of clients that never ask DNS again: 0 failed, 1 served where they arrived, 2 relayed"},
+		"good":         {[]requestResult{here, away, away}, false, "3 requests of clients that never ask DNS again: 0 failed, 1 served where they arrived, 2 relayed"},
 		"none":         {nil, true, "0 requests"},
-		"none relayed": {[]arrival{here, here}, true, "2 served where they arrived, 0 relayed"},
-		"one failed":   {[]arrival{here, away, lost}, true, "1 failed, 1 served where they arrived, 1 relayed to another location (the last failure: unexpected EOF)"},
+		"none relayed": {[]requestResult{here, here}, true, "2 served where they arrived, 0 relayed"},
+		"one failed":   {[]requestResult{here, away, lost}, true, "1 failed, 1 served where they arrived, 1 relayed to another location (the last failure: unexpected EOF)"},
 	} {
 		var c loadCounts
 		for _, a := range tt.arrivals {
-			c.take(s, a)
+			c.record(s, a)
 		}
-		if err := c.broken(); (err != nil) != tt.broken || !strings.Contains(c.String(), tt.want) {
+		if err := c.check(); (err != nil) != tt.broken || !strings.Contains(c.String(), tt.want) {
 			t.Errorf("%s: got %v and %q, want broken %v and %q", name, err, c, tt.broken, tt.want)
 		}
 	}

@@ -15,15 +15,15 @@ import (
 	"meridian/routing"
 )
 
-// Size of the load: two clients at each gateway, one that keeps its connection
-// and one that makes a new one for each request, with a request each loadEvery.
+// Each gateway gets two clients, each of which sends a request every loadEvery. One
+// reuses its connection, and the other opens a new one each time.
 const (
-	loadEvery    = 20 * time.Millisecond
-	loadPatience = 5 * time.Second
-	loadBody     = 64 << 10 // octets read of an answer
+	loadEvery      = 20 * time.Millisecond
+	requestTimeout = 5 * time.Second
+	loadBody       = 64 << 10 // bytes to read from a response
 )
 
-// loadCounts counts the requests of a load by outcome.
+// loadCounts counts HTTP requests by outcome.
 type loadCounts struct {
 	sent, relayed, failed uint64
 	last                  error // the last failure
@@ -31,16 +31,16 @@ type loadCounts struct {
 
 // String returns the counts in one line.
 func (c loadCounts) String() string {
-	text := fmt.Sprintf("%d requests of clients that never ask DNS again: %d failed, %d served where they arrived, %d relayed to another location",
+	text := fmt.Sprintf("%d requests from clients that never repeat their DNS lookup: %d failed, %d served locally, %d relayed to another location",
 		c.sent, c.failed, c.sent-c.failed-c.relayed, c.relayed)
 	if c.last != nil {
-		text += fmt.Sprintf(" (the last failure: %v)", c.last)
+		text += fmt.Sprintf(" (last failure: %v)", c.last)
 	}
 	return text
 }
 
-// traffic is a set of clients that send at a steady pace until they are
-// stopped, with counts of the outcomes.
+// traffic is a set of clients that send at a steady rate until they are stopped. C
+// counts the outcomes.
 type traffic[C any] struct {
 	quit chan struct{}
 	done sync.WaitGroup
@@ -51,8 +51,8 @@ type traffic[C any] struct {
 
 func newTraffic[C any]() *traffic[C] { return &traffic[C]{quit: make(chan struct{})} }
 
-// run starts one more client that sends at an interval; end is called after it
-// has stopped.
+// run starts a client that calls send at the given interval, and calls end after it has
+// stopped.
 func (t *traffic[C]) run(every time.Duration, send func(i int) (count func(*C)), end func()) {
 	t.done.Go(func() {
 		defer end()
@@ -86,53 +86,53 @@ func (t *traffic[C]) stop() C {
 	return t.all
 }
 
-// newLoad sends requests to the gateways of locations, with HTTP clients that
-// stay with their gateway.
+// newLoad starts HTTP clients that keep sending requests to the same gateways,
+// regardless of DNS.
 func newLoad(sites []*site) *traffic[loadCounts] {
 	t := newTraffic[loadCounts]()
 	for _, s := range sites {
 		for _, fresh := range []bool{false, true} {
-			client := &http.Client{Transport: &http.Transport{DisableKeepAlives: fresh}, Timeout: loadPatience}
+			client := &http.Client{Transport: &http.Transport{DisableKeepAlives: fresh}, Timeout: requestTimeout}
 			t.run(loadEvery, func(int) func(*loadCounts) {
-				a := sendOrder(client, s.gateway)
-				return func(c *loadCounts) { c.take(s, a) }
+				a := sendRequest(client, s.gateway)
+				return func(c *loadCounts) { c.record(s, a) }
 			}, client.CloseIdleConnections)
 		}
 	}
 	return t
 }
 
-// arrival is where a request was served, or its error.
-type arrival struct {
+// requestResult is the location that served a request, or the error.
+type requestResult struct {
 	location string
 	err      error
 }
 
-// sendOrder sends one request for the service to a gateway.
-func sendOrder(c *http.Client, gateway string) arrival {
+// sendRequest sends one request for the sample API to a gateway.
+func sendRequest(c *http.Client, gateway string) requestResult {
 	req, err := http.NewRequestWithContext(context.Background(), http.MethodGet, "http://"+gateway+"/orders", http.NoBody)
 	if err != nil {
-		return arrival{err: err}
+		return requestResult{err: err}
 	}
 	req.Host = serviceName + "." + zoneName[:len(zoneName)-1]
 	resp, err := c.Do(req)
 	if err != nil {
-		return arrival{err: err}
+		return requestResult{err: err}
 	}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, loadBody))
-	var served sample
+	var served sampleResponse
 	switch err = errors.Join(err, resp.Body.Close()); {
 	case err != nil:
 	case resp.StatusCode != http.StatusOK:
-		err = fmt.Errorf("%s answered %s", gateway, resp.Status)
+		err = fmt.Errorf("%s responded %s", gateway, resp.Status)
 	default:
 		err = json.Unmarshal(body, &served)
 	}
-	return arrival{served.Location, err}
+	return requestResult{served.Location, err}
 }
 
-// take counts a request that was sent to a location.
-func (c *loadCounts) take(s *site, a arrival) {
+// record counts a request that was sent to s.
+func (c *loadCounts) record(s *site, a requestResult) {
 	c.sent++
 	switch {
 	case a.err != nil:
@@ -148,30 +148,30 @@ func (c *loadCounts) add(o loadCounts) {
 	c.sent, c.relayed, c.failed, c.last = c.sent+o.sent, c.relayed+o.relayed, c.failed+o.failed, errors.Join(c.last, o.last)
 }
 
-// broken returns which promise was not kept: every request is answered, and
-// those that arrive at a disabled location are relayed.
-func (c loadCounts) broken() error {
+// check returns an error unless every request succeeded and some were relayed away from
+// the disabled location.
+func (c loadCounts) check() error {
 	var faults []error
 	if c.sent == 0 {
 		faults = append(faults, errors.New("no request was sent"))
 	}
 	if c.failed > 0 {
-		faults = append(faults, fmt.Errorf("no request fails: %s", c))
+		faults = append(faults, fmt.Errorf("some requests failed: %s", c))
 	}
 	if c.relayed == 0 {
-		faults = append(faults, fmt.Errorf("late clients are relayed: %s", c))
+		faults = append(faults, fmt.Errorf("no request was relayed: %s", c))
 	}
 	return errors.Join(faults...)
 }
 
-// Size of the trickle: at every server one query each trickleEvery, one in
-// overTCP of them over TCP.
+// The background DNS load sends one query to each server every trickleEvery. One in
+// every overTCP queries uses TCP.
 const (
 	trickleEvery = 10 * time.Millisecond
 	overTCP      = 16
 )
 
-// profileNames lists the names of the demo that clients query.
+// profileNames lists the profiles that clients query.
 func profileNames() []routing.ProfileName {
 	return []routing.ProfileName{serviceName, "performance", "priority", "weighted", "geographic", "multivalue", "subnet", "nested"}
 }
@@ -187,10 +187,10 @@ const (
 	outcomes
 )
 
-// queryCounts counts the queries of a trickle by outcome.
+// queryCounts counts DNS queries by outcome.
 type queryCounts [outcomes]uint64
 
-func (c *queryCounts) take(a answer, err error) {
+func (c *queryCounts) record(a answer, err error) {
 	switch {
 	case err != nil:
 		c[noReply]++
@@ -207,7 +207,7 @@ func (c *queryCounts) take(a answer, err error) {
 	}
 }
 
-func (c queryCounts) asked() (n uint64) {
+func (c queryCounts) total() (n uint64) {
 	for _, part := range c {
 		n += part
 	}
@@ -216,30 +216,30 @@ func (c queryCounts) asked() (n uint64) {
 
 // String returns the counts in one line.
 func (c queryCounts) String() string {
-	return fmt.Sprintf("%d queries (one in %d over TCP): %d answered, %d NXDOMAIN, %d SERVFAIL, %d other errors, %d empty, %d without reply",
-		c.asked(), overTCP, c[answered], c[nxdomain], c[servfail], c[otherError], c[noAddress], c[noReply])
+	return fmt.Sprintf("%d queries (one in %d over TCP): %d answered, %d NXDOMAIN, %d SERVFAIL, %d other errors, %d empty, %d unanswered",
+		c.total(), overTCP, c[answered], c[nxdomain], c[servfail], c[otherError], c[noAddress], c[noReply])
 }
 
-// broken returns an error if a query was answered without an address.
-func (c queryCounts) broken() error {
-	if c.asked() == 0 {
-		return errors.New("no query was asked")
+// check returns an error unless every query was answered with an address.
+func (c queryCounts) check() error {
+	if c.total() == 0 {
+		return errors.New("no query was sent")
 	}
-	if c[answered] != c.asked() {
-		return fmt.Errorf("every query is answered with an address: %s", c)
+	if c[answered] != c.total() {
+		return fmt.Errorf("some queries were not answered with an address: %s", c)
 	}
 	return nil
 }
 
-// less returns the counts since an earlier reading.
-func (c queryCounts) less(before queryCounts) queryCounts {
+// minus returns the counts since an earlier reading.
+func (c queryCounts) minus(before queryCounts) queryCounts {
 	for i := range c {
 		c[i] -= before[i]
 	}
 	return c
 }
 
-// newTrickle queries all names at the servers, with the networks of all sample
+// newTrickle starts a light DNS load that cycles through all profiles and sample
 // clients.
 func newTrickle(sites []*site) (*traffic[queryCounts], error) {
 	t := newTraffic[queryCounts]()
@@ -251,12 +251,12 @@ func newTrickle(sites []*site) (*traffic[queryCounts], error) {
 			return nil, err
 		}
 		t.run(trickleEvery, func(i int) func(*queryCounts) {
-			ask := l.ask
+			ask := l.query
 			if i%overTCP == 0 {
-				ask = l.askTCP
+				ask = l.queryTCP
 			}
 			a, err := ask(question{name: profileName(names[i%len(names)]), client: clients[i%len(clients)].Net})
-			return func(c *queryCounts) { c.take(a, err) }
+			return func(c *queryCounts) { c.record(a, err) }
 		}, l.close)
 	}
 	return t, nil

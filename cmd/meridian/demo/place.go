@@ -13,14 +13,14 @@ import (
 // place is one of the demo's locations.
 type place struct {
 	ID      routing.LocationName
-	Display string     // the name for people
-	Addr    netip.Addr // of its name server and its gateway
-	Admin   netip.Addr // of its admin API
-	Primary bool       // its node writes the plan
+	Display string     // display name
+	Addr    netip.Addr // address of the name server and the gateway
+	Admin   netip.Addr // address of the admin API
+	Primary bool       // its node is the primary
 }
 
-// places lists the locations. The command line uses the first one's admin API
-// by default.
+// places lists the locations. The first one's admin API is at the address that the CLI
+// uses by default.
 func places() []place {
 	out := make([]place, 0, 3)
 	for i, display := range []string{"West US 2", "West Europe", "Japan East"} {
@@ -34,12 +34,12 @@ func places() []place {
 	return out
 }
 
-// Network is what the addresses of its gateways begin with: 127.0.3 of 127.0.3.1,
-// 127.0.3.2 and so on.
+// Network returns the prefix that the location's gateway addresses share, such as
+// 127.0.3 for 127.0.3.1 and 127.0.3.2.
 func (p place) Network() string { return strings.TrimSuffix(p.Addr.String(), ".1") }
 
-// findPlace returns the index of a location by either spelling: "West Europe"
-// or westeurope.
+// findPlace returns the index of a location, given its name ("West Europe") or ID
+// (westeurope).
 func findPlace(name string) (int, error) {
 	var known []string
 	for i, p := range places() {
@@ -48,12 +48,12 @@ func findPlace(name string) (int, error) {
 		}
 		known = append(known, fmt.Sprintf("%s (%s)", p.ID, p.Display))
 	}
-	return 0, fmt.Errorf("location %q: want one of %s", name, strings.Join(known, ", "))
+	return 0, fmt.Errorf("unknown location %q; the demo's locations are %s", name, strings.Join(known, ", "))
 }
 
-// at returns the display name of the location with an address; the address
-// itself where there is none.
-func at(a netip.Addr) string {
+// placeName returns the display name of the location with the given address, or the
+// address itself if there is none.
+func placeName(a netip.Addr) string {
 	i := slices.IndexFunc(places(), func(p place) bool { return p.Addr == a })
 	if i >= 0 {
 		return places()[i].Display
@@ -64,15 +64,15 @@ func at(a netip.Addr) string {
 // hostPort joins an address and a port.
 func hostPort(a netip.Addr, port int) string { return a.String() + ":" + strconv.Itoa(port) }
 
-// sampleClient is a network of a well-known university or research network:
-// its country does not change.
+// sampleClient is a client network. The demo uses universities and research networks,
+// because their country does not change.
 type sampleClient struct {
 	Code    string // ISO 3166
 	Country string
-	Net     netip.Prefix // as a resolver sends it in EDNS client subnet
+	Net     netip.Prefix // sent as the EDNS client subnet
 }
 
-// sampleClients lists clients of fifteen countries.
+// sampleClients returns clients in fifteen countries.
 func sampleClients() []sampleClient {
 	return []sampleClient{
 		{"US", "United States", university(128, 32)},
@@ -93,7 +93,7 @@ func sampleClients() []sampleClient {
 	}
 }
 
-// university is one network of an institution's /16.
+// university returns a /24 within an institution's /16.
 func university(a, b byte) netip.Prefix {
 	return netip.PrefixFrom(netip.AddrFrom4([4]byte{a, b, 1, 0}), 24)
 }

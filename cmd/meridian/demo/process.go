@@ -9,18 +9,18 @@ import (
 	"meridian/internal/subprocess"
 )
 
-// process is a program that can be killed and run again. Its output is appended
-// to a file.
+// process is a program that can be killed and restarted. Its output is appended to a
+// log file.
 type process struct {
 	command []string
-	log     string           // the file
-	died    func(last error) // called when it ends without being killed
+	log     string           // path of the log file
+	died    func(last error) // called if the program exits without being killed
 
 	mu  sync.Mutex
-	now *subprocess.Process // nil: it was killed, or not started yet
+	now *subprocess.Process // nil before start and after kill
 }
 
-// start runs the program. It reports false if it is running already.
+// start runs the program. It returns false if the program is already running.
 func (p *process) start() (bool, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -36,7 +36,7 @@ func (p *process) start() (bool, error) {
 	return true, nil
 }
 
-// wait waits for the end of a run, and reports it unless it was killed.
+// wait waits for r to exit, and calls died unless it was killed.
 func (p *process) wait(r *subprocess.Process) {
 	<-r.Ended()
 	p.mu.Lock()
@@ -47,8 +47,8 @@ func (p *process) wait(r *subprocess.Process) {
 	}
 }
 
-// kill ends the process at once (SIGKILL), as a loss of power would, and
-// returns when it has ended. It reports false if it is not running.
+// kill sends SIGKILL and waits for the process to exit. It returns false if the process
+// is not running.
 func (p *process) kill() (bool, error) {
 	p.mu.Lock()
 	r := p.now
@@ -62,7 +62,7 @@ func (p *process) kill() (bool, error) {
 	return true, err
 }
 
-// alive reports whether a run has not ended.
+// alive reports whether r is still running.
 func alive(r *subprocess.Process) bool {
 	if r == nil {
 		return false
@@ -82,7 +82,7 @@ func (p *process) alive() bool {
 	return alive(p.now)
 }
 
-// pid is the id of the process, 0 if it is not running.
+// pid returns the process ID, or 0 if the program is not running.
 func (p *process) pid() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -92,8 +92,7 @@ func (p *process) pid() int {
 	return p.now.Pid()
 }
 
-// problem returns how the program ended although it was not killed; nil while
-// it is running.
+// problem returns the reason why the program exited unexpectedly, or nil if it did not.
 func (p *process) problem() error {
 	p.mu.Lock()
 	r := p.now

@@ -73,7 +73,7 @@ func TestStartFails(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), readyTime/4)
+	ctx, cancel := context.WithTimeout(t.Context(), readyTimeout/4)
 	defer cancel()
 	err = d.Start(ctx)
 	if ctx.Err() != nil {

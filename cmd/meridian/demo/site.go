@@ -15,19 +15,18 @@ import (
 	"meridian/routing"
 )
 
-// site is everything that runs at one location.
+// site is everything that runs in one location.
 type site struct {
 	place
 	dns     string // host:port of the name server
 	gateway string // host:port of the gateway
 	admin   string // host:port of the admin API
-	backend *web
+	backend *webServer
 	node    *process // name server, gateway, prober and admin API
 	api     *client.Client
 }
 
-// newSite makes a location whose backend serves and whose node is not running
-// yet; after an error nothing of it is left.
+// newSite starts a location's backend and prepares its node, without starting it.
 func newSite(p place, o Options, dir string) (*site, error) {
 	s := &site{
 		place: p,
@@ -35,7 +34,9 @@ func newSite(p place, o Options, dir string) (*site, error) {
 		node: &process{
 			command: append(slices.Clip(o.Program), "serve", "--until-input-ends", "-c", nodeFile(dir, p)),
 			log:     filepath.Join(dir, string(p.ID)+".log"),
-			died:    func(err error) { say(o.Out, "%s  the node of %s has failed: %v", clock(time.Now()), p.Display, err) },
+			died: func(err error) {
+				printLine(o.Out, "%s  the node in %s has failed: %v", clock(time.Now()), p.Display, err)
+			},
 		},
 	}
 	var err error
@@ -43,19 +44,19 @@ func newSite(p place, o Options, dir string) (*site, error) {
 		return nil, err
 	}
 	if s.backend, err = newBackend(p); err != nil {
-		return nil, fmt.Errorf("making the backend of %s: %w", p.Display, err)
+		return nil, fmt.Errorf("starting the backend in %s: %w", p.Display, err)
 	}
 	return s, nil
 }
 
-// await repeats a condition of the node until it holds or the time is over; it
-// fails at once if the node's process has ended. Errors of the condition are
-// not failures, because the node may not answer yet.
+// await polls a condition until it is true or the time is up, and fails immediately if
+// the node's process exits. Errors from the condition are retried, because the node may
+// not be listening yet.
 func (s *site) await(ctx context.Context, within time.Duration, what string, holds func(context.Context) (bool, error)) error {
 	bounded, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	var last error
-	err := until(bounded, 20*time.Millisecond, func() (ok bool, err error) {
+	err := poll(bounded, 20*time.Millisecond, func() (ok bool, err error) {
 		ok, last = holds(bounded)
 		if err := s.node.problem(); err != nil {
 			return false, err
@@ -66,25 +67,25 @@ func (s *site) await(ctx context.Context, within time.Duration, what string, hol
 		if ctx.Err() == nil {
 			err = errors.Join(err, last)
 		}
-		return fmt.Errorf("%s at %s: %w", what, s.Display, err)
+		return fmt.Errorf("%s in %s: %w", what, s.Display, err)
 	}
 	return nil
 }
 
-// shutdown ends everything, the node first and without draining, because the
-// folder with its data is deleted too.
+// shutdown stops the node and the backend. It kills the node without draining it,
+// because its data is about to be deleted anyway.
 func (s *site) shutdown(ctx context.Context) error {
 	_, err := s.node.kill()
 	s.api.Close()
 	return errors.Join(err, s.backend.shutdown(ctx))
 }
 
-// errNoTarget means that a node does not probe what it should.
-var errNoTarget = errors.New("no such target is probed")
+// errNoTarget means that a node does not probe a target that it should.
+var errNoTarget = errors.New("the target is not being probed")
 
-// settled reports whether a node serves a plan of the writer, has all gateways
-// and finds everything up.
-func (s *site) settled(ctx context.Context) (bool, error) {
+// isReady reports whether the node serves the primary's plan and sees every target as
+// healthy.
+func (s *site) isReady(ctx context.Context) (bool, error) {
 	p, err := s.api.Plan(ctx)
 	if err != nil || p.Provisional || p.Version.Term == 0 {
 		return false, err
@@ -92,8 +93,8 @@ func (s *site) settled(ctx context.Context) (bool, error) {
 	return s.allUp(ctx)
 }
 
-// allUp reports whether a node finds all targets up, including the gateways of
-// all locations.
+// allUp reports whether the node knows the gateways of all locations and sees every
+// target as healthy.
 func (s *site) allUp(ctx context.Context) (bool, error) {
 	h, err := s.api.Health(ctx, client.HealthFilter{})
 	gateways := map[string]bool{}
@@ -107,8 +108,8 @@ func (s *site) allUp(ctx context.Context) (bool, error) {
 	return err == nil && !slices.ContainsFunc(places(), missing), err
 }
 
-// answers reports whether the gateway of a location answers.
-func (s *site) answers(ctx context.Context) (bool, error) {
+// gatewayResponds reports whether the location's gateway responds with status 200.
+func (s *site) gatewayResponds(ctx context.Context) (bool, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+s.gateway+"/status", http.NoBody)
 	if err != nil {
 		return false, err
@@ -121,15 +122,16 @@ func (s *site) answers(ctx context.Context) (bool, error) {
 	return resp.StatusCode == http.StatusOK, resp.Body.Close()
 }
 
-// finds reports whether a node has a certain verdict on a target.
-func (s *site) finds(ctx context.Context, id, verdict string) (bool, error) {
+// hasStatus reports whether the node gives a target the given health status.
+func (s *site) hasStatus(ctx context.Context, id, verdict string) (bool, error) {
 	h, err := s.api.Health(ctx, client.HealthFilter{})
 	wanted := func(t api.TargetHealth) bool { return t.ID == id && t.Verdict == verdict }
 	return slices.ContainsFunc(h.Targets, wanted), err
 }
 
-// incident returns a node's timeline of the last change of a location's
-// gateway, nil if it is older than since or of another verdict.
+// incident returns the node's timeline for the latest health change of a location's
+// gateway. It returns nil if that change is older than since, or is not to the given
+// status.
 func (s *site) incident(ctx context.Context, location routing.LocationName, to string, since time.Time) (*api.Incident, error) {
 	h, err := s.api.Health(ctx, client.HealthFilter{Location: string(location)})
 	if err != nil {
@@ -144,10 +146,10 @@ func (s *site) incident(ctx context.Context, location routing.LocationName, to s
 	return nil, fmt.Errorf("gateway of %s at node %s: %w", location, s.ID, errNoTarget)
 }
 
-// recent returns a change to a verdict since an instant, nil if it is another
-// one. If a node's own probes had the same result once before, and the votes of
-// the others made it a verdict now, the time of the change is that of its first
-// changed answer.
+// recent returns in if it is a change to the given status after since, and otherwise
+// nil. A node's own probes may have reached that status earlier, with the quorum
+// agreeing only now. In that case the time of the change is that of the first changed
+// answer.
 func recent(in *api.Incident, to string, since time.Time) *api.Incident {
 	switch {
 	case in == nil || in.To != to:
@@ -161,21 +163,21 @@ func recent(in *api.Incident, to string, since time.Time) *api.Incident {
 	}
 }
 
-// enabled reports whether a location is enabled in the document.
+// enabled reports whether a location is enabled.
 func (s *site) enabled(ctx context.Context, location routing.LocationName) (bool, error) {
 	all, err := s.api.Locations(ctx)
 	on := func(l api.Location) bool { return l.ID == string(location) && !l.DisableGateway }
 	return slices.ContainsFunc(all.Locations, on), err
 }
 
-// serving returns what the gateway profile answers: available, or bestEffort if
-// no location is up.
+// serving returns the state of the gateway profile: "available", or "bestEffort" if no
+// location is healthy.
 func (s *site) serving(ctx context.Context) (string, error) {
 	p, err := s.api.Profile(ctx, serviceName)
 	return p.Serving, err
 }
 
-// lastEvent returns the newest event of a kind since an instant.
+// lastEvent returns the newest event of a kind after since, or nil.
 func (s *site) lastEvent(ctx context.Context, since time.Time, kind string) (*api.Event, error) {
 	all, err := s.api.Events(ctx, "", 0)
 	if err != nil {

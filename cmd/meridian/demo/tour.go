@@ -8,22 +8,21 @@ import (
 	"time"
 )
 
-// tour is one run through everything that the demo can show.
+// tour is one run through all scenarios of the demo.
 type tour struct {
 	*Demo
-	out     io.Writer
-	traffic *traffic[queryCounts] // at the servers that run all the time
-	faults  []string              // promises that were not kept
-	shown   int                   // findings
+	out      io.Writer
+	traffic  *traffic[queryCounts] // background queries to the name server that is never stopped
+	failures []string              // checks that failed
+	shown    int                   // number of steps so far
 }
 
-// Tour shows unattended what the demo can show, with measured figures, while
-// queries are sent at a slow pace. Its error lists the promises that were not
-// kept.
+// Tour runs every scenario and prints its measurements, while a light DNS load runs in
+// the background. The returned error lists the checks that failed.
 func (d *Demo) Tour(ctx context.Context) error {
 	select {
-	case d.turn <- struct{}{}:
-		defer func() { <-d.turn }()
+	case d.actionLock <- struct{}{}:
+		defer func() { <-d.actionLock }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -35,7 +34,7 @@ func (d *Demo) Tour(ctx context.Context) error {
 		return err
 	}
 	start := time.Now()
-	err = t.walk(ctx)
+	err = t.runSteps(ctx)
 	counts := t.traffic.stop()
 	if err != nil {
 		return err
@@ -43,22 +42,22 @@ func (d *Demo) Tour(ctx context.Context) error {
 	return t.summary(time.Since(start), counts)
 }
 
-// walk runs every step in turn.
-func (t *tour) walk(ctx context.Context) error {
+// runSteps runs the steps in order.
+func (t *tour) runSteps(ctx context.Context) error {
 	for _, step := range t.steps() {
 		t.shown++
-		say(t.out, "\n%d. %s", t.shown, step.title)
+		printLine(t.out, "\n%d. %s", t.shown, step.title)
 		if err := step.do(ctx); err != nil {
 			return fmt.Errorf("%s: %w", step.title, err)
 		}
-		if err := wait(ctx, t.options.Pause); err != nil {
+		if err := sleep(ctx, t.options.Pause); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// step is one finding of the tour.
+// step is one scenario of the tour.
 type step struct {
 	title string
 	do    func(context.Context) error
@@ -66,41 +65,41 @@ type step struct {
 
 func (t *tour) steps() []step {
 	return []step{
-		{"answers of each server, by the client's country", t.countries},
-		{"methods: one name each", t.methods},
-		{"weighted: shares of client networks", t.shares},
-		{"a region is lost: its process is killed", t.lose},
-		{"the region comes back", t.restore},
-		{"a location is disabled at another node, and enabled at a third, under load", t.toggle},
-		{"a drill under load: it ends by itself", t.drill},
-		{"a location grows under load from one gateway to three, and shrinks again", t.grow},
-		{"the plan is changed: service.yaml of the primary is edited", t.edit},
-		{"a service.yaml that cannot be used changes nothing", t.breakDocument},
-		{"the primary is lost; a location is disabled without it", t.headless},
-		{"the primary comes back and learns what was ordered meanwhile", t.restartPrimary},
+		{"Each name server routes clients by their country", t.countries},
+		{"Each routing method has its own profile", t.methods},
+		{"Weighted routing splits client networks by weight", t.shares},
+		{"A region is lost: its node is killed", t.lose},
+		{"The region comes back", t.restore},
+		{"A location is disabled and enabled under load, through other nodes", t.toggle},
+		{"A drill runs under load and ends automatically", t.drill},
+		{"A location scales from one gateway to three and back", t.grow},
+		{"The plan changes when the primary's service.yaml is edited", t.edit},
+		{"An invalid service.yaml is rejected", t.breakDocument},
+		{"The primary is lost, and a location can still be disabled", t.losePrimary},
+		{"The primary comes back and picks up the override", t.restartPrimary},
 	}
 }
 
-// fault records a promise that was not kept.
-func (t *tour) fault(err error) {
+// fail records a failed check. It does nothing if err is nil.
+func (t *tour) fail(err error) {
 	if err != nil {
-		t.faults = append(t.faults, err.Error())
-		say(t.out, "  PROMISE BROKEN: %v", err)
+		t.failures = append(t.failures, err.Error())
+		printLine(t.out, "  CHECK FAILED: %v", err)
 	}
 }
 
-// summary writes what the whole tour showed.
+// summary prints the totals of the tour, and returns the failed checks as an error.
 func (t *tour) summary(took time.Duration, c queryCounts) error {
-	t.fault(c.broken())
-	say(t.out, "\nsummary: %d findings in %.0f s", t.shown, took.Seconds())
-	say(t.out, "  %s", c)
-	if len(t.faults) == 0 {
-		say(t.out, "  every promise was kept")
+	t.fail(c.check())
+	printLine(t.out, "\nsummary: %d steps in %.0f s", t.shown, took.Seconds())
+	printLine(t.out, "  %s", c)
+	if len(t.failures) == 0 {
+		printLine(t.out, "  all checks passed")
 		return nil
 	}
 	var errs []error
-	for _, f := range t.faults {
+	for _, f := range t.failures {
 		errs = append(errs, errors.New(f))
 	}
-	return fmt.Errorf("promises that were not kept, %d: %w", len(errs), errors.Join(errs...))
+	return fmt.Errorf("%d of the tour's checks failed: %w", len(errs), errors.Join(errs...))
 }

@@ -13,48 +13,49 @@ import (
 	"meridian/admin/api"
 )
 
-// sighting is a change as seen at one name server.
-type sighting struct {
-	server     place
-	firstProbe time.Time // first probe that detected it; zero: unknown
-	verdict    time.Time // zero: there was none
-	changed    time.Time // first changed answer; zero: none changed
-	before     []netip.Addr
-	after      []netip.Addr
+// observation is a change as seen at one name server.
+type observation struct {
+	server        place
+	firstProbe    time.Time // first probe that detected the change; zero if unknown
+	statusChanged time.Time // when the node registered the change; zero if it did not
+	changed       time.Time // first changed answer; zero if none changed
+	before        []netip.Addr
+	after         []netip.Addr
 }
 
 // Timing of a watch.
 const (
 	sweepEvery  = 10 * time.Millisecond
-	askEvery    = 5               // sweeps between two calls of the admin API
-	answerDelay = 1 * time.Second // how long answers may take to follow the last verdict
-	overtime    = 5 * time.Second // how much longer than promised to watch
+	askEvery    = 5               // number of sweeps between two admin API calls
+	answerDelay = 1 * time.Second // how long answers may lag behind the last status change
+	overtime    = 5 * time.Second // how long to keep watching after the time limit
 )
 
-// watch is one server being watched for one change.
+// watch observes one name server during one change.
 type watch struct {
 	site    *site
 	clients []sampleClient
-	line    *line
-	seen    sighting
-	sweeps  int // since the first changed answer
+	dns     *dnsClient
+	seen    observation
+	sweeps  int // number of sweeps since the first changed answer
 
-	known known
-	all   *findings
+	incident incidentFunc
+	all      *statusChanges
 }
 
-// known reads the timeline of a change from a node; nil until there is one.
-type known func(context.Context) (*api.Incident, error)
+// incidentFunc reads the timeline of a change from a node. It returns nil until the
+// node has registered the change.
+type incidentFunc func(context.Context) (*api.Incident, error)
 
-// runAll watches every server until the change has arrived there or the
-// deadline has passed. Its error is that of ctx if that has ended.
-func runAll(ctx context.Context, watches []*watch, deadline time.Time, asks func(*site) known) error {
+// runWatches runs all watches until each has seen the change or the deadline has
+// passed. Reaching the deadline is not an error, but cancellation of ctx is.
+func runWatches(ctx context.Context, watches []*watch, deadline time.Time, asks func(*site) incidentFunc) error {
 	bounded, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	var g errgroup.Group
-	all := &findings{missing: len(watches)}
+	all := &statusChanges{missing: len(watches)}
 	for _, w := range watches {
-		w.known, w.all = asks(w.site), all
+		w.incident, w.all = asks(w.site), all
 		g.Go(func() error { return w.run(bounded) })
 	}
 	return errors.Join(g.Wait(), ctx.Err())
@@ -66,7 +67,7 @@ func newWatch(s *site, clients []sampleClient) (*watch, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &watch{site: s, clients: clients, line: l, seen: sighting{server: s.place}}
+	w := &watch{site: s, clients: clients, dns: l, seen: observation{server: s.place}}
 	if w.seen.before, err = sweep(l, clients); err != nil {
 		l.close()
 		return nil, err
@@ -89,25 +90,25 @@ func watchesOf(sites []*site, clients []sampleClient) ([]*watch, error) {
 
 func closeWatches(watches []*watch) {
 	for _, w := range watches {
-		w.line.close()
+		w.dns.close()
 	}
 }
 
-// run watches until the change is over or ctx ends.
+// run watches until the change is complete or ctx is canceled.
 func (w *watch) run(ctx context.Context) error {
 	round := 0
-	err := until(ctx, sweepEvery, func() (bool, error) {
+	err := poll(ctx, sweepEvery, func() (bool, error) {
 		round++
-		swept := time.Now() // answers may change while the node is asked
+		swept := time.Now() // taken first, because answers may change during the admin API call
 		if err := w.sweep(); err != nil {
 			return false, err
 		}
-		if round%askEvery == 0 && w.seen.verdict.IsZero() {
-			if err := w.ask(ctx); err != nil {
+		if round%askEvery == 0 && w.seen.statusChanged.IsZero() {
+			if err := w.readIncident(ctx); err != nil {
 				return false, err
 			}
 		}
-		return w.over(swept), nil
+		return w.isComplete(swept), nil
 	})
 	if ctx.Err() == nil {
 		return err
@@ -115,10 +116,10 @@ func (w *watch) run(ctx context.Context) error {
 	return nil // the report shows what did not change in time
 }
 
-// sweep checks the answers. Those after the first change are recorded one sweep
-// later, because one sweep may see both old and new ones.
+// sweep queries the answers for all clients. It keeps recording after the first change,
+// because one sweep can see a mix of old and new answers.
 func (w *watch) sweep() error {
-	now, err := sweep(w.line, w.clients)
+	now, err := sweep(w.dns, w.clients)
 	if err != nil {
 		return err
 	}
@@ -132,12 +133,12 @@ func (w *watch) sweep() error {
 	return nil
 }
 
-func (w *watch) ask(ctx context.Context) error {
-	in, err := w.known(ctx)
+func (w *watch) readIncident(ctx context.Context) error {
+	in, err := w.incident(ctx)
 	if err != nil || in == nil {
 		return err
 	}
-	w.seen.verdict = in.Verdict
+	w.seen.statusChanged = in.Verdict
 	w.all.add(in.Verdict)
 	if in.FirstProbe != nil {
 		w.seen.firstProbe = *in.FirstProbe
@@ -145,24 +146,24 @@ func (w *watch) ask(ctx context.Context) error {
 	return nil
 }
 
-func (w *watch) over(now time.Time) bool {
-	if w.seen.verdict.IsZero() {
+func (w *watch) isComplete(now time.Time) bool {
+	if w.seen.statusChanged.IsZero() {
 		return false
 	}
 	return w.sweeps > 1 || w.all.settled(now)
 }
 
-// findings are the verdicts of all servers that are watched for one change.
-// Nodes answer by the quorum's verdict, so the first to detect a change may
-// have to wait for the others before its answers change.
-type findings struct {
+// statusChanges tracks which of the watched nodes have registered a change. Nodes
+// answer according to the quorum, so the first node to detect a change may have to wait
+// for the others before its answers change.
+type statusChanges struct {
 	mu      sync.Mutex
-	missing int // servers without a verdict
+	missing int // nodes that have not registered the change yet
 	last    time.Time
 }
 
-// add adds the verdict of one more server.
-func (f *findings) add(verdict time.Time) {
+// add records the time at which one more node registered the change.
+func (f *statusChanges) add(verdict time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.missing--
@@ -171,9 +172,8 @@ func (f *findings) add(verdict time.Time) {
 	}
 }
 
-// settled reports whether every server has had its verdict for longer than
-// answers may take to follow.
-func (f *findings) settled(now time.Time) bool {
+// settled reports whether all nodes registered the change more than answerDelay ago.
+func (f *statusChanges) settled(now time.Time) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.missing <= 0 && now.Sub(f.last) > answerDelay

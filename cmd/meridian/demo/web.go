@@ -11,54 +11,54 @@ import (
 // Limits of the HTTP servers.
 const (
 	headerTime = 5 * time.Second
-	maxHeader  = 16 << 10 // octets
+	maxHeader  = 16 << 10 // bytes
 )
 
-// web is an HTTP server that reports when it has ended.
-type web struct {
+// webServer is an HTTP server whose shutdown waits for its goroutine.
+type webServer struct {
 	server *http.Server
 	addr   string
 	done   chan struct{}
 }
 
-// serveWeb serves until the listener is closed.
-func serveWeb(l net.Listener, h http.Handler) *web {
-	w := &web{
+// serveWeb serves HTTP on l in the background.
+func serveWeb(l net.Listener, h http.Handler) *webServer {
+	w := &webServer{
 		server: &http.Server{Handler: h, ReadHeaderTimeout: headerTime, MaxHeaderBytes: maxHeader},
 		addr:   l.Addr().String(), done: make(chan struct{}),
 	}
 	go func() {
 		defer close(w.done)
-		_ = w.server.Serve(l) // ends with ErrServerClosed
+		_ = w.server.Serve(l) // returns ErrServerClosed after shutdown
 	}()
 	return w
 }
 
-// shutdown waits for requests in progress.
-func (w *web) shutdown(ctx context.Context) error {
+// shutdown waits for in-flight requests, and aborts them if ctx is canceled.
+func (w *webServer) shutdown(ctx context.Context) error {
 	err := w.server.Shutdown(ctx)
 	if err != nil {
-		_ = w.server.Close() // those that did not end in time
+		_ = w.server.Close() // abort the requests that did not finish in time
 	}
 	<-w.done
 	return err
 }
 
-// sample is the answer of the backend.
-type sample struct {
+// sampleResponse is the response body of the sample backend.
+type sampleResponse struct {
 	Location string `json:"location"`
 	Path     string `json:"path"`
 	Client   string `json:"client"`
 }
 
 // newBackend starts the sample backend of a location on a free port.
-func newBackend(p place) (*web, error) {
+func newBackend(p place) (*webServer, error) {
 	l, err := net.Listen("tcp", hostPort(p.Addr, 0))
 	if err != nil {
 		return nil, err
 	}
 	return serveWeb(l, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(sample{p.Display, r.URL.Path, r.Header.Get("X-Forwarded-For")}) // the client has disconnected
+		_ = json.NewEncoder(w).Encode(sampleResponse{p.Display, r.URL.Path, r.Header.Get("X-Forwarded-For")}) // fails only if the client has disconnected
 	})), nil
 }

@@ -158,7 +158,7 @@ func (s *Server) Charge(work func() error) (Usage, error) {
 // since they started.
 type Usage struct {
 	CPU    time.Duration // user and system, all threads, including those that have ended
-	Memory uint64        // resident octets; shared pages are divided among their users
+	Memory uint64        // anonymous memory in bytes
 }
 
 // Usage reads the CPU clocks and the memory of the process and its descendants.
@@ -174,7 +174,7 @@ func (p *Process) Usage() (Usage, error) {
 			return u, fmt.Errorf("reading the cpu time of process %d: %w", pid, err)
 		}
 		u.CPU += cpu
-		u.Memory += residentOf(pid)
+		u.Memory += anonymousMemory(pid)
 	}
 	return u, nil
 }
@@ -225,12 +225,13 @@ func family(root int) ([]int, error) {
 	return all, nil
 }
 
-// residentOf returns the proportional set size of a process, 0 if the system
-// does not report it.
-func residentOf(pid int) uint64 {
+// anonymousMemory returns the resident anonymous memory of a process, or 0 if the
+// system does not report it. For a single process this equals RssAnon. Pages that
+// forked workers share are divided among them, so that a sum counts them once.
+func anonymousMemory(pid int) uint64 {
 	data, _ := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", pid))
 	for line := range strings.Lines(string(data)) {
-		if f := strings.Fields(line); len(f) == 3 && f[0] == "Pss:" {
+		if f := strings.Fields(line); len(f) == 3 && f[0] == "Pss_Anon:" {
 			kb, _ := strconv.ParseUint(f[1], 10, 64)
 			return kb << 10
 		}

@@ -412,7 +412,7 @@ func TestColumns(t *testing.T) {
 		{"a share", append([]api.Setting{{Property: "disableGateway", Effective: "false", Plan: "false"}}, shed...), []any{"enabled, 20% sent elsewhere", "enabled", `20% sent elsewhere by token:alice (timed) "works" until 2026-01-02 03:34:05Z`}},
 		{"held", held, []any{"enabled", "enabled", `HELD: disabled by token:alice (timed) "works" until 2026-01-02 03:34:05Z`}},
 	} {
-		if diff := cmp.Diff(tt.want, columns(tt.all, "disableGateway")); diff != "" {
+		if diff := cmp.Diff(tt.want, settingCells(tt.all, "disableGateway")); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", tt.name, diff)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"meridian/admin/api"
 )
 
-// settingOf returns an object's setting of this name; nil if there is none.
+// settingOf returns the setting with the given property name, or nil.
 func settingOf(all []api.Setting, property string) *api.Setting {
 	for i := range all {
 		if all[i].Property == property {
@@ -19,36 +19,37 @@ func settingOf(all []api.Setting, property string) *api.Setting {
 	return nil
 }
 
-// columns returns the cells EFFECTIVE, PLAN and INTENT of a setting.
-func columns(all []api.Setting, property string) []any {
+// settingCells returns the EFFECTIVE, PLAN and INTENT cells of a setting.
+func settingCells(all []api.Setting, property string) []any {
 	s := settingOf(all, property)
 	if s == nil {
 		return []any{"-", "-", "-"}
 	}
-	effective := word(property, s.Effective)
-	orders := settingLines(s)
+	effective := valueText(property, s.Effective)
+	orders := overrideLines(s)
 	if shed := settingOf(all, "shed"); shed != nil && len(shed.Layers) > 0 {
-		effective += ", " + word("shed", shed.Effective)
-		orders = append(orders, settingLines(shed)...)
+		effective += ", " + valueText("shed", shed.Effective)
+		orders = append(orders, overrideLines(shed)...)
 	}
-	return []any{effective, dash(word(property, s.Plan)), dash(strings.Join(orders, "; "))}
+	return []any{effective, orDash(valueText(property, s.Plan)), orDash(strings.Join(orders, "; "))}
 }
 
-// settingLines describes the value in force, and those that are on hold.
-func settingLines(s *api.Setting) (out []string) {
+// overrideLines describes the override in effect, and any that a safety check is
+// holding back.
+func overrideLines(s *api.Setting) (out []string) {
 	if s.Intent != nil {
-		out = append(out, describe(s.Property, s.Intent))
+		out = append(out, overrideText(s.Property, s.Intent))
 	}
 	for i := range s.Layers {
 		if s.Layers[i].Held != "" {
-			out = append(out, "HELD: "+describe(s.Property, &s.Layers[i]))
+			out = append(out, "HELD: "+overrideText(s.Property, &s.Layers[i]))
 		}
 	}
 	return out
 }
 
-// word formats a setting's value for people.
-func word(property, value string) string {
+// valueText formats the value of a setting as human-readable text.
+func valueText(property, value string) string {
 	switch property + " " + value {
 	case "disableGateway true":
 		return "disabled"
@@ -63,10 +64,9 @@ func word(property, value string) string {
 	return value
 }
 
-// describe formats an operator's order for a setting: by whom, why and until
-// when.
-func describe(property string, i *api.Intent) string {
-	text := word(property, i.Value) + " by " + i.By
+// overrideText describes an override: its value, author, reason and expiry.
+func overrideText(property string, i *api.Intent) string {
+	text := valueText(property, i.Value) + " by " + i.By
 	if i.Layer != "standing" {
 		text += " (" + i.Layer + ")"
 	}
@@ -74,12 +74,12 @@ func describe(property string, i *api.Intent) string {
 		text += fmt.Sprintf(" %q", i.Reason)
 	}
 	if i.Until != nil {
-		text += " until " + moment(i.Until)
+		text += " until " + formatTime(i.Until)
 	}
 	return text
 }
 
-// writeSettings writes all operators' orders for an object.
+// writeSettings writes a table of an object's settings and their overrides.
 func writeSettings(w io.Writer, all []api.Setting) {
 	var lines [][]any
 	for i := range all {
@@ -87,10 +87,10 @@ func writeSettings(w io.Writer, all []api.Setting) {
 		if s.Property == "shed" && len(s.Layers) == 0 {
 			continue
 		}
-		lines = append(lines, []any{s.Property, word(s.Property, s.Effective), dash(word(s.Property, s.Plan)), ""})
+		lines = append(lines, []any{s.Property, valueText(s.Property, s.Effective), orDash(valueText(s.Property, s.Plan)), ""})
 		for k := range s.Layers {
 			in := &s.Layers[k]
-			text := describe(s.Property, in) + ", at " + in.Node + " " + moment(&in.At)
+			text := overrideText(s.Property, in) + ", at " + in.Node + " " + formatTime(&in.At)
 			if in.Held != "" {
 				text += ", HELD: " + in.Held
 			}

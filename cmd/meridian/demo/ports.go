@@ -13,16 +13,16 @@ import (
 	"syscall"
 )
 
-// socket is a port of the demo, at all its locations.
+// socket is a port that the demo binds in all of its locations.
 type socket struct {
-	port     *int
-	usual    int
-	flag     string // flag that changes it; empty: any free port is used
-	addrs    []netip.Addr
-	networks []string
+	port        *int
+	defaultPort int
+	flag        string // flag that sets the port; empty if any free port is used
+	addrs       []netip.Addr
+	networks    []string
 }
 
-// sockets lists what the demo binds.
+// sockets lists the ports that the demo binds.
 func sockets(o *Options) []socket {
 	var gateways, admins []netip.Addr
 	for _, p := range places() {
@@ -37,23 +37,22 @@ func sockets(o *Options) []socket {
 	}
 }
 
-// claim checks whether every socket of the demo can be bound, and picks ports
-// where the options leave that open. Its error explains for every other socket
-// what to do.
-func claim(o *Options) error {
-	var refused []refusal
-	var flags []string        // that a demo at other ports needs
+// choosePorts checks that every port of the demo can be bound, and replaces each port 0
+// in o with a free port. Its error tells the user how to fix each problem.
+func choosePorts(o *Options) error {
+	var refused []bindFailure
+	var flags []string        // flags for running the demo on other ports
 	n := rand.IntN(portCount) //nolint:gosec // no secret: it keeps two demos apart
 	next := func() int { n++; return firstPort + n%portCount }
 	for _, s := range sockets(o) {
 		asked := *s.port
-		bad := s.claim(next)
+		bad := s.choosePort(next)
 		refused = append(refused, bad...)
 		switch {
 		case s.flag == "":
 		case refusedPort(bad):
-			flags = append(flags, fmt.Sprintf("%s %d", s.flag, other(asked)))
-		case asked != s.usual:
+			flags = append(flags, fmt.Sprintf("%s %d", s.flag, alternativePort(asked)))
+		case asked != s.defaultPort:
 			flags = append(flags, fmt.Sprintf("%s %d", s.flag, asked))
 		}
 	}
@@ -63,33 +62,33 @@ func claim(o *Options) error {
 	return errors.New(advice(refused, flags, runtime.GOOS))
 }
 
-// refusedPort reports whether another port would help.
-func refusedPort(refused []refusal) bool {
-	return slices.ContainsFunc(refused, func(r refusal) bool { return !errors.Is(r.err, syscall.EADDRNOTAVAIL) })
+// refusedPort reports whether choosing another port would help.
+func refusedPort(refused []bindFailure) bool {
+	return slices.ContainsFunc(refused, func(r bindFailure) bool { return !errors.Is(r.err, syscall.EADDRNOTAVAIL) })
 }
 
-// refusal is a socket that cannot be bound, with the error.
-type refusal struct {
+// bindFailure is a socket that could not be bound.
+type bindFailure struct {
 	network string
 	addr    netip.Addr
 	port    int
 	err     error
 }
 
-// Where any free port will do, it is one of these: below those that the kernel
-// gives out by itself, which another program could get while a node is not running.
+// Free ports are picked from this range. It lies below the kernel's ephemeral ports,
+// which another program could take while a node is stopped.
 const firstPort, portCount = 25000, 5000
 
-// claimTries is how many ports are tried if any free one is allowed.
-const claimTries = 20
+// portAttempts is how many ports to try when looking for a free one.
+const portAttempts = 20
 
-// claim checks whether the port can be bound at all addresses; port 0 becomes the
-// first from next that can.
-func (s socket) claim(next func() int) (bad []refusal) {
+// choosePort checks that the port can be bound on all addresses. If the port is 0, it
+// uses the first port from next that works.
+func (s socket) choosePort(next func() int) (bad []bindFailure) {
 	if *s.port != 0 {
 		return s.try(*s.port)
 	}
-	for range claimTries {
+	for range portAttempts {
 		port := next()
 		if bad = s.try(port); len(bad) == 0 {
 			*s.port = port
@@ -99,11 +98,11 @@ func (s socket) claim(next func() int) (bad []refusal) {
 	return bad
 }
 
-func (s socket) try(port int) (bad []refusal) {
+func (s socket) try(port int) (bad []bindFailure) {
 	for _, addr := range s.addrs {
 		for _, network := range s.networks {
 			if err := bind(network, hostPort(addr, port)); err != nil {
-				bad = append(bad, refusal{network, addr, port, err})
+				bad = append(bad, bindFailure{network, addr, port, err})
 			}
 		}
 	}
@@ -124,31 +123,31 @@ func bind(network, address string) (err error) {
 	return c.Close()
 }
 
-// advice explains what to do about sockets that cannot be bound; flags are
-// those that change unavailable ports.
-func advice(refused []refusal, flags []string, goos string) string {
+// advice explains how to fix the bind failures. flags are the command-line flags that
+// select other ports.
+func advice(refused []bindFailure, flags []string, goos string) string {
 	var lines, missing []string
 	for _, r := range refused {
 		switch {
 		case errors.Is(r.err, syscall.EADDRNOTAVAIL):
 			missing = append(missing, "    "+addAddress(r.addr, goos))
 		case errors.Is(r.err, syscall.EADDRINUSE):
-			lines = append(lines, fmt.Sprintf("%s port %d of %s is taken by another program", r.network, r.port, r.addr))
+			lines = append(lines, fmt.Sprintf("%s port %d on %s is in use by another program", r.network, r.port, r.addr))
 		default:
-			lines = append(lines, fmt.Sprintf("%s port %d of %s cannot be bound: %v", r.network, r.port, r.addr, r.err))
+			lines = append(lines, fmt.Sprintf("cannot bind %s port %d on %s: %v", r.network, r.port, r.addr, r.err))
 		}
 	}
 	if len(lines) > 0 {
-		lines = append(lines, "move the demo with: meridian demo "+strings.Join(flags, " "))
+		lines = append(lines, "to use other ports, run: meridian demo "+strings.Join(flags, " "))
 	}
 	slices.Sort(missing)
 	if missing = slices.Compact(missing); len(missing) > 0 {
-		lines = append(lines, "this machine lacks loopback addresses that the demo needs; add them with:")
+		lines = append(lines, "the demo needs more loopback addresses on this machine; to add them, run:")
 	}
 	return strings.Join(append(lines, missing...), "\n")
 }
 
-// addAddress is the command that adds a loopback address.
+// addAddress returns the shell command that adds a loopback address.
 func addAddress(a netip.Addr, goos string) string {
 	if goos == "linux" {
 		return fmt.Sprintf("sudo ip address add %s/32 dev lo", a)
@@ -156,8 +155,8 @@ func addAddress(a netip.Addr, goos string) string {
 	return fmt.Sprintf("sudo ifconfig lo0 alias %s up", a)
 }
 
-// other proposes a port that is not privileged.
-func other(port int) int {
+// alternativePort suggests an unprivileged port to use instead of port.
+func alternativePort(port int) int {
 	if port < 1024 || port > 55535 {
 		return 15300
 	}

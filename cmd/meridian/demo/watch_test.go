@@ -23,14 +23,14 @@ func TestFindings(t *testing.T) {
 		"all long ago":          {[]time.Time{early, early, early}, 0, true},
 		"all, first of answers": {[]time.Time{early, late, early}, 1, false},
 	} {
-		all := &findings{missing: 3}
+		all := &statusChanges{missing: 3}
 		w := &watch{sweeps: tt.sweeps, all: all}
 		for i, v := range tt.verdicts {
 			if all.add(v); i == 0 {
-				w.seen.verdict = v
+				w.seen.statusChanged = v
 			}
 		}
-		if got := w.over(now); got != tt.want {
+		if got := w.isComplete(now); got != tt.want {
 			t.Errorf("%s: got over %v, want %v", name, got, tt.want)
 		}
 	}

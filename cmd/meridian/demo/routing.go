@@ -12,11 +12,10 @@ import (
 	"meridian/routing"
 )
 
-// countries shows which location each server answers to clients of every
-// country.
+// countries shows the location that each name server returns for each sample country.
 func (t *tour) countries(context.Context) error {
-	lines, err := openLines(t.sites)
-	defer closeLines(lines)
+	lines, err := dialAll(t.sites)
+	defer closeAll(lines)
 	if err != nil {
 		return err
 	}
@@ -25,7 +24,7 @@ func (t *tour) countries(context.Context) error {
 	for _, s := range t.sites {
 		header += "\tat " + s.Display
 	}
-	say(table, "%s", header)
+	printLine(table, "%s", header)
 	for _, c := range sampleClients() {
 		if err := t.country(table, lines, c); err != nil {
 			return err
@@ -35,11 +34,11 @@ func (t *tour) countries(context.Context) error {
 }
 
 // country writes the row of one client.
-func (t *tour) country(table io.Writer, lines []*line, c sampleClient) error {
+func (t *tour) country(table io.Writer, lines []*dnsClient, c sampleClient) error {
 	row := fmt.Sprintf("  %s\t%s", c.Net, c.Country)
 	var first netip.Addr
 	for i, l := range lines {
-		a, err := l.ask(question{name: profileName(serviceName), client: c.Net})
+		a, err := l.query(question{name: profileName(serviceName), client: c.Net})
 		if err != nil {
 			return err
 		}
@@ -47,15 +46,15 @@ func (t *tour) country(table io.Writer, lines []*line, c sampleClient) error {
 			first = a.first()
 		}
 		if a.first() != first {
-			t.fault(fmt.Errorf("servers agree: they differ for %s", c.Country))
+			t.fail(fmt.Errorf("the name servers give different answers for %s", c.Country))
 		}
-		row += "\t" + at(a.first())
+		row += "\t" + placeName(a.first())
 	}
-	say(table, "%s", row)
+	printLine(table, "%s", row)
 	return nil
 }
 
-// methods shows one answer of every profile for clients of three continents.
+// methods shows each profile's answer for clients on three continents.
 func (t *tour) methods(context.Context) error {
 	l, err := dial(t.sites[0].dns)
 	if err != nil {
@@ -63,13 +62,13 @@ func (t *tour) methods(context.Context) error {
 	}
 	defer l.close()
 	all := sampleClients()
-	asked := []sampleClient{all[0], all[3], all[9], {Country: "the office", Net: netip.MustParsePrefix("203.0.113.0/24")}}
+	asked := []sampleClient{all[0], all[3], all[9], {Country: "office subnet", Net: netip.MustParsePrefix("203.0.113.0/24")}}
 	table := tabwriter.NewWriter(t.out, 0, 8, 3, ' ', 0)
 	header := "  name"
 	for _, c := range asked {
 		header += "\t" + c.Country
 	}
-	say(table, "%s", header)
+	printLine(table, "%s", header)
 	for _, name := range profileNames() {
 		if err := t.method(table, l, name, asked); err != nil {
 			return err
@@ -79,47 +78,48 @@ func (t *tour) methods(context.Context) error {
 }
 
 // method writes the row of one profile.
-func (t *tour) method(table io.Writer, l *line, name routing.ProfileName, asked []sampleClient) error {
+func (t *tour) method(table io.Writer, l *dnsClient, name routing.ProfileName, asked []sampleClient) error {
 	row := "  " + string(name)
 	for _, c := range asked {
-		a, err := l.ask(question{name: profileName(name), client: c.Net})
+		a, err := l.query(question{name: profileName(name), client: c.Net})
 		if err != nil {
 			return err
 		}
 		if len(a.Addrs) == 0 {
-			t.fault(fmt.Errorf("%s is answered for %s: rcode %d and no address", name, c.Country, a.Rcode))
+			t.fail(fmt.Errorf("%s returned no address for %s (rcode %d)", name, c.Country, a.Rcode))
 		}
 		row += "\t" + displays(a.Addrs)
 	}
-	say(table, "%s", row)
+	printLine(table, "%s", row)
 	return nil
 }
 
 func displays(addrs []netip.Addr) string {
 	var out []string
 	for _, a := range addrs {
-		out = append(out, at(a))
+		out = append(out, placeName(a))
 	}
 	return strings.Join(out, ", ")
 }
 
-// Shares of the profile weighted, and how far they may be off among
-// sampledNetworks networks: four standard deviations and a little.
+// The weighted profile is sampled with sampledNetworks client networks. shareTolerance
+// is the allowed deviation from each weight, a little over four standard deviations.
 const (
 	sampledNetworks = 2000
 	shareTolerance  = 0.05
 )
 
-// shares queries for many client networks and counts the answers.
+// shares queries the weighted profile from many client networks, and compares the
+// distribution with the weights.
 func (t *tour) shares(context.Context) error {
-	lines, err := openLines(t.sites)
-	defer closeLines(lines)
+	lines, err := dialAll(t.sites)
+	defer closeAll(lines)
 	if err != nil {
 		return err
 	}
 	got, err := countShares(lines)
 	if errors.Is(err, errDiffer) {
-		t.fault(err)
+		t.fail(err)
 		return nil
 	}
 	if err != nil {
@@ -132,7 +132,7 @@ func (t *tour) shares(context.Context) error {
 }
 
 // countShares counts the networks that get each address.
-func countShares(lines []*line) (map[netip.Addr]int, error) {
+func countShares(lines []*dnsClient) (map[netip.Addr]int, error) {
 	got := map[netip.Addr]int{}
 	for i := range sampledNetworks {
 		network := netip.PrefixFrom(netip.AddrFrom4([4]byte{byte(20 + i/256), byte(i), 7, 0}), 24)
@@ -147,19 +147,20 @@ func countShares(lines []*line) (map[netip.Addr]int, error) {
 
 // share compares a measured share with its weight.
 func (t *tour) share(location string, weight, share float64) {
-	say(t.out, "  %-12s weight %2.0f of 100: %4.1f %% of %d networks, the same at every server", location, weight*100, share*100, sampledNetworks)
+	printLine(t.out, "  %-12s weight %2.0f of 100: got %4.1f %% of %d networks, on every name server", location, weight*100, share*100, sampledNetworks)
 	if share < weight-shareTolerance || share > weight+shareTolerance {
-		t.fault(fmt.Errorf("shares hold: %s has %.1f %%", location, share*100))
+		t.fail(fmt.Errorf("%s got %.1f %% of the networks, which does not match its weight", location, share*100))
 	}
 }
 
-var errDiffer = errors.New("servers differ")
+var errDiffer = errors.New("the name servers disagree")
 
-// sameEverywhere returns the address that all servers answer.
-func sameEverywhere(servers []*line, q question) (netip.Addr, error) {
+// sameEverywhere returns the address in the answer, and fails unless all servers return
+// the same one.
+func sameEverywhere(servers []*dnsClient, q question) (netip.Addr, error) {
 	var first netip.Addr
 	for i, l := range servers {
-		a, err := l.ask(q)
+		a, err := l.query(q)
 		if err != nil {
 			return first, err
 		}
@@ -167,7 +168,7 @@ func sameEverywhere(servers []*line, q question) (netip.Addr, error) {
 			first = a.first()
 		}
 		if a.first() != first {
-			return first, fmt.Errorf("%s for %s is %s here and %s there: %w", q.name, q.client, at(first), at(a.first()), errDiffer)
+			return first, fmt.Errorf("%s for %s is %s on one server and %s on another: %w", q.name, q.client, placeName(first), placeName(a.first()), errDiffer)
 		}
 	}
 	return first, nil

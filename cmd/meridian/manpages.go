@@ -10,11 +10,11 @@ import (
 	"github.com/spf13/cobra/doc"
 )
 
-// newShare writes the files that are installed beside the binary. Packages are
-// built with it, so it is no verb for operators.
+// newShare returns the command that generates the files installed with the binary. It
+// is hidden because only package builds need it.
 func newShare() *cobra.Command {
 	return &cobra.Command{
-		Use: "share FOLDER", Short: "Write manual pages and completions, laid out as under /usr/share", Args: cobra.ExactArgs(1), Hidden: true,
+		Use: "share DIRECTORY", Args: cobra.ExactArgs(1), Hidden: true,
 		RunE: func(cmd *cobra.Command, args []string) error { return writeShare(cmd.Root(), args[0]) },
 	}
 }
@@ -22,7 +22,7 @@ func newShare() *cobra.Command {
 func writeShare(root *cobra.Command, dir string) error {
 	man := filepath.Join(dir, "man", "man1")
 	errs := []error{os.MkdirAll(man, 0o755)}
-	root.DisableAutoGenTag = true // it would add a date, which differs between builds
+	root.DisableAutoGenTag = true // the tag contains a date, which would make builds irreproducible
 	header := &doc.GenManHeader{Source: "Meridian " + strings.TrimPrefix(version, "v"), Manual: "Meridian"}
 	errs = append(errs, doc.GenManTree(root, header, man))
 	for name, write := range map[string]func(file string) error{

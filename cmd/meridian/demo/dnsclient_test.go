@@ -30,10 +30,10 @@ func TestQuestion(t *testing.T) {
 	reply.Extra = m.Extra
 	m.IsEdns0().Option[0].(*dns.EDNS0_SUBNET).SourceScope = 12
 	want := answer{Addrs: []netip.Addr{netip.MustParseAddr("127.0.1.1"), netip.MustParseAddr("127.0.2.1")}, TTL: 7, Scope: 12}
-	if diff := cmp.Diff(want, read(reply), cmpopts.EquateComparable(netip.Addr{})); diff != "" {
+	if diff := cmp.Diff(want, parseAnswer(reply), cmpopts.EquateComparable(netip.Addr{})); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
-	if got := read(new(dns.Msg).SetRcode(m, dns.RcodeNameError)); got.Rcode != 3 || got.first().IsValid() || got.Scope != -1 {
+	if got := parseAnswer(new(dns.Msg).SetRcode(m, dns.RcodeNameError)); got.Rcode != 3 || got.first().IsValid() || got.Scope != -1 {
 		t.Errorf("NXDOMAIN: got %+v", got)
 	}
 }

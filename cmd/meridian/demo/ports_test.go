@@ -13,7 +13,7 @@ import (
 
 func TestClaimPicksPorts(t *testing.T) {
 	o := Options{}
-	if err := claim(&o); err != nil {
+	if err := choosePorts(&o); err != nil {
 		t.Fatal(err)
 	}
 	ports := []int{o.DNSPort, o.GatewayPort, o.AdminPort, o.gossipPort, o.peerPort}
@@ -37,7 +37,7 @@ func TestClaimTaken(t *testing.T) {
 	}
 	defer stream.Close()
 	o := Options{DNSPort: packet.LocalAddr().(*net.UDPAddr).Port, GatewayPort: stream.Addr().(*net.TCPAddr).Port}
-	err = claim(&o)
+	err = choosePorts(&o)
 	if err == nil {
 		t.Fatal("got no error, want one for each taken port")
 	}
@@ -54,10 +54,10 @@ func TestClaimTaken(t *testing.T) {
 
 // TestAdvice: an address that is missing is told with the command that adds it.
 func TestAdvice(t *testing.T) {
-	missing := func(a string) refusal {
-		return refusal{"udp", netip.MustParseAddr(a), 5300, &net.OpError{Op: "listen", Err: os.NewSyscallError("bind", syscall.EADDRNOTAVAIL)}}
+	missing := func(a string) bindFailure {
+		return bindFailure{"udp", netip.MustParseAddr(a), 5300, &net.OpError{Op: "listen", Err: os.NewSyscallError("bind", syscall.EADDRNOTAVAIL)}}
 	}
-	refused := []refusal{missing("127.0.2.1"), missing("127.0.1.1"), missing("127.0.1.1")}
+	refused := []bindFailure{missing("127.0.2.1"), missing("127.0.1.1"), missing("127.0.1.1")}
 	for goos, want := range map[string]string{
 		"darwin": "add them with:\n    sudo ifconfig lo0 alias 127.0.1.1 up\n    sudo ifconfig lo0 alias 127.0.2.1 up",
 		"linux":  "add them with:\n    sudo ip address add 127.0.1.1/32 dev lo\n    sudo ip address add 127.0.2.1/32 dev lo",
@@ -67,8 +67,8 @@ func TestAdvice(t *testing.T) {
 			t.Errorf("%s: got %q, want it to end in %q", goos, got, want)
 		}
 	}
-	privileged := refusal{"tcp", netip.MustParseAddr("127.0.1.1"), 80, os.ErrPermission}
-	if got := advice([]refusal{privileged}, []string{"--gateway-port 15300"}, "linux"); !strings.Contains(got, "cannot be bound: permission denied") || !strings.Contains(got, "--gateway-port 15300") {
+	privileged := bindFailure{"tcp", netip.MustParseAddr("127.0.1.1"), 80, os.ErrPermission}
+	if got := advice([]bindFailure{privileged}, []string{"--gateway-port 15300"}, "linux"); !strings.Contains(got, "cannot be bound: permission denied") || !strings.Contains(got, "--gateway-port 15300") {
 		t.Errorf("got %q, want the cause and the flag", got)
 	}
 }

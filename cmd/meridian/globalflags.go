@@ -1,0 +1,161 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"meridian/admin/client"
+)
+
+// defaultServers are the admin socket and TCP address of a node on this machine. They
+// are used if neither --server nor MERIDIAN_SERVERS is set.
+const defaultServers = "unix:///run/meridian/admin.sock,127.0.0.1:8053"
+
+// globalFlags holds the flags that all commands share: how to reach the admin API, and
+// how to format the output.
+type globalFlags struct {
+	servers   []string
+	timeout   time.Duration
+	token     string
+	tokenFile string
+	tls       client.TLSFiles
+	format    string
+	query     string
+	formatSet func() bool // reports whether --output was set
+}
+
+func (a *globalFlags) addFlags(root *cobra.Command) {
+	f := root.PersistentFlags()
+	f.StringSliceVar(&a.servers, "server", nil, "admin API addresses to try in order, as host:port, https://host:port or unix:///path (default $MERIDIAN_SERVERS, or else "+defaultServers+")")
+	f.DurationVar(&a.timeout, "timeout", 10*time.Second, "request timeout; also how long a change waits for nodes to apply it")
+	f.StringVar(&a.token, "token", "", "bearer token for the admin API (default $MERIDIAN_TOKEN)")
+	f.StringVar(&a.tokenFile, "token-file", "", "file that contains the bearer token (default $MERIDIAN_TOKEN_FILE)")
+	f.StringVar(&a.tls.CA, "tls-ca", "", "PEM file with the CA certificates used to verify the server (default: the system's CAs)")
+	f.StringVar(&a.tls.Cert, "tls-cert", "", "PEM file with a client certificate; requires --tls-key")
+	f.StringVar(&a.tls.Key, "tls-key", "", "PEM file with the private key of the client certificate")
+	f.StringVarP(&a.format, "output", "o", "table", "output format: table, json, yaml or tsv (tab-separated values without a header)")
+	f.StringVar(&a.query, "query", "", "JMESPath expression to filter the result; implies -o json unless -o is set")
+	a.formatSet = func() bool { return f.Changed("output") }
+	_ = root.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{"table", "json", "yaml", "tsv"}, cobra.ShellCompDirectiveNoFileComp))
+}
+
+// client returns an admin API client for the configured servers.
+func (a *globalFlags) client() (*client.Client, error) {
+	servers := a.servers
+	if len(servers) == 0 {
+		servers = strings.Split(cmp.Or(os.Getenv("MERIDIAN_SERVERS"), defaultServers), ",")
+	}
+	token, err := a.bearerToken()
+	if err != nil {
+		return nil, err
+	}
+	return client.New(client.Options{Servers: servers, Timeout: a.timeout, Token: token, TLS: a.tls})
+}
+
+// bearerToken returns the token to send. Flags take precedence over environment
+// variables, and a literal token takes precedence over a file.
+func (a *globalFlags) bearerToken() (string, error) {
+	for _, from := range [2]struct{ token, file string }{
+		{a.token, a.tokenFile},
+		{os.Getenv("MERIDIAN_TOKEN"), os.Getenv("MERIDIAN_TOKEN_FILE")},
+	} {
+		if from.token != "" {
+			return from.token, nil
+		}
+		if from.file != "" {
+			return client.ReadToken(from.file)
+		}
+	}
+	return "", nil
+}
+
+// withClient returns a RunE function that validates the global flags and calls do with
+// an admin API client.
+func (a *globalFlags) withClient(do func(*cobra.Command, []string, *client.Client) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		if err := a.validate(); err != nil {
+			return err
+		}
+		c, err := a.client()
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		return suggestName(cmd, args, c, do(cmd, args, c))
+	}
+}
+
+// subcommand returns a command that requires exactly the arguments named in use. For
+// example, "show NAME" requires one.
+func subcommand(use string, run func(*cobra.Command, []string) error) *cobra.Command {
+	return &cobra.Command{Use: use, Args: cobra.ExactArgs(strings.Count(use, " ")), RunE: run}
+}
+
+// fetchFunc reads something from a node, given the arguments of a command.
+type fetchFunc[T any] func(ctx context.Context, c *client.Client, args []string) (T, error)
+
+// noArgument adapts a client method without arguments to a fetchFunc. firstArgument
+// does the same for a method that takes a name, and passes it the command's first
+// argument.
+func noArgument[T any](call func(*client.Client, context.Context) (T, error)) fetchFunc[T] {
+	return func(ctx context.Context, c *client.Client, _ []string) (T, error) { return call(c, ctx) }
+}
+
+func firstArgument[T any](call func(*client.Client, context.Context, string) (T, error)) fetchFunc[T] {
+	return func(ctx context.Context, c *client.Client, args []string) (T, error) { return call(c, ctx, args[0]) }
+}
+
+// runQuery returns the RunE function of a read-only command. write formats the result
+// as human-readable text.
+func runQuery[T any](a *globalFlags, fetch fetchFunc[T], write func(w io.Writer, found *T)) func(*cobra.Command, []string) error {
+	return runCheck(a, fetch, write, func(*T) bool { return true })
+}
+
+// runCheck is like runQuery, but the command exits 1 unless passed returns true for the
+// result.
+func runCheck[T any](a *globalFlags, fetch fetchFunc[T], write func(w io.Writer, found *T), passed func(*T) bool) func(*cobra.Command, []string) error {
+	return a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
+		found, err := fetch(cmd.Context(), c, args)
+		if err != nil {
+			return err
+		}
+		if err := a.show(cmd.OutOrStdout(), found, func(w io.Writer) { write(w, &found) }); err != nil || passed(&found) {
+			return err
+		}
+		return exitError(exitRefused)
+	})
+}
+
+// listCommand makes cmd list the most recent items, and gives it a --limit flag.
+func listCommand[T any](a *globalFlags, cmd *cobra.Command, things string, call func(*client.Client, context.Context, int) (T, error), write func(w io.Writer, found *T)) *cobra.Command {
+	limit := cmd.Flags().Int("limit", 20, "maximum number of "+things+" to list")
+	cmd.Args = cobra.NoArgs
+	cmd.RunE = runQuery(a, func(ctx context.Context, c *client.Client, _ []string) (T, error) { return call(c, ctx, *limit) }, write)
+	return cmd
+}
+
+func (a *globalFlags) validate() error {
+	switch a.format {
+	case "table", "json", "yaml", "tsv":
+		return nil
+	}
+	return fmt.Errorf("unknown output format %q; must be table, json, yaml or tsv", a.format)
+}
+
+// ifFlag returns a RunE function that runs one of two others, depending on a boolean
+// flag.
+func ifFlag(flag *bool, set, unset func(*cobra.Command, []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		if *flag {
+			return set(cmd, args)
+		}
+		return unset(cmd, args)
+	}
+}

@@ -1,0 +1,135 @@
+package main
+
+import (
+	"cmp"
+	_ "embed"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+//go:embed help.txt
+var helpText string
+
+// Paragraphs that several commands share. help.txt includes them as {{editing}}
+// and {{deleting}}.
+const (
+	editingHelp = `KEY is a key of the service document (see docs/configuration.md). Separate nested
+keys with dots. An empty VALUE removes the key.
+
+` + deletingHelp
+	deletingHelp = `The edited plan goes through the same checks as with "meridian plan apply". If
+the plan is read from a file (planSource: file), this command changes nothing and
+prints the edit to make in that file.`
+)
+
+// helpSections returns the sections of help.txt by command path.
+func helpSections() map[string]string {
+	text := strings.NewReplacer("{{editing}}", editingHelp, "{{deleting}}", deletingHelp).Replace(helpText)
+	sections := map[string]string{}
+	for _, section := range strings.Split(text, "\n== ")[1:] {
+		path, body, _ := strings.Cut(section, "\n")
+		sections[path] = strings.TrimSpace(body)
+	}
+	return sections
+}
+
+// addHelp sets the summary, description and examples of cmd and its subcommands.
+func addHelp(cmd *cobra.Command, sections map[string]string) {
+	if paragraphs := strings.Split(sections[cmd.CommandPath()], "\n\n"); len(paragraphs) > 1 {
+		last := len(paragraphs) - 1
+		cmd.Short, cmd.Example = paragraphs[0], paragraphs[last]
+		paragraphs[0] += "."
+		cmd.Long = strings.Join(paragraphs[:last], "\n\n")
+	}
+	for _, sub := range cmd.Commands() {
+		addHelp(sub, sections)
+	}
+}
+
+// commandGroup is a subheading in the top-level help, with the commands under it.
+type commandGroup struct {
+	title    string
+	commands []string
+}
+
+// commandGroups arranges the top-level commands by task.
+func commandGroups() []commandGroup {
+	return []commandGroup{
+		{"Getting started", []string{"demo", "init", "import", "check", "serve", "zone"}},
+		{"Monitoring and troubleshooting", []string{"status", "health", "events", "resolve", "request", "latency", "notify"}},
+		{"Routing and failover", []string{"location", "profile", "endpoint", "freeze", "simulate", "drill"}},
+		{"Gateways", []string{"backend", "breaker", "listener", "policy", "scale", "autoscale"}},
+		{"Plans and cluster", []string{"plan", "change", "nodes", "cluster", "management"}},
+		{"Security", []string{"certificate", "record", "secret", "token", "audit"}},
+		{"Other", []string{"completion", "version", "help"}},
+	}
+}
+
+// writeHelp writes the help of a command.
+//
+// Scripts parse the sections "Available Commands:" and "Flags:", each up to the
+// next empty line. These sections must keep their headings, and must not contain
+// empty lines.
+func writeHelp(w io.Writer, cmd *cobra.Command) {
+	fmt.Fprintf(w, "%s\n\nUsage:\n", cmp.Or(cmd.Long, cmd.Short))
+	if cmd.Runnable() {
+		fmt.Fprintf(w, "  %s\n", cmd.UseLine())
+	}
+	if cmd.HasAvailableSubCommands() {
+		fmt.Fprintf(w, "  %s [command]\n", cmd.CommandPath())
+	}
+	section := func(heading, text string) {
+		if text != "" {
+			fmt.Fprintf(w, "\n%s:\n%s\n", heading, strings.TrimRight(text, "\n"))
+		}
+	}
+	if len(cmd.Aliases) > 0 {
+		section("Aliases", "  "+cmd.NameAndAliases())
+	}
+	section("Examples", cmd.Example)
+	section("Available Commands", commandList(cmd))
+	section("Flags", ownFlags(cmd).FlagUsagesWrapped(cmp.Or(terminalWidth(w), defaultWidth)))
+	fmt.Fprintln(w)
+	if cmd.HasAvailableSubCommands() {
+		fmt.Fprintf(w, "Use \"%s [command] --help\" for more information about a command.\n", cmd.CommandPath())
+	}
+	if cmd.HasParent() {
+		fmt.Fprintf(w, "Use \"%s --help\" to list the global flags, such as --server and --output.\n", cmd.Root().Name())
+	}
+}
+
+// commandList lists the subcommands of cmd with their summaries.
+func commandList(cmd *cobra.Command) string {
+	var list strings.Builder
+	add := func(indent string, names []string) {
+		for _, name := range names {
+			if sub, _, err := cmd.Find([]string{name}); err == nil {
+				fmt.Fprintf(&list, "%s%-*s %s\n", indent, sub.NamePadding(), name, sub.Short)
+			}
+		}
+	}
+	if cmd.HasParent() {
+		add("  ", subcommandNames(cmd))
+		return list.String()
+	}
+	for _, group := range commandGroups() {
+		fmt.Fprintf(&list, "  %s:\n", group.title)
+		add("    ", group.commands)
+	}
+	return list.String()
+}
+
+// ownFlags returns the flags to list in the help of cmd. Global flags are listed
+// only in the top-level help.
+func ownFlags(cmd *cobra.Command) *pflag.FlagSet {
+	flags := pflag.NewFlagSet(cmd.Name(), pflag.ContinueOnError)
+	flags.AddFlagSet(cmd.LocalFlags())
+	for parent := cmd.Parent(); parent != nil && parent.HasParent(); parent = parent.Parent() {
+		flags.AddFlagSet(parent.PersistentFlags())
+	}
+	return flags
+}

@@ -1,0 +1,250 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"unicode"
+
+	"meridian/configs"
+)
+
+// printer writes tables and the text around them.
+type printer struct {
+	io.Writer
+	out      io.Writer
+	width    int // terminal width; 0 if the output is not a terminal
+	color    bool
+	tsv      bool // write only the cells, untruncated and separated by tabs
+	hasTable bool // a table was written
+}
+
+// newPrinter returns a printer that writes to w. In TSV mode, text outside tables is
+// buffered, and flush writes it only if there was no table.
+func newPrinter(w io.Writer, values bool) *printer {
+	if values {
+		return &printer{Writer: &bytes.Buffer{}, out: w, tsv: true}
+	}
+	return &printer{Writer: w, out: w, width: terminalWidth(w), color: useColor(w)}
+}
+
+// printerOf returns w if it is a printer, and otherwise wraps it in one.
+func printerOf(w io.Writer) *printer {
+	if s, is := w.(*printer); is {
+		return s
+	}
+	return newPrinter(w, false)
+}
+
+func (s *printer) flush() error {
+	if text, is := s.Writer.(*bytes.Buffer); is && s.tsv && !s.hasTable {
+		_, err := s.out.Write(text.Bytes())
+		return err
+	}
+	return nil
+}
+
+// printLine writes a line of text. On a terminal, long lines are wrapped and their
+// continuation is indented.
+func printLine(w io.Writer, format string, args ...any) {
+	const indent = "  "
+	s := printerOf(w)
+	fmt.Fprintln(s, strings.Join(wrap(sanitize(fmt.Sprintf(format, args...)), s.width-len(indent)), "\n"+indent))
+}
+
+// wrap splits text into lines of at most width columns. A width of 0 or less disables
+// wrapping.
+func wrap(text string, width int) []string {
+	if width <= 0 {
+		return []string{text}
+	}
+	var out []string
+	for _, word := range strings.Split(text, " ") {
+		if last := len(out) - 1; last >= 0 && configs.Columns(out[last])+1+configs.Columns(word) <= width {
+			out[last] += " " + word
+			continue
+		}
+		out = append(out, word)
+	}
+	return out
+}
+
+// rows writes a table with an optional header. On a terminal, it truncates the columns
+// listed by truncatableColumns to make the table fit.
+func rows(w io.Writer, header []any, lines [][]any) {
+	s := printerOf(w)
+	s.hasTable = true
+	var table [][]string
+	if !s.tsv && len(header) > 0 {
+		table = append(table, cells(header))
+	}
+	for _, line := range lines {
+		table = append(table, cells(line))
+	}
+	if s.tsv {
+		for _, line := range table {
+			fmt.Fprintln(s.out, strings.Join(line, "\t"))
+		}
+		return
+	}
+	columns := s.layout(header, table)
+	for n, line := range table {
+		fmt.Fprintln(s.out, s.row(line, columns, n == 0 && len(header) > 0))
+	}
+}
+
+// tableOf writes a table with a row for each item.
+func tableOf[T any](w io.Writer, header []any, items []T, cells func(*T) []any) {
+	lines := make([][]any, len(items))
+	for i := range items {
+		lines[i] = cells(&items[i])
+	}
+	rows(w, header, lines)
+}
+
+// row formats one row. If the last cell is too long and must not be truncated, it is
+// wrapped onto further lines.
+func (s *printer) row(line []string, columns []column, header bool) string {
+	var b strings.Builder
+	before := 0
+	for i, cell := range line {
+		c, parts := columns[i], []string{cell}
+		switch {
+		case c.truncate:
+			parts[0] = truncate(cell, c.width)
+		case i == len(columns)-1:
+			parts = wrap(cell, c.width)
+		}
+		b.WriteString(s.colorize(parts[0], header))
+		for _, part := range parts[1:] {
+			b.WriteString("\n" + strings.Repeat(" ", before) + part)
+		}
+		b.WriteString(strings.Repeat(" ", max(0, c.width-configs.Columns(parts[0]))+2))
+		before += c.width + 2
+	}
+	return strings.TrimRight(b.String(), " ")
+}
+
+// cells converts the values of a row to sanitized strings.
+func cells(line []any) (out []string) {
+	for _, cell := range line {
+		out = append(out, sanitize(fmt.Sprint(cell)))
+	}
+	return out
+}
+
+// sanitize replaces control characters with spaces, so that user-supplied text cannot
+// send escape sequences to the terminal or break a table.
+func sanitize(text string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) {
+			return ' '
+		}
+		return r
+	}, text)
+}
+
+// minColumnWidth is the width below which a column is never shrunk.
+const minColumnWidth = 10
+
+// truncatableColumns lists the headers of the columns that may be truncated on a narrow
+// terminal. Explanations are truncated first, then values that users never type or can
+// recognize by their prefix. Other columns stay complete, because users copy them into
+// their next command.
+func truncatableColumns() [2][]any {
+	return [2][]any{
+		{"WHY", "REASON", "INTENT", "DETAIL", "WHAT", "CAUSE", "LAST ERROR", "LAST PROBE", "CHECK", "CONCLUSION", "HYPOTHESIS", "USED BY", "NOT ASKED", "LACKING"},
+		{"CHANGE", "ID", "ROLES", "FINGERPRINT", "PROPERTY", "VALUE", "BY"},
+	}
+}
+
+// column is the layout of one table column.
+type column struct {
+	width    int
+	truncate bool // truncate longer text instead of wrapping it
+}
+
+// layout computes the column widths of a table.
+func (s *printer) layout(header []any, table [][]string) []column {
+	var all []column
+	excess := -s.width
+	for _, line := range table {
+		for i, cell := range line {
+			if i == len(all) {
+				all = append(all, column{})
+			}
+			all[i].width = max(all[i].width, configs.Columns(cell))
+		}
+	}
+	for i, c := range all {
+		excess += c.width + 2*min(i, 1)
+	}
+	if s.width == 0 {
+		return all
+	}
+	for _, names := range truncatableColumns() {
+		excess = shrink(all, excess, func(i int) bool {
+			all[i].truncate = all[i].truncate || i < len(header) && slices.Contains(names, header[i])
+			return all[i].truncate
+		})
+	}
+	shrink(all, excess, func(i int) bool { return i == len(all)-1 })
+	return all
+}
+
+// shrink narrows the widest eligible columns by up to excess characters in total. It
+// returns the excess that remains.
+func shrink(all []column, excess int, may func(int) bool) int {
+	for ; excess > 0; excess-- {
+		widest := -1
+		for i, c := range all {
+			if may(i) && c.width > minColumnWidth && (widest < 0 || c.width > all[widest].width) {
+				widest = i
+			}
+		}
+		if widest < 0 {
+			break
+		}
+		all[widest].width--
+	}
+	return excess
+}
+
+// ellipsis marks truncated text. It is ASCII, so that every terminal can show it.
+const ellipsis = "..."
+
+// truncate shortens text to at most width columns.
+func truncate(text string, width int) string {
+	if configs.Columns(text) <= width {
+		return text
+	}
+	used := 0
+	for i, r := range text {
+		if used += configs.Columns(string(r)); used > width-len(ellipsis) {
+			return text[:i] + ellipsis
+		}
+	}
+	return text
+}
+
+// colorize makes headers bold and colors cells that hold a state.
+func (s *printer) colorize(cell string, header bool) string {
+	code := ""
+	switch word, _, _ := strings.Cut(strings.ToLower(cell), ","); word {
+	case "online", "up", "ok", "alive", "available", "closed":
+		code = "32" // green
+	case "disabled", "inactive", "stopped", "checkingendpoint", "halfopen", "off", "warning", "besteffort":
+		code = "33" // yellow
+	case "degraded", "down", "open", "forcedopen", "failed", "critical", "dead", "unreachable":
+		code = "31" // red
+	}
+	if header {
+		code = "1"
+	}
+	if !s.color || code == "" {
+		return cell
+	}
+	return "\x1b[" + code + "m" + cell + "\x1b[0m"
+}
