@@ -70,11 +70,10 @@ apis: [{name: b, path: /, backend: b}]
 	})
 	peak := peakMemory()
 	t.Logf("%d at once, closed within %v; %d MiB at most, %d more than before", most, closed, peak>>20, (peak-before)>>20)
-	// All that the node has counts, since what its start took is given back and
-	// taken again: half of the bound is the node, the other half 64 KiB for each
-	// connection, which may hold a header of that, or a piece of a body or an
-	// answer and the buffers of two connections.
-	if bound := 2 * slowConnections * 64 << 10; peak > bound {
+	// The limit applies to the node's total, because connections reuse memory that
+	// startup has freed. Each connection gets 64 KiB, enough for a request header or
+	// for a piece of a body plus two connection buffers. The rest is for the node.
+	if bound := slowConnections*64<<10 + 31<<20; peak > bound {
 		t.Errorf("with %d slow connections the node had %d MiB, want at most %d", slowConnections, peak>>20, bound>>20)
 	}
 }

@@ -17,13 +17,12 @@ import (
 	"meridian/internal/testing/porttest"
 )
 
-// maxNameServer is what a node with the role dns alone, one zone and the
-// built-in region table may have in memory, in MiB. That table takes about 9 MiB
-// more than the country table.
-const maxNameServer = 49
+// maxNameServer is the limit, in MiB, on the anonymous memory of a node that has only
+// the dns role, one zone and the built-in region table. Such a node uses about 23 MiB.
+const maxNameServer = 26
 
-// TestMemory measures a name server after its start, after queries and after
-// new plans, those among them that change where clients are sent to.
+// TestMemory measures a name server after startup, after queries, and after several
+// new plans, some of which change where clients are routed.
 func TestMemory(t *testing.T) {
 	const german = "A shop.gtm.test +subnet=193.99.144.0/24"
 	at := porttest.Reserve(t, "127.0.0.1")

@@ -41,8 +41,8 @@ func serve(t *testing.T, h http.HandlerFunc) *httptest.Server {
 	return s
 }
 
-// closedPort is where nobody listens. A port that was free a moment ago may be
-// another test's by now; this one nobody is given.
+// closedPort is an address on which nothing listens. It is outside the ephemeral
+// range, so that no other test can be given it.
 const closedPort = "127.0.0.1:9"
 
 func TestServers(t *testing.T) {
@@ -58,7 +58,7 @@ func TestServers(t *testing.T) {
 	}
 }
 
-// TestRequests: each call makes the request the API documents.
+// TestRequests checks that each method sends the documented request.
 func TestRequests(t *testing.T) {
 	var got string
 	s := serve(t, func(w http.ResponseWriter, r *http.Request) {
@@ -119,9 +119,9 @@ func TestRequests(t *testing.T) {
 	}
 }
 
-// TestMovesOn: servers that cannot be connected to are passed over, and the one
-// that could is asked first from then on.
-func TestMovesOn(t *testing.T) {
+// TestFailover checks that unreachable servers are skipped, and that the server which
+// responded is tried first next time.
+func TestFailover(t *testing.T) {
 	s := serve(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"node":"b"}`) })
 	gone := "unix://" + filepath.Join(t.TempDir(), "gone.sock")
 	c := dial(t, gone, closedPort, s.URL)
@@ -138,7 +138,7 @@ func TestMovesOn(t *testing.T) {
 	}
 }
 
-// TestConnectTimeout: a connection that does not stand in time counts as none.
+// TestConnectTimeout checks that a slow connection attempt counts as a failure.
 func TestConnectTimeout(t *testing.T) {
 	s := serve(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"node":"b"}`) })
 	c, err := client.New(client.Options{Servers: []string{s.URL}, Connect: time.Nanosecond})
@@ -154,7 +154,8 @@ func TestConnectTimeout(t *testing.T) {
 	}
 }
 
-// TestNoSecondRequest: once something was sent, nobody else is asked.
+// TestNoSecondRequest checks that a request which was sent is not repeated on another
+// server.
 func TestNoSecondRequest(t *testing.T) {
 	var asked atomic.Int32
 	breaks := serve(t, func(_ http.ResponseWriter, r *http.Request) {
@@ -179,7 +180,7 @@ func TestFaults(t *testing.T) {
 	}{
 		{"problem", "application/problem+json", `{"status":404,"code":"not_found","detail":"profile \"x\": there are shop, web"}`, 404, api.NotFound, `profile "x": there are shop, web`},
 		{"findings", "application/problem+json", `{"status":422,"code":"invalid","detail":"validation failed","errors":[{"location":"query.limit","message":"want at least 1","value":0},{"message":"two"}]}`, 422, api.Invalid, `validation failed: query.limit: want at least 1 (got "0"); two`},
-		{"broken problem", "application/problem+json", `{`, 500, api.Unknown, "broken problem document"},
+		{"broken problem", "application/problem+json", `{`, 500, api.Unknown, "invalid problem document"},
 		{"proxy page", "text/html", `<h1>Bad gateway</h1>`, 502, api.Unknown, "text/html"},
 		{"redirect", "", "", 302, api.Unknown, "302 Found"},
 	}
@@ -245,9 +246,9 @@ func TestStream(t *testing.T) {
 	}
 }
 
-// TestQuestionsSkipUnresponsiveNodes: a server that takes connections and answers nothing
-// keeps no question from the next one.
-func TestQuestionsSkipUnresponsiveNodes(t *testing.T) {
+// TestReadsSkipUnresponsiveNodes checks that a read moves on from a server that
+// accepts connections but never responds.
+func TestReadsSkipUnresponsiveNodes(t *testing.T) {
 	asked := make(chan struct{}, 8)
 	frozen := serve(t, func(_ http.ResponseWriter, r *http.Request) {
 		asked <- struct{}{}
@@ -264,9 +265,9 @@ func TestQuestionsSkipUnresponsiveNodes(t *testing.T) {
 	}
 }
 
-// TestHungServerGetsNoOrder: a call that cannot be repeated elsewhere, or has no
-// time limit, goes to the next server instead.
-func TestHungServerGetsNoOrder(t *testing.T) {
+// TestHungServerGetsNoMutation checks that a call which cannot be repeated, or has no
+// timeout, is not sent to a hung server.
+func TestHungServerGetsNoMutation(t *testing.T) {
 	for name, call := range map[string]func(context.Context, *client.Client) error{
 		"order":  func(ctx context.Context, c *client.Client) error { _, err := c.Thaw(ctx, api.Terms{}); return err },
 		"probe":  func(ctx context.Context, c *client.Client) error { _, err := c.Probe(ctx, "shop/us"); return err },

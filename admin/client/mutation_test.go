@@ -21,14 +21,14 @@ import (
 	"meridian/admin/client"
 )
 
-// terms are terms with everything set.
+// terms returns an api.Terms with every field set.
 func terms() api.Terms {
 	return api.Terms{Reason: "why", Bypass: []string{"degraded"}, Wait: "all", Timeout: 2 * time.Second, DryRun: true, Key: "k1"}
 }
 
-// TestOrders: each order makes the request the API documents, with its terms
-// and its key.
-func TestOrders(t *testing.T) {
+// TestMutations checks that each mutating method sends the documented request, with
+// its terms and idempotency key.
+func TestMutations(t *testing.T) {
 	var got, key string
 	s := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
@@ -94,9 +94,9 @@ func TestOrders(t *testing.T) {
 	}
 }
 
-// TestOrderRepeated: an order whose connection breaks is sent again, to the
-// same server and under the same key, and to nobody else.
-func TestOrderRepeated(t *testing.T) {
+// TestMutationRetried checks that after a broken connection a change is retried with
+// the same key, and only on the same server.
+func TestMutationRetried(t *testing.T) {
 	var mu sync.Mutex
 	var keys []string
 	breaks := serve(t, func(w http.ResponseWriter, r *http.Request) {
@@ -119,9 +119,8 @@ func TestOrderRepeated(t *testing.T) {
 	}
 }
 
-// TestOrderUnknown: where no answer ever comes, the order may have been carried
-// out, and the error says so.
-func TestOrderUnknown(t *testing.T) {
+// TestMutationOutcomeUnknown checks the error for a change that never gets a response.
+func TestMutationOutcomeUnknown(t *testing.T) {
 	for name, handle := range map[string]http.HandlerFunc{
 		"broken":         func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
 		"half an answer": func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"id":`) },
@@ -143,9 +142,9 @@ func TestOrderUnknown(t *testing.T) {
 	}
 }
 
-// TestOrderMovesOn: an order that was never sent goes to the next server; one
-// that was refused does not.
-func TestOrderMovesOn(t *testing.T) {
+// TestMutationFailover checks that a change goes to the next server if it was never
+// sent, but not if it was rejected.
+func TestMutationFailover(t *testing.T) {
 	asked := 0
 	good := serve(t, func(w http.ResponseWriter, _ *http.Request) { asked++; _, _ = io.WriteString(w, `{"id":"c1"}`) })
 	if got, err := dial(t, closedPort, "https://"+good.Listener.Addr().String(), good.URL).Thaw(t.Context(), api.Terms{}); err != nil || got.ID != "c1" || asked != 1 {
@@ -161,8 +160,8 @@ func TestOrderMovesOn(t *testing.T) {
 	}
 }
 
-// TestWaitsForNodes: what an order waits for nodes is added to the time of a
-// call.
+// TestWaitsForNodes checks that the time spent waiting for nodes is added to the
+// request timeout.
 func TestWaitsForNodes(t *testing.T) {
 	answer := make(chan struct{})
 	s := serve(t, func(w http.ResponseWriter, _ *http.Request) { <-answer; _, _ = io.WriteString(w, `{"id":"c1"}`) })
@@ -181,8 +180,8 @@ func pemOf(der []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
 }
 
-// TestToken: a token goes to servers over TLS and on this machine, and no
-// client is made that would send it in the clear.
+// TestToken checks that a token is sent over TLS and to local servers, and that New
+// rejects any other server.
 func TestToken(t *testing.T) {
 	var got string
 	h := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -9,7 +9,7 @@ import (
 	"meridian/admin/api"
 )
 
-// auditCopy is a log of three entries, changed as told.
+// auditCopy writes an audit log of three entries, modified by the given function.
 func auditCopy(t *testing.T, change func(string) string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -29,7 +29,8 @@ func auditCopy(t *testing.T, change func(string) string) string {
 	return dir
 }
 
-// TestAuditVerify: offline, exit 1 and the first bad entry.
+// TestAuditVerify checks that verification works offline, and exits 1 with the first
+// invalid entry.
 func TestAuditVerify(t *testing.T) {
 	mark, err := os.ReadFile(filepath.Join("testdata", "audit", "audit.head"))
 	if err != nil {
@@ -42,11 +43,11 @@ func TestAuditVerify(t *testing.T) {
 		code   int
 		want   string
 	}{
-		"sound":        {strings.Clone, nil, 0, "3 entries in 1 files hold, from 1 to head 3:" + hash},
+		"sound":        {strings.Clone, nil, 0, "3 entries in 1 files are intact, from entry 1 to head 3:" + hash},
 		"noted head":   {strings.Clone, []string{"--head", "3:" + strings.ToUpper(hash)}, 0, "3 entries"},
 		"another head": {strings.Clone, []string{"--head", "3:" + strings.Repeat("0", 64)}, 1, "rewritten"},
 		"head ahead":   {strings.Clone, []string{"--head", "4:" + hash}, 1, "entry 4 truncated"},
-		"no head":      {strings.Clone, []string{"--head", "three"}, 1, `head "three": want SEQ:HASH`},
+		"no head":      {strings.Clone, []string{"--head", "three"}, 1, `head "three": must be SEQ:HASH`},
 		"edited":       {func(s string) string { return strings.Replace(s, "more", "less", 1) }, nil, 1, ".jsonl:2: entry 2 edited"},
 		"cut off":      {func(s string) string { return s[:strings.LastIndex(s[:len(s)-1], "\n")+1] }, nil, 1, "entry 3 truncated"},
 		"as JSON":      {strings.Clone, []string{"-o", "json"}, 0, `"ok": true`},
@@ -61,7 +62,7 @@ func TestAuditVerify(t *testing.T) {
 	}
 }
 
-// TestAuditList: with and without its own verb.
+// TestAuditList checks that "audit" and "audit list" both list the entries.
 func TestAuditList(t *testing.T) {
 	server := fakeNode(t, map[string]any{"GET /v1/audit": api.Audit{
 		Head: api.AuditHead{Seq: 7, Hash: "ab", Missed: 2},

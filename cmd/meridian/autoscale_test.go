@@ -7,7 +7,7 @@ import (
 	"meridian/admin/api"
 )
 
-// scaledAnswers is a node that knows one location with an autoscale setting, whose
+// scaledAnswers holds the responses of a node that has one autoscaled location, whose
 // driver fails.
 func scaledAnswers() map[string]any {
 	at, value := instant("2026-01-02T03:04:05Z"), 82.25
@@ -55,7 +55,7 @@ func TestAutoscale(t *testing.T) {
 	}{
 		{"autoscale list", exitOK, []string{
 			"westus2     West US 2    2      3       1 to 4   gateways  busy     us-1  kubernetes  3 ordered by autoscale",
-			"2 attempts failed, next try 2026-01-02 03:04:05Z: quota exceeded", "japaneast   Japan East   1      1       -        -         -        -     -           nobody",
+			"2 attempts failed, next retry at 2026-01-02 03:04:05Z: quota exceeded", "japaneast   Japan East   1      1       -        -         -        -     -           nobody",
 			"quota exceeded; no rule acts before 2026-01-02 03:04:05Z", "ordered by alice; rules change nothing now: the setting is not enabled",
 		}},
 		{"autoscale show westus2", exitOK, []string{
@@ -65,9 +65,9 @@ func TestAutoscale(t *testing.T) {
 			"Requests  24h     not yet  < 1.5  false  -20%  0s", "westus2   2     3   autoscale  Capacity is 82 %",
 		}},
 		{"autoscale show westeurope", exitOK, []string{
-			"westeurope  2     3   alice", "the latest 10 of 12 changes; all: meridian autoscale history westeurope --limit 12",
+			"westeurope  2     3   alice", "the latest 10 of 12 changes. To see all, run: meridian autoscale history westeurope --limit 12",
 		}},
-		{"autoscale show japaneast", exitOK, []string{"no node can change that", "no autoscale setting covers it"}},
+		{"autoscale show japaneast", exitOK, []string{"this location cannot be scaled", "no autoscale setting applies to this location"}},
 		{"autoscale history westus2 --limit 5", exitOK, []string{
 			"2026-01-02 03:04:05Z  westus2   2     3   autoscale  Capacity", "westus2   2     9   alice      (replaced) sale",
 		}},

@@ -9,8 +9,8 @@ import (
 	"meridian/internal/autoscale"
 )
 
-// TestDrawUnits: the drawing fits 80 columns and ten rows, whatever the numbers
-// are, and shows a peak that is shorter than a column.
+// TestDrawUnits checks that the chart always fits 80 columns and ten rows, and shows a
+// peak that is shorter than one column.
 func TestDrawUnits(t *testing.T) {
 	from := instant("2026-12-21T00:00:00Z")
 	p := &autoscale.Playback{From: from, To: from.Add(72 * time.Hour), Units: 1, Steps: []autoscale.Step{

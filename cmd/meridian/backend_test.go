@@ -12,9 +12,9 @@ import (
 	"meridian/admin/api"
 )
 
-// TestBackendOrders: each verb on backends and breakers sends the order its
-// words say, and none without what it needs.
-func TestBackendOrders(t *testing.T) {
+// TestBackendMutations checks the request that each backend and breaker subcommand
+// sends, and that none is sent if a required flag is missing.
+func TestBackendMutations(t *testing.T) {
 	n := &clusterNode{change: changed()}
 	s := httptest.NewServer(n)
 	t.Cleanup(s.Close)
@@ -32,8 +32,8 @@ func TestBackendOrders(t *testing.T) {
 	}
 	n.asked = ""
 	for args, want := range map[string]string{
-		"breaker trip test1 --for 10m":    "want --reason",
-		"breaker trip test1 --reason why": `want --for: `,
+		"breaker trip test1 --for 10m":    "requires --reason",
+		"breaker trip test1 --reason why": `--for is required`,
 		"breaker trip":                    "an argument is missing",
 		"backend disable":                 "an argument is missing",
 	} {
@@ -75,8 +75,9 @@ func backendAnswers() map[string]any {
 	}
 }
 
-// TestBackendVerbs: what is read is shown.
-func TestBackendVerbs(t *testing.T) {
+// TestBackendOutput checks the output of the read-only backend and breaker
+// subcommands.
+func TestBackendOutput(t *testing.T) {
 	node := fakeNode(t, backendAnswers())
 	for _, tt := range []struct {
 		args string
@@ -89,8 +90,8 @@ func TestBackendVerbs(t *testing.T) {
 		{"backend list", exitOK, "test2    Disabled   westeurope  b-1   closed   -                     0 of 0    2026-01-02 03:04:05Z Timeout\n", ""},
 		{"backend list --query backends[1].nodes[0].breaker.state", exitOK, "\"open\"\n", ""},
 		{"breaker list", exitOK, "test2    open              westus2     a-1   2026-01-02 03:04:05Z  2026-01-02 03:14:05Z  3 failures in 5m0s  2026-01-02 03:04:05Z 503 no capacity  0s\n", ""},
-		{"breaker list", exitOK, "test2    closed, disabled  westeurope  b-1   -                     -                     -                   -                                     61s\nb-1 in westeurope: 3 more are not shown\nb-1 in westeurope, 61s ago: it cannot be heard\nc-1 in japaneast: it has told nothing\n", ""},
-		{"backend show test1", exitOK, "test1 http://10.0.0.5/\nbreaker rule: none; operators can trip it\n", ""},
+		{"breaker list", exitOK, "test2    closed, disabled  westeurope  b-1   -                     -                     -                   -                                     61s\nb-1 in westeurope: 3 more breakers are not shown\nb-1 in westeurope, 61s ago: it cannot be heard\nc-1 in japaneast: it has told nothing\n", ""},
+		{"backend show test1", exitOK, "test1 http://10.0.0.5/\nbreaker rule: none (the breaker can only be tripped manually)\n", ""},
 		{"backend show test2", exitOK, "test2 http://10.0.0.6/api/test in westus2\nbreaker rule: 3 failures in 5m0s, open for 10m0s\nmember of test-pool, priority 1, weight 50\n", ""},
 		{"backend show test2", exitOK, "Disabled by token:alice (timed) \"works\"", ""},
 		{"backend show test2", exitOK, "at a-1 in westus2: open (3 failures in 5m0s) since 2026-01-02 03:04:05Z until 2026-01-02 03:14:05Z, failures 3 of 7 attempts\nlast error: 2026-01-02 03:04:05Z 503 no capacity\nlookup: server failure\n", ""},
@@ -105,9 +106,9 @@ func TestBackendVerbs(t *testing.T) {
 	}
 }
 
-// TestRequestVerb: the flags are the question, and the answer is readable from
-// the claim to the outcome.
-func TestRequestVerb(t *testing.T) {
+// TestRequestCommand checks that the flags become the API request, and that the trace
+// is printed from the matching API to the outcome.
+func TestRequestCommand(t *testing.T) {
 	var asked api.RequestQuery
 	answer := api.RequestResult{
 		Node: "a-1", Location: "westus2", Generation: 7, Method: "POST", URL: "https://contoso.gtm.test/suffix/1", Text: "test1 would be asked",
@@ -136,7 +137,7 @@ func TestRequestVerb(t *testing.T) {
 	if diff := cmp.Diff(want, asked); diff != "" || code != exitOK || errs != "" {
 		t.Errorf("exit %d, %q, asked (-want +got):\n%s", code, errs, diff)
 	}
-	text := `POST https://contoso.gtm.test/suffix/1 at westus2, says a-1 (generation 7)
+	text := `POST https://contoso.gtm.test/suffix/1 at westus2, traced by a-1 (generation 7)
 relay to westeurope b-1: westus2 is off
 api test /suffix, operation get /{id}, id=1
 SECTION  SCOPE  ELEMENT         AT         WHAT
@@ -148,7 +149,7 @@ test1   1         50      chosen  -     closed, failures 0 of 0 attempts
 test2   1         50      open    42s   open (3 failures in 5m0s), failures 0 of 0 attempts
 chosen test1, address 10.0.0.5:80
 forward POST - to backend test2
-no backend lets it pass; retry after 42s
+no backend is available; retry after 42s
 answer 503, made here (breaker_open)
 test1 would be asked
 `
@@ -159,12 +160,12 @@ test1 would be asked
 		t.Errorf("header: got exit %d, %q", code, errs)
 	}
 	answer = api.RequestResult{Node: "a-1", Method: "GET", URL: "http://h/", API: "test", Plain: true, Text: "fine"}
-	if _, out, _ := lineOf("request", "http://h/", "--server", s.URL); out != "GET http://h/ at -, says a-1 (generation 0)\napi test -, operation -\npolicies: forward, nothing else\nfine\n" {
+	if _, out, _ := lineOf("request", "http://h/", "--server", s.URL); out != "GET http://h/ at -, traced by a-1 (generation 0)\napi test -, operation -\npolicies: only forward the request\nfine\n" {
 		t.Errorf("plain: got %q", out)
 	}
 }
 
-// TestProbesShown: the list has a column for probes if a backend has some.
+// TestProbesShown checks that the list has a PROBES column if any backend is probed.
 func TestProbesShown(t *testing.T) {
 	since := instant("2026-01-02T03:04:05Z")
 	state := api.BackendState{Node: "a-1", Location: "westus2", Breaker: api.Breaker{State: "closed"}}

@@ -14,8 +14,8 @@ import (
 	"go.uber.org/goleak"
 )
 
-// TestDemoWords: what cannot be done is said with what can.
-func TestDemoWords(t *testing.T) {
+// TestDemoErrors checks that the demo's errors say how to fix the problem.
+func TestDemoErrors(t *testing.T) {
 	t.Setenv("XDG_RUNTIME_DIR", t.TempDir())
 	taken, err := net.Listen("tcp", "127.0.2.1:0")
 	if err != nil {
@@ -27,13 +27,13 @@ func TestDemoWords(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, tt := range []struct{ args, want string }{
-		{"demo stop atlantis", "want one of westus2 (West US 2), westeurope (West Europe), japaneast (Japan East)"},
-		{"demo stop westeurope", "no demo runs; start one with: meridian demo"},
-		{"demo start westeurope --dns-port 15300", "no demo runs"},
+		{"demo stop atlantis", "the demo's locations are westus2 (West US 2), westeurope (West Europe), japaneast (Japan East)"},
+		{"demo stop westeurope", "no demo is running; start one with \"meridian demo\""},
+		{"demo start westeurope --dns-port 15300", "no demo is running"},
 		{"demo stop", "an argument is missing"},
 		{"demo westeurope", `unknown command "westeurope"`},
-		{"demo --dns-port 70000", "dns port 70000: want 0 (a free one) to 65535"},
-		{"demo --dns-port 0 --admin-port 0 --gateway-port " + port, "tcp port " + port + " of 127.0.2.1 is taken by another program\nmove the demo with: meridian demo --dns-port 0 --gateway-port "},
+		{"demo --dns-port 70000", "dns port 70000: must be between 0 and 65535"},
+		{"demo --dns-port 0 --admin-port 0 --gateway-port " + port, "tcp port " + port + " on 127.0.2.1 is in use by another program\nto use other ports, run: meridian demo --dns-port 0 --gateway-port "},
 	} {
 		var out, errs strings.Builder
 		code := run(strings.Fields(tt.args), strings.NewReader(""), &out, &errs)
@@ -55,7 +55,7 @@ func (w *readyWriter) Write(p []byte) (int, error) {
 	return w.Builder.Write(p)
 }
 
-// TestServeUntilInputEnds: a node stops when the program that started it is gone,
+// TestServeUntilInputEnds checks that a node stops when its standard input is closed,
 // and not before.
 func TestServeUntilInputEnds(t *testing.T) {
 	dir := t.TempDir()
@@ -88,7 +88,7 @@ func TestServeUntilInputEnds(t *testing.T) {
 	}
 }
 
-// TestDemoEnds: Ctrl-C ends the demo cleanly, exit 0, and leaves nothing.
+// TestDemoEnds checks that after Ctrl-C the demo exits 0 and leaves no files behind.
 func TestDemoEnds(t *testing.T) {
 	t.Setenv("XDG_RUNTIME_DIR", t.TempDir())
 	t.Setenv("TMPDIR", t.TempDir())

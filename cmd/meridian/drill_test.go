@@ -11,11 +11,12 @@ import (
 	"meridian/admin/api"
 )
 
-// TestWriteDrill: figures are shown only for the time since the drill's start.
+// TestWriteDrill checks that only measurements taken since the start of the drill are
+// shown.
 func TestWriteDrill(t *testing.T) {
 	before := api.DrillPoint{Second: 0, Answers: 1, Arrivals: 1, Errors: 7}
 	for want, curve := range map[string][]api.DrillPoint{
-		"nothing is measured yet": {before},
+		"no measurements yet": {before},
 		"after 2 s: 0.0 % of answers, 25.0 % of arrivals, 3 errors since the start": {before, {Second: 1, Errors: 2}, {Second: 2, Arrivals: .25, Errors: 1}},
 	} {
 		var b strings.Builder
@@ -26,11 +27,12 @@ func TestWriteDrill(t *testing.T) {
 	}
 }
 
-// TestWriteDrillMissing: a verdict is not shown without the nodes that it leaves out.
+// TestWriteDrillMissing checks that a result is shown together with the nodes whose
+// measurements it omits.
 func TestWriteDrillMissing(t *testing.T) {
 	var b strings.Builder
 	writeDrill(&b, &api.Drill{ID: "d1", State: "ended", Verdict: "met", Missing: []string{"eu-1", "jp-1"}})
-	if got, want := b.String(), "hypothesis: met\nwarning: without the measurements of eu-1, jp-1,"; !strings.Contains(got, want) {
+	if got, want := b.String(), "hypothesis: met\nwarning: the measurements of eu-1, jp-1 could not be read"; !strings.Contains(got, want) {
 		t.Errorf("got\n%swant %q", got, want)
 	}
 }

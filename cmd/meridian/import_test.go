@@ -9,8 +9,8 @@ import (
 	"meridian/internal/testing/longtest"
 )
 
-// TestImportAzure: what the verb writes passes check; exit status and lists say
-// what was left out; nothing is overwritten.
+// TestImportAzure checks that the imported document passes "check", that the exit code
+// and the notes report what was omitted, and that no file is overwritten.
 func TestImportAzure(t *testing.T) {
 	longtest.Mark(t)
 	dir := t.TempDir()
@@ -51,7 +51,7 @@ func TestImportAzure(t *testing.T) {
 	}
 }
 
-// TestImportPolicyFile: a policy document beside a file is told of, once.
+// TestImportPolicyFile checks that a skipped policy document is reported exactly once.
 func TestImportPolicyFile(t *testing.T) {
 	dir := t.TempDir()
 	api := `{"type": "Microsoft.ApiManagement/service/apis", "name": "s/shop", "properties": {"path": "shop", "serviceUrl": "http://shop.example.net"}}`
@@ -73,9 +73,9 @@ func TestImportPolicyFile(t *testing.T) {
 	}
 }
 
-// TestImportExtracted: a folder as extractors write it is read whole, whether it
-// is given itself or by its JSON files; what guards an API and cannot be used
-// takes it along.
+// TestImportExtracted checks that an extractor's directory is read completely, whether
+// the directory or its JSON files are given, and that an API is refused if its policy
+// is.
 func TestImportExtracted(t *testing.T) {
 	const deny = "<policies><inbound><base /><return-response><set-status code=\"403\" /></return-response></inbound></policies>"
 	const definition = "openapi: 3.0.1\ninfo: {title: Stock, version: '1'}\nservers: [{url: 'http://stock.example.net'}, {url: 'https://stock.example.net/v2'}]\n" +
@@ -139,8 +139,8 @@ func TestImportExtracted(t *testing.T) {
 	}
 }
 
-// TestImportAutoscale: what the az command shows of a setting becomes a document
-// that check accepts.
+// TestImportAutoscale checks that an autoscale setting printed by the az command
+// becomes a valid document.
 func TestImportAutoscale(t *testing.T) {
 	longtest.Mark(t)
 	out := filepath.Join(t.TempDir(), "out")

@@ -7,8 +7,8 @@ import (
 	"meridian/admin/api"
 )
 
-// TestListenerVerbs: what is read is shown.
-func TestListenerVerbs(t *testing.T) {
+// TestListenerOutput checks the output of the listener subcommands.
+func TestListenerOutput(t *testing.T) {
 	since := instant("2026-01-02T03:04:05Z")
 	mqtt := api.Listener{
 		Name: "mqtt", Protocol: "TCP", Port: 8883, TLS: "terminate", Backend: "brokers", IdleSeconds: 3600, DrainSeconds: 600,
@@ -29,7 +29,7 @@ func TestListenerVerbs(t *testing.T) {
 		{"listener list", "mqtt      TCP 8883  brokers  westus2     a-1   bound                              3     5      2\n"},
 		{"listener list", "mqtt      TCP 8883  brokers  westeurope  b-1   not bound: address already in use  0     0      0\n"},
 		{"listener list", "db        TCP 5432  1 route  -           -     -                                  -     -      -\n"},
-		{"listener show mqtt", "mqtt: TCP port 8883, TLS: terminate\nclients without a route: brokers\nidle for 1h0m0s: closed; location disabled: closed after 10m0s\n"},
+		{"listener show mqtt", "mqtt: TCP port 8883, TLS: terminate\ndefault backend: brokers\nidle timeout 1h0m0s, drain timeout 10m0s\n"},
 		{"listener show mqtt", "at a-1 in westus2: 3 open, 10 bytes received, 20 sent\n"},
 		{"listener show mqtt", "ended: here 4, refused 2, relayed_in 1\nrefused or cut off: no_route 2\n"},
 		{"listener show db", "a.example.com: pg\nclients without a route: refused\n"},

@@ -8,8 +8,8 @@ import (
 	"meridian/admin/api"
 )
 
-// TestPlaces: a location is called in every table by what people read, which is
-// the id where that says it, and one word for what splits the table at blanks.
+// TestPlaces checks that tables show a readable label without spaces for each
+// location.
 func TestPlaces(t *testing.T) {
 	for id, want := range map[string]string{"xn1lqs71d": "東京", "westus2": "westus2"} {
 		for what, write := range map[string]func(io.Writer){

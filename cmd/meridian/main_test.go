@@ -24,8 +24,8 @@ import (
 	"meridian/internal/testing/longtest"
 )
 
-// programEnv makes the test binary the program itself: the demo runs nodes with
-// whatever program it is part of.
+// programEnv makes the test binary act as meridian, because the demo starts its nodes
+// with the running executable.
 const programEnv = "MERIDIAN_TEST_PROGRAM"
 
 func TestMain(m *testing.M) {
@@ -44,7 +44,7 @@ func lineOf(args ...string) (code int, out, errs string) {
 	return code, o.String(), e.String()
 }
 
-// fakeNode answers every path with a fixed document.
+// fakeNode starts an admin API that responds to each path with a fixed document.
 func fakeNode(t *testing.T, answers map[string]any) string {
 	t.Helper()
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -94,9 +94,8 @@ func answers() map[string]any {
 	}
 }
 
-// TestVerbs: each verb asks a node, shows what it says, and ends with the code
-// that says how it went.
-func TestVerbs(t *testing.T) {
+// TestCommands checks the output and the exit code of the read-only commands.
+func TestCommands(t *testing.T) {
 	node := fakeNode(t, answers())
 	for _, tt := range []struct {
 		args string
@@ -116,7 +115,7 @@ func TestVerbs(t *testing.T) {
 		{"resolve shop --resolver x", exitRefused, "", `resolver "x": want an IP address`},
 		{"resolve", exitRefused, "", "an argument is missing"},
 		{"health", exitOK, "observer a-1 in westus2 is abstaining: all is silent", ""},
-		{"health", exitOK, "verdict 0.04 s later, first changed answer 0 ms after that, caches empty at 03:04:35.000Z", ""},
+		{"health", exitOK, "status changed 0.04 s later, first DNS answer changed 0 ms after that, cached answers expire at 03:04:35.000Z", ""},
 		{"health probe shop/us", exitOK, "the whole story\n", ""},
 		{"health probe shop/eu", exitRefused, "it failed\n", ""},
 		{"health probe nobody", exitRefused, "", "no such thing"},
@@ -130,7 +129,7 @@ func TestVerbs(t *testing.T) {
 		{"zone delegation", exitOK, "gtm.test. 86400 IN NS ns1.gtm.test.\n", ""},
 		{"zone check", exitRefused, "parent delegates to nobody", ""},
 		{"events", exitOK, "2026-01-02 03:04:05.000Z  plan_published       plan 7 is in service\n", ""},
-		{"status -o xml", exitRefused, "", `output format "xml": want table, json, yaml or tsv`},
+		{"status -o xml", exitRefused, "", `output format "xml"; must be table, json, yaml or tsv`},
 		{"nonsense", exitRefused, "", `unknown command "nonsense"`},
 	} {
 		code, out, errs := lineOf(append(strings.Fields(tt.args), "--server", node)...)
@@ -140,10 +139,10 @@ func TestVerbs(t *testing.T) {
 	}
 }
 
-// TestNobodyToAsk: where no server can be reached the exit code is 4, and the
-// servers tried are named.
-func TestNobodyToAsk(t *testing.T) {
-	const dead = "127.0.0.1:9" // a port that nobody is given
+// TestNoServerReachable checks that the exit code is 4 and that the error lists the
+// servers that were tried.
+func TestNoServerReachable(t *testing.T) {
+	const dead = "127.0.0.1:9" // outside the ephemeral range, so no other test can get it
 	for _, verb := range []string{"status", "status --ready", "resolve shop", "health", "health release x", "zone check", "events"} {
 		code, _, errs := lineOf(append(strings.Fields(verb), "--server", dead)...)
 		if code != exitUnknown || !strings.Contains(errs, dead) {
@@ -184,7 +183,8 @@ resolver: {servers: ["127.0.0.1:9"]}
 service: service.yaml
 `
 
-// TestCheck: what is wrong is shown with its line and a caret, for every file.
+// TestCheck checks that the problems of every file are shown with their source line
+// and a caret.
 func TestCheck(t *testing.T) {
 	longtest.Mark(t)
 	dir := t.TempDir()
@@ -230,7 +230,7 @@ func TestVersion(t *testing.T) {
 	}
 }
 
-// supervisor is the other end of sd_notify(3).
+// supervisor receives sd_notify(3) messages.
 type supervisor struct {
 	c     *net.UnixConn
 	heard chan string
@@ -263,7 +263,7 @@ func newSupervisor(t *testing.T) *supervisor {
 	return s
 }
 
-// next returns the first line of what is heard next.
+// next returns the first line of the next message.
 func (s *supervisor) next(t *testing.T) string {
 	t.Helper()
 	select {
@@ -301,8 +301,8 @@ func signalSelf(t *testing.T, s syscall.Signal) {
 	}
 }
 
-// TestServe: SIGHUP reloads and shows the difference, SIGTERM ends; the
-// supervisor hears each once, in order.
+// TestServe checks that SIGHUP reloads and prints the difference, that SIGTERM stops
+// the node, and that the supervisor is notified of each once, in order.
 func TestServe(t *testing.T) {
 	dir := t.TempDir()
 	write(t, dir, "service.yaml", good)
@@ -340,8 +340,8 @@ func TestServe(t *testing.T) {
 	}
 }
 
-// TestServeLogsJSON: with a log for programs, every line is JSON, whatever a
-// reload finds.
+// TestServeLogsJSON checks that with JSON logging every line is JSON, whatever the
+// result of a reload.
 func TestServeLogsJSON(t *testing.T) {
 	dir := t.TempDir()
 	write(t, dir, "service.yaml", good)
@@ -371,7 +371,7 @@ func TestServeLogsJSON(t *testing.T) {
 	}
 }
 
-// hanging is a node whose reloads end when they are let go.
+// hanging is a node whose reloads block until the test releases them.
 type hanging struct{ begun, letGo chan struct{} }
 
 func (h *hanging) Reload(context.Context) (api.AnswerChanges, error) {
@@ -380,8 +380,8 @@ func (h *hanging) Reload(context.Context) (api.AnswerChanges, error) {
 	return api.AnswerChanges{}, nil
 }
 
-// TestSignalsDuringReload: while a reload hangs, others are one that follows it,
-// and the signal to stop is acted on.
+// TestSignalsDuringReload checks that reload requests are merged while a reload hangs,
+// and that a stop signal still takes effect.
 func TestSignalsDuringReload(t *testing.T) {
 	newSupervisor(t)
 	signals := make(chan os.Signal)
@@ -409,7 +409,8 @@ func TestSignalsDuringReload(t *testing.T) {
 	}
 }
 
-// TestServeFails: a node that cannot start says why and is never ready.
+// TestServeFails checks that a node that cannot start reports the reason and never
+// becomes ready.
 func TestServeFails(t *testing.T) {
 	dir := t.TempDir()
 	s := newSupervisor(t)
@@ -433,7 +434,7 @@ func TestServeFails(t *testing.T) {
 	}
 }
 
-// stubborn is a node that ends when it is cut short.
+// stubborn is a node whose shutdown returns only when it is canceled.
 type stubborn struct{ begun chan struct{} }
 
 func (s *stubborn) Shutdown(ctx context.Context) error {
@@ -442,7 +443,8 @@ func (s *stubborn) Shutdown(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// TestSecondSignal: a second signal cuts the end short; one to reload does not.
+// TestSecondSignal checks that a second stop signal cancels a graceful shutdown, and
+// that SIGHUP does not.
 func TestSecondSignal(t *testing.T) {
 	signals := make(chan os.Signal, 2)
 	n := &stubborn{begun: make(chan struct{})}

@@ -15,14 +15,14 @@ import (
 	"meridian/admin/api"
 )
 
-// settings are those of an object with one switch that an operator has set.
+// settings returns the settings of an object that has one override.
 func settings(property, effective, plan string) []api.Setting {
 	until := instant("2026-01-02T03:34:05Z")
 	said := api.Intent{ID: "i1", Layer: "timed", Value: effective, By: "token:alice", Reason: "works", Node: "a-1", At: instant("2026-01-02T03:04:05Z"), Until: &until}
 	return []api.Setting{{Property: property, Effective: effective, Plan: plan, Intent: &said, Layers: []api.Intent{said}}}
 }
 
-// changed is a change as a node tells it.
+// changed returns a sample change.
 func changed() api.Change {
 	since := instant("2026-01-02T03:04:05Z")
 	return api.Change{
@@ -32,7 +32,7 @@ func changed() api.Change {
 	}
 }
 
-// clusterNode answers as a node of a cluster, and keeps what it was asked last.
+// clusterNode is a fake cluster node that records its last request.
 type clusterNode struct {
 	change api.Change
 	asked  string
@@ -100,9 +100,8 @@ func clusterAnswers() map[string]any {
 	}
 }
 
-// TestOrderVerbs: each verb that changes something sends the order its words
-// say.
-func TestOrderVerbs(t *testing.T) {
+// TestMutationRequests checks the request that each mutating command sends.
+func TestMutationRequests(t *testing.T) {
 	n := &clusterNode{change: changed()}
 	s := httptest.NewServer(n)
 	t.Cleanup(s.Close)
@@ -149,7 +148,7 @@ func TestOrderVerbs(t *testing.T) {
 	}
 }
 
-// TestExitCodes: how far an order came is told and is the exit code.
+// TestExitCodes checks that the output and the exit code reflect how far a change got.
 func TestExitCodes(t *testing.T) {
 	n := &clusterNode{}
 	s := httptest.NewServer(n)
@@ -175,17 +174,17 @@ func TestExitCodes(t *testing.T) {
 		code   int
 		out    string
 	}{
-		{"reached", s.URL, changed(), exitOK, "location/westus2 disableGateway true: accepted by a-1 as c1, on disk at 2 nodes\nAPPLIED AT  LOCATION    MS\na-1         westus2     0.4\nb-1         westeurope  31.2\nmissing at c-1 in japaneast, unreachable since 2026-01-02 03:04:05Z: no contact\n"},
+		{"reached", s.URL, changed(), exitOK, "location/westus2 disableGateway true: accepted by a-1 as c1, saved on 2 nodes\nAPPLIED AT  LOCATION    MS\na-1         westus2     0.4\nb-1         westeurope  31.2\nmissing at c-1 in japaneast, unreachable since 2026-01-02 03:04:05Z: no contact\n"},
 		{"incomplete", s.URL, incomplete, exitIncomplete, "meridian change wait c1"},
 		{"not recorded", s.URL, api.Change{Object: "cluster/keys", Value: "rotate", Node: "a-1", Reached: true}, exitOK, "cluster/keys rotate: done by a-1\n"},
-		{"taken away", s.URL, api.Change{ID: "c2", Object: "service", Property: "frozen", Node: "a-1", Durable: 2, Reached: true}, exitOK, "service frozen order removed: accepted by a-1 as c2, on disk at 2 nodes\n"},
+		{"taken away", s.URL, api.Change{ID: "c2", Object: "service", Property: "frozen", Node: "a-1", Durable: 2, Reached: true}, exitOK, "service frozen override removed: accepted by a-1 as c2, saved on 2 nodes\n"},
 		{"a share", s.URL, api.Change{ID: "c2", Object: "endpoint/shop/us", Property: "shed", Value: "819", Node: "a-1", Durable: 1, Reached: true}, exitOK, "endpoint/shop/us shed 20% sent elsewhere: accepted"},
-		{"nothing to do", s.URL, api.Change{Object: "location/westus2", Noop: true}, exitOK, "location/westus2: nothing had to change\n"},
+		{"nothing to do", s.URL, api.Change{Object: "location/westus2", Noop: true}, exitOK, "location/westus2: no change needed\n"},
 		{"dry run", s.URL, api.Change{Object: "location/westus2", DryRun: true, Answers: &api.AnswerChanges{Groups: 9, Text: "shop changed\n"}}, exitOK, "nothing has changed\nshop changed\n"},
 		{"refused", answered(409, api.Conflict), api.Change{}, exitRefused, "fewer than 1 location would be left"},
 		{"cannot be done now", answered(503, api.Unavailable), api.Change{}, exitRefused, "fewer than 1 location"},
-		{"a defect", answered(500, api.Internal), api.Change{}, exitUnknown, "may have been carried out or not"},
-		{"no answer", answered(0, ""), api.Change{}, exitUnknown, "may have been carried out or not"},
+		{"a defect", answered(500, api.Internal), api.Change{}, exitUnknown, "its outcome is unknown"},
+		{"no answer", answered(0, ""), api.Change{}, exitUnknown, "its outcome is unknown"},
 	} {
 		n.change = tt.change
 		code, out, errs := lineOf("location", "disable", "westus2", "--server", tt.server)
@@ -195,8 +194,8 @@ func TestExitCodes(t *testing.T) {
 	}
 }
 
-// TestClusterVerbs: what is read is shown.
-func TestClusterVerbs(t *testing.T) {
+// TestClusterOutput checks the output of the commands that need a cluster.
+func TestClusterOutput(t *testing.T) {
 	n := &clusterNode{change: changed()}
 	s := httptest.NewServer(n)
 	t.Cleanup(s.Close)
@@ -216,12 +215,12 @@ func TestClusterVerbs(t *testing.T) {
 		{"endpoint list shop", exitOK, "shop/us   Disabled  Disabled   Enabled  Disabled by token:alice", ""},
 		{"endpoint show shop/us", exitOK, "shop/us 192.0.2.1, Disabled: off", ""},
 		{"endpoint show shop/eu", exitRefused, "", `endpoint "eu"`},
-		{"endpoint show shop", exitRefused, "", "want PROFILE/ENDPOINT"},
+		{"endpoint show shop", exitRefused, "", "must be PROFILE/ENDPOINT"},
 		{"health --matrix", exitOK, "shop/us  down     down refused 1.5s ago  -           target_down", ""},
 		{"health --matrix", exitOK, "observer westeurope is silent: observer_cut_off: it hears nobody", ""},
-		{"health force shop/us sick", exitRefused, "", `verdict "sick": want up, down or auto`},
+		{"health force shop/us sick", exitRefused, "", `health status "sick": must be up, down or auto`},
 		{"freeze", exitOK, "verdicts move answers\n", ""},
-		{"freeze --for 30m", exitRefused, "", "want --reason"},
+		{"freeze --for 30m", exitRefused, "", "--reason is required"},
 		{"change list", exitOK, "2 of 3", ""},
 		{"change show c2", exitOK, "meridian change wait c2", ""},
 		{"change wait c1", exitOK, "31.2", ""},
@@ -229,11 +228,11 @@ func TestClusterVerbs(t *testing.T) {
 		{"plan show", exitOK, "plan 1.42.ab, committed - by -\nplanSource api\n", ""},
 		{"plan show", exitOK, "b-1: s.yaml:3:1: ttl: unknown key", ""},
 		{"plan show", exitOK, "FORK", ""},
-		{"plan show", exitOK, ", the plan above serves: /etc/s.yaml of node a-1: /etc/s.yaml:8:10: ttl: minus\n", ""},
+		{"plan show", exitOK, ": /etc/s.yaml on node a-1 was not applied, so the plan above remains active: /etc/s.yaml:8:10: ttl: minus\n", ""},
 		{"plan history", exitOK, "more ttl", ""},
 		{"plan diff 41", exitOK, "shop changed (2 of 7 client groups)\n  203.0.113.0/24 : a -> b\n-ttl: 1\n+ttl: 2\n", ""},
-		{"plan rollback 41", exitRefused, "", "want --reason"},
-		{"management promote b-1", exitRefused, "", "want --reason"},
+		{"plan rollback 41", exitRefused, "", "requires --reason"},
+		{"management promote b-1", exitRefused, "", "requires --reason"},
 		{"nodes", exitOK, "a-1 (primary)  westus2   active  alive", ""},
 		{"cluster", exitOK, "ISOLATED", ""},
 		{"cluster", exitOK, "one_way", ""},
@@ -243,8 +242,8 @@ func TestClusterVerbs(t *testing.T) {
 		{"drill list", exitOK, "d1     westus2   loss   ended    expired", ""},
 		{"drill status", exitOK, "after 30 s: 0.0 % of answers, 25.0 % of arrivals, 3 errors", ""},
 		{"drill report", exitOK, "of d2", ""},
-		{"drill start westus2", exitRefused, "", `want --for: `},
-		{"drill start westus2 --for 1m --abort-unless errors", exitRefused, "", `signal "errors": want a URL`},
+		{"drill start westus2", exitRefused, "", `--for is required`},
+		{"drill start westus2 --for 1m --abort-unless errors", exitRefused, "", `condition "errors": must be a URL`},
 	} {
 		code, out, errs := lineOf(append(strings.Fields(tt.args), "--server", s.URL)...)
 		if code != tt.code || !strings.Contains(out, tt.out) || !strings.Contains(errs, tt.errs) || (tt.errs == "") != (errs == "") {
@@ -253,7 +252,7 @@ func TestClusterVerbs(t *testing.T) {
 	}
 }
 
-// TestTokenCreate: standard output has the token and nothing else.
+// TestTokenCreate checks that standard output contains only the token.
 func TestTokenCreate(t *testing.T) {
 	s := httptest.NewServer(&clusterNode{change: changed()})
 	t.Cleanup(s.Close)
@@ -262,8 +261,8 @@ func TestTokenCreate(t *testing.T) {
 	}
 }
 
-// TestTokenSent: a token of a flag comes before that of the environment, and a
-// token before a file.
+// TestTokenSent checks that flags take precedence over environment variables, and a
+// token over a token file.
 func TestTokenSent(t *testing.T) {
 	n := &clusterNode{}
 	s := httptest.NewServer(n)
@@ -290,13 +289,13 @@ func TestTokenSent(t *testing.T) {
 	if got := ask("--token", "mrd_flag", "--token-file", file); got != "Bearer mrd_flag" {
 		t.Errorf("--token: got %q", got)
 	}
-	if code, _, errs := lineOf("freeze", "--server", "node.example:8053", "--token", "mrd_x"); code != exitRefused || !strings.Contains(errs, "over https") {
+	if code, _, errs := lineOf("freeze", "--server", "node.example:8053", "--token", "mrd_x"); code != exitRefused || !strings.Contains(errs, "over plain HTTP") {
 		t.Errorf("token in the clear: got exit %d, %q", code, errs)
 	}
 }
 
-// TestPlanFiles: what apply sends is the document as it is written, so that errors
-// have its lines, and its files, made from the version in service; what show writes is read again.
+// TestPlanFiles checks that "plan apply" sends the original text, its files and the
+// active version, and that the output of "plan show --out" can be read again.
 func TestPlanFiles(t *testing.T) {
 	n := &clusterNode{change: changed()}
 	s := httptest.NewServer(n)
@@ -328,9 +327,9 @@ func TestPlanFiles(t *testing.T) {
 	}
 }
 
-// TestSecretOctets: a secret is the text or the octets that were meant, and where
-// that is not plain, it is told which.
-func TestSecretOctets(t *testing.T) {
+// TestSecretEncodings checks how text and binary secrets are stored, and that
+// ambiguous input gets a note.
+func TestSecretEncodings(t *testing.T) {
 	n := &clusterNode{change: changed()}
 	s := httptest.NewServer(n)
 	t.Cleanup(s.Close)
@@ -343,7 +342,7 @@ func TestSecretOctets(t *testing.T) {
 		{"a\rb", "a\rb", ""},
 		{"Schlüssel 東京\n", "Schlüssel 東京", ""},
 		{long, long, ""},
-		{"\ufeffs3cret\r\n", "s3cret", "its byte-order mark is left out"},
+		{"\ufeffs3cret\r\n", "s3cret", "removed the byte-order mark"},
 		{"\xff\xfes\x003\x00\xe4\x00\n\x00", "s3ä", "in UTF-16"},
 		{"\xfe\xff\x00s\x003\x00\r\x00\n", "s3", "in UTF-16"},
 		{random, random, "all 14 octets"},

@@ -17,7 +17,7 @@ import (
 // longName is the name of a node in a location with a long name.
 const longName = "germanywestcentral-1"
 
-// longAnswers is a node where every text is long.
+// longAnswers holds responses in which every text is long.
 func longAnswers() map[string]any {
 	all := answers()
 	long := strings.Repeat("because of the works ", 20)
@@ -32,8 +32,8 @@ func longAnswers() map[string]any {
 	return all
 }
 
-// TestFormats: a query's result has the format that is asked for, JSON without
-// one; columns come as the query names them.
+// TestFormats checks that a query result has the requested format, JSON by default,
+// and that its columns are in the order of the query.
 func TestFormats(t *testing.T) {
 	node := fakeNode(t, longAnswers())
 	const pairs = "locations[].{status: status, id: id}"
@@ -58,8 +58,8 @@ func TestFormats(t *testing.T) {
 	}
 }
 
-// TestEverythingIsJSON: with -o json a command that succeeds writes JSON, whether
-// or not it asks a node.
+// TestEverythingIsJSON checks that with -o json every successful command writes JSON,
+// including offline commands.
 func TestEverythingIsJSON(t *testing.T) {
 	longtest.Mark(t)
 	all := answers()
@@ -89,8 +89,8 @@ func TestEverythingIsJSON(t *testing.T) {
 	}
 }
 
-// TestNames: shells complete names that a node knows, silently nothing without
-// one, and a misspelt name gets the one that was meant.
+// TestNames checks shell completion of names with and without a reachable node, and
+// the suggestion for a misspelled name.
 func TestNames(t *testing.T) {
 	node := fakeNode(t, answers())
 	for _, tt := range []struct{ line, want string }{
@@ -118,7 +118,8 @@ func TestNames(t *testing.T) {
 	}
 }
 
-// TestWatch: what is watched is shown again until the end; wrong usage ends it.
+// TestWatch checks that --watch repeats until it is canceled, and stops on a usage
+// error.
 func TestWatch(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
@@ -135,8 +136,8 @@ func TestWatch(t *testing.T) {
 	}
 }
 
-// TestColours: on terminals only, and not where NO_COLOR is set.
-func TestColours(t *testing.T) {
+// TestColors checks that color is used only on terminals, and not if NO_COLOR is set.
+func TestColors(t *testing.T) {
 	t.Setenv("TERM", "xterm")
 	t.Setenv("NO_COLOR", "")
 	null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0) // a character device, as terminals are

@@ -35,7 +35,7 @@ apis:
   - {name: orders, path: /orders, backend: pool}
 `
 
-// planServer serves a plan, and returns what is put in its place.
+// planServer serves a plan, and records the plan that replaces it.
 func planServer(t *testing.T, source, file string) (address string, put func() (document, ifMatch string)) {
 	t.Helper()
 	b, err := configs.LoadBundle(file)
@@ -68,9 +68,8 @@ func planServer(t *testing.T, source, file string) (address string, put func() (
 	return strings.TrimPrefix(s.URL, "http://"), func() (string, string) { return document, ifMatch }
 }
 
-// TestPlanEdits: where the plan comes from the API an edit replaces it, as a whole
-// and only if it is the one it was made from. The result compiles, and differs
-// from the plan as the same edit by hand does.
+// TestPlanEdits checks that an edit replaces the plan conditionally on its version,
+// and that the result compiles and equals the same edit made by hand.
 func TestPlanEdits(t *testing.T) {
 	for _, tt := range []struct {
 		args     string
@@ -122,20 +121,21 @@ func canonicalOf(t *testing.T, document string) string {
 	return string(b.Document)
 }
 
-// TestPlanEditRefusals: what is wrong, or in use, changes nothing.
+// TestPlanEditRefusals checks that invalid edits, and deleting an entry that is in
+// use, change nothing.
 func TestPlanEditRefusals(t *testing.T) {
 	file := write(t, t.TempDir(), "service.yaml", editedPlan)
 	server, put := planServer(t, "api", file)
 	for _, tt := range []struct{ args, want string }{
-		{"location delete westeurope", `location "westeurope" is in use by profile shop endpoint eu: change that first`},
+		{"location delete westeurope", `location "westeurope" is still used by profile shop endpoint eu; remove those references first`},
 		{"profile delete shop", "in use by profile all endpoint shop"},
 		{"backend delete b1", "in use by backend pool service"},
 		{"backend delete pool", "in use by api orders"},
-		{"endpoint delete shop/mars", `endpoint "shop/mars": the plan has none of that name; there are us, eu`},
-		{"endpoint set store/us weight=1", `profile "store": the plan has none of that name; there are shop, all`},
-		{"endpoint create shop/us target=192.0.2.9", "it is there already"},
-		{"endpoint set shop/us weight", `"weight": want KEY=VALUE`},
-		{"endpoint set shop/us name.first=a", "name has no keys"},
+		{"endpoint delete shop/mars", `endpoint "shop/mars" is not in the plan; known endpoints: us, eu`},
+		{"endpoint set store/us weight=1", `profile "store" is not in the plan; known profiles: shop, all`},
+		{"endpoint create shop/us target=192.0.2.9", "already exists"},
+		{"endpoint set shop/us weight", `"weight": must be KEY=VALUE`},
+		{"endpoint set shop/us name.first=a", "name has no nested keys"},
 	} {
 		if code, _, errs := lineOf(append([]string{"--server", server}, strings.Fields(tt.args)...)...); code != exitRefused || !strings.Contains(errs, tt.want) {
 			t.Errorf("%s: got exit %d, %s\nwant 1 and %s", tt.args, code, errs, tt.want)
@@ -146,8 +146,8 @@ func TestPlanEditRefusals(t *testing.T) {
 	}
 }
 
-// TestPlanEditsInFile: where the plan is a file, it is said which lines become
-// what.
+// TestPlanEditsInFile checks that if the plan is read from a file, the error shows
+// which lines to change.
 func TestPlanEditsInFile(t *testing.T) {
 	file := write(t, t.TempDir(), "service.yaml", editedPlan)
 	server, put := planServer(t, "file", file)

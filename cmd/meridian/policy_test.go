@@ -24,7 +24,7 @@ const apiPolicy = `<policies>
 </policies>
 `
 
-// TestPolicyTest: a document runs offline, and says what it did.
+// TestPolicyTest checks that a policy runs offline and prints its trace.
 func TestPolicyTest(t *testing.T) {
 	dir := t.TempDir()
 	file := write(t, dir, "api.xml", apiPolicy)
@@ -61,7 +61,7 @@ func TestPolicyTest(t *testing.T) {
 		{
 			[]string{told, "--protocols", "https,wss", "--request", "GET", "http://gw.example.com/a"},
 			exitOK,
-			[]string{"no operation claims the request: the API answers over https, wss, not over http\n", "on-error\n", "nothing sent", "404 Not Found\n"},
+			[]string{"no operation matches the request: the API answers over https, wss, not over http\n", "on-error\n", "nothing was sent", "404 Not Found\n"},
 			nil,
 		},
 		{[]string{told, "--protocols", "https,wss", "--request", "GET", "https://gw.example.com/a"}, exitOK, []string{"sent (1 of 1)"}, nil},

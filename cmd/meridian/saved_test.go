@@ -20,7 +20,7 @@ import (
 	"meridian/configs"
 )
 
-// savings is how editors, shells and spreadsheets save a text.
+// savings lists the ways in which editors, shells and spreadsheets encode a text file.
 func savings() map[string]func(string) string {
 	wide := func(order binary.AppendByteOrder) func(string) string {
 		return func(text string) string {
@@ -47,14 +47,14 @@ func savings() map[string]func(string) string {
 	}
 }
 
-// savedKind is a kind of file that is read: a sample, in which ä is the only
-// character beyond ASCII, and what comes of it.
+// savedKind is a kind of input file: a sample whose only non-ASCII character is ä, and
+// a function that reads it.
 type savedKind struct {
 	file, text string
 	read       func(file string) (string, error)
 }
 
-// lineFor returns what a command says of a file.
+// lineFor returns the output of a command for a file.
 func lineFor(args ...string) func(string) (string, error) {
 	return func(file string) (string, error) {
 		line := append([]string{}, args...)
@@ -69,7 +69,7 @@ func lineFor(args ...string) func(string) (string, error) {
 	}
 }
 
-// compiled returns what a service document beside the file comes to.
+// compiled returns the result of compiling the service document next to the file.
 func compiled(document string) func(string) (string, error) {
 	return func(file string) (string, error) {
 		name := file
@@ -98,8 +98,8 @@ func compiled(document string) func(string) (string, error) {
 
 const savedHead = "name: contoso\nzone: gtm.example.com\nnameServers: [{name: ns1.example.com}, {name: ns2.example.com}]\n"
 
-// imported returns the service document that an import of the file's folder
-// makes.
+// imported returns the service document that results from importing the file's
+// directory.
 func imported(file string) (string, error) {
 	out := filepath.Join(filepath.Dir(filepath.Dir(file)), "out")
 	if said, err := lineFor("import", "azure", filepath.Dir(file), "--out", out)(file); err != nil {
@@ -112,7 +112,7 @@ func imported(file string) (string, error) {
 	return document, err
 }
 
-// testCertificate returns a certificate in PEM form with a remark before it.
+// testCertificate returns a PEM certificate preceded by a comment.
 func testCertificate(t *testing.T) string {
 	public, key, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
@@ -165,7 +165,7 @@ func savedKinds(t *testing.T) map[string]savedKind {
 	}
 }
 
-// TestSavedFiles: a file is read the same whatever it was saved in, or refused
+// TestSavedFiles checks that a file is read the same in every encoding, or is rejected
 // with its name, the line and the cause.
 func TestSavedFiles(t *testing.T) {
 	place := regexp.MustCompile(`:\d+:\d+: .*UTF-8|line \d+.*UTF-8`)

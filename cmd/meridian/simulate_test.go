@@ -19,7 +19,7 @@ func TestParseScenarioEndpoint(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"shop/us": "want PROFILE/ENDPOINT=STATE", "shop=down": "want PROFILE/ENDPOINT", "shop/us=off": "want up, down, enabled, disabled or weight:N",
+		"shop/us": "must be PROFILE/ENDPOINT=STATE", "shop=down": "must be PROFILE/ENDPOINT", "shop/us=off": "want up, down, enabled, disabled or weight:N",
 		"shop/us=weight:0": "want 1 .. 1000", "shop/us=weight:": "want 1 .. 1000", "shop/us=weight:1e3": "want 1 .. 1000",
 	} {
 		if _, err := parseScenarioEndpoint(text); err == nil || !strings.Contains(err.Error(), want) {
@@ -28,7 +28,8 @@ func TestParseScenarioEndpoint(t *testing.T) {
 	}
 }
 
-// TestWriteForecast: what matters comes first, and what is not known is a dash.
+// TestWriteForecast checks that the summary comes first, and that unknown values are
+// shown as a dash.
 func TestWriteForecast(t *testing.T) {
 	var b strings.Builder
 	writeForecast(&b, &api.Forecast{

@@ -13,8 +13,8 @@ import (
 	"meridian/configs"
 )
 
-// onTerminal runs a command line on a terminal of so many columns and returns
-// the exit code and what is on the screen.
+// onTerminal runs a command line on a terminal of the given width, and returns the
+// exit code and the output.
 func onTerminal(t *testing.T, columns int, args ...string) (int, string) {
 	t.Helper()
 	t.Setenv("NO_COLOR", "1")
@@ -48,15 +48,15 @@ func onTerminal(t *testing.T, columns int, args ...string) (int, string) {
 	return code, <-shown
 }
 
-// TestTerminal: on a terminal what is said fits its columns, broken between
-// words, and what people type again is whole; elsewhere nothing is cut.
+// TestTerminal checks that output is wrapped between words to fit a terminal, that
+// values which users copy stay complete, and that nothing is truncated elsewhere.
 func TestTerminal(t *testing.T) {
 	t.Setenv("COLUMNS", "")
 	all := longAnswers()
 	node := fakeNode(t, all)
 	for _, tt := range []struct {
 		verb  string
-		whole string // stands on every screen
+		whole string // must appear untruncated at every width
 		least int    // columns that it needs
 	}{
 		{"location list", "westus2", 80},
@@ -91,9 +91,9 @@ func TestTerminal(t *testing.T) {
 	}
 }
 
-// TestCutNumbers: the beginning of a change's number, as a table shows it, is as
-// good as the whole.
-func TestCutNumbers(t *testing.T) {
+// TestTruncatedChangeID checks that a change ID that a table has truncated is accepted
+// as an argument.
+func TestTruncatedChangeID(t *testing.T) {
 	t.Setenv("COLUMNS", "")
 	all := longAnswers()
 	id := all["GET /v1/changes"].(api.Changes).Changes[0].ID

@@ -9,7 +9,8 @@ import (
 	"meridian/internal/testing/longtest"
 )
 
-// walk calls do for every command of the program, with the words that name it.
+// walk calls do for cmd and every command below it, with the arguments that select
+// that command.
 func walk(cmd *cobra.Command, words []string, do func(*cobra.Command, []string)) {
 	do(cmd, words)
 	for _, c := range cmd.Commands() {
@@ -17,16 +18,15 @@ func walk(cmd *cobra.Command, words []string, do func(*cobra.Command, []string))
 	}
 }
 
-// tree is the program's commands, with those that cobra adds.
+// tree returns the complete command tree, including cobra's built-in commands.
 func tree() *cobra.Command {
 	root := newRoot()
 	prepare(root)
 	return root
 }
 
-// TestMisspeltCommands: at every level a command that is not there is an error
-// on standard error that names the one meant, whatever follows it; so is a group
-// without a command that does nothing by itself.
+// TestMisspeltCommands checks that at every level an unknown or missing subcommand is
+// an error, with a suggestion, whatever arguments follow it.
 func TestMisspeltCommands(t *testing.T) {
 	longtest.Mark(t)
 	node := fakeNode(t, nil)
@@ -58,9 +58,9 @@ func TestMisspeltCommands(t *testing.T) {
 			return
 		}
 		groups++
-		fails(append(words[:len(words):len(words)], "zzzzzz"), `unknown command "zzzzzz" for "`+cmd.CommandPath()+`": want one of `)
+		fails(append(words[:len(words):len(words)], "zzzzzz"), `unknown command "zzzzzz" for "`+cmd.CommandPath()+`"; available commands are `)
 		if !cmd.Runnable() && cmd.HasParent() {
-			fails(words, cmd.CommandPath()+": a command is missing: want one of ")
+			fails(words, cmd.CommandPath()+" requires a subcommand; available commands are ")
 		}
 	})
 	if groups < 15 {
@@ -68,7 +68,7 @@ func TestMisspeltCommands(t *testing.T) {
 	}
 }
 
-// TestHelp: who asks for help gets it, for every command.
+// TestHelp checks that "help COMMAND" and "COMMAND --help" work for every command.
 func TestHelp(t *testing.T) {
 	longtest.Mark(t)
 	walk(tree(), nil, func(cmd *cobra.Command, words []string) {
@@ -83,8 +83,7 @@ func TestHelp(t *testing.T) {
 	}
 }
 
-// TestWatchable: what shows something that changes can show it again and again;
-// events follow.
+// TestWatchable checks that the commands which show changing state have --watch.
 func TestWatchable(t *testing.T) {
 	for _, words := range []string{
 		"status", "health", "nodes", "cluster", "cluster keys", "audit", "plan history", "plan show", "location list", "drill status", "resolve",
@@ -96,20 +95,19 @@ func TestWatchable(t *testing.T) {
 	}
 }
 
-// TestMistakes: what is forgotten or in the wrong place is told in the words of
-// the command line.
+// TestMistakes checks the error messages for common mistakes on the command line.
 func TestMistakes(t *testing.T) {
 	for line, want := range map[string]string{
 		"disable westus2":                    `(did you mean "backend disable" or "endpoint disable" or "location disable" or "profile disable"?)`,
-		"drill start westus2":                "want --for: how long, such as 10m\nusage: meridian drill start",
+		"drill start westus2":                "--for is required (duration of the drill, such as 10m)\nusage: meridian drill start",
 		"plan apply":                         "an argument is missing\nusage: meridian plan apply FILE",
 		"plan apply a b":                     `unexpected argument "b"`,
 		"location disable x –reason a":       "(U+2013), perhaps from pasted text",
-		"location disable x -–reason a":      "unknown flag: -–reason; the command line has '–'",
+		"location disable x -–reason a":      "unknown flag: -–reason; the command line contains '–'",
 		"location disable “West US”":         "(U+201C), perhaps from pasted text",
 		"status now":                         `unexpected argument "now"`,
 		"location scale":                     "wrong number of arguments: 0\nusage: meridian location scale NAME N",
-		"backend create cart --url http://x": "unknown flag: --url: keys of the document have no dashes, as url=VALUE",
+		"backend create cart --url http://x": "unknown flag: --url; keys of the service document are written without dashes, as in url=VALUE",
 	} {
 		if code, out, errs := lineOf(strings.Fields(line)...); code != exitRefused || out != "" || !strings.Contains(errs, want) {
 			t.Errorf("%s: got exit %d, %q, %q, want %q", line, code, out, errs, want)

@@ -26,11 +26,11 @@ import (
 	"meridian/internal/testing/leaktest"
 )
 
-// programEnv has the path of the program the demo runs nodes with.
+// programEnv holds the path of the executable that runs the demo's nodes.
 const programEnv = "MERIDIAN_DEMO_PROGRAM"
 
-// TestMain builds the program: nodes are processes of their own. Who fuzzes runs
-// none: the time of a run would pass with building.
+// TestMain builds the executable, because nodes are separate processes. Fuzz workers
+// skip the build, which would use up their time.
 func TestMain(m *testing.M) {
 	envtest.Clear()
 	flag.Parse()
@@ -59,11 +59,11 @@ func TestMain(m *testing.M) {
 	}))
 }
 
-// grace is what other tests on the same machine may add to what is promised;
-// TestPromise holds the demo to its arithmetic.
+// grace is added to the demo's time limits, because other tests share the machine.
+// TestTimeLimit checks the limits themselves.
 const grace = 2 * time.Second
 
-// record is a writer that many may write to.
+// record is a writer that is safe for concurrent use.
 type record struct {
 	mu sync.Mutex
 	b  bytes.Buffer
@@ -110,7 +110,7 @@ func run(t *testing.T) (*Demo, *record) {
 	return d, out
 }
 
-// TestDemo is what a user of the demo does, on real sockets with real probes.
+// TestDemo uses the demo as a user would, with real sockets and probes.
 func TestDemo(t *testing.T) {
 	d, out := run(t)
 	t.Run("countries", func(t *testing.T) { checkCountries(t, d) })
@@ -127,15 +127,15 @@ func TestDemo(t *testing.T) {
 	})
 	t.Run("second demo", func(t *testing.T) {
 		_, err := newControl(d.options.Runtime, d.options.DNSPort, nil)
-		if err == nil || !strings.Contains(err.Error(), "runs already") {
+		if err == nil || !strings.Contains(err.Error(), "already running") {
 			t.Errorf("got %v, want it to say that one runs already", err)
 		}
 	})
-	t.Run("stop and start", func(t *testing.T) { checkTurns(t, d, out) })
+	t.Run("stop and start", func(t *testing.T) { checkStopAndStart(t, d, out) })
 }
 
-// checkCountries: each server sends clients of ten countries and more to the
-// nearest location, with a scope of their own.
+// checkCountries checks that each name server sends the sample clients to the nearest
+// location, with a nonzero scope.
 func checkCountries(t *testing.T, d *Demo) {
 	want := map[string]string{
 		"US": "West US 2", "CA": "West US 2", "MX": "West US 2",
@@ -162,7 +162,8 @@ func checkCountries(t *testing.T, d *Demo) {
 	}
 }
 
-// checkGateway: the status paths are the gateway's, the rest the backend's.
+// checkGateway checks that the gateway handles its status paths and forwards all
+// others.
 func checkGateway(t *testing.T, d *Demo) {
 	c := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 5 * time.Second}
 	for _, s := range d.sites {
@@ -193,8 +194,9 @@ func get(t *testing.T, c *http.Client, address, path string) string {
 	return string(body)
 }
 
-// checkTurns: killing and starting a node by command moves its clients within what the arithmetic promises; the answer to the command says so.
-func checkTurns(t *testing.T, d *Demo, out *record) {
+// checkStopAndStart checks that killing and starting a node moves its clients within
+// the time limit, and that the report says so.
+func checkStopAndStart(t *testing.T, d *Demo, out *record) {
 	tell := func(verb, location string) (string, error) {
 		var b strings.Builder
 		err := Command(t.Context(), d.options.Runtime, d.options.DNSPort, verb, location, &b)
@@ -210,7 +212,7 @@ func checkTurns(t *testing.T, d *Demo, out *record) {
 		t.Errorf("start of what runs: got %q, %v, want it to say so", text, err)
 	}
 	for _, step := range []struct{ verb, location, want string }{
-		{"stop", "West Europe", "clients that live there (DE FR GB SE IT ZA) now get West US 2 (DE FR GB SE IT), Japan East (ZA); all servers agree"},
+		{"stop", "West Europe", "its usual clients (DE FR GB SE IT ZA) now get West US 2 (DE FR GB SE IT), Japan East (ZA); all servers agree"},
 		{"start", "westeurope", "now get West Europe (DE FR GB SE IT ZA); all servers agree"},
 	} {
 		start := time.Now()
@@ -233,7 +235,7 @@ func checkTurns(t *testing.T, d *Demo, out *record) {
 	}
 }
 
-// TestTour is the whole tour without its pauses.
+// TestTour runs the whole tour without pauses.
 func TestTour(t *testing.T) {
 	d, out := run(t)
 	if err := d.Tour(t.Context()); err != nil {
@@ -241,17 +243,17 @@ func TestTour(t *testing.T) {
 	}
 	text := out.String()
 	for _, want := range []string{
-		"South Africa", "the same at every server", "stop West Europe: its process", "start West Europe: its process",
-		"disable West US 2, asked of the node in West Europe", "enable West US 2, asked of the node in Japan East", "it ends by itself at",
-		"disableGateway: true", "difference: plan 2 replaces 1", "nothing changes",
-		"disable West Europe, asked of the node in Japan East", "enable West Europe, asked of the node in West US 2", "every promise was kept",
-		" 0 NXDOMAIN, 0 SERVFAIL, 0 other errors, 0 empty, 0 without reply",
+		"South Africa", "networks, on every name server", "stop West Europe: killed process", "start West Europe: started process",
+		"disable West US 2, sent to the node in West Europe", "enable West US 2, sent to the node in Japan East", "the drill ends automatically at",
+		"disableGateway: true", "difference: plan 2 replaces 1", "An invalid service.yaml is rejected",
+		"disable West Europe, sent to the node in Japan East", "enable West Europe, sent to the node in West US 2", "all checks passed",
+		" 0 NXDOMAIN, 0 SERVFAIL, 0 other errors, 0 empty, 0 unanswered",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the tour does not say %q", want)
 		}
 	}
-	if n := strings.Count(text, "of clients that never ask DNS again: 0 failed"); n != 3 {
+	if n := strings.Count(text, "from clients that never repeat their DNS lookup: 0 failed"); n != 3 {
 		t.Errorf("got %d steps under load without a failure, want 3", n)
 	}
 	if t.Failed() {
@@ -259,7 +261,7 @@ func TestTour(t *testing.T) {
 	}
 }
 
-// TestOrphans: when the demo is killed its nodes do not outlive it.
+// TestOrphans checks that the nodes exit when the demo is killed.
 func TestOrphans(t *testing.T) {
 	out := &record{}
 	cmd := exec.Command(os.Getenv(programEnv), "demo", "--dns-port", "0", "--gateway-port", "0", "--admin-port", "0")

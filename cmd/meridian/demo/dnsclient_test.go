@@ -9,8 +9,8 @@ import (
 	"github.com/miekg/dns"
 )
 
-// TestQuestion: a question carries the client's network, and of the reply come
-// the addresses in their order, and the scope.
+// TestQuestion checks that a query carries the client subnet, and that the addresses
+// and the scope are read from the response.
 func TestQuestion(t *testing.T) {
 	m := question{name: "a.gtm.test.", client: netip.MustParsePrefix("203.0.113.77/20")}.message()
 	if got, want := m.IsEdns0().Option[0].String(), "203.0.112.0/20/0"; got != want || m.RecursionDesired {

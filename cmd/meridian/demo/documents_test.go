@@ -8,11 +8,11 @@ import (
 	"testing"
 )
 
-// TestDocuments: what the demo writes passes the steps of `meridian check`
-// without a warning.
+// TestDocuments checks that the demo's configuration passes "meridian check" without
+// warnings.
 func TestDocuments(t *testing.T) {
 	dir := t.TempDir()
-	t.Setenv("MERIDIAN_UNIT", "2") // that a further gateway of a location reads
+	t.Setenv("MERIDIAN_UNIT", "2") // used by the node file of additional gateways
 	o := Options{DNSPort: 5300, GatewayPort: 8080, AdminPort: 8053, gossipPort: 7946, peerPort: 7947, Program: []string{os.Getenv(programEnv)}}
 	service, err := writeDocuments(dir, o, []string{"127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"})
 	if err != nil {
@@ -51,7 +51,7 @@ func TestFindPlace(t *testing.T) {
 		}
 	}
 	_, err := findPlace("atlantis")
-	if want := `location "atlantis": want one of westus2 (West US 2), westeurope (West Europe), japaneast (Japan East)`; err == nil || err.Error() != want {
+	if want := `unknown location "atlantis"; the demo's locations are westus2 (West US 2), westeurope (West Europe), japaneast (Japan East)`; err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
 }

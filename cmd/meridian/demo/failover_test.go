@@ -10,8 +10,8 @@ import (
 	"meridian/admin/api"
 )
 
-// measured is a failover of West Europe as one server saw it, after a verdict
-// and a change that took so long; 0: it never came.
+// measured returns a failover of West Europe in which one server took the given times
+// to change the health status and its answers. Zero means never.
 func measured(verdict, changed time.Duration) *failover {
 	f := &failover{action: "stop", place: places()[1], at: time.Now(), usualClients: sampleClients()[3:4], clients: sampleClients()[3:4], expected: true}
 	s := observation{server: places()[0], before: []netip.Addr{places()[1].Addr}, after: []netip.Addr{places()[0].Addr}}
@@ -25,19 +25,19 @@ func measured(verdict, changed time.Duration) *failover {
 	return f
 }
 
-// TestPromise: what was measured is held against the arithmetic.
-func TestPromise(t *testing.T) {
+// TestTimeLimit checks that the measurements are compared with the time limit.
+func TestTimeLimit(t *testing.T) {
 	for name, tt := range map[string]struct {
 		f    *failover
-		want string // in the error; empty: none
+		want string // substring of the error; empty if none is expected
 	}{
 		"kept":           {measured(3*time.Second, 3*time.Second), ""},
-		"late verdict":   {measured(failoverLimit+1, failoverLimit+1), "the verdict of West US 2 came after 5.00 s"},
-		"late answer":    {measured(time.Second, failoverLimit+time.Second), "first changed answer of West US 2 came after 6.00 s"},
-		"no verdict":     {measured(0, 0), "West US 2 never found the gateway down"},
-		"no answer":      {measured(time.Second, 0), "no answer of West US 2 changed"},
+		"late verdict":   {measured(failoverLimit+1, failoverLimit+1), "West US 2 took 5.00 s to change the health status"},
+		"late answer":    {measured(time.Second, failoverLimit+time.Second), "West US 2 took 6.00 s to change its answers"},
+		"no verdict":     {measured(0, 0), "West US 2 never marked the gateway down"},
+		"no answer":      {measured(time.Second, 0), "the answers of West US 2 did not change"},
 		"none expected":  {&failover{action: "stop", why: "x", at: time.Now(), seen: []observation{{statusChanged: time.Now()}}}, ""},
-		"start too late": {&failover{action: "start", at: time.Now().Add(-time.Minute), seen: []observation{{server: places()[2], statusChanged: time.Now()}}}, "the verdict of Japan East"},
+		"start too late": {&failover{action: "start", at: time.Now().Add(-time.Minute), seen: []observation{{server: places()[2], statusChanged: time.Now()}}}, "Japan East took 60.00 s to change the health status"},
 	} {
 		err := tt.f.check()
 		if (err != nil) != (tt.want != "") || err != nil && !strings.Contains(err.Error(), tt.want) {
@@ -51,9 +51,9 @@ func TestReport(t *testing.T) {
 	measured(2500*time.Millisecond, 2600*time.Millisecond).write(&b)
 	for _, want := range []string{
 		"West US 2   1.25 s               2.50 s         2.60 s",
-		"interval 1.00 s x (tolerated 2 + 1) + timeout 1.00 s + nodes agree 1.00 s = at most 5.00 s",
+		"interval 1.00 s x (2 tolerated failures + 1) + timeout 1.00 s + quorum 1.00 s = at most 5.00 s",
 		"measured  at most 2.60 s",
-		"clients that live there (DE) now get West US 2 (DE); all servers agree",
+		"its usual clients (DE) now get West US 2 (DE); all servers agree",
 	} {
 		if !strings.Contains(b.String(), want) {
 			t.Errorf("got\n%swant it to say %q", b.String(), want)
@@ -61,12 +61,12 @@ func TestReport(t *testing.T) {
 	}
 	b.Reset()
 	measured(time.Second, 9*time.Second).write(&b)
-	if !strings.Contains(b.String(), "PROMISE BROKEN: promised within 5.00 s") {
+	if !strings.Contains(b.String(), "CHECK FAILED: expected within 5.00 s") {
 		t.Errorf("got\n%swant it to say that the promise was broken", b.String())
 	}
 }
 
-// TestCounts: a query without an address in its reply breaks the promise.
+// TestCounts checks that a query that gets no address fails the check.
 func TestCounts(t *testing.T) {
 	good := answer{Addrs: []netip.Addr{places()[0].Addr}}
 	for name, tt := range map[string]struct {
@@ -92,8 +92,8 @@ func TestCounts(t *testing.T) {
 	}
 }
 
-// TestLoadCounts: a failed request, none at all and none that was relayed break
-// the promise.
+// TestLoadCounts checks that the check fails if a request failed, none was sent, or
+// none was relayed.
 func TestLoadCounts(t *testing.T) {
 	s := &site{place: places()[0]}
 	here, away, lost := requestResult{location: "West US 2"}, requestResult{location: "Japan East"}, requestResult{err: io.ErrUnexpectedEOF}
@@ -102,10 +102,10 @@ func TestLoadCounts(t *testing.T) {
 		broken   bool
 		want     string
 	}{
-		"good":         {[]requestResult{here, away, away}, false, "3 requests of clients that never ask DNS again: 0 failed, 1 served where they arrived, 2 relayed"},
+		"good":         {[]requestResult{here, away, away}, false, "3 requests from clients that never repeat their DNS lookup: 0 failed, 1 served locally, 2 relayed"},
 		"none":         {nil, true, "0 requests"},
-		"none relayed": {[]requestResult{here, here}, true, "2 served where they arrived, 0 relayed"},
-		"one failed":   {[]requestResult{here, away, lost}, true, "1 failed, 1 served where they arrived, 1 relayed to another location (the last failure: unexpected EOF)"},
+		"none relayed": {[]requestResult{here, here}, true, "2 served locally, 0 relayed"},
+		"one failed":   {[]requestResult{here, away, lost}, true, "1 failed, 1 served locally, 1 relayed to another location (last failure: unexpected EOF)"},
 	} {
 		var c loadCounts
 		for _, a := range tt.arrivals {
@@ -117,14 +117,14 @@ func TestLoadCounts(t *testing.T) {
 	}
 }
 
-// TestRecent: a change counts once its verdict, or at least its first answer, is
-// not older than what is looked for.
+// TestRecent checks that a change is recent if its status change or its first changed
+// answer is.
 func TestRecent(t *testing.T) {
 	now := time.Now()
 	before, later := now.Add(-time.Second), now.Add(time.Second)
 	for name, tt := range map[string]struct {
 		in   *api.Incident
-		want time.Time // zero: none
+		want time.Time // zero if none is expected
 	}{
 		"none":             {nil, time.Time{}},
 		"other verdict":    {&api.Incident{To: "up", Verdict: later}, time.Time{}},

@@ -23,9 +23,9 @@ func TestClaimPicksPorts(t *testing.T) {
 	}
 }
 
-// TestClaimTaken: a port that somebody has is named with the flag that moves
-// it, and so is every other at once.
-func TestClaimTaken(t *testing.T) {
+// TestPortsInUse checks that one error lists every port that is in use, and the flags
+// that change them.
+func TestPortsInUse(t *testing.T) {
 	packet, err := net.ListenPacket("udp", "127.0.2.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -43,8 +43,8 @@ func TestClaimTaken(t *testing.T) {
 	}
 	for _, want := range []string{
 		"--admin-port 0", // as it was asked for
-		"udp port " + strconv.Itoa(o.DNSPort) + " of 127.0.2.1 is taken", "--dns-port ",
-		"tcp port " + strconv.Itoa(o.GatewayPort) + " of 127.0.3.1 is taken", "--gateway-port ",
+		"udp port " + strconv.Itoa(o.DNSPort) + " on 127.0.2.1 is in use", "--dns-port ",
+		"tcp port " + strconv.Itoa(o.GatewayPort) + " on 127.0.3.1 is in use", "--gateway-port ",
 	} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("got %q, want it to say %q", err, want)
@@ -52,23 +52,23 @@ func TestClaimTaken(t *testing.T) {
 	}
 }
 
-// TestAdvice: an address that is missing is told with the command that adds it.
+// TestAdvice checks that a missing address is reported with the command that adds it.
 func TestAdvice(t *testing.T) {
 	missing := func(a string) bindFailure {
 		return bindFailure{"udp", netip.MustParseAddr(a), 5300, &net.OpError{Op: "listen", Err: os.NewSyscallError("bind", syscall.EADDRNOTAVAIL)}}
 	}
 	refused := []bindFailure{missing("127.0.2.1"), missing("127.0.1.1"), missing("127.0.1.1")}
 	for goos, want := range map[string]string{
-		"darwin": "add them with:\n    sudo ifconfig lo0 alias 127.0.1.1 up\n    sudo ifconfig lo0 alias 127.0.2.1 up",
-		"linux":  "add them with:\n    sudo ip address add 127.0.1.1/32 dev lo\n    sudo ip address add 127.0.2.1/32 dev lo",
+		"darwin": "to add them, run:\n    sudo ifconfig lo0 alias 127.0.1.1 up\n    sudo ifconfig lo0 alias 127.0.2.1 up",
+		"linux":  "to add them, run:\n    sudo ip address add 127.0.1.1/32 dev lo\n    sudo ip address add 127.0.2.1/32 dev lo",
 	} {
 		got := advice(refused, nil, goos)
-		if !strings.HasSuffix(got, want) || strings.Contains(got, "move the demo") {
+		if !strings.HasSuffix(got, want) || strings.Contains(got, "to use other ports") {
 			t.Errorf("%s: got %q, want it to end in %q", goos, got, want)
 		}
 	}
 	privileged := bindFailure{"tcp", netip.MustParseAddr("127.0.1.1"), 80, os.ErrPermission}
-	if got := advice([]bindFailure{privileged}, []string{"--gateway-port 15300"}, "linux"); !strings.Contains(got, "cannot be bound: permission denied") || !strings.Contains(got, "--gateway-port 15300") {
+	if got := advice([]bindFailure{privileged}, []string{"--gateway-port 15300"}, "linux"); !strings.Contains(got, "cannot bind tcp port 80 on 127.0.1.1: permission denied") || !strings.Contains(got, "--gateway-port 15300") {
 		t.Errorf("got %q, want the cause and the flag", got)
 	}
 }

@@ -23,7 +23,8 @@ func shell(t *testing.T, script string) (p *process, died chan error) {
 	return p, died
 }
 
-// TestProcessKilled: who is killed has not died, and can be started again.
+// TestProcessKilled checks that a killed process is not reported as failed, and can be
+// restarted.
 func TestProcessKilled(t *testing.T) {
 	p, died := shell(t, "read line")
 	if again, err := p.start(); again || err != nil || !p.alive() || p.pid() < 1 {
@@ -48,8 +49,8 @@ func TestProcessKilled(t *testing.T) {
 	}
 }
 
-// TestProcessDies: a process that ends by itself is told of, with what it said
-// last.
+// TestProcessDies checks that an unexpected exit is reported with the process's last
+// output.
 func TestProcessDies(t *testing.T) {
 	p, died := shell(t, "echo no such port >&2; exit 3")
 	select {
@@ -65,8 +66,8 @@ func TestProcessDies(t *testing.T) {
 	}
 }
 
-// TestStartFails: a node that cannot run is told with the end of its log, without
-// waiting for the others, and nothing stays.
+// TestStartFails checks that a node that fails to start is reported immediately with
+// the end of its log, and that nothing is left behind.
 func TestStartFails(t *testing.T) {
 	const oneFails = `case "$*" in *westeurope*) echo bad luck; exit 7;; esac; exec cat`
 	d, err := New(Options{Runtime: filepath.Join(t.TempDir(), "run"), Program: []string{"/bin/sh", "-c", oneFails}})

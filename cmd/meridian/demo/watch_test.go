@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// TestFindings: who found a change first is watched until the others have found
-// it too and answers had time to follow, unless its answers have changed.
-func TestFindings(t *testing.T) {
+// TestWatchIsComplete checks that a server whose answers have not changed is watched
+// until all servers have registered the change and answers have had time to follow.
+func TestWatchIsComplete(t *testing.T) {
 	now := time.Now()
 	early, late := now.Add(-2*answerDelay), now.Add(-answerDelay/2)
 	for name, tt := range map[string]struct {
