@@ -76,7 +76,7 @@ func TestAuditList(t *testing.T) {
 		if code != 0 {
 			t.Errorf("%v: got %d %q", args, code, errs)
 		}
-		for _, want := range []string{"token:alice", "planned work", "done 200 (dry run)", "refused 401", "/v1/plan", "head 7:ab", "2 entries could not be written"} {
+		for _, want := range []string{"token:alice", "planned work", "done 200 (dry run)", "refused 401", "/v1/plan", "head 7:ab", "2 later entries could not be written"} {
 			if !strings.Contains(out, want) {
 				t.Errorf("%v: got %q, want %q in it", args, out, want)
 			}

@@ -56,11 +56,11 @@ func TestAutoscale(t *testing.T) {
 		{"autoscale list", exitOK, []string{
 			"westus2     West US 2    2      3       1 to 4   gateways  busy     us-1  kubernetes  3 ordered by autoscale",
 			"2 attempts failed, next retry at 2026-01-02 03:04:05Z: quota exceeded", "japaneast   Japan East   1      1       -        -         -        -     -           nobody",
-			"quota exceeded; no rule acts before 2026-01-02 03:04:05Z", "ordered by alice; rules change nothing now: the setting is not enabled",
+			"quota exceeded; cooling down until 2026-01-02 03:04:05Z", "ordered by alice; rules are paused: the setting is not enabled",
 		}},
 		{"autoscale show westus2", exitOK, []string{
-			"westus2 (West US 2): 2 units, 3 wanted: 3 ordered", "changed by us-1 (kubernetes), last answer: deployment gateway scaled", "no rule acts before 2026-01-02 03:04:05Z",
-			"setting gateways, profile busy: 1 to 4 units, 2 while a metric is missing",
+			"westus2 (West US 2): 2 units, 3 wanted: 3 ordered", "scaled by us-1 (kubernetes driver), last response: deployment gateway scaled", "cooling down until 2026-01-02 03:04:05Z",
+			"setting gateways, profile busy: 1 to 4 units, default 2 if a metric is missing",
 			"Capacity  30m     82.25    > 70   true   +1    1h", "sum(up)   1m30s   missing  < 1    false  -1    1h30m     connection refused",
 			"Requests  24h     not yet  < 1.5  false  -20%  0s", "westus2   2     3   autoscale  Capacity is 82 %",
 		}},
@@ -73,7 +73,7 @@ func TestAutoscale(t *testing.T) {
 		}},
 		{"autoscale history --query scalings[0].to", exitOK, []string{"3\n"}},
 		{"scale westus2 3 --reason sale", exitOK, []string{"units 3: accepted by eu-1 as c1", "carried out by us-1"}},
-		{"scale westus2 many", exitRefused, []string{`units "many": want a number, such as 3`}},
+		{"scale westus2 many", exitRefused, []string{`units "many": must be a whole number, such as 3`}},
 	} {
 		code, out, errs := lineOf(append(strings.Fields(tt.args), "--server", node)...)
 		for _, want := range tt.want {

@@ -40,7 +40,7 @@ func (a *globalFlags) addFlags(root *cobra.Command) {
 	f.StringVar(&a.tls.CA, "tls-ca", "", "PEM file with the CA certificates used to verify the server (default: the system's CAs)")
 	f.StringVar(&a.tls.Cert, "tls-cert", "", "PEM file with a client certificate; requires --tls-key")
 	f.StringVar(&a.tls.Key, "tls-key", "", "PEM file with the private key of the client certificate")
-	f.StringVarP(&a.format, "output", "o", "table", "output format: table, json, yaml or tsv (tab-separated values without a header)")
+	f.StringVarP(&a.format, "output", "o", "table", "output format: table, json, yaml, or tsv for tab-separated values without a header")
 	f.StringVar(&a.query, "query", "", "JMESPath expression to filter the result; implies -o json unless -o is set")
 	a.formatSet = func() bool { return f.Changed("output") }
 	_ = root.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{"table", "json", "yaml", "tsv"}, cobra.ShellCompDirectiveNoFileComp))

@@ -17,8 +17,8 @@ var helpText string
 // Paragraphs that several commands share. help.txt includes them as {{editing}}
 // and {{deleting}}.
 const (
-	editingHelp = `KEY is a key of the service document (see docs/configuration.md). Separate nested
-keys with dots. An empty VALUE removes the key.
+	editingHelp = `KEY is a key of the service document (see docs/configuration.md). Separate
+nested keys with dots. An empty VALUE removes the key.
 
 ` + deletingHelp
 	deletingHelp = `The edited plan goes through the same checks as with "meridian plan apply". If

@@ -36,7 +36,7 @@ func TestImportAzure(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if code, _, errs := lineOf("import", "azure", filepath.Join(samples, "example.json"), "--out", out); code != exitRefused || !strings.Contains(errs, "is there already") {
+	if code, _, errs := lineOf("import", "azure", filepath.Join(samples, "example.json"), "--out", out); code != exitRefused || !strings.Contains(errs, "already exists") {
 		t.Errorf("a second import: got exit %d, %s; want %d", code, errs, exitRefused)
 	}
 	if after, err := os.ReadFile(document); err != nil || string(after) != string(before) {
@@ -62,7 +62,7 @@ func TestImportPolicyFile(t *testing.T) {
 	}
 	line := []string{"import", "azure", filepath.Join(dir, "shop.json"), filepath.Join(dir, "second.json"), "--out"}
 	_, said, errs := lineOf(append(line, filepath.Join(dir, "out"))...)
-	if strings.Count(errs, "policy.xml is not read") != 1 {
+	if strings.Count(errs, "policy.xml: only the policies inside the JSON files are imported") != 1 {
 		t.Errorf("got %s%s; want one warning of policy.xml", said, errs)
 	}
 	if err := os.Remove(filepath.Join(dir, "policy.xml")); err != nil {

@@ -22,43 +22,11 @@ type initCommand struct {
 	force                                 bool
 }
 
-const initHelp = `Create the configuration files for a new installation, check them, and print the
-next steps. There are two kinds of setup:
-
-  DNS only (--target)    Meridian answers DNS queries with the addresses of your
-                         servers, and clients connect to them directly.
-  Gateways (--backend)   Meridian answers with the addresses of its own nodes,
-                         which terminate TLS and forward requests to your servers.
-
-Both include the dashboard. If a required flag is missing, init prompts for the
-settings. The files are written to DIRECTORY, by default the current directory.`
-
-const initExamples = `  # Answer prompts instead of passing flags
-  meridian init conf
-
-  # DNS only: send each client to the nearest of two servers
-  meridian init conf --zone gtm.example.com \
-    --node "West US 2=203.0.113.10" --target "West US 2=203.0.113.20" \
-    --node "West Europe=198.51.100.7" --target "West Europe=198.51.100.20"
-
-  # Gateways, with certificates from Let's Encrypt
-  meridian init conf --zone gtm.example.com --tls acme --acme-agree-terms \
-    --node us-east-1=203.0.113.10 --backend us-east-1=http://10.0.1.5:8080 \
-    --node eu-west-1=198.51.100.7 --backend eu-west-1=http://10.0.2.5:8080
-
-  # Try gateways on this machine, without root
-  meridian init trial --local --zone gtm.test \
-    --node westus2=127.0.0.11 --backend westus2=http://127.0.0.1:9000 \
-    --node westeurope=127.0.0.12`
-
 func newInit() *cobra.Command {
 	c := &initCommand{}
 	cmd := &cobra.Command{
-		Use:     "init [DIRECTORY]",
-		Short:   "Create the configuration for a new installation",
-		Long:    initHelp,
-		Example: initExamples,
-		Args:    cobra.MaximumNArgs(1),
+		Use:  "init [DIRECTORY]",
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c.Dir = append(args, ".")[0]
 			return c.run(cmd)

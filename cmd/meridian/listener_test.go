@@ -29,10 +29,10 @@ func TestListenerOutput(t *testing.T) {
 		{"listener list", "mqtt      TCP 8883  brokers  westus2     a-1   bound                              3     5      2\n"},
 		{"listener list", "mqtt      TCP 8883  brokers  westeurope  b-1   not bound: address already in use  0     0      0\n"},
 		{"listener list", "db        TCP 5432  1 route  -           -     -                                  -     -      -\n"},
-		{"listener show mqtt", "mqtt: TCP port 8883, TLS: terminate\ndefault backend: brokers\nidle timeout 1h0m0s, drain timeout 10m0s\n"},
+		{"listener show mqtt", "mqtt: TCP port 8883, TLS: terminate\ndefault backend: brokers\nidle timeout 1h0m0s, drain timeout 10m0s after the location is disabled\n"},
 		{"listener show mqtt", "at a-1 in westus2: 3 open, 10 bytes received, 20 sent\n"},
 		{"listener show mqtt", "ended: here 4, refused 2, relayed_in 1\nrefused or cut off: no_route 2\n"},
-		{"listener show db", "a.example.com: pg\nclients without a route: refused\n"},
+		{"listener show db", "a.example.com: pg\ndefault backend: none (clients without a route are refused)\n"},
 	} {
 		code, out, errs := lineOf(append(strings.Fields(tt.args), "--server", node)...)
 		if code != exitOK || !strings.Contains(out, tt.want) {

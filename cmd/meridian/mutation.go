@@ -110,7 +110,7 @@ func (a *globalFlags) switchCommands(s switchable) (out []*cobra.Command) {
 			return s.patch(ctx, c, args[0], p, t)
 		})
 		if action.name == "disable" {
-			cmd.Flags().StringVar(&p.For, "for", "", "duration of the override, such as 30m (default: until you enable it again)")
+			cmd.Flags().StringVar(&p.For, "for", "", "duration of the override, such as 30m (default: no expiry)")
 		}
 		if action.name == "disable" && s.shares {
 			cmd.Flags().StringVar(&p.Share, "share", "", "move only this percentage of the clients, such as 20%")

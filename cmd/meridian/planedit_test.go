@@ -128,9 +128,9 @@ func TestPlanEditRefusals(t *testing.T) {
 	server, put := planServer(t, "api", file)
 	for _, tt := range []struct{ args, want string }{
 		{"location delete westeurope", `location "westeurope" is still used by profile shop endpoint eu; remove those references first`},
-		{"profile delete shop", "in use by profile all endpoint shop"},
-		{"backend delete b1", "in use by backend pool service"},
-		{"backend delete pool", "in use by api orders"},
+		{"profile delete shop", "still used by profile all endpoint shop"},
+		{"backend delete b1", "still used by backend pool service"},
+		{"backend delete pool", "still used by api orders"},
 		{"endpoint delete shop/mars", `endpoint "shop/mars" is not in the plan; known endpoints: us, eu`},
 		{"endpoint set store/us weight=1", `profile "store" is not in the plan; known profiles: shop, all`},
 		{"endpoint create shop/us target=192.0.2.9", "already exists"},
@@ -154,7 +154,7 @@ func TestPlanEditsInFile(t *testing.T) {
 	for _, tt := range []struct{ args, want string }{
 		{"endpoint set shop/us weight=5", file + ":13\n-      - {name: us, target: 192.0.2.10}  # stays\n+      - {name: us, target: 192.0.2.10, weight: 5} # stays\n"},
 		{"endpoint set shop/eu weight=5", file + ":14\n-      - name: eu\n-        location: West Europe\n+      - name: eu\n+        location: West Europe\n+        weight: 5\n"},
-		{"endpoint create shop/asia target=192.0.2.12", file + ", behind line 15\n+      - name: asia\n+        target: 192.0.2.12\n"},
+		{"endpoint create shop/asia target=192.0.2.12", file + ", after line 15\n+      - name: asia\n+        target: 192.0.2.12\n"},
 		{"profile delete all", file + ":16\n-  - {name: all,"},
 	} {
 		if code, _, errs := lineOf(append([]string{"--server", server}, strings.Fields(tt.args)...)...); code != exitRefused || !strings.Contains(errs, tt.want) {
@@ -162,7 +162,7 @@ func TestPlanEditsInFile(t *testing.T) {
 		}
 	}
 	write(t, strings.TrimSuffix(file, "/service.yaml"), "service.yaml", strings.Replace(editedPlan, "192.0.2.10", "192.0.2.99", 1))
-	want := file + " of node westus2-1\n+  - {name: us,"
+	want := file + " on node westus2-1\n+  - {name: us,"
 	if _, _, errs := lineOf("--server", server, "endpoint", "set", "shop/us", "weight=5"); !strings.Contains(strings.ReplaceAll(errs, `"`, ""), want) {
 		t.Errorf("another machine's file: got\n%s\nwant %s", errs, want)
 	}

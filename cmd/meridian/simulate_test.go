@@ -19,8 +19,8 @@ func TestParseScenarioEndpoint(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"shop/us": "must be PROFILE/ENDPOINT=STATE", "shop=down": "must be PROFILE/ENDPOINT", "shop/us=off": "want up, down, enabled, disabled or weight:N",
-		"shop/us=weight:0": "want 1 .. 1000", "shop/us=weight:": "want 1 .. 1000", "shop/us=weight:1e3": "want 1 .. 1000",
+		"shop/us": "must be PROFILE/ENDPOINT=STATE", "shop=down": "must be PROFILE/ENDPOINT", "shop/us=off": "must be up, down, enabled, disabled or weight:N",
+		"shop/us=weight:0": "must be between 1 and 1000", "shop/us=weight:": "must be between 1 and 1000", "shop/us=weight:1e3": "must be between 1 and 1000",
 	} {
 		if _, err := parseScenarioEndpoint(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", text, err, want)
@@ -46,11 +46,11 @@ warning: US is full
 
 LOCATION  CLIENTS      ROUND TRIP  ITS CLIENTS  LOAD
 EU        67% -> 0%    10 ms -> -  lose 80 ms   60% -> 0%
-US        33% -> 100%  -           as now       40% -> 120% OVER
+US        33% -> 100%  -           unchanged    40% -> 120% OVER
 shop/a    <0.1%        -           -            40% -> ?
 
-for the Internet users of all countries: only 1 query is known yet; no response from: eu-1
-load of US: use of processors or connections, including what an idle node uses; set unitCapacity in the plan to count requests
+based on the Internet users of each country, because only 1 query has been recorded; no response from: eu-1
+The load of US is based on CPU or connection usage, which includes idle overhead. Set unitCapacity in the plan to base it on requests.
 `
 	if got := b.String(); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)

@@ -104,7 +104,7 @@ func TestTruncatedChangeID(t *testing.T) {
 	if code, out, errs := lineOf("change", "show", shown, "--server", node); code != exitOK || !strings.HasSuffix(shown, ellipsis) || !strings.Contains(out, id) {
 		t.Errorf("%s: got exit %d, %q, %q, want %s", shown, code, out, errs, id)
 	}
-	if code, _, errs := lineOf("change", "show", "ff...", "--server", node); code != exitRefused || !strings.Contains(errs, "beginning of 0") {
+	if code, _, errs := lineOf("change", "show", "ff...", "--server", node); code != exitRefused || !strings.Contains(errs, "matches 0 recent changes") {
 		t.Errorf("of no change: got exit %d, %q", code, errs)
 	}
 }

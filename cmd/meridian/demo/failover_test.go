@@ -50,7 +50,7 @@ func TestReport(t *testing.T) {
 	var b strings.Builder
 	measured(2500*time.Millisecond, 2600*time.Millisecond).write(&b)
 	for _, want := range []string{
-		"West US 2   1.25 s               2.50 s         2.60 s",
+		"West US 2   1.25 s               2.50 s        2.60 s",
 		"interval 1.00 s x (2 tolerated failures + 1) + timeout 1.00 s + quorum 1.00 s = at most 5.00 s",
 		"measured  at most 2.60 s",
 		"its usual clients (DE) now get West US 2 (DE); all servers agree",
