@@ -165,7 +165,7 @@ func TestDocumentedTour(t *testing.T) {
 
 // tryAll runs the commands that the demo itself proposes.
 func tryAll(t *testing.T, ns namespace, dir, runtime, said string) {
-	_, list, ok := strings.Cut(said, "try, in another terminal:\n")
+	_, list, ok := strings.Cut(said, "Try these commands in another terminal:\n")
 	if !ok {
 		t.Fatalf("the demo proposes nothing:\n%s", said)
 	}

@@ -187,7 +187,7 @@ apis: [{name: all, path: /all, backend: pool}]
 			return false, res.Status
 		}
 		said, _ := cli(t, n.server(), "request", "http://x.test/all/x", "--explain") // a busy machine may need the whole trip for it
-		return strings.Contains(said, "no backend lets it pass; retry after"), said
+		return strings.Contains(said, "no backend is available; retry after"), said
 	})
 	if slowest > 8*time.Second {
 		t.Errorf("a request took %v, want no more than the attempts' timeouts of 200 ms each, and some patience", slowest)

@@ -144,7 +144,7 @@ func (c *regional) wrongNames(t *testing.T) {
 	exitsWith(t, 1, "soon", at, "breaker", "trip", "us", "--for", "soon", "--reason", "test")
 	exitsWith(t, 1, "atlantis", at, "request", "http://contoso.gtm.test/near/x", "--location", "atlantis")
 	exitsWith(t, 1, "nowhere", at, "request", "http://contoso.gtm.test/near/x", "--client", "nowhere")
-	exitsWith(t, 4, "no server could be connected to", "127.0.0.1:1", "backend", "list")
+	exitsWith(t, 4, "could not connect to any server", "127.0.0.1:1", "backend", "list")
 }
 
 // explained is what a command at one node says of another one's gateway, and
@@ -157,7 +157,7 @@ func (c *regional) explained(t *testing.T) {
 	}{
 		{0, 2, "GET", "/shop/items/7", []string{"api shop /shop, operation get", "id=7", "choose", "shop.xml:4:5", "taken to answer 200, nothing is sent", "chosen jp", "standby"}},
 		{2, 1, "POST", "/shop/items", []string{"api shop /shop, operation add", "set-backend-service", "shop.xml:6:9", "backend eu", "chosen eu"}},
-		{1, 0, "GET", "/near/x?y=1", []string{"api near /near", "policies: forward, nothing else", "pool nearest", "chosen us"}},
+		{1, 0, "GET", "/near/x?y=1", []string{"api near /near", "policies: only forward the request", "pool nearest", "chosen us"}},
 		{1, 0, "DELETE", "/shop/items", []string{"api shop", "404"}},
 	} {
 		to := c.regions[q.location]
@@ -217,7 +217,7 @@ func (c *regional) disabled(t *testing.T) {
 	exitsWith(t, 0, "disk swap", at, "backend", "show", "us")
 	exitsWith(t, 0, "disabled", at, "request", "http://contoso.gtm.test/near/x", "--location", c.regions[0].id, "--explain")
 	exitsWith(t, 0, "accepted by n2", at, "backend", "enable", "US", "--wait", "all")
-	exitsWith(t, 0, "nothing had to change", at, "backend", "enable", "us")
+	exitsWith(t, 0, "no change needed", at, "backend", "enable", "us")
 	if got := c.regions[0].gets(t, "/near/x"); got != "us" {
 		t.Errorf("got an answer of %s, want us: it is enabled again", got)
 	}

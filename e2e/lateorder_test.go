@@ -15,7 +15,7 @@ func TestLateOrder(t *testing.T) {
 	c := startCluster(t, clusterOptions{regions: 2})
 	hung, other := c.regions[0], c.regions[1]
 	hung.signal(t, syscall.SIGSTOP)
-	exitsWith(t, 4, "may have been carried out or not", hung.server(), "--timeout", "1s", "location", "disable", other.id, "--reason", "late")
+	exitsWith(t, 4, "its outcome is unknown", hung.server(), "--timeout", "1s", "location", "disable", other.id, "--reason", "late")
 	pause(t, 10*time.Second) // so long that other nodes may have acted in its place
 	hung.signal(t, syscall.SIGCONT)
 	hung.says(t, startTime, "status=503")

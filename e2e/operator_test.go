@@ -89,7 +89,7 @@ func TestOperator(t *testing.T) {
 func (c *cluster) exitCodes(t *testing.T) {
 	at, of := c.regions[0].server(), c.regions[2].id
 	exitsWith(t, 0, "accepted by n1", at, "location", "disable", of, "--reason", "test", "--wait", "all")
-	exitsWith(t, 0, "nothing had to change", at, "location", "disable", of, "--reason", "test")
+	exitsWith(t, 0, "no change needed", at, "location", "disable", of, "--reason", "test")
 	exitsWith(t, 0, "accepted by n2", c.regions[1].server(), "location", "enable", of, "--wait", "all")
 	exitsWith(t, 1, "atlantis", at, "location", "disable", "atlantis", "--reason", "test")
 	exitsWith(t, 1, "requires a reason", at, "location", "disable", of, "--bypass", "minEnabledLocations")
@@ -103,9 +103,9 @@ func (c *cluster) exitCodes(t *testing.T) {
 
 	// Nobody there; the first of two not there; one that never answers.
 	gone := "127.0.0.1:1"
-	exitsWith(t, 4, "no server could be connected to", gone, "location", "disable", of, "--reason", "test")
+	exitsWith(t, 4, "could not connect to any server", gone, "location", "disable", of, "--reason", "test")
 	exitsWith(t, 0, "West US 2", gone+","+at, "location", "list")
-	exitsWith(t, 4, "may have been carried out or not", swallow(t), "location", "disable", of, "--reason", "test", "--timeout", "1s")
+	exitsWith(t, 4, "its outcome is unknown", swallow(t), "location", "disable", of, "--reason", "test", "--timeout", "1s")
 	if l, err := c.regions[0].api.Location(t.Context(), of); err != nil || l.DisableGateway {
 		t.Errorf("%s: got %+v, %v, want it on after all", of, l.Settings, err)
 	}
@@ -139,11 +139,11 @@ func swallow(t *testing.T) string {
 // dryRun shows what an order would change.
 func (c *cluster) dryRun(t *testing.T) {
 	at, of := c.regions[1], c.regions[1]
-	out := exitsWith(t, 0, "dry run, nothing has changed", at.server(), "location", "disable", of.id, "--reason", "test", "--dry-run")
+	out := exitsWith(t, 0, "dry run, nothing was changed", at.server(), "location", "disable", of.id, "--reason", "test", "--dry-run")
 	if !strings.Contains(out, "contoso") {
 		t.Errorf("got %q, want the change in the answers of contoso", out)
 	}
-	exitsWith(t, 0, "dry run, nothing has changed", at.server(), "drill", "start", of.id, "--for", "1m", "--dry-run", "--reason", "test")
+	exitsWith(t, 0, "dry run, nothing was changed", at.server(), "drill", "start", of.id, "--for", "1m", "--dry-run", "--reason", "test")
 	always(t, 500*time.Millisecond, "location answering after a dry run", func() (bool, string) {
 		got, err := c.regions[0].regional(of.id)
 		return err == nil && got == of.address, fmt.Sprintf("%v %v", got, err)

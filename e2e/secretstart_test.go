@@ -317,7 +317,7 @@ func TestAloneOnFullDisk(t *testing.T) {
 	if off() {
 		t.Error("a refused order is in service")
 	}
-	exitsWith(t, 3, "on disk at 0 nodes", n.server(), "location", "disable", "westeurope", "--bypass", "relay,stored", "--reason", "test")
+	exitsWith(t, 3, "saved on 0 nodes", n.server(), "location", "disable", "westeurope", "--bypass", "relay,stored", "--reason", "test")
 	if !off() {
 		t.Error("an order with the rule bypassed is not in service")
 	}

@@ -47,7 +47,7 @@ type order struct {
 	location    string
 	reason      string        // on: to be enabled
 	from, until time.Duration // since the history began
-	unknown     bool          // it may have been carried out or not
+	unknown     bool          // its outcome is unknown
 }
 
 // explains reports whether the orders can be linearized so that a location ends
