@@ -20,7 +20,7 @@ func TestImportAzure(t *testing.T) {
 	if code != exitIncomplete || errs != "" {
 		t.Fatalf("got exit %d, %s; want %d", code, errs, exitIncomplete)
 	}
-	for _, want := range []string{"changed:\n", "ignored:\n", "refused:\n", "backends.json: value[4].properties.properties: a Service Fabric cluster is no backend here", "1 API with 1 operation"} {
+	for _, want := range []string{"changed:\n", "ignored:\n", "refused:\n", "backends.json: value[4].properties.properties: Service Fabric clusters are not supported as backends", "1 API with 1 operation"} {
 		if !strings.Contains(said, want) {
 			t.Errorf("got %s; want %q in it", said, want)
 		}
@@ -121,7 +121,7 @@ func TestImportExtracted(t *testing.T) {
 			if code != exitIncomplete {
 				t.Fatalf("got exit %d, %s%s; want %d", code, said, errs, exitIncomplete)
 			}
-			for _, want := range []string{`policy of operation "unknown" of API "lost"`, `policies of product "gold"`, "1 API with 1 operation"} {
+			for _, want := range []string{`policy belongs to operation "unknown" of API "lost"`, `product "gold" has policies`, "1 API with 1 operation"} {
 				if !strings.Contains(said, want) {
 					t.Errorf("got %s; want %q in it", said, want)
 				}

@@ -201,7 +201,7 @@ func TestCheck(t *testing.T) {
 		not   string
 	}{
 		{[]string{service}, exitOK, service + ": ok, service contoso: ", nil, "warning"},
-		{[]string{node}, exitOK, node + ": ok, ", []string{node + ":1:1: warning: probe.references: none are given"}, ""},
+		{[]string{node}, exitOK, node + ": ok, ", []string{node + ":1:1: warning: probe.references: is not set"}, ""},
 		{[]string{anchored}, exitOK, anchored + ": ok, ", nil, "warning"},
 		{[]string{bad, service}, exitRefused, service + ": ok", []string{bad + ":8:1: ttl: unknown key", "    ttl: soon\n    ^\n"}, ""},
 		{[]string{broken}, exitRefused, "", []string{broken + ":2:16: dns.listen[0]", "^"}, ""},
@@ -313,7 +313,7 @@ func TestServe(t *testing.T) {
 	go func() { ended <- serve(context.Background(), node, &log) }()
 	var heard []string
 	heard = append(heard, s.next(t))
-	if got, want := log.String(), "node.yaml:1:1: warning: probe.references: none are given"; strings.Count(got, want) != 1 {
+	if got, want := log.String(), "node.yaml:1:1: warning: probe.references: is not set"; strings.Count(got, want) != 1 {
 		t.Errorf("got %s, want %q once", got, want)
 	}
 

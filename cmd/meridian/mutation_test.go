@@ -318,7 +318,7 @@ func TestPlanFiles(t *testing.T) {
 	}
 	bad := write(t, dir, "bad.yaml", good+"ttl: soon\n")
 	misspelt := write(t, dir, "misspelt.yaml", strings.Replace(good, "Priority", "Prioriyt", 1)+"locations: [{name: West US 2, gateways: [{name: a, addresses: [192.0.2.1]}]}]\n")
-	if _, _, errs := lineOf("plan", "apply", misspelt, "--server", s.URL); !strings.Contains(errs, `misspelt.yaml:6:27: profiles[0].trafficRoutingMethod: "Prioriyt" (did you mean "Priority"?)`) || strings.Contains(errs, "coordinates") {
+	if _, _, errs := lineOf("plan", "apply", misspelt, "--server", s.URL); !strings.Contains(errs, `misspelt.yaml:6:27: profiles[0].trafficRoutingMethod: unknown value "Prioriyt"; did you mean "Priority"?`) || strings.Contains(errs, "coordinates") {
 		t.Errorf("a misspelt method: got %q", errs)
 	}
 	n.asked = ""
