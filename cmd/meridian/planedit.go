@@ -176,6 +176,9 @@ func (e *edit) assign() error {
 		if err := yaml.Unmarshal([]byte(value), &read); err != nil {
 			return fmt.Errorf("%s: %q is not a valid YAML value: %w", key, value, err)
 		}
+		if synonym, ok := map[string]string{"region": "azureRegion", "azureRegion": "region"}[key]; ok {
+			yamlDelete(e.entry, synonym) // its old value would conflict with the new one
+		}
 		into, keys := e.entry, strings.Split(key, ".")
 		for _, k := range keys[:len(keys)-1] {
 			next := yamlGet(into, k)

@@ -29,7 +29,7 @@ profiles:
         location: West Europe
   - {name: all, trafficRoutingMethod: Priority, endpoints: [{name: shop, profile: shop}]}
 backends:
-  - {name: b1, url: "http://192.0.2.30"}
+  - {name: b1, url: "http://192.0.2.30", region: eastus}
   - {name: pool, type: Pool, pool: {services: [{id: b1}]}}
 apis:
   - {name: orders, path: /orders, backend: pool}
@@ -83,6 +83,8 @@ func TestPlanEdits(t *testing.T) {
 		{"location delete westus2", "  - name: West US 2                     # the first\n    gateways: [{name: g1, addresses: [192.0.2.1]}]\n", ""},
 		{"profile set shop ttl=5 monitorConfig.path=/health trafficRoutingMethod=", "    trafficRoutingMethod: Priority\n", "    ttl: 5\n    monitorConfig: {path: /health}\n"},
 		{"profile delete all", "  - {name: all, trafficRoutingMethod: Priority, endpoints: [{name: shop, profile: shop}]}\n", ""},
+		{"backend set b1 region=japaneast", "region: eastus", "region: japaneast"},
+		{"backend set b1 region=", ", region: eastus", ""},
 		{"backend create b2 url=http://192.0.2.31", "apis:\n", "  - {name: b2, url: \"http://192.0.2.31\"}\napis:\n"},
 	} {
 		file := write(t, t.TempDir(), "service.yaml", editedPlan)
