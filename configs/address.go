@@ -11,7 +11,8 @@ import (
 	"meridian/internal/network/dnswire"
 )
 
-// parseAddr parses the address of one host: unmapped, without zone.
+// parseAddr parses a unicast IP address without a zone. It unmaps IPv4-mapped IPv6
+// addresses.
 func parseAddr(text string) (netip.Addr, error) {
 	a, err := netip.ParseAddr(text)
 	if err != nil || a.Zone() != "" {
@@ -24,7 +25,7 @@ func parseAddr(text string) (netip.Addr, error) {
 	return a, nil
 }
 
-// distinctAddrs parses a list that has each address once.
+// distinctAddrs parses a list of unicast addresses and reports duplicates.
 func distinctAddrs(r *report, texts []string, p *path) []netip.Addr {
 	taken := map[netip.Addr]bool{}
 	return parseEach(r, texts, p, func(text string) (netip.Addr, error) {
@@ -44,9 +45,9 @@ func appendOnce(addrs []netip.Addr, a netip.Addr) []netip.Addr {
 	return append(addrs, a)
 }
 
-// parseClient parses an address of a client network: any address, in its own
-// family.
-func parseClient(text string) (netip.Addr, error) {
+// parseClientAddr parses an address in a client range. Unlike parseAddr, it accepts
+// non-unicast addresses and rejects IPv4-mapped ones.
+func parseClientAddr(text string) (netip.Addr, error) {
 	a, err := netip.ParseAddr(text)
 	if err != nil || a.Zone() != "" || a.Is4In6() {
 		return netip.Addr{}, fmt.Errorf("%s is not an IP address; use an address such as 203.0.113.0 or 2001:db8::", quote(text))
@@ -54,11 +55,11 @@ func parseClient(text string) (netip.Addr, error) {
 	return a, nil
 }
 
-// parseNetwork reads a prefix in its masked form, or one address.
+// parseNetwork parses a CIDR prefix without host bits, or a single address.
 func parseNetwork(text string) (netip.Prefix, error) {
 	wrong := fmt.Errorf("%s must be an IP address or a network in CIDR notation, such as 203.0.113.0/24", quote(text))
 	if !strings.Contains(text, "/") {
-		a, err := parseClient(text)
+		a, err := parseClientAddr(text)
 		if err != nil {
 			return netip.Prefix{}, wrong
 		}
@@ -76,16 +77,16 @@ func parseNetwork(text string) (netip.Prefix, error) {
 
 // lastOf returns the last address of a masked prefix.
 func lastOf(p netip.Prefix) netip.Addr {
-	octets := p.Addr().AsSlice()
-	for bit := p.Bits(); bit < len(octets)*8; bit++ {
-		octets[bit/8] |= 0x80 >> (bit % 8)
+	raw := p.Addr().AsSlice()
+	for bit := p.Bits(); bit < len(raw)*8; bit++ {
+		raw[bit/8] |= 0x80 >> (bit % 8)
 	}
-	last, _ := netip.AddrFromSlice(octets)
+	last, _ := netip.AddrFromSlice(raw)
 	return last
 }
 
-// parseServer parses address:port, or an address alone if port, the default, is
-// not 0.
+// parseServer parses IP:port. If port is not 0, it is the default port and text may be
+// just an IP address.
 func parseServer(text string, port uint16) (netip.AddrPort, error) {
 	if a, err := parseAddr(text); err == nil && port != 0 {
 		return netip.AddrPortFrom(a, port), nil
@@ -98,8 +99,8 @@ func parseServer(text string, port uint16) (netip.AddrPort, error) {
 	return netip.AddrPortFrom(a, ap.Port()), err
 }
 
-// parseListen parses the address of a listener, host:port or :port. Without a
-// host it is the zero Addr.
+// parseListen parses a listen address of the form IP:port or :port, and returns the IP
+// address. It returns the zero Addr for :port.
 func parseListen(text string) (netip.Addr, error) {
 	wrong := fmt.Errorf("%s must be IP:port or :port with a port between 0 and 65535, such as 0.0.0.0:53 or [::]:53", quote(text))
 	host, port, err := net.SplitHostPort(text)
@@ -119,8 +120,8 @@ func parseListen(text string) (netip.Addr, error) {
 	return a, nil
 }
 
-// validHostPort reports whether host is a unicast address or a host name, and
-// port a valid one; port may be empty unless it is required.
+// validHostPort reports whether host is a unicast address or a host name and port is a
+// valid port number. port may be empty unless required is set.
 func validHostPort(host, port string, required bool) bool {
 	if _, err := netip.ParseAddr(host); err == nil {
 		if _, err := parseAddr(host); err != nil {
@@ -142,7 +143,7 @@ func isHostName(text string) bool {
 	return err == nil
 }
 
-// checkLabel checks one label of a host name, in lower case.
+// checkLabel returns an error unless s is a lowercase DNS label.
 func checkLabel(s string) error {
 	bad := strings.IndexFunc(s, func(r rune) bool {
 		return (r < 'a' || r > 'z') && (r < '0' || r > '9') && r != '-'

@@ -12,20 +12,20 @@ import (
 	"meridian/gateway/policy"
 )
 
-// Limits for all APIs of a document together: those of a gateway.
+// Limits for all APIs of a document together. They match the limits of the gateway.
 const (
 	maxOperations = 10_000
 	maxAPIHosts   = 10_000
 )
 
-// statusPath is reserved at every gateway.
+// statusPath is the health check path of every gateway. APIs cannot use it.
 const statusPath = "/status-0123456789abcdef"
 
-// apiTable checks the APIs of a document against each other.
+// apiTable compiles the APIs of a document and detects conflicts between them.
 type apiTable struct {
 	*policyReader
 	global *policy.Tree
-	places map[string]int // by host and path
+	places map[string]int // index of the API that uses each host and path
 }
 
 // apis converts the APIs of the document and their policies.
@@ -40,7 +40,7 @@ func (c *compiler) apis() {
 		d, p := &c.doc.APIs[i], top("apis").item(i)
 		operations += len(d.Operations)
 		hosts += len(d.Hosts)
-		c.r.once(names, lower(d.Name), i, p.key("name"), "%s is already the name of apis[%d]; names must be unique", quote(d.Name))
+		c.r.unique(names, lower(d.Name), i, p.key("name"), "%s is already the name of apis[%d]; names must be unique", quote(d.Name))
 		t.api(d, i, p)
 	}
 	if operations > maxOperations {
@@ -59,21 +59,21 @@ func (t *apiTable) api(d *APIDocument, i int, p *path) {
 		Protocols: d.Protocols, AsWritten: d.AmbiguousPaths == "asWritten",
 		Path: t.apiPath(d.Path, p.key("path")), Hosts: t.hostPatterns(d.Hosts, p.key("hosts")),
 	}
-	t.place(&out, i, p)
+	t.claimRoute(&out, i, p)
 	out.Backend, out.URL = t.destination(d, p)
 	tree := t.tree(d.Policies, policy.ScopeAPI)
-	out.Program = policy.Link(trees(t.global, tree)...)
+	out.Program = policy.Link(nonNilTrees(t.global, tree)...)
 	out.Operations = t.operationsOf(d, tree, out.Program, p.key("operations"))
 	t.out.APIs = append(t.out.APIs, out)
 }
 
-// trees leaves out nil programs.
-func trees(all ...*policy.Tree) []*policy.Tree {
+// nonNilTrees returns the trees that are not nil.
+func nonNilTrees(all ...*policy.Tree) []*policy.Tree {
 	return slices.DeleteFunc(all, func(t *policy.Tree) bool { return t == nil })
 }
 
-// apiPath reads the path of an API: with a leading slash, without a trailing
-// one.
+// apiPath validates the base path of an API and returns it with a leading slash and no
+// trailing slash.
 func (c *compiler) apiPath(text string, p *path) string {
 	out := "/" + strings.Trim(text, "/")
 	switch {
@@ -87,7 +87,8 @@ func (c *compiler) apiPath(text string, p *path) string {
 	return out
 }
 
-// hostPatterns reads host names, each once, some with *. in front.
+// hostPatterns validates and normalizes a list of host names, which may start with
+// "*.".
 func (c *compiler) hostPatterns(texts []string, p *path) []string {
 	var out []string
 	for i, text := range texts {
@@ -105,8 +106,9 @@ func (c *compiler) hostPatterns(texts []string, p *path) []string {
 	return out
 }
 
-// place reports an API whose requests all go to another one.
-func (t *apiTable) place(a *pipeline.API, i int, p *path) {
+// claimRoute records the hosts and path of an API, and reports an error if an earlier
+// API has the same.
+func (t *apiTable) claimRoute(a *pipeline.API, i int, p *path) {
 	hosts := a.Hosts
 	if len(hosts) == 0 {
 		hosts = []string{""}
@@ -131,7 +133,8 @@ func (t *apiTable) place(a *pipeline.API, i int, p *path) {
 	}
 }
 
-// destination returns where requests of an API are sent.
+// destination returns the backend name or the URL that an API forwards to. Both are
+// zero if it uses the default backend.
 func (c *compiler) destination(d *APIDocument, p *path) (backend string, u *url.URL) {
 	switch {
 	case d.Backend != "":
@@ -143,7 +146,7 @@ func (c *compiler) destination(d *APIDocument, p *path) (backend string, u *url.
 			c.unknownBackend(d.Backend, p.key("backend"))
 			return "", nil
 		}
-		c.takesRequests(b, p.key("backend"))
+		c.requireHTTPBackend(b, p.key("backend"))
 		return b.Name, nil
 	case d.ServiceURL != "":
 		return "", parsed(c.r, d.ServiceURL, p.key("serviceUrl"), parseBackend)
@@ -151,29 +154,29 @@ func (c *compiler) destination(d *APIDocument, p *path) (backend string, u *url.
 	return "", nil
 }
 
-// operationsOf converts the operations of an API, which share its program if
-// they have no policies of their own.
+// operationsOf compiles the operations of an API. Operations without policies share the
+// API's program.
 func (t *apiTable) operationsOf(d *APIDocument, api *policy.Tree, shared *policy.Program, p *path) []pipeline.Operation {
 	names, matched := map[string]int{}, map[string]int{}
 	var out []pipeline.Operation
 	for i := range d.Operations {
 		o, at := &d.Operations[i], p.item(i)
-		t.r.once(names, lower(o.Name), i, at.key("name"), "%s is already the name of operations[%d]; names must be unique within an API", quote(o.Name))
-		t.matches(d, i, matched, at)
+		t.r.unique(names, lower(o.Name), i, at.key("name"), "%s is already the name of operations[%d]; names must be unique within an API", quote(o.Name))
+		t.checkOperation(d, i, matched, at)
 		op := pipeline.Operation{
 			Name: o.Name, DisplayName: cmp.Or(o.DisplayName, o.Name), Method: strings.ToUpper(o.Method), URLTemplate: o.URLTemplate, Program: shared,
 		}
 		if tree := t.tree(o.Policies, policy.ScopeOperation); tree != nil {
-			op.Program = policy.Link(trees(t.global, api, tree)...)
+			op.Program = policy.Link(nonNilTrees(t.global, api, tree)...)
 		}
 		out = append(out, op)
 	}
 	return out
 }
 
-// matches checks the method and the template of an operation. matched has the
-// operations before it by what they match.
-func (t *apiTable) matches(d *APIDocument, i int, matched map[string]int, p *path) {
+// checkOperation validates the method and URL template of an operation. matched maps
+// the method and template of each earlier operation to its index.
+func (t *apiTable) checkOperation(d *APIDocument, i int, matched map[string]int, p *path) {
 	o := &d.Operations[i]
 	if o.Method != "" && o.Method != "*" && !httpguts.ValidHeaderFieldName(o.Method) {
 		t.r.fail(p.key("method"), "%s must be an HTTP method such as GET, or * for all methods", quote(o.Method))

@@ -16,41 +16,42 @@ import (
 	"meridian/routing"
 )
 
-// Autoscale is the setting that covers a location.
+// Autoscale is the autoscale setting of one location.
 type Autoscale struct {
 	Setting  autoscale.Setting
-	Disabled bool             // it is shown, but nothing acts on it
+	Disabled bool             // the setting is displayed but does not scale
 	Webhooks []driver.Webhook // notified of every change
 }
 
-// Acts reports whether the rules of a setting act; without one there are none.
+// Acts reports whether the setting exists and is enabled. a may be nil.
 func (a *Autoscale) Acts() bool { return a != nil && !a.Disabled }
 
-// autoscale converts the settings that say how many units locations have.
+// autoscale compiles the autoscale settings.
 func (c *compiler) autoscale() {
 	c.out.Autoscale = map[routing.LocationName]*Autoscale{}
 	names := map[string]int{}
 	for i := range c.doc.Autoscale {
 		d, p := &c.doc.Autoscale[i], top("autoscale").item(i)
-		c.r.once(names, lower(d.Name), i, p.key("name"), "%s is already the name of autoscale[%d]; names must be unique", quote(d.Name))
+		c.r.unique(names, lower(d.Name), i, p.key("name"), "%s is already the name of autoscale[%d]; names must be unique", quote(d.Name))
 		setting := Autoscale{
 			Setting:  autoscale.Setting{Name: d.Name, Profiles: c.autoscaleProfiles(d.Profiles, p.key("profiles"))},
 			Disabled: !orDefault(d.Enabled, true),
 			Webhooks: c.webhooks(d.Notifications, p.key("notifications")),
 		}
-		c.cover(&setting, c.scaled(d, p), p)
+		c.assignSetting(&setting, c.scaledLocations(d, p), p)
 	}
 	for i := range c.out.Regions {
 		r := &c.out.Regions[i]
 		if c.out.Autoscale[r.Name] != nil && c.doc.Locations[locationAt(c.doc, r.Name)].SlowStart == nil {
-			r.Warmup = time.Minute // units come and go by themselves
+			r.Warmup = time.Minute // default slow start for locations whose units change automatically
 		}
 	}
-	c.samples()
+	c.checkSampleCount()
 }
 
-// samples limits what every node remembers of the load of all locations.
-func (c *compiler) samples() {
+// checkSampleCount limits the number of metric samples, because every node stores those
+// of all locations.
+func (c *compiler) checkSampleCount() {
 	const most = 1_000_000 // 56 MB
 	n := 0
 	for _, a := range c.out.Autoscale {
@@ -58,14 +59,15 @@ func (c *compiler) samples() {
 			n += int(window / max(1, series.Grain))
 		}
 	}
-	if p := top("autoscale"); n > most && !c.r.brokenBelow(p) {
+	if p := top("autoscale"); n > most && !c.r.hasErrorWithin(p) {
 		c.r.fail(p, "the rules need %d samples across all locations, but the limit is %d; use a longer timeGrain or a shorter timeWindow", n, most)
 	}
 }
 
-// scaled returns the locations that a setting names, in its list or as Azure
-// does by a dimension of its rules; nil: it names none, which means all.
-func (c *compiler) scaled(d *AutoscaleDocument, p *path) map[routing.LocationName]bool {
+// scaledLocations returns the locations that a setting selects, either with its
+// locations key or, as in Azure, with the dimensions of its rules. It returns nil if
+// the setting applies to all locations.
+func (c *compiler) scaledLocations(d *AutoscaleDocument, p *path) map[routing.LocationName]bool {
 	var only map[routing.LocationName]bool
 	if d.Locations != nil {
 		only = c.allDeclared(d.Locations, p.key("locations"))
@@ -91,15 +93,15 @@ func (c *compiler) scaled(d *AutoscaleDocument, p *path) map[routing.LocationNam
 	return only
 }
 
-// cover gives a setting to its locations; nil means all. Each has as many units
-// in one of its zones as in another.
-func (c *compiler) cover(setting *Autoscale, only map[routing.LocationName]bool, p *path) {
+// assignSetting assigns a setting to the locations in only, or to all locations if only
+// is nil. The number of units in a location must be a multiple of its number of zones.
+func (c *compiler) assignSetting(setting *Autoscale, only map[routing.LocationName]bool, p *path) {
 	var covered []*LocationDocument
-	zoned := map[int]string{0: ""} // a location for each number of zones
+	zoned := map[int]string{0: ""} // one example location for each number of zones
 	for i := range c.doc.Locations {
 		l := &c.doc.Locations[i]
 		id := l.id()
-		if c.unnamed(top("locations").item(i)) || only != nil && !only[id] {
+		if c.hasInvalidName(top("locations").item(i)) || only != nil && !only[id] {
 			continue
 		}
 		if other := c.out.Autoscale[id]; other != nil {
@@ -112,28 +114,28 @@ func (c *compiler) cover(setting *Autoscale, only map[routing.LocationName]bool,
 		c.out.Autoscale[id] = &own
 		covered, zoned[len(l.Zones)] = append(covered, l), l.Name
 	}
-	c.consistent(setting.Setting, zoned, p)
+	c.checkSetting(setting.Setting, zoned, p)
 	if len(c.doc.Locations) == 0 {
 		c.r.fail(p, "the service has no locations to scale; add them under locations")
 	}
 	for _, l := range covered {
 		if !setting.Disabled {
-			c.fits(&setting.Setting, l, p)
+			c.checkCapacity(&setting.Setting, l, p)
 		}
 	}
 }
 
-// consistent reports what is wrong with a setting by itself, and for locations by
-// their number of zones: one problem for each place.
-func (c *compiler) consistent(s autoscale.Setting, zoned map[int]string, p *path) {
-	broken, reported := c.r.brokenBelow(p), map[string]bool{}
+// checkSetting validates a setting once for each distinct number of zones among its
+// locations, and reports at most one problem per key.
+func (c *compiler) checkSetting(s autoscale.Setting, zoned map[int]string, p *path) {
+	broken, reported := c.r.hasErrorWithin(p), map[string]bool{}
 	for _, s.Multiple = range slices.Sorted(maps.Keys(zoned)) {
 		for _, issue := range s.Check() {
 			at := p.below(issue.Path)
 			_, given := c.r.root.find(at)
 			switch {
-			case issue.Warning && broken, !given && c.r.brokenBelow(at.up): // consequences of an error reported before
-			case !issue.Warning && s.Multiple > 1: // otherwise it is reported already
+			case issue.Warning && broken, !given && c.r.hasErrorWithin(at.up): // caused by an error that was already reported
+			case !issue.Warning && s.Multiple > 1: // an error that does not depend on zones was reported in an earlier iteration
 				c.r.fail(at, "%s (for %s)", issue.Problem, quote(zoned[s.Multiple]))
 			case !issue.Warning:
 				c.r.fail(at, "%s", issue.Problem)
@@ -145,8 +147,9 @@ func (c *compiler) consistent(s autoscale.Setting, zoned map[int]string, p *path
 	}
 }
 
-// fits checks that a location may have the units that a setting asks for.
-func (c *compiler) fits(s *autoscale.Setting, l *LocationDocument, p *path) {
+// checkCapacity checks the limits of a setting against the sku and minHealthyGateways
+// of a location.
+func (c *compiler) checkCapacity(s *autoscale.Setting, l *LocationDocument, p *path) {
 	normal := l.SKU.Capacity == 0
 	for i := range s.Profiles {
 		profile, at := &s.Profiles[i], p.key("profiles").item(i).key("capacity")
@@ -159,7 +162,7 @@ func (c *compiler) fits(s *autoscale.Setting, l *LocationDocument, p *path) {
 		}
 		normal = normal || profile.Minimum <= l.SKU.Capacity && l.SKU.Capacity <= profile.Maximum
 	}
-	if !normal && !c.r.brokenBelow(p) {
+	if !normal && !c.r.hasErrorWithin(p) {
 		c.r.fail(p.key("profiles"), "location %s has sku.capacity %d, but no profile allows that number; it must be between the minimum and maximum of at least one profile",
 			quote(l.Name), l.SKU.Capacity)
 	}
@@ -170,7 +173,7 @@ func (c *compiler) autoscaleProfiles(docs []AutoscaleProfileDocument, p *path) [
 	names := map[string]int{}
 	for i := range docs {
 		d, at := &docs[i], p.item(i)
-		c.r.once(names, lower(d.Name), i, at.key("name"), "%s is already the name of profiles[%d]; names must be unique within a setting", quote(d.Name))
+		c.r.unique(names, lower(d.Name), i, at.key("name"), "%s is already the name of profiles[%d]; names must be unique within a setting", quote(d.Name))
 		least := cmp.Or(d.Capacity.Minimum, 1)
 		profile := autoscale.Profile{Name: d.Name, Minimum: least, Maximum: d.Capacity.Maximum, Default: cmp.Or(d.Capacity.Default, least)}
 		for j := range d.Rules {
@@ -188,14 +191,15 @@ func (c *compiler) autoscaleProfiles(docs []AutoscaleProfileDocument, p *path) [
 }
 
 func (c *compiler) fixedDate(d *AutoscaleDateDocument, p *path) *autoscale.Date {
-	zone := parsed(c.r, d.TimeZone, p.key("timeZone"), parseZone)
-	moment := func(text string) (time.Time, error) { return parseMoment(text, zone) }
+	zone := parsed(c.r, d.TimeZone, p.key("timeZone"), parseTimeZone)
+	moment := func(text string) (time.Time, error) { return parseLocalTime(text, zone) }
 	return &autoscale.Date{Start: parsed(c.r, d.Start, p.key("start"), moment), End: parsed(c.r, d.End, p.key("end"), moment)}
 }
 
-// parseMoment reads what the clocks of a time zone show. Azure adds a UTC offset
-// of zero that has no meaning. Any other offset must be the zone's own at that time.
-func parseMoment(text string, zone *time.Location) (time.Time, error) {
+// parseLocalTime parses a local date and time in zone. A UTC offset of zero is ignored,
+// because Azure appends one regardless of the zone. Any other offset must match the
+// zone's offset at that time.
+func parseLocalTime(text string, zone *time.Location) (time.Time, error) {
 	clock := strings.TrimSuffix(strings.TrimSuffix(text, "Z"), "+00:00")
 	for _, layout := range []string{"2006-01-02T15:04:05", "2006-01-02T15:04"} {
 		if t, err := time.Parse(layout, clock); err == nil {
@@ -215,7 +219,7 @@ func parseMoment(text string, zone *time.Location) (time.Time, error) {
 }
 
 func (c *compiler) weekly(d *AutoscaleScheduleDocument, p *path) *autoscale.Weekly {
-	out := &autoscale.Weekly{Zone: parsed(c.r, d.TimeZone, p.key("timeZone"), parseZone), Days: c.weekdays(d.Days, p.key("days"))}
+	out := &autoscale.Weekly{Zone: parsed(c.r, d.TimeZone, p.key("timeZone"), parseTimeZone), Days: c.weekdays(d.Days, p.key("days"))}
 	if len(d.Hours) == 0 {
 		c.r.fail(p.key("hours"), "must contain one hour between 0 and 23")
 		return out
@@ -258,12 +262,13 @@ func (c *compiler) autoscaleRule(d *AutoscaleRuleDocument, p *path) autoscale.Ru
 	}
 }
 
-// series converts what a rule measures: a metric of the gateways or a query.
+// series compiles the source of a rule's metric, which is either a built-in metric or a
+// Prometheus query.
 func (c *compiler) series(d *AutoscaleTriggerDocument, p *path) autoscale.Series {
 	out := autoscale.Series{Grain: time.Duration(orDefault(d.TimeGrain, Duration(time.Minute)))}
 	switch q := d.Prometheus; {
 	case (d.MetricName == "") == (q == nil):
-		if !c.r.brokenBelow(p) {
+		if !c.r.hasErrorWithin(p) {
 			c.r.fail(p, "exactly one of metricName and prometheus must be set")
 		}
 	case q == nil:
@@ -284,7 +289,7 @@ func (c *compiler) series(d *AutoscaleTriggerDocument, p *path) autoscale.Series
 	return out
 }
 
-// parseMetric returns the metric with a name in any letter case.
+// parseMetric returns the canonical name of a built-in metric, ignoring case.
 func parseMetric(name string) (string, error) {
 	known := autoscale.Metrics()
 	i := slices.IndexFunc(known, func(m string) bool { return strings.EqualFold(m, name) })
@@ -294,7 +299,7 @@ func parseMetric(name string) (string, error) {
 	return known[i], nil
 }
 
-// webhooks converts the servers that are notified of every change.
+// webhooks compiles the webhooks of an autoscale setting.
 func (c *compiler) webhooks(docs []AutoscaleNotificationDocument, p *path) []driver.Webhook {
 	var out []driver.Webhook
 	for i := range docs {
@@ -304,11 +309,11 @@ func (c *compiler) webhooks(docs []AutoscaleNotificationDocument, p *path) []dri
 		}
 		for j, d := range docs[i].Webhooks {
 			uri := at.key("webhooks").item(j).key("serviceUri")
-			url := c.substituted(d.ServiceURI, uri)
-			if url == d.ServiceURI && url != "" { // without a named value, which may be a secret
+			url := c.expandNamedValues(d.ServiceURI, uri)
+			if url == d.ServiceURI && url != "" { // a URL with a named value is not validated, because the value may be a secret
 				parsed(c.r, url, uri, parseServiceURI)
 			}
-			out = append(out, driver.Webhook{URL: url, Properties: d.Properties, Timeout: webhookTime})
+			out = append(out, driver.Webhook{URL: url, Properties: d.Properties, Timeout: webhookTimeout})
 		}
 	}
 	return out

@@ -10,18 +10,18 @@ import (
 	"meridian/healthprobe"
 )
 
-// backendProbe converts how gateways probe a backend. Its host is looked up as
-// for requests, see backend.Names.
+// backendProbe compiles the health check of a backend. The probe resolves the host the
+// same way as requests do; see backend.Names.
 func (c *compiler) backendProbe(d *BackendDocument, b *backend.Backend, p *path) healthprobe.Target {
 	usual := map[string]string{"http": "HTTP", "https": "HTTPS"}[b.URL.Scheme]
 	m := &MonitorDocument{
 		Protocol: cmp.Or(d.Probe.Protocol, usual, "TCP"), Port: c.probePort(d, b, p), Path: d.Probe.Path,
 		ExpectedStatusCodeRanges: d.Probe.ExpectedStatusCodeRanges, CustomHeaders: d.Probe.CustomHeaders,
 	}
-	c.probeRequest(m, p)
+	c.checkProbeRequest(m, p)
 	check := checkOf(m, nil, false)
-	check.Interval = c.within(d.Probe.Interval, 5*time.Second, healthprobe.MinInterval, healthprobe.MaxInterval, p.key("interval"))
-	check.Timeout = c.within(d.Probe.Timeout, min(3*time.Second, check.Interval), healthprobe.MinTimeout, check.Interval, p.key("timeout"))
+	check.Interval = c.durationOr(d.Probe.Interval, 5*time.Second, healthprobe.MinInterval, healthprobe.MaxInterval, p.key("interval"))
+	check.Timeout = c.durationOr(d.Probe.Timeout, min(3*time.Second, check.Interval), healthprobe.MinTimeout, check.Interval, p.key("timeout"))
 	check.Tolerated, check.Rise = cmp.Or(d.Probe.Failures, 3)-1, cmp.Or(d.Probe.Successes, 2)
 	check.HoldDown.Off = true
 	out := healthprobe.Target{ID: healthprobe.TargetID(b.Name), Host: b.URL.Hostname()}
@@ -48,8 +48,8 @@ func (c *compiler) backendProbe(d *BackendDocument, b *backend.Backend, p *path)
 	return out
 }
 
-// probePort returns the port of a backend's probes, and reports probes that
-// cannot work.
+// probePort returns the port to probe, and reports probe settings that cannot work with
+// this backend.
 func (c *compiler) probePort(d *BackendDocument, b *backend.Backend, p *path) int {
 	own, _ := strconv.Atoi(b.URL.Port()) // the URL was checked
 	own = cmp.Or(own, map[string]int{"http": 80, "https": 443}[b.URL.Scheme])
@@ -57,7 +57,7 @@ func (c *compiler) probePort(d *BackendDocument, b *backend.Backend, p *path) in
 	switch {
 	case b.Proxy != nil:
 		c.r.fail(p, "a backend with a proxy cannot be probed, because probes connect directly; remove either probe or proxy")
-	case b.Kind() == backend.Datagrams && d.Probe.Port == 0 && !c.r.broken(p.key("port")):
+	case b.Kind() == backend.Datagrams && d.Probe.Port == 0 && !c.r.hasError(p.key("port")):
 		c.r.fail(p, "port is required for a udp backend; set it to a TCP port on which the backend accepts connections")
 	case requests && b.ProxyProtocol != 0 && cmp.Or(d.Probe.Port, own) == own:
 		c.r.fail(p.key("protocol"), "%s probes cannot use a port that expects the PROXY protocol; use protocol TCP or a different port", d.Probe.Protocol)

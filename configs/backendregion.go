@@ -31,7 +31,7 @@ func (c *compiler) regionKey(p *path) string {
 // backendRegion returns the id of a backend's region, and warns if gateways cannot
 // tell how far away it is.
 func (c *compiler) backendRegion(text string, p *path) string {
-	if text == "" || c.r.broken(p) {
+	if text == "" || c.r.hasError(p) {
 		return ""
 	}
 	id := c.locationOf(text, p)

@@ -15,17 +15,17 @@ import (
 	"meridian/internal/text/duration"
 )
 
-// backends converts the backends of the document, then its pools, whose members
-// may be anywhere in it.
+// backends compiles the single backends first and then the pools, so that a pool may
+// refer to backends that are listed after it.
 func (c *compiler) backends() {
 	for i := range c.doc.Backends {
 		d, p := &c.doc.Backends[i], top("backends").item(i)
 		if strings.ContainsAny(d.Name, "*#&+:<>?/\\%{}\"'") || !isPrintable(d.Name) {
 			c.r.fail(p.key("name"), "%s contains a character that is not allowed; use letters, digits, spaces, dots, dashes and underscores", quote(d.Name))
 		}
-		c.r.once(c.backendAt, lower(d.Name), i, p.key("name"), "%s is already the name of backends[%d]; names must be unique", quote(d.Name))
+		c.r.unique(c.backendAt, lower(d.Name), i, p.key("name"), "%s is already the name of backends[%d]; names must be unique", quote(d.Name))
 		if d.Type != "Pool" {
-			c.single(d, p)
+			c.singleBackend(d, p)
 		}
 	}
 	for i := range c.doc.Backends {
@@ -36,9 +36,9 @@ func (c *compiler) backends() {
 	c.out.RetryBudget = int(c.doc.Safety.RetryBudget)
 }
 
-// single converts a backend that is no pool.
-func (c *compiler) single(d *BackendDocument, p *path) {
-	c.used = nil
+// singleBackend compiles a backend of type Single.
+func (c *compiler) singleBackend(d *BackendDocument, p *path) {
+	c.usedSecrets = nil
 	timeouts := p.key("timeouts")
 	out := backend.Backend{
 		Name: d.Name, Region: c.backendRegion(d.AzureRegion, p.key(c.regionKey(p))),
@@ -52,8 +52,8 @@ func (c *compiler) single(d *BackendDocument, p *path) {
 		},
 		Credentials: c.credentials(d.Credentials, p.key("credentials")), Proxy: c.proxy(d.Proxy, p.key("proxy")),
 	}
-	slices.Sort(c.used)
-	c.out.BackendSecrets[d.Name] = slices.Compact(c.used)
+	slices.Sort(c.usedSecrets)
+	c.out.BackendSecrets[d.Name] = slices.Compact(c.usedSecrets)
 	for i := range d.CircuitBreaker.Rules {
 		out.Breaker = c.breakerRule(&d.CircuitBreaker.Rules[i], p.key("circuitBreaker").key("rules").item(i))
 	}
@@ -66,7 +66,7 @@ func (c *compiler) single(d *BackendDocument, p *path) {
 		out.URL = parsed(c.r, d.URL, p.key("url"), parseDestination)
 	}
 	if out.URL != nil {
-		c.suited(d, &out, p)
+		c.checkSchemeSettings(d, &out, p)
 		if d.Probe != nil {
 			c.out.Probes = append(c.out.Probes, c.backendProbe(d, &out, p.key("probe")))
 		}
@@ -74,8 +74,9 @@ func (c *compiler) single(d *BackendDocument, p *path) {
 	c.out.Backends = append(c.out.Backends, out)
 }
 
-// suited reports settings that mean nothing for what the backend takes.
-func (c *compiler) suited(d *BackendDocument, b *backend.Backend, p *path) {
+// checkSchemeSettings reports settings that do not apply to the scheme of the backend's
+// URL.
+func (c *compiler) checkSchemeSettings(d *BackendDocument, b *backend.Backend, p *path) {
 	scheme, kind := b.URL.Scheme, b.Kind()
 	if d.TLS != (BackendTLSDocument{}) && scheme != "https" && scheme != "tls" {
 		c.r.warn(p.key("tls"), "is ignored because the url scheme is %s", scheme)
@@ -98,11 +99,11 @@ func (c *compiler) suited(d *BackendDocument, b *backend.Backend, p *path) {
 	}
 }
 
-// proxyVersion returns the version of the PROXY protocol; 0: none.
+// proxyVersion returns the PROXY protocol version, or 0 if text is empty.
 func proxyVersion(text string) uint8 { return map[string]uint8{"v1": 1, "v2": 2}[text] }
 
-// kindOf returns what a backend of the document takes, or what the first member
-// of a pool does.
+// kindOf returns the kind of traffic that a backend accepts. For a pool, it is that of
+// the first member.
 func (c *compiler) kindOf(d *BackendDocument) backend.Kind {
 	if d.Pool != nil && len(d.Pool.Services) > 0 {
 		if first, known := c.findBackend(d.Pool.Services[0].ID); known && first.Pool == nil {
@@ -111,13 +112,13 @@ func (c *compiler) kindOf(d *BackendDocument) backend.Kind {
 	}
 	u, err := parseDestination(d.URL)
 	if err != nil {
-		return backend.Requests // reported where it is
+		return backend.Requests // the invalid URL is reported when that backend is compiled
 	}
 	return backend.Backend{URL: u}.Kind()
 }
 
-// takesRequests reports a backend that requests cannot be sent to.
-func (c *compiler) takesRequests(d *BackendDocument, p *path) {
+// requireHTTPBackend reports an error at p unless the backend accepts HTTP requests.
+func (c *compiler) requireHTTPBackend(d *BackendDocument, p *path) {
 	if kind := c.kindOf(d); kind != backend.Requests {
 		c.r.fail(p, "backend %s accepts %s, not HTTP requests; use a backend with an http or https url", quote(d.Name), kind)
 	}
@@ -125,11 +126,11 @@ func (c *compiler) takesRequests(d *BackendDocument, p *path) {
 
 func (c *compiler) backendTLS(d *BackendTLSDocument, p *path) backend.TLS {
 	chain, name := c.certificateChecks(d.ValidateCertificateChain, d.ValidateCertificateName, d.ServerName, p)
-	return backend.TLS{SkipChain: !chain, SkipName: !name, ServerName: d.ServerName, Roots: c.authorities(d.CAFile, p.key("caFile"))}
+	return backend.TLS{SkipChain: !chain, SkipName: !name, ServerName: d.ServerName, Roots: c.caFile(d.CAFile, p.key("caFile"))}
 }
 
-// certificateChecks returns which checks apply to a server's certificate:
-// whether it chains to a known root, and whether it is for the server's name.
+// certificateChecks returns whether the chain and the name of a server's certificate
+// are to be verified.
 func (c *compiler) certificateChecks(checkChain, checkName *bool, server string, p *path) (chain, name bool) {
 	chain = orDefault(checkChain, true)
 	name = orDefault(checkName, chain)
@@ -142,7 +143,7 @@ func (c *compiler) certificateChecks(checkChain, checkName *bool, server string,
 	return chain, name
 }
 
-// proxy converts the proxy of a backend; nil where it has none.
+// proxy returns the URL of a backend's proxy, or nil if it has none.
 func (c *compiler) proxy(d *ProxyDocument, p *path) *url.URL {
 	if d == nil || d.URL == "" {
 		return nil
@@ -162,8 +163,8 @@ func (c *compiler) proxy(d *ProxyDocument, p *path) *url.URL {
 	return u
 }
 
-// findBackend returns a backend or pool of the document by a reference to it: its
-// name, /backends/name or an Azure resource id that ends so.
+// findBackend looks up a backend or pool by its name, by /backends/name, or by an Azure
+// resource ID that ends in /backends/name.
 func (c *compiler) findBackend(reference string) (*BackendDocument, bool) {
 	name := lower(reference)
 	if i := strings.LastIndex(name, "/backends/"); i >= 0 {
@@ -188,7 +189,7 @@ func (c *compiler) unknownBackend(reference string, p *path) {
 
 // pool converts a backend of type Pool.
 func (c *compiler) pool(d *BackendDocument, p *path) {
-	c.poolAlone(d, p)
+	c.rejectSingleKeys(d, p)
 	at := p.key("pool")
 	if d.Pool == nil {
 		c.r.fail(at, "is missing: a backend of type Pool must list its members under pool.services")
@@ -219,19 +220,19 @@ func (c *compiler) pool(d *BackendDocument, p *path) {
 	if out.PreferRegion && !slices.ContainsFunc(out.Members, located) {
 		c.r.warn(at.key("prefer"), "has no effect, because no member of the pool has a region")
 	}
-	c.latency(d.Pool, &out, at)
+	c.latencyPreference(d.Pool, &out, at)
 	c.out.Pools = append(c.out.Pools, out)
 }
 
-// latency converts the settings of a pool that prefers quick members.
-func (c *compiler) latency(d *PoolDocument, out *backend.Pool, p *path) {
+// latencyPreference compiles the settings for prefer: latency.
+func (c *compiler) latencyPreference(d *PoolDocument, out *backend.Pool, p *path) {
 	if !out.PreferLatency {
 		if _, given := c.r.root.find(p.key("latencySensitivity")); given {
 			c.r.fail(p.key("latencySensitivity"), "requires prefer: latency")
 		}
 		return
 	}
-	out.Sensitivity = c.within(d.LatencySensitivity, 10*time.Millisecond, 0, 10*time.Second, p.key("latencySensitivity"))
+	out.Sensitivity = c.durationOr(d.LatencySensitivity, 10*time.Millisecond, 0, 10*time.Second, p.key("latencySensitivity"))
 	for _, m := range out.Members {
 		if b, _ := c.findBackend(m.Backend); b != nil && b.Probe == nil {
 			c.r.fail(p.key("prefer"), "latency requires a probe on every member, but %s has none; add probe: {} to it", quote(m.Backend))
@@ -239,9 +240,9 @@ func (c *compiler) latency(d *PoolDocument, out *backend.Pool, p *path) {
 	}
 }
 
-// poolAlone reports fields that only a Single backend has. The first two
-// sentences are Azure's.
-func (c *compiler) poolAlone(d *BackendDocument, p *path) {
+// rejectSingleKeys reports keys of a pool that are valid only on a Single backend. The
+// messages for url and protocol start with Azure's wording.
+func (c *compiler) rejectSingleKeys(d *BackendDocument, p *path) {
 	if d.URL != "" {
 		c.r.fail(p.key("url"), "Url is not supported for backend pool; set it on the members instead")
 	}
@@ -259,8 +260,8 @@ func (c *compiler) poolAlone(d *BackendDocument, p *path) {
 	}
 }
 
-// members converts the members of a pool. It warns of those whose real share
-// differs from what their weight suggests.
+// members compiles the members of a pool. It warns about a member without a weight if
+// others have one, because the default of 1 is then easy to overlook.
 func (c *compiler) members(d *PoolDocument, p *path) []backend.Member {
 	if len(d.Services) == 0 {
 		c.r.fail(p, "a pool must have between 1 and 30 members")
@@ -283,7 +284,7 @@ func (c *compiler) members(d *PoolDocument, p *path) []backend.Member {
 		case c.kindOf(b) != kind:
 			c.r.fail(at, "%s accepts %s, but other members accept %s; the members' urls must be all http or https, all tcp or tls, or all udp", quote(b.Name), c.kindOf(b), kind)
 		}
-		c.r.once(taken, b.Name, i, at, "%s is already listed as services[%d]", quote(b.Name))
+		c.r.unique(taken, b.Name, i, at, "%s is already listed as services[%d]", quote(b.Name))
 		out = append(out, backend.Member{Backend: b.Name, Priority: s.Priority, Weight: orDefault(s.Weight, 1)})
 	}
 	weighted := slices.ContainsFunc(d.Services, func(s PoolServiceDocument) bool { return s.Weight != nil })
@@ -306,10 +307,10 @@ func (c *compiler) breakerRule(d *BreakerRuleDocument, p *path) *breaker.Rule {
 		HalfOpen:         c.halfOpen(d, p),
 		FailureStatus:    orDefault(d.FailureResponse, FailureResponseDocument{}).StatusCode,
 	}
-	if d.Name != "" && !regexp.MustCompile(`^[a-zA-Z0-9]([a-zA-Z0-9-]{0,78}[a-zA-Z0-9])?$`).MatchString(d.Name) { // Azure's
+	if d.Name != "" && !regexp.MustCompile(`^[a-zA-Z0-9]([a-zA-Z0-9-]{0,78}[a-zA-Z0-9])?$`).MatchString(d.Name) { // the pattern that Azure enforces
 		c.r.fail(p.key("name"), "%s must be 1 to 80 letters, digits and hyphens, and must start and end with a letter or digit", quote(d.Name))
 	}
-	c.failureCount(f, at)
+	c.checkFailureCondition(f, at)
 	for i, r := range f.StatusCodeRanges {
 		if r.Min > r.Max && r.Max != 0 {
 			c.r.fail(at.key("statusCodeRanges").item(i), "min %d is greater than max %d", r.Min, r.Max)
@@ -326,12 +327,12 @@ func (c *compiler) breakerRule(d *BreakerRuleDocument, p *path) *breaker.Rule {
 	return out
 }
 
-// failureCount checks the failure condition of a rule.
-func (c *compiler) failureCount(f *FailureConditionDocument, p *path) {
-	if c.r.broken(p) {
+// checkFailureCondition validates the failure condition of a circuit breaker rule.
+func (c *compiler) checkFailureCondition(f *FailureConditionDocument, p *path) {
+	if c.r.hasError(p) {
 		return
 	}
-	whole := !c.r.brokenBelow(p)
+	whole := !c.r.hasErrorWithin(p)
 	switch {
 	case whole && f.Count+f.Percentage == 0:
 		c.r.fail(p, "either count or percentage must be set")
@@ -344,7 +345,8 @@ func (c *compiler) failureCount(f *FailureConditionDocument, p *path) {
 	}
 }
 
-// halfOpen converts how a breaker closes; nil if it closes fully.
+// halfOpen compiles the half-open settings of a circuit breaker. It returns nil unless
+// recovery is halfOpen.
 func (c *compiler) halfOpen(d *BreakerRuleDocument, p *path) *breaker.Recovery {
 	if d.Recovery != "halfOpen" {
 		if d.HalfOpen != nil {
@@ -353,7 +355,7 @@ func (c *compiler) halfOpen(d *BreakerRuleDocument, p *path) *breaker.Recovery {
 		return nil
 	}
 	h, at := orDefault(d.HalfOpen, HalfOpenDocument{}), p.key("halfOpen")
-	c.r.span(time.Duration(h.Ramp), 0, time.Hour, at.key("ramp"))
+	c.r.checkDuration(time.Duration(h.Ramp), 0, time.Hour, at.key("ramp"))
 	return &breaker.Recovery{
 		Probes: max(h.Probes, 1), Successes: max(h.Successes, 1), Lease: c.duration(h.Lease, time.Hour, at.key("lease")), Ramp: time.Duration(h.Ramp),
 	}

@@ -17,31 +17,31 @@ import (
 	"meridian/internal/text/textfile"
 )
 
-// MaxBundle is the most octets of a document and its files together.
+// MaxBundle is the size limit, in bytes, of a service document and its files together.
 const MaxBundle = 8 << 20
 
 // bundleName is the file a Bundle's document is written to.
 const bundleName = "service.json"
 
-// Bundle is a service document and the files it names, in a form that is
-// stored, compared and compiled. It does not depend on comments, the order of
-// keys and the spelling of values.
+// Bundle is a service document together with the files it refers to. Its canonical form
+// does not depend on comments, key order or the spelling of values, so bundles can be
+// stored and compared by hash.
 type Bundle struct {
 	Document []byte // canonical JSON; nil if the document has errors
-	Files    []File // by name
+	Files    []File // sorted by name
 	Hash     string // SHA-256 of Document and Files, in hex
 
 	doc ServiceDocument
-	r   *report // problems so far; Compile works on a copy
+	r   *report // problems found while decoding; Compile adds to a copy
 }
 
-// ReadDocument returns the text of a document written by an operator.
+// ReadDocument returns the text of a node file or service document.
 func ReadDocument(name string) ([]byte, error) { return textfile.Read(name, MaxDocument) }
 
-// LoadBundle reads the service document at name and the files it names, which
-// are in its folder or below. The error is Problems if the document is not YAML
-// at all; all other problems are reported by Compile, so that an operator sees
-// them at once.
+// LoadBundle reads the service document at name and the files it refers to, which must
+// be inside its directory. If the document cannot be parsed, the error is of type
+// Problems. All other problems are reported by Compile, so that the user sees them
+// together.
 func LoadBundle(name string) (*Bundle, error) {
 	data, err := ReadDocument(name)
 	if err != nil {
@@ -52,8 +52,9 @@ func LoadBundle(name string) (*Bundle, error) {
 	})
 }
 
-// NewBundle makes a Bundle of a document with a name, and of the files that
-// read returns for the relative names in it. Errors are those of LoadBundle.
+// NewBundle creates a Bundle from the text of a service document. It calls read for
+// each file that the document refers to. name appears in problems. Errors are as for
+// LoadBundle.
 func NewBundle(name string, data []byte, read func(file string) ([]byte, error)) (*Bundle, error) {
 	r := newReport(&source{name: name, data: data})
 	if r.root = parse(r.src, r); r.root == nil {
@@ -81,7 +82,7 @@ func NewBundle(name string, data []byte, read func(file string) ([]byte, error))
 	return b, nil
 }
 
-// canonical returns the one JSON form of a document.
+// canonical returns the canonical JSON encoding of a document.
 func canonical(doc *ServiceDocument) ([]byte, error) {
 	var buf bytes.Buffer
 	encoder := json.NewEncoder(&buf)
@@ -90,8 +91,8 @@ func canonical(doc *ServiceDocument) ([]byte, error) {
 	return bytes.TrimSuffix(buf.Bytes(), []byte("\n")), err
 }
 
-// hash includes the lengths too, so that different bundles cannot have the same
-// input.
+// hash returns the SHA-256 of the document and its files. Each part is prefixed with
+// its length, so that different bundles cannot produce the same input.
 func (b *Bundle) hash() string {
 	h := sha256.New()
 	add := func(part []byte) {
@@ -106,7 +107,7 @@ func (b *Bundle) hash() string {
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-// Size returns the octets of the document and of the files it names.
+// Size returns the total size of the document and its files in bytes.
 func (b *Bundle) Size() int {
 	size := len(b.Document)
 	for _, f := range b.Files {
@@ -115,11 +116,11 @@ func (b *Bundle) Size() int {
 	return size
 }
 
-// Place returns the place of a problem's path in the document as its author
-// wrote it, or that of the nearest value above. Nodes that receive a plan from
-// another one have only its canonical form.
+// Place returns the position of a key path, such as profiles[0].ttl, in the original
+// document. If the key is absent, it returns the position of the nearest parent.
+// Callers use it for problems that another node found in the canonical form.
 func (b *Bundle) Place(problem string) (file string, line, column int) {
-	at := b.r.place(readPath(problem))
+	at := b.r.place(parsePath(problem))
 	return b.r.src.name, at.line, at.column
 }
 
@@ -137,15 +138,17 @@ func (b *Bundle) read(name string) ([]byte, error) {
 	if f := b.file(name); f != nil {
 		return f.Data, nil
 	}
-	return nil, notThere(name)
+	return nil, fileNotFound(name)
 }
 
-// notThere is the error of os.ReadFile for a file that does not exist.
-func notThere(name string) error { return &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist} }
+// fileNotFound returns the error that os.ReadFile returns for a missing file.
+func fileNotFound(name string) error {
+	return &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist}
+}
 
-// WriteTo writes the document as service.json, and the files it names, into
-// dir, which is created if necessary. LoadBundle of that service.json gives a
-// Bundle with the same hash.
+// WriteTo writes the document as service.json, together with its files, into dir, which
+// it creates if necessary. Loading that service.json yields a Bundle with the same
+// hash.
 func (b *Bundle) WriteTo(dir string) error {
 	if err := b.writeTo(dir); err != nil {
 		return fmt.Errorf("writing bundle: %w", err)
@@ -155,7 +158,7 @@ func (b *Bundle) WriteTo(dir string) error {
 
 func (b *Bundle) writeTo(dir string) error {
 	if b.Document == nil {
-		return errBroken
+		return errInvalidDocument
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
@@ -172,10 +175,10 @@ func (b *Bundle) writeTo(dir string) error {
 	return errors.Join(append(errs, root.Close())...)
 }
 
-var errBroken = errors.New("the service document has errors")
+var errInvalidDocument = errors.New("the service document has errors")
 
-// indented returns JSON indented for people, unless that would make it larger
-// than a document may be.
+// indented returns indented JSON, or the input unchanged if indenting it would exceed
+// the document limits.
 func indented(document []byte) []byte {
 	var buf bytes.Buffer
 	if json.Indent(&buf, document, "", "  ") != nil || oversize(buf.Bytes()) != "" {
@@ -185,24 +188,24 @@ func indented(document []byte) []byte {
 	return buf.Bytes()
 }
 
-// Indented returns the document as JSON indented for people.
+// Indented returns the document as indented JSON.
 func (b *Bundle) Indented() []byte { return indented(b.Document) }
 
-// maxFiles is the most files a document names.
+// maxFiles is the maximum number of files that a document may refer to.
 const maxFiles = 5000
 
-// fileName is a file that a document names, and where.
-type fileName struct {
+// fileRef is a file name in a document, with the path of the key that holds it.
+type fileRef struct {
 	name string
 	at   *path
 }
 
-// fileNames lists the files the document names, in its order.
-func (b *Bundle) fileNames() []fileName {
-	var out []fileName
+// fileRefs lists the files that the document refers to.
+func (b *Bundle) fileRefs() []fileRef {
+	var out []fileRef
 	add := func(name string, at *path) {
 		if name != "" {
-			out = append(out, fileName{name, at})
+			out = append(out, fileRef{name, at})
 		}
 	}
 	policies := func(d *PoliciesDocument, at *path) {
@@ -231,10 +234,10 @@ func (b *Bundle) fileNames() []fileName {
 	return out
 }
 
-// readFiles reads the files the document names, each once.
+// readFiles reads each file that the document refers to once.
 func (b *Bundle) readFiles(read func(string) ([]byte, error)) {
 	left, done := MaxBundle, map[string]bool{}
-	for _, f := range b.fileNames() {
+	for _, f := range b.fileRefs() {
 		if done[f.name] {
 			continue
 		}
@@ -249,7 +252,7 @@ func (b *Bundle) readFiles(read func(string) ([]byte, error)) {
 		}
 		data, err := read(f.name)
 		if inner, ok := errors.AsType[*fs.PathError](err); ok {
-			err = inner.Err // without the path, because the caller reports the name in the document
+			err = inner.Err // drop the OS path; the message shows the name from the document
 		}
 		if err != nil {
 			b.r.fail(f.at, "cannot read %s: %v; the file must be in the document's directory or a subdirectory", quote(f.name), err)
@@ -275,11 +278,10 @@ type storedBundle struct {
 	Hash     string            `json:"hash"`
 }
 
-// Encode returns the bundle as octets for DecodeBundle. A bundle whose document
-// has errors has none.
+// Encode serializes the bundle for DecodeBundle. It fails if the document has errors.
 func (b *Bundle) Encode() ([]byte, error) {
 	if b.Document == nil {
-		return nil, fmt.Errorf("encoding bundle: %w", errBroken)
+		return nil, fmt.Errorf("encoding bundle: %w", errInvalidDocument)
 	}
 	stored := storedBundle{Format: bundleFormat, Document: b.Document, Hash: b.Hash}
 	for _, f := range b.Files {
@@ -295,8 +297,9 @@ func (b *Bundle) Encode() ([]byte, error) {
 	return data, nil
 }
 
-// DecodeBundle reads what Encode returned and checks its hash. Problems of the
-// document are reported under name and at the lines of its indented form.
+// DecodeBundle parses the output of Encode and verifies its hash. Problems in the
+// document are reported with the file name name and with line numbers of the indented
+// JSON.
 func DecodeBundle(name string, data []byte) (*Bundle, error) {
 	if limit := 3 * MaxBundle; len(data) > limit {
 		return nil, fmt.Errorf("decoding bundle: the data has %d bytes; the limit is %d", len(data), limit)
@@ -312,7 +315,7 @@ func DecodeBundle(name string, data []byte) (*Bundle, error) {
 		if content, ok := stored.Files[file]; ok {
 			return content, nil
 		}
-		return nil, notThere(file)
+		return nil, fileNotFound(file)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("decoding bundle: %w", err)

@@ -20,8 +20,8 @@ func (c *compiler) warnOfBypass() {
 	const fix = "remove it from gateways, and route to it with backends and apis"
 	backends, nodes := c.backendAddresses(), c.unlistedNodes()
 	for i := range c.out.Gateways {
-		g, at := &c.out.Gateways[i], c.listed[i]
-		if at == nil || c.r.brokenBelow(at) {
+		g, at := &c.out.Gateways[i], c.gatewayPaths[i]
+		if at == nil || c.r.hasErrorWithin(at) {
 			continue
 		}
 		switch backend := g.findIn(backends); {
@@ -71,7 +71,7 @@ func (g *Gateway) findIn(addresses map[string]string) (found string) {
 func (c *compiler) unlistedNodes() map[routing.LocationName]string {
 	out := map[routing.LocationName]string{}
 	for i := range c.out.Gateways {
-		if g := &c.out.Gateways[i]; c.listed[i] == nil && !g.Behind && !c.documentLists(g) {
+		if g := &c.out.Gateways[i]; c.gatewayPaths[i] == nil && !g.Behind && !c.documentLists(g) {
 			out[g.Location] = cmp.Or(out[g.Location], g.Name)
 		}
 	}

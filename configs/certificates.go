@@ -14,29 +14,29 @@ import (
 	"meridian/internal/network/dnswire"
 )
 
-// DefaultDirectory is the authority of documents that name none.
+// DefaultDirectory is the default ACME directory, that of Let's Encrypt.
 const DefaultDirectory = "https://acme-v02.api.letsencrypt.org/directory"
 
-// maxCertificates is the most certificates of a service.
+// maxCertificates is the maximum number of certificates of a service.
 const maxCertificates = 1000
 
-// Certificates is what the service orders certificates for, and where.
+// Certificates is the compiled ACME configuration of a service.
 type Certificates struct {
 	Directory   string // URL
-	Email       string // empty: none
+	Email       string // empty if not set
 	TermsAgreed bool
-	KeyID       string // of the external account; empty: none
-	Secret      string // name of the secret with its MAC key
-	Roots       []byte // PEM; nil: those of the system
+	KeyID       string // key ID of the external account; empty if there is none
+	Secret      string // name of the secret that holds the external account's MAC key
+	Roots       []byte // PEM; nil to use the system roots
 	KeyType     string // P256, P384, RSA2048 or RSA4096
-	Profile     string // empty: the authority's default
+	Profile     string // empty for the CA's default profile
 
-	// Hosts are names in lower case, and wildcards as *.example.com: one certificate
-	// each. The first is for clients that send no name.
+	// Hosts are the lowercase names and wildcards that each get a certificate. The first
+	// one is served to clients that send no server name.
 	Hosts []string
 }
 
-// certificates converts what certificates are ordered.
+// certificates compiles the ACME configuration.
 func (c *compiler) certificates() {
 	d, p := c.doc.Certificates, top("certificates")
 	if d == nil {
@@ -44,7 +44,7 @@ func (c *compiler) certificates() {
 	}
 	out := &Certificates{
 		Directory: DefaultDirectory, Email: d.Email, TermsAgreed: d.TermsAgreed,
-		Roots: c.authorities(d.Roots, p.key("roots")), KeyType: cmp.Or(d.KeyType, "P256"), Profile: d.Profile,
+		Roots: c.caFile(d.Roots, p.key("roots")), KeyType: cmp.Or(d.KeyType, "P256"), Profile: d.Profile,
 	}
 	if d.Directory != "" {
 		out.Directory = parsed(c.r, d.Directory, p.key("directory"), parseDirectory)
@@ -58,7 +58,7 @@ func (c *compiler) certificates() {
 		out.KeyID, out.Secret = e.KeyID, e.Secret
 		c.secret(e.Secret, p.key("externalAccount").key("secret"))
 	}
-	out.Hosts = c.certified(c.hostPatterns(d.Hosts, p.key("hosts")), d.Roots == "", p)
+	out.Hosts = c.certificateHosts(c.hostPatterns(d.Hosts, p.key("hosts")), d.Roots == "", p)
 	if len(out.Hosts) > maxCertificates {
 		c.r.fail(p, "%d host names need a certificate, but the limit is %d; use a wildcard such as *.example.com to cover several", len(out.Hosts), maxCertificates)
 	}
@@ -73,11 +73,11 @@ func parseDirectory(text string) (string, error) {
 	return text, nil
 }
 
-// certified lists the names that get a certificate: those that gateways answer for and
-// further ones, without those that a wildcard among them covers. What a public authority
-// gives none for is left out.
-func (c *compiler) certified(further []string, public bool, p *path) []string {
-	all := append(c.answeredHosts(), further...)
+// certificateHosts returns the names that need a certificate: those that the gateways
+// serve, plus further. It omits names that a listed wildcard covers and, if the CA is
+// public, names that a public CA would reject.
+func (c *compiler) certificateHosts(further []string, public bool, p *path) []string {
+	all := append(c.tlsHosts(), further...)
 	var out, private []string
 	for _, host := range all {
 		host = strings.TrimSuffix(host, ".")
@@ -98,10 +98,10 @@ func (c *compiler) certified(further []string, public bool, p *path) []string {
 	return out
 }
 
-// answeredHosts lists the names that gateways answer for over TLS: the service's own,
-// hostnames, hosts of APIs, server names of listeners that end TLS, and the regional
-// names if the beacon sends browsers to them.
-func (c *compiler) answeredHosts() (all []string) {
+// tlsHosts returns the names that the gateways serve over TLS. These are the service's
+// name, its hostnames, the hosts of APIs, the server names of listeners that terminate
+// TLS and, if the beacon is enabled, the regional names.
+func (c *compiler) tlsHosts() (all []string) {
 	if c.zone != "" {
 		if own, err := c.zone.Child(c.out.Name); err == nil {
 			all = append(all, string(own))
@@ -128,18 +128,19 @@ func (c *compiler) answeredHosts() (all []string) {
 	return all
 }
 
-// isPublic reports whether a name, or what a wildcard stands for, can be registered
-// in the public DNS: it has two labels or more, and no top-level domain that is set
-// aside (RFC 2606, 6761, 6762, 7686, 8375, 9476, and internal by ICANN).
+// isPublic reports whether a name or wildcard can exist in the public DNS. It must have
+// at least two labels and must not be under a reserved top-level domain (RFC 2606,
+// 6761, 6762, 7686, 8375 and 9476, and ICANN's .internal).
 func isPublic(host string) bool {
 	labels := strings.Split(strings.TrimPrefix(host, "*."), ".")
 	reserved := []string{"test", "example", "invalid", "localhost", "local", "internal", "onion", "alt", "arpa"}
 	return len(labels) > 1 && !slices.Contains(reserved, labels[len(labels)-1])
 }
 
-// authorities returns the certificates of a file in PEM form; nil if there is
-// none. It counts the usable ones, and all blocks that begin in the text.
-func (c *compiler) authorities(name string, p *path) []byte {
+// caFile returns the content of a PEM file in the bundle, or nil if there is no such
+// file. It reports an error if the file has no valid certificate, and a warning if some
+// of its blocks are invalid.
+func (c *compiler) caFile(name string, p *path) []byte {
 	f := c.bundle.file(name)
 	if f == nil {
 		return nil

@@ -9,20 +9,19 @@ import (
 
 // NewLocation is a location to add to a service document.
 type NewLocation struct {
-	Name                string   // name for people: "West US 2"
-	ID                  string   // empty: derived from the name
+	Name                string   // display name, such as "West US 2"
+	ID                  string   // derived from Name if empty
 	Latitude, Longitude *float64 // degrees; nil for well-known cloud regions
-	Capacity            int      // number of nodes it should have, 1 .. 512; 0: not set
-	UnitRPS             int      // requests per second that one node can serve; 0: unknown
+	Capacity            int      // expected number of nodes, 1 to 512; 0 if not set
+	UnitRPS             int      // requests per second that one node can serve; 0 if unknown
 	Zones               []string
-	Enabled             bool // false: it takes no clients until it is enabled
+	Enabled             bool // if false, the location is added with disableGateway set
 }
 
-// AddLocation returns the bundle with an additional location, the last one. The
-// result has to be compiled before it is used, like every plan; the error is
-// about the fields of the location itself.
+// AddLocation returns a copy of the bundle with a location appended. It validates only
+// the new location's own fields, so the caller must compile the result before using it.
 func (b *Bundle) AddLocation(l NewLocation) (*Bundle, error) {
-	return b.changed("adding location", func(doc *ServiceDocument) error {
+	return b.edited("adding location", func(doc *ServiceDocument) error {
 		added := LocationDocument{
 			Name: l.Name, ID: l.ID, Latitude: l.Latitude, Longitude: l.Longitude, DisableGateway: !l.Enabled, Zones: l.Zones,
 			SKU: SKUDocument{Capacity: l.Capacity}, UnitCapacity: UnitCapacityDocument{l.UnitRPS},
@@ -35,11 +34,10 @@ func (b *Bundle) AddLocation(l NewLocation) (*Bundle, error) {
 	})
 }
 
-// RemoveLocation returns the bundle without a location. The primary location
-// cannot be removed, and Compile refuses remaining references to the removed
-// one.
+// RemoveLocation returns a copy of the bundle without a location. The primary location
+// cannot be removed. Compile reports any remaining references to the location.
 func (b *Bundle) RemoveLocation(id routing.LocationName) (*Bundle, error) {
-	return b.changed("removing location", func(doc *ServiceDocument) error {
+	return b.edited("removing location", func(doc *ServiceDocument) error {
 		i, err := findLocation(doc, id)
 		if err != nil {
 			return err
@@ -52,10 +50,10 @@ func (b *Bundle) RemoveLocation(id routing.LocationName) (*Bundle, error) {
 	})
 }
 
-// ScaleLocation returns the bundle with another capacity for a location, 1 ..
-// 512 nodes.
+// ScaleLocation returns a copy of the bundle in which a location has a different
+// sku.capacity, which must be between 1 and 512.
 func (b *Bundle) ScaleLocation(id routing.LocationName, capacity int) (*Bundle, error) {
-	return b.changed("scaling location", func(doc *ServiceDocument) error {
+	return b.edited("scaling location", func(doc *ServiceDocument) error {
 		i, err := findLocation(doc, id)
 		if err != nil {
 			return err
@@ -68,11 +66,11 @@ func (b *Bundle) ScaleLocation(id routing.LocationName, capacity int) (*Bundle, 
 	})
 }
 
-// changed returns the bundle with an edited document and the same files. doing
-// begins the error.
-func (b *Bundle) changed(doing string, edit func(*ServiceDocument) error) (*Bundle, error) {
+// edited returns a copy of the bundle whose document has been modified by edit. Errors
+// are prefixed with doing.
+func (b *Bundle) edited(doing string, edit func(*ServiceDocument) error) (*Bundle, error) {
 	if b.Document == nil {
-		return nil, fmt.Errorf("%s: %w", doing, errBroken)
+		return nil, fmt.Errorf("%s: %w", doing, errInvalidDocument)
 	}
 	doc := b.doc
 	doc.Locations = slices.Clone(doc.Locations)
@@ -93,8 +91,7 @@ func (b *Bundle) changed(doing string, edit func(*ServiceDocument) error) (*Bund
 	return out, nil
 }
 
-// locationAt returns the position of a location; -1 if the document has none
-// with that id.
+// locationAt returns the index of the location with the given id, or -1.
 func locationAt(doc *ServiceDocument, id routing.LocationName) int {
 	return slices.IndexFunc(doc.Locations, func(l LocationDocument) bool { return id != "" && l.id() == id })
 }

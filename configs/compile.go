@@ -11,56 +11,56 @@ import (
 	"meridian/routing"
 )
 
-// compiler turns a service document into a Service and reports inconsistencies
-// between its values. Invalid single values are reported already.
+// compiler converts a service document to a Service and reports inconsistencies between
+// its values. The decoder has already checked each value individually.
 type compiler struct {
 	doc     *ServiceDocument
 	bundle  *Bundle
 	r       *report
 	options Options
 
-	out     *Service
-	zone    dnswire.Name                                 // empty if the document's is invalid
-	places  map[routing.LocationName]int                 // position in out.Plan.Locations
-	origins []origin                                     // by position in out.Plan.Profiles
-	byName  map[routing.ProfileName]int                  // position in out.Plan.Profiles
-	remote  []*path                                      // where a missing coordinate is reported, by place
-	listed  []*path                                      // places of gateways in the document, by position in out.Gateways; nil: registered
-	inside  map[routing.LocationName][]routing.AddrRange // client networks of Internal locations
+	out            *Service
+	zone           dnswire.Name                                 // empty if the document's zone is invalid
+	places         map[routing.LocationName]int                 // index into out.Plan.Locations
+	origins        []origin                                     // parallel to out.Plan.Profiles
+	byName         map[routing.ProfileName]int                  // index into out.Plan.Profiles
+	placePaths     []*path                                      // the key that introduced each place; parallel to out.Places
+	gatewayPaths   []*path                                      // parallel to out.Gateways; nil for a gateway that a node registered
+	internalRanges map[routing.LocationName][]routing.AddrRange // client networks of Internal locations
 
-	hosts     map[routing.LocationName]hostUse // of locations whose listed gateways have host names
-	addressed map[routing.ProfileName]bool     // profiles that must answer addresses
+	hosts     map[routing.LocationName]hostUse // only for locations whose listed gateways have host names
+	addressed map[routing.ProfileName]bool     // profiles that cannot answer with a CNAME
 
-	backendAt   map[string]int    // position in doc.Backends, by name in lower case
-	namedValues map[string]string // by name
-	hidden      map[string]string // names of secrets behind named values, by name
-	used        []string          // secrets of the present backend
+	backendAt    map[string]int    // index into doc.Backends, by lowercase name
+	namedValues  map[string]string // value of each named value
+	namedSecrets map[string]string // secret name of each named value that is a secret
+	usedSecrets  []string          // secrets used by the backend that is being compiled
 }
 
-// origin is the source of a profile of the plan.
+// origin records where a profile of the plan is defined, for error messages.
 type origin struct {
 	at        *path
-	doc       *ProfileDocument // nil: implied
-	node      bool             // implied by a registered gateway
+	doc       *ProfileDocument // nil for a generated profile
+	node      bool             // generated for a registered gateway
 	endpoints map[routing.EndpointName]*path
 }
 
-// Compile checks the document as a whole and converts it. The error is Problems
-// with everything that is wrong, from the form of single values to the graph of
-// profiles; warnings are part of the Service. Compile may be called again; it
-// must not run twice at the same time on one Bundle.
+// Compile validates the document and converts it to a Service. If there are errors, it
+// returns all errors and warnings as Problems. Otherwise the warnings are in
+// Service.Warnings. Compile may be called repeatedly on one Bundle, but not
+// concurrently.
 func (b *Bundle) Compile(o Options) (*Service, error) {
-	r := *b.r // the bundle may be compiled again
+	r := *b.r // copy the report so that the bundle can be compiled again
 	r.problems, r.seen = slices.Clone(r.problems), maps.Clone(r.seen)
 	c := &compiler{
 		doc: &b.doc, bundle: b, r: &r, options: o,
-		out:    &Service{Hash: b.Hash, Plan: &routing.Plan{}, HTTPS: map[routing.EndpointID]dnsserver.ServiceBinding{}, BackendSecrets: map[string][]string{}, Names: routing.LocationNames{}},
-		places: map[routing.LocationName]int{},
-		byName: map[routing.ProfileName]int{},
-		inside: map[routing.LocationName][]routing.AddrRange{},
-		hosts:  map[routing.LocationName]hostUse{},
+		out:            &Service{Hash: b.Hash, Plan: &routing.Plan{}, HTTPS: map[routing.EndpointID]dnsserver.ServiceBinding{}, BackendSecrets: map[string][]string{}, Names: routing.LocationNames{}},
+		places:         map[routing.LocationName]int{},
+		byName:         map[routing.ProfileName]int{},
+		internalRanges: map[routing.LocationName][]routing.AddrRange{},
+		hosts:          map[routing.LocationName]hostUse{},
 
-		backendAt: map[string]int{}, namedValues: map[string]string{}, hidden: map[string]string{},
+		backendAt: map[string]int{}, namedValues: map[string]string{}, namedSecrets: map[string]string{},
 	}
 	c.out.Derived = map[routing.ProfileName]bool{}
 	c.out.Name = lower(b.doc.Name)
@@ -68,21 +68,21 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 	c.zone = parsed(c.r, b.doc.Zone, top("zone"), dnswire.ParseHostName)
 	c.locations()
 	c.registered()
-	c.staffed()
-	c.writers()
+	c.checkGatewayCounts()
+	c.primaryAndTrustedNodes()
 	c.profiles()
-	c.implied()
-	c.distances()
+	c.generatedProfiles()
+	c.checkCoordinates()
 	c.zones()
 	c.monitors()
-	c.bindings()
+	c.httpsRecords()
 	c.overrides()
 	c.learning()
 	c.safety()
-	c.allowedRemovals()
+	c.checkAllowRemoval()
 	c.drills()
 	c.updates()
-	c.named()
+	c.compileNamedValues()
 	c.autoscale()
 	c.backends()
 	c.apis()
@@ -90,8 +90,8 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 	c.listeners()
 	c.certificates()
 	c.notifications()
-	c.check()
-	c.unbound()
+	c.checkPlan()
+	c.findUnbound()
 	if b.doc.Geo.Latency != "" {
 		c.out.Latency = b.file(b.doc.Geo.Latency)
 	}
@@ -105,28 +105,29 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 // gatewayName is the name of the gateway profile.
 func (c *compiler) gatewayName() routing.ProfileName { return routing.ProfileName(c.out.Name) }
 
-// label checks the name of entry i of a list: a unique DNS label.
-func (c *compiler) label(name string, taken map[string]int, i int, p *path) {
+// uniqueLabel checks that the name of list entry i, at p, is a DNS label that no
+// earlier entry has.
+func (c *compiler) uniqueLabel(name string, taken map[string]int, i int, p *path) {
 	if c.r.check(p, checkLabel(name)) {
-		c.r.once(taken, name, i, p, "%s is already the name of %s[%d]; names must be unique", quote(name), p.up.up.name)
+		c.r.unique(taken, name, i, p, "%s is already the name of %s[%d]; names must be unique", quote(name), p.up.up.name)
 	}
 }
 
-// duration checks that a duration the document has is in range.
+// duration returns d. If the document sets it, it must be between 1ms and most.
 func (c *compiler) duration(d Duration, most time.Duration, p *path) time.Duration {
 	if _, given := c.r.root.find(p); given {
-		c.r.span(time.Duration(d), time.Millisecond, most, p)
+		c.r.checkDuration(time.Duration(d), time.Millisecond, most, p)
 	}
 	return time.Duration(d)
 }
 
-// within returns a duration of the document, or the usual one, and checks that
-// it is in range.
-func (c *compiler) within(d Duration, usual, least, most time.Duration, p *path) time.Duration {
-	if _, given := c.r.root.find(p); !given || c.r.broken(p) {
+// durationOr returns d if the document sets it, and the default usual otherwise. It
+// reports an error if d is not between least and most.
+func (c *compiler) durationOr(d Duration, usual, least, most time.Duration, p *path) time.Duration {
+	if _, given := c.r.root.find(p); !given || c.r.hasError(p) {
 		return usual
 	}
-	c.r.span(time.Duration(d), least, most, p)
+	c.r.checkDuration(time.Duration(d), least, most, p)
 	return time.Duration(d)
 }
 
@@ -156,13 +157,13 @@ func (c *compiler) safety() {
 	}
 }
 
-// check converts routing's issues with the plan to places of the document.
-// Names are checked here already, and consequences of an error reported before
-// are left out.
-func (c *compiler) check() {
+// checkPlan runs routing.Check and reports its issues at the corresponding keys of the
+// document. It skips issues about names, which the compiler checks itself, and issues
+// caused by errors that were already reported.
+func (c *compiler) checkPlan() {
 	var found routing.Issues
 	for _, issue := range routing.Check(c.out.Plan) {
-		if issue.Field != "name" && issue.Field != "locations" && !c.follows(&issue) {
+		if issue.Field != "name" && issue.Field != "locations" && !c.causedByEarlierError(&issue) {
 			found = append(found, issue)
 		}
 	}
@@ -176,26 +177,26 @@ func (c *compiler) check() {
 	}
 }
 
-// follows reports whether the document already has an error at the place of the
-// issue, or in the endpoint around it.
-func (c *compiler) follows(issue *routing.Issue) bool {
+// causedByEarlierError reports whether an error was already reported at the issue's key
+// or in the enclosing endpoint or profile.
+func (c *compiler) causedByEarlierError(issue *routing.Issue) bool {
 	at := c.issuePath(issue)
 	if at == nil {
 		return c.r.problems.Fatal()
 	}
-	if c.r.brokenBelow(at) || c.r.broken(at.up) {
+	if c.r.hasErrorWithin(at) || c.r.hasError(at.up) {
 		return true
 	}
 	profile := c.origins[c.byName[issue.Profile]].at
-	if c.r.broken(profile.key("trafficRoutingMethod")) {
+	if c.r.hasError(profile.key("trafficRoutingMethod")) {
 		return true
 	}
 	_, exact := c.r.root.find(at)
-	return !exact && issue.Endpoint == "" && c.r.brokenBelow(profile.key("endpoints"))
+	return !exact && issue.Endpoint == "" && c.r.hasErrorWithin(profile.key("endpoints"))
 }
 
-// issuePath returns the place of an issue: the field if the document has it,
-// else the value around it.
+// issuePath returns the path of the key that an issue refers to, or of the enclosing
+// endpoint or profile.
 func (c *compiler) issuePath(issue *routing.Issue) *path {
 	at, known := c.byName[issue.Profile]
 	if !known {

@@ -45,13 +45,13 @@ func (c *compiler) credentials(d *CredentialsDocument, p *path) backend.Credenti
 }
 
 func (c *compiler) credentialValues(docs []CredentialDocument, p *path) []string {
-	if len(docs) == 0 && !c.r.brokenBelow(p) {
+	if len(docs) == 0 && !c.r.hasErrorWithin(p) {
 		c.r.fail(p, "must have at least one value")
 	}
 	var out []string
 	for i := range docs {
 		at := p.item(i)
-		if docs[i] == (CredentialDocument{}) && !c.r.brokenBelow(at) {
+		if docs[i] == (CredentialDocument{}) && !c.r.hasErrorWithin(at) {
 			c.r.fail(at, "either value or secret must be set")
 		}
 		out = append(out, c.credential(docs[i].Value, docs[i].Secret, "value", at))
@@ -74,16 +74,16 @@ func (c *compiler) authorization(d *AuthorizationDocument, out *backend.Credenti
 	out.Header["Authorization"] = []string{strings.TrimSpace(d.Scheme + " " + c.credential(d.Parameter, d.Secret, "parameter", p))}
 }
 
-// credential returns a value that is given in plain text under key or as a
-// secret. Problems are reported without the value.
+// credential returns a credential that is given either in plain text (under key) or as
+// a secret. Error messages never include the value.
 func (c *compiler) credential(value, secret, key string, p *path) string {
 	if secret == "" {
-		value = c.substituted(value, p)
+		value = c.expandNamedValues(value, p)
 	} else {
 		if value != "" {
 			c.r.fail(p, "%s and secret cannot both be set", key)
 		}
-		c.used = append(c.used, secret)
+		c.usedSecrets = append(c.usedSecrets, secret)
 		value = c.secret(secret, p.key("secret"))
 	}
 	if !httpguts.ValidHeaderFieldValue(value) || strings.ContainsAny(value, "\r\n") {

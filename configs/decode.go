@@ -9,14 +9,15 @@ import (
 	"strings"
 )
 
-// decoder fills a document type from a tree and reports every mismatch.
+// decoder fills a document struct from a YAML tree and reports every value that
+// violates its field's rule.
 type decoder struct {
 	r     *report
 	env   func(string) (string, bool)
 	specs map[reflect.Type]*spec
 }
 
-// decode fills doc, a pointer to a document type, from the tree at root.
+// decode fills doc, a pointer to a document struct, from the tree at root.
 func decode(root *value, doc any, r *report, env func(string) (string, bool)) {
 	d := &decoder{r: r, env: env, specs: map[reflect.Type]*spec{}}
 	d.table(root, reflect.ValueOf(doc).Elem(), nil)
@@ -41,7 +42,7 @@ func (d *decoder) value(n *value, v reflect.Value, rule *rule, p *path) {
 	case reflect.Slice:
 		d.list(n, v, rule, p)
 	case reflect.Map:
-		d.named(n, v, rule, p)
+		d.freeMapping(n, v, rule, p)
 	default:
 		d.scalar(n, v, rule, p)
 	}
@@ -58,9 +59,9 @@ func (d *decoder) blank(allowed string, rule *rule, p *path) {
 	d.r.fail(p, "has no value; set it to %s", allowed)
 }
 
-// shaped reports whether n has the shape that the field requires, and reports
-// an error if not.
-func (d *decoder) shaped(n *value, want shape, description string, p *path) bool {
+// expectShape reports whether n has the shape want, and reports an error if it does
+// not.
+func (d *decoder) expectShape(n *value, want shape, description string, p *path) bool {
 	if n.shape == want {
 		return true
 	}
@@ -73,7 +74,7 @@ func (d *decoder) shaped(n *value, want shape, description string, p *path) bool
 }
 
 func (d *decoder) textual(n *value, text textual, rule *rule, p *path) {
-	if _, ignored := text.(*Ignored); ignored || !d.shaped(n, scalar, text.want(), p) {
+	if _, ignored := text.(*Ignored); ignored || !d.expectShape(n, scalar, text.want(), p) {
 		return
 	}
 	if n.tag == "!!null" || n.text == "" {
@@ -87,18 +88,18 @@ func (d *decoder) textual(n *value, text textual, rule *rule, p *path) {
 
 func (d *decoder) table(n *value, v reflect.Value, p *path) {
 	s := d.spec(v.Type())
-	if short, ok := v.Addr().Interface().(short); ok && n.shape == scalar {
+	if short, ok := v.Addr().Interface().(shorthand); ok && n.shape == scalar {
 		f := s.field(short.shortFor())
 		d.value(n, v.Field(f.index), &f.rule, p)
 		return
 	}
-	if !d.shaped(n, table, "a mapping", p) {
+	if !d.expectShape(n, table, "a mapping", p) {
 		return
 	}
 	for i, k := range n.keys {
 		f := s.field(k.name)
 		if f == nil {
-			d.unknown(k, s, p)
+			d.unknownKey(k, s, p)
 			continue
 		}
 		d.value(n.items[i], v.Field(f.index), &f.rule, p.key(k.name))
@@ -106,7 +107,7 @@ func (d *decoder) table(n *value, v reflect.Value, p *path) {
 	d.required(n, s, p)
 }
 
-// spec returns the spec of a document type, read once.
+// spec returns the cached spec of a document type.
 func (d *decoder) spec(t reflect.Type) *spec {
 	s := d.specs[t]
 	if s == nil {
@@ -127,7 +128,7 @@ func (d *decoder) required(n *value, s *spec, p *path) {
 }
 
 func (d *decoder) list(n *value, v reflect.Value, rule *rule, p *path) {
-	if !d.shaped(n, list, "a list", p) {
+	if !d.expectShape(n, list, "a list", p) {
 		return
 	}
 	if len(n.items) > rule.items {
@@ -140,14 +141,15 @@ func (d *decoder) list(n *value, v reflect.Value, rule *rule, p *path) {
 	}
 }
 
-// short is a table that can be written as a single value.
-type short interface {
-	shortFor() string // the key that this value sets
+// shorthand is implemented by document types that may be written as a single scalar
+// instead of a mapping.
+type shorthand interface {
+	shortFor() string // the key that the scalar sets
 }
 
-// named fills a mapping whose keys are chosen by the document.
-func (d *decoder) named(n *value, v reflect.Value, rule *rule, p *path) {
-	if !d.shaped(n, table, "a mapping", p) {
+// freeMapping fills a Go map from a mapping with arbitrary keys.
+func (d *decoder) freeMapping(n *value, v reflect.Value, rule *rule, p *path) {
+	if !d.expectShape(n, table, "a mapping", p) {
 		return
 	}
 	if len(n.keys) > rule.items {
@@ -165,7 +167,7 @@ func (d *decoder) named(n *value, v reflect.Value, rule *rule, p *path) {
 
 func (d *decoder) scalar(n *value, v reflect.Value, rule *rule, p *path) {
 	if n.shape != scalar {
-		d.shaped(n, scalar, rule.want(v.Type()), p)
+		d.expectShape(n, scalar, rule.want(v.Type()), p)
 		return
 	}
 	var ok bool
@@ -234,8 +236,8 @@ func (d *decoder) text(n *value, v reflect.Value, rule *rule, p *path) {
 	}
 }
 
-// enum fills a string with a fixed set of values, compared without regard to
-// case, as in Azure.
+// enum fills a string that must be one of rule.enum. The comparison ignores case, as in
+// Azure.
 func (d *decoder) enum(text string, v reflect.Value, rule *rule, p *path) {
 	for _, word := range rule.enum {
 		if strings.EqualFold(word, text) {
@@ -255,8 +257,8 @@ func (d *decoder) enum(text string, v reflect.Value, rule *rule, p *path) {
 	d.r.fail(p, "%s: want one of %s", quote(text), strings.Join(rule.enum, ", "))
 }
 
-// unknown reports an unknown key of a table.
-func (d *decoder) unknown(k key, s *spec, p *path) {
+// unknownKey reports a key that the document type does not have.
+func (d *decoder) unknownKey(k key, s *spec, p *path) {
 	if slices.Contains(s.later, k.name) {
 		d.r.failAt(k.pos, p.key(k.name), "this key is not supported in this version; supported keys are %s", strings.Join(s.names(), ", "))
 		return
@@ -273,9 +275,9 @@ func (d *decoder) unknown(k key, s *spec, p *path) {
 	d.r.failAt(k.pos, p.key(k.name), "unknown key: want one of %s", strings.Join(s.names(), ", "))
 }
 
-// expand replaces ${NAME} and ${NAME:-default} by the values of env. An
-// undefined variable without a default is an error that names it; with a
-// default, an empty one counts as undefined.
+// expand replaces ${NAME} and ${NAME:-default} with values from env. As in a shell, the
+// default is used if the variable is unset or empty. An unset variable without a
+// default is an error.
 func expand(text string, env func(string) (string, bool)) (string, error) {
 	var b strings.Builder
 	for {

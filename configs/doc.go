@@ -1,24 +1,29 @@
-// Package configs reads the two documents an operator writes: the node file,
-// which is about one machine, and the service document, which is the same on
-// every node.
+// Package configs parses and validates the two configuration files: the node file,
+// which configures one machine, and the service document, which is the same on every
+// node.
 //
-// It owns their shape (the types *Document, from which the JSON Schemas under
-// schema/ are generated), strict decoding, the validation of everything at
-// once, and the conversion to the values of the packages that they configure: a
-// Node, or a Service with its routing.Plan, its probe targets, zones, backends
-// and APIs. A type of configs is either a document or has no other owner. Every
-// problem is reported as
+// The structs in the *document.go files define the keys. Their rule tags drive
+// validation, and their comments become the JSON Schemas in schema/ and the tables in
+// docs/configuration.md (run go generate after changing them).
 //
-//	file:line:column: path: what is wrong, what is allowed
+// A file passes through these stages:
 //
-// Data flows one way:
+//	bytes ─► YAML tree with positions (parse.go)
+//	      ─► document structs, with types and ranges checked (decode.go)
+//	      ─► Node (nodefile.go) or Bundle (bundle.go)
+//	Bundle ─► Service, with names and references checked (compile.go)
 //
-//	bytes ─► tree (positions, limits) ─► *Document (shapes, ranges) ─► Node | Bundle
-//	Bundle ─► Compile (names, references, routing.Check) ─► Service
+// A Bundle is a service document together with the files it refers to, in a canonical
+// form that nodes hash, store and send to each other. Compiling it produces a Service,
+// which holds the configuration of the other packages: the routing.Plan, probe targets,
+// DNS zones, backends and APIs.
 //
-// A Bundle is a service document and the files it names, in a canonical form
-// that is hashed, stored and compared. This package opens no socket and watches
-// no file.
+// Validation continues after an error, so that the user sees all problems in one run.
+// Each problem is reported as
+//
+//	file:line:column: path: message
+//
+// The package opens no sockets and watches no files.
 package configs
 
 //go:generate go test -run "^(TestSchemasAreCurrent|TestReferenceIsCurrent)$" . -update

@@ -10,7 +10,7 @@ import (
 	"meridian/internal/text/calendar"
 )
 
-// Shortest and longest drill.
+// Limits for the duration of a drill.
 const (
 	minDrill = time.Minute
 	maxDrill = 24 * time.Hour
@@ -22,7 +22,7 @@ func (c *compiler) drills() {
 	for i := range c.doc.Drills {
 		d, p := &c.doc.Drills[i], top("drills").item(i)
 		name := lower(d.Name)
-		c.label(name, taken, i, p.key("name"))
+		c.uniqueLabel(name, taken, i, p.key("name"))
 		out := drill.Schedule{
 			Spec: drill.Spec{
 				Schedule: name, Mode: drill.Mode(cmp.Or(d.Mode, string(drill.Drain))),
@@ -36,14 +36,14 @@ func (c *compiler) drills() {
 			},
 			Window: c.window(&d.Window, p.key("window")),
 		}
-		if !c.r.broken(p.key("location")) {
+		if !c.r.hasError(p.key("location")) {
 			out.Spec.Location = c.declared(d.Location, p.key("location"))
 		}
 		if out.Spec.Mode == drill.Outage && out.Spec.Portion() < 1 {
 			c.r.fail(p.key("share"), "%d%% is not allowed in outage mode, which affects all clients of the location", d.Share)
 		}
 		if d.For != nil {
-			c.r.span(out.Spec.For, minDrill, min(maxDrill, out.Window.Duration), p.key("for"))
+			c.r.checkDuration(out.Spec.For, minDrill, min(maxDrill, out.Window.Duration), p.key("for"))
 		}
 		for j := range d.Blocked {
 			out.Blocked = append(out.Blocked, c.blocked(&d.Blocked[j], out.Window.Zone, p.key("blocked").item(j)))
@@ -52,16 +52,16 @@ func (c *compiler) drills() {
 	}
 }
 
-// window converts the time of the week at which a drill may run.
+// window compiles the weekly time window of a drill.
 func (c *compiler) window(d *WindowDocument, p *path) drill.Window {
-	if c.r.broken(p) {
+	if c.r.hasError(p) {
 		return drill.Window{Zone: time.UTC}
 	}
 	out := drill.Window{Duration: time.Duration(orDefault(d.Duration, 0)), Days: c.weekdays(d.Days, p.key("days"))}
 	if d.Duration != nil {
-		c.r.span(out.Duration, minDrill, maxDrill, p.key("duration"))
+		c.r.checkDuration(out.Duration, minDrill, maxDrill, p.key("duration"))
 	}
-	out.Zone = parsed(c.r, d.TimeZone, p.key("timeZone"), parseZone)
+	out.Zone = parsed(c.r, d.TimeZone, p.key("timeZone"), parseTimeZone)
 	const layout = "15:04"
 	at, err := time.Parse(layout, d.Start)
 	if err != nil || len(d.Start) != len(layout) {
@@ -72,7 +72,7 @@ func (c *compiler) window(d *WindowDocument, p *path) drill.Window {
 	return out
 }
 
-// weekdays converts days of the week, in their order.
+// weekdays converts day names to weekdays, sorted from Sunday.
 func (c *compiler) weekdays(names []string, p *path) []time.Weekday {
 	var out []time.Weekday
 	for day := time.Sunday; day <= time.Saturday; day++ {
@@ -91,7 +91,7 @@ func (c *compiler) weekdays(names []string, p *path) []time.Weekday {
 	return out
 }
 
-// blocked converts days on which a drill does not start.
+// blocked compiles a date range during which a drill does not start.
 func (c *compiler) blocked(d *BlockedDocument, zone *time.Location, p *path) drill.Interval {
 	from, to := parsed(c.r, d.From, p.key("from"), parseDay), parsed(c.r, d.To, p.key("to"), parseDay)
 	if !from.IsZero() && !to.IsZero() && to.Before(from) {
@@ -100,7 +100,7 @@ func (c *compiler) blocked(d *BlockedDocument, zone *time.Location, p *path) dri
 	return drill.Days(calendar.DayOf(from, time.UTC), calendar.DayOf(to, time.UTC), zone)
 }
 
-// parseDay parses a day of the calendar; the zero Time if it is invalid.
+// parseDay parses a date of the form 2026-12-20.
 func parseDay(text string) (time.Time, error) {
 	t, err := time.Parse(time.DateOnly, text)
 	if err != nil {
@@ -112,8 +112,8 @@ func parseDay(text string) (time.Time, error) {
 func (c *compiler) hypothesis(d *HypothesisDocument, p *path) drill.Hypothesis {
 	out := drill.Hypothesis{
 		MaxErrorRate:    d.MaxErrorRate,
-		MaxShiftSeconds: c.measure(d.MaxShiftTime, time.Second, p.key("maxShiftTime")),
-		MaxP99Millis:    c.measure(d.MaxP99, time.Millisecond, p.key("maxP99")),
+		MaxShiftSeconds: c.timeLimit(d.MaxShiftTime, time.Second, p.key("maxShiftTime")),
+		MaxP99Millis:    c.timeLimit(d.MaxP99, time.Millisecond, p.key("maxP99")),
 	}
 	if d.MaxErrors != nil {
 		out.MaxErrors = new(uint64(max(0, *d.MaxErrors)))
@@ -121,12 +121,13 @@ func (c *compiler) hypothesis(d *HypothesisDocument, p *path) drill.Hypothesis {
 	return out
 }
 
-// measure converts a limit for a measured time; nil if it is not set.
-func (c *compiler) measure(d *Duration, unit time.Duration, p *path) *float64 {
+// timeLimit converts a limit of a hypothesis to the given unit. It returns nil if the
+// limit is not set.
+func (c *compiler) timeLimit(d *Duration, unit time.Duration, p *path) *float64 {
 	if d == nil {
 		return nil
 	}
-	c.r.span(time.Duration(*d), time.Millisecond, 24*time.Hour, p)
+	c.r.checkDuration(time.Duration(*d), time.Millisecond, 24*time.Hour, p)
 	return new(float64(*d) / float64(unit))
 }
 
@@ -136,13 +137,13 @@ func (c *compiler) signals(docs []SignalDocument, p *path) []drill.Signal {
 	taken := map[string]int{}
 	for i := range docs {
 		d, at := &docs[i], p.item(i)
-		c.label(lower(d.Name), taken, i, at.key("name"))
+		c.uniqueLabel(lower(d.Name), taken, i, at.key("name"))
 		s := drill.Signal{
 			Name: lower(d.Name), URL: d.URL, Metric: d.Metric, Op: d.Op, Threshold: orDefault(d.Threshold, 0),
 			Every: time.Duration(orDefault(d.Every, Duration(time.Second))), Failures: cmp.Or(d.Failures, 2),
 		}
-		c.r.span(s.Every, time.Second, time.Minute, at.key("every"))
-		if c.signal(d, at); d.URL != "" {
+		c.r.checkDuration(s.Every, time.Second, time.Minute, at.key("every"))
+		if c.checkSignal(d, at); d.URL != "" {
 			s.Status = cmp.Or(d.Status, 200)
 		}
 		out = append(out, s)
@@ -150,10 +151,11 @@ func (c *compiler) signals(docs []SignalDocument, p *path) []drill.Signal {
 	return out
 }
 
-// signal checks that a signal is either a URL or a metric, and complete.
-func (c *compiler) signal(d *SignalDocument, p *path) {
+// checkSignal checks that a signal has either a URL or a metric, and only the keys that
+// belong to it.
+func (c *compiler) checkSignal(d *SignalDocument, p *path) {
 	switch {
-	case c.r.brokenBelow(p):
+	case c.r.hasErrorWithin(p):
 	case (d.URL == "") == (d.Metric == ""):
 		c.r.fail(p, "signal %s must have exactly one of url and metric", quote(d.Name))
 	case d.URL != "":

@@ -9,17 +9,17 @@ import (
 	"meridian/routing"
 )
 
-// hostUse says whether the gateways that a location lists have host names.
+// hostUse says whether a location's listed gateways have host names.
 type hostUse uint8
 
 const (
 	noHosts   hostUse = iota
 	someHosts         // host names and IP addresses
-	onlyHosts         // the location can be answered with a CNAME
+	onlyHosts         // only host names, so the location can be answered with a CNAME
 )
 
-// gatewayAddresses parses the IP addresses and host names of a gateway. taken
-// has the gateway of each one so far.
+// gatewayAddresses parses the IP addresses and host names of a gateway. taken maps each
+// address seen so far to its gateway.
 func (c *compiler) gatewayAddresses(out *Gateway, d *GatewayDocument, p *path, taken map[routing.Target]string) {
 	once := func(text string) (routing.Target, error) {
 		t, err := parseTarget(text)
@@ -41,9 +41,9 @@ func (c *compiler) gatewayAddresses(out *Gateway, d *GatewayDocument, p *path, t
 	}
 }
 
-// chooseHostAnswers decides, for the profiles so far, whether locations with host
-// names are answered with a CNAME or flattened. Only the document decides, so a
-// node that registers never changes the type of an answer.
+// chooseHostAnswers decides, for each profile added so far, whether locations with host
+// names are answered with a CNAME or flattened. The decision depends only on the
+// document, so registering a node never changes the type of an answer.
 func (c *compiler) chooseHostAnswers() {
 	if len(c.hosts) == 0 {
 		return
@@ -58,15 +58,15 @@ func (c *compiler) chooseHostAnswers() {
 	}
 }
 
-// addressedProfiles returns the profiles that cannot answer a CNAME. A tree of
-// profiles answers only names or only addresses, so that extends to every profile
-// that is connected to such a profile by nesting.
+// addressedProfiles returns the profiles that cannot answer with a CNAME. A tree of
+// nested profiles must answer either only names or only addresses, so the restriction
+// spreads to every profile that is connected by nesting.
 func (c *compiler) addressedProfiles() map[routing.ProfileName]bool {
 	todo := []routing.ProfileName{apexProfile}
 	if slices.ContainsFunc(c.doc.Hostnames, func(h HostnameDocument) bool { return h.DNS == "zone" }) {
 		todo = append(todo, c.gatewayName())
 	}
-	for _, r := range c.out.Regions { // their own profiles are added later, but may be nested already
+	for _, r := range c.out.Regions { // the generated profiles are added later, but other profiles may already nest them
 		if c.hosts[r.Name] != onlyHosts {
 			todo = append(todo, c.locationName(r.Name, "regional"), c.locationName(r.Name, "direct"), c.locationName(r.Name, "internal"))
 		}
@@ -94,14 +94,14 @@ func (c *compiler) addressedProfiles() map[routing.ProfileName]bool {
 }
 
 // hasAddresses reports whether an endpoint is an IP address, or a location whose
-// gateways have or will register some.
+// gateways have IP addresses or may register some.
 func (c *compiler) hasAddresses(e routing.Endpoint) bool {
 	return e.Target.Kind == routing.TargetAddress || e.Target.Kind == routing.TargetLocation && c.hosts[e.Target.Location] != onlyHosts
 }
 
-// selfHosts reports host names of gateways that lead back to this service, where
-// they would form a loop.
-func (c *compiler) selfHosts(zone *dnsserver.Zone) {
+// checkGatewayLoops reports gateway host names that are names of this service, which
+// would create a loop.
+func (c *compiler) checkGatewayLoops(zone *dnsserver.Zone) {
 	own := map[dnswire.Name]bool{}
 	for _, d := range c.doc.Hostnames {
 		if name, err := dnswire.ParseHostName(d.Name); err == nil {
@@ -111,7 +111,7 @@ func (c *compiler) selfHosts(zone *dnsserver.Zone) {
 	for i := range c.out.Gateways {
 		for _, host := range c.out.Gateways[i].Hosts {
 			if _, isProfile := zone.Profiles[host]; isProfile || own[host] {
-				c.r.fail(c.listed[i].key("addresses"), "%s is a name of this service, which would cause a loop; use the host name of the gateway or its load balancer", quote(string(host)))
+				c.r.fail(c.gatewayPaths[i].key("addresses"), "%s is a name of this service, which would cause a loop; use the host name of the gateway or its load balancer", quote(string(host)))
 			}
 		}
 	}

@@ -16,27 +16,27 @@ import (
 // importedName is the file name of an imported document while it is checked.
 const importedName = "service.yaml"
 
-// JudgeImport implements azure.Options.Check: it returns why a service document
-// and its files cannot be used. All secrets are assumed to exist.
+// JudgeImport returns a function for azure.Options.Check. The function compiles an
+// imported service document and returns its errors. It assumes that all secrets exist.
 func JudgeImport(o Options) func(document []byte, files []azure.File) []azure.Problem {
 	o.Secret = func(string) (string, bool) { return placeholder, true }
 	return func(document []byte, files []azure.File) []azure.Problem {
 		b, err := NewBundle(importedName, document, func(name string) ([]byte, error) {
 			i := slices.IndexFunc(files, func(f azure.File) bool { return f.Name == name })
 			if i < 0 {
-				return nil, notThere(name)
+				return nil, fileNotFound(name)
 			}
 			return files[i].Data, nil
 		})
 		if err == nil {
 			_, err = b.Compile(o)
 		}
-		return judged(err)
+		return importProblems(err)
 	}
 }
 
-// judged returns the problems that keep a document from being used.
-func judged(err error) []azure.Problem {
+// importProblems converts a compile error to azure.Problems, dropping the warnings.
+func importProblems(err error) []azure.Problem {
 	problems, ok := errors.AsType[Problems](err)
 	if !ok {
 		if err != nil {
@@ -57,7 +57,7 @@ func judged(err error) []azure.Problem {
 	return out
 }
 
-// FormatJSON returns a document in YAML as JSON.
+// FormatJSON converts a YAML document to JSON.
 func FormatJSON(document []byte) ([]byte, error) {
 	src := &source{data: document}
 	r := newReport(src)
@@ -70,32 +70,33 @@ func FormatJSON(document []byte) ([]byte, error) {
 	if err := node.Decode(&out); err != nil {
 		return nil, fmt.Errorf("reading YAML: %w", err)
 	}
-	return json.Marshal(textKeys(out))
+	return json.Marshal(stringKeys(out))
 }
 
-// textKeys converts the keys of mappings to text, for example 200.
-func textKeys(v any) any {
+// stringKeys converts all mapping keys to strings, because YAML allows keys such as 200
+// and JSON does not.
+func stringKeys(v any) any {
 	switch v := v.(type) {
 	case []any:
 		for i := range v {
-			v[i] = textKeys(v[i])
+			v[i] = stringKeys(v[i])
 		}
 	case map[string]any:
 		for key := range v {
-			v[key] = textKeys(v[key])
+			v[key] = stringKeys(v[key])
 		}
 	case map[any]any:
 		out := make(map[string]any, len(v))
 		for key, item := range v {
-			out[fmt.Sprint(key)] = textKeys(item)
+			out[fmt.Sprint(key)] = stringKeys(item)
 		}
 		return out
 	}
 	return v
 }
 
-// FormatYAML returns a document in JSON as YAML, in the order of its keys, with
-// a comment before it.
+// FormatYAML converts a JSON document to YAML, preserving the key order, and puts
+// comment at the top.
 func FormatYAML(document []byte, comment string) ([]byte, error) {
 	var root yaml.Node
 	if err := yaml.Unmarshal(document, &root); err != nil {
@@ -129,7 +130,7 @@ func plainStyle(n *yaml.Node, depth int) {
 	}
 }
 
-// flat reports whether a mapping has only short single values.
+// flat reports whether a mapping contains only short scalars.
 func flat(n *yaml.Node) bool {
 	const longest = 40
 	return !slices.ContainsFunc(n.Content, func(item *yaml.Node) bool { return item.Kind != yaml.ScalarNode || len(item.Value) > longest })

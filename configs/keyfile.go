@@ -9,22 +9,22 @@ import (
 	"meridian/internal/text/textfile"
 )
 
-// ReadGossipKeys reads a cluster.keyFile: keys of 16, 24 or 32 octets, the
-// first encrypts. Errors have the line number, never its content.
+// ReadGossipKeys reads a cluster.keyFile, which holds keys of 16, 24 or 32 bytes. The
+// first key encrypts. Errors never include the content of the file.
 func ReadGossipKeys(name string) ([][]byte, error) {
 	return textfile.ReadKeys(name, "16, 24 or 32", 16, 24, 32)
 }
 
-// ReadSecretsKeys reads a node.secretsKeyFile: keys of 32 octets, the first
-// encrypts. Errors have the line number, never its content.
+// ReadSecretsKeys reads a node.secretsKeyFile, which holds keys of 32 bytes. The first
+// key encrypts. Errors never include the content of the file.
 func ReadSecretsKeys(name string) ([][]byte, error) { return textfile.ReadKeys(name, "32", 32) }
 
-// maxPEM is the most octets of a file with certificates.
+// maxPEM is the size limit of a certificate or key file, in bytes.
 const maxPEM = 1 << 20
 
-// CheckFiles reads every file of keys and certificates that the node file
-// names, as a node does at its start, and reports all that cannot be used.
-// Messages have names and line numbers, never the content of a file.
+// CheckFiles reads every key and certificate file that the node file refers to, as a
+// node does at startup, and returns the errors of all that are unusable. Errors never
+// include the content of a file.
 func (n *Node) CheckFiles() error {
 	var errs []error
 	check := func(key string, err error) {
@@ -57,7 +57,7 @@ func (n *Node) CheckFiles() error {
 	return errors.Join(errs...)
 }
 
-// check reads a certificate and its key.
+// check loads the certificate and its key to verify that they are usable.
 func (k *KeyPair) check() error {
 	if k == nil || *k == (KeyPair{}) {
 		return nil

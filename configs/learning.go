@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// LearnMode says what a service does with the round-trip times of its clients.
+// LearnMode says whether a service measures the round-trip times of its clients and
+// routes by them.
 type LearnMode string
 
 // The values of geo.learn.
@@ -35,7 +36,7 @@ func (c *compiler) learning() {
 	c.out.Learning = Learning{
 		Mode:        cmp.Or(LearnMode(d.Learn), LearnObserve),
 		Exploration: orDefault(d.ExplorationPercent, defaultExplorationPercent) / 100,
-		Interval:    c.within(d.LearnInterval, defaultLearnInterval, time.Second, time.Hour, top("geo").key("learnInterval")),
+		Interval:    c.durationOr(d.LearnInterval, defaultLearnInterval, time.Second, time.Hour, top("geo").key("learnInterval")),
 		Beacon:      d.Beacon,
 	}
 	if c.out.Learning.Mode == LearnApply {

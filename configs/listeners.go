@@ -11,23 +11,22 @@ import (
 	"meridian/routing"
 )
 
-// Listener is a port at which the gateways of some locations accept connections
-// or datagrams of any protocol.
+// Listener is a port on which gateways proxy TCP connections or UDP datagrams.
 type Listener struct {
 	Name        string
 	Protocol    string // TCP or UDP
 	Port        uint16
-	Backend     string // a backend or pool; empty: clients without a route are refused
-	TLS         string // terminate, passthrough; empty: octets are passed on as they come
+	Backend     string // a backend or pool; if empty, clients that match no route are rejected
+	TLS         string // "terminate", "passthrough", or empty to forward bytes without inspection
 	Routes      []ListenerRoute
-	AcceptProxy bool                          // trusted front ends send the client's address by PROXY protocol
-	Idle, Drain time.Duration                 // with the defaults
-	Locations   map[routing.LocationName]bool // nil: all
+	AcceptProxy bool                          // trusted proxies send the client's address with the PROXY protocol
+	Idle, Drain time.Duration                 // timeouts, with defaults applied
+	Locations   map[routing.LocationName]bool // nil means all locations
 }
 
 // ListenerRoute sends clients to a backend by TLS server name.
 type ListenerRoute struct {
-	ServerNames []string // in lower case; some begin with *.
+	ServerNames []string // lowercase; may start with "*."
 	Backend     string
 }
 
@@ -40,22 +39,22 @@ func (l *Listener) At(location routing.LocationName) bool {
 func (c *compiler) listeners() {
 	names, ports := map[string]int{}, map[string]string{}
 	for i := range c.out.Gateways {
-		if g := &c.out.Gateways[i]; c.listed[i] != nil { // a registered gateway must not make the document invalid
+		if g := &c.out.Gateways[i]; c.gatewayPaths[i] != nil { // a registered gateway must not make the document invalid
 			ports[portKey("TCP", g.Port, g.Location)] = "gateway " + g.Name
 		}
 	}
 	for i := range c.doc.Listeners {
 		d, p := &c.doc.Listeners[i], top("listeners").item(i)
 		if c.r.check(p.key("name"), checkLabel(lower(d.Name))) {
-			c.r.once(names, lower(d.Name), i, p.key("name"), "%s is already the name of listeners[%d]; names must be unique", quote(d.Name))
+			c.r.unique(names, lower(d.Name), i, p.key("name"), "%s is already the name of listeners[%d]; names must be unique", quote(d.Name))
 		}
 		out := c.listener(d, p)
-		c.ownPort(&out, ports, p.key("port"))
+		c.claimPort(&out, ports, p.key("port"))
 		c.out.Listeners = append(c.out.Listeners, out)
 	}
 }
 
-// listener converts one.
+// listener compiles one listener.
 func (c *compiler) listener(d *ListenerDocument, p *path) Listener {
 	out := Listener{
 		Name: lower(d.Name), Protocol: cmp.Or(d.Protocol, "TCP"), Port: uint16(d.Port), TLS: d.TLS, AcceptProxy: d.AcceptProxyProtocol,
@@ -63,25 +62,25 @@ func (c *compiler) listener(d *ListenerDocument, p *path) Listener {
 	idle := time.Hour
 	if out.Protocol == "UDP" {
 		idle = time.Minute
-		c.onlyTCP(d, p)
+		c.rejectTCPKeys(d, p)
 	}
-	out.Idle = c.lasting(d.IdleTimeout, idle, duration.Max, p.key("idleTimeout"))
-	out.Drain = c.lasting(d.DrainTimeout, 10*time.Minute, 24*time.Hour, p.key("drainTimeout"))
+	out.Idle = c.timeout(d.IdleTimeout, idle, duration.Max, p.key("idleTimeout"))
+	out.Drain = c.timeout(d.DrainTimeout, 10*time.Minute, 24*time.Hour, p.key("drainTimeout"))
 	if d.Locations != nil {
 		out.Locations = c.allDeclared(d.Locations, p.key("locations"))
 	}
 	switch {
 	case d.Backend != "":
-		out.Backend = c.streamed(d.Backend, &out, p.key("backend"))
-	case len(d.Routes) == 0 && !c.r.broken(p.key("backend")) && !c.r.broken(p.key("routes")):
+		out.Backend = c.listenerBackend(d.Backend, &out, p.key("backend"))
+	case len(d.Routes) == 0 && !c.r.hasError(p.key("backend")) && !c.r.hasError(p.key("routes")):
 		c.r.fail(p, "a listener needs a backend, routes, or both")
 	}
 	out.Routes = c.listenerRoutes(d, &out, p.key("routes"))
 	return out
 }
 
-// onlyTCP reports keys that mean nothing for datagrams.
-func (c *compiler) onlyTCP(d *ListenerDocument, p *path) {
+// rejectTCPKeys reports keys of a UDP listener that apply only to TCP.
+func (c *compiler) rejectTCPKeys(d *ListenerDocument, p *path) {
 	if d.TLS != "" {
 		c.r.fail(p.key("tls"), "%s cannot be used with protocol: UDP; tls requires TCP", d.TLS)
 	}
@@ -90,14 +89,14 @@ func (c *compiler) onlyTCP(d *ListenerDocument, p *path) {
 	}
 }
 
-// lasting returns a timeout of at least a second, or its default.
-func (c *compiler) lasting(d Duration, usual, most time.Duration, p *path) time.Duration {
-	return c.within(d, usual, time.Second, most, p)
+// timeout is durationOr with a minimum of one second.
+func (c *compiler) timeout(d Duration, usual, most time.Duration, p *path) time.Duration {
+	return c.durationOr(d, usual, time.Second, most, p)
 }
 
 // listenerRoutes converts the routes of a listener.
 func (c *compiler) listenerRoutes(d *ListenerDocument, l *Listener, p *path) []ListenerRoute {
-	if len(d.Routes) > 0 && d.TLS == "" && !c.r.broken(p.up.key("tls")) {
+	if len(d.Routes) > 0 && d.TLS == "" && !c.r.hasError(p.up.key("tls")) {
 		c.r.fail(p, "routes require tls: terminate or tls: passthrough, because clients send the server name in the TLS handshake")
 	}
 	var out []ListenerRoute
@@ -106,19 +105,19 @@ func (c *compiler) listenerRoutes(d *ListenerDocument, l *Listener, p *path) []L
 		r, at := &d.Routes[i], p.item(i)
 		names := c.hostPatterns(r.ServerNames, at.key("serverNames"))
 		for j, name := range names {
-			c.r.once(taken, name, i, at.key("serverNames").item(j), "%s is already listed in routes[%d]", quote(name))
+			c.r.unique(taken, name, i, at.key("serverNames").item(j), "%s is already listed in routes[%d]", quote(name))
 		}
-		if len(r.ServerNames) == 0 && !c.r.broken(at.key("serverNames")) {
+		if len(r.ServerNames) == 0 && !c.r.hasError(at.key("serverNames")) {
 			c.r.fail(at.key("serverNames"), "must list at least one name, such as db.example.com")
 		}
-		out = append(out, ListenerRoute{ServerNames: names, Backend: c.streamed(r.Backend, l, at.key("backend"))})
+		out = append(out, ListenerRoute{ServerNames: names, Backend: c.listenerBackend(r.Backend, l, at.key("backend"))})
 	}
 	return out
 }
 
-// streamed returns the name of a listener's backend or pool, which must take what
-// arrives at the listener.
-func (c *compiler) streamed(reference string, l *Listener, p *path) string {
+// listenerBackend resolves a reference to a backend or pool and checks that it accepts
+// the listener's protocol. It returns the backend's name.
+func (c *compiler) listenerBackend(reference string, l *Listener, p *path) string {
 	if reference == "" {
 		return ""
 	}
@@ -140,15 +139,16 @@ func (c *compiler) streamed(reference string, l *Listener, p *path) string {
 	return b.Name
 }
 
-// ownPort reports a port that something else at one of the listener's locations
-// has. ports has the owners so far.
-func (c *compiler) ownPort(l *Listener, ports map[string]string, p *path) {
-	if c.r.broken(p) {
+// claimPort records the listener's port in each of its locations, and reports an error
+// if a gateway or another listener already uses it. ports maps each portKey to its
+// current user.
+func (c *compiler) claimPort(l *Listener, ports map[string]string, p *path) {
+	if c.r.hasError(p) {
 		return
 	}
 	regions := c.out.Regions
 	if len(regions) == 0 {
-		regions = []Region{{Display: c.out.Name}} // the nodes have a location all the same
+		regions = []Region{{Display: c.out.Name}} // without locations, check all listeners against each other
 	}
 	for i := range regions {
 		at := &regions[i]

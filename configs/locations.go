@@ -13,8 +13,8 @@ import (
 
 // locations converts the locations of the document and their gateways.
 func (c *compiler) locations() {
-	names := map[string]string{}         // of the location of each gateway
-	addrs := map[routing.Target]string{} // the gateway of each address and host name
+	names := map[string]string{}         // location name of each gateway
+	addrs := map[routing.Target]string{} // gateway name of each address and host name
 	primary := -1
 	for i := range c.doc.Locations {
 		l, p := &c.doc.Locations[i], top("locations").item(i)
@@ -30,7 +30,7 @@ func (c *compiler) locations() {
 		}
 		c.addPlace(Place{Place: geo.Place{Name: id}, Declared: true}, l.Name, p.key("name"))
 		c.out.Regions = append(c.out.Regions, c.region(l, id, p))
-		if (l.Latitude == nil) != (l.Longitude == nil) && !c.r.broken(p.key("latitude")) && !c.r.broken(p.key("longitude")) {
+		if (l.Latitude == nil) != (l.Longitude == nil) && !c.r.hasError(p.key("latitude")) && !c.r.hasError(p.key("longitude")) {
 			c.r.fail(p, "latitude and longitude must be set together")
 		} else if l.Latitude != nil && l.Longitude != nil {
 			c.out.Places[len(c.out.Places)-1].Coordinates = &geo.Coordinates{Latitude: *l.Latitude, Longitude: *l.Longitude}
@@ -42,14 +42,14 @@ func (c *compiler) locations() {
 	}
 }
 
-// id returns the location's id in the document, or the one derived from its
-// name; empty if there is neither.
+// id returns the location's explicit id, or the one derived from its name. It is empty
+// if there is neither.
 func (l *LocationDocument) id() routing.LocationName {
 	return cmp.Or(routing.LocationName(l.ID), routing.ParseLocationName(l.Name))
 }
 
-// locationID reads the id of a location of the document; empty if it, or the
-// name, is invalid.
+// locationID validates and returns the id of a location. It returns "" if the id or the
+// name is invalid.
 func (c *compiler) locationID(l *LocationDocument, p *path) routing.LocationName {
 	id, name := l.id(), p.key("name")
 	switch {
@@ -61,13 +61,13 @@ func (c *compiler) locationID(l *LocationDocument, p *path) routing.LocationName
 		return ""
 	}
 	other := func(at int) string {
-		return fmt.Sprintf("%s on line %d", quote(c.out.Plan.Locations[at].Display), c.r.place(c.remote[at]).line)
+		return fmt.Sprintf("%s on line %d", quote(c.out.Plan.Locations[at].Display), c.r.place(c.placePaths[at]).line)
 	}
 	if at, taken := c.places[id]; taken {
 		c.r.fail(name, "%s has the same id (%s) as %s; give one of them a different id", quote(l.Name), id, other(at))
 		return ""
 	}
-	if at, taken := c.confused(l.Name, id); taken {
+	if at, taken := c.confusableLocation(l.Name, id); taken {
 		c.r.fail(name, "%s (id %s) could be confused with %s (id %s); use a different name or id",
 			quote(l.Name), id, other(at), c.out.Places[at].Name)
 		return ""
@@ -75,9 +75,10 @@ func (c *compiler) locationID(l *LocationDocument, p *path) routing.LocationName
 	return id
 }
 
-// confused returns a location whose name or id could be mistaken for that of a
-// new one. Only explicit ids can be: derived ones conflict themselves.
-func (c *compiler) confused(name string, id routing.LocationName) (at int, found bool) {
+// confusableLocation returns the index of an earlier location whose name or id could be
+// mistaken for those of a new one. This happens only with explicit ids, because derived
+// ids would already be equal.
+func (c *compiler) confusableLocation(name string, id routing.LocationName) (at int, found bool) {
 	for _, text := range []string{name, string(id)} {
 		other, named := c.out.Names.Find(text)
 		at := c.places[other]
@@ -88,8 +89,8 @@ func (c *compiler) confused(name string, id routing.LocationName) (at int, found
 	return 0, false
 }
 
-// locationOf returns the id of the location or region that text, the value at
-// p, refers to.
+// locationOf returns the id of the location or cloud region that text, the value at p,
+// refers to.
 func (c *compiler) locationOf(text string, p *path) routing.LocationName {
 	id, named := c.out.Names.Find(text)
 	if at, taken := c.places[id]; taken && !named {
@@ -99,7 +100,8 @@ func (c *compiler) locationOf(text string, p *path) routing.LocationName {
 	return id
 }
 
-// declared parses a reference to a location of the document.
+// declared resolves a reference to a location, and reports an error if the document
+// does not define it.
 func (c *compiler) declared(text string, p *path) routing.LocationName {
 	id := c.locationOf(text, p)
 	if at, known := c.places[id]; !known || !c.out.Places[at].Declared {
@@ -108,9 +110,9 @@ func (c *compiler) declared(text string, p *path) routing.LocationName {
 	return id
 }
 
-// allDeclared returns the ids of locations.
+// allDeclared is like declared for a list, which must not be empty.
 func (c *compiler) allDeclared(names []string, p *path) map[routing.LocationName]bool {
-	if len(names) == 0 && !c.r.broken(p) {
+	if len(names) == 0 && !c.r.hasError(p) {
 		c.r.fail(p, "must list at least one location; remove the key to select all locations")
 	}
 	out := map[routing.LocationName]bool{}
@@ -132,11 +134,14 @@ func (c *compiler) suggestLocation(name string) string {
 	return suggest(name, names, "locations")
 }
 
-// unnamed reports whether the name or the id of the location at p is invalid.
-func (c *compiler) unnamed(p *path) bool { return c.r.broken(p.key("name")) || c.r.broken(p.key("id")) }
+// hasInvalidName reports whether the name or the id of the location at p has an error.
+func (c *compiler) hasInvalidName(p *path) bool {
+	return c.r.hasError(p.key("name")) || c.r.hasError(p.key("id"))
+}
 
-// addPlace appends a location of the plan, reported at p, with the coordinates
-// of a well-known region with that name or id.
+// addPlace appends a location to the plan. If its name or id is that of a known cloud
+// region, it gets that region's coordinates. Problems with the location are reported at
+// p.
 func (c *compiler) addPlace(place Place, display string, p *path) {
 	c.places[place.Name] = len(c.out.Places)
 	c.out.Names.Add(place.Name, display)
@@ -148,13 +153,16 @@ func (c *compiler) addPlace(place Place, display string, p *path) {
 	c.out.Places = append(c.out.Places, place)
 	c.out.Plan.Locations = append(c.out.Plan.Locations, routing.Location{Name: place.Name, Display: display})
 	c.out.Switches.Locations = append(c.out.Switches.Locations, routing.On)
-	c.remote = append(c.remote, p)
+	c.placePaths = append(c.placePaths, p)
 }
 
-// gateways converts the gateways that the document lists under a location, the
-// last place. names and addrs are those of all gateways so far. The location's
-// families are those of these gateways: registered ones neither add nor remove
-// one before they are up. With a host name among them the families are unknown.
+// gateways compiles the gateways listed under a location, which must be the most
+// recently added place. names and addrs hold the names and addresses of all gateways so
+// far.
+//
+// It also sets the location's address families. They depend only on the listed
+// gateways, because a registered gateway must not add or remove a family before it is
+// healthy. If any gateway has a host name, the families are unknown.
 func (c *compiler) gateways(l *LocationDocument, id routing.LocationName, p *path, names map[string]string, addrs map[routing.Target]string) {
 	families := &c.out.Plan.Locations[len(c.out.Plan.Locations)-1].Families
 	anyHost := false
@@ -176,7 +184,7 @@ func (c *compiler) gateways(l *LocationDocument, id routing.LocationName, p *pat
 			families.IPv6 = families.IPv6 || a.Is6()
 		}
 		c.out.Gateways = append(c.out.Gateways, gateway)
-		c.listed = append(c.listed, at)
+		c.gatewayPaths = append(c.gatewayPaths, at)
 	}
 	switch {
 	case !anyHost:
@@ -187,10 +195,10 @@ func (c *compiler) gateways(l *LocationDocument, id routing.LocationName, p *pat
 	}
 }
 
-// staffed sets the values derived from the number of gateways of each location,
-// including registered ones. It warns of a location whose gateways can never
-// answer; one with sku waits for nodes to register theirs.
-func (c *compiler) staffed() {
+// checkGatewayCounts sets each location's MinHealthyGateways, and warns if the location
+// has too few gateways to ever be healthy. It counts listed and registered gateways, or
+// sku.capacity if that is larger.
+func (c *compiler) checkGatewayCounts() {
 	total := map[routing.LocationName]int{}
 	for i := range c.out.Gateways {
 		if g := &c.out.Gateways[i]; !g.Behind {
@@ -200,16 +208,16 @@ func (c *compiler) staffed() {
 	for i := range c.doc.Locations {
 		l, p := &c.doc.Locations[i], top("locations").item(i)
 		at, known := c.places[l.id()]
-		if !known || c.unnamed(p) {
+		if !known || c.hasInvalidName(p) {
 			continue
 		}
 		c.out.Plan.Locations[at].MinHealthyGateways = l.MinHealthyGateways
 		meant := max(total[l.id()], l.SKU.Capacity)
-		if c.hosts[l.id()] != noHosts { // nodes behind a load balancer do not count as gateways that are up
+		if c.hosts[l.id()] != noHosts { // nodes behind a load balancer are not counted as healthy gateways
 			meant = total[l.id()]
 		}
 		switch {
-		case c.r.brokenBelow(p.key("sku")):
+		case c.r.hasErrorWithin(p.key("sku")):
 		case meant == 0 && l.DisableGateway: // a location that only runs name servers
 		case meant == 0:
 			c.r.warn(p, "%s has no gateways, so its DNS names have no answer until a node registers one; list its gateways, or set sku if nodes will register them", quote(l.Name))
@@ -232,14 +240,14 @@ func LocationLabel(id string) string { return routing.LocationName(id).Label() }
 // Region is a location of the document.
 type Region struct {
 	Name     routing.LocationName
-	Display  string         // in the document's spelling
-	Capacity int            // number of nodes it should have; 0: not set
-	Maximum  int            // most nodes it may have; 0: not limited
-	UnitRPS  int            // requests per second that one node can serve; 0: unknown
-	Warmup   time.Duration  // slowStart: until a new gateway has its full share of the answers; 0: at once
-	Zones    []string       // zones for its nodes; none: not set
-	Internal bool           // answered only to clients in Networks
-	Networks []netip.Prefix // Internal: masked, disjoint, at least one
+	Display  string         // name as written in the document
+	Capacity int            // expected number of nodes; 0 if not set
+	Maximum  int            // maximum number of nodes; 0 if unlimited
+	UnitRPS  int            // requests per second that one node can serve; 0 if unknown
+	Warmup   time.Duration  // slowStart: time until a new gateway gets its full share of the answers
+	Zones    []string       // availability zones; empty if not set
+	Internal bool           // returned only to clients in Networks
+	Networks []netip.Prefix // for an Internal location, one or more disjoint networks
 }
 
 // region converts the fields of a location except its gateways.
@@ -248,7 +256,7 @@ func (c *compiler) region(l *LocationDocument, id routing.LocationName, p *path)
 		Name: id, Display: l.Name, Capacity: l.SKU.Capacity, Maximum: l.SKU.Maximum, UnitRPS: l.UnitCapacity.RequestsPerSecond,
 		Zones: l.Zones, Internal: l.VirtualNetworkType == "Internal", Warmup: time.Duration(orDefault(l.SlowStart, 0)),
 	}
-	c.r.span(out.Warmup, 0, time.Hour, p.key("slowStart"))
+	c.r.checkDuration(out.Warmup, 0, time.Hour, p.key("slowStart"))
 	if l.SKU.Maximum != 0 && l.SKU.Maximum < l.SKU.Capacity {
 		c.r.fail(p.key("sku").key("maximum"), "%d is less than sku.capacity; must be at least %d", l.SKU.Maximum, l.SKU.Capacity)
 	}
@@ -273,20 +281,19 @@ func (c *compiler) region(l *LocationDocument, id routing.LocationName, p *path)
 		for _, prefix := range out.Networks {
 			ranges = append(ranges, routing.AddrRange{First: prefix.Addr(), Last: lastOf(prefix)})
 		}
-		c.inside[id] = ranges
+		c.internalRanges[id] = ranges
 	}
 	return out
 }
 
-// internal reports whether a location is answered only to clients in its
-// networks.
+// internal reports whether a location is Internal.
 func (c *compiler) internal(id routing.LocationName) bool {
-	_, internal := c.inside[id]
+	_, internal := c.internalRanges[id]
 	return internal
 }
 
-// locationTarget returns the target of an endpoint that is a location: for an
-// Internal one the profile that answers only the clients inside.
+// locationTarget returns the routing target for a location endpoint. For an Internal
+// location, it is the generated profile that answers only internal clients.
 func (c *compiler) locationTarget(id routing.LocationName) routing.Target {
 	if c.internal(id) {
 		return routing.Target{Kind: routing.TargetProfile, Profile: c.locationName(id, "internal")}
@@ -294,22 +301,22 @@ func (c *compiler) locationTarget(id routing.LocationName) routing.Target {
 	return routing.Target{Kind: routing.TargetLocation, Location: id}
 }
 
-// insiders reports endpoints through which clients outside the networks of an
-// Internal location would get no data, unless the profile accepts that.
-func (c *compiler) insiders(profile *routing.Profile, d *ProfileDocument, p *path) {
+// checkInternalEndpoints reports Internal location endpoints that would give external
+// clients an empty answer, unless the profile has noMatch: nodata.
+func (c *compiler) checkInternalEndpoints(profile *routing.Profile, d *ProfileDocument, p *path) {
 	for i := range d.Endpoints {
 		id, _ := c.out.Names.Find(d.Endpoints[i].Location)
 		if profile.NoMatchNoData || i >= len(profile.Endpoints) || !c.internal(id) {
 			continue
 		}
-		if profile.Method != routing.Subnet || !within(profile.Endpoints[i].Subnets, c.inside[id]) {
+		if profile.Method != routing.Subnet || !within(profile.Endpoints[i].Subnets, c.internalRanges[id]) {
 			c.r.fail(p.key("endpoints").item(i).key("location"), "%s is an Internal location, so clients outside its internalNetworks would get an empty answer; "+
 				"use the Subnet method with subnets inside those networks, or accept this with noMatch: nodata", quote(d.Endpoints[i].Location))
 		}
 	}
 }
 
-// within reports whether there are ranges and each lies in one of networks.
+// within reports whether ranges is not empty and each range is inside one of networks.
 func within(ranges, networks []routing.AddrRange) bool {
 	for _, r := range ranges {
 		if !slices.ContainsFunc(networks, func(n routing.AddrRange) bool { return n.Contains(r.First) && n.Contains(r.Last) }) {

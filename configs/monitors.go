@@ -13,24 +13,22 @@ import (
 	"meridian/routing"
 )
 
-// Monitor is a probed target, an endpoint's target or one address of a gateway,
-// with its place in the plan.
+// Monitor is a probe target together with the endpoint or gateway that it belongs to.
 type Monitor struct {
-	// Target has an id that stays the same while the target keeps its place in the
-	// plan: "shop/us" for an endpoint, "@westus2/westus2-1/203.0.113.10" for an
-	// address of a gateway.
+	// Target.ID is stable across plan changes. It has the form "shop/us" for an endpoint
+	// and "@westus2/westus2-1/203.0.113.10" for an address of a gateway.
 	healthprobe.Target
 
-	Profile  routing.ProfileName  // an endpoint's monitor; empty for gateways
-	Endpoint routing.EndpointName // an endpoint's monitor; empty for gateways
-	Position routing.EndpointID   // an endpoint's monitor: its position in the plan
+	Profile  routing.ProfileName  // empty for a gateway
+	Endpoint routing.EndpointName // empty for a gateway
+	Position routing.EndpointID   // index of the endpoint in the plan; unused for a gateway
 
-	Location routing.LocationName // a gateway's monitor; empty for endpoints
-	Gateway  string               // a gateway's monitor: the gateway's name
+	Location routing.LocationName // empty for an endpoint
+	Gateway  string               // name of the gateway; empty for an endpoint
 }
 
-// monitors lists the probed targets: those of the document's profiles that are
-// not always served, and every address of every gateway.
+// monitors builds the probe targets: every target endpoint without alwaysServe, and
+// every address of every gateway.
 func (c *compiler) monitors() {
 	next := routing.EndpointID(0)
 	for i := range c.out.Plan.Profiles {
@@ -51,8 +49,8 @@ func (c *compiler) monitors() {
 	c.gatewayMonitors()
 }
 
-// endpointMonitor returns how an endpoint of a profile is probed; ok is false
-// if it is not.
+// endpointMonitor returns the monitor for endpoint j of a profile. ok is false if the
+// endpoint is not probed.
 func (c *compiler) endpointMonitor(profile *routing.Profile, d *ProfileDocument, j int) (m Monitor, ok bool) {
 	e := &profile.Endpoints[j]
 	named, addressed := e.Target.Kind == routing.TargetName, e.Target.Kind == routing.TargetAddress
@@ -97,9 +95,10 @@ func (c *compiler) gatewayMonitors() {
 	}
 }
 
-// gatewayCheck sets the defaults of a gateway. Its certificate is for the name
-// that clients use, not for its address or the host name of its load balancer, so
-// probes send the name of the service.
+// gatewayCheck returns the health check for a gateway, with the gateway defaults
+// applied. Probes send the service's name as the host, because the gateway's
+// certificate is for the name that clients use, not for its address or its load
+// balancer.
 func gatewayCheck(doc MonitorDocument, g *Gateway, host string) healthprobe.Check {
 	if doc.Protocol == "" {
 		doc.Protocol = "HTTP"
@@ -119,15 +118,16 @@ func gatewayCheck(doc MonitorDocument, g *Gateway, host string) healthprobe.Chec
 	return check
 }
 
-// checkOf sets the defaults of a monitorConfig: Azure's, and those of gateways.
-// Headers of the endpoint replace those of the profile.
+// checkOf converts a monitorConfig to a health check. It applies Azure's defaults, or
+// the gateway defaults if gateway is set. The endpoint's headers override the
+// profile's.
 func checkOf(m *MonitorDocument, endpoint []HeaderDocument, gateway bool) healthprobe.Check {
 	interval := intervalOf(m, gateway)
 	tolerated, timeout := 3, max(1, min(10, interval-1))
 	if gateway {
 		tolerated, timeout = 2, min(3, interval)
 	}
-	protocol, _ := healthprobe.ParseProtocol(cmp.Or(m.Protocol, "HTTP")) // the document's rules allow no others
+	protocol, _ := healthprobe.ParseProtocol(cmp.Or(m.Protocol, "HTTP")) // the decoder has already validated the protocol
 	out := healthprobe.Check{
 		Protocol:  protocol,
 		Port:      cmp.Or(uint16(m.Port), httpPort(protocol == healthprobe.HTTPS)),
@@ -171,7 +171,8 @@ func verify(d *ProbeTLSDocument) healthprobe.Verify {
 	return healthprobe.VerifyFull
 }
 
-// mergeHeaders separates the Host header from the others.
+// mergeHeaders merges the probe headers of a profile and an endpoint, and returns the
+// Host header separately.
 func mergeHeaders(profile, endpoint []HeaderDocument) (host string, out []healthprobe.Header) {
 	replaced := func(h HeaderDocument) bool {
 		return slices.ContainsFunc(endpoint, func(e HeaderDocument) bool { return lower(e.Name) == lower(h.Name) })
@@ -186,7 +187,7 @@ func mergeHeaders(profile, endpoint []HeaderDocument) (host string, out []health
 	return host, out
 }
 
-// intervalOf returns the seconds from one probe to the next.
+// intervalOf returns the probe interval in seconds.
 func intervalOf(m *MonitorDocument, gateway bool) int {
 	if gateway {
 		return cmp.Or(m.IntervalInSeconds, 5)
@@ -194,9 +195,8 @@ func intervalOf(m *MonitorDocument, gateway bool) int {
 	return cmp.Or(m.IntervalInSeconds, 30)
 }
 
-// monitorDocument checks how a profile's endpoints are probed, before any
-// default that depends on the target.
-func (c *compiler) monitorDocument(d *ProfileDocument, gateway bool, p *path) {
+// checkMonitorConfig validates the monitorConfig of a profile.
+func (c *compiler) checkMonitorConfig(d *ProfileDocument, gateway bool, p *path) {
 	m := d.MonitorConfig
 	if m == nil {
 		return
@@ -204,8 +204,8 @@ func (c *compiler) monitorDocument(d *ProfileDocument, gateway bool, p *path) {
 	if interval := intervalOf(m, gateway); m.TimeoutInSeconds > interval {
 		c.r.fail(p.key("timeoutInSeconds"), "%d is longer than the probe interval of %d seconds; must be between 1 and %d", m.TimeoutInSeconds, interval, interval)
 	}
-	c.probeRequest(m, p)
-	c.r.span(time.Duration(orDefault(m.HoldDown, 0)), 0, time.Hour, p.key("holdDown"))
+	c.checkProbeRequest(m, p)
+	c.r.checkDuration(time.Duration(orDefault(m.HoldDown, 0)), 0, time.Hour, p.key("holdDown"))
 	if m.TLS != (ProbeTLSDocument{}) {
 		if m.Protocol == "HTTP" || m.Protocol == "TCP" {
 			c.r.fail(p.key("tls"), "cannot be used with protocol %s; it requires HTTPS", m.Protocol)
@@ -214,8 +214,8 @@ func (c *compiler) monitorDocument(d *ProfileDocument, gateway bool, p *path) {
 	}
 }
 
-// probeRequest checks what probes ask for, and which answers are successes.
-func (c *compiler) probeRequest(m *MonitorDocument, p *path) {
+// checkProbeRequest validates the path, headers and expected status codes of a probe.
+func (c *compiler) checkProbeRequest(m *MonitorDocument, p *path) {
 	if m.Protocol == "TCP" {
 		c.tcpMonitor(m, p)
 	}
@@ -256,7 +256,7 @@ func (c *compiler) headers(docs []HeaderDocument, p *path) {
 	taken := map[string]int{}
 	for i, h := range docs {
 		at := p.item(i)
-		c.r.once(taken, lower(h.Name), i, at.key("name"), "%s is already listed as customHeaders[%d]", quote(h.Name))
+		c.r.unique(taken, lower(h.Name), i, at.key("name"), "%s is already listed as customHeaders[%d]", quote(h.Name))
 		c.headerName(h.Name, at.key("name"))
 		if lower(h.Name) == "host" && (!httpguts.ValidHostHeader(h.Value) || strings.ContainsAny(h.Value, "*/ ") || len(h.Value) > 260) {
 			c.r.fail(at.key("value"), "%s must be a host name with an optional port, and cannot contain a wildcard", quote(h.Value))

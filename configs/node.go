@@ -16,28 +16,28 @@ import (
 	"meridian/routing/geo"
 )
 
-// Node is a checked node file with its defaults filled in. Paths are absolute
-// or relative to the working directory; those in the file were relative to it.
+// Node is a validated node file with its defaults filled in. Paths that were relative
+// to the node file have been made relative to the working directory.
 type Node struct {
-	Name     string               // a DNS label, lower case
-	Location routing.LocationName // id of the location the node stands in
-	Display  string               // the location in the file's spelling
-	Zone     string               // of the location; empty: none
+	Name     string               // a lowercase DNS label
+	Location routing.LocationName // id of the node's location
+	Display  string               // the location as written in the file
+	Zone     string               // availability zone; empty if not set
 	Roles    Roles
-	DataDir  string // where state is kept
+	DataDir  string // directory for the node's state
 
-	// ForgetAfter is how long the node may be unreachable before the others forget it; 0:
-	// for ever.
+	// ForgetAfter is how long the node may be unreachable before other nodes remove it from
+	// the cluster. 0 means never.
 	ForgetAfter time.Duration
 
-	// SecretsKeyFile has the keys that encrypt secrets (ReadSecretsKeys); empty:
-	// the node keeps no secrets.
+	// SecretsKeyFile holds the keys that encrypt secrets (see ReadSecretsKeys). If it is
+	// empty, the node stores no secrets.
 	SecretsKeyFile string
 
 	DNS      NodeDNS
 	Gateway  *NodeGateway    // nil without the gateway role
-	Cluster  *NodeCluster    // nil: there is no cluster
-	Scaling  *driver.Options // nil: this node does not change the number of units
+	Cluster  *NodeCluster    // nil for a standalone node
+	Scaling  *driver.Options // nil if this node does not scale its location
 	Probe    NodeProbe
 	Resolver NodeResolver
 	Admin    NodeAdmin
@@ -45,45 +45,46 @@ type Node struct {
 	Log      NodeLog
 
 	PlanSource string // "file" or "api"; "api" only with Cluster
-	Service    string // path of the service document; empty: the node waits for a plan of another node
+	Service    string // path of the service document; if empty, the plan comes from other nodes
 
 	Warnings Problems
 }
 
-// Roles are the functions of a node.
+// Roles says which roles a node runs.
 type Roles struct{ DNS, Gateway, Probe, Admin bool }
 
 // NodeDNS configures the name server of a node.
 type NodeDNS struct {
 	Listen           []string // host:port or :port, for UDP and TCP alike
 	NSID             string   // NSID (RFC 5001) in answers; default: the node's name
-	CookieSecretFile string   // holds the secret of RFC 9018 cookies; empty: a random one, kept in DataDir
+	CookieSecretFile string   // secrets for DNS cookies (RFC 9018); if empty, a random secret is stored in DataDir
 	TCP              dnsserver.Limits
 	RateLimit        dnsserver.RateLimit
 }
 
 // NodeProbe configures the prober of a node.
 type NodeProbe struct {
-	// References must answer before failed probes of this node count; empty: they
+	// References are addresses that show whether this node's network works. Failed probes
+	// are disregarded while none of them responds. If the list is empty, failed probes
 	// always count.
 	References []netip.AddrPort
 }
 
 // NodeResolver configures name lookups of a node.
 type NodeResolver struct {
-	Servers []netip.AddrPort // recursive name servers; empty: those of /etc/resolv.conf
+	Servers []netip.AddrPort // recursive name servers; if empty, /etc/resolv.conf is used
 }
 
 // NodeAdmin configures the admin API of a node.
 type NodeAdmin struct {
-	Listen string // host:port; empty: no TCP listener; loopback unless TLS is given
-	Socket string // path of the unix socket; empty: none
+	Listen string // host:port, or empty for no TCP listener; must be loopback unless TLS is set
+	Socket string // path of the Unix socket; empty if there is none
 
-	TLS         *KeyPair          // nil: plain HTTP
-	ClientCAs   string            // path of a PEM file; empty: client certificates are not accepted
+	TLS         *KeyPair          // nil for plain HTTP
+	ClientCAs   string            // path of a PEM file; if empty, client certificates are not accepted
 	ClientRoles map[string]string // by common name: "viewer", "operator" or "admin"
-	// AuthRequired reports whether callers must authenticate at a loopback address
-	// too (auth: required, or Listen is beyond loopback).
+	// AuthRequired is true if clients must always authenticate, either because auth is
+	// required or because Listen is not a loopback address.
 	AuthRequired bool
 }
 
@@ -106,26 +107,27 @@ type NodeLog struct {
 // NodeGateway configures the gateway of a node.
 type NodeGateway struct {
 	Listen    []GatewayListener // at least one
-	Advertise []netip.Addr      // addresses in DNS answers; unmapped, at least one, at most 8
-	Backend   *url.URL          // serves requests that match no API; scheme http or https, without user, query and fragment; nil: there is none
-	Direct    []netip.Prefix    // clients that may use the direct names; empty: none
+	Advertise []netip.Addr      // 1 to 8 unmapped addresses for DNS answers
+	Backend   *url.URL          // default backend for requests that match no API; nil if there is none
+	Direct    []netip.Prefix    // clients that may use the direct names
 	Limits    gateway.Limits
 	Redirect  gateway.Redirect
 
-	AllowedBackends []netip.Prefix // backend addresses that are allowed although they are loopback, link-local, metadata services or this gateway's own
-	BackendRefresh  time.Duration  // how often names of backends are looked up; 0: when their TTL ends
-	TrustedProxies  []netip.Prefix // proxies whose Forwarded and X-Forwarded-* fields are used; empty: none
-	AccessLog       string         // access log; "-" is standard output, empty: none
+	AllowedBackends []netip.Prefix // exemptions from the block list of loopback, link-local, metadata and own addresses
+	BackendRefresh  time.Duration  // how often backend names are resolved; 0 follows their TTL
+	TrustedProxies  []netip.Prefix // proxies whose Forwarded and X-Forwarded-* headers are trusted
+	AccessLog       string         // path of the access log; "-" for standard output, empty if disabled
 }
 
 // GatewayListener is a listener for clients.
 type GatewayListener struct {
 	Address string   // host:port or :port
-	TLS     *KeyPair // nil: plain HTTP; without files: the certificates of the service
+	TLS     *KeyPair // nil for plain HTTP; an empty KeyPair selects the service's ACME certificates
 }
 
-// Public returns the index of the listener that is registered and probed: the first
-// with TLS, or without it as long as there is no certificate; else the first.
+// Public returns the index of the listener that the node registers and that is probed.
+// That is the first TLS listener if certified is true, and the first plain listener
+// otherwise. If there is no such listener, it returns 0.
 func (g *NodeGateway) Public(certified bool) int {
 	return max(0, slices.IndexFunc(g.Listen, func(l GatewayListener) bool { return (l.TLS != nil) == certified }))
 }
@@ -144,11 +146,11 @@ func (n *Node) Registration() []Gateway {
 // NodeCluster connects a node with the others.
 type NodeCluster struct {
 	Label            string   // distinguishes this cluster from others
-	Bind             string   // gossip: host:port or :port
-	Advertise        string   // gossip: IP:port; empty: the bound address
+	Bind             string   // gossip listen address, host:port or :port
+	Advertise        string   // advertised gossip address, IP:port; if empty, the bound address is used
 	Join             []string // gossip addresses, host:port
 	KeyFile          string   // holds the gossip keys (ReadGossipKeys)
 	Pinned           bool     // only nodes in Service.NodeKeys are trusted
-	Streams          string   // streams and relays between nodes: host:port or :port
-	StreamsAdvertise string   // IP:port; empty: the bound address
+	Streams          string   // listen address for streams and relays between nodes, host:port or :port
+	StreamsAdvertise string   // advertised Streams address, IP:port; if empty, the bound address is used
 }

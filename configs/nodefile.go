@@ -28,8 +28,8 @@ func LoadNode(name string, env func(string) (string, bool)) (*Node, error) {
 	return ParseNode(name, data, env)
 }
 
-// ParseNode checks a node file. Name is its path: problems are reported under
-// it and relative paths are taken from its folder. The error is Problems.
+// ParseNode parses and validates a node file. name is the file's path, which appears in
+// problems and is the base for relative paths. The error is of type Problems.
 func ParseNode(name string, data []byte, env func(string) (string, bool)) (*Node, error) {
 	src := &source{name: name, data: data}
 	r := newReport(src)
@@ -43,7 +43,7 @@ func ParseNode(name string, data []byte, env func(string) (string, bool)) (*Node
 	if problems := r.sorted(); problems.Fatal() {
 		return nil, problems
 	}
-	if n.Roles.Probe && len(n.Probe.References) == 0 { // it cannot detect that it is isolated
+	if n.Roles.Probe && len(n.Probe.References) == 0 { // without references, the node cannot detect that it is isolated
 		r.warn(top("probe").key("references"), "is not set, so this node will report every target as unhealthy if it loses its own network connection; "+
 			"list 1 to 16 addresses that are always reachable, such as the name servers of the parent zone")
 	}
@@ -55,7 +55,7 @@ func ParseNode(name string, data []byte, env func(string) (string, bool)) (*Node
 type nodeCompiler struct {
 	doc *NodeDocument
 	r   *report
-	dir string // of the node file
+	dir string // directory of the node file
 	env func(string) (string, bool)
 }
 
@@ -66,7 +66,7 @@ func (c *nodeCompiler) node() *Node {
 		Display:    d.Node.Location,
 		Location:   routing.ParseLocationName(d.Node.Location),
 		Zone:       d.Node.Zone,
-		Roles:      rolesOf(d.Node.Roles, d.Gateway.serves()),
+		Roles:      rolesOf(d.Node.Roles, d.Gateway.configured()),
 		DataDir:    c.file(cmp.Or(d.Node.DataDir, "/var/lib/meridian")),
 		Log:        NodeLog{Format: cmp.Or(d.Log.Format, "text")},
 		PlanSource: cmp.Or(d.PlanSource, "file"),
@@ -75,14 +75,14 @@ func (c *nodeCompiler) node() *Node {
 		ForgetAfter:    time.Duration(d.Node.ForgetAfter),
 		SecretsKeyFile: c.file(d.Node.SecretsKeyFile),
 	}
-	_ = n.Log.Level.UnmarshalText([]byte(d.Log.Level)) // the document's rules allow no others; empty is info
-	if !c.r.broken(p) {
+	_ = n.Log.Level.UnmarshalText([]byte(d.Log.Level)) // already validated by the decoder; an empty level leaves the default, info
+	if !c.r.hasError(p) {
 		c.r.check(p.key("name"), checkLabel(n.Name))
 		if n.Location == "" {
 			c.r.fail(p.key("location"), "%s must contain letters or digits", quote(n.Display))
 		}
 		c.r.distinct(d.Node.Roles, p.key("roles"))
-		c.forgetting(n.ForgetAfter, p.key("forgetAfter"))
+		c.checkForgetAfter(n.ForgetAfter, p.key("forgetAfter"))
 	}
 	n.Geo.BuiltIn = cmp.Or(geo.BuiltIn(d.Geo.BuiltIn), geo.Regions)
 	for _, name := range d.Geo.Databases {
@@ -95,23 +95,23 @@ func (c *nodeCompiler) node() *Node {
 	n.Gateway = c.gateway(n.Roles.Gateway)
 	n.Cluster = c.cluster()
 	n.Scaling = c.scaling(n.DataDir)
-	c.plans(n)
+	c.checkPlanSource(n)
 	return n
 }
 
-// forgetting checks after which time the others forget the node.
-func (c *nodeCompiler) forgetting(after time.Duration, p *path) {
+// checkForgetAfter validates node.forgetAfter.
+func (c *nodeCompiler) checkForgetAfter(after time.Duration, p *path) {
 	switch {
 	case after == 0:
 	case c.doc.Cluster == nil:
 		c.r.fail(p, "requires a cluster section, because a standalone node has no peers that could forget it")
 	default:
-		c.r.span(after, 10*time.Minute, 30*24*time.Hour, p)
+		c.r.checkDuration(after, 10*time.Minute, 30*24*time.Hour, p)
 	}
 }
 
-// rolesOf returns the roles with these names; without names every role, gateway
-// only if the node has one.
+// rolesOf converts role names to Roles. Without names, the node has all roles, except
+// that it has the gateway role only if gateway is true.
 func rolesOf(names []string, gateway bool) Roles {
 	if len(names) == 0 {
 		return Roles{DNS: true, Gateway: gateway, Probe: true, Admin: true}
@@ -120,8 +120,8 @@ func rolesOf(names []string, gateway bool) Roles {
 	return Roles{DNS: has("dns"), Gateway: has("gateway"), Probe: has("probe"), Admin: has("admin")}
 }
 
-// plans checks where the node gets its plans from.
-func (c *nodeCompiler) plans(n *Node) {
+// checkPlanSource checks that the node has a way to get a plan.
+func (c *nodeCompiler) checkPlanSource(n *Node) {
 	switch {
 	case c.doc.Cluster == nil && n.PlanSource == "api":
 		c.r.fail(top("planSource"), "api requires a cluster section; a standalone node always reads its plan from the service document, so use file")
@@ -131,7 +131,7 @@ func (c *nodeCompiler) plans(n *Node) {
 	}
 }
 
-// file returns a path of the node file relative to the working directory.
+// file resolves a path that is relative to the node file.
 func (c *nodeCompiler) file(name string) string {
 	if name == "" || filepath.IsAbs(name) {
 		return name
@@ -139,10 +139,11 @@ func (c *nodeCompiler) file(name string) string {
 	return filepath.Join(c.dir, filepath.FromSlash(name))
 }
 
-// timeout returns a duration between one second and most.
+// timeout returns d, or the default standard if d is 0. It reports an error unless the
+// result is between one second and most.
 func (c *nodeCompiler) timeout(d Duration, standard, most time.Duration, p *path) time.Duration {
 	out := cmp.Or(time.Duration(d), standard)
-	c.r.span(out, time.Second, most, p)
+	c.r.checkDuration(out, time.Second, most, p)
 	return out
 }
 
@@ -170,14 +171,13 @@ func (c *nodeCompiler) dns(node string) NodeDNS {
 	return out
 }
 
-// addresses parses a list of address:port; the port may be left out if port,
-// the default, is not 0.
+// addresses parses a list of IP:port values with parseServer.
 func (c *nodeCompiler) addresses(texts []string, port uint16, p *path) []netip.AddrPort {
 	return parseEach(c.r, texts, p, func(text string) (netip.AddrPort, error) { return parseServer(text, port) })
 }
 
-// admin converts the section of the admin API. At an address beyond loopback
-// all callers must authenticate, and credentials are not sent unencrypted.
+// admin compiles the admin section. A non-loopback address requires authentication, and
+// therefore TLS, so that credentials are never sent unencrypted.
 func (c *nodeCompiler) admin() NodeAdmin {
 	d, p := c.doc.Admin, top("admin")
 	out := NodeAdmin{
@@ -216,11 +216,11 @@ func (c *nodeCompiler) adminClients(out *NodeAdmin, p *path) {
 	}
 }
 
-// cluster converts the section of the cluster; nil if there is none.
+// cluster compiles the cluster section. It returns nil if there is none.
 func (c *nodeCompiler) cluster() *NodeCluster {
 	d, p, peer := c.doc.Cluster, top("cluster"), top("gateway").key("peer")
 	if d == nil {
-		if text := c.doc.Gateway.Peer; text != "" && !c.r.broken(p) {
+		if text := c.doc.Gateway.Peer; text != "" && !c.r.hasError(p) {
 			c.r.fail(peer, "%s cannot be used without a cluster section, which nodes need to authenticate each other; add cluster or remove peer", quote(text))
 		}
 		return nil
@@ -231,13 +231,13 @@ func (c *nodeCompiler) cluster() *NodeCluster {
 		Join: parseEach(c.r, d.Join, p.key("join"), parseJoin), KeyFile: c.file(d.KeyFile), Pinned: d.Trust == "pinned",
 	}
 	bind := parsed(c.r, out.Bind, p.key("bind"), parseListen)
-	own := parsed(c.r, d.Advertise, p.key("advertise"), parseAnnounced)
-	if d.Advertise == "" && !named(bind) && !c.r.broken(p.key("advertise")) {
+	own := parsed(c.r, d.Advertise, p.key("advertise"), parseAdvertised)
+	if d.Advertise == "" && !isSpecific(bind) && !c.r.hasError(p.key("advertise")) {
 		c.r.fail(p.key("advertise"), "is missing: set it to the IP:port at which other nodes reach this node; it cannot be derived from bind %s", quote(out.Bind))
 	}
-	parsed(c.r, d.PeerAdvertise, p.key("peerAdvertise"), parseAnnounced)
+	parsed(c.r, d.PeerAdvertise, p.key("peerAdvertise"), parseAdvertised)
 	if out.StreamsAdvertise == "" {
-		out.StreamsAdvertise = c.streamsAt(out.Streams, own, bind, p.key("peerAdvertise"))
+		out.StreamsAdvertise = c.defaultPeerAdvertise(out.Streams, own, bind, p.key("peerAdvertise"))
 	}
 	if out.Streams == out.Bind && !strings.HasSuffix(out.Bind, ":0") {
 		c.r.fail(peer, "%s is already used by cluster.bind; use a different port", quote(out.Streams))
@@ -245,41 +245,41 @@ func (c *nodeCompiler) cluster() *NodeCluster {
 	return out
 }
 
-// parseAnnounced parses an address at which other nodes reach this one; the
-// zero AddrPort if there is none.
-func parseAnnounced(text string) (netip.AddrPort, error) {
+// parseAdvertised parses an advertised IP:port. It returns the zero AddrPort if text is
+// empty.
+func parseAdvertised(text string) (netip.AddrPort, error) {
 	if text == "" {
 		return netip.AddrPort{}, nil
 	}
 	return parseServer(text, 0)
 }
 
-// named reports whether a listener's host is one address.
-func named(host netip.Addr) bool { return host.IsValid() && !host.IsUnspecified() }
+// isSpecific reports whether a listen address is one specific IP address rather than a
+// wildcard.
+func isSpecific(host netip.Addr) bool { return host.IsValid() && !host.IsUnspecified() }
 
-// streamsAt returns the address at which other nodes reach streams, unless it
-// is the bound one: the advertised address of gossip, else the one it binds,
-// with the port of streams.
-func (c *nodeCompiler) streamsAt(streams string, own netip.AddrPort, bind netip.Addr, p *path) string {
+// defaultPeerAdvertise returns the default for cluster.peerAdvertise. It combines the
+// port of streams with the advertised or bound gossip IP. It returns "" if the address
+// bound for streams can be advertised as it is.
+func (c *nodeCompiler) defaultPeerAdvertise(streams string, own netip.AddrPort, bind netip.Addr, p *path) string {
 	host := parsed(c.r, streams, top("gateway").key("peer"), parseListen)
 	_, port, _ := net.SplitHostPort(streams)
 	open := port == "0" || port == ""
 	switch {
 	case own.IsValid() && !open:
 		return net.JoinHostPort(own.Addr().String(), port)
-	case named(host):
+	case isSpecific(host):
 		return ""
-	case named(bind) && !open:
+	case isSpecific(bind) && !open:
 		return net.JoinHostPort(bind.String(), port)
 	}
-	if !c.r.broken(top("cluster").key("advertise")) {
+	if !c.r.hasError(top("cluster").key("advertise")) {
 		c.r.fail(p, "is missing: set it to the IP:port at which other nodes reach gateway.peer %s", quote(streams))
 	}
 	return ""
 }
 
-// parseJoin checks the gossip address of another node: a name or an address,
-// and a port.
+// parseJoin validates the host:port gossip address of another node.
 func parseJoin(text string) (string, error) {
 	if host, port, _ := net.SplitHostPort(text); !validHostPort(host, port, true) {
 		return "", fmt.Errorf("%s must be host:port, such as 198.51.100.7:7946 or node.example.com:7946", quote(text))

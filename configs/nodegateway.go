@@ -10,13 +10,14 @@ import (
 	"meridian/gateway"
 )
 
-// serves reports whether the section has more than the address for other nodes.
-func (g *GatewaySection) serves() bool {
+// configured reports whether the section sets any key other than peer.
+func (g *GatewaySection) configured() bool {
 	return len(g.Listen) > 0 || len(g.Advertise) > 0 || g.Backend != "" || len(g.Backends.Allow) > 0 || g.Backends.Refresh != 0 || g.Backends.RespectTTL || len(g.TrustedProxies) > 0 ||
 		g.RedirectToHTTPS || g.AccessLog != nil || g.Direct.Allow != nil || g.Limits != GatewayLimitsSection{}
 }
 
-// gateway converts the section of the gateway; nil if the node has none.
+// gateway compiles the gateway section. It returns nil if the node does not have the
+// gateway role.
 func (c *nodeCompiler) gateway(role bool) *NodeGateway {
 	d, p := &c.doc.Gateway, top("gateway")
 	private := []string{"127.0.0.0/8", "::1/128", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"} // RFC 1918, RFC 4193
@@ -43,7 +44,7 @@ func (c *nodeCompiler) gateway(role bool) *NodeGateway {
 	switch {
 	case role && len(d.Listen) == 0:
 		c.r.fail(p.key("listen"), "is missing: the gateway role needs 1 to 16 listen addresses, such as [{address: \":80\"}]")
-	case !role && d.serves():
+	case !role && d.configured():
 		c.r.warn(p, "is ignored, except for peer, because node.roles does not include gateway")
 	}
 	if !role {
@@ -65,24 +66,24 @@ func (c *nodeCompiler) redirect(d *GatewaySection, p *path) gateway.Redirect {
 	return gateway.Redirect{Enabled: d.RedirectToHTTPS, Port: d.RedirectPort}
 }
 
-// listeners converts the addresses for clients.
+// listeners compiles gateway.listen.
 func (c *nodeCompiler) listeners(docs []ListenerSection, p *path) []GatewayListener {
 	var out []GatewayListener
 	taken := map[string]int{}
 	for i := range docs {
 		d, at := &docs[i], p.item(i)
-		if !c.r.broken(at.key("address")) {
+		if !c.r.hasError(at.key("address")) {
 			parsed(c.r, d.Address, at.key("address"), parseListen)
 		}
 		if !strings.HasSuffix(d.Address, ":0") {
-			c.r.once(taken, d.Address, i, at.key("address"), "%s is already listed as listen[%d]", quote(d.Address))
+			c.r.unique(taken, d.Address, i, at.key("address"), "%s is already listed as listen[%d]", quote(d.Address))
 		}
 		out = append(out, GatewayListener{Address: d.Address, TLS: c.keyPair(d, at)})
 	}
 	return out
 }
 
-// keyPair returns the certificate of a listener; nil if it has no TLS.
+// keyPair returns the certificate files of a listener, or nil if it does not use TLS.
 func (c *nodeCompiler) keyPair(d *ListenerSection, p *path) *KeyPair {
 	switch {
 	case d.TLS && (d.Certificate == "") != (d.Key == ""):
@@ -101,7 +102,7 @@ func (c *nodeCompiler) keyPair(d *ListenerSection, p *path) *KeyPair {
 	return &KeyPair{Certificate: c.file(d.Certificate), Key: c.file(d.Key)}
 }
 
-// advertised returns the addresses that DNS answers for the gateway.
+// advertised returns the addresses that DNS returns for the gateway.
 func (c *nodeCompiler) advertised(d *GatewaySection, listeners []GatewayListener, role bool, p *path) []netip.Addr {
 	if len(d.Advertise) > 0 {
 		return distinctAddrs(c.r, d.Advertise, p.key("advertise"))
@@ -110,7 +111,7 @@ func (c *nodeCompiler) advertised(d *GatewaySection, listeners []GatewayListener
 	for _, l := range listeners {
 		host, err := parseListen(l.Address)
 		switch {
-		case err == nil && named(host):
+		case err == nil && isSpecific(host):
 			out = appendOnce(out, host.WithZone("").Unmap())
 		case err == nil && role:
 			c.r.fail(p.key("advertise"), "is missing: list the IP addresses that DNS should return for this gateway; they cannot be derived from listen address %s", quote(l.Address))
@@ -133,8 +134,8 @@ func (c *nodeCompiler) gatewayLimits(d *GatewayLimitsSection, p *path) gateway.L
 	}
 }
 
-// backendRefresh returns how often names of backends are looked up; 0: when
-// their TTL ends.
+// backendRefresh returns how often backend names are resolved, or 0 to follow their
+// TTL.
 func (c *nodeCompiler) backendRefresh(d *BackendsSection, p *path) time.Duration {
 	switch {
 	case d.RespectTTL && d.Refresh != 0:

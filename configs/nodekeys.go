@@ -7,15 +7,15 @@ import (
 	"meridian/internal/text/textfile"
 )
 
-// NodeKey is a node that is trusted if trust is pinned: by key or by id.
+// NodeKey identifies a trusted node by its public key or its ID.
 type NodeKey struct {
 	Name string
-	Key  []byte // ed25519 public key of 32 octets; nil where ID is given
-	ID   string // 32 hexadecimal digits in lower case; empty where Key is given
+	Key  []byte // Ed25519 public key; nil if ID is set
+	ID   string // 32 lowercase hexadecimal digits; empty if Key is set
 }
 
-// writers converts which node writes the plan and which nodes are trusted.
-func (c *compiler) writers() {
+// primaryAndTrustedNodes compiles primaryNode and nodeKeys.
+func (c *compiler) primaryAndTrustedNodes() {
 	c.out.PrimaryNode = lower(c.doc.PrimaryNode)
 	if c.doc.PrimaryNode != "" {
 		c.r.check(top("primaryNode"), checkLabel(c.out.PrimaryNode))
@@ -31,8 +31,8 @@ func (c *compiler) writers() {
 			c.r.fail(p.key("key"), "%s must be a 32-byte public key in base64 or hexadecimal, or a node id of 32 hexadecimal digits", quote(d.Key))
 		}
 		const already = "is the same as in nodeKeys[%d]; list each node once"
-		c.r.once(names, key.Name, i, p.key("name"), already)
-		c.r.once(keys, string(key.Key)+key.ID, i, p.key("key"), already)
+		c.r.unique(names, key.Name, i, p.key("name"), already)
+		c.r.unique(keys, string(key.Key)+key.ID, i, p.key("key"), already)
 		c.out.NodeKeys = append(c.out.NodeKeys, key)
 	}
 }

@@ -9,10 +9,11 @@ import (
 	"meridian/internal/autoscale/driver"
 )
 
-// scaling converts the section of the driver; nil if the node has none.
+// scaling compiles the scaling section. It returns nil if the node runs no scaling
+// driver.
 func (c *nodeCompiler) scaling(dataDir string) *driver.Options {
 	d, p := c.doc.Scaling, top("scaling")
-	if d == nil || c.r.broken(p) {
+	if d == nil || c.r.hasError(p) {
 		return nil
 	}
 	var given []string
@@ -32,15 +33,15 @@ func (c *nodeCompiler) scaling(dataDir string) *driver.Options {
 	if len(given) != 1 {
 		c.r.fail(p, "must have exactly one of kubernetes, webhook, command and process, but has %s", cmp.Or(strings.Join(given, " and "), "none"))
 	}
-	if d.Process != nil && c.unit() {
+	if d.Process != nil && c.isChildUnit() {
 		return nil
 	}
 	return out
 }
 
-// unit reports whether this node is a process that another node has started,
-// perhaps with the same file.
-func (c *nodeCompiler) unit() bool {
+// isChildUnit reports whether another node's process driver started this node. Such a
+// node may share the parent's node file, and must not start units itself.
+func (c *nodeCompiler) isChildUnit() bool {
 	if c.env == nil {
 		return false
 	}
@@ -64,8 +65,8 @@ func (c *nodeCompiler) kubernetes(d *KubernetesSection, p *path) *driver.Kuberne
 	}
 }
 
-// webhookTime is how long a webhook may take to answer, unless a node file says so.
-const webhookTime = 10 * time.Second
+// webhookTimeout is the default timeout for webhook requests.
+const webhookTimeout = 10 * time.Second
 
 func (c *nodeCompiler) webhook(d *WebhookSection, p *path) *driver.Webhook {
 	if d.ServiceURI != "" {
@@ -73,7 +74,7 @@ func (c *nodeCompiler) webhook(d *WebhookSection, p *path) *driver.Webhook {
 	}
 	return &driver.Webhook{
 		URL: d.ServiceURI, Properties: d.Properties, KeyFile: c.file(d.KeyFile),
-		Timeout: c.timeout(d.Timeout, webhookTime, 5*time.Minute, p.key("timeout")),
+		Timeout: c.timeout(d.Timeout, webhookTimeout, 5*time.Minute, p.key("timeout")),
 	}
 }
 
@@ -91,10 +92,10 @@ func (c *nodeCompiler) process(d *ProcessSection, p *path, dataDir string) *driv
 	}
 }
 
-// program returns a program and its arguments. One without a slash is looked up
-// in PATH, others are relative to the node file.
+// program validates a command line. A program name without a slash is looked up in PATH
+// when it runs. A relative path is resolved against the node file.
 func (c *nodeCompiler) program(run []string, p *path) []string {
-	if run == nil || c.r.brokenBelow(p) {
+	if run == nil || c.r.hasErrorWithin(p) {
 		return nil
 	}
 	if len(run) == 0 || run[0] == "" {

@@ -16,7 +16,8 @@ const (
 	Webhook   = "Webhook"
 )
 
-// What receivers are notified of.
+// Kinds of events that a receiver can subscribe to. AboutVerdicts covers health status
+// changes, and AboutOrders covers operator overrides.
 const (
 	AboutVerdicts = "verdicts"
 	AboutOrders   = "orders"
@@ -25,17 +26,17 @@ const (
 	AboutProblems = "problems"
 )
 
-// DefaultPagerDuty is where PagerDuty takes events.
+// DefaultPagerDuty is the URL of PagerDuty's Events API v2.
 const DefaultPagerDuty = "https://events.pagerduty.com/v2/enqueue"
 
-// Notification is a receiver of what happens.
+// Notification is a compiled notification receiver.
 type Notification struct {
 	Name      string
 	Type      string                 // Slack, Teams, PagerDuty or Webhook
-	URL       string                 // of Slack and Teams it is a secret
-	Key       string                 // PagerDuty: the integration key; Webhook: the keys that sign; empty: none
+	URL       string                 // confidential for Slack and Teams
+	Key       string                 // integration key for PagerDuty, or signing keys for a Webhook; may be empty
 	Events    []string               // never empty
-	Locations []routing.LocationName // nil: all
+	Locations []routing.LocationName // nil means all locations
 }
 
 // notifications converts the receivers of notifications.
@@ -44,21 +45,21 @@ func (c *compiler) notifications() {
 	for i := range c.doc.Notifications {
 		d, p := &c.doc.Notifications[i], top("notifications").item(i)
 		out := Notification{Name: lower(d.Name), Type: d.Type, Events: d.Events}
-		c.label(out.Name, taken, i, p.key("name"))
+		c.uniqueLabel(out.Name, taken, i, p.key("name"))
 		if d.Locations != nil {
 			out.Locations = slices.Sorted(maps.Keys(c.allDeclared(d.Locations, p.key("locations"))))
 		}
-		if !c.r.brokenBelow(p) {
+		if !c.r.hasErrorWithin(p) {
 			c.receiver(d, &out, p)
 		}
 		c.out.Notifications = append(c.out.Notifications, out)
 	}
 }
 
-// receiver sets where messages go, and what they are about.
+// receiver sets the URL, key and events of a receiver according to its type.
 func (c *compiler) receiver(d *NotificationDocument, out *Notification, p *path) {
-	url := c.substituted(d.URL, p.key("url"))
-	plain := url == d.URL && url != "" // without a named value, which may be a secret
+	url := c.expandNamedValues(d.URL, p.key("url"))
+	plain := url == d.URL && url != "" // a URL with a named value is not validated, because the value may be a secret
 	if plain {
 		parsed(c.r, url, p.key("url"), parseServiceURI)
 	}

@@ -5,14 +5,14 @@ import (
 	"meridian/routing/geo"
 )
 
-// overrides converts the document's locations of client networks.
+// overrides compiles geo.overrides.
 func (c *compiler) overrides() {
 	taken := map[string]int{}
 	for i := range c.doc.Geo.Overrides {
 		d, p := &c.doc.Geo.Overrides[i], top("geo").key("overrides").item(i)
 		prefix, err := parseNetwork(d.CIDR)
 		if !c.r.check(p.key("cidr"), err) ||
-			!c.r.once(taken, prefix.String(), i, p.key("cidr"), "%s is already listed as geo.overrides[%d]", prefix) {
+			!c.r.unique(taken, prefix.String(), i, p.key("cidr"), "%s is already listed as geo.overrides[%d]", prefix) {
 			continue
 		}
 		out := geo.Override{Prefix: prefix}
@@ -24,11 +24,12 @@ func (c *compiler) overrides() {
 	}
 }
 
-// overridePlace reads the location of a network: by coordinates or by location.
+// overridePlace sets the coordinates of an override, either directly or from a
+// location.
 func (c *compiler) overridePlace(d *OverrideDocument, out *geo.Override, p *path) {
 	lat, lon := d.Latitude != nil, d.Longitude != nil
 	switch {
-	case c.r.brokenBelow(p):
+	case c.r.hasErrorWithin(p):
 	case lat != lon:
 		c.r.fail(p, "the override for %s must set latitude and longitude together", d.CIDR)
 	case lat && d.Location != "":

@@ -18,30 +18,30 @@ import (
 
 // Limits of a document, checked before anything is built from it.
 const (
-	MaxDocument  = 8 << 20   // octets
-	maxDepth     = 24        // values inside values
-	maxTokens    = 1_200_000 // line ends, commas and opening brackets: an upper bound for the number of values
-	maxAliased   = 50_000    // values inserted by aliases, all together
-	maxKeyLength = 128       // octets
+	MaxDocument  = 8 << 20   // bytes
+	maxDepth     = 24        // levels of nesting
+	maxTokens    = 1_200_000 // line breaks, commas and opening brackets, which bound the number of values
+	maxAliased   = 50_000    // total number of values that aliases expand to
+	maxKeyLength = 128       // bytes
 )
 
 // parse reads the text of src into a tree. Problems are reported to r; the tree
 // is nil if it cannot be used.
 func parse(src *source, r *report) *value {
 	if n := read(src, r); n != nil {
-		return plant(n, r)
+		return buildTree(n, r)
 	}
 	return nil
 }
 
-// read reads the text of src, which is one document; nil if it has problems,
-// which are reported to r.
+// read parses src as a single YAML document. It reports problems to r and returns nil
+// if there are any.
 func read(src *source, r *report) *yaml.Node {
 	if problem := oversize(src.data); problem != "" {
 		r.add(pos{1, 1}, "", false, problem)
 		return nil
 	}
-	if at, bad := src.invalid(); bad {
+	if at, bad := src.firstInvalidUTF8(); bad {
 		r.add(at, "", false, "invalid UTF-8; save the file as UTF-8, not in a code page such as Windows-1252")
 		return nil
 	}
@@ -59,11 +59,11 @@ func read(src *source, r *report) *yaml.Node {
 	return nil
 }
 
-// plant turns the value of a YAML document into a tree; nil if it is not a
+// buildTree converts a YAML node to a tree. It returns nil if the node is not a
 // mapping.
-func plant(n *yaml.Node, r *report) *value {
+func buildTree(n *yaml.Node, r *report) *value {
 	p := &treeBuilder{r: r, open: map[*yaml.Node]bool{}}
-	root := p.plant(n, nil)
+	root := p.build(n, nil)
 	if p.aliased > maxAliased || root == nil {
 		return nil
 	}
@@ -74,7 +74,7 @@ func plant(n *yaml.Node, r *report) *value {
 	return root
 }
 
-// oversize returns which limit the text exceeds; empty if none.
+// oversize returns a message if the text exceeds a size limit, and "" otherwise.
 func oversize(data []byte) string {
 	if len(data) > MaxDocument {
 		return fmt.Sprintf("the document has %d bytes; the limit is %d", len(data), MaxDocument)
@@ -137,7 +137,7 @@ func syntaxProblem(e *yaml.LoadError, r *report) {
 		at = cmp.Or(r.src.firstControl(), at)
 	}
 	for _, line := range []int{at.line, at.line - 1} { // an unterminated value is detected one line later
-		if space, column := separation(r.src.line(line)); space != "" {
+		if space, column := findOddSpace(r.src.line(line)); space != "" {
 			r.add(pos{line, column}, "", false, space+" precedes a key or value; use plain spaces instead")
 			return
 		}
@@ -156,10 +156,9 @@ func syntaxProblem(e *yaml.LoadError, r *report) {
 	r.add(at, "", false, message)
 }
 
-// separation names the character that is used in place of plain spaces in a
-// line, before its first key or after a colon, and its column; empty if there
-// is none.
-func separation(line string) (space string, column int) {
+// findOddSpace finds a tab or special space in the indentation of a line or after a
+// colon. It returns the character's description and column, or "" if there is none.
+func findOddSpace(line string) (space string, column int) {
 	indented, before := true, ' '
 	for i, c := range []rune(line) {
 		space := oddSpace(string(c))
@@ -172,25 +171,25 @@ func separation(line string) (space string, column int) {
 	return "", 0
 }
 
-// treeBuilder turns YAML nodes into a tree: it resolves aliases within a limit and
-// refuses features of YAML that the documents do not use.
+// treeBuilder converts YAML nodes to a tree. It expands aliases up to a limit and
+// rejects unsupported YAML features.
 type treeBuilder struct {
-	r       *report
-	open    map[*yaml.Node]bool // anchors being resolved
-	aliased int                 // values inserted by aliases
-	through int                 // aliases around the current value
-	depth   int
+	r          *report
+	open       map[*yaml.Node]bool // anchors being resolved
+	aliased    int                 // values inserted by aliases
+	aliasDepth int                 // number of aliases that are currently being expanded
+	depth      int
 }
 
-// plant returns the tree of n; nil if it is not valid in a document.
-func (p *treeBuilder) plant(n *yaml.Node, at *path) *value {
+// build returns the tree for n, or nil if n is invalid.
+func (p *treeBuilder) build(n *yaml.Node, at *path) *value {
 	if p.depth++; p.depth > maxDepth {
 		p.depth--
 		p.r.failAt(posOf(n), at, "is nested more than %d levels deep", maxDepth)
 		return nil
 	}
 	defer func() { p.depth-- }()
-	if p.through > 0 {
+	if p.aliasDepth > 0 {
 		if p.aliased++; p.aliased > maxAliased {
 			p.r.failAt(posOf(n), nil, "the aliases expand to more than %d values", maxAliased)
 			return nil
@@ -223,9 +222,9 @@ func (p *treeBuilder) alias(n *yaml.Node, at *path) *value {
 		return nil
 	}
 	p.open[n.Alias] = true
-	p.through++
-	v := p.plant(n.Alias, at)
-	p.through--
+	p.aliasDepth++
+	v := p.build(n.Alias, at)
+	p.aliasDepth--
 	delete(p.open, n.Alias)
 	return v
 }
@@ -257,10 +256,10 @@ func (p *treeBuilder) table(v *value, n *yaml.Node, at *path) {
 	}
 }
 
-// child plants n, or leaves an empty entry if that fails, so that the paths of
-// its neighbours stay right.
+// child is like build but returns a null value on failure, so that later list entries
+// keep their indexes.
 func (p *treeBuilder) child(n *yaml.Node, at *path) *value {
-	if v := p.plant(n, at); v != nil {
+	if v := p.build(n, at); v != nil {
 		return v
 	}
 	return &value{pos: posOf(n), tag: "!!null"}
@@ -292,10 +291,10 @@ func (p *treeBuilder) scalar(v *value, n *yaml.Node, at *path) {
 	}
 }
 
-// yamlText returns a document in a form that the YAML parser accepts. JSON is
-// valid YAML with three exceptions: tabs between tokens, which become spaces;
-// line breaks of Unicode in strings, which become escapes; and characters
-// written as two \u escapes (RFC 8259 §7), which become one \U.
+// yamlText makes a JSON document acceptable to the YAML parser, and returns other text
+// unchanged. JSON is valid YAML with three exceptions. Tabs between tokens are replaced
+// with spaces, Unicode line breaks in strings are escaped, and surrogate pairs of \u
+// escapes (RFC 8259 §7) are joined into one \U escape.
 func yamlText(data []byte) []byte {
 	if !json.Valid(data) {
 		return data
@@ -337,8 +336,8 @@ func surrogates(text []byte) rune {
 	return utf16.DecodeRune(rune(high), rune(low))
 }
 
-// oddSpace names the first character of a text that looks like a space but is
-// none for a parser; empty if there is none.
+// oddSpace describes the first character in text that looks like a space, or is
+// invisible, but is not a plain space. It returns "" if there is none.
 func oddSpace(text string) string {
 	for _, r := range text {
 		switch r {

@@ -9,9 +9,10 @@ import (
 	"meridian/internal/text/textfile/pasted"
 )
 
-// Text from a word processor is never corrected here, because the exact characters
-// of a header value or a TXT record may matter. If it causes an error, the error names
-// the character. If it is valid, it gets a warning, so that stored plans still compile.
+// Pasted typographic characters are never replaced here, because the exact characters
+// of a header value or a TXT record may matter. If one causes an error, the message
+// points it out. In a valid value it only causes a warning, so that stored plans still
+// compile.
 
 // warnPasted warns about a value or a key that has a suspicious character.
 func (r *report) warnPasted(text string, p *path) {
@@ -50,10 +51,10 @@ func pastedHint(message, line string, column int) string {
 	return "; the line contains " + c.String()
 }
 
-// pastedCause returns the pasted character that probably causes a syntax error. The
-// parser may notice the error lines later, so it also looks at the line before if the
-// construct began there, and further up if the document is valid without such
-// characters.
+// pastedCause returns the pasted character that probably caused a syntax error. The
+// parser may notice an error several lines late. The search therefore includes the
+// previous line if the failing construct started there, and all earlier lines if
+// replacing the pasted characters makes the document valid.
 func (s *source) pastedCause(failed pos, began int) (pos, pasted.Char, bool) {
 	first := failed.line
 	if _, _, err := compose([]byte(pasted.Plain(string(s.data)))); err == nil {

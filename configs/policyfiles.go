@@ -15,7 +15,7 @@ type policyReader struct {
 	*compiler
 	options policy.Options
 	trees   map[treeKey]*policy.Tree
-	sources map[string]*source // texts of the files, for the lines of problems
+	sources map[string]*source // file contents, for quoting the line of a problem
 	seen    map[policy.Problem]bool
 }
 
@@ -30,9 +30,9 @@ func (c *compiler) newPolicyReader() *policyReader {
 		compiler: c, trees: map[treeKey]*policy.Tree{}, sources: map[string]*source{}, seen: map[policy.Problem]bool{},
 		options: policy.Options{
 			NamedValues: c.namedValues,
-			Secret:      func(name string) bool { return c.hidden[name] != "" },
+			Secret:      func(name string) bool { return c.namedSecrets[name] != "" },
 			Missing: func(name string) bool {
-				return c.hidden[name] != "" && c.options.Missing != nil && c.options.Missing(c.hidden[name])
+				return c.namedSecrets[name] != "" && c.options.Missing != nil && c.options.Missing(c.namedSecrets[name])
 			},
 			Fragments: map[string]policy.Document{},
 			Backend: func(name string) bool {
@@ -47,7 +47,7 @@ func (c *compiler) newPolicyReader() *policyReader {
 	taken := map[string]int{}
 	for i, d := range c.doc.Fragments {
 		p := top("fragments").item(i)
-		if d.Name == "" || !c.r.once(taken, lower(d.Name), i, p.key("name"), "%s is already the name of fragments[%d]; names must be unique", quote(d.Name)) {
+		if d.Name == "" || !c.r.unique(taken, lower(d.Name), i, p.key("name"), "%s is already the name of fragments[%d]; names must be unique", quote(d.Name)) {
 			continue
 		}
 		if f := c.bundle.file(d.File); f != nil {
@@ -57,8 +57,8 @@ func (c *compiler) newPolicyReader() *policyReader {
 	return r
 }
 
-// isDeploymentRegion reports whether policies use this name for some location;
-// with ignoreCase, in any case.
+// isDeploymentRegion reports whether display is the context.Deployment.Region of any
+// location.
 func (c *compiler) isDeploymentRegion(display string, ignoreCase bool) bool {
 	return slices.ContainsFunc(c.out.Regions, func(region Region) bool {
 		name := DeploymentRegion(region.Display)
@@ -66,9 +66,8 @@ func (c *compiler) isDeploymentRegion(display string, ignoreCase bool) bool {
 	})
 }
 
-// tree returns the compiled document of a scope; nil if there is none.
-// Problems, and the addresses that the document sends requests to, are recorded
-// once.
+// tree compiles a policy document for a scope, or returns nil if there is none. It
+// records each problem and each base URL only once.
 func (r *policyReader) tree(d *PoliciesDocument, scope policy.Scope) *policy.Tree {
 	if d == nil {
 		return nil
@@ -85,14 +84,14 @@ func (r *policyReader) tree(d *PoliciesDocument, scope policy.Scope) *policy.Tre
 	for _, problem := range problems {
 		if !r.seen[problem] {
 			r.seen[problem] = true
-			r.r.addProblem(r.placed(problem))
+			r.r.addProblem(r.withSource(problem))
 		}
 	}
 	if tree != nil {
 		for _, b := range tree.BaseURLs() {
 			if !r.seen[b.At] {
 				r.seen[b.At] = true
-				r.out.BaseURLs = append(r.out.BaseURLs, BaseURL{b.URL, r.placed(b.At)})
+				r.out.BaseURLs = append(r.out.BaseURLs, BaseURL{b.URL, r.withSource(b.At)})
 			}
 		}
 	}
@@ -100,9 +99,9 @@ func (r *policyReader) tree(d *PoliciesDocument, scope policy.Scope) *policy.Tre
 	return tree
 }
 
-// placed returns a problem with the name of the file in the document, and its
-// line.
-func (r *policyReader) placed(p policy.Problem) Problem {
+// withSource returns the problem with its file name resolved against the service
+// document and its source line filled in.
+func (r *policyReader) withSource(p policy.Problem) Problem {
 	src := r.sources[p.File]
 	if src == nil {
 		src = &source{name: filepath.Join(filepath.Dir(r.r.src.name), filepath.FromSlash(p.File))}
@@ -129,9 +128,9 @@ UAE North|UAE Central|Qatar Central|Israel Central|Israel Northwest|Saudi Arabia
 China East|China East 2|China East 3|China North|China North 2|China North 3|
 USGov Virginia|USGov Arizona|USGov Texas|USDoD East|USDoD Central|East US 2 EUAP|Central US EUAP`
 
-// DeploymentRegion returns the name of a location for context.Deployment.Region
-// in policies: Azure's display name ("West US") for its regions, whatever their
-// spelling in the document, else the name unchanged.
+// DeploymentRegion returns the value of context.Deployment.Region for a location. For
+// an Azure region it is Azure's display name, such as "West US", however the document
+// spells it. Other names are returned unchanged.
 func DeploymentRegion(name string) string {
 	id := routing.ParseLocationName(name)
 	for display := range strings.SplitSeq(strings.ReplaceAll(azureRegions, "\n", ""), "|") {

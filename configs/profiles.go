@@ -19,16 +19,17 @@ const defaultTTL = 30
 func (c *compiler) profiles() {
 	for i := range c.doc.Profiles {
 		d, p := &c.doc.Profiles[i], top("profiles").item(i)
-		c.profileName(d.Name, p.key("name"))
+		c.checkProfileName(d.Name, p.key("name"))
 		c.addProfile(c.profile(routing.ProfileName(lower(d.Name)), d, p), origin{at: p, doc: d})
 	}
 }
 
-// apexProfile is the name of the profile that the zone's own name answers.
+// apexProfile is the name of the profile at the zone apex.
 const apexProfile = "@"
 
-// profileName checks a profile's name: unique host labels relative to the zone.
-func (c *compiler) profileName(text string, p *path) {
+// checkProfileName checks that a profile's name is a valid, unique DNS name relative to
+// the zone.
+func (c *compiler) checkProfileName(text string, p *path) {
 	name := lower(text)
 	if _, err := dnswire.ParseHostName(name + ".x"); name != apexProfile && (err != nil || strings.HasSuffix(name, ".")) {
 		c.r.fail(p, "%s must be a DNS name relative to the zone, such as shop or eu.shop, or @ for the zone apex; use only letters, digits, hyphens and dots", quote(text))
@@ -94,22 +95,22 @@ func (c *compiler) profile(name routing.ProfileName, d *ProfileDocument, p *path
 		c.r.fail(p.key("maxReturn"), "%d cannot be used with the %s method; maxReturn requires MultiValue", out.MaxReturn, method)
 		out.MaxReturn = 0
 	}
-	c.monitorDocument(d, name == c.gatewayName(), p.key("monitorConfig"))
+	c.checkMonitorConfig(d, name == c.gatewayName(), p.key("monitorConfig"))
 	if len(d.Endpoints) == 0 && name == c.gatewayName() {
 		out.Endpoints = c.locationEndpoints()
 	} else {
 		out.Endpoints = c.endpoints(d.Endpoints, method, p.key("endpoints"))
 	}
-	c.capacities(&out, p.key("weightByCapacity"))
-	c.insiders(&out, d, p)
-	c.unanswered(&out, d, p)
+	c.capacityWeights(&out, p.key("weightByCapacity"))
+	c.checkInternalEndpoints(&out, d, p)
+	c.warnIfNoEndpoints(&out, d, p)
 	return out
 }
 
-// capacities sets what one gateway of each endpoint counts, if weights follow
-// from capacity. unitCapacity counts only if every endpoint has it: requests a
-// second cannot be compared with numbers of gateways.
-func (c *compiler) capacities(profile *routing.Profile, p *path) {
+// capacityWeights handles weightByCapacity by setting the capacity of one gateway for
+// each endpoint. It uses unitCapacity only if every endpoint has it, because requests
+// per second cannot be compared with gateway counts.
+func (c *compiler) capacityWeights(profile *routing.Profile, p *path) {
 	if !profile.ByCapacity {
 		return
 	}
@@ -138,11 +139,10 @@ func (c *compiler) capacities(profile *routing.Profile, p *path) {
 	}
 }
 
-// unanswered warns of a profile without an enabled endpoint: queries for its
-// name get no answer.
-func (c *compiler) unanswered(profile *routing.Profile, d *ProfileDocument, p *path) {
+// warnIfNoEndpoints warns about an enabled profile that has no enabled endpoint.
+func (c *compiler) warnIfNoEndpoints(profile *routing.Profile, d *ProfileDocument, p *path) {
 	on := func(e EndpointDocument) bool { return e.EndpointStatus != Disabled }
-	if d.ProfileStatus == Disabled || len(profile.Endpoints) > 0 && (len(d.Endpoints) == 0 || slices.ContainsFunc(d.Endpoints, on)) || d.Name == "" || c.r.brokenBelow(p) {
+	if d.ProfileStatus == Disabled || len(profile.Endpoints) > 0 && (len(d.Endpoints) == 0 || slices.ContainsFunc(d.Endpoints, on)) || d.Name == "" || c.r.hasErrorWithin(p) {
 		return
 	}
 	c.r.warn(p.key("endpoints"), "no endpoint is enabled, so queries for %s are answered with NXDOMAIN", quote(d.Name))
@@ -157,7 +157,7 @@ func (c *compiler) endpoints(docs []EndpointDocument, method routing.Method, p *
 		if odd := strings.IndexFunc(name, func(r rune) bool { return r == '/' || r < ' ' || r == 0x7f }); odd >= 0 {
 			c.r.fail(at.key("name"), "%s contains %q; endpoint names must not contain slashes or control characters", quote(name), name[odd])
 		} else {
-			c.r.once(taken, lower(name), i, at.key("name"), "%s is already the name of endpoints[%d]; names must be unique within a profile", quote(name))
+			c.r.unique(taken, lower(name), i, at.key("name"), "%s is already the name of endpoints[%d]; names must be unique within a profile", quote(name))
 		}
 		out = append(out, c.endpoint(&docs[i], method, at))
 	}
@@ -206,7 +206,7 @@ func (c *compiler) endpoint(d *EndpointDocument, method routing.Method, p *path)
 		out.Serve = routing.ServeAlways
 	}
 	c.endpointLocation(d, &out, p)
-	c.misplaced(d, method, p)
+	c.rejectInapplicableKeys(d, method, p)
 	c.headers(d.CustomHeaders, p.key("customHeaders"))
 	return out
 }
@@ -215,7 +215,7 @@ func (c *compiler) endpoint(d *EndpointDocument, method routing.Method, p *path)
 func (c *compiler) target(d *EndpointDocument, p *path) routing.Target {
 	given, broken := 0, false
 	for key, text := range map[string]string{"target": d.Target, "location": d.Location, "profile": d.Profile} {
-		broken = broken || c.r.broken(p.key(key))
+		broken = broken || c.r.hasError(p.key(key))
 		if text != "" {
 			given++
 		}
@@ -247,8 +247,8 @@ func parseTarget(text string) (routing.Target, error) {
 	return routing.Target{Kind: routing.TargetName, Name: string(name)}, err
 }
 
-// endpointLocation returns the location of an endpoint, and adds a place if it
-// is not one of the service's locations.
+// endpointLocation sets the location of an endpoint. It adds a place to the plan if the
+// location is not one of the service's.
 func (c *compiler) endpointLocation(d *EndpointDocument, out *routing.Endpoint, p *path) {
 	p = p.key("endpointLocation")
 	if d.Location != "" {
@@ -271,8 +271,8 @@ func (c *compiler) endpointLocation(d *EndpointDocument, out *routing.Endpoint, 
 	}
 }
 
-// misplaced reports fields that are not used by this kind of endpoint.
-func (c *compiler) misplaced(d *EndpointDocument, method routing.Method, p *path) {
+// rejectInapplicableKeys reports keys that do not apply to this kind of endpoint.
+func (c *compiler) rejectInapplicableKeys(d *EndpointDocument, method routing.Method, p *path) {
 	nested, target := d.Profile != "", d.Target != ""
 	id, _ := c.out.Names.Find(d.Location)
 	internal := c.internal(id)
@@ -295,13 +295,13 @@ func (c *compiler) misplaced(d *EndpointDocument, method routing.Method, p *path
 	}
 }
 
-// subnet reads a client network: a first address and the length of its prefix, or
+// subnet parses a client range, given as a first address with either a prefix length or
 // a last address.
 func (c *compiler) subnet(d *SubnetDocument, p *path) (out routing.AddrRange, ok bool) {
-	first, err := parseClient(d.First)
+	first, err := parseClientAddr(d.First)
 	switch {
 	case !c.r.check(p.key("first"), err):
-	case c.r.broken(p.key("scope")) || c.r.broken(p.key("last")):
+	case c.r.hasError(p.key("scope")) || c.r.hasError(p.key("last")):
 	case (d.Scope == nil) == (d.Last == ""):
 		c.r.fail(p, "the range that starts at %s must have exactly one of scope and last", d.First)
 	case d.Scope != nil:
@@ -315,7 +315,7 @@ func (c *compiler) subnet(d *SubnetDocument, p *path) (out routing.AddrRange, ok
 			return routing.AddrRange{First: first, Last: lastOf(prefix)}, true
 		}
 	default:
-		last, err := parseClient(d.Last)
+		last, err := parseClientAddr(d.Last)
 		if err == nil && last.BitLen() == first.BitLen() && !last.Less(first) {
 			return routing.AddrRange{First: first, Last: last}, true
 		}

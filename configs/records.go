@@ -17,8 +17,7 @@ const recordsKey = "records"
 // recordTTL is the default TTL of static records, in seconds.
 const recordTTL = 3600
 
-// records reads the static records of all zones and reports problems with the
-// line of the file, if the text is in literal style.
+// records parses the static records and adds them to their zones.
 func (c *compiler) records() {
 	if c.doc.Records == "" {
 		return
@@ -53,8 +52,8 @@ func (c *compiler) records() {
 		}
 	}
 	for i := range c.out.Zones {
-		c.clashes(&c.out.Zones[i])
-		c.delegations(&c.out.Zones[i])
+		c.checkRecordConflicts(&c.out.Zones[i])
+		c.checkDelegations(&c.out.Zones[i])
 	}
 }
 
@@ -73,19 +72,20 @@ func (c *compiler) generatedNames() (names []dnswire.Name) {
 	return names
 }
 
-// maxMinimum is the longest that a negative answer may be cached, in seconds
-// (RFC 2308 §5). In old zone files MINIMUM is the default TTL, and longer.
+// maxMinimum caps the negative caching TTL, in seconds (RFC 2308 §5). Old zone files
+// use the SOA MINIMUM field as the default TTL, so it is often longer.
 const maxMinimum = 86400
 
-// clashes reports records at names that have another answer already.
-func (c *compiler) clashes(zone *dnsserver.Zone) {
+// checkRecordConflicts reports static records that conflict with a profile or a name
+// server of the same name.
+func (c *compiler) checkRecordConflicts(zone *dnsserver.Zone) {
 	for i := range zone.Records {
 		rec, kind := &zone.Records[i], dnswire.TypeName(zone.Records[i].Type)
 		id, dynamic := zone.Profiles[rec.Name]
 		server := slices.ContainsFunc(zone.NameServers, func(s dnsserver.NameServer) bool { return s.Name == rec.Name })
 		switch {
-		case kind == "NS" && rec.Name == zone.Origin: // dnswire has reported it
-		case dynamic && (answered(kind) || c.namesAt(id)):
+		case kind == "NS" && rec.Name == zone.Origin: // already reported by dnswire
+		case dynamic && (isProfileType(kind) || c.answersCNAME(id)):
 			c.recordProblem(rec.Line, 0, false, "the "+kind+" record at "+rec.Name.String()+" conflicts with the profile of that name; use a different name or record type")
 		case server && isAddress(kind):
 			c.recordProblem(rec.Line, 0, false, "the "+kind+" record at "+rec.Name.String()+" conflicts with the name server of that name; list its addresses under nameServers instead")
@@ -93,16 +93,15 @@ func (c *compiler) clashes(zone *dnsserver.Zone) {
 	}
 }
 
-// namesAt reports whether a profile answers a name (CNAME), which excludes all
-// other records.
-func (c *compiler) namesAt(id routing.ProfileID) bool {
+// answersCNAME reports whether a profile answers with a CNAME, which cannot coexist
+// with other records.
+func (c *compiler) answersCNAME(id routing.ProfileID) bool {
 	return c.answersNames(c.out.Plan.Profiles[id].Name, map[routing.ProfileName]bool{})
 }
 
-// delegations reports profiles below a name that the records delegate:
-// resolvers would not send queries for them here. Each delegation is reported
-// once.
-func (c *compiler) delegations(zone *dnsserver.Zone) {
+// checkDelegations reports profiles below a delegated name, because resolvers would
+// send their queries elsewhere. Each delegation is reported once.
+func (c *compiler) checkDelegations(zone *dnsserver.Zone) {
 	cuts := map[dnswire.Name]*dnswire.Record{}
 	for i := range zone.Records {
 		if dnswire.TypeName(zone.Records[i].Type) == "NS" {
@@ -119,8 +118,9 @@ func (c *compiler) delegations(zone *dnsserver.Zone) {
 	}
 }
 
-// answered reports whether profiles themselves answer a record type.
-func answered(kind string) bool {
+// isProfileType reports whether a static record of this type would conflict with a
+// profile of the same name.
+func isProfileType(kind string) bool {
 	return isAddress(kind) || slices.Contains([]string{"HTTPS", "SVCB", "NS"}, kind)
 }
 
@@ -147,8 +147,9 @@ func (c *compiler) recordProblem(line, column int, warning bool, problem string)
 	}
 }
 
-// literalPlace returns where a line and column of a literal scalar is in the
-// file: the text begins on the line below its mark, indented.
+// literalPlace converts a line and column inside a literal block scalar (|) to a
+// position in the file. The block's text starts on the line after the indicator, and is
+// indented.
 func (c *compiler) literalPlace(v *value, line, column int) pos {
 	at := pos{v.pos.line + line, max(column, 1)}
 	text := v.text
@@ -171,25 +172,25 @@ type wildcard struct {
 	address bool // A, AAAA or CNAME
 }
 
-// shadows warns of names of a zone that a wildcard would answer if there were
-// no records at or below them (RFC 4592 §2.2.1).
-func (c *compiler) shadows(zone *dnsserver.Zone) {
-	s := shadowing{c, zone, map[dnswire.Name]*wildcard{}, map[dnswire.Name]bool{}, map[dnswire.Name]bool{}}
+// warnShadowedWildcards warns about names that a wildcard does not match only because
+// records exist at or below them (RFC 4592 §2.2.1).
+func (c *compiler) warnShadowedWildcards(zone *dnsserver.Zone) {
+	s := wildcardChecker{c, zone, map[dnswire.Name]*wildcard{}, map[dnswire.Name]bool{}, map[dnswire.Name]bool{}}
 	if s.read(); len(s.wildcards) > 0 {
 		s.warn()
 	}
 }
 
-// shadowing has the wildcards of a zone and the names beside them.
-type shadowing struct {
+// wildcardChecker holds the wildcards of a zone and the names that exist in it.
+type wildcardChecker struct {
 	*compiler
 	zone      *dnsserver.Zone
-	wildcards map[dnswire.Name]*wildcard // by the name above them
-	holds     map[dnswire.Name]bool      // names with data of their own; true: with an address or a delegation
+	wildcards map[dnswire.Name]*wildcard // by the wildcard's parent name
+	holds     map[dnswire.Name]bool      // names that have records; true if one is an address or a delegation
 	reported  map[dnswire.Name]bool
 }
 
-func (s *shadowing) read() {
+func (s *wildcardChecker) read() {
 	for i := range s.zone.Records {
 		r := &s.zone.Records[i]
 		kind := dnswire.TypeName(r.Type)
@@ -211,22 +212,22 @@ func (s *shadowing) read() {
 	}
 }
 
-func (s *shadowing) warn() {
+func (s *wildcardChecker) warn() {
 	for i := range s.zone.Records {
 		r := &s.zone.Records[i]
-		s.above(r.Name, func(problem string) { s.recordProblem(r.Line, 0, true, problem) })
+		s.checkAncestors(r.Name, func(problem string) { s.recordProblem(r.Line, 0, true, problem) })
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.zone.Profiles)) {
 		if o := &s.origins[s.zone.Profiles[name]]; o.doc != nil {
-			s.above(name, func(problem string) { s.r.warn(o.at.key("name"), "%s", problem) })
+			s.checkAncestors(name, func(problem string) { s.r.warn(o.at.key("name"), "%s", problem) })
 		}
 	}
 }
 
-// above returns which of a name and those above it a wildcard does not answer
-// although a user may expect it: not for a name with addresses of its own, nor
-// for one that begins with an underscore, which is no host.
-func (s *shadowing) above(from dnswire.Name, report func(problem string)) {
+// checkAncestors reports from and its ancestors if they hide a wildcard in a way that
+// may surprise the user. It skips names that have their own address, and names that
+// start with an underscore, which are not hosts.
+func (s *wildcardChecker) checkAncestors(from dnswire.Name, report func(problem string)) {
 	for name := from; name != s.zone.Origin && name.IsSubdomainOf(s.zone.Origin); name = name.Parent() {
 		w := s.wildcards[name.Parent()]
 		own, exists := s.holds[name]

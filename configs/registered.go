@@ -9,10 +9,10 @@ import (
 	"meridian/routing"
 )
 
-// maxRegistered is the most gateways of one location that nodes may register.
+// maxRegistered is the maximum number of registered gateways in one location.
 const maxRegistered = 512
 
-// maxGatewayAddrs is the most addresses of a gateway.
+// maxGatewayAddrs is the maximum number of addresses of a gateway.
 const maxGatewayAddrs = 8
 
 // Unassigned is a registered gateway that is not used.
@@ -29,9 +29,9 @@ type registration struct {
 	count map[routing.LocationName]int
 }
 
-// registered merges the gateways that nodes have registered: by name and in an
-// order that is the same on every node. Nothing here is an error, because the
-// document itself stays valid.
+// registered merges the gateways that nodes have registered with those listed in the
+// document. It sorts them first, so that every node gets the same result. It reports no
+// errors, because a registration must not make the document invalid.
 func (c *compiler) registered() {
 	all := slices.Clone(c.options.Gateways)
 	slices.SortFunc(all, compareRegistered)
@@ -39,8 +39,8 @@ func (c *compiler) registered() {
 	var accepted []Gateway
 	for i := range all {
 		g := all[i]
-		g.Addrs = r.free(g.Addrs)
-		if why := r.unfit(&g); why != "" {
+		g.Addrs = r.unclaimedAddrs(g.Addrs)
+		if why := r.rejectionReason(&g); why != "" {
 			c.out.Unassigned = append(c.out.Unassigned, Unassigned{all[i], why})
 			continue
 		}
@@ -54,11 +54,10 @@ func (c *compiler) registered() {
 	}
 	r.supersede()
 	c.out.Gateways = append(c.out.Gateways, accepted...)
-	c.listed = append(c.listed, make([]*path, len(accepted))...)
+	c.gatewayPaths = append(c.gatewayPaths, make([]*path, len(accepted))...)
 }
 
-// compareRegistered orders by name, and by all other fields if two have one
-// name.
+// compareRegistered orders gateways by name, and then by their other fields.
 func compareRegistered(a, b Gateway) int {
 	secure := map[bool]int{true: 1}
 	return cmp.Or(
@@ -67,9 +66,9 @@ func compareRegistered(a, b Gateway) int {
 	)
 }
 
-// free returns the usable addresses that no gateway before has registered,
-// unmapped, each once.
-func (r *registration) free(addrs []netip.Addr) []netip.Addr {
+// unclaimedAddrs returns the valid addresses in addrs that no earlier gateway has
+// registered, unmapped and without duplicates.
+func (r *registration) unclaimedAddrs(addrs []netip.Addr) []netip.Addr {
 	var out []netip.Addr
 	for _, a := range addrs {
 		a, err := parseAddr(a.String())
@@ -80,8 +79,8 @@ func (r *registration) free(addrs []netip.Addr) []netip.Addr {
 	return out
 }
 
-// unfit returns why a registered gateway is not used; empty if it is.
-func (r *registration) unfit(g *Gateway) string {
+// rejectionReason returns why a registered gateway cannot be used, or "" if it can.
+func (r *registration) rejectionReason(g *Gateway) string {
 	at, known := r.places[g.Location]
 	label := checkLabel(g.Name)
 	switch {
@@ -113,11 +112,11 @@ func (r *registration) replacesListed(g *Gateway) bool {
 	})
 }
 
-// supersede removes gateways of the document whose name a node has registered,
-// and addresses that a node has registered.
+// supersede removes listed gateways whose name a node has registered, and listed
+// addresses that a node has registered.
 func (r *registration) supersede() {
-	gateways, listed := r.out.Gateways, r.listed
-	r.out.Gateways, r.listed = nil, nil
+	gateways, listed := r.out.Gateways, r.gatewayPaths
+	r.out.Gateways, r.gatewayPaths = nil, nil
 	for i := range gateways {
 		g, at := &gateways[i], listed[i]
 		if r.names[g.Name] {
@@ -133,7 +132,7 @@ func (r *registration) supersede() {
 			return taken
 		})
 		if len(g.Addrs)+len(g.Hosts) > 0 || before == 0 {
-			r.out.Gateways, r.listed = append(r.out.Gateways, *g), append(r.listed, at)
+			r.out.Gateways, r.gatewayPaths = append(r.out.Gateways, *g), append(r.gatewayPaths, at)
 		}
 	}
 }

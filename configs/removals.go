@@ -40,11 +40,12 @@ func (k TrafficKey) IsDNS() bool {
 	return strings.HasPrefix(string(k), "profile/") || strings.HasPrefix(string(k), "record/")
 }
 
-// Removal is something that clients can use with one plan and not with the next.
+// Removal is something that clients can use under the current plan but not under the
+// next.
 type Removal struct {
-	Entry   string     // of safety.allowRemoval that permits it
-	Text    string     // for people, such as "API orders"
-	Traffic TrafficKey // shows whether clients use it
+	Entry   string     // the safety.allowRemoval entry that permits it
+	Text    string     // description, such as "API orders"
+	Traffic TrafficKey // the traffic record that shows whether clients use it
 }
 
 // Compiled is a Service with the Bundle that it was compiled from.
@@ -53,9 +54,9 @@ type Compiled struct {
 	Bundle *Bundle
 }
 
-// allowedRemovals checks the form of the entries of safety.allowRemoval. What they
-// name is in the previous plan, so it cannot be checked here.
-func (c *compiler) allowedRemovals() {
+// checkAllowRemoval checks the syntax of the safety.allowRemoval entries. It cannot
+// check the names, because they refer to the previous plan.
+func (c *compiler) checkAllowRemoval() {
 	for i, entry := range c.doc.Safety.AllowRemoval {
 		kind, name, _ := strings.Cut(entry, "/")
 		named := name != "" && slices.Contains([]string{"api", "operation", "policies", "listener", "name"}, kind)
@@ -88,7 +89,7 @@ func (s Compiled) RemovedBy(next Compiled) []Removal {
 	return slices.DeleteFunc(out, func(r Removal) bool { return allowed[lower(r.Entry)] })
 }
 
-// removedOfAPI compares an API with the one that takes its requests next.
+// removedOfAPI compares an API with its successor among all.
 func removedOfAPI(a *APIDocument, all []APIDocument) (out []Removal) {
 	traffic := APITraffic(a.Name, "")
 	next := successor(a, all)
@@ -122,7 +123,7 @@ func successor(a *APIDocument, all []APIDocument) (found *APIDocument) {
 	return found
 }
 
-// containsAll reports whether have has all host names of want.
+// containsAll reports whether every host name in want is also in have.
 func containsAll(have, want []string) bool {
 	return !slices.ContainsFunc(want, func(w string) bool {
 		return !slices.ContainsFunc(have, func(h string) bool { return strings.EqualFold(strings.TrimSuffix(h, "."), strings.TrimSuffix(w, ".")) })
@@ -169,10 +170,10 @@ func (l *Listener) serverNames() (all []string) {
 	return all
 }
 
-// nameUse is what a plan answers at a name.
+// nameUse describes the records that a plan serves at a name.
 type nameUse struct {
-	types     []uint16 // of static records
-	addresses bool     // something there leads clients to an address
+	types     []uint16 // types of the static records
+	addresses bool     // the name resolves to an address, directly or indirectly
 	replaces  bool     // a profile, a CNAME or a delegation, which can take the place of address records
 }
 
@@ -197,11 +198,12 @@ func (s *Service) nameUses() map[dnswire.Name]nameUse {
 // keeps reports whether clients that used a record still get an answer.
 func (u nameUse) keeps(r *dnswire.Record) bool {
 	kind := dnswire.TypeName(r.Type)
-	return slices.Contains(u.types, r.Type) || u.replaces && answered(kind) || u.addresses && kind == "CNAME"
+	return slices.Contains(u.types, r.Type) || u.replaces && isProfileType(kind) || u.addresses && kind == "CNAME"
 }
 
-// removedNames lists the profiles and static records that are no longer answered.
-// The own names of locations and nodes come and go with them, and are left out.
+// removedNames lists the profiles and static records that the next plan no longer
+// serves. It omits the generated names of locations and nodes, which are expected to
+// disappear with them.
 func (s Compiled) removedNames(next Compiled) (out []Removal) {
 	uses := next.nameUses()
 	add := func(name dnswire.Name, text string, traffic TrafficKey) {

@@ -15,22 +15,22 @@ import (
 	"meridian/internal/text/duration"
 )
 
-// MaxProblems is the most errors reported for one document, MaxWarnings the
-// most warnings. A last problem has the number of the others.
+// MaxProblems and MaxWarnings limit the errors and warnings reported for one document.
+// A final problem says how many were omitted.
 const (
 	MaxProblems = 200
 	MaxWarnings = 50
 )
 
-// Problem is one thing wrong with a document, or with one of policies that it
-// names. The path is as profiles[1].endpoints[0].weight.
+// Problem is an error or warning in a document or in one of its policy files. Its Path
+// has the form profiles[1].endpoints[0].weight.
 type Problem = policy.Problem
 
-// Problems has everything that is wrong with a document. As an error it has at
-// least one problem that is not a warning.
+// Problems lists the errors and warnings of a document. When it is returned as an
+// error, it contains at least one problem that is not a warning.
 type Problems []Problem
 
-// Error returns all problems, one a line.
+// Error returns all problems, one per line.
 func (ps Problems) Error() string {
 	lines := make([]string, len(ps))
 	for i, p := range ps {
@@ -88,10 +88,11 @@ type report struct {
 	warnings tally
 }
 
-// tally counts the problems of one kind.
+// tally counts the errors or the warnings of a report.
 type tally struct{ shown, dropped int }
 
-// room reports whether another problem may be shown, and counts it if not.
+// room reports whether another problem fits within limit. If not, it counts the problem
+// as dropped.
 func (t *tally) room(limit int) bool {
 	if t.shown < limit {
 		return true
@@ -102,13 +103,13 @@ func (t *tally) room(limit int) bool {
 
 func newReport(src *source) *report { return &report{src: src, seen: map[string]bool{}} }
 
-// fail reports an error at p. A path has at most one, because others would be
-// consequences of the first.
+// fail reports an error at p. Only the first error at a path is kept, because later
+// ones are usually caused by it.
 func (r *report) fail(p *path, format string, args ...any) {
 	r.failAt(r.place(p), p, format, args...)
 }
 
-// failAt is fail with an explicit place, for keys and for lines of a text.
+// failAt is like fail but takes an explicit position, such as that of a key.
 func (r *report) failAt(at pos, p *path, format string, args ...any) {
 	name := p.String()
 	if r.full() || r.seen[name] {
@@ -118,18 +119,18 @@ func (r *report) failAt(at pos, p *path, format string, args ...any) {
 	r.add(at, name, false, fmt.Sprintf(format, args...))
 }
 
-// full reports whether another error would be left out, and counts it if so.
+// full reports whether the error limit has been reached, and if so counts one dropped
+// error.
 func (r *report) full() bool { return !r.errors.room(MaxProblems) }
 
-// warn reports a problem in spite of which the document is used.
+// warn reports a warning at p, unless p already has an error.
 func (r *report) warn(p *path, format string, args ...any) {
 	if name := p.String(); !r.seen[name] {
 		r.add(r.place(p), name, true, fmt.Sprintf(format, args...))
 	}
 }
 
-// check reports an error at p, if there is one, and returns whether there was
-// none.
+// check reports err at p if it is not nil, and returns whether it is nil.
 func (r *report) check(p *path, err error) bool {
 	if err != nil {
 		r.fail(p, "%v", err)
@@ -137,7 +138,7 @@ func (r *report) check(p *path, err error) bool {
 	return err == nil
 }
 
-// parsed returns the value that parse makes of a text; an error is reported.
+// parsed returns the result of parse(text), and reports any error at p.
 func parsed[T any](r *report, text string, p *path, parse func(string) (T, error)) T {
 	v, err := parse(text)
 	r.check(p, err)
@@ -156,10 +157,11 @@ func parseEach[T any](r *report, texts []string, p *path, parse func(string) (T,
 	return out
 }
 
-// once reports a key that an earlier entry of a list has too. The last argument
-// of format is the place of that one; i is that of this one. An empty key is
-// reported elsewhere.
-func (r *report) once(taken map[string]int, key string, i int, p *path, format string, args ...any) bool {
+// unique records that list entry i has the given key, and returns true. If an earlier
+// entry has the same key, it reports an error and returns false. The index of that
+// entry is appended to args. Empty keys are ignored, because they are reported
+// elsewhere.
+func (r *report) unique(taken map[string]int, key string, i int, p *path, format string, args ...any) bool {
 	if first, twice := taken[key]; twice {
 		r.fail(p, format, append(args, first)...)
 		return false
@@ -179,9 +181,9 @@ func (r *report) distinct(texts []string, p *path) {
 	}
 }
 
-// span reports a duration out of range; it reports nothing if a limit is itself
-// invalid.
-func (r *report) span(d, least, most time.Duration, p *path) {
+// checkDuration reports an error unless d is between least and most. It does nothing if
+// most is less than least, which means that a limit is itself invalid.
+func (r *report) checkDuration(d, least, most time.Duration, p *path) {
 	if most >= least && (d < least || d > most) {
 		r.fail(p, "%s is out of range; must be between %s and %s", duration.Short(d), duration.Short(least), duration.Short(most))
 	}
@@ -211,11 +213,11 @@ func (r *report) addProblem(p Problem) {
 	r.problems = append(r.problems, p)
 }
 
-// broken reports whether p itself has an error.
-func (r *report) broken(p *path) bool { return len(r.seen) > 0 && r.seen[p.String()] }
+// hasError reports whether an error was reported at p.
+func (r *report) hasError(p *path) bool { return len(r.seen) > 0 && r.seen[p.String()] }
 
-// brokenBelow reports whether p or a value below it has an error.
-func (r *report) brokenBelow(p *path) bool {
+// hasErrorWithin reports whether an error was reported at p or inside it.
+func (r *report) hasErrorWithin(p *path) bool {
 	name := p.String()
 	for broken := range r.seen {
 		rest, below := strings.CutPrefix(broken, name)
@@ -226,7 +228,7 @@ func (r *report) brokenBelow(p *path) bool {
 	return false
 }
 
-// place returns the place of p, or that of the nearest value above it.
+// place returns the position of the value at p, or of its nearest existing parent.
 func (r *report) place(p *path) pos {
 	if r.root == nil {
 		return pos{1, 1}

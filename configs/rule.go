@@ -9,17 +9,19 @@ import (
 	"strings"
 )
 
-// rule has the constraints in a field's tags. Strict decoding and the JSON
-// Schemas both use them:
+// rule holds the constraints in a field's rule tag. Both the decoder and the JSON
+// Schema generator use them.
+//
+//	rule:"required,min=1,max=1000,items=8,length=255,enum=HTTP|HTTPS,later=QUIC,env,free,blank"
 //
 //	rule:"required,min=1,max=1000,items=8,length=255,enum=HTTP|HTTPS,later=QUIC,env,free,blank"
 type rule struct {
 	required bool
-	min, max float64  // of numbers; -Inf and +Inf where unbounded
-	items    int      // most entries of a list
-	length   int      // most octets of a string
-	enum     []string // the strings allowed; nil: any
-	later    []string // planned values that this version refuses
+	min, max float64  // range of a number; -Inf and +Inf if unbounded
+	items    int      // maximum number of entries in a list or mapping
+	length   int      // maximum length of a string, in bytes
+	enum     []string // allowed values; nil if any string is allowed
+	later    []string // values that are recognized but not supported yet
 	env      bool     // ${ENV} is expanded
 	free     bool     // ${ has no special meaning
 	blank    bool     // may be empty
@@ -31,8 +33,8 @@ const (
 	defaultLength = 255
 )
 
-// parseRule reads a rule tag. Tags are part of the program, so an invalid one
-// is a defect: it panics, and a test parses all.
+// parseRule parses a rule tag. An invalid tag is a programming error, so it panics. A
+// test parses all tags.
 func parseRule(tag string) rule {
 	r := rule{min: math.Inf(-1), max: math.Inf(1), items: defaultItems, length: defaultLength}
 	for part := range strings.SplitSeq(tag, ",") {
@@ -133,11 +135,11 @@ type field struct {
 // spec describes the keys of a document type, according to its tags.
 type spec struct {
 	fields []field
-	later  []string // planned keys that this version refuses
+	later  []string // keys that are recognized but not supported yet
 }
 
-// specOf reads the tags of a document type. The blank field of a type, if any,
-// lists the later keys.
+// specOf reads the tags of a document type. The later tag of a blank (_) field lists
+// the keys that are not supported yet.
 func specOf(t reflect.Type) *spec {
 	s := &spec{}
 	for i := range t.NumField() {

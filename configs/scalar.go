@@ -72,8 +72,8 @@ func (z *ZoneTime) set(text string) bool {
 
 func (ZoneTime) want() string { return "a number of seconds, or a duration such as 1h30m or 2w" }
 
-// Ignored is a value that is accepted and ignored: fields of Azure's answers
-// that users copy into documents.
+// Ignored is the type of keys that are accepted and ignored, so that users can paste
+// Azure's output into a document.
 type Ignored struct{}
 
 func (*Ignored) set(string) bool { return true }
@@ -83,7 +83,7 @@ func (Ignored) want() string { return "any single value" }
 // MarshalJSON implements json.Marshaler.
 func (Ignored) MarshalJSON() ([]byte, error) { return json.Marshal(nil) }
 
-// parseWhole reads a decimal whole number without leading zeros.
+// parseWhole parses a decimal integer without a plus sign or leading zeros.
 func parseWhole(text string) (int, bool) {
 	digits := strings.TrimPrefix(text, "-")
 	if digits == "" || len(digits) > 1 && digits[0] == '0' || strings.Trim(digits, "0123456789") != "" {
@@ -93,7 +93,7 @@ func parseWhole(text string) (int, bool) {
 	return n, err == nil
 }
 
-// Percent is a share, written as 50%.
+// Percent is a percentage from 1 to 100, written as 50%.
 type Percent int
 
 func (p *Percent) set(text string) bool {
@@ -117,8 +117,7 @@ func isPrintable(text string) bool {
 	return !strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r == 0x7f })
 }
 
-// orDefault returns the value of p, or fallback if the document does not set
-// it.
+// orDefault returns *p, or fallback if p is nil.
 func orDefault[T any](p *T, fallback T) T {
 	if p == nil {
 		return fallback

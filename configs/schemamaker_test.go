@@ -124,7 +124,7 @@ func (m *schemaMaker) schema(t reflect.Type, r rule) object {
 	case reflect.Struct:
 		m.define(t)
 		ref := object{"$ref": "#/$defs/" + t.Name()}
-		if short, ok := reflect.New(t).Interface().(short); ok {
+		if short, ok := reflect.New(t).Interface().(shorthand); ok {
 			return object{"anyOf": []any{text(specOf(t).field(short.shortFor()).rule), ref}}
 		}
 		return ref

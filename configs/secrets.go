@@ -9,8 +9,8 @@ import (
 // placeholder is the value of every secret whose value is not available.
 const placeholder = "placeholder"
 
-// substituted replaces references to named values.
-func (c *compiler) substituted(text string, p *path) string {
+// expandNamedValues replaces each {{name}} in text with the named value.
+func (c *compiler) expandNamedValues(text string, p *path) string {
 	if !strings.Contains(text, "{{") {
 		return text
 	}
@@ -20,8 +20,8 @@ func (c *compiler) substituted(text string, p *path) string {
 		if !known {
 			c.r.fail(p, "unknown named value %s; define it under namedValues", quote(name))
 		}
-		if secret := c.hidden[name]; secret != "" {
-			c.used = append(c.used, secret)
+		if secret := c.namedSecrets[name]; secret != "" {
+			c.usedSecrets = append(c.usedSecrets, secret)
 		}
 		return value
 	})
@@ -62,8 +62,8 @@ func (c *compiler) secret(name string, p *path) string {
 	return value
 }
 
-// named converts the named values of the document.
-func (c *compiler) named() {
+// compileNamedValues compiles the namedValues of the document.
+func (c *compiler) compileNamedValues() {
 	legal := regexp.MustCompile(`^[a-zA-Z0-9._-]+$`)
 	taken := map[string]int{}
 	for i := range c.doc.NamedValues {
@@ -74,16 +74,16 @@ func (c *compiler) named() {
 		if !legal.MatchString(d.Name) {
 			c.r.fail(p.key("name"), "%s must contain only letters, digits, dots, dashes and underscores", quote(d.Name))
 		}
-		c.r.once(taken, lower(d.Name), i, p.key("name"), "%s is already the name of namedValues[%d]; names must be unique", quote(d.Name))
+		c.r.unique(taken, lower(d.Name), i, p.key("name"), "%s is already the name of namedValues[%d]; names must be unique", quote(d.Name))
 		if d.Secret != "" {
 			if d.Value != nil {
 				c.r.fail(p, "value and secret cannot both be set")
 			}
-			c.hidden[d.Name] = d.Secret
+			c.namedSecrets[d.Name] = d.Secret
 			c.namedValues[d.Name] = c.secret(d.Secret, p.key("secret"))
 			continue
 		}
-		if d.Value == nil && !c.r.brokenBelow(p) {
+		if d.Value == nil && !c.r.hasErrorWithin(p) {
 			c.r.fail(p, "either value or secret must be set")
 		}
 		c.namedValues[d.Name] = orDefault(d.Value, "")

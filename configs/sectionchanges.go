@@ -8,12 +8,12 @@ import (
 	"strings"
 )
 
-// section is a top-level key of the document, with the word for one of its entries.
+// section is a top-level key of the document, with the noun for one of its entries.
 type section struct{ key, word string }
 
-// GatewayChanges lists how the configuration of gateways differs in next: "- " and
-// "+ " for what is removed and added, "~ " for what changes, with the keys that do.
-// Values are left out, because they may be confidential.
+// GatewayChanges lists the differences in gateway configuration between b and next.
+// Each line starts with "-" (removed), "+" (added) or "~" (changed, followed by the
+// changed keys). Values are omitted because they may be confidential.
 func (b *Bundle) GatewayChanges(next *Bundle) []string {
 	out := b.changesOf(next, []section{
 		{"apis", "API"},
@@ -32,8 +32,8 @@ func (b *Bundle) GatewayChanges(next *Bundle) []string {
 	return out
 }
 
-// OtherChanges does the same for the remaining settings, whose effect a comparison
-// of DNS answers may not show.
+// OtherChanges is like GatewayChanges for the remaining settings, whose effect a
+// comparison of DNS answers may not show.
 func (b *Bundle) OtherChanges(next *Bundle) []string {
 	out := b.changesOf(next, []section{
 		{"hostnames", "hostname"},
@@ -74,8 +74,8 @@ func fieldsOf(value json.RawMessage) (fields jsonFields) {
 	return fields
 }
 
-// entriesOf returns the entries of a list by word and name, or any other value as
-// the only entry.
+// entriesOf returns the entries of a list, keyed by word and the entry's name. Any
+// other value is returned as a single entry.
 func entriesOf(value json.RawMessage, word string) jsonFields {
 	if value == nil {
 		return nil

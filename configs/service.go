@@ -20,73 +20,74 @@ type Service struct {
 	Name string
 	Hash string // of the Bundle it was compiled from: SHA-256 in hex
 
-	Primary     routing.LocationName // the location marked primary; empty: none is
-	PrimaryNode string               // name of the node that writes the plan; empty: the first registered in Primary
-	NodeKeys    []NodeKey            // nodes that are trusted if trust is pinned
+	Primary     routing.LocationName // the location marked primary; empty if there is none
+	PrimaryNode string               // name of the primary node; if empty, the first node registered in Primary
+	NodeKeys    []NodeKey            // nodes that are trusted under cluster.trust: pinned
 
-	// Plan has the profiles of the document, then the derived ones: the gateway
-	// profile if the document has none, and the names of each location and
+	// Plan holds the document's profiles, followed by the generated ones: the gateway
+	// profile if the document does not define it, and the names of each location and
 	// gateway.
 	Plan     *routing.Plan
 	Switches Switches // objects that the document disables
 
 	Places   []Place               // coordinates, by LocationID
-	Names    routing.LocationNames // of all Places
-	Regions  []Region              // the locations of the document, in its order: the first Places
-	Gateways []Gateway             // those of the document, in its order, then registered ones by name
-	Monitors []Monitor             // probed targets
+	Names    routing.LocationNames // looks up Places by name or id
+	Regions  []Region              // the document's locations, in order; they are also the first entries of Places
+	Gateways []Gateway             // listed gateways in document order, then registered ones sorted by name
+	Monitors []Monitor             // probe targets
 
 	Zones      []dnsserver.Zone                                // the service's zone first, then hostnames with dns: zone
 	UpdateKeys []dnsserver.Key                                 // keys of DNS updates, in the order of the document
 	Aliases    []dnswire.Name                                  // hostnames with dns: cname, in their order
-	HTTPS      map[routing.EndpointID]dnsserver.ServiceBinding // endpoints whose gateways all have TLS
+	HTTPS      map[routing.EndpointID]dnsserver.ServiceBinding // HTTPS record data for endpoints whose gateways all use TLS
 
 	Unbound []Unbound // endpoints and records that stay in the answers when their location is disabled
 
-	Derived map[routing.ProfileName]bool // the own names of locations and gateways
+	Derived map[routing.ProfileName]bool // the generated profiles of locations and gateways
 
 	Overrides []geo.Override
-	Latency   *File // geo.latency; nil: none
+	Latency   *File // the geo.latency file; nil if not set
 	Learning  Learning
 
 	// Unassigned are the registered gateways that are not used, with the reasons.
 	Unassigned []Unassigned
 
-	MinEnabledLocations int // operators must not leave fewer enabled
-	MaxShift            int // percent of the clients that plan changes may send elsewhere in a minute, 1 .. 100
+	MinEnabledLocations int // overrides must leave at least this many locations enabled
+	MaxShift            int // percentage of clients that plan changes may move per minute, 1 to 100
 
 	Drills []drill.Schedule // scheduled drills
 
-	Autoscale map[routing.LocationName]*Autoscale // by location; nil: no setting covers it
+	Autoscale map[routing.LocationName]*Autoscale // no entry for locations without an autoscale setting
 
-	Certificates *Certificates // that the service orders; nil: none
+	Certificates *Certificates // nil if ACME is not configured
 
 	Notifications []Notification // receivers, in the order of the document
 
 	Backends    []backend.Backend    // in the order of the document
-	Probes      []healthprobe.Target // how gateways probe backends; their ids are the names
-	Pools       []backend.Pool       // also in its order; names are unique among both
+	Probes      []healthprobe.Target // backend health checks; each ID is the backend's name
+	Pools       []backend.Pool       // in document order; names are unique across Backends and Pools
 	APIs        []pipeline.API       // in the order of the document
 	Listeners   []Listener           // in the order of the document
-	BaseURLs    []BaseURL            // addresses in policies
-	Policies    *policy.Program      // of the service itself, for requests that match no API; nil: there are none
+	BaseURLs    []BaseURL            // URLs that policies send requests to
+	Policies    *policy.Program      // global policies, for requests that match no API; nil if there are none
 	RetryBudget int                  // backend.Config.RetryBudget
-	Secrets     []string             // names of the secrets the document refers to, sorted, each once
+	Secrets     []string             // sorted, distinct names of the secrets that the document refers to
 
-	BackendSecrets map[string][]string // names of the secrets that each backend uses, also through named values, by name of the backend; sorted, each once
-	SecretPlaces   map[string][]string // places of the references to each, such as backends[0].credentials.authorization.secret; at most 16
+	BackendSecrets map[string][]string // sorted, distinct secrets of each backend, including those in named values
+	SecretPlaces   map[string][]string // up to 16 key paths that refer to each secret
 
 	Warnings Problems
 }
 
-// BaseURL is an address that a policy sends requests to.
+// BaseURL is a URL that a policy sends requests to.
 type BaseURL struct {
 	URL *url.URL
-	At  Problem // its place, without a message
+	At  Problem // position in the policy file; the message is empty
 }
 
-// Switches are the switches of the document, by id, in the form of a
-// routing.State: On or Off.
+// Switches says which profiles, endpoints and locations the document enables
+// (routing.On) or disables (routing.Off). The slices are indexed by ID, as in
+// routing.State.
 type Switches struct {
 	Profiles  []routing.Switch
 	Endpoints []routing.Switch
@@ -96,7 +97,7 @@ type Switches struct {
 // Place is a location of the plan with its coordinates.
 type Place struct {
 	geo.Place
-	Declared bool // a location of the service, not only an endpointLocation
+	Declared bool // true for a location of the service, false if it is only an endpointLocation
 }
 
 // Gateway is a gateway that the document lists under a location, or that a node
@@ -105,19 +106,19 @@ type Gateway struct {
 	Location routing.LocationName
 	Name     string         // a DNS label, unique in the service
 	Addrs    []netip.Addr   // unmapped
-	Hosts    []dnswire.Name // host names; only gateways of the document have any
+	Hosts    []dnswire.Name // only listed gateways have host names
 	Port     uint16
 	TLS      bool
 
-	// Behind is set for a registered gateway in a location that lists a host name.
-	// Clients reach it through that load balancer, so it is not in the location's
-	// answers.
+	// Behind is set for a registered gateway in a location that lists a host name. Clients
+	// reach the gateway through that load balancer, so its addresses are not in the
+	// location's DNS answers.
 	Behind bool
 
-	Status string // path of probes unless the document sets another; empty: the default
+	Status string // probe path, unless the document sets one; empty for the default
 }
 
-// File is a file a document names.
+// File is a file that a document refers to.
 type File struct {
 	Name string // the name in the document: relative, with slashes
 	Data []byte
@@ -125,17 +126,17 @@ type File struct {
 
 // Options are the parameters of Compile besides the document.
 type Options struct {
-	// Gateways are those that nodes have registered, in any order. They are
-	// treated as if the document listed them. If both have a name, the registered
-	// gateway is used. None of them can make a document fail to compile.
+	// Gateways are the gateways that nodes have registered, in any order. They are treated
+	// as if the document listed them, and replace listed gateways of the same name. They
+	// never cause Compile to fail.
 	Gateways []Gateway
 
-	// Secret returns the value of a secret. Nil, outside of a node: every secret
-	// is assumed to exist, with a placeholder as its value and a warning.
+	// Secret looks up the value of a secret. If it is nil, as it is outside a node, Compile
+	// assumes that every secret exists, uses a placeholder value and adds a warning.
 	Secret func(name string) (value string, ok bool)
 
-	// Missing reports whether the value that Secret returned is only a placeholder
-	// for a secret that cannot be used: policies that need it refuse requests.
-	// Nil: none is.
+	// Missing reports whether the value that Secret returned is only a placeholder for an
+	// unavailable secret. Policies that need such a secret reject requests. If Missing is
+	// nil, all secrets are available.
 	Missing func(name string) bool
 }

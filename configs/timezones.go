@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"strings"
 	"time"
-	_ "time/tzdata" // a zone means the same on every node, whatever its system has
+	_ "time/tzdata" // embedded so that all nodes agree on time zones, whatever their system provides
 )
 
-// parseZone reads the name of a time zone, as Europe/Berlin or as Windows and
-// Azure have it. Empty is UTC, as is an invalid one.
-func parseZone(text string) (*time.Location, error) {
+// parseTimeZone parses an IANA time zone name such as Europe/Berlin, or a Windows name
+// as Azure uses. It returns UTC if text is empty or invalid.
+func parseTimeZone(text string) (*time.Location, error) {
 	if zone, err := time.LoadLocation(text); err == nil && text != "Local" {
 		return zone, nil
 	}
@@ -21,8 +21,7 @@ func parseZone(text string) (*time.Location, error) {
 	return time.UTC, fmt.Errorf("unknown time zone %s; use a name such as Europe/Berlin or UTC", quote(text))
 }
 
-// windowsZones are the time zones of Windows with their names elsewhere, as in
-// Unicode's CLDR.
+// windowsZones maps Windows time zone names to IANA names, following the Unicode CLDR.
 const windowsZones = `AUS Central Standard Time=Australia/Darwin
 AUS Eastern Standard Time=Australia/Sydney
 Afghanistan Standard Time=Asia/Kabul

@@ -12,17 +12,17 @@ func TestTimeZones(t *testing.T) {
 		if windows == "UTC" {
 			want = windows
 		}
-		if got, err := parseZone(strings.ToUpper(windows)); err != nil || got.String() != want {
+		if got, err := parseTimeZone(strings.ToUpper(windows)); err != nil || got.String() != want {
 			t.Errorf("%s: got %v, %v; want %s", windows, got, err, want)
 		}
 	}
 	for text, want := range map[string]string{"": "UTC", "UTC": "UTC", "Asia/Tokyo": "Asia/Tokyo", "W. Europe Standard Time": "Europe/Berlin"} {
-		if got, err := parseZone(text); err != nil || got.String() != want {
+		if got, err := parseTimeZone(text); err != nil || got.String() != want {
 			t.Errorf("%q: got %v, %v; want %s", text, got, err, want)
 		}
 	}
 	for _, text := range []string{"Local", "Berlin", "Mars Standard Time", "../etc/passwd"} {
-		if got, err := parseZone(text); err == nil || got.String() != "UTC" {
+		if got, err := parseTimeZone(text); err == nil || got.String() != "UTC" {
 			t.Errorf("%q: got %v without an error; want one", text, got)
 		}
 	}
@@ -31,7 +31,7 @@ func TestTimeZones(t *testing.T) {
 // TestMoments: fixed dates are by the clocks of their zone, whatever offset Azure
 // writes to them.
 func TestMoments(t *testing.T) {
-	berlin, err := parseZone("Europe/Berlin")
+	berlin, err := parseTimeZone("Europe/Berlin")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,12 +40,12 @@ func TestMoments(t *testing.T) {
 		"2026-03-29T02:30": "2026-03-29T01:00:00Z", // skipped: the moment of the change
 		"2026-10-25T02:30": "2026-10-25T00:30:00Z", // shown twice: the first
 	} {
-		if got, err := parseMoment(text, berlin); err != nil || got.UTC().Format(time.RFC3339) != want {
+		if got, err := parseLocalTime(text, berlin); err != nil || got.UTC().Format(time.RFC3339) != want {
 			t.Errorf("%s: got %v, %v; want %s", text, got.UTC(), err, want)
 		}
 	}
 	for _, text := range []string{"", "2026-12-24", "18:00", "2026-12-24T18:00+02:00", "2026-13-01T00:00"} {
-		if got, err := parseMoment(text, berlin); err == nil {
+		if got, err := parseLocalTime(text, berlin); err == nil {
 			t.Errorf("%q: got %v without an error; want one", text, got)
 		}
 	}

@@ -8,8 +8,8 @@ import (
 	"unicode/utf8"
 )
 
-// pos is a place in a document.
-type pos struct{ line, column int } // both from 1
+// pos is a position in a document.
+type pos struct{ line, column int } // both start at 1
 
 // shape is the kind of a tree value.
 type shape uint8
@@ -23,14 +23,13 @@ const (
 // String returns the shape as error messages name it.
 func (s shape) String() string { return [...]string{"a single value", "a list", "a mapping"}[s] }
 
-// value is a value of a document with its place. Aliases are resolved; several
-// parents may share a value.
+// value is a node of the YAML tree, with its position. Aliases are already expanded.
 type value struct {
 	shape   shape
 	pos     pos
 	tag     string // of a scalar: !!str, !!int, !!float, !!bool, !!null …
 	text    string // of a scalar, unquoted
-	literal bool   // a scalar in literal style (|): its lines are lines of the file
+	literal bool   // true for a literal block scalar (|), whose lines correspond to lines of the file
 	keys    []key  // of a table, parallel to items
 	items   []*value
 }
@@ -59,8 +58,7 @@ func (v *value) index(text string) int {
 	return slices.IndexFunc(v.items, func(item *value) bool { return item.shape == scalar && item.text == text })
 }
 
-// find returns the value at p, or the nearest existing one above it; exact
-// reports which.
+// find returns the value at p and true, or its nearest existing parent and false.
 func (v *value) find(p *path) (found *value, exact bool) {
 	if p == nil {
 		return v, true
@@ -86,11 +84,11 @@ func (v *value) child(p *path) *value {
 	return nil
 }
 
-// path is the way from the root of a document to a value. The nil path is the
-// root.
+// path identifies a value in a document by the keys and list indexes that lead to it.
+// The nil path is the root.
 type path struct {
 	up    *path
-	name  string // of a key; empty for an entry of a list
+	name  string // the key; empty for a list entry
 	index int
 }
 
@@ -123,10 +121,10 @@ func (p *path) write(b *strings.Builder) {
 	b.WriteString(p.name)
 }
 
-// readPath reads what String has written.
-func readPath(text string) *path { return (*path)(nil).below(text) }
+// parsePath parses the output of path.String.
+func parsePath(text string) *path { return (*path)(nil).below(text) }
 
-// below returns the path that leads on from p as a text says.
+// below appends a relative path, in the format of String, to p.
 func (p *path) below(text string) *path {
 	for _, step := range strings.FieldsFunc(text, func(r rune) bool { return r == '.' || r == '[' }) {
 		digits, item := strings.CutSuffix(step, "]")
@@ -146,10 +144,11 @@ type source struct {
 	lines [][]byte // filled on first use
 }
 
-// maxSourceLine is the most octets of a line kept for the caret.
+// maxSourceLine is the maximum number of bytes of a line that is stored with a problem.
 const maxSourceLine = 16 << 10
 
-// line returns line n, from 1, without its end; empty when there is none.
+// line returns line n (starting at 1) without its line break, or "" if there is no such
+// line.
 func (s *source) line(n int) string {
 	if s.lines == nil {
 		s.lines = bytes.Split(s.data, []byte("\n"))
@@ -161,8 +160,8 @@ func (s *source) line(n int) string {
 	return string(line[:min(len(line), maxSourceLine)])
 }
 
-// invalid returns the place of the first octet that is not UTF-8.
-func (s *source) invalid() (pos, bool) {
+// firstInvalidUTF8 returns the position of the first byte that is not valid UTF-8.
+func (s *source) firstInvalidUTF8() (pos, bool) {
 	at := pos{1, 1}
 	for i := 0; i < len(s.data); {
 		r, size := utf8.DecodeRune(s.data[i:])

@@ -10,30 +10,29 @@ import (
 	"meridian/routing"
 )
 
-// Unbound is an endpoint or a static record that sends clients to a location, and
-// that stays in the answers when the location is disabled.
+// Unbound is an endpoint or a static record that sends clients to a location but is not
+// tied to it, so it stays in DNS answers when the location is disabled.
 type Unbound struct {
 	Location routing.LocationName
-	Subject  string // such as: endpoint shop/us (target 192.0.2.1)
-	Remedy   string // how to take it out of the answers
+	Subject  string // for example "endpoint shop/us (its target is a gateway of the location)"
+	Remedy   string // advice on how to remove it from DNS answers
 
 	IsEndpoint bool
 	Endpoint   routing.EndpointID
 }
 
-// locator finds out which location of the document a target is in.
+// locator determines which location of the document a target belongs to.
 type locator struct {
 	*compiler
 	gateways map[routing.Target]routing.LocationName      // by address and host name
-	nodes    map[routing.Target]bool                      // addresses of registered gateways; the document gets no warning for these
-	direct   map[routing.ProfileName]routing.LocationName // direct names are answered even while disabled
-	unplaced map[routing.ProfileName]bool                 // results of hasUnplaced
+	nodes    map[routing.Target]bool                      // addresses of registered gateways, which cause no warning
+	direct   map[routing.ProfileName]routing.LocationName // location of each direct name; these are answered even while it is disabled
+	unplaced map[routing.ProfileName]bool                 // cache for hasUnplaced
 }
 
-// unbound lists the endpoints and records that disabling a location leaves in the
-// answers, and warns of each.
-func (c *compiler) unbound() {
-	if len(c.out.Regions) == 0 || c.r.problems.Fatal() { // nesting may have loops
+// findUnbound fills Service.Unbound and adds a warning for each entry.
+func (c *compiler) findUnbound() {
+	if len(c.out.Regions) == 0 || c.r.problems.Fatal() { // an invalid document may have nesting loops
 		return
 	}
 	l := locator{
@@ -44,7 +43,7 @@ func (c *compiler) unbound() {
 		g := &c.out.Gateways[i]
 		for _, a := range g.Addrs {
 			t := routing.Target{Kind: routing.TargetAddress, Addr: a}
-			l.gateways[t], l.nodes[t] = g.Location, c.listed[i] == nil
+			l.gateways[t], l.nodes[t] = g.Location, c.gatewayPaths[i] == nil
 		}
 		for _, host := range g.Hosts {
 			l.gateways[routing.Target{Kind: routing.TargetName, Name: string(host)}] = g.Location
@@ -75,7 +74,7 @@ func (l *locator) listEndpoints() {
 				Location: location, IsEndpoint: true, Endpoint: id, Subject: fmt.Sprintf("endpoint %s (%s)", path, why),
 				Remedy: "remove it from DNS with: meridian endpoint disable " + shellWord(path),
 			}
-			if profile.Method != routing.MultiValue { // which takes only addresses
+			if profile.Method != routing.MultiValue { // MultiValue profiles cannot have location endpoints
 				u.Remedy = fmt.Sprintf("to make it follow the location, %s; until then, %s", l.bindingAdvice(e, location), u.Remedy)
 			}
 			l.out.Unbound = append(l.out.Unbound, u)
@@ -102,8 +101,8 @@ func (u *Unbound) warning() string {
 	return fmt.Sprintf("%s stays in DNS answers when location %s is disabled; %s", u.Subject, u.Location, u.Remedy)
 }
 
-// endpointIn returns the location that an endpoint leads to without being bound to
-// it, and how that is known. The location is empty if there is none.
+// endpointIn returns the location that an endpoint leads to without being bound to it,
+// and the evidence for that. The location is empty if there is none.
 func (l *locator) endpointIn(e *routing.Endpoint) (location routing.LocationName, why string) {
 	t := &e.Target
 	if location := l.gateways[*t]; location != "" {
@@ -127,8 +126,9 @@ func (l *locator) endpointIn(e *routing.Endpoint) (location routing.LocationName
 	return "", ""
 }
 
-// hasUnplaced reports whether a profile leads to an address or host name that has
-// no location of its own, and so is wherever the endpoint that nests it is.
+// hasUnplaced reports whether a profile leads to an address or host name that has no
+// location. Such a target is assumed to be in the location of the endpoint that nests
+// the profile.
 func (l *locator) hasUnplaced(name routing.ProfileName) bool {
 	found, known := l.unplaced[name]
 	if known {

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// parseDestination reads the URL of a backend: that of parseBackend, or that of
-// a port for connections or datagrams.
+// parseDestination parses the URL of a backend. It accepts what parseBackend does, and
+// also tcp, tls and udp URLs with a host and a port.
 func parseDestination(text string) (*url.URL, error) {
 	scheme, rest, _ := strings.Cut(text, "://")
 	if scheme = lower(scheme); scheme != "tcp" && scheme != "tls" && scheme != "udp" {
@@ -20,8 +20,7 @@ func parseDestination(text string) (*url.URL, error) {
 	return u, nil
 }
 
-// parseBackend reads an http or https URL of a host, without user, query and
-// fragment.
+// parseBackend parses an http or https URL without credentials, query or fragment.
 func parseBackend(text string) (*url.URL, error) {
 	wrong := fmt.Errorf("%s must be a URL such as http://127.0.0.1:8080 or https://backend.example.com/api, without credentials, a query or a fragment", quoteURL(text))
 	u, err := url.Parse(text)
@@ -34,8 +33,8 @@ func parseBackend(text string) (*url.URL, error) {
 	return u, nil
 }
 
-// parseServiceURI checks the URL of a webhook. It may hold a secret, which no
-// message repeats.
+// parseServiceURI parses the URL of a webhook. The error does not include the URL,
+// because it may contain a secret.
 func parseServiceURI(text string) (*url.URL, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || !validHostPort(u.Hostname(), u.Port(), false) {
@@ -49,7 +48,7 @@ func validWebURL(text string) bool {
 	return err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.User == nil && !strings.Contains(text, "#") && validHostPort(u.Hostname(), u.Port(), false)
 }
 
-// quoteURL quotes a URL unless it may have a password.
+// quoteURL quotes a URL for an error message, or hides it if it may contain a password.
 func quoteURL(text string) string {
 	if strings.Contains(text, "@") {
 		return "the value (hidden because it may contain a password)"

@@ -14,8 +14,8 @@ func (c *compiler) zones() {
 	if c.zone == "" {
 		return
 	}
-	// Profiles has the first profile at each name of the zone, without registered
-	// gateways. A profile without a valid name is reported where it was added.
+	// Map each name to the first profile that has it. The profiles of registered gateways
+	// are added later. Invalid names were reported when the profile was added.
 	zone := dnsserver.Zone{Origin: c.zone, NameServers: servers, Profiles: map[dnswire.Name]routing.ProfileID{}}
 	for i := range c.out.Plan.Profiles {
 		name, err := c.zone.Child(string(c.out.Plan.Profiles[i].Name))
@@ -29,16 +29,16 @@ func (c *compiler) zones() {
 			c.r.fail(top("nameServers").item(i).key("name"), "%s is already the name of a profile (%s); use a different name", quote(d.Name), c.origins[id].at)
 		}
 	}
-	c.selfTargets(&zone)
-	c.selfHosts(&zone)
-	if id, steered := zone.Profiles[zone.Origin]; steered && c.namesAt(id) {
+	c.checkTargetLoops(&zone)
+	c.checkGatewayLoops(&zone)
+	if id, steered := zone.Profiles[zone.Origin]; steered && c.answersCNAME(id) {
 		c.r.fail(c.origins[id].at.key("name"), "profile %s answers with a CNAME, which is not allowed at the zone apex; set flatten: true", quote(apexProfile))
 	}
 	c.out.Zones = append(c.out.Zones, zone)
 	c.hostnames(servers)
 	c.records()
 	for i := range c.out.Zones {
-		c.shadows(&c.out.Zones[i])
+		c.warnShadowedWildcards(&c.out.Zones[i])
 	}
 	c.soa()
 	c.nodeNames(&c.out.Zones[0])
@@ -56,7 +56,7 @@ func (c *compiler) nameServers() []dnsserver.NameServer {
 		if !c.r.check(p.key("name"), err) {
 			continue
 		}
-		c.r.once(taken, string(name), i, p.key("name"), "%s is already listed as nameServers[%d]", quote(d.Name))
+		c.r.unique(taken, string(name), i, p.key("name"), "%s is already listed as nameServers[%d]", quote(d.Name))
 		if len(d.Addresses) == 0 && c.zone != "" && name.IsSubdomainOf(c.zone) {
 			c.r.fail(p.key("addresses"), "%s is inside the zone, so the parent zone needs glue records for it; list 1 to 16 addresses", quote(d.Name))
 		}
@@ -71,9 +71,9 @@ func (c *compiler) nameServers() []dnsserver.NameServer {
 	return out
 }
 
-// selfTargets reports targets that are names of profiles of this zone: they
-// should be nested profiles, because as names they could form a loop.
-func (c *compiler) selfTargets(zone *dnsserver.Zone) {
+// checkTargetLoops reports targets that are names of profiles in this zone. They could
+// form a loop, so the user should nest the profile instead.
+func (c *compiler) checkTargetLoops(zone *dnsserver.Zone) {
 	for i := range c.out.Plan.Profiles {
 		profile := &c.out.Plan.Profiles[i]
 		for j := range profile.Endpoints {
@@ -96,7 +96,7 @@ func (c *compiler) hostnames(servers []dnsserver.NameServer) {
 		p := top("hostnames").item(i)
 		name, err := dnswire.ParseHostName(d.Name)
 		if !c.r.check(p.key("name"), err) ||
-			!c.r.once(taken, string(name), i, p.key("name"), "%s is already listed as hostnames[%d]", quote(d.Name)) {
+			!c.r.unique(taken, string(name), i, p.key("name"), "%s is already listed as hostnames[%d]", quote(d.Name)) {
 			continue
 		}
 		gateway, ok := c.byName[c.gatewayName()]
@@ -106,15 +106,15 @@ func (c *compiler) hostnames(servers []dnsserver.NameServer) {
 		case !ok:
 			c.r.fail(p, "%s points to the gateway profile, which does not exist; add locations, or a profile named %s", quote(d.Name), c.out.Name)
 		case d.DNS == "zone":
-			c.apex(name, servers, routing.ProfileID(gateway), p)
+			c.addHostnameZone(name, servers, routing.ProfileID(gateway), p)
 		default:
 			c.out.Aliases = append(c.out.Aliases, name)
 		}
 	}
 }
 
-// apex adds a zone whose apex is the gateway profile.
-func (c *compiler) apex(name dnswire.Name, servers []dnsserver.NameServer, gateway routing.ProfileID, p *path) {
+// addHostnameZone adds a zone whose apex is answered by the gateway profile.
+func (c *compiler) addHostnameZone(name dnswire.Name, servers []dnsserver.NameServer, gateway routing.ProfileID, p *path) {
 	if c.answersNames(c.gatewayName(), map[routing.ProfileName]bool{}) {
 		c.r.fail(p.key("dns"), "zone cannot be used because profile %s answers with a CNAME, which is not allowed at a zone apex; set flatten: true on the profile, or use dns: cname", c.out.Name)
 		return
@@ -129,8 +129,8 @@ func (c *compiler) apex(name dnswire.Name, servers []dnsserver.NameServer, gatew
 	})
 }
 
-// Default timers of the SOA, in seconds, for comparison with those that are
-// set.
+// Default SOA timers in seconds. They are needed here to compare a timer that is set
+// with one that is not.
 const (
 	soaRefresh = 3600
 	soaExpire  = 1209600
@@ -156,12 +156,13 @@ func (c *compiler) soa() {
 		soa.Expire, soa.Minimum = cmp.Or(given.Expire, soa.Expire), cmp.Or(given.Minimum, soa.Minimum)
 	}
 	soa := c.out.Zones[0].SOA
-	if refresh, expire := cmp.Or(soa.Refresh, soaRefresh), cmp.Or(soa.Expire, soaExpire); expire <= refresh && !c.r.brokenBelow(p) {
+	if refresh, expire := cmp.Or(soa.Refresh, soaRefresh), cmp.Or(soa.Expire, soaExpire); expire <= refresh && !c.r.hasErrorWithin(p) {
 		c.r.fail(p, "expire (%d seconds) must be longer than refresh (%d seconds); see RFC 1912 §2.2", expire, refresh)
 	}
 }
 
-// zoneTime returns seconds within bounds, 0 if the document does not set them.
+// zoneTime returns an SOA timer in seconds, or 0 if it is not set. It reports an error
+// unless the timer is between least and most.
 func (c *compiler) zoneTime(z *ZoneTime, least, most string, p *path) uint32 {
 	if z == nil {
 		return 0
@@ -173,9 +174,9 @@ func (c *compiler) zoneTime(z *ZoneTime, least, most string, p *path) uint32 {
 	return uint32(*z)
 }
 
-// bindings lists the endpoints for which HTTPS records are answered: those
-// whose gateways all offer TLS at one port.
-func (c *compiler) bindings() {
+// httpsRecords finds the endpoints that get HTTPS records, which are those whose
+// gateways all use TLS on the same port.
+func (c *compiler) httpsRecords() {
 	locations := map[routing.LocationName][]*Gateway{}
 	for i := range c.out.Gateways {
 		g := &c.out.Gateways[i]
@@ -212,9 +213,9 @@ func tlsPort(gateways []*Gateway, target *routing.Target) uint16 {
 	return port
 }
 
-// nodeNames gives registered gateways their names in the zone, unless the
-// document uses a name for something else: registrations cannot make the
-// document invalid.
+// nodeNames adds the names of registered gateways to the zone. If the document already
+// uses such a name, it only warns, because a registration must not make the document
+// invalid.
 func (c *compiler) nodeNames(zone *dnsserver.Zone) {
 	if len(c.options.Gateways) == 0 {
 		return
@@ -232,8 +233,8 @@ func (c *compiler) nodeNames(zone *dnsserver.Zone) {
 	}
 }
 
-// otherNames returns the names of name servers, of records that exclude a
-// profile, and of targets; and delegated names.
+// otherNames returns the names that a node's name must not use. taken holds the names
+// of name servers, conflicting records and targets, and cuts holds the delegated names.
 func (c *compiler) otherNames(zone *dnsserver.Zone) (taken, cuts map[dnswire.Name]bool) {
 	taken, cuts = map[dnswire.Name]bool{}, map[dnswire.Name]bool{}
 	for _, s := range zone.NameServers {
@@ -241,7 +242,7 @@ func (c *compiler) otherNames(zone *dnsserver.Zone) (taken, cuts map[dnswire.Nam
 	}
 	for i := range zone.Records {
 		kind := dnswire.TypeName(zone.Records[i].Type)
-		taken[zone.Records[i].Name] = taken[zone.Records[i].Name] || answered(kind)
+		taken[zone.Records[i].Name] = taken[zone.Records[i].Name] || isProfileType(kind)
 		if kind == "NS" {
 			cuts[zone.Records[i].Name] = true
 		}

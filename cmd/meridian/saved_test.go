@@ -104,7 +104,7 @@ func imported(file string) (string, error) {
 	out := filepath.Join(filepath.Dir(filepath.Dir(file)), "out")
 	if said, err := lineFor("import", "azure", filepath.Dir(file), "--out", out)(file); err != nil {
 		return "", err
-	} else if strings.Contains(said, "not read") {
+	} else if strings.Contains(said, "the API definition") {
 		return "", fmt.Errorf("%s", said)
 	}
 	text, err := os.ReadFile(filepath.Join(out, "service.yaml"))

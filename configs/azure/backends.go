@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// backendFields are those of a backend of API Management.
+// backendFields returns the conversions for the properties of a backend.
 func backendFields() []field {
 	const cluster = "Service Fabric clusters are not supported as backends"
 	return append([]field{

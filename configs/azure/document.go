@@ -129,8 +129,8 @@ func kindOf(p node) string {
 func nameOfFile(file string) string {
 	file = strings.ReplaceAll(file, "\\", "/")
 	name := strings.TrimSuffix(path.Base(file), path.Ext(file))
-	if folder := path.Base(path.Dir(file)); strings.HasSuffix(strings.ToLower(name), "information") && folder != "." && folder != "/" {
-		return folder
+	if dir := path.Base(path.Dir(file)); strings.HasSuffix(strings.ToLower(name), "information") && dir != "." && dir != "/" {
+		return dir
 	}
 	return name
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// placeholder is the zone where none is given.
+// placeholder is the default zone.
 const placeholder = "gtm.example.com"
 
 // maxRounds limits how often the document is validated. Each round removes the elements
@@ -39,11 +39,11 @@ func (im *importer) finish(o Options) *Result {
 	return d.result(nil, nil)
 }
 
-// draft is a service document that is being made.
+// draft is a service document under construction.
 type draft struct {
 	*importer
 	options Options
-	live    map[section][]*element // what is in the document, in its order
+	live    map[section][]*element // the elements that have not been refused, in document order
 	parts   map[*element][]*element
 }
 

@@ -15,7 +15,7 @@ type expression struct {
 	num  bool          // a literal that is a number
 }
 
-// maxExpression is how deep expressions are nested.
+// maxExpression is the maximum nesting depth of an expression.
 const maxExpression = 60
 
 // expressionIn returns the expression in a string of a template; ok is false

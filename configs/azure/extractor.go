@@ -75,7 +75,7 @@ func (im *importer) companionLinks(n node) bool {
 	return true
 }
 
-// apisIn lists the APIs that files of a folder describe.
+// apisIn lists the APIs that are defined by files in dir.
 func (im *importer) apisIn(dir string) []*element {
 	var out []*element
 	for _, e := range im.elements[apis] {

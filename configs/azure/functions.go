@@ -592,8 +592,8 @@ func shallowMerge(c *call) any {
 	return merged
 }
 
-// junction is and() or or(): one operand may decide the result although others
-// are unknown.
+// junction implements and() and or(). One operand can decide the result even if others
+// are unresolved.
 func junction(decides bool, args []any) any {
 	unknown := ""
 	for _, arg := range args {
@@ -696,8 +696,8 @@ func joinedText(c *call) any {
 	return strings.Join(texts, c.text(1))
 }
 
-// edge returns the first or last entry of a list, or letter of a text. which
-// returns its place for a given length.
+// edge implements first() and last() for lists and strings. which maps a length to the
+// index to return.
 func edge(c *call, which func(n int) int) any {
 	if len(c.args) != 1 {
 		return unknown{}

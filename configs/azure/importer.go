@@ -24,7 +24,7 @@ type Options struct {
 	Check func(document []byte, files []File) []Problem
 }
 
-// importer makes elements of a service document from resources.
+// importer converts resources to elements of a service document.
 type importer struct {
 	notes
 	fromYAML func([]byte) ([]byte, error)
@@ -52,7 +52,7 @@ type importer struct {
 	unused      []File              // policies that were removed
 }
 
-// section is a list of the service document.
+// section is a top-level list in the service document.
 type section string
 
 // The sections, as keys of the service document.
@@ -185,8 +185,8 @@ func (im *importer) reader(kind string) func(*resource) {
 	return nil
 }
 
-// readDependents reads what belongs to other resources: operations before their
-// policies.
+// readDependents reads the resources that belong to other resources. Operations are
+// read before policies, because a policy may belong to an operation.
 func (im *importer) readDependents() {
 	for _, e := range im.elements[apis] {
 		if e.body.text("version") != "" {

@@ -125,7 +125,7 @@ func (im *importer) fragment(r *resource) {
 	}
 }
 
-// addFragment adds a fragment with a file of its own.
+// addFragment adds a policy fragment and its file.
 func (im *importer) addFragment(at node, name, text string) {
 	file := &File{im.freeName("policies/fragments/" + fileName(name)), []byte(text)}
 	im.add(fragments, &element{at: at, name: name, body: table{{"name", name}, {"file", file.Name}}, file: file})

@@ -8,7 +8,8 @@ import (
 	"meridian/routing"
 )
 
-// profileFields are those of a Traffic Manager profile.
+// profileFields returns the conversions for the properties of a Traffic Manager
+// profile.
 func profileFields() []field {
 	return append([]field{
 		{name: "profileStatus", do: oneOf("Enabled", "Disabled")},
@@ -166,8 +167,8 @@ func (im *importer) allowMixedFamilies(e *element) {
 	}
 }
 
-// endpointFields are the fields of a Traffic Manager endpoint, except for its
-// target.
+// endpointFields returns the conversions for the properties of a Traffic Manager
+// endpoint, except its target.
 func endpointFields() []field {
 	return append([]field{
 		{name: "endpointStatus", do: toggle},
@@ -195,7 +196,7 @@ func toggle(im *importer, n node) any {
 	return oneOf("Enabled", "Disabled")(im, n)
 }
 
-// endpointOf imports an endpoint that is a resource of its own.
+// endpointOf imports an endpoint that is defined as a separate resource.
 func (im *importer) endpointOf(r *resource) {
 	e := im.profiles[strings.ToLower(r.parent())]
 	if r.parent() == "" || e == nil {
@@ -233,8 +234,9 @@ func (im *importer) endpoint(e *element, r *resource) {
 	im.addPart(e, part)
 }
 
-// meaningful reports whether a field of an endpoint is used by the method of
-// its profile. Azure sends some fields with any method: those are left out.
+// meaningful reports whether the profile's routing method uses a property of an
+// endpoint. Azure returns some properties for every method, and those that do not apply
+// are dropped.
 func (im *importer) meaningful(r *resource, m member, method string, nested bool) bool {
 	only := map[string]string{
 		"weight": "Weighted", "priority": "Priority", "endpointLocation": "Performance", "geoMapping": "Geographic", "subnets": "Subnet",
@@ -265,8 +267,8 @@ func (im *importer) nestedReferences(r *resource) []string {
 	return out
 }
 
-// webApp returns the default host name of an App Service, or of a slot of one,
-// by its id; empty if it is none or unknown.
+// webApp returns the default host name of the App Service or deployment slot with the
+// given resource ID. It returns "" for other resources and for unresolved names.
 func webApp(id string) string {
 	kind, names := identityOf(id)
 	if kind != "microsoft.web/sites" && kind != "microsoft.web/sites/slots" {

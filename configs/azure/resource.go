@@ -8,8 +8,8 @@ import (
 // resource is one Azure resource in the input.
 type resource struct {
 	node                // the whole resource, with expressions evaluated
-	kind       string   // as microsoft.apimanagement/service/backends, in lower case
-	names      []string // one for each part of kind after the first; empty if unknown
+	kind       string   // lowercase type, such as microsoft.apimanagement/service/backends
+	names      []string // one name for each segment of kind after the namespace; "" if unknown
 	properties node
 }
 
@@ -30,8 +30,8 @@ func (r *resource) parent() string {
 	return r.names[at]
 }
 
-// resourceOf returns the resource in an object. Children inherit kind and names
-// of the resource around them.
+// resourceOf parses a resource. A child resource inherits the type prefix and names of
+// its parent, above.
 func resourceOf(n node, above *resource) *resource {
 	r := &resource{node: n, properties: propertiesOf(n)}
 	kind, names := "", []string(nil)
@@ -54,8 +54,8 @@ func resourceOf(n node, above *resource) *resource {
 	return r
 }
 
-// propertiesOf returns the properties of a resource; the az command shows them
-// beside its name.
+// propertiesOf returns the properties of a resource. The az command puts them at the
+// top level instead of under properties.
 func propertiesOf(n node) node {
 	if p := n.get("properties"); p.isObject() || isUnresolved(p.v) {
 		return p

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// File is a file beside the service document.
+// File is a file that the service document refers to.
 type File struct {
 	Name string // relative, with slashes
 	Data []byte
@@ -16,14 +16,14 @@ type File struct {
 // Problem is a reason why a document cannot be used.
 type Problem struct {
 	File    string // name of an entry in Result.Files; empty for the service document itself
-	Path    string // in the document, as backends[3].url
-	Message string // with line and column where File is set
+	Path    string // key path in the document, such as backends[3].url
+	Message string // starts with the line and column if File is set
 }
 
 // Note is a message about one place in an input file.
 type Note struct {
 	File    string
-	Path    string // JSON path, as resources[0].properties.url; empty: the whole file
+	Path    string // JSON path, such as resources[0].properties.url; empty for the whole file
 	Message string
 }
 
@@ -37,20 +37,20 @@ func (n Note) String() string {
 
 // Result is the result of an import.
 type Result struct {
-	Document []byte // JSON without problems according to Check
-	Files    []File // files that the document names, by name
+	Document []byte // JSON that passed Options.Check; nil if nothing could be imported
+	Files    []File // files that the document refers to, sorted by name
 	Unused   []File // refused policy documents, for the user to fix by hand
 
 	Changed, Ignored, Refused []Note
 
-	Locations, Backends, APIs, Operations, Profiles, Autoscale int // in the document
+	Locations, Backends, APIs, Operations, Profiles, Autoscale int // counts of what the document contains
 }
 
 // maxNotes is the maximum number of notes of each kind. A final note says that more
 // were omitted.
 const maxNotes = 2000
 
-// notes are those of one import.
+// notes collects the notes of one import.
 type notes struct {
 	changed, ignored, refused []Note
 }

@@ -26,7 +26,7 @@ func (b *budget) take(size int) bool {
 	return b.steps > 0 && b.size > 0
 }
 
-// scope has the values for the expressions of one template.
+// scope holds the values that the expressions of one template can refer to.
 type scope struct {
 	parameters map[string]any // by name in lower case, evaluated
 	unset      map[string]string
@@ -66,8 +66,8 @@ func (s *scope) evaluate(v any) any {
 	return v
 }
 
-// members evaluates an object, its names too. Under copy are loops that make
-// lists.
+// members evaluates the keys and values of an object. The entries under copy are loops,
+// each of which produces a list.
 func (s *scope) members(v map[string]any) map[string]any {
 	out := make(map[string]any, len(v))
 	for _, key := range (node{v: v}).keys() {
@@ -164,7 +164,7 @@ func access(of, which any) any {
 	return unresolved(fmt.Sprintf("the object has no property %.40q", name))
 }
 
-// intOf returns a whole number.
+// intOf converts a value to an integer.
 func intOf(v any) (int, bool) {
 	n, err := strconv.Atoi(textOf(v))
 	return n, err == nil

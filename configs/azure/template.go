@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// maxNested is how deep deployments are nested.
+// maxNested is the maximum nesting depth of deployments.
 const maxNested = 8
 
 // template reads a deployment template; s has the values for its expressions.
@@ -212,9 +212,8 @@ func (s *scope) deployed(reference string) any {
 	return s.outputs[key]
 }
 
-// deploymentCalled returns the nested deployment with an id, a name or a
-// symbolic name in lower case, and its scope. There is none if the name is
-// ambiguous.
+// deploymentCalled looks up a nested deployment by its lowercase ID, name or symbolic
+// name, and returns it with its scope. It finds nothing if the name is ambiguous.
 func (s *scope) deploymentCalled(key string) (found node, in *scope) {
 	matches := 0
 	match := func(n node, symbol string, among *scope) {

@@ -6,9 +6,9 @@ import (
 	"meridian/routing"
 )
 
-// implied adds the profiles that are derived from the locations: the gateway
-// profile, regional and direct names, and a name for each gateway.
-func (c *compiler) implied() {
+// generatedProfiles adds the profiles that are derived from the locations: the gateway
+// profile, the regional, direct and internal names, and a name for each gateway.
+func (c *compiler) generatedProfiles() {
 	name := c.gatewayName()
 	if len(c.doc.Locations) == 0 {
 		return
@@ -27,7 +27,7 @@ func (c *compiler) implied() {
 	}
 	for i := range c.doc.Locations {
 		p := top("locations").item(i)
-		if c.unnamed(p) {
+		if c.hasInvalidName(p) {
 			continue
 		}
 		id := c.doc.Locations[i].id()
@@ -38,8 +38,8 @@ func (c *compiler) implied() {
 			if word == "regional" {
 				endpoints = c.withFallback(endpoints[0])
 			}
-			if c.nameable(name, p.key("name")) {
-				c.addImplied(c.ownProfile(id, name, ttl, endpoints), p.key("name"))
+			if c.fitsInZone(name, p.key("name")) {
+				c.addGenerated(c.fallbackProfile(id, name, ttl, endpoints), p.key("name"))
 			}
 		}
 		own("regional", routing.ServeAlways)
@@ -47,15 +47,15 @@ func (c *compiler) implied() {
 		if c.internal(id) {
 			own("internal", routing.ServeProbed)
 		}
-		c.impliedGateways(gateways[id], ttl)
+		c.nodeProfiles(gateways[id], ttl)
 	}
 }
 
-// impliedGateways adds a profile for each of a location's gateways.
-func (c *compiler) impliedGateways(gateways []int, ttl uint32) {
+// nodeProfiles adds a profile for each of a location's gateways.
+func (c *compiler) nodeProfiles(gateways []int, ttl uint32) {
 	for _, i := range gateways {
-		g, at := &c.out.Gateways[i], c.listed[i]
-		if at != nil && c.r.broken(at.key("name")) {
+		g, at := &c.out.Gateways[i], c.gatewayPaths[i]
+		if at != nil && c.r.hasError(at.key("name")) {
 			continue
 		}
 		own := routing.Endpoint{
@@ -64,21 +64,21 @@ func (c *compiler) impliedGateways(gateways []int, ttl uint32) {
 			Location: g.Location,
 		}
 		name := routing.ProfileName(g.Name + ".node")
-		profile := c.ownProfile(g.Location, name, ttl, c.withFallback(own))
+		profile := c.fallbackProfile(g.Location, name, ttl, c.withFallback(own))
 		switch {
 		case at == nil:
 			c.addRegistered(profile, g)
-		case c.nameable(name, at.key("name")):
-			c.addImplied(profile, at.key("name"))
+		case c.fitsInZone(name, at.key("name")):
+			c.addGenerated(profile, at.key("name"))
 		}
 	}
 }
 
-// addRegistered adds the profile of a registered gateway. Registrations cannot
-// make the document invalid, so after a name conflict only the gateway's own
-// name is missing.
+// addRegistered adds the profile of a registered gateway. A registration must not make
+// the document invalid, so a name conflict is only a warning, and the gateway gets no
+// name.
 func (c *compiler) addRegistered(profile routing.Profile, g *Gateway) {
-	p := c.remote[c.places[g.Location]]
+	p := c.placePaths[c.places[g.Location]]
 	if at, taken := c.byName[profile.Name]; taken {
 		c.r.warn(c.origins[at].at.key("name"), "%s is also the generated DNS name of a node, so that node gets no DNS name; rename the profile", quote(string(profile.Name)))
 		return
@@ -92,31 +92,32 @@ func (c *compiler) addRegistered(profile routing.Profile, g *Gateway) {
 	c.addProfile(profile, origin{at: p, node: true})
 }
 
-// locationName is the name of one of a location's own profiles.
+// locationName returns the name of a location's generated profile. word is regional,
+// direct or internal.
 func (c *compiler) locationName(id routing.LocationName, word string) routing.ProfileName {
 	return routing.ProfileName(c.out.Name + "-" + string(id) + "-01." + word)
 }
 
-// ownProfile returns a profile that answers its first endpoint, which is in a
-// location, and the others if that one is not available. For clients outside
-// the networks of an Internal location it never is.
-func (c *compiler) ownProfile(id routing.LocationName, name routing.ProfileName, ttl uint32, endpoints []routing.Endpoint) routing.Profile {
+// fallbackProfile returns a profile that answers with its first endpoint, which is in
+// location id, and falls back to the others. If the location is Internal, clients
+// outside its networks always get the fallback.
+func (c *compiler) fallbackProfile(id routing.LocationName, name routing.ProfileName, ttl uint32, endpoints []routing.Endpoint) routing.Profile {
 	out := routing.Profile{
 		Name: name, Method: routing.Priority, TTL: ttl, Endpoints: endpoints,
-		PartialFamilies: true, // only the families of the location itself are relevant, not those of the fallbacks
+		PartialFamilies: true, // only the address families of the location matter, not those of the fallback
 	}
 	if c.internal(id) {
 		out.Method = routing.Subnet
-		out.Endpoints[0].Subnets = c.inside[id]
+		out.Endpoints[0].Subnets = c.internalRanges[id]
 		out.NoMatchNoData = len(endpoints) == 1
 	}
 	return out
 }
 
-// withFallback returns own, followed by an endpoint with the answers of the
-// gateway profile. A tree has only names or only addresses, so own is flattened
-// if that profile answers addresses, and has no fallback if own answers addresses
-// and that profile answers names.
+// withFallback returns own followed by an endpoint that nests the gateway profile. A
+// profile tree must answer either only names or only addresses. Therefore own is
+// flattened if the gateway profile answers addresses, and gets no fallback if it
+// answers addresses while the gateway profile answers names.
 func (c *compiler) withFallback(own routing.Endpoint) []routing.Endpoint {
 	name := c.gatewayName()
 	switch {
@@ -131,9 +132,9 @@ func (c *compiler) withFallback(own routing.Endpoint) []routing.Endpoint {
 	}}
 }
 
-// nameable reports whether a derived name for the value at p fits into the
-// zone, and reports an error if not.
-func (c *compiler) nameable(name routing.ProfileName, p *path) bool {
+// fitsInZone reports whether a generated name is short enough for the zone. If it is
+// not, it reports an error at p.
+func (c *compiler) fitsInZone(name routing.ProfileName, p *path) bool {
 	if c.zone == "" {
 		return true
 	}
@@ -144,8 +145,8 @@ func (c *compiler) nameable(name routing.ProfileName, p *path) bool {
 	return c.r.check(p, err)
 }
 
-// addImplied adds a profile that is derived from the value at p.
-func (c *compiler) addImplied(profile routing.Profile, p *path) {
+// addGenerated adds a profile that is generated from the value at p.
+func (c *compiler) addGenerated(profile routing.Profile, p *path) {
 	if at, taken := c.byName[profile.Name]; taken {
 		c.r.fail(c.origins[at].at.key("name"), "%s conflicts with the generated DNS name of a location or gateway; rename the profile", quote(string(profile.Name)))
 		return
@@ -153,8 +154,8 @@ func (c *compiler) addImplied(profile routing.Profile, p *path) {
 	c.addProfile(profile, origin{at: p})
 }
 
-// answersNames reports whether a profile answers host names, as far as that can
-// be determined before the plan is checked.
+// answersNames reports whether a profile answers with a CNAME. It tolerates nesting
+// loops, because it runs before the plan is checked.
 func (c *compiler) answersNames(name routing.ProfileName, visited map[routing.ProfileName]bool) bool {
 	at, known := c.byName[name]
 	if !known || visited[name] {
@@ -183,9 +184,9 @@ func (c *compiler) answersNames(name routing.ProfileName, visited map[routing.Pr
 	return false
 }
 
-// distances reports endpoints that Performance cannot rank, because their
-// location has no coordinates.
-func (c *compiler) distances() {
+// checkCoordinates reports endpoints of Performance profiles whose location has no
+// coordinates.
+func (c *compiler) checkCoordinates() {
 	for i := range c.out.Plan.Profiles {
 		profile := &c.out.Plan.Profiles[i]
 		if profile.Method != routing.Performance {
@@ -193,14 +194,14 @@ func (c *compiler) distances() {
 		}
 		for j := range profile.Endpoints {
 			at, known := c.places[profile.Endpoints[j].Location]
-			if !known || c.out.Places[at].Coordinates != nil || c.r.brokenBelow(c.remote[at].up) {
+			if !known || c.out.Places[at].Coordinates != nil || c.r.hasErrorWithin(c.placePaths[at].up) {
 				continue
 			}
 			format := "%s is not a known cloud region; use a known region, or a location of this service that has latitude and longitude"
 			if c.out.Places[at].Declared {
 				format = "the Performance method needs the coordinates of %s; set latitude and longitude on the location"
 			}
-			c.r.fail(c.remote[at], format, quote(c.out.Plan.Locations[at].Display))
+			c.r.fail(c.placePaths[at], format, quote(c.out.Plan.Locations[at].Display))
 		}
 	}
 }

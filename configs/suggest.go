@@ -15,7 +15,8 @@ func quote(text string) string {
 	return strconv.Quote(text)
 }
 
-// Listed writes names that are allowed, of many the first.
+// Listed joins names with commas for a message. It shows at most 30 and counts the
+// rest.
 func Listed(names []string) string {
 	const most = 30
 	if len(names) > most {
@@ -60,7 +61,7 @@ func closest(word string, words []string) string {
 	return best
 }
 
-// distance is the number of single-octet edits between a and b (Levenshtein).
+// distance returns the Levenshtein distance between the bytes of a and b.
 func distance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {
