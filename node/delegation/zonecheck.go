@@ -25,12 +25,13 @@ const (
 	maxParentNS    = 13 // maximum number of the parent's name servers to query
 )
 
+// DNSPort is the standard port of DNS.
 const DNSPort = 53
 
 // Checker compares the delegation in the parent zone, and the answers of the name
 // servers, with the plan.
 type Checker struct {
-	Options
+	opts Options
 	stop context.CancelFunc
 	done sync.WaitGroup
 
@@ -44,7 +45,7 @@ type Checker struct {
 // Options configures a Checker.
 type Options struct {
 	Live      func() (*current.Live, error) // returns the active snapshot, or an api.Unavailable error if there is none yet
-	Clustered func() bool                   // reports whether all name servers share the same plan versions
+	Clustered bool                          // whether all name servers share the same plan versions
 	Resolver  *resolver.Resolver
 	Done      func(ok bool) // called after each check
 	Port      uint16        // the port on which name servers are queried; 53 if zero
@@ -57,13 +58,13 @@ func New(o Options) *Checker {
 	if o.Local == nil {
 		o.Local = func() uint16 { return 0 }
 	}
-	return &Checker{Options: o, stop: func() {}}
+	return &Checker{opts: o, stop: func() {}}
 }
 
 // due reports whether a periodic check is useful. It is not if all zones are reserved,
 // like gtm.test, because those are never delegated.
 func (z *Checker) due() bool {
-	l, err := z.Live()
+	l, err := z.opts.Live()
 	return err == nil && slices.ContainsFunc(l.Service.Zones, func(zone dnsserver.Zone) bool { return !reserved(zone.Origin) })
 }
 
@@ -99,13 +100,13 @@ func (z *Checker) Shutdown(context.Context) error {
 // differ from the plan.
 func (z *Checker) Check(ctx context.Context) *api.ZoneCheck {
 	out := &api.ZoneCheck{At: time.Now().UTC()}
-	l, err := z.Live()
+	l, err := z.opts.Live()
 	if err != nil {
 		return out
 	}
 	up, dead, lost := "", "", false
 	for i := range l.Service.Zones {
-		c := &zoneCheck{zone: &l.Service.Zones[i], serial: l.Serial, shared: z.Clustered(), resolver: z.Resolver, port: z.Port, localPort: cmp.Or(z.Local(), z.Port), out: out}
+		c := &zoneCheck{zone: &l.Service.Zones[i], serial: l.Serial, shared: z.opts.Clustered, resolver: z.opts.Resolver, port: z.opts.Port, localPort: cmp.Or(z.opts.Local(), z.opts.Port), out: out}
 		c.checkParent(ctx)
 		c.checkServers(ctx)
 		if i == 0 {
@@ -121,7 +122,7 @@ func (z *Checker) Check(ctx context.Context) *api.ZoneCheck {
 	z.mu.Lock()
 	z.last, z.parentZone, z.brokenTrust, z.undelegated = out, up, dead, lost
 	z.mu.Unlock()
-	z.Done(out.OK)
+	z.opts.Done(out.OK)
 	return out
 }
 
@@ -357,7 +358,7 @@ func (c *zoneCheck) planned() []string {
 
 // CheckZone implements admin.ZoneSource.
 func (z *Checker) CheckZone(ctx context.Context) (api.ZoneCheck, error) {
-	if _, err := z.Live(); err != nil {
+	if _, err := z.opts.Live(); err != nil {
 		return api.ZoneCheck{}, err
 	}
 	return *z.Check(ctx), nil
@@ -365,7 +366,7 @@ func (z *Checker) CheckZone(ctx context.Context) (api.ZoneCheck, error) {
 
 // Zone implements admin.ZoneSource.
 func (z *Checker) Zone(context.Context) (api.Zone, error) {
-	l, err := z.Live()
+	l, err := z.opts.Live()
 	if err != nil {
 		return api.Zone{}, err
 	}

@@ -3,7 +3,7 @@
 //
 //	machine, cgroup, gateway ─► each node's report, every second ─► time series per location ─► Samples
 //	                                                             └► traffic of the last hour ─► Traffic
-//	Prometheus ─► Query
+//	Prometheus server ─► Prometheus.Query
 //
 // Every node builds the same time series, so that any node can take over autoscaling.
 // As in package autoscale, a grain is the sampling interval of a series, and a cell

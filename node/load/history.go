@@ -35,11 +35,11 @@ type namedSeries struct {
 }
 
 // serveHistory handles callLoad. The body is the name of a location.
-func (l *Load) serveHistory(_ context.Context, _ cluster.NodeID, place []byte) ([]byte, error) {
+func (l *Tracker) serveHistory(_ context.Context, _ cluster.NodeID, place []byte) ([]byte, error) {
 	return json.Marshal(l.history(routing.LocationName(place), time.Now()))
 }
 
-func (l *Load) history(place routing.LocationName, now time.Time) history {
+func (l *Tracker) history(place routing.LocationName, now time.Time) history {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	out := history{Now: now}
@@ -52,15 +52,15 @@ func (l *Load) history(place routing.LocationName, now time.Time) history {
 // CatchUp copies the time series of the longest-running node, so that this node can
 // evaluate rules without first collecting a full window of samples. It returns after
 // catchUpFor, or when ctx is done.
-func (l *Load) CatchUp() {
-	ctx, cancel := context.WithTimeout(l.Running(), catchUpFor)
+func (l *Tracker) CatchUp(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, catchUpFor)
 	defer cancel()
 	ticker := time.NewTicker(catchUpEvery)
 	defer ticker.Stop()
 	for {
 		for _, place := range l.unfetched() {
 			if err := l.fetch(ctx, place); err != nil {
-				l.Log.Debug("load history not fetched", "location", string(place), "error", err)
+				l.opts.Logger.Debug("load history not fetched", "location", string(place), "error", err)
 			}
 		}
 		select {
@@ -73,7 +73,7 @@ func (l *Load) CatchUp() {
 
 // unfetched lists the locations that have a series whose history has not been fetched
 // yet.
-func (l *Load) unfetched() []routing.LocationName {
+func (l *Tracker) unfetched() []routing.LocationName {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var out []routing.LocationName
@@ -89,10 +89,10 @@ func (l *Load) unfetched() []routing.LocationName {
 }
 
 // fetch copies the series of a location from the first older node that responds.
-func (l *Load) fetch(ctx context.Context, place routing.LocationName) (err error) {
+func (l *Tracker) fetch(ctx context.Context, place routing.LocationName) (err error) {
 	for _, from := range l.olderNodes() {
 		var body []byte
-		if body, err = l.members.CallAlive(ctx, from.ID, callLoad, []byte(place)); err != nil {
+		if body, err = l.opts.Peers.CallAlive(ctx, from.ID, callLoad, []byte(place)); err != nil {
 			continue
 		}
 		var h history
@@ -106,18 +106,18 @@ func (l *Load) fetch(ctx context.Context, place routing.LocationName) (err error
 }
 
 // olderNodes lists the reachable nodes that started before this one, oldest first.
-func (l *Load) olderNodes() []members.Registration {
-	reports := l.members.Reports()
-	nodes := slices.DeleteFunc(l.members.Reachable(), func(r members.Registration) bool {
+func (l *Tracker) olderNodes() []members.Registration {
+	reports := l.opts.Peers.Reports()
+	nodes := slices.DeleteFunc(l.opts.Peers.Reachable(), func(r members.Registration) bool {
 		started := reports[r.ID].Started // zero if the node's version keeps no series
-		return started.IsZero() || !started.Before(l.Started)
+		return started.IsZero() || !started.Before(l.opts.Started)
 	})
 	slices.SortFunc(nodes, func(a, b members.Registration) int { return reports[a.ID].Started.Compare(reports[b.ID].Started) })
 	return nodes
 }
 
 // adopt merges another node's history into this node's series.
-func (l *Load) adopt(place routing.LocationName, h history, now time.Time) {
+func (l *Tracker) adopt(place routing.LocationName, h history, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, theirs := range h.Series {

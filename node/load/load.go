@@ -1,18 +1,21 @@
 package load
 
 import (
+	"context"
 	"fmt"
+	"log/slog"
 	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/gateway"
 	"meridian/internal/autoscale"
-	"meridian/node/base"
 	"meridian/node/members"
 	"meridian/routing"
 )
@@ -22,11 +25,8 @@ import (
 const rateSpan = 10 * time.Second
 
 // Tracker tracks the load on the gateways of all locations, based on their reports.
-type Load struct {
-	*base.Base
-	members *members.Members
-	secret  func(name string) (value string, known bool)
-	Gateway *gateway.Gateway // nil without the role
+type Tracker struct {
+	opts    Options
 	gauge   *gauge
 	own     atomic.Pointer[map[string]float64] // the latest metrics of this node's gateway; nil until it has been measured
 	traffic *traffic
@@ -44,36 +44,54 @@ type reading struct {
 	clients  uint64 // requests from clients only
 }
 
-// New makes the load of the registered gateways. secret returns the value of a
-// secret that a series names.
-func New(m *members.Members, secret func(name string) (value string, known bool)) (*Load, error) {
-	l := &Load{
-		Base: m.Base, members: m, secret: secret, gauge: newGauge("/"), traffic: newTraffic(),
+// Peers is the tracker's view of the other nodes.
+type Peers interface {
+	Registered() []members.Registration
+	Reachable() []members.Registration
+	Reports() map[cluster.NodeID]members.Report
+	CallAlive(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error)
+}
+
+// Options configures a Tracker.
+type Options struct {
+	Peers      Peers
+	HasGateway bool      // whether this node runs a gateway, whose load is then exported as metrics
+	Started    time.Time // when this node started
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
+}
+
+// New returns a Tracker without any samples.
+func New(o Options) (*Tracker, error) {
+	l := &Tracker{
+		opts: o, gauge: newGauge("/"), traffic: newTraffic(),
 		recent: map[cluster.NodeID][]reading{}, series: map[routing.LocationName]map[autoscale.Series]*series{},
 	}
-	m.Handle(callLoad, l.serveHistory)
-	if !m.Config.Roles.Gateway {
+	if !o.HasGateway {
 		return l, nil
 	}
-	if err := m.Registry.Register(newCollector(l.Own)); err != nil {
+	if err := o.Registerer.Register(newCollector(l.Own)); err != nil {
 		return nil, fmt.Errorf("registering the gateway load metrics: %w", err)
 	}
 	return l, nil
 }
 
-// Measure measures this node's gateway, once a second.
-func (l *Load) Measure(now time.Time) {
-	if l.Gateway == nil {
-		return
-	}
-	if m := l.gauge.read(now, l.Gateway.Counts()); m != nil {
+// Handlers returns the RPC methods that other nodes call.
+func (l *Tracker) Handlers() map[string]cluster.Handler {
+	return map[string]cluster.Handler{callLoad: l.serveHistory}
+}
+
+// Measure measures the load on this node, given the counters of its gateway. A node with a
+// gateway must call it once a second.
+func (l *Tracker) Measure(now time.Time, counts gateway.Counts) {
+	if m := l.gauge.read(now, counts); m != nil {
 		l.own.Store(&m)
 	}
 }
 
 // Own returns the metrics of this node's gateway for the last second, or nil if there
 // are none.
-func (l *Load) Own() map[string]float64 {
+func (l *Tracker) Own() map[string]float64 {
 	if m := l.own.Load(); m != nil {
 		return *m
 	}
@@ -82,7 +100,7 @@ func (l *Load) Own() map[string]float64 {
 
 // Follow starts collecting the series that the locations' autoscale settings use, and
 // drops all others. Series that were already being collected keep their samples.
-func (l *Load) Follow(settings map[routing.LocationName]*configs.Autoscale, now time.Time) {
+func (l *Tracker) Follow(settings map[routing.LocationName]*configs.Autoscale, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	before := l.series
@@ -104,13 +122,13 @@ func (l *Load) Follow(settings map[routing.LocationName]*configs.Autoscale, now 
 
 // Collect adds the reports that have arrived since the last call to the series. It must
 // be called once a second.
-func (l *Load) Collect(now time.Time) {
-	registered, reports := l.members.Registered(), l.members.Reports()
+func (l *Tracker) Collect(now time.Time) {
+	registered, reports := l.opts.Peers.Registered(), l.opts.Peers.Reports()
 	l.collect(now, registered, reports)
 	l.traffic.collect(now, registered, reports)
 }
 
-func (l *Load) collect(now time.Time, registered []members.Registration, reports map[cluster.NodeID]members.Report) {
+func (l *Tracker) collect(now time.Time, registered []members.Registration, reports map[cluster.NodeID]members.Report) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, r := range registered {
@@ -131,7 +149,7 @@ func (l *Load) collect(now time.Time, registered []members.Registration, reports
 
 // add adds a report to the series of the gateway's location. Gateways that are shutting
 // down are left out of the series.
-func (l *Load) add(from members.Registration, report members.Report) {
+func (l *Tracker) add(from members.Registration, report members.Report) {
 	recent := l.recent[from.ID]
 	next := readingOf(report)
 	s := sample{metrics: report.Load}
@@ -191,7 +209,7 @@ const maxAmount = 1e15
 
 // Samples returns the series of gateway metrics that a location's autoscale setting
 // uses, without the grain in progress.
-func (l *Load) Samples(place routing.LocationName) autoscale.Samples {
+func (l *Tracker) Samples(place routing.LocationName) autoscale.Samples {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	out := autoscale.Samples{}
@@ -203,7 +221,7 @@ func (l *Load) Samples(place routing.LocationName) autoscale.Samples {
 
 // Since returns, for each series of a location, the time from which this node has
 // collected all reported samples.
-func (l *Load) Since(place routing.LocationName) map[autoscale.Series]time.Time {
+func (l *Tracker) Since(place routing.LocationName) map[autoscale.Series]time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	out := map[autoscale.Series]time.Time{}
@@ -216,11 +234,11 @@ func (l *Load) Since(place routing.LocationName) map[autoscale.Series]time.Time 
 // ClientRates returns the current rate of client requests per second for each location.
 // Gateways without recent reports are omitted, and so is a location that has only such
 // gateways.
-func (l *Load) ClientRates() map[routing.LocationName]float64 {
-	return l.clientRates(l.members.Registered())
+func (l *Tracker) ClientRates() map[routing.LocationName]float64 {
+	return l.clientRates(l.opts.Peers.Registered())
 }
 
-func (l *Load) clientRates(registered []members.Registration) map[routing.LocationName]float64 {
+func (l *Tracker) clientRates(registered []members.Registration) map[routing.LocationName]float64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	out := map[routing.LocationName]float64{}

@@ -29,7 +29,7 @@ func of(metric string) autoscale.Series { return autoscale.Series{Metric: metric
 // fleet are gateways in westus2 that report every second, and a node that keeps
 // the series of some metrics for a minute.
 type fleet struct {
-	*Load
+	*Tracker
 	window  time.Duration
 	now     time.Time
 	nodes   []members.Registration
@@ -37,8 +37,8 @@ type fleet struct {
 }
 
 func newFleet(metrics ...string) *fleet {
-	l := &Load{recent: map[cluster.NodeID][]reading{}}
-	f := &fleet{Load: l, window: time.Minute, now: time.Unix(1_700_000_000, 0), reports: map[cluster.NodeID]members.Report{}}
+	l := &Tracker{recent: map[cluster.NodeID][]reading{}}
+	f := &fleet{Tracker: l, window: time.Minute, now: time.Unix(1_700_000_000, 0), reports: map[cluster.NodeID]members.Report{}}
 	f.follow(metrics...)
 	for _, id := range []cluster.NodeID{"a", "b"} {
 		f.nodes = append(f.nodes, members.Registration{ID: id, Place: "westus2", Node: intent.Node{State: intent.Active, Roles: []string{intent.RoleGateway}}})

@@ -33,17 +33,27 @@ const (
 // one store behind the server did not respond.
 var ErrPartial = errors.New("the result may be incomplete")
 
+// Prometheus runs the queries of autoscale rules on Prometheus servers.
+type Prometheus struct {
+	secret func(name string) (value string, known bool)
+}
+
+// NewPrometheus returns a Prometheus. secret looks up the credentials that a series names.
+func NewPrometheus(secret func(name string) (value string, known bool)) *Prometheus {
+	return &Prometheus{secret: secret}
+}
+
 // Query fetches the cells of a series from a Prometheus server, for the window that
 // ends at now and without the grain in progress. The query is evaluated at the end of
 // each grain, and each series in the result counts as one unit. Only the node that
 // scales a location calls Query. If the server reports that the result may be
 // incomplete, Query returns the cells together with an error that wraps ErrPartial.
-func (l *Load) Query(ctx context.Context, s autoscale.Series, window time.Duration, now time.Time) ([]autoscale.Cell, error) {
+func (p *Prometheus) Query(ctx context.Context, s autoscale.Series, window time.Duration, now time.Time) ([]autoscale.Cell, error) {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	end := now.UTC().Truncate(s.Grain)
 	first := end.Add(s.Grain - window.Truncate(s.Grain))
-	r, err := l.request(ctx, s, first, end)
+	r, err := p.request(ctx, s, first, end)
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +65,7 @@ func (l *Load) Query(ctx context.Context, s autoscale.Series, window time.Durati
 }
 
 // request builds a range query from first to end.
-func (l *Load) request(ctx context.Context, s autoscale.Series, first, end time.Time) (*http.Request, error) {
+func (p *Prometheus) request(ctx context.Context, s autoscale.Series, first, end time.Time) (*http.Request, error) {
 	server, err := url.Parse(s.URL)
 	if err != nil {
 		return nil, errors.New("the url of the Prometheus server is not a valid URL") // the URL is not quoted, because it may contain a password
@@ -72,7 +82,7 @@ func (l *Load) request(ctx context.Context, s autoscale.Series, first, end time.
 	if err != nil || s.Scheme == "" {
 		return r, err
 	}
-	secret, known := l.secret(s.Secret)
+	secret, known := p.secret(s.Secret)
 	if !known {
 		return nil, fmt.Errorf("querying the Prometheus server %s: secret %q is not set; set it with `meridian secret set %[2]s`", to.Host, s.Secret)
 	}

@@ -99,7 +99,7 @@ func newServer(t *testing.T) *server {
 }
 
 func (s *server) query(t *testing.T, q autoscale.Series) ([]autoscale.Cell, error) {
-	l := &Load{secret: func(name string) (string, bool) { return "let me in", name == "prometheus" }}
+	l := NewPrometheus(func(name string) (string, bool) { return "let me in", name == "prometheus" })
 	q.URL, q.Grain = s.URL+"/prometheus", time.Minute
 	return l.Query(t.Context(), q, 3*time.Minute, time.Date(2026, 5, 1, 12, 0, 59, 0, time.Local))
 }

@@ -124,7 +124,7 @@ func increase(last, next uint64) uint64 {
 }
 
 // Traffic returns the traffic of the last hour, without the step in progress.
-func (l *Load) Traffic(context.Context) (api.Traffic, error) { return l.traffic.show(), nil }
+func (l *Tracker) Traffic(context.Context) (api.Traffic, error) { return l.traffic.show(), nil }
 
 func (t *traffic) show() api.Traffic {
 	t.mu.Lock()

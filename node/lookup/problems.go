@@ -12,13 +12,13 @@ import (
 
 // Problems reports names that do not resolve, flattened names that are geo-steered, and
 // a resolver that appears to be broken.
-func (na *Names) Doubts(l *current.Live) []api.Problem {
-	return slices.Concat(na.missingNames(l), na.steeredNames(l), na.resolverProblems())
+func (n *Names) Problems(l *current.Live) []api.Problem {
+	return slices.Concat(n.missingNames(l), n.steeredNames(l), n.resolverProblems())
 }
 
 // AddressProblems reports flattened names that have no known address, or whose
 // addresses are stale.
-func Unknown(l *current.Live) []api.Problem {
+func AddressProblems(l *current.Live) []api.Problem {
 	var out []api.Problem
 	for _, name := range l.Generation.FlattenedNames() {
 		p := api.Problem{Severity: "warning", Subject: "name/" + string(name)}
@@ -46,10 +46,10 @@ func lookupFailure(err error) string {
 
 // missingNames reports names that do not resolve but are still returned in answers,
 // because their endpoints are not probed.
-func (na *Names) missingNames(l *current.Live) []api.Problem {
+func (n *Names) missingNames(l *current.Live) []api.Problem {
 	var out []api.Problem
 	for _, name := range slices.Sorted(maps.Keys(l.Index.Unprobed)) {
-		a, _ := na.Resolver.Cached(name)
+		a, _ := n.resolver.Cached(name)
 		if kind := resolver.KindOf(a.Err); len(a.Addrs) == 0 && kind.Definite() {
 			profile, i := l.Structure.Endpoint(l.Index.Unprobed[name])
 			p := &l.Snapshot.Plan().Profiles[profile]
@@ -65,8 +65,8 @@ func (na *Names) missingNames(l *current.Live) []api.Problem {
 
 // resolverProblems reports a resolver that returns negative answers for so many names
 // that they are not trusted.
-func (na *Names) resolverProblems() []api.Problem {
-	names, example := na.Resolver.Doubtful()
+func (n *Names) resolverProblems() []api.Problem {
+	names, example := n.resolver.Doubtful()
 	if names == 0 {
 		return nil
 	}

@@ -30,12 +30,12 @@ type steering struct {
 // FindSteering checks the flattened names that have no recent result. Flattening a
 // geo-steered name defeats the steering, because the name is resolved from this node's
 // location instead of the client's.
-func (na *Names) FindSteering(ctx context.Context) {
-	l := na.current.Load()
+func (n *Names) FindSteering(ctx context.Context) {
+	l := n.opts.Live()
 	if l == nil {
 		return
 	}
-	known, next, now := na.steering(), map[dnswire.Name]steering{}, time.Now()
+	known, next, now := n.steering(), map[dnswire.Name]steering{}, time.Now()
 	var due []dnswire.Name
 	for _, name := range l.Generation.FlattenedNames() {
 		if s, looked := known[name]; looked {
@@ -48,15 +48,15 @@ func (na *Names) FindSteering(ctx context.Context) {
 	if len(due) > 0 {
 		here, there, found := distantClients(l.Structure.Clients())
 		for _, name := range due {
-			next[name] = steering{found && na.Resolver.Steered(ctx, name, here, there), now}
+			next[name] = steering{found && n.resolver.Steered(ctx, name, here, there), now}
 		}
 	}
-	na.steered.Store(&next)
+	n.steered.Store(&next)
 }
 
 // steering returns the results of the checks. The caller must not modify them.
-func (na *Names) steering() map[dnswire.Name]steering {
-	if known := na.steered.Load(); known != nil {
+func (n *Names) steering() map[dnswire.Name]steering {
+	if known := n.steered.Load(); known != nil {
 		return *known
 	}
 	return nil
@@ -87,9 +87,9 @@ func steeredText(name dnswire.Name) string {
 }
 
 // steeredNames reports flattened names that are geo-steered.
-func (na *Names) steeredNames(l *current.Live) []api.Problem {
+func (n *Names) steeredNames(l *current.Live) []api.Problem {
 	var out []api.Problem
-	known := na.steering()
+	known := n.steering()
 	for _, name := range l.FlattenedNames() {
 		if known[name].found {
 			out = append(out, api.Problem{Severity: "warning", Code: "name_steered", Subject: "name/" + string(name), Text: steeredText(name)})
@@ -100,10 +100,10 @@ func (na *Names) steeredNames(l *current.Live) []api.Problem {
 
 // NoteSteering adds a note to a trace if its answer comes from a flattened name that is
 // geo-steered.
-func (na *Names) NoteSteering(l *current.Live, t *routing.Trace) {
+func (n *Names) NoteSteering(l *current.Live, t *routing.Trace) {
 	for _, endpoint := range t.Outcome.Endpoints {
 		id, known := l.EndpointOf(endpoint)
-		if name := l.Index.Flattened[id]; known && na.steering()[name].found {
+		if name := l.Index.Flattened[id]; known && n.steering()[name].found {
 			last := &t.Steps[len(t.Steps)-1]
 			last.Notes = append(last.Notes, steeredText(name))
 		}

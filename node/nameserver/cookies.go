@@ -10,7 +10,7 @@ import (
 	"meridian/dnsserver"
 	"meridian/internal/storage/secret"
 	"meridian/internal/text/textfile"
-	"meridian/node/base"
+	"meridian/node/statefile"
 )
 
 // cookieFile is the state file with the cookie secret of a standalone node.
@@ -23,24 +23,24 @@ const cookiePurpose = "dns cookies"
 // cookieSecrets returns the secrets for DNS cookies. They come from
 // dns.cookieSecretFile if it is set. Otherwise the nodes of a cluster derive shared
 // secrets from the gossip keys, and a standalone node generates a secret and stores it.
-func cookieSecrets(b *base.Base) (dnsserver.CookieSecrets, error) {
-	if path := b.Config.DNS.CookieSecretFile; path != "" {
+func cookieSecrets(o *Options) (dnsserver.CookieSecrets, error) {
+	if path := o.Config.CookieSecretFile; path != "" {
 		text, err := textfile.ReadPrivate(path)
 		if err != nil {
 			return dnsserver.CookieSecrets{}, fmt.Errorf("reading cookie secrets: %w", err)
 		}
 		return parseCookies(path, string(text))
 	}
-	if c := b.Config.Cluster; c != nil {
-		return sharedCookies(c.KeyFile)
+	if o.GossipKeyFile != "" {
+		return sharedCookies(o.GossipKeyFile)
 	}
 	var out dnsserver.CookieSecrets
-	if b.Restore(cookieFile, "clients are issued new DNS cookies", base.Exactly(out.Current[:])) {
+	if o.State.Restore(cookieFile, "clients are issued new DNS cookies", statefile.Bytes(out.Current[:])) {
 		return out, nil
 	}
 	_, _ = rand.Read(out.Current[:]) // rand.Read never returns an error
-	if err := b.Disk.Save(cookieFile, out.Current[:]); err != nil {
-		b.Log.Warn("dns cookie secret not saved", "error", err)
+	if err := o.State.Disk().Save(cookieFile, out.Current[:]); err != nil {
+		o.Logger.Warn("dns cookie secret not saved", "error", err)
 	}
 	return out, nil
 }

@@ -1,98 +1,133 @@
 package nameserver
 
 import (
+	"context"
 	"fmt"
+	"log/slog"
 	"net/netip"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"meridian/configs"
 	"meridian/dnsserver"
-	"meridian/internal/network/resolver"
-	"meridian/node/base"
-	"meridian/node/challenges"
+	"meridian/internal/network/dnswire"
 	"meridian/node/current"
 	"meridian/node/delegation"
+	"meridian/node/lifecycle"
+	"meridian/node/startup"
+	"meridian/node/statefile"
 )
 
-// NameServer answers queries, if the node has that role, and checks the delegation.
-type NameServer struct {
-	Server     *dnsserver.Server // nil without the role
-	Delegation *delegation.Checker
+// Options configures a NameServer.
+type Options struct {
+	Config        configs.NodeDNS
+	Serve         bool   // whether the node has the DNS role; without it, only the delegation is checked
+	GossipKeyFile string // the source of shared cookie secrets; empty on a standalone node
 
-	base *base.Base
+	Serving  func() (*current.Live, error) // returns the active snapshot, or an api.Unavailable error
+	Resolver *resolver.Resolver            // for the delegation check
+
+	// Update and UnknownLabel are passed to dnsserver.Options. They may be nil.
+	Update       func(ctx context.Context, key dnswire.Name, edits []dnsserver.TextEdit) error
+	UnknownLabel func(label []byte, resolver netip.Addr, now time.Time)
+
+	Group      *lifecycle.Group
+	State      *statefile.Dir
+	Startup    *startup.Starter
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
 }
 
-// UnknownLabel is dnsserver.Options.UnknownLabel.
-type UnknownLabel func(label []byte, resolver netip.Addr, now time.Time)
+// NameServer answers DNS queries, if the node has that role, and checks the delegation.
+type NameServer struct {
+	opts    Options
+	server  *dnsserver.Server // nil without the DNS role
+	checker *delegation.Checker
+}
 
-// New binds the DNS addresses of the node file, and has the publisher hand its
-// values to the server.
-func New(b *base.Base, p *current.Publisher, txt *challenges.Challenges, r *resolver.Resolver, unknown UnknownLabel) (*NameServer, error) {
+// New binds the DNS addresses. Queries are not answered until Start.
+func New(o Options) (*NameServer, error) {
 	agrees := prometheus.NewGauge(prometheus.GaugeOpts{
-		Name: "meridian_zone_delegation_ok", Help: "Result of the last delegation check: 1 if the parent zone and the name servers match the plan, 0 if not, -1 before the first check.",
+		Name: "meridian_zone_delegation_ok",
+		Help: "Result of the last delegation check: 1 if the parent zone and the name servers match the plan, 0 if not, -1 before the first check.",
 	})
 	agrees.Set(-1)
-	if err := b.Registry.Register(agrees); err != nil {
+	if err := o.Registerer.Register(agrees); err != nil {
 		return nil, fmt.Errorf("registering metrics: %w", err)
 	}
-	s := &NameServer{base: b}
-	s.Delegation = delegation.New(delegation.Options{
-		Live: p.Serving, Clustered: b.Clustered, Resolver: r,
+	s := &NameServer{opts: o}
+	s.checker = delegation.New(delegation.Options{
+		Live: o.Serving, Clustered: o.GossipKeyFile != "", Resolver: o.Resolver,
 		Done: func(ok bool) { agrees.Set(current.Number(ok)) }, Local: s.localPort,
 	})
-	if !b.Config.Roles.DNS {
+	if !o.Serve {
 		return s, nil
 	}
-	if err := s.bind(txt, unknown); err != nil {
+	if err := s.bind(); err != nil {
 		return nil, err
 	}
-	p.Swap = s.Server.Publish
 	return s, nil
 }
 
-func (s *NameServer) bind(txt *challenges.Challenges, unknown UnknownLabel) (err error) {
-	b, c := s.base, &s.base.Config.DNS
-	s.Server, err = dnsserver.New(dnsserver.Options{
-		Listen: c.Listen, NSID: c.NSID,
+func (s *NameServer) bind() (err error) {
+	o := &s.opts
+	s.server, err = dnsserver.New(dnsserver.Options{
+		Listen: o.Config.Listen, NSID: o.Config.NSID,
 		Bind: func(address string, bind func() error) error {
-			return b.Spare(base.Listening(address, func() error { return explainBindError(address, bind()) }))
+			return o.Startup.Start(startup.Binding(address, func() error { return explainBindError(address, bind()) }))
 		},
-		Update:       txt.Update,
-		UnknownLabel: unknown,
-		Limits:       c.TCP,
-		RateLimit:    c.RateLimit,
-		Logger:       b.Component("dns"),
-		Registerer:   b.Registry,
+		Update:       o.Update,
+		UnknownLabel: o.UnknownLabel,
+		Limits:       o.Config.TCP,
+		RateLimit:    o.Config.RateLimit,
+		Logger:       o.Logger.With("component", "dns"),
+		Registerer:   o.Registerer,
 	})
 	if err != nil {
 		return fmt.Errorf("binding the DNS server: %w", err)
 	}
-	b.OnStop("DNS server", s.Server.Shutdown)
-	return b.Spare(base.Part{Subject: "dns.cookies", Without: "DNS cookies issued by this node are not accepted by other name servers", Get: func() error {
-		secrets, err := cookieSecrets(b)
-		if err == nil {
-			s.Server.SetCookies(secrets)
-		}
-		return err
-	}})
+	o.Group.OnStop("DNS server", s.server.Shutdown)
+	return o.Startup.Start(startup.Component{
+		Subject: "dns.cookies", Consequence: "DNS cookies issued by this node are not accepted by other name servers",
+		Start: func() error {
+			secrets, err := cookieSecrets(o)
+			if err == nil {
+				s.server.SetCookies(secrets)
+			}
+			return err
+		},
+	})
 }
 
 // Start starts answering queries and checking the delegation.
 func (s *NameServer) Start() {
-	if s.Server != nil {
-		s.Server.Start()
+	if s.server != nil {
+		s.server.Start()
 	}
-	s.Delegation.Start()
-	s.base.OnStop("zone check", s.Delegation.Shutdown)
+	s.checker.Start()
+	s.opts.Group.OnStop("zone check", s.checker.Shutdown)
 }
+
+// Publish makes the server answer from a new view. The publisher calls it.
+func (s *NameServer) Publish(v *dnsserver.View) {
+	if s.server != nil {
+		s.server.Publish(v)
+	}
+}
+
+// Server returns the DNS server, or nil if the node does not have the DNS role.
+func (s *NameServer) Server() *dnsserver.Server { return s.server }
+
+// Delegation returns the checker of the zones' delegation.
+func (s *NameServer) Delegation() *delegation.Checker { return s.checker }
 
 // Addrs returns the addresses that are bound.
 func (s *NameServer) Addrs() []netip.AddrPort {
-	if s.Server == nil {
+	if s.server == nil {
 		return nil
 	}
-	return s.Server.Addrs()
+	return s.server.Addrs()
 }
 
 // localPort returns the port on which the server listens on a loopback address, or 0 if

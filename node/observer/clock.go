@@ -34,7 +34,7 @@ func (w *clockWatch) step(now time.Time) time.Duration {
 // expire on all nodes.
 func (ob *Observer) followClock(now time.Time) {
 	if by := ob.clock.step(now); by != 0 {
-		ob.Log.Warn("system clock changed", "forward", by)
-		_ = ob.members.Store(replica.KindIntent)
+		ob.opts.Logger.Warn("system clock changed", "forward", by)
+		_ = ob.opts.Records.Store(replica.KindIntent)
 	}
 }

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"meridian/healthprobe"
-	"meridian/node/base"
 	"meridian/node/current"
+	"meridian/node/statefile"
 	"meridian/routing"
 )
 
@@ -18,12 +18,12 @@ type frozenStatus struct {
 // loadFrozen restores the health statuses that were frozen when the node stopped. If
 // the freeze has ended since, the first publish discards them.
 func (ob *Observer) loadFrozen() {
-	var kept map[healthprobe.TargetID]frozenStatus
-	if !ob.Restore(frozenFile, "if a freeze is active, answers use the current probe results instead of the frozen health status", base.Into(&kept)) {
+	var saved map[healthprobe.TargetID]frozenStatus
+	if !ob.opts.State.Restore(frozenFile, "if a freeze is active, answers use the current probe results instead of the frozen health status", statefile.JSON(&saved)) {
 		return
 	}
-	verdicts := make(map[healthprobe.TargetID]healthprobe.Decision, len(kept))
-	for id, v := range kept {
+	statuses := make(map[healthprobe.TargetID]healthprobe.Decision, len(saved))
+	for id, v := range saved {
 		r := healthprobe.Decision{Target: id, Failing: v.Failing}
 		switch v.Health {
 		case routing.Up.String():
@@ -31,9 +31,9 @@ func (ob *Observer) loadFrozen() {
 		case routing.Down.String():
 			r.Health = routing.Down
 		}
-		verdicts[id] = r
+		statuses[id] = r
 	}
-	ob.current.Do(func(p *current.Publisher) { p.Verdicts, p.Frozen = verdicts, true })
+	ob.opts.Publisher.RestoreFrozen(statuses)
 }
 
 // followFreeze saves the frozen health statuses when a freeze begins or the set of
@@ -42,23 +42,23 @@ func (ob *Observer) followFreeze(prev, next *current.Live) {
 	if !current.Frozen(next.Outcome) || prev != nil && current.Frozen(prev.Outcome) && len(prev.Verdicts) == len(next.Verdicts) {
 		return
 	}
-	ob.Spawn(func() {
+	ob.opts.Group.Go(func() {
 		if err := ob.frozenSaver.Do(); err != nil {
-			ob.Log.Warn("frozen health status not saved", "error", err)
+			ob.opts.Logger.Warn("frozen health status not saved", "error", err)
 		}
 	})
 }
 
 func (ob *Observer) saveFrozen() error {
-	l := ob.current.Load()
+	l := ob.opts.Live()
 	if l == nil || !current.Frozen(l.Outcome) {
 		return nil
 	}
-	kept := make(map[healthprobe.TargetID]frozenStatus, len(l.Verdicts))
+	saved := make(map[healthprobe.TargetID]frozenStatus, len(l.Verdicts))
 	for id, r := range l.Verdicts {
-		kept[id] = frozenStatus{Health: r.Health.String(), Failing: r.Failing}
+		saved[id] = frozenStatus{Health: r.Health.String(), Failing: r.Failing}
 	}
-	if err := ob.Save(frozenFile, kept); err != nil {
+	if err := ob.opts.State.SaveJSON(frozenFile, saved); err != nil {
 		return fmt.Errorf("saving the frozen health status: %w", err)
 	}
 	return nil

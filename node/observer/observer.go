@@ -1,39 +1,107 @@
 package observer
 
 import (
+	"log/slog"
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"meridian/cluster"
+	"meridian/configs"
 	"meridian/healthprobe"
 	"meridian/internal/storage/store"
-	"meridian/node/base"
 	"meridian/node/current"
+	"meridian/node/lifecycle"
 	"meridian/node/members"
+	"meridian/node/replica"
+	"meridian/node/statefile"
+	"meridian/routing"
 )
+
+// Registry is the observer's view of the other nodes.
+type Registry interface {
+	Registered() []members.Registration
+	Voters() map[cluster.NodeID]routing.LocationName
+	NameOf(cluster.NodeID) string
+}
+
+// Gossip is the state of the membership protocol.
+type Gossip interface {
+	Connected() bool
+	Gossip() map[cluster.NodeID]cluster.Member
+	Awareness() int
+	AnyUnreachable() bool
+}
+
+// Records writes replicated records and saves them to disk.
+type Records interface {
+	Write(kind cluster.Kind, key string, body []byte) error
+	Store(cluster.Kind) error
+}
+
+// Publisher receives the observations, and decides the health status from them.
+type Publisher interface {
+	ObserveLocal(row healthprobe.Row, then func(*healthprobe.Quorum))
+	ObservePeers(rows []current.ObserverRow, gone []string)
+	RestoreFrozen(map[healthprobe.TargetID]healthprobe.Decision)
+	SetIsolated(bool)
+}
+
+// Options configures an Observer.
+type Options struct {
+	Node     string
+	Location routing.LocationName
+	Config   configs.NodeProbe
+	Dialer   healthprobe.Dialer // connects to targets and references; a net.Dialer if nil
+
+	Live      func() *current.Live // returns the active snapshot, or nil if there is none yet
+	Publisher Publisher
+	Registry  Registry
+	Gossip    Gossip
+	Records   Records
+	Tables    *replica.Set // the probe results and reports of all nodes
+
+	Changed    func(healthprobe.Transition) // called when this node's result for a target changes; may be nil
+	Event      func(kind, subject, format string, args ...any)
+	Group      *lifecycle.Group
+	State      *statefile.Dir
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
+}
 
 // Observer probes targets and passes the results of all nodes to the publisher.
 type Observer struct {
-	*base.Base
-	members      *members.Members
-	current      *current.Publisher
-	frozenSaver  store.Saver                // saves the frozen health statuses
-	newest       map[string]cluster.Version // the newest version received of each row, by key; only RowsChanged uses it
-	lastContact  atomic.Pointer[time.Time]  // when this node last reached most locations
-	lastIsolated time.Time                  // when this node last failed to reach most locations; only Tick uses it
+	opts        Options
+	prober      *healthprobe.Monitor // nil unless OpenProber was called
+	frozenSaver store.Saver
+	lastContact atomic.Pointer[time.Time] // when this node last reached most locations
+
+	// newest has the newest version received of each row, by key. Only RowsChanged uses it.
+	newest map[string]cluster.Version
+
+	// Only Tick writes to these.
+	lastIsolated time.Time // when this node last failed to reach most locations
 	lag          lagDetector
 	clock        clockWatch
-	memberStates map[cluster.NodeID]cluster.MemberState // the gossip states that were last logged; only Tick uses it
-	Prober       *healthprobe.Monitor                   // nil if the node does not have the probe role
+	memberStates map[cluster.NodeID]cluster.MemberState // the gossip states that were last logged
 }
 
-// New returns the observer of a node, which does not probe yet.
-func New(m *members.Members, c *current.Publisher) *Observer {
-	ob := &Observer{Base: m.Base, members: m, current: c, newest: map[string]cluster.Version{}, memberStates: map[cluster.NodeID]cluster.MemberState{}}
+// New returns an Observer that follows the results of other nodes. A node with the probe
+// role also calls OpenProber.
+func New(o Options) *Observer {
+	ob := &Observer{opts: o, newest: map[string]cluster.Version{}, memberStates: map[cluster.NodeID]cluster.MemberState{}}
 	ob.frozenSaver.Save = ob.saveFrozen
-	ob.lastContact.Store(&m.Started)
-	ob.clock.epoch = m.Started
-	c.Spread = ob.SendRow
-	m.Handle(CallRelease, ob.serveRelease)
+	ob.lastContact.Store(new(o.Group.Started()))
+	ob.clock.epoch = o.Group.Started()
 	return ob
 }
+
+// Handlers returns the RPC methods that other nodes call.
+func (ob *Observer) Handlers() map[string]cluster.Handler {
+	return map[string]cluster.Handler{CallRelease: ob.serveRelease}
+}
+
+// Prober returns the monitor that runs this node's probes, or nil if the node does not
+// have the probe role.
+func (ob *Observer) Prober() *healthprobe.Monitor { return ob.prober }

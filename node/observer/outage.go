@@ -22,7 +22,7 @@ type outageProber struct {
 
 // outageOf returns the id of the outage drill that affects a target, or "".
 func (ob *Observer) outageOf(id healthprobe.TargetID) string {
-	if l := ob.current.Load(); l != nil {
+	if l := ob.opts.Live(); l != nil {
 		return l.OutageOf(id)
 	}
 	return ""

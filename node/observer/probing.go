@@ -7,15 +7,12 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/configs"
 	"meridian/healthprobe"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/network/resolver"
 	"meridian/internal/storage/store"
-	"meridian/node/base"
 	"meridian/node/current"
-	"meridian/node/lookup"
-	"meridian/routing"
+	"meridian/node/statefile"
 )
 
 // healthFile and frozenFile are the state files with the latest and the frozen health
@@ -49,73 +46,61 @@ func denials() map[resolver.Kind]healthprobe.Reason {
 	}
 }
 
-// Open makes the prober, where the node has that role.
-func (ob *Observer) Open(na *lookup.Names) (err error) {
-	c := ob.Config
-	if !c.Roles.Probe {
-		return nil
+// OpenProber creates the prober, which looks up the names of targets with r. It must be
+// called before Load and Start.
+func (ob *Observer) OpenProber(r *resolver.Resolver) (err error) {
+	o, names := &ob.opts, addrResolver{r}
+	var references []string
+	for _, address := range o.Config.References {
+		references = append(references, address.String())
 	}
-	references, lookup := referencesOf(c), addrResolver{na.Resolver}
-	prober := healthprobe.NewNetProber(healthprobe.ProberOptions{Resolver: lookup, Dialer: ob.System.ProbeDialer})
-	ob.Prober, err = healthprobe.New(healthprobe.Options{
-		Node: c.Name, Location: c.Location, References: references,
+	prober := healthprobe.NewNetProber(healthprobe.ProberOptions{Resolver: names, Dialer: o.Dialer})
+	ob.prober, err = healthprobe.New(healthprobe.Options{
+		Node: o.Node, Location: o.Location, References: references,
 		Prober:          outageProber{real: prober, outageOf: ob.outageOf},
-		ReferenceProber: healthprobe.NetReferenceProber{Resolver: lookup, Dialer: ob.System.ProbeDialer},
-		Notify:          ob.onRow, Changed: ob.Journal.Observe, Logger: ob.Component("prober"), Registerer: ob.Registry,
+		ReferenceProber: healthprobe.NetReferenceProber{Resolver: names, Dialer: o.Dialer},
+		Notify:          ob.onRow, Changed: o.Changed, Logger: o.Logger.With("component", "prober"), Registerer: o.Registerer,
 	})
 	if err != nil {
 		return fmt.Errorf("configuring the prober: %w", err)
 	}
-	ob.current.Voters = []routing.LocationName{c.Location}
-	ob.current.Anchors = len(references) > 0
-	ob.OnStop("prober", ob.Prober.Shutdown)
+	o.Group.OnStop("prober", ob.prober.Shutdown)
 	return nil
-}
-
-func referencesOf(c *configs.Node) []string {
-	var out []string
-	for _, r := range c.Probe.References {
-		out = append(out, r.String())
-	}
-	return out
 }
 
 // onRow passes this node's probe results to the publisher.
 func (ob *Observer) onRow(row healthprobe.Row) {
-	ob.current.Do(func(p *current.Publisher) {
-		p.Observe(time.Now(), row)
-		ob.Prober.Follow(row, &p.Quorum)
-	})
+	ob.opts.Publisher.ObserveLocal(row, func(q *healthprobe.Quorum) { ob.prober.Follow(row, q) })
 }
 
 // Follow updates the observer from a new snapshot. The publisher calls it after each
 // publish.
 func (ob *Observer) Follow(prev, next *current.Live) {
 	ob.followFreeze(prev, next)
-	if ob.Prober == nil {
+	if ob.prober == nil {
 		return
 	}
 	// A gateway can shut down between two probes, so the prober cannot rely on its
 	// status page to tell a restart from a crash.
 	for _, gateways := range next.Index.Gateways {
 		for _, gw := range gateways {
-			ob.Prober.SetStopping(gw.Target, next.Leaving(gw.Name))
+			ob.prober.SetStopping(gw.Target, next.Leaving(gw.Name))
 		}
 	}
 }
 
 // Start starts probing, and saves the health statuses periodically.
 func (ob *Observer) Start() error {
-	if ob.Prober == nil {
+	if ob.prober == nil {
 		return nil
 	}
-	if err := ob.Prober.Start(); err != nil {
+	if err := ob.prober.Start(); err != nil {
 		return fmt.Errorf("starting the prober: %w", err)
 	}
-	ob.OnStop("final save of health status", func(context.Context) error { return ob.saveHealth() })
-	ob.Every("saving health status", base.SaveEvery, func() {
+	ob.opts.Group.OnStop("final save of health status", func(context.Context) error { return ob.saveHealth() })
+	ob.opts.Group.Every("saving health status", statefile.SaveInterval, func() {
 		if err := ob.saveHealth(); err != nil {
-			ob.Log.Warn("health status not saved", "error", err)
+			ob.opts.Logger.Warn("health status not saved", "error", err)
 		}
 	})
 	return nil
@@ -129,13 +114,15 @@ func (ob *Observer) Load() {
 }
 
 func (ob *Observer) loadHealth() {
-	if ob.Prober == nil {
+	if ob.prober == nil {
 		return
 	}
-	ob.Restore(healthFile, "the health of targets is unknown until they are probed", func(g store.Generation) error { return ob.Prober.Import(g.Data, time.Since(g.SavedAt)) })
+	ob.opts.State.Restore(healthFile, "the health of targets is unknown until they are probed", func(g store.Generation) error { return ob.prober.Import(g.Data, time.Since(g.SavedAt)) })
 }
 
-func (ob *Observer) saveHealth() error { return ob.Disk.Save(healthFile, ob.Prober.Export()) }
+func (ob *Observer) saveHealth() error {
+	return ob.opts.State.Disk().Save(healthFile, ob.prober.Export())
+}
 
 // CallRelease is the RPC method that ends the hold-down of an unhealthy target.
 const CallRelease = "release"
@@ -143,8 +130,8 @@ const CallRelease = "release"
 // serveRelease handles CallRelease, which a node sends when an operator releases a
 // target there.
 func (ob *Observer) serveRelease(_ context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
-	if ob.Prober == nil {
+	if ob.prober == nil {
 		return nil, nil
 	}
-	return nil, ob.Prober.Release(healthprobe.TargetID(body))
+	return nil, ob.prober.Release(healthprobe.TargetID(body))
 }

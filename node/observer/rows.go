@@ -13,12 +13,12 @@ import (
 // SendRow sends this node's probe results to the other nodes. The publisher has added
 // this node's current health statuses to the row.
 func (ob *Observer) SendRow(row healthprobe.Row) {
-	if ob.members.Cluster.Load() == nil {
+	if !ob.opts.Gossip.Connected() {
 		return
 	}
 	for i, part := range row.Encode(rowLimit) {
-		if err := ob.members.Write(replica.KindRow, healthprobe.PartOf(string(ob.members.Replicas.Id()), i), part); err != nil {
-			ob.Log.Error("probe results not sent", "error", err)
+		if err := ob.opts.Records.Write(replica.KindRow, healthprobe.PartOf(string(ob.opts.Tables.Id()), i), part); err != nil {
+			ob.opts.Logger.Error("probe results not sent", "error", err)
 		}
 	}
 }
@@ -26,23 +26,23 @@ func (ob *Observer) SendRow(row healthprobe.Row) {
 // RowsChanged passes rows that have arrived from other nodes to the publisher. It must
 // not be called concurrently.
 func (ob *Observer) RowsChanged() {
-	l := ob.current.Load()
+	l := ob.opts.Live()
 	if l == nil {
 		return
 	}
-	voters := ob.members.Voters()
+	voters := ob.opts.Registry.Voters()
 	now := time.Now()
 	var rows []current.ObserverRow
-	for _, e := range ob.members.Replicas.Rows.Entries() {
+	for _, e := range ob.opts.Tables.Rows.Entries() {
 		id, _, _ := replica.CutPart(e.Record.Key)
 		location, votes := voters[cluster.NodeID(id)]
-		if id == string(ob.members.Replicas.Id()) || !votes || ob.newest[e.Record.Key] == e.Value.Version {
+		if id == string(ob.opts.Tables.Id()) || !votes || ob.newest[e.Record.Key] == e.Value.Version {
 			continue
 		}
 		ob.newest[e.Record.Key] = e.Value.Version
 		row, err := healthprobe.DecodeRow(e.Value.Data, l.Index.Target)
 		if err != nil || row.Location != location {
-			ob.Log.Warn("probe results not readable", "observer", e.Record.Key, "location", string(row.Location), "error", err)
+			ob.opts.Logger.Warn("probe results not readable", "observer", e.Record.Key, "location", string(row.Location), "error", err)
 			continue
 		}
 		row.Observer, row.Boot, row.N = e.Record.Key, e.Value.Version.Major, e.Value.Version.Minor
@@ -50,7 +50,7 @@ func (ob *Observer) RowsChanged() {
 	}
 	gone := ob.withdrawn(voters)
 	if len(rows)+len(gone) > 0 {
-		ob.current.Do(func(p *current.Publisher) { p.ObserveOthers(rows, gone) })
+		ob.opts.Publisher.ObservePeers(rows, gone)
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/routing"
 )
@@ -33,12 +32,11 @@ const (
 // It reports whether the gossip state of any node has changed.
 func (ob *Observer) Tick(now time.Time) (moved bool) {
 	ob.followClock(now)
-	if ob.Prober != nil {
+	if ob.prober != nil {
 		ob.checkLag(now)
-		ob.onRow(ob.Prober.Row())
+		ob.onRow(ob.prober.Row())
 	}
-	alone := ob.Alone(now)
-	ob.current.Do(func(p *current.Publisher) { p.SetAlone(alone) })
+	ob.opts.Publisher.SetIsolated(ob.Alone(now))
 	ob.allowForgetting(now)
 	return ob.followMembers()
 }
@@ -50,9 +48,9 @@ func (ob *Observer) allowForgetting(now time.Time) {
 	if !ob.InTouch() {
 		ob.lastIsolated = now
 	}
-	if now.Sub(ob.lastIsolated) >= AloneAfter && now.Sub(ob.Since(now)) >= AloneAfter {
+	if now.Sub(ob.lastIsolated) >= AloneAfter && now.Sub(ob.opts.Group.RunningSince(now)) >= AloneAfter {
 		until := now.Add(members.ContactTime)
-		ob.members.Replicas.Forgets.Store(&until)
+		ob.opts.Tables.Forgets.Store(&until)
 	}
 }
 
@@ -77,13 +75,13 @@ func (ob *Observer) checkLag(now time.Time) {
 		d.lagged = now
 	}
 	d.ticked = now
-	if ob.members.Cluster.Load() == nil {
+	if !ob.opts.Gossip.Connected() {
 		return
 	}
 	lagging := !d.lagged.IsZero() && now.Sub(d.lagged) < lagPeriod
-	slow := ob.members.Cluster.Load().Awareness() > 0 && (lagging || !ob.members.Missing())
+	slow := ob.opts.Gossip.Awareness() > 0 && (lagging || !ob.opts.Gossip.AnyUnreachable())
 	d.slow.Store(slow)
-	ob.Prober.Distrust(slow)
+	ob.prober.Distrust(slow)
 }
 
 // Alone reports whether this node has been unable to reach most registered locations
@@ -98,14 +96,14 @@ func (ob *Observer) Alone(now time.Time) bool {
 // InTouch reports whether this node has recent reports from most registered
 // locations.
 func (ob *Observer) InTouch() bool {
-	if ob.members.Cluster.Load() == nil {
+	if !ob.opts.Gossip.Connected() {
 		return true
 	}
 	ages := map[cluster.NodeID]time.Duration{}
-	for _, e := range ob.members.Replicas.Reports.Entries() {
+	for _, e := range ob.opts.Tables.Reports.Entries() {
 		ages[cluster.NodeID(e.Record.Key)] = e.Record.Age
 	}
-	return inTouch(ob.Config.Location, ob.members.Registered(), ages)
+	return inTouch(ob.opts.Location, ob.opts.Registry.Registered(), ages)
 }
 
 // inTouch reports whether there are recent reports from a majority of the locations
@@ -124,17 +122,17 @@ func inTouch(here routing.LocationName, nodes []members.Registration, ages map[c
 // followMembers logs changes in the gossip state of nodes, and reports whether there
 // were any.
 func (ob *Observer) followMembers() (moved bool) {
-	if ob.members.Cluster.Load() == nil {
+	if !ob.opts.Gossip.Connected() {
 		return false
 	}
-	for id, m := range ob.members.Gossip() {
+	for id, m := range ob.opts.Gossip.Gossip() {
 		was, known := ob.memberStates[id]
 		ob.memberStates[id] = m.State
 		moved = moved || was != m.State
 		if known && was != m.State {
-			name := ob.members.NameOf(id)
-			ob.Journal.Event("node_"+string(m.State), "node/"+name, "the gossip state of node %s changed from %s to %s", name, was, m.State)
-			ob.Log.Info("member state changed", "peer", name, "peer_id", id, "from", was, "to", m.State)
+			name := ob.opts.Registry.NameOf(id)
+			ob.opts.Event("node_"+string(m.State), "node/"+name, "the gossip state of node %s changed from %s to %s", name, was, m.State)
+			ob.opts.Logger.Info("member state changed", "peer", name, "peer_id", id, "from", was, "to", m.State)
 		}
 	}
 	return moved

@@ -37,8 +37,8 @@ type situation struct {
 	isolated bool     // this node may be isolated from the others
 }
 
-func (s *Scaling) assess(ctx context.Context, d driver.Driver, l *current.Live, r *roster) (is situation, err error) {
-	here := s.Config.Location
+func (s *Scaler) assess(ctx context.Context, d driver.Driver, l *current.Live, r *roster) (is situation, err error) {
+	here := s.opts.Location
 	is.request, is.isolated = latestRequest(l, here), s.maybeIsolated(r)
 	done, ago := s.done(is.request.id(), r.now)
 	is.pending = is.request != nil && !done && !r.applied(here, is.request.ID) && !r.superseded(here, is.request)
@@ -56,7 +56,7 @@ func (s *Scaling) assess(ctx context.Context, d driver.Driver, l *current.Live, 
 // act performs one action. It either executes the latest request if that is still
 // pending, or evaluates the rules and makes a new request. It returns how long to wait
 // before the next action.
-func (s *Scaling) act(ctx context.Context, d driver.Driver, l *current.Live, r *roster, a *attempt) (pause time.Duration, err error) {
+func (s *Scaler) act(ctx context.Context, d driver.Driver, l *current.Live, r *roster, a *attempt) (pause time.Duration, err error) {
 	is, err := s.assess(ctx, d, l, r)
 	if err != nil {
 		return 0, err
@@ -89,19 +89,19 @@ func (s *Scaling) act(ctx context.Context, d driver.Driver, l *current.Live, r *
 }
 
 // setUnits records the number of units that the location is meant to have.
-func (s *Scaling) setUnits(units int) {
+func (s *Scaler) setUnits(units int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.units = &units
 }
 
 // task converts a request to the form that drivers and webhooks use.
-func (s *Scaling) task(l *current.Live, o *request, present int) driver.Order {
+func (s *Scaler) task(l *current.Live, o *request, present int) driver.Order {
 	out := driver.Order{
-		ID: o.ID.String(), Location: string(s.Config.Location), Display: s.Config.Display, Service: l.Service.Name,
+		ID: o.ID.String(), Location: string(s.opts.Location), Display: s.opts.Display, Service: l.Service.Name,
 		From: present, To: o.to, By: o.By, Reason: o.Reason, At: o.at,
 	}
-	if covered := l.Service.Autoscale[s.Config.Location]; covered != nil && o.By == byRules {
+	if covered := l.Service.Autoscale[s.opts.Location]; covered != nil && o.By == byRules {
 		out.Setting = covered.Setting.Name
 	}
 	return out
@@ -109,24 +109,24 @@ func (s *Scaling) task(l *current.Live, o *request, present int) driver.Order {
 
 // finish records that a request has been executed. It saves that fact, reports it to
 // the other nodes, and notifies the setting's webhooks.
-func (s *Scaling) finish(l *current.Live, o *request, before int, answer string) {
+func (s *Scaler) finish(l *current.Live, o *request, before int, answer string) {
 	s.mu.Lock()
 	s.units, s.driverOutput = &o.to, replica.Cut(answer, replica.MaxScalingText)
 	s.mu.Unlock()
 	s.actions.WithLabelValues(resultDone).Inc()
-	s.Log.Info("location scaled", "location", string(s.Config.Location), "from", before, "to", o.to, "by", o.By, "answer", answer)
+	s.opts.Logger.Info("location scaled", "location", string(s.opts.Location), "from", before, "to", o.to, "by", o.By, "answer", answer)
 	s.markApplied(o.ID)
-	s.spread()
-	if covered := l.Service.Autoscale[s.Config.Location]; covered != nil {
+	s.opts.SendReport()
+	if covered := l.Service.Autoscale[s.opts.Location]; covered != nil {
 		s.notify(covered.Webhooks, s.task(l, o, before))
 	}
 }
 
 // requestByRules requests the number of units that the rules have decided on, unless
 // another request has arrived in the meantime.
-func (s *Scaling) requestByRules(f *evaluation, is *situation) error {
-	here := s.Config.Location
-	if latestRequest(s.current.Load(), here).id() != is.request.id() {
+func (s *Scaler) requestByRules(f *evaluation, is *situation) error {
+	here := s.opts.Location
+	if latestRequest(s.opts.Snapshots.Load(), here).id() != is.request.id() {
 		return nil
 	}
 	why := sanitizeReason(f.Why)
@@ -134,33 +134,33 @@ func (s *Scaling) requestByRules(f *evaluation, is *situation) error {
 	if err != nil {
 		return err
 	}
-	change, err := s.orders.Order(s.Running(), []intent.Command{c}, api.Terms{By: byRules, Reason: why, Wait: api.WaitNone, Timeout: delivery.NodeTime})
+	change, err := s.opts.Override(s.opts.Group.Context(), []intent.Command{c}, api.Terms{By: byRules, Reason: why, Wait: api.WaitNone, Timeout: delivery.NodeTime})
 	if err != nil {
 		return fmt.Errorf("requesting %s: %w", api.Counted(f.Units, "unit"), err)
 	}
-	if s.Audit == nil {
+	if s.opts.Audit == nil {
 		return nil
 	}
-	if err := s.Audit(api.AuditEntry{
+	if err := s.opts.Audit(api.AuditEntry{
 		At: change.At, Principal: byRules, Operation: "autoscale", Target: change.Object, Reason: why, Outcome: "done", Change: change.ID,
 		Set: change.Property + "=" + change.Value,
 	}); err != nil {
-		s.Log.Error("audit entry not written", "error", err)
+		s.opts.Logger.Error("audit entry not written", "error", err)
 	}
 	return nil
 }
 
 // markApplied records and saves that a request has been executed.
-func (s *Scaling) markApplied(id intent.ID) {
+func (s *Scaler) markApplied(id intent.ID) {
 	s.mu.Lock()
 	s.applied, s.learned = id, time.Now()
 	s.mu.Unlock()
-	s.Saved(stateFile, s.Save(stateFile, stored{id}))
+	s.opts.State.LogSaveError(stateFile, s.opts.State.SaveJSON(stateFile, stored{id}))
 }
 
 // done reports whether this node knows that a request has been executed, and how long
 // ago it found out.
-func (s *Scaling) done(id intent.ID, now time.Time) (done bool, ago time.Duration) {
+func (s *Scaler) done(id intent.ID, now time.Time) (done bool, ago time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return id != intent.ID{} && s.applied == id, now.Sub(s.learned)

@@ -17,8 +17,8 @@ import (
 
 // OrderUnits scales a location to a number of units, which lasts until a rule fires or
 // a limit is exceeded. It returns an error if no node could execute the request.
-func (s *Scaling) OrderUnits(ctx context.Context, location string, units int, t api.Terms) (api.Change, error) {
-	l, err := s.current.Serving()
+func (s *Scaler) OrderUnits(ctx context.Context, location string, units int, t api.Terms) (api.Change, error) {
+	l, err := s.opts.Snapshots.Serving()
 	if err != nil {
 		return api.Change{}, err
 	}
@@ -38,14 +38,14 @@ func (s *Scaling) OrderUnits(ctx context.Context, location string, units int, t 
 	if is.Wanted == units && is.Attempts == 0 && (last == nil || last.to == units) {
 		return api.Change{
 			Kind: "intent", Object: string(intent.LocationObject(location)), Property: string(intent.Units), Value: fmt.Sprint(units),
-			By: t.By, Reason: t.Reason, Node: s.Config.Name, Wait: t.Wait, DryRun: t.DryRun, Reached: true, Noop: true,
+			By: t.By, Reason: t.Reason, Node: s.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true, Noop: true,
 		}, nil
 	}
 	c, err := command(name, is.Units, units, last.nextCooldowns(nil, r.now), t.By, t.Reason, last.history(!r.applied(name, last.id())))
 	if err != nil {
 		return api.Change{}, err
 	}
-	out, err := s.orders.Order(ctx, []intent.Command{c}, t)
+	out, err := s.opts.Override(ctx, []intent.Command{c}, t)
 	if err != nil {
 		return out, err
 	}
@@ -104,7 +104,7 @@ const pollEvery = 100 * time.Millisecond
 // awaitOutcome waits until a node has tried to execute a request, and describes the
 // result. n was the acting node when the request was made, but another node may take
 // over.
-func (s *Scaling) awaitOutcome(ctx context.Context, n members.Registration, order intent.ID, until time.Time) string {
+func (s *Scaler) awaitOutcome(ctx context.Context, n members.Registration, order intent.ID, until time.Time) string {
 	ctx, cancel := context.WithDeadline(ctx, until)
 	defer cancel()
 	ticker := time.NewTicker(pollEvery)

@@ -7,11 +7,11 @@ const resultDone, resultFailed = "done", "failed"
 
 // gauges exports the unit counts of all locations. They are computed on each scrape.
 type gauges struct {
-	*Scaling
+	scaler          *Scaler
 	present, wanted *prometheus.Desc
 }
 
-func newGauges(s *Scaling) gauges {
+func newGauges(s *Scaler) gauges {
 	return gauges{
 		s,
 		prometheus.NewDesc("meridian_autoscale_units", "Number of units that a location is currently meant to have.", []string{"location"}, nil),
@@ -27,11 +27,11 @@ func (g gauges) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (g gauges) Collect(ch chan<- prometheus.Metric) {
-	l := g.current.Load()
+	l := g.scaler.opts.Snapshots.Load()
 	if l == nil {
 		return
 	}
-	for _, a := range g.Overview(l) {
+	for _, a := range g.scaler.Overview(l) {
 		ch <- prometheus.MustNewConstMetric(g.present, prometheus.GaugeValue, float64(a.Units), a.Location)
 		ch <- prometheus.MustNewConstMetric(g.wanted, prometheus.GaugeValue, float64(a.Wanted), a.Location)
 	}

@@ -19,7 +19,7 @@ const (
 )
 
 // notify sends a change to webhooks in the background.
-func (s *Scaling) notify(hooks []driver.Webhook, task driver.Order) {
+func (s *Scaler) notify(hooks []driver.Webhook, task driver.Order) {
 	for i := range hooks {
 		select {
 		case s.notifying <- struct{}{}:
@@ -27,9 +27,9 @@ func (s *Scaling) notify(hooks []driver.Webhook, task driver.Order) {
 			s.notificationFailed(task, errors.New("too many earlier notifications are waiting to be retried"))
 			continue
 		}
-		s.Spawn(func() {
+		s.opts.Group.Go(func() {
 			defer func() { <-s.notifying }()
-			err := outgoing.Repeat(s.Running(), notifyRetryPeriod, func(ctx context.Context) error {
+			err := outgoing.Repeat(s.opts.Group.Context(), notifyRetryPeriod, func(ctx context.Context) error {
 				_, err := driver.Notify(ctx, &hooks[i], task)
 				return err
 			}, nil)
@@ -41,8 +41,8 @@ func (s *Scaling) notify(hooks []driver.Webhook, task driver.Order) {
 }
 
 // notificationFailed reports that a webhook was not notified of a change.
-func (s *Scaling) notificationFailed(task driver.Order, err error) {
-	s.Log.Warn("autoscale notification failed", "location", task.Location, "error", err)
-	s.Journal.Event("notification_failed", "location/"+task.Location, "could not notify a webhook that %s was scaled to %s: %v",
+func (s *Scaler) notificationFailed(task driver.Order, err error) {
+	s.opts.Logger.Warn("autoscale notification failed", "location", task.Location, "error", err)
+	s.opts.Event("notification_failed", "location/"+task.Location, "could not notify a webhook that %s was scaled to %s: %v",
 		task.Display, api.Counted(task.To, "unit"), err)
 }

@@ -4,13 +4,13 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/node/base"
 	"meridian/node/current"
+	"meridian/node/problems"
 )
 
 // Problems reports the locations that cannot be scaled to match their load.
-func (s *Scaling) Problems(l *current.Live) (out []api.Problem) {
-	add := base.Collect(&out)
+func (s *Scaler) Problems(l *current.Live) (out []api.Problem) {
+	add := problems.Collect(&out)
 	r := s.roster(time.Now())
 	for i := range l.Service.Regions {
 		region := &l.Service.Regions[i]

@@ -82,7 +82,7 @@ func (r *roster) scaledAway(location routing.LocationName, wanted int, recent sc
 
 // removeScaledAway removes the nodes that were scaled away from the registry of all
 // nodes. If that fails, the next evaluation tries again.
-func (s *Scaling) removeScaledAway(l *current.Live, r *roster, is *situation) {
+func (s *Scaler) removeScaledAway(l *current.Live, r *roster, is *situation) {
 	if is.pending || is.isolated || !is.known && is.request == nil {
 		return
 	}
@@ -90,28 +90,28 @@ func (s *Scaling) removeScaledAway(l *current.Live, r *roster, is *situation) {
 	if !is.known {
 		wanted = is.request.to
 	}
-	target := intent.Target{Object: intent.LocationObject(string(s.Config.Location)), Property: intent.RemovedUnits}
-	setting, gossip := l.Outcome.At(target), s.members.Gossip()
+	target := intent.Target{Object: intent.LocationObject(string(s.opts.Location)), Property: intent.RemovedUnits}
+	setting, gossip := l.Outcome.At(target), s.opts.Peers.Gossip()
 	earlier := replica.RemovalsIn(&setting)
-	plan, _ := s.members.Replicas.Newest()
-	nodes := r.scaledAway(s.Config.Location, wanted, is.request.recentScaleIns(r.now), earlier, func(n members.Registration) bool {
+	plan, _ := s.opts.Tables.Newest()
+	nodes := r.scaledAway(s.opts.Location, wanted, is.request.recentScaleIns(r.now), earlier, func(n members.Registration) bool {
 		return gossip[n.ID].State.Live() || n.ID == plan.Writer || n.Name == l.Service.PrimaryNode
 	})
 	if len(nodes) == 0 {
 		return
 	}
 	if err := s.remove(target, r, nodes, earlier); err != nil {
-		s.Log.Warn("scaled-away nodes not removed from the registry", "error", err)
+		s.opts.Logger.Warn("scaled-away nodes not removed from the registry", "error", err)
 	}
 }
 
 // remove adds nodes to the removals of a location.
-func (s *Scaling) remove(target intent.Target, r *roster, nodes []members.Registration, earlier []replica.Removal) error {
+func (s *Scaler) remove(target intent.Target, r *roster, nodes []members.Registration, earlier []replica.Removal) error {
 	var removals []replica.Removal
 	var names []string
 	for _, n := range nodes {
 		var version cluster.Version
-		for _, e := range s.members.Replicas.Registry.Of(string(n.ID)) {
+		for _, e := range s.opts.Tables.Registry.Of(string(n.ID)) {
 			if e.Value.State == n.State { // otherwise the node has just restarted
 				version = e.Record.Version
 			}
@@ -125,11 +125,11 @@ func (s *Scaling) remove(target intent.Target, r *roster, nodes []members.Regist
 		return err
 	}
 	why := sanitizeReason("scaled away: " + strings.Join(names, ", "))
-	_, err = s.orders.Order(s.Running(), []intent.Command{{
+	_, err = s.opts.Override(s.opts.Group.Context(), []intent.Command{{
 		Object: target.Object, Property: target.Property, Text: strconv.Itoa(len(removals)), By: byRules, Reason: why, Detail: detail,
 	}}, api.Terms{By: byRules, Reason: why, Wait: api.WaitNone, Timeout: delivery.NodeTime})
 	if err == nil {
-		s.Log.Info("scaled-away nodes removed from the registry", "nodes", names)
+		s.opts.Logger.Info("scaled-away nodes removed from the registry", "nodes", names)
 	}
 	return err
 }

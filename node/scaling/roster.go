@@ -10,7 +10,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
-	"meridian/node/base"
+	"meridian/node/lifecycle"
 	"meridian/node/members"
 	"meridian/routing"
 )
@@ -19,7 +19,7 @@ const (
 	// goneAfter is how long the acting node may be silent before another node takes over.
 	// It is longer than members.ContactTime, so that an isolated node notices its isolation
 	// first.
-	goneAfter = base.PauseTime
+	goneAfter = lifecycle.SuspendThreshold
 	// settleTime is how long a node waits for reports from the other nodes in its location
 	// after it starts or resumes. They may know that a request has already been executed.
 	settleTime = 15 * time.Second
@@ -33,8 +33,8 @@ type roster struct {
 	began   time.Time // when this node started or last resumed
 }
 
-func (s *Scaling) roster(now time.Time) roster {
-	return roster{s.members.Registered(), s.members.Reports(), now, s.Since(now)}
+func (s *Scaler) roster(now time.Time) roster {
+	return roster{s.opts.Peers.Registered(), s.opts.Peers.Reports(), now, s.opts.Group.RunningSince(now)}
 }
 
 // of lists the active nodes of a location.
@@ -120,9 +120,9 @@ func (r *roster) superseded(location routing.LocationName, o *request) bool {
 }
 
 // isActing reports whether this node is the acting node of its location.
-func (s *Scaling) isActing(r *roster) bool {
-	n, known := r.acting(s.Config.Location)
-	return known && n.ID == s.members.Replicas.Id() && r.informed(n.Place)
+func (s *Scaler) isActing(r *roster) bool {
+	n, known := r.acting(s.opts.Location)
+	return known && n.ID == s.opts.Peers.ID() && r.informed(n.Place)
 }
 
 // informed reports whether this node knows what the other nodes of a location have
@@ -141,8 +141,8 @@ func (r *roster) informed(location routing.LocationName) bool {
 
 // maybeIsolated reports whether this node may be isolated: it has no reports from some
 // node in its location, nor from most locations.
-func (s *Scaling) maybeIsolated(r *roster) bool {
-	return !r.complete(s.Config.Location) && !s.inTouch()
+func (s *Scaler) maybeIsolated(r *roster) bool {
+	return !r.complete(s.opts.Location) && !s.opts.InTouch()
 }
 
 // complete reports whether every node of a location has sent a recent report since this

@@ -29,8 +29,8 @@ type evaluation struct {
 
 // evaluate evaluates the rules. It returns nil if no autoscale setting covers the
 // location.
-func (s *Scaling) evaluate(ctx context.Context, l *current.Live, is *situation) *evaluation {
-	here := s.Config.Location
+func (s *Scaler) evaluate(ctx context.Context, l *current.Live, is *situation) *evaluation {
+	here := s.opts.Location
 	covered := l.Service.Autoscale[here]
 	if covered == nil {
 		return nil
@@ -38,10 +38,10 @@ func (s *Scaling) evaluate(ctx context.Context, l *current.Live, is *situation) 
 	f := &evaluation{at: time.Now(), present: is.present, suspended: suspendReason(l, covered, here, is.isolated)}
 	f.profile = covered.Setting.Active(f.at)
 	in := autoscale.Input{
-		Setting: &covered.Setting, Samples: autoscale.Samples{}, Since: s.lastDisabled(), Begun: s.load.Since(here), Units: is.present,
+		Setting: &covered.Setting, Samples: autoscale.Samples{}, Since: s.lastDisabled(), Begun: s.opts.Metrics.Since(here), Units: is.present,
 		State: is.request.state(), Partial: map[autoscale.Series]bool{}, Now: f.at,
 	}
-	maps.Copy(in.Samples, s.load.Samples(here))
+	maps.Copy(in.Samples, s.opts.Metrics.Samples(here))
 	f.failed = s.query(ctx, f.profile, &in)
 	f.in, f.Decision = in, autoscale.Evaluate(in)
 	return f
@@ -73,7 +73,7 @@ func suspendReason(l *current.Live, a *configs.Autoscale, here routing.LocationN
 
 // lastDisabled returns when the location was last seen disabled. Metrics from before
 // then are ignored, because the location had no clients.
-func (s *Scaling) lastDisabled() time.Time {
+func (s *Scaler) lastDisabled() time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.disabledAt
@@ -81,7 +81,7 @@ func (s *Scaling) lastDisabled() time.Time {
 
 // query runs the Prometheus queries of a profile concurrently and adds the results to
 // in. It returns the errors by series.
-func (s *Scaling) query(ctx context.Context, p *autoscale.Profile, in *autoscale.Input) map[autoscale.Series]error {
+func (s *Scaler) query(ctx context.Context, p *autoscale.Profile, in *autoscale.Input) map[autoscale.Series]error {
 	if p == nil {
 		return nil
 	}
@@ -94,7 +94,7 @@ func (s *Scaling) query(ctx context.Context, p *autoscale.Profile, in *autoscale
 			continue
 		}
 		asking.Go(func() {
-			cells, err := s.load.Query(ctx, series, window, in.Now)
+			cells, err := s.opts.Query(ctx, series, window, in.Now)
 			mu.Lock()
 			defer mu.Unlock()
 			in.Samples[series], in.Partial[series] = cells, errors.Is(err, load.ErrPartial)

@@ -11,15 +11,17 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/admin/api"
+	"meridian/cluster"
 	"meridian/cluster/intent"
+	"meridian/internal/autoscale"
 	"meridian/internal/autoscale/driver"
 	"meridian/internal/network/outgoing"
-	"meridian/node/base"
 	"meridian/node/current"
-	"meridian/node/load"
+	"meridian/node/lifecycle"
 	"meridian/node/members"
-	"meridian/node/overrides"
 	"meridian/node/replica"
+	"meridian/node/startup"
+	"meridian/node/statefile"
 	"meridian/routing"
 )
 
@@ -32,21 +34,64 @@ const (
 	maxRetryAfter = time.Hour
 )
 
+// Peers is the scaler's view of the other nodes.
+type Peers interface {
+	members.Caller
+	Registered() []members.Registration
+	Reports() map[cluster.NodeID]members.Report
+	Gossip() map[cluster.NodeID]cluster.Member
+}
+
+// Metrics provides the time series of gateway metrics. See load.Tracker.
+type Metrics interface {
+	Samples(routing.LocationName) autoscale.Samples
+	Since(routing.LocationName) map[autoscale.Series]time.Time
+}
+
+// Snapshots provides the active snapshot.
+type Snapshots interface {
+	// Load returns nil if there is no active plan yet.
+	Load() *current.Live
+	// Serving returns an api.Unavailable error in that case.
+	Serving() (*current.Live, error)
+}
+
+// Options configures a Scaler.
+type Options struct {
+	Node     string
+	Location routing.LocationName
+	Display  string          // the location as the node file spells it
+	Config   *driver.Options // nil if this node has no driver
+	// OpenDriver creates the driver that Config describes.
+	OpenDriver func(*driver.Options, *slog.Logger) (driver.Driver, error)
+
+	Snapshots Snapshots
+	Peers     Peers
+	Tables    *replica.Set // for the registry and the identity of the primary
+	Metrics   Metrics
+	// Query runs a Prometheus query. See load.Prometheus.
+	Query func(ctx context.Context, s autoscale.Series, window time.Duration, now time.Time) ([]autoscale.Cell, error)
+	// Override writes overrides and sends them to the other nodes.
+	Override   func(context.Context, []intent.Command, api.Terms) (api.Change, error)
+	SendReport func()                     // sends this node's report immediately
+	InTouch    func() bool                // reports whether this node reaches most locations
+	Audit      func(api.AuditEntry) error // writes to the audit log; may be nil
+
+	Event      func(kind, subject, format string, args ...any)
+	Group      *lifecycle.Group
+	State      *statefile.Dir
+	Startup    *startup.Starter
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
+}
+
 // Scaler changes the number of units in this node's location, and reports on all
 // locations. It implements admin.AutoscaleSource.
-type Scaling struct {
-	*base.Base
-	members *members.Members
-	current *current.Publisher
-	orders  *overrides.Orders
-	load    *load.Load
-	spread  func()
-	inTouch func() bool
+type Scaler struct {
+	opts    Options
 	actions *prometheus.CounterVec
 
 	notifying chan struct{} // a semaphore that limits the notifications in progress
-
-	Audit func(api.AuditEntry) error // writes to the audit log; nil: there is none
 
 	mu           sync.Mutex
 	driver       driver.Driver // nil if this node has no driver
@@ -83,54 +128,55 @@ type stored struct {
 	Applied intent.ID `json:"applied,omitzero"`
 }
 
-// New makes the part of a node that scales, without a driver. spread sends this
-// node's report to the others; inTouch reports whether those of most locations arrive.
-func New(
-	m *members.Members, c *current.Publisher, o *overrides.Orders, l *load.Load, spread func(), inTouch func() bool,
-) (*Scaling, error) {
-	s := &Scaling{
-		Base: m.Base, members: m, current: c, orders: o, load: l, spread: spread, inTouch: inTouch, seen: map[routing.LocationName]locationState{},
+// New returns a Scaler and opens its driver, if it has one.
+func New(o Options) (*Scaler, error) {
+	s := &Scaler{
+		opts: o, seen: map[routing.LocationName]locationState{},
 		notifying: make(chan struct{}, maxNotifying),
 		actions: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meridian_autoscale_actions_total", Help: "Attempts of this node to change the number of units, by result.",
 		}, []string{"result"}),
 	}
-	m.Handle(callEvaluation, s.serveEvaluation)
 	for _, result := range []string{resultDone, resultFailed} {
 		s.actions.WithLabelValues(result)
 	}
-	if err := errors.Join(s.Registry.Register(s.actions), s.Registry.Register(newGauges(s))); err != nil {
+	if err := errors.Join(o.Registerer.Register(s.actions), o.Registerer.Register(newGauges(s))); err != nil {
 		return nil, fmt.Errorf("registering metrics: %w", err)
 	}
 	var was stored
-	if s.Restore(stateFile, "the last scaling request may be executed a second time", base.Into(&was)) {
+	if s.opts.State.Restore(stateFile, "the last scaling request may be executed a second time", statefile.JSON(&was)) {
 		s.applied = was.Applied
 	}
-	return s, nil
+	return s, s.openDriver()
 }
 
-// Open makes the driver that the node file describes.
-func (s *Scaling) Open(open func(*driver.Options, *slog.Logger) (driver.Driver, error)) error {
-	if s.Config.Scaling == nil {
+// Handlers returns the RPC methods that other nodes call.
+func (s *Scaler) Handlers() map[string]cluster.Handler {
+	return map[string]cluster.Handler{callEvaluation: s.serveEvaluation}
+}
+
+func (s *Scaler) openDriver() error {
+	o := &s.opts
+	if o.Config == nil {
 		return nil
 	}
-	s.OnStop("scaling driver", s.close)
-	return s.Spare(base.Part{Subject: "scaling", Without: "this node cannot scale its location", Get: func() error {
-		d, err := open(s.Config.Scaling, s.Component("scaling"))
+	o.Group.OnStop("scaling driver", s.close)
+	return o.Startup.Start(startup.Component{Subject: "scaling", Consequence: "this node cannot scale its location", Start: func() error {
+		d, err := o.OpenDriver(o.Config, o.Logger.With("component", "scaling"))
 		if err != nil {
 			return err
 		}
 		s.mu.Lock()
 		s.driver = d
 		s.mu.Unlock()
-		if s.Running().Err() != nil { // the node is stopping, and close may already have run
+		if o.Group.Context().Err() != nil { // the node is stopping, and close may already have run
 			return s.close(context.Background())
 		}
 		return nil
 	}})
 }
 
-func (s *Scaling) close(ctx context.Context) error {
+func (s *Scaler) close(ctx context.Context) error {
 	s.mu.Lock()
 	d := s.driver
 	s.driver = nil
@@ -143,14 +189,14 @@ func (s *Scaling) close(ctx context.Context) error {
 
 // Report returns the scaling section of this node's report, or nil if the node has no
 // driver.
-func (s *Scaling) Report(now time.Time) *replica.Scaling {
+func (s *Scaler) Report(now time.Time) *replica.Scaling {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.driver == nil {
 		return nil
 	}
 	out := &replica.Scaling{
-		Driver: kindOf(s.Config.Scaling), Applied: s.applied, Units: s.units,
+		Driver: kindOf(s.opts.Config), Applied: s.applied, Units: s.units,
 		Answer: s.driverOutput, Missing: s.evaluation.metricMissing(now), Full: s.evaluation.atMaximum(),
 	}
 	if a := &s.attempt; a.failed > 0 {
@@ -175,12 +221,12 @@ func kindOf(o *driver.Options) string {
 // Step performs the next action for this node's location, if one is due. It must be
 // called every second and never concurrently, so that there is only one action at a
 // time.
-func (s *Scaling) Step() {
-	l := s.current.Load()
+func (s *Scaler) Step() {
+	l := s.opts.Snapshots.Load()
 	s.mu.Lock()
 	d, last := s.driver, s.attempt
 	s.mu.Unlock()
-	if d == nil || l == nil || !l.Declares(s.Config.Location) {
+	if d == nil || l == nil || !l.Declares(s.opts.Location) {
 		return
 	}
 	r := s.roster(time.Now())
@@ -188,7 +234,7 @@ func (s *Scaling) Step() {
 		s.resetActing()
 		return
 	}
-	order := latestRequest(l, s.Config.Location).id()
+	order := latestRequest(l, s.opts.Location).id()
 	if order != last.request {
 		last = attempt{request: order, begun: last.begun}
 	}
@@ -199,9 +245,9 @@ func (s *Scaling) Step() {
 	defer release()
 	pause, err := s.act(ctx, d, l, &r, &last)
 	switch {
-	case s.Running().Err() != nil:
+	case s.opts.Group.Context().Err() != nil:
 	case err != nil && ctx.Err() != nil:
-		s.Log.Info("scaling action cancelled", "location", string(s.Config.Location), "reason", context.Cause(ctx))
+		s.opts.Logger.Info("scaling action cancelled", "location", string(s.opts.Location), "reason", context.Cause(ctx))
 		s.setAttempt(last)
 	default:
 		s.recordAttempt(last, pause, err)
@@ -216,10 +262,10 @@ var (
 
 // actionContext returns the context for an action on a request. It is cancelled when a
 // newer request arrives or this node resumes from a suspension.
-func (s *Scaling) actionContext(order intent.ID) (context.Context, context.CancelFunc) {
-	ctx, end := context.WithCancelCause(s.Running())
-	since := s.Since(time.Now())
-	s.Spawn(func() {
+func (s *Scaler) actionContext(order intent.ID) (context.Context, context.CancelFunc) {
+	ctx, end := context.WithCancelCause(s.opts.Group.Context())
+	since := s.opts.Group.RunningSince(time.Now())
+	s.opts.Group.Go(func() {
 		ticker := time.NewTicker(pollEvery)
 		defer ticker.Stop()
 		for {
@@ -229,9 +275,9 @@ func (s *Scaling) actionContext(order intent.ID) (context.Context, context.Cance
 			case <-ticker.C:
 			}
 			switch {
-			case s.Since(time.Now()) != since:
+			case s.opts.Group.RunningSince(time.Now()) != since:
 				end(errSuspended)
-			case latestRequest(s.current.Load(), s.Config.Location).id() != order:
+			case latestRequest(s.opts.Snapshots.Load(), s.opts.Location).id() != order:
 				end(errReplaced)
 			}
 		}
@@ -240,19 +286,19 @@ func (s *Scaling) actionContext(order intent.ID) (context.Context, context.Cance
 }
 
 // resetActing discards the state that only the acting node has.
-func (s *Scaling) resetActing() {
+func (s *Scaler) resetActing() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.units, s.evaluation, s.driverOutput, s.attempt = nil, nil, "", attempt{}
 }
 
 // recordAttempt records the result of an attempt and schedules the next one.
-func (s *Scaling) recordAttempt(a attempt, pause time.Duration, err error) {
+func (s *Scaler) recordAttempt(a attempt, pause time.Duration, err error) {
 	if err != nil {
 		pause = backoff(err, a.failed)
 		a.failed, a.err = a.failed+1, replica.Cut(err.Error(), replica.MaxScalingText)
 		s.actions.WithLabelValues(resultFailed).Inc()
-		s.Log.Warn("location not scaled, retrying", "location", string(s.Config.Location), "attempts", a.failed, "retry_in", pause, "error", err)
+		s.opts.Logger.Warn("location not scaled, retrying", "location", string(s.opts.Location), "attempts", a.failed, "retry_in", pause, "error", err)
 	} else {
 		a.failed, a.err = 0, ""
 	}
@@ -271,7 +317,7 @@ func backoff(err error, before int) time.Duration {
 }
 
 // setAttempt stores an attempt for the next step.
-func (s *Scaling) setAttempt(a attempt) {
+func (s *Scaler) setAttempt(a attempt) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.attempt = a

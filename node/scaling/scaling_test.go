@@ -11,13 +11,12 @@ import (
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
-	"meridian/configs"
 	"meridian/internal/autoscale"
 	"meridian/internal/network/outgoing"
 	"meridian/internal/testing/clocktest"
-	"meridian/node/base"
 	"meridian/node/current"
 	"meridian/node/members"
+	"meridian/node/nodetest"
 	"meridian/node/replica"
 	"meridian/routing"
 )
@@ -136,7 +135,7 @@ func TestRemarks(t *testing.T) {
 		Setting: &autoscale.Setting{Name: "gateways", Profiles: []autoscale.Profile{profile}}, Units: 1, Now: now, State: autoscale.State{LastAction: now},
 		Samples: autoscale.Samples{series: {{Start: now.Add(-time.Minute), Sum: 20, Min: 20, Max: 20, Count: 1}}},
 	}}
-	s := &Scaling{evaluation: f}
+	s := &Scaler{evaluation: f}
 	for name, test := range map[string]struct {
 		units int
 		waits string
@@ -182,15 +181,15 @@ func TestFull(t *testing.T) {
 // TestSuspended: an action ends when its node goes on after it was suspended.
 func TestSuspended(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
-		s := &Scaling{Base: &base.Base{Config: &configs.Node{Location: "westus2"}, Running: t.Context}, current: &current.Publisher{}}
-		s.current.Current.Store(&current.Live{Folding: &current.Folding{}, Outcome: &intent.Outcome{}})
+		f := nodetest.New(t)
+		s := &Scaler{opts: Options{Location: "westus2", Group: f.Group, Snapshots: f.Publisher(t, twoLocations, current.Hooks{})}}
 		ctx, release := s.actionContext(intent.ID{})
 		defer release()
 		time.Sleep(time.Hour)
 		if ctx.Err() != nil {
 			t.Fatalf("while it runs: got %v, want the action to go on", context.Cause(ctx))
 		}
-		s.Since(time.Now().Add(-goneAfter)) // it has not run since then
+		f.Group.RunningSince(time.Now().Add(-goneAfter)) // it has not run since then
 		time.Sleep(pollEvery)
 		if <-ctx.Done(); !errors.Is(context.Cause(ctx), errSuspended) {
 			t.Errorf("got %v, want %v", context.Cause(ctx), errSuspended)

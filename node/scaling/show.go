@@ -21,7 +21,7 @@ import (
 // Autoscale returns the number of units of a location and the reason for it. If
 // location is empty, it returns all locations in plan order. It fetches the latest rule
 // evaluation from each acting node.
-func (s *Scaling) Autoscale(ctx context.Context, location string) ([]api.Autoscale, error) {
+func (s *Scaler) Autoscale(ctx context.Context, location string) ([]api.Autoscale, error) {
 	all, err := s.overviewOf(location)
 	if err != nil {
 		return nil, err
@@ -39,7 +39,7 @@ func (s *Scaling) Autoscale(ctx context.Context, location string) ([]api.Autosca
 
 // Scalings returns the scaling history of a location, or of all locations if location
 // is empty. It does not contact other nodes.
-func (s *Scaling) Scalings(location string) (out []api.Scaling, err error) {
+func (s *Scaler) Scalings(location string) (out []api.Scaling, err error) {
 	all, err := s.overviewOf(location)
 	for i := range all {
 		out = append(out, all[i].History...)
@@ -49,8 +49,8 @@ func (s *Scaling) Scalings(location string) (out []api.Scaling, err error) {
 
 // overviewOf returns the Overview of one location, or of all locations if location is
 // empty.
-func (s *Scaling) overviewOf(location string) ([]api.Autoscale, error) {
-	l, err := s.current.Serving()
+func (s *Scaler) overviewOf(location string) ([]api.Autoscale, error) {
+	l, err := s.opts.Snapshots.Serving()
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +62,7 @@ func (s *Scaling) overviewOf(location string) ([]api.Autoscale, error) {
 
 // Overview returns the scaling state of all locations in plan order, without contacting
 // other nodes.
-func (s *Scaling) Overview(l *current.Live) []api.Autoscale {
+func (s *Scaler) Overview(l *current.Live) []api.Autoscale {
 	r := s.roster(time.Now())
 	out := make([]api.Autoscale, 0, len(l.Service.Regions))
 	for i := range l.Service.Regions {
@@ -73,7 +73,7 @@ func (s *Scaling) Overview(l *current.Live) []api.Autoscale {
 
 // Summary is like Overview, but omits the history and the locations that have no
 // setting, driver or history.
-func (s *Scaling) Summary(l *current.Live) []api.Autoscale {
+func (s *Scaler) Summary(l *current.Live) []api.Autoscale {
 	all := slices.DeleteFunc(s.Overview(l), func(a api.Autoscale) bool { return a.Setting == "" && a.Driver == "" && len(a.History) == 0 })
 	for i := range all {
 		all[i].History = nil
@@ -136,7 +136,7 @@ func cooldownUntil(a *configs.Autoscale, state autoscale.State, now time.Time) *
 const callEvaluation = "autoscale"
 
 // serveEvaluation handles callEvaluation.
-func (s *Scaling) serveEvaluation(_ context.Context, _ cluster.NodeID, request []byte) ([]byte, error) {
+func (s *Scaler) serveEvaluation(_ context.Context, _ cluster.NodeID, request []byte) ([]byte, error) {
 	units, _ := strconv.Atoi(string(request)) // an empty body gives 0, which means the current number
 	return json.Marshal(s.localEvaluation(units))
 }
@@ -146,8 +146,8 @@ const evaluationTimeout = 2 * time.Second
 
 // evaluationAt returns the result of localEvaluation on a node, or nil if the node does
 // not respond.
-func (s *Scaling) evaluationAt(ctx context.Context, node cluster.NodeID, units int) *api.Evaluation {
-	if node == s.members.Replicas.Id() {
+func (s *Scaler) evaluationAt(ctx context.Context, node cluster.NodeID, units int) *api.Evaluation {
+	if node == s.opts.Peers.ID() {
 		return s.localEvaluation(units)
 	}
 	ctx, cancel := context.WithTimeout(ctx, evaluationTimeout)
@@ -156,13 +156,13 @@ func (s *Scaling) evaluationAt(ctx context.Context, node cluster.NodeID, units i
 	if units > 0 {
 		request = strconv.AppendInt(nil, int64(units), 10)
 	}
-	body, err := s.members.Call(ctx, node, callEvaluation, request)
+	body, err := s.opts.Peers.Call(ctx, node, callEvaluation, request)
 	var out *api.Evaluation
 	if err == nil {
 		err = json.Unmarshal(body, &out)
 	}
 	if err != nil {
-		s.Log.Debug("rule evaluation not received", "peer", s.members.NameOf(node), "error", err)
+		s.opts.Logger.Debug("rule evaluation not received", "peer_id", node, "error", err)
 		return nil
 	}
 	return out
@@ -171,7 +171,7 @@ func (s *Scaling) evaluationAt(ctx context.Context, node cluster.NodeID, units i
 // localEvaluation returns this node's latest rule evaluation or, if units is not 0, the
 // result for that number of units. It returns nil if this is not the acting node or no
 // setting covers its location.
-func (s *Scaling) localEvaluation(units int) *api.Evaluation {
+func (s *Scaler) localEvaluation(units int) *api.Evaluation {
 	s.mu.Lock()
 	f := s.evaluation
 	s.mu.Unlock()

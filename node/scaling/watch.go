@@ -18,12 +18,12 @@ type locationState struct {
 
 // Watch follows the scaling of all locations in the nodes' reports, and records changes
 // as events. It must be called every second.
-func (s *Scaling) Watch(now time.Time) {
-	l := s.current.Load()
+func (s *Scaler) Watch(now time.Time) {
+	l := s.opts.Snapshots.Load()
 	if l == nil {
 		return
 	}
-	if l.Off(s.Config.Location) || l.LossDrill(s.Config.Location) {
+	if l.Off(s.opts.Location) || l.LossDrill(s.opts.Location) {
 		s.mu.Lock()
 		s.disabledAt = now
 		s.mu.Unlock()
@@ -39,7 +39,7 @@ func (s *Scaling) Watch(now time.Time) {
 		}
 		if order != nil && r.applied(region.Name, order.ID) {
 			is.applied = order.ID
-			if done, _ := s.done(order.ID, now); !done && region.Name == s.Config.Location && s.Config.Scaling != nil {
+			if done, _ := s.done(order.ID, now); !done && region.Name == s.opts.Location && s.opts.Config != nil {
 				s.markApplied(order.ID)
 			}
 		}
@@ -50,9 +50,9 @@ func (s *Scaling) Watch(now time.Time) {
 }
 
 // recordEvents records an event for each change in a location's scaling state.
-func (s *Scaling) recordEvents(region *configs.Region, was, is locationState, order *request, problem string) {
+func (s *Scaler) recordEvents(region *configs.Region, was, is locationState, order *request, problem string) {
 	event := func(kind, format string, args ...any) {
-		s.Journal.Event(kind, string(intent.LocationObject(string(region.Name))), format, args...)
+		s.opts.Event(kind, string(intent.LocationObject(string(region.Name))), format, args...)
 	}
 	if was.node != is.node && was.node != "" {
 		event("scaling_moved", "node %s has taken over scaling of %s from node %s", is.node, region.Display, was.node)
@@ -60,7 +60,7 @@ func (s *Scaling) recordEvents(region *configs.Region, was, is locationState, or
 	if is.failing && !was.failing {
 		event("scaling_failed", "scaling %s failed and will be retried: %s", region.Display, problem)
 	}
-	if was.applied != is.applied && order.at.After(s.Started) {
+	if was.applied != is.applied && order.at.After(s.opts.Group.Started()) {
 		event("location_scaled", "%s was scaled to %s (from %d) by %s", region.Display, api.Counted(order.to, "unit"), order.From, order.origin())
 	}
 }

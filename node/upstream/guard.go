@@ -18,8 +18,8 @@ import (
 // loopback and link-local addresses, cloud metadata services and the gateway itself.
 // The node file can allow exceptions. A Guard is immutable.
 type Guard struct {
-	Allowed []netip.Prefix
-	Own     []netip.Addr     // the addresses of this gateway
+	allowed []netip.Prefix
+	own     []netip.Addr     // the addresses of this gateway
 	trusted []netip.AddrPort // gateway.backend in the node file, which is allowed on its port only
 	dialer  net.Dialer
 }
@@ -32,12 +32,13 @@ func metadataAddrs() []netip.Addr {
 // dialTimeout is the connection timeout, unless the request has a shorter one.
 const dialTimeout = 10 * time.Second
 
+// NewGuard returns the guard for the gateway section of a node file.
 func NewGuard(c *configs.NodeGateway) *Guard {
-	g := &Guard{Allowed: c.AllowedBackends, Own: slices.Clone(c.Advertise), dialer: net.Dialer{Timeout: dialTimeout, KeepAlive: -1}} // package backend configures keep-alives
+	g := &Guard{allowed: c.AllowedBackends, own: slices.Clone(c.Advertise), dialer: net.Dialer{Timeout: dialTimeout, KeepAlive: -1}} // package backend configures keep-alives
 	for _, l := range c.Listen {
 		host, _, err := net.SplitHostPort(l.Address)
 		if a, bad := netip.ParseAddr(host); err == nil && bad == nil && !a.IsUnspecified() {
-			g.Own = append(g.Own, a.Unmap())
+			g.own = append(g.own, a.Unmap())
 		}
 	}
 	if c.Backend == nil {
@@ -85,7 +86,7 @@ func (g *Guard) Allows(a netip.Addr) error {
 
 func (g *Guard) check(a netip.Addr) error {
 	inside := func(p netip.Prefix) bool { return p.Contains(a) }
-	if slices.ContainsFunc(g.Allowed, inside) {
+	if slices.ContainsFunc(g.allowed, inside) {
 		return nil
 	}
 	for _, x := range []netip.Addr{a, geo.Unwrap(a), nat64Target(a)} { // also check an IPv4 address embedded in an IPv6 address
@@ -118,7 +119,7 @@ func (g *Guard) forbidden(a netip.Addr) string {
 		return "the address of a cloud metadata service"
 	case a.IsUnspecified() || a.IsMulticast() || a == netip.AddrFrom4([4]byte{255, 255, 255, 255}):
 		return "an unspecified, multicast or broadcast address"
-	case slices.Contains(g.Own, a):
+	case slices.Contains(g.own, a):
 		return "an address of this gateway itself"
 	}
 	return ""

@@ -25,16 +25,17 @@ import (
 // plan. Other names are looked up in the background and cached, so a request waits only
 // for the first lookup of a name.
 type Names struct {
-	Options
-	Resolver *resolver.Resolver
+	opts     Options
+	resolver *resolver.Resolver
 	watch    *resolver.Watch
 	own      atomic.Pointer[answerCache]
 	placed   atomic.Pointer[placement]
 	watched  atomic.Pointer[map[dnswire.Name]bool]
+	saved    map[dnswire.Name][]netip.Addr // the addresses that were last saved; only Save uses it
 
-	Mu     sync.Mutex
+	mu     sync.Mutex
 	plan   []dnswire.Name                // the host names of the plan's backends
-	Others []dnswire.Name                // other names that requests were sent to
+	others []dnswire.Name                // other names that requests were sent to
 	known  map[dnswire.Name][]netip.Addr // the last known addresses, from this run or the previous one
 }
 
@@ -44,11 +45,11 @@ type Options struct {
 	Advertised netip.Addr           // the address of this gateway
 	Servers    []netip.AddrPort     // recursive DNS servers
 	Fresh      time.Duration        // how long an answer is cached; 0 means for its TTL
-	Log        *slog.Logger
-	Live       func() *current.Live          // returns the active snapshot, or nil if there is none yet
-	Renew      func()                        // called when the addresses of a name have changed
-	Kept       map[dnswire.Name][]netip.Addr // the addresses saved by the last run
-	Store      func(kept map[dnswire.Name][]netip.Addr) error
+	Logger     *slog.Logger
+	Live       func() *current.Live                      // returns the active snapshot, or nil if there is none yet
+	Renew      func()                                    // called when the addresses of a name have changed
+	Saved      map[dnswire.Name][]netip.Addr             // the addresses saved by the last run
+	Store      func(map[dnswire.Name][]netip.Addr) error // saves the addresses for the next run
 }
 
 const (
@@ -65,36 +66,36 @@ const (
 
 // NewNames returns a Names and starts its resolver. Call Shutdown to stop it.
 func NewNames(o Options) (*Names, error) {
-	h := &Names{Options: o, known: map[dnswire.Name][]netip.Addr{}}
-	maps.Copy(h.known, o.Kept)
-	h.watched.Store(&map[dnswire.Name]bool{})
+	n := &Names{opts: o, saved: o.Saved, known: map[dnswire.Name][]netip.Addr{}}
+	maps.Copy(n.known, o.Saved)
+	n.watched.Store(&map[dnswire.Name]bool{})
 	var err error
-	h.Resolver, err = resolver.New(resolver.Options{Servers: o.Servers, MaxNames: 2 * maxBackendNames, Interval: o.Fresh, Logger: o.Log})
+	n.resolver, err = resolver.New(resolver.Options{Servers: o.Servers, MaxNames: 2 * maxBackendNames, Interval: o.Fresh, Logger: o.Logger})
 	if err != nil {
 		return nil, fmt.Errorf("configuring the resolver for backends: %w", err)
 	}
-	h.Resolver.Start()
-	if h.watch, err = h.Resolver.Watch(nil, h.resolved); err != nil {
-		return nil, errors.Join(fmt.Errorf("watching backend names: %w", err), h.Resolver.Shutdown(context.Background()))
+	n.resolver.Start()
+	if n.watch, err = n.resolver.Watch(nil, n.resolved); err != nil {
+		return nil, errors.Join(fmt.Errorf("watching backend names: %w", err), n.resolver.Shutdown(context.Background()))
 	}
-	return h, nil
+	return n, nil
 }
 
 // Shutdown stops the background lookups.
-func (h *Names) Shutdown(ctx context.Context) error { return h.Resolver.Shutdown(ctx) }
+func (n *Names) Shutdown(ctx context.Context) error { return n.resolver.Shutdown(ctx) }
 
 // resolved records a changed answer and notifies the backends.
-func (h *Names) resolved(name dnswire.Name, a resolver.Answer) {
+func (n *Names) resolved(name dnswire.Name, a resolver.Answer) {
 	if len(a.Addrs) > 0 {
-		h.Mu.Lock()
-		h.known[name] = a.Addrs
-		h.Mu.Unlock()
+		n.mu.Lock()
+		n.known[name] = a.Addrs
+		n.mu.Unlock()
 	}
-	h.Renew()
+	n.opts.Renew()
 }
 
 // Follow replaces the watched names with the host names of a plan's backends.
-func (h *Names) Follow(c pipeline.Config) error {
+func (n *Names) Follow(c pipeline.Config) error {
 	var names []dnswire.Name
 	for _, host := range current.HostsOf(&c) {
 		if name, err := dnswire.ParseHostName(strings.TrimPrefix(host, current.DnsPrefix)); err == nil && len(Literal(host)) == 0 {
@@ -102,47 +103,47 @@ func (h *Names) Follow(c pipeline.Config) error {
 		}
 	}
 	slices.Sort(names)
-	h.Mu.Lock()
-	defer h.Mu.Unlock()
-	h.plan, h.Others = slices.Compact(names), nil
-	return h.updateWatch()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.plan, n.others = slices.Compact(names), nil
+	return n.updateWatch()
 }
 
 // updateWatch passes the current names to the resolver. The caller must hold mu.
-func (h *Names) updateWatch() error {
-	names := slices.Concat(h.plan, h.Others)
+func (n *Names) updateWatch() error {
+	names := slices.Concat(n.plan, n.others)
 	if len(names) > maxBackendNames {
 		return fmt.Errorf("the backends have %d host names; at most %d can be looked up", len(names), maxBackendNames)
 	}
-	if err := h.watch.Set(names); err != nil {
+	if err := n.watch.Set(names); err != nil {
 		return err
 	}
 	watched := make(map[dnswire.Name]bool, len(names))
 	for _, name := range names {
 		watched[name] = true
 	}
-	h.watched.Store(&watched)
-	maps.DeleteFunc(h.known, func(name dnswire.Name, _ []netip.Addr) bool {
-		return len(h.known) > 2*maxBackendNames && !watched[name]
+	n.watched.Store(&watched)
+	maps.DeleteFunc(n.known, func(name dnswire.Name, _ []netip.Addr) bool {
+		return len(n.known) > 2*maxBackendNames && !watched[name]
 	})
 	return nil
 }
 
 // watchOther starts watching a name that does not belong to a backend of the plan.
-func (h *Names) watchOther(name dnswire.Name) {
-	h.Mu.Lock()
-	defer h.Mu.Unlock()
-	if len(h.Others) >= maxOtherNames || slices.Contains(h.Others, name) {
+func (n *Names) watchOther(name dnswire.Name) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if len(n.others) >= maxOtherNames || slices.Contains(n.others, name) {
 		return
 	}
-	h.Others = append(h.Others, name)
-	if err := h.updateWatch(); err != nil {
-		h.Log.Warn("backend name not watched", "name", name, "error", err)
+	n.others = append(n.others, name)
+	if err := n.updateWatch(); err != nil {
+		n.opts.Logger.Warn("backend name not watched", "name", name, "error", err)
 	}
 }
 
 // Addresses implements backend.Names.
-func (h *Names) Addresses(ctx context.Context, host string) ([]netip.Addr, error) {
+func (n *Names) Addresses(ctx context.Context, host string) ([]netip.Addr, error) {
 	if known := Literal(host); known != nil {
 		return known, nil
 	}
@@ -153,12 +154,12 @@ func (h *Names) Addresses(ctx context.Context, host string) ([]netip.Addr, error
 	}
 	for range maxHops {
 		if looked {
-			return h.lookUp(ctx, name)
+			return n.lookUp(ctx, name)
 		}
-		answer, ours := h.answerLocally(name)
+		answer, ours := n.answerLocally(name)
 		switch {
 		case !ours:
-			return h.lookUp(ctx, name)
+			return n.lookUp(ctx, name)
 		case answer.Alias == "":
 			return answer.Addresses, answer.Err
 		}
@@ -168,38 +169,38 @@ func (h *Names) Addresses(ctx context.Context, host string) ([]netip.Addr, error
 }
 
 // Refresh implements backend.Names.
-func (h *Names) Refresh(host string) <-chan struct{} {
+func (n *Names) Refresh(host string) <-chan struct{} {
 	name, err := dnswire.ParseHostName(strings.TrimPrefix(host, current.DnsPrefix))
 	if err != nil {
 		return nil
 	}
-	return h.Resolver.Refresh(name)
+	return n.resolver.Refresh(name)
 }
 
 // lookUp returns the addresses of a name outside our own zones.
-func (h *Names) lookUp(ctx context.Context, name dnswire.Name) ([]netip.Addr, error) {
-	watched := (*h.watched.Load())[name]
-	if a, ok := h.Resolver.Cached(name); ok && watched {
-		return h.usableAddrs(name, a.Addrs, a.Err)
+func (n *Names) lookUp(ctx context.Context, name dnswire.Name) ([]netip.Addr, error) {
+	watched := (*n.watched.Load())[name]
+	if a, ok := n.resolver.Cached(name); ok && watched {
+		return n.usableAddrs(name, a.Addrs, a.Err)
 	}
-	if last := h.lastKnown(name); last != nil {
+	if last := n.lastKnown(name); last != nil {
 		if !watched {
-			h.watchOther(name)
+			n.watchOther(name)
 		}
 		return last, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, firstLookupTimeout)
 	defer cancel()
-	a, err := h.Resolver.Lookup(ctx, name)
+	a, err := n.resolver.Lookup(ctx, name)
 	if !watched && len(a.Addrs) > 0 { // do not watch names that do not resolve, because clients can make them up
-		h.watchOther(name)
+		n.watchOther(name)
 	}
-	return h.usableAddrs(name, a.Addrs, err)
+	return n.usableAddrs(name, a.Addrs, err)
 }
 
 // usableAddrs returns the addresses to use after a lookup. It returns none if the name
 // does not exist or has no addresses, and the last known ones if the lookup failed.
-func (h *Names) usableAddrs(name dnswire.Name, addrs []netip.Addr, err error) ([]netip.Addr, error) {
+func (n *Names) usableAddrs(name dnswire.Name, addrs []netip.Addr, err error) ([]netip.Addr, error) {
 	var failed *resolver.Error
 	switch {
 	case len(addrs) > 0:
@@ -207,7 +208,7 @@ func (h *Names) usableAddrs(name dnswire.Name, addrs []netip.Addr, err error) ([
 	case errors.As(err, &failed) && failed.Kind.Definite():
 		return nil, nil
 	}
-	if last := h.lastKnown(name); last != nil {
+	if last := n.lastKnown(name); last != nil {
 		return last, nil
 	}
 	if resolver.KindOf(err) == resolver.Doubtful {
@@ -217,10 +218,10 @@ func (h *Names) usableAddrs(name dnswire.Name, addrs []netip.Addr, err error) ([
 }
 
 // lastKnown returns the last known addresses of a name.
-func (h *Names) lastKnown(name dnswire.Name) []netip.Addr {
-	h.Mu.Lock()
-	defer h.Mu.Unlock()
-	return h.known[name]
+func (n *Names) lastKnown(name dnswire.Name) []netip.Addr {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.known[name]
 }
 
 // unknownDistance is greater than any real distance.
@@ -228,9 +229,9 @@ const unknownDistance = 1 << 30
 
 // Near returns the distance of a backend's region from this node's location, for
 // ranking backends. It is 0 for the same location.
-func (h *Names) Near(region string) int {
-	here, there := h.Location, routing.LocationName(region)
-	l := h.Live()
+func (n *Names) Near(region string) int {
+	here, there := n.opts.Location, routing.LocationName(region)
+	l := n.opts.Live()
 	switch {
 	case there == "" || l == nil:
 		return unknownDistance
@@ -247,15 +248,16 @@ func (h *Names) Near(region string) int {
 
 // Host describes the source of a host's addresses.
 type Host struct {
-	Name   string
-	Source string // "literal", "dns", "zone" or "kept"
-	Stale  bool
-	Why    string    // the error of the last lookup, if it failed
-	At     time.Time // when the addresses were last confirmed; zero if unknown
+	Name    string
+	Source  string // "literal", "dns", "zone" or "kept"
+	Stale   bool
+	Why     string    // the error of the last lookup, if it failed
+	At      time.Time // when the addresses were last confirmed; zero if unknown
+	Expires time.Time // when the name is looked up again; zero unless Source is "dns"
 }
 
 // Describe reports where the addresses of a URL's host come from.
-func (h *Names) Describe(text string) Host {
+func (n *Names) Describe(text string) Host {
 	u, err := url.Parse(text)
 	if err != nil {
 		return Host{Source: "dns"}
@@ -266,15 +268,15 @@ func (h *Names) Describe(text string) Host {
 		return out
 	}
 	name, err := dnswire.ParseHostName(out.Name)
-	l := h.Live()
-	a, known := h.Resolver.Cached(name)
+	l := n.opts.Live()
+	a, known := n.resolver.Cached(name)
 	switch {
 	case err != nil:
 	case known && len(a.Addrs) > 0:
-		out.setLookup(a, h.Fresh)
+		out.setLookup(a, n.opts.Fresh)
 	case l != nil && l.Holds(name):
 		out.Source, out.At = "zone", l.At
-	case h.lastKnown(name) != nil:
+	case n.lastKnown(name) != nil:
 		out.Source, out.Stale = "kept", true
 	}
 	return out
@@ -282,7 +284,7 @@ func (h *Names) Describe(text string) Host {
 
 // setLookup records the result of a lookup. fresh is Options.Fresh.
 func (s *Host) setLookup(a resolver.Answer, fresh time.Duration) {
-	s.Stale = a.Stale
+	s.Stale, s.Expires = a.Stale, a.Expires
 	if a.Err != nil {
 		s.Why = a.Err.Error()
 	}
@@ -292,18 +294,18 @@ func (s *Host) setLookup(a resolver.Answer, fresh time.Duration) {
 }
 
 // Save writes the last addresses of the watched names to disk.
-func (h *Names) Save() error {
-	watched := *h.watched.Load()
-	h.Mu.Lock()
-	kept := maps.Clone(h.known)
-	h.Mu.Unlock()
+func (n *Names) Save() error {
+	watched := *n.watched.Load()
+	n.mu.Lock()
+	kept := maps.Clone(n.known)
+	n.mu.Unlock()
 	maps.DeleteFunc(kept, func(name dnswire.Name, _ []netip.Addr) bool { return !watched[name] })
-	if len(watched) == 0 || maps.EqualFunc(kept, h.Kept, slices.Equal[[]netip.Addr]) {
+	if len(watched) == 0 || maps.EqualFunc(kept, n.saved, slices.Equal[[]netip.Addr]) {
 		return nil
 	}
-	if err := h.Store(kept); err != nil {
+	if err := n.opts.Store(kept); err != nil {
 		return fmt.Errorf("saving backend addresses: %w", err)
 	}
-	h.Kept = kept
+	n.saved = kept
 	return nil
 }

@@ -25,20 +25,20 @@ const maxCachedAnswers = 1024
 
 // answerLocally resolves a name in one of our own zones as DNS would for a client in
 // this node's location. ours is false if the name is in no such zone.
-func (h *Names) answerLocally(name dnswire.Name) (answer current.OwnAnswer, ours bool) {
-	l := h.Live()
+func (n *Names) answerLocally(name dnswire.Name) (answer current.OwnAnswer, ours bool) {
+	l := n.opts.Live()
 	if l == nil || !l.Holds(name) {
 		return answer, false
 	}
-	d := h.own.Load()
+	d := n.own.Load()
 	if d == nil || d.live != l {
 		d = &answerCache{live: l}
-		h.own.Store(d)
+		n.own.Store(d)
 	}
 	if known, ok := d.names.Load(name); ok {
 		return known.(current.OwnAnswer), true //nolint:forcetypeassert // nothing else is stored
 	}
-	answer = l.AnswerOwn(name, h.client(l))
+	answer = l.AnswerOwn(name, n.client(l))
 	if d.count.Add(1) <= maxCachedAnswers {
 		d.names.Store(name, answer)
 	}
@@ -56,26 +56,26 @@ type placement struct {
 
 // client returns a client network in this node's location. Names in our own zones are
 // resolved as if the query came from that network.
-func (h *Names) client(l *current.Live) netip.Prefix {
+func (n *Names) client(l *current.Live) netip.Prefix {
 	table := l.Structure.Clients()
 	rankOf := func(client netip.Prefix) []routing.LocationID {
 		return table.Info(table.Class(table.Find(client.Addr()))).Rank
 	}
-	if p := h.placed.Load(); p != nil && p.plan == l.Structure.Plan() && slices.Equal(p.rank, rankOf(p.client)) {
+	if p := n.placed.Load(); p != nil && p.plan == l.Structure.Plan() && slices.Equal(p.rank, rankOf(p.client)) {
 		return p.client
 	}
-	client := h.clientFor(l, table)
-	h.placed.Store(&placement{l.Structure.Plan(), rankOf(client), client})
+	client := n.clientFor(l, table)
+	n.placed.Store(&placement{l.Structure.Plan(), rankOf(client), client})
 	return client
 }
 
 // clientFor picks a network from the client table that ranks the locations as they are
 // seen from this node's location. If there is none, it returns the gateway's own
 // address.
-func (h *Names) clientFor(l *current.Live, table *routing.ClientTable) netip.Prefix {
-	here, known := l.Structure.LocationID(h.Location)
-	own := netip.PrefixFrom(h.Advertised, h.Advertised.BitLen())
-	if !known || l.Inside(h.Location, h.Advertised) {
+func (n *Names) clientFor(l *current.Live, table *routing.ClientTable) netip.Prefix {
+	here, known := l.Structure.LocationID(n.opts.Location)
+	own := netip.PrefixFrom(n.opts.Advertised, n.opts.Advertised.BitLen())
+	if !known || l.Inside(n.opts.Location, n.opts.Advertised) {
 		return own
 	}
 	class, found := l.NearestClass(table, here)
