@@ -27,7 +27,7 @@ const maxRecord = drill.MaxReport + 256<<10
 
 func decodeRecord(data []byte) (rec record, report *drill.Report, err error) {
 	if len(data) > maxRecord {
-		return rec, nil, fmt.Errorf("reading stored drill report: %d bytes, the limit is %d", len(data), maxRecord)
+		return rec, nil, fmt.Errorf("the stored drill report is %d bytes long; the maximum is %d", len(data), maxRecord)
 	}
 	if err := json.Unmarshal(data, &rec); err != nil {
 		return rec, nil, fmt.Errorf("reading stored drill report: %w", err)
@@ -40,7 +40,8 @@ func decodeRecord(data []byte) (rec record, report *drill.Report, err error) {
 }
 
 const (
-	// builderDelay is how long a node waits for each node before it to build a report.
+	// builderDelay is how long a node waits for each node with a lower ID to build a report
+	// first.
 	builderDelay = 2 * time.Second
 	// A rebuild that changes nothing is repeated after a delay that doubles.
 	minRebuildDelay, maxRebuildDelay = time.Second, time.Hour
@@ -68,10 +69,10 @@ func (s *rebuildSchedule) postpone(now time.Time) {
 	s.next, s.delay = now.Add(s.delay), min(2*s.delay, maxRebuildDelay)
 }
 
-// prospects returns the stage that the logs of an ended drill have reached, how many of
-// its participants are reachable, and whether rebuilding could improve the stored report.
-// The lock is held.
-func (d *Drills) prospects(r *drillRun, peers []members.Registration, now time.Time) (expected stage, reachable int, improvable bool) {
+// rebuildState returns the stage that the logs of an ended drill have reached, the
+// number of its participants that are reachable, and whether rebuilding could improve
+// the stored report. The caller must hold d.mu.
+func (d *Runner) rebuildState(r *drillRun, peers []members.Registration, now time.Time) (expected stage, reachable int, improvable bool) {
 	if r.ended.IsZero() || r.summary.finished() || d.find(r.spec.ID) != r {
 		return 0, 0, false
 	}
@@ -87,12 +88,12 @@ func (d *Drills) prospects(r *drillRun, peers []members.Registration, now time.T
 
 // maintainReports fetches and rebuilds the reports that need it. All nodes do so, but
 // each waits for the ones with lower ids, whose reports usually make that unnecessary.
-func (d *Drills) maintainReports(ctx context.Context) {
-	peers := d.members.Reachable()
+func (d *Runner) maintainReports(ctx context.Context) {
+	peers := d.opts.Peers.Reachable()
 	d.fetchPeriodically(ctx, peers)
 	var wait time.Duration
 	for _, peer := range peers {
-		if peer.Supports(intent.FeatureDrillReports) && peer.ID < d.members.Replicas.Id() {
+		if peer.Supports(intent.FeatureDrillReports) && peer.ID < d.opts.Peers.ID() {
 			wait += builderDelay
 		}
 	}
@@ -100,7 +101,7 @@ func (d *Drills) maintainReports(ctx context.Context) {
 	d.mu.Lock()
 	now := time.Now()
 	for _, r := range slices.Backward(d.runs) {
-		expected, reachable, improvable := d.prospects(r, peers, now)
+		expected, reachable, improvable := d.rebuildState(r, peers, now)
 		if r.rebuild.due(now, expected, reachable, wait) && improvable {
 			r.rebuild.postpone(now)
 			due = append(due, r)
@@ -116,29 +117,29 @@ func (d *Drills) maintainReports(ctx context.Context) {
 
 // refresh brings the stored report of an ended drill up to date: from other nodes if
 // they have a better version, otherwise from the logs.
-func (d *Drills) refresh(ctx context.Context, r *drillRun) {
+func (d *Runner) refresh(ctx context.Context, r *drillRun) {
 	if !d.beginRefresh(ctx, r) {
 		return
 	}
 	defer d.endRefresh(r)
-	peers := d.members.Reachable()
+	peers := d.opts.Peers.Reachable()
 	d.fetch(ctx, peers)
 	d.mu.Lock()
-	_, _, improvable := d.prospects(r, peers, time.Now())
+	_, _, improvable := d.rebuildState(r, peers, time.Now())
 	d.mu.Unlock()
 	if !improvable {
 		return
 	}
 	t := d.collect(ctx, r)
-	if ctx.Err() != nil { // the logs that are missing may well be available
+	if ctx.Err() != nil { // logs may be missing only because the node is stopping
 		return
 	}
 	data, err := d.recordOf(r, t)
 	kept := false
 	if err == nil {
-		kept, err = d.keep(data)
+		kept, err = d.storeIfBetter(data)
 	}
-	d.Saved("drill report", err)
+	d.opts.State.LogSaveError("drill report", err)
 	if kept {
 		d.offer(ctx, peers, data)
 	}
@@ -146,7 +147,7 @@ func (d *Drills) refresh(ctx context.Context, r *drillRun) {
 
 // beginRefresh waits until no other refresh of the drill is running. It returns false if
 // ctx ends first, which happens when that refresh is waiting for an unresponsive node.
-func (d *Drills) beginRefresh(ctx context.Context, r *drillRun) bool {
+func (d *Runner) beginRefresh(ctx context.Context, r *drillRun) bool {
 	for {
 		d.mu.Lock()
 		other := r.refreshing
@@ -165,7 +166,7 @@ func (d *Drills) beginRefresh(ctx context.Context, r *drillRun) bool {
 	}
 }
 
-func (d *Drills) endRefresh(r *drillRun) {
+func (d *Runner) endRefresh(r *drillRun) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	close(r.refreshing)
@@ -173,7 +174,7 @@ func (d *Drills) endRefresh(r *drillRun) {
 }
 
 // recordOf builds and encodes the record of a drill.
-func (d *Drills) recordOf(r *drillRun, t *drill.Timeline) ([]byte, error) {
+func (d *Runner) recordOf(r *drillRun, t *drill.Timeline) ([]byte, error) {
 	report := drill.NewReport(t)
 	encoded, err := report.Encode()
 	if err != nil {
@@ -189,8 +190,8 @@ func (d *Drills) recordOf(r *drillRun, t *drill.Timeline) ([]byte, error) {
 	return json.Marshal(record{Drill: stored, Summary: summarize(report, encoded, t.Tail(), time.Now()), Report: encoded})
 }
 
-// keep stores a record if it is better than the one this node has.
-func (d *Drills) keep(data []byte) (kept bool, err error) {
+// storeIfBetter stores a record if it is better than the one this node has.
+func (d *Runner) storeIfBetter(data []byte) (kept bool, err error) {
 	rec, report, err := decodeRecord(data)
 	if err != nil {
 		return false, err
@@ -207,7 +208,7 @@ func (d *Drills) keep(data []byte) (kept bool, err error) {
 	if !wanted {
 		return false, nil
 	}
-	if err = d.Disk.Save(reportBlob(id), data); err == nil {
+	if err = d.opts.State.Disk().Save(reportFile(id), data); err == nil {
 		d.mu.Lock()
 		if r := d.find(id); r != nil {
 			r.unsaved = nil
@@ -218,33 +219,34 @@ func (d *Drills) keep(data []byte) (kept bool, err error) {
 	return true, err
 }
 
-// wants reports whether this node would keep a version of a report. The lock is held.
-func (d *Drills) wants(e indexEntry) bool {
+// wants reports whether this node would store a version of a report. The caller must
+// hold d.mu.
+func (d *Runner) wants(e indexEntry) bool {
 	if r := d.find(e.ID); r != nil {
 		return !r.ended.IsZero() && e.Summary.replaces(r.summary)
 	}
 	return len(d.runs) < maxDrills || e.Began.After(d.runs[0].began)
 }
 
-// adopt makes a record the stored report of its drill, and adds the drill if it is new
-// here. The lock is held.
-func (d *Drills) adopt(spec drill.Spec, rec *record) *drillRun {
+// adopt makes a record the stored report of its drill, and adds the drill if this node
+// did not know it. The caller must hold d.mu.
+func (d *Runner) adopt(spec drill.Spec, rec *record) *drillRun {
 	s := &rec.Drill
 	r := d.find(spec.ID)
 	if r == nil {
 		r = s.run(spec)
 		d.add(r)
 	}
-	if r.ended.Sub(s.Ended) > drill.Settle { // this node was down or cut off when the drill ended
+	if r.ended.Sub(s.Ended) > drill.Settle { // this node was down or isolated when the drill ended
 		r.ended, r.cause, r.by, r.why = s.Ended, s.Cause, s.By, s.Why
 	}
 	r.participants, r.summary = withParticipants(r.participants, s.Participants...), &rec.Summary
 	return r
 }
 
-// storedReport returns the stored record of a drill, encoded, and its report. If it is
-// unreadable, it is forgotten, so that it will be fetched or rebuilt.
-func (d *Drills) storedReport(r *drillRun) ([]byte, *drill.Report, error) {
+// storedReport returns the encoded record of a drill and the report in it. An
+// unreadable record is discarded, so that it will be fetched or rebuilt.
+func (d *Runner) storedReport(r *drillRun) ([]byte, *drill.Report, error) {
 	d.saving.Lock()
 	defer d.saving.Unlock()
 	d.mu.Lock()
@@ -255,7 +257,7 @@ func (d *Drills) storedReport(r *drillRun) ([]byte, *drill.Report, error) {
 	}
 	var loadErr error
 	if data == nil {
-		g, err := d.Disk.Load(reportBlob(r.spec.ID))
+		g, err := d.opts.State.Disk().Load(reportFile(r.spec.ID))
 		data, loadErr = g.Data, err
 	}
 	rec, report, err := decodeRecord(data)
@@ -270,20 +272,20 @@ func (d *Drills) storedReport(r *drillRun) ([]byte, *drill.Report, error) {
 }
 
 // lookup returns a drill. If this node does not know it, it asks other nodes first.
-func (d *Drills) lookup(ctx context.Context, id string) (*drillRun, error) {
-	r := d.known(id)
+func (d *Runner) lookup(ctx context.Context, id string) (*drillRun, error) {
+	r := d.findLocking(id)
 	if r == nil {
-		d.fetch(ctx, d.members.Reachable())
-		r = d.known(id)
+		d.fetch(ctx, d.opts.Peers.Reachable())
+		r = d.findLocking(id)
 	}
 	if r == nil {
-		return nil, api.Errorf(api.NotFound, "drill %q: node %s knows no such drill", id, d.Config.Name)
+		return nil, api.Errorf(api.NotFound, "drill %q is not known to node %s; run `meridian drill list` to see the known drills", id, d.opts.Node)
 	}
 	return r, nil
 }
 
 // reportOf returns the stored report of an ended drill, and otherwise builds one.
-func (d *Drills) reportOf(ctx context.Context, r *drillRun) *drill.Report {
+func (d *Runner) reportOf(ctx context.Context, r *drillRun) *drill.Report {
 	for range 2 { // the second attempt replaces an unreadable file
 		d.mu.Lock()
 		running, finished := r.ended.IsZero(), r.summary.finished()
@@ -301,7 +303,7 @@ func (d *Drills) reportOf(ctx context.Context, r *drillRun) *drill.Report {
 		if ctx.Err() != nil { // the refresh had no time to store a report
 			break
 		}
-		d.Log.Warn("stored drill report not readable", "drill", r.spec.ID, "error", err)
+		d.opts.Logger.Warn("stored drill report not readable", "drill", r.spec.ID, "error", err)
 	}
 	return drill.NewReport(d.collect(ctx, r))
 }

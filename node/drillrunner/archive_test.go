@@ -12,7 +12,7 @@ import (
 // that is stuck on an unresponsive node, and proceeds once that refresh has ended.
 func TestBeginRefresh(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
-		d, r := &Drills{}, &drillRun{}
+		d, r := &Runner{}, &drillRun{}
 		if !d.beginRefresh(t.Context(), r) {
 			t.Fatal("the first refresh did not begin")
 		}

@@ -14,20 +14,20 @@ import (
 	"meridian/internal/drill"
 )
 
-// drillTime is how long one node may take to return its measurements.
-const drillTime = 5 * time.Second
+// logTimeout is how long a node may take to return its measurements.
+const logTimeout = 5 * time.Second
 
 var errNotRegistered = errors.New("node has left the cluster")
 
 // collect combines the logs that the nodes can supply now.
-func (d *Drills) collect(ctx context.Context, r *drillRun) *drill.Timeline {
+func (d *Runner) collect(ctx context.Context, r *drillRun) *drill.Timeline {
 	t := drill.NewTimeline(r.spec)
 	d.mu.Lock()
 	t.Participants, t.Monitors = slices.Clone(r.participants), r.monitors
 	ended := cmp.Or(r.ended, time.Now())
 	d.mu.Unlock()
 	if t.Monitors == nil { // an earlier release recorded the drill
-		t.Monitors = monitorsOf(d.current.Load(), r.spec.Location)
+		t.Monitors = monitorsOf(d.opts.Snapshots.Load(), r.spec.Location)
 	}
 	failed := d.readLogs(ctx, t)
 	if t.Participants == nil {
@@ -36,7 +36,7 @@ func (d *Drills) collect(ctx context.Context, r *drillRun) *drill.Timeline {
 	for _, p := range t.Participants {
 		if err, asked := failed[p.Name]; !asked || err != nil && !errors.Is(err, errUnmeasured) {
 			t.Missing = append(t.Missing, p.Name)
-			d.Log.Debug("drill measurements not read", "of", p.Name, "drill", r.spec.ID, "error", cmp.Or(err, errNotRegistered))
+			d.opts.Logger.Debug("drill measurements not read", "of", p.Name, "drill", r.spec.ID, "error", cmp.Or(err, errNotRegistered))
 		}
 	}
 	slices.Sort(t.Missing)
@@ -45,34 +45,35 @@ func (d *Drills) collect(ctx context.Context, r *drillRun) *drill.Timeline {
 
 // readLogs adds the logs of all registered nodes to a timeline. It returns the error of
 // every node that it asked, by name; the error is nil if the log was added.
-func (d *Drills) readLogs(ctx context.Context, t *drill.Timeline) map[string]error {
+func (d *Runner) readLogs(ctx context.Context, t *drill.Timeline) map[string]error {
 	results := map[string]error{}
 	var mu sync.Mutex
-	add := func(node string, log drill.NodeLog, ahead, doubt time.Duration, err error) {
+	add := func(node string, log drill.NodeLog, ahead, uncertainty time.Duration, err error) {
 		mu.Lock()
 		defer mu.Unlock()
 		if err == nil {
-			err = t.Add(log, ahead, doubt)
+			err = t.Add(log, ahead, uncertainty)
 		}
 		results[node] = err
 	}
 	own, err := d.drillLog(t.Spec.ID)
-	add(d.Config.Name, own, 0, 0, err)
+	add(d.opts.Node, own, 0, 0, err)
 	var all sync.WaitGroup
-	for _, peer := range d.members.Others() {
+	for _, peer := range d.opts.Peers.Others() {
 		all.Go(func() {
-			log, ahead, doubt, err := d.drillFrom(ctx, peer.ID, t.Spec.ID)
-			add(peer.Name, log, ahead, doubt, err)
+			log, ahead, uncertainty, err := d.fetchLog(ctx, peer.ID, t.Spec.ID)
+			add(peer.Name, log, ahead, uncertainty, err)
 		})
 	}
 	all.Wait()
 	return results
 }
 
-// presumedParticipants returns the participants of a drill that was stored without them:
-// the nodes that had registered before its end, unless they say that they have no log.
-func (d *Drills) presumedParticipants(ended time.Time, results map[string]error) (out []drill.Participant) {
-	for _, n := range d.members.Directory().Nodes() {
+// presumedParticipants returns the participants of a drill that was stored without
+// them: the nodes that registered before it ended, except those that report having no
+// log.
+func (d *Runner) presumedParticipants(ended time.Time, results map[string]error) (out []drill.Participant) {
+	for _, n := range d.opts.Peers.Directory().Nodes() {
 		if !n.Registered.Wall().After(ended) && !errors.Is(results[n.Name], errUnmeasured) {
 			out = withParticipants(out, participantOf(n))
 		}
@@ -87,7 +88,7 @@ func participantOf(n intent.Node) drill.Participant {
 // maxParticipants is the maximum number of participants recorded for one drill.
 const maxParticipants = 1024
 
-// withParticipants adds the nodes that a list does not have yet, and keeps it sorted.
+// withParticipants adds participants to a sorted list, skipping duplicates.
 func withParticipants(list []drill.Participant, more ...drill.Participant) []drill.Participant {
 	for _, p := range more {
 		i, found := slices.BinarySearchFunc(list, p, func(a, b drill.Participant) int { return cmp.Compare(a.Name, b.Name) })
@@ -98,25 +99,25 @@ func withParticipants(list []drill.Participant, more ...drill.Participant) []dri
 	return list
 }
 
-// noteParticipants adds the nodes that are registered now to a running drill. The lock
-// is held.
-func (d *Drills) noteParticipants(r *drillRun) {
-	r.participants = withParticipants(r.participants, drill.Participant{Name: d.Config.Name, Gateway: d.Config.Roles.Gateway})
-	gossip := d.members.Gossip()
-	for _, n := range d.members.Registered() {
+// noteParticipants adds the currently registered nodes to the participants of a running
+// drill. The caller must hold d.mu.
+func (d *Runner) noteParticipants(r *drillRun) {
+	r.participants = withParticipants(r.participants, drill.Participant{Name: d.opts.Node, Gateway: d.opts.Roles.Gateway})
+	gossip := d.opts.Peers.Gossip()
+	for _, n := range d.opts.Peers.Registered() {
 		if n.State == intent.Active || gossip[n.ID].State.Live() { // otherwise it was shut down
 			r.participants = withParticipants(r.participants, participantOf(n.Node))
 		}
 	}
 }
 
-// drillFrom requests a node's measurements, and estimates how far its clock is
-// ahead of ours.
-func (d *Drills) drillFrom(ctx context.Context, from cluster.NodeID, id string) (log drill.NodeLog, ahead, doubt time.Duration, err error) {
-	ctx, cancel := context.WithTimeout(ctx, drillTime)
+// fetchLog requests a node's measurements. It also estimates how far that node's clock
+// is ahead of ours, and the uncertainty of the estimate.
+func (d *Runner) fetchLog(ctx context.Context, from cluster.NodeID, id string) (log drill.NodeLog, ahead, uncertainty time.Duration, err error) {
+	ctx, cancel := context.WithTimeout(ctx, logTimeout)
 	defer cancel()
 	sent := drill.StampOf(time.Now())
-	body, err := d.members.CallAlive(ctx, from, callDrill, []byte(id))
+	body, err := d.opts.Peers.CallAlive(ctx, from, callDrill, []byte(id))
 	if err != nil {
 		return log, 0, 0, err
 	}
@@ -129,6 +130,6 @@ func (d *Drills) drillFrom(ctx context.Context, from cluster.NodeID, id string) 
 		return log, 0, 0, errUnmeasured
 	}
 	log, err = drill.DecodeLog(reply.Log)
-	ahead, doubt = drill.ClockOffset(sent, reply.Now, answered)
-	return log, ahead, doubt, err
+	ahead, uncertainty = drill.ClockOffset(sent, reply.Now, answered)
+	return log, ahead, uncertainty, err
 }

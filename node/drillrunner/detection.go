@@ -52,9 +52,9 @@ func monitorsOf(l *current.Live, location routing.LocationName) []drill.Monitor 
 	return out[:min(len(out), maxMonitors)]
 }
 
-// noteDetection marks when health checks take the location of an outage drill down, and
-// when they bring it back. The lock is held.
-func (d *Drills) noteDetection(r *drillRun, l *current.Live, now time.Time) {
+// noteDetection records when health checks mark the location of an outage drill as
+// unhealthy, and when they mark it as healthy again. The caller must hold d.mu.
+func (d *Runner) noteDetection(r *drillRun, l *current.Live, now time.Time) {
 	id, known := l.Structure.LocationID(r.spec.Location)
 	if !known || r.spec.Mode != drill.Outage || r.recorder == nil || r.settled {
 		return
@@ -70,10 +70,10 @@ func (d *Drills) noteDetection(r *drillRun, l *current.Live, now time.Time) {
 	}
 }
 
-// outageInquiry collects what the precheck of an outage drill needs to know.
-func (d *Drills) outageInquiry(l *current.Live, location routing.LocationName) drill.OutageInquiry {
+// outageInquiry collects the input for the precheck of an outage drill.
+func (d *Runner) outageInquiry(l *current.Live, location routing.LocationName) drill.OutageInquiry {
 	out := drill.OutageInquiry{Monitors: monitorsOf(l, location), Frozen: current.Frozen(l.Outcome)}
-	for _, n := range d.members.Registered() {
+	for _, n := range d.opts.Peers.Registered() {
 		if !n.Supports(intent.FeatureOutageDrills) {
 			out.Unsupported = append(out.Unsupported, n.Name)
 		}

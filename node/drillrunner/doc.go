@@ -1,14 +1,15 @@
-// Package drillrunner starts, watches and measures drills: a location is taken out
-// of service on purpose, for a time, and a report shows the effect on its
-// clients.
+// Package drillrunner starts, monitors and measures drills. A drill takes a location
+// out of service for a limited time, and its report shows the effect on clients.
+// Package drill has the calculations; this package runs them on a node.
 //
-// A drill is an override that expires. Every node measures it in a log of its own
-// (drills.go). While the drill runs, the node that is asked for the report combines the
-// logs of all nodes (collect.go). After the drill has ended, one node does so in the
-// background and stores the report (archive.go). It does so again when the measurements
-// have progressed or a missing node has returned.
+// A drill is an override that expires (start.go). Every node records its measurements
+// in a log (drills.go). While the drill runs, the node that receives a request for the
+// report combines the logs of all nodes (collect.go). After the drill has ended, one
+// node does so in the background and stores the report (archive.go). The report is
+// rebuilt when there are more measurements or a missing node has returned.
 //
-// Stored reports are sent to all nodes, and nodes periodically fetch the ones they lack
-// (replicate.go). The versions of a report are totally ordered by summary.compare, so all
-// nodes keep the same one, and a conclusive result is never lost because a node is gone.
+// Stored reports are sent to all nodes, and nodes periodically fetch the ones they
+// missed (replicate.go). The versions of a report are totally ordered by
+// summary.compare, so all nodes keep the same one, and a conclusive result is never
+// lost because a node is gone.
 package drillrunner

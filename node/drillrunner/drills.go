@@ -4,52 +4,95 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"log/slog"
 	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
+	"meridian/configs"
 	"meridian/gateway"
 	"meridian/internal/drill"
-	"meridian/node/base"
 	"meridian/node/current"
-	"meridian/node/load"
+	"meridian/node/lifecycle"
 	"meridian/node/members"
-	"meridian/node/overrides"
-	"meridian/node/plans"
+	"meridian/node/statefile"
 	"meridian/routing"
 )
 
 const (
-	// afterDrill is how long measuring goes on after a drill has ended.
+	// afterDrill is how long measuring continues after a drill has ended.
 	afterDrill = 90 * time.Second
-	// maxDrills is how many drills a node remembers.
+	// maxDrills is the number of drills that a node retains.
 	maxDrills = 100
-	// judgeAfter is how long after its start a node does not judge which locations
-	// are up: its probes have no results yet.
-	judgeAfter = 15 * time.Second
+	// yieldGrace is how long after its start a node does not end drills because other
+	// locations appear to be down. Its probes have no results yet.
+	yieldGrace = 15 * time.Second
 	// drillSaveEvery is how often measurements are written to disk.
 	drillSaveEvery = 15 * time.Second
 )
 
-// Drills are the drills that this node has recorded, and its measurements of
-// them.
-type Drills struct {
-	*base.Base
-	members  *members.Members
-	load     *load.Load
-	current  *current.Publisher
-	orders   *overrides.Orders
-	plans    *plans.Plans
-	arrivals func(context.Context, *current.Live, routing.LocationName) *api.Arrivals
-	Gateway  *gateway.Gateway // nil without the role
+// Peers is the runner's view of the other nodes.
+type Peers interface {
+	ID() cluster.NodeID
+	NameOf(cluster.NodeID) string
+	Directory() intent.Registry
+	Registered() []members.Registration
+	Others() []members.Registration
+	Reachable() []members.Registration
+	Gossip() map[cluster.NodeID]cluster.Member
+	CallAlive(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error)
+}
+
+// Snapshots provides the active snapshot.
+type Snapshots interface {
+	// Load returns nil if there is no active plan yet.
+	Load() *current.Live
+	// Serving returns an api.Unavailable error in that case.
+	Serving() (*current.Live, error)
+}
+
+// Options configures a Runner.
+type Options struct {
+	Node     string
+	Location routing.LocationName
+	Roles    configs.Roles
+
+	Snapshots Snapshots
+	Peers     Peers
+	Primary   func() cluster.NodeID // returns the primary, which starts scheduled drills
+	// Override writes overrides and sends them to the other nodes.
+	Override func(context.Context, []intent.Command, api.Terms) (api.Change, error)
+
+	// GatewayCounts returns the counters of this node's gateway. It is called only if the
+	// node has the gateway role.
+	GatewayCounts func() gateway.Counts
+	// Arrivals adds up the requests that arrive at the gateways of a location.
+	Arrivals func(context.Context, *current.Live, routing.LocationName) *api.Arrivals
+	// ClientRates returns the current requests per second of each location.
+	ClientRates func() map[routing.LocationName]float64
+	// Gatherer provides the metrics that signals can refer to.
+	Gatherer prometheus.Gatherer
+
+	Event      func(kind, subject, format string, args ...any)
+	Group      *lifecycle.Group
+	State      *statefile.Dir
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
+}
+
+// Runner starts and ends drills, and holds this node's measurements and stored reports.
+type Runner struct {
+	opts     Options
 	baseline drill.Baseline
 	watcher  *drill.Watcher
-	before   drill.Counts // counters just before the snapshot in service was published; owned by the publisher
+	before   drill.Counts // the counters just before the active snapshot was published; only the publisher's goroutine uses them
 
 	maintaining atomic.Bool             // maintainReports is running
 	fetched     time.Time               // last periodic fetch of reports; owned by maintainReports
@@ -59,28 +102,28 @@ type Drills struct {
 
 	mu      sync.Mutex
 	runs    []*drillRun        // oldest first
-	evicted []string           // ids of drills whose files are still to be removed
-	tried   map[string]attempt // the last one, by schedule
+	evicted []string           // IDs of drills whose files have yet to be removed
+	tried   map[string]attempt // the last attempt to start each schedule's drill
 }
 
 // drillRun is one drill as this node sees it.
 type drillRun struct {
 	spec     drill.Spec
-	node     string // that started it
+	node     string // the node that started the drill
 	began    time.Time
-	applied  time.Time // by this node's clock; zero after a restart
-	ended    time.Time // zero: it is running
+	applied  time.Time // when the drill took effect, by this node's clock; zero after a restart
+	ended    time.Time // zero while the drill is running
 	cause    drill.Cause
 	by, why  string
 	recorder *drill.Recorder
 	yielding bool
 	saved    time.Time
-	settled  bool                     // its final state is on disk
-	readings map[string]drill.Reading // the last of each abort signal
-	detected bool                     // outage mode: the location is down in this node's answers
+	settled  bool                     // measuring has finished and the log is saved
+	readings map[string]drill.Reading // the latest reading of each abort signal
+	detected bool                     // in outage mode, whether this node considers the location unhealthy
 
 	participants []drill.Participant // nil if an earlier release recorded the drill
-	monitors     []drill.Monitor     // as they were at the start
+	monitors     []drill.Monitor     // the monitor settings at the start of the drill
 
 	summary    *summary // of the stored report; nil if there is none
 	unsaved    []byte   // the stored record, if it could not be written to disk
@@ -88,44 +131,39 @@ type drillRun struct {
 	refreshing chan struct{} // closed when the running refresh ends; nil if none is running
 }
 
-// New loads the drills that this node has recorded. arrivals returns the
-// requests that arrive at the gateways of a location.
-func New(
-	m *members.Members, l *load.Load, c *current.Publisher, o *overrides.Orders, p *plans.Plans,
-	arrivals func(context.Context, *current.Live, routing.LocationName) *api.Arrivals,
-) (*Drills, error) {
-	d := &Drills{
-		Base: m.Base, members: m, load: l, current: c, orders: o, plans: p, arrivals: arrivals,
-		tried: map[string]attempt{}, synced: map[cluster.NodeID]bool{},
-	}
-	m.Handle(callDrill, d.drillAsked)
-	m.Handle(callIndex, d.serveIndex)
-	m.Handle(callGet, d.serveGet)
-	m.Handle(callPut, d.servePut)
+// New returns a Runner with the drills that this node has saved.
+func New(o Options) (*Runner, error) {
+	d := &Runner{opts: o, tried: map[string]attempt{}, synced: map[cluster.NodeID]bool{}}
 	var err error
 	d.watcher, err = drill.NewWatcher(drill.WatcherOptions{
 		Reader: d.reader(),
 		Abort: func(id string, r drill.Reading) {
-			d.Spawn(func() { d.endDrill(id, drill.Aborted, drill.SignalBy(r.Signal), r.Text) })
+			d.opts.Group.Go(func() { d.endDrill(id, drill.Aborted, drill.SignalBy(r.Signal), r.Text) })
 		},
 		Read:   d.signalRead,
-		Logger: d.Component("drill"), Registerer: d.Registry,
+		Logger: o.Logger.With("component", "drill"), Registerer: o.Registerer,
 	})
 	if err != nil {
 		return nil, err
 	}
-	d.OnStop("drill signals", d.watcher.Shutdown)
-	d.OnStop("drill measurements on disk", d.saveUnsettled)
-	return d, d.loadDrills()
+	o.Group.OnStop("drill signals", d.watcher.Shutdown)
+	o.Group.OnStop("final save of drill measurements", d.saveUnsettled)
+	d.loadDrills()
+	return d, nil
 }
 
-// reader reads the signals of drills.
-func (d *Drills) reader() drill.Reader {
-	return drill.Reader{Fetcher: signalFetcher{}, Metrics: signalMetrics{d.current.Gatherer(d.Registry)}}
+// Handlers returns the RPC methods that other nodes call.
+func (d *Runner) Handlers() map[string]cluster.Handler {
+	return map[string]cluster.Handler{callDrill: d.serveLog, callIndex: d.serveIndex, callGet: d.serveGet, callPut: d.servePut}
 }
 
-// find returns the newest run of a drill. The lock is held.
-func (d *Drills) find(id string) *drillRun {
+// reader returns the reader for the block and abort signals of drills.
+func (d *Runner) reader() drill.Reader {
+	return drill.Reader{Fetcher: signalFetcher{}, Metrics: signalMetrics{d.opts.Gatherer}}
+}
+
+// find returns the newest run of a drill, or nil. The caller must hold d.mu.
+func (d *Runner) find(id string) *drillRun {
 	for _, r := range slices.Backward(d.runs) {
 		if r.spec.ID == id {
 			return r
@@ -134,16 +172,16 @@ func (d *Drills) find(id string) *drillRun {
 	return nil
 }
 
-// known is find for callers that do not hold the lock.
-func (d *Drills) known(id string) *drillRun {
+// findLocking is like find, but takes the lock itself.
+func (d *Runner) findLocking(id string) *drillRun {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.find(id)
 }
 
-// add inserts a run in the order of start times, and evicts the oldest one that has
-// ended if there are too many. The lock is held.
-func (d *Drills) add(r *drillRun) {
+// add inserts a run in order of start time. If there are too many, it evicts the oldest
+// one that has ended. The caller must hold d.mu.
+func (d *Runner) add(r *drillRun) {
 	at := len(d.runs)
 	for !r.ended.IsZero() && at > 0 && d.runs[at-1].began.After(r.began) {
 		at--
@@ -155,18 +193,17 @@ func (d *Drills) add(r *drillRun) {
 	}
 }
 
-// CountBefore reads the counters before a snapshot goes into service, so that
-// all its effects on requests are counted after them. It is called by the
-// publisher.
-func (d *Drills) CountBefore(next *intent.Outcome) {
-	if l := d.current.Load(); l != nil && len(current.Drills(next)) > 0 {
+// CountBefore reads the counters just before a snapshot is published, so that a drill's
+// report includes every request that the snapshot affects. The publisher calls it.
+func (d *Runner) CountBefore(next *intent.Outcome) {
+	if l := d.opts.Snapshots.Load(); l != nil && len(current.Drills(next)) > 0 {
 		d.before = d.drillCounts(l)
 	}
 }
 
-// Follow records which drills a publish began and ended. It is called by the
-// publisher.
-func (d *Drills) Follow(next *current.Live) {
+// Follow records the drills that have started or ended in a new snapshot. The publisher
+// calls it after each publish.
+func (d *Runner) Follow(next *current.Live) {
 	now := time.Now()
 	is := current.Drills(next.Outcome)
 	d.mu.Lock()
@@ -182,12 +219,12 @@ func (d *Drills) Follow(next *current.Live) {
 		}
 		d.noteDetection(r, next, now)
 	}
-	d.yields(next)
+	d.yieldIfNeeded(next)
 	d.watcher.Set(d.specs())
 }
 
-// specs lists the running drills. The lock is held.
-func (d *Drills) specs() []drill.Spec {
+// specs lists the running drills. The caller must hold d.mu.
+func (d *Runner) specs() []drill.Spec {
 	var out []drill.Spec
 	for _, r := range d.runs {
 		if r.ended.IsZero() {
@@ -197,22 +234,23 @@ func (d *Drills) specs() []drill.Spec {
 	return out
 }
 
-// beginDrill starts to measure. The lock is held.
-func (d *Drills) beginDrill(h *intent.Held, l *current.Live, now time.Time, counts drill.Counts) {
+// beginDrill starts measuring a drill. The caller must hold d.mu.
+func (d *Runner) beginDrill(h *intent.Held, l *current.Live, now time.Time, counts drill.Counts) {
 	spec, err := drill.DecodeSpec(h.Detail)
 	if err != nil {
 		return
 	}
 	spec.By = h.By
 	r := &drillRun{
-		spec: spec, node: d.members.NameOf(cluster.NodeID(h.ID.Node)), began: h.ID.Time.Wall(), applied: now.Add(-h.Age),
-		recorder: drill.NewRecorder(spec.ID, d.Config.Name, d.Config.Location, &d.baseline, now),
+		spec: spec, node: d.opts.Peers.NameOf(cluster.NodeID(h.ID.Node)), began: h.ID.Time.Wall(), applied: now.Add(-h.Age),
+		recorder: drill.NewRecorder(spec.ID, d.opts.Node, d.opts.Location, &d.baseline, now),
 		monitors: monitorsOf(l, spec.Location),
 	}
 	d.noteParticipants(r)
-	// A node that was started since then did not decide about the drill.
-	if h.ID.Node == intent.NodeID(d.members.Replicas.Id()) && now.Add(-h.Age).After(d.Started) {
-		decided := r.began // not now: other nodes may have put it in service before it was on this disk
+	// If this node has restarted since the drill began, it has already recorded the
+	// decision.
+	if h.ID.Node == intent.NodeID(d.opts.Peers.ID()) && now.Add(-h.Age).After(d.opts.Group.Started()) {
+		decided := r.began // not now, because other nodes may have applied the drill before this node saved it
 		if decided.After(now) {
 			decided = now
 		}
@@ -220,7 +258,7 @@ func (d *Drills) beginDrill(h *intent.Held, l *current.Live, now time.Time, coun
 	}
 	r.recorder.Mark(now, drill.Mark{Kind: drill.Applied}, counts)
 	d.add(r)
-	d.Journal.Event("drill_started", "drill/"+spec.ID, "%s of %s for %s, by %s%s", spec.Mode, spec.Location, spec.For, h.By, because(h.Reason))
+	d.opts.Event("drill_started", "drill/"+spec.ID, "%s drill of %s started for %s by %s%s", spec.Mode, spec.Location, spec.For, h.By, because(h.Reason))
 }
 
 func because(reason string) string {
@@ -230,8 +268,8 @@ func because(reason string) string {
 	return ": " + reason
 }
 
-// drillOver records that a drill has ended. The lock is held.
-func (d *Drills) drillOver(r *drillRun, l *current.Live, now time.Time, counts drill.Counts) {
+// drillOver records that a drill has ended. The caller must hold d.mu.
+func (d *Runner) drillOver(r *drillRun, l *current.Live, now time.Time, counts drill.Counts) {
 	r.ended, r.cause, r.saved = now, drill.Expired, time.Time{}
 	for i := range l.Intents {
 		h := &l.Intents[i]
@@ -245,10 +283,10 @@ func (d *Drills) drillOver(r *drillRun, l *current.Live, now time.Time, counts d
 		}
 	}
 	r.recorder.Mark(now, drill.Mark{Kind: drill.Lifted}, counts)
-	d.Journal.Event("drill_ended", "drill/"+r.spec.ID, "%s of %s has ended: %s%s", r.spec.Mode, r.spec.Location, r.cause, because(r.why))
+	d.opts.Event("drill_ended", "drill/"+r.spec.ID, "%s drill of %s has ended: %s%s", r.spec.Mode, r.spec.Location, r.cause, because(r.why))
 }
 
-// drillEnd is stored with the value that ends a drill.
+// drillEnd is the detail stored with the override that ends a drill.
 type drillEnd struct {
 	Drill string      `json:"drill"`
 	Mode  drill.Mode  `json:"mode,omitempty"`
@@ -256,31 +294,32 @@ type drillEnd struct {
 	Why   string      `json:"why,omitempty"`
 }
 
-// yields ends the drills that keep the last available location out of service.
-// The lock is held.
-func (d *Drills) yields(l *current.Live) {
-	if time.Since(d.Started) < judgeAfter {
+// yieldIfNeeded ends any drill that keeps the last available location out of service.
+// The caller must hold d.mu.
+func (d *Runner) yieldIfNeeded(l *current.Live) {
+	if time.Since(d.opts.Group.Started()) < yieldGrace {
 		return
 	}
-	var gossip []drill.Member
+	var locations []drill.Member
 	for i := range l.Service.Places {
 		if p := &l.Service.Places[i]; p.Declared {
-			gossip = append(gossip, drill.Member{Location: p.Name, Tier: l.LocationTier(routing.LocationID(i))})
+			locations = append(locations, drill.Member{Location: p.Name, Tier: l.LocationTier(routing.LocationID(i))})
 		}
 	}
 	for _, r := range d.runs {
-		why, yields := drill.Yields(r.spec.Location, gossip)
+		why, yields := drill.Yields(r.spec.Location, locations)
 		if !yields || r.yielding || !r.ended.IsZero() {
 			continue
 		}
 		r.yielding = true
-		d.Spawn(func() { d.endDrill(r.spec.ID, drill.Yielded, "drill", why) })
+		d.opts.Group.Go(func() { d.endDrill(r.spec.ID, drill.Yielded, "drill", why) })
 	}
 }
 
-// Measure reads the counters, once a second.
-func (d *Drills) Measure() {
-	l := d.current.Load()
+// Measure samples the counters for running drills, starts scheduled drills that are
+// due, and maintains the stored reports. It must be called once a second.
+func (d *Runner) Measure() {
+	l := d.opts.Snapshots.Load()
 	if l == nil {
 		return
 	}
@@ -299,16 +338,16 @@ func (d *Drills) Measure() {
 	}
 	d.StartDue(now)
 	if d.maintaining.CompareAndSwap(false, true) {
-		d.Spawn(func() {
+		d.opts.Group.Go(func() {
 			defer d.maintaining.Store(false)
-			d.maintainReports(d.Running())
+			d.maintainReports(d.opts.Group.Context())
 		})
 	}
 }
 
-// sample adds the counters to the log of a drill, and reports whether the log is to be
-// saved. The lock is held.
-func (d *Drills) sample(r *drillRun, now time.Time, counts drill.Counts) (save bool) {
+// sample adds the counters to the log of a drill, and reports whether the log should be
+// saved now. The caller must hold d.mu.
+func (d *Runner) sample(r *drillRun, now time.Time, counts drill.Counts) (save bool) {
 	running := r.ended.IsZero()
 	r.settled = !running && now.Sub(r.ended) > afterDrill
 	if !r.settled {
@@ -327,13 +366,13 @@ func (d *Drills) sample(r *drillRun, now time.Time, counts drill.Counts) (save b
 
 // noteNetworks records the networks of clients that still arrive at this node's
 // location.
-func (d *Drills) noteNetworks(r *drillRun) {
-	if d.Gateway == nil || r.spec.Location != d.Config.Location || !r.ended.IsZero() {
+func (d *Runner) noteNetworks(r *drillRun) {
+	if !d.opts.Roles.Gateway || r.spec.Location != d.opts.Location || !r.ended.IsZero() {
 		return
 	}
 	var list []drill.Network
-	for _, w := range d.Gateway.Counts().Late.Networks {
-		if w.Last.Before(r.applied) { // from an earlier time out of service
+	for _, w := range d.opts.GatewayCounts().Late.Networks {
+		if w.Last.Before(r.applied) { // the client arrived during an earlier period out of service
 			continue
 		}
 		x := drill.Network{Prefix: w.Prefix.String(), Relayed: w.Requests}
@@ -345,16 +384,16 @@ func (d *Drills) noteNetworks(r *drillRun) {
 	r.recorder.SetNetworks(list, false)
 }
 
-// drillCounts are this node's counters in the form that drills use.
-func (d *Drills) drillCounts(l *current.Live) drill.Counts {
+// drillCounts returns this node's counters in the form that drills use.
+func (d *Runner) drillCounts(l *current.Live) drill.Counts {
 	out := drill.Counts{}
-	if d.Config.Roles.DNS && l.View != nil {
+	if d.opts.Roles.DNS && l.View != nil {
 		out.Answers = l.View.LocationAnswers()
 	}
-	if d.Gateway == nil {
+	if !d.opts.Roles.Gateway {
 		return out
 	}
-	c := d.Gateway.Counts()
+	c := d.opts.GatewayCounts()
 	here, relayed, refused := c.Outcomes[gateway.OutcomeHere], c.Outcomes[gateway.OutcomeRelayed], c.Outcomes[gateway.OutcomeRefused]
 	out.Served, out.Relayed, out.Refused = here.Requests, relayed.Requests, refused.Requests
 	out.Arrivals = out.Served + out.Relayed + out.Refused
@@ -363,7 +402,7 @@ func (d *Drills) drillCounts(l *current.Live) drill.Counts {
 	return out
 }
 
-// drillHistogram converts a gateway's histogram: bounds in seconds.
+// drillHistogram converts a gateway's latency histogram to one with bounds in seconds.
 func drillHistogram(h gateway.Histogram) drill.Histogram {
 	out := drill.Histogram{Counts: make([]uint64, gateway.Buckets)}
 	for i := range gateway.Buckets - 1 {
@@ -373,12 +412,12 @@ func drillHistogram(h gateway.Histogram) drill.Histogram {
 	return out
 }
 
-// Bounds of the ages of late requests: so many whole seconds, and then each so much
-// longer than the one before.
+// The histogram of late requests has one bucket per second up to lateSeconds. After
+// that, each bound is lateFactor times the previous one.
 const lateSeconds, lateFactor = 100, 1.18
 
-// lateHistogram converts an even histogram. It has no more buckets than a drill's log
-// keeps.
+// lateHistogram converts a gateway's histogram with one bucket per second to one that
+// is small enough for a drill's log.
 func lateHistogram(h gateway.Histogram) drill.Histogram {
 	var out drill.Histogram
 	for bound := 1.0; bound < gateway.EvenBuckets; {
@@ -398,9 +437,9 @@ func lateHistogram(h gateway.Histogram) drill.Histogram {
 	return out
 }
 
-// signalRead keeps the reading of a signal, and marks a red one for the report.
-func (d *Drills) signalRead(id string, reading drill.Reading) {
-	l := d.current.Load()
+// signalRead stores the reading of an abort signal, and marks a failed one in the log.
+func (d *Runner) signalRead(id string, reading drill.Reading) {
+	l := d.opts.Snapshots.Load()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	r := d.find(id)
@@ -416,30 +455,30 @@ func (d *Drills) signalRead(id string, reading drill.Reading) {
 	}
 }
 
-// endDrill clears a drill at all nodes. It retries until the order is written
-// or the drill is gone.
-func (d *Drills) endDrill(id string, cause drill.Cause, by, why string) {
-	for d.Running().Err() == nil {
-		_, err := d.clearDrill(d.Running(), id, cause, why, termsOf(by, why))
-		if err == nil || gone(err) {
+// endDrill ends a drill on all nodes. It retries until the override is written or the
+// drill no longer exists.
+func (d *Runner) endDrill(id string, cause drill.Cause, by, why string) {
+	for d.opts.Group.Context().Err() == nil {
+		_, err := d.clearDrill(d.opts.Group.Context(), id, cause, why, termsOf(by, why))
+		if err == nil || isNotFound(err) {
 			return
 		}
-		d.Log.Error("drill not ended", "drill", id, "error", err)
+		d.opts.Logger.Error("drill not ended", "drill", id, "error", err)
 		select {
 		case <-time.After(time.Second):
-		case <-d.Running().Done():
+		case <-d.opts.Group.Context().Done():
 		}
 	}
 }
 
-// gone reports whether an error means that the object does not exist.
-func gone(err error) bool {
+// isNotFound reports whether err is an api.NotFound error.
+func isNotFound(err error) bool {
 	var fault *api.Error
 	return errors.As(err, &fault) && fault.Kind == api.NotFound
 }
 
-// drillAsked returns this node's measurements of a drill, with its clock.
-func (d *Drills) drillAsked(_ context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
+// serveLog handles callDrill.
+func (d *Runner) serveLog(_ context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
 	log, err := d.drillLog(string(body))
 	out := drillReply{Now: drill.StampOf(time.Now())}
 	if err == nil {
@@ -451,11 +490,12 @@ func (d *Drills) drillAsked(_ context.Context, _ cluster.NodeID, body []byte) ([
 	return json.Marshal(out)
 }
 
-// drillReply are a node's measurements; Log is empty if there are none.
+// drillReply is the response to callDrill. Log is empty if the node has no
+// measurements.
 type drillReply struct {
-	Now drill.Stamp     `json:"now"` // its wall clock
+	Now drill.Stamp     `json:"now"` // the wall clock of the responding node
 	Log json.RawMessage `json:"log,omitempty"`
 }
 
-// callDrill has a node return its measurements of a drill.
+// callDrill is the RPC method that returns a node's measurements of a drill.
 const callDrill = "drill"

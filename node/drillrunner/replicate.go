@@ -14,17 +14,17 @@ import (
 	"meridian/node/members"
 )
 
-// The calls by which nodes replicate stored reports.
+// The RPC methods that replicate stored reports.
 const (
 	callIndex = "drill-report-index" // list the stored reports
 	callGet   = "drill-report-get"   // return one record
-	callPut   = "drill-report-put"   // keep a record if it is better
+	callPut   = "drill-report-put"   // store a record if it is better
 )
 
 const (
 	// fetchEvery is how often a node compares its reports with those of other nodes.
 	fetchEvery = 30 * time.Second
-	// fetchPeers is how many nodes it asks each time.
+	// fetchPeers is the number of nodes that it contacts each time.
 	fetchPeers = 3
 	// replicateTimeout is the timeout of one call.
 	replicateTimeout = 2 * time.Second
@@ -37,7 +37,7 @@ type indexEntry struct {
 	Summary summary   `json:"summary"`
 }
 
-func (d *Drills) serveIndex(context.Context, cluster.NodeID, []byte) ([]byte, error) {
+func (d *Runner) serveIndex(context.Context, cluster.NodeID, []byte) ([]byte, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	var index []indexEntry
@@ -49,23 +49,23 @@ func (d *Drills) serveIndex(context.Context, cluster.NodeID, []byte) ([]byte, er
 	return json.Marshal(index)
 }
 
-func (d *Drills) serveGet(_ context.Context, _ cluster.NodeID, id []byte) ([]byte, error) {
-	r := d.known(string(id))
+func (d *Runner) serveGet(_ context.Context, _ cluster.NodeID, id []byte) ([]byte, error) {
+	r := d.findLocking(string(id))
 	if r == nil {
-		return nil, fmt.Errorf("drill %.80q: no such drill", id)
+		return nil, fmt.Errorf("drill %.80q is not known to this node", id)
 	}
 	data, _, err := d.storedReport(r)
 	return data, err
 }
 
-func (d *Drills) servePut(_ context.Context, _ cluster.NodeID, data []byte) ([]byte, error) {
-	_, err := d.keep(data)
+func (d *Runner) servePut(_ context.Context, _ cluster.NodeID, data []byte) ([]byte, error) {
+	_, err := d.storeIfBetter(data)
 	return nil, err
 }
 
-// offer sends a record to the peers. One that misses it fetches it later.
-func (d *Drills) offer(ctx context.Context, peers []members.Registration, data []byte) {
-	d.eachPeer(storing(peers), func(peer cluster.NodeID) error {
+// offer sends a record to the peers. A peer that misses it will fetch it later.
+func (d *Runner) offer(ctx context.Context, peers []members.Registration, data []byte) {
+	d.eachPeer(archivingPeers(peers), func(peer cluster.NodeID) error {
 		_, err := d.call(ctx, peer, callPut, data)
 		return err
 	})
@@ -73,27 +73,27 @@ func (d *Drills) offer(ctx context.Context, peers []members.Registration, data [
 
 // fetchPeriodically fetches reports every fetchEvery, and from any peer that has become
 // reachable. Only maintainReports calls it.
-func (d *Drills) fetchPeriodically(ctx context.Context, peers []members.Registration) {
+func (d *Runner) fetchPeriodically(ctx context.Context, peers []members.Registration) {
 	asked := slices.DeleteFunc(slices.Clone(peers), func(p members.Registration) bool { return d.synced[p.ID] })
 	if time.Since(d.fetched) >= fetchEvery {
 		asked, d.fetched = peers, time.Now()
 	}
 	failed := d.fetch(ctx, asked)
 	clear(d.synced)
-	for _, p := range storing(peers) {
+	for _, p := range archivingPeers(peers) {
 		d.synced[p.ID] = !slices.Contains(failed, p.ID)
 	}
 }
 
-// fetch gets the reports that this node lacks from a few of the peers, and returns the
-// peers for which that failed.
-func (d *Drills) fetch(ctx context.Context, peers []members.Registration) (failed []cluster.NodeID) {
-	peers = storing(peers)
+// fetch gets missing or better reports from a few of the peers, and returns the peers
+// for which that failed.
+func (d *Runner) fetch(ctx context.Context, peers []members.Registration) (failed []cluster.NodeID) {
+	peers = archivingPeers(peers)
 	rand.Shuffle(len(peers), func(i, j int) { peers[i], peers[j] = peers[j], peers[i] })
 	return d.eachPeer(peers[:min(len(peers), fetchPeers)], func(peer cluster.NodeID) error { return d.fetchFrom(ctx, peer) })
 }
 
-func (d *Drills) fetchFrom(ctx context.Context, peer cluster.NodeID) error {
+func (d *Runner) fetchFrom(ctx context.Context, peer cluster.NodeID) error {
 	body, err := d.call(ctx, peer, callIndex, nil)
 	if err != nil {
 		return err
@@ -111,7 +111,7 @@ func (d *Drills) fetchFrom(ctx context.Context, peer cluster.NodeID) error {
 		}
 		data, err := d.call(ctx, peer, callGet, []byte(e.ID))
 		if err == nil {
-			_, err = d.keep(data)
+			_, err = d.storeIfBetter(data)
 		}
 		if err != nil {
 			return fmt.Errorf("fetching the report of drill %s: %w", e.ID, err)
@@ -120,13 +120,14 @@ func (d *Drills) fetchFrom(ctx context.Context, peer cluster.NodeID) error {
 	return nil
 }
 
-// storing returns the peers that store reports; those of earlier releases do not.
-func storing(peers []members.Registration) []members.Registration {
+// archivingPeers returns the peers that store reports. Peers that run earlier releases
+// do not.
+func archivingPeers(peers []members.Registration) []members.Registration {
 	return slices.DeleteFunc(slices.Clone(peers), func(p members.Registration) bool { return !p.Supports(intent.FeatureDrillReports) })
 }
 
 // eachPeer runs a function for all peers concurrently, and returns those for which it failed.
-func (d *Drills) eachPeer(peers []members.Registration, do func(cluster.NodeID) error) (failed []cluster.NodeID) {
+func (d *Runner) eachPeer(peers []members.Registration, do func(cluster.NodeID) error) (failed []cluster.NodeID) {
 	errs := make([]error, len(peers))
 	var all sync.WaitGroup
 	for i, p := range peers {
@@ -135,15 +136,15 @@ func (d *Drills) eachPeer(peers []members.Registration, do func(cluster.NodeID) 
 	all.Wait()
 	for i, err := range errs {
 		if err != nil {
-			d.Log.Debug("drill reports not replicated", "peer", peers[i].Name, "error", err)
+			d.opts.Logger.Debug("drill reports not replicated", "peer", peers[i].Name, "error", err)
 			failed = append(failed, peers[i].ID)
 		}
 	}
 	return failed
 }
 
-func (d *Drills) call(ctx context.Context, peer cluster.NodeID, method string, body []byte) ([]byte, error) {
+func (d *Runner) call(ctx context.Context, peer cluster.NodeID, method string, body []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, replicateTimeout)
 	defer cancel()
-	return d.members.CallAlive(ctx, peer, method, body)
+	return d.opts.Peers.CallAlive(ctx, peer, method, body)
 }

@@ -15,7 +15,7 @@ import (
 
 // Drills lists the drills that this node knows, newest first, with the results of their
 // stored reports.
-func (d *Drills) Drills(_ context.Context, limit int) (api.Drills, error) {
+func (d *Runner) Drills(_ context.Context, limit int) (api.Drills, error) {
 	var out api.Drills
 	d.mu.Lock()
 	for _, r := range slices.Backward(d.runs) {
@@ -24,14 +24,14 @@ func (d *Drills) Drills(_ context.Context, limit int) (api.Drills, error) {
 		}
 	}
 	d.mu.Unlock()
-	if l := d.current.Load(); l != nil {
+	if l := d.opts.Snapshots.Load(); l != nil {
 		out.Schedules = l.Schedules()
 	}
 	return out, nil
 }
 
-// showDrill shows a run. The lock is held.
-func (d *Drills) showDrill(r *drillRun) api.Drill {
+// showDrill converts a run for the admin API. The caller must hold d.mu.
+func (d *Runner) showDrill(r *drillRun) api.Drill {
 	s := &r.spec
 	out := api.Drill{
 		ID: s.ID, Location: string(s.Location), Mode: string(s.Mode), State: string(drill.Running), By: s.By, Reason: s.Reason,
@@ -46,7 +46,7 @@ func (d *Drills) showDrill(r *drillRun) api.Drill {
 		out.Provisional = expectedStage(r.ended, time.Now()) == stageEnded
 	}
 	if r.summary != nil {
-		out.Verdict = showVerdict(r.summary.Verdict)
+		out.Verdict = showResult(r.summary.Verdict)
 	}
 	for _, g := range s.Signals.Block {
 		out.Signals = append(out.Signals, api.SignalState{Name: g.Name, Kind: "block", Good: true})
@@ -72,14 +72,14 @@ func showHypothesis(h drill.Hypothesis) *api.DrillHypothesis {
 	return out
 }
 
-// showVerdict returns the result of a drill as the API spells it, or "" if the drill had
+// showResult returns the result of a drill as the API spells it, or "" if the drill had
 // no hypothesis.
-func showVerdict(v drill.Verdict) string {
+func showResult(v drill.Verdict) string {
 	return map[drill.Verdict]string{drill.Met: "met", drill.NotMet: "not_met", drill.NotMeasurable: "not_measurable"}[v]
 }
 
-// Drill shows one drill, with the measurements so far.
-func (d *Drills) Drill(ctx context.Context, id string) (api.Drill, error) {
+// Drill returns one drill with its measurements so far.
+func (d *Runner) Drill(ctx context.Context, id string) (api.Drill, error) {
 	r, err := d.lookup(ctx, id)
 	if err != nil {
 		return api.Drill{}, err
@@ -88,8 +88,8 @@ func (d *Drills) Drill(ctx context.Context, id string) (api.Drill, error) {
 	out, location := d.showDrill(r), r.spec.Location // before the report is read, so that the report is at least as recent
 	d.mu.Unlock()
 	var counting sync.WaitGroup // concurrently, so that an unresponsive node is waited for only once
-	if l := d.current.Load(); l != nil && l.Declares(location) {
-		counting.Go(func() { out.Arrivals = d.arrivals(ctx, l, location) })
+	if l := d.opts.Snapshots.Load(); l != nil && l.Declares(location) {
+		counting.Go(func() { out.Arrivals = d.opts.Arrivals(ctx, l, location) })
 	}
 	report := d.reportOf(ctx, r)
 	counting.Wait()
@@ -107,13 +107,13 @@ func (d *Drills) Drill(ctx context.Context, id string) (api.Drill, error) {
 		}
 	}
 	if out.End != "" {
-		out.Verdict = showVerdict(report.Verdict)
+		out.Verdict = showResult(report.Verdict)
 	}
 	return out, nil
 }
 
-// curveOf is a location's share of answers and arrivals over time, with the
-// failed requests of all locations.
+// curveOf returns a location's share of DNS answers and requests over time, together
+// with the failed requests of all locations.
 func curveOf(r *drill.Report, location routing.LocationName) []api.DrillPoint {
 	var out []api.DrillPoint
 	for i, at := range r.Answers.At {
@@ -129,8 +129,8 @@ func curveOf(r *drill.Report, location routing.LocationName) []api.DrillPoint {
 	return out
 }
 
-// withoutFirstStep leaves out the first step of a running drill while it is under
-// way: it may hold only the answers given before all nodes had applied the drill.
+// withoutFirstStep omits the first step of a running drill until that step is complete,
+// because it may contain only answers from before all nodes had applied the drill.
 func withoutFirstStep(curve []api.DrillPoint) []api.DrillPoint {
 	if first := slices.IndexFunc(curve, func(p api.DrillPoint) bool { return p.Second > 0 }); first >= 0 && first == len(curve)-1 {
 		return curve[:first]
@@ -139,7 +139,7 @@ func withoutFirstStep(curve []api.DrillPoint) []api.DrillPoint {
 }
 
 // DrillReport returns the report of a drill as a document.
-func (d *Drills) DrillReport(ctx context.Context, id, format string) (api.DrillReport, error) {
+func (d *Runner) DrillReport(ctx context.Context, id, format string) (api.DrillReport, error) {
 	run, err := d.lookup(ctx, id)
 	if err != nil {
 		return api.DrillReport{}, err

@@ -12,18 +12,18 @@ import (
 // scheduleGrace is how late a scheduled drill may still start.
 const scheduleGrace = 2 * time.Minute
 
-// retryEvery is how often a scheduled drill that was refused is tried again.
+// retryEvery is how often a scheduled drill that was refused is retried.
 const retryEvery = 5 * time.Second
 
-// StandInAfter is how long after its time another node starts a scheduled
-// drill, if the writer of the plan has not.
+// StandInAfter is how overdue a scheduled drill must be before a node other than the
+// primary starts it.
 const StandInAfter = 20 * time.Second
 
-// StartDue starts the scheduled drills that are due. The writer of the plan
-// does that; if it does not, the first reachable node. Each start has one id,
-// so that a second start changes nothing.
-func (d *Drills) StartDue(now time.Time) {
-	l := d.current.Load()
+// StartDue starts the scheduled drills that are due. Normally the primary starts them.
+// If it is unreachable, the reachable node with the lowest ID does. Each occurrence has
+// a fixed ID, so starting it twice has no effect.
+func (d *Runner) StartDue(now time.Time) {
+	l := d.opts.Snapshots.Load()
 	if l == nil {
 		return
 	}
@@ -33,21 +33,22 @@ func (d *Drills) StartDue(now time.Time) {
 			continue
 		}
 		spec := s.At(start)
-		if try, first := d.due(spec, now); try && !l.Drilled(spec) {
-			d.Spawn(func() { d.startScheduled(spec, s.Blocked, first) })
+		if try, first := d.shouldTry(spec, now); try && !l.Drilled(spec) {
+			d.opts.Group.Go(func() { d.startScheduled(spec, s.Blocked, first) })
 		}
 	}
 }
 
-// attempt is when a scheduled drill was last tried.
+// attempt records the last attempt to start a scheduled drill.
 type attempt struct {
 	id string
 	at time.Time
 }
 
-// due reports whether to try a drill now, and whether for the first time. It is
-// retried because what blocked it may end while it may still start.
-func (d *Drills) due(s drill.Spec, now time.Time) (try, first bool) {
+// shouldTry reports whether to try to start a drill now, and whether this is the first
+// attempt. A refused drill is retried, because the cause may go away within
+// scheduleGrace.
+func (d *Runner) shouldTry(s drill.Spec, now time.Time) (try, first bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	last := d.tried[s.Schedule]
@@ -59,28 +60,28 @@ func (d *Drills) due(s drill.Spec, now time.Time) (try, first bool) {
 	return true, first
 }
 
-func (d *Drills) startScheduled(spec drill.Spec, blocked []drill.Interval, first bool) {
-	if _, err := d.startDrill(d.Running(), spec, termsOf(spec.By, spec.Reason), blocked); err != nil && first {
-		d.Log.Warn("scheduled drill not started", "drill", spec.ID, "error", err)
-		d.Journal.Event("drill_blocked", "drill/"+spec.ID, "%s is due and did not start yet: %v", spec.Schedule, err)
+func (d *Runner) startScheduled(spec drill.Spec, blocked []drill.Interval, first bool) {
+	if _, err := d.startDrill(d.opts.Group.Context(), spec, termsOf(spec.By, spec.Reason), blocked); err != nil && first {
+		d.opts.Logger.Warn("scheduled drill not started", "drill", spec.ID, "error", err)
+		d.opts.Event("drill_blocked", "drill/"+spec.ID, "scheduled drill %s is due but could not start yet: %v", spec.Schedule, err)
 	}
 }
 
-// Starts reports whether this node has to start a drill that has been overdue
-// for a while.
-func (d *Drills) Starts(overdue time.Duration) bool {
-	writer, gossip := d.plans.Writer(), d.members.Gossip()
-	if writer == d.members.Replicas.Id() {
+// Starts reports whether this node is responsible for starting a scheduled drill that
+// is overdue by the given time.
+func (d *Runner) Starts(overdue time.Duration) bool {
+	primary, gossip := d.opts.Primary(), d.opts.Peers.Gossip()
+	if primary == d.opts.Peers.ID() {
 		return true
 	}
-	if overdue < StandInAfter || gossip[writer].State == cluster.Alive {
+	if overdue < StandInAfter || gossip[primary].State == cluster.Alive {
 		return false
 	}
 	var alive []cluster.NodeID
-	for _, r := range d.members.Registered() {
+	for _, r := range d.opts.Peers.Registered() {
 		if r.State == intent.Active && gossip[r.ID].State == cluster.Alive {
 			alive = append(alive, r.ID)
 		}
 	}
-	return len(alive) > 0 && slices.Min(alive) == d.members.Replicas.Id()
+	return len(alive) > 0 && slices.Min(alive) == d.opts.Peers.ID()
 }

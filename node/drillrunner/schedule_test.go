@@ -10,12 +10,12 @@ import (
 // TestTwoSchedulesAtOnce: of two drills that are due together each is tried every
 // few seconds, and the first refusal is reported.
 func TestTwoSchedulesAtOnce(t *testing.T) {
-	d := Drills{tried: map[string]attempt{}}
+	d := Runner{tried: map[string]attempt{}}
 	tries, firsts := 0, 0
 	for i := range 10 {
 		at := time.Unix(0, 0).Add(time.Duration(i) * time.Second)
 		for _, s := range []drill.Spec{{ID: "a-1", Schedule: "a"}, {ID: "b-1", Schedule: "b"}} {
-			try, first := d.due(s, at)
+			try, first := d.shouldTry(s, at)
 			if try {
 				tries++
 			}

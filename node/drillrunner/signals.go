@@ -14,7 +14,7 @@ import (
 // signalFetcher implements drill.Fetcher. It does not follow redirects.
 type signalFetcher struct{}
 
-// maxSignalBody is the most bytes read of a signal's response.
+// maxSignalBody is the maximum number of bytes read from a signal's response.
 const maxSignalBody = 64 << 10
 
 // Fetch sends a GET request.
@@ -33,9 +33,9 @@ func (signalFetcher) Fetch(ctx context.Context, url string) (status int, body []
 	return resp.StatusCode, body, err
 }
 
-// signalMetrics implements drill.Metrics over this node's own metrics. A query
-// is a name, or a name with labels as /metrics writes them; all matching series
-// are added up.
+// signalMetrics implements drill.Metrics with this node's own metrics. A query is a
+// metric name, optionally with labels in the format of /metrics. The values of all
+// matching series are added up.
 type signalMetrics struct{ prometheus.Gatherer }
 
 // Value returns the value of a metric.
@@ -60,7 +60,7 @@ func (n signalMetrics) Value(_ context.Context, query string) (float64, error) {
 		}
 	}
 	if !found {
-		return 0, fmt.Errorf("metric %q: this node has none of that name and labels", query)
+		return 0, fmt.Errorf("this node has no metric that matches %q; see its /metrics page for names and labels", query)
 	}
 	return sum, nil
 }
@@ -73,13 +73,13 @@ func parseMetric(query string) (name string, labels map[string]string, err error
 	}
 	rest, ok := strings.CutSuffix(rest, "}")
 	if !ok {
-		return "", nil, fmt.Errorf("metric %q: want name or name{label=\"value\",...}", query)
+		return "", nil, fmt.Errorf("metric %q must have the form name or name{label=\"value\",...}", query)
 	}
 	labels = map[string]string{}
 	for pair := range strings.SplitSeq(rest, ",") {
 		key, value, ok := strings.Cut(pair, "=")
 		if value = strings.TrimSpace(value); !ok || len(value) < 2 || value[0] != '"' || value[len(value)-1] != '"' {
-			return "", nil, fmt.Errorf("metric %q: %q: want label=\"value\"", query, pair)
+			return "", nil, fmt.Errorf("in metric %q, the selector %q must have the form label=\"value\"", query, pair)
 		}
 		labels[strings.TrimSpace(key)] = value[1 : len(value)-1]
 	}
@@ -100,7 +100,8 @@ func matches(m *dto.Metric, labels map[string]string) bool {
 	return found == len(labels)
 }
 
-// valueOf is a metric as one number: of histograms and summaries the count.
+// valueOf returns the value of a counter or gauge, or the sample count of a histogram
+// or summary.
 func valueOf(m *dto.Metric) float64 {
 	switch {
 	case m.GetCounter() != nil:

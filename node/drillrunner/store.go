@@ -13,13 +13,13 @@ import (
 
 	"meridian/internal/drill"
 	"meridian/internal/storage/store"
-	"meridian/node/base"
+	"meridian/node/statefile"
 )
 
-// drillsBlob is the state file with the list of drills.
-const drillsBlob = "drills"
+// drillsFile is the state file with the list of drills.
+const drillsFile = "drills"
 
-// storedDrill is a drill on disk.
+// storedDrill is the form in which a drill is saved.
 type storedDrill struct {
 	Spec  json.RawMessage `json:"spec"`
 	Node  string          `json:"node"`
@@ -31,10 +31,10 @@ type storedDrill struct {
 
 	Participants []drill.Participant `json:"participants,omitempty"`
 	Monitors     []drill.Monitor     `json:"monitors,omitempty"`
-	Summary      *summary            `json:"summary,omitempty"` // of the stored report
+	Summary      *summary            `json:"summary,omitempty"` // describes the stored report
 }
 
-// stored converts a run for the disk. The lock is held.
+// stored converts a run to its saved form. The caller must hold the Runner's mu.
 func (r *drillRun) stored() (storedDrill, error) {
 	spec, err := r.spec.Encode()
 	return storedDrill{
@@ -43,7 +43,7 @@ func (r *drillRun) stored() (storedDrill, error) {
 	}, err
 }
 
-// run is the inverse of drillRun.stored. The run does not measure.
+// run is the inverse of drillRun.stored. The returned run records no measurements.
 func (s *storedDrill) run(spec drill.Spec) *drillRun {
 	return &drillRun{
 		spec: spec, node: s.Node, began: s.Began, ended: s.Ended, cause: s.Cause, by: s.By, why: s.Why, settled: true,
@@ -51,14 +51,15 @@ func (s *storedDrill) run(spec drill.Spec) *drillRun {
 	}
 }
 
-// logBlob is the state file with this node's measurements of a drill.
-func logBlob(id string) string { return blobName("drill-", id) }
+// logFile returns the name of the state file with this node's measurements of a drill.
+func logFile(id string) string { return fileName("drill-", id) }
 
-// reportBlob is the state file with the stored report of a drill.
-func reportBlob(id string) string { return blobName("report-", id) }
+// reportFile returns the name of the state file with the stored report of a drill.
+func reportFile(id string) string { return fileName("report-", id) }
 
-// blobName replaces an id with its hash if the name would be too long for the store.
-func blobName(prefix, id string) string {
+// fileName joins prefix and id. It uses a hash of id if the name would be too long for
+// the store.
+func fileName(prefix, id string) string {
 	if len(prefix)+len(id) <= store.MaxName {
 		return prefix + id
 	}
@@ -66,22 +67,22 @@ func blobName(prefix, id string) string {
 	return prefix + hex.EncodeToString(hash[:16])
 }
 
-// saveDrills writes the list and some logs.
-func (d *Drills) saveDrills(runs []*drillRun) {
+// saveDrills saves the logs of the given runs and the list of drills.
+func (d *Runner) saveDrills(runs []*drillRun) {
 	d.saving.Lock()
 	defer d.saving.Unlock()
 	for _, r := range runs {
 		data, err := r.recorder.Log().Encode()
 		if err == nil {
-			err = d.Disk.Save(logBlob(r.spec.ID), data)
+			err = d.opts.State.Disk().Save(logFile(r.spec.ID), data)
 		}
-		d.Saved("drill", err)
+		d.opts.State.LogSaveError("drill", err)
 	}
 	d.saveList()
 }
 
 // saveUnsettled saves the drills that are still being measured when the node stops.
-func (d *Drills) saveUnsettled(context.Context) error {
+func (d *Runner) saveUnsettled(context.Context) error {
 	d.mu.Lock()
 	runs := slices.DeleteFunc(slices.Clone(d.runs), func(r *drillRun) bool { return r.recorder == nil || r.settled })
 	d.mu.Unlock()
@@ -93,7 +94,7 @@ func (d *Drills) saveUnsettled(context.Context) error {
 
 // saveList writes the list of drills, and removes the files of evicted ones. The caller
 // holds d.saving.
-func (d *Drills) saveList() {
+func (d *Runner) saveList() {
 	d.mu.Lock()
 	var list []storedDrill
 	for _, r := range d.runs {
@@ -104,20 +105,20 @@ func (d *Drills) saveList() {
 	evicted := slices.DeleteFunc(d.evicted, func(id string) bool { return d.find(id) != nil })
 	d.evicted = nil
 	d.mu.Unlock()
-	d.Saved("drills", d.Save(drillsBlob, list))
+	d.opts.State.LogSaveError("drills", d.opts.State.SaveJSON(drillsFile, list))
 	for _, id := range evicted {
-		if err := errors.Join(d.Disk.Remove(logBlob(id)), d.Disk.Remove(reportBlob(id))); err != nil {
-			d.Log.Warn("files of old drill not removed", "drill", id, "error", err)
+		if err := errors.Join(d.opts.State.Disk().Remove(logFile(id)), d.opts.State.Disk().Remove(reportFile(id))); err != nil {
+			d.opts.Logger.Warn("files of old drill not removed", "drill", id, "error", err)
 		}
 	}
 }
 
-// loadDrills reads the drills from disk. One that was running continues; the
-// first publish finds out whether it is still in force.
-func (d *Drills) loadDrills() error {
+// loadDrills reads the drills from disk. Measuring resumes for a drill that was
+// running, and the first publish shows whether it still is.
+func (d *Runner) loadDrills() {
 	var list []storedDrill
-	if !d.Restore(drillsBlob, "what this node measured in drills is lost, reports of other nodes remain", base.Into(&list)) {
-		return nil
+	if !d.opts.State.Restore(drillsFile, "this node's drill measurements are lost, but reports stored on other nodes are still available", statefile.JSON(&list)) {
+		return
 	}
 	for i := range list {
 		spec, err := drill.DecodeSpec(list[i].Spec)
@@ -130,36 +131,35 @@ func (d *Drills) loadDrills() error {
 		}
 		d.runs = append(d.runs, r)
 	}
-	return nil
 }
 
 // resumeLog continues the log of a drill that was running.
-func (d *Drills) resumeLog(r *drillRun) {
+func (d *Runner) resumeLog(r *drillRun) {
 	log, err := d.storedLog(r.spec.ID)
 	if err != nil {
-		d.Log.Warn("drill measurements lost", "drill", r.spec.ID, "error", err)
-		log = drill.NewRecorder(r.spec.ID, d.Config.Name, d.Config.Location, nil, time.Now()).Log()
+		d.opts.Logger.Warn("drill measurements lost", "drill", r.spec.ID, "error", err)
+		log = drill.NewRecorder(r.spec.ID, d.opts.Node, d.opts.Location, nil, time.Now()).Log()
 	}
 	r.recorder, r.settled = drill.Resume(log, time.Now()), false
 }
 
-func (d *Drills) storedLog(id string) (drill.NodeLog, error) {
-	g, err := d.Disk.Load(logBlob(id))
+func (d *Runner) storedLog(id string) (drill.NodeLog, error) {
+	g, err := d.opts.State.Disk().Load(logFile(id))
 	if _, damaged := errors.AsType[*store.LostError](err); errors.Is(err, fs.ErrNotExist) && !damaged {
 		return drill.NodeLog{}, errUnmeasured
 	}
 	if err != nil {
-		return drill.NodeLog{}, fmt.Errorf("reading what was measured of drill %s: %w", id, err)
+		return drill.NodeLog{}, fmt.Errorf("reading the measurements of drill %s: %w", id, err)
 	}
 	return drill.DecodeLog(g.Data)
 }
 
-// errUnmeasured is the error of a node that took no part in a drill.
-var errUnmeasured = errors.New("node measured nothing of the drill")
+// errUnmeasured is returned for a node that did not take part in a drill.
+var errUnmeasured = errors.New("the node has no measurements of the drill")
 
 // drillLog returns this node's measurements of a drill.
-func (d *Drills) drillLog(id string) (drill.NodeLog, error) {
-	switch r := d.known(id); {
+func (d *Runner) drillLog(id string) (drill.NodeLog, error) {
+	switch r := d.findLocking(id); {
 	case r == nil:
 		return drill.NodeLog{}, errUnmeasured
 	case r.recorder != nil:

@@ -13,7 +13,7 @@ import (
 type stage int
 
 const (
-	stageEnded    stage = iota // requests in progress can still change the result
+	stageEnded    stage = iota // in-flight requests can still change the result
 	stageSettled               // the result is final, but the recovery is still being measured
 	stageComplete              // measuring has stopped
 )

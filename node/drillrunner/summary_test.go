@@ -71,7 +71,7 @@ func TestFilesOfLongIDs(t *testing.T) {
 	}
 	defer disk.Close()
 	id := strings.Repeat("a", 63)
-	for _, name := range []string{logBlob(id), reportBlob(id)} {
+	for _, name := range []string{logFile(id), reportFile(id)} {
 		for range 2 { // the second one makes a previous generation
 			if err := disk.Save(name, []byte("{}")); err != nil {
 				t.Fatal(err)

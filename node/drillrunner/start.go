@@ -19,15 +19,15 @@ import (
 	"meridian/routing"
 )
 
-// termsOf are the terms of an order whose caller does not wait.
+// termsOf returns the terms for a change whose caller does not wait for other nodes.
 func termsOf(by, why string) api.Terms {
 	return api.Terms{By: by, Reason: why, Wait: api.WaitNone, Timeout: delivery.NodeTime}
 }
 
 // StartDrill starts a drill.
-func (d *Drills) StartDrill(ctx context.Context, o api.DrillOrder, t api.Terms) (api.Change, error) {
+func (d *Runner) StartDrill(ctx context.Context, o api.DrillOrder, t api.Terms) (api.Change, error) {
 	if !routing.LocationName(o.Location).Valid() {
-		return api.Change{}, api.Errorf(api.NotFound, "location %q: no such location in the plan", o.Location)
+		return api.Change{}, api.Errorf(api.NotFound, "location %q is not in the plan; run `meridian location list` to see the known locations", o.Location)
 	}
 	spec, err := specOf(o, t, time.Now())
 	if err != nil {
@@ -36,12 +36,12 @@ func (d *Drills) StartDrill(ctx context.Context, o api.DrillOrder, t api.Terms) 
 	return d.startDrill(ctx, spec, t, nil)
 }
 
-// specOf makes the specification of a drill from an operator's order.
+// specOf builds the specification of a drill from an operator's request.
 func specOf(o api.DrillOrder, t api.Terms, now time.Time) (drill.Spec, error) {
 	name := routing.LocationName(o.Location)
 	length, err := api.ParseDuration(o.For)
 	if err != nil {
-		return drill.Spec{}, fmt.Errorf("for: %w", err)
+		return drill.Spec{}, fmt.Errorf("invalid drill duration (for): %w", err)
 	}
 	spec := drill.Spec{
 		ID:       fmt.Sprintf("%s-%s", name, strings.ToLower(now.UTC().Format("20060102t150405.000z"))),
@@ -80,7 +80,7 @@ func signalsOf(list []api.DrillSignal) ([]drill.Signal, error) {
 		if s.Every != "" {
 			every, err := api.ParseDuration(s.Every)
 			if err != nil {
-				return nil, fmt.Errorf("signal %q: every: %w", s.Name, err)
+				return nil, fmt.Errorf("signal %q has an invalid interval (every): %w", s.Name, err)
 			}
 			x.Every = every
 		}
@@ -89,15 +89,15 @@ func signalsOf(list []api.DrillSignal) ([]drill.Signal, error) {
 	return out, nil
 }
 
-// startDrill runs the prechecks of a drill and writes its order.
-func (d *Drills) startDrill(ctx context.Context, spec drill.Spec, t api.Terms, blocked []drill.Interval) (api.Change, error) {
-	l, err := d.current.Serving()
+// startDrill runs the prechecks of a drill and writes its override.
+func (d *Runner) startDrill(ctx context.Context, spec drill.Spec, t api.Terms, blocked []drill.Interval) (api.Change, error) {
+	l, err := d.opts.Snapshots.Serving()
 	if err != nil {
 		return api.Change{}, err
 	}
 	findings := d.precheck(ctx, l, spec, t, blocked)
 	if f, refused := drill.Refusal(findings); refused && !t.DryRun {
-		return api.Change{}, api.Errorf(api.Conflict, "drill of %s refused by %s: %s", spec.Location, f.Rule, f.Text)
+		return api.Change{}, api.Errorf(api.Conflict, "cannot start a drill of %s, because safety check %s failed: %s", spec.Location, f.Rule, f.Text)
 	}
 	detail, err := spec.Encode()
 	if err != nil {
@@ -110,19 +110,19 @@ func (d *Drills) startDrill(ctx context.Context, spec drill.Spec, t api.Terms, b
 	if spec.Portion() < 1 {
 		command.Property, command.Text = intent.Shed, fmt.Sprint(int(spec.Portion()*routing.Slots))
 	}
-	out, err := d.orders.Order(ctx, []intent.Command{command}, t)
+	out, err := d.opts.Override(ctx, []intent.Command{command}, t)
 	out.Kind, out.Object, out.Findings = "drill", "drill/"+spec.ID, showFindings(findings)
 	return out, err
 }
 
-// precheck lists what should keep a drill from starting.
-func (d *Drills) precheck(ctx context.Context, l *current.Live, spec drill.Spec, t api.Terms, blocked []drill.Interval) []drill.Finding {
+// precheck runs the safety checks for a drill and returns their findings.
+func (d *Runner) precheck(ctx context.Context, l *current.Live, spec drill.Spec, t api.Terms, blocked []drill.Interval) []drill.Finding {
 	in := drill.Inquiry{
 		Spec: spec, Now: time.Now(), MinEnabled: l.Service.MinEnabledLocations, Blocked: blocked,
 		Bypass: slices.Contains(t.Bypass, intent.BypassMinEnabled),
 	}
-	loads := d.load.ClientRates()
-	gossip := d.members.Gossip()
+	loads := d.opts.ClientRates()
+	gossip := d.opts.Peers.Gossip()
 	for i := range l.Service.Places {
 		if p := &l.Service.Places[i]; p.Declared {
 			in.Locations = append(in.Locations, d.locationState(l, routing.LocationID(i), loads, gossip))
@@ -138,7 +138,7 @@ func (d *Drills) precheck(ctx context.Context, l *current.Live, spec drill.Spec,
 	return drill.Precheck(in)
 }
 
-func (d *Drills) locationState(
+func (d *Runner) locationState(
 	l *current.Live, id routing.LocationID, loads map[routing.LocationName]float64, gossip map[cluster.NodeID]cluster.Member,
 ) drill.LocationState {
 	name := l.Service.Places[id].Name
@@ -153,12 +153,12 @@ func (d *Drills) locationState(
 			out.Internal, out.UnitRPS = r.Internal, float64(r.UnitRPS)
 		}
 	}
-	out.Nodes = gatewaysAt(name, d.members.Registered(), gossip)
+	out.Nodes = gatewaysAt(name, d.opts.Peers.Registered(), gossip)
 	return out
 }
 
-// gatewaysAt counts the gateways of a location that can take clients: those that
-// are reachable and not stopping.
+// gatewaysAt counts the gateways of a location that can accept clients, which are those
+// that are reachable and not shutting down.
 func gatewaysAt(name routing.LocationName, registered []members.Registration, gossip map[cluster.NodeID]cluster.Member) (n int) {
 	for _, r := range registered {
 		if r.Place == name && r.Relieves() && gossip[r.ID].State == cluster.Alive {
@@ -180,42 +180,43 @@ func showFindings(list []drill.Finding) []api.Finding {
 	return out
 }
 
-// AbortDrill ends a drill, from any node.
-func (d *Drills) AbortDrill(ctx context.Context, id string, t api.Terms) (api.Change, error) {
+// AbortDrill ends a running drill. It can be called on any node.
+func (d *Runner) AbortDrill(ctx context.Context, id string, t api.Terms) (api.Change, error) {
 	return d.clearDrill(ctx, id, drill.Aborted, t.Reason, t)
 }
 
-// clearDrill takes a drill out of the register.
-func (d *Drills) clearDrill(ctx context.Context, id string, cause drill.Cause, why string, t api.Terms) (api.Change, error) {
-	l, err := d.current.Serving()
+// clearDrill clears the override of a running drill.
+func (d *Runner) clearDrill(ctx context.Context, id string, cause drill.Cause, why string, t api.Terms) (api.Change, error) {
+	l, err := d.opts.Snapshots.Serving()
 	if err != nil {
 		return api.Change{}, err
 	}
 	h := current.Drills(l.Outcome)[id]
 	if h == nil {
-		return api.Change{}, api.Errorf(api.NotFound, "drill %q: no such drill is running", id)
+		return api.Change{}, api.Errorf(api.NotFound, "drill %q is not running; run `meridian drill list` to see its state", id)
 	}
 	detail, err := json.Marshal(drillEnd{Drill: id, Mode: l.DrillMode(routing.LocationName(h.Object.Name())), Cause: cause, Why: why})
 	if err != nil {
 		return api.Change{}, err
 	}
-	out, err := d.orders.Order(ctx, []intent.Command{{
+	out, err := d.opts.Override(ctx, []intent.Command{{
 		Object: h.Object, Property: h.Property, Reset: true, Drill: true, By: t.By, Reason: t.Reason, Detail: detail,
 	}}, t)
 	out.Kind, out.Object = "drill", "drill/"+id
 	return out, err
 }
 
-var errShare = errors.New("share: want 1% .. 100%")
+var errShare = errors.New("must be a percentage between 1% and 100%")
 
-// shareOf reads a share of the clients; 0: all of them.
+// shareOf parses a percentage of clients and returns it as a fraction. An empty text
+// gives 0, which means all clients.
 func shareOf(text string) (float64, error) {
 	if text == "" {
 		return 0, nil
 	}
 	var percent float64
 	if _, err := fmt.Sscanf(text, "%f%%", &percent); err != nil || percent <= 0 || percent > 100 {
-		return 0, fmt.Errorf("%q: %w", text, errShare)
+		return 0, fmt.Errorf("share %q %w", text, errShare)
 	}
 	return percent / 100, nil
 }
