@@ -51,7 +51,7 @@ func TestRebuildBacksOff(t *testing.T) {
 }
 
 func TestOldestDrillsAreEvicted(t *testing.T) {
-	var d Drills
+	var d Runner
 	for i := range maxDrills + 2 {
 		at := time.Unix(int64(i+1), 0)
 		d.add(&drillRun{spec: drill.Spec{ID: fmt.Sprint(i)}, began: at, ended: at})

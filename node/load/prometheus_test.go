@@ -186,7 +186,7 @@ func TestQuerySlow(t *testing.T) {
 	defer close(hang)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 	defer cancel()
-	_, err := new(Load).Query(ctx, autoscale.Series{URL: s.URL, Query: "up", Grain: time.Minute}, time.Minute, time.Now())
+	_, err := NewPrometheus(nil).Query(ctx, autoscale.Series{URL: s.URL, Query: "up", Grain: time.Minute}, time.Minute, time.Now())
 	if err == nil || !strings.Contains(err.Error(), "the request timed out") {
 		t.Errorf("got %v, want that there was no answer", err)
 	}

@@ -12,6 +12,7 @@ import (
 	"meridian/configs"
 	"meridian/dnsserver"
 	"meridian/internal/network/dnswire"
+	"meridian/internal/network/resolver"
 	"meridian/node/current"
 	"meridian/node/delegation"
 	"meridian/node/lifecycle"

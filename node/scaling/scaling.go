@@ -73,9 +73,8 @@ type Options struct {
 	Query func(ctx context.Context, s autoscale.Series, window time.Duration, now time.Time) ([]autoscale.Cell, error)
 	// Override writes overrides and sends them to the other nodes.
 	Override   func(context.Context, []intent.Command, api.Terms) (api.Change, error)
-	SendReport func()                     // sends this node's report immediately
-	InTouch    func() bool                // reports whether this node reaches most locations
-	Audit      func(api.AuditEntry) error // writes to the audit log; may be nil
+	SendReport func()      // sends this node's report immediately
+	InTouch    func() bool // reports whether this node reaches most locations
 
 	Event      func(kind, subject, format string, args ...any)
 	Group      *lifecycle.Group
@@ -90,6 +89,7 @@ type Options struct {
 type Scaler struct {
 	opts    Options
 	actions *prometheus.CounterVec
+	audit   func(api.AuditEntry) error // set by Start; nil if there is no audit log
 
 	notifying chan struct{} // a semaphore that limits the notifications in progress
 
@@ -218,10 +218,16 @@ func kindOf(o *driver.Options) string {
 	return "process"
 }
 
-// Step performs the next action for this node's location, if one is due. It must be
-// called every second and never concurrently, so that there is only one action at a
-// time.
-func (s *Scaler) Step() {
+// Start starts executing requests and evaluating rules. audit writes the rules' requests
+// to the audit log, and may be nil.
+func (s *Scaler) Start(audit func(api.AuditEntry) error) {
+	s.audit = audit
+	s.opts.Group.Every("scaling", time.Second, s.step)
+}
+
+// step performs the next action for this node's location, if one is due. It is never
+// called concurrently, so there is only one action at a time.
+func (s *Scaler) step() {
 	l := s.opts.Snapshots.Load()
 	s.mu.Lock()
 	d, last := s.driver, s.attempt
