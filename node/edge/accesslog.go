@@ -21,7 +21,7 @@ const rotationCheckInterval = time.Second
 
 // openAccessLog opens the access log. It returns nil if access logging is disabled.
 func (ed *Edge) openAccessLog() (io.Writer, error) {
-	path := ed.Config.Gateway.AccessLog
+	path := ed.opts.Config.AccessLog
 	switch path {
 	case "":
 		return nil, nil
@@ -32,7 +32,7 @@ func (ed *Edge) openAccessLog() (io.Writer, error) {
 	if err := l.open(); err != nil {
 		return nil, fmt.Errorf("opening the access log: %w", err)
 	}
-	ed.OnStop("access log", func(context.Context) error { return l.file.Close() })
+	ed.opts.Group.OnStop("access log", func(context.Context) error { return l.file.Close() })
 	return l, nil
 }
 

@@ -17,8 +17,8 @@ import (
 // Arrive decides whether a request is served here, relayed to another location, or
 // refused. It implements gateway.Router.
 func (ed *Edge) Arrive(host string, client netip.Addr) gateway.Route {
-	l := ed.current.Load()
-	here := ed.Config.Location
+	l := ed.opts.Snapshots.Load()
+	here := ed.opts.Location
 	if l == nil {
 		return gateway.Route{Refuse: true, Reason: gateway.ReasonUnavailable}
 	}
@@ -26,9 +26,9 @@ func (ed *Edge) Arrive(host string, client netip.Addr) gateway.Route {
 		return ed.arriveDirect(here, client)
 	}
 	if l.DrillMode(here) == drill.Outage { // whether or not DNS still sends clients here
-		return gateway.Route{Refuse: true, Reason: gateway.ReasonDrillLoss, Late: true, OffSince: ed.OffSince(l, here)}
+		return gateway.Route{Refuse: true, Reason: gateway.ReasonDrillLoss, Late: true, OffSince: ed.offSince(l, here)}
 	}
-	if !l.Off(here) && !ed.members.Departing.Load() && !ed.Unassigned(l.Generation) {
+	if !l.Off(here) && !ed.opts.Leaving() && !ed.Unassigned(l.Generation) {
 		return gateway.Route{Location: here, Here: true}
 	}
 	return ed.routeElsewhere(l, host, client, here)
@@ -37,7 +37,7 @@ func (ed *Edge) Arrive(host string, client netip.Addr) gateway.Route {
 // arriveDirect routes a request for the direct name of this location. Clients listed in
 // gateway.direct may use that name to test the location, even while it is disabled.
 func (ed *Edge) arriveDirect(here routing.LocationName, client netip.Addr) gateway.Route {
-	for _, p := range ed.Config.Gateway.Direct {
+	for _, p := range ed.opts.Config.Direct {
 		if p.Contains(client) {
 			return gateway.Route{Location: here, Here: true}
 		}
@@ -58,7 +58,7 @@ func (ed *Edge) routeElsewhere(l *current.Live, host string, client netip.Addr, 
 		Profile: profile, Family: routing.IPv4, Client: routing.Client{Addr: client, Bits: bits}, Draw: rand.Uint64(),
 		NoExploration: true, // a relayed request is not measured
 	}, &d)
-	out := gateway.Route{Late: true, OffSince: ed.OffSince(l, here), TTL: time.Duration(d.TTL) * time.Second}
+	out := gateway.Route{Late: true, OffSince: ed.offSince(l, here), TTL: time.Duration(d.TTL) * time.Second}
 	if d.Set == routing.NoSet {
 		out.Refuse, out.Reason = true, gateway.ReasonNoMatch
 		if d.Reason != routing.ReasonNoMatch {
@@ -72,7 +72,7 @@ func (ed *Edge) routeElsewhere(l *current.Live, host string, client netip.Addr, 
 	}
 	nodes := ed.gatewaysAt(l, out.Location)
 	switch {
-	case out.Location == here && (!ed.members.Departing.Load() || len(nodes) == 0): // no other location is up
+	case out.Location == here && (!ed.opts.Leaving() || len(nodes) == 0): // no other location is up
 		out.Here, out.Late = true, false
 	case l.LossDrill(here):
 		out.Refuse, out.Reason = true, gateway.ReasonDrillLoss
@@ -92,7 +92,7 @@ func (ed *Edge) gatewaysAt(l *current.Live, location routing.LocationName) []str
 	var up, down []string
 	for _, g := range l.Snapshot.LocationState(id).Gateways {
 		switch {
-		case g.Node == ed.Config.Name || slices.Contains(up, g.Node) || slices.Contains(down, g.Node):
+		case g.Node == ed.opts.Node || slices.Contains(up, g.Node) || slices.Contains(down, g.Node):
 		case g.Health == routing.Down:
 			down = append(down, g.Node)
 		default:
@@ -103,7 +103,7 @@ func (ed *Edge) gatewaysAt(l *current.Live, location routing.LocationName) []str
 }
 
 // offSince returns the time at which a location was disabled, by this node's clock.
-func (ed *Edge) OffSince(l *current.Live, name routing.LocationName) time.Time {
+func (ed *Edge) offSince(l *current.Live, name routing.LocationName) time.Time {
 	e, ordered := l.Outcome.Effective[intent.Target{Object: intent.LocationObject(string(name)), Property: intent.DisableGateway}]
 	if ordered {
 		if h := journal.Counting(&e); h != nil {
@@ -116,5 +116,5 @@ func (ed *Edge) OffSince(l *current.Live, name routing.LocationName) time.Time {
 // Unassigned reports whether the plan declares locations but does not include this
 // node's location.
 func (ed *Edge) Unassigned(g *current.Generation) bool {
-	return ed.Clustered() && g.LeavesOut(ed.Config.Location)
+	return ed.opts.clustered() && g.LeavesOut(ed.opts.Location)
 }

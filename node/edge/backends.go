@@ -21,7 +21,7 @@ const callBackends = "backends"
 
 // Backends lists the backends of the active plan, with their state at every gateway.
 func (ed *Edge) Backends(ctx context.Context) ([]api.Backend, error) {
-	l, err := ed.current.Serving()
+	l, err := ed.opts.Snapshots.Serving()
 	if err != nil {
 		return nil, err
 	}
@@ -35,7 +35,7 @@ func (ed *Edge) Backends(ctx context.Context) ([]api.Backend, error) {
 
 // Backend returns one backend, with its state at every gateway.
 func (ed *Edge) Backend(ctx context.Context, name string) (api.Backend, error) {
-	l, err := ed.current.Serving()
+	l, err := ed.opts.Snapshots.Serving()
 	if err != nil {
 		return api.Backend{}, err
 	}
@@ -52,7 +52,7 @@ func (ed *Edge) showBackend(l *current.Live, b *backend.Backend, seen []map[stri
 	object := intent.BackendObject(strings.ToLower(b.Name))
 	out := api.Backend{
 		Name: b.Name, URL: b.URL.Redacted(), Region: b.Region, Rule: RuleText(b.Breaker),
-		Settings:      ed.Orders.Settings(l, object, intent.BackendStatus, intent.Breaker),
+		Settings:      ed.opts.Settings(l, object, intent.BackendStatus, intent.Breaker),
 		Disabled:      l.Outcome.At(intent.Target{Object: object, Property: intent.BackendStatus}).Text == current.Disabled,
 		LocationState: locationStateOf(l, b),
 	}
@@ -76,16 +76,16 @@ func (ed *Edge) showBackend(l *current.Live, b *backend.Backend, seen []map[stri
 
 // localBackends returns the state of each backend at this gateway, by lower-case name.
 func (ed *Edge) localBackends(now time.Time) map[string]api.BackendState {
-	if ed.APIs == nil {
+	if ed.apis == nil {
 		return nil
 	}
-	out, probed := map[string]api.BackendState{}, ed.APIs.probeResults()
-	for _, s := range ed.APIs.Backends().Status(now) {
+	out, probed := map[string]api.BackendState{}, ed.apis.probeResults()
+	for _, s := range ed.apis.Backends().Status(now) {
 		state := api.BackendState{
-			Node: ed.Config.Name, Location: string(ed.Config.Location), At: now.UTC(),
+			Node: ed.opts.Node, Location: string(ed.opts.Location), At: now.UTC(),
 			Breaker: showBreaker(&s.Breaker), InFlight: s.InFlight, Lookup: s.Lookup, Probe: probed[strings.ToLower(s.Backend)],
 		}
-		host := ed.APIs.Hosts.Describe(s.URL)
+		host := ed.BackendHost(s.URL)
 		state.Lookup = cmp.Or(state.Lookup, host.Why)
 		for _, a := range s.Addresses {
 			state.Addresses = append(state.Addresses, showAddress(a, host, now))

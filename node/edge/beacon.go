@@ -15,18 +15,18 @@ type Beacon interface {
 	Uncertified(has func(host string) bool) []string
 }
 
-// BeaconProblems reports the locations that the beacon cannot measure because a
+// beaconProblems reports the locations that the beacon cannot measure because a
 // certificate is missing.
-func (ed *Edge) BeaconProblems() []api.Problem {
-	if ed.Gateway == nil {
+func (ed *Edge) beaconProblems() []api.Problem {
+	if ed.gateway == nil {
 		return nil
 	}
-	hosts := ed.beacon.Uncertified(ed.Gateway.HasCertificate)
+	hosts := ed.beacon.Uncertified(ed.gateway.HasCertificate)
 	if len(hosts) == 0 {
 		return nil
 	}
 	return []api.Problem{{
-		Severity: "warning", Code: "beacon_certificate_missing", Subject: "node/" + ed.Config.Name,
+		Severity: "warning", Code: "beacon_certificate_missing", Subject: "node/" + ed.opts.Node,
 		Text: "the beacon cannot measure some locations until this gateway has a certificate for " + strings.Join(hosts, ", "),
 	}}
 }

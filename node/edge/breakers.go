@@ -32,7 +32,7 @@ func (ed *Edge) breakerChanged(t backend.Transition) {
 	if !t.Until.IsZero() {
 		text += ", until " + t.Until.UTC().Format(time.RFC3339)
 	}
-	ed.Journal.Event("breaker_"+t.To.String(), "backend/"+t.Backend, "the circuit breaker of backend %s changed from %s to %s%s", t.Backend, t.From, t.To, text)
+	ed.opts.Event("breaker_"+t.To.String(), "backend/"+t.Backend, "the circuit breaker of backend %s changed from %s to %s%s", t.Backend, t.From, t.To, text)
 }
 
 // scheduleReport requests a report without waiting for the next tick.
@@ -46,28 +46,28 @@ func (ed *Edge) scheduleReport() {
 // BreakerRow returns the state of this gateway's circuit breakers, encoded for the
 // node's report. It returns nil if the node has no gateway.
 func (ed *Edge) BreakerRow(now time.Time) []byte {
-	if ed.APIs == nil {
+	if ed.apis == nil {
 		return nil
 	}
-	return breaker.EncodeRow(ed.APIs.Backends().Breakers(now), breaker.MaxRow, now)
+	return breaker.EncodeRow(ed.apis.Backends().Breakers(now), breaker.MaxRow, now)
 }
 
 // Breakers lists the circuit breakers that are open or half-open at any gateway,
 // according to the nodes' reports.
 func (ed *Edge) Breakers(context.Context) (api.Breakers, error) {
-	if _, err := ed.current.Serving(); err != nil {
+	if _, err := ed.opts.Snapshots.Serving(); err != nil {
 		return api.Breakers{}, err
 	}
 	now := time.Now()
-	reports := ed.members.Reports()
-	reports[ed.members.Replicas.Id()] = members.Report{Report: replica.Report{Breakers: ed.BreakerRow(now)}, LastSeen: now}
+	reports := ed.opts.Registry.Reports()
+	reports[ed.opts.Transport.ID()] = members.Report{Report: replica.Report{Breakers: ed.BreakerRow(now)}, LastSeen: now}
 	var out api.Breakers
-	for _, r := range ed.members.Registered() {
+	for _, r := range ed.opts.Registry.Registered() {
 		if !r.Has(intent.RoleGateway) || r.State == intent.Left {
 			continue
 		}
 		received, known := reports[r.ID]
-		news, open := BreakersIn(&received, now, known)
+		news, open := breakersIn(&received, now, known)
 		news.Node, news.Location = r.Name, string(r.Place)
 		for i := range open {
 			open[i].Node, open[i].Location = news.Node, news.Location
@@ -85,7 +85,7 @@ func (ed *Edge) Breakers(context.Context) (api.Breakers, error) {
 
 // breakersIn decodes the circuit breakers in a node's report and computes their ages at
 // now. known is false if the node has not sent a report.
-func BreakersIn(h *members.Report, now time.Time, known bool) (news api.BreakerNews, open []api.OpenBreaker) {
+func breakersIn(h *members.Report, now time.Time, known bool) (news api.BreakerNews, open []api.OpenBreaker) {
 	if !known || len(h.Breakers) == 0 {
 		news.Problem = "the node has not reported its circuit breakers yet"
 		return news, nil

@@ -28,10 +28,10 @@ const callArrive = "arrive"
 // serveCounts handles callArrive. The body names the location whose backends the caller
 // is interested in; older versions send an empty body.
 func (ed *Edge) serveCounts(_ context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
-	if ed.Gateway == nil {
-		return nil, fmt.Errorf("node %s has no gateway", ed.Config.Name)
+	if ed.gateway == nil {
+		return nil, fmt.Errorf("node %s has no gateway", ed.opts.Node)
 	}
-	out := &gatewayCounts{Counts: ed.Gateway.Counts(), Now: time.Now()}
+	out := &gatewayCounts{Counts: ed.gateway.Counts(), Now: time.Now()}
 	out.Activity = ed.localActivity(&out.Counts, string(body), out.Now)
 	out.Streams = out.Activity.Open.TCPConnections + out.Activity.Open.UDPSessions
 	return json.Marshal(out)
@@ -71,10 +71,10 @@ type gatewayReport struct {
 // fetchCounts requests the counters of the gateways in a location or, if everywhere is
 // set, of all gateways. The result is sorted by node name.
 func (ed *Edge) fetchCounts(ctx context.Context, name routing.LocationName, everywhere bool) (out []gatewayReport) {
-	gateways := slices.DeleteFunc(ed.members.Registered(), func(r members.Registration) bool {
+	gateways := slices.DeleteFunc(ed.opts.Registry.Registered(), func(r members.Registration) bool {
 		return !r.Has(intent.RoleGateway) || r.Place != name && !everywhere
 	})
-	counts, _ := members.AskAll[*gatewayCounts](ctx, ed.members, gateways, callArrive, []byte(name), countsTimeout, ed.serveCounts)
+	counts, _ := members.CallAll[*gatewayCounts](ctx, ed.opts.Transport, gateways, callArrive, []byte(name), countsTimeout, ed.serveCounts)
 	now := time.Now()
 	for _, g := range gateways {
 		r := gatewayReport{node: g.Name, location: g.Place}
@@ -101,10 +101,10 @@ const shownNetworks = 20
 // location it also queries all other gateways and decides whether the location is safe
 // to stop.
 func (ed *Edge) ArrivalsOf(ctx context.Context, l *current.Live, name routing.LocationName) *api.Arrivals {
-	off, since := l.Off(name), ed.OffSince(l, name)
+	off, since := l.Off(name), ed.offSince(l, name)
 	reports := ed.fetchCounts(ctx, name, off)
 	out := sumArrivals(l, name, reports)
-	check := newStopCheck(l, name, reports, since, time.Now())
+	check := newStopCheck(l, name, reports, since, time.Now(), ed.opts.QuietPeriod)
 	out.Backends, out.Unknown, out.Outdated = check.backends, check.unknown, check.outdated
 	if !check.unmeasured {
 		out.Open = &check.open

@@ -1,9 +1,15 @@
-// Package edge is where requests arrive: the gateway of a node, with its APIs,
-// policies and backends.
+// Package edge runs a node's gateway. It connects package gateway and its subpackages to
+// the active plan and to the other nodes.
 //
-//	request ─► here, or relayed to another location ─► APIs and policies ─► pools, breakers ─► backend
+//	request ─► Arrive ─┬► APIs and policies ─► pools and circuit breakers ─► backend
+//	                   ├► relayed to another location, if this one is disabled
+//	                   └► refused, during a loss or outage drill
 //
-// It is updated with what is in service, reports unresponsive backends to the
-// other nodes, explains what would happen to a request, and decides from the
-// reports of all gateways whether a disabled location is safe to stop.
+// TCP and UDP listeners are routed in the same way (listeners.go).
+//
+// The package also provides the admin API's view of all gateways: the state of backends,
+// circuit breakers and listeners, request traces (trace.go), and whether a disabled
+// location is safe to stop (stopping.go). These work on nodes without a gateway too.
+//
+// A node calls New, OpenPipeline, OpenGateway, Serve and Start, in that order.
 package edge

@@ -1,51 +1,142 @@
 package edge
 
 import (
-	"crypto/tls"
+	"context"
+	"log/slog"
+	"net"
+	"net/netip"
+	"slices"
 	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/admin/api"
 	"meridian/cluster"
+	"meridian/cluster/intent"
+	"meridian/configs"
 	"meridian/gateway"
 	"meridian/gateway/l4"
-	"meridian/node/base"
+	"meridian/gateway/pipeline"
 	"meridian/node/current"
+	"meridian/node/lifecycle"
 	"meridian/node/members"
-	"meridian/node/overrides"
+	"meridian/node/startup"
+	"meridian/node/statefile"
+	"meridian/routing"
 )
 
-// Edge is where requests arrive: the gateway of this node, with its APIs,
-// policies and backends.
-type Edge struct {
-	*base.Base
-	members *members.Members
-	current *current.Publisher
-	Orders  *overrides.Orders
-	report  func()                                               // sends this node's report to the others
-	Issued  func(*tls.ClientHelloInfo) (*tls.Certificate, error) // certificates of the service, for tls.Config.GetCertificate
-
-	Gateway   *gateway.Gateway   // nil without the role
-	APIs      *APIs              // nil without the role
-	beacon    Beacon             // nil without the role
-	Relayed   *base.LateListener // accepts relays of the cluster
-	backends  *survey[api.BackendState]
-	listeners *survey[api.ListenerState]
-	Proxy     *l4.Proxy                                 // TCP and UDP listeners of the plan; nil without the role
-	reportDue chan struct{}                             // a breaker has changed
-	admitting chan struct{}                             // closed by AdmitConnections
-	NodeIDs   atomic.Pointer[map[string]cluster.NodeID] // ids of registered nodes by name, for relays
+// Registry is the edge's view of the registered nodes and their reports.
+type Registry interface {
+	Directory() intent.Registry
+	Registered() []members.Registration
+	Others() []members.Registration
+	Reachable() []members.Registration
+	Reports() map[cluster.NodeID]members.Report
+	Find(node string) (intent.Node, error)
+	NameOf(cluster.NodeID) string
 }
 
-// New makes the edge of a node, which does not serve yet.
-func New(m *members.Members, c *current.Publisher, report func()) *Edge {
-	ed := &Edge{Base: m.Base, members: m, current: c, report: report, reportDue: make(chan struct{}, 1), admitting: make(chan struct{})}
-	ed.backends = newSurvey(m, callBackends, ed.localBackends)
-	ed.listeners = newSurvey(m, callListeners, ed.localListeners)
-	ed.NodeIDs.Store(&map[string]cluster.NodeID{})
-	m.Handle(callLimits, ed.receiveLimits)
-	m.Handle(callRequest, ed.serveTrace)
-	m.Handle(callArrive, ed.serveCounts)
-	m.Handle(callBackends, ed.backends.serve)
-	m.Handle(callListeners, ed.listeners.serve)
+// Transport connects to other nodes.
+type Transport interface {
+	members.Caller
+	// Connected reports whether this node has joined a cluster.
+	Connected() bool
+	// DialRelay opens a connection to the gateway of another node.
+	DialRelay(context.Context, cluster.NodeID) (net.Conn, error)
+}
+
+// Snapshots provides the active snapshot.
+type Snapshots interface {
+	// Load returns nil if there is no active plan yet.
+	Load() *current.Live
+	// Serving returns an api.Unavailable error in that case.
+	Serving() (*current.Live, error)
+}
+
+// Options configures an Edge.
+type Options struct {
+	Node     string
+	Location routing.LocationName
+	Config   *configs.NodeGateway // nil if the node does not have the gateway role
+	// GossipKeyFile is the source of the shared session cookie key. It is empty on a
+	// standalone node.
+	GossipKeyFile string
+	Resolvers     []netip.AddrPort // recursive DNS servers for the names of backends
+	// QuietPeriod is how long a disabled location must have no traffic before it is safe
+	// to stop.
+	QuietPeriod time.Duration
+
+	Snapshots Snapshots
+	Registry  Registry
+	Transport Transport
+	Leaving   func() bool // reports whether this node is shutting down
+	// PipelineConfig returns this node's pipeline configuration for a service.
+	PipelineConfig func(*configs.Service) pipeline.Config
+	// Settings describes the planned and overridden values of an object's properties.
+	Settings func(l *current.Live, object intent.Object, properties ...intent.Property) []api.Setting
+
+	Event      func(kind, subject, format string, args ...any)
+	Group      *lifecycle.Group
+	State      *statefile.Dir
+	Startup    *startup.Starter
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
+}
+
+func (o *Options) clustered() bool { return o.GossipKeyFile != "" }
+
+// Edge runs the gateway of this node, and reports on the gateways of all nodes. On a node
+// without the gateway role it only reports.
+type Edge struct {
+	opts Options
+
+	// These are set by OpenPipeline and OpenGateway, and stay nil without the gateway role.
+	apis    *apiServer
+	gateway *gateway.Gateway
+	proxy   *l4.Proxy // serves the TCP and UDP listeners of the plan
+	beacon  Beacon
+
+	backends  *survey[api.BackendState]
+	listeners *survey[api.ListenerState]
+	reportDue chan struct{}                             // signals that a circuit breaker has changed
+	admitting chan struct{}                             // closed by admitConnections
+	nodeIDs   atomic.Pointer[map[string]cluster.NodeID] // the registered nodes, by name
+}
+
+// New returns an Edge that has no sockets yet, so that its Handlers can be registered
+// before the cluster is bound. Call OpenPipeline and OpenGateway next.
+func New(o Options) *Edge {
+	ed := &Edge{opts: o, reportDue: make(chan struct{}, 1), admitting: make(chan struct{})}
+	ed.backends = newSurvey(&o, callBackends, ed.localBackends)
+	ed.listeners = newSurvey(&o, callListeners, ed.localListeners)
+	ed.SetNodeIDs(nil)
 	return ed
+}
+
+// Handlers returns the RPC methods that other nodes call.
+func (ed *Edge) Handlers() map[string]cluster.Handler {
+	return map[string]cluster.Handler{
+		callLimits:    ed.receiveLimits,
+		callRequest:   ed.serveTrace,
+		callArrive:    ed.serveCounts,
+		callBackends:  ed.backends.serve,
+		callListeners: ed.listeners.serve,
+	}
+}
+
+// SetNodeIDs sets the IDs of the registered nodes by name. They are cached here because
+// every relayed request needs one. The caller must not modify the map afterwards.
+func (ed *Edge) SetNodeIDs(ids map[string]cluster.NodeID) { ed.nodeIDs.Store(&ids) }
+
+// NodeID returns the ID of a node that requests can be relayed to. ok is false if the node
+// is not registered or this node has not joined the cluster.
+func (ed *Edge) NodeID(name string) (id cluster.NodeID, ok bool) {
+	id, ok = (*ed.nodeIDs.Load())[name]
+	return id, ok && ed.opts.Transport.Connected()
+}
+
+// Problems reports what is wrong with this node's gateway, its backends and its listeners.
+func (ed *Edge) Problems(l *current.Live) []api.Problem {
+	return slices.Concat(ed.refusedBackends(), ed.failingBackends(l), ed.unboundListeners(), ed.beaconProblems())
 }

@@ -14,19 +14,29 @@ import (
 	"meridian/node/current"
 )
 
-// OpenGateway binds the gateway with the settings of the node file.
-func (ed *Edge) OpenGateway(samples sampling.Sink, beacon Beacon) (err error) {
-	c := ed.Config.Gateway
+// GatewayOptions holds the dependencies of the gateway that are created after the Edge.
+type GatewayOptions struct {
+	// Issued returns the certificates that the service has obtained with ACME.
+	Issued  func(*tls.ClientHelloInfo) (*tls.Certificate, error)
+	Relays  net.Listener // accepts connections that other nodes relay; nil without a cluster
+	Samples sampling.Sink
+	Beacon  Beacon
+}
+
+// OpenGateway binds the gateway's addresses and creates the proxy for TCP and UDP
+// listeners. It does nothing if the node does not have the gateway role.
+func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
+	c := ed.opts.Config
 	if c == nil {
 		return nil
 	}
-	ed.beacon = beacon
+	ed.beacon = g.Beacon
 	o := gateway.Options{
-		Local: ed.APIs, Deep: ed.APIs.Healthy, Claims: ed.APIs.Claims, Router: ed, Peers: &relayTransports{Edge: ed, transports: map[cluster.NodeID]*http.Transport{}},
-		Streams: ed.relayedStreamHandler, Samples: samples, Beacon: beacon,
-		Node: ed.Config.Name, Location: string(ed.Config.Location),
+		Local: ed.apis, Deep: ed.apis.Healthy, Claims: ed.apis.Claims, Router: ed, Peers: &relayTransports{edge: ed, transports: map[cluster.NodeID]*http.Transport{}},
+		Streams: ed.relayedStreamHandler, Samples: g.Samples, Beacon: g.Beacon,
+		Node: ed.opts.Node, Location: string(ed.opts.Location),
 		Limits: c.Limits, Trusted: c.TrustedProxies, Redirect: c.Redirect,
-		Logger: ed.Component("gateway"), Registerer: ed.Registry, Issued: ed.Issued,
+		Logger: ed.opts.Logger.With("component", "gateway"), Registerer: ed.opts.Registerer, Issued: g.Issued,
 	}
 	for _, l := range c.Listen {
 		o.Listen = append(o.Listen, gateway.Listener{Address: l.Address, TLS: l.TLS != nil})
@@ -34,35 +44,58 @@ func (ed *Edge) OpenGateway(samples sampling.Sink, beacon Beacon) (err error) {
 			o.Certificates = append(o.Certificates, gateway.Certificate{CertFile: l.TLS.Certificate, KeyFile: l.TLS.Key})
 		}
 	}
-	if o.AccessLog, err = ed.openAccessLog(); ed.Forgo("gateway.accessLog", "requests are not written to the access log", err) != nil {
+	if o.AccessLog, err = ed.openAccessLog(); ed.opts.Startup.ContinueWithout("gateway.accessLog", "requests are not written to the access log", err) != nil {
 		return err
 	}
-	o.RetryCertificates, o.Bind = ed.HadPlan, ed.BindLater
-	if ed.Relayed != nil {
-		o.Relays, o.PeerOf = ed.Relayed, ed.peerOf
+	o.RetryCertificates, o.Bind = ed.opts.Startup.HadPlan(), ed.opts.Startup.Listen
+	if g.Relays != nil {
+		o.Relays, o.PeerOf = g.Relays, ed.peerOf
 	}
-	if ed.Gateway, err = gateway.New(o); err != nil {
+	if ed.gateway, err = gateway.New(o); err != nil {
 		return fmt.Errorf("binding the gateway: %w", err)
 	}
-	ed.OnStop("gateway", ed.Gateway.Shutdown)
+	ed.opts.Group.OnStop("gateway", ed.gateway.Shutdown)
+	return ed.openListeners(g.Samples)
+}
+
+// Serve starts serving requests and connections. It must be called only once.
+func (ed *Edge) Serve() error {
+	ed.admitConnections()
+	if ed.gateway == nil {
+		return nil
+	}
+	if err := ed.gateway.Start(); err != nil {
+		return fmt.Errorf("starting the gateway: %w", err)
+	}
 	return nil
+}
+
+// Gateway returns this node's gateway, or nil if the node does not have that role.
+func (ed *Edge) Gateway() *gateway.Gateway { return ed.gateway }
+
+// Counts returns the counters of this node's gateway, which are zero if it has none.
+func (ed *Edge) Counts() gateway.Counts {
+	if ed.gateway == nil {
+		return gateway.Counts{}
+	}
+	return ed.gateway.Counts()
 }
 
 // publicPort returns the port at which clients reach the gateway, and whether it uses
 // TLS. A TLS listener is not chosen until it has a certificate.
 func (ed *Edge) publicPort() (port int, withTLS bool) {
-	_, err := ed.Gateway.GetCertificate(&tls.ClientHelloInfo{})
-	at := ed.Config.Gateway.Public(err == nil)
-	if a, ok := ed.Gateway.Addrs()[at].(*net.TCPAddr); ok {
+	_, err := ed.gateway.GetCertificate(&tls.ClientHelloInfo{})
+	at := ed.opts.Config.Public(err == nil)
+	if a, ok := ed.gateway.Addrs()[at].(*net.TCPAddr); ok {
 		port = a.Port
 	}
-	return port, ed.Config.Gateway.Listen[at].TLS != nil
+	return port, ed.opts.Config.Listen[at].TLS != nil
 }
 
 // DescribeGateway adds the address of this node's gateway to its registration.
 func (ed *Edge) DescribeGateway(me *intent.Node) {
-	g := ed.Config.Gateway
-	if g == nil || ed.current.Load() == nil { // the gateway cannot serve requests without a plan
+	g := ed.opts.Config
+	if g == nil || ed.opts.Snapshots.Load() == nil { // the gateway cannot serve requests without a plan
 		return
 	}
 	for _, a := range g.Advertise {
@@ -73,31 +106,31 @@ func (ed *Edge) DescribeGateway(me *intent.Node) {
 
 // GatewayAddrs returns the addresses the gateway is bound to.
 func (ed *Edge) GatewayAddrs() []net.Addr {
-	if ed.Gateway == nil {
+	if ed.gateway == nil {
 		return nil
 	}
-	return ed.Gateway.Addrs()
+	return ed.gateway.Addrs()
 }
 
 // CertificateFiles lists the state of the gateway's certificate files.
 func (ed *Edge) CertificateFiles() []gateway.CertificateState {
-	if ed.Gateway == nil {
+	if ed.gateway == nil {
 		return nil
 	}
-	return ed.Gateway.Certificates()
+	return ed.gateway.Certificates()
 }
 
 // FollowLocation tells the gateway whether its location is disabled. The publisher
 // calls it after each publish.
 func (ed *Edge) FollowLocation(l *current.Live) {
-	if ed.Gateway == nil {
+	if ed.gateway == nil {
 		return
 	}
-	here := ed.Config.Location
+	here := ed.opts.Location
 	s := gateway.State{Off: l.Off(here) || ed.Unassigned(l.Generation)}
 	if s.Off {
-		s.Since, s.TTL = ed.OffSince(l, here), l.Index.LargestTTL
+		s.Since, s.TTL = ed.offSince(l, here), l.Index.LargestTTL
 	}
-	ed.Gateway.Apply(s)
-	ed.Proxy.Follow(l4.State{Off: s.Off, Since: s.Since})
+	ed.gateway.Apply(s)
+	ed.proxy.Follow(l4.State{Off: s.Off, Since: s.Since})
 }

@@ -23,24 +23,24 @@ const (
 // in its location. A gateway that is unreachable enforces the limits with its own
 // counters in the meantime.
 func (ed *Edge) sendLimits() {
-	if ed.members.Cluster.Load() == nil {
+	if !ed.opts.Transport.Connected() {
 		return
 	}
 	var peers []cluster.NodeID
-	for _, r := range ed.members.Reachable() {
-		if r.Place == ed.Config.Location && r.Has(intent.RoleGateway) && r.State == intent.Active {
+	for _, r := range ed.opts.Registry.Reachable() {
+		if r.Place == ed.opts.Location && r.Has(intent.RoleGateway) && r.State == intent.Active {
 			peers = append(peers, r.ID)
 		}
 	}
 	if len(peers) == 0 {
 		return
 	}
-	usage := ed.APIs.limiter.Usage(time.Now())
-	ctx, cancel := context.WithTimeout(ed.Running(), limitsInterval)
+	usage := ed.apis.limiter.Usage(time.Now())
+	ctx, cancel := context.WithTimeout(ed.opts.Group.Context(), limitsInterval)
 	defer cancel()
 	var all sync.WaitGroup
 	for _, id := range peers {
-		all.Go(func() { _, _ = ed.members.Call(ctx, id, callLimits, usage) }) // an error loses nothing, because every message has the complete counters
+		all.Go(func() { _, _ = ed.opts.Transport.Call(ctx, id, callLimits, usage) }) // an error loses nothing, because every message has the complete counters
 	}
 	all.Wait()
 }
@@ -48,15 +48,15 @@ func (ed *Edge) sendLimits() {
 // receiveLimits handles callLimits by merging the counters of another gateway in this
 // location.
 func (ed *Edge) receiveLimits(_ context.Context, from cluster.NodeID, body []byte) ([]byte, error) {
-	if ed.APIs == nil {
+	if ed.apis == nil {
 		return nil, nil
 	}
 	if len(body) > limit.MaxUsage {
 		return nil, fmt.Errorf("the rate limit counters are %d bytes long; the maximum is %d", len(body), limit.MaxUsage)
 	}
-	r, known := ed.members.Directory().Node(intent.NodeID(from))
-	if !known || r.Location != string(ed.Config.Location) {
-		return nil, fmt.Errorf("the rate limit counters of node %s are rejected, because it is not registered in this location", ed.members.NameOf(from))
+	r, known := ed.opts.Registry.Directory().Node(intent.NodeID(from))
+	if !known || r.Location != string(ed.opts.Location) {
+		return nil, fmt.Errorf("the rate limit counters of node %s are rejected, because it is not registered in this location", ed.opts.Registry.NameOf(from))
 	}
-	return nil, ed.APIs.limiter.Merge(string(from), body, time.Now())
+	return nil, ed.apis.limiter.Merge(string(from), body, time.Now())
 }

@@ -25,20 +25,17 @@ import (
 const callListeners = "listeners"
 
 // openListeners creates the proxy that serves the TCP and UDP listeners of the plan.
-func (ed *Edge) OpenListeners(samples sampling.Sink) (err error) {
-	c := ed.Config.Gateway
-	if c == nil {
-		return nil
-	}
-	ed.Proxy, err = l4.New(l4.Options{
-		Dial: ed.dialBackend, Route: ed.arriveStream, Relay: ed.relayStream, Certificates: ed.Gateway.GetCertificate,
+func (ed *Edge) openListeners(samples sampling.Sink) (err error) {
+	c := ed.opts.Config
+	ed.proxy, err = l4.New(l4.Options{
+		Dial: ed.dialBackend, Route: ed.arriveStream, Relay: ed.relayStream, Certificates: ed.gateway.GetCertificate,
 		Trusted: c.TrustedProxies, Done: ed.logStream, Samples: samples, Limits: l4.Limits{Connections: c.Limits.Connections},
-		Logger: ed.Component("listeners"), Registerer: ed.Registry,
+		Logger: ed.opts.Logger.With("component", "listeners"), Registerer: ed.opts.Registerer,
 	})
 	if err != nil {
 		return fmt.Errorf("creating the TCP and UDP proxy: %w", err)
 	}
-	ed.OnStop("listeners", func(ctx context.Context) error {
+	ed.opts.Group.OnStop("listeners", func(ctx context.Context) error {
 		ed.CloseListeners(ctx)
 		return nil
 	})
@@ -55,19 +52,19 @@ const listenerCloseTimeout = 2 * time.Second
 func (ed *Edge) CloseListeners(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, listenerCloseTimeout)
 	defer cancel()
-	if err := ed.Proxy.Shutdown(ctx); err != nil {
-		ed.Log.Info("listeners closed with open connections", "error", err)
+	if err := ed.proxy.Shutdown(ctx); err != nil {
+		ed.opts.Logger.Info("listeners closed with open connections", "error", err)
 	}
 }
 
 // followListeners binds the listeners of a plan on the gateway's addresses. An address
 // that cannot be bound is logged, reported as a problem and retried.
 func (ed *Edge) followListeners(s *configs.Service) {
-	hosts := hostsOf(ed.Config.Gateway.Listen)
+	hosts := hostsOf(ed.opts.Config.Listen)
 	var out []l4.Listener
 	for i := range s.Listeners {
 		l := &s.Listeners[i]
-		if !l.At(ed.Config.Location) {
+		if !l.At(ed.opts.Location) {
 			continue
 		}
 		next := l4.Listener{
@@ -82,12 +79,12 @@ func (ed *Edge) followListeners(s *configs.Service) {
 		}
 		out = append(out, next)
 	}
-	ed.Proxy.Apply(out)
+	ed.proxy.Apply(out)
 }
 
 // CheckListeners warns about listeners that cannot work on the node that a node file
 // describes.
-func Unserved(path string, s *configs.Service, c *configs.Node) (out configs.Problems) {
+func CheckListeners(path string, s *configs.Service, c *configs.Node) (out configs.Problems) {
 	if c == nil {
 		return nil
 	}
@@ -131,31 +128,31 @@ func hostsOf(listen []configs.GatewayListener) []netip.Addr {
 
 // dialBackend connects a client of a listener to a backend or pool.
 func (ed *Edge) dialBackend(ctx context.Context, target string, client backend.Client) (*backend.Conn, error) {
-	t, known := ed.APIs.Backends().Find(target)
+	t, known := ed.apis.Backends().Find(target)
 	if !known {
 		return nil, fmt.Errorf("backend %q is not in the plan", target)
 	}
 	return t.Dial(ctx, client)
 }
 
-// AdmitConnections starts serving the clients of TCP and UDP listeners. The listeners
+// admitConnections starts serving the clients of TCP and UDP listeners. The listeners
 // are bound as soon as the stored plan is applied, but that plan may be outdated, so
 // clients wait until this call. It must be called only once.
-func (ed *Edge) AdmitConnections() { close(ed.admitting) }
+func (ed *Edge) admitConnections() { close(ed.admitting) }
 
 // arriveStream decides where a connection is served. It is routed like a request for
 // its TLS server name, or for the service if it has no server name.
 func (ed *Edge) arriveStream(serverName string, client netip.Addr) l4.Decision {
 	select {
 	case <-ed.admitting:
-	case <-ed.Running().Done(): // Start has failed, or the node is stopping
+	case <-ed.opts.Group.Context().Done(): // Start has failed, or the node is stopping
 	}
 	r := ed.Arrive(serverName, client)
 	if r.Late {
-		ed.Gateway.ArrivedLate(r, client)
+		ed.gateway.ArrivedLate(r, client)
 	}
 	if r.Here {
-		ed.Gateway.NoteServed()
+		ed.gateway.NoteServed()
 	}
 	if r.Here || r.Refuse {
 		return l4.Decision{Here: r.Here, Reason: l4.Reason(r.Reason)}
@@ -165,12 +162,11 @@ func (ed *Edge) arriveStream(serverName string, client netip.Addr) l4.Decision {
 
 // relayStream relays a connection to a node in another location.
 func (ed *Edge) relayStream(ctx context.Context, node, listener string, client backend.Client, serverName string) (net.Conn, error) {
-	id, known := (*ed.NodeIDs.Load())[node]
-	cluster := ed.members.Cluster.Load()
-	if !known || cluster == nil {
+	id, ok := ed.NodeID(node)
+	if !ok {
 		return nil, errors.New("the node is not registered, or this node has not joined the cluster")
 	}
-	return ed.Gateway.RelayStream(ctx, node, func(ctx context.Context) (net.Conn, error) { return cluster.DialRelay(ctx, id) }, gateway.Stream{
+	return ed.gateway.RelayStream(ctx, node, func(ctx context.Context) (net.Conn, error) { return ed.opts.Transport.DialRelay(ctx, id) }, gateway.Stream{
 		Listener: listener, Client: client.Addr, Local: client.Local, ServerName: serverName, Postgres: client.Postgres,
 	})
 }
@@ -178,14 +174,14 @@ func (ed *Edge) relayStream(ctx context.Context, node, listener string, client b
 // relayedStreamHandler returns the handler for a connection that another location
 // relays to this node, or nil if this node does not have the listener.
 func (ed *Edge) relayedStreamHandler(s gateway.Stream) func(net.Conn) {
-	l := ed.current.Load()
+	l := ed.opts.Snapshots.Load()
 	if l == nil || !slices.ContainsFunc(l.Service.Listeners, func(c configs.Listener) bool {
-		return c.Name == s.Listener && c.Protocol == string(l4.TCP) && c.At(ed.Config.Location)
+		return c.Name == s.Listener && c.Protocol == string(l4.TCP) && c.At(ed.opts.Location)
 	}) {
 		return nil
 	}
 	return func(c net.Conn) {
-		ed.Proxy.Relayed(c, s.Listener, backend.Client{Addr: s.Client, Local: s.Local, Postgres: s.Postgres}, s.ServerName)
+		ed.proxy.Relayed(c, s.Listener, backend.Client{Addr: s.Client, Local: s.Local, Postgres: s.Postgres}, s.ServerName)
 	}
 }
 
@@ -197,19 +193,19 @@ func (ed *Edge) logStream(c l4.Connection) {
 		Duration: c.Duration, Received: c.Received, Sent: c.Sent,
 	}
 	if c.Node != "" {
-		if r, err := ed.members.Find(c.Node); err == nil {
+		if r, err := ed.opts.Registry.Find(c.Node); err == nil {
 			out.RelayedTo = r.Location
 		}
 	}
-	ed.Gateway.LogConnection(&out)
+	ed.gateway.LogConnection(&out)
 }
 
 // unboundListeners reports the listeners of the plan that this gateway could not bind.
-func (ed *Edge) UnboundListeners() (out []api.Problem) {
-	if ed.Proxy == nil {
+func (ed *Edge) unboundListeners() (out []api.Problem) {
+	if ed.proxy == nil {
 		return nil
 	}
-	for _, l := range ed.Proxy.Status() {
+	for _, l := range ed.proxy.Status() {
 		for _, a := range l.Addresses {
 			if a.Err != nil {
 				out = append(out, api.Problem{
@@ -224,7 +220,7 @@ func (ed *Edge) UnboundListeners() (out []api.Problem) {
 
 // Listeners lists the listeners of the active plan, with their state at every gateway.
 func (ed *Edge) Listeners(ctx context.Context) ([]api.Listener, error) {
-	l, err := ed.current.Serving()
+	l, err := ed.opts.Snapshots.Serving()
 	if err != nil || len(l.Service.Listeners) == 0 {
 		return nil, err
 	}
@@ -238,7 +234,7 @@ func (ed *Edge) Listeners(ctx context.Context) ([]api.Listener, error) {
 
 // Listener returns one listener, with its state at every gateway.
 func (ed *Edge) Listener(ctx context.Context, name string) (api.Listener, error) {
-	l, err := ed.current.Serving()
+	l, err := ed.opts.Snapshots.Serving()
 	if err != nil {
 		return api.Listener{}, err
 	}
@@ -270,13 +266,13 @@ func showListener(l *configs.Listener, seen []map[string]api.ListenerState) api.
 
 // localListeners returns the state of each listener at this gateway, by name.
 func (ed *Edge) localListeners(now time.Time) map[string]api.ListenerState {
-	if ed.Proxy == nil {
+	if ed.proxy == nil {
 		return nil
 	}
 	out := map[string]api.ListenerState{}
-	for _, l := range ed.Proxy.Status() {
+	for _, l := range ed.proxy.Status() {
 		state := api.ListenerState{
-			Node: ed.Config.Name, Location: string(ed.Config.Location), At: now.UTC(),
+			Node: ed.opts.Node, Location: string(ed.opts.Location), At: now.UTC(),
 			Open: l.Open, Outcomes: map[string]uint64{}, Reasons: map[string]uint64{}, Received: l.Received, Sent: l.Sent,
 		}
 		for outcome, n := range l.Outcomes {

@@ -16,21 +16,20 @@ import (
 	"meridian/healthprobe"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/storage/secret"
-	"meridian/node/base"
 	"meridian/node/current"
+	"meridian/node/statefile"
 	"meridian/node/upstream"
 )
 
 // apiServer serves requests with the APIs and backends of the active plan.
-type APIs struct {
+type apiServer struct {
 	*pipeline.Pipeline
-	Hosts   *upstream.Names
+	hosts   *upstream.Names
 	guard   *upstream.Guard
 	limiter *limit.Limiter
 	probes  *healthprobe.Monitor // probes the backends
-	config  *configs.NodeGateway
-	version *configs.Service  // the service that the pipeline was built from; only the publisher's goroutine uses it
-	refused map[string]string // the result of Pipeline.Refused that was last logged; only logRefused uses it
+	version *configs.Service     // the service that the pipeline was built from; only the publisher's goroutine uses it
+	refused map[string]string    // the result of Pipeline.Refused that was last logged; only logRefused uses it
 }
 
 const (
@@ -43,103 +42,121 @@ const (
 	poolCheckInterval = time.Second
 )
 
-// OpenPipeline makes the pipeline that serves requests here.
+// OpenPipeline creates the pipeline that serves requests. It does nothing if the node does
+// not have the gateway role.
 func (ed *Edge) OpenPipeline() (err error) {
-	c := ed.Config.Gateway
+	c := ed.opts.Config
 	if c == nil {
 		return nil
 	}
-	s := &APIs{config: c, guard: upstream.NewGuard(c), limiter: limit.New(limit.Options{})}
-	s.Hosts, err = upstream.NewNames(upstream.Options{
-		Location: ed.Config.Location, Advertised: c.Advertise[0], Servers: ed.Config.Resolver.Servers, Fresh: c.BackendRefresh,
-		Log: ed.Component("backend names"), Live: ed.current.Load, Renew: func() { ed.APIs.Renew() }, Kept: ed.storedBackendAddresses(),
-		Store: func(kept map[dnswire.Name][]netip.Addr) error { return ed.Save(backendAddressesFile, kept) },
+	s := &apiServer{guard: upstream.NewGuard(c), limiter: limit.New(limit.Options{})}
+	s.hosts, err = upstream.NewNames(upstream.Options{
+		Location: ed.opts.Location, Advertised: c.Advertise[0], Servers: ed.opts.Resolvers, Fresh: c.BackendRefresh,
+		Logger: ed.opts.Logger.With("component", "backend names"), Live: ed.opts.Snapshots.Load, Renew: func() { ed.apis.Renew() }, Saved: ed.storedBackendAddresses(),
+		Store: func(addrs map[dnswire.Name][]netip.Addr) error {
+			return ed.opts.State.SaveJSON(backendAddressesFile, addrs)
+		},
 	})
 	if err != nil {
 		return err
 	}
-	ed.OnStop("resolver of backends", s.Hosts.Shutdown)
+	ed.opts.Group.OnStop("resolver of backends", s.hosts.Shutdown)
 	key, err := ed.sessionKey()
 	if err != nil {
 		return err
 	}
 	s.Pipeline, err = pipeline.New(pipeline.Options{
 		Backends: backend.Options{
-			Names: s.Hosts, Near: s.Hosts.Near, Allowed: s.guard.Allows, Dial: s.guard.Dial, SessionKey: key, Changed: ed.breakerChanged,
+			Names: s.hosts, Near: s.hosts.Near, Allowed: s.guard.Allows, Dial: s.guard.Dial, SessionKey: key, Changed: ed.breakerChanged,
 		},
-		Limiter: s.limiter, Arrival: arrivalOf, Logger: ed.Component("pipeline"), Registerer: ed.Registry,
+		Limiter: s.limiter, Arrival: arrivalOf, Logger: ed.opts.Logger.With("component", "pipeline"), Registerer: ed.opts.Registerer,
 	})
 	if err != nil {
 		return fmt.Errorf("creating the request pipeline: %w", err)
 	}
-	ed.OnStop("pipeline", s.Shutdown)
+	ed.opts.Group.OnStop("pipeline", s.Shutdown)
 	if err := ed.openProbes(s); err != nil {
 		return err
 	}
-	ed.APIs = s
+	ed.apis = s
 	return nil
 }
+
+// Pipeline returns the pipeline that serves this node's requests, or nil if the node does
+// not have the gateway role.
+func (ed *Edge) Pipeline() *pipeline.Pipeline {
+	if ed.apis == nil {
+		return nil
+	}
+	return ed.apis.Pipeline
+}
+
+// BackendHost describes where this gateway gets the addresses of a URL's host from. The
+// node must have the gateway role.
+func (ed *Edge) BackendHost(url string) upstream.Host { return ed.apis.hosts.Describe(url) }
 
 // backendAddressesFile is the state file with the last known addresses of backends. A
 // node uses them if it starts while DNS is not working.
 const backendAddressesFile = "backend-addresses"
 
 // storedBackendAddresses returns the addresses of backends that the last run saved.
-func (ed *Edge) storedBackendAddresses() (kept map[dnswire.Name][]netip.Addr) {
-	ed.Restore(backendAddressesFile, "backends have no addresses until their names are looked up", base.Into(&kept))
-	return kept
+func (ed *Edge) storedBackendAddresses() (addrs map[dnswire.Name][]netip.Addr) {
+	ed.opts.State.Restore(backendAddressesFile, "backends have no addresses until their names are looked up", statefile.JSON(&addrs))
+	return addrs
 }
 
 // Start starts the background tasks: probing backends, saving their addresses, updating
 // the state of pools, exchanging rate limit counters and reporting circuit breaker
 // changes.
-func (ed *Edge) Start() {
-	if ed.APIs == nil {
+//
+// sendReport sends this node's report to the other nodes.
+func (ed *Edge) Start(sendReport func()) {
+	if ed.apis == nil {
 		return
 	}
-	if err := ed.APIs.probes.Start(); err != nil {
-		ed.Log.Error("backend prober not started", "error", err)
+	if err := ed.apis.probes.Start(); err != nil {
+		ed.opts.Logger.Error("backend prober not started", "error", err)
 	}
-	ed.OnStop("final save of backend addresses", func(context.Context) error { return ed.APIs.Hosts.Save() })
-	ed.Every("saving backend addresses", base.SaveEvery, func() {
-		if err := ed.APIs.Hosts.Save(); err != nil {
-			ed.Log.Warn("backend addresses not saved", "error", err)
+	ed.opts.Group.OnStop("final save of backend addresses", func(context.Context) error { return ed.apis.hosts.Save() })
+	ed.opts.Group.Every("saving backend addresses", statefile.SaveInterval, func() {
+		if err := ed.apis.hosts.Save(); err != nil {
+			ed.opts.Logger.Warn("backend addresses not saved", "error", err)
 		}
 	})
-	ed.Every("pool health", poolCheckInterval, func() {
-		ed.APIs.Observe(time.Now())
-		ed.APIs.logRefused(ed.Log)
-		ed.APIs.followProbes()
+	ed.opts.Group.Every("pool health", poolCheckInterval, func() {
+		ed.apis.Observe(time.Now())
+		ed.apis.logRefused(ed.opts.Logger)
+		ed.apis.followProbes()
 	})
-	ed.Every("rate limit exchange", limitsInterval, ed.sendLimits)
-	ed.Whenever("circuit breaker reports", ed.reportDue, breakerReportInterval, ed.report)
+	ed.opts.Group.Every("rate limit exchange", limitsInterval, ed.sendLimits)
+	ed.opts.Group.OnSignal("circuit breaker reports", ed.reportDue, breakerReportInterval, sendReport)
 }
 
 // FollowPlan applies the active plan and overrides to the pipeline. The publisher calls
 // it after each publish.
 func (ed *Edge) FollowPlan(l *current.Live) {
-	if ed.APIs == nil {
+	if ed.apis == nil {
 		return
 	}
-	s := ed.APIs
+	s := ed.apis
 	if s.version != l.Service {
-		c := current.PipelineOf(l.Service, ed.Config)
-		if err := s.Hosts.Follow(c); err != nil {
-			ed.Log.Error("backend names not watched", "error", err)
+		c := ed.opts.PipelineConfig(l.Service)
+		if err := s.hosts.Follow(c); err != nil {
+			ed.opts.Logger.Error("backend names not watched", "error", err)
 		}
 		if err := s.Apply(c); err != nil { // the plan was validated when it was compiled, so this is a bug; the previous pipeline stays active
-			ed.Log.Error("APIs not applied, keeping previous", "error", err)
+			ed.opts.Logger.Error("APIs not applied, keeping previous", "error", err)
 			return
 		}
 		if err := s.probes.SetTargets(l.Service.Probes); err != nil { // the probes were validated too
-			ed.Log.Error("backends not probed", "error", err)
+			ed.opts.Logger.Error("backends not probed", "error", err)
 		}
 		s.followProbes()
 		s.version = l.Service
 		ed.followListeners(l.Service)
 	}
 	s.Order(backendOverrides(l))
-	s.SetLocations(backendLocations(l, ed.Config.Location))
+	s.SetLocations(backendLocations(l, ed.opts.Location))
 	s.Renew() // names in our own zones may resolve differently now
 	ed.scheduleReport()
 }
@@ -154,26 +171,26 @@ func arrivalOf(ctx context.Context) pipeline.Arrival {
 // derive the same key from the gossip key. A standalone node generates a key and stores
 // it.
 func (ed *Edge) sessionKey() ([]byte, error) {
-	if c := ed.Config.Cluster; c != nil {
-		keys, err := configs.ReadGossipKeys(c.KeyFile)
+	if ed.opts.clustered() {
+		keys, err := configs.ReadGossipKeys(ed.opts.GossipKeyFile)
 		if err == nil {
 			derived := secret.Derive(keys[0], sessionPurpose, 0)
-			if err := ed.Disk.Save(sessionFile, derived[:]); err != nil { // used if the node starts without the key file
-				ed.Log.Warn("session cookie key not saved", "error", err)
+			if err := ed.opts.State.Disk().Save(sessionFile, derived[:]); err != nil { // used if the node starts without the key file
+				ed.opts.Logger.Warn("session cookie key not saved", "error", err)
 			}
 			return derived[:], nil
 		}
-		if !ed.HadPlan {
+		if !ed.opts.Startup.HadPlan() {
 			return nil, err
 		}
 	}
 	key := make([]byte, sha256.Size)
-	if ed.Restore(sessionFile, "clients with session affinity may be moved to another backend once", base.Exactly(key)) {
+	if ed.opts.State.Restore(sessionFile, "clients with session affinity may be moved to another backend once", statefile.Bytes(key)) {
 		return key, nil
 	}
 	_, _ = rand.Read(key) // rand.Read never returns an error
-	if err := ed.Disk.Save(sessionFile, key); err != nil {
-		ed.Log.Warn("session cookie key not saved", "error", err)
+	if err := ed.opts.State.Disk().Save(sessionFile, key); err != nil {
+		ed.opts.Logger.Warn("session cookie key not saved", "error", err)
 	}
 	return key, nil
 }

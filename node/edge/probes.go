@@ -21,20 +21,20 @@ import (
 // openProbes creates the monitor that probes backends, so that pools can skip unhealthy
 // members. Each gateway probes independently and connects the same way as for requests:
 // it uses the same addresses, and the same guard against forbidden ones.
-func (ed *Edge) openProbes(s *APIs) (err error) {
-	prober := healthprobe.NewNetProber(healthprobe.ProberOptions{Resolver: backendNames{s.Hosts}, Dialer: probeDialer{s.guard}})
+func (ed *Edge) openProbes(s *apiServer) (err error) {
+	prober := healthprobe.NewNetProber(healthprobe.ProberOptions{Resolver: backendNames{s.hosts}, Dialer: probeDialer{s.guard}})
 	s.probes, err = healthprobe.New(healthprobe.Options{
-		Node: ed.Config.Name, Location: ed.Config.Location, Logger: ed.Component("backend probes"),
+		Node: ed.opts.Node, Location: ed.opts.Location, Logger: ed.opts.Logger.With("component", "backend probes"),
 		Prober: backendProber{prober, s}, Notify: func(healthprobe.Row) { s.followProbes() },
 	})
 	if err == nil {
-		ed.OnStop("backend probes", s.probes.Shutdown)
+		ed.opts.Group.OnStop("backend probes", s.probes.Shutdown)
 	}
 	return err
 }
 
 // followProbes passes the probe results to the pools.
-func (s *APIs) followProbes() {
+func (s *apiServer) followProbes() {
 	results := map[string]backend.Probe{}
 	for _, v := range s.probes.Verdicts() {
 		one := backend.Probe{Failing: v.Health == routing.Down}
@@ -47,7 +47,7 @@ func (s *APIs) followProbes() {
 }
 
 // probeResults returns the health status of each probed backend, by lower-case name.
-func (s *APIs) probeResults() map[string]*api.BackendProbe {
+func (s *apiServer) probeResults() map[string]*api.BackendProbe {
 	out := map[string]*api.BackendProbe{}
 	for _, v := range s.probes.Verdicts() {
 		last := v.Last
@@ -64,11 +64,11 @@ func (s *APIs) probeResults() map[string]*api.BackendProbe {
 // failingBackends reports the backends that fail this gateway's probes. It omits
 // disabled backends and backends in disabled locations, whose machines may have been
 // stopped on purpose.
-func (ed *Edge) FailingBackends(l *current.Live) (out []api.Problem) {
-	if ed.APIs == nil {
+func (ed *Edge) failingBackends(l *current.Live) (out []api.Problem) {
+	if ed.apis == nil {
 		return nil
 	}
-	for _, v := range ed.APIs.probes.Verdicts() {
+	for _, v := range ed.apis.probes.Verdicts() {
 		name := string(v.Target)
 		status := intent.Target{Object: intent.BackendObject(strings.ToLower(name)), Property: intent.BackendStatus}
 		if v.Health != routing.Down || l.Outcome.At(status).Text == current.Disabled || inDisabledLocation(l, name) {
@@ -92,7 +92,7 @@ func inDisabledLocation(l *current.Live, name string) bool {
 // backendProber fails the probes of backends whose location is lost in a drill.
 type backendProber struct {
 	next healthprobe.Prober
-	apis *APIs
+	apis *apiServer
 }
 
 // Probe implements healthprobe.Prober.

@@ -15,7 +15,7 @@ import (
 
 // CheckBackendAddresses warns about backends whose addresses the node file does not
 // allow. It checks only IP addresses and localhost, and does not look up names.
-func Guarded(path string, s *configs.Service, c *configs.Node) (out configs.Problems) {
+func CheckBackendAddresses(path string, s *configs.Service, c *configs.Node) (out configs.Problems) {
 	if c == nil || c.Gateway == nil {
 		return nil
 	}
@@ -57,11 +57,11 @@ func Guarded(path string, s *configs.Service, c *configs.Node) (out configs.Prob
 }
 
 // refusedBackends reports the backends that this gateway is not allowed to connect to.
-func (ed *Edge) RefusedBackends() (out []api.Problem) {
-	if ed.APIs == nil {
+func (ed *Edge) refusedBackends() (out []api.Problem) {
+	if ed.apis == nil {
 		return nil
 	}
-	refused := ed.APIs.Refused()
+	refused := ed.apis.Refused()
 	for _, subject := range slices.Sorted(maps.Keys(refused)) {
 		what := strings.Replace(subject, "/", " ", 1)
 		if name, is := strings.CutPrefix(subject, "api/"); is {
@@ -76,7 +76,7 @@ func (ed *Edge) RefusedBackends() (out []api.Problem) {
 }
 
 // logRefused logs each refused backend once, and again if the reason changes.
-func (s *APIs) logRefused(log *slog.Logger) {
+func (s *apiServer) logRefused(log *slog.Logger) {
 	now := s.Refused()
 	for subject, why := range now {
 		if s.refused[subject] != why {

@@ -13,7 +13,6 @@ import (
 	"meridian/gateway"
 	"meridian/gateway/backend"
 	"meridian/node/current"
-	"meridian/node/plans"
 	"meridian/routing"
 )
 
@@ -45,14 +44,14 @@ func ageOf(t, now time.Time) *time.Duration {
 // localActivity returns the activity of this gateway, including its use of the backends
 // in a location.
 func (ed *Edge) localActivity(c *gateway.Counts, location string, now time.Time) *activity {
-	out := &activity{Uptime: now.Sub(ed.Started), Served: ageOf(c.ServedWhileOff, now)}
+	out := &activity{Uptime: now.Sub(ed.opts.Group.Started()), Served: ageOf(c.ServedWhileOff, now)}
 	// The counters are not read atomically, so a difference can be negative. A connection
 	// relayed by a peer is counted both as a tunnel of the gateway and as a connection of a
 	// listener.
 	out.Open.Requests = int(max(0, c.InFlight-c.Tunnels))
 	out.Open.WebSockets = int(max(0, c.Tunnels-c.RelayedStreams))
-	out.Open.TCPConnections, out.Open.UDPSessions = ed.Proxy.Open()
-	for _, a := range ed.APIs.Activity(location, now) {
+	out.Open.TCPConnections, out.Open.UDPSessions = ed.proxy.Open()
+	for _, a := range ed.apis.Activity(location, now) {
 		b := backendActivity{Backend: a.Backend, Used: ageOf(a.Last, now)}
 		switch a.Kind {
 		case backend.Requests:
@@ -62,7 +61,7 @@ func (ed *Edge) localActivity(c *gateway.Counts, location string, now time.Time)
 		case backend.Datagrams:
 			b.Open.UDPSessions = a.Open
 		}
-		if a.Open > 0 || b.Used != nil && *b.Used < plans.SafeQuiet {
+		if a.Open > 0 || b.Used != nil && *b.Used < ed.opts.QuietPeriod {
 			out.Backends = append(out.Backends, b)
 		}
 	}
@@ -76,6 +75,7 @@ type stopCheck struct {
 	unmeasured  bool     // clients reach the location without passing through a Meridian gateway
 	answered    []string // DNS answers that still lead to the location
 	now         time.Time
+	quietPeriod time.Duration // Options.QuietPeriod
 
 	open     api.OpenTraffic
 	backends []api.BackendTraffic
@@ -88,8 +88,8 @@ type stopCheck struct {
 
 // newStopCheck evaluates the reports of gateways about a location that was
 // disabled at offSince.
-func newStopCheck(l *current.Live, name routing.LocationName, reports []gatewayReport, offSince, now time.Time) *stopCheck {
-	c := &stopCheck{location: name, answered: l.StillAnswered(l.Snapshot, name), now: now}
+func newStopCheck(l *current.Live, name routing.LocationName, reports []gatewayReport, offSince, now time.Time, quietPeriod time.Duration) *stopCheck {
+	c := &stopCheck{location: name, answered: l.StillAnswered(l.Snapshot, name), now: now, quietPeriod: quietPeriod}
 	c.hasBackends = slices.ContainsFunc(l.Service.Backends, func(b backend.Backend) bool { return b.Region == string(name) })
 	if !slices.ContainsFunc(reports, func(r gatewayReport) bool { return r.location == name }) {
 		id, _ := l.Structure.LocationID(name)
@@ -188,8 +188,8 @@ func (c *stopCheck) obstacles() (out []string) {
 	if !open.IsZero() {
 		out = append(out, fmt.Sprintf("open from other gateways to its backends (%s): %s", strings.Join(slices.Sorted(maps.Keys(names)), ", "), open))
 	}
-	if quiet := c.now.Sub(c.quietSince); quiet < plans.SafeQuiet {
-		out = append(out, fmt.Sprintf("%s %s ago (wait until there has been no traffic for %.0f min)", c.quietEvent, quiet.Round(time.Second), plans.SafeQuiet.Minutes()))
+	if quiet := c.now.Sub(c.quietSince); quiet < c.quietPeriod {
+		out = append(out, fmt.Sprintf("%s %s ago (wait until there has been no traffic for %.0f min)", c.quietEvent, quiet.Round(time.Second), c.quietPeriod.Minutes()))
 	}
 	return out
 }
@@ -202,7 +202,7 @@ func (c *stopCheck) result() (safe bool, text string) {
 	case len(obstacles) > 0:
 		return false, "not yet safe to stop: " + strings.Join(obstacles, "; ")
 	}
-	return true, fmt.Sprintf("safe to stop: nothing is open, and there has been no traffic for %.0f min", plans.SafeQuiet.Minutes())
+	return true, fmt.Sprintf("safe to stop: nothing is open, and there has been no traffic for %.0f min", c.quietPeriod.Minutes())
 }
 
 // Drained reports whether the gateways of a disabled location have no clients
@@ -210,8 +210,8 @@ func (c *stopCheck) result() (safe bool, text string) {
 // because they stay in the plan.
 func (ed *Edge) Drained(ctx context.Context, l *current.Live, name routing.LocationName) bool {
 	reports := ed.fetchCounts(ctx, name, false)
-	c := &stopCheck{location: name, now: time.Now()}
-	c.addAll(reports, ed.OffSince(l, name))
+	c := &stopCheck{location: name, now: time.Now(), quietPeriod: ed.opts.QuietPeriod}
+	c.addAll(reports, ed.offSince(l, name))
 	safe, _ := c.result()
 	return safe && l.Off(name)
 }

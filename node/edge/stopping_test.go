@@ -44,7 +44,7 @@ func TestSafeToStop(t *testing.T) {
 		{"still in DNS", func(c *stopCheck, _, _ *gatewayReport) { c.answered = []string{"endpoint a/b is still answered"} }, notYet + "endpoint a/b"},
 		{"no gateway of ours", func(c *stopCheck, _, _ *gatewayReport) { c.unmeasured = true }, notKnown + "no Meridian gateway"},
 	} {
-		c := &stopCheck{location: "eu", hasBackends: true, now: now}
+		c := &stopCheck{quietPeriod: 10 * time.Minute, location: "eu", hasBackends: true, now: now}
 		inside := gatewayReport{node: "eu-1", location: "eu", counts: &gatewayCounts{Activity: &activity{Uptime: time.Hour}}}
 		outside := gatewayReport{node: "us-1", location: "us", counts: &gatewayCounts{Activity: &activity{Uptime: time.Hour}}}
 		test.edit(c, &inside, &outside)

@@ -19,25 +19,26 @@ const surveyTimeout = time.Second
 // survey collects the state of backends or listeners from all gateways. Each gateway
 // returns a map by name. If a gateway is unreachable, its last response is used.
 type survey[T any] struct {
-	members *members.Members
-	method  string                           // the RPC method that returns a gateway's state
-	local   func(now time.Time) map[string]T // returns this gateway's state, or nil if the node has no gateway
-	mu      sync.Mutex
-	last    map[string]map[string]T // the last response of each node, by node name
+	others func() []members.Registration
+	caller members.Caller
+	method string                           // the RPC method that returns a gateway's state
+	local  func(now time.Time) map[string]T // returns this gateway's state, or nil if the node has no gateway
+	mu     sync.Mutex
+	last   map[string]map[string]T // the last response of each node, by node name
 }
 
-func newSurvey[T any](m *members.Members, call string, here func(now time.Time) map[string]T) *survey[T] {
-	return &survey[T]{members: m, method: call, local: here, last: map[string]map[string]T{}}
+func newSurvey[T any](o *Options, method string, local func(now time.Time) map[string]T) *survey[T] {
+	return &survey[T]{others: o.Registry.Others, caller: o.Transport, method: method, local: local, last: map[string]map[string]T{}}
 }
 
 // all returns the states at all gateways.
 func (s *survey[T]) all(ctx context.Context) []map[string]T {
-	gateways := slices.DeleteFunc(s.members.Others(), func(r members.Registration) bool { return !r.Has(intent.RoleGateway) })
-	answers, _ := members.AskAll[map[string]T](ctx, s.members, gateways, s.method, nil, surveyTimeout, s.serve)
+	gateways := slices.DeleteFunc(s.others(), func(r members.Registration) bool { return !r.Has(intent.RoleGateway) })
+	replies, _ := members.CallAll[map[string]T](ctx, s.caller, gateways, s.method, nil, surveyTimeout, s.serve)
 	out := []map[string]T{s.local(time.Now())}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	maps.Copy(s.last, answers)
+	maps.Copy(s.last, replies)
 	for _, r := range gateways {
 		if states, known := s.last[r.Name]; known {
 			out = append(out, states)

@@ -41,22 +41,22 @@ type traceRequest struct {
 
 // Request traces a request through a location's gateway without sending it.
 func (ed *Edge) Request(ctx context.Context, q api.RequestQuery) (api.RequestResult, error) {
-	l, err := ed.current.Serving()
+	l, err := ed.opts.Snapshots.Serving()
 	if err != nil {
 		return api.RequestResult{}, err
 	}
-	here := ed.Config.Location
+	here := ed.opts.Location
 	if q.Location == "" {
 		q.Location = string(here)
 	}
-	if q.Location == string(here) && ed.APIs != nil {
+	if q.Location == string(here) && ed.apis != nil {
 		return ed.trace(ctx, traceRequest{Query: q})
 	}
 	if !l.Declares(routing.LocationName(q.Location)) {
 		return api.RequestResult{}, l.NoLocation(q.Location)
 	}
 	var nodes []string
-	for _, r := range ed.members.Others() {
+	for _, r := range ed.opts.Registry.Others() {
 		if string(r.Place) == q.Location && r.Has(intent.RoleGateway) {
 			nodes = append(nodes, r.Name)
 		}
@@ -74,13 +74,13 @@ func (ed *Edge) traceRemotely(ctx context.Context, nodes []string, o traceReques
 	defer cancel()
 	why := "none of its nodes runs a gateway; add a gateway section to the node file of one of them"
 	for _, name := range nodes {
-		id, known := (*ed.NodeIDs.Load())[name]
-		if !known || ed.members.Cluster.Load() == nil {
+		id, ok := ed.NodeID(name)
+		if !ok {
 			continue
 		}
-		answer, err := ed.members.Call(ctx, id, callRequest, body)
+		reply, err := ed.opts.Transport.Call(ctx, id, callRequest, body)
 		if err == nil {
-			err = json.Unmarshal(answer, &out)
+			err = json.Unmarshal(reply, &out)
 		}
 		if err == nil {
 			return out, nil
@@ -96,8 +96,8 @@ func (ed *Edge) serveTrace(ctx context.Context, _ cluster.NodeID, body []byte) (
 	if err := json.Unmarshal(body, &o); err != nil {
 		return nil, fmt.Errorf("decoding the request to trace: %w", err)
 	}
-	if ed.APIs == nil || ed.current.Load() == nil {
-		return nil, fmt.Errorf("node %s does not serve requests, because it has no gateway or no active plan", ed.Config.Name)
+	if ed.apis == nil || ed.opts.Snapshots.Load() == nil {
+		return nil, fmt.Errorf("node %s does not serve requests, because it has no gateway or no active plan", ed.opts.Node)
 	}
 	out, err := ed.trace(ctx, o)
 	if err != nil {
@@ -108,24 +108,24 @@ func (ed *Edge) serveTrace(ctx context.Context, _ cluster.NodeID, body []byte) (
 
 // trace describes how this gateway would handle a request.
 func (ed *Edge) trace(ctx context.Context, o traceRequest) (api.RequestResult, error) {
-	r, a, err := requestOf(ctx, &o.Query, ed.Config.Gateway)
+	r, a, err := requestOf(ctx, &o.Query, ed.opts.Config)
 	if err != nil {
 		return api.RequestResult{}, api.Errorf(api.Invalid, "%v", err)
 	}
 	out := api.RequestResult{
-		Node: ed.Config.Name, Location: string(ed.Config.Location), Method: r.Method, URL: o.Query.URL,
+		Node: ed.opts.Node, Location: string(ed.opts.Location), Method: r.Method, URL: o.Query.URL,
 		Forwards: api.List[api.Forward]{},
 	}
 	route := ed.Arrive(gateway.HostOf(r.Host), a.Client)
 	switch {
-	case ed.Gateway.ServesBeacon(r.URL.Path):
+	case ed.gateway.ServesBeacon(r.URL.Path):
 		out.Text = "served by the gateway itself, because geo.beacon is enabled"
 		return out, nil
-	case !o.Relayed && ed.Gateway.Redirects(r, a.Scheme):
+	case !o.Relayed && ed.gateway.Redirects(r, a.Scheme):
 		out.Status, out.Text = http.StatusPermanentRedirect, "redirected to HTTPS, because gateway.redirectToHttps is enabled"
 		return out, nil
 	case o.Relayed || route.Here:
-		e := ed.APIs.Explain(ctx, r, a)
+		e := ed.apis.Explain(ctx, r, a)
 		return explainedRequest(out, &e, o.Query.Explain), nil
 	case route.Refuse:
 		out.Relay = &api.RequestRelay{Why: "the location is disabled, so the request is refused"}
@@ -138,7 +138,7 @@ func (ed *Edge) trace(ctx context.Context, o traceRequest) (api.RequestResult, e
 // traceRelay describes how another location would handle a request that is relayed to
 // it.
 func (ed *Edge) traceRelay(ctx context.Context, o traceRequest, to string, nodes []string) (api.RequestResult, error) {
-	from := string(ed.Config.Location)
+	from := string(ed.opts.Location)
 	o.Query.Location, o.Relayed = to, true
 	out, err := ed.traceRemotely(ctx, nodes, o)
 	if err != nil {

@@ -12,18 +12,18 @@ import (
 )
 
 const (
-	MaxUnresponsive     = 32                   // maximum number of unresponsive backends in a report
+	maxUnresponsive     = 32                   // maximum number of unresponsive backends in a report
 	maxReason           = 96                   // maximum length of a reason, in bytes
-	MaxUnresponsiveTime = 366 * 24 * time.Hour // longer durations in reports are clamped to this
+	maxUnresponsiveTime = 366 * 24 * time.Hour // longer durations in reports are clamped to this
 )
 
 // OwnUnresponsive lists the backends that do not respond to this gateway, for the
 // node's report. The backends with the most failed attempts come first.
 func (ed *Edge) OwnUnresponsive(now time.Time) (out []replica.Unreachable) {
-	if ed.APIs == nil {
+	if ed.apis == nil {
 		return nil
 	}
-	for _, s := range ed.APIs.Backends().Unresponsive(now) {
+	for _, s := range ed.apis.Backends().Unresponsive(now) {
 		why := cmp.Or(s.Detail, s.Reason.String())
 		out = append(out, replica.Unreachable{
 			Backend: s.Backend, SinceMs: now.Sub(s.Since).Milliseconds(), LastMs: now.Sub(s.Last).Milliseconds(),
@@ -31,16 +31,16 @@ func (ed *Edge) OwnUnresponsive(now time.Time) (out []replica.Unreachable) {
 		})
 	}
 	slices.SortStableFunc(out, func(a, b replica.Unreachable) int { return cmp.Compare(b.Attempts, a.Attempts) })
-	return out[:min(len(out), MaxUnresponsive)]
+	return out[:min(len(out), maxUnresponsive)]
 }
 
 // Unresponsive returns the unresponsive backends of every gateway that has reported
 // recently, by node name and then by lower-case backend name.
 func (ed *Edge) Unresponsive(now time.Time) map[string]map[string]replica.Unreachable {
-	reports := ed.members.Reports()
-	reports[ed.members.Replicas.Id()] = members.Report{Report: replica.Report{Unresponsive: ed.OwnUnresponsive(now)}, LastSeen: now}
+	reports := ed.opts.Registry.Reports()
+	reports[ed.opts.Transport.ID()] = members.Report{Report: replica.Report{Unresponsive: ed.OwnUnresponsive(now)}, LastSeen: now}
 	out := map[string]map[string]replica.Unreachable{}
-	for _, r := range ed.members.Registered() {
+	for _, r := range ed.opts.Registry.Registered() {
 		if h := reports[r.ID]; r.Has(intent.RoleGateway) && r.State != intent.Left && now.Sub(h.LastSeen) < members.ContactTime {
 			out[r.Name] = UnresponsiveIn(&h, now)
 		}
@@ -53,7 +53,7 @@ func (ed *Edge) Unresponsive(now time.Time) map[string]map[string]replica.Unreac
 func UnresponsiveIn(h *members.Report, now time.Time) map[string]replica.Unreachable {
 	out := map[string]replica.Unreachable{}
 	age := max(0, now.Sub(h.LastSeen)).Milliseconds()
-	for _, s := range h.Unresponsive[:min(len(h.Unresponsive), MaxUnresponsive)] {
+	for _, s := range h.Unresponsive[:min(len(h.Unresponsive), maxUnresponsive)] {
 		s.LastMs = clampMillis(clampMillis(s.LastMs) + age)
 		s.SinceMs = max(clampMillis(clampMillis(s.SinceMs)+age), s.LastMs)
 		s.Why = replica.Cut(s.Why, maxReason)
@@ -63,4 +63,4 @@ func UnresponsiveIn(h *members.Report, now time.Time) map[string]replica.Unreach
 }
 
 // clampMillis limits a duration reported by another node to the valid range.
-func clampMillis(ms int64) int64 { return min(max(0, ms), MaxUnresponsiveTime.Milliseconds()) }
+func clampMillis(ms int64) int64 { return min(max(0, ms), maxUnresponsiveTime.Milliseconds()) }

@@ -5,15 +5,15 @@ import "meridian/gateway/l4"
 // TakeUsedAPIs calls used for each API and operation that has received requests since
 // the last call.
 func (ed *Edge) TakeUsedAPIs(used func(api, operation string)) {
-	if ed.APIs != nil {
-		ed.APIs.TakeUsed(used)
+	if ed.apis != nil {
+		ed.apis.TakeUsed(used)
 	}
 }
 
 // ListenerCounts returns the counters of this node's TCP and UDP listeners.
 func (ed *Edge) ListenerCounts() []l4.ListenerStatus {
-	if ed.Proxy == nil {
+	if ed.proxy == nil {
 		return nil
 	}
-	return ed.Proxy.Status()
+	return ed.proxy.Status()
 }
