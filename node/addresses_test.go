@@ -52,7 +52,7 @@ func TestAddressesOutliveEverything(t *testing.T) {
 	wait(t, "the name is answered", func() bool { return addrs(t, n, "flat.gtm.test.") == "192.0.2.7" })
 	answer.Store(dnstest.Answer{Rcode: "NXDOMAIN"})
 	wait(t, "the address is stale", func() bool {
-		n.names.Resolver.Refresh("a.example.net.")
+		n.names.Resolver().Refresh("a.example.net.")
 		return n.current.Load().Addresses["a.example.net."].Stale
 	})
 	if got := addrs(t, n, "flat.gtm.test."); got != "192.0.2.7" {

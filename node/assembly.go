@@ -8,7 +8,6 @@ import (
 
 	"meridian/admin"
 	"meridian/admin/api"
-	"meridian/cluster"
 	"meridian/configs"
 	"meridian/internal/network/dnswire"
 	"meridian/node/base"
@@ -17,21 +16,15 @@ import (
 	"meridian/node/challenges"
 	"meridian/node/current"
 	"meridian/node/delivery"
-	"meridian/node/drillrunner"
-	"meridian/node/edge"
 	"meridian/node/latency"
-	"meridian/node/load"
-	"meridian/node/lookup"
 	"meridian/node/members"
-	"meridian/node/nameserver"
 	"meridian/node/notify"
-	"meridian/node/observer"
 	"meridian/node/overrides"
 	"meridian/node/plans"
 	"meridian/node/preview"
 	"meridian/node/roster"
-	"meridian/node/scaling"
 	"meridian/node/secretstore"
+	"meridian/node/startup"
 	"meridian/node/usage"
 	"meridian/node/views"
 )
@@ -75,7 +68,7 @@ func New(o Options) (*Node, error) {
 		n.newNotices,
 		n.newCluster,
 		n.newNames,
-		func() error { return n.observer.Open(n.names) },
+		n.newProber,
 		func() error { return n.edge.OpenPipeline() },
 		func() error { return n.plans.Open() },
 		n.newGateway,
@@ -140,21 +133,20 @@ func (n *assembly) newMembers() (err error) {
 		return err
 	}
 	n.members.Base = n.Base
-	if n.load, err = load.New(n.members, func(name string) (string, bool) { return n.secrets.Value(name) }); err != nil {
+	if err := n.newLoad(); err != nil {
 		return err
 	}
 	n.samples = latency.NewCollector(n.Config.Location)
 	if err := n.Registry.Register(n.samples); err != nil {
 		return fmt.Errorf("registering metrics: %w", err)
 	}
-	n.edge = edge.New(n.members, n.current, n.sendReport)
-	n.usage = usage.New(n.members, usage.Sources{Live: n.current.Load, APIs: n.edge.TakeUsedAPIs, Listeners: n.edge.ListenerCounts})
-	n.observer = observer.New(n.members, n.current)
+	n.newObserver()
 	n.delivery = delivery.New(delivery.Options{Name: n.Config.Name, Location: n.Config.Location, Cluster: n.members, Group: n.Group, Logger: n.Log})
 	n.delivery.Members = n.members
 	n.members.Handle(delivery.Method, n.delivery.Handler(n.members.Tables().States(), n.applyPush))
-	n.orders = overrides.New(n.delivery, n.current, n.edge.Relayable)
-	n.edge.Orders = n.orders
+	n.orders = overrides.New(n.delivery, n.current, n.relayCheck().Relayable)
+	n.newEdge()
+	n.usage = usage.New(n.members, usage.Sources{Live: n.current.Load, APIs: n.edge.TakeUsedAPIs, Listeners: n.edge.ListenerCounts})
 	return nil
 }
 
@@ -185,29 +177,10 @@ func (n *assembly) newCertificates() (err error) {
 	n.certs, err = certificates.New(n.members, n.current, n.challenges, certificates.Sources{
 		Ring: n.secrets.Ring, Secret: n.secrets.Value, Files: n.edge.CertificateFiles,
 		Alias: func(ctx context.Context, name dnswire.Name) (dnswire.Name, error) {
-			return n.names.Resolver.Alias(ctx, name)
+			return n.names.Resolver().Alias(ctx, name)
 		},
 	})
-	if err == nil {
-		n.edge.Issued = n.certs.Get
-	}
 	return err
-}
-
-func (n *assembly) newDrills() (err error) {
-	if n.drills, err = drillrunner.New(n.members, n.load, n.current, n.orders, n.plans, n.edge.ArrivalsOf); err != nil {
-		return err
-	}
-	n.current.Prepare = n.drills.CountBefore
-	return nil
-}
-
-func (n *assembly) newScaling() (err error) {
-	n.scaling, err = scaling.New(n.members, n.current, n.orders, n.load, n.sendReport, n.observer.InTouch)
-	if err != nil {
-		return err
-	}
-	return n.scaling.Open(n.options.driver)
 }
 
 func (n *assembly) newNotices() (err error) {
@@ -224,25 +197,12 @@ func (n *assembly) newCluster() error {
 		return nil
 	}
 	n.current.Home = n.Config.Location
-	n.edge.Relayed = base.NewLateListener("relays")
+	n.relays = startup.NewLateListener("relays")
 	n.OnStop("cluster", n.stopCluster)
 	if err := n.bindCluster(); err != nil && !n.HadPlan {
 		return err
 	}
 	return nil
-}
-
-func (n *assembly) newNames() (err error) {
-	n.names, err = lookup.New(n.Base, n.current)
-	return err
-}
-
-func (n *assembly) newGateway() error {
-	if err := n.edge.OpenGateway(n.samples, n.beacon); err != nil {
-		return err
-	}
-	n.load.Gateway, n.drills.Gateway = n.edge.Gateway, n.edge.Gateway
-	return n.edge.OpenListeners(n.samples)
 }
 
 func (n *assembly) newRoster() error {
@@ -251,28 +211,21 @@ func (n *assembly) newRoster() error {
 		StoreLater: n.members.StoreLater, PushAll: n.delivery.PushAll,
 		Primary: n.plans.Primary, ForgetAfter: n.Config.ForgetAfter, GatewaysChanged: n.plans.FollowGateways,
 		DescribeGateway: n.edge.DescribeGateway, CloseListeners: n.edge.CloseListeners,
-		NodesChanged: func(ids map[string]cluster.NodeID) { n.edge.NodeIDs.Store(&ids) },
+		NodesChanged: n.edge.SetNodeIDs,
 		Group:        n.Group, Logger: n.Log,
 	}
-	if n.edge.Gateway != nil {
-		o.Gateway = n.edge.Gateway
+	if n.edge.Gateway() != nil {
+		o.Gateway = n.edge.Gateway()
 	}
 	n.roster = roster.New(o)
 	return nil
 }
 
-func (n *assembly) newDNS() (err error) {
-	if n.dns, err = nameserver.New(n.Base, n.current, n.challenges, n.names.Resolver, n.beacon.Lookup); err != nil {
-		return err
-	}
-	n.forecasts.DNS = n.dns.Server
-	return nil
-}
-
 func (n *assembly) newViews() error {
+	n.forecasts.DNS = n.dns.Server()
 	n.views = &views.Views{
 		Base: n.Base, Current: n.current, Members: n.members, Orders: n.orders, Plans: n.plans, Secrets: n.secrets, Observer: n.observer,
-		Edge: n.edge, Names: n.names, Zone: n.dns.Delegation, Scaling: n.scaling, Certs: n.certs, Notices: n.notices, Latency: n.latency, DNS: n.dns.Server, AdminAddr: n.AdminAddr,
+		Edge: n.edge, Names: n.names, Zone: n.dns.Delegation(), Scaling: n.scaling, Certs: n.certs, Notices: n.notices, Latency: n.latency, DNS: n.dns.Server(), AdminAddr: n.AdminAddr,
 	}
 	return nil
 }
@@ -285,14 +238,14 @@ func (n *assembly) newAdmin() (err error) {
 	learned := views.NewLatency(n.Config.Name, n.current.Serving, n.latency)
 	sources := admin.Sources{
 		Readiness: n.views, Status: n.views, Resolver: n.views, Geo: n.views,
-		Profiles: n.views, Locations: n.views, Location: n.views, Names: n.views, Zone: n.dns.Delegation, Events: n.Journal,
+		Profiles: n.views, Locations: n.views, Location: n.views, Names: n.views, Zone: n.dns.Delegation(), Events: n.Journal,
 		Switches: n.orders, Changes: n.orders, Plan: n.plans, PlanEdit: n.plans, Past: n.plans,
 		Nodes: n.views, Cluster: n.views, Secrets: n.secrets, Tokens: n.secrets, Records: n.challenges, Matrix: n.views,
 		Drills: n.drills, Reports: n.drills, Backends: n.edge, Listeners: n.edge, Requests: n.edge, Forecasts: n.forecasts,
 		Autoscale: n.scaling, Certificates: n.certs, Notified: n.notices,
 		Traffic: n.load, Places: n.views, APIs: n.views, Latency: learned, LatencyEdit: learned,
 	}
-	if n.observer.Prober != nil {
+	if n.observer.Prober() != nil {
 		sources.Health = n.views
 	}
 	audit, err := admin.OpenAudit(admin.AuditOptions{
@@ -305,7 +258,7 @@ func (n *assembly) newAdmin() (err error) {
 		return err
 	}
 	if audit != nil {
-		n.scaling.Audit, n.challenges.Audit = audit.Append, audit.Append
+		n.audit, n.challenges.Audit = audit.Append, audit.Append
 		n.OnStop("audit log", func(context.Context) error { return audit.Close() })
 	}
 	n.admin, err = admin.New(admin.Options{

@@ -10,11 +10,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/gateway/breaker"
 	"meridian/node/current"
-	"meridian/node/edge"
-	"meridian/node/members"
-	"meridian/node/replica"
 )
 
 // openAt lists what a node knows of breakers that are not closed, as backend,
@@ -111,35 +107,5 @@ func fails(t *testing.T, r *member) {
 	t.Helper()
 	if status, body, header := r.visit(t, "contoso.gtm.test"); status != http.StatusServiceUnavailable || header.Get("Meridian-Reason") != "" {
 		t.Fatalf("got %d %q %v, want the backend's 503", status, body, header)
-	}
-}
-
-// TestBreakerNews: what is said of a report by its age and by what is in it.
-func TestBreakerNews(t *testing.T) {
-	now := time.Unix(1_700_000_000, 0)
-	row := breaker.EncodeRow([]breaker.Entry{{Backend: "b", Status: breaker.Status{State: breaker.HalfOpen, Since: now.Add(-time.Minute)}}}, breaker.MaxRow, now)
-	for _, tt := range []struct {
-		name    string
-		report  []byte
-		age     time.Duration
-		shown   int
-		problem string
-	}{
-		{"fresh", row, time.Second, 1, ""},
-		{"old", row, members.ContactTime, 1, "unreachable"},
-		{"nothing", nil, 0, 0, "not reported"},
-		{"of another version", []byte{9}, 0, 0, "unknown format"},
-	} {
-		h := members.Report{Report: replica.Report{Breakers: tt.report}, LastSeen: now.Add(-tt.age)}
-		news, open := edge.BreakersIn(&h, now, true)
-		if news.Shown != tt.shown || len(open) != tt.shown || !strings.Contains(news.Problem, tt.problem) || (tt.problem == "") != (news.Problem == "") {
-			t.Errorf("%s: got %+v and %d, want %d shown, problem %q", tt.name, news, len(open), tt.shown, tt.problem)
-		}
-		if tt.shown == 1 && (open[0].AgeSeconds != tt.age.Seconds() || !open[0].Breaker.Since.Equal(h.LastSeen.Add(-time.Minute))) {
-			t.Errorf("%s: got %+v, want an age of %v, and times by our clock", tt.name, open[0], tt.age)
-		}
-	}
-	if news, _ := edge.BreakersIn(&members.Report{}, now, false); news.At != nil || news.Problem == "" {
-		t.Errorf("unknown: got %+v", news)
 	}
 }

@@ -39,7 +39,7 @@ func Check(path string) (CheckReport, error) {
 	if err := c.CheckFiles(); err != nil {
 		return CheckReport{}, err
 	}
-	c.Warnings = append(c.Warnings, nameserver.Occupied(path, c)...)
+	c.Warnings = append(c.Warnings, nameserver.CheckListen(path, c)...)
 	if c.Service == "" {
 		return CheckReport{Warnings: c.Warnings, Summary: "node " + c.Name + " gets its plan from the other nodes"}, nil
 	}
@@ -85,7 +85,7 @@ func checkService(path string, c *configs.Node) (CheckReport, error) {
 			return CheckReport{}, fmt.Errorf("geo database %s cannot be used: %s", d.Path, d.Error)
 		}
 	}
-	out := CheckReport{Warnings: slices.Concat(g.Service.Warnings, edge.Guarded(path, g.Service, c), edge.Unserved(path, g.Service, c)), Summary: summary(g)}
+	out := CheckReport{Warnings: slices.Concat(g.Service.Warnings, edge.CheckBackendAddresses(path, g.Service, c), edge.CheckListeners(path, g.Service, c)), Summary: summary(g)}
 	for _, zone := range g.Service.Zones {
 		out.Delegation = append(out.Delegation, current.DelegationLines(zone)...)
 	}

@@ -18,14 +18,14 @@ func (n *Node) stopCluster(ctx context.Context) error {
 	if c := n.members.Transport(); c != nil {
 		return c.Shutdown(ctx)
 	}
-	return n.edge.Relayed.Close()
+	return n.relays.Close()
 }
 
 func (n *Node) bindCluster() error {
 	if err := n.members.Bind(n.System.Network, n.stateChanged, n.Registry); err != nil {
 		return err
 	}
-	return n.edge.Relayed.Bind(func() (net.Listener, error) { return n.members.Transport().Relays(), nil })
+	return n.relays.Bind(func() (net.Listener, error) { return n.members.Transport().Relays(), nil })
 }
 
 // startCluster registers this node, starts its periodic tasks and joins the cluster.
@@ -35,7 +35,7 @@ func (n *Node) startCluster() error {
 	n.Every("reports", observer.Interval, n.tick)
 	n.Every("challenges", time.Second, n.challenges.Expire)
 	n.Every("drills", observer.Interval, n.drills.Measure)
-	n.Every("scaling", observer.Interval, n.scaling.Step)
+	n.scaling.Start(n.audit)
 	if n.members.Standalone() {
 		return nil
 	}
@@ -57,7 +57,7 @@ func (n *Node) joinCluster() error {
 		return fmt.Errorf("starting the cluster: %w", err)
 	}
 	n.Spawn(func() { n.plans.Follow(n.Running()) })
-	n.Spawn(n.load.CatchUp)
+	n.Spawn(func() { n.load.CatchUp(n.Running()) })
 	return nil
 }
 

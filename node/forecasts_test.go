@@ -15,7 +15,7 @@ func testForecast(t *testing.T, c *regionSet) {
 	location := map[string]string{"192.0.2.10": "westus2", "192.0.2.20": "westeurope", "192.0.2.30": "japaneast"}
 	addresses := map[string]string{"westus2": "192.0.2.10", "westeurope": "192.0.2.20", "japaneast": "192.0.2.30"}
 	source := preview.New(asking.members, asking.current, asking.orders, asking.plans, asking.load)
-	source.DNS = asking.dns.Server
+	source.DNS = asking.dns.Server()
 	forecast := func(s api.Scenario) api.Forecast {
 		t.Helper()
 		return must[api.Forecast](t)(source.Forecast(t.Context(), s))

@@ -74,7 +74,7 @@ apis: [{name: api, path: /, backend: api}]
 			o.Config.Resolver.Servers = []netip.AddrPort{fake.Addr()}
 		})
 		s.want(t, "/x", 200, "old")
-		known, _ := s.edge.APIs.Hosts.Resolver.Cached("api.example.net.")
+		known := s.edge.BackendHost("http://api.example.net")
 		return s, time.Until(known.Expires)
 	}
 	if _, fresh := start(allowLoopback); fresh < time.Minute || fresh > 2*time.Minute {

@@ -463,13 +463,13 @@ profiles:
 	for _, ip := range []string{"192.0.2.1", "192.0.2.2"} {
 		address.Store(ip)
 		wait(t, "the answer is "+ip, func() bool {
-			n.names.Resolver.Refresh("a.example.net.")
+			n.names.Resolver().Refresh("a.example.net.")
 			return addrs(t, n, "shop.gtm.test.") == ip
 		})
 	}
 	address.Store("")
 	wait(t, "the address is stale", func() bool {
-		n.names.Resolver.Refresh("a.example.net.")
+		n.names.Resolver().Refresh("a.example.net.")
 		return n.current.Load().Addresses["a.example.net."].Stale
 	})
 	if got := addrs(t, n, "shop.gtm.test."); got != "192.0.2.2" {
@@ -595,7 +595,7 @@ safety:`, 1), list)
 	a.down()
 	for _, r := range c.list { // each by its own probes, not by the others' word
 		wait(t, "down for "+r.name, func() bool {
-			return slices.ContainsFunc(r.observer.Prober.Verdicts(), func(v healthprobe.Verdict) bool { return v.Target == "shop/a" && v.Health == routing.Down })
+			return slices.ContainsFunc(r.observer.Prober().Verdicts(), func(v healthprobe.Verdict) bool { return v.Target == "shop/a" && v.Health == routing.Down })
 		})
 	}
 	a.up(t)

@@ -29,6 +29,7 @@ import (
 	"meridian/node/roster"
 	"meridian/node/scaling"
 	"meridian/node/secretstore"
+	"meridian/node/startup"
 	"meridian/node/usage"
 	"meridian/node/views"
 	"meridian/routing"
@@ -41,14 +42,14 @@ type Node struct {
 
 	current    *current.Publisher
 	members    *members.Members
-	load       *load.Load
+	load       *load.Tracker
 	orders     *overrides.Overrides
 	plans      *plans.Plans
 	secrets    *secretstore.Store
 	challenges *challenges.Challenges
 	certs      *certificates.Certificates
-	drills     *drillrunner.Drills
-	scaling    *scaling.Scaling
+	drills     *drillrunner.Runner
+	scaling    *scaling.Scaler
 	notices    *notify.Notifier
 	observer   *observer.Observer
 	edge       *edge.Edge
@@ -60,6 +61,9 @@ type Node struct {
 	roster     *roster.Roster
 	dns        *nameserver.NameServer
 	admin      *admin.Server // nil without the admin role
+
+	relays *startup.LateListener      // accepts relayed connections; nil without a cluster
+	audit  func(api.AuditEntry) error // writes to the audit log; nil if there is none
 
 	reportMu sync.Mutex // serializes sendReport
 
@@ -80,6 +84,8 @@ func (n *Node) Start() error {
 		Overrides: n.members.Tables().Held,
 		Texts:     n.challenges.Texts,
 		Prepare:   n.drills.CountBefore,
+		Swap:      n.dns.Publish,
+		SendRow:   n.observer.SendRow,
 	})
 	n.OnStop("publisher", func(context.Context) error {
 		n.current.Stop()
@@ -95,9 +101,9 @@ func (n *Node) Start() error {
 			return err
 		}
 	}
-	n.names.Keep()
+	n.names.StartTasks()
 	n.usage.Start()
-	n.edge.Start()
+	n.edge.Start(n.sendReport)
 	n.certs.Start()
 	n.notices.Start()
 	n.plans.Start()
@@ -112,8 +118,8 @@ func (n *Node) applyFirstPlan() error {
 	first := n.plans.TakeInitial()
 	if first.Generation == nil {
 		n.Log.Info("node started without a plan")
-		if n.edge.Gateway != nil {
-			n.edge.Gateway.Apply(gateway.State{Off: true, Bare: true, Since: n.Started})
+		if n.edge.Gateway() != nil {
+			n.edge.Gateway().Apply(gateway.State{Off: true, Bare: true, Since: n.Started})
 		}
 		return nil
 	}
@@ -129,13 +135,7 @@ func (n *Node) applyFirstPlan() error {
 // startListeners starts serving DNS queries and client requests.
 func (n *Node) startListeners() error {
 	n.dns.Start()
-	n.edge.AdmitConnections()
-	if n.edge.Gateway != nil {
-		if err := n.edge.Gateway.Start(); err != nil {
-			return fmt.Errorf("starting the gateway: %w", err)
-		}
-	}
-	return nil
+	return n.edge.Serve()
 }
 
 // Shutdown stops all components in reverse order, and returns when they have stopped or
@@ -166,18 +166,18 @@ func (n *Node) AdminAddr() string {
 // rejected is not empty, it says why a newer document was rejected.
 func (n *Node) applyPlan(g *current.Generation, durable bool, rejected string) {
 	before := n.current.Load()
-	if n.observer.Prober != nil {
+	if n.observer.Prober() != nil {
 		targets, err := g.Targets()
 		if err == nil {
-			err = n.observer.Prober.SetTargets(targets)
+			err = n.observer.Prober().SetTargets(targets)
 		}
 		if err != nil {
 			n.Log.Error("probe targets not set", "error", err)
 		}
 	}
 	var localRow func() healthprobe.Row
-	if n.observer.Prober != nil { // so that the first answers use the health statuses of the previous run
-		localRow = n.observer.Prober.Row
+	if n.observer.Prober() != nil { // so that the first answers use the health statuses of the previous run
+		localRow = n.observer.Prober().Row
 	}
 	if !n.current.Apply(g, durable, rejected, localRow) {
 		return

@@ -135,7 +135,8 @@ func TestNameTakenOver(t *testing.T) {
 	c.up(t, jp)
 	for _, r := range c.list {
 		wait(t, "the new node under its name at "+r.name, func() bool {
-			return (*r.edge.NodeIDs.Load())["jp-1"] == jp.members.Replicas.Id()
+			id, _ := r.edge.NodeID("jp-1")
+			return id == jp.members.Replicas.Id()
 		})
 		if got := problem(must[api.Status](t)(r.Node.views.Status(t.Context())), "node_duplicate"); got != "" {
 			t.Errorf("%s: got %q, want no duplicate", r.name, got)

@@ -168,7 +168,7 @@ func testLostBackends(t *testing.T, c *regionSet) {
 		out := must[api.Change](t)(eu.Node.drills.StartDrill(t.Context(), api.DrillOrder{Location: "westus2", Mode: test.mode, For: "10m", Force: true}, asked()))
 		eu.asGateway().want(t, "/page", http.StatusOK, "eu")
 		eu.asGateway().want(t, "/pinned", test.pinned, "")
-		for _, s := range eu.edge.APIs.Backends().Status(time.Now()) {
+		for _, s := range eu.edge.Pipeline().Backends().Status(time.Now()) {
 			if s.Backend == "us" && s.Avoided != test.avoided {
 				t.Errorf("%s: got avoided %t, want %t", test.mode, s.Avoided, test.avoided)
 			}
@@ -186,8 +186,8 @@ func testRegionalHealth(t *testing.T, c *regionSet) {
 	terms.Bypass = []string{overrides.RuleEmptyPool}
 	must[api.Change](t)(c.list[0].Node.orders.Switch(t.Context(), []api.Switch{{Object: "backend/eu", Property: "backendStatus", Text: "Disabled"}}, terms))
 	for _, r := range c.list {
-		r.edge.APIs.Observe(time.Now())
-		r.edge.APIs.Observe(time.Now().Add(time.Minute))
+		r.edge.Pipeline().Observe(time.Now())
+		r.edge.Pipeline().Observe(time.Now().Add(time.Minute))
 		want := http.StatusOK
 		if r.location == "westeurope" {
 			want = http.StatusServiceUnavailable

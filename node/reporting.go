@@ -12,11 +12,11 @@ import (
 // arrivalCounts returns the number of requests that this node's gateway has received,
 // by outcome, and the number of failed requests that came directly from clients.
 func (n *Node) arrivalCounts() (by map[string]uint64, failed uint64) {
-	if n.edge.Gateway == nil {
+	if n.edge.Gateway() == nil {
 		return nil, 0
 	}
 	by = map[string]uint64{}
-	for outcome, c := range n.edge.Gateway.Counts().Outcomes {
+	for outcome, c := range n.edge.Gateway().Counts().Outcomes {
 		by[string(outcome)] = c.Requests
 		if outcome != gateway.OutcomeRelayedIn {
 			failed += c.Errors
@@ -27,7 +27,7 @@ func (n *Node) arrivalCounts() (by map[string]uint64, failed uint64) {
 
 // answerCounts returns the number of DNS answers that this node has given, by location.
 func (n *Node) answerCounts(l *current.Live) map[string]uint64 {
-	if n.dns.Server == nil || l.View == nil {
+	if n.dns.Server() == nil || l.View == nil {
 		return nil
 	}
 	out := map[string]uint64{}
@@ -45,7 +45,9 @@ func (n *Node) tick() {
 		n.roster.Update() // a leaving node may have been replaced by another node with the same name
 	}
 	n.members.Renew()
-	n.load.Measure(now)
+	if g := n.edge.Gateway(); g != nil {
+		n.load.Measure(now, g.Counts())
+	}
 	n.sendReport()
 	n.load.Collect(now)
 	n.scaling.Watch(now)

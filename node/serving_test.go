@@ -21,7 +21,6 @@ import (
 	"meridian/healthprobe"
 	"meridian/internal/testing/dnstest"
 	"meridian/node/overrides"
-	"meridian/node/upstream"
 )
 
 // gatewayNode is a node with a gateway and backends on loopback.
@@ -226,16 +225,6 @@ apis: [{name: other, path: /other, backend: other}, {name: near, path: /near, ba
 			t.Errorf("%s: got %d %v %v, want 502 backend_connect", path, status, header, err)
 		}
 	}
-	for text, want := range map[string]string{
-		"127.0.0.1": "loopback", "::1": "loopback", "::ffff:127.0.0.1": "loopback", "169.254.169.254": "link-local", "fe80::1%eth0": "link-local",
-		"fd00:ec2::254": "metadata", "100.100.100.200": "metadata", "0.0.0.0": "unspecified, multicast", "ff02::1": "unspecified, multicast", "64:ff9b::a9fe:a9fe": "link-local",
-		"2002:7f00:1::": "loopback", "203.0.113.10": "itself", "10.0.0.5": "", "2001:db8::1": "", "10.9.9.9": "",
-	} {
-		g := &upstream.Guard{Own: []netip.Addr{netip.MustParseAddr("203.0.113.10")}, Allowed: []netip.Prefix{netip.MustParsePrefix("10.9.0.0/16")}}
-		if err := g.Allows(netip.MustParseAddr(text)); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: got %v, want %q", text, err, want)
-		}
-	}
 }
 
 // TestOwnNames: a backend whose host is a name of our zone fails over behind the
@@ -302,7 +291,7 @@ func (s *gatewayNode) idle(t *testing.T) time.Duration {
 	must[api.Change](t)(s.Node.orders.Switch(t.Context(), []api.Switch{{Object: "target/shop/a", Property: "verdict", Text: "down"}}, asked()))
 	var since time.Time
 	wait(t, "the second address, without a request", func() bool {
-		a := s.edge.APIs.Backends().Status(time.Now())[0].Addresses
+		a := s.edge.Pipeline().Backends().Status(time.Now())[0].Addresses
 		if len(a) != 1 || a[0].Addr.Addr().String() != "127.0.3.2" {
 			return false
 		}
@@ -352,7 +341,7 @@ apis: [{name: api, path: /, backend: api}]
 	follow("old")
 	answer.Store("127.0.4.2")
 	follow("next")
-	if got := s.edge.APIs.Hosts.Describe("http://api.example.net"); got.Source != "dns" || got.Stale {
+	if got := s.edge.BackendHost("http://api.example.net"); got.Source != "dns" || got.Stale {
 		t.Errorf("the host is shown as %+v", got)
 	}
 	stop(t, s.Node)
@@ -362,7 +351,7 @@ apis: [{name: api, path: /, backend: api}]
 	}
 	s = startServed(t, w, allowLoopback, nil)
 	s.want(t, "/x", 200, "next")
-	if got := s.edge.APIs.Hosts.Describe("http://api.example.net"); got.Source != "kept" {
+	if got := s.edge.BackendHost("http://api.example.net"); got.Source != "kept" {
 		t.Errorf("after a cold start the host is shown as %+v", got)
 	}
 	_ = next
@@ -534,7 +523,7 @@ apis: [{name: a, path: /, backend: pool}]
 	must[api.Change](t)(s.Node.orders.Switch(t.Context(), []api.Switch{{Object: "backend/a", Property: "backendStatus", Text: "Disabled"}}, meant))
 	now := time.Now()
 	for i := range 12 { // as time passes
-		s.edge.APIs.Observe(now.Add(time.Duration(i) * time.Second))
+		s.edge.Pipeline().Observe(now.Add(time.Duration(i) * time.Second))
 	}
 	s.want(t, deep, 503, "too few backends")
 	s.want(t, "/status-0123456789abcdef", 200, "")

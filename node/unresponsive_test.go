@@ -2,7 +2,6 @@ package node
 
 import (
 	"encoding/json"
-	"math"
 	"net/netip"
 	"strings"
 	"sync"
@@ -11,8 +10,6 @@ import (
 
 	"meridian/admin/api"
 	"meridian/internal/testing/porttest"
-	"meridian/node/edge"
-	"meridian/node/members"
 	"meridian/node/replica"
 )
 
@@ -68,29 +65,4 @@ apis: [{name: lone, path: /page, backend: Lone}]
 		t.Errorf("after an answer: got %+v", got)
 	}
 	wait(t, "the all clear", func() bool { return out(eu) == "" })
-}
-
-// TestUnresponsiveAtOthers: what another node wrote is taken for spans that can be,
-// and grows old with its report.
-func TestUnresponsiveAtOthers(t *testing.T) {
-	now := time.Unix(1_700_000_000, 0)
-	var r replica.Report
-	text := `{"silent":[{"backend":"B","sinceMs":60000,"lastMs":1000,"attempts":3,"why":"x"},{"backend":"past","sinceMs":-9,"lastMs":9000000000000000000},{"backend":"swapped","sinceMs":1,"lastMs":2}]}`
-	if err := json.Unmarshal([]byte(text), &r); err != nil {
-		t.Fatal(err)
-	}
-	for len(r.Unresponsive) < 5*edge.MaxUnresponsive {
-		r.Unresponsive = append(r.Unresponsive, replica.Unreachable{Backend: strings.Repeat("x", len(r.Unresponsive)), SinceMs: math.MaxInt64})
-	}
-	h := members.Report{Report: r, LastSeen: now.Add(-3 * time.Second)}
-	got := edge.UnresponsiveIn(&h, now)
-	if b := got["b"]; b.SinceMs != 63_000 || b.LastMs != 4000 || !b.Since(now).Equal(now.Add(-63*time.Second)) {
-		t.Errorf("got %+v, want it 3 s older", b)
-	}
-	if s := got["past"]; s.LastMs != edge.MaxUnresponsiveTime.Milliseconds() || s.SinceMs != s.LastMs || s.Since(now).Year() != 2022 {
-		t.Errorf("got %+v, want a year at most, and nothing later than its begin", s)
-	}
-	if len(got) > edge.MaxUnresponsive {
-		t.Errorf("got %d, want at most %d", len(got), edge.MaxUnresponsive)
-	}
 }

@@ -39,7 +39,7 @@ func explainBindError(address string, err error) error {
 
 // CheckListen warns if a DNS address in a node file conflicts with systemd-resolved on
 // this machine.
-func Occupied(path string, c *configs.Node) configs.Problems {
+func CheckListen(path string, c *configs.Node) configs.Problems {
 	if !c.Roles.DNS || !conflictsWithStub(c.DNS.Listen...) {
 		return nil
 	}

@@ -24,8 +24,8 @@ func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 	var out []api.Problem
 	add := base.Collect(&out)
 	vw.departure(add)
-	if vw.Edge.Gateway != nil {
-		certificateProblems(vw.Edge.Gateway.Certificates(), time.Now(), add)
+	if vw.Edge.Gateway() != nil {
+		certificateProblems(vw.Edge.Gateway().Certificates(), time.Now(), add)
 	}
 	vw.Secrets.TokenProblems(time.Now(), add)
 	vw.diskProblem(add)
@@ -225,10 +225,10 @@ func (vw *Views) diskProblem(add base.Add) {
 
 // departure reports what a stopping node still waits for.
 func (vw *Views) departure(add base.Add) {
-	if !vw.Members.Departing.Load() || vw.Edge.Gateway == nil {
+	if !vw.Members.Departing.Load() || vw.Edge.Gateway() == nil {
 		return
 	}
-	c := vw.Edge.Gateway.Counts()
+	c := vw.Edge.Gateway().Counts()
 	add("info", "node_leaving", "node/"+vw.Config.Name, "this node is stopping: at its gateway are %s, %s and %s",
 		api.Counted(c.InFlight-c.Tunnels, "request"), api.Counted(c.Tunnels, "tunnel"), api.Counted(c.Connections, "connection"))
 }

@@ -26,10 +26,10 @@ func (vw *Views) Health(context.Context) (api.Health, error) {
 	if err != nil {
 		return api.Health{}, err
 	}
-	row := vw.Observer.Prober.Row()
+	row := vw.Observer.Prober().Row()
 	out := api.Health{Node: row.Observer, Location: string(row.Location), Prober: vw.proberState(&row)}
 	others := vw.matrixRows(l)
-	for _, v := range vw.Observer.Prober.Verdicts() {
+	for _, v := range vw.Observer.Prober().Verdicts() {
 		if m := l.Index.Monitor[v.Target]; m != nil {
 			t := vw.target(l, m, &v, &row)
 			t.Votes = append(t.Votes, otherVotes(v.Target, m.Check.Interval, others, row.Location)...)
@@ -122,7 +122,7 @@ func otherVotes(id healthprobe.TargetID, interval time.Duration, rows map[routin
 
 // Probe probes a target now and returns a full report.
 func (vw *Views) Probe(ctx context.Context, target string) (api.ProbeReport, error) {
-	d, err := vw.Observer.Prober.ProbeNow(ctx, healthprobe.TargetID(target))
+	d, err := vw.Observer.Prober().ProbeNow(ctx, healthprobe.TargetID(target))
 	if errors.Is(err, healthprobe.ErrUnknownTarget) {
 		return api.ProbeReport{}, api.Errorf(api.NotFound, "target %q: nothing of that id is probed", target)
 	}
@@ -179,7 +179,7 @@ func (vw *Views) Release(ctx context.Context, target string) (api.Released, erro
 	if l := vw.Current.Load(); before.Health != routing.Down && (l == nil || l.Health(id) != routing.Down) {
 		return out, nil
 	}
-	if err := vw.Observer.Prober.Release(id); err != nil {
+	if err := vw.Observer.Prober().Release(id); err != nil {
 		return api.Released{}, err
 	}
 	missed := vw.releaseElsewhere(ctx, target)
@@ -219,7 +219,7 @@ func (vw *Views) releaseElsewhere(ctx context.Context, target string) []string {
 // verdict returns the verdict of this node's prober on a target; nil: it has
 // none.
 func (vw *Views) verdict(id healthprobe.TargetID) *healthprobe.Verdict {
-	for _, v := range vw.Observer.Prober.Verdicts() {
+	for _, v := range vw.Observer.Prober().Verdicts() {
 		if v.Target == id {
 			return &v
 		}

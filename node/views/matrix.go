@@ -32,9 +32,9 @@ func (vw *Views) matrixRows(l *current.Live) map[routing.LocationName][]seenRow 
 	for _, location := range votes {
 		out[location] = nil
 	}
-	if vw.Observer.Prober != nil {
+	if vw.Observer.Prober() != nil {
 		here := vw.Config.Location
-		out[here] = append(out[here], seenRow{vw.Config.Name, vw.Observer.Prober.Row(), 0})
+		out[here] = append(out[here], seenRow{vw.Config.Name, vw.Observer.Prober().Row(), 0})
 	}
 	for _, e := range vw.Members.Replicas.Rows.Entries() {
 		id, _, _ := replica.CutPart(e.Record.Key)

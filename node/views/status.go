@@ -68,8 +68,8 @@ func (vw *Views) Status(ctx context.Context) (api.Status, error) {
 	out.Units = vw.Scaling.Summary(l)
 	out.Problems = slices.Concat(
 		shown{l}.withdrawn(vw.asked()), vw.explained(shown{l}.problems()), shown{l}.mismatches(vw.matrixRows(l)), vw.Plans.RejectionProblems(l),
-		vw.clusterProblems(l), vw.doubts(), vw.Problems.All(), vw.Zone.Problems(), vw.Names.Doubts(l), vw.outages(ctx, l),
-		vw.Edge.RefusedBackends(), vw.Edge.FailingBackends(l), vw.Edge.UnboundListeners(), vw.Edge.BeaconProblems(), vw.Scaling.Problems(l), vw.Certs.Problems(time.Now()), vw.Notices.Problems(l, time.Now()),
+		vw.clusterProblems(l), vw.doubts(), vw.Problems.All(), vw.Zone.Problems(), vw.Names.Problems(l), vw.outages(ctx, l),
+		vw.Edge.Problems(l), vw.Scaling.Problems(l), vw.Certs.Problems(time.Now()), vw.Notices.Problems(l, time.Now()),
 		vw.Latency.Problems(),
 	)
 	vw.consequences(l, out.Problems)
@@ -105,11 +105,11 @@ func reach(p api.Problem) int {
 // explained adds to problems of targets that are down since when, and why, as
 // far as this node's own probes show.
 func (vw *Views) explained(problems []api.Problem) []api.Problem {
-	if vw.Observer.Prober == nil {
+	if vw.Observer.Prober() == nil {
 		return problems
 	}
 	found := map[string]healthprobe.Verdict{} // by subject
-	for _, v := range vw.Observer.Prober.Verdicts() {
+	for _, v := range vw.Observer.Prober().Verdicts() {
 		found["target/"+string(v.Target)] = v
 	}
 	for i := range problems {
@@ -142,16 +142,16 @@ func waiting(v *healthprobe.Verdict) string {
 
 // doubts reports a prober that abstains: no verdict of it changes.
 func (vw *Views) doubts() []api.Problem {
-	if vw.Observer.Prober == nil {
+	if vw.Observer.Prober() == nil {
 		return nil
 	}
-	if row := vw.Observer.Prober.Row(); row.Abstains {
+	if row := vw.Observer.Prober().Row(); row.Abstains {
 		return []api.Problem{{
 			Severity: "warning", Code: "prober_abstains", Subject: "prober",
 			Text: "verdicts are held: " + vw.proberState(&row).Reason,
 		}}
 	}
-	verdicts := vw.Observer.Prober.Verdicts()
+	verdicts := vw.Observer.Prober().Verdicts()
 	return append(blind(verdicts), unjudged(verdicts)...)
 }
 
@@ -273,7 +273,7 @@ func (l shown) problems() []api.Problem {
 	if !l.Durable {
 		add("warning", "plan_not_durable", "plan", "plan %d is not safe on this node's disk", l.Serial)
 	}
-	return append(l.unserved(), sorted(append(out, lookup.Unknown(l.Live)...))...)
+	return append(l.unserved(), sorted(append(out, lookup.AddressProblems(l.Live)...))...)
 }
 
 // locationLost is the code of a problem: a location has no gateway that is up.

@@ -31,7 +31,7 @@ type Views struct {
 	Edge     *edge.Edge
 	Names    *lookup.Names
 	Zone     *delegation.Checker
-	Scaling  *scaling.Scaling
+	Scaling  *scaling.Scaler
 	Certs    *certificates.Certificates
 	Notices  *notify.Notifier
 	Latency  *latency.Service

@@ -1,0 +1,4 @@
+package load
+
+// Load is the former name of Tracker.
+type Load = Tracker
