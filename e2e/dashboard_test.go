@@ -18,6 +18,7 @@ import (
 	"github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 
 	"meridian/admin/api"
 )
@@ -25,7 +26,7 @@ import (
 // axe is the accessibility checker, an npm package.
 const axe = "axe-core@4.14.1"
 
-// Texts that would do something if they were taken for markup.
+// User input that would have an effect if it were treated as markup.
 const (
 	hostilePlace  = "Japan <i>East</i>"
 	hostileReason = `<img src=x onerror="document.title='run'">`
@@ -105,7 +106,13 @@ func afresh(action chromedp.Action) chromedp.ActionFunc {
 func (s *screen) shows(t *testing.T, part, text string) {
 	t.Helper()
 	wanted, _ := json.Marshal(text) // a string has always a JSON form
-	s.do(t, chromedp.Poll(fmt.Sprintf("document.querySelector(%q)?.innerText.includes(%s)", part, wanted), nil, chromedp.WithPollingInterval(50*time.Millisecond), chromedp.WithPollingTimeout(0)))
+	s.waitFor(t, fmt.Sprintf("document.querySelector(%q)?.innerText.includes(%s)", part, wanted))
+}
+
+// waitFor waits until a JavaScript expression is true.
+func (s *screen) waitFor(t *testing.T, expression string) {
+	t.Helper()
+	s.do(t, chromedp.Poll(expression, nil, chromedp.WithPollingInterval(50*time.Millisecond), chromedp.WithPollingTimeout(0)))
 }
 
 // click clicks an element with the mouse. The page may move between aiming and
@@ -125,24 +132,24 @@ func (s *screen) click(t *testing.T, xpath string) {
 	}), chromedp.Evaluate("aim.abort()", nil))
 }
 
-// press presses a button by what it says.
+// press clicks the button with the given label.
 func (s *screen) press(t *testing.T, name string) {
 	t.Helper()
 	s.click(t, fmt.Sprintf(`//button[normalize-space()=%[1]q or @aria-label=%[1]q]`, name))
 }
 
-// order gives the reason of the dialog that is open, waits until all nodes have
-// the change, and closes it.
-func (s *screen) order(t *testing.T, reason string) {
+// confirmAfterForecast waits for the forecast in the open dialog, and then confirms it.
+func (s *screen) confirmAfterForecast(t *testing.T, reason string) {
 	t.Helper()
-	s.shows(t, "#order .preview", "Checks and changed answers") // beside the forecast
+	s.shows(t, "#confirm .preview", "Checks and DNS changes")
 	s.confirm(t, reason)
 }
 
+// confirm submits the open dialog, waits until all nodes have applied the change, and closes it.
 func (s *screen) confirm(t *testing.T, reason string) {
 	t.Helper()
 	s.do(t, afresh(chromedp.SendKeys("#reason", reason+"\r", chromedp.ByQuery)))
-	s.shows(t, "#order", "Applied at 3 of 3 nodes")
+	s.shows(t, "#confirm", "Applied on 3 of 3 nodes")
 	s.press(t, "Close")
 }
 
@@ -184,23 +191,85 @@ func fetchAxe(t *testing.T) string {
 	return string(text)
 }
 
-// TestDashboard: an operator disables a location, runs a drill, sees a node
-// stop, and is told when the page's own node is cut off from the others, and when it
-// is gone. Texts stay texts.
+// dashboardAPIs is the part of the service document that the APIs and Backends views show.
+const dashboardAPIs = `
+namedValues: [{name: key, value: hunter2}]
+backends:
+  - {name: orders-west, url: "http://192.0.2.10"}
+  - {name: orders, type: Pool, pool: {services: [{id: orders-west}]}}
+apis:
+  - name: orders
+    displayName: Orders <i>v2</i>
+    path: /orders
+    backend: orders
+    policies: {file: orders.xml}
+    operations: [{name: get-order, method: GET, urlTemplate: "/{id}"}]
+`
+
+const dashboardPolicies = `<policies><inbound><choose><when condition="@(context.Request.Method == "GET")">
+<set-header name="Key"><value>{{key}}</value></set-header>
+</when></choose></inbound></policies>`
+
+// TestDashboard follows an operator who disables a location, runs a loss drill, and then
+// loses the nodes one by one. It also checks that user input is never treated as markup.
 func TestDashboard(t *testing.T) {
 	t.Parallel()
 	need(t, "chromium")
-	c := newCluster(t, clusterOptions{ttl: 1})
-	of := c.regions[2]
+	c := startDashboardCluster(t)
+	s := newScreen(t, c.regions[0])
+	s.shows(t, "main", hostilePlace)
+	s.checkLatency(t)
+	s.checkAPIs(t)
+
+	s.open(t, "overview")
+	s.press(t, "Disable "+hostilePlace)
+	s.confirmAfterForecast(t, hostileReason)
+	s.shows(t, "main", hostileReason)
+	s.shows(t, "#headline", "1 location disabled")
+	s.press(t, "Enable "+hostilePlace)
+	s.confirmAfterForecast(t, "back")
+	s.shows(t, "#headline", "No problems")
+
+	s.checkLossDrill(t)
+	s.checkChart(t)
+	s.checkAllViews(t)
+	s.checkSlowRequests(t)
+	if found := s.complaints(); len(found) > 0 {
+		t.Errorf("the console has %q, want nothing", found)
+	}
+
+	s.open(t, "overview")
+	c.regions[0].signal(t, syscall.SIGSTOP)
+	s.shows(t, "#notice", "is not responding")
+	s.shows(t, "#headline", "Last known status")
+	c.regions[0].signal(t, syscall.SIGCONT)
+	s.waitFor(t, `document.querySelector("#headline").innerText === "No problems"`)
+
+	c.regions[2].kill()
+	s.checkDeadRegion(t, c.regions[2])
+	c.regions[1].kill()
+	s.shows(t, "#notice", "cannot reach most locations") // after half a minute
+	c.regions[0].kill()
+	s.shows(t, "#notice", "is not responding")
+	s.do(t, chromedp.WaitVisible("body.stale", chromedp.ByQuery))
+}
+
+// startDashboardCluster starts three regions with an API and latency samples. The third
+// region has a hostile name, and is so close to the second that their map labels compete.
+func startDashboardCluster(t *testing.T) *cluster {
+	t.Helper()
+	c := newCluster(t, clusterOptions{ttl: 1, extra: dashboardAPIs})
+	third := c.regions[2]
 	for _, r := range c.regions {
+		write(t, r.dir, "orders.xml", dashboardPolicies)
 		for _, name := range []string{"node.yaml", "service.yaml"} {
 			write(t, r.dir, name, strings.NewReplacer(
-				"name: "+of.display, "name: "+hostilePlace+", latitude: 35.7, longitude: 139.8", "location: "+of.display, "location: "+hostilePlace,
+				"name: "+third.display, "name: "+hostilePlace+", latitude: 54, longitude: 12", "location: "+third.display, "location: "+hostilePlace,
 				"admin: {socket: admin.sock}", fmt.Sprintf("admin: {listen: %q, socket: admin.sock}", r.adminAddress()),
 			).Replace(read(t, r.path(name))))
 		}
 	}
-	of.id, of.display = locationID("Japan i East i"), hostilePlace
+	third.id, third.display = locationID("Japan i East i"), hostilePlace
 	for _, r := range c.regions {
 		r.start(t)
 	}
@@ -208,57 +277,107 @@ func TestDashboard(t *testing.T) {
 		r.ready(t)
 	}
 	c.well(t)
-	samples := strings.Repeat("193.99.144.80,"+of.id+",240\n", 6)
+	samples := strings.Repeat("193.99.144.80,"+third.id+",240\n", 6)
 	if _, err := c.regions[0].api.AddSamples(t.Context(), "samples.csv", []byte(samples), api.Terms{}); err != nil {
 		t.Fatal(err)
 	}
-	s := newScreen(t, c.regions[0])
-	s.shows(t, "main", hostilePlace)
-	s.showsLatency(t)
+	return c
+}
 
-	s.press(t, "Disable "+hostilePlace)
-	s.order(t, hostileReason)
-	s.shows(t, "main", hostileReason)
-	s.press(t, "Enable "+hostilePlace)
-	s.order(t, "back")
-	s.shows(t, "#verdict", "All is well")
+// checkAPIs checks that the APIs view shows routes, backends and nested policies, but no
+// named value.
+func (s *screen) checkAPIs(t *testing.T) {
+	t.Helper()
+	s.open(t, "apis")
+	for _, text := range []string{"Orders <i>v2</i>", "GET /orders/{id}", "orders (a pool of orders-west)"} {
+		s.shows(t, ".api", text)
+	}
+	s.shows(t, ".policies ol ol", "set-header orders.xml:2")
+	var text string
+	s.do(t, chromedp.Evaluate("document.body.textContent", &text))
+	if strings.Contains(text, "hunter2") {
+		t.Errorf("the page contains a named value: %s", text)
+	}
+}
 
+// checkLossDrill checks that a drill that refuses requests is reported as such.
+func (s *screen) checkLossDrill(t *testing.T) {
+	t.Helper()
 	s.open(t, "drills")
 	s.press(t, "Start a drill")
-	s.shows(t, "#order .preview", "Where the plan has no unitCapacity")
-	s.order(t, "rehearsal")
+	s.shows(t, "#confirm .preview", "For locations without a unitCapacity")
+	s.do(t, chromedp.SetValue("#drill-mode", "loss", chromedp.ByQuery))
+	s.confirmAfterForecast(t, "rehearsal")
 	s.shows(t, "main", "ends in")
-	s.open(t, "now")
-	s.press(t, "Stop the drill")
+	s.shows(t, "#summary", "1 drill running")
+	s.open(t, "overview")
+	s.shows(t, "#headline.bad", "Requests to West US 2 are being refused")
+	s.waitForLabel(t, "West US 2", "loss drill")
+	s.press(t, "Stop drill")
 	s.confirm(t, "seen enough")
 	s.open(t, "drills")
 	s.shows(t, "main", "aborted")
-
-	s.look(t)
-	if found := s.complaints(); len(found) > 0 {
-		t.Errorf("the console has %q, want nothing", found)
-	}
-
-	s.open(t, "now")
-	c.regions[0].signal(t, syscall.SIGSTOP)
-	s.shows(t, "#notice", "does not answer")
-	s.shows(t, "#verdict", "All was well at")
-	c.regions[0].signal(t, syscall.SIGCONT)
-	s.shows(t, "#verdict", "All is well")
-	of.kill()
-	s.shows(t, "#verdict", "problem")
-	s.shows(t, "main", "consequence") // of the lost location: its node cannot be reached, among others
-	c.regions[1].kill()
-	s.shows(t, "#notice", "is cut off from most locations") // after half a minute
-	c.regions[0].kill()
-	s.shows(t, "#notice", "does not answer")
-	s.do(t, chromedp.WaitVisible("body.old", chromedp.ByQuery))
 }
 
-// showsLatency checks that the map tells measured Germany from estimated France, and
-// that a table has the same details.
-func (s *screen) showsLatency(t *testing.T) {
+// checkChart checks that a chart has an axis with a unit, and shows values when it has the focus.
+func (s *screen) checkChart(t *testing.T) {
 	t.Helper()
+	s.open(t, "overview")
+	s.waitFor(t, `document.querySelector(".plot .y-tick")?.textContent === "0/s"`)
+	s.do(t, chromedp.Evaluate(`document.querySelector(".plot").focus()`, nil), chromedp.KeyEvent(kb.Home))
+	s.shows(t, ".plot .tooltip.right", "West US 2") // the tooltip is on the side opposite the point
+}
+
+// checkSlowRequests blocks the requests that wait for other nodes. Their views must still
+// open, with a loading indicator in place of the missing part.
+func (s *screen) checkSlowRequests(t *testing.T) {
+	t.Helper()
+	s.open(t, "apis")
+	s.do(t, chromedp.Reload(), chromedp.Evaluate(`{
+		const original = fetch, gate = Promise.withResolvers();
+		window.unblock = gate.resolve;
+		window.fetch = async (path, options) => {
+			if (!["backends", "listeners", "drills/", "locations/"].some((p) => path.startsWith("/v1/" + p))) return original(path, options);
+			await gate.promise;
+			return original(path); // without the timeout, which may have expired
+		};
+	}; 0`, nil))
+	s.open(t, "backends")
+	s.shows(t, "main .loading", "Loading")
+	s.open(t, "drills")
+	s.shows(t, "#s-history-section", "aborted")
+	s.shows(t, "main .loading", "Loading")
+	s.open(t, "overview")
+	s.shows(t, "#s-locations-section table", "West Europe")
+	s.open(t, "backends")
+	s.do(t, chromedp.Evaluate("unblock()", nil))
+	s.shows(t, "main", "Pool orders")
+}
+
+// checkDeadRegion checks that a region whose node is dead is reported, keeps its label on
+// the map, and is named where its data is missing.
+func (s *screen) checkDeadRegion(t *testing.T, dead *region) {
+	t.Helper()
+	s.shows(t, "#headline.bad", "problem")
+	s.shows(t, "#problems", "related problem") // such as its unreachable node
+	s.waitForLabel(t, dead.display, "down")
+	s.waitForLabel(t, "West Europe", "healthy")
+	s.open(t, "backends")
+	s.shows(t, "#silent-gateways", "No current report from "+dead.name)
+}
+
+// waitForLabel waits until the map shows a location's name and status.
+func (s *screen) waitForLabel(t *testing.T, name, status string) {
+	t.Helper()
+	s.waitFor(t, fmt.Sprintf(`[...document.querySelectorAll("#location-map .marker")]
+		.some((m) => m.querySelector(".name")?.textContent === %q && m.querySelector(".detail")?.textContent === %q)`, name, status))
+}
+
+// checkLatency checks that the map distinguishes measured Germany from estimated France,
+// and that a table has the same details.
+func (s *screen) checkLatency(t *testing.T) {
+	t.Helper()
+	s.open(t, "latency")
 	s.shows(t, "#s-latency-by-country-section table", "Germany")
 	s.shows(t, "#latency-legend", "estimated")
 	for country, pattern := range map[string]string{
@@ -274,22 +393,23 @@ func (s *screen) showsLatency(t *testing.T) {
 	}
 }
 
-// look checks every view for people who use it by keyboard or ear, and that no
-// text became an element.
-func (s *screen) look(t *testing.T) {
+// checkAllViews checks that every view is accessible, and that no user input in it has
+// become an element.
+func (s *screen) checkAllViews(t *testing.T) {
 	t.Helper()
 	checker := fetchAxe(t)
-	s.do(t, chromedp.Evaluate(`location.hash = "why?name=contoso&client=193.99.144.80"`, nil))
-	s.shows(t, "main", "Candidates of contoso")
-	s.accessible(t, checker, "why")
-	for _, view := range []string{"backends", "drills", "now"} {
+	s.do(t, chromedp.Evaluate(`location.hash = "why?name=contoso&client=193.99.144.80"`, nil)) // the name of Trace in earlier releases
+	s.shows(t, "main", "Endpoints of contoso")
+	s.accessible(t, checker, "trace")
+	for _, view := range []string{"profiles", "apis", "backends", "latency", "drills", "cluster", "overview"} {
 		s.open(t, view)
+		s.waitFor(t, `!document.querySelector("main .loading")`)
 		s.accessible(t, checker, view)
-	}
-	var elements int
-	var title string
-	s.do(t, chromedp.Evaluate(`document.querySelectorAll("main i, main img, dialog img").length`, &elements), chromedp.Title(&title))
-	if elements > 0 || title == "run" {
-		t.Errorf("got %d elements made of texts, and title %q", elements, title)
+		var elements int
+		var title string
+		s.do(t, chromedp.Evaluate(`document.querySelectorAll("main i, main img, dialog img").length`, &elements), chromedp.Title(&title))
+		if elements > 0 || title == "run" {
+			t.Errorf("view %s: got %d elements made from user input, and title %q", view, elements, title)
+		}
 	}
 }

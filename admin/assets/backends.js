@@ -1,89 +1,121 @@
-// Backends: pools, breakers, addresses and last failures at every gateway;
+// Backends: pools, circuit breakers and addresses at every gateway, plus TCP and UDP
 // listeners and certificates.
 
-import { get, ifThere } from "./api.js";
+import { resetBreaker, toggleBackend } from "./actions.js";
+import { read, readFromPeers } from "./cache.js";
+import { badge, note, section, table, truncated, whenLoaded } from "./components.js";
 import { h } from "./dom.js";
-import { more, section, small, state, table } from "./parts.js";
-import { resetBreaker, toggleBackend } from "./remedies.js";
-import { ago, clock, count, number, percent, until } from "./text.js";
+import { ago, count, number, percent, remaining, timestamp } from "./format.js";
+import { locationName } from "./locations.js";
 
 export const title = "Backends";
 
-export async function load() {
-  const [backends, listeners, certificates] = await Promise.all([
-    ifThere(get("/v1/backends")), ifThere(get("/v1/listeners")), ifThere(get("/v1/certificates")),
-  ]);
-  return { backends: backends?.backends ?? [], listeners: listeners?.listeners ?? [], certificates: certificates?.certificates ?? [] };
-}
+const maxReportLag = 5000; // ms that a gateway's report may be older than the newest one
 
-const closed = (n) => ["closed", "forcedClosed"].includes(n.breaker.state);
-const ejected = (a) => a.ejectedUntil && new Date(a.ejectedUntil) > Date.now();
-
-// troubles are the gateways at which something is wrong with a backend.
-const troubles = (b) => b.nodes.filter((n) => !closed(n) || n.lookup || n.probe?.health === "down" || n.addresses.some(ejected));
-
-export function render({ backends, listeners, certificates }, page) {
-  const pools = new Map();
-  for (const b of backends) {
-    const names = b.pools.length ? b.pools.map((p) => p.pool) : [""];
-    for (const name of names) pools.set(name, [...(pools.get(name) ?? []), b]);
-  }
+export function render(page) {
+  const listeners = readFromPeers("/v1/listeners").data?.listeners ?? [];
+  const certificates = read("/v1/certificates").data?.certificates ?? [];
   return [
-    backends.length === 0 && h("p", { class: "quiet" }, "The plan has no backends."),
-    [...pools].map(([name, members]) => section(name ? `Pool ${name}` : "Without a pool", members.map((b) => backend(b, b.pools.find((p) => p.pool === name), page)),
-      h("span", { class: "quiet" }, count(members.length, "member")))),
-    listeners.length > 0 && section("TCP and UDP", listenerTable(listeners)),
+    h("div", null, whenLoaded(readFromPeers("/v1/backends"), ({ backends }) => pools(backends, page))),
+    listeners.length > 0 && section("TCP and UDP listeners", listenerTable(listeners, page)),
     certificates.length > 0 && section("Certificates", certificateTable(certificates)),
   ];
 }
 
-function backend(b, place, page) {
-  const ill = troubles(b);
-  const out = b.disabled ? "disabled" : { disabled: "avoided: its location is disabled", lost: "lost in a drill" }[b.locationState];
-  const kind = out ? "off" : ill.length === 0 ? "good" : ill.length === b.nodes.length ? "bad" : "warn";
-  const word = out ?? (ill.length === 0 ? "in service" : `trouble at ${ill.length} of ${count(b.nodes.length, "gateway")}`);
-  return h("article", { class: "backend" },
-    h("div", { class: "heading" }, h("h3", null, b.name), state(kind, word),
-      page.can && h("span", { class: "buttons" }, toggleBackend(b, page), b.nodes.some((n) => !closed(n)) && resetBreaker(b.name, page))),
-    small(b.url, b.region && `, in ${b.region}`, place && `, priority ${place.priority}, weight ${place.weight}`, b.rule && `; breaker: ${b.rule}`),
-    h("details", { open: ill.length > 0 }, h("summary", null, "At each gateway"),
-      table(`${b.name} at each gateway`, ["Gateway", "Breaker", "Failures#", "Under way#", "Addresses", "Last failure"], b.nodes.map(gateway))));
+// silentGateways returns the names of the gateways without a current report. The node
+// returns the last report of a gateway that does not respond, or none.
+function silentGateways(reports, nodes) {
+  const newest = Math.max(...reports.map((r) => new Date(r.at)));
+  const isCurrent = (n) => ["alive", "suspect"].includes(n.member) && reports.some((r) => r.node === n.name && newest - new Date(r.at) < maxReportLag);
+  return nodes.filter((n) => n.roles.includes("gateway") && n.state === "active" && !isCurrent(n)).map((n) => n.name);
 }
 
-const breakers = { closed: "good", forcedClosed: "warn", halfOpen: "warn", open: "bad", forcedOpen: "bad" };
-const words = { closed: "closed", forcedClosed: "held closed", halfOpen: "half-open", open: "open", forcedOpen: "held open" };
-
-function gateway(n) {
-  const last = n.breaker.lastError;
+function pools(backends, page) {
+  if (backends.length === 0) return h("section", null, h("p", null, "The plan has no backends."));
+  const silent = silentGateways(backends.flatMap((b) => b.nodes), page.nodes);
+  const byPool = new Map();
+  for (const b of backends) {
+    for (const name of b.pools.length ? b.pools.map((p) => p.pool) : [""]) byPool.set(name, [...(byPool.get(name) ?? []), b]);
+  }
   return [
-    [n.node, small(n.location, Date.now() - new Date(n.at) > 15000 && `, as of ${ago(n.at)}`)],
-    [state(breakers[n.breaker.state], words[n.breaker.state]), n.breaker.until && small(`for ${until(n.breaker.until)}`), n.breaker.cause && small(n.breaker.cause),
-      n.breaker.share < 1 && small(`lets ${percent(n.breaker.share)} pass`)],
-    `${number(n.breaker.failures)} of ${number(n.breaker.attempts)}`, number(n.inFlight),
-    [more(n.addresses, 4, (a) => h("div", null, a.address, ejected(a) && [" ", state("warn", `ejected for ${until(a.ejectedUntil)}`)], a.stale && " not confirmed", a.lastError && small(`${a.lastError}, ${ago(a.lastErrorAt)}`))),
-      n.lookup && state("warn", n.lookup), n.probe && n.probe.health !== "up" && state(n.probe.health === "down" ? "bad" : "busy", `probe: ${n.probe.reason}`)],
-    last ? [last.status ? `status ${last.status}` : last.reason, small(last.text && `${last.text}, `, ago(last.at))] : "none",
+    h("div", { id: "silent-gateways" }, silent.length > 0 && h("section", { class: "edge-warn" },
+      badge("warn", "incomplete"), ` No current report from ${silent.join(", ")}. The status of each backend is based on the other gateways.`)),
+    [...byPool].map(([name, members]) => section(name ? `Pool ${name}` : "Backends without a pool",
+      members.map((b) => backend(b, b.pools.find((p) => p.pool === name), silent, page)), note(count(members.length, "backend")))),
   ];
 }
 
-function listenerTable(listeners) {
-  return table("Listeners", ["Listener", "Gateways", "Open#", "Ended", "Refused or cut off"], listeners.map((l) => {
-    const sum = (key) => Object.entries(l.nodes.reduce((all, n) => {
-      for (const [name, value] of Object.entries(n[key] ?? {})) all[name] = (all[name] ?? 0) + value;
-      return all;
-    }, {})).map(([name, value]) => `${name} ${number(value)}`).join(", ") || "none";
+const isClosed = (report) => ["closed", "forcedClosed"].includes(report.breaker.state);
+const isEjected = (address) => address.ejectedUntil && new Date(address.ejectedUntil) > Date.now();
+const isUnhealthy = (report) => !isClosed(report) || report.lookup || report.probe?.health === "down" || report.addresses.some(isEjected);
+
+function backendStatus(b, reports) {
+  if (b.disabled) return ["off", "disabled"];
+  if (b.locationState) return ["off", { disabled: "avoided, because its location is disabled", lost: "unreachable during a drill" }[b.locationState]];
+  if (reports.length === 0) return ["busy", "unknown"];
+  const unhealthy = reports.filter(isUnhealthy).length;
+  if (unhealthy === 0) return ["good", "available"];
+  return [unhealthy === reports.length ? "bad" : "warn", `unhealthy at ${unhealthy} of ${count(reports.length, "gateway")}`];
+}
+
+function backend(b, membership, silent, { canChange, locations }) {
+  const reports = b.nodes.filter((r) => !silent.includes(r.node));
+  return h("article", { class: "backend" },
+    h("div", { class: "heading" }, h("h3", null, b.name), badge(...backendStatus(b, reports)),
+      canChange && h("span", { class: "buttons" }, toggleBackend(b), !reports.every(isClosed) && resetBreaker(b.name))),
+    note(b.url, b.region && ` in ${locationName(locations, b.region)}`, membership && `, priority ${membership.priority}, weight ${membership.weight}`,
+      b.rule && `. Circuit breaker: ${b.rule}`),
+    h("details", { open: reports.some(isUnhealthy) }, h("summary", null, "Status at each gateway"),
+      table(`Status of ${b.name} at each gateway`, ["Gateway", "Circuit breaker", "Failures#", "In flight#", "Addresses", "Last failure"],
+        b.nodes.map((r) => gatewayRow(r, silent.includes(r.node), locations)))));
+}
+
+const breakerStates = {
+  closed: ["good", "closed"], forcedClosed: ["warn", "forced closed"], halfOpen: ["warn", "half-open"], open: ["bad", "open"], forcedOpen: ["bad", "forced open"],
+};
+
+function gatewayRow({ node, location, at, breaker, inFlight, addresses, lookup, probe }, silent, locations) {
+  const failure = breaker.lastError;
+  return [
+    [node, note(locationName(locations, location)), silent && note(badge("warn", `last report ${ago(at)}`))],
+    [badge(...breakerStates[breaker.state]), breaker.until && note(`${remaining(breaker.until)} left`), breaker.cause && note(breaker.cause),
+      breaker.share < 1 && note(`allows ${percent(breaker.share)} of requests`)],
+    `${number(breaker.failures)} of ${number(breaker.attempts)}`, number(inFlight),
+    [truncated(addresses, 4, addressLine), lookup && h("div", null, badge("warn", "DNS lookup"), " ", lookup),
+      probe && probe.health !== "up" && badge(probe.health === "down" ? "bad" : "busy", `probe: ${probe.reason}`)],
+    failure ? [failure.status ? `status ${failure.status}` : failure.reason, note(failure.text && `${failure.text}, `, ago(failure.at))] : "none",
+  ];
+}
+
+const addressLine = (a) => h("div", null, a.address, isEjected(a) && [" ", badge("warn", `ejected for ${remaining(a.ejectedUntil)}`)],
+  a.stale && " (stale)", a.lastError && note(`${a.lastError}, ${ago(a.lastErrorAt)}`));
+
+// totals adds up a map of counters over all gateways.
+function totals(reports, key) {
+  const sums = new Map();
+  for (const [name, value] of reports.flatMap((r) => Object.entries(r[key] ?? {}))) sums.set(name, (sums.get(name) ?? 0) + value);
+  return [...sums].map(([name, value]) => `${name} ${number(value)}`).join(", ") || "none";
+}
+
+function listenerTable(listeners, { nodes }) {
+  return table("Listeners", ["Listener", "Gateways", "Open connections#", "Closed, by outcome", "Refused or aborted"], listeners.map((l) => {
+    const silent = silentGateways(l.nodes, nodes);
     return [
-      [l.name, small(`${l.protocol} ${l.port}${l.tls ? `, TLS ${l.tls}` : ""} to ${l.backend ?? "routes only"}`)],
-      l.nodes.map((n) => n.addresses.map((a) => h("div", null, state(a.bound ? "good" : "bad", a.bound ? "bound" : "not bound"), ` ${n.node} ${a.address}`, a.problem && small(a.problem)))),
-      number(l.nodes.reduce((all, n) => all + n.open, 0)), sum("outcomes"), sum("reasons"),
+      [l.name, note(`${l.protocol} ${l.port}${l.tls ? `, TLS ${l.tls}` : ""}, ${l.backend ? `to ${l.backend}` : "routed by server name"}`)],
+      l.nodes.map((r) => r.addresses.map((a) => h("div", null,
+        silent.includes(r.node) ? badge("warn", `last report ${ago(r.at)}`) : badge(a.bound ? "good" : "bad", a.bound ? "listening" : "not listening"),
+        ` ${r.node} ${a.address}`, a.problem && note(a.problem)))),
+      number(l.nodes.reduce((sum, r) => sum + r.open, 0)), totals(l.nodes, "outcomes"), totals(l.nodes, "reasons"),
     ];
   }));
 }
 
+const certificateKinds = { valid: "good", failing: "warn", expired: "bad", missing: "bad", revoked: "bad" };
+
 function certificateTable(certificates) {
-  const kinds = { valid: "good", failing: "warn", expired: "bad", missing: "bad", revoked: "bad" };
-  return table("Certificates", ["Host", "State", "Expires", "Renewal", "Issuer"], certificates.map((c) => [
-    c.host, [state(kinds[c.state], c.state), c.error && small(c.error)], c.notAfter ? [`in ${until(c.notAfter)}`, small(clock(c.notAfter))] : "–",
-    c.renewal ? clock(c.renewal) : "–", c.issuer ?? "–",
+  return table("Certificates", ["Host", "Status", "Expires", "Next renewal", "Issuer"], certificates.map((c) => [
+    c.host, [badge(certificateKinds[c.state], c.state), c.error && note(c.error)],
+    c.notAfter ? [new Date(c.notAfter) > Date.now() ? `in ${remaining(c.notAfter)}` : ago(c.notAfter), note(timestamp(c.notAfter))] : "–",
+    c.renewal ? timestamp(c.renewal) : "–", c.issuer ?? "–",
   ]));
 }

@@ -1,40 +1,41 @@
-// The stream of events: what happened lately, and what happens now.
+// Subscription to the node's event stream.
 
-const most = 50;
-const wait = 3000; // ms before the stream is opened again
+const maxEvents = 50;
+const reconnectDelay = 3000; // ms
 
-export const recent = []; // events, newest first
+export const recentEvents = []; // newest first
 
-let stream; // the one that is read
+let subscription; // the AbortController of the current subscription
 
-// follow reads the stream until pause, and calls happened after each part of it.
-export async function follow(happened) {
-  pause();
-  const mine = stream = new AbortController();
-  while (!mine.signal.aborted) {
-    await read(mine.signal, happened).catch(() => {}); // opened again
-    await new Promise((done) => setTimeout(done, wait));
+// subscribe reads the stream until unsubscribe, and calls onEvents after each batch.
+export async function subscribe(onEvents) {
+  unsubscribe();
+  subscription = new AbortController();
+  const { signal } = subscription;
+  while (!signal.aborted) {
+    await readStream(signal, onEvents).catch(() => {}); // the loop reconnects
+    await new Promise((resolve) => setTimeout(resolve, reconnectDelay));
   }
 }
 
-export const pause = () => stream?.abort();
+export const unsubscribe = () => subscription?.abort();
 
-async function read(signal, happened) {
-  const answer = await fetch("/v1/events", {
-    headers: { Accept: "text/event-stream", "Last-Event-ID": recent[0]?.id ?? "" }, signal,
+async function readStream(signal, onEvents) {
+  const response = await fetch("/v1/events", {
+    headers: { Accept: "text/event-stream", "Last-Event-ID": recentEvents[0]?.id ?? "" }, signal,
   });
-  if (!answer.ok) return;
-  const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
-  let rest = "";
+  if (!response.ok) return;
+  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+  let partialLine = "";
   for (;;) {
     const { value, done } = await reader.read();
     if (done) return;
-    const lines = (rest + value).split("\n");
-    rest = lines.pop();
+    const lines = (partialLine + value).split("\n");
+    partialLine = lines.pop();
     const events = lines.filter((l) => l.startsWith("data: ")).map((l) => JSON.parse(l.slice(6)));
     if (events.length === 0) continue;
-    recent.unshift(...events.filter((e) => e.id).toReversed());
-    recent.length = Math.min(recent.length, most);
-    happened();
+    recentEvents.unshift(...events.filter((e) => e.id).toReversed());
+    recentEvents.length = Math.min(recentEvents.length, maxEvents);
+    onEvents();
   }
 }

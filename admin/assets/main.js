@@ -1,120 +1,125 @@
-// The dashboard: shows one of its views, and keeps it fresh while somebody looks.
+// Entry point of the dashboard. It renders the selected view from the cache, and keeps the
+// cache up to date while the page is visible. A view is a module with a title and a
+// synchronous render(page) function.
 
-import { Fault, get, ifThere, line } from "./api.js";
+import { connection } from "./api.js";
+import { invalidate, onChange, prune, read } from "./cache.js";
 import { h, patch } from "./dom.js";
-import { follow, pause } from "./events.js";
-import { ago, clock } from "./text.js";
+import { subscribe, unsubscribe } from "./events.js";
+import { ago, timestamp } from "./format.js";
+import { readLocations } from "./locations.js";
+import { summarize } from "./problems.js";
+import * as apis from "./apis.js";
 import * as backends from "./backends.js";
+import * as cluster from "./cluster.js";
 import * as drills from "./drills.js";
-import * as now from "./now.js";
-import * as why from "./why.js";
+import * as latency from "./latency.js";
+import * as overview from "./overview.js";
+import * as profiles from "./profiles.js";
+import * as trace from "./trace.js";
 
-const views = { now, why, backends, drills };
-const every = 3000; // ms between two looks if nothing happens
-const late = 5000; // ms after which what is shown is called old
+const views = { overview, profiles, apis, backends, latency, trace, drills, cluster };
+const pollInterval = 3000; // ms
+const staleAfter = 5000; // ms without a new status, after which the page is marked as stale
 
 const main = document.querySelector("main");
-const notice = document.getElementById("notice");
-const page = {
-  can: document.body.dataset.switch === "true", // the caller may give orders
-  status: null,
-  nodes: [],
-  seen: null, // when the node returned what is shown
-  old: false, // it may not be true any more
-  refresh,
-};
 
-const chosen = () => (location.hash.slice(1).split("?")[0] in views ? location.hash.slice(1).split("?")[0] : "now");
+let shownView; // name of the view that main contains
+let visibleSince = Date.now();
 
-let name; // of the view that is shown
-let shown; // its data
-let fault = null; // the error that the node answered to the last look
-let awake = Date.now(); // since when somebody looks
-let running = false;
-let again = false;
-
-// refresh reads what the view needs and shows it. Calls in the meantime make one
-// more.
-async function refresh() {
-  if (running) { again = true; return; }
-  running = true;
-  const asked = chosen();
-  try {
-    const [status, nodes, data] = await Promise.all([get("/v1/status"), ifThere(get("/v1/nodes")), views[asked].load(page)]);
-    Object.assign(page, { status, nodes: nodes?.nodes ?? [], seen: Date.now(), old: false });
-    fault = null;
-    if (asked === chosen()) show(asked, data);
-  } catch (err) {
-    if (!(err instanceof Fault)) throw err;
-    fault = err.status ? err.message : null;
-  } finally {
-    running = false;
-    doubt();
-  }
-  if (again) { again = false; setTimeout(refresh, 200); }
+function selectedView() {
+  const name = location.hash.slice(1).split("?")[0];
+  if (name === "content") return shownView ?? "overview"; // target of the skip link
+  if (name === "why") return "trace"; // links from earlier releases
+  return Object.hasOwn(views, name) ? name : "overview";
 }
 
-function show(asked, data) {
-  if (name !== asked) main.replaceChildren();
-  name = asked;
-  shown = data;
-  patch(main, h("h1", { tabindex: "-1" }, views[asked].title), views[asked].render(data, page));
-  const problems = page.status.problems.filter((p) => p.severity !== "info").length;
-  const first = page.old ? "No answer · " : problems ? `(${problems}) ` : "";
-  document.title = `${first}${views[asked].title} · ${page.status.node} · Meridian`;
-  for (const link of document.querySelectorAll("nav a")) {
-    if (link.hash === "#" + asked) link.setAttribute("aria-current", "page");
-    else link.removeAttribute("aria-current");
-  }
+// readPage returns the state that all views share. The node has all of it locally.
+function readPage() {
+  const status = read("/v1/status");
+  return {
+    canChange: document.body.dataset.switch === "true",
+    status,
+    nodes: read("/v1/nodes").data?.nodes ?? [],
+    locations: readLocations(),
+    stale: connection.sessionEnded || connection.error !== null || Date.now() - Math.max(status.updated ?? 0, visibleSince) > staleAfter,
+  };
 }
 
-// doubt says where what is shown may not be true any more: the session is over,
-// the node does not answer, or it is cut off from the others.
-function doubt() {
-  const old = line.ended || line.lost !== null || Date.now() - Math.max(page.seen, awake) > late;
-  document.body.classList.toggle("old", old);
-  if (old !== page.old) {
-    page.old = old;
-    if (name) show(name, shown);
+function render() {
+  const [name, page] = [selectedView(), readPage()];
+  if (shownView !== name) main.replaceChildren();
+  shownView = name;
+  patch(main, h("h1", { tabindex: "-1" }, views[name].title), views[name].render(page));
+  for (const link of document.querySelectorAll("nav a")) link.ariaCurrent = link.hash === "#" + name ? "page" : null;
+  const summary = summarize(page);
+  patch(document.getElementById("summary"), summary && h("a", { href: "#overview", class: `state ${summary.kind}` }, summary.short));
+  document.title = [summary?.kind !== "good" && summary?.short, views[name].title, page.status.data?.node, "Meridian"].filter(Boolean).join(" · ");
+  document.body.classList.toggle("stale", page.stale);
+  patch(document.getElementById("notice"), staleNotice(page));
+  prune();
+}
+
+// staleNotice warns that the page may be out of date, because the session has ended, the
+// node is not responding, or the node is isolated from the cluster.
+function staleNotice({ status, stale, nodes }) {
+  const notice = (...content) => h("p", { class: "bad" }, content);
+  if (connection.sessionEnded) return notice("Your session has ended. ", h("a", { href: "/" }, "Log in again"), ".");
+  const node = status.data ? `Node ${status.data.node}` : "The node";
+  if (stale) {
+    const cause = connection.error ?? status.error?.message;
+    return notice(`${node} is not responding${cause ? ` (${cause})` : ""}. `,
+      status.updated && `This page was last updated at ${timestamp(status.updated)}, ${ago(status.updated)}. `, otherNodes(nodes));
   }
-  const alone = page.status?.problems.find((p) => p.code === "isolated");
-  patch(notice,
-    line.ended && h("p", { class: "bad" }, "The session has ended. ", h("a", { href: "/" }, "Log in again"), "."),
-    old && !line.ended && h("p", { class: "bad" }, `${page.status?.node ?? "The node"} does not answer${line.lost ?? fault ? `: ${line.lost ?? fault}` : ""}. `,
-      page.seen && `What is below is from ${clock(page.seen)}, ${ago(page.seen)}. `, others()),
-    !old && alone && h("p", { class: "bad" }, `${page.status.node} is cut off from most locations${alone.since ? ` since ${clock(alone.since)}` : ""}: what it says of other nodes is old. `, others()));
+  const isolated = status.data?.problems.find((p) => p.code === "isolated");
+  return isolated && notice(`${node} cannot reach most locations, so its information about other nodes may be out of date. `, otherNodes(nodes));
 }
 
 const hostOf = (address) => address?.replace(/:\d+$/, "");
 
-// others names nodes that can be asked instead, one for each location. Where this
-// page came from the address that its node has for the others, theirs are there too.
-function others() {
-  const here = page.nodes.find((n) => n.here);
-  const alike = hostOf(here?.gossip) === location.hostname;
-  const alive = page.nodes.filter((n) => !n.here && n.member === "alive" && n.gossip && n.location !== here?.location);
-  const first = alive.filter((n, i) => alive.findIndex((o) => o.location === n.location) === i).slice(0, 5);
-  return first.length > 0 && ["Ask another node: ", first.map((n, i) => [i > 0 && ", ", alike
+// otherNodes suggests one node in each other location. If this page was loaded from the
+// node's gossip address, the other dashboards probably are at theirs, and are linked.
+function otherNodes(nodes) {
+  const self = nodes.find((n) => n.here);
+  const linkable = hostOf(self?.gossip) === location.hostname;
+  const alive = nodes.filter((n) => !n.here && n.member === "alive" && n.gossip && n.location !== self?.location);
+  const suggested = alive.filter((n, i) => alive.findIndex((o) => o.location === n.location) === i).slice(0, 5);
+  return suggested.length > 0 && ["Try another node: ", suggested.map((n, i) => [i > 0 && ", ", linkable
     ? h("a", { href: `${location.protocol}//${hostOf(n.gossip)}:${location.port}/${location.hash}` }, n.name)
     : `${n.name} (${hostOf(n.gossip)})`]), "."];
 }
 
-function wake() {
-  if (document.hidden) {
-    pause();
-  } else {
-    awake = Date.now();
-    refresh();
-    follow(refresh);
-  }
+// batched returns a function that schedules a call of action. Further calls within the
+// delay are merged into that one.
+function batched(action, delay) {
+  let timer = null;
+  return () => {
+    timer ??= setTimeout(() => {
+      timer = null;
+      action();
+    }, delay);
+  };
 }
 
-line.changed = doubt;
-document.addEventListener("visibilitychange", wake);
-addEventListener("hashchange", async () => {
-  await refresh();
-  main.querySelector("h1")?.focus({ preventScroll: true });
+const scheduleRender = batched(render, 30);
+
+function onVisibilityChange() {
+  if (document.hidden) {
+    unsubscribe();
+    return;
+  }
+  visibleSince = Date.now();
+  invalidate();
+  subscribe(batched(invalidate, 200));
+}
+
+onChange(scheduleRender);
+document.addEventListener("visibilitychange", onVisibilityChange);
+addEventListener("resize", scheduleRender);
+addEventListener("hashchange", () => {
+  render();
+  main.querySelector("h1").focus({ preventScroll: true });
 });
-setInterval(() => { if (!document.hidden && !line.ended) refresh(); }, every);
-setInterval(() => { if (!document.hidden) doubt(); }, 1000);
-wake();
+setInterval(() => { if (!document.hidden && !connection.sessionEnded) invalidate(); }, pollInterval);
+onVisibilityChange();
+render();

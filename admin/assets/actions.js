@@ -1,0 +1,110 @@
+// Buttons that change something. Each opens the confirmation dialog.
+
+import { path } from "./api.js";
+import { button } from "./components.js";
+import { confirmChange } from "./dialog.js";
+import { h } from "./dom.js";
+import { drillModes } from "./locations.js";
+
+// actionButton opens the dialog for a change. The title of the change is also the
+// accessible name of the button.
+const actionButton = (label, change, properties = { class: "small" }) =>
+  button(label, () => confirmChange(change), { "aria-label": change.title, ...properties });
+
+// toggleButton disables the named object if it is enabled, and enables it otherwise.
+function toggleButton(name, enabled, change, labelSuffix = "") {
+  const verb = enabled ? "Disable" : "Enable";
+  return actionButton(verb + labelSuffix, { title: `${verb} ${name}`, submitLabel: verb, danger: enabled, canExpire: enabled, method: "PATCH", ...change });
+}
+
+export function toggleLocation({ id, name, disableGateway: disabled, drill }, labelSuffix) {
+  if (drill) return stopDrill(drill, name);
+  return toggleButton(name, !disabled, {
+    path: path("locations", id), body: { disableGateway: !disabled },
+    text: disabled ? "The location will be returned in DNS answers again."
+      : "The location will be withdrawn from DNS immediately. Requests that still arrive will be relayed to other locations.",
+  }, labelSuffix);
+}
+
+export function toggleEndpoint(profile, endpoint) {
+  const enabled = endpoint.endpointStatus === "Enabled";
+  return toggleButton(`endpoint ${profile.name}/${endpoint.name}`, enabled, {
+    path: path("profiles", profile.name, "endpoints", endpoint.name), body: { endpointStatus: enabled ? "Disabled" : "Enabled" },
+    scenario: () => ({ endpoints: [{ profile: profile.name, endpoint: endpoint.name, state: enabled ? "disabled" : "enabled" }] }),
+  });
+}
+
+export function toggleProfile({ name, profileStatus }) {
+  const enabled = profileStatus === "Enabled";
+  return toggleButton(`profile ${name}`, enabled, {
+    path: path("profiles", name), body: { profileStatus: enabled ? "Disabled" : "Enabled" },
+    text: enabled && "DNS queries for this name will no longer return any endpoint.",
+  }, " profile");
+}
+
+export const toggleBackend = ({ name, disabled }) =>
+  toggleButton(`backend ${name}`, !disabled, { path: path("backends", name), body: { disabled: !disabled } });
+
+export const resetBreaker = (name) => actionButton("Reset breaker", {
+  title: `Reset breaker of ${name}`, submitLabel: "Reset", method: "POST", path: path("breakers", name, "reset"), body: {},
+  text: "The circuit breaker will be closed on every gateway, and its failure count will start from zero.",
+});
+
+const clearForcedStatus = (target) => actionButton("Clear override", {
+  title: `Clear override of ${target}`, submitLabel: "Clear", method: "PATCH", path: path("targets", target), body: { verdict: null },
+  text: "Health checks will determine the status of the target again.",
+});
+
+export const stopDrill = (drill, name, properties) => actionButton("Stop drill", {
+  title: `Stop drill in ${name}`, submitLabel: "Stop", danger: true, method: "POST", path: path("drills", drill.id, "abort"), body: {},
+  text: "The location will receive traffic again.",
+}, properties);
+
+export function startDrill(locations) {
+  const field = (tag, label, properties, options) => h(tag, { id: `drill-${properties.name}`, "data-label": label, ...properties }, options);
+  return button("Start a drill", () => confirmChange({
+    title: "Start a drill", submitLabel: "Start", danger: true, method: "POST", path: "/v1/drills",
+    text: "The drill ends automatically. You can stop it earlier from any node.",
+    fields: [
+      field("select", "Location", { name: "location" }, locations.filter((l) => !l.disableGateway).map((l) => h("option", { value: l.id }, l.name))),
+      field("select", "Mode", { name: "mode" }, Object.entries(drillModes).map(([value, text]) => h("option", { value }, `${value}: ${text}`))),
+      field("input", "Duration", { name: "for", value: "5m", required: true }),
+      field("input", "Share of clients (leave empty for all)", { name: "share", placeholder: "20%" }),
+    ],
+    scenario: (body) => ({ disable: [body.location] }),
+  }), { class: "primary" });
+}
+
+// problemAction returns the button or link that helps with a problem, if there is one.
+export function problemAction(problem, locations) {
+  const [kind, ...rest] = (problem.subject ?? "").split("/");
+  const id = rest.join("/");
+  const toggle = (locationID, disableGateway) => {
+    const location = { id: locationID, name: locationID, ...locations.find((l) => l.id === locationID), disableGateway };
+    return toggleLocation(location, ` ${location.name}`);
+  };
+  switch (problem.code) {
+    case "location_lost":
+    case "down_unconfirmed":
+      return kind === "location" && toggle(id, false);
+    case "switched_off":
+      if (kind === "profile") return toggleProfile({ name: id, profileStatus: "Disabled" });
+      return kind === "location" && toggle(id, true);
+    case "serving_best_effort":
+    case "serving_nothing": {
+      const healthyButDisabled = /meridian location enable ([\w-]+)/.exec(problem.text)?.[1];
+      return healthyButDisabled && toggle(healthyButDisabled, true);
+    }
+    case "breaker_open":
+      return resetBreaker(id);
+    case "verdict_forced":
+      return clearForcedStatus(id);
+    case "drill_running":
+      return h("a", { href: "#drills" }, "Drills");
+    case "backends_out":
+    case "backend_down":
+      return h("a", { href: "#backends" }, "Backends");
+    default:
+      return null;
+  }
+}

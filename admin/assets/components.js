@@ -1,0 +1,65 @@
+// Components that several views share.
+
+import { h } from "./dom.js";
+
+// badge shows a state as a label with a shape and a colour. Its kind is good, busy, warn,
+// bad, off or plain.
+export const badge = (kind, label) => h("span", { class: `state ${kind}` }, label);
+
+// section is a titled part of a view. aside is shown next to the title.
+export function section(title, content, aside) {
+  const id = "s-" + title.toLowerCase().replace(/[^a-z0-9]+/g, "-");
+  return h("section", { "aria-labelledby": id, id: id + "-section" },
+    h("div", { class: "heading" }, h("h2", { id }, title), aside), content);
+}
+
+export const loading = (text = "Loading…") => h("p", { class: "loading quiet", role: "status" }, text);
+
+// whenLoaded renders the data of a cache entry, or a placeholder if there is none yet.
+// Outdated data is still shown if the last attempt to reload it failed.
+export function whenLoaded({ data, error }, render) {
+  if (data) return [render(data), error?.status > 0 && h("p", { class: "bad" }, `This data may be out of date: ${error.message}`)];
+  if (error) return h("p", { class: "bad", role: "alert" }, `Error: ${error.message}`);
+  return data === null ? h("p", { class: "quiet" }, "Not available on this node.") : loading();
+}
+
+// table renders rows of cells, with the first cell as the row header. A column whose name
+// ends in # is numeric. On narrow screens, each row becomes a card.
+export function table(caption, columns, rows, emptyText = "None.") {
+  if (rows.length === 0) return h("p", { class: "quiet" }, emptyText);
+  const names = columns.map((c) => c.replace("#", ""));
+  const align = (i) => (columns[i].endsWith("#") ? "number" : null);
+  return h("div", { class: "scroll", tabindex: "0", role: "group", "aria-label": caption },
+    h("table", null,
+      h("thead", null, h("tr", null, names.map((name, i) => h("th", { scope: "col", class: align(i) }, name)))),
+      h("tbody", null, rows.map((cells) => h("tr", null, cells.slice(0, columns.length).map((cell, i) => i === 0
+        ? h("th", { scope: "row" }, cell)
+        : h("td", { class: align(i), "data-label": names[i] }, h("div", null, cell))))))));
+}
+
+// collapsed hides content until the user expands it.
+export const collapsed = (summary, ...content) => h("details", null, h("summary", null, summary), content);
+
+// truncated renders the first few items, and collapses the rest.
+export function truncated(items, limit, render) {
+  if (items.length <= limit + 1) return items.map(render);
+  const [first, rest] = [items.slice(0, limit).map(render), items.slice(limit).map(render)];
+  const summary = `${rest.length} more`;
+  if (first[0].nodeName !== "LI") return [first, collapsed(summary, rest)];
+  return [first, h("li", { class: "rest" }, collapsed(summary, h("ul", { class: "plain" }, rest)))];
+}
+
+export const note = (...content) => h("div", { class: "quiet small" }, ...content);
+
+// definition is one entry of a dl element.
+export const definition = (name, ...value) => h("div", null, h("dt", null, name), h("dd", null, value));
+
+export const swatch = (colour) => h("span", { class: `swatch c${colour}`, "aria-hidden": "true" });
+
+// A command is either quoted, or extends to the next punctuation mark.
+const command = /["`](meridian [a-z][^"`]*)["`]|(meridian [a-z](?:[^;,().]|\.(?=\S))*)/;
+
+// withCommands formats the meridian commands in a message as code.
+export const withCommands = (text) => text.split(command).map((part, i) => (i % 3 && part ? h("code", null, part.trim()) : part));
+
+export const button = (label, onclick, properties) => h("button", { type: "button", onclick, ...properties }, label);

@@ -1,0 +1,141 @@
+// Overview: problems, locations and traffic on one screen.
+
+import { toggleLocation } from "./actions.js";
+import { get, optional, path } from "./api.js";
+import { read } from "./cache.js";
+import { chart, legend, timeAxis } from "./chart.js";
+import { badge, collapsed, note, section, swatch, table, truncated, whenLoaded, withCommands } from "./components.js";
+import { h } from "./dom.js";
+import { caller, capitalize, count, hostname, ms, number, override, percent, remaining } from "./format.js";
+import { hasCoordinates, locationStatus } from "./locations.js";
+import { map } from "./map.js";
+import { problemSection } from "./problems.js";
+import { readProfiles } from "./profiles.js";
+
+export const title = "Overview";
+
+const recentSteps = 3; // traffic steps that the current rates are averaged over
+
+export function render(page) {
+  const traffic = read("/v1/traffic");
+  const rates = currentRates(traffic.data);
+  return [
+    problemSection(page),
+    section("Locations", whenLoaded(read("/v1/locations"), () => h("div", { class: "split" }, locationMap(page), locationTable(page, rates))),
+      traffic.data && note(`Rates are averages over the last ${recentSteps * traffic.data.stepSeconds} s.`)),
+    section("Traffic", whenLoaded(traffic, (data) => trafficCharts(data, page.locations)), legend(page.locations)),
+  ];
+}
+
+// currentRates returns the recent traffic of each location, by id.
+function currentRates(traffic) {
+  const rate = (values) => {
+    const recent = values.slice(-recentSteps);
+    return recent.length ? recent.reduce((sum, v) => sum + v, 0) / recent.length / traffic.stepSeconds : 0;
+  };
+  const all = traffic?.locations ?? [];
+  const totalAnswers = all.reduce((sum, l) => sum + rate(l.answers), 0);
+  return new Map(all.map((l) => [l.id, {
+    share: totalAnswers ? rate(l.answers) / totalAnswers : 0, requests: rate(l.requests), errors: rate(l.errors),
+    latency: l.latencyMs.slice(-recentSteps).findLast((v) => v !== null),
+  }]));
+}
+
+// locationMap shows the locations, with a line from each country to the location that its
+// clients are sent to.
+function locationMap({ locations, status }) {
+  const placed = locations.filter(hasCoordinates);
+  if (placed.length === 0) return null;
+  const profile = readProfiles().data?.profiles.find((p) => p.endpoints.some((e) => e.location || e.endpointLocation));
+  const places = profile && status.data && read(`/v1/places?profile=${encodeURIComponent(profile.name)}`, { version: status.data.generation }).data?.places;
+  const lines = (places ?? []).flatMap((from) => placed.filter((l) => from.locations.includes(l.id)).map((to) => ({ from, to, colour: to.colour })));
+  const markers = placed.map((l) => {
+    const [kind, detail] = locationStatus(l);
+    return { ...l, kind, detail };
+  });
+  return h("div", null,
+    map({ id: "location-map", label: `World map. ${markers.map((m) => `${m.name}: ${m.detail}`).join("; ")}.`, markers, lines }),
+    lines.length > 0 && note(`Lines show where ${hostname(profile.fqdn)} sends the clients of each country.`));
+}
+
+function locationTable({ locations, status, canChange }, rates) {
+  const arrivals = readArrivals(locations);
+  const columns = ["Location", "Status", "DNS share#", "Requests/s#", "Errors/s#", "p95#", "Gateways", ...(canChange ? ["Action"] : [])];
+  return table("Locations", columns, locations.map((l) => {
+    const rate = rates.get(l.id);
+    const load = l.nodes.length > 0 && l.liveNodes === 0 ? null : rate; // unknown if no node reports it
+    return [
+      [swatch(l.colour), l.name, l.primary && note("primary")],
+      [badge(...locationStatus(l)), overrides(l), l.disableGateway && lateRequests(arrivals?.get(l.id))],
+      rate ? percent(rate.share) : "–", number(load?.requests),
+      h("span", { class: load?.errors > 0 && "bad" }, number(load?.errors)), ms(load?.latency),
+      gateways(l, status.data?.units?.find((u) => u.location === l.id)),
+      canChange && toggleLocation(l),
+    ];
+  }), "The plan has no locations.");
+}
+
+// readArrivals returns the requests that still arrive at disabled locations, by id. It
+// makes one request at a time, because each may wait for other nodes, and browsers open
+// only a few connections to a server.
+function readArrivals(locations) {
+  const ids = locations.filter((l) => l.disableGateway).slice(0, 20).map((l) => l.id);
+  return read(`arrivals of ${ids}`, {
+    load: async () => {
+      const arrivals = new Map();
+      for (const id of ids) arrivals.set(id, (await optional(get(path("locations", id))))?.arrivals);
+      return arrivals;
+    },
+  }).data;
+}
+
+function overrides({ settings }) {
+  return settings.filter((s) => s.intent && s.intent.layer !== "drill").map(({ property, intent }) => [
+    note(`${capitalize(override(property, intent.value))} by ${caller(intent.by)}`,
+      intent.reason && `: ${intent.reason}`, intent.until && ` (${remaining(intent.until)} left)`),
+    intent.held && h("div", null, badge("warn", "on hold"), " ", intent.held),
+    intent.conflict?.length > 0 && h("div", null, badge("warn", "conflicting overrides")),
+  ]);
+}
+
+function lateRequests(arrivals) {
+  if (!arrivals) return h("div", { class: "loading quiet small" }, "Counting late requests…");
+  const { safeToStop, text, relayed, refused, t95Seconds, networksPastTTL, unknown } = arrivals;
+  return h("div", { class: "small" }, collapsed(safeToStop ? "Safe to stop" : "Not safe to stop yet",
+    note(withCommands(capitalize(text))),
+    note(`Late requests: ${number(relayed)} relayed, ${number(refused)} refused.`),
+    t95Seconds !== undefined && note(`95% of them arrived within ${number(t95Seconds)} s.`),
+    networksPastTTL > 0 && note(`${count(networksPastTTL, "network")} cached the DNS answer for longer than its TTL.`),
+    unknown?.length > 0 && note(`No response from ${unknown.join(", ")}.`)));
+}
+
+const gatewayKinds = { up: "good", down: "bad", unchecked: "busy" };
+
+function gateways({ gateways: list, capacity, why }, scaling) {
+  const up = list.filter((g) => g.verdict === "up").length;
+  const desired = scaling?.wanted ?? capacity;
+  return [
+    collapsed(`${up} of ${list.length} up`, note(why),
+      truncated(list, 8, (g) => h("div", { class: "small" }, badge(gatewayKinds[g.verdict], g.verdict), ` ${g.node} `,
+        h("span", { class: "quiet" }, g.address), g.state && g.state !== "active" && ` (${g.state})`)),
+      desired > 0 && note(`Desired: ${count(desired, "gateway")}`), scaling && note(scaling.why),
+      scaling?.node && note(`Scaled by ${scaling.node}`, scaling.driver && ` (${scaling.driver})`),
+      scaling?.setting && note(`Autoscale setting: ${scaling.setting}`)),
+    scaling && scaling.units !== scaling.wanted && note(`Scaling from ${scaling.units} to ${scaling.wanted}`),
+    scaling?.error && h("div", null, badge("bad", "scaling failed"), " ", scaling.error),
+  ];
+}
+
+function trafficCharts(traffic, locations) {
+  const steps = traffic.locations[0]?.answers.length ?? 0;
+  if (steps < 2) return h("p", { class: "quiet" }, "No traffic has been recorded yet.");
+  const x = timeAxis(traffic.start, traffic.stepSeconds, steps);
+  const plot = (heading, unit, valuesOf) => chart({
+    title: heading, unit, x, format: number,
+    series: locations.flatMap(({ id, name, colour }) => traffic.locations.filter((t) => t.id === id).map((t) => ({ name, colour, values: valuesOf(t) }))),
+  });
+  const perSecond = (key) => (t) => t[key].map((v) => v / traffic.stepSeconds);
+  return h("div", { class: "charts" },
+    plot("DNS answers", "/s", perSecond("answers")), plot("Requests", "/s", perSecond("requests")),
+    plot("Errors", "/s", perSecond("errors")), plot("Latency (p95)", " ms", (t) => t.latencyMs));
+}

@@ -1,0 +1,66 @@
+// Profiles: DNS profiles with their endpoints, and the health checks behind them.
+
+import { toggleEndpoint, toggleProfile } from "./actions.js";
+import { read } from "./cache.js";
+import { badge, collapsed, note, section, table, whenLoaded } from "./components.js";
+import { h } from "./dom.js";
+import { ago, count, hostname } from "./format.js";
+
+export const title = "Profiles";
+
+const maxProfiles = 20; // rows that are shown without a click
+const maxTargets = 50;
+
+export const readProfiles = () => read("/v1/profiles?limit=1000");
+
+export const tierKinds = { available: "good", drill: "warn", degraded: "bad", off: "off" };
+
+export function render(page) {
+  return [
+    section("Health checks", whenLoaded(read("/v1/health?limit=1000"), healthChecks)),
+    section("DNS profiles", whenLoaded(readProfiles(), ({ profiles }) => profileTables(profiles, page))),
+  ];
+}
+
+function healthChecks({ targets, total }) {
+  const unhealthy = targets.filter((t) => t.verdict !== "up");
+  return [
+    h("p", null, `${count(total, "target")} monitored, ${unhealthy.filter((t) => t.verdict === "down").length || "none"} down.`),
+    unhealthy.length > 0 && table("Targets that are not up", ["Target", "Status", "Last change", "Reason"], unhealthy.slice(0, maxTargets).map((t) => [
+      t.id, badge(t.verdict === "down" ? "bad" : "busy", t.verdict), ago(t.since), [t.reason, t.detail && note(t.detail)],
+    ])),
+  ];
+}
+
+const servingStatuses = {
+  drill: ["warn", "only endpoints in a drill are left"], bestEffort: ["bad", "only unhealthy endpoints are left"], off: ["off", "no endpoint is returned"],
+};
+
+function profileStatus(p) {
+  return servingStatuses[p.serving] ?? (p.profileMonitorStatus === "Degraded" ? ["warn", "degraded"] : ["good", "healthy"]);
+}
+
+// profileTables lists unhealthy profiles first, and collapses the generated ones.
+function profileTables(profiles, page) {
+  const isHealthy = (p) => profileStatus(p)[0] === "good";
+  const sorted = profiles.toSorted((a, b) => isHealthy(a) - isHealthy(b));
+  const [configured, generated] = [sorted.filter((p) => !p.generated), sorted.filter((p) => p.generated)];
+  const list = (caption, rows) => table(caption, ["Name", "Routing method", "TTL#", "Status", "Endpoints"], rows.map((p) => profileRow(p, page)));
+  const rest = configured.slice(maxProfiles);
+  return [
+    list("Profiles", configured.slice(0, maxProfiles)),
+    rest.length > 0 && collapsed(count(rest.length, "more profile"), list("More profiles", rest)),
+    generated.length > 0 && collapsed(`${count(generated.length, "generated profile")} for individual locations and gateways`, list("Generated profiles", generated)),
+  ];
+}
+
+function profileRow(p, { canChange }) {
+  const available = p.endpoints.filter((e) => e.tier === "available").length;
+  return [
+    h("a", { href: `#trace?name=${encodeURIComponent(p.name)}` }, hostname(p.fqdn)), p.trafficRoutingMethod, `${p.ttl} s`, badge(...profileStatus(p)),
+    collapsed(`${available} of ${p.endpoints.length} available`,
+      p.endpoints.map((e) => h("div", { class: "row" },
+        badge(tierKinds[e.tier], e.endpointMonitorStatus), ` ${e.name} `, note(e.why), canChange && toggleEndpoint(p, e))),
+      canChange && toggleProfile(p)),
+  ];
+}
