@@ -9,23 +9,15 @@ import (
 	"meridian/admin"
 	"meridian/admin/api"
 	"meridian/configs"
-	"meridian/internal/network/dnswire"
 	"meridian/node/base"
 	"meridian/node/beacon"
-	"meridian/node/certificates"
-	"meridian/node/challenges"
 	"meridian/node/current"
 	"meridian/node/delivery"
 	"meridian/node/latency"
 	"meridian/node/members"
-	"meridian/node/notify"
-	"meridian/node/overrides"
-	"meridian/node/plans"
-	"meridian/node/preview"
 	"meridian/node/roster"
 	"meridian/node/secretstore"
 	"meridian/node/startup"
-	"meridian/node/usage"
 	"meridian/node/views"
 )
 
@@ -33,10 +25,10 @@ import (
 // build others.
 type assembly struct {
 	*Node
-	options   Options
-	delivery  *delivery.Delivery
-	forecasts *preview.Forecasts
-	beacon    *beacon.Beacon
+	options      Options
+	delivery     *delivery.Delivery
+	secretValues *secretstore.Values
+	beacon       *beacon.Beacon
 }
 
 // New creates a node and binds its sockets. Nothing is served until Start, and nothing
@@ -59,10 +51,12 @@ func New(o Options) (*Node, error) {
 		n.checkFiles,
 		n.newMembers,
 		n.newBeacon,
+		n.newChallenges,
 		n.newPlans,
+		n.newForecasts,
 		n.newLatency,
 		n.newCertificates,
-		func() error { return n.secrets.Open() },
+		n.newSecrets,
 		n.newDrills,
 		n.newScaling,
 		n.newNotices,
@@ -144,50 +138,10 @@ func (n *assembly) newMembers() (err error) {
 	n.delivery = delivery.New(delivery.Options{Name: n.Config.Name, Location: n.Config.Location, Cluster: n.members, Group: n.Group, Logger: n.Log})
 	n.delivery.Members = n.members
 	n.members.Handle(delivery.Method, n.delivery.Handler(n.members.Tables().States(), n.applyPush))
-	n.orders = overrides.New(n.delivery, n.current, n.relayCheck().Relayable)
+	n.newOverrides()
 	n.newEdge()
-	n.usage = usage.New(n.members, usage.Sources{Live: n.current.Load, APIs: n.edge.TakeUsedAPIs, Listeners: n.edge.ListenerCounts})
+	n.newUsage()
 	return nil
-}
-
-// newPlans creates the compiler, the plan store and the components that change plans.
-func (n *assembly) newPlans() (err error) {
-	compiler := &current.Compiler{
-		Atlas: n.options.atlas, Databases: n.Config.Geo.Databases, Log: n.Component("geo"),
-		Changed: n.current.CheckClientTable, Learned: n.current.Learned,
-		Node: n.Config, Secret: func(name string) (string, bool) { return n.secrets.Value(name) },
-	}
-	compiler.SetGateways(n.members.RegisteredGateways()) // from the previous run, so that the first answers include them
-	n.current.Intents = n.members.Tables().Held
-	n.challenges = challenges.New(n.delivery, n.current)
-	n.current.Texts = n.challenges.Texts
-	n.plans, err = plans.New(n.orders, n.delivery, n.current, compiler, plans.Hooks{
-		Serve: n.applyPlan, Report: n.report,
-		SafeToRemove: n.edge.Drained,
-	})
-	if err != nil {
-		return fmt.Errorf("registering metrics: %w", err)
-	}
-	n.forecasts = preview.New(n.members, n.current, n.orders, n.plans, n.load)
-	n.secrets = secretstore.New(n.delivery, n.current, n.plans, func() bool { return n.admin != nil && n.admin.Loopback() })
-	return nil
-}
-
-func (n *assembly) newCertificates() (err error) {
-	n.certs, err = certificates.New(n.members, n.current, n.challenges, certificates.Sources{
-		Ring: n.secrets.Ring, Secret: n.secrets.Value, Files: n.edge.CertificateFiles,
-		Alias: func(ctx context.Context, name dnswire.Name) (dnswire.Name, error) {
-			return n.names.Resolver().Alias(ctx, name)
-		},
-	})
-	return err
-}
-
-func (n *assembly) newNotices() (err error) {
-	n.notices, err = notify.New(n.members, n.current, notify.Sources{
-		Status: func(ctx context.Context) (api.Status, error) { return n.views.Status(ctx) }, Drills: n.drills,
-	}, n.options.notices)
-	return err
 }
 
 // newCluster binds the gossip and stream addresses. If that fails on a node that has
@@ -222,7 +176,6 @@ func (n *assembly) newRoster() error {
 }
 
 func (n *assembly) newViews() error {
-	n.forecasts.DNS = n.dns.Server()
 	n.views = &views.Views{
 		Base: n.Base, Current: n.current, Members: n.members, Orders: n.orders, Plans: n.plans, Secrets: n.secrets, Observer: n.observer,
 		Edge: n.edge, Names: n.names, Zone: n.dns.Delegation(), Scaling: n.scaling, Certs: n.certs, Notices: n.notices, Latency: n.latency, DNS: n.dns.Server(), AdminAddr: n.AdminAddr,
@@ -258,7 +211,7 @@ func (n *assembly) newAdmin() (err error) {
 		return err
 	}
 	if audit != nil {
-		n.audit, n.challenges.Audit = audit.Append, audit.Append
+		n.audit = audit.Append
 		n.OnStop("audit log", func(context.Context) error { return audit.Close() })
 	}
 	n.admin, err = admin.New(admin.Options{

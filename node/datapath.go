@@ -123,7 +123,7 @@ func (n *assembly) newScaling() (err error) {
 	n.scaling, err = scaling.New(scaling.Options{
 		Node: c.Name, Location: c.Location, Display: c.Display, Config: c.Scaling, OpenDriver: n.options.driver,
 		Snapshots: n.current, Peers: n.members, Tables: n.members.Tables(),
-		Metrics: n.load, Query: load.NewPrometheus(n.secrets.Value).Query,
+		Metrics: n.load, Query: load.NewPrometheus(n.secretValues.Value).Query,
 		Override: n.orders.Execute, SendReport: n.sendReport, InTouch: n.observer.InTouch,
 		Event: n.Journal.Event, Group: n.Group, State: n.State, Startup: n.Startup, Logger: n.Log, Registerer: n.Registry,
 	})

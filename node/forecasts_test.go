@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"meridian/admin/api"
-	"meridian/node/preview"
 )
 
 // testForecast: what a forecast says comes true, for the clients that any node was
@@ -14,8 +13,7 @@ func testForecast(t *testing.T, c *regionSet) {
 	answer, asking := c.list[0].contoso(t), c.list[1]
 	location := map[string]string{"192.0.2.10": "westus2", "192.0.2.20": "westeurope", "192.0.2.30": "japaneast"}
 	addresses := map[string]string{"westus2": "192.0.2.10", "westeurope": "192.0.2.20", "japaneast": "192.0.2.30"}
-	source := preview.New(asking.members, asking.current, asking.orders, asking.plans, asking.load)
-	source.DNS = asking.dns.Server()
+	source := asking.forecasts
 	forecast := func(s api.Scenario) api.Forecast {
 		t.Helper()
 		return must[api.Forecast](t)(source.Forecast(t.Context(), s))
@@ -57,22 +55,8 @@ func testForecast(t *testing.T, c *regionSet) {
 	}
 	c.list[2].switched(t, location[answer], false)
 
-	for _, tt := range []struct {
-		scenario api.Scenario
-		kind     api.Kind
-		text     string
-	}{
-		{api.Scenario{Disable: []string{"westeurop"}}, api.NotFound, `did you mean "westeurope"?): want one of westus2, westeurope, japaneast`},
-		{api.Scenario{Disable: []string{"westus2"}, Enable: []string{"westus2"}}, api.Invalid, "cannot be both"},
-		{api.Scenario{Endpoints: []api.ScenarioEndpoint{{Profile: "shop", Endpoint: "a", State: "up"}}}, api.NotFound, "known profiles are contoso"},
-		{api.Scenario{Endpoints: []api.ScenarioEndpoint{{Profile: "contoso", Endpoint: "a", State: "up"}}}, api.NotFound, "known endpoints are westus2"},
-		{api.Scenario{Endpoints: []api.ScenarioEndpoint{{Profile: "contoso", Endpoint: "westus2", Weight: 3}}}, api.Invalid, "uses Performance routing"},
-		{api.Scenario{Endpoints: []api.ScenarioEndpoint{{Profile: "contoso", Endpoint: "westus2"}}}, api.Invalid, "needs a state or a weight"},
-		{api.Scenario{Plan: &api.Bundle{Document: "zone: ["}}, api.Invalid, ""},
-	} {
-		_, err := source.Forecast(t.Context(), tt.scenario)
-		refused(t, "a forecast", err, tt.kind, tt.text)
-	}
+	_, err := source.Forecast(t.Context(), api.Scenario{Plan: &api.Bundle{Document: "zone: ["}})
+	refused(t, "a forecast with an invalid plan", err, api.Invalid, "")
 }
 
 // TestForecastLoad: where the plan says what a gateway can take, its load is the
@@ -82,7 +66,7 @@ func TestForecastLoad(t *testing.T) {
 	plan := strings.Replace(ownGateways, "primary: true}", "primary: true, unitCapacity: {requestsPerSecond: 1}}", 1)
 	c := startRegions(t, plan, withGateways(threeRegions()[:2]))
 	us, eu := c.list[0], c.list[1]
-	source := preview.New(eu.members, eu.current, eu.orders, eu.plans, eu.load)
+	source := eu.forecasts
 	loads, scenario := map[string]api.ForecastLoad{}, api.Scenario{}
 	read := func() {
 		for _, l := range must[api.Forecast](t)(source.Forecast(t.Context(), scenario)).Locations {

@@ -353,13 +353,18 @@ func running(function string) bool {
 // not want to wait for it nor the end; when it comes back nothing changes.
 func TestHungReload(t *testing.T) {
 	w := newWorld(t, plain("192.0.2.1"))
-	n := must[*Node](t)(New(w.options(t)))
 	hangs, release := make(chan struct{}, 10), make(chan struct{})
-	n.plans.ReadDocument = func(string) (*configs.Bundle, error) {
+	var opened atomic.Bool
+	o := w.options(t)
+	o.readDocument = func(path string) (*configs.Bundle, error) {
+		if !opened.Swap(true) {
+			return configs.LoadBundle(path)
+		}
 		hangs <- struct{}{}
 		<-release
 		return nil, errors.New("gone")
 	}
+	n := must[*Node](t)(New(o))
 	if err := n.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -26,6 +26,7 @@ import (
 	"meridian/node/observer"
 	"meridian/node/overrides"
 	"meridian/node/plans"
+	"meridian/node/preview"
 	"meridian/node/roster"
 	"meridian/node/scaling"
 	"meridian/node/secretstore"
@@ -54,6 +55,7 @@ type Node struct {
 	observer   *observer.Observer
 	edge       *edge.Edge
 	usage      *usage.Tracker
+	forecasts  *preview.Forecasts
 	samples    *latency.Collector
 	latency    *latency.Service
 	views      *views.Views
@@ -91,6 +93,10 @@ func (n *Node) Start() error {
 		n.current.Stop()
 		return nil
 	})
+	n.challenges.Start(n.audit)
+	if s := n.dns.Server(); s != nil {
+		n.forecasts.Start(s.Asked)
+	}
 	n.names.Start()
 	n.observer.Load()
 	if err := n.applyFirstPlan(); err != nil {
@@ -104,10 +110,11 @@ func (n *Node) Start() error {
 	n.names.StartTasks()
 	n.usage.Start()
 	n.edge.Start(n.sendReport)
-	n.certs.Start()
-	n.notices.Start()
+	n.certs.Start(n.names.Resolver().Alias)
+	n.notices.Start(n.views.Status)
 	n.plans.Start()
 	if n.admin != nil { // last, because it reads from all other components; clients wait in the listen backlog until then
+		n.secrets.Start(n.admin.Loopback())
 		n.admin.Start()
 	}
 	return nil

@@ -28,6 +28,8 @@ type Options struct {
 	atlas  func(geo.Options) (current.Atlas, error)                   // locates clients; defaults to current.OpenAtlas
 	driver func(*driver.Options, *slog.Logger) (driver.Driver, error) // creates the autoscaling driver; defaults to driver.New
 
+	readDocument func(path string) (*configs.Bundle, error) // reads the service document; nil means configs.LoadBundle
+
 	notices notify.Timing // defaults to notify.DefaultTiming
 	system  *base.System  // defaults to the real network and file events
 }

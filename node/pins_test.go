@@ -50,7 +50,7 @@ func TestPinned(t *testing.T) {
 		t.Fatalf("nobody there to refuse it: %v", err)
 	}
 	c.up(t, eu)
-	wait(t, "the plan being refused", func() bool { return eu.plans.Refused.Load() != nil })
+	wait(t, "the plan being refused", func() bool { return statusOf(t, eu.Node, "plan_refused") != "" })
 	if got := eu.seq(); got != 2 {
 		t.Errorf("eu-1 serves plan %d, want 2", got)
 	}

@@ -308,7 +308,7 @@ func TestPromoteDuringNewPlan(t *testing.T) {
 	eu.current.Do(func(*current.Publisher) { <-held })
 	must[api.Change](t)(us.put(t, "", "192.0.2.10", "192.0.2.14", api.Terms{By: "alice", Wait: api.WaitNone}))
 	want := us.plan(t).Version.Hash
-	wait(t, "eu-1 taking up the plan", func() bool { return running("(*Plans).replace") })
+	wait(t, "eu-1 taking up the plan", func() bool { return running("(*Plans).activate") })
 	promoted := make(chan error, 1)
 	go func() {
 		_, err := eu.plans.Promote(t.Context(), "eu-1", asked())
@@ -381,7 +381,7 @@ func TestPlanByFile(t *testing.T) {
 		r := eu.plan(t).Rejected
 		return r != nil && r.Node == "us-1" && strings.Contains(r.Why, "service.yaml:2:7")
 	})
-	if got := statusOf(t, eu.Node, "plan_rejected"); !strings.Contains(got, "of node us-1") || !strings.Contains(got, "service.yaml:2:7") || !strings.Contains(got, "plan 2 goes on") {
+	if got := statusOf(t, eu.Node, "plan_rejected"); !strings.Contains(got, "on node us-1") || !strings.Contains(got, "service.yaml:2:7") || !strings.Contains(got, "plan 2 is still active") {
 		t.Errorf("the other node's status says %q", got)
 	}
 	us.world.write(t, "service.yaml", strings.ReplaceAll(threePlaces, "192.0.2.10", "192.0.2.11"))
@@ -472,7 +472,7 @@ func TestRestartTells(t *testing.T) {
 	before := us.current.Load()
 	b := must[*configs.Bundle](t)(before.Bundle.ScaleLocation("westus2", 7))
 	v := us.plans.NextVersion()
-	g := must[*current.Generation](t)(us.plans.Compiler.Compile(b, before.Source, v, before.Generation))
+	g := must[*current.Generation](t)(us.plans.CompileDraft(api.Bundle{Document: string(b.Document)})).As(v, before.Source)
 	stopped := us.plans
 	c.down(t, us)
 	if !stopped.Persist(g) { // as if it had ended between the two

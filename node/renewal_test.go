@@ -7,7 +7,7 @@ import (
 )
 
 // TestUnusableSecret: a value that no request can be sent with, as another node
-// may take it, is tried once, and told of for as long as it counts.
+// may take it, is reported in status for as long as the plan references it.
 func TestUnusableSecret(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, plain("192.0.2.1"))
@@ -26,12 +26,8 @@ backends: [{name: b, url: "http://192.0.2.40", credentials: {header: {x-key: [{s
 `)
 	must[api.AnswerChanges](t)(s.plans.Reload(t.Context()))
 	set("two\nlines")
-	first := s.plans.Outdated.Load()
-	if first == nil || !reported() {
-		t.Fatalf("a value that cannot be used: got %+v, want it told of", first)
-	}
-	if s.plans.SyncSecrets(t.Context()) || s.plans.Outdated.Load() != first {
-		t.Error("the same value was tried again")
+	if !reported() {
+		t.Fatal("a value that cannot be used is not reported")
 	}
 	set("one")
 	if reported() {

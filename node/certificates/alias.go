@@ -54,7 +54,7 @@ func aliasName(host string, zone dnswire.Name) dnswire.Name {
 // zones lists the zones that our name servers are authoritative for, starting with the
 // service's main zone.
 func (c *Certificates) zones() (out []dnswire.Name) {
-	if l := c.current.Load(); l != nil {
+	if l := c.opts.Live(); l != nil {
 		for i := range l.Service.Zones {
 			out = append(out, l.Service.Zones[i].Origin)
 		}
@@ -79,7 +79,7 @@ func (c *Certificates) resolveChallengeName(ctx context.Context, host string) (d
 		if c.ours(at) {
 			return at, nil
 		}
-		next, err := c.sources.Alias(ctx, at)
+		next, err := c.lookupCNAME(ctx, at)
 		if err != nil {
 			return "", fmt.Errorf("looking up %s: %w", at, err)
 		}

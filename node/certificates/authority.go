@@ -168,7 +168,7 @@ func (c *Certificates) bindExternalAccount(ctx context.Context, a *authority, p 
 	if p.KeyID == "" {
 		return nil
 	}
-	key, known := c.sources.Secret(p.Secret)
+	key, known := c.opts.Secret(p.Secret)
 	if !known {
 		return fmt.Errorf("the secret %s, which holds the external account key, is not set; to set it, run: meridian secret set %s", p.Secret, p.Secret)
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -18,21 +19,22 @@ import (
 	"meridian/gateway"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/storage/secret"
-	"meridian/node/base"
 	"meridian/node/current"
-	"meridian/node/members"
+	"meridian/node/lifecycle"
 	"meridian/node/replica"
 )
 
 // Certificates holds the service's certificates, and orders those that this node is
 // responsible for. It implements admin.CertificateSource.
 type Certificates struct {
-	*base.Base
-	members    *members.Members
-	current    *current.Publisher
-	challenges Challenges
-	sources    Sources
-	orders     *prometheus.CounterVec
+	opts        Options
+	tables      *replica.Set
+	members     Members
+	group       *lifecycle.Group
+	log         *slog.Logger
+	event       func(kind, subject, format string, args ...any)
+	lookupCNAME LookupCNAME
+	orders      *prometheus.CounterVec
 
 	table   atomic.Pointer[table]
 	changed chan struct{} // signals that records have changed
@@ -49,13 +51,35 @@ type Certificates struct {
 	notBefore map[string]time.Time // earliest time at which each task may start again
 }
 
-// Sources are what certificates take from other parts of the node.
-type Sources struct {
-	Ring   func() *secret.Ring                                       // opens the records; nil: this node has no keys
-	Secret func(name string) (value string, ok bool)                 // of the plan
-	Alias  func(context.Context, dnswire.Name) (dnswire.Name, error) // where a CNAME record leads; empty: there is none
-	Files  func() []gateway.CertificateState                         // of this node's gateway
+// Options are the parameters of New. All are required.
+type Options struct {
+	Node       string // name of this node
+	Version    string // version of the program, for the User-Agent header
+	Gateway    bool   // whether this node runs a gateway
+	Tables     *replica.Set
+	Members    Members
+	Challenges Challenges
+	Group      *lifecycle.Group
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
+	Event      func(kind, subject, format string, args ...any)
+
+	Live   func() *current.Live                      // returns nil until there is a plan
+	Ring   func() *secret.Ring                       // returns nil if this node has no keys
+	Secret func(name string) (value string, ok bool) // looks up the external account key
+	Files  func() []gateway.CertificateState         // certificates that the gateway loads from files
 }
+
+// Members lists the nodes that can order certificates, and shares records with them.
+type Members interface {
+	Candidates(now time.Time, can func(*replica.Report) bool) []cluster.NodeID
+	NameOf(id cluster.NodeID) string
+	Store(kind cluster.Kind) error
+	Broadcast(kind cluster.Kind, messages ...[]byte)
+}
+
+// LookupCNAME returns the target of the CNAME record at name, or "" if there is none.
+type LookupCNAME func(ctx context.Context, name dnswire.Name) (dnswire.Name, error)
 
 // Challenges publishes temporary TXT records on all name servers.
 type Challenges interface {
@@ -73,10 +97,11 @@ type recordVersion struct {
 // Results of orders.
 const resultDone, resultFailed = "done", "failed"
 
-// New makes the certificates of a node. It has those on its disk once there is a plan.
-func New(m *members.Members, c *current.Publisher, ch Challenges, from Sources) (*Certificates, error) {
+// New returns the Certificates of a node. It serves the stored certificates as soon as
+// there is a plan.
+func New(o Options) (*Certificates, error) {
 	out := &Certificates{
-		Base: m.Base, members: m, current: c, challenges: ch, sources: from, changed: make(chan struct{}, 1),
+		opts: o, tables: o.Tables, members: o.Members, group: o.Group, log: o.Logger, event: o.Event, changed: make(chan struct{}, 1),
 		records: map[secret.Name]*hostRecord{}, versions: map[secret.Name]recordVersion{}, running: map[string]bool{}, notBefore: map[string]time.Time{},
 		orders: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meridian_certificate_orders_total", Help: "Number of attempts by this node to obtain a certificate, by result.",
@@ -86,16 +111,17 @@ func New(m *members.Members, c *current.Publisher, ch Challenges, from Sources) 
 		out.orders.WithLabelValues(result)
 	}
 	out.table.Store(newTable(nil, nil))
-	if err := errors.Join(m.Registry.Register(out.orders), m.Registry.Register(newValidityCollector(out))); err != nil {
+	if err := errors.Join(o.Registerer.Register(out.orders), o.Registerer.Register(newValidityCollector(out))); err != nil {
 		return nil, fmt.Errorf("registering metrics: %w", err)
 	}
 	return out, nil
 }
 
 // Start begins to follow changes to the records and to order certificates.
-func (c *Certificates) Start() {
-	c.Whenever("certificate records", c.changed, 100*time.Millisecond, c.Refresh)
-	c.Every("certificate orders", time.Second, c.Step)
+func (c *Certificates) Start(lookupCNAME LookupCNAME) {
+	c.lookupCNAME = lookupCNAME
+	c.group.OnSignal("certificate records", c.changed, 100*time.Millisecond, c.Refresh)
+	c.group.Every("certificate orders", time.Second, c.Step)
 }
 
 // Changed schedules a refresh of the records.
@@ -116,7 +142,7 @@ func (c *Certificates) Follow(prev, next *current.Live) {
 
 // plan returns the certificates section of the active plan, or nil if there is none.
 func (c *Certificates) plan() *configs.Certificates {
-	if l := c.current.Load(); l != nil {
+	if l := c.opts.Live(); l != nil {
 		return l.Service.Certificates
 	}
 	return nil
@@ -130,12 +156,12 @@ func (c *Certificates) Refresh() {
 }
 
 func (c *Certificates) refresh() {
-	ring := c.sources.Ring()
+	ring := c.opts.Ring()
 	if ring == nil {
 		return
 	}
 	c.decryptErr = nil
-	for _, e := range c.members.Replicas.Certificates.Entries() {
+	for _, e := range c.tables.Certificates.Entries() {
 		s, now := e.Value, recordVersion{e.Value.Version, e.Value.Author, ring}
 		if !isHost(s.Name) || c.versions[s.Name] == now {
 			continue
@@ -208,11 +234,11 @@ var errNoKey = errors.New("this node has no node.secretsKeyFile")
 // open decrypts the named record into value. If the record does not exist, value is
 // left unchanged.
 func (c *Certificates) open(name secret.Name, value any) error {
-	ring := c.sources.Ring()
+	ring := c.opts.Ring()
 	if ring == nil {
 		return errNoKey
 	}
-	versions := c.members.Replicas.Certificates.Of(string(name))
+	versions := c.tables.Certificates.Of(string(name))
 	if len(versions) == 0 {
 		return nil
 	}
@@ -225,7 +251,7 @@ func (c *Certificates) open(name secret.Name, value any) error {
 
 // write encrypts a record and sends it to all nodes.
 func (c *Certificates) write(name secret.Name, value any) error {
-	ring := c.sources.Ring()
+	ring := c.opts.Ring()
 	if ring == nil {
 		return errNoKey
 	}
@@ -243,10 +269,10 @@ func (c *Certificates) write(name secret.Name, value any) error {
 // origin returns the metadata for the next version of a record.
 func (c *Certificates) origin(name secret.Name) secret.Origin {
 	version := uint64(1)
-	for _, e := range c.members.Replicas.Certificates.Of(string(name)) {
+	for _, e := range c.tables.Certificates.Of(string(name)) {
 		version = e.Value.Version + 1
 	}
-	return secret.Origin{Version: version, At: time.Now(), By: "certificates", Author: string(c.members.Replicas.Id())}
+	return secret.Origin{Version: version, At: time.Now(), By: "certificates", Author: string(c.tables.Id())}
 }
 
 func (c *Certificates) publish(s secret.Secret) error {
@@ -254,7 +280,7 @@ func (c *Certificates) publish(s secret.Secret) error {
 	if err != nil {
 		return err
 	}
-	r := c.members.Replicas
+	r := c.tables
 	message, _, err := r.Certificates.Write(r.Self, string(s.Name), cluster.Version{Major: s.Version}, body)
 	if err != nil {
 		return err

@@ -29,15 +29,15 @@ var errUnusable = errors.New("the order cannot be completed")
 
 // attempt tries once to obtain a certificate for a host, and records the result.
 func (c *Certificates) attempt(p *configs.Certificates, host string) {
-	ctx, cancel := context.WithTimeout(c.Running(), attemptTimeout)
+	ctx, cancel := context.WithTimeout(c.group.Context(), attemptTimeout)
 	defer cancel()
-	a := newAuthority(p, c.Version)
+	a := newAuthority(p, c.opts.Version)
 	defer a.http.CloseIdleConnections()
 	err := c.obtain(ctx, a, p, host)
 	switch {
 	case err == nil:
 		c.orders.WithLabelValues(resultDone).Inc()
-	case c.Running().Err() == nil: // if this node is stopping, the next one resumes the order
+	case c.group.Context().Err() == nil: // if this node is stopping, the next one resumes the order
 		c.recordFailure(a, p, host, err)
 	}
 }
@@ -128,7 +128,7 @@ func (c *Certificates) placeOrder(ctx context.Context, a *authority, p *configs.
 			return nil, placed, fmt.Errorf("reading the order: %w", err)
 		}
 		if resumable(placed, time.Now()) {
-			c.Log.Info("certificate order resumed", "host", host, "status", placed.Status)
+			c.log.Info("certificate order resumed", "host", host, "status", placed.Status)
 			return o, placed, nil
 		}
 	}
@@ -148,11 +148,11 @@ func (c *Certificates) placeOrder(ctx context.Context, a *authority, p *configs.
 	if err != nil {
 		return nil, placed, fmt.Errorf("placing the order: %w", err)
 	}
-	begun := &order{URL: placed.Location, Key: key, Terms: orderSettingsOf(p), Node: c.members.Replicas.Id()}
+	begun := &order{URL: placed.Location, Key: key, Terms: orderSettingsOf(p), Node: c.tables.Id()}
 	if _, err = c.update(host, func(it *hostRecord) { it.Order = begun }); err != nil {
 		return nil, placed, err
 	}
-	c.Log.Info("certificate order placed", "host", host, "directory", p.Directory)
+	c.log.Info("certificate order placed", "host", host, "directory", p.Directory)
 	return begun, placed, nil
 }
 
@@ -178,12 +178,12 @@ func (c *Certificates) solveChallenge(ctx context.Context, a *authority, url str
 	}
 	challenge := authorization.Challenges[i]
 	text := challenge.DNS01KeyAuthorization()
-	if err := c.challenges.Set(ctx, at, text, time.Now().Add(challengeLifetime)); err != nil {
+	if err := c.opts.Challenges.Set(ctx, at, text, time.Now().Add(challengeLifetime)); err != nil {
 		return fmt.Errorf("setting the TXT record %s: %w", at, err)
 	}
 	defer func() {
-		if err := c.challenges.Delete(context.WithoutCancel(ctx), at, text); err != nil {
-			c.Log.Warn("txt record not deleted", "name", string(at), "error", err)
+		if err := c.opts.Challenges.Delete(context.WithoutCancel(ctx), at, text); err != nil {
+			c.log.Warn("txt record not deleted", "name", string(at), "error", err)
 		}
 	}()
 	if challenge.Status == acme.StatusPending { // otherwise another node has already requested validation
@@ -216,8 +216,8 @@ func (c *Certificates) install(host string, o *order, issued *acme.Certificate) 
 	if err != nil {
 		return err
 	}
-	c.Log.Info("certificate issued", "host", host, "not_after", cert.Leaf.NotAfter, "renew_at", renewal)
-	c.Journal.Event("certificate_issued", "certificate/"+host, "obtained a new certificate for %s, valid until %s", host, cert.Leaf.NotAfter.UTC().Format(time.RFC3339))
+	c.log.Info("certificate issued", "host", host, "not_after", cert.Leaf.NotAfter, "renew_at", renewal)
+	c.event("certificate_issued", "certificate/"+host, "obtained a new certificate for %s, valid until %s", host, cert.Leaf.NotAfter.UTC().Format(time.RFC3339))
 	return nil
 }
 
@@ -254,16 +254,16 @@ func (c *Certificates) recordFailure(a *authority, p *configs.Certificates, host
 	})
 	if kept != nil {
 		c.postpone(host, now.Add(minBackoff))
-		c.Log.Error("certificate state not stored", "host", host, "error", kept)
+		c.log.Error("certificate state not stored", "host", host, "error", kept)
 		return
 	}
 	if unset != nil {
-		c.Log.Warn("challenge cname record not found", "host", host, "name", string(unset.name), "target", string(unset.want))
+		c.log.Warn("challenge cname record not found", "host", host, "name", string(unset.name), "target", string(unset.want))
 		return
 	}
-	c.Log.Warn("certificate not obtained", "host", host, "attempts", next.Failed, "retry_at", next.Retry, "error", next.Error)
+	c.log.Warn("certificate not obtained", "host", host, "attempts", next.Failed, "retry_at", next.Retry, "error", next.Error)
 	if next.Failed <= 1 {
-		c.Journal.Event("certificate_failed", "certificate/"+host, "could not obtain a certificate for %s and will retry: %s", host, next.Error)
+		c.event("certificate_failed", "certificate/"+host, "could not obtain a certificate for %s and will retry: %s", host, next.Error)
 	}
 }
 

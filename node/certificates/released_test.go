@@ -12,7 +12,6 @@ import (
 	"meridian/configs"
 	"meridian/internal/storage/secret"
 	"meridian/internal/storage/store"
-	"meridian/node/members"
 	"meridian/node/replica"
 )
 
@@ -47,7 +46,7 @@ func TestReleasedAccount(t *testing.T) {
 	replicas := replica.New("meridian", self, 1, false)
 	check(replicas.Certificates.Import(stored.Data, 0))
 
-	c := &Certificates{members: &members.Members{Replicas: replicas}, sources: Sources{Ring: func() *secret.Ring { return &ring }}}
+	c := &Certificates{tables: replicas, opts: Options{Ring: func() *secret.Ring { return &ring }}}
 	var got account
 	check(c.open(recordName("account", directory+"\n"), &got))
 	_, err = parseKey(got.Key)

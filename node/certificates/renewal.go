@@ -110,9 +110,9 @@ const renewalInfoInterval = 6 * time.Hour
 // fetchRenewalInfo updates a certificate's renewal time from the authority (RFC 9773).
 // The time may move forward, for example after a revocation.
 func (c *Certificates) fetchRenewalInfo(p *configs.Certificates, host string) {
-	ctx, cancel := context.WithTimeout(c.Running(), requestTimeout)
+	ctx, cancel := context.WithTimeout(c.group.Context(), requestTimeout)
 	defer cancel()
-	a := newAuthority(p, c.Version)
+	a := newAuthority(p, c.opts.Version)
 	defer a.http.CloseIdleConnections()
 	it, task := c.record(host), "renewal of "+host
 	if it.cert == nil {
@@ -125,7 +125,7 @@ func (c *Certificates) fetchRenewalInfo(p *configs.Certificates, host string) {
 	}
 	c.postpone(task, time.Now().Add(wait))
 	if err != nil { // unsupported or unreachable, so keep the current renewal time
-		c.Log.Debug("renewal time not received", "host", host, "error", err)
+		c.log.Debug("renewal time not received", "host", host, "error", err)
 		return
 	}
 	if w := info.SuggestedWindow; !it.RenewAt.Before(w.Start) && !it.RenewAt.After(w.End) {
@@ -138,10 +138,10 @@ func (c *Certificates) fetchRenewalInfo(p *configs.Certificates, host string) {
 	// The record is checked again, since it may have changed during the request.
 	leaf, changed := it.cert.Leaf, false
 	if _, err := c.update(host, func(it *hostRecord) { changed = it.reschedule(leaf, at, time.Now()) }); err != nil {
-		c.Log.Warn("renewal time not stored", "host", host, "error", err)
+		c.log.Warn("renewal time not stored", "host", host, "error", err)
 		return
 	}
 	if changed {
-		c.Log.Info("renewal time changed", "host", host, "renew_at", at, "explanation", info.ExplanationURL)
+		c.log.Info("renewal time changed", "host", host, "renew_at", at, "explanation", info.ExplanationURL)
 	}
 }

@@ -26,7 +26,7 @@ const minRevokeTime = 5 * time.Second
 func (c *Certificates) RevokeCertificate(ctx context.Context, host string, r api.Revocation, t api.Terms) (api.Change, error) {
 	out := api.Change{
 		Kind: "certificate", Object: "certificate/" + host, Property: "revocation", Value: cmp.Or(r.ReasonCode, "unspecified"),
-		At: time.Now().UTC(), By: t.By, Reason: t.Reason, Node: c.Config.Name, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
+		At: time.Now().UTC(), By: t.By, Reason: t.Reason, Node: c.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
 	}
 	code, err := api.RevocationCode(out.Value)
 	if err != nil {
@@ -52,8 +52,8 @@ func (c *Certificates) RevokeCertificate(ctx context.Context, host string, r api
 	if err := c.revoke(ctx, p, it, code); err != nil {
 		return out, err
 	}
-	c.Log.Info("certificate revoked", "host", host, "serial", serial, "reason_code", out.Value, "by", t.By)
-	c.Journal.Event("certificate_revoked", out.Object, "the certificate for %s with serial number %s was revoked by %s (%s)", host, serial, t.By, out.Value)
+	c.log.Info("certificate revoked", "host", host, "serial", serial, "reason_code", out.Value, "by", t.By)
+	c.event("certificate_revoked", out.Object, "the certificate for %s with serial number %s was revoked by %s (%s)", host, serial, t.By, out.Value)
 	_, err = c.update(host, func(it *hostRecord) {
 		if it.cert != nil && it.cert.Leaf.Equal(leaf) { // otherwise it was replaced in the meantime
 			it.Revoked = out.At
@@ -96,7 +96,7 @@ func (c *Certificates) revoke(ctx context.Context, p *configs.Certificates, it *
 	if err != nil {
 		return err
 	}
-	a := newAuthority(&configs.Certificates{Directory: it.Terms.Directory, Roots: p.Roots}, c.Version)
+	a := newAuthority(&configs.Certificates{Directory: it.Terms.Directory, Roots: p.Roots}, c.opts.Version)
 	defer a.http.CloseIdleConnections()
 	var refusals []error
 	for _, s := range signers {

@@ -16,11 +16,11 @@ const maxOrders = 4
 
 // CanOrder reports whether this node can order certificates, which requires the secrets
 // key.
-func (c *Certificates) CanOrder() bool { return c.sources.Ring() != nil }
+func (c *Certificates) CanOrder() bool { return c.opts.Ring() != nil }
 
 // eligibleNodes lists the nodes that can order certificates, longest-running first.
 func (c *Certificates) eligibleNodes(now time.Time) []cluster.NodeID {
-	return c.members.Able(now, func(r *replica.Report) bool { return r.Certificates })
+	return c.members.Candidates(now, func(r *replica.Report) bool { return r.Certificates })
 }
 
 // Step starts the orders that are due and that this node is responsible for. It is
@@ -32,7 +32,7 @@ func (c *Certificates) Step() {
 	}
 	now := time.Now()
 	nodes := c.eligibleNodes(now)
-	me := c.members.Replicas.Id()
+	me := c.tables.Id()
 	if !slices.Contains(nodes, me) {
 		return
 	}
@@ -71,7 +71,7 @@ func (c *Certificates) startTask(name string, now time.Time, task func()) {
 		return
 	}
 	c.running[name] = true
-	c.Spawn(func() {
+	c.group.Go(func() {
 		task()
 		c.tasksMu.Lock()
 		defer c.tasksMu.Unlock()
@@ -98,7 +98,7 @@ func (c *Certificates) cleanUp(p *configs.Certificates, now time.Time) {
 			err = c.remove(it.Host)
 		}
 		if err != nil {
-			c.Log.Warn("certificate state not updated", "host", it.Host, "error", err)
+			c.log.Warn("certificate state not updated", "host", it.Host, "error", err)
 			return
 		}
 	}
@@ -108,7 +108,7 @@ func (c *Certificates) cleanUp(p *configs.Certificates, now time.Time) {
 func (c *Certificates) RenewCertificate(_ context.Context, host string, t api.Terms) (api.Change, error) {
 	out := api.Change{
 		Kind: "certificate", Object: "certificate/" + host, Property: "renewal", Value: "now", At: time.Now().UTC(), By: t.By, Reason: t.Reason,
-		Node: c.Config.Name, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
+		Node: c.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
 	}
 	p := c.plan()
 	switch {
@@ -129,11 +129,11 @@ func (c *Certificates) RenewCertificate(_ context.Context, host string, t api.Te
 // Changing the record would then overwrite its certificate.
 func (c *Certificates) checkReadable(host string) error {
 	c.Refresh()
-	if versions := c.members.Replicas.Certificates.Of(string(hostName(host))); c.CanOrder() && len(versions) > 0 && versions[0].Value.Deleted {
+	if versions := c.tables.Certificates.Of(string(hostName(host))); c.CanOrder() && len(versions) > 0 && versions[0].Value.Deleted {
 		return nil
 	}
 	if err := c.open(hostName(host), &hostRecord{}); err != nil {
-		return api.Errorf(api.Conflict, "node %s cannot decrypt certificates (%v); check node.secretsKeyFile in its node file, or use another node", c.Config.Name, err)
+		return api.Errorf(api.Conflict, "node %s cannot decrypt certificates (%v); check node.secretsKeyFile in its node file, or use another node", c.opts.Node, err)
 	}
 	return nil
 }

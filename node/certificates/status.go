@@ -9,7 +9,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
-	"meridian/node/base"
+	"meridian/node/problems"
 )
 
 // Certificates lists the service's automatic certificates in plan order, followed by
@@ -23,7 +23,7 @@ func (c *Certificates) Certificates(context.Context) ([]api.Certificate, error) 
 			out = append(out, c.describe(host, nodes, now))
 		}
 	}
-	for _, f := range c.sources.Files() {
+	for _, f := range c.opts.Files() {
 		cert := api.Certificate{Host: f.Names, Source: f.File, Error: f.Error, State: stateMissing}
 		if !f.Missing {
 			cert.State, cert.NotBefore, cert.NotAfter = stateOf(f.NotAfter, f.Error, now), api.Instant(f.NotBefore), api.Instant(f.NotAfter)
@@ -81,7 +81,7 @@ func issuerOf(leaf *x509.Certificate) string {
 // Problems reports certificates that are missing, revoked or overdue for renewal, so
 // that operators can act before clients notice.
 func (c *Certificates) Problems(now time.Time) (out []api.Problem) {
-	p, add := c.plan(), base.Collect(&out)
+	p, add := c.plan(), problems.Collect(&out)
 	if p == nil {
 		return nil
 	}
@@ -89,10 +89,10 @@ func (c *Certificates) Problems(now time.Time) (out []api.Problem) {
 	locked := c.decryptErr
 	c.mu.Unlock()
 	switch {
-	case c.sources.Ring() == nil && c.Config.Gateway != nil:
+	case c.opts.Ring() == nil && c.opts.Gateway:
 		add("warning", "certificates_locked", "node.secretsKeyFile", "this gateway cannot use the service's certificates because it has no key to decrypt them; set node.secretsKeyFile to a file with the same keys as on the other nodes")
 		return out
-	case c.sources.Ring() == nil:
+	case c.opts.Ring() == nil:
 		return nil
 	case locked != nil:
 		add("critical", "certificates_locked", "node.secretsKeyFile", "this node cannot decrypt the service's certificates (%v); copy the other nodes' keys into its node.secretsKeyFile", locked)
@@ -104,7 +104,7 @@ func (c *Certificates) Problems(now time.Time) (out []api.Problem) {
 }
 
 // report adds the problem with this host's certificate, if there is one.
-func (it *hostRecord) report(now time.Time, add base.Add) {
+func (it *hostRecord) report(now time.Time, add problems.Add) {
 	subject := "certificate/" + it.Host
 	if it.cert == nil {
 		if it.Error != "" {
@@ -123,7 +123,7 @@ func (it *hostRecord) report(now time.Time, add base.Add) {
 		add("warning", "certificate_revoked", subject, "gateways present the revoked certificate while a replacement is ordered")
 	case it.Error != "":
 		add("warning", "certificate_not_renewed", subject, "the certificate expires at %s and has not been renewed after %s: %s", expiry, api.Counted(it.Failed, "attempt"), it.Error)
-	case now.After(it.RenewAt) && left < min(base.ExpiresSoon, leaf.NotAfter.Sub(leaf.NotBefore)/5):
+	case now.After(it.RenewAt) && left < min(problems.ExpiresSoon, leaf.NotAfter.Sub(leaf.NotBefore)/5):
 		add("warning", "certificate_expires", subject, "the certificate expires at %s and its renewal is overdue: %s", expiry, cause)
 	}
 }

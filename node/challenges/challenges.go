@@ -3,6 +3,7 @@ package challenges
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -10,9 +11,9 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
+	"meridian/cluster/intent"
 	"meridian/dnsserver"
 	"meridian/internal/network/dnswire"
-	"meridian/node/base"
 	"meridian/node/current"
 	"meridian/node/delivery"
 	"meridian/node/members"
@@ -31,21 +32,52 @@ const (
 	ChallengeTTL = 5 * time.Second
 )
 
+// Options are the parameters of New. All are required.
+type Options struct {
+	Node      string // name of this node
+	Tables    *replica.Set
+	Members   Members
+	Publisher Publisher
+	Logger    *slog.Logger
+	Event     func(kind, subject, format string, args ...any)
+
+	// Deliver pushes a change to the other name servers.
+	Deliver func(kind cluster.Kind, messages [][]byte, change api.Change, durable bool) (*delivery.Change, error)
+}
+
+// Members stores records and shares them with the other nodes.
+type Members interface {
+	Tick(now time.Time) intent.Time
+	Prepare(file string, l members.Ledger, bypass []string, drafts ...members.Draft) error
+	Store(kind cluster.Kind) error
+	StoreLater(kind cluster.Kind)
+	Broadcast(kind cluster.Kind, messages ...[]byte)
+}
+
+// Publisher provides the active plan, and rebuilds the DNS answers on request.
+type Publisher interface {
+	Load() *current.Live
+	Serving() (*current.Live, error)
+	Republish()
+	Flush()
+}
+
 // Challenges manages temporary TXT records.
 type Challenges struct {
-	*base.Base
-	members  *members.Members
-	delivery *delivery.Delivery
-	current  *current.Publisher
-
-	Audit func(api.AuditEntry) error // writes to the audit log; nil: there is none
+	opts    Options
+	tables  *replica.Set
+	members Members
+	current Publisher
+	log     *slog.Logger
+	event   func(kind, subject, format string, args ...any)
+	audit   func(api.AuditEntry) error // nil if the node has no audit log
 
 	mu sync.Mutex // serializes changes, so that the limits cannot be exceeded
 }
 
-// New makes the challenges of a node.
-func New(d *delivery.Delivery, c *current.Publisher) *Challenges {
-	return &Challenges{Base: d.Base, members: d.Members, delivery: d, current: c}
+// New returns the Challenges of a node.
+func New(o Options) *Challenges {
+	return &Challenges{opts: o, tables: o.Tables, members: o.Members, current: o.Publisher, log: o.Logger, event: o.Event}
 }
 
 // Edit adds or deletes one TXT record.
@@ -74,7 +106,7 @@ func (c *Challenges) Delete(ctx context.Context, name dnswire.Name, text string)
 const publishTimeout = 10 * time.Second
 
 func (c *Challenges) await(ctx context.Context, e Edit) error {
-	out, err := c.Change(ctx, []Edit{e}, api.Terms{By: "node:" + c.Config.Name, Wait: api.WaitReachable, Timeout: publishTimeout})
+	out, err := c.Change(ctx, []Edit{e}, api.Terms{By: "node:" + c.opts.Node, Wait: api.WaitReachable, Timeout: publishTimeout})
 	if err == nil {
 		err = deliveryError(out)
 	}
@@ -104,7 +136,7 @@ func deliveryError(change api.Change) error {
 func (c *Challenges) Change(ctx context.Context, edits []Edit, t api.Terms) (api.Change, error) {
 	out := api.Change{
 		Kind: "record", Object: "record/" + displayName(edits[0].Name), At: time.Now().UTC(), By: t.By, Reason: t.Reason,
-		Node: c.Config.Name, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
+		Node: c.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
 	}
 	if !edits[0].Delete {
 		out.Value, out.Until = edits[0].Text, api.Instant(out.At.Add(edits[0].Life))
@@ -116,7 +148,7 @@ func (c *Challenges) Change(ctx context.Context, edits []Edit, t api.Terms) (api
 	c.Publish()
 	err = c.members.Store(replica.KindChallenge)
 	c.members.Broadcast(replica.KindChallenge, messages...)
-	change, err := c.delivery.Deliver(replica.KindChallenge, messages, out, err == nil)
+	change, err := c.opts.Deliver(replica.KindChallenge, messages, out, err == nil)
 	if err != nil {
 		return out, err
 	}
@@ -147,15 +179,15 @@ func (c *Challenges) write(edits []Edit, t api.Terms, out *api.Change) (messages
 		return nil, nil
 	}
 	out.ID = fmt.Sprintf("record-%.12s-%d", drafts[0].Key, drafts[0].Version.Major)
-	r := c.members.Replicas
-	if err := members.KeepFirst(c.members, replica.ChallengeBlob, r.Challenges, t.Bypass, drafts...); err != nil {
+	r := c.tables
+	if err := c.members.Prepare(replica.ChallengeBlob, r.Challenges, t.Bypass, drafts...); err != nil {
 		return nil, err
 	}
 	for _, e := range edits {
 		if e.Delete {
-			c.Journal.Event("record_deleted", out.Object, "TXT record %q at %s deleted by %s", e.Text, e.Name, t.By)
+			c.event("record_deleted", out.Object, "TXT record %q at %s deleted by %s", e.Text, e.Name, t.By)
 		} else {
-			c.Journal.Event("record_set", out.Object, "TXT record %q at %s set for %v by %s", e.Text, e.Name, e.Life.Round(time.Second), t.By)
+			c.event("record_set", out.Object, "TXT record %q at %s set for %v by %s", e.Text, e.Name, e.Life.Round(time.Second), t.By)
 		}
 	}
 	for _, d := range drafts {
@@ -254,7 +286,7 @@ func isLive(e cluster.Entry[replica.Challenge]) bool {
 // allRecords returns all records by key, including deleted and expired ones.
 func (c *Challenges) allRecords() map[string]cluster.Entry[replica.Challenge] {
 	out := map[string]cluster.Entry[replica.Challenge]{}
-	for _, e := range c.members.Replicas.Challenges.Entries() {
+	for _, e := range c.tables.Challenges.Entries() {
 		out[e.Record.Key] = e
 	}
 	return out
@@ -263,7 +295,7 @@ func (c *Challenges) allRecords() map[string]cluster.Entry[replica.Challenge] {
 // Texts lists the records that the DNS server should serve.
 func (c *Challenges) Texts() []dnsserver.Text {
 	var out []dnsserver.Text
-	for _, e := range c.members.Replicas.Challenges.Entries() {
+	for _, e := range c.tables.Challenges.Entries() {
 		if isLive(e) {
 			out = append(out, dnsserver.Text{Name: e.Value.Name, Text: e.Value.Text, TTL: e.Value.TTL})
 		}
@@ -272,14 +304,17 @@ func (c *Challenges) Texts() []dnsserver.Text {
 }
 
 // Publish returns once this node serves the current records.
-func (c *Challenges) Publish() { c.current.Wait((*current.Publisher).TextsChanged) }
+func (c *Challenges) Publish() {
+	c.current.Republish()
+	c.current.Flush()
+}
 
 // Expire stops serving the records that have expired.
 func (c *Challenges) Expire() {
-	if c.members.Replicas.Challenges.Expire() {
+	if c.tables.Challenges.Expire() {
 		c.members.StoreLater(replica.KindChallenge)
 	}
 	if l := c.current.Load(); l != nil && !slices.Equal(l.Texts, c.Texts()) {
-		c.current.Do((*current.Publisher).TextsChanged)
+		c.current.Republish()
 	}
 }

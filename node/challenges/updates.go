@@ -19,6 +19,10 @@ const (
 	updateTimeout = 5 * time.Second
 )
 
+// Start must be called before the DNS server accepts updates. audit records each
+// update, and is nil if the node has no audit log.
+func (c *Challenges) Start(audit func(api.AuditEntry) error) { c.audit = audit }
+
 // Update applies the edits of a DNS update that was signed with key. It implements
 // dnsserver.Options.Update.
 func (c *Challenges) Update(ctx context.Context, key dnswire.Name, edits []dnsserver.TextEdit) error {
@@ -35,9 +39,9 @@ func (c *Challenges) Update(ctx context.Context, key dnswire.Name, edits []dnsse
 	if err != nil {
 		entry.Outcome, entry.Note = "refused", replica.Cut(err.Error(), maxNote)
 	}
-	if c.Audit != nil && !change.Noop {
-		if err := c.Audit(entry); err != nil {
-			c.Log.Error("audit entry not written", "error", err)
+	if c.audit != nil && !change.Noop {
+		if err := c.audit(entry); err != nil {
+			c.log.Error("audit entry not written", "error", err)
 		}
 	}
 	return err

@@ -45,7 +45,7 @@ func (ed *Edge) Backend(ctx context.Context, name string) (api.Backend, error) {
 		}
 	}
 	err = api.Errorf(api.NotFound, "backend %q is not in the plan; run `meridian backend list` to see the known backends", name)
-	return api.Backend{}, overrides.PoolNamed(l, intent.BackendObject(strings.ToLower(name)), err)
+	return api.Backend{}, overrides.ExplainPool(l, intent.BackendObject(strings.ToLower(name)), err)
 }
 
 func (ed *Edge) showBackend(l *current.Live, b *backend.Backend, seen []map[string]api.BackendState) api.Backend {

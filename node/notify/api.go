@@ -14,7 +14,7 @@ import (
 
 // Notifications lists the receivers of the plan.
 func (n *Notifier) Notifications(context.Context) ([]api.Notification, error) {
-	l, err := n.current.Serving()
+	l, err := n.opts.Serving()
 	if err != nil {
 		return nil, err
 	}
@@ -44,8 +44,8 @@ func (n *Notifier) Notifications(context.Context) ([]api.Notification, error) {
 
 // TestNotification sends a message to a receiver once, from this node.
 func (n *Notifier) TestNotification(ctx context.Context, name string) (api.NotificationTest, error) {
-	out := api.NotificationTest{Name: name, Node: n.Config.Name}
-	l, err := n.current.Serving()
+	out := api.NotificationTest{Name: name, Node: n.opts.Node}
+	l, err := n.opts.Serving()
 	if err != nil {
 		return out, err
 	}
@@ -55,7 +55,7 @@ func (n *Notifier) TestNotification(ctx context.Context, name string) (api.Notif
 	}
 	to := l.Service.Notifications[i]
 	to.Events, to.Locations = []string{"test"}, nil
-	m := Message{ID: rand.Text(), At: time.Now(), Notices: []Notice{testNotice(n.Config.Name)}}
+	m := Message{ID: rand.Text(), At: time.Now(), Notices: []Notice{testNotice(n.opts.Node)}}
 	if to.Type == configs.PagerDuty { // resolve the alert immediately, so that nobody is woken up
 		end := m.Notices[0]
 		end.State = over

@@ -35,8 +35,8 @@ func (n *Notifier) drop(r *record, receiver, id, text, reason string) {
 
 	text = replica.Cut(text, maxText)
 	n.dropped.Inc()
-	n.Log.Warn("notification dropped", "notification", id, "receiver", receiver, "text", text, "reason", reason)
-	n.Journal.Event("notification_failed", subjectOf(receiver), "a message for %s was dropped (%s): %s", receiver, reason, text)
+	n.log.Warn("notification dropped", "notification", id, "receiver", receiver, "text", text, "reason", reason)
+	n.event("notification_failed", subjectOf(receiver), "a message for %s was dropped (%s): %s", receiver, reason, text)
 }
 
 // recentDrops returns the drops of a receiver if the last one is recent enough to be shown.

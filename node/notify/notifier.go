@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -17,8 +18,8 @@ import (
 	"meridian/cluster"
 	"meridian/configs"
 	"meridian/internal/network/outgoing"
-	"meridian/node/base"
 	"meridian/node/current"
+	"meridian/node/lifecycle"
 	"meridian/node/members"
 	"meridian/node/replica"
 )
@@ -52,29 +53,47 @@ const (
 	failureRetention = 24 * time.Hour
 )
 
-// Sources are what notices take from other parts of the node.
-type Sources struct {
-	Status func(context.Context) (api.Status, error)
-	Drills interface {
-		Drills(ctx context.Context, limit int) (api.Drills, error)
-	}
+// Options are the parameters of New. All are required.
+type Options struct {
+	Node       string // name of this node
+	Timing     Timing
+	Tables     *replica.Set
+	Members    Members
+	Group      *lifecycle.Group
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
+	Event      func(kind, subject, format string, args ...any)
+
+	Serving func() (*current.Live, error) // fails until there is a plan
+	Drills  func(ctx context.Context, limit int) (api.Drills, error)
+}
+
+// Members lists the nodes and their reports, and shares the record with them.
+type Members interface {
+	Candidates(now time.Time, can func(*replica.Report) bool) []cluster.NodeID
+	Registered() []members.Registration
+	Reports() map[cluster.NodeID]members.Report
+	StoreLater(kind cluster.Kind)
+	Broadcast(kind cluster.Kind, messages ...[]byte)
 }
 
 // Notifier sends notifications while this node is the sender. It implements
 // admin.NotificationSource.
 type Notifier struct {
-	*base.Base
-	members   *members.Members
-	current   *current.Publisher
-	sources   Sources
-	pace      Timing
+	opts      Options
+	tables    *replica.Set
+	members   Members
+	group     *lifecycle.Group
+	log       *slog.Logger
+	event     func(kind, subject, format string, args ...any)
+	status    func(context.Context) (api.Status, error)
 	transport http.RoundTripper
 	sent      *prometheus.CounterVec
 	dropped   prometheus.Counter
 
-	changed     time.Time            // time of the first change not yet announced, or zero; owned by Step
-	pausedUntil time.Time            // earliest time of the next poll; owned by Step
-	seen        map[string]time.Time // when this node, as the sender, first saw each problem; owned by Step
+	changed     time.Time            // time of the first change not yet announced, or zero; owned by step
+	pausedUntil time.Time            // earliest time of the next poll; owned by step
+	seen        map[string]time.Time // when this node, as the sender, first saw each problem; owned by step
 	local       atomic.Pointer[[]replica.OwnProblem]
 
 	mu     sync.Mutex // held while the record is changed
@@ -91,10 +110,11 @@ type job struct {
 // Results of deliveries.
 const resultDone, resultFailed = "done", "failed"
 
-// New makes the notices of a node.
-func New(m *members.Members, c *current.Publisher, from Sources, pace Timing) (*Notifier, error) {
+// New returns a Notifier.
+func New(o Options) (*Notifier, error) {
 	n := &Notifier{
-		Base: m.Base, members: m, current: c, sources: from, pace: pace, transport: outgoing.NewTransport(), busy: map[string]*job{},
+		opts: o, tables: o.Tables, members: o.Members, group: o.Group, log: o.Logger, event: o.Event,
+		transport: outgoing.NewTransport(), busy: map[string]*job{},
 		sent: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meridian_notifications_total", Help: "Number of attempts by this node to notify a receiver, by result.",
 		}, []string{"result"}),
@@ -105,28 +125,33 @@ func New(m *members.Members, c *current.Publisher, from Sources, pace Timing) (*
 	for _, result := range []string{resultDone, resultFailed} {
 		n.sent.WithLabelValues(result)
 	}
-	if err := errors.Join(m.Registry.Register(n.sent), m.Registry.Register(n.dropped)); err != nil {
+	if err := errors.Join(o.Registerer.Register(n.sent), o.Registerer.Register(n.dropped)); err != nil {
 		return nil, fmt.Errorf("registering metrics: %w", err)
 	}
 	return n, nil
 }
 
-// Start polls for changes until the node stops.
-func (n *Notifier) Start() { n.Every("notices", pollInterval, n.Step) }
+// Start polls for changes until the node stops. status returns the status of this
+// node, which includes the result of Problems.
+func (n *Notifier) Start(status func(context.Context) (api.Status, error)) {
+	n.status = status
+	n.group.Every("notices", pollInterval, n.step)
+}
 
 // isSender reports whether this node is the one that sends notifications.
 func (n *Notifier) isSender(now time.Time) bool {
-	if now.Sub(n.Since(now)) < n.pace.Startup {
+	if now.Sub(n.group.RunningSince(now)) < n.opts.Timing.Startup {
 		return false
 	}
-	able := n.members.Able(now, func(r *replica.Report) bool { return r.Notifies })
-	return len(able) > 0 && able[0] == n.members.Replicas.Id()
+	able := n.members.Candidates(now, func(r *replica.Report) bool { return r.Notifies })
+	return len(able) > 0 && able[0] == n.tables.Id()
 }
 
-// Step polls for changes and, if this node is the sender, delivers the queued messages.
-func (n *Notifier) Step() {
-	now, l := time.Now(), n.current.Load()
-	if l == nil {
+// step polls for changes and, if this node is the sender, delivers the queued messages.
+func (n *Notifier) step() {
+	now := time.Now()
+	l, err := n.opts.Serving()
+	if err != nil {
 		return
 	}
 	to, acts := l.Service.Notifications, n.isSender(now)
@@ -138,7 +163,7 @@ func (n *Notifier) Step() {
 	}
 	if len(to) > 0 && !now.Before(n.pausedUntil) {
 		if err := n.poll(l, n.record(), now, acts); err != nil {
-			n.Log.Warn("status not read for notifications", "error", err)
+			n.log.Warn("status not read for notifications", "error", err)
 		}
 		n.pausedUntil = time.Now().Add(pauseAfter(time.Since(now)))
 	}
@@ -159,9 +184,9 @@ func pauseAfter(took time.Duration) time.Duration { return min(pauseFactor*took,
 // poll reads this node's status. On the sender, it also queues a message once changes
 // have been batched for long enough.
 func (n *Notifier) poll(l *current.Live, m *record, now time.Time, acts bool) error {
-	ctx, cancel := context.WithTimeout(n.Running(), statusTimeout)
+	ctx, cancel := context.WithTimeout(n.group.Context(), statusTimeout)
 	defer cancel()
-	status, err := n.sources.Status(ctx)
+	status, err := n.status(ctx)
 	if err != nil {
 		return err
 	}
@@ -188,7 +213,7 @@ func (n *Notifier) poll(l *current.Live, m *record, now time.Time, acts bool) er
 		n.changed = time.Time{}
 	case n.changed.IsZero():
 		n.changed = now
-	case now.Sub(n.changed) >= n.pace.Batch:
+	case now.Sub(n.changed) >= n.opts.Timing.Batch:
 		n.changed = time.Time{}
 		n.update(func(m *record) {
 			m.enqueue(id, now, m.compare(s, id), l.Service.Notifications)
@@ -203,9 +228,9 @@ func (n *Notifier) poll(l *current.Live, m *record, now time.Time, acts bool) er
 // record returns a copy of the replicated record, or an empty record if there is none.
 func (n *Notifier) record() *record {
 	out := &record{}
-	for _, e := range n.members.Replicas.Notices.Of(replica.NoticeKey) {
+	for _, e := range n.tables.Notices.Of(replica.NoticeKey) {
 		if err := json.Unmarshal(e.Value.Data, out); err != nil {
-			n.Log.Warn("notification state damaged, starting empty", "error", err)
+			n.log.Warn("notification state damaged, starting empty", "error", err)
 			return &record{}
 		}
 	}
@@ -216,7 +241,7 @@ func (n *Notifier) record() *record {
 func (n *Notifier) update(edit func(*record)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	m, r := n.record(), n.members.Replicas
+	m, r := n.record(), n.tables
 	edit(m)
 	version := uint64(1)
 	for _, e := range r.Notices.Of(replica.NoticeKey) {
@@ -228,7 +253,7 @@ func (n *Notifier) update(edit func(*record)) {
 		message, _, err = r.Notices.Write(r.Self, replica.NoticeKey, cluster.Version{Major: version}, body)
 	}
 	if err != nil {
-		n.Log.Error("notification state not written", "error", err)
+		n.log.Error("notification state not written", "error", err)
 		return
 	}
 	n.members.Broadcast(replica.KindNotice, message)

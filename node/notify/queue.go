@@ -128,9 +128,9 @@ func (n *Notifier) deliver(service string, all []configs.Notification) {
 		if next == nil || n.busy[to.Name] != nil || time.Now().Before(m.Failing[to.Name].RetryAt) {
 			continue
 		}
-		ctx, cancel := context.WithCancel(n.Running())
+		ctx, cancel := context.WithCancel(n.group.Context())
 		n.busy[to.Name] = &job{*to, cancel}
-		n.Spawn(func() {
+		n.group.Go(func() {
 			n.send(ctx, service, to, next, m.Open)
 			cancel()
 			n.jobsMu.Lock()
@@ -174,11 +174,11 @@ func (n *Notifier) send(ctx context.Context, service string, to *configs.Notific
 // retrying reports a failed attempt that will be repeated. Only the first of a series
 // is written to the journal.
 func (n *Notifier) retrying(name string, err error) {
-	n.Log.Warn("notification failed", "receiver", name, "error", err)
+	n.log.Warn("notification failed", "receiver", name, "error", err)
 	first := false
 	n.update(func(r *record) { first = r.fail(name, err) })
 	if first {
-		n.Journal.Event("notification_failed", subjectOf(name), "could not notify %s and will retry: %v", name, err)
+		n.event("notification_failed", subjectOf(name), "could not notify %s and will retry: %v", name, err)
 	}
 }
 

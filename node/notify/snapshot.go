@@ -65,7 +65,7 @@ func (n *Notifier) snapshot(ctx context.Context, l *current.Live, now time.Time,
 	for _, r := range n.members.Registered() {
 		places["node/"+r.Name] = string(r.Place)
 		own := reports[r.ID].Own
-		if r.ID == n.members.Replicas.Id() {
+		if r.ID == n.tables.Id() {
 			own = n.LocalProblems()
 		}
 		for _, p := range own[:min(len(own), replica.MaxOwn)] {
@@ -81,7 +81,7 @@ func (n *Notifier) snapshot(ctx context.Context, l *current.Live, now time.Time,
 	for i := range l.Service.Regions {
 		out.names[string(l.Service.Regions[i].Name)] = l.Service.Regions[i].Display
 	}
-	drills, err := n.sources.Drills.Drills(ctx, maxDrills)
+	drills, err := n.opts.Drills(ctx, maxDrills)
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +108,7 @@ func (n *Notifier) markTransient(s *snapshot) {
 			since = s.now
 		}
 		seen[key] = since
-		p.transient = p.Severity != "critical" && categoryOf(p.Code) == configs.AboutProblems && s.now.Sub(since) < n.pace.Warning
+		p.transient = p.Severity != "critical" && categoryOf(p.Code) == configs.AboutProblems && s.now.Sub(since) < n.opts.Timing.Warning
 	}
 	n.seen = seen
 }
@@ -116,7 +116,7 @@ func (n *Notifier) markTransient(s *snapshot) {
 // plan describes the active plan.
 func (n *Notifier) plan(l *current.Live) plan {
 	out := plan{l.Serial, fmt.Sprintf("plan %d was applied", l.Serial)}
-	if head, known := n.members.Replicas.Newest(); known && head.Hash == l.Service.Hash {
+	if head, known := n.tables.Newest(); known && head.Hash == l.Service.Hash {
 		out.text += " by " + head.By + because(head.Reason)
 	}
 	return out

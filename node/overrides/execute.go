@@ -101,7 +101,7 @@ func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api
 	}
 	out = api.Change{
 		Kind: "intent", Object: string(commands[0].Object), Property: string(commands[0].Property), Value: commands[0].Text,
-		By: t.By, Reason: t.Reason, Node: o.Config.Name, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
+		By: t.By, Reason: t.Reason, Node: o.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
 	}
 	before := o.inputFor(l.Generation, commands)
 	now := time.Now()
@@ -115,7 +115,7 @@ func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api
 			return nil, out, err
 		}
 	}
-	id := intent.ID{Time: o.members.Tick(now), Node: intent.NodeID(o.members.Replicas.Id())}
+	id := intent.ID{Time: o.members.Tick(now), Node: intent.NodeID(o.tables.Id())}
 	if err := o.runSafetyChecks(ctx, l, commands, drafts, before, id); err != nil {
 		return nil, out, err
 	}
@@ -153,13 +153,13 @@ func (o *Overrides) saveDrafts(values []intent.Value, commands []intent.Command,
 		}
 		drafts = append(drafts, members.Draft{Key: v.Key.String(), Version: cluster.Version{Major: uint64(v.ID.Time)}, Body: body})
 	}
-	return members.KeepFirst(o.members, replica.IntentBlob, o.members.Replicas.Orders, bypass, drafts...)
+	return o.members.Prepare(replica.IntentBlob, o.tables.Orders, bypass, drafts...)
 }
 
 // inputFor returns the input for intent.Fold, which consists of the current overrides
 // and the plan's settings for the objects that commands refer to.
 func (o *Overrides) inputFor(g *current.Generation, commands []intent.Command) intent.Input {
-	in := g.WantedOf(o.members.Replicas.Held())
+	in := g.WantedOf(o.tables.Held())
 	for _, c := range commands {
 		t := intent.Target{Object: c.Object, Property: c.Property}
 		if text, known := g.PlanText(t); known {
@@ -203,7 +203,7 @@ func (o *Overrides) commit(values []intent.Value, ordered api.Change) (*delivery
 		if err != nil {
 			return nil, api.Errorf(api.Invalid, "%v", err)
 		}
-		r := o.members.Replicas
+		r := o.tables
 		message, _, err := r.Orders.Write(r.Self, v.Key.String(), cluster.Version{Major: uint64(v.ID.Time)}, body)
 		if err != nil {
 			return nil, fmt.Errorf("signing the override: %w", err)
@@ -222,8 +222,9 @@ func (o *Overrides) commit(values []intent.Value, ordered api.Change) (*delivery
 // DNS answers do not wait for the disk. It returns when both are done.
 func (o *Overrides) Apply() error {
 	saved := make(chan error, 1)
-	o.Spawn(func() { saved <- o.members.Store(replica.KindIntent) })
-	o.current.Wait((*current.Publisher).IntentsChanged)
+	o.group.Go(func() { saved <- o.members.Store(replica.KindIntent) })
+	o.current.Republish()
+	o.current.Flush()
 	return <-saved
 }
 

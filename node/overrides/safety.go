@@ -63,7 +63,7 @@ func (o *Overrides) checkLocation(ctx context.Context, l, next *current.Live, c 
 		return api.Errorf(api.Conflict, "the gateways of %s are down. If it is enabled, clients will be sent there whenever no other location is healthy. To enable it anyway, use --bypass %s with a reason", name, RuleDegraded)
 	}
 	if !was && off && !slices.Contains(c.Bypass, RuleRelay) {
-		return o.relayable(ctx, l, name)
+		return o.opts.CheckRelay(ctx, l, name)
 	}
 	return nil
 }

@@ -12,9 +12,16 @@ import (
 	"meridian/node/journal"
 )
 
+// Describer converts overrides for the admin API. It has no state, so components that
+// only show overrides do not have to depend on Overrides.
+type Describer struct{ nameOf func(cluster.NodeID) string }
+
+// NewDescriber returns a Describer that looks up the names of nodes with nameOf.
+func NewDescriber(nameOf func(cluster.NodeID) string) Describer { return Describer{nameOf} }
+
 // Settings returns, for each property of an object, the effective value, the plan's
 // value, and the overrides.
-func (o *Overrides) Settings(l *current.Live, object intent.Object, properties ...intent.Property) []api.Setting {
+func (d Describer) Settings(l *current.Live, object intent.Object, properties ...intent.Property) []api.Setting {
 	var out []api.Setting
 	for _, p := range properties {
 		t := intent.Target{Object: object, Property: p}
@@ -22,10 +29,10 @@ func (o *Overrides) Settings(l *current.Live, object intent.Object, properties .
 		s := api.Setting{Property: string(p), Effective: plan, Plan: plan}
 		if e, ordered := l.Outcome.Effective[t]; ordered {
 			s.Effective = journal.EffectiveText(&e)
-			s.Intent = o.Describe(journal.Counting(&e), l)
+			s.Intent = d.Describe(journal.Counting(&e), l)
 			for i := len(e.Layers) - 1; i >= 0; i-- {
 				if e.Layers[i] != nil {
-					s.Layers = append(s.Layers, *o.Describe(e.Layers[i], l))
+					s.Layers = append(s.Layers, *d.Describe(e.Layers[i], l))
 				}
 			}
 		}
@@ -35,13 +42,13 @@ func (o *Overrides) Settings(l *current.Live, object intent.Object, properties .
 }
 
 // Describe converts an override for the admin API. It returns nil if h is nil.
-func (o *Overrides) Describe(h *intent.Held, l *current.Live) *api.Intent {
+func (d Describer) Describe(h *intent.Held, l *current.Live) *api.Intent {
 	if h == nil {
 		return nil
 	}
 	out := &api.Intent{
 		ID: h.ID.String(), Layer: layerName(h.Layer), Value: h.Text, By: h.By, Reason: h.Reason,
-		Node: o.members.NameOf(cluster.NodeID(h.ID.Node)), At: h.ID.Time.Wall().UTC(), Until: Until(h, l), Bypass: h.Bypass,
+		Node: d.nameOf(cluster.NodeID(h.ID.Node)), At: h.ID.Time.Wall().UTC(), Until: Until(h, l), Bypass: h.Bypass,
 	}
 	for _, hold := range l.Outcome.Holds {
 		if hold.ID == h.ID && hold.Key == h.Key {

@@ -25,13 +25,13 @@ func (pl *Plans) Plan(context.Context) (api.PlanState, error) {
 		return api.PlanState{}, err
 	}
 	out := api.PlanState{
-		Version: ShowVersion(l.Version), Source: pl.Config.PlanSource, Writer: pl.showPrimary(),
+		Version: ShowVersion(l.Version), Source: pl.opts.Source, Writer: pl.showPrimary(),
 		At: api.Instant(l.Applied), Provisional: l.Provisional(), Fork: pl.fork() != nil, Held: pl.showHeld(), Rejected: pl.showRejected(l),
 	}
 	if out.Source == "file" && out.Writer.Here {
 		out.File = pl.path
 	}
-	if h, known := pl.members.Replicas.Newest(); known {
+	if h, known := pl.tables.Newest(); known {
 		out.At, out.By, out.Reason = api.Instant(h.At), h.By, h.Reason
 		if out.Source == "file" {
 			out.File = h.Source
@@ -46,12 +46,12 @@ func (pl *Plans) showPrimary() api.PlanWriter {
 	if id == "" {
 		return api.PlanWriter{Why: "no node in the primary location has registered yet"}
 	}
-	w := api.PlanWriter{Node: string(id), Name: pl.members.NameOf(id), Here: id == pl.members.Replicas.Id(), Reachable: true}
+	w := api.PlanWriter{Node: string(id), Name: pl.members.NameOf(id), Here: id == pl.tables.Id(), Reachable: true}
 	if r, known := pl.members.Directory().Node(intent.NodeID(id)); known {
 		w.Location = r.Location
 	}
-	switch h, known := pl.members.Replicas.Newest(); {
-	case !pl.Clustered():
+	switch h, known := pl.tables.Newest(); {
+	case !pl.opts.Clustered:
 		w.Why = "it is a standalone node (its node file has no cluster block)"
 	case known:
 		w.Why = fmt.Sprintf("it writes term %d", h.Term) // compared verbatim by the compatibility checks in e2e/released
@@ -94,7 +94,7 @@ func showProblems(lines []documentProblem) []api.PlanProblem {
 
 func (pl *Plans) planNodes(l *current.Live) []api.PlanNode {
 	newest := l.Version
-	if h, known := pl.members.Replicas.Newest(); known && h.Version().Compare(newest) > 0 {
+	if h, known := pl.tables.Newest(); known && h.Version().Compare(newest) > 0 {
 		newest = h.Version()
 	}
 	reports, gossip := pl.members.Reports(), pl.members.Gossip()
@@ -102,8 +102,9 @@ func (pl *Plans) planNodes(l *current.Live) []api.PlanNode {
 	for _, r := range pl.members.Registered() {
 		x := api.PlanNode{Node: string(r.ID), Name: r.Name, Location: string(r.Place), Reachable: gossip[r.ID].State == cluster.Alive}
 		h, known := reports[r.ID]
-		if r.ID == pl.members.Replicas.Id() {
-			h, known = members.Report{Report: pl.Report(), LastSeen: time.Now()}, true
+		if r.ID == pl.tables.Id() {
+			h, known = members.Report{LastSeen: time.Now()}, true
+			pl.FillReport(&h.Report, l)
 		}
 		if known {
 			v := ShowVersion(h.Plan())
@@ -141,7 +142,7 @@ func (pl *Plans) CompileDraft(in api.Bundle) (*current.Generation, error) {
 	if err != nil {
 		return nil, err
 	}
-	g, err := pl.Compiler.Compile(b, "api", pl.NextVersion(), pl.current.Load().Lend())
+	g, err := pl.compiler.Compile(b, "api", pl.NextVersion(), pl.current.Load().Lend())
 	if err != nil {
 		return nil, api.Errorf(api.Invalid, "%v", err)
 	}
@@ -156,7 +157,7 @@ func (pl *Plans) CheckPlan(ctx context.Context, in api.Bundle) (api.PlanCheck, e
 		return api.PlanCheck{}, err
 	}
 	before := pl.current.Load()
-	g, err := pl.Compiler.Compile(b, "api", pl.NextVersion(), before.Lend())
+	g, err := pl.compiler.Compile(b, "api", pl.NextVersion(), before.Lend())
 	if err != nil {
 		return api.PlanCheck{Problems: showProblems(problemsOf(err))}, nil
 	}
@@ -180,11 +181,11 @@ func (pl *Plans) CheckPlan(ctx context.Context, in api.Bundle) (api.PlanCheck, e
 // overriddenSettings lists the settings of g that have no effect because an override
 // takes precedence.
 func (pl *Plans) overriddenSettings(l *current.Live, g *current.Generation) []api.HiddenSetting {
-	outcome := intent.Fold(g.WantedOf(pl.members.Replicas.Held()))
+	outcome := intent.Fold(g.WantedOf(pl.tables.Held()))
 	var out []api.HiddenSetting
 	for t, e := range outcome.Effective {
 		if by := journal.Counting(&e); by != nil && t.Property.Documented() && journal.EffectiveText(&e) != e.Plan {
-			out = append(out, api.HiddenSetting{Object: string(t.Object), Property: string(t.Property), Plan: e.Plan, Intent: *pl.orders.Describe(by, l)})
+			out = append(out, api.HiddenSetting{Object: string(t.Object), Property: string(t.Property), Plan: e.Plan, Intent: *pl.opts.Overrides.Describe(by, l)})
 		}
 	}
 	slices.SortFunc(out, func(a, b api.HiddenSetting) int { return strings.Compare(a.Object+a.Property, b.Object+b.Property) })
@@ -278,7 +279,7 @@ func (pl *Plans) compileVersion(ctx context.Context, name string, l *current.Liv
 	if err != nil {
 		return nil, err
 	}
-	g, err := pl.Compiler.Compile(kept.bundle, "history", kept.version, l.Generation)
+	g, err := pl.compiler.Compile(kept.bundle, "history", kept.version, l.Generation)
 	if err != nil {
 		return nil, api.Errorf(api.Invalid, "plan %s no longer compiles: %s", name, Reason(err))
 	}

@@ -62,7 +62,7 @@ func (pl *Plans) forward(ctx context.Context, id cluster.NodeID, o changeRequest
 // check fails, the change was certainly not applied, whereas a failure while sending
 // leaves the outcome unknown.
 func (pl *Plans) checkReachable(ctx context.Context, id cluster.NodeID) error {
-	if id == pl.members.Replicas.Id() {
+	if id == pl.tables.Id() {
 		return nil
 	}
 	if m, known := pl.members.Gossip()[id]; known && !m.State.Live() {
@@ -73,7 +73,7 @@ func (pl *Plans) checkReachable(ctx context.Context, id cluster.NodeID) error {
 
 // send has the given node execute a change.
 func (pl *Plans) send(ctx context.Context, id cluster.NodeID, o changeRequest) (api.Change, error) {
-	if id == pl.members.Replicas.Id() {
+	if id == pl.tables.Id() {
 		return pl.execute(ctx, o)
 	}
 	body, err := json.Marshal(o)
@@ -84,7 +84,7 @@ func (pl *Plans) send(ctx context.Context, id cluster.NodeID, o changeRequest) (
 	if o.Dismiss != nil {
 		method = callDismiss
 	}
-	answer, err := pl.members.CallAlive(ctx, id, method, body)
+	answer, err := pl.opts.RPC.CallAlive(ctx, id, method, body)
 	if err != nil {
 		return api.Change{}, callError(pl.members.NameOf(id), o.Terms.DryRun, err)
 	}
@@ -118,7 +118,7 @@ func callError(node string, dryRun bool, err error) error {
 
 // noChange returns the result of a request that has nothing to do.
 func (pl *Plans) noChange(t api.Terms) api.Change {
-	return api.Change{Kind: "plan", Object: "plan", Node: pl.Config.Name, Noop: true, Reached: true, By: t.By, Wait: t.Wait}
+	return api.Change{Kind: "plan", Object: "plan", Node: pl.opts.Node, Noop: true, Reached: true, By: t.By, Wait: t.Wait}
 }
 
 // changeResponse is the response to a changeRequest.
@@ -162,7 +162,7 @@ func (pl *Plans) execute(ctx context.Context, o changeRequest) (api.Change, erro
 		return pl.startRemoval(ctx, l, routing.LocationName(e.Remove), o.Terms)
 	}
 	p := proposal{source: "api", by: o.Terms.By, reason: o.Terms.Reason, bypass: o.Terms.Bypass, dismiss: o.Dismiss}
-	if pl.Config.PlanSource == "file" {
+	if pl.opts.Source == "file" {
 		p.source = cmp.Or(pl.path, p.source)
 	}
 	if o.Edit != nil && o.Edit.Now { // --now skips this safety check
@@ -185,12 +185,12 @@ func (pl *Plans) checkWritable(l *current.Live, o changeRequest) error {
 	switch {
 	case l == nil:
 		return api.Errorf(api.Unavailable, "this node has no active plan yet")
-	case pl.Primary() != pl.members.Replicas.Id():
+	case pl.Primary() != pl.tables.Id():
 		return pl.notPrimaryError(pl.Primary())
 	case o.IfMatch != "" && o.IfMatch != ShowVersion(l.Version).Text:
 		return api.Errorf(api.Precondition, "the active plan is now %s, not %s; fetch the plan again and repeat the change", ShowVersion(l.Version).Text, o.IfMatch)
-	case pl.Config.PlanSource == "file" && !o.Restore && o.Dismiss == nil && (o.To != "" || !pl.isIgnoredFile(o.Bundle)):
-		return api.Errorf(api.Conflict, "the plan is managed in the file %s on node %s (planSource: file); edit that file instead", pl.path, pl.Config.Name)
+	case pl.opts.Source == "file" && !o.Restore && o.Dismiss == nil && (o.To != "" || !pl.isIgnoredFile(o.Bundle)):
+		return api.Errorf(api.Conflict, "the plan is managed in the file %s on node %s (planSource: file); edit that file instead", pl.path, pl.opts.Node)
 	}
 	return nil
 }
@@ -253,7 +253,7 @@ func (pl *Plans) submit(ctx context.Context, p proposal, t api.Terms) (api.Chang
 // committed. The caller must hold the load lock.
 func (pl *Plans) submitLocked(ctx context.Context, p proposal, t api.Terms) (c *delivery.Change, out api.Change, err error) {
 	out = api.Change{
-		Kind: "plan", Object: "plan", By: t.By, Reason: t.Reason, Node: pl.Config.Name, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
+		Kind: "plan", Object: "plan", By: t.By, Reason: t.Reason, Node: pl.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
 	}
 	if p.term != 0 { // a promotion commits the current plan again
 		pl.catchUp(ctx, &out)
@@ -286,7 +286,7 @@ func (pl *Plans) submitLocked(ctx context.Context, p proposal, t api.Terms) (c *
 	for _, h := range pl.overriddenSettings(after, after.Generation) {
 		out.Notes = append(out.Notes, fmt.Sprintf("%s of %s remains %s because of an override set by %s", h.Property, h.Object, h.Intent.Value, h.Intent.By))
 	}
-	c, err = pl.delivery.Deliver(replica.KindPlan, pl.headMessages(), out, after.Durable)
+	c, err = pl.opts.Deliver(replica.KindPlan, pl.headMessages(), out, after.Durable)
 	return c, out, err
 }
 
@@ -299,7 +299,7 @@ func (p proposal) changesNothing(before *current.Live) bool {
 // dryRun fills out with the version that a plan would get, its effect on DNS answers,
 // and the safety checks that would hold it.
 func (pl *Plans) dryRun(before *current.Live, p proposal, out *api.Change) error {
-	g, err := pl.Compiler.Compile(p.bundle, p.source, pl.NextVersion(), before.Lend())
+	g, err := pl.compiler.Compile(p.bundle, p.source, pl.NextVersion(), before.Lend())
 	if err != nil {
 		return api.Errorf(api.Invalid, "%s", Reason(err))
 	}

@@ -39,7 +39,7 @@ func (pl *Plans) commit(ctx context.Context, before *current.Live, p proposal) (
 	if err != nil {
 		return api.AnswerChanges{}, err
 	}
-	g, err := pl.Compiler.Compile(p.bundle, p.source, v, before.Lend())
+	g, err := pl.compiler.Compile(p.bundle, p.source, v, before.Lend())
 	if err != nil {
 		return api.AnswerChanges{}, err
 	}
@@ -54,7 +54,7 @@ func (pl *Plans) commit(ctx context.Context, before *current.Live, p proposal) (
 		pl.hold(held)
 		return api.AnswerChanges{}, held
 	}
-	previous, _ := pl.members.Replicas.Newest()
+	previous, _ := pl.tables.Newest()
 	h := pl.newHead(g, before, previous, p)
 	if p.term != 0 && p.fileHash != "" { // first, so that a crash cannot leave a primary without this record
 		pl.rememberFile(p.fileHash, p.term)
@@ -63,12 +63,12 @@ func (pl *Plans) commit(ctx context.Context, before *current.Live, p proposal) (
 		return api.AnswerChanges{}, err
 	}
 	pl.held.Store(nil)
-	pl.Refused.Store(nil)
+	pl.applyErr.Store(nil)
 	if p.term != 0 {
 		pl.proposed.Store(true) // the promotion has already read the file
 	}
 	pl.record(g, h)
-	if pl.Clustered() && previous.Version().Compare(h.Parent) > 0 { // this node never applied the previous head
+	if pl.opts.Clustered && previous.Version().Compare(h.Parent) > 0 { // this node never applied the previous head
 		pl.recordSuperseded(pl.entryFor(previous))
 	}
 	diff := pl.activate(before, g)
@@ -76,7 +76,7 @@ func (pl *Plans) commit(ctx context.Context, before *current.Live, p proposal) (
 		pl.shifts.Note(h.At, current.Shift(before, after.Snapshot, g))
 	}
 	pl.noteFile(p.fileHash, g)
-	pl.members.Broadcast(replica.KindPlan, pl.headMessages()...)
+	pl.replicator.Broadcast(replica.KindPlan, pl.headMessages()...)
 	return diff, nil
 }
 
@@ -96,7 +96,7 @@ func (pl *Plans) noteFile(hash string, g *current.Generation) {
 // replaces, and previous is the newest head so far.
 func (pl *Plans) newHead(g *current.Generation, before *current.Live, previous replica.Head, p proposal) replica.Head {
 	h := replica.Head{
-		Term: g.Version.Term, Seq: g.Version.Seq, Hash: g.Version.Hash, Writer: pl.members.Replicas.Id(), At: time.Now().UTC(),
+		Term: g.Version.Term, Seq: g.Version.Seq, Hash: g.Version.Hash, Writer: pl.tables.Id(), At: time.Now().UTC(),
 		By: headText(p.by), Reason: headText(p.reason), Source: headText(p.source), Resolved: pl.resolvedBy(previous, p),
 	}
 	if before != nil && !before.Provisional() {
@@ -129,7 +129,7 @@ func checkReason(reason string) error {
 // nothing has changed. The document is saved first, so that a node that crashes
 // afterwards finds it by the head.
 func (pl *Plans) writeHead(g *current.Generation, h replica.Head, p proposal) error {
-	if !pl.Clustered() {
+	if !pl.opts.Clustered {
 		return nil
 	}
 	body, err := json.Marshal(h)
@@ -140,16 +140,16 @@ func (pl *Plans) writeHead(g *current.Generation, h replica.Head, p proposal) er
 	if p.by == byFile { // the file is read again after a restart
 		bypass = []string{members.RuleStored}
 	}
-	if err := pl.archive(g); err != nil && pl.members.MustStore(bypass) {
+	if err := pl.archive(g); err != nil && pl.replicator.MustStore(bypass) {
 		return members.NotStored(err)
 	}
-	r := pl.members.Replicas
+	r := pl.tables
 	draft := members.Draft{Key: replica.HeadKey, Version: cluster.Version{Major: h.Term, Minor: h.Seq}, Body: body}
-	if err := members.KeepFirst(pl.members, replica.HeadBlob, r.Plans, bypass, draft); err != nil {
+	if err := pl.replicator.Prepare(replica.HeadBlob, r.Plans, bypass, draft); err != nil {
 		return err
 	}
 	_, _, err = r.Plans.Write(r.Self, draft.Key, draft.Version, draft.Body)
-	_ = pl.members.Store(replica.KindPlan) // after an error, this removes the draft from disk
+	_ = pl.replicator.Store(replica.KindPlan) // after an error, this removes the draft from disk
 	if err != nil {
 		return api.Errorf(api.Conflict, "nothing was changed because another node was promoted in the meantime; try again (%v)", err)
 	}
@@ -172,17 +172,17 @@ func (pl *Plans) restoreHead(ctx context.Context) {
 	h.Parent = previous.Version()
 	h.Lineage = previous.Ancestry().With(replica.Span{Term: h.Term, Writer: h.Writer, First: previous.Seq + 1, Last: h.Seq})
 	if err := pl.writeHead(l.Generation, h, p); err != nil {
-		pl.Log.Error("plan not announced to peers", "error", err)
+		pl.log.Error("plan not announced to peers", "error", err)
 		return
 	}
 	pl.record(l.Generation, h)
-	pl.members.Broadcast(replica.KindPlan, pl.headMessages()...)
+	pl.replicator.Broadcast(replica.KindPlan, pl.headMessages()...)
 }
 
 // headMissing reports whether the active plan is newer than the newest head and belongs
 // to this node's term as primary.
 func (pl *Plans) headMissing() (h replica.Head, l *current.Live, missing bool) {
 	l = pl.current.Load() // read first, because a commit writes the head before it applies the plan
-	h, known := pl.members.Replicas.Newest()
-	return h, l, known && l != nil && h.Writer == pl.members.Replicas.Id() && l.Version.Term == h.Term && l.Version.Seq > h.Seq
+	h, known := pl.tables.Newest()
+	return h, l, known && l != nil && h.Writer == pl.tables.Id() && l.Version.Term == h.Term && l.Version.Seq > h.Seq
 }

@@ -23,7 +23,7 @@ var errFetching = errors.New("fetching plan")
 // the primary's compile request or the active plan if the hash matches, and fetches the
 // plan otherwise.
 func (pl *Plans) compileHead(ctx context.Context, h replica.Head, before *current.Live) (*current.Generation, error) {
-	if g := pl.precompiled.Swap(nil); g != nil && g.Version.Hash == h.Hash && g.Current() && pl.Compiler.Lists(g) {
+	if g := pl.precompiled.Swap(nil); g != nil && g.Version.Hash == h.Hash && g.Current() && pl.compiler.Lists(g) {
 		return g.As(h.Version(), "cluster"), nil
 	}
 	if before != nil && before.Version.Hash == h.Hash {
@@ -33,7 +33,7 @@ func (pl *Plans) compileHead(ctx context.Context, h replica.Head, before *curren
 	if err != nil {
 		return nil, fmt.Errorf("%w %d: %w", errFetching, h.Seq, err)
 	}
-	return pl.Compiler.Compile(b, "cluster", h.Version(), before.Lend())
+	return pl.compiler.Compile(b, "cluster", h.Version(), before.Lend())
 }
 
 // fetch returns a plan's bundle from the local history, or else from another node. It
@@ -43,7 +43,7 @@ func (pl *Plans) fetch(ctx context.Context, h replica.Head) (*configs.Bundle, er
 		return kept.bundle, nil
 	}
 	var sources []cluster.NodeID
-	if h.Writer != "" && h.Writer != pl.members.Replicas.Id() {
+	if h.Writer != "" && h.Writer != pl.tables.Id() {
 		sources = append(sources, h.Writer)
 	}
 	for _, p := range append(pl.members.Reachable(), pl.members.Others()...) {
@@ -106,7 +106,7 @@ const fetchTimeout = 10 * time.Second
 func (pl *Plans) fetchFrom(ctx context.Context, id cluster.NodeID, h replica.Head) (*configs.Bundle, error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
-	body, err := pl.members.CallAlive(ctx, id, callPlan, []byte(h.Hash))
+	body, err := pl.opts.RPC.CallAlive(ctx, id, callPlan, []byte(h.Hash))
 	if err != nil {
 		return nil, err
 	}
@@ -126,7 +126,7 @@ func (pl *Plans) handleFetch(_ context.Context, _ cluster.NodeID, body []byte) (
 	if l := pl.current.Load(); l != nil && l.Version.Hash == hash {
 		return l.Bundle.Encode()
 	}
-	newest, _ := pl.members.Replicas.Newest() // its document is saved before it becomes active
+	newest, _ := pl.tables.Newest() // its document is saved before it becomes active
 	for _, p := range append([]historyEntry{pl.entryFor(newest)}, pl.history()...) {
 		if p.Hash != hash {
 			continue

@@ -8,7 +8,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
-	"meridian/node/base"
+	"meridian/node/statefile"
 )
 
 // fileBlob is the state file that holds the knownFile.
@@ -28,7 +28,7 @@ type knownFile struct {
 // loadKnownFile reads the knownFile at start-up.
 func (pl *Plans) loadKnownFile() {
 	var known knownFile
-	if pl.Restore(fileBlob, "modification times are used to detect changes to the service document", base.Into(&known)) {
+	if pl.state.Restore(fileBlob, "modification times are used to detect changes to the service document", statefile.JSON(&known)) {
 		pl.known = known
 	}
 }
@@ -37,11 +37,11 @@ func (pl *Plans) loadKnownFile() {
 // the load lock.
 func (pl *Plans) rememberFile(hash string, term uint64) {
 	known := knownFile{Hash: hash, Term: term}
-	if !pl.Clustered() || pl.known == known {
+	if !pl.opts.Clustered || pl.known == known {
 		return
 	}
-	err := pl.Save(fileBlob, known)
-	pl.Saved(fileBlob, err)
+	err := pl.state.SaveJSON(fileBlob, known)
+	pl.state.LogSaveError(fileBlob, err)
 	known.unsaved = err != nil
 	pl.known = known
 }
@@ -49,9 +49,9 @@ func (pl *Plans) rememberFile(hash string, term uint64) {
 // fileUnchanged reports whether b, read from the primary's file, is the document that
 // the file held before. The caller must hold the load lock.
 func (pl *Plans) fileUnchanged(b *configs.Bundle) bool {
-	head, committed := pl.members.Replicas.Newest()
+	head, committed := pl.tables.Newest()
 	switch {
-	case !pl.Clustered() || !committed || b.Document == nil:
+	case !pl.opts.Clustered || !committed || b.Document == nil:
 		return false
 	case b.Hash == pl.known.Hash:
 		return true
@@ -83,7 +83,7 @@ func (pl *Plans) fileHash() (string, error) {
 	if pl.path == "" {
 		return "", errNoDocument
 	}
-	b, err := pl.ReadDocument(pl.path)
+	b, err := pl.opts.ReadDocument(pl.path)
 	if err != nil {
 		return "", err
 	}
@@ -97,18 +97,18 @@ func (pl *Plans) fileHash() (string, error) {
 // as the primary. It also returns the hash of the file, which is empty if plans
 // do not come from files or the file is unusable.
 func (pl *Plans) fileWarnings(plan *configs.Bundle) (hash string, warnings []api.Finding) {
-	if pl.Config.PlanSource != "file" {
+	if pl.opts.Source != "file" {
 		return "", nil
 	}
 	hash, err := pl.fileHash()
 	switch {
 	case pl.path == "":
 		warnings = warning("plan_file_missing", "node %s has no service document (the service key in its node file), "+
-			"so the plan cannot be changed until you add one. To export the active plan, run: meridian plan show --out DIR", pl.Config.Name)
+			"so the plan cannot be changed until you add one. To export the active plan, run: meridian plan show --out DIR", pl.opts.Node)
 	case err != nil:
-		warnings = warning("plan_file_missing", "node %s cannot use its service document: %s", pl.Config.Name, Reason(err))
+		warnings = warning("plan_file_missing", "node %s cannot use its service document: %s", pl.opts.Node, Reason(err))
 	case hash != plan.Hash:
-		warnings = warning("plan_file_differs", "%s on node %s differs from the plan: %s", pl.path, pl.Config.Name, staleFileAdvice)
+		warnings = warning("plan_file_differs", "%s on node %s differs from the plan: %s", pl.path, pl.opts.Node, staleFileAdvice)
 	}
 	return hash, warnings
 }
@@ -142,15 +142,15 @@ func (pl *Plans) reportIgnored(hash string) {
 	if last := pl.ignored.Swap(&hash); last != nil && *last == hash {
 		return
 	}
-	pl.Log.Warn("service document ignored", "file", pl.path, "reason", pl.whyIgnored())
-	pl.Journal.Event("plan_file_ignored", "plan", "%s differs from the plan: %s", pl.path, pl.whyIgnored())
+	pl.log.Warn("service document ignored", "file", pl.path, "reason", pl.whyIgnored())
+	pl.event("plan_file_ignored", "plan", "%s differs from the plan: %s", pl.path, pl.whyIgnored())
 }
 
 func (pl *Plans) whyIgnored() string {
 	switch primary := pl.Primary(); {
 	case pl.ignoresFile():
 		return "the file is ignored because planSource is api"
-	case primary == pl.members.Replicas.Id():
+	case primary == pl.tables.Id():
 		return staleFileAdvice
 	default:
 		return "the file is ignored because node " + pl.members.NameOf(primary) + " is the primary"

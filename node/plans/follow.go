@@ -42,7 +42,7 @@ func (pl *Plans) Follow(ctx context.Context) {
 
 func (pl *Plans) followOnce(ctx context.Context) {
 	if err := pl.ApplyNewest(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, ErrNotServing) {
-		pl.Log.Debug("newest plan not applied", "error", err)
+		pl.log.Debug("newest plan not applied", "error", err)
 	}
 	pl.restoreHead(ctx)
 	pl.finishRemovals(ctx)
@@ -50,7 +50,7 @@ func (pl *Plans) followOnce(ctx context.Context) {
 		return
 	}
 	if err := pl.propose(ctx); err != nil && ctx.Err() == nil {
-		pl.Log.Debug("service document not reloaded", "error", err)
+		pl.log.Debug("service document not reloaded", "error", err)
 	}
 }
 
@@ -77,10 +77,10 @@ func (pl *Plans) propose(ctx context.Context) error {
 
 // ApplyNewest applies the newest known plan, unless it is already active.
 func (pl *Plans) ApplyNewest(ctx context.Context) error {
-	if lesser := pl.members.Replicas.Fork.Swap(nil); lesser != nil {
+	if lesser := pl.tables.Fork.Swap(nil); lesser != nil {
 		pl.recordFork(lesser.Version(), lesser.Writer)
 	}
-	h, known := pl.members.Replicas.Newest()
+	h, known := pl.tables.Newest()
 	if !known || pl.isApplied(h.Version()) {
 		return nil
 	}
@@ -91,7 +91,7 @@ func (pl *Plans) ApplyNewest(ctx context.Context) error {
 		return err
 	}
 	defer pl.unlock()
-	h, _ = pl.members.Replicas.Newest()
+	h, _ = pl.tables.Newest()
 	return pl.applyHead(ctx, h)
 }
 
@@ -110,8 +110,8 @@ func (pl *Plans) applyHead(ctx context.Context, h replica.Head) error {
 		pl.recordApplyFailure(h, err)
 		return err
 	}
-	pl.Refused.Store(nil)
-	_ = pl.members.Store(replica.KindPlan) // first, so that after a crash this node knows who wrote its plan
+	pl.applyErr.Store(nil)
+	_ = pl.replicator.Store(replica.KindPlan) // first, so that after a crash this node knows who wrote its plan
 	pl.record(g, h)
 	pl.activate(before, g)
 	return nil
@@ -124,7 +124,7 @@ const compileRetryDelay = 15 * time.Second
 // recentFailure returns the error with which the plan of h failed to compile within the
 // last compileRetryDelay, or nil.
 func (pl *Plans) recentFailure(h replica.Head) error {
-	r := pl.Refused.Load()
+	r := pl.applyErr.Load()
 	if r == nil || !r.invalid || r.version != h.Version() || time.Since(r.at) > compileRetryDelay {
 		return nil
 	}
@@ -150,13 +150,13 @@ type applyFailure struct {
 func (pl *Plans) recordApplyFailure(h replica.Head, err error) {
 	_, invalid := errors.AsType[configs.Problems](err)
 	wrong := invalid || !errors.Is(err, errFetching)
-	if !wrong && pl.members.Replicas.NewestAge() < fetchTimeout { // this node may not know yet which nodes have the plan
-		pl.Log.Info("newest plan not fetched yet", "serial", h.Seq, "error", err)
+	if !wrong && pl.tables.NewestAge() < fetchTimeout { // this node may not know yet which nodes have the plan
+		pl.log.Info("newest plan not fetched yet", "serial", h.Seq, "error", err)
 		return
 	}
-	before := pl.Refused.Swap(&applyFailure{version: h.Version(), reason: Reason(err), invalid: wrong, at: time.Now()})
+	before := pl.applyErr.Swap(&applyFailure{version: h.Version(), reason: Reason(err), invalid: wrong, at: time.Now()})
 	if before == nil || before.version != h.Version() || before.reason != Reason(err) {
-		pl.Log.Error("newest plan not applied, keeping previous", "serial", h.Seq, "error", err)
-		pl.Journal.Event("plan_refused", "plan", "this node cannot apply plan %d and is still serving the previous plan: %s", h.Seq, Reason(err))
+		pl.log.Error("newest plan not applied, keeping previous", "serial", h.Seq, "error", err)
+		pl.event("plan_refused", "plan", "this node cannot apply plan %d and is still serving the previous plan: %s", h.Seq, Reason(err))
 	}
 }

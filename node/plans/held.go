@@ -13,7 +13,6 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/node/current"
-	"meridian/node/usage"
 )
 
 // HeldPlan is the error for a plan that compiles on this node but is not applied,
@@ -82,26 +81,26 @@ func problemsOf(err error) []documentProblem {
 // hold records a plan that was held, and reports it.
 func (pl *Plans) hold(h *HeldPlan) {
 	pl.held.Store(h)
-	pl.Log.Error("plan held, keeping previous", "serial", h.Version.Seq, "error", h)
-	pl.Journal.Event("plan_held", "plan", "plan %d was held, and the active plan is unchanged: %s", h.Version.Seq, h.reasons())
+	pl.log.Error("plan held, keeping previous", "serial", h.Version.Seq, "error", h)
+	pl.event("plan_held", "plan", "plan %d was held, and the active plan is unchanged: %s", h.Version.Seq, h.reasons())
 }
 
 // runSafetyChecks returns the safety checks that g fails, except those in bypass.
 func (pl *Plans) runSafetyChecks(before *current.Live, g *current.Generation, bypass []string) []current.Danger {
-	dangers := current.Dangers(before, g, pl.members.Replicas.Held(), pl.shifts.Lately(time.Now()), bypass)
+	dangers := current.Dangers(before, g, pl.tables.Held(), pl.shifts.Lately(time.Now()), bypass)
 	if before == nil || before.Provisional() || slices.Contains(bypass, current.RuleTraffic) {
 		return dangers
 	}
-	return append(dangers, usage.Check(pl.Running(), pl.members, before.Generation, g)...)
+	return append(dangers, pl.opts.CheckTraffic(pl.group.Context(), before.Generation, g)...)
 }
 
 // holdAtStart holds the document that a standalone node starts with if it removes
 // something that had traffic under the saved plan. saved may be nil.
 func (pl *Plans) holdAtStart(saved, g *current.Generation) error {
-	if saved == nil || pl.Clustered() { // a cluster checks the document when its primary commits it
+	if saved == nil || pl.opts.Clustered { // a cluster checks the document when its primary commits it
 		return nil
 	}
-	dangers := usage.Check(pl.Running(), pl.members, saved, g)
+	dangers := pl.opts.CheckTraffic(pl.group.Context(), saved, g)
 	if len(dangers) == 0 {
 		return nil
 	}
@@ -120,7 +119,7 @@ func (pl *Plans) compileOnPeers(ctx context.Context, g *current.Generation) []pe
 	}
 	body, err := g.Bundle.Encode()
 	if err != nil {
-		return []peerRejection{{Node: pl.members.Replicas.Id(), Name: pl.Config.Name, Problems: problemsOf(err)}}
+		return []peerRejection{{Node: pl.tables.Id(), Name: pl.opts.Node, Problems: problemsOf(err)}}
 	}
 	ctx, cancel := context.WithTimeout(ctx, peerCompileTimeout)
 	defer cancel()
@@ -129,13 +128,13 @@ func (pl *Plans) compileOnPeers(ctx context.Context, g *current.Generation) []pe
 	var asked sync.WaitGroup
 	for _, peer := range peers {
 		asked.Go(func() {
-			answer, err := pl.members.CallAlive(ctx, peer.ID, callCompile, body)
+			answer, err := pl.opts.RPC.CallAlive(ctx, peer.ID, callCompile, body)
 			var r peerRejection
 			if err == nil {
 				err = json.Unmarshal(answer, &r)
 			}
 			if err != nil { // the peer will compile the plan when it receives the head
-				pl.Log.Warn("plan not checked by peer", "serial", g.Version.Seq, "peer", peer.Name, "error", err)
+				pl.log.Warn("plan not checked by peer", "serial", g.Version.Seq, "peer", peer.Name, "error", err)
 				return
 			}
 			if len(r.Problems) == 0 {
@@ -174,7 +173,7 @@ func (pl *Plans) handleCompile(_ context.Context, writer cluster.NodeID, body []
 	b, err := configs.DecodeBundle(sentPlan, body)
 	var g *current.Generation
 	if err == nil {
-		g, err = pl.Compiler.Compile(b, "cluster", intent.PlanVersion{}, pl.current.Load().Lend())
+		g, err = pl.compiler.Compile(b, "cluster", intent.PlanVersion{}, pl.current.Load().Lend())
 	}
 	if err == nil {
 		err = pl.checkPrimaryTrusted(g, writer)

@@ -11,9 +11,9 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
-	"meridian/node/base"
 	"meridian/node/current"
 	"meridian/node/replica"
+	"meridian/node/statefile"
 )
 
 // historyIndexBlob is the state file that lists all plans this node has, newest
@@ -69,7 +69,7 @@ type historyIndex struct {
 // loadHistory reads the index at start-up.
 func (pl *Plans) loadHistory() {
 	var entries []historyEntry
-	if pl.Restore(historyIndexBlob, "this node cannot roll back to earlier plans", base.Into(&entries)) {
+	if pl.state.Restore(historyIndexBlob, "this node cannot roll back to earlier plans", statefile.JSON(&entries)) {
 		pl.index.entries = entries
 	}
 }
@@ -95,7 +95,7 @@ func (pl *Plans) entryOf(v intent.PlanVersion) (historyEntry, bool) {
 func (pl *Plans) entryFor(h replica.Head) historyEntry {
 	return historyEntry{
 		Term: h.Term, Seq: h.Seq, Hash: h.Hash, At: h.At, By: h.By, Reason: h.Reason, Writer: pl.members.NameOf(h.Writer),
-		WriterID: h.Writer, Parent: h.Parent, Standalone: !pl.Clustered(),
+		WriterID: h.Writer, Parent: h.Parent, Standalone: !pl.opts.Clustered,
 	}
 }
 
@@ -141,19 +141,19 @@ func (pl *Plans) updateHistory(change func([]historyEntry) []historyEntry) {
 	defer x.updating.Unlock()
 	lostBefore, failedBefore := x.unresolved, x.unsaved
 	entries, reviewed, lost := change(slices.Clone(x.entries)), x.reviewed, x.unresolved
-	if h, known := pl.members.Replicas.Newest(); known && pl.Clustered() {
+	if h, known := pl.tables.Newest(); known && pl.opts.Clustered {
 		markSuperseded(entries, h)
 		reviewed, lost = h.Version(), unresolvedPlans(entries, h)
 	}
 	var err error
 	if failedBefore || !slices.EqualFunc(x.entries, entries, sameState) {
-		err = pl.Save(historyIndexBlob, entries)
+		err = pl.state.SaveJSON(historyIndexBlob, entries)
 	}
 	x.mu.Lock()
 	x.entries, x.reviewed, x.unresolved, x.unsaved = entries, reviewed, lost, err != nil
 	x.mu.Unlock()
 	if err != nil && !failedBefore {
-		pl.Log.Warn("plan history not saved", "error", err)
+		pl.log.Warn("plan history not saved", "error", err)
 	}
 	pl.reportSuperseded(lostBefore, lost)
 }
@@ -165,9 +165,9 @@ func sameState(a, b historyEntry) bool {
 // reviewHistory compares the history with the newest head if the head has changed, and
 // retries a failed save.
 func (pl *Plans) reviewHistory() {
-	h, _ := pl.members.Replicas.Newest()
+	h, _ := pl.tables.Newest()
 	pl.index.mu.Lock()
-	due := pl.index.unsaved || pl.Clustered() && pl.index.reviewed != h.Version()
+	due := pl.index.unsaved || pl.opts.Clustered && pl.index.reviewed != h.Version()
 	pl.index.mu.Unlock()
 	if due {
 		pl.updateHistory(func(all []historyEntry) []historyEntry { return all })
@@ -189,7 +189,7 @@ func (pl *Plans) archive(g *current.Generation) error {
 	}
 	data, err := encodePlan(g.Version, g.Source, g.Bundle)
 	if err == nil {
-		err = pl.Disk.Save(historyBlob(g.Version), data)
+		err = pl.state.Disk().Save(historyBlob(g.Version), data)
 	}
 	if err == nil {
 		pl.archived = g.Version
@@ -201,9 +201,9 @@ func (pl *Plans) archive(g *current.Generation) error {
 func (pl *Plans) saveSuperseded(p *savedPlan) {
 	data, err := encodePlan(p.version, p.source, p.bundle)
 	if err == nil {
-		err = pl.Disk.Save(supersededBlob(p.version), data)
+		err = pl.state.Disk().Save(supersededBlob(p.version), data)
 	}
-	pl.Saved(supersededBlob(p.version), err)
+	pl.state.LogSaveError(supersededBlob(p.version), err)
 }
 
 // readArchived reads the document of a plan in the history from disk.
@@ -219,7 +219,7 @@ func (pl *Plans) readArchived(v intent.PlanVersion) (*savedPlan, error) {
 }
 
 func (pl *Plans) readPlan(blob string, v intent.PlanVersion) (*savedPlan, error) {
-	saved, err := pl.Disk.Load(blob)
+	saved, err := pl.state.Disk().Load(blob)
 	if err != nil {
 		return nil, err
 	}
@@ -253,7 +253,7 @@ func (pl *Plans) entryNamed(ctx context.Context, name string) (historyEntry, err
 	if p, found := find(); found {
 		return p, nil
 	}
-	return historyEntry{}, api.Errorf(api.NotFound, "plan %q is not in the history of node %s; run meridian plan history to list the versions", name, pl.Config.Name)
+	return historyEntry{}, api.Errorf(api.NotFound, "plan %q is not in the history of node %s; run meridian plan history to list the versions", name, pl.opts.Node)
 }
 
 // document returns the document of a history entry, from disk or else from

@@ -8,7 +8,7 @@ import (
 // TestHistoryIsReadableDuringUpdate: an update waits for the disk, and the loop that
 // sends this node's report and health votes must not wait with it.
 func TestHistoryIsReadableDuringUpdate(t *testing.T) {
-	pl := node(t, '1')
+	pl := nodeAtPlan2(t)
 	read := make(chan struct{})
 	pl.updateHistory(func(all []historyEntry) []historyEntry {
 		go func() {

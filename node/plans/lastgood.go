@@ -9,9 +9,9 @@ import (
 
 	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/node/base"
 	"meridian/node/current"
 	"meridian/node/replica"
+	"meridian/node/statefile"
 )
 
 // storedPlan is the format of a plan on disk.
@@ -33,7 +33,7 @@ type savedPlan struct {
 // none. The serial is recorded even if the rest of the file is unusable, so that it is
 // not reused.
 func (pl *Plans) readLastGood() (*savedPlan, error) {
-	saved, known, err := pl.Load(base.PlanBlob)
+	saved, known, err := pl.state.Load(statefile.Plan)
 	if !known {
 		return nil, nil
 	}
@@ -70,21 +70,21 @@ func decodePlan(data []byte) (stored storedPlan, kept *savedPlan, err error) {
 func (pl *Plans) compileSaved(kept *savedPlan) (*current.Generation, error) {
 	var first error
 	if kept != nil {
-		g, err := pl.Compiler.Compile(kept.bundle, "disk", kept.version, nil)
+		g, err := pl.compiler.Compile(kept.bundle, "disk", kept.version, nil)
 		if err == nil {
 			return g, nil
 		}
 		first = fmt.Errorf("compiling the last known good plan: %w", err)
-		pl.Log.Error("last known good plan not usable", "serial", kept.version.Seq, "error", err)
+		pl.log.Error("last known good plan not usable", "serial", kept.version.Seq, "error", err)
 	}
 	for _, p := range slices.Backward(pl.history()) {
 		older, err := pl.readArchived(p.version())
 		if err != nil || p.Superseded || kept != nil && older.version == kept.version {
 			continue
 		}
-		if g, err := pl.Compiler.Compile(older.bundle, "disk", older.version, nil); err == nil {
+		if g, err := pl.compiler.Compile(older.bundle, "disk", older.version, nil); err == nil {
 			pl.saved = older.version // the unusable plan stays on disk
-			pl.Damaged(base.PlanBlob, fmt.Sprintf("the last known good plan cannot be used, so this node fell back to plan %d from its history", older.version.Seq))
+			pl.state.ReportDamage(statefile.Plan, fmt.Sprintf("the last known good plan cannot be used, so this node fell back to plan %d from its history", older.version.Seq))
 			return g, nil
 		}
 	}
@@ -100,8 +100,8 @@ func (pl *Plans) Persist(g *current.Generation) bool {
 		return true
 	}
 	if err := pl.write(g); err != nil {
-		pl.Log.Error("plan not saved", "serial", g.Serial, "error", err)
-		pl.Journal.Event("plan_not_durable", "plan", "plan %d is active but could not be saved to disk: %v", g.Serial, err)
+		pl.log.Error("plan not saved", "serial", g.Serial, "error", err)
+		pl.event("plan_not_durable", "plan", "plan %d is active but could not be saved to disk: %v", g.Serial, err)
 		return false
 	}
 	pl.saved = g.Version
@@ -118,7 +118,7 @@ func (pl *Plans) write(g *current.Generation) error {
 	if err != nil {
 		return err
 	}
-	return pl.Disk.Save(base.PlanBlob, data)
+	return pl.state.Disk().Save(statefile.Plan, data)
 }
 
 func encodePlan(v intent.PlanVersion, source string, b *configs.Bundle) ([]byte, error) {
@@ -143,17 +143,17 @@ func (pl *Plans) RetrySaves() {
 		return
 	}
 	pl.saved = live.Version
-	if pl.Clustered() {
-		_ = pl.members.Store(replica.KindPlan) // it probably failed together with the plan
+	if pl.opts.Clustered {
+		_ = pl.replicator.Store(replica.KindPlan) // it probably failed together with the plan
 	}
-	pl.current.Wait(func(p *current.Publisher) { p.Annotate(p.Wanted.Source, p.Rejected, true) })
+	pl.current.MarkDurable()
 	pl.noteDurable(live, true)
 }
 
 // noteDurable reports that a plan has been saved after an earlier failure.
 func (pl *Plans) noteDurable(before *current.Live, durable bool) {
 	if durable && !before.Durable {
-		pl.Log.Info("plan saved", "serial", before.Serial)
-		pl.Journal.Event("plan_durable", "plan", "plan %d has now been saved to disk", before.Serial)
+		pl.log.Info("plan saved", "serial", before.Serial)
+		pl.event("plan_durable", "plan", "plan %d has now been saved to disk", before.Serial)
 	}
 }

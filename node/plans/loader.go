@@ -10,8 +10,9 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/node/base"
 	"meridian/node/current"
+	"meridian/node/lifecycle"
+	"meridian/node/statefile"
 )
 
 // saveRetryInterval is how often a failed save of the active plan is retried.
@@ -31,11 +32,11 @@ func (pl *Plans) Open() error {
 	pl.loadKnownFile()
 	kept, keptErr := pl.readLastGood()
 	if keptErr != nil {
-		pl.Log.Error("last known good plan not usable", "error", keptErr)
-		pl.Damaged(base.PlanBlob, keptErr.Error())
+		pl.log.Error("last known good plan not usable", "error", keptErr)
+		pl.state.ReportDamage(statefile.Plan, keptErr.Error())
 	}
 	good, goodErr := pl.compileSaved(kept)
-	if pl.Clustered() && good != nil && pl.hasHead() {
+	if pl.opts.Clustered && good != nil && pl.hasHead() {
 		return pl.resume(good)
 	}
 	g, err := pl.compileDocument(good)
@@ -55,9 +56,9 @@ func (pl *Plans) Open() error {
 	if good == nil {
 		return errors.Join(err, keptErr, goodErr)
 	}
-	pl.Log.Error("service document rejected, using saved plan", "file", pl.path, "serial", good.Serial, "error", err)
+	pl.log.Error("service document rejected, using saved plan", "file", pl.path, "serial", good.Serial, "error", err)
 	pl.initial = Initial{good, pl.Persist(good), Reason(err)}
-	pl.Journal.Event("plan_rejected", "plan", "%s was rejected, so this node is serving its saved plan %d: %s", pl.path, good.Serial, pl.initial.Rejected)
+	pl.event("plan_rejected", "plan", "%s was rejected, so this node is serving its saved plan %d: %s", pl.path, good.Serial, pl.initial.Rejected)
 	return nil
 }
 
@@ -76,12 +77,12 @@ var errNoDocument = errors.New("this node has no service document")
 // startWithoutDocument starts with the saved plan if there is one. Otherwise the node
 // has no plan until another node provides it.
 func (pl *Plans) startWithoutDocument(good *current.Generation) error {
-	if c := pl.Config.Cluster; good == nil && c != nil && c.Pinned && !pl.HadPlan {
+	if good == nil && pl.opts.Pinned && !pl.opts.HadPlan {
 		return errors.New("cluster.trust is pinned, but this node has no plan yet, so it cannot trust any other node. " +
 			"For the first start, either give it a service document that lists nodeKeys (service: FILE) or set trust: any")
 	}
 	if good == nil {
-		pl.Log.Warn("plan not received yet")
+		pl.log.Warn("plan not received yet")
 		return nil
 	}
 	pl.initial.Generation = good.As(intent.PlanVersion{}, good.Source)
@@ -102,13 +103,13 @@ func (pl *Plans) compileDocument(good *current.Generation) (*current.Generation,
 	if pl.path == "" {
 		return nil, errNoDocument
 	}
-	b, err := pl.ReadDocument(pl.path)
+	b, err := pl.opts.ReadDocument(pl.path)
 	if err != nil {
 		return nil, err
 	}
 	v := pl.NextVersion()
 	switch {
-	case pl.Clustered():
+	case pl.opts.Clustered:
 		v = intent.PlanVersion{} // provisional, because another node may have committed a plan
 	case good != nil && b.Hash == good.Version.Hash:
 		v = good.Version
@@ -116,7 +117,7 @@ func (pl *Plans) compileDocument(good *current.Generation) (*current.Generation,
 	if good != nil && b.Hash == good.Version.Hash {
 		return good.As(v, pl.path), nil
 	}
-	return pl.Compiler.Compile(b, pl.path, v, good)
+	return pl.compiler.Compile(b, pl.path, v, good)
 }
 
 // Reload reads the service document and applies it. It returns the changes to DNS
@@ -131,10 +132,10 @@ func (pl *Plans) Reload(ctx context.Context) (api.AnswerChanges, error) {
 	}
 	defer pl.unlock()
 	before := pl.current.Load()
-	if before == nil && !pl.Clustered() || pl.path == "" {
+	if before == nil && !pl.opts.Clustered || pl.path == "" {
 		return api.AnswerChanges{}, ErrNotServing
 	}
-	b, err := pl.ReadDocument(pl.path)
+	b, err := pl.opts.ReadDocument(pl.path)
 	switch {
 	case pl.isClosed(): // the node stopped while the document was read
 		return api.AnswerChanges{}, ErrNotServing
@@ -169,7 +170,7 @@ func (pl *Plans) applyFile(ctx context.Context, before *current.Live, b *configs
 	case pl.IsPrimary():
 		return pl.commit(ctx, before, proposal{bundle: b, source: pl.path, by: byFile, fileHash: b.Hash})
 	case before == nil || before.Provisional():
-		g, err := pl.Compiler.Compile(b, pl.path, intent.PlanVersion{}, before.Lend())
+		g, err := pl.compiler.Compile(b, pl.path, intent.PlanVersion{}, before.Lend())
 		if err != nil {
 			return api.AnswerChanges{}, err
 		}
@@ -182,7 +183,7 @@ func (pl *Plans) applyFile(ctx context.Context, before *current.Live, b *configs
 // ignoresFile reports whether the service document is ignored because planSource is
 // api. In that mode the file provides only the first plan.
 func (pl *Plans) ignoresFile() bool {
-	return pl.Clustered() && pl.Config.PlanSource == "api" && pl.hasHead()
+	return pl.opts.Clustered && pl.opts.Source == "api" && pl.hasHead()
 }
 
 // clearRejection stops reporting a rejected or held document after the file has been
@@ -190,7 +191,7 @@ func (pl *Plans) ignoresFile() bool {
 func (pl *Plans) clearRejection(before *current.Live) {
 	if before != nil && before.Rejected != "" {
 		pl.held.Store(nil)
-		pl.current.Wait(func(p *current.Publisher) { p.Annotate(before.Source, "", p.Durable) })
+		pl.current.SetRejected("")
 	}
 }
 
@@ -203,12 +204,12 @@ func (pl *Plans) confirmUnchanged(before *current.Live) {
 	}
 	pl.loads.WithLabelValues("unchanged").Inc()
 	if before.Rejected != "" {
-		pl.Log.Info("service document accepted, unchanged", "file", pl.path, "serial", before.Serial)
-		pl.Journal.Event("plan_accepted", "plan", "%s is valid again and matches the active plan %d", pl.path, before.Serial)
+		pl.log.Info("service document accepted, unchanged", "file", pl.path, "serial", before.Serial)
+		pl.event("plan_accepted", "plan", "%s is valid again and matches the active plan %d", pl.path, before.Serial)
 	}
 	durable := pl.Persist(before.Generation)
 	if before.Rejected != "" || before.Durable != durable || before.Source != pl.path {
-		pl.current.Wait(func(p *current.Publisher) { p.Annotate(pl.path, "", durable) })
+		pl.current.Confirm(pl.path, durable)
 	}
 	pl.noteDurable(before, durable)
 }
@@ -225,10 +226,10 @@ func (pl *Plans) reject(before *current.Live, err error) {
 		pl.rejectedAt.Store(&now)
 	}
 	if _, held := errors.AsType[*HeldPlan](err); !held { // hold has already reported it
-		pl.Log.Error("service document rejected, keeping previous", "file", pl.path, "error", err)
-		pl.Journal.Event("plan_rejected", "plan", "%s was rejected, and the active plan is unchanged: %s", pl.path, why)
+		pl.log.Error("service document rejected, keeping previous", "file", pl.path, "error", err)
+		pl.event("plan_rejected", "plan", "%s was rejected, and the active plan is unchanged: %s", pl.path, why)
 	}
-	pl.current.Wait(func(p *current.Publisher) { p.Annotate(before.Source, why, p.Durable) })
+	pl.current.SetRejected(why)
 }
 
 // Reason formats the error of a rejected document, leaving out its warnings.
@@ -243,7 +244,7 @@ func Reason(err error) string {
 // logWarnings logs the warnings of a document that was accepted.
 func (pl *Plans) logWarnings(g *current.Generation) {
 	for _, w := range g.Service.Warnings {
-		pl.Log.Warn("service document loaded with warning", "warning", w.String())
+		pl.log.Warn("service document loaded with warning", "warning", w.String())
 	}
 }
 
@@ -254,13 +255,13 @@ func (pl *Plans) activate(before *current.Live, g *current.Generation) api.Answe
 	if before != nil {
 		diff = *current.Compare(before, g)
 	}
-	pl.Serve(g, pl.Persist(g), "")
+	pl.opts.Serve(g, pl.Persist(g), "")
 	pl.loads.WithLabelValues("loaded").Inc()
 	if before == nil {
 		return diff
 	}
-	pl.Log.Info("plan applied", "serial", g.Serial, "source", g.Source, "difference", diff.Summary())
-	pl.Journal.Event("plan_changed", "plan", "plan %d replaces %d: %s", g.Serial, before.Serial, diff.Summary())
+	pl.log.Info("plan applied", "serial", g.Serial, "source", g.Source, "difference", diff.Summary())
+	pl.event("plan_changed", "plan", "plan %d replaces %d: %s", g.Serial, before.Serial, diff.Summary())
 	return diff
 }
 
@@ -288,16 +289,16 @@ func (pl *Plans) pathsOf(b *configs.Bundle) []string {
 // It also starts the tasks that retry failed saves and copy superseded plans. If the
 // files cannot be watched, a signal still triggers a reload.
 func (pl *Plans) Start() {
-	w, err := pl.System.WatchFiles(pl.files, func() { _, _ = pl.Reload(context.Background()) }, pl.Component("loader"))
+	w, err := pl.opts.WatchFiles(pl.files, func() { _, _ = pl.Reload(context.Background()) }, pl.log.With("component", "loader"))
 	if err != nil {
-		pl.Log.Warn("service document not watched", "error", err)
+		pl.log.Warn("service document not watched", "error", err)
 	} else {
-		pl.OnStop("file watcher", func(ctx context.Context) error {
-			some, done := base.Half(ctx)
+		pl.group.OnStop("file watcher", func(ctx context.Context) error {
+			some, done := lifecycle.HalfDeadline(ctx)
 			defer done()
 			return w.Close(some)
 		})
 	}
-	pl.Every("plan on disk", saveRetryInterval, pl.RetrySaves)
-	pl.Every("superseded plans", collectInterval, pl.collectSuperseded)
+	pl.group.Every("plan on disk", saveRetryInterval, pl.RetrySaves)
+	pl.group.Every("superseded plans", collectInterval, pl.collectSuperseded)
 }

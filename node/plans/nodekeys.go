@@ -26,12 +26,11 @@ func TrustedNodes(s *configs.Service) []cluster.NodeID {
 // pinned, because this node could accept no later plan. Without this check, a node that
 // has just started could be locked out permanently by an old plan, which gossip may
 // deliver late and which does not have the newer keys.
-func (pl *Plans) checkPrimaryTrusted(g *current.Generation, writer cluster.NodeID) error {
-	c := pl.Config.Cluster
-	if !c.Pinned || writer == pl.members.Replicas.Id() || slices.Contains(TrustedNodes(g.Service), writer) {
+func (pl *Plans) checkPrimaryTrusted(g *current.Generation, primary cluster.NodeID) error {
+	if !pl.opts.Pinned || primary == pl.tables.Id() || slices.Contains(TrustedNodes(g.Service), primary) {
 		return nil
 	}
 	return configs.Problems{{File: g.Source, Path: "nodeKeys", Message: fmt.Sprintf(
 		"the primary, node %s, is not listed. Node %s trusts only listed nodes (cluster.trust: pinned), so it could not accept any later plan. "+
-			"List all nodes, or make a listed node the primary with meridian management promote", pl.members.NameOf(writer), pl.Config.Name)}}
+			"List all nodes, or make a listed node the primary with meridian management promote", pl.members.NameOf(primary), pl.opts.Node)}}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,65 +13,64 @@ import (
 
 	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/node/base"
 	"meridian/node/current"
-	"meridian/node/delivery"
-	"meridian/node/members"
-	"meridian/node/overrides"
+	"meridian/node/lifecycle"
 	"meridian/node/replica"
-	"meridian/routing"
+	"meridian/node/statefile"
 )
 
 // ErrNotServing is returned for a reload before Start or after Shutdown.
 var ErrNotServing = errors.New("the node is not running")
 
-// Hooks are functions of the node's other parts that plans call.
-type Hooks struct {
-	Serve        func(g *current.Generation, durable bool, rejected string)
-	Report       func() replica.Report
-	SafeToRemove func(ctx context.Context, l *current.Live, name routing.LocationName) bool
-}
-
 // Plans applies service documents at start-up, when the file changes, and on request.
 type Plans struct {
-	*base.Base
-	path     string
-	members  *members.Members
-	delivery *delivery.Delivery
-	current  *current.Publisher
-	orders   *overrides.Overrides
-	Hooks
+	opts       Options
+	path       string // of the service document; may be empty
+	compiler   *current.Compiler
+	tables     *replica.Set
+	state      *statefile.Dir
+	group      *lifecycle.Group
+	log        *slog.Logger
+	event      func(kind, subject, format string, args ...any)
+	current    Publisher
+	members    Members
+	replicator Replicator
+	loads      *prometheus.CounterVec
 
-	Compiler  *current.Compiler
-	Refused   atomic.Pointer[applyFailure]
-	Outdated  recompileState
-	forked    atomic.Pointer[intent.PlanVersion]
-	proposed  atomic.Bool   // set once the file has been read after start-up
-	wake      chan struct{} // signals that there may be a newer plan
-	shifts    current.Shifts
-	joined    atomic.Pointer[time.Time] // time at which the cluster was joined
-	removalAt time.Time                 // last check of removals; owned by Follow
-	loads     *prometheus.CounterVec
+	loadLock chan struct{} // semaphore that allows one load at a time
+	closed   chan struct{} // closed by Close, after which no load starts
+	wake     chan struct{} // signals that there may be a newer plan
 
-	loadLock     chan struct{} // semaphore that allows one load at a time
-	closed       chan struct{} // closed by Close, after which no load starts
-	ReadDocument func(path string) (*configs.Bundle, error)
-	lastMu       sync.Mutex                         // guards last after start-up
-	last         intent.PlanVersion                 // highest version of any plan that this node has had
-	saved        intent.PlanVersion                 // version of the plan on disk; zero if there is none or it is damaged
-	held         atomic.Pointer[HeldPlan]           // the most recently held plan; nil if none is held
-	ignored      atomic.Pointer[string]             // hash of this node's service document, if it is ignored
-	rejectedAt   atomic.Pointer[time.Time]          // time of the first rejection; valid only while Live.Rejected is set
-	precompiled  atomic.Pointer[current.Generation] // the last plan compiled at the primary's request
-	archived     intent.PlanVersion                 // the plan most recently saved in the history
-	known        knownFile
+	// These are guarded by the load lock.
+	initial  Initial
+	saved    intent.PlanVersion // version of the plan on disk; zero if there is none or it is damaged
+	archived intent.PlanVersion // the plan most recently saved in the history
+	known    knownFile
 
-	index         historyIndex
-	collected     map[supersededReport]bool // superseded plans copied from other nodes; owned by collectSuperseded
-	collectFailed time.Time                 // when a copy last failed; owned by collectSuperseded
-	standInSince  atomic.Pointer[time.Time] // see noteStandIn
+	lastMu sync.Mutex         // guards last after start-up
+	last   intent.PlanVersion // highest version of any plan that this node has had
 
-	initial Initial
+	index       historyIndex
+	shifts      current.Shifts
+	precompiled atomic.Pointer[current.Generation] // the last plan compiled at the primary's request
+
+	// Conditions that status reports. Each is nil if it has not occurred.
+	held         atomic.Pointer[HeldPlan]
+	applyErr     atomic.Pointer[applyFailure]
+	recompileErr atomic.Pointer[recompileFailure]
+	forked       atomic.Pointer[intent.PlanVersion]
+	ignored      atomic.Pointer[string]    // hash of this node's service document
+	rejectedAt   atomic.Pointer[time.Time] // valid only while Live.Rejected is set
+
+	// State of Follow.
+	proposed     atomic.Bool               // set once the file has been read after start-up
+	joined       atomic.Pointer[time.Time] // when this node joined the cluster
+	standInSince atomic.Pointer[time.Time] // see noteStandIn
+	removalAt    time.Time                 // last check of pending removals
+
+	// State of collectSuperseded.
+	collected     map[supersededReport]bool // superseded plans copied from other nodes
+	collectFailed time.Time                 // when a copy last failed
 }
 
 // RPC methods for plans.
@@ -82,23 +82,30 @@ const (
 	callSync    = "plan.sync" // fetch the newest head and the list of superseded plans
 )
 
-// New makes the plans of a node.
-func New(o *overrides.Overrides, d *delivery.Delivery, c *current.Publisher, compiler *current.Compiler, h Hooks) (*Plans, error) {
+// New returns the Plans of a node and registers its RPC handlers. Call Open to load
+// the first plan.
+func New(o Options) (*Plans, error) {
+	if o.ReadDocument == nil {
+		o.ReadDocument = configs.LoadBundle
+	}
 	pl := &Plans{
-		Base: d.Base, path: d.Config.Service, members: d.Members, delivery: d, current: c, orders: o, Hooks: h, Compiler: compiler,
-		Outdated: recompileState{compiler: compiler, current: &c.Current}, wake: make(chan struct{}, 1),
-		loadLock: make(chan struct{}, 1), closed: make(chan struct{}), ReadDocument: configs.LoadBundle,
+		opts: o, path: o.File, compiler: o.Compiler, tables: o.Tables, state: o.State, group: o.Group, log: o.Logger, event: o.Event,
+		current: o.Publisher, members: o.Members, replicator: o.Replicator,
+		loadLock: make(chan struct{}, 1), closed: make(chan struct{}), wake: make(chan struct{}, 1),
 		collected: map[supersededReport]bool{},
 		loads: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meridian_plan_loads_total", Help: "Number of times the service document was loaded, by outcome.",
 		}, []string{"outcome"}),
 	}
-	d.Handle(callCompile, pl.handleCompile)
-	d.Handle(callPlan, pl.handleFetch)
-	d.Handle(callWrite, pl.handleChange)
-	d.Handle(callDismiss, pl.handleChange)
-	d.Handle(callSync, pl.handleSync)
-	return pl, d.Registry.Register(pl.loads)
+	o.RPC.Handle(callCompile, pl.handleCompile)
+	o.RPC.Handle(callPlan, pl.handleFetch)
+	o.RPC.Handle(callWrite, pl.handleChange)
+	o.RPC.Handle(callDismiss, pl.handleChange)
+	o.RPC.Handle(callSync, pl.handleSync)
+	if err := o.Registerer.Register(pl.loads); err != nil {
+		return nil, fmt.Errorf("registering metrics: %w", err)
+	}
+	return pl, nil
 }
 
 // Close rejects further loads and waits for the one in progress. It uses at most half
@@ -106,13 +113,13 @@ func New(o *overrides.Overrides, d *delivery.Delivery, c *current.Publisher, com
 // never return.
 func (pl *Plans) Close(ctx context.Context) {
 	close(pl.closed)
-	ctx, cancel := base.Half(ctx)
+	ctx, cancel := lifecycle.HalfDeadline(ctx)
 	defer cancel()
 	select {
 	case pl.loadLock <- struct{}{}:
 		pl.unlock()
 	case <-ctx.Done():
-		pl.Log.Warn("reload interrupted", "error", ctx.Err())
+		pl.log.Warn("reload interrupted", "error", ctx.Err())
 	}
 }
 

@@ -11,10 +11,10 @@ import (
 
 // Primary returns the node that commits plans, or "" if there is none yet.
 func (pl *Plans) Primary() cluster.NodeID {
-	if !pl.Clustered() {
-		return pl.members.Replicas.Id()
+	if !pl.opts.Clustered {
+		return pl.tables.Id()
 	}
-	if h, known := pl.members.Replicas.Newest(); known {
+	if h, known := pl.tables.Newest(); known {
 		return h.Writer
 	}
 	id, _ := pl.firstPrimary()
@@ -39,7 +39,7 @@ func (pl *Plans) firstPrimary() (id cluster.NodeID, standIn bool) {
 	for _, n := range slices.Concat([]intent.Node{designated}, dir.Members(string(l.Service.Primary)), dir.Nodes()) {
 		id := cluster.NodeID(n.ID)
 		// A node that has not reported yet may have a document, so wait for it.
-		if r, reported := reports[id]; id == pl.members.Replicas.Id() || !reported || r.Hash != "" {
+		if r, reported := reports[id]; id == pl.tables.Id() || !reported || r.Hash != "" {
 			return id, n.ID != designated.ID && n.Location != string(l.Service.Primary)
 		}
 	}
@@ -47,7 +47,7 @@ func (pl *Plans) firstPrimary() (id cluster.NodeID, standIn bool) {
 }
 
 // IsPrimary reports whether this node is the primary and may commit plans.
-func (pl *Plans) IsPrimary() bool { return pl.Primary() == pl.members.Replicas.Id() && pl.settled() }
+func (pl *Plans) IsPrimary() bool { return pl.Primary() == pl.tables.Id() && pl.settled() }
 
 // settleTime is how long a node that has received no head waits before it assumes that
 // the cluster has no plan.
@@ -56,7 +56,7 @@ const settleTime = 3 * time.Second
 // settled reports whether this node has the newest plan head, or may assume
 // that there is none, because it has received none for a while.
 func (pl *Plans) settled() bool {
-	if _, known := pl.members.Replicas.Newest(); known || !pl.Clustered() {
+	if _, known := pl.tables.Newest(); known || !pl.opts.Clustered {
 		return true
 	}
 	joined := pl.joined.Load()
@@ -78,7 +78,7 @@ func (pl *Plans) noteStandIn() {
 	if pl.hasHead() {
 		return
 	}
-	if id, standIn := pl.firstPrimary(); standIn && id == pl.members.Replicas.Id() {
+	if id, standIn := pl.firstPrimary(); standIn && id == pl.tables.Id() {
 		pl.standInSince.CompareAndSwap(nil, new(time.Now()))
 		return
 	}
@@ -94,11 +94,11 @@ func (pl *Plans) shouldPropose() bool {
 
 // hasHead reports whether this node has ever received the head of a committed plan.
 func (pl *Plans) hasHead() bool {
-	_, known := pl.members.Replicas.Newest()
+	_, known := pl.tables.Newest()
 	return known
 }
 
 // notPrimaryError is the error for a change that only the primary can make.
 func (pl *Plans) notPrimaryError(writer cluster.NodeID) error {
-	return api.Errorf(api.Unavailable, "node %s is not the primary; node %s is", pl.Config.Name, pl.members.NameOf(writer))
+	return api.Errorf(api.Unavailable, "node %s is not the primary; node %s is", pl.opts.Node, pl.members.NameOf(writer))
 }

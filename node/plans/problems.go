@@ -3,16 +3,16 @@ package plans
 import (
 	"time"
 
-	"meridian/node/base"
+	"meridian/node/problems"
 )
 
 // ReportProblems reports plans that are held, superseded, forked or provisional, a plan that
 // this node cannot apply, and an ignored service document.
-func (pl *Plans) ReportProblems(add base.Add) {
+func (pl *Plans) ReportProblems(add problems.Add) {
 	if h := pl.held.Load(); h != nil {
 		add("warning", "plan_held", "plan", "%s", h.Error())
 	}
-	if r := pl.Refused.Load(); r != nil {
+	if r := pl.applyErr.Load(); r != nil {
 		add("critical", "plan_refused", "plan", "this node cannot apply plan %d and is still serving the previous plan: %s", r.version.Seq, r.reason)
 	}
 	if hash := pl.ignored.Load(); hash != nil && pl.planHash() != *hash {
@@ -24,7 +24,7 @@ func (pl *Plans) ReportProblems(add base.Add) {
 	if f := pl.fork(); f != nil {
 		add("critical", "plan_fork", "plan", "two nodes acted as primary and committed different plans as version %s. All nodes keep the plan with the higher hash. Check that it has your changes with meridian plan show", f)
 	}
-	if l := pl.current.Load(); l != nil && pl.Clustered() && l.Provisional() && time.Since(pl.Started) > 10*settleTime {
+	if l := pl.current.Load(); l != nil && pl.opts.Clustered && l.Provisional() && time.Since(pl.group.Started()) > 10*settleTime {
 		add("warning", "plan_provisional", "plan", "no node has committed a plan yet, so this node is serving its local service document. Check that the primary is running and reachable with meridian nodes")
 	}
 }

@@ -17,7 +17,7 @@ func (pl *Plans) Promote(ctx context.Context, node string, t api.Terms) (api.Cha
 	if err != nil {
 		return api.Change{}, err
 	}
-	if !pl.Clustered() {
+	if !pl.opts.Clustered {
 		return api.Change{}, api.Errorf(api.Conflict, "there is no node to promote because this is a standalone node (its node file has no cluster block)")
 	}
 	if err := checkReason(t.Reason); err != nil {
@@ -26,7 +26,7 @@ func (pl *Plans) Promote(ctx context.Context, node string, t api.Terms) (api.Cha
 	id := cluster.NodeID(r.ID)
 	if err := pl.checkReachable(ctx, id); err != nil {
 		return api.Change{}, api.Errorf(api.Unavailable, "node %s cannot be promoted because node %s cannot reach it (%v). "+
-			"Nothing was changed. Start that node, or promote one that meridian nodes lists as alive", r.Name, pl.Config.Name, err)
+			"Nothing was changed. Start that node, or promote one that meridian nodes lists as alive", r.Name, pl.opts.Node, err)
 	}
 	if pl.Primary() == id && pl.hasHead() {
 		return pl.noChange(t), nil
@@ -44,9 +44,9 @@ func (pl *Plans) promote(ctx context.Context, t api.Terms) (api.Change, error) {
 	pl.syncWith(ctx, pl.members.Others())
 	l := pl.current.Load()
 	if l == nil {
-		return api.Change{}, api.Errorf(api.Unavailable, "node %s cannot be promoted because it has no plan yet", pl.Config.Name)
+		return api.Change{}, api.Errorf(api.Unavailable, "node %s cannot be promoted because it has no plan yet", pl.opts.Node)
 	}
-	h, _ := pl.members.Replicas.Newest()
+	h, _ := pl.tables.Newest()
 	term := max(l.Version.Term, h.Term) + 1
 	return pl.submit(ctx, proposal{source: cmp.Or(h.Source, l.Source), by: t.By, reason: t.Reason, bypass: t.Bypass, term: term}, t)
 }
@@ -62,19 +62,19 @@ const catchUpTimeout = 5 * time.Second
 func (pl *Plans) catchUp(ctx context.Context, out *api.Change) {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
-	h, known := pl.members.Replicas.Newest()
+	h, known := pl.tables.Newest()
 	if !known {
 		return
 	}
 	version := ShowVersion(h.Version()).Text
 	if err := pl.applyHead(ctx, h); err != nil {
 		if !out.DryRun {
-			pl.Log.Warn("promoting without newest plan", "version", version, "error", err)
+			pl.log.Warn("promoting without newest plan", "version", version, "error", err)
 		}
 		out.Findings = append(out.Findings, warning("plan_given_up", "this promotion supersedes plan %s. To restore it afterwards, run: %s",
 			version, restoreCommand(h.Version()))...)
 		out.Notes = append(out.Notes, fmt.Sprintf("plan %s will be superseded and all nodes will revert to the active plan of %s, because that node cannot apply it: %s",
-			version, pl.Config.Name, Reason(err)))
+			version, pl.opts.Node, Reason(err)))
 	}
 	if pl.members.Gossip()[h.Writer].State != cluster.Alive {
 		out.Findings = append(out.Findings, warning("primary_unreachable", "the current primary %s is unreachable. If it accepted plans after %s, "+

@@ -16,7 +16,7 @@ func (pl *Plans) rejection(l *current.Live) *replica.Rejection {
 	if l == nil || l.Rejected == "" {
 		return nil
 	}
-	out := &replica.Rejection{File: pl.path, Since: pl.Started.UTC(), Why: l.Rejected}
+	out := &replica.Rejection{File: pl.path, Since: pl.group.Started().UTC(), Why: l.Rejected}
 	if since := pl.rejectedAt.Load(); since != nil {
 		out.Since = since.UTC()
 	}
@@ -34,10 +34,10 @@ func (pl *Plans) findRejection(l *current.Live) (r *replica.Rejection, name stri
 	case r != nil && r.Held:
 		return nil, ""
 	case r != nil:
-		return r, pl.Config.Name
+		return r, pl.opts.Node
 	}
 	w := pl.Primary()
-	if w == "" || w == pl.members.Replicas.Id() {
+	if w == "" || w == pl.tables.Id() {
 		return nil, ""
 	}
 	return pl.members.Reports()[w].Rejected, pl.members.NameOf(w)
@@ -75,7 +75,7 @@ func (pl *Plans) RejectionProblems(l *current.Live) []api.Problem {
 func (pl *Plans) FillReport(r *replica.Report, l *current.Live) {
 	r.Term, r.Seq, r.Hash, r.Provisional = l.Version.Term, l.Version.Seq, l.Version.Hash, l.Provisional()
 	r.Rejected = pl.rejection(l).Short()
-	if f := pl.Refused.Load(); f != nil {
+	if f := pl.applyErr.Load(); f != nil {
 		r.Refused, r.RefusedSeq = f.reason, f.version.Seq
 	}
 	lost := pl.unresolved()

@@ -31,7 +31,7 @@ func (pl *Plans) startRemoval(ctx context.Context, l *current.Live, name routing
 		return api.Change{}, api.Errorf(api.Conflict, "location %s cannot be removed: %v", name, err)
 	}
 	object := intent.LocationObject(string(name))
-	out, err := pl.orders.Execute(ctx, []intent.Command{
+	out, err := pl.opts.Overrides.Execute(ctx, []intent.Command{
 		{Object: object, Property: intent.DisableGateway, Text: current.True, By: t.By, Reason: t.Reason, Bypass: t.Bypass},
 		{Object: object, Property: intent.Removing, Text: current.True, By: t.By, Reason: t.Reason, Bypass: t.Bypass},
 	}, t)
@@ -45,7 +45,7 @@ func (pl *Plans) startRemoval(ctx context.Context, l *current.Live, name routing
 func (pl *Plans) checkRemovable(l *current.Live, name routing.LocationName) error {
 	b, err := l.Bundle.RemoveLocation(name)
 	if err == nil {
-		_, err = pl.Compiler.Compile(b, "api", l.Version, l.Generation)
+		_, err = pl.compiler.Compile(b, "api", l.Version, l.Generation)
 	}
 	return err
 }
@@ -60,11 +60,11 @@ func (pl *Plans) finishRemovals(ctx context.Context) {
 	pl.removalAt = time.Now()
 	for t, e := range l.Outcome.Effective {
 		name := routing.LocationName(t.Object.Name())
-		if !Removing(t, &e) || !l.Declares(name) || !l.SwitchedOff(name) || !pl.SafeToRemove(ctx, l, name) {
+		if !Removing(t, &e) || !l.Declares(name) || !l.SwitchedOff(name) || !pl.opts.SafeToRemove(ctx, l, name) {
 			continue
 		}
 		if err := pl.finishRemoval(ctx, name, e.By); err != nil {
-			pl.Log.Error("location not removed", "location", string(name), "error", err)
+			pl.log.Error("location not removed", "location", string(name), "error", err)
 		}
 	}
 }
@@ -80,9 +80,9 @@ func (pl *Plans) finishRemoval(ctx context.Context, name routing.LocationName, b
 	if _, err := pl.submit(ctx, p, terms); err != nil {
 		return err
 	}
-	pl.Journal.Event("location_removed", string(intent.LocationObject(string(name))), "%s was removed from the plan because it no longer receives clients", name)
+	pl.event("location_removed", string(intent.LocationObject(string(name))), "%s was removed from the plan because it no longer receives clients", name)
 	object := intent.LocationObject(string(name))
-	_, err := pl.orders.Execute(ctx, []intent.Command{
+	_, err := pl.opts.Overrides.Execute(ctx, []intent.Command{
 		{Object: object, Property: intent.Removing, Reset: true, By: by.By, Reason: by.Reason},
 		{Object: object, Property: intent.DisableGateway, Reset: true, By: by.By, Reason: by.Reason},
 		{Object: object, Property: intent.Units, Reset: true, By: by.By, Reason: by.Reason},

@@ -19,12 +19,12 @@ func (pl *Plans) CheckSecret(name, value string) error {
 	}
 	documents := []*configs.Bundle{l.Bundle}
 	if l.Rejected != "" {
-		if b, err := pl.ReadDocument(pl.path); err == nil {
+		if b, err := pl.opts.ReadDocument(pl.path); err == nil {
 			documents = append(documents, b)
 		}
 	}
 	for _, b := range documents {
-		if err := pl.Compiler.Rejects(b, name, value); err != nil {
+		if err := pl.compiler.Rejects(b, name, value); err != nil {
 			return api.Errorf(api.Invalid, "the plan cannot use this value for secret %q: %s", name, current.Misfit(err))
 		}
 	}
@@ -34,31 +34,31 @@ func (pl *Plans) CheckSecret(name, value string) error {
 // FollowSecrets recompiles the plan if a secret that it references has changed. It also
 // retries plans that failed to compile, since they may have been missing that secret.
 func (pl *Plans) FollowSecrets() {
-	if r := pl.Refused.Load(); r != nil && r.invalid {
-		pl.Refused.CompareAndSwap(r, nil)
+	if r := pl.applyErr.Load(); r != nil && r.invalid {
+		pl.applyErr.CompareAndSwap(r, nil)
 		pl.Wake()
 	}
 	l := pl.current.Load()
 	if l == nil {
 		return
 	}
-	if !pl.Compiler.Knows(l.Generation) {
-		pl.Spawn(func() { pl.recompile(pl.Running()) })
+	if !pl.compiler.Knows(l.Generation) {
+		pl.group.Go(func() { pl.recompile(pl.group.Context()) })
 	}
 	if l.Rejected != "" {
-		pl.Spawn(pl.retryRejected)
+		pl.group.Go(pl.retryRejected)
 	}
 }
 
 // SyncSecrets recompiles the active plan if its secrets have changed, and reports
 // whether it now uses the current values. ctx limits the wait for another load.
 func (pl *Plans) SyncSecrets(ctx context.Context) bool {
-	if l := pl.current.Load(); l != nil && !pl.Compiler.Knows(l.Generation) {
+	if l := pl.current.Load(); l != nil && !pl.compiler.Knows(l.Generation) {
 		pl.recompile(ctx)
 	}
 	l := pl.current.Load()
 	pl.current.Flush() // FollowSecrets may have recompiled it, and the gateway may not have it yet
-	return l == nil || pl.Compiler.Knows(l.Generation)
+	return l == nil || pl.compiler.Knows(l.Generation)
 }
 
 // retryRejected reloads a rejected document. It retries for a few seconds while other

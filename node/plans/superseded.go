@@ -88,8 +88,8 @@ func (pl *Plans) unresolved() []historyEntry {
 func (pl *Plans) reportSuperseded(before, now []historyEntry) {
 	for _, p := range now {
 		if !slices.ContainsFunc(before, func(o historyEntry) bool { return o.version() == p.version() }) {
-			pl.Log.Warn("plan superseded", "version", ShowVersion(p.version()).Text, "restore", restoreCommand(p.version()))
-			pl.Journal.Event("plan_superseded", "plan", "%s", describeSuperseded(p))
+			pl.log.Warn("plan superseded", "version", ShowVersion(p.version()).Text, "restore", restoreCommand(p.version()))
+			pl.event("plan_superseded", "plan", "%s", describeSuperseded(p))
 		}
 	}
 }
@@ -135,7 +135,7 @@ func (pl *Plans) collectSuperseded() {
 		for _, v := range reports[peer.ID].Superseded {
 			switch report := (supersededReport{peer.ID, v}); {
 			case pl.collected[report]:
-			case pl.collect(pl.Running(), peer.ID, v):
+			case pl.collect(pl.group.Context(), peer.ID, v):
 				pl.collected[report] = true
 			default:
 				pl.collectFailed = time.Now()

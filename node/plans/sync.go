@@ -43,7 +43,7 @@ func (pl *Plans) handleSync(context.Context, cluster.NodeID, []byte) ([]byte, er
 
 // headMessages returns the newest head as a message for other nodes.
 func (pl *Plans) headMessages() (messages [][]byte) {
-	for _, e := range pl.members.Replicas.Plans.Entries() {
+	for _, e := range pl.tables.Plans.Entries() {
 		messages = append(messages, e.Message())
 	}
 	return messages
@@ -55,7 +55,7 @@ func (pl *Plans) headMessages() (messages [][]byte) {
 func (pl *Plans) syncFrom(ctx context.Context, id cluster.NodeID) error {
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
-	body, err := pl.members.CallAlive(ctx, id, callSync, nil)
+	body, err := pl.opts.RPC.CallAlive(ctx, id, callSync, nil)
 	if _, responded := errors.AsType[*cluster.RemoteError](err); responded {
 		return nil
 	}
@@ -67,11 +67,11 @@ func (pl *Plans) syncFrom(ctx context.Context, id cluster.NodeID) error {
 		return fmt.Errorf("reading the plans of node %s: %w", pl.members.NameOf(id), err)
 	}
 	for _, message := range reply.Heads {
-		if changed, _ := pl.members.Replicas.Plans.Merge(message); changed { // gossip reports invalid heads
+		if changed, _ := pl.tables.Plans.Merge(message); changed { // gossip reports invalid heads
 			pl.Wake()
 		}
 	}
-	head, _ := pl.members.Replicas.Newest()
+	head, _ := pl.tables.Newest()
 	older := slices.DeleteFunc(reply.Superseded, func(p historyEntry) bool { return p.version().Compare(head.Version()) >= 0 })
 	if len(older) > 0 {
 		pl.recordSuperseded(older[:min(len(older), maxSynced)]...)

@@ -25,8 +25,8 @@ func isNamed(v intent.PlanVersion, name string) bool {
 // NextVersion returns the version that the primary gives to the next plan. It
 // is greater than that of any plan this node has served or received.
 func (pl *Plans) NextVersion() intent.PlanVersion {
-	h, _ := pl.members.Replicas.Newest()
-	return pl.versionAfter(h, cmp.Or(h.Writer, pl.members.Replicas.Id()), 0)
+	h, _ := pl.tables.Newest()
+	return pl.versionAfter(h, cmp.Or(h.Writer, pl.tables.Id()), 0)
 }
 
 // versionAfter returns the version that primary gives to the plan after h. term is the
@@ -47,11 +47,11 @@ func (pl *Plans) versionAfter(h replica.Head, writer cluster.NodeID, term uint64
 // have been suspended since an earlier check, and another node may have committed plans
 // that a higher version would replace.
 func (pl *Plans) versionToCommit(term uint64) (intent.PlanVersion, error) {
-	h, known := pl.members.Replicas.Newest()
-	if known && term == 0 && h.Writer != pl.members.Replicas.Id() {
+	h, known := pl.tables.Newest()
+	if known && term == 0 && h.Writer != pl.tables.Id() {
 		return intent.PlanVersion{}, pl.notPrimaryError(h.Writer)
 	}
-	return pl.versionAfter(h, pl.members.Replicas.Id(), term), nil
+	return pl.versionAfter(h, pl.tables.Id(), term), nil
 }
 
 // fork returns the version under which two different plans were committed. It returns
@@ -67,7 +67,7 @@ func (pl *Plans) fork() *intent.PlanVersion {
 // recordFork reports that two different plans were committed under the same version.
 func (pl *Plans) recordFork(v intent.PlanVersion, other cluster.NodeID) {
 	if before := pl.forked.Swap(&v); before == nil || *before != v {
-		pl.Log.Error("conflicting plans have one version", "version", v.String(), "writer", pl.members.NameOf(other))
-		pl.Journal.Event("plan_fork", "plan", "two different plans were committed as version %s, one of them by node %s. All nodes keep the plan with the higher hash", v, pl.members.NameOf(other))
+		pl.log.Error("conflicting plans have one version", "version", v.String(), "writer", pl.members.NameOf(other))
+		pl.event("plan_fork", "plan", "two different plans were committed as version %s, one of them by node %s. All nodes keep the plan with the higher hash", v, pl.members.NameOf(other))
 	}
 }

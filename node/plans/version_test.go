@@ -8,30 +8,21 @@ import (
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
-	"meridian/configs"
-	"meridian/node/base"
-	"meridian/node/members"
 	"meridian/node/replica"
 )
 
-// node is one that has written plan 2 of term 1.
-func node(t *testing.T, seed byte) *Plans {
+// nodeAtPlan2 returns a node whose last plan is number 2 of term 1.
+func nodeAtPlan2(t *testing.T) *Plans {
 	t.Helper()
-	self, err := cluster.NewIdentity([]byte(strings.Repeat(string(seed), 32)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	b := &base.Base{Config: &configs.Node{Name: "n" + string(seed)}}
-	return &Plans{
-		Base: b, last: intent.PlanVersion{Term: 1, Seq: 2},
-		members: &members.Members{Base: b, Replicas: replica.New("test", self, 1, false)},
-	}
+	pl := newNode(t, t.TempDir(), nil).Plans
+	pl.last = intent.PlanVersion{Term: 1, Seq: 2}
+	return pl
 }
 
-// wrote has a node write the head of a plan.
-func (pl *Plans) wrote(t *testing.T, term, seq uint64) []byte {
+// writeTestHead writes the head of a plan and returns it as a message for other nodes.
+func (pl *Plans) writeTestHead(t *testing.T, term, seq uint64) []byte {
 	t.Helper()
-	r := pl.members.Replicas
+	r := pl.tables
 	h := replica.Head{Term: term, Seq: seq, Hash: strings.Repeat("a", 64), Writer: r.Id(), At: time.Now()}
 	body, err := json.Marshal(h)
 	if err != nil {
@@ -44,18 +35,17 @@ func (pl *Plans) wrote(t *testing.T, term, seq uint64) []byte {
 	return message
 }
 
-// TestVersionToCommit: a node that another one has replaced as the writer
-// commits no plan, unless it is promoted.
+// TestVersionToCommit: a former primary commits no plan unless it is promoted again.
 func TestVersionToCommit(t *testing.T) {
-	one, two := node(t, '1'), node(t, '2')
-	one.wrote(t, 1, 2)
+	one, two := nodeAtPlan2(t), nodeAtPlan2(t)
+	one.writeTestHead(t, 1, 2)
 	if v, err := one.versionToCommit(0); err != nil || v != (intent.PlanVersion{Term: 1, Seq: 3}) {
-		t.Errorf("the writer: got %+v, %v, want 1.3", v, err)
+		t.Errorf("the primary: got %+v, %v, want 1.3", v, err)
 	}
-	if _, err := one.members.Replicas.Plans.Merge(two.wrote(t, 2, 7)); err != nil {
+	if _, err := one.tables.Plans.Merge(two.writeTestHead(t, 2, 7)); err != nil {
 		t.Fatal(err)
 	}
-	if v, err := one.versionToCommit(0); err == nil || !strings.Contains(err.Error(), "node n1 is not the primary") {
+	if v, err := one.versionToCommit(0); err == nil || !strings.Contains(err.Error(), "node node-1 is not the primary") {
 		t.Errorf("after a promotion: got %+v, %v, want a refusal", v, err)
 	}
 	if v, err := one.versionToCommit(3); err != nil || v.Term != 3 || v.Seq/roundSize != 3 {

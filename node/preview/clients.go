@@ -38,10 +38,10 @@ type clientSample struct {
 
 // handleClients handles callClients.
 func (f *Forecasts) handleClients(context.Context, cluster.NodeID, []byte) ([]byte, error) {
-	if f.DNS == nil {
-		return nil, fmt.Errorf("node %s has no DNS server", f.members.Config.Name)
+	if f.recent == nil {
+		return nil, fmt.Errorf("node %s has no DNS server", f.opts.Node)
 	}
-	all, since, n := f.DNS.Asked()
+	all, since, n := f.recent()
 	out := &clientSample{Queries: n}
 	if n > 0 {
 		out.Age = time.Since(since)
@@ -62,7 +62,7 @@ func clientsOf(all []dnsserver.Asked) []forecast.Clients {
 // clients of all name servers or, if there are too few, of Internet users by country.
 func (f *Forecasts) clients(ctx context.Context, l *current.Live) ([]forecast.Clients, api.ForecastClients) {
 	servers := slices.DeleteFunc(f.members.Registered(), func(r members.Registration) bool { return !r.Has(intent.RoleDNS) })
-	answers, failed := members.AskAll[clientSample](ctx, f.members, servers, callClients, nil, clientsTimeout, f.handleClients)
+	answers, failed := members.CallAll[clientSample](ctx, f.members, servers, callClients, nil, clientsTimeout, f.handleClients)
 	about := api.ForecastClients{Source: "asked", Missing: slices.Sorted(maps.Keys(failed))}
 	var all []forecast.Clients
 	var age time.Duration

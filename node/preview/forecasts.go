@@ -8,43 +8,68 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/dnsserver"
 	"meridian/internal/autoscale"
 	"meridian/node/current"
-	"meridian/node/load"
 	"meridian/node/members"
-	"meridian/node/overrides"
-	"meridian/node/plans"
 	"meridian/routing"
 	"meridian/routing/forecast"
 	"meridian/routing/geo"
 )
 
-// Forecasts computes forecasts. It implements admin.ForecastSource.
-type Forecasts struct {
-	members *members.Members
-	current *current.Publisher
-	orders  *overrides.Overrides
-	plans   *plans.Plans
-	load    *load.Load
-	DNS     *dnsserver.Server // nil without the role
+// Options are the parameters of New. All are required.
+type Options struct {
+	Node    string // name of this node
+	Members Members
+	Serving func() (*current.Live, error)
+
+	// Simulate returns the snapshot that would result from commands under the plan g.
+	Simulate func(ctx context.Context, l *current.Live, g *current.Generation, commands []intent.Command) (after *routing.Snapshot, notes []string, err error)
+	// CompileDraft compiles a plan without applying it.
+	CompileDraft func(api.Bundle) (*current.Generation, error)
+	// ClientRates returns the requests per second that clients send to each location.
+	ClientRates func() map[routing.LocationName]float64
 }
 
-// New makes the forecasts of a node.
-func New(m *members.Members, c *current.Publisher, o *overrides.Overrides, p *plans.Plans, l *load.Load) *Forecasts {
-	f := &Forecasts{members: m, current: c, orders: o, plans: p, load: l}
-	m.Handle(callClients, f.handleClients)
+// Members lists the nodes, calls them and receives their calls.
+type Members interface {
+	members.Caller
+	Registered() []members.Registration
+	Reports() map[cluster.NodeID]members.Report
+	Handle(method string, h cluster.Handler)
+}
+
+// RecentClients returns the clients that have queried this node's DNS server, the
+// time of the oldest query, and the number of queries.
+type RecentClients func() (clients []dnsserver.Asked, since time.Time, queries uint64)
+
+// Forecasts computes forecasts. It implements admin.ForecastSource.
+type Forecasts struct {
+	opts    Options
+	members Members
+	recent  RecentClients // nil if this node has no DNS server
+}
+
+// New returns the Forecasts of a node.
+func New(o Options) *Forecasts {
+	f := &Forecasts{opts: o, members: o.Members}
+	o.Members.Handle(callClients, f.handleClients)
 	return f
 }
+
+// Start adds this node's DNS clients to forecasts. A node with a DNS server must call
+// it before it serves the admin API or joins the cluster.
+func (f *Forecasts) Start(recent RecentClients) { f.recent = recent }
 
 // maxProfiles limits a forecast to the most queried profiles.
 const maxProfiles = 200
 
 // Forecast returns the effect of a scenario on clients.
 func (f *Forecasts) Forecast(ctx context.Context, s api.Scenario) (api.Forecast, error) {
-	l, err := f.current.Serving()
+	l, err := f.opts.Serving()
 	if err != nil {
 		return api.Forecast{}, err
 	}
@@ -52,7 +77,7 @@ func (f *Forecasts) Forecast(ctx context.Context, s api.Scenario) (api.Forecast,
 	if err != nil {
 		return api.Forecast{}, err
 	}
-	after, notes, err := f.orders.Simulate(ctx, l, g, commands)
+	after, notes, err := f.opts.Simulate(ctx, l, g, commands)
 	if err != nil {
 		return api.Forecast{}, err
 	}
@@ -80,7 +105,7 @@ func (f *Forecasts) Forecast(ctx context.Context, s api.Scenario) (api.Forecast,
 func (f *Forecasts) resolveScenario(l *current.Live, s *api.Scenario) (g *current.Generation, commands []intent.Command, err error) {
 	g = l.Generation
 	if s.Plan != nil {
-		if g, err = f.plans.CompileDraft(*s.Plan); err != nil {
+		if g, err = f.opts.CompileDraft(*s.Plan); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -225,7 +250,7 @@ func nestedProfiles(profiles []routing.Profile) map[routing.ProfileName]bool {
 // does not move with the clients.
 func (f *Forecasts) loads(now time.Time, services ...*configs.Service) map[routing.LocationName]forecast.Load {
 	used, gateways := map[routing.LocationName]float64{}, map[routing.LocationName]float64{}
-	reports, rates := f.members.Reports(), f.load.ClientRates()
+	reports, rates := f.members.Reports(), f.opts.ClientRates()
 	for _, r := range f.members.Registered() {
 		if report := reports[r.ID]; report.Load != nil && r.Relieves() && now.Sub(report.LastSeen) < members.ContactTime {
 			used[r.Place] += max(report.Load[autoscale.CPUPercent], report.Load[autoscale.ConnectionsPercent])

@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"meridian/internal/storage/secret"
-	"meridian/node/base"
+	"meridian/node/problems"
 )
 
 // TokenProblems warns before the last admin token expires, after which nobody could
 // administer the node over TCP, and explains how to regain access.
-func (st *Store) TokenProblems(now time.Time, add base.Add) {
-	c := &st.Config.Admin
+func (st *Store) TokenProblems(now time.Time, add problems.Add) {
+	c := &st.opts.Admin
 	var admins []secret.Token
 	for _, t := range st.liveTokens() {
 		if t.Role == secret.Admin {
@@ -34,7 +34,7 @@ func (st *Store) TokenProblems(now time.Time, add base.Add) {
 	case left <= 0:
 		add("critical", "admin_token_expired", "token/"+string(last.Name), "the last admin token expired at %s, so the plan, secrets and tokens can no longer be changed over TCP. "+
 			"To create a new one, run as root on this machine: meridian --server %s token create NAME --role admin", at, socket)
-	case left < min(base.ExpiresSoon, last.Expires.Sub(last.Created)/5):
+	case left < min(problems.ExpiresSoon, last.Expires.Sub(last.Created)/5):
 		add("warning", "admin_token_expires", "token/"+string(last.Name), "the last admin token expires at %s. Create another before then: meridian token create NAME --role admin. "+
 			"After that, only root on this machine can create one, using --server %s", at, socket)
 	}

@@ -11,15 +11,15 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/internal/storage/secret"
-	"meridian/node/base"
 	"meridian/node/current"
+	"meridian/node/problems"
 	"meridian/node/replica"
 )
 
 // Secrets lists the secrets by name.
 func (st *Store) Secrets(context.Context) ([]api.Secret, error) {
 	var out []api.Secret
-	for _, e := range st.members.Replicas.Secrets.Entries() {
+	for _, e := range st.tables.Secrets.Entries() {
 		if s := e.Value.Secret; s != nil && !s.Deleted {
 			out = append(out, st.showSecret(s))
 		}
@@ -31,16 +31,16 @@ func (st *Store) Secrets(context.Context) ([]api.Secret, error) {
 func (st *Store) showSecret(s *secret.Secret) api.Secret {
 	out := api.Secret{Name: string(s.Name), Kind: "value", Version: int(s.Version), Created: s.Created.UTC(), By: s.By} //nolint:gosec // counts changes
 	out.Used = st.referencesTo(out.Name)
-	if st.ring.Load() == nil {
+	if st.values.Ring() == nil {
 		out.Fingerprint = "unknown: this node has no node.secretsKeyFile"
 		return out
 	}
-	clear, err := st.ring.Load().Open(*s)
+	clear, err := st.values.Ring().Open(*s)
 	if err != nil {
 		out.Fingerprint = "unknown: " + err.Error()
 		return out
 	}
-	out.Fingerprint = st.ring.Load().Current().Fingerprint(s.Name, clear)
+	out.Fingerprint = st.values.Ring().Current().Fingerprint(s.Name, clear)
 	return out
 }
 
@@ -53,8 +53,8 @@ func (st *Store) SetSecret(ctx context.Context, name string, value []byte, t api
 	if err != nil {
 		return api.Change{}, api.Errorf(api.Invalid, "%v", err)
 	}
-	if st.ring.Load() == nil {
-		return api.Change{}, api.Errorf(api.Conflict, "node %s cannot store secrets because it has no encryption key; set node.secretsKeyFile in its node file", st.Config.Name)
+	if st.values.Ring() == nil {
+		return api.Change{}, api.Errorf(api.Conflict, "node %s cannot store secrets because it has no encryption key; set node.secretsKeyFile in its node file", st.opts.Node)
 	}
 	made := ""
 	if value == nil {
@@ -78,7 +78,7 @@ func (st *Store) SetSecret(ctx context.Context, name string, value []byte, t api
 // the plan.
 func (st *Store) Put(ctx context.Context, name secret.Name, value []byte, t api.Terms) (api.Change, error) {
 	key := replica.SecretPrefix + string(name)
-	s, err := st.ring.Load().Current().Seal(name, value, st.origin(key, t))
+	s, err := st.values.Ring().Current().Seal(name, value, st.origin(key, t))
 	if err != nil {
 		return api.Change{}, api.Errorf(api.Invalid, "%v", err)
 	}
@@ -86,14 +86,14 @@ func (st *Store) Put(ctx context.Context, name secret.Name, value []byte, t api.
 }
 
 func (st *Store) hasSecret(name string) bool {
-	return slices.ContainsFunc(st.members.Replicas.Secrets.Of(replica.SecretPrefix+name), func(e cluster.Entry[replica.Sealed]) bool {
+	return slices.ContainsFunc(st.tables.Secrets.Of(replica.SecretPrefix+name), func(e cluster.Entry[replica.Sealed]) bool {
 		return e.Value.Secret != nil && !e.Value.Secret.Deleted
 	})
 }
 
 // referencesTo lists the places where the active plan references a secret.
 func (st *Store) referencesTo(name string) []string {
-	if l := st.current.Load(); l != nil {
+	if l := st.opts.Live(); l != nil {
 		return l.Service.SecretPlaces[name]
 	}
 	return nil
@@ -104,7 +104,7 @@ func (st *Store) DeleteSecret(ctx context.Context, name string, t api.Terms) (ap
 	if places := st.referencesTo(name); len(places) > 0 {
 		return api.Change{}, api.Errorf(api.Conflict, "secret %q cannot be deleted because the plan references it at %s; remove the references first, or set a new value instead", name, strings.Join(places, ", "))
 	}
-	for _, e := range st.members.Replicas.Secrets.Of(replica.SecretPrefix + name) {
+	for _, e := range st.tables.Secrets.Of(replica.SecretPrefix + name) {
 		if s := e.Value.Secret; s != nil && !s.Deleted {
 			gone := secret.Delete(s.Name, st.origin(replica.SecretPrefix+name, t))
 			return st.commit(ctx, replica.SecretPrefix+name, replica.Sealed{Secret: &gone}, t)
@@ -113,26 +113,11 @@ func (st *Store) DeleteSecret(ctx context.Context, name string, t api.Terms) (ap
 	return api.Change{}, api.Errorf(api.NotFound, "secret %q does not exist; run meridian secret list to see the names", name)
 }
 
-// Value returns the newest value of a secret.
-func (st *Store) Value(name string) (value string, ok bool) {
-	if st.ring.Load() == nil {
-		return "", false
-	}
-	for _, e := range st.members.Replicas.Secrets.Of(replica.SecretPrefix + name) {
-		if s := e.Value.Secret; s != nil && !s.Deleted {
-			if clear, err := st.ring.Load().Open(*s); err == nil {
-				return string(clear), true
-			}
-		}
-	}
-	return "", false
-}
-
 // SecretProblems reports secrets that the plan references but that are missing or have
 // values that it cannot use.
-func (st *Store) SecretProblems(l *current.Live, add base.Add) {
-	if why := st.plans.Outdated.Load(); why != nil {
-		add("warning", "plan_not_renewed", "plan", "the plan cannot use the latest secret values, so requests are served with the previous ones: %s", *why)
+func (st *Store) SecretProblems(l *current.Live, add problems.Add) {
+	if why := st.plans.RecompileError(); why != "" {
+		add("warning", "plan_not_renewed", "plan", "the plan cannot use the latest secret values, so requests are served with the previous ones: %s", why)
 	}
 	for _, name := range slices.Sorted(maps.Keys(l.Lacks)) {
 		add("critical", "secret_missing", "secret/"+name, "%s references the secret %s, but %s, so everything that depends on it is unavailable. To set it, run: meridian secret set %s < FILE",

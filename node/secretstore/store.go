@@ -3,6 +3,7 @@ package secretstore
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,71 +12,86 @@ import (
 	"meridian/cluster"
 	"meridian/configs"
 	"meridian/internal/storage/secret"
-	"meridian/node/base"
 	"meridian/node/current"
 	"meridian/node/delivery"
 	"meridian/node/members"
-	"meridian/node/plans"
+	"meridian/node/problems"
 	"meridian/node/replica"
+	"meridian/node/startup"
 )
 
-// Store manages the secrets and tokens of a service. It implements admin.SecretSource,
-// admin.TokenSource and admin.Authenticator.
+// Options are the parameters of New. All but KeyFile are required.
+type Options struct {
+	Node     string // name of this node
+	KeyFile  string // node.secretsKeyFile; if empty, the node cannot decrypt or set secrets
+	Admin    configs.NodeAdmin
+	Values   *Values
+	Tables   *replica.Set
+	Members  Members
+	Plans    Plans
+	Live     func() *current.Live // returns nil until there is a plan
+	Startup  *startup.Starter
+	Problems *problems.List
+
+	// Deliver pushes a change to the other nodes.
+	Deliver func(kind cluster.Kind, messages [][]byte, change api.Change, durable bool) (*delivery.Change, error)
+}
+
+// Members stores records and shares them with the other nodes.
+type Members interface {
+	Prepare(file string, l members.Ledger, bypass []string, drafts ...members.Draft) error
+	Store(kind cluster.Kind) error
+	Broadcast(kind cluster.Kind, messages ...[]byte)
+}
+
+// Plans keeps the compiled plan in step with the secrets that it references.
+type Plans interface {
+	// CheckSecret returns an error if the plan could not use a value.
+	CheckSecret(name, value string) error
+	// FollowSecrets recompiles the plan in the background if its secrets have changed.
+	FollowSecrets()
+	// SyncSecrets waits for that, and reports whether the plan uses the current values.
+	SyncSecrets(ctx context.Context) bool
+	// RecompileError returns the reason why it does not, or "".
+	RecompileError() string
+}
+
+// Store manages the secrets and tokens of a service. It implements
+// admin.SecretSource, admin.TokenSource and admin.Authenticator.
 type Store struct {
-	*base.Base
-	members  *members.Members
-	delivery *delivery.Delivery
-	current  *current.Publisher
-	plans    *plans.Plans
-	loopback func() bool // reports whether the admin API can be reached from this machine only
+	opts    Options
+	values  *Values
+	tables  *replica.Set
+	members Members
+	plans   Plans
 
-	ring     atomic.Pointer[secret.Ring] // nil if this node has no keys
-	tokens   atomic.Pointer[secret.Tokens]
-	tokensMu sync.Mutex // held while tokens are replaced
+	adminOnLoopback atomic.Bool
+	tokens          atomic.Pointer[secret.Tokens]
+	tokensMu        sync.Mutex // held while tokens are replaced
 }
 
-// Ring returns the keys that encrypt secrets, or nil if this node has none.
-func (st *Store) Ring() *secret.Ring { return st.ring.Load() }
-
-// New makes the secrets of a node.
-func New(d *delivery.Delivery, c *current.Publisher, p *plans.Plans, loopback func() bool) *Store {
-	return &Store{Base: d.Base, members: d.Members, delivery: d, current: c, plans: p, loopback: loopback}
+// New returns a Store. It must be opened before use.
+func New(o Options) *Store {
+	return &Store{opts: o, values: o.Values, tables: o.Tables, members: o.Members, plans: o.Plans}
 }
 
-// Open reads the keys that encrypt secrets, and loads the tokens on disk.
+// Open loads the tokens and reads the keys that encrypt secrets.
 func (st *Store) Open() error {
 	st.ReloadTokens()
-	return st.Spare(base.Part{Subject: "node.secretsKeyFile", Without: "secrets cannot be decrypted", Get: func() error {
-		ring, err := openRing(st.Config)
+	return st.opts.Startup.Start(startup.Component{Subject: "node.secretsKeyFile", Consequence: "secrets cannot be decrypted", Start: func() error {
+		ring, err := openRing(st.opts.KeyFile)
 		if err == nil {
-			st.ring.Store(ring)
+			st.values.ring.Store(ring)
 			st.Changed()
 		}
 		return err
 	}})
 }
 
-// openRing reads the keys that encrypt secrets. It returns nil if no key file is
-// configured.
-func openRing(c *configs.Node) (*secret.Ring, error) {
-	if c.SecretsKeyFile == "" {
-		return nil, nil
-	}
-	raw, err := configs.ReadSecretsKeys(c.SecretsKeyFile)
-	if err != nil {
-		return nil, err
-	}
-	var keys []*secret.Key
-	for _, r := range raw {
-		k, err := secret.NewKey(r)
-		if err != nil {
-			return nil, fmt.Errorf("reading %s: %w", c.SecretsKeyFile, err)
-		}
-		keys = append(keys, k)
-	}
-	ring := secret.NewRing(keys[0], keys[1:]...)
-	return &ring, nil
-}
+// Start must be called before the admin API serves. adminOnLoopback says whether the
+// API is bound to a loopback address, where deleting the last token reopens it to
+// local callers instead of locking everyone out.
+func (st *Store) Start(adminOnLoopback bool) { st.adminOnLoopback.Store(adminOnLoopback) }
 
 // Changed reloads the tokens, and recompiles the plan if its secrets have changed.
 func (st *Store) Changed() {
@@ -86,17 +102,17 @@ func (st *Store) Changed() {
 // origin returns the metadata for the next version of a key.
 func (st *Store) origin(key string, t api.Terms) secret.Origin {
 	version := uint64(0)
-	for _, e := range st.members.Replicas.Secrets.Of(key) {
+	for _, e := range st.tables.Secrets.Of(key) {
 		version = max(version, e.Record.Version.Major)
 	}
-	return secret.Origin{Version: version + 1, At: time.Now().UTC(), By: t.By, Author: string(st.members.Replicas.Id())}
+	return secret.Origin{Version: version + 1, At: time.Now().UTC(), By: t.By, Author: string(st.tables.Id())}
 }
 
 // commit signs, stores and delivers a new version of a secret or token.
 func (st *Store) commit(ctx context.Context, key string, item replica.Sealed, t api.Terms) (api.Change, error) {
 	out := api.Change{
 		Kind: kindOfKey(key), Object: key, At: time.Now().UTC(), By: t.By, Reason: t.Reason,
-		Node: st.Config.Name, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
+		Node: st.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
 	}
 	if t.DryRun {
 		return out, nil
@@ -105,8 +121,8 @@ func (st *Store) commit(ctx context.Context, key string, item replica.Sealed, t 
 	if err != nil {
 		return out, api.Errorf(api.Invalid, "%v", err)
 	}
-	r := st.members.Replicas
-	if err := members.KeepFirst(st.members, replica.SecretBlob, r.Secrets, t.Bypass, members.Draft{Key: key, Version: cluster.Version{Major: version}, Body: body}); err != nil {
+	r := st.tables
+	if err := st.members.Prepare(replica.SecretBlob, r.Secrets, t.Bypass, members.Draft{Key: key, Version: cluster.Version{Major: version}, Body: body}); err != nil {
 		return out, err
 	}
 	message, _, err := r.Secrets.Write(r.Self, key, cluster.Version{Major: version}, body)
@@ -118,7 +134,7 @@ func (st *Store) commit(ctx context.Context, key string, item replica.Sealed, t 
 	err = st.members.Store(replica.KindSecret)
 	st.members.Broadcast(replica.KindSecret, message)
 	out.ID = fmt.Sprintf("%s-%d", key, version)
-	c, err := st.delivery.Deliver(replica.KindSecret, [][]byte{message}, out, err == nil)
+	c, err := st.opts.Deliver(replica.KindSecret, [][]byte{message}, out, err == nil)
 	if err != nil {
 		return out, err
 	}
@@ -126,7 +142,7 @@ func (st *Store) commit(ctx context.Context, key string, item replica.Sealed, t 
 }
 
 func kindOfKey(key string) string {
-	if len(key) > len(replica.TokenPrefix) && key[:len(replica.TokenPrefix)] == replica.TokenPrefix {
+	if strings.HasPrefix(key, replica.TokenPrefix) {
 		return "token"
 	}
 	return "secret"

@@ -14,6 +14,7 @@ import (
 	"meridian/node/replica"
 )
 
+// ReloadTokens rebuilds the index that Authenticate uses from the replicated records.
 func (st *Store) ReloadTokens() {
 	st.tokensMu.Lock() // so that an older list cannot replace a newer one
 	defer st.tokensMu.Unlock()
@@ -24,7 +25,7 @@ func (st *Store) ReloadTokens() {
 // liveTokens lists the tokens that are not deleted.
 func (st *Store) liveTokens() []secret.Token {
 	var list []secret.Token
-	for _, e := range st.members.Replicas.Secrets.Entries() {
+	for _, e := range st.tables.Secrets.Entries() {
 		if t := e.Value.Token; t != nil && !t.Deleted {
 			list = append(list, *t)
 		}
@@ -44,7 +45,7 @@ func (st *Store) Authenticate(_ context.Context, bearer string) (admin.Principal
 // AnyToken reports whether callers must present a token. They must also if the
 // tokens on disk could not be read, because there may have been some.
 func (st *Store) AnyToken() bool {
-	return st.tokens.Load().Len() > 0 || slices.ContainsFunc(st.Problems.All(), func(p api.Problem) bool { return p.Subject == "state/"+replica.SecretBlob })
+	return st.tokens.Load().Len() > 0 || slices.ContainsFunc(st.opts.Problems.All(), func(p api.Problem) bool { return p.Subject == "state/"+replica.SecretBlob })
 }
 
 // Tokens lists the tokens by name.
@@ -84,13 +85,13 @@ func (st *Store) checkAdminRemains(gone secret.Name, t api.Terms) error {
 // openOnLoopback reports whether every caller on this machine is an admin while
 // there is no token.
 func (st *Store) openOnLoopback() bool {
-	c := &st.Config.Admin
-	return !c.AuthRequired && c.ClientCAs == "" && st.loopback()
+	c := &st.opts.Admin
+	return !c.AuthRequired && c.ClientCAs == "" && st.adminOnLoopback.Load()
 }
 
 // DeleteToken deletes a token on all nodes.
 func (st *Store) DeleteToken(ctx context.Context, name string, t api.Terms) (api.Change, error) {
-	for _, e := range st.members.Replicas.Secrets.Of(replica.TokenPrefix + name) {
+	for _, e := range st.tables.Secrets.Of(replica.TokenPrefix + name) {
 		if old := e.Value.Token; old != nil && !old.Deleted {
 			if err := st.checkAdminRemains(old.Name, t); err != nil {
 				return api.Change{}, err
@@ -113,7 +114,7 @@ func (st *Store) AddToken(ctx context.Context, described api.Token, t api.Terms)
 	if _, err := dnswire.ParsePatterns(described.Names); err != nil {
 		return "", out, api.Errorf(api.Invalid, "%v", err)
 	}
-	for _, e := range st.members.Replicas.Secrets.Of(replica.TokenPrefix + described.Name) {
+	for _, e := range st.tables.Secrets.Of(replica.TokenPrefix + described.Name) {
 		if old := e.Value.Token; old != nil && !old.Deleted {
 			return "", out, api.Errorf(api.Conflict, "token %q already exists; delete it first, or choose another name", described.Name)
 		}

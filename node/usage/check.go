@@ -23,16 +23,16 @@ const (
 // something that has recently had traffic on any node. Nodes that do not respond are
 // ignored, because it must be possible to change the plan during an outage, unless none
 // of the nodes that could have seen the traffic responds.
-func Check(ctx context.Context, m *members.Members, before, next *current.Generation) []current.Danger {
+func (t *Tracker) Check(ctx context.Context, before, next *current.Generation) []current.Danger {
 	removals := configs.Compiled{Service: before.Service, Bundle: before.Bundle}.RemovedBy(configs.Compiled{Service: next.Service, Bundle: next.Bundle})
 	if len(removals) == 0 {
 		return nil
 	}
-	t := queryTraffic(ctx, m, removals)
-	if live := slices.DeleteFunc(slices.Clone(removals), func(r configs.Removal) bool { return !t.used[r.Traffic] }); len(live) > 0 {
+	seen := t.queryTraffic(ctx, removals)
+	if live := slices.DeleteFunc(slices.Clone(removals), func(r configs.Removal) bool { return !seen.used[r.Traffic] }); len(live) > 0 {
 		return danger(live, "which had traffic in the last hour")
 	}
-	if unknown := slices.DeleteFunc(removals, t.known); len(unknown) > 0 {
+	if unknown := slices.DeleteFunc(removals, seen.known); len(unknown) > 0 {
 		return danger(unknown, "whose traffic is unknown because no node that serves it responded")
 	}
 	return nil
@@ -69,31 +69,32 @@ func (t traffic) known(r configs.Removal) bool {
 
 // queryTraffic calls this node and all name servers and gateways to find out which of
 // the removals have had traffic.
-func queryTraffic(ctx context.Context, m *members.Members, removals []configs.Removal) traffic {
+func (t *Tracker) queryTraffic(ctx context.Context, removals []configs.Removal) traffic {
 	keys := make([]configs.TrafficKey, len(removals))
 	for i, r := range removals {
 		keys[i] = r.Traffic
 	}
 	body, _ := json.Marshal(keys) // strings always encode
+	m := t.opts.Members
 	others := slices.DeleteFunc(m.Others(), func(r members.Registration) bool {
 		return !r.Has(intent.RoleDNS) && !r.Has(intent.RoleGateway)
 	})
-	self := members.Registration{ID: m.Replicas.Id()}
-	self.Name = m.Config.Name
-	replies, failed := members.AskAll[[]configs.TrafficKey](ctx, m, append(others, self), callUsed, body, queryTimeout, m.Handlers()[callUsed])
-	t := traffic{used: map[configs.TrafficKey]bool{}}
-	t.dns.add(m.Config.Roles.DNS, failed[self.Name] == nil)
-	t.gateway.add(m.Config.Roles.Gateway, failed[self.Name] == nil)
+	self := members.Registration{ID: m.ID()}
+	self.Name = t.opts.Node
+	replies, failed := members.CallAll[[]configs.TrafficKey](ctx, m, append(others, self), callUsed, body, queryTimeout, t.handleUsed)
+	seen := traffic{used: map[configs.TrafficKey]bool{}}
+	seen.dns.add(t.opts.DNS, failed[self.Name] == nil)
+	seen.gateway.add(t.opts.Gateway, failed[self.Name] == nil)
 	for _, node := range others {
-		t.dns.add(node.Has(intent.RoleDNS), failed[node.Name] == nil)
-		t.gateway.add(node.Has(intent.RoleGateway), failed[node.Name] == nil)
+		seen.dns.add(node.Has(intent.RoleDNS), failed[node.Name] == nil)
+		seen.gateway.add(node.Has(intent.RoleGateway), failed[node.Name] == nil)
 	}
 	for _, reply := range replies {
 		for _, key := range reply {
-			t.used[key] = true
+			seen.used[key] = true
 		}
 	}
-	return t
+	return seen
 }
 
 func danger(removals []configs.Removal, why string) []current.Danger {

@@ -3,6 +3,7 @@ package usage
 import (
 	"context"
 	"encoding/json"
+	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -12,9 +13,10 @@ import (
 	"meridian/configs"
 	"meridian/gateway/l4"
 	"meridian/internal/network/dnswire"
-	"meridian/node/base"
 	"meridian/node/current"
+	"meridian/node/lifecycle"
 	"meridian/node/members"
+	"meridian/node/statefile"
 	"meridian/routing"
 )
 
@@ -27,17 +29,30 @@ const (
 	callUsed  = "used" // RPC method that returns those of the given keys that have had traffic
 )
 
-// Sources are where a Tracker finds traffic.
-type Sources struct {
-	Live      func() *current.Live                   // may return nil
+// Options are the parameters of New. All are required.
+type Options struct {
+	Node         string // name of this node
+	DNS, Gateway bool   // roles of this node
+	Members      Members
+	State        *statefile.Dir
+	Group        *lifecycle.Group
+	Logger       *slog.Logger
+
+	Live      func() *current.Live                   // returns nil until there is a plan
 	APIs      func(used func(api, operation string)) // reports those used since the last call
 	Listeners func() []l4.ListenerStatus
 }
 
+// Members calls the other nodes and receives their calls.
+type Members interface {
+	members.Caller
+	Others() []members.Registration
+	Handle(method string, h cluster.Handler)
+}
+
 // Tracker remembers the traffic of one node.
 type Tracker struct {
-	members *members.Members
-	sources Sources
+	opts Options
 
 	collecting sync.Mutex // held from taking flags until they are recorded
 
@@ -50,25 +65,25 @@ type Tracker struct {
 	saved  time.Time
 }
 
-// New makes the tracker of a node, with the traffic from before its restart.
-func New(m *members.Members, s Sources) *Tracker {
-	t := &Tracker{members: m, sources: s, last: map[configs.TrafficKey]time.Time{}, saved: time.Now()}
+// New returns a Tracker that knows the traffic from before the node's restart.
+func New(o Options) *Tracker {
+	t := &Tracker{opts: o, last: map[configs.TrafficKey]time.Time{}, saved: time.Now()}
 	var ages map[configs.TrafficKey]time.Duration
-	m.Restore(stateFile, "traffic from before the restart is unknown", base.Into(&ages))
+	o.State.Restore(stateFile, "traffic from before the restart is unknown", statefile.JSON(&ages))
 	for key, age := range ages {
 		t.last[key] = time.Now().Add(-age)
 	}
-	m.Handle(callUsed, t.handleUsed)
+	o.Members.Handle(callUsed, t.handleUsed)
 	return t
 }
 
 // Start collects and saves traffic until the node stops.
 func (t *Tracker) Start() {
-	t.members.OnStop("traffic on disk", func(context.Context) error {
+	t.opts.Group.OnStop("traffic on disk", func(context.Context) error {
 		t.collectAndSave(0)
 		return nil
 	})
-	t.members.Every("traffic", collectEvery, func() { t.collectAndSave(saveEvery) })
+	t.opts.Group.Every("traffic", collectEvery, func() { t.collectAndSave(saveEvery) })
 }
 
 // Follow collects the traffic of a plan that is being replaced. It must be called
@@ -92,10 +107,10 @@ func (t *Tracker) collect(l *current.Live) {
 		func(name routing.ProfileName) { keys = append(keys, configs.ProfileTraffic(name)) },
 		func(name dnswire.Name, rrtype uint16) { keys = append(keys, configs.RecordTraffic(name, rrtype)) },
 	)
-	t.sources.APIs(func(api, operation string) {
+	t.opts.APIs(func(api, operation string) {
 		keys = append(keys, configs.APITraffic(api, operation), configs.AnyAPITraffic)
 	})
-	t.record(time.Now(), keys, t.sources.Listeners())
+	t.record(time.Now(), keys, t.opts.Listeners())
 }
 
 // record notes keys as used now, along with the listeners that have connections or
@@ -128,7 +143,7 @@ func (t *Tracker) record(now time.Time, keys []configs.TrafficKey, listeners []l
 func (t *Tracker) collectAndSave(maxAge time.Duration) {
 	t.saving.Lock()
 	defer t.saving.Unlock()
-	t.collect(t.sources.Live())
+	t.collect(t.opts.Live())
 	t.mu.Lock()
 	if !t.unsaved && (len(t.last) == 0 || time.Since(t.saved) < maxAge) {
 		t.mu.Unlock()
@@ -140,8 +155,8 @@ func (t *Tracker) collectAndSave(maxAge time.Duration) {
 	}
 	t.unsaved, t.saved = false, time.Now()
 	t.mu.Unlock()
-	if err := t.members.Save(stateFile, ages); err != nil { // tried again after saveEvery
-		t.members.Log.Warn("recent traffic not saved", "error", err)
+	if err := t.opts.State.SaveJSON(stateFile, ages); err != nil { // tried again after saveEvery
+		t.opts.Logger.Warn("recent traffic not saved", "error", err)
 	}
 }
 
@@ -151,7 +166,7 @@ func (t *Tracker) handleUsed(_ context.Context, _ cluster.NodeID, body []byte) (
 	if err := json.Unmarshal(body, &keys); err != nil {
 		return nil, err
 	}
-	t.collect(t.sources.Live())
+	t.collect(t.opts.Live())
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return json.Marshal(slices.DeleteFunc(keys, func(key configs.TrafficKey) bool { return t.last[key].IsZero() }))

@@ -1,0 +1,133 @@
+package notify
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/cluster"
+	"meridian/internal/testing/clocktest"
+	"meridian/node/current"
+	"meridian/node/nodetest"
+	"meridian/node/replica"
+)
+
+// testNotifier is a Notifier on a standalone node, with a fake status and a fake
+// webhook receiver. It must run in a bubble.
+type testNotifier struct {
+	*Notifier
+
+	mu       sync.Mutex
+	problems []api.Problem
+	sender   cluster.NodeID
+	failWith int      // HTTP status of the receiver; 0 accepts
+	accepted []string // texts of the accepted messages
+	ids      []string // IDs of all requests
+}
+
+// electing is a Members in which the test chooses the sender.
+type electing struct {
+	Members
+	n *testNotifier
+}
+
+func (e electing) Candidates(time.Time, func(*replica.Report) bool) []cluster.NodeID {
+	e.n.mu.Lock()
+	defer e.n.mu.Unlock()
+	return []cluster.NodeID{e.n.sender}
+}
+
+func startNotifier(t *testing.T) *testNotifier {
+	t.Helper()
+	f := nodetest.New(t)
+	l := nodetest.Live(t, nodetest.Header+`notifications: [{name: hook, type: Webhook, url: "https://hooks.test/in"}]`+"\n")
+	n := &testNotifier{sender: f.Members.ID()}
+	var err error
+	n.Notifier, err = New(Options{
+		Node: nodetest.Name, Timing: DefaultTiming(), Tables: f.Members.Tables(), Members: electing{f.Members, n},
+		Group: f.Group, Logger: f.Logger, Registerer: f.Registry, Event: f.Event,
+		Serving: func() (*current.Live, error) { return l, nil },
+		Drills:  func(context.Context, int) (api.Drills, error) { return api.Drills{}, nil },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	n.transport = n
+	n.Start(func(context.Context) (api.Status, error) {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		return api.Status{Problems: n.problems}, nil
+	})
+	time.Sleep(time.Minute)
+	return n
+}
+
+func (n *testNotifier) RoundTrip(r *http.Request) (*http.Response, error) {
+	var e event
+	if err := json.NewDecoder(r.Body).Decode(&e); err != nil {
+		return nil, err
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	w := httptest.NewRecorder()
+	if n.ids = append(n.ids, e.ID); n.failWith != 0 {
+		w.WriteHeader(n.failWith)
+	} else {
+		n.accepted = append(n.accepted, e.Data.Text)
+	}
+	return w.Result(), nil
+}
+
+// run applies change, lets d pass, and checks the texts that were accepted meanwhile.
+func (n *testNotifier) run(t *testing.T, change func(), d time.Duration, want ...string) {
+	t.Helper()
+	n.mu.Lock()
+	n.accepted = nil
+	change()
+	n.mu.Unlock()
+	time.Sleep(d)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if !slices.Equal(n.accepted, want) {
+		t.Errorf("got %q, want %q", n.accepted, want)
+	}
+}
+
+func (n *testNotifier) breakCluster() {
+	n.problems = []api.Problem{{Severity: "critical", Code: "plan_fork", Subject: "plan", Text: "two primaries"}}
+}
+
+func TestOnlyTheSenderNotifies(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		n := startNotifier(t)
+		n.run(t, n.breakCluster, 2*time.Second)
+		n.run(t, func() { n.problems = nil }, time.Minute) // resolved within one batch
+		n.run(t, func() { n.sender = "another"; n.breakCluster() }, time.Minute)
+		n.run(t, func() { n.sender = n.tables.Id() }, time.Minute, "two primaries → meridian status")
+		n.run(t, func() { n.problems = nil }, time.Minute, "resolved: two primaries")
+	})
+}
+
+func TestMessageIsRetriedWithTheSameID(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		n := startNotifier(t)
+		l, _ := n.opts.Serving()
+		n.run(t, func() { n.failWith = http.StatusServiceUnavailable; n.breakCluster() }, time.Minute)
+		if got := n.Problems(l, time.Now()); len(got) != 1 || got[0].Code != "notification_failing" {
+			t.Errorf("got %+v, want notification_failing", got)
+		}
+		n.run(t, func() { n.failWith = 0 }, 10*time.Minute, "two primaries → meridian status")
+		if len(n.ids) < 2 || len(slices.Compact(slices.Clone(n.ids))) != 1 {
+			t.Errorf("got IDs %q, want several attempts with one ID", n.ids)
+		}
+		if got := n.Problems(l, time.Now()); len(got) != 0 {
+			t.Errorf("after the delivery: got %+v, want no problems", got)
+		}
+	})
+}

@@ -1,0 +1,102 @@
+package plans
+
+import (
+	"context"
+	"log/slog"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"meridian/admin/api"
+	"meridian/cluster"
+	"meridian/cluster/intent"
+	"meridian/configs"
+	"meridian/node/current"
+	"meridian/node/delivery"
+	"meridian/node/filewatch"
+	"meridian/node/lifecycle"
+	"meridian/node/members"
+	"meridian/node/replica"
+	"meridian/node/statefile"
+	"meridian/routing"
+)
+
+// Options are the parameters of New. They are required unless noted.
+type Options struct {
+	Node      string // name of this node
+	File      string // path of the service document; empty if the node has none
+	Source    string // planSource, either "file" or "api"
+	Clustered bool   // whether the node file has a cluster block
+	Pinned    bool   // whether cluster.trust is pinned
+	HadPlan   bool   // whether this node has served a plan before
+
+	Compiler   *current.Compiler
+	Tables     *replica.Set
+	State      *statefile.Dir
+	Group      *lifecycle.Group
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
+	Event      func(kind, subject, format string, args ...any)
+
+	Publisher  Publisher
+	Members    Members
+	RPC        RPC
+	Replicator Replicator
+	Overrides  Overrides
+
+	// Serve makes g the active plan and returns once it is. rejected is the reason why
+	// a newer document is not used, if there is one.
+	Serve func(g *current.Generation, durable bool, rejected string)
+	// Deliver pushes a committed plan to the other nodes.
+	Deliver func(kind cluster.Kind, messages [][]byte, change api.Change, durable bool) (*delivery.Change, error)
+	// CheckTraffic is the safety check for removing something that has traffic.
+	CheckTraffic func(ctx context.Context, before, next *current.Generation) []current.Danger
+	// SafeToRemove reports whether a disabled location has stopped receiving clients.
+	SafeToRemove func(ctx context.Context, l *current.Live, name routing.LocationName) bool
+	// WatchFiles calls changed whenever the content of one of the files changes.
+	WatchFiles func(files func() []string, changed func(), log *slog.Logger) (*filewatch.Watcher, error)
+	// ReadDocument reads the service document. If nil, configs.LoadBundle is used.
+	ReadDocument func(path string) (*configs.Bundle, error)
+}
+
+// Publisher provides the active plan and records its status.
+type Publisher interface {
+	Load() *current.Live
+	Serving() (*current.Live, error)
+	Flush()
+	SetRejected(reason string)
+	MarkDurable()
+	Confirm(source string, durable bool)
+}
+
+// Members is a read-only view of the cluster's nodes.
+type Members interface {
+	Directory() intent.Registry
+	Find(node string) (intent.Node, error)
+	NameOf(id cluster.NodeID) string
+	Registered() []members.Registration
+	Others() []members.Registration
+	Reachable() []members.Registration
+	Gossip() map[cluster.NodeID]cluster.Member
+	Reports() map[cluster.NodeID]members.Report
+}
+
+// RPC calls other nodes and receives their calls.
+type RPC interface {
+	CallAlive(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error)
+	Handle(method string, h cluster.Handler)
+}
+
+// Replicator saves heads and sends them to the other nodes.
+type Replicator interface {
+	MustStore(bypass []string) bool
+	Prepare(file string, l members.Ledger, bypass []string, drafts ...members.Draft) error
+	Store(kind cluster.Kind) error
+	Broadcast(kind cluster.Kind, messages ...[]byte)
+}
+
+// Overrides sets the overrides that mark a location for removal, and describes those
+// that take precedence over a plan.
+type Overrides interface {
+	Execute(ctx context.Context, commands []intent.Command, t api.Terms) (api.Change, error)
+	Describe(h *intent.Held, l *current.Live) *api.Intent
+}

@@ -1,0 +1,62 @@
+package secretstore
+
+import (
+	"fmt"
+	"sync/atomic"
+
+	"meridian/cluster"
+	"meridian/configs"
+	"meridian/internal/storage/secret"
+	"meridian/node/replica"
+)
+
+// Values decrypts secrets. It is separate from Store because the plan compiler needs
+// the values, while Store needs the plans.
+type Values struct {
+	table *cluster.Ledger[replica.Sealed]
+	ring  atomic.Pointer[secret.Ring] // set by Store.Open
+}
+
+// NewValues returns a reader for the secrets in table. It can decrypt them once the
+// Store that uses it has been opened.
+func NewValues(table *cluster.Ledger[replica.Sealed]) *Values { return &Values{table: table} }
+
+// Ring returns the keys that encrypt secrets, or nil if this node has none.
+func (v *Values) Ring() *secret.Ring { return v.ring.Load() }
+
+// Value returns the newest value of a secret.
+func (v *Values) Value(name string) (value string, ok bool) {
+	if v.Ring() == nil {
+		return "", false
+	}
+	for _, e := range v.table.Of(replica.SecretPrefix + name) {
+		if s := e.Value.Secret; s != nil && !s.Deleted {
+			if clear, err := v.Ring().Open(*s); err == nil {
+				return string(clear), true
+			}
+		}
+	}
+	return "", false
+}
+
+// openRing reads the keys that encrypt secrets. It returns nil if no key file is
+// configured.
+func openRing(keyFile string) (*secret.Ring, error) {
+	if keyFile == "" {
+		return nil, nil
+	}
+	raw, err := configs.ReadSecretsKeys(keyFile)
+	if err != nil {
+		return nil, err
+	}
+	var keys []*secret.Key
+	for _, r := range raw {
+		k, err := secret.NewKey(r)
+		if err != nil {
+			return nil, fmt.Errorf("reading %s: %w", keyFile, err)
+		}
+		keys = append(keys, k)
+	}
+	ring := secret.NewRing(keys[0], keys[1:]...)
+	return &ring, nil
+}
