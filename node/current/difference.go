@@ -11,24 +11,23 @@ import (
 	"meridian/routing"
 )
 
-// Bounds of what is compared.
+// Limits on the size of a comparison.
 const (
 	maxGroups   = 2000 // client groups compared; more than the built-in table has
 	maxProfiles = 2000 // profiles compared
-	maxExamples = 3    // changes shown of one profile
-	maxLines    = 20   // lines shown of each list of changes
+	maxExamples = 3    // examples shown per profile
+	maxLines    = 20   // lines shown per list of changes
 )
 
-// Compare compares the answers in service with those of a generation, with the
-// same health and orders. One client stands for all that the tables treat
-// alike.
+// Compare returns the differences between the current answers and those of g, assuming
+// the same health and overrides. It tests one client from each group of clients that
+// the client tables treat alike.
 func Compare(before *Live, g *Generation) *api.AnswerChanges {
 	outcome := intent.Fold(g.WantedOf(before.Intents))
 	return CompareSnapshots(before, g, g.Fold(&outcome, before.Verdicts, before.Addresses, nil, before.Folded).Snapshot())
 }
 
-// CompareSnapshots compares the answers in service with those of a generation's
-// snapshot.
+// CompareSnapshots is like Compare, for a given snapshot of g.
 func CompareSnapshots(before *Live, g *Generation, after *routing.Snapshot) *api.AnswerChanges {
 	clients := representatives(g.Geo.groups.get(before.Structure.Clients(), after.Clients()))
 	d := &api.AnswerChanges{Groups: len(clients)}
@@ -37,7 +36,7 @@ func CompareSnapshots(before *Live, g *Generation, after *routing.Snapshot) *api
 			d.Skipped = len(g.Service.Plan.Profiles) - maxProfiles
 			break
 		}
-		if p, changed := differProfile(before.Snapshot, after, routing.ProfileID(i), clients); changed {
+		if p, changed := compareProfile(before.Snapshot, after, routing.ProfileID(i), clients); changed {
 			d.Profiles = append(d.Profiles, p)
 		}
 	}
@@ -54,7 +53,7 @@ func CompareSnapshots(before *Live, g *Generation, after *routing.Snapshot) *api
 	return d
 }
 
-func differProfile(before, after *routing.Snapshot, id routing.ProfileID, clients []routing.Client) (api.ProfileChange, bool) {
+func compareProfile(before, after *routing.Snapshot, id routing.ProfileID, clients []routing.Client) (api.ProfileChange, bool) {
 	name := after.Plan().Profiles[id].Name
 	p := api.ProfileChange{Name: string(name), Kind: "changed"}
 	old, known := before.ProfileID(name)
@@ -69,7 +68,7 @@ func differProfile(before, after *routing.Snapshot, id routing.ProfileID, client
 		}
 		if p.Groups++; len(p.Examples) < maxExamples {
 			prefix, _ := c.Addr.Prefix(int(c.Bits))
-			p.Examples = append(p.Examples, api.AnswerChange{Client: prefix.String(), Geo: string(geoOf(after, c)), Before: was.beside(is), After: is.beside(was)})
+			p.Examples = append(p.Examples, api.AnswerChange{Client: prefix.String(), Geo: string(geoOf(after, c)), Before: was.versus(is), After: is.versus(was)})
 		}
 	}
 	return p, p.Groups > 0
@@ -83,36 +82,36 @@ func representatives(groups []comparedGroup) (out []routing.Client) {
 	return out
 }
 
-// answered is a client's answer, in a form that can be compared between plans.
-type answered struct {
+// comparableAnswer is a client's answer in a form that can be compared between plans.
+type comparableAnswer struct {
 	text string
 	ttl  uint32 // seconds
 }
 
-// beside writes an answer next to another one: with its TTL if only that
-// differs.
-func (a answered) beside(b answered) string {
+// versus formats a for display next to b. It includes the TTL if that is the only
+// difference.
+func (a comparableAnswer) versus(b comparableAnswer) string {
 	if a.text == b.text && a.ttl != b.ttl {
 		return fmt.Sprintf("%s ttl %d", a.text, a.ttl)
 	}
 	return a.text
 }
 
-func answerOf(s *routing.Snapshot, id routing.ProfileID, c routing.Client) answered {
+func answerOf(s *routing.Snapshot, id routing.ProfileID, c routing.Client) comparableAnswer {
 	var d routing.Decision
 	s.Decide(&routing.Query{Profile: id, Client: c}, &d)
 	if d.Set == routing.NoSet {
-		return answered{text: "no answer"}
+		return comparableAnswer{text: "no answer"}
 	}
 	set := s.Set(d.Set)
 	if set.Name != "" {
-		return answered{set.Name, d.TTL}
+		return comparableAnswer{set.Name, d.TTL}
 	}
 	var parts []string
 	for _, a := range slices.Concat(set.IPv4, set.IPv6) {
 		parts = append(parts, a.String())
 	}
-	return answered{strings.Join(parts, " "), d.TTL}
+	return comparableAnswer{strings.Join(parts, " "), d.TTL}
 }
 
 func geoOf(s *routing.Snapshot, c routing.Client) routing.GeoCode {
@@ -120,7 +119,7 @@ func geoOf(s *routing.Snapshot, c routing.Client) routing.GeoCode {
 	return t.Info(t.Class(t.Find(c.Addr))).Geo
 }
 
-// textOf summarizes the changes in one line, then gives examples.
+// textOf formats the changes as a one-line summary followed by examples.
 func textOf(d *api.AnswerChanges) string {
 	var parts []string
 	for _, p := range d.Profiles[:min(len(d.Profiles), 5)] {
@@ -133,7 +132,7 @@ func textOf(d *api.AnswerChanges) string {
 		parts = append(parts, fmt.Sprintf("no answer changes for any of %d client groups", d.Groups))
 	}
 	if len(d.Zone) > 0 {
-		parts = append(parts, api.Counted(len(d.Zone), "record of the zone changes", "records of the zone change"))
+		parts = append(parts, api.Counted(len(d.Zone), "changed zone record", "changed zone records"))
 	}
 	if len(d.Gateway) > 0 {
 		parts = append(parts, api.Counted(len(d.Gateway), "gateway change"))
@@ -154,7 +153,7 @@ func textOf(d *api.AnswerChanges) string {
 	return strings.Join(lines, "\n")
 }
 
-// firstLines indents the first of some lines, and counts the rest.
+// firstLines indents the first maxLines lines, and replaces the rest with a count.
 func firstLines(all []string, rest string) (out []string) {
 	for _, line := range all[:min(len(all), maxLines)] {
 		out = append(out, "  "+line)

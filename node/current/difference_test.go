@@ -73,9 +73,9 @@ func TestDifference(t *testing.T) {
 		{name: "an address", old: "192.0.2.9", new: "192.0.2.8", want: map[string]string{"still": "changed"}, all: true, summary: "still changed", line: "192.0.2.9 -> 192.0.2.8"},
 		{name: "only the TTL", old: "ttl: 30", new: "ttl: 60", want: map[string]string{"shop": "changed"}, all: true, summary: "shop changed", line: " ttl 30 -> "},
 		{name: "a location off", old: "{name: West Europe,", new: "{name: West Europe, disableGateway: true,", want: map[string]string{"near": "changed", "contoso": "changed", "contoso-westeurope-01.regional": "changed", "e1.node": "changed"}, summary: "near changed", line: "192.0.2.20 -> 192.0.2.10"},
-		{name: "removed and added", old: "name: still", new: "name: other", want: map[string]string{"still": "removed", "other": "added"}, all: true, summary: "other added", line: "- still.gtm.test. is a profile's"},
-		{name: "a record", old: `TXT "one"`, new: `TXT "two"`, summary: "2 records of the zone change", line: `"two"`},
-		{name: "glue", old: "addresses: [127.0.0.1]", new: "addresses: [127.0.0.2]", summary: "2 records of the zone change", line: "+ ns1.gtm.test. 86400 IN A 127.0.0.2"},
+		{name: "removed and added", old: "name: still", new: "name: other", want: map[string]string{"still": "removed", "other": "added"}, all: true, summary: "other added", line: "- still.gtm.test. (name of a profile)"},
+		{name: "a record", old: `TXT "one"`, new: `TXT "two"`, summary: "2 changed zone records", line: `"two"`},
+		{name: "glue", old: "addresses: [127.0.0.1]", new: "addresses: [127.0.0.2]", summary: "2 changed zone records", line: "+ ns1.gtm.test. 86400 IN A 127.0.0.2"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -114,7 +114,7 @@ func TestDifference(t *testing.T) {
 // TestOneOfAKind: texts about one thing speak of one.
 func TestOneOfAKind(t *testing.T) {
 	got, _, _ := strings.Cut(textOf(&api.AnswerChanges{Groups: 2, Skipped: 1, Zone: []string{"a"}}), "\n")
-	if want := "no answer changes for any of 2 client groups, 1 record of the zone changes, 1 profile not compared"; got != want {
+	if want := "no answer changes for any of 2 client groups, 1 changed zone record, 1 profile not compared"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

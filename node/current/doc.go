@@ -1,17 +1,18 @@
-// Package current is what a node serves: the compiled plan with operators'
-// orders, verdicts of probes and addresses of names folded in, published as one
-// immutable value.
+// Package current compiles plans and publishes the state that a node serves.
 //
-//	Bundle ─► Compiler ─► Generation ┐
-//	orders, verdicts, addresses ─────┴► Publisher (one goroutine) ─► Live ─► DNS, gateway, admin API
+// The Compiler turns a service document into a Generation. The Publisher combines that
+// with the overrides, the health statuses and the resolved addresses into an immutable
+// Live, which readers load from an atomic pointer:
 //
-// Other packages send changes to the Publisher, and read the Live value that it
-// stored last. The effects of a new plan are computed before it is published:
-// what changes (Compare), and what must not happen by accident (Dangers).
+//	service document ─► Compiler ─► Generation ┐
+//	overrides, health statuses, addresses ─────┴► Publisher ─► Live ─► DNS, gateway, admin API
 //
-// A new learned table or geo database changes only the client table of a
-// generation. The Publisher rebuilds that in the background (rebuild.go).
+// Only the Publisher's goroutine builds a Live. Other packages queue updates through
+// its methods (updates.go). When a geo database or the learned latency table changes,
+// it rebuilds the client table in the background (rebuild.go).
 //
-// It does not depend on the node, the cluster or the disk: functions and values
-// are passed in.
+// A plan can be examined before it is applied. Compare lists the answers that would
+// change, and Dangers runs the safety checks.
+//
+// The package does not talk to other nodes and keeps no state files.
 package current

@@ -13,63 +13,63 @@ import (
 	"meridian/routing"
 )
 
-// Folding is everything a State is made of: the document, operators' orders,
-// verdicts of probes, addresses of flattened names, which nodes are leaving, and
-// the time. Each part of a State is made by one function, whether all parts are
-// made or a few.
+// Folding holds the inputs of a routing.State: the compiled plan, the overrides, the
+// health statuses, the addresses of flattened names, the nodes that are leaving, and
+// the time. Full and incremental updates use the same function for each part of the
+// State.
 type Folding struct {
 	*Generation
-	orders    orders
+	overrides overrideSet
 	Verdicts  map[healthprobe.TargetID]healthprobe.Decision
 	Addresses map[dnswire.Name]resolver.Answer
 	leaving   map[string]bool
-	Folded    time.Time // at which the ages of orders and gateways were taken
+	Folded    time.Time // the time to which the ages of overrides and gateways refer
 
 	drillModes map[routing.LocationName]drill.Mode
 }
 
-// orders are the operators' orders for the objects of a plan.
-type orders struct {
+// overrideSet holds the overrides that apply to the objects of a plan.
+type overrideSet struct {
 	profiles  map[routing.ProfileID]routing.Switch
-	endpoints map[routing.EndpointID]order
-	locations map[routing.LocationID]order
-	verdicts  map[healthprobe.TargetID]routing.Health // in place of the probes' verdicts
+	endpoints map[routing.EndpointID]override
+	locations map[routing.LocationID]override
+	health    map[healthprobe.TargetID]routing.Health // forced health statuses
 }
 
-// order is the operators' order for an endpoint or a location.
-type order struct {
+// override is the combined override of an endpoint or a location.
+type override struct {
 	switched bool
 	to       routing.Switch
 	shed     uint16
 }
 
-// Fold collects what a State is made of; outcome and the maps may be nil.
+// Fold combines g with the other inputs of a routing.State. o and the maps may be nil.
 func (g *Generation) Fold(
 	o *intent.Outcome, verdicts map[healthprobe.TargetID]healthprobe.Decision, addrs map[dnswire.Name]resolver.Answer, leaving map[string]bool, now time.Time,
 ) *Folding {
 	f := &Folding{Generation: g, Verdicts: verdicts, Addresses: addrs, leaving: leaving, Folded: now}
 	if o != nil {
-		f.orders, f.drillModes = g.ordersOf(o), drillModesOf(o)
+		f.overrides, f.drillModes = g.overridesOf(o), drillModesOf(o)
 	}
 	return f
 }
 
-// Snapshot makes the complete Snapshot from scratch.
+// Snapshot builds the routing snapshot from scratch.
 func (f *Folding) Snapshot() *routing.Snapshot { return f.Structure.Publish(f.state(), nil) }
 
-// Since makes the same Snapshot from the one in service. It recomputes only
-// what Changes lists and what operators' orders, old and new, apply to.
+// Since builds the same snapshot as Snapshot, incrementally from before. It recomputes
+// only the objects in n and those that have or had an override.
 func (f *Folding) Since(before *Live, n Changes) *routing.Snapshot {
 	switch {
 	case before == nil:
 		return f.Snapshot()
 	case n.plan, before.Structure != f.Structure:
-		return f.Structure.Publish(f.state(), before.Snapshot) // its answers keep their ids where the structure is the same
+		return f.Structure.Publish(f.state(), before.Snapshot) // answers keep their IDs if the structure is unchanged
 	}
-	return before.Snapshot.Update(f.change(&before.Folding.orders, n))
+	return before.Snapshot.Update(f.change(&before.Folding.overrides, n))
 }
 
-// state makes all parts of a State.
+// state builds the complete routing.State.
 func (f *Folding) state() *routing.State {
 	st := f.Structure.NewState()
 	for id := range st.Profiles {
@@ -88,7 +88,7 @@ func (f *Folding) state() *routing.State {
 func (f *Folding) Leaving(node string) bool { return f.leaving[node] }
 
 func (f *Folding) profile(id routing.ProfileID) routing.Switch {
-	if to, ordered := f.orders.profiles[id]; ordered {
+	if to, ordered := f.overrides.profiles[id]; ordered {
 		return to
 	}
 	return f.Service.Switches.Profiles[id]
@@ -102,7 +102,7 @@ func (f *Folding) endpoint(id routing.EndpointID) routing.EndpointState {
 	if name, flattened := f.Index.Flattened[id]; flattened {
 		e.Addrs = f.Addresses[name].Addrs
 	}
-	if o, ordered := f.orders.endpoints[id]; ordered {
+	if o, ordered := f.overrides.endpoints[id]; ordered {
 		o.apply(&e.Switch, &e.Shed)
 	}
 	return e
@@ -125,16 +125,16 @@ func (f *Folding) Location(id routing.LocationID) routing.LocationState {
 		}
 	}
 	f.warmUp(id, &l)
-	if o, ordered := f.orders.locations[id]; ordered {
+	if o, ordered := f.overrides.locations[id]; ordered {
 		o.apply(&l.Switch, &l.Shed)
 	}
 	return l
 }
 
-// Health is the verdict on a target: the operators' if there is one, else that
-// of the probes.
+// Health returns the health status of a target. An override takes precedence over the
+// probes.
 func (f *Folding) Health(id healthprobe.TargetID) routing.Health {
-	if h, forced := f.orders.verdicts[id]; forced {
+	if h, forced := f.overrides.health[id]; forced {
 		return h
 	}
 	if r := f.Verdicts[id]; !r.Failing {
@@ -143,24 +143,24 @@ func (f *Folding) Health(id healthprobe.TargetID) routing.Health {
 	return routing.Failing
 }
 
-func (o *order) apply(sw *routing.Switch, shed *uint16) {
+func (o *override) apply(sw *routing.Switch, shed *uint16) {
 	*shed = o.shed
 	if o.switched {
 		*sw = o.to
 	}
 }
 
-// Changes is what has changed since the last publish, besides orders.
+// Changes lists what has changed since the last publish, apart from the overrides.
 type Changes struct {
-	plan      bool // everything
+	plan      bool // the plan, and therefore everything
 	targets   []healthprobe.TargetID
 	names     []dnswire.Name
-	locations []routing.LocationID // whose gateways warm up
-	Nodes     bool                 // which of them are leaving
+	locations []routing.LocationID // locations with a gateway that is warming up
+	Nodes     bool                 // the set of leaving nodes
 }
 
-// change makes the parts of a State that changes may affect.
-func (f *Folding) change(before *orders, n Changes) *routing.Change {
+// change recomputes the parts of the State that may have changed.
+func (f *Folding) change(before *overrideSet, n Changes) *routing.Change {
 	c := &routing.Change{
 		Profiles:  map[routing.ProfileID]routing.Switch{},
 		Endpoints: map[routing.EndpointID]routing.EndpointState{},
@@ -185,13 +185,13 @@ func (f *Folding) change(before *orders, n Changes) *routing.Change {
 			c.Locations[routing.LocationID(id)] = f.Location(routing.LocationID(id))
 		}
 	}
-	f.changeOrdered(c, before)
-	f.changeOrdered(c, &f.orders)
+	f.changeOverridden(c, before)
+	f.changeOverridden(c, &f.overrides)
 	return c
 }
 
-// changeOrdered makes the parts that orders apply to.
-func (f *Folding) changeOrdered(c *routing.Change, o *orders) {
+// changeOverridden recomputes the objects that have an override in o.
+func (f *Folding) changeOverridden(c *routing.Change, o *overrideSet) {
 	for id := range o.profiles {
 		c.Profiles[id] = f.profile(id)
 	}
@@ -201,12 +201,12 @@ func (f *Folding) changeOrdered(c *routing.Change, o *orders) {
 	for id := range o.locations {
 		c.Locations[id] = f.Location(id)
 	}
-	for id := range o.verdicts {
+	for id := range o.health {
 		f.changeTarget(c, id)
 	}
 }
 
-// changeTarget makes the parts that depend on the verdict on a target.
+// changeTarget recomputes the objects that depend on the health of a target.
 func (f *Folding) changeTarget(c *routing.Change, target healthprobe.TargetID) {
 	m := f.Index.Monitor[target]
 	switch {
@@ -220,12 +220,12 @@ func (f *Folding) changeTarget(c *routing.Change, target healthprobe.TargetID) {
 	}
 }
 
-// ordersOf finds the objects that an outcome applies to; objects that the plan
-// does not have are left out.
-func (g *Generation) ordersOf(o *intent.Outcome) orders {
-	out := orders{
-		profiles: map[routing.ProfileID]routing.Switch{}, endpoints: map[routing.EndpointID]order{},
-		locations: map[routing.LocationID]order{}, verdicts: map[healthprobe.TargetID]routing.Health{},
+// overridesOf maps the effective overrides to the plan's objects. It ignores overrides
+// of objects that are not in the plan.
+func (g *Generation) overridesOf(o *intent.Outcome) overrideSet {
+	out := overrideSet{
+		profiles: map[routing.ProfileID]routing.Switch{}, endpoints: map[routing.EndpointID]override{},
+		locations: map[routing.LocationID]override{}, health: map[healthprobe.TargetID]routing.Health{},
 	}
 	for t, e := range o.Effective {
 		rest := t.Object.Name()
@@ -243,17 +243,17 @@ func (g *Generation) ordersOf(o *intent.Outcome) orders {
 				out.endpoints[id] = out.endpoints[id].with(t.Property, intent.EndpointStatus, Disabled, &e)
 			}
 		case "target":
-			if h, forced := verdictOf(t.Property, e.Text); forced {
-				out.verdicts[healthprobe.TargetID(strings.TrimPrefix(string(t.Object), "target/"))] = h
+			if h, forced := forcedHealth(t.Property, e.Text); forced {
+				out.health[healthprobe.TargetID(strings.TrimPrefix(string(t.Object), "target/"))] = h
 			}
 		}
 	}
 	return out
 }
 
-// with adds the order for one property: the property that switches, whose text
-// for disabled is off, or the share of clients sent elsewhere.
-func (o order) with(p, switches intent.Property, off string, e *intent.Effective) order {
+// with returns o with the override of property p added. switches is the property that
+// enables or disables the object, and off is its value for disabled.
+func (o override) with(p, switches intent.Property, off string, e *intent.Effective) override {
 	switch p {
 	case switches:
 		o.switched, o.to = true, switchOf(e, off)
@@ -263,9 +263,8 @@ func (o order) with(p, switches intent.Property, off string, e *intent.Effective
 	return o
 }
 
-// verdictOf parses the verdict that operators have set in place of that of the
-// probes.
-func verdictOf(p intent.Property, text string) (h routing.Health, forced bool) {
+// forcedHealth parses the health status that an override forces, if any.
+func forcedHealth(p intent.Property, text string) (h routing.Health, forced bool) {
 	switch {
 	case p != intent.Verdict:
 	case text == "up":

@@ -24,33 +24,33 @@ import (
 	"meridian/routing/geo/rtt"
 )
 
-// Generation is a compiled service document: everything that does not depend on
-// health.
+// Generation is a compiled plan. It holds everything that does not depend on health or
+// overrides.
 type Generation struct {
 	Bundle      *configs.Bundle
 	Service     *configs.Service
 	Source      string // where the document came from
 	Applied     time.Time
 	latency     *geo.LatencyTable
-	Learned     *rtt.Table // may be nil; the structure follows it only with geo.learn: apply
+	Learned     *rtt.Table // may be nil; it affects routing only with geo.learn: apply
 	priors      func(rtt.Scope) rtt.Prior
 	places      []geo.Place
 	Geo         *geoSource
-	databases   []geo.Database // what the structure was made from
+	databases   []geo.Database // the databases that Structure was built from
 	Structure   *routing.Structure
-	NeverChosen []NeverChosen // by the client table of Structure
+	NeverChosen []NeverChosen // according to the client table of Structure
 	zones       []dnsserver.Zone
 	atPlaces    map[routing.LocationID]dnsserver.ServiceBinding
 	Index       index
-	registered  []configs.Gateway            // by nodes, when it was compiled
-	secrets     map[string][sha256.Size]byte // checksums of the values of the secrets it names; all zero for a missing one
-	Lacks       map[string]string            // why secrets that it names are not used, by name
+	registered  []configs.Gateway            // the gateways that were registered at compile time
+	secrets     map[string][sha256.Size]byte // checksums of the secrets that the plan refers to; zero for a missing one
+	Lacks       map[string]string            // for each secret that cannot be used, the reason
 	Version     intent.PlanVersion
-	Serial      uint32 // version.Seq: the SOA serial of the zones
+	Serial      uint32 // Version.Seq, which is the SOA serial of the zones
 }
 
-// geoSource is the source of client tables. It has a metrics registry of its
-// own, which is dropped together with it.
+// geoSource is the source of client tables. It has a separate metrics registry, so that
+// its metrics disappear when it is replaced.
 type geoSource struct {
 	Atlas
 	builtIn   geo.BuiltIn
@@ -59,16 +59,16 @@ type geoSource struct {
 	groups    groupCache
 }
 
-// Atlas finds where clients are; its files may change while it is in use.
-// geo.Source implements it.
+// Atlas locates clients. Its files may change while it is in use. geo.Source implements
+// it.
 type Atlas interface {
-	charts
+	atlasData
 	Start() error
 	Shutdown(ctx context.Context) error
 }
 
-// charts is the data of an atlas.
-type charts interface {
+// atlasData is the read-only part of an Atlas.
+type atlasData interface {
 	Table(places []geo.Place, latency *geo.LatencyTable, learned *rtt.Table) (*routing.ClientTable, error)
 	Times(places []geo.Place, latency *geo.LatencyTable, learned *rtt.Table) func(client netip.Addr) []float64
 	RoundTrips(places []geo.Place, latency *geo.LatencyTable, learned *rtt.Table, client netip.Addr) geo.RoundTrips
@@ -79,19 +79,19 @@ type charts interface {
 
 func OpenAtlas(o geo.Options) (Atlas, error) { return geo.Open(o) }
 
-// Compiler compiles documents. It runs in check, at start and on every reload:
-// what it accepts can be served.
+// Compiler compiles service documents. "meridian check", start-up and every reload use
+// it, so a document that it accepts can be served.
 type Compiler struct {
 	Atlas     func(geo.Options) (Atlas, error)
 	Databases []string
 	Log       *slog.Logger
-	Changed   func()                                    // called when a geo database was replaced
+	Changed   func()                                    // called after a geo database has been replaced
 	Learned   func() *rtt.Table                         // returns the learned table for the first plan; may be nil
-	Node      *configs.Node                             // nil: of no node
-	ReadOnly  bool                                      // the node's data directory must not be written, as in check
-	Secret    func(name string) (value string, ok bool) // nil: every secret is taken to be there
+	Node      *configs.Node                             // nil when a document is checked without a node file
+	ReadOnly  bool                                      // do not write to the node's data directory
+	Secret    func(name string) (value string, ok bool) // if nil, all secrets are assumed to exist
 
-	Registered atomic.Pointer[[]configs.Gateway] // by nodes
+	Registered atomic.Pointer[[]configs.Gateway]
 }
 
 // SetGateways sets the registered gateways that later compilations use. It is safe
@@ -106,14 +106,15 @@ func (c *Compiler) Gateways() []configs.Gateway {
 	return nil
 }
 
-// Lists reports whether a generation was compiled with the gateways registered
-// now and the present secrets.
+// Lists reports whether g was compiled with the currently registered gateways and the
+// current secrets.
 func (c *Compiler) Lists(g *Generation) bool {
 	return (reflect.DeepEqual(g.registered, c.Gateways()) || len(g.registered)+len(c.Gateways()) == 0) && c.Knows(g)
 }
 
-// Ingredients are the gateways registered now and the present values of the
-// secrets that g names.
+// Ingredients returns a partial Generation that records only g's version, the currently
+// registered gateways and the current values of g's secrets. It can be passed to Lists
+// later, to find out whether those have changed.
 func (c *Compiler) Ingredients(g *Generation) *Generation {
 	out := &Generation{Version: g.Version, registered: c.Gateways(), secrets: map[string][sha256.Size]byte{}}
 	for name := range g.secrets {
@@ -122,9 +123,9 @@ func (c *Compiler) Ingredients(g *Generation) *Generation {
 	return out
 }
 
-// Compile makes a generation; unchanged parts are reused from prev, which may
-// be nil. Without prev, secrets that the document names may be missing; with
-// it, only those that prev lacks.
+// Compile compiles a service document. It reuses the unchanged parts of prev, which may
+// be nil. If prev is nil, any secret may be missing. Otherwise a secret may be missing
+// only if it was already missing for prev.
 func (c *Compiler) Compile(b *configs.Bundle, source string, v intent.PlanVersion, prev *Generation) (*Generation, error) {
 	registered := c.Gateways()
 	service, secrets, err := c.read(b, registered, prev)
@@ -133,7 +134,7 @@ func (c *Compiler) Compile(b *configs.Bundle, source string, v intent.PlanVersio
 	}
 	v.Hash = b.Hash
 	g := &Generation{
-		Bundle: b, Service: service, Source: source, registered: registered, secrets: secrets.sums, Lacks: secrets.lacks,
+		Bundle: b, Service: service, Source: source, registered: registered, secrets: secrets.sums, Lacks: secrets.unusable,
 		Version: v, Serial: uint32(v.Seq), Applied: time.Now(), Index: newIndex(service),
 	}
 	g.Learned = c.learned(prev)
@@ -141,7 +142,7 @@ func (c *Compiler) Compile(b *configs.Bundle, source string, v intent.PlanVersio
 		if g.latency, err = geo.ParseLatency(f.Name, f.Data, service.Names); err != nil {
 			return nil, err
 		}
-		service.Warnings = append(service.Warnings, unmeasured(f.Name, g.latency, service.Places)...)
+		service.Warnings = append(service.Warnings, latencyWarnings(f.Name, g.latency, service.Places)...)
 	}
 	if err := g.checkSize(); err != nil {
 		return nil, err
@@ -173,9 +174,9 @@ func (c *Compiler) learned(prev *Generation) *rtt.Table {
 	return nil
 }
 
-// unmeasured returns the warnings of a latency table, and one for each location that
-// the service does not have: its rows have no effect.
-func unmeasured(file string, t *geo.LatencyTable, places []configs.Place) configs.Problems {
+// latencyWarnings returns the warnings of a geo.latency table, plus one for each
+// location in it that is not in the plan.
+func latencyWarnings(file string, t *geo.LatencyTable, places []configs.Place) configs.Problems {
 	known := map[routing.LocationName]bool{}
 	var names []string
 	for _, p := range places {
@@ -192,17 +193,17 @@ func unmeasured(file string, t *geo.LatencyTable, places []configs.Place) config
 		}
 		out = append(out, configs.Problem{
 			File: file, Line: m.Line, Column: m.Column, Path: "location", Warning: true,
-			Message: fmt.Sprintf("%q is no location of this service%s: its rows count for nobody", m.Text, configs.Meant(string(m.Location), names)),
+			Message: fmt.Sprintf("location %q is not in the plan%s, so its rows are ignored", m.Text, configs.Meant(string(m.Location), names)),
 		})
 	}
 	return out
 }
 
-// Provisional reports whether the plan was read from a file by a node that does
-// not write it: any plan of the writer replaces it.
+// Provisional reports whether a node other than the primary read the plan from a local
+// file. Any plan from the primary replaces it.
 func (g *Generation) Provisional() bool { return g.Version.Term == 0 }
 
-// As returns g under another version.
+// As returns a copy of g with a different version and source.
 func (g *Generation) As(v intent.PlanVersion, source string) *Generation {
 	next := *g
 	v.Hash = g.Version.Hash
@@ -217,25 +218,24 @@ func (g *Generation) Declares(name routing.LocationName) bool {
 	return known && g.Service.Places[id].Declared
 }
 
-// NoLocation is the error for a name that no location of the plan has.
+// NoLocation returns the error for a location that is not in the plan.
 func (g *Generation) NoLocation(name string) error {
 	var known []string
 	for i := range g.Service.Regions {
 		known = append(known, string(g.Service.Regions[i].Name))
 	}
 	if len(known) == 0 {
-		return api.Errorf(api.NotFound, "location %q: the plan has no locations", name)
+		return api.Errorf(api.NotFound, "location %q is not in the plan, which has no locations", name)
 	}
-	return api.Errorf(api.NotFound, "location %q: no such location%s: want one of %s", name, configs.Meant(name, known), configs.Listed(known))
+	return api.Errorf(api.NotFound, "location %q is not in the plan%s; known locations are %s", name, configs.Meant(name, known), configs.Listed(known))
 }
 
-// LeavesOut reports whether a service has locations and the given one is not
-// among them.
+// LeavesOut reports whether the plan has locations and name is not one of them.
 func (g *Generation) LeavesOut(name routing.LocationName) bool {
 	return name != "" && len(g.Service.Regions) > 0 && !g.Declares(name)
 }
 
-// PlaceOf returns where a location or a well-known region is.
+// PlaceOf returns the coordinates of a location or of a well-known cloud region.
 func (g *Generation) PlaceOf(name routing.LocationName) (geo.Coordinates, bool) {
 	if id, ok := g.Structure.LocationID(name); ok && g.Service.Places[id].Coordinates != nil {
 		return *g.Service.Places[id].Coordinates, true
@@ -243,18 +243,19 @@ func (g *Generation) PlaceOf(name routing.LocationName) (geo.Coordinates, bool) 
 	return geo.Region(name)
 }
 
-// checkSize refuses a plan that is too large for the prober or the resolver.
+// checkSize rejects a plan that is too large for the prober or the resolver.
 func (g *Generation) checkSize() error {
 	if n := len(g.Service.Monitors); n > healthprobe.MaxTargets {
-		return fmt.Errorf("%d targets to probe: want at most %d", n, healthprobe.MaxTargets)
+		return fmt.Errorf("the plan has %d targets to probe, but the limit is %d", n, healthprobe.MaxTargets)
 	}
 	if n := len(g.ResolvedNames()); n > MaxFlattened {
-		return fmt.Errorf("%d names of endpoints to look up (flatten): want at most %d", n, MaxFlattened)
+		return fmt.Errorf("the plan has %d host names to resolve for flattening, but the limit is %d", n, MaxFlattened)
 	}
 	return nil
 }
 
-// open returns the source of client locations; that of prev if it is the same.
+// open returns the geo source for g. It reuses that of prev if the geo overrides are
+// the same.
 func (c *Compiler) open(g, prev *Generation) (*geoSource, error) {
 	overrides := g.Service.Overrides
 	if prev != nil && reflect.DeepEqual(prev.Geo.overrides, overrides) {
@@ -273,13 +274,13 @@ func (c *Compiler) open(g, prev *Generation) (*geoSource, error) {
 	return s, nil
 }
 
-// build makes the structure and everything derived from it alone. The client
-// table of prev, which may be nil, is reused if it would be the same.
+// build builds the routing structure and checks that DNS answers can be built from it.
+// prev may be nil.
 func (g *Generation) build(prev *Generation) error {
 	g.databases = g.Geo.Databases()
 	table, err := g.clients(prev)
 	if err != nil {
-		return fmt.Errorf("making the client table: %w", err)
+		return fmt.Errorf("building the client table: %w", err)
 	}
 	if g.Structure, err = routing.Build(g.Service.Plan, table); err != nil {
 		return err
@@ -293,13 +294,14 @@ func (g *Generation) build(prev *Generation) error {
 	return nil
 }
 
-// clients makes the client table and the priors, or takes them from prev.
+// clients builds the client table and the priors, or reuses those of prev if they would
+// be the same.
 func (g *Generation) clients(prev *Generation) (*routing.ClientTable, error) {
 	same := prev != nil && prev.Geo == g.Geo && prev.Current() && g.latency == nil && prev.latency == nil &&
 		slices.EqualFunc(prev.places, g.places, samePlace)
 	g.priors = g.Geo.Priors(g.places, g.latency)
 	if same {
-		g.priors = prev.priors // with its cache
+		g.priors = prev.priors // keeps its cache
 	}
 	if same && g.routes().SameRoutes(prev.routes()) {
 		return prev.Structure.Clients(), nil
@@ -314,14 +316,14 @@ func samePlace(a, b geo.Place) bool {
 	return a.Coordinates == nil || *a.Coordinates == *b.Coordinates
 }
 
-// Current reports whether the structure was made from the present databases.
+// Current reports whether the structure was built from the current geo databases.
 func (g *Generation) Current() bool { return sameDatabases(g.databases, g.Geo.Databases()) }
 
 func sameDatabases(a, b []geo.Database) bool {
 	return slices.EqualFunc(a, b, func(a, b geo.Database) bool { return a.SHA256 == b.SHA256 })
 }
 
-// Weighing returns g with other weights of endpoints.
+// Weighing returns a copy of g with different endpoint weights.
 func (g *Generation) Weighing(weights map[routing.EndpointID]int) (*Generation, error) {
 	next, service, plan := *g, *g.Service, *g.Service.Plan
 	plan.Profiles = slices.Clone(plan.Profiles)
@@ -337,7 +339,7 @@ func (g *Generation) Weighing(weights map[routing.EndpointID]int) (*Generation, 
 	return &next, err
 }
 
-// content is what the DNS server answers with a snapshot.
+// content returns the input from which the DNS server builds its answers.
 func (g *Generation) content(s *routing.Snapshot) dnsserver.Content {
 	return dnsserver.Content{Zones: g.zones, Keys: g.Service.UpdateKeys, Snapshot: s, HTTPS: g.Service.HTTPS, LocationHTTPS: g.atPlaces, Unwrap: geo.Unwrap}
 }
@@ -350,8 +352,8 @@ func zonesOf(s *configs.Service, serial uint32) []dnsserver.Zone {
 	return zones
 }
 
-// bindingsOf returns the locations where every gateway offers TLS, all on one
-// port.
+// bindingsOf returns the HTTPS service binding of each location whose gateways all
+// offer TLS on the same port.
 func bindingsOf(s *configs.Service, structure *routing.Structure) map[routing.LocationID]dnsserver.ServiceBinding {
 	places := map[routing.LocationID]dnsserver.ServiceBinding{}
 	mixed := map[routing.LocationID]bool{}

@@ -8,13 +8,12 @@ import (
 	"meridian/routing"
 )
 
-// comparedGroup is the clients that have the same class in one client table, and
-// also the same class in another.
+// comparedGroup is a set of clients that share a class in each of two client tables.
 type comparedGroup struct {
-	client   routing.Client // the first of them
+	client   routing.Client // the first client of the group
 	before   routing.ClassID
-	country  string  // in the second table
-	networks float64 // their size in IPv4 /24 networks; a block of IPv6 addresses counts as one
+	country  string  // according to the second table
+	networks float64 // size in IPv4 /24 networks; an IPv6 block counts as one
 }
 
 // groupCache remembers the last result of comparedGroups. A plan change needs it
@@ -63,9 +62,9 @@ func comparedGroups(before, after *routing.ClientTable) []comparedGroup {
 	return out
 }
 
-// percentOfClients returns the percentage of the clients that are in the
-// selected groups. All countries count equally, however many groups they have.
-// Within a country, groups count by their size.
+// percentOfClients returns the percentage of clients that are in the selected groups.
+// All countries are weighted equally, however many groups they have. Within a country,
+// groups are weighted by size.
 func percentOfClients(groups []comparedGroup, selected func(routing.Client) bool) float64 {
 	sizes := map[string]float64{}
 	for _, g := range groups {

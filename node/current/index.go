@@ -9,27 +9,25 @@ import (
 	"meridian/routing"
 )
 
-// MaxFlattened is the largest number of endpoint names that are looked up to be
-// flattened.
+// MaxFlattened is the maximum number of host names that a plan may need resolved.
 const MaxFlattened = 1 << 15
 
-// index holds what is derived from a document alone and read often: by every
-// publish, every verdict, every view of the API.
+// index holds lookup tables that are derived from the service document alone.
 type index struct {
 	Monitor      map[healthprobe.TargetID]*configs.Monitor
 	byEndpoint   map[routing.EndpointID][]healthprobe.TargetID
 	byLocation   map[routing.LocationName][]healthprobe.TargetID
 	byGateway    map[string][]healthprobe.TargetID
 	hashes       map[uint64]healthprobe.TargetID // by healthprobe.TargetHash
-	subjects     []healthprobe.Subject           // what the quorum decides about
+	subjects     []healthprobe.Subject           // the targets that the quorum decides on
 	Gateways     map[routing.LocationName][]gatewayAddr
-	hostLocation map[dnswire.Name]routing.LocationName // host names of gateways
-	flatHosts    map[dnswire.Name]bool                 // those that some profile answers by their addresses
-	Flattened    map[routing.EndpointID]dnswire.Name   // endpoints answered by the addresses of their names
+	hostLocation map[dnswire.Name]routing.LocationName // the location of each gateway host name
+	flatHosts    map[dnswire.Name]bool                 // gateway host names that some profile flattens
+	Flattened    map[routing.EndpointID]dnswire.Name   // the host name of each flattened endpoint
 	ByName       map[dnswire.Name][]routing.EndpointID
-	Unprobed     map[dnswire.Name]routing.EndpointID // names answered as they are, without a probe that could find them gone; one endpoint each
-	LargestTTL   time.Duration                       // of the names that answer locations
-	byCapacity   bool                                // some weights follow from the number of gateways
+	Unprobed     map[dnswire.Name]routing.EndpointID // host names that are returned unflattened and without probes, each with one endpoint that uses it
+	LargestTTL   time.Duration                       // among the profiles that return locations
+	byCapacity   bool                                // some weights depend on the number of gateways
 }
 
 func newIndex(s *configs.Service) index {
@@ -103,13 +101,13 @@ func (x *index) addHosts(s *configs.Service) {
 	}
 }
 
-// Target finds a target by its hash in rows.
+// Target looks up a target by the hash that identifies it in probe results.
 func (x *index) Target(hash uint64) (healthprobe.TargetID, bool) {
 	id, known := x.hashes[hash]
 	return id, known
 }
 
-// TargetsOf lists the targets whose verdicts determine an endpoint's health.
+// TargetsOf lists the targets that determine the health of a profile's i-th endpoint.
 func (g *Generation) TargetsOf(profile routing.ProfileID, i int) []healthprobe.TargetID {
 	p := &g.Structure.Plan().Profiles[profile]
 	switch t := &p.Endpoints[i].Target; t.Kind {

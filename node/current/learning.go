@@ -52,7 +52,7 @@ func (l *Live) Conditions(now time.Time) rtt.Conditions {
 		p := &plan.Profiles[i]
 		for j := range p.Endpoints {
 			if p.Method == routing.Performance {
-				id, _ := l.Structure.LocationID(cmp.Or(p.Endpoints[j].Location, p.Endpoints[j].Target.Location)) // routing has checked it
+				id, _ := l.Structure.LocationID(cmp.Or(p.Endpoints[j].Location, p.Endpoints[j].Target.Location)) // package routing has validated it
 				at := &out.Locations[id]
 				at.Candidate, at.Available = true, at.Available || l.fullyAvailable(endpoint, id)
 			}

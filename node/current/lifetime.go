@@ -11,12 +11,12 @@ import (
 	"meridian/routing"
 )
 
-// ExpiredTTL is the time to live, in seconds, of addresses that are still
-// answered after a renewal of their lookup has failed.
+// ExpiredTTL is the TTL, in seconds, of addresses that are still returned after their
+// lookup could not be renewed.
 const ExpiredTTL = 5
 
-// Lifetime is how long the addresses of a flattened name are valid. Each lookup
-// renews it, without a publish; before the first lookup it is empty.
+// Lifetime says how long the addresses of a flattened name remain valid. Each lookup
+// updates it in place, without a publish. It is empty before the first lookup.
 type Lifetime struct {
 	atomic.Pointer[[2]resolver.Lifetime]
 }

@@ -17,22 +17,22 @@ import (
 // once for each request and use it throughout.
 type Live struct {
 	*Folding
-	Number   uint64 // counts publishes
+	Number   uint64 // increases with each publish
 	At       time.Time
-	Intents  []intent.Held // what operators want
+	Intents  []intent.Held // all stored overrides
 	Outcome  *intent.Outcome
 	Snapshot *routing.Snapshot
 	View     *dnsserver.View
-	Texts    []dnsserver.Text // TXT records besides those of the plan
-	news     Changes          // since the publish before
-	Alone    bool             // this node has had no contact to most locations for a while
-	Rejected string           // why a newer document is not served; empty: there is none
-	Durable  bool             // the document is safe on this node's disk
+	Texts    []dnsserver.Text // temporary TXT records
+	changes  Changes          // changes since the previous publish
+	Alone    bool             // this node has had no contact with most locations for a while
+	Rejected string           // why a newer service document was rejected; empty if none was
+	Durable  bool             // the plan has been saved to this node's disk
 }
 
-// viewAfter makes the answers that replace those of prev, which may be nil.
-// They are marked if this node has no contact to most others. lifetimes limits
-// the TTL of flattened names.
+// viewAfter builds the DNS view that replaces that of prev, which may be nil. Its
+// answers are marked as stale if this node is isolated. lifetimes limits the TTLs of
+// flattened names.
 func (l *Live) viewAfter(prev *Live, lifetimes map[dnswire.Name]*Lifetime) (*dnsserver.View, error) {
 	if prev != nil && prev.Generation == l.Generation {
 		view, err := prev.View.With(l.Snapshot, l.Alone)
@@ -57,7 +57,7 @@ func (l *Live) viewAfter(prev *Live, lifetimes map[dnswire.Name]*Lifetime) (*dns
 	return dnsserver.Build(c, before)
 }
 
-// Lend returns the generation in service; nil if there is none.
+// Lend returns l.Generation, or nil if l is nil.
 func (l *Live) Lend() *Generation {
 	if l == nil {
 		return nil
@@ -65,17 +65,17 @@ func (l *Live) Lend() *Generation {
 	return l.Generation
 }
 
-// NewlyRuled lists the targets whose verdicts may have changed with a publish.
+// NewlyRuled lists the targets whose health status may have changed in this publish.
 func (l *Live) NewlyRuled() []healthprobe.TargetID {
-	ids := l.news.targets
-	if l.news.plan {
+	ids := l.changes.targets
+	if l.changes.plan {
 		ids = slices.Collect(maps.Keys(l.Verdicts))
 	}
 	return slices.Compact(slices.Sorted(slices.Values(ids)))
 }
 
-// Concerned lists the changed profiles that depend on a target, and their
-// largest TTL.
+// Concerned returns the names and the largest TTL of the changed profiles that depend
+// on a target.
 func (l *Live) Concerned(id healthprobe.TargetID, changed []routing.ProfileID) (ttl uint32, names []string) {
 	m := l.Index.Monitor[id]
 	if m == nil {
@@ -91,7 +91,7 @@ func (l *Live) Concerned(id healthprobe.TargetID, changed []routing.ProfileID) (
 	return ttl, names
 }
 
-// dependsOn reports whether the verdict on a target can affect a profile.
+// dependsOn reports whether the health of a target can affect a profile.
 func (l *Live) dependsOn(p routing.ProfileID, m *configs.Monitor, depth int) bool {
 	if own, _ := l.Structure.Endpoint(m.Position); m.Gateway == "" && own == p {
 		return true
@@ -111,15 +111,15 @@ func (l *Live) dependsOn(p routing.ProfileID, m *configs.Monitor, depth int) boo
 	})
 }
 
-// Wanting is what would be in service with other orders, and with leaving nodes
-// counted as present. Nothing of it is published.
+// Wanting returns the state that would result from different overrides, treating
+// leaving nodes as present. It publishes nothing, and sets only Folding and Outcome.
 func (l *Live) Wanting(in intent.Input) *Live {
 	outcome := intent.Fold(in)
 	return &Live{Folding: l.Fold(&outcome, l.Verdicts, l.Addresses, nil, l.Folded), Outcome: &outcome}
 }
 
-// Supposing is the snapshot that would be in service with other orders and with
-// the plan of g, which may be the present one. Nothing of it is published.
+// Supposing returns the snapshot that would result from the plan g, which may be the
+// active one, and different overrides. It publishes nothing.
 func (l *Live) Supposing(g *Generation, in intent.Input) *routing.Snapshot {
 	outcome := intent.Fold(in)
 	return g.Fold(&outcome, l.Verdicts, l.Addresses, l.leaving, l.Folded).Snapshot()

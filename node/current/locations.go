@@ -28,7 +28,7 @@ func (l *Live) SwitchedOff(name routing.LocationName) bool {
 	return known && l.Snapshot.LocationState(id).Switch == routing.Off
 }
 
-// LocationTier is the tier of a location: how much it is preferred in answers.
+// LocationTier returns the tier of a location, which ranks it for use in answers.
 func (l *Live) LocationTier(id routing.LocationID) routing.Tier {
 	switch {
 	case l.Snapshot.LocationState(id).Switch == routing.Off:
@@ -53,7 +53,8 @@ func (l *Live) LossDrill(name routing.LocationName) bool {
 // or "" if there is none.
 func (l *Live) DrillMode(name routing.LocationName) drill.Mode { return l.drillModes[name] }
 
-// drillModesOf decodes the modes for DrillMode, which every request calls.
+// drillModesOf decodes the drill modes in advance, because DrillMode is called for
+// every request.
 func drillModesOf(o *intent.Outcome) map[routing.LocationName]drill.Mode {
 	modes := map[routing.LocationName]drill.Mode{}
 	for t, e := range o.Effective {
@@ -73,8 +74,8 @@ func drillModeOf(h *intent.Held) drill.Mode {
 	return detail.Mode
 }
 
-// Drilled reports whether a drill has been in the register, even if this node
-// was killed before it had recorded the drill.
+// Drilled reports whether the stored overrides show that a drill has started. That is
+// so even if this node was killed before it could record the drill.
 func (l *Live) Drilled(spec drill.Spec) bool {
 	for i := range l.Intents {
 		h := &l.Intents[i]
@@ -102,8 +103,7 @@ func (l *Live) Schedules() []api.DrillSchedule {
 	return out
 }
 
-// Inside reports whether an address is in the networks of a location that is
-// Internal, where the client's address decides.
+// Inside reports whether an address is in the networks of an Internal location.
 func (l *Live) Inside(name routing.LocationName, a netip.Addr) bool {
 	for i := range l.Service.Regions {
 		if r := &l.Service.Regions[i]; r.Name == name {
@@ -120,8 +120,8 @@ func (l *Live) DirectHost(host string, here routing.LocationName) bool {
 	return ok && dnswire.Name(rest+".") == l.Service.Zones[0].Origin
 }
 
-// ProfileOf finds the profile that answers a host; for hosts outside our zones,
-// the gateway profile.
+// ProfileOf returns the profile for a host name. For a host that is no profile's name,
+// it returns the service's own profile.
 func (l *Live) ProfileOf(host string) (routing.ProfileID, bool) {
 	if name, err := dnswire.ParseHostName(host); err == nil {
 		if id, ok := l.View.Lookup(name); ok {

@@ -7,8 +7,8 @@ import (
 	dto "github.com/prometheus/client_model/go"
 )
 
-// publishing are the metrics about what is in service.
-type publishing struct {
+// publisherMetrics are the metrics of the published state.
+type publisherMetrics struct {
 	publishes prometheus.Counter
 	duration  prometheus.Histogram
 	serial    prometheus.Gauge
@@ -21,38 +21,38 @@ type publishing struct {
 	drills    prometheus.Gauge
 }
 
-func newPublishing(r prometheus.Registerer) (*publishing, error) {
-	m := &publishing{
+func newPublisherMetrics(r prometheus.Registerer) (*publisherMetrics, error) {
+	m := &publisherMetrics{
 		publishes: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "meridian_publishes_total", Help: "Snapshots published after a change of plan, health or addresses.",
+			Name: "meridian_publishes_total", Help: "Number of snapshots published after a change to the plan, health or addresses.",
 		}),
 		duration: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "meridian_publish_duration_seconds", Help: "Time from a change to its answers being in service.",
+			Name: "meridian_publish_duration_seconds", Help: "Time taken to build and publish the DNS answers after a change.",
 			Buckets: prometheus.ExponentialBuckets(0.0001, 4, 9),
 		}),
 		serial: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "meridian_plan_serial", Help: "Version of the served plan, the SOA serial of its zones.",
+			Name: "meridian_plan_serial", Help: "Serial number of the active plan, which is also the SOA serial of its zones.",
 		}),
 		rejected: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "meridian_plan_rejected", Help: "1 while a newer service document is not served because it cannot be compiled.",
+			Name: "meridian_plan_rejected", Help: "1 if a newer service document was rejected and the previous plan is still active.",
 		}),
 		durable: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "meridian_plan_durable", Help: "1 when the served plan is safe on this node's disk.",
+			Name: "meridian_plan_durable", Help: "1 if the active plan has been saved to this node's disk.",
 		}),
 		stale: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "meridian_stale_plans_rejected_total", Help: "Plans not put into service because a newer one was by then.",
+			Name: "meridian_stale_plans_rejected_total", Help: "Number of plans that were not applied because a newer plan was already active.",
 		}),
 		alone: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "meridian_isolated", Help: "1 while this node has no contact to a majority of the registered locations and its answers say so.",
+			Name: "meridian_isolated", Help: "1 if this node has lost contact with a majority of the locations and marks its answers as stale.",
 		}),
 		frozen: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "meridian_verdicts_frozen", Help: "1 while verdicts move no answer.",
+			Name: "meridian_verdicts_frozen", Help: "1 if automatic failover is paused.",
 		}),
 		intents: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "meridian_intents", Help: "Values of operators by state: effective, held back by a safety rule, or disputed.",
+			Name: "meridian_intents", Help: "Number of overrides by state: effective, held (by a safety check) or disputed (in conflict).",
 		}, []string{"state"}),
 		drills: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "meridian_drills_running", Help: "Drills that take a location out of service now.",
+			Name: "meridian_drills_running", Help: "Number of running drills.",
 		}),
 	}
 	for _, c := range []prometheus.Collector{
@@ -65,17 +65,17 @@ func newPublishing(r prometheus.Registerer) (*publishing, error) {
 	return m, nil
 }
 
-// published updates them after a publish.
-func (m *publishing) published(l *Live, took time.Duration) {
+// published updates the metrics after a publish.
+func (m *publisherMetrics) published(l *Live, took time.Duration) {
 	m.publishes.Inc()
 	m.duration.Observe(took.Seconds())
 	m.serial.Set(float64(l.Serial))
-	m.remarked(l)
-	m.countOrders(l)
+	m.annotated(l)
+	m.countOverrides(l)
 }
 
-// countOrders updates the metrics of operators' orders and their effect.
-func (m *publishing) countOrders(l *Live) {
+// countOverrides updates the metrics about isolation, overrides and drills.
+func (m *publisherMetrics) countOverrides(l *Live) {
 	m.alone.Set(Number(l.Alone))
 	m.frozen.Set(Number(Frozen(l.Outcome)))
 	m.drills.Set(float64(len(Drills(l.Outcome))))
@@ -86,8 +86,8 @@ func (m *publishing) countOrders(l *Live) {
 	}
 }
 
-// remarked updates the metrics of remarks on the plan in service.
-func (m *publishing) remarked(l *Live) {
+// annotated updates the metrics about the active plan's metadata.
+func (m *publisherMetrics) annotated(l *Live) {
 	m.rejected.Set(Number(l.Rejected != ""))
 	m.durable.Set(Number(l.Durable))
 }
@@ -99,8 +99,7 @@ func Number(b bool) float64 {
 	return 0
 }
 
-// Gatherer combines a node's own metrics with those of the geo source in
-// service.
+// Gatherer combines a node's own metrics with those of the active geo source.
 func (p *Publisher) Gatherer(own prometheus.Gatherer) prometheus.Gatherer {
 	return prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
 		all := prometheus.Gatherers{own}

@@ -12,16 +12,16 @@ import (
 	"meridian/routing"
 )
 
-// DnsPrefix marks hosts that are looked up in DNS even if they are in one of
-// our zones (backend.Names).
+// DnsPrefix marks a host that is resolved through DNS even if it is in one of the
+// plan's zones. See backend.Names.
 const DnsPrefix = "dns:"
 
-// UnclaimedBackend is the name of gateway.backend of the node file among a
-// plan's backends. No document can have it.
+// UnclaimedBackend is the name under which the node file's gateway.backend is added to
+// a plan's backends. It is not a valid name in a service document.
 const UnclaimedBackend = "gateway.backend/"
 
-// PipelineOf is the configuration of the request pipeline, from a service
-// document and the node file.
+// PipelineOf builds the configuration of the request pipeline from a service document
+// and the node file.
 func PipelineOf(s *configs.Service, c *configs.Node) pipeline.Config {
 	out := pipeline.Config{
 		Deployment: deploymentOf(s, c), Program: s.Policies, APIs: slices.Clone(s.APIs),
@@ -63,7 +63,7 @@ func listenedAt(s *configs.Service, location routing.LocationName) (names []stri
 	return names
 }
 
-// deploymentOf is what policies see as context.Deployment.
+// deploymentOf returns the value that policies see as context.Deployment.
 func deploymentOf(s *configs.Service, c *configs.Node) expr.Deployment {
 	display := c.Display
 	for i := range s.Regions {
@@ -77,8 +77,8 @@ func deploymentOf(s *configs.Service, c *configs.Node) expr.Deployment {
 	}
 }
 
-// HostsOf lists the hosts that requests may be sent to, in the form
-// backend.Names takes.
+// HostsOf lists the hosts that requests may be sent to, in the form that backend.Names
+// expects.
 func HostsOf(c *pipeline.Config) []string {
 	var out []string
 	add := func(u *url.URL, prefix string) {
@@ -92,7 +92,7 @@ func HostsOf(c *pipeline.Config) []string {
 		if b.Resolve == "dns" {
 			prefix = DnsPrefix
 		}
-		if b.Proxy == nil { // a proxy looks the host up itself
+		if b.Proxy == nil { // otherwise the proxy resolves the host
 			add(b.URL, prefix)
 		}
 		add(b.Proxy, "")
@@ -103,7 +103,8 @@ func HostsOf(c *pipeline.Config) []string {
 	return out
 }
 
-// checkRequests refuses a document whose requests this node could not serve.
+// checkRequests rejects a document from which this node cannot build a request
+// pipeline.
 func (c *Compiler) checkRequests(s *configs.Service) error {
 	n := c.Node
 	if n == nil || n.Gateway == nil {

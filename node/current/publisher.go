@@ -19,21 +19,21 @@ import (
 	"meridian/routing/geo/rtt"
 )
 
-// ruleEvery is how often the quorum decides when no new votes arrive.
-const ruleEvery = time.Second
+// quorumInterval is how often the quorum is re-evaluated when no new votes arrive.
+const quorumInterval = time.Second
 
-// edit changes the publisher's state. It runs in the publisher's goroutine.
-type edit func(*Publisher)
+// update changes the publisher's state. It runs on the publisher's goroutine.
+type update func(*Publisher)
 
 // Publisher owns what is published. All its fields but the atomic ones belong to
 // its one goroutine, Run.
 type Publisher struct {
 	log       *slog.Logger
-	metrics   *publishing
+	metrics   *publisherMetrics
 	Voters    []routing.LocationName // locations with a probing node
 	Anchors   bool                   // references are configured
 	Home      routing.LocationName   // location of this node; empty without a cluster: then it answers in any case
-	inbox     chan edit
+	inbox     chan update
 	Quit      chan struct{}
 	Done      chan struct{}
 	Prepare   func(*intent.Outcome)  // before a view goes into service
@@ -49,14 +49,14 @@ type Publisher struct {
 	Quorum    healthprobe.Quorum
 	Verdicts  map[healthprobe.TargetID]healthprobe.Decision
 	Addresses map[dnswire.Name]resolver.Answer
-	lasting   map[dnswire.Name]*Lifetime // lifetimes of the addresses of every flattened name
+	lifetimes map[dnswire.Name]*Lifetime // lifetimes of the addresses of every flattened name
 	leaving   map[string]bool            // names of nodes that are leaving or have left: their gateways are not answered
 	alone     bool                       // no contact to most locations for a while
 	Frozen    bool                       // verdicts change no answer
 	Rejected  string
 	Durable   bool
 	dirty     bool                   // something has to be published
-	news      Changes                // what has changed since the last publish
+	changes   Changes                // what has changed since the last publish
 	row       *healthprobe.Row       // what this node's prober sees; sent when all other work is done
 	lease     *time.Timer            // fires when the next lease ends
 	exact     bool                   // the snapshot's scopes are minimal
@@ -69,13 +69,13 @@ type Publisher struct {
 }
 
 func NewPublisher(log *slog.Logger, r prometheus.Registerer) (*Publisher, error) {
-	m, err := newPublishing(r)
+	m, err := newPublisherMetrics(r)
 	if err != nil {
 		return nil, err
 	}
 	return &Publisher{
 		log: log, metrics: m,
-		inbox: make(chan edit, 256), Quit: make(chan struct{}), Done: make(chan struct{}), checkTable: make(chan struct{}, 1),
+		inbox: make(chan update, 256), Quit: make(chan struct{}), Done: make(chan struct{}), checkTable: make(chan struct{}, 1),
 		Prepare: func(*intent.Outcome) {}, Swap: func(*dnsserver.View) {}, Published: func(_, _ *Live) {}, Intents: func() []intent.Held { return nil },
 		Texts:     func() []dnsserver.Text { return nil },
 		lease:     time.NewTimer(time.Hour),
@@ -84,16 +84,16 @@ func NewPublisher(log *slog.Logger, r prometheus.Registerer) (*Publisher, error)
 	}, nil
 }
 
-// Do sends a change to the publisher; it is dropped once the node stops.
-func (p *Publisher) Do(c edit) {
+// Do queues an update. The update is dropped if the publisher has stopped.
+func (p *Publisher) Do(c update) {
 	select {
 	case p.inbox <- c:
 	case <-p.Quit:
 	}
 }
 
-// Wait sends a change to the publisher and returns when it is published.
-func (p *Publisher) Wait(c edit) {
+// Wait queues an update and waits until its result is published.
+func (p *Publisher) Wait(c update) {
 	published := make(chan struct{})
 	p.Do(c)
 	p.Do(func(p *Publisher) {
@@ -106,15 +106,16 @@ func (p *Publisher) Wait(c edit) {
 	}
 }
 
-// Flush returns when all changes so far are published, and Published has returned for
-// them. Current shows a change a moment earlier.
+// Flush waits until all queued updates are published and the Published hook has
+// returned for them. Load may show an update slightly earlier.
 func (p *Publisher) Flush() { p.Wait(func(*Publisher) {}) }
 
-// Run applies all waiting changes at once, and publishes. When idle it has the
-// ECS scopes refined in the background, so that changes never wait for that.
+// Run is the publisher's goroutine. It applies all queued updates together and then
+// publishes once. The ECS scopes are refined in the background, so that updates never
+// wait for that.
 func (p *Publisher) Run() {
 	defer close(p.Done)
-	votes := time.NewTicker(ruleEvery)
+	votes := time.NewTicker(quorumInterval)
 	defer votes.Stop()
 	for {
 		p.startRefining()
@@ -124,8 +125,8 @@ func (p *Publisher) Run() {
 			p.drain()
 			p.publish()
 			p.sendRow()
-		case now := <-votes.C: // votes age
-			p.rule(now)
+		case now := <-votes.C: // votes may have expired
+			p.decideHealth(now)
 			p.warmUp(now)
 			p.publish()
 		case s := <-p.refined:
@@ -149,22 +150,22 @@ func (p *Publisher) Run() {
 	}
 }
 
-// drain applies the waiting changes, without waiting for more.
+// drain applies the updates that are already queued.
 func (p *Publisher) drain() {
 	for range len(p.inbox) {
 		(<-p.inbox)(p)
 	}
 }
 
-// publish puts the wanted plan, with orders and verdicts, into service.
+// publish publishes a new Live if anything has changed.
 func (p *Publisher) publish() {
 	if p.dirty && p.Wanted != nil {
 		p.publishFrom(p.Current.Load())
 	}
 }
 
-// publishFrom publishes by updating the snapshot and the view of base, which is
-// what is in service or the result of a rebuild.
+// publishFrom builds the new Live incrementally from base, which is either the current
+// Live or the result of a rebuild.
 func (p *Publisher) publishFrom(base *Live) {
 	p.dirty = false
 	start := time.Now()
@@ -172,63 +173,63 @@ func (p *Publisher) publishFrom(base *Live) {
 	orders := p.Intents()
 	now := time.Now()
 	outcome := intent.Fold(p.Wanted.WantedOf(orders))
-	p.await(outcome.Next)
+	p.scheduleExpiry(outcome.Next)
 	p.freeze(Frozen(&outcome), start)
 	next := &Live{
-		Folding: p.Wanted.Fold(&outcome, p.Verdicts, p.Addresses, p.leaving, now), Intents: orders, Outcome: &outcome, Texts: p.Texts(), news: p.news,
+		Folding: p.Wanted.Fold(&outcome, p.Verdicts, p.Addresses, p.leaving, now), Intents: orders, Outcome: &outcome, Texts: p.Texts(), changes: p.changes,
 	}
-	changes := p.news
+	changes := p.changes
 	changes.plan = changes.plan || base != prev // anything may have changed during a rebuild
 	next.Snapshot = next.Since(base, changes)
-	if !p.put(base, next) {
+	if !p.swap(base, next) {
 		return
 	}
-	p.exact, p.news = false, Changes{}
+	p.exact, p.changes = false, Changes{}
 	p.metrics.published(next, time.Since(start))
 	p.Published(prev, next)
 }
 
-// await schedules another publish for the end of the next lease.
-func (p *Publisher) await(next time.Duration) {
+// scheduleExpiry schedules a publish for the time at which the next override expires.
+func (p *Publisher) scheduleExpiry(next time.Duration) {
 	p.lease.Stop()
 	if next > 0 {
 		p.lease.Reset(next)
 	}
 }
 
-// freeze freezes the verdicts, or releases them and applies those decided
-// meanwhile.
+// freeze pauses or resumes automatic failover. On resuming, it applies the health
+// changes that happened during the pause.
 func (p *Publisher) freeze(frozen bool, now time.Time) {
 	thawed := p.Frozen && !frozen
 	p.Frozen = frozen
 	if thawed {
-		p.rule(now)
+		p.decideHealth(now)
 	}
 }
 
-// put builds the view of a snapshot from that of base, and puts it into service. It
-// reports whether that succeeded; otherwise the previous view stays.
-func (p *Publisher) put(base, next *Live) bool {
+// swap builds the DNS view of next from that of base and makes next current. If that
+// fails, it keeps the previous Live and returns false.
+func (p *Publisher) swap(base, next *Live) bool {
 	next.Number, next.At = 1, time.Now()
 	next.Alone, next.Rejected, next.Durable = p.alone, p.Rejected, p.Durable
 	if prev := p.Current.Load(); prev != nil {
 		next.Number = prev.Number + 1
 	}
-	view, err := next.viewAfter(base, p.lasting)
-	if err != nil { // compile has built these answers before, so this is a defect; the previous view stays in service
+	view, err := next.viewAfter(base, p.lifetimes)
+	if err != nil { // a bug, because the compiler has already built these answers once
 		p.log.Error("dns answers not built, keeping previous", "error", err)
 		return false
 	}
 	next.View = view
 	p.Prepare(next.Outcome)
-	p.Swap(p.shown(view))
+	p.Swap(p.servedView(view))
 	p.Current.Store(next)
 	return true
 }
 
-// shown is the view that queries are answered from. It is without the zones if
-// the plan does not have this node's location.
-func (p *Publisher) shown(view *dnsserver.View) *dnsserver.View {
+// servedView returns the view from which queries are answered. It has no zones if this
+// node's location is not in the plan.
+func (p *Publisher) servedView(view *dnsserver.View) *dnsserver.View {
 	if !p.Wanted.LeavesOut(p.Home) {
 		return view
 	}
@@ -239,8 +240,8 @@ func (p *Publisher) shown(view *dnsserver.View) *dnsserver.View {
 	return none
 }
 
-// startRefining starts to compute the minimal ECS scopes of the snapshot in
-// service, unless they are there or in progress.
+// startRefining starts computing the minimal ECS scopes of the current snapshot, unless
+// that is done or in progress.
 func (p *Publisher) startRefining() {
 	l := p.Current.Load()
 	if l == nil || p.exact || p.refined != nil {
@@ -251,8 +252,8 @@ func (p *Publisher) startRefining() {
 	go func() { refined <- l.Snapshot.Exact() }()
 }
 
-// refine puts a refined snapshot into service if it still belongs to the
-// snapshot in service; else the newer one is refined next.
+// refine makes a refined snapshot current. If a newer snapshot has been published in
+// the meantime, the result is dropped and the newer one is refined next.
 func (p *Publisher) refine(s *routing.Snapshot) {
 	l := p.refining
 	p.refined, p.refining = nil, nil
@@ -260,15 +261,15 @@ func (p *Publisher) refine(s *routing.Snapshot) {
 		return
 	}
 	p.exact = true
-	if l.Generation == p.Wanted { // else the last publish failed
+	if l.Generation == p.Wanted { // otherwise the last publish failed
 		next := *l
 		next.Snapshot = s
-		p.put(l, &next)
+		p.swap(l, &next)
 	}
 }
 
-// rule has the quorum decide again about all subjects.
-func (p *Publisher) rule(now time.Time) {
+// decideHealth re-evaluates the quorum for all targets.
+func (p *Publisher) decideHealth(now time.Time) {
 	if p.Wanted == nil {
 		return
 	}
@@ -279,7 +280,7 @@ func (p *Publisher) rule(now time.Time) {
 		}
 		verdicts[r.Target] = r
 		if before := p.Verdicts[r.Target]; before.Health != r.Health || before.Failing != r.Failing {
-			p.news.targets = append(p.news.targets, r.Target)
+			p.changes.targets = append(p.changes.targets, r.Target)
 			p.dirty = true
 		}
 	}
@@ -287,8 +288,8 @@ func (p *Publisher) rule(now time.Time) {
 	p.Verdicts = verdicts
 }
 
-// warmUp has those locations published again where a gateway has taken another
-// step of its warm-up.
+// warmUp marks a location as changed if one of its gateways has reached the next step
+// of its warm-up.
 func (p *Publisher) warmUp(now time.Time) {
 	l := p.Current.Load()
 	if l == nil || l.Generation != p.Wanted {
@@ -300,38 +301,36 @@ func (p *Publisher) warmUp(now time.Time) {
 		id := routing.LocationID(i)
 		was, is := l.Snapshot.LocationState(id), later.Location(id)
 		if was.Units != is.Units || !slices.Equal(was.Gateways, is.Gateways) {
-			p.news.locations, p.dirty = append(p.news.locations, id), true
+			p.changes.locations, p.dirty = append(p.changes.locations, id), true
 		}
 	}
 }
 
-// Adopt makes a generation the wanted one, unless the wanted one is newer, and
-// reports whether it did. Versions are compared only here, in the publisher's
-// goroutine.
+// Adopt makes g the plan to publish, and returns false if a newer one is already set.
+// Plan versions are compared only here, on the publisher's goroutine.
 func (p *Publisher) Adopt(g *Generation, durable bool, rejected string) bool {
 	if p.Wanted != nil && p.Wanted.Version.Compare(g.Version) > 0 {
 		p.metrics.stale.Inc()
 		p.log.Warn("outdated plan ignored", "serial", g.Serial, "in_service", p.Wanted.Serial)
 		return false
 	}
-	p.Wanted, p.Rejected, p.Durable, p.dirty, p.news.plan = g, rejected, durable, true, true
-	addrs, lasting := map[dnswire.Name]resolver.Answer{}, map[dnswire.Name]*Lifetime{} // of the names that the generation looks up
+	p.Wanted, p.Rejected, p.Durable, p.dirty, p.changes.plan = g, rejected, durable, true, true
+	addrs, lasting := map[dnswire.Name]resolver.Answer{}, map[dnswire.Name]*Lifetime{} // only for the names that g needs
 	for _, name := range g.ResolvedNames() {
 		if a, known := p.Addresses[name]; known {
 			addrs[name] = a
 		}
-		if lasting[name] = p.lasting[name]; lasting[name] == nil {
+		if lasting[name] = p.lifetimes[name]; lasting[name] == nil {
 			lasting[name] = &Lifetime{}
 		}
 	}
-	p.Addresses, p.lasting = addrs, lasting
-	p.rule(time.Now())
+	p.Addresses, p.lifetimes = addrs, lasting
+	p.decideHealth(time.Now())
 	p.CheckClientTable() // a learned table or a database may have arrived while g was compiled
 	return true
 }
 
-// Annotate changes the remarks on the plan in service; answers stay as they
-// are.
+// Annotate changes the metadata of the active plan without changing any answer.
 func (p *Publisher) Annotate(source, rejected string, durable bool) {
 	p.Rejected, p.Durable = rejected, durable
 	l := p.Current.Load()
@@ -346,21 +345,21 @@ func (p *Publisher) Annotate(source, rejected string, durable bool) {
 		p.Wanted, next.Folding = &g, &f
 	}
 	p.Current.Store(&next)
-	p.metrics.remarked(&next)
+	p.metrics.annotated(&next)
 }
 
-// Observe receives an observer's row.
+// Observe counts this node's probe results.
 func (p *Publisher) Observe(now time.Time, row healthprobe.Row) {
 	p.Quorum.Stamp(&row)
 	if _, err := p.Quorum.Receive(now, row); err != nil {
 		p.log.Error("probe results rejected", "observer", row.Observer, "error", err)
 	}
-	p.rule(now)
+	p.decideHealth(now)
 	p.row = &row
 }
 
-// sendRow sends what this node's prober sees to the others, with the verdicts
-// in force here.
+// sendRow sends this node's probe results to the other nodes, stamped with the current
+// health statuses.
 func (p *Publisher) sendRow() {
 	if p.row != nil {
 		p.Quorum.Stamp(p.row)
@@ -369,14 +368,14 @@ func (p *Publisher) sendRow() {
 	}
 }
 
-// ObserverRow is a row with when it was written, by our clock.
+// ObserverRow is another node's probe results, with the time they were written on this
+// node's clock.
 type ObserverRow struct {
 	Row healthprobe.Row
 	At  time.Time
 }
 
-// ObserveOthers receives the rows of other observers, and drops nodes that are
-// no observers any more.
+// ObserveOthers implements ObservePeers.
 func (p *Publisher) ObserveOthers(rows []ObserverRow, gone []string) {
 	news := len(gone) > 0
 	for _, observer := range gone {
@@ -390,7 +389,7 @@ func (p *Publisher) ObserveOthers(rows []ObserverRow, gone []string) {
 		news = news || updated
 	}
 	if news {
-		p.rule(time.Now())
+		p.decideHealth(time.Now())
 	}
 }
 
@@ -400,18 +399,17 @@ func (p *Publisher) IntentsChanged() { p.dirty = true }
 // TextsChanged has the TXT records besides those of the plan published again.
 func (p *Publisher) TextsChanged() { p.dirty = true }
 
-// SetVoters sets which locations vote and which nodes are leaving.
+// SetVoters implements UpdateVoters.
 func (p *Publisher) SetVoters(voters []routing.LocationName, leaving map[string]bool) {
 	if slices.Equal(voters, p.Voters) && maps.Equal(leaving, p.leaving) {
 		return
 	}
-	p.news.Nodes = p.news.Nodes || !maps.Equal(leaving, p.leaving)
+	p.changes.Nodes = p.changes.Nodes || !maps.Equal(leaving, p.leaving)
 	p.Voters, p.leaving, p.dirty = voters, leaving, true
-	p.rule(time.Now())
+	p.decideHealth(time.Now())
 }
 
-// SetAlone sets whether this node has no contact to most others; answers are
-// marked then.
+// SetAlone implements SetIsolated.
 func (p *Publisher) SetAlone(alone bool) {
 	if p.alone != alone {
 		p.alone, p.dirty = alone, true
@@ -419,13 +417,12 @@ func (p *Publisher) SetAlone(alone bool) {
 	}
 }
 
-// SetAddresses sets the addresses of a flattened name. Known addresses are
-// never replaced by none: whether they respond is for probes to decide.
+// SetAddresses implements UpdateAddresses.
 func (p *Publisher) SetAddresses(name dnswire.Name, a resolver.Answer) {
 	if known := p.Addresses[name].Addrs; len(a.Addrs) == 0 && len(known) > 0 {
 		a.Addrs, a.Stale = known, true
 	}
-	if lasts := p.lasting[name]; lasts != nil {
+	if lasts := p.lifetimes[name]; lasts != nil {
 		lasts.Store(&a.Lasts)
 	}
 	if known, present := p.Addresses[name]; present && known.Same(a) {
@@ -433,16 +430,16 @@ func (p *Publisher) SetAddresses(name dnswire.Name, a resolver.Answer) {
 	}
 	p.Addresses = maps.Clone(p.Addresses)
 	p.Addresses[name] = a
-	p.news.names, p.dirty = append(p.news.names, name), true
+	p.changes.names, p.dirty = append(p.changes.names, name), true
 }
 
-// Load returns what is in service; nil: nothing is yet.
+// Load returns the current state, or nil if no plan has been applied yet.
 func (p *Publisher) Load() *Live { return p.Current.Load() }
 
-// Serving is Load with an api.Unavailable error where nothing is in service yet.
+// Serving is like Load, but returns an api.Unavailable error instead of nil.
 func (p *Publisher) Serving() (*Live, error) {
 	if l := p.Current.Load(); l != nil {
 		return l, nil
 	}
-	return nil, api.Errorf(api.Unavailable, "this node has no plan in service yet")
+	return nil, api.Errorf(api.Unavailable, "this node has no active plan yet")
 }

@@ -23,7 +23,7 @@ const (
 	reachPublic               // it has a public address or a host name
 )
 
-// reachOf tells a profile that serves only private networks by its answers.
+// reachOf classifies a profile by the addresses in its answers.
 func (f *choiceFinder) reachOf(profile routing.ProfileName) reach {
 	out, done := f.reach[profile]
 	if done {

@@ -6,31 +6,31 @@ import (
 	"meridian/routing/geo/rtt"
 )
 
-// The client table has to be rebuilt when a learned table changes some route, and
-// when a geo database is replaced. That takes up to seconds, so it happens in the
-// background, one rebuild at a time, from the plan in service and the newest
-// inputs. If the plan has changed by the end, the result is dropped and the rebuild
-// starts again.
+// The client table must be rebuilt when a learned table changes a route or a geo
+// database is replaced. That can take seconds, so it runs in the background, one
+// rebuild at a time. If the plan changes during a rebuild, the result is dropped and
+// the rebuild starts again.
 
-// rebuild is the result of a rebuild.
+// rebuild is the result of rebuilding the client table.
 type rebuild struct {
-	from *Generation // that was in service at the start
-	next *Live       // has not been published
+	from *Generation // the active plan when the rebuild started
+	next *Live       // not published yet
 	err  error
 }
 
-// SetLearned makes a table, which may be nil, the learned table of this node. It
-// returns immediately, and may be called from any goroutine, even before Run.
+// SetLearned sets the learned latency table, which may be nil. It returns immediately,
+// and may be called from any goroutine, even before Start.
 func (p *Publisher) SetLearned(t *rtt.Table) {
 	p.learned.Store(t)
 	p.CheckClientTable()
 }
 
-// Learned returns the table of the last SetLearned. It may not be in service yet.
+// Learned returns the table that was last passed to SetLearned. It may not have been
+// applied yet.
 func (p *Publisher) Learned() *rtt.Table { return p.learned.Load() }
 
-// CheckClientTable has the client table rebuilt if it is out of date. It returns
-// immediately, and may be called from any goroutine.
+// CheckClientTable starts a rebuild of the client table if it is out of date. It
+// returns immediately, and may be called from any goroutine.
 func (p *Publisher) CheckClientTable() {
 	select {
 	case p.checkTable <- struct{}{}:
@@ -47,11 +47,11 @@ func (p *Publisher) tableChecks() <-chan struct{} {
 	return p.checkTable
 }
 
-// startRebuild starts a rebuild if the generation in service is out of date.
+// startRebuild starts a rebuild if the client table of the active plan is out of date.
 func (p *Publisher) startRebuild() {
 	l, learned := p.Current.Load(), p.learned.Load()
 	if l == nil || l.Generation != p.Wanted || l.Learned == learned && l.Current() {
-		return // Adopt requests another check
+		return // the next plan requests another check
 	}
 	done := make(chan rebuild, 1)
 	p.rebuilt = done
@@ -76,7 +76,7 @@ func (l *Live) withLearned(learned *rtt.Table) (*Live, error) {
 	}
 	table, err := g.Geo.Table(g.places, g.latency, g.routes())
 	if err != nil {
-		return nil, fmt.Errorf("making the client table: %w", err)
+		return nil, fmt.Errorf("building the client table: %w", err)
 	}
 	g.Structure = g.Structure.WithClients(table)
 	g.NeverChosen = g.findNeverChosen()
@@ -87,8 +87,8 @@ func (l *Live) withLearned(learned *rtt.Table) (*Live, error) {
 	return &next, nil
 }
 
-// finishRebuild puts the result of a rebuild into service, unless the plan has
-// changed in the meantime.
+// finishRebuild publishes the result of a rebuild, unless the plan has changed in the
+// meantime.
 func (p *Publisher) finishRebuild(r rebuild) {
 	p.rebuilt = nil
 	l := p.Current.Load()
@@ -108,8 +108,8 @@ func (p *Publisher) finishRebuild(r rebuild) {
 	}
 }
 
-// Recompiled reports whether l has another compiled plan or other geo databases
-// than prev, which may be nil. A new learned table does not count.
+// Recompiled reports whether the compiled plan or the geo databases differ between
+// prev, which may be nil, and l. A new learned table does not count.
 func (l *Live) Recompiled(prev *Live) bool {
 	return prev == nil || prev.Structure.Plan() != l.Structure.Plan() || !sameDatabases(prev.databases, l.databases)
 }

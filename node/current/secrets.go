@@ -12,9 +12,9 @@ import (
 	"meridian/configs"
 )
 
-// values returns the lookup of secret values. It is nil where the values do not
-// matter: outside a node, and at a node that serves no requests and keeps no
-// secrets.
+// values returns the function that looks up secrets. It returns nil if their values do
+// not matter, which is so outside a node, and on a node that has neither a gateway nor
+// a secrets key.
 func (c *Compiler) values() func(name string) (value string, ok bool) {
 	if c.Secret == nil || c.Node == nil || c.Node.Gateway == nil && c.Node.SecretsKeyFile == "" {
 		return nil
@@ -22,22 +22,23 @@ func (c *Compiler) values() func(name string) (value string, ok bool) {
 	return c.Secret
 }
 
-// NotSet is the reason why a secret is not used: nobody has set it, or this
-// node cannot decrypt it.
+// NotSet is the reason given for a secret that has not been set or that this node
+// cannot decrypt.
 const NotSet = "it is not set"
 
-// held are the secrets that a document is compiled with. A missing one is
-// replaced by random text, and requests that need it are refused.
-type held struct {
-	values func(name string) (value string, ok bool) // nil: they do not matter
-	sums   map[string][sha256.Size]byte
-	lacks  map[string]string
-	may    func(name string) bool // it may be missing
-	barred map[string]string      // why existing values must not be used, by name
+// secretLookup supplies secrets to one compilation and records which were used. It
+// replaces a missing secret with random text, and the gateway rejects requests that
+// need it.
+type secretLookup struct {
+	values       func(name string) (value string, ok bool) // nil if the values do not matter
+	sums         map[string][sha256.Size]byte
+	unusable     map[string]string
+	mayBeMissing func(name string) bool // reports whether a secret may be missing
+	barred       map[string]string      // for each secret whose value must not be used, the reason
 }
 
 // value implements configs.Options.Secret.
-func (h *held) value(name string) (string, bool) {
+func (h *secretLookup) value(name string) (string, bool) {
 	value, ok := h.values(name)
 	if ok {
 		h.sums[name] = sha256.Sum256([]byte(value))
@@ -48,26 +49,26 @@ func (h *held) value(name string) (string, bool) {
 	switch {
 	case ok && !barred:
 		return value, true
-	case !ok && !h.may(name):
+	case !ok && !h.mayBeMissing(name):
 		return "", false
 	case !ok:
 		why = NotSet
 	}
-	h.lacks[name] = why
+	h.unusable[name] = why
 	return rand.Text(), true
 }
 
-// read converts a document with the present secrets. A stored value that keeps
-// a first plan from compiling is treated as missing.
-func (c *Compiler) read(b *configs.Bundle, registered []configs.Gateway, prev *Generation) (*configs.Service, *held, error) {
-	try := func(barred map[string]string) (*configs.Service, *held, error) {
-		h := &held{values: c.values(), sums: map[string][sha256.Size]byte{}, lacks: map[string]string{}, barred: barred}
-		h.may = func(name string) bool { return prev == nil || prev.Lacks[name] != "" }
+// read compiles a document with the current secrets. If a stored value prevents the
+// first plan from compiling, that secret is treated as missing.
+func (c *Compiler) read(b *configs.Bundle, registered []configs.Gateway, prev *Generation) (*configs.Service, *secretLookup, error) {
+	try := func(barred map[string]string) (*configs.Service, *secretLookup, error) {
+		h := &secretLookup{values: c.values(), sums: map[string][sha256.Size]byte{}, unusable: map[string]string{}, barred: barred}
+		h.mayBeMissing = func(name string) bool { return prev == nil || prev.Lacks[name] != "" }
 		s, err := c.convert(b, registered, h)
 		return s, h, err
 	}
 	s, h, err := try(c.stillBarred(prev))
-	if err == nil || prev != nil || len(h.sums) == len(h.lacks) {
+	if err == nil || prev != nil || len(h.sums) == len(h.unusable) {
 		return s, h, err
 	}
 	barred := map[string]string{}
@@ -77,7 +78,7 @@ func (c *Compiler) read(b *configs.Bundle, registered []configs.Gateway, prev *G
 	if _, _, without := try(barred); without != nil {
 		return s, h, err // the secrets are not the cause
 	}
-	for _, name := range slices.Sorted(maps.Keys(barred)) { // find which of them it is
+	for _, name := range slices.Sorted(maps.Keys(barred)) { // find the secrets that cause the error
 		why := barred[name]
 		delete(barred, name)
 		if _, _, err := try(barred); err != nil {
@@ -87,8 +88,8 @@ func (c *Compiler) read(b *configs.Bundle, registered []configs.Gateway, prev *G
 	return try(barred)
 }
 
-// stillBarred are the secrets that still have the value which prev could not
-// use.
+// stillBarred returns the secrets that prev could not use and whose values have not
+// changed since.
 func (c *Compiler) stillBarred(prev *Generation) map[string]string {
 	out := map[string]string{}
 	if prev == nil {
@@ -102,12 +103,12 @@ func (c *Compiler) stillBarred(prev *Generation) map[string]string {
 	return out
 }
 
-// convert compiles a document with some secrets, and refuses one whose requests
-// this node could not serve.
-func (c *Compiler) convert(b *configs.Bundle, registered []configs.Gateway, h *held) (*configs.Service, error) {
+// convert compiles a document with the given secrets, and checks that this node can
+// build a request pipeline from it.
+func (c *Compiler) convert(b *configs.Bundle, registered []configs.Gateway, h *secretLookup) (*configs.Service, error) {
 	o := configs.Options{Gateways: registered}
 	if h.values != nil {
-		o.Secret, o.Missing = h.value, func(name string) bool { return h.lacks[name] != "" }
+		o.Secret, o.Missing = h.value, func(name string) bool { return h.unusable[name] != "" }
 	}
 	s, err := b.Compile(o)
 	if err != nil {
@@ -123,7 +124,8 @@ func (c *Compiler) valueOf(name string) (value string, ok bool) {
 	return "", false
 }
 
-// sumOf returns the checksum of a secret's present value; all zero if it is missing.
+// sumOf returns the checksum of a secret's current value, or zero if the secret is
+// missing.
 func (c *Compiler) sumOf(name string) [sha256.Size]byte {
 	if value, ok := c.valueOf(name); ok {
 		return sha256.Sum256([]byte(value))
@@ -131,11 +133,11 @@ func (c *Compiler) sumOf(name string) [sha256.Size]byte {
 	return [sha256.Size]byte{}
 }
 
-// Rejects returns why a document that compiles with another value of a secret
-// does not compile with this one; nil: it compiles.
+// Rejects returns an error if setting a secret to value would make a valid document
+// fail to compile.
 func (c *Compiler) Rejects(b *configs.Bundle, name, value string) error {
 	try := func(there bool) error {
-		h := &held{sums: map[string][sha256.Size]byte{}, lacks: map[string]string{}, may: func(string) bool { return true }}
+		h := &secretLookup{sums: map[string][sha256.Size]byte{}, unusable: map[string]string{}, mayBeMissing: func(string) bool { return true }}
 		h.values = func(other string) (string, bool) {
 			if other == name {
 				return value, there
@@ -151,12 +153,12 @@ func (c *Compiler) Rejects(b *configs.Bundle, name, value string) error {
 	return nil
 }
 
-// Misfit is the reason without text that could quote a secret: policies contain
-// its value.
+// Misfit describes a compile error that a secret caused. It leaves out any text that
+// could quote the secret's value, such as the source of a policy.
 func Misfit(err error) string {
 	problems, ok := errors.AsType[configs.Problems](err)
 	if !ok {
-		return "no requests could be served with it"
+		return "the gateway cannot be configured with this value"
 	}
 	for _, p := range problems {
 		switch {
@@ -164,13 +166,13 @@ func Misfit(err error) string {
 		case strings.Contains(p.Path, "credentials") || strings.HasSuffix(p.Path, ".secret"):
 			return p.String()
 		default:
-			return fmt.Sprintf("%s:%d:%d: the document cannot be read with it in this place", p.File, p.Line, p.Column)
+			return fmt.Sprintf("%s:%d:%d: the value is not valid at this position", p.File, p.Line, p.Column)
 		}
 	}
-	return "the document cannot be used with it"
+	return "the service document is not valid with this value"
 }
 
-// WithoutSecrets are the backends that lack a credential, by name.
+// WithoutSecrets returns the names of the backends whose credentials are missing.
 func (g *Generation) WithoutSecrets() []string {
 	var out []string
 	for i := range g.Service.Backends {
@@ -182,7 +184,7 @@ func (g *Generation) WithoutSecrets() []string {
 	return out
 }
 
-// Knows reports whether a generation was compiled with the present secrets.
+// Knows reports whether g was compiled with the current values of its secrets.
 func (c *Compiler) Knows(g *Generation) bool {
 	if c.values() == nil {
 		return true

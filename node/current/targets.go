@@ -13,14 +13,14 @@ import (
 	"meridian/routing"
 )
 
-// gatewayAddr is one address or host name of one gateway, with the target whose
-// verdict is its health.
+// gatewayAddr is one address or host name of a gateway, with the target that determines
+// its health.
 type gatewayAddr struct {
 	Name   string
 	Addr   netip.Addr
 	Host   dnswire.Name         // set instead of Addr
 	Behind bool                 // as in configs.Gateway
-	Target healthprobe.TargetID // empty: not probed
+	Target healthprobe.TargetID // empty if the gateway is not probed
 }
 
 // Address returns the IP address or the host name.
@@ -60,14 +60,14 @@ func gatewaysOf(s *configs.Service) map[routing.LocationName][]gatewayAddr {
 	return out
 }
 
-// FlattenedNames lists the names that are answered by their addresses, each once.
+// FlattenedNames lists the host names that are replaced by their addresses in answers.
 func (g *Generation) FlattenedNames() []dnswire.Name {
 	return sortedNames(g.Index.ByName, g.Index.flatHosts)
 }
 
-// ResolvedNames lists the names that are looked up continuously, each once: the
-// flattened ones, and all host names of gateways, so that a plan that starts to
-// flatten them has their addresses immediately.
+// ResolvedNames lists the host names that are resolved continuously. These are the
+// flattened names and the host names of all gateways, so that the addresses are ready
+// if a later plan starts to flatten them.
 func (g *Generation) ResolvedNames() []dnswire.Name {
 	return sortedNames(g.Index.ByName, g.Index.hostLocation)
 }
@@ -78,8 +78,8 @@ func sortedNames[A, B any](a map[dnswire.Name]A, b map[dnswire.Name]B) []dnswire
 	return slices.Compact(names)
 }
 
-// Targets lists what is probed. Gateways are also asked for the state of a pool
-// if the health of a location depends on it.
+// Targets lists the targets to probe. If the health of a location depends on a pool,
+// gateway probes also request the state of that pool.
 func (g *Generation) Targets() ([]healthprobe.Target, error) {
 	var out []healthprobe.Target
 	deep := healthOfLocation(g.Service)
@@ -106,7 +106,7 @@ func healthOfLocation(s *configs.Service) bool {
 	return false
 }
 
-// subjectsOf lists what the quorum decides about.
+// subjectsOf lists the targets that the quorum decides on.
 func subjectsOf(service *configs.Service) []healthprobe.Subject {
 	var out []healthprobe.Subject
 	for i := range service.Monitors {

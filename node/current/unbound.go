@@ -7,7 +7,7 @@ import (
 	"meridian/routing"
 )
 
-// maxUnbound is how many endpoints and records of one location are listed.
+// maxUnbound is the maximum number of endpoints and records listed for one location.
 const maxUnbound = 50
 
 // StillAnswered describes, one sentence each, the endpoints and records that keep
@@ -16,11 +16,11 @@ func (g *Generation) StillAnswered(s *routing.Snapshot, location routing.Locatio
 	var out []string
 	for _, u := range g.Service.Unbound {
 		if u.Location == location && (!u.IsEndpoint || s.EndpointTier(u.Endpoint) != routing.TierOff) {
-			out = append(out, fmt.Sprintf("%s is still answered by %s; %s", location, u.Subject, u.Remedy))
+			out = append(out, fmt.Sprintf("DNS answers still point to %s through %s; %s", location, u.Subject, u.Remedy))
 		}
 	}
 	if more := len(out) - maxUnbound; more > 0 {
-		out = append(out[:maxUnbound], fmt.Sprintf("%s is still answered by %s", location, api.Counted(more, "more endpoint or record", "more endpoints and records")))
+		out = append(out[:maxUnbound], fmt.Sprintf("DNS answers still point to %s through %s", location, api.Counted(more, "more endpoint or record", "more endpoints and records")))
 	}
 	return out
 }

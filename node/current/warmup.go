@@ -8,12 +8,12 @@ import (
 	"meridian/routing"
 )
 
-// ramp is how fast a location takes on gateways that come up beside others.
-// What a gateway has reached follows from since when it is up. All nodes agree
-// about that, so they answer alike, and a restart changes nothing.
+// ramp limits how quickly traffic shifts to gateways that are added to a running
+// location. A gateway's progress depends only on how long it has been up. All nodes
+// agree on that time, so they give the same answers, even after a restart.
 type ramp struct {
-	slowStart time.Duration // until a gateway has its full share of the answers; 0: at once
-	growth    float64       // of the gateways that automatic weights count, within a minute; 0: any
+	slowStart time.Duration // time until a gateway gets its full share of the answers; 0 disables the slow start
+	growth    float64       // maximum factor by which the location's automatic weight grows per minute; 0 means no limit
 }
 
 // rampOf returns the ramp of a location.
@@ -25,9 +25,9 @@ func (f *Folding) rampOf(id routing.LocationID) ramp {
 	return r
 }
 
-// growthWithin returns how many times its weight a location may get while at
-// most these percent of all clients move, whatever the other weights are: with
-// growth g the largest share that can move is (√g - 1) / (√g + 1).
+// growthWithin returns the largest factor by which a location's weight can grow without
+// moving more than the given percentage of all clients, whatever the other weights are.
+// With growth g, the largest share that can move is (√g - 1) / (√g + 1).
 func growthWithin(percent int) float64 {
 	if percent >= 100 {
 		return 0
@@ -37,9 +37,9 @@ func growthWithin(percent int) float64 {
 	return root * root
 }
 
-// steps returns how many of routing.WarmupSteps a gateway has taken that is up
-// since a time. One that came up with the first of the location, or soon after
-// it, has no others to warm up beside.
+// steps returns how many of routing.WarmupSteps a gateway has completed if it has been
+// up since the given time. A gateway that came up together with the location's first
+// one does not warm up, because no other gateway could take its traffic.
 func (r ramp) steps(first, since, now time.Time) int {
 	age := now.Sub(since)
 	if since.Sub(first) < r.slowStart || age >= r.slowStart {
@@ -48,11 +48,12 @@ func (r ramp) steps(first, since, now time.Time) int {
 	return max(1, int(routing.WarmupSteps*age/r.slowStart))
 }
 
-// units returns how many gateways automatic weights count, in
-// routing.WarmupSteps of one, of those that are up since these times, earliest
-// first. One that warms up counts in part, so that the location gets more
-// clients as fast as the new gateway takes them. What a location gains in its
-// first minute is not limited: it has just come back as a whole.
+// units returns the number of gateways that count towards the location's automatic
+// weight, multiplied by routing.WarmupSteps. since holds the times at which the
+// gateways came up, earliest first. A gateway that is warming up counts in part, so
+// that the location gains clients only as fast as the gateway takes them. Growth in the
+// location's first minute is not limited, because the whole location has just come
+// back.
 func (r ramp) units(since []time.Time, now time.Time) int {
 	count := func(those []time.Time, at time.Time) (steps float64) {
 		for _, s := range those {
@@ -72,18 +73,19 @@ func (r ramp) units(since []time.Time, now time.Time) int {
 	return int(units)
 }
 
-// warmUp sets which part of a location's answers has each of its gateways, and
-// how many of them automatic weights count.
+// warmUp sets the warm-up step of each gateway of a location, and the location's units
+// for automatic weights.
 func (f *Folding) warmUp(id routing.LocationID, l *routing.LocationState) {
 	r := f.rampOf(id)
 	if r.slowStart == 0 && !f.Index.byCapacity {
 		return
 	}
 	addresses := f.Index.Gateways[f.Service.Plan.Locations[id].Name]
-	// If nodes are behind a load balancer, they are the capacity and it is not.
+	// If nodes are behind a load balancer, they count as capacity and the load balancer
+	// does not.
 	fronted := slices.ContainsFunc(addresses, func(a gatewayAddr) bool { return a.Behind })
 	counts := func(i int) bool { return l.Gateways[i].Health != routing.Down && (!fronted || addresses[i].Host == "") }
-	nodes := map[string]time.Time{} // those that are up, and since when
+	nodes := map[string]time.Time{} // for each node that is up, since when
 	for i := range addresses {
 		since := f.upSince(&addresses[i])
 		if known, up := nodes[addresses[i].Name]; counts(i) && (!up || since.Before(known)) {
@@ -108,10 +110,11 @@ func (f *Folding) warmUp(id routing.LocationID, l *routing.LocationState) {
 	}
 }
 
-// upSince returns since when a gateway is up: from now on if there is no verdict
-// yet, and the zero time if it always was, as far as anybody knows.
+// upSince returns the time at which a gateway came up. It returns the current time if
+// the gateway is not known to be up yet, and the zero time if its health is forced or
+// it is not probed.
 func (f *Folding) upSince(gw *gatewayAddr) time.Time {
-	if _, forced := f.orders.verdicts[gw.Target]; forced || gw.Target == "" {
+	if _, forced := f.overrides.health[gw.Target]; forced || gw.Target == "" {
 		return time.Time{}
 	}
 	if v := f.Verdicts[gw.Target]; v.Health == routing.Up {

@@ -8,8 +8,9 @@ import (
 	"meridian/internal/network/dnswire"
 )
 
-// zoneDifference lists how two plans' zones differ apart from the answers of
-// profiles: "- line" for removed records, "+ line" for added ones, sorted.
+// zoneDifference lists the records that differ between the zones of two plans, ignoring
+// the answers of profiles. Lines start with "- " for removed and "+ " for added
+// records, and are sorted.
 func zoneDifference(before, after []dnsserver.Zone) []string {
 	was, is := map[string]bool{}, map[string]bool{}
 	for _, z := range before {
@@ -45,7 +46,7 @@ func zoneLines(z dnsserver.Zone, into map[string]bool) {
 		into[z.Records[i].RR.String()] = true
 	}
 	for name := range z.Profiles {
-		into[fmt.Sprintf("%s is a profile's", name)] = true
+		into[fmt.Sprintf("%s (name of a profile)", name)] = true
 	}
 }
 
@@ -53,7 +54,7 @@ func zoneLines(z dnsserver.Zone, into map[string]bool) {
 // §3.5), in seconds.
 const NSTTL = 86400
 
-// DelegationLines writes the NS and glue records for the parent zone.
+// DelegationLines returns the NS and glue records for the parent zone.
 func DelegationLines(zone dnsserver.Zone) []string {
 	var lines []string
 	for _, s := range zone.NameServers {

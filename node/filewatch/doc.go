@@ -1,4 +1,3 @@
-// Package filewatch notifies when the content of some files has changed, no
-// matter whether they were written in place, replaced, or reached by another
-// link.
+// Package filewatch reports changes to the contents of files, whether they were written
+// in place, replaced, or swapped by changing a symbolic link.
 package filewatch

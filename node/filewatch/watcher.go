@@ -16,21 +16,20 @@ import (
 	"meridian/internal/text/textfile"
 )
 
-// Times of watching files.
 const (
-	debounce  = 250 * time.Millisecond // how long files must be unchanged before they are read
-	longest   = time.Second            // how long other events in their folders may delay that
-	lookAgain = 2 * time.Second        // how often a missing folder is looked for
-	regularly = 5 * time.Second        // how often files are compared without events
+	debounce      = 250 * time.Millisecond // how long a directory must be quiet before the files are read
+	maxDebounce   = time.Second            // the longest that further events can postpone reading
+	retryInterval = 2 * time.Second        // how often a directory that cannot be watched is retried
+	pollInterval  = 5 * time.Second        // how often the files are compared when there are no events
 )
 
-// Watcher calls changed when the content of some files may have changed. It
-// watches their folders, because editors and ConfigMaps replace files instead
-// of writing them, and compares the content, because not every event is a
-// change. It also compares the content periodically: a link higher up in the
-// path may change, and network file systems send no events. It calls changed
-// once at the beginning, because the files may have changed since they were
-// read.
+// Watcher calls a function when the contents of a set of files have changed.
+//
+// It watches their directories, because editors and ConfigMaps replace files instead of
+// writing to them. It compares the contents, because not every event is a change. It
+// also polls, because a link higher up in the path may change and network file systems
+// send no events. The function is called once at the start, because the files may have
+// changed since the caller read them.
 type Watcher struct {
 	watcher  *fsnotify.Watcher // nil if the files are only polled
 	quit     chan struct{}
@@ -39,7 +38,7 @@ type Watcher struct {
 	changed  func()
 	log      *slog.Logger
 	seen     [sha256.Size]byte
-	logged   string // the last error of follow
+	logged   string // the last error that watchDirs logged
 	done     sync.WaitGroup
 }
 
@@ -61,9 +60,9 @@ func Poll(files func() []string, changed func(), log *slog.Logger) *Watcher {
 	return w
 }
 
-// follow watches the folders of all files, and those that symbolic links among
-// them lead to. It reports whether all could be watched.
-func (w *Watcher) follow() bool {
+// watchDirs watches the directories of all files and of their symbolic link targets. It
+// reports whether it could watch all of them.
+func (w *Watcher) watchDirs() bool {
 	if w.watcher == nil {
 		return true
 	}
@@ -75,7 +74,7 @@ func (w *Watcher) follow() bool {
 		}
 		for _, dir := range dirs {
 			if err := w.watcher.Add(dir); err != nil {
-				errs = append(errs, fmt.Errorf("watching folder %q: %w", dir, err))
+				errs = append(errs, fmt.Errorf("watching directory %q: %w", dir, err))
 			}
 		}
 	}
@@ -104,7 +103,7 @@ func (w *Watcher) run(events <-chan fsnotify.Event, failures <-chan error) {
 			if first.IsZero() {
 				first = time.Now()
 			}
-			timer.Reset(min(debounce, time.Until(first.Add(longest))))
+			timer.Reset(min(debounce, time.Until(first.Add(maxDebounce))))
 		case err, open := <-failures:
 			if !open {
 				return
@@ -113,32 +112,33 @@ func (w *Watcher) run(events <-chan fsnotify.Event, failures <-chan error) {
 			timer.Reset(debounce) // events may be lost
 		case <-timer.C:
 			first = time.Time{}
-			timer.Reset(w.look())
+			timer.Reset(w.check())
 		}
 	}
 }
 
-// look compares the files and calls changed if they differ. It returns the
-// longest time until the next comparison.
-func (w *Watcher) look() time.Duration {
-	w.follow()
+// check calls changed if the contents of the files have changed. It returns the time
+// until the next check.
+func (w *Watcher) check() time.Duration {
+	w.watchDirs()
 	if sum := Digest(w.files()); sum != w.seen {
 		w.seen = sum
 		w.changed()
-		if Digest(w.files()) != sum { // changed while that was reported, or the list of files is another now
+		if Digest(w.files()) != sum { // a file or the list of files changed during the callback
 			return debounce
 		}
 	}
-	if !w.follow() {
-		return lookAgain
+	if !w.watchDirs() {
+		return retryInterval
 	}
-	return regularly
+	return pollInterval
 }
 
-// maxWatched bounds how much of a file is read: larger ones are refused anyway.
+// maxWatched limits how much of a file is read. Larger files are rejected when they are
+// loaded.
 const maxWatched = 16 << 20
 
-// Digest is a digest of the content of files.
+// Digest returns a hash of the names and contents of files.
 func Digest(names []string) (out [sha256.Size]byte) {
 	h := sha256.New()
 	for _, name := range names {
@@ -152,8 +152,8 @@ func Digest(names []string) (out [sha256.Size]byte) {
 	return out
 }
 
-// Close ends the watch. It waits for a comparison in progress until ctx ends:
-// on an unreachable network file system that may never finish.
+// Close stops the watcher. It waits for a check in progress only until ctx is canceled,
+// because a check may hang on an unreachable network file system.
 func (w *Watcher) Close(ctx context.Context) error {
 	closed := make(chan error, 1)
 	go func() {
@@ -169,6 +169,6 @@ func (w *Watcher) Close(ctx context.Context) error {
 	case err := <-closed:
 		return err
 	case <-ctx.Done():
-		return fmt.Errorf("waiting for a look at the files: %w", ctx.Err())
+		return fmt.Errorf("waiting for the file watcher to stop: %w", ctx.Err())
 	}
 }

@@ -23,7 +23,7 @@ func TestClones(t *testing.T) {
 			}
 		}
 	}
-	if writes > 2*maxLives || !one.Cloned() && !two.Cloned() {
-		t.Errorf("outdone %d times, known to %v and %v: want at most %d, and one to know", writes, one.Cloned(), two.Cloned(), 2*maxLives)
+	if writes > 2*maxBootRaises || !one.Cloned() && !two.Cloned() {
+		t.Errorf("outdone %d times, known to %v and %v: want at most %d, and one to know", writes, one.Cloned(), two.Cloned(), 2*maxBootRaises)
 	}
 }

@@ -1,10 +1,12 @@
-// Package replica holds the records that the nodes of a service replicate:
-// which plan is the newest, operators' orders, the registry of nodes, rows of
-// probers, reports, secrets. Each kind is a ledger of package cluster with its
-// own rules: who may write what, and which record replaces which.
+// Package replica defines the records that nodes replicate, and holds one node's copy
+// of them.
 //
-//	write (Own, keys of this node) ─► record ─► gossip ─► parse, trusted? ─► Set of every node
+// There is one ledger (see package cluster) for each kind of record: the head of the
+// newest plan, overrides, registrations, probe results, reports, secrets, temporary TXT
+// records, certificates and notification state. For each kind, this package defines how
+// a record is validated, who may write it, which of two records wins, and when it
+// expires.
 //
-// It does not depend on the node or the disk: the owner of the Set exports and
-// imports what is stored.
+// A Set lives in memory only. Package members saves it to disk and exchanges its
+// records with other nodes.
 package replica

@@ -71,13 +71,13 @@ func TestLastWord(t *testing.T) {
 func TestEditions(t *testing.T) {
 	t.Parallel()
 	_, evil, r := hostile(t)
-	for _, version := range [][2]uint64{{1, 2}, {maxEdition + 1, maxEdition + 1}, {maxEdition, maxEdition}} {
+	for _, version := range [][2]uint64{{1, 2}, {maxVersion + 1, maxVersion + 1}, {maxVersion, maxVersion}} {
 		gone := secret.Delete("key", secret.Origin{Version: version[1], At: time.Now(), Author: string(evil.ID())})
 		body, err := gone.Encode()
 		if err == nil {
 			_, _, err = r.Secrets.Write(evil, SecretPrefix+"key", cluster.Version{Major: version[0]}, body)
 		}
-		if want := version[0] == maxEdition; (err == nil) != want {
+		if want := version[0] == maxVersion; (err == nil) != want {
 			t.Errorf("version %d in a record of version %d: got %v, want taken: %v", version[1], version[0], err, want)
 		}
 	}

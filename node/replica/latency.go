@@ -15,8 +15,8 @@ type Latency struct {
 // TableVersion identifies a learned latency table. The zero TableVersion means
 // that nothing has been learned yet.
 type TableVersion struct {
-	// Reset is the time of the last reset before this table. Whatever the clocks say,
-	// a reset is later than all those that its node knew of.
+	// Reset is the time of the last reset before this table. A reset is always later than
+	// all resets that its node knew of, even if the clocks disagree.
 	Reset intent.Time `json:"reset,omitempty"`
 	// Confirmed counts the versions since that reset whose learner was in contact
 	// with at least half of the nodes.

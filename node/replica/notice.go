@@ -7,17 +7,17 @@ import (
 	"meridian/cluster"
 )
 
-// NoticeBlob is the state file of the notification record.
+// NoticeBlob is the state file that holds the notification record.
 const NoticeBlob = "notices"
 
-// NoticeKey is the one key of its records.
+// NoticeKey is the key of the only notification record.
 const NoticeKey = "notices"
 
-// maxNotices is the most bytes of such a record.
+// maxNotices is the maximum size of that record in bytes.
 const maxNotices = 256 << 10
 
-// Notices holds what was notified, and the send queue. Whoever sends
-// the notifications reads and writes the content.
+// Notices is the notification record, which holds the notifications already sent and
+// the send queue. Only package notify interprets its data.
 type Notices struct {
 	Data []byte // JSON
 
@@ -25,8 +25,8 @@ type Notices struct {
 	author  cluster.NodeID
 }
 
-// displaces reports whether a replaces b: the later version does, of two the one of the
-// greater author.
+// displaces reports whether a replaces b. The later version wins, and the greater
+// author ID breaks a tie.
 func (a Notices) displaces(b Notices) bool {
 	return b.Version.Less(a.Version) || b.Version == a.Version && b.author < a.author
 }
@@ -35,9 +35,9 @@ func parseNotices(r cluster.Record) (Notices, error) {
 	out := Notices{Data: append([]byte(nil), r.Body...), Version: r.Version, author: cluster.IDOf(r.Author)}
 	switch {
 	case r.Key != NoticeKey, len(r.Body) > maxNotices, !json.Valid(r.Body):
-		return out, fmt.Errorf("record %.40q of %d bytes: want JSON of at most %d bytes under %s", r.Key, len(r.Body), maxNotices, NoticeKey)
-	case r.Version.Major > maxEdition:
-		return out, fmt.Errorf("notices of version %d: want at most %d", r.Version.Major, uint64(maxEdition))
+		return out, fmt.Errorf("invalid notification record %.40q of %d bytes; it must be JSON of at most %d bytes with the key %s", r.Key, len(r.Body), maxNotices, NoticeKey)
+	case r.Version.Major > maxVersion:
+		return out, fmt.Errorf("the notification record has version %d, but the limit is %d", r.Version.Major, uint64(maxVersion))
 	}
 	return out, nil
 }

@@ -9,15 +9,15 @@ import (
 	"meridian/cluster/intent"
 )
 
-// HeadBlob is the state file with the newest plan head that this node has
+// HeadBlob is the state file that holds the newest plan head that this node has
 // received.
 const HeadBlob = "head"
 
-// HeadKey is the one key of plan heads.
+// HeadKey is the key of the only plan head record.
 const HeadKey = "plan"
 
-// Head names the newest plan and its writer. The plan itself is fetched by its
-// hash.
+// Head identifies the newest plan and the primary that wrote it. The plan itself is
+// fetched separately, by its hash.
 type Head struct {
 	Term   uint64         `json:"term"`
 	Seq    uint64         `json:"seq"`
@@ -39,12 +39,12 @@ func (h Head) Version() intent.PlanVersion {
 	return intent.PlanVersion{Term: h.Term, Seq: h.Seq, Hash: h.Hash}
 }
 
-// displaces reports whether h is newer than o. Of equal versions the greater
-// hash wins, so that all nodes choose the same.
+// displaces reports whether h is newer than o. If the term and sequence number are
+// equal, the greater hash wins, so that all nodes choose the same plan.
 func (h Head) displaces(o Head) bool { return h.Version().Compare(o.Version()) > 0 }
 
-// Newer is displaces; it also records when two plans were written with one
-// version.
+// Newer is like displaces, but also records a fork if two different plans have the same
+// term and sequence number.
 func (r *Set) Newer(a, b Head) bool {
 	if a.displaces(b) && a.Version().Forks(b.Version()) {
 		r.Fork.Store(&b)
@@ -57,21 +57,20 @@ const MaxHeadText = 1024
 
 func parseHead(r cluster.Record) (h Head, err error) {
 	if err := json.Unmarshal(r.Body, &h); err != nil {
-		return h, fmt.Errorf("reading a plan's head: %w", err)
+		return h, fmt.Errorf("reading a plan head: %w", err)
 	}
 	switch {
 	case r.Key != HeadKey, h.Term == 0, h.Term > 1<<32-1, h.Seq == 0, h.Seq > 1<<32-1, len(h.Hash) != 64:
-		return h, fmt.Errorf("plan head %s (%d, %d, %.70q): want a term and a sequence of 1 .. %d and a hash", r.Key, h.Term, h.Seq, h.Hash, uint32(1<<32-1))
+		return h, fmt.Errorf("invalid plan head %s (%d, %d, %.70q); the term and sequence number must be between 1 and %d, and the hash must have 64 characters", r.Key, h.Term, h.Seq, h.Hash, uint32(1<<32-1))
 	case max(len(h.By), len(h.Reason), len(h.Source)) > MaxHeadText:
 		return h, fmt.Errorf("plan head (%d, %d): each text field must be at most %d bytes", h.Term, h.Seq, MaxHeadText)
 	case h.Writer != cluster.IDOf(r.Author):
-		return h, fmt.Errorf("plan head (%d, %d) of writer %s: written by node %s", h.Term, h.Seq, h.Writer, cluster.IDOf(r.Author))
+		return h, fmt.Errorf("plan head (%d, %d) names %s as the primary, but was signed by node %s", h.Term, h.Seq, h.Writer, cluster.IDOf(r.Author))
 	}
 	return h, nil
 }
 
-// Newest returns the newest plan head known; ok is false if no plan was ever
-// committed.
+// Newest returns the newest known plan head. ok is false if no plan has been committed.
 func (r *Set) Newest() (h Head, ok bool) {
 	for _, e := range r.Plans.Entries() {
 		return e.Value, true
@@ -79,8 +78,7 @@ func (r *Set) Newest() (h Head, ok bool) {
 	return h, false
 }
 
-// NewestAge returns how long ago the newest plan was written, by the clock of
-// its writer.
+// NewestAge returns how long ago the newest plan was written.
 func (r *Set) NewestAge() time.Duration {
 	for _, e := range r.Plans.Entries() {
 		return e.Record.Age

@@ -8,9 +8,9 @@ import (
 	"meridian/cluster/intent"
 )
 
-// Removal takes a node that was scaled away out of the registry. It applies to the
-// node's registrations up to one version, so unlike a forgotten node it can come
-// back with the same data directory.
+// Removal removes a node from the registry after a scale-in. It applies only to the
+// node's registrations up to Version, so unlike a forgotten node, the node can rejoin
+// with the same data directory.
 type Removal struct {
 	ID       cluster.NodeID  `json:"id"`
 	Version  cluster.Version `json:"version"`
@@ -25,9 +25,9 @@ func RemovalsIn(e *intent.Effective) (out []Removal) {
 	return out
 }
 
-// ApplyRemovals drops the registrations that the removals of all locations name, and
-// keeps them from being merged again. It reports whether it dropped any, and whether
-// this node's own registration is named, which is never dropped.
+// ApplyRemovals drops the registrations that any location's removals cover, and
+// prevents them from being merged again. It reports whether it dropped any, and whether
+// a removal covers this node's own registration, which is never dropped.
 func (r *Set) ApplyRemovals(o *intent.Outcome) (dropped, self bool) {
 	versions := map[cluster.NodeID]cluster.Version{}
 	for t, e := range o.Effective {
@@ -47,7 +47,7 @@ func (r *Set) ApplyRemovals(o *intent.Outcome) (dropped, self bool) {
 	return len(versions) > 0 && r.Registry.Expire(), self
 }
 
-func (r *Set) isRemoved(e enrolment) bool {
+func (r *Set) isRemoved(e registration) bool {
 	versions := r.removed.Load()
 	if versions == nil {
 		return false

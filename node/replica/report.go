@@ -10,8 +10,8 @@ import (
 	"meridian/cluster/intent"
 )
 
-// Report is what a node sends to the others about itself, every second: what it
-// serves and what it has counted since it started.
+// Report is the status that each node sends to the others every second. Its counters
+// start at zero when the node starts.
 type Report struct {
 	version cluster.Version
 
@@ -19,35 +19,35 @@ type Report struct {
 	Seq          uint64            `json:"seq"`
 	Hash         string            `json:"hash"`
 	Provisional  bool              `json:"provisional,omitempty"`
-	Unassigned   bool              `json:"unassigned,omitempty"` // the plan does not have its location
-	Alone        bool              `json:"alone,omitempty"`      // no contact to most locations
-	Refused      string            `json:"refused,omitempty"`    // why the newest plan is not served
+	Unassigned   bool              `json:"unassigned,omitempty"` // the node's location is not in the plan
+	Alone        bool              `json:"alone,omitempty"`      // the node has lost contact with most locations
+	Refused      string            `json:"refused,omitempty"`    // why the node has not applied the newest plan
 	RefusedSeq   uint64            `json:"refusedSeq,omitempty"`
 	Rejected     *Rejection        `json:"rejected,omitempty"`
 	Answers      map[string]uint64 `json:"answers,omitempty"`  // answers given, by location
 	Arrivals     map[string]uint64 `json:"arrivals,omitempty"` // requests received, by outcome
-	Errors       uint64            `json:"errors,omitempty"`   // of them, those answered with 500 and above, or cut off
+	Errors       uint64            `json:"errors,omitempty"`   // requests that failed with a 5xx status or were aborted
 	Breakers     []byte            `json:"breakers,omitempty"` // breaker.EncodeRow; absent without a gateway
 	Unresponsive []Unreachable     `json:"silent,omitempty"`   // unresponsive backends; at most edge.MaxUnresponsive
 	Scaling      *Scaling          `json:"scaling,omitempty"`  // absent without a driver
 
 	Superseded []intent.PlanVersion `json:"superseded,omitempty"` // superseded plans that are neither restored nor dismissed
 
-	Certificates bool `json:"certificates,omitempty"` // it can order certificates
-	Notifies     bool `json:"notifies,omitempty"`     // it can send notifications
+	Certificates bool `json:"certificates,omitempty"` // the node can order certificates
+	Notifies     bool `json:"notifies,omitempty"`     // the node can send notifications
 
 	Latency Latency `json:"latency,omitzero"` // absent in reports of earlier releases
 
-	Own []OwnProblem `json:"own,omitempty"` // what only this node knows to be wrong; at most MaxOwn
+	Own []OwnProblem `json:"own,omitempty"` // problems that only this node can detect; at most MaxOwn
 
-	// Started is when the node started, or went on after it was suspended, by its own
-	// clock: the same in every report, so that all nodes find the same one to have run
-	// longest.
+	// Started is the time, on the node's own clock, at which it started or resumed from a
+	// suspension. It is the same in every report, so all nodes agree on which node has run
+	// the longest.
 	Started time.Time `json:"started,omitzero"`
 
-	// Load has the metrics of the gateway in the last second, by their names in
-	// package autoscale; without those that were not measured. Numbers of requests
-	// follow from Arrivals.
+	// Load holds the gateway's metrics for the last second, under their names in package
+	// autoscale. Metrics that were not measured are omitted. Request counts are derived
+	// from Arrivals.
 	Load map[string]float64 `json:"load,omitempty"`
 }
 
@@ -56,7 +56,7 @@ func (r Report) Plan() intent.PlanVersion {
 }
 
 func parseReport(r cluster.Record) (out Report, err error) {
-	if err := own(r); err != nil {
+	if err := checkOwner(r); err != nil {
 		return out, err
 	}
 	if err := json.Unmarshal(r.Body, &out); err != nil {
@@ -66,22 +66,22 @@ func parseReport(r cluster.Record) (out Report, err error) {
 	return out, nil
 }
 
-// CutPart splits the key of a part into the node and the part's number.
+// CutPart splits a record key of the form "node/part".
 func CutPart(key string) (node, part string, found bool) { return strings.Cut(key, "/") }
 
-// Rejection is a service document that cannot be used; the last good plan serves.
+// Rejection describes a service document that was rejected. The last good plan stays
+// active.
 type Rejection struct {
 	File  string    `json:"file"`
-	Since time.Time `json:"since"`          // since when no newer document could be used, by the node's clock
-	Why   string    `json:"why"`            // with file, line and column; from another node at most maxRejection bytes
-	Held  bool      `json:"held,omitempty"` // it compiles there, and is held
+	Since time.Time `json:"since"`          // time of the first of the consecutive rejections, on the node's clock
+	Why   string    `json:"why"`            // includes file, line and column; at most maxRejection bytes in a report
+	Held  bool      `json:"held,omitempty"` // the document is valid, but a safety check has put it on hold
 }
 
-// maxRejection is the most bytes of a rejection's reason that is sent to other
-// nodes.
+// maxRejection is the maximum length, in bytes, of the reason in a report.
 const maxRejection = 1 << 10
 
-// Short is r with its reason cut to the length that is sent to other nodes.
+// Short returns r with its reason truncated for a report.
 func (r *Rejection) Short() *Rejection {
 	if r == nil || len(r.Why) <= maxRejection {
 		return r
@@ -91,29 +91,29 @@ func (r *Rejection) Short() *Rejection {
 	return &out
 }
 
-// Unreachable is an unresponsive backend of a gateway, as sent in reports.
-// Times are durations, so that they are right by other clocks too.
+// Unreachable describes a backend that does not respond to a gateway. It uses durations
+// instead of timestamps, so that it does not depend on synchronized clocks.
 type Unreachable struct {
 	Backend  string `json:"backend"`
-	SinceMs  int64  `json:"sinceMs"` // time since the first failed attempt in a row
-	LastMs   int64  `json:"lastMs"`  // time since the last one
+	SinceMs  int64  `json:"sinceMs"` // time since the first of the consecutive failures
+	LastMs   int64  `json:"lastMs"`  // time since the latest failure
 	Attempts int    `json:"attempts"`
-	Why      string `json:"why"` // of the last one, at most 96 bytes
+	Why      string `json:"why"` // error of the latest failure; at most 96 bytes
 }
 
-// Since returns when the first attempt in the row failed.
+// Since returns the time of the first of the consecutive failures.
 func (s *Unreachable) Since(now time.Time) time.Time {
 	return now.Add(-time.Duration(s.SinceMs) * time.Millisecond)
 }
 
-// Text describes it in a sentence.
+// Text describes the failures in a sentence.
 func (s *Unreachable) Text(now time.Time) string {
 	last := (time.Duration(s.LastMs) * time.Millisecond).Round(time.Second)
-	return fmt.Sprintf("%s has answered none of %d attempts since %s, last asked %v ago: %s",
+	return fmt.Sprintf("%s has not responded to any of %d attempts since %s (last tried %v ago): %s",
 		strings.TrimSuffix(s.Backend, "/"), s.Attempts, s.Since(now).UTC().Format(time.RFC3339), last, s.Why)
 }
 
-// OwnProblem is a problem in the status of one node that the others do not have.
+// OwnProblem is a status problem that only the reporting node can detect.
 type OwnProblem struct {
 	Severity string `json:"severity"`
 	Code     string `json:"code"`
@@ -121,30 +121,30 @@ type OwnProblem struct {
 	Text     string `json:"text"` // at most MaxScalingText bytes
 }
 
-// MaxOwn is the most problems of its own that a node reports.
+// MaxOwn is the maximum number of OwnProblems in a report.
 const MaxOwn = 8
 
-// Scaling is what a node reports that can change the number of units of its
-// location.
+// Scaling is the part of a report from a node that has an autoscaling driver.
 type Scaling struct {
-	Driver string `json:"driver"` // its kind, as kubernetes
+	Driver string `json:"driver"` // kind of driver, such as "kubernetes"
 
-	Applied intent.ID `json:"applied,omitzero"`  // order that was carried out last, by whichever node
-	Units   *int      `json:"units,omitempty"`   // that the location is meant to have; only of the node that acts for it
-	Answer  string    `json:"answer,omitempty"`  // of the driver to the last order that it carried out, at most MaxScalingText bytes
+	Applied intent.ID `json:"applied,omitzero"`  // the last scaling request that any node executed
+	Units   *int      `json:"units,omitempty"`   // desired number of units; set only by the node that scales the location
+	Answer  string    `json:"answer,omitempty"`  // the driver's response to the last request; at most MaxScalingText bytes
 	Missing bool      `json:"missing,omitempty"` // a metric of the active profile is missing
-	Full    bool      `json:"full,omitempty"`    // a rule asks for more units than the profile allows
+	Full    bool      `json:"full,omitempty"`    // a rule calls for more units than the profile allows
 
-	Attempts int       `json:"attempts,omitempty"` // that have failed since the last success
-	Order    intent.ID `json:"order,omitzero"`     // that they were for
-	Error    string    `json:"error,omitempty"`    // of the last one, at most MaxScalingText bytes
-	RetryMs  int64     `json:"retryMs,omitempty"`  // until the next one
+	Attempts int       `json:"attempts,omitempty"` // failed attempts since the last success
+	Order    intent.ID `json:"order,omitzero"`     // the request that those attempts were for
+	Error    string    `json:"error,omitempty"`    // error of the latest attempt; at most MaxScalingText bytes
+	RetryMs  int64     `json:"retryMs,omitempty"`  // time until the next attempt
 }
 
-// MaxScalingText is the most bytes of a text in Scaling: reports are small.
+// MaxScalingText is the maximum length, in bytes, of a text in Scaling. It keeps
+// reports small.
 const MaxScalingText = 160
 
-// Cut returns the start of s, whole characters in at most limit bytes.
+// Cut truncates s to at most limit bytes without splitting a character.
 func Cut(s string, limit int) string {
 	if len(s) <= limit {
 		return s

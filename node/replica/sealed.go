@@ -8,11 +8,10 @@ import (
 	"meridian/internal/storage/secret"
 )
 
-// SecretBlob is the state file of secrets and tokens, encrypted as they are
-// sent.
+// SecretBlob is the state file that holds the encrypted secrets and the tokens.
 const SecretBlob = "secrets"
 
-// Sealed is a record of kind secret: a sealed value or a token.
+// Sealed is a record of KindSecret. It holds either an encrypted secret or a token.
 type Sealed struct {
 	Secret *secret.Secret
 	Token  *secret.Token
@@ -23,9 +22,8 @@ const (
 	TokenPrefix  = "token/"
 )
 
-// maxEdition bounds the versions of an item, so that there is always a next
-// one.
-const maxEdition = 1<<63 - 1
+// maxVersion limits the version of a record, so that a higher version always exists.
+const maxVersion = 1<<63 - 1
 
 func (a Sealed) displaces(b Sealed) bool {
 	switch {
@@ -54,10 +52,10 @@ func parseSealed(r cluster.Record) (out Sealed, err error) {
 		out.Secret, author, key, version = &s, s.Author, SecretPrefix+string(s.Name), s.Version
 	}
 	if key != r.Key || author != string(cluster.IDOf(r.Author)) {
-		return out, fmt.Errorf("record %s: names %s by node %s: want its own key and author", r.Key, key, author)
+		return out, fmt.Errorf("record %s contains %s by node %s, which does not match its key or signature", r.Key, key, author)
 	}
-	if version != r.Version.Major || version > maxEdition {
-		return out, fmt.Errorf("record %s of version %d: holds version %d: want the same, at most %d", r.Key, r.Version.Major, version, uint64(maxEdition))
+	if version != r.Version.Major || version > maxVersion {
+		return out, fmt.Errorf("record %s has version %d but contains version %d; they must be equal and at most %d", r.Key, r.Version.Major, version, uint64(maxVersion))
 	}
 	return out, nil
 }
@@ -71,24 +69,24 @@ func (a Sealed) Encode() (body []byte, version uint64, err error) {
 		body, err = a.Secret.Encode()
 		return body, a.Secret.Version, err
 	}
-	return nil, 0, errors.New("nothing to keep")
+	return nil, 0, errors.New("the record has neither a secret nor a token")
 }
 
-// CertificateBlob is the state file of certificates and their keys, encrypted as
-// they are sent.
+// CertificateBlob is the state file that holds the encrypted certificates and their
+// keys.
 const CertificateBlob = "certificates"
 
-// parseCertificate reads a record of kind certificate: a sealed value under its own
-// name.
+// parseCertificate parses a record of KindCertificate, which is an encrypted value
+// stored under its name.
 func parseCertificate(r cluster.Record) (secret.Secret, error) {
 	s, err := secret.Decode(r.Body)
 	switch {
 	case err != nil:
 		return s, err
 	case string(s.Name) != r.Key || s.Author != string(cluster.IDOf(r.Author)):
-		return s, fmt.Errorf("record %s: names %s by node %s: want its own key and author", r.Key, s.Name, s.Author)
-	case s.Version != r.Version.Major || s.Version > maxEdition:
-		return s, fmt.Errorf("record %s of version %d: holds version %d: want the same, at most %d", r.Key, r.Version.Major, s.Version, uint64(maxEdition))
+		return s, fmt.Errorf("record %s contains %s by node %s, which does not match its key or signature", r.Key, s.Name, s.Author)
+	case s.Version != r.Version.Major || s.Version > maxVersion:
+		return s, fmt.Errorf("record %s has version %d but contains version %d; they must be equal and at most %d", r.Key, r.Version.Major, s.Version, uint64(maxVersion))
 	}
 	return s, nil
 }

@@ -17,44 +17,44 @@ import (
 
 // The kinds of replicated records.
 const (
-	KindPlan     cluster.Kind = "plan"     // which plan is the newest: its head
-	KindIntent   cluster.Kind = "intent"   // operators' orders
-	KindRegistry cluster.Kind = "registry" // which nodes exist
-	KindRow      cluster.Kind = "row"      // what each prober sees
-	KindReport   cluster.Kind = "report"   // what each node serves and counts
+	KindPlan     cluster.Kind = "plan"     // the head of the newest plan
+	KindIntent   cluster.Kind = "intent"   // overrides
+	KindRegistry cluster.Kind = "registry" // the registration of each node
+	KindRow      cluster.Kind = "row"      // the probe results of each node
+	KindReport   cluster.Kind = "report"   // the report of each node
 	KindSecret   cluster.Kind = "secret"   // secrets and tokens
 
-	KindChallenge   cluster.Kind = "challenge"   // TXT records that live for a while
-	KindCertificate cluster.Kind = "certificate" // certificates that the service orders, with their keys
+	KindChallenge   cluster.Kind = "challenge"   // temporary TXT records
+	KindCertificate cluster.Kind = "certificate" // ACME certificates and their keys
 	KindNotice      cluster.Kind = "notice"      // the notification record
 )
 
-// Set holds the records that this node shares with the others. Without a
-// cluster it holds the same records, only its own.
+// Set is one node's copy of the replicated records. On a standalone node it holds only
+// that node's records.
 type Set struct {
-	label    string
-	Self     *cluster.Identity
-	boot     atomic.Uint64 // greater than in any earlier run of this node that is known here
-	n        atomic.Uint64
-	lives    atomic.Uint32 // times that boot was raised since the start
-	Plans    *cluster.Ledger[Head]
-	Orders   *cluster.Ledger[intent.Value]
-	Registry *cluster.Ledger[enrolment]
-	Rows     *cluster.Ledger[rowBody]
-	Reports  *cluster.Ledger[Report]
-	Secrets  *cluster.Ledger[Sealed]
+	label      string
+	Self       *cluster.Identity
+	boot       atomic.Uint64 // major version of own records; greater than in any known earlier run of this node
+	n          atomic.Uint64
+	bootRaises atomic.Uint32 // how often boot has been raised since the start
+	Plans      *cluster.Ledger[Head]
+	Orders     *cluster.Ledger[intent.Value]
+	Registry   *cluster.Ledger[registration]
+	Rows       *cluster.Ledger[rowBody]
+	Reports    *cluster.Ledger[Report]
+	Secrets    *cluster.Ledger[Sealed]
 
 	Challenges   *cluster.Ledger[Challenge]
 	Certificates *cluster.Ledger[secret.Secret]
 	Notices      *cluster.Ledger[Notices]
 
-	Forgets atomic.Pointer[time.Time]                          // until then unreachable nodes are forgotten that may be; nil: none is
-	removed atomic.Pointer[map[cluster.NodeID]cluster.Version] // registrations of nodes that were scaled away
+	Forgets atomic.Pointer[time.Time]                          // registrations of active nodes may expire until this time; nil if they may not
+	removed atomic.Pointer[map[cluster.NodeID]cluster.Version] // for each node that a scale-in removed, the last removed version
 
-	Fork atomic.Pointer[Head] // the lesser of two plans with one version; nil: there was none
+	Fork atomic.Pointer[Head] // the losing one of two plans with the same version; nil if that never happened
 
 	mu   sync.Mutex
-	pins map[cluster.NodeID]bool // nodes that a plan lists; nil: every node is trusted
+	pins map[cluster.NodeID]bool // the trusted nodes; nil if all nodes are trusted
 }
 
 // rowBody is an encoded healthprobe.Row with the version of its record.
@@ -63,32 +63,32 @@ type rowBody struct {
 	Data    []byte
 }
 
-// enrolment is a node's registration with the version of its record.
-type enrolment struct {
+// registration is a node's registration with the version of its record.
+type registration struct {
 	intent.Node
 	version cluster.Version
 }
 
-// unrenewedTime is how long the registration of a node that announced that it leaves
-// is kept, and how long observations are that nobody renews.
-const unrenewedTime = 24 * time.Hour
+// staleLifetime is how long probe results, reports and the registration of a leaving
+// node are retained if they are not renewed.
+const staleLifetime = 24 * time.Hour
 
-// Lifetime is how long a registration is kept. A node that is merely
-// unreachable stays registered for ever, unless it has declared when to forget it.
-func (e enrolment) Lifetime() time.Duration {
+// Lifetime returns how long a registration is retained, or 0 for no limit. An
+// unreachable node stays registered indefinitely unless it has set ForgetAfter.
+func (e registration) Lifetime() time.Duration {
 	if e.State == intent.Active {
 		return e.ForgetAfter + e.Renewal()
 	}
-	return unrenewedTime
+	return staleLifetime
 }
 
-// Renewal is the age at which a node writes its registration again, so that it does
-// not expire; 0: it need not.
-func (e enrolment) Renewal() time.Duration { return e.ForgetAfter / 4 }
+// Renewal returns the age at which a node must rewrite its registration to keep it from
+// expiring, or 0 if it never expires.
+func (e registration) Renewal() time.Duration { return e.ForgetAfter / 4 }
 
-// lifetime is how long a registration is kept here now: that of an active node for
-// ever while this one may be what is cut off.
-func (r *Set) lifetime(e enrolment) time.Duration {
+// lifetime returns the lifetime that this node currently applies to a registration.
+// Active nodes do not expire while this node may itself be cut off.
+func (r *Set) lifetime(e registration) time.Duration {
 	if cluster.NodeID(e.ID) != r.Id() && r.isRemoved(e) {
 		return time.Nanosecond
 	}
@@ -98,7 +98,8 @@ func (r *Set) lifetime(e enrolment) time.Duration {
 	return e.Lifetime()
 }
 
-// New makes a Set without records.
+// New returns an empty Set. boot must be greater than in earlier runs of this node. If
+// pinned is true, only this node is trusted until Pin is called.
 func New(label string, self *cluster.Identity, boot uint64, pinned bool) *Set {
 	r := &Set{label: label, Self: self}
 	r.boot.Store(boot)
@@ -111,17 +112,17 @@ func New(label string, self *cluster.Identity, boot uint64, pinned bool) *Set {
 	r.Orders = cluster.NewLedger(label, cluster.RecordType[intent.Value]{
 		Kind: KindIntent, Parse: parseValue, Displaces: intent.Value.Displaces, Trusted: r.Trusted, MaxBytes: maxIntent,
 	})
-	r.Registry = cluster.NewLedger(label, cluster.RecordType[enrolment]{
-		Kind: KindRegistry, Parse: parseNode, Displaces: func(a, b enrolment) bool { return b.version.Less(a.version) },
+	r.Registry = cluster.NewLedger(label, cluster.RecordType[registration]{
+		Kind: KindRegistry, Parse: parseNode, Displaces: func(a, b registration) bool { return b.version.Less(a.version) },
 		Trusted: r.Trusted, Lifetime: r.lifetime, MaxKeys: maxNodes, MaxPerKey: 1,
 	})
 	r.Rows = cluster.NewLedger(label, cluster.RecordType[rowBody]{
 		Kind: KindRow, Parse: parseRow, Displaces: func(a, b rowBody) bool { return b.Version.Less(a.Version) },
-		Trusted: r.Trusted, Lifetime: func(rowBody) time.Duration { return unrenewedTime }, MaxKeys: maxRows, MaxPerKey: 1,
+		Trusted: r.Trusted, Lifetime: func(rowBody) time.Duration { return staleLifetime }, MaxKeys: maxRows, MaxPerKey: 1,
 	})
 	r.Reports = cluster.NewLedger(label, cluster.RecordType[Report]{
 		Kind: KindReport, Parse: parseReport, Displaces: func(a, b Report) bool { return b.version.Less(a.version) },
-		Trusted: r.Trusted, Lifetime: func(Report) time.Duration { return unrenewedTime }, MaxKeys: maxNodes, MaxPerKey: 1,
+		Trusted: r.Trusted, Lifetime: func(Report) time.Duration { return staleLifetime }, MaxKeys: maxNodes, MaxPerKey: 1,
 	})
 	r.Secrets = cluster.NewLedger(label, cluster.RecordType[Sealed]{
 		Kind: KindSecret, Parse: parseSealed, Displaces: Sealed.displaces, Trusted: r.Trusted, MaxKeys: maxSecrets, MaxPerKey: 1,
@@ -145,30 +146,30 @@ const (
 	maxRows  = 8 * maxNodes
 
 	maxSecrets = 4096
-	maxIntent  = 8 << 20 // bytes: each switch writes all of it to disk
+	maxIntent  = 8 << 20 // bytes; every override change saves all overrides to disk
 )
 
 // Id returns the id of this node.
 func (r *Set) Id() cluster.NodeID { return r.Self.ID() }
 
-// Next returns a version greater than all before it.
+// Next returns a version that is greater than all that it returned before.
 func (r *Set) Next() cluster.Version {
 	return cluster.Version{Major: r.boot.Load(), Minor: r.n.Add(1)}
 }
 
-// maxLives is how often this node raises its boot number to replace records of
-// its earlier runs. If greater ones still appear, another node is running with
-// the same identity.
-const maxLives = 8
+// maxBootRaises is how often this node raises its boot number to supersede records from
+// its earlier runs. If records with higher versions still appear, another node is
+// running with the same identity.
+const maxBootRaises = 8
 
-// Outlive makes the versions of all records written from now on greater than
-// those of this node's own records under a key. It reports whether they were
-// not: the clock has been set back since those records were written.
+// Outlive ensures that records written from now on have higher versions than this
+// node's existing records under a key. It reports whether it had to raise the version,
+// which means that the clock was set back after those records were written.
 func Outlive[V any](r *Set, l *cluster.Ledger[V], key string) (earlier bool) {
 	for _, e := range l.Of(key) {
 		for was := r.boot.Load(); e.Record.Version.Major > was && !r.Cloned(); was = r.boot.Load() {
 			if r.boot.CompareAndSwap(was, e.Record.Version.Major+1) {
-				r.lives.Add(1)
+				r.bootRaises.Add(1)
 				earlier = true
 			}
 		}
@@ -176,8 +177,8 @@ func Outlive[V any](r *Set, l *cluster.Ledger[V], key string) (earlier bool) {
 	return earlier
 }
 
-// Cloned reports whether another node writes under this one's identity.
-func (r *Set) Cloned() bool { return r.lives.Load() >= maxLives }
+// Cloned reports whether another node is using this node's identity.
+func (r *Set) Cloned() bool { return r.bootRaises.Load() >= maxBootRaises }
 
 // WriteOwn writes one of this node's own records, replacing any from an earlier
 // run. It reports whether a record from an earlier run had the greater version.
@@ -192,7 +193,7 @@ func WriteOwn[V any](r *Set, l *cluster.Ledger[V], key string, body []byte) (mes
 	return message, earlier, err
 }
 
-// States lists all ledgers by kind.
+// States returns all ledgers by kind.
 func (r *Set) States() map[cluster.Kind]cluster.State {
 	return map[cluster.Kind]cluster.State{
 		KindPlan: r.Plans, KindIntent: r.Orders, KindRegistry: r.Registry, KindRow: r.Rows, KindReport: r.Reports,
@@ -200,13 +201,13 @@ func (r *Set) States() map[cluster.Kind]cluster.State {
 	}
 }
 
-// Trusted returns why an author's records and streams are not accepted; nil:
-// they are.
+// Trusted returns an error if the records and streams of the node with this key must be
+// rejected.
 func (r *Set) Trusted(key ed25519.PublicKey) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.pins != nil && !r.pins[cluster.IDOf(key)] {
-		return errors.New("its key is not among the plan's nodeKeys")
+		return errors.New("its key is not listed under nodeKeys in the plan")
 	}
 	return nil
 }
@@ -243,33 +244,33 @@ func (r *Set) Pin(ids []cluster.NodeID) bool {
 	return true
 }
 
-// own refuses a record that an author has written about another node.
-func own(r cluster.Record) error {
+// checkOwner rejects a record that one node has written about another.
+func checkOwner(r cluster.Record) error {
 	if id, _, _ := CutPart(r.Key); id != string(cluster.IDOf(r.Author)) {
-		return fmt.Errorf("record %s/%s: written by node %s: want its own", r.Kind, r.Key, cluster.IDOf(r.Author))
+		return fmt.Errorf("record %s/%s was signed by node %s, which may only write its own records", r.Kind, r.Key, cluster.IDOf(r.Author))
 	}
 	return nil
 }
 
 func parseRow(r cluster.Record) (rowBody, error) {
-	return rowBody{Version: r.Version, Data: slices.Clone(r.Body)}, own(r)
+	return rowBody{Version: r.Version, Data: slices.Clone(r.Body)}, checkOwner(r)
 }
 
-func parseNode(r cluster.Record) (enrolment, error) {
-	if err := own(r); err != nil {
-		return enrolment{}, err
+func parseNode(r cluster.Record) (registration, error) {
+	if err := checkOwner(r); err != nil {
+		return registration{}, err
 	}
 	n, err := intent.DecodeNode(r.Body)
 	if err == nil && string(n.ID) != r.Key {
-		err = fmt.Errorf("registry record of node %s names %q", r.Key, n.ID)
+		err = fmt.Errorf("the registry record of node %s contains the different ID %q", r.Key, n.ID)
 	}
-	return enrolment{n, r.Version}, err
+	return registration{n, r.Version}, err
 }
 
-// maxAhead is how far ahead of our clock the times in a value may be: far more
-// than any clock is wrong. A node continues its own clock after every reading
-// that a value attributes to it. A value with readings of all nodes at the end
-// of time would leave them no later reading, and could never be replaced.
+// maxAhead is how far in the future the timestamps in a record may be. It is far more
+// than any real clock error. A node advances its logical clock past every timestamp
+// that an override attributes to it, so an override with the largest possible
+// timestamps could never be replaced.
 const maxAhead = 100 * 365 * 24 * time.Hour
 
 func parseValue(r cluster.Record) (intent.Value, error) {
@@ -278,16 +279,16 @@ func parseValue(r cluster.Record) (intent.Value, error) {
 	case err != nil:
 		return v, err
 	case v.ID.Node != intent.NodeID(cluster.IDOf(r.Author)):
-		return v, fmt.Errorf("value %s of node %s: written by node %s", r.Key, v.ID.Node, cluster.IDOf(r.Author))
+		return v, fmt.Errorf("override %s claims to be from node %s, but was signed by node %s", r.Key, v.ID.Node, cluster.IDOf(r.Author))
 	case v.Key.String() != r.Key:
-		return v, errors.New("value under another key than its own")
+		return v, errors.New("the key of the override record does not match its contents")
 	case v.After(intent.TimeOf(time.Now().Add(maxAhead))):
-		return v, fmt.Errorf("value %s of node %s: names a time more than %s ahead", r.Key, v.ID.Node, maxAhead)
+		return v, fmt.Errorf("override %s from node %s has a timestamp more than %s in the future", r.Key, v.ID.Node, maxAhead)
 	}
 	return v, nil
 }
 
-// Held returns all values of intent with their ages.
+// Held returns all stored overrides with their ages.
 func (r *Set) Held() []intent.Held {
 	entries := r.Orders.Entries()
 	out := make([]intent.Held, 0, len(entries))

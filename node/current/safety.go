@@ -11,7 +11,7 @@ import (
 	"meridian/routing"
 )
 
-// Rules that hold a plan unless they are bypassed.
+// Names of the safety checks that put a new plan on hold unless they are bypassed.
 const (
 	RuleMinEnabled = "minEnabledLocations"
 	RuleEmpty      = "emptyAnswer"
@@ -20,13 +20,12 @@ const (
 	RuleTraffic    = "liveTraffic"
 )
 
-// Danger is a rule that a plan breaks, and how.
+// Danger is a safety check that a plan fails, with an explanation.
 type Danger struct{ Rule, Text string }
 
-// Dangers lists what a plan would do that must not happen by accident. The plan
-// itself is valid: the compiler has checked it. orders may be newer than what
-// is in service; moved is the share of answers, in percent, that other plans
-// have changed within the last minute.
+// Dangers runs the safety checks on a valid plan that is about to replace before, and
+// returns those that fail. overrides may be newer than those in before. moved is the
+// percentage of clients whose answers other plans have changed in the last minute.
 func Dangers(before *Live, g *Generation, orders []intent.Held, moved float64, bypass []string) []Danger {
 	if before == nil || before.Provisional() {
 		return nil
@@ -39,39 +38,40 @@ func Dangers(before *Live, g *Generation, orders []intent.Held, moved float64, b
 			out = append(out, Danger{rule, fmt.Sprintf(format, args...)})
 		}
 	}
-	lessThanMinimum(before, g, &outcome, add)
+	checkMinEnabled(before, g, &outcome, add)
 	if names := emptied(before, g, after); len(names) > 0 {
-		add(RuleEmpty, "%s now would answer nothing: %s first", api.Counted(len(names), "profile that answers", "profiles that answer"), names[0])
+		add(RuleEmpty, "%s would no longer return an answer, including %s", api.Counted(len(names), "profile", "profiles"), names[0])
 	}
 	if names := abandoned(before, g); len(names) > 0 {
-		add(RuleLive, "location %s is in service: disable it, and remove it when no client comes any more", names[0])
+		add(RuleLive, "location %s is still enabled; disable it first, and remove it once it gets no more requests", names[0])
 	}
 	if moved, most := moved+Shift(before, after, g), g.Service.MaxShift; most > 0 && most < 100 && moved > float64(most) {
-		add(RuleShift, "%.0f %% of the clients (all countries count equally) would get another answer for %s within a minute: must be at most %d %%", moved, g.Service.Name, most)
+		add(RuleShift, "%.0f%% of clients (weighting all countries equally) would get a different answer for %s within one minute, but the limit is %d%%", moved, g.Service.Name, most)
 	}
 	return out
 }
 
-// lessThanMinimum finds where fewer locations would be enabled than required,
-// or where something that operators have disabled would be enabled again.
-func lessThanMinimum(before *Live, g *Generation, outcome *intent.Outcome, add func(rule, format string, args ...any)) {
+// checkMinEnabled fails if fewer locations than the minimum would be enabled, or if the
+// plan would put an override on hold and so re-enable something that an operator
+// disabled.
+func checkMinEnabled(before *Live, g *Generation, outcome *intent.Outcome, add func(rule, format string, args ...any)) {
 	if on := outcome.Enabled; on < min(g.Service.MinEnabledLocations, before.Outcome.Enabled) {
-		add(RuleMinEnabled, "%s would be enabled with what operators have switched off: want at least %d", api.Counted(on, "location"), g.Service.MinEnabledLocations)
+		add(RuleMinEnabled, "with the current overrides only %s would be enabled, but at least %d must be", api.Counted(on, "location"), g.Service.MinEnabledLocations)
 	}
 	for _, h := range outcome.Holds {
 		if !HeldIn(before.Outcome, &h) {
-			add(RuleMinEnabled, "%s of %s by %s would not count any more: %s", h.Property, h.Object, h.By, h.Why)
+			add(RuleMinEnabled, "the override of %s on %s by %s would no longer apply: %s", h.Property, h.Object, h.By, h.Why)
 		}
 	}
 }
 
-// HeldIn reports whether a value is already on hold.
+// HeldIn reports whether o already contains the hold h.
 func HeldIn(o *intent.Outcome, h *intent.Hold) bool {
 	return slices.ContainsFunc(o.Holds, func(x intent.Hold) bool { return x.ID == h.ID && x.Key == h.Key })
 }
 
-// emptied lists profiles that answer now and would not with the plan, although
-// the plan does not disable them.
+// emptied lists the profiles that return an answer now but would not with the new plan,
+// although it does not disable them.
 func emptied(before *Live, g *Generation, after *routing.Snapshot) []routing.ProfileName {
 	var out []routing.ProfileName
 	for i := range g.Service.Plan.Profiles {
@@ -85,7 +85,7 @@ func emptied(before *Live, g *Generation, after *routing.Snapshot) []routing.Pro
 	return out
 }
 
-// abandoned lists enabled locations that the plan leaves out.
+// abandoned lists the enabled locations that the new plan removes.
 func abandoned(before *Live, g *Generation) []routing.LocationName {
 	var out []routing.LocationName
 	for i := range before.Service.Places {
@@ -97,8 +97,8 @@ func abandoned(before *Live, g *Generation) []routing.LocationName {
 	return out
 }
 
-// Shift returns the share of clients, in percent, that would get another answer
-// from the gateway profile. All countries count equally.
+// Shift returns the percentage of clients that would get a different answer from the
+// service's profile. All countries are weighted equally.
 func Shift(before *Live, after *routing.Snapshot, g *Generation) float64 {
 	name := routing.ProfileName(g.Service.Name)
 	id, known := g.Structure.ProfileID(name)
@@ -111,27 +111,28 @@ func Shift(before *Live, after *routing.Snapshot, g *Generation) float64 {
 	})
 }
 
-// Shifts records how much plans have changed the answers.
+// Shifts records how many clients recent plans have moved. It is safe for concurrent
+// use.
 type Shifts struct {
 	mu     sync.Mutex
-	latest []planShift // of the last minute
+	latest []planShift // within the last minute
 }
 
-// planShift is how much a plan changed the answers, and when.
+// planShift is the percentage of clients that one plan moved.
 type planShift struct {
 	at      time.Time
 	percent float64
 }
 
-// Note records how much a plan that is now in service changed the answers.
+// Note records the percentage of clients that a newly applied plan has moved.
 func (s *Shifts) Note(now time.Time, percent float64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.latest = append(s.latest, planShift{now, percent})
 }
 
-// Lately returns how much the plans of the last minute changed the answers, in
-// percent.
+// Lately returns the total percentage of clients that plans have moved in the last
+// minute.
 func (s *Shifts) Lately(now time.Time) (percent float64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

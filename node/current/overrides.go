@@ -12,14 +12,14 @@ import (
 	"meridian/routing"
 )
 
-// Texts of switches.
+// Values of the settings that enable or disable an object.
 const (
 	True, False           = "true", "false"
 	textEnabled, Disabled = "Enabled", "Disabled"
 )
 
-// WantedOf is the input of intent.Fold: the operators' values, and the plan's
-// settings of every object they apply to.
+// WantedOf builds the input of intent.Fold from the overrides and the plan's settings
+// for the objects that they apply to.
 func (g *Generation) WantedOf(values []intent.Held) intent.Input {
 	in := intent.Input{Values: values, Plan: map[intent.Target]string{}, MinEnabled: g.Service.MinEnabledLocations}
 	for i := range g.Service.Places {
@@ -38,8 +38,8 @@ func (g *Generation) WantedOf(values []intent.Held) intent.Input {
 	return in
 }
 
-// PlanText returns the plan's setting of an object's property; known is false
-// if the plan has no such object.
+// PlanText returns the plan's value for a setting. known is false if the object is not
+// in the plan.
 func (g *Generation) PlanText(t intent.Target) (text string, known bool) {
 	rest := t.Object.Name()
 	switch t.Object.Kind() {
@@ -73,8 +73,8 @@ func (g *Generation) planBackend(name string, p intent.Property) (text string, k
 	return textEnabled, known
 }
 
-// planLocation is PlanText for a location. One that the plan does not declare
-// has only the share of clients sent elsewhere.
+// planLocation is PlanText for a location. A location that the plan does not declare
+// has only the shed setting.
 func (g *Generation) planLocation(name routing.LocationName, p intent.Property) (text string, known bool) {
 	id, ok := g.Structure.LocationID(name)
 	if p == intent.Shed {
@@ -110,8 +110,8 @@ func statusText(off bool) string {
 	return textEnabled
 }
 
-// switchOf returns the switch of an object: off by an operator takes precedence
-// over a drill. An outage drill leaves the switch on, so that only health checks
+// switchOf returns the state of an object. An operator's override takes precedence over
+// a drill. An outage drill leaves the object enabled, so that only health checks
 // withdraw the location.
 func switchOf(e *intent.Effective, off string) routing.Switch {
 	switch {
@@ -124,8 +124,8 @@ func switchOf(e *intent.Effective, off string) routing.Switch {
 	}
 }
 
-// shedOf is the share of clients that operators or a drill send elsewhere,
-// whichever is greater.
+// shedOf returns the share of clients that are sent elsewhere, which is the greater of
+// the operator's and the drill's.
 func shedOf(e *intent.Effective) uint16 {
 	share := parseShed(e.Text)
 	if e.Drill != nil {
@@ -142,12 +142,12 @@ func parseShed(text string) uint16 {
 	return uint16(min(n, routing.Slots))
 }
 
-// Frozen reports whether verdicts are frozen: they change no answer.
+// Frozen reports whether automatic failover is paused.
 func Frozen(o *intent.Outcome) bool {
 	return o.Effective[intent.Target{Object: intent.ServiceObject, Property: intent.Frozen}].Text == True
 }
 
-// Drills lists the drills in the register that take effect, by id.
+// Drills returns the overrides of the running drills, by drill ID.
 func Drills(o *intent.Outcome) map[string]*intent.Held {
 	out := map[string]*intent.Held{}
 	for t, e := range o.Effective {

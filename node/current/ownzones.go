@@ -12,15 +12,15 @@ import (
 	"meridian/routing/geo"
 )
 
-// OwnAnswer is the answer to a name in one of our zones: addresses or another
-// name.
+// OwnAnswer is the answer for a name in one of the plan's zones. It holds either
+// addresses or a CNAME target.
 type OwnAnswer struct {
 	Addresses []netip.Addr
 	Alias     dnswire.Name
 	Err       error
 }
 
-// Holds reports whether a name is in one of our zones.
+// Holds reports whether a name is in one of the plan's zones.
 func (l *Live) Holds(name dnswire.Name) bool {
 	for i := range l.Service.Zones {
 		if name.IsSubdomainOf(l.Service.Zones[i].Origin) {
@@ -30,13 +30,13 @@ func (l *Live) Holds(name dnswire.Name) bool {
 	return false
 }
 
-// AnswerOwn queries both address families of a name, as a resolver at the
-// client would.
+// AnswerOwn resolves a name in one of the plan's zones for both address families, as a
+// resolver in the client's network would.
 func (l *Live) AnswerOwn(name dnswire.Name, client netip.Prefix) (out OwnAnswer) {
 	for _, rrtype := range []uint16{dnswire.TypeA, dnswire.TypeAAAA} {
 		reply, err := l.View.Ask(dnsserver.Question{Name: name, Type: rrtype, Client: client, Resolver: client.Addr(), Draw: l.Number})
 		if err != nil {
-			return OwnAnswer{Err: fmt.Errorf("deciding about %s: %w", name, err)}
+			return OwnAnswer{Err: fmt.Errorf("resolving %s: %w", name, err)}
 		}
 		for _, r := range reply.Answers {
 			switch r.Type {
@@ -45,7 +45,7 @@ func (l *Live) AnswerOwn(name dnswire.Name, client netip.Prefix) (out OwnAnswer)
 					out.Addresses = append(out.Addresses, a)
 				}
 			case "CNAME":
-				out.Alias, _ = dnswire.ParseName(r.Data) // from our own zone: it always parses
+				out.Alias, _ = dnswire.ParseName(r.Data) // a name from the plan's own zone always parses
 			}
 		}
 	}
@@ -55,8 +55,8 @@ func (l *Live) AnswerOwn(name dnswire.Name, client netip.Prefix) (out OwnAnswer)
 	return out
 }
 
-// NearestClass returns the class of clients that is most similar to a location; found
-// is false if the location is nearest to no class.
+// NearestClass returns the class of clients that best represents a client at a
+// location. found is false if the location is not the first choice of any class.
 func (l *Live) NearestClass(table *routing.ClientTable, here routing.LocationID) (class routing.ClassID, found bool) {
 	var best likeness
 	for i := range table.Classes() {
@@ -80,9 +80,9 @@ func nearest(info *routing.ClassInfo, here routing.LocationID) bool {
 	return false
 }
 
-// likeness is how similar a class of clients is to a location.
+// likeness measures how well a class of clients represents a location.
 type likeness struct {
-	same int     // locations that both rank alike, starting with the nearest
+	same int     // number of locations that both rank in the same order, starting with the nearest
 	away float64 // kilometres between the class's country and the location
 }
 
