@@ -187,7 +187,7 @@ func TestTooManyTargets(t *testing.T) {
 		b.WriteString("]}\n")
 	}
 	w := newWorld(t, b.String())
-	want := fmt.Sprintf("targets to probe: want at most %d", healthprobe.MaxTargets)
+	want := fmt.Sprintf("targets to probe, but the limit is %d", healthprobe.MaxTargets)
 	if _, err := Check(w.path("service.yaml")); err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("check: got %v, want %q", err, want)
 	}

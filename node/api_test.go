@@ -80,7 +80,7 @@ func testProfileAPI(t *testing.T, n *Node) {
 		Name: "shop", FQDN: "shop.gtm.test.", Status: "Enabled", Method: "Weighted", TTL: 45, MonitorStatus: "Online", Serving: "available",
 		Why: "1 of 2 endpoints are available; off: disabled by an operator",
 		Endpoints: []api.Endpoint{
-			{Name: "always", Target: "192.0.2.1", Status: "Enabled", MonitorStatus: "Unmonitored", Tier: "available", Candidate: true, Why: "not probed: always served", Weight: 80, AlwaysServe: true, HealthTargets: []string{}},
+			{Name: "always", Target: "192.0.2.1", Status: "Enabled", MonitorStatus: "Unmonitored", Tier: "available", Candidate: true, Why: "always served, without health checks", Weight: 80, AlwaysServe: true, HealthTargets: []string{}},
 			{Name: "off", Target: "192.0.2.2", Status: "Disabled", MonitorStatus: "Disabled", Tier: "off", Why: "disabled by an operator", Weight: 20, AlwaysServe: true, HealthTargets: []string{}},
 		},
 		Settings: []api.Setting{plainly("profileStatus", "Enabled")},
@@ -97,7 +97,7 @@ func testProfileAPI(t *testing.T, n *Node) {
 	if e := p.Endpoints[0]; e.Profile != "shop" || e.MinChild != 1 || e.Place != "westeurope" || e.Tier != "available" || !e.Candidate || e.Why != "follows the nested profile shop" {
 		t.Errorf("outer/in: got %+v", e)
 	}
-	if e := p.Endpoints[1]; e.Tier != "off" || e.Candidate || e.Why != "the nested profile has nothing to answer" || e.MonitorStatus != "Stopped" {
+	if e := p.Endpoints[1]; e.Tier != "off" || e.Candidate || e.Why != "the nested profile has no endpoint to return" || e.MonitorStatus != "Stopped" {
 		t.Errorf("outer/dead: got %+v", e)
 	}
 	if e := profile("europe").Endpoints[0]; !cmp.Equal(e.GeoMapping, api.List[string]{"DE"}) {

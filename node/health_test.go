@@ -534,12 +534,12 @@ func TestMismatches(t *testing.T) {
 		})
 	}
 	order("endpoint/shop/b", intent.EndpointStatus, "Disabled")
-	says("switched_off", "info", "endpoint shop/b is switched off, by alice", "meridian endpoint enable shop/b")
+	says("switched_off", "info", "endpoint shop/b is disabled by alice", "meridian endpoint enable shop/b")
 	order("endpoint/shop/b", intent.EndpointStatus, "")
 	order("target/shop/a", intent.Verdict, "up")
-	says("verdict_forced", "info", "shop/a counts as up, by alice")
+	says("verdict_forced", "info", "shop/a is forced up by alice")
 	a.down()
-	says("verdict_forced", "critical", "clients are sent there all the same", "meridian health force shop/a auto")
+	says("verdict_forced", "critical", "its probes fail, but clients are still sent there", "meridian health force shop/a auto")
 	order("target/shop/a", intent.Verdict, "")
 	// Status shows probes before they are a verdict: without this wait, "up" below
 	// could be the verdict from before, and the freeze would hold "down".

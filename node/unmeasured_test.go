@@ -24,7 +24,7 @@ func TestCheckNamesUnmeasured(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const want = `times.csv:3:4: warning: location: "westsu2" is no location of this service (did you mean "westus2"?): its rows count for nobody`
+	const want = `times.csv:3:4: warning: location: "westsu2" is not in the plan (did you mean "westus2"?), so its rows are ignored`
 	if len(r.Warnings) != 1 || r.Warnings[0].String() != want {
 		t.Errorf("got %v; want %s", r.Warnings, want)
 	}

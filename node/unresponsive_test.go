@@ -53,8 +53,8 @@ apis: [{name: lone, path: /page, backend: Lone}]
 		t.Fatal(err)
 	}
 	wait(t, "the word of jp-1", func() bool { return out(eu) != "" })
-	want := "backend Lone answers no request at jp-1 (japaneast): Lone has answered none of 2 attempts since "
-	if got := out(eu); !strings.HasPrefix(got, want) || !strings.Contains(got, ", last asked 1") || !strings.HasSuffix(got, "connection refused") || strings.Count(got, "connecting") != 1 {
+	want := "backend Lone is not responding at jp-1 (japaneast): Lone has not responded to any of 2 attempts since "
+	if got := out(eu); !strings.HasPrefix(got, want) || !strings.Contains(got, " (last tried 1") || !strings.HasSuffix(got, "connection refused") || strings.Count(got, "connecting") != 1 {
 		t.Errorf("eu-1 says %q", got)
 	}
 	unlock()

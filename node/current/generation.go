@@ -193,7 +193,7 @@ func latencyWarnings(file string, t *geo.LatencyTable, places []configs.Place) c
 		}
 		out = append(out, configs.Problem{
 			File: file, Line: m.Line, Column: m.Column, Path: "location", Warning: true,
-			Message: fmt.Sprintf("location %q is not in the plan%s, so its rows are ignored", m.Text, configs.Meant(string(m.Location), names)),
+			Message: fmt.Sprintf("%q is not in the plan%s, so its rows are ignored", m.Text, configs.Meant(string(m.Location), names)),
 		})
 	}
 	return out

@@ -7,25 +7,25 @@ import (
 	"meridian/node/base"
 )
 
-// certificateProblems reports certificates that clients refuse, or soon will,
-// and files that cannot be read.
+// certificateProblems reports certificates that clients reject or soon will, and
+// certificate files that cannot be read.
 func certificateProblems(list []gateway.CertificateState, now time.Time, add base.Add) {
 	for _, c := range list {
 		subject := "certificate/" + c.File
 		if c.Missing {
-			add("critical", "certificate_unreadable", subject, "clients are refused until it can be read, which is tried every few seconds: %s", c.Error)
+			add("critical", "certificate_unreadable", subject, "the certificate cannot be read, so TLS connections that need it fail (retrying every few seconds): %s", c.Error)
 			continue
 		}
 		switch left := c.NotAfter.Sub(now); {
 		case c.NotBefore.After(now):
-			add("critical", "certificate_not_yet_valid", subject, "not valid before %s: clients refuse it", c.NotBefore.UTC().Format(time.RFC3339))
+			add("critical", "certificate_not_yet_valid", subject, "the certificate is not valid before %s, so clients reject it", c.NotBefore.UTC().Format(time.RFC3339))
 		case left <= 0:
-			add("critical", "certificate_expired", subject, "not valid since %s: clients refuse it", c.NotAfter.UTC().Format(time.RFC3339))
+			add("critical", "certificate_expired", subject, "the certificate expired at %s, so clients reject it", c.NotAfter.UTC().Format(time.RFC3339))
 		case left < min(base.ExpiresSoon, c.NotAfter.Sub(c.NotBefore)/5):
-			add("warning", "certificate_expires", subject, "valid until %s: replace its files, they are read again by themselves", c.NotAfter.UTC().Format(time.RFC3339))
+			add("warning", "certificate_expires", subject, "the certificate expires at %s; replace its files, which are reloaded automatically", c.NotAfter.UTC().Format(time.RFC3339))
 		}
 		if c.Error != "" {
-			add("warning", "certificate_unreadable", subject, "the one that was read before stays: %s", c.Error)
+			add("warning", "certificate_unreadable", subject, "the certificate could not be reloaded, so the previous one is still in use: %s", c.Error)
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"meridian/admin/api"
 )
 
-// Cluster shows the other nodes as this node sees them.
+// Cluster returns this node's view of the cluster.
 func (vw *Views) Cluster(ctx context.Context) (api.Cluster, error) {
 	c := vw.Config
 	out := api.Cluster{Enabled: vw.Clustered(), Node: string(vw.Members.Replicas.Id()), Name: c.Name}
@@ -21,7 +21,7 @@ func (vw *Views) Cluster(ctx context.Context) (api.Cluster, error) {
 	}
 	out.Awareness = vw.Members.Cluster.Load().Awareness()
 	for _, m := range vw.Members.Cluster.Load().Members() {
-		if m.Name == "" && !m.State.Live() { // not registered any more: forgotten or scaled away
+		if m.Name == "" && !m.State.Live() { // no longer registered, because it was forgotten or removed by a scale-in
 			continue
 		}
 		out.Members = append(out.Members, api.Member{

@@ -18,12 +18,12 @@ import (
 	"meridian/routing"
 )
 
-// clusterProblems reports problems between nodes, and operators' orders that
-// override the plan.
+// clusterProblems reports problems with this node, the other nodes and the overrides. l
+// is nil if there is no plan yet.
 func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 	var out []api.Problem
 	add := base.Collect(&out)
-	vw.departure(add)
+	vw.shutdownProgress(add)
 	if vw.Edge.Gateway() != nil {
 		certificateProblems(vw.Edge.Gateway().Certificates(), time.Now(), add)
 	}
@@ -32,14 +32,14 @@ func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 	vw.Plans.ReportProblems(add)
 	if vw.Members.Replicas.Cloned() {
 		add("critical", "identity_twice", "node/"+vw.Config.Name,
-			"another node runs with the identity of this one, a copy of its data directory: stop one of them, and start it with an empty data directory and a name of its own")
+			"another node has the same identity as this one, because it uses a copy of the same data directory. Stop one of them, and restart it with an empty data directory and a different name")
 	}
 	if vw.Members.Cluster.Load() != nil {
 		vw.memberProblems(add)
 		geoTableProblem(vw.Members.Registered(), add)
 		if _, known := vw.Members.Directory().Node(intent.NodeID(vw.Members.Replicas.Id())); !known {
 			add("critical", "forgotten", "node/"+vw.Config.Name,
-				"this node was forgotten, or another has its name: the others do not count it; stop it, or start it with an empty data directory or another name")
+				"the other nodes ignore this node because it was forgotten or another node has the same name. Stop it, or restart it with an empty data directory or a different name")
 		}
 	}
 	if l == nil {
@@ -47,22 +47,22 @@ func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 	}
 	if vw.Edge.Unassigned(l.Generation) {
 		add("critical", "unassigned", "node/"+vw.Config.Name,
-			"the plan has no location %s: this node answers nothing and serves nothing", vw.Config.Location)
+			"this node's location %s is not in the plan, so it serves neither DNS queries nor requests", vw.Config.Location)
 	}
 	if l.Alone {
-		add("critical", "isolated", "cluster", "no contact to a majority of the registered locations for %s: they are gone, or this node is cut off; ask a node there before you have any forgotten or promoted. Answers have TTLs of at most 10 s meanwhile", observer.AloneAfter)
+		add("critical", "isolated", "cluster", "this node has had no contact with a majority of the locations for at least %s. Either they are down or this node is cut off, so check from one of them before you forget or promote a node. Until contact returns, DNS answers have a TTL of at most 10s", observer.AloneAfter)
 	}
 	vw.Secrets.SecretProblems(l, add)
 	geoProblems(l, add)
 	for i := range l.NeverChosen { // only a note, because a standby location is a valid design
 		add("info", "location_never_chosen", "routing/"+string(l.NeverChosen[i].Location), "%s", l.NeverChosen[i].Message)
 	}
-	orderProblems(l, add)
+	overrideProblems(l, add)
 	vw.nodeCountProblems(l, add)
 	return out
 }
 
-// memberProblems reports unreachable nodes.
+// memberProblems reports unreachable and duplicate nodes.
 func (vw *Views) memberProblems(add base.Add) {
 	gossip := vw.Members.Gossip()
 	var away []string
@@ -73,39 +73,39 @@ func (vw *Views) memberProblems(add base.Add) {
 			away = append(away, r.Name)
 		}
 		switch {
-		case !alive && r.State != intent.Active && vw.answers(r, m.Since):
-			add("warning", "node_apart", "node/"+r.Name, "node %s has left, and its gateway still answers: it was started again and takes no part in the cluster, so clients are not sent there; its own status says why", r.Name)
+		case !alive && r.State != intent.Active && vw.gatewayResponds(r, m.Since):
+			add("warning", "node_apart", "node/"+r.Name, "node %s has left the cluster, but its gateway still responds. It was restarted and has not rejoined, so it gets no clients. Run \"meridian status\" on that node to see why", r.Name)
 		default:
 			peerProblem(r, m, add)
 		}
 	}
 	if from := vw.Members.Cluster.Load().ForeignNode(); from != "" && len(away) > 0 {
-		add("critical", "gossip_key_differs", "cluster", "a node at %s uses a gossip key that this node does not have, and %s cannot be reached: the key files differ; "+
-			"put the same keys into cluster.keyFile of all nodes, and start those again whose file was wrong", from, some(away))
+		add("critical", "gossip_key_differs", "cluster", "a node at %s uses a gossip key that this node does not have, and %s cannot be reached. "+
+			"Put the same keys in cluster.keyFile on all nodes, and restart the nodes whose file was wrong", from, abbreviate(away))
 	}
 	for _, d := range vw.Members.Directory().Refused() {
-		add("warning", "node_duplicate", "node/"+string(d.Node.ID), "node %s at %s is not let in: %s", d.Node.ID, d.Node.Gossip, d.Why)
+		add("warning", "node_duplicate", "node/"+string(d.Node.ID), "node %s at %s was not admitted to the cluster: %s", d.Node.ID, d.Node.Gossip, d.Why)
 	}
 	if w := vw.Plans.Primary(); w != "" && gossip[w].State != cluster.Alive {
-		add("warning", "writer_unreachable", "plan", "node %s writes the plan and cannot be reached: plan changes are refused until it is back or, if it is lost, another node is promoted: meridian management promote NODE --reason WHY; all else goes on", vw.Members.NameOf(w))
+		add("warning", "writer_unreachable", "plan", "the primary, node %s, cannot be reached. Traffic and overrides are not affected, but the plan cannot be changed until it returns. If it is lost for good, promote another node: meridian management promote NODE --reason WHY", vw.Members.NameOf(w))
 	}
 }
 
-// nodeUnreachable is the code of a problem: a node does not respond.
+// nodeUnreachable is the problem code for a node that does not respond.
 const nodeUnreachable = "node_unreachable"
 
-// answers reports whether probes that began after a node became unreachable
-// find one of its gateways up.
-func (vw *Views) answers(r members.Registration, since time.Time) bool {
+// gatewayResponds reports whether probes that started after a node became unreachable
+// found one of its gateways healthy.
+func (vw *Views) gatewayResponds(r members.Registration, since time.Time) bool {
 	l := vw.Current.Load()
 	if l == nil {
 		return false
 	}
 	if since.Before(vw.Started) {
-		since = vw.Started // verdicts of the last run are old
+		since = vw.Started // health statuses from the previous run are outdated
 	}
 	for id, m := range l.Index.Monitor {
-		seen := time.Duration(m.Check.Tolerated+2) * (m.Check.Interval + m.Check.Timeout) // long enough for the probes to have found it down
+		seen := time.Duration(m.Check.Tolerated+2) * (m.Check.Interval + m.Check.Timeout) // enough time for the probes to detect a failure
 		if m.Gateway == r.Name && l.Verdicts[id].Health == routing.Up && time.Since(since) > seen {
 			return true
 		}
@@ -113,62 +113,62 @@ func (vw *Views) answers(r members.Registration, since time.Time) bool {
 	return false
 }
 
-// peerProblem reports a problem of one other node; m is empty if gossip has no
-// such member.
+// peerProblem reports the problem of another node, if it has one. m is zero if gossip
+// does not know the node.
 func peerProblem(r members.Registration, m cluster.Member, add base.Add) {
 	subject := "node/" + r.Name
 	switch {
 	case r.State != intent.Active:
-		add("info", "node_leaving", subject, "node %s is %s: its gateways are not answered", r.Name, r.State)
+		add("info", "node_leaving", subject, "node %s is %s, so its gateways are withdrawn from DNS", r.Name, r.State)
 	case !m.State.Live():
 		text := ""
 		if r.ForgetAfter > 0 {
-			text = "; it is forgotten after " + duration.Short(r.ForgetAfter) + " of that"
+			text = "; it will be forgotten once it has been unreachable for " + duration.Short(r.ForgetAfter)
 		}
 		add("warning", nodeUnreachable, subject, "node %s cannot be reached%s", r.Name, text)
 	case m.UDP == "unreachable", m.UDP == "one_way":
-		add("warning", "node_udp", subject, "datagrams between this node and %s do not pass (%s): look at firewalls for UDP on the gossip port", r.Name, m.UDP)
+		add("warning", "node_udp", subject, "UDP packets between this node and %s are being dropped (%s); check that firewalls allow UDP on the gossip port", r.Name, m.UDP)
 	}
 }
 
-// orderProblems reports orders that are held or conflicting, and a freeze.
-func orderProblems(l *current.Live, add base.Add) {
+// overrideProblems reports overrides that are on hold or in conflict, pending location
+// removals, paused failover and running drills.
+func overrideProblems(l *current.Live, add base.Add) {
 	for _, h := range l.Outcome.Holds {
-		add("warning", "intent_held", string(h.Object), "%s of %s by %s is held: %s", h.Property, h.Object, h.By, h.Why)
+		add("warning", "intent_held", string(h.Object), "the override of %s on %s by %s is on hold: %s", h.Property, h.Object, h.By, h.Why)
 	}
 	for _, c := range l.Outcome.Conflicts {
-		add("warning", "intent_conflict", string(c.Object), "%s of %s was set to different values at the same time, off wins; set it once more: %s", c.Property, c.Object, journal.Spell(c.Values))
+		add("warning", "intent_conflict", string(c.Object), "%s of %s was set to different values at the same time, and the value that disables it wins. Set it again to resolve the conflict. The values are: %s", c.Property, c.Object, journal.Spell(c.Values))
 	}
 	for t, e := range l.Outcome.Effective {
 		if plans.Removing(t, &e) {
-			add("info", "location_removing", string(t.Object), "%s leaves the plan when it is off and no late client has come for %s: ordered by %s; enable it to call that off", t.Object, plans.SafeQuiet, e.By.By)
+			add("info", "location_removing", string(t.Object), "%s will be removed from the plan once it is disabled and has had no requests for %s, as requested by %s. To cancel the removal, enable the location", t.Object, plans.SafeQuiet, e.By.By)
 		}
 	}
 	if current.Frozen(l.Outcome) {
 		e := l.Outcome.Effective[intent.Target{Object: intent.ServiceObject, Property: intent.Frozen}]
-		add("warning", "frozen", "service", "verdicts move no answer: frozen%s; to end that: meridian freeze --off", shown{l}.ordered(e.By))
+		add("warning", "frozen", "service", "automatic failover is paused%s. To resume it, run: meridian freeze --off", liveView{l}.describeOverride(e.By))
 	}
 	for id := range current.Drills(l.Outcome) {
 		add("info", "drill_running", "drill/"+id, "drill %s is running", id)
 	}
 }
 
-// geoProblems reports databases of client locations that differ from their
-// files.
+// geoProblems reports geo databases whose files cannot be read.
 func geoProblems(l *current.Live, add base.Add) {
 	for _, d := range l.Geo.Databases() {
 		switch {
 		case d.Error == "":
 		case d.Built.IsZero():
-			add("warning", "geo_unreadable", "geo/"+d.Path, "clients are located without it: %s; put a database there, it is read by itself", d.Error)
+			add("warning", "geo_unreadable", "geo/"+d.Path, "the geo database cannot be read and is not being used: %s. A valid file at this path is loaded automatically", d.Error)
 		default:
-			add("warning", "geo_unreadable", "geo/"+d.Path, "clients are located by the one before, built %s: %s; put a good one there, it is read by itself", d.Built.Format(time.DateOnly), d.Error)
+			add("warning", "geo_unreadable", "geo/"+d.Path, "the geo database cannot be read, so the previous version, built %s, is still in use: %s. A valid file at this path is loaded automatically", d.Built.Format(time.DateOnly), d.Error)
 		}
 	}
 }
 
-// nodeCountProblems reports locations with fewer nodes than they should have, and
-// gateways that do not serve.
+// nodeCountProblems reports locations that have fewer nodes than their capacity, and
+// nodes or gateways that the plan has no place for.
 func (vw *Views) nodeCountProblems(l *current.Live, add base.Add) {
 	gossip := vw.Members.Gossip()
 	live := map[string]int{}
@@ -177,26 +177,26 @@ func (vw *Views) nodeCountProblems(l *current.Live, add base.Add) {
 			live[string(r.Place)]++
 		}
 		if r.ID != vw.Members.Replicas.Id() && r.State == intent.Active && l.LeavesOut(r.Place) {
-			add("critical", "unassigned", "node/"+r.Name, "the plan has no location %s, which node %s says it is in: it answers nothing and serves nothing; "+
-				"correct node.location in its node file, or add the location", r.Place, r.Name)
+			add("critical", "unassigned", "node/"+r.Name, "location %s is not in the plan, so its node %s serves neither DNS queries nor requests. "+
+				"Correct node.location in its node file, or add the location to the plan", r.Place, r.Name)
 		}
 	}
 	for _, r := range l.Service.Regions {
-		scaled := l.Service.Autoscale[r.Name].Acts() // then rules say how many it should have
+		scaled := l.Service.Autoscale[r.Name].Acts() // if so, the autoscaling rules decide the number of nodes
 		wanted := r.Capacity
 		if n, err := strconv.Atoi(l.Outcome.At(intent.Target{Object: intent.LocationObject(string(r.Name)), Property: intent.Units}).Text); err == nil {
 			wanted = min(wanted, n) // the location was scaled in
 		}
 		if have := live[string(r.Name)]; vw.Members.Cluster.Load() != nil && have < wanted && !scaled {
-			add("warning", "capacity", "location/"+string(r.Name), "%d of %d nodes of %s are alive", have, wanted, r.Display)
+			add("warning", "capacity", "location/"+string(r.Name), "only %d of %d nodes in %s are alive", have, wanted, r.Display)
 		}
 	}
 	for _, u := range l.Service.Unassigned {
-		add("warning", "gateway_unassigned", "node/"+u.Name, "the gateway of node %s serves nothing: %s", u.Name, strings.TrimSuffix(u.Why, "."))
+		add("warning", "gateway_unassigned", "node/"+u.Name, "the gateway of node %s is not in use: %s", u.Name, strings.TrimSuffix(u.Why, "."))
 	}
 }
 
-// countNodes adds the number of nodes, and which one writes the plan.
+// countNodes sets the node counts and the name of the primary.
 func (vw *Views) countNodes(out *api.Status) {
 	gossip := vw.Members.Gossip()
 	for _, r := range vw.Members.Registered() {
@@ -219,16 +219,16 @@ func (vw *Views) countNodes(out *api.Status) {
 // diskProblem reports a data directory that cannot be written.
 func (vw *Views) diskProblem(add base.Add) {
 	if err := vw.Disk.Failed(); err != nil {
-		add("critical", "state_not_saved", "state", "%v: what this node learns now is gone after a restart; make room, or make %s writable", err, vw.Config.DataDir)
+		add("critical", "state_not_saved", "state", "%v. Changes that this node receives now will be lost if it restarts. Free up disk space, or make %s writable", err, vw.Config.DataDir)
 	}
 }
 
-// departure reports what a stopping node still waits for.
-func (vw *Views) departure(add base.Add) {
+// shutdownProgress reports what a node that is shutting down is still waiting for.
+func (vw *Views) shutdownProgress(add base.Add) {
 	if !vw.Members.Departing.Load() || vw.Edge.Gateway() == nil {
 		return
 	}
 	c := vw.Edge.Gateway().Counts()
-	add("info", "node_leaving", "node/"+vw.Config.Name, "this node is stopping: at its gateway are %s, %s and %s",
+	add("info", "node_leaving", "node/"+vw.Config.Name, "this node is shutting down; its gateway still has %s, %s and %s",
 		api.Counted(c.InFlight-c.Tunnels, "request"), api.Counted(c.Tunnels, "tunnel"), api.Counted(c.Connections, "connection"))
 }

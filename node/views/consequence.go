@@ -8,10 +8,9 @@ import (
 	"meridian/node/current"
 )
 
-// consequences marks problems that are caused by the loss of a location: its
-// nodes are unreachable and its gateways down. If it has others, the cause is an
-// unreachable node.
-func (vw *Views) consequences(l *current.Live, problems []api.Problem) {
+// linkCauses links problems to their root cause. That is a lost location if all of its
+// gateways are down, and otherwise an unreachable node.
+func (vw *Views) linkCauses(l *current.Live, problems []api.Problem) {
 	causes, gossip := map[string][]string{}, vw.Members.Gossip()
 	for _, r := range vw.Members.Others() {
 		place, node := "location/"+string(r.Place), "node/"+r.Name
@@ -20,20 +19,20 @@ func (vw *Views) consequences(l *current.Live, problems []api.Problem) {
 			causes[place] = []string{place, node}
 		}
 	}
-	gateways := shown{l}.gateways()
+	gateways := liveView{l}.gateways()
 	for id, m := range l.Index.Monitor {
 		gw := gateways[m.Addr]
 		if name := cmp.Or(m.Gateway, gw.name); name != "" {
 			causes["target/"+string(id)] = []string{"location/" + string(cmp.Or(m.Location, gw.location)), "node/" + name}
 		}
 	}
-	follow(problems, causes)
+	setFollowsFrom(problems, causes)
 }
 
-// follow marks the problems caused by the loss of a location or a node. causes
-// maps the subject of a problem to the subjects of its possible causes, the
-// likeliest first.
-func follow(problems []api.Problem, causes map[string][]string) {
+// setFollowsFrom sets FollowsFrom on the problems that a lost location or node
+// explains. causes maps the subject of a problem to the subjects of its possible
+// causes, most likely first.
+func setFollowsFrom(problems []api.Problem, causes map[string][]string) {
 	lost := map[string]bool{}
 	for i := range problems {
 		p := &problems[i]

@@ -27,7 +27,7 @@ func TestConsequences(t *testing.T) {
 		{Code: "capacity", Subject: "location/japan", Text: "0 of 1 nodes are alive"},
 		{Code: locationLost, Subject: "location/japan", Text: "no gateway of japan is up"},
 	}
-	follow(problems, causes)
+	setFollowsFrom(problems, causes)
 	problems = append(problems, api.Problem{Subject: "target/g4", Text: "g4 is down", FollowsFrom: "node/untold"})
 	var got []string
 	for _, p := range (&api.Status{Problems: problems}).Causes() {

@@ -1,8 +1,9 @@
-// Package views makes the answers of the admin API from what is in service and
-// from the records that nodes share:
+// Package views builds the responses of the admin API that combine data from several
+// components, such as the status, the health matrix and the lists of nodes, locations
+// and profiles.
 //
-//	current.Live, registry, reports, rows of observers ─► Views ─► admin API
-//
-// It has no state apart from a cached summary of the learned latency table, and makes
-// changes only through the packages it reads.
+// It reads the active plan, the registry, the reports of other nodes and their probe
+// results. It stores nothing except a cached summary of the learned latency table. The
+// few requests that change something are passed on to the component that owns the
+// state.
 package views

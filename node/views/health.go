@@ -20,7 +20,7 @@ import (
 	"meridian/routing"
 )
 
-// Health lists all targets by id.
+// Health returns the health of all targets, sorted by ID.
 func (vw *Views) Health(context.Context) (api.Health, error) {
 	l, err := vw.Current.Serving()
 	if err != nil {
@@ -43,9 +43,9 @@ func (vw *Views) proberState(row *healthprobe.Row) api.Prober {
 	out := api.Prober{State: "probing"}
 	switch {
 	case row.Abstains && vw.Observer.Slow():
-		out.State, out.Reason = "abstaining", "this process lags behind: its bad news may be its own fault"
+		out.State, out.Reason = "abstaining", "this process is running slowly, so its failed probes cannot be trusted"
 	case row.Abstains:
-		out.State, out.Reason = "abstaining", "most targets and every reference are unreachable"
+		out.State, out.Reason = "abstaining", "most targets and all reference addresses are unreachable, so this node may have lost its network"
 	}
 	for _, r := range vw.Config.Probe.References {
 		out.References = append(out.References, api.Reference{Address: r.String(), Answered: row.Anchor == healthprobe.AnchorAnswered})
@@ -91,7 +91,7 @@ func firstValid(m *configs.Monitor, v *healthprobe.Verdict) string {
 	return ""
 }
 
-// vote is the vote of this node's own location.
+// vote returns the vote of this node's location.
 func vote(v *healthprobe.Verdict, row *healthprobe.Row) api.Vote {
 	out := api.Vote{Location: string(row.Location), Verdict: v.Health.String(), At: api.Instant(v.Observed)}
 	switch {
@@ -103,8 +103,8 @@ func vote(v *healthprobe.Verdict, row *healthprobe.Row) api.Vote {
 	return out
 }
 
-// otherVotes are the votes of the other locations about a target.
-func otherVotes(id healthprobe.TargetID, interval time.Duration, rows map[routing.LocationName][]seenRow, own routing.LocationName) []api.Vote {
+// otherVotes returns the votes of the other locations on a target.
+func otherVotes(id healthprobe.TargetID, interval time.Duration, rows map[routing.LocationName][]observerRow, own routing.LocationName) []api.Vote {
 	var out []api.Vote
 	for _, location := range slices.Sorted(maps.Keys(rows)) {
 		if location == own {
@@ -124,7 +124,7 @@ func otherVotes(id healthprobe.TargetID, interval time.Duration, rows map[routin
 func (vw *Views) Probe(ctx context.Context, target string) (api.ProbeReport, error) {
 	d, err := vw.Observer.Prober().ProbeNow(ctx, healthprobe.TargetID(target))
 	if errors.Is(err, healthprobe.ErrUnknownTarget) {
-		return api.ProbeReport{}, api.Errorf(api.NotFound, "target %q: nothing of that id is probed", target)
+		return api.ProbeReport{}, api.Errorf(api.NotFound, "no probe target has the ID %q; run \"meridian health\" to list the targets", target)
 	}
 	if err != nil {
 		return api.ProbeReport{}, err
@@ -167,15 +167,15 @@ func tlsInfo(t *healthprobe.Try) *api.TLSInfo {
 	return out
 }
 
-// Release ends manual failback and hold-down of a target that is down, at every
-// reachable node, because all of them vote on the verdict.
+// Release ends the hold-down or manual failback of a target that is down. It does so on
+// every reachable node, because all of them vote on the target's health.
 func (vw *Views) Release(ctx context.Context, target string) (api.Released, error) {
 	id := healthprobe.TargetID(target)
-	before := vw.verdict(id)
+	before := vw.localHealth(id)
 	if before == nil {
-		return api.Released{}, api.Errorf(api.NotFound, "target %q: nothing of that id is probed", target)
+		return api.Released{}, api.Errorf(api.NotFound, "no probe target has the ID %q; run \"meridian health\" to list the targets", target)
 	}
-	out := api.Released{Target: target, Node: vw.Config.Name, Outcome: "unchanged", Text: target + " is not down: nothing to release"}
+	out := api.Released{Target: target, Node: vw.Config.Name, Outcome: "unchanged", Text: target + " is not down, so there is nothing to release"}
 	if l := vw.Current.Load(); before.Health != routing.Down && (l == nil || l.Health(id) != routing.Down) {
 		return out, nil
 	}
@@ -183,20 +183,20 @@ func (vw *Views) Release(ctx context.Context, target string) (api.Released, erro
 		return api.Released{}, err
 	}
 	missed := vw.releaseElsewhere(ctx, target)
-	if after := vw.verdict(id); after != nil && after.Health == routing.Up {
-		out.Outcome, out.Text = "up", target+" is up: its last probes succeeded"
+	if after := vw.localHealth(id); after != nil && after.Health == routing.Up {
+		out.Outcome, out.Text = "up", target+" is up because its latest probes succeeded"
 	} else {
-		out.Outcome, out.Text = "waiting", target+" comes back as soon as its probes succeed"
+		out.Outcome, out.Text = "waiting", target+" will be up as soon as its probes succeed"
 	}
 	if len(missed) > 0 {
-		out.Text += "; not released at " + strings.Join(missed, ", ") + ", which did not take the release"
+		out.Text += "; the release failed on " + strings.Join(missed, ", ")
 	}
 	vw.Journal.Event("target_released", "target/"+target, "%s", out.Text)
 	return out, nil
 }
 
-// releaseElsewhere has the other nodes release a target, and returns the names
-// of those that did not.
+// releaseElsewhere asks the other nodes to release a target, and returns the names of
+// those that failed to.
 func (vw *Views) releaseElsewhere(ctx context.Context, target string) []string {
 	ctx, cancel := context.WithTimeout(ctx, delivery.NodeTime)
 	defer cancel()
@@ -216,9 +216,9 @@ func (vw *Views) releaseElsewhere(ctx context.Context, target string) []string {
 	return missed
 }
 
-// verdict returns the verdict of this node's prober on a target; nil: it has
-// none.
-func (vw *Views) verdict(id healthprobe.TargetID) *healthprobe.Verdict {
+// localHealth returns the health of a target according to this node's prober, or nil if
+// it does not probe the target.
+func (vw *Views) localHealth(id healthprobe.TargetID) *healthprobe.Verdict {
 	for _, v := range vw.Observer.Prober().Verdicts() {
 		if v.Target == id {
 			return &v

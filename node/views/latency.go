@@ -83,7 +83,7 @@ func (v *Latency) Latency(context.Context) (api.Latency, error) {
 	return out, nil
 }
 
-// inputs returns the plan in service and the conditions for the same locations.
+// inputs returns the active plan and the estimator's conditions for it.
 func (v *Latency) inputs() (*current.Live, rtt.Conditions, error) {
 	live, err := v.serving()
 	if err != nil {
@@ -91,7 +91,7 @@ func (v *Latency) inputs() (*current.Live, rtt.Conditions, error) {
 	}
 	conditions, ok := v.learned.Conditions()
 	if !ok {
-		return nil, conditions, api.Errorf(api.Unavailable, "this node has no plan in service yet")
+		return nil, conditions, api.Errorf(api.Unavailable, "this node has no active plan yet")
 	}
 	return live, conditions, nil
 }

@@ -13,7 +13,7 @@ import (
 	"meridian/routing"
 )
 
-// Locations lists the service's locations.
+// Locations lists the locations that the plan declares.
 func (vw *Views) Locations(context.Context) ([]api.Location, error) {
 	l, err := vw.Current.Serving()
 	if err != nil {
@@ -28,9 +28,9 @@ func (vw *Views) Locations(context.Context) ([]api.Location, error) {
 	return out, nil
 }
 
-// LocationID returns the id of a location by its id or name. A name that has no
-// id, because it is in another script, is returned as it is if no location of
-// the plan has it.
+// LocationID returns the ID of the location with the given ID or name. An unknown name
+// with non-ASCII characters is returned unchanged, because no ID can be derived from
+// it.
 func (vw *Views) LocationID(text string) string {
 	id := routing.ParseLocationName(text)
 	if l := vw.Current.Load(); l != nil {
@@ -43,7 +43,7 @@ func (vw *Views) LocationID(text string) string {
 	return string(id)
 }
 
-// Location shows one location with the requests that arrive at all its nodes.
+// Location returns one location, including the request counts of all its nodes.
 func (vw *Views) Location(ctx context.Context, id string) (api.Location, error) {
 	l, err := vw.Current.Serving()
 	if err != nil {
@@ -51,7 +51,7 @@ func (vw *Views) Location(ctx context.Context, id string) (api.Location, error) 
 	}
 	name := routing.LocationName(id)
 	if !l.Declares(name) {
-		return api.Location{}, api.Errorf(api.NotFound, "location %q: no such location in plan %d", id, l.Serial)
+		return api.Location{}, api.Errorf(api.NotFound, "location %q is not in plan %d; run \"meridian location list\" to see the locations", id, l.Serial)
 	}
 	at, _ := l.Structure.LocationID(name)
 	out := vw.location(l, at)
@@ -78,8 +78,8 @@ func (vw *Views) location(l *current.Live, id routing.LocationID) api.Location {
 	stem := l.Service.Name + "-" + string(plan.Name) + "-01"
 	zone := "." + string(l.Service.Zones[0].Origin)
 	out.Regional, out.Direct = stem+".regional"+zone, stem+".direct"+zone
-	out.Status, out.Why = shown{l}.whyLocation(&out, st.Switch)
-	out.Why += shown{l}.outageDrillNote(l.TargetsOfGateways(routing.LocationName(out.ID))...)
+	out.Status, out.Why = liveView{l}.locationStatus(&out, st.Switch)
+	out.Why += liveView{l}.outageDrillNote(l.TargetsOfGateways(routing.LocationName(out.ID))...)
 	return out
 }
 
@@ -112,9 +112,9 @@ func (vw *Views) addNodes(l *current.Live, out *api.Location, gateways []routing
 	}
 }
 
-// wantedUp explains how many gateways a location needs, if more than one: with
-// fewer it is Degraded, even if all that it has are up.
-func (l shown) wantedUp(location string) string {
+// minHealthyNote mentions minHealthyGateways if it is above 1. It explains why a
+// location can be Degraded although all of its gateways are up.
+func (l liveView) minHealthyNote(location string) string {
 	for i := range l.Service.Plan.Locations {
 		if at := &l.Service.Plan.Locations[i]; string(at.Name) == location && at.MinHealthyGateways > 1 {
 			return fmt.Sprintf(", minHealthyGateways is %d", at.MinHealthyGateways)
@@ -123,8 +123,8 @@ func (l shown) wantedUp(location string) string {
 	return ""
 }
 
-// whyLocation returns a location's status and the reason for it.
-func (l shown) whyLocation(out *api.Location, s routing.Switch) (status, why string) {
+// locationStatus returns a location's status and the reason for it.
+func (l liveView) locationStatus(out *api.Location, s routing.Switch) (status, why string) {
 	up, all, behind, warming := 0, 0, 0, ""
 	for _, g := range out.Gateways {
 		if g.Behind {
@@ -142,7 +142,7 @@ func (l shown) whyLocation(out *api.Location, s routing.Switch) (status, why str
 			warming += fmt.Sprintf(", %s is warming up (%d/%d)", g.Address, g.Warmup, routing.WarmupSteps)
 		}
 	}
-	why = fmt.Sprintf("%d of %d gateway addresses are up%s%s", up, all, l.wantedUp(out.ID), warming)
+	why = fmt.Sprintf("%d of %d gateway addresses are up%s%s", up, all, l.minHealthyNote(out.ID), warming)
 	if left := len(out.Gateways) - all - behind; left > 0 {
 		why += fmt.Sprintf("; %s stopping or stopped", api.Counted(left, "other is", "others are"))
 	}
@@ -157,7 +157,7 @@ func (l shown) whyLocation(out *api.Location, s routing.Switch) (status, why str
 	case routing.Off:
 		return routing.Disabled.String(), "disabled by " + who + "; " + why
 	case routing.Drill:
-		return routing.Disabled.String(), "in a drill by " + who + "; " + why
+		return routing.Disabled.String(), "disabled by a drill that was started by " + who + "; " + why
 	}
 	return l.Snapshot.LocationStatus(routing.LocationName(out.ID)).String(), why
 }

@@ -15,7 +15,7 @@ import (
 // TestLocationLost: status says of a location without a gateway that its clients
 // are elsewhere, and raises no alarm over what is down where nobody is sent.
 func TestLocationLost(t *testing.T) {
-	const lost = "no gateway of westus2 is up: its clients are sent to other locations"
+	const lost = "no gateway in westus2 is up, so its clients are sent to other locations"
 	for _, tt := range []struct {
 		name, settings string
 		down           []healthprobe.TargetID
@@ -68,7 +68,7 @@ profiles:
 			t.Fatalf("got targets %v", maps.Keys(l.Index.Monitor))
 		}
 		got := map[string]string{}
-		for _, p := range (shown{l}).problems() {
+		for _, p := range (liveView{l}).problems() {
 			got[p.Text] = p.Severity
 		}
 		if diff := cmp.Diff(tt.want, got); diff != "" {
@@ -97,7 +97,7 @@ profiles:
 	}, nil, nil, time.Time{})
 	l.Outcome, l.Snapshot = &outcome, l.Folding.Snapshot()
 	got := map[string]string{}
-	for _, p := range (shown{l}).problems() {
+	for _, p := range (liveView{l}).problems() {
 		got[p.Text] = p.Severity
 	}
 	if diff := cmp.Diff(map[string]string{"@westus2/w1/192.0.2.10 is down": "warning", "shop/w1 is down": "info"}, got); diff != "" {

@@ -18,23 +18,23 @@ import (
 	"meridian/routing"
 )
 
-// seenRow is a row with the node that wrote it.
-type seenRow struct {
+// observerRow is the probe results of one node.
+type observerRow struct {
 	node string
 	row  healthprobe.Row
 	age  time.Duration // since it was written
 }
 
-// matrixRows returns the last results of every voter, with their parts combined.
-func (vw *Views) matrixRows(l *current.Live) map[routing.LocationName][]seenRow {
-	out := map[routing.LocationName][]seenRow{}
+// matrixRows returns the latest probe results of all voting nodes, by location.
+func (vw *Views) matrixRows(l *current.Live) map[routing.LocationName][]observerRow {
+	out := map[routing.LocationName][]observerRow{}
 	votes := vw.Members.Voters()
 	for _, location := range votes {
 		out[location] = nil
 	}
 	if vw.Observer.Prober() != nil {
 		here := vw.Config.Location
-		out[here] = append(out[here], seenRow{vw.Config.Name, vw.Observer.Prober().Row(), 0})
+		out[here] = append(out[here], observerRow{vw.Config.Name, vw.Observer.Prober().Row(), 0})
 	}
 	for _, e := range vw.Members.Replicas.Rows.Entries() {
 		id, _, _ := replica.CutPart(e.Record.Key)
@@ -43,12 +43,12 @@ func (vw *Views) matrixRows(l *current.Live) map[routing.LocationName][]seenRow 
 		if !may || err != nil || id == string(vw.Members.Replicas.Id()) {
 			continue
 		}
-		out[location] = append(out[location], seenRow{vw.Members.NameOf(cluster.NodeID(id)), row, e.Record.Age})
+		out[location] = append(out[location], observerRow{vw.Members.NameOf(cluster.NodeID(id)), row, e.Record.Age})
 	}
 	return out
 }
 
-// Matrix shows every observer's result for every target.
+// Matrix returns every location's probe result for every target.
 func (vw *Views) Matrix(context.Context) (api.Matrix, error) {
 	l, err := vw.Current.Serving()
 	if err != nil {
@@ -57,9 +57,9 @@ func (vw *Views) Matrix(context.Context) (api.Matrix, error) {
 	rows := vw.matrixRows(l)
 	locations := slices.Sorted(maps.Keys(rows))
 	var out api.Matrix
-	table := map[routing.LocationName]*tallied{}
+	table := map[routing.LocationName]*observerTally{}
 	for _, id := range slices.Sorted(maps.Keys(l.Index.Monitor)) {
-		t := shown{l}.matrixTarget(id, locations, rows)
+		t := liveView{l}.matrixTarget(id, locations, rows)
 		for i := range t.Cells {
 			table[routing.LocationName(t.Cells[i].Observer)] = table[routing.LocationName(t.Cells[i].Observer)].count(&t, &t.Cells[i])
 		}
@@ -72,8 +72,8 @@ func (vw *Views) Matrix(context.Context) (api.Matrix, error) {
 	return out, nil
 }
 
-// matrixTarget is a row of the matrix.
-func (l shown) matrixTarget(id healthprobe.TargetID, locations []routing.LocationName, rows map[routing.LocationName][]seenRow) api.MatrixTarget {
+// matrixTarget builds the row of the matrix for one target.
+func (l liveView) matrixTarget(id healthprobe.TargetID, locations []routing.LocationName, rows map[routing.LocationName][]observerRow) api.MatrixTarget {
 	m := l.Index.Monitor[id]
 	out := api.MatrixTarget{ID: string(id), Verdict: l.Health(id).String()}
 	if e, ordered := l.Outcome.Effective[intent.Target{Object: intent.TargetObject(string(id)), Property: intent.Verdict}]; ordered && e.Text != "" {
@@ -83,7 +83,7 @@ func (l shown) matrixTarget(id healthprobe.TargetID, locations []routing.Locatio
 	for _, location := range locations {
 		c := cell(location, id, rows[location], healthprobe.FreshFor(m.Check.Interval))
 		out.Cells = append(out.Cells, c)
-		if !c.Fresh || location == m.Location && len(locations) > 1 { // a location does not judge itself
+		if !c.Fresh || location == m.Location && len(locations) > 1 { // a location does not vote on its own gateways
 			continue
 		}
 		switch c.Verdict {
@@ -95,13 +95,13 @@ func (l shown) matrixTarget(id healthprobe.TargetID, locations []routing.Locatio
 	}
 	out.Conclusion, out.Text = conclude(up, down)
 	if out.Conclusion == "ok" && !out.Forced && l.Health(id) == routing.Down && onHold(id, rows) {
-		out.Text = "its probes succeed, but its return is delayed by rise, hold-down or manual failback; to end a hold-down or fail back, run: meridian health release " + string(id)
+		out.Text = "its probes succeed, but it stays down because of the rise, hold-down or manual failback setting. To end a hold-down or fail back, run: meridian health release " + string(id)
 	}
 	return out
 }
 
 // onHold reports whether any observer delays the return of a target.
-func onHold(id healthprobe.TargetID, rows map[routing.LocationName][]seenRow) bool {
+func onHold(id healthprobe.TargetID, rows map[routing.LocationName][]observerRow) bool {
 	for _, seen := range rows {
 		for i := range seen {
 			if e, _ := seen[i].row.Entry(id); e.Holding {
@@ -112,27 +112,28 @@ func onHold(id healthprobe.TargetID, rows map[routing.LocationName][]seenRow) bo
 	return false
 }
 
-// conclude interprets how many observers find a target up, and how many down.
+// conclude interprets the numbers of observers that see a target as up and as down.
 func conclude(up, down int) (conclusion, text string) {
 	switch {
 	case up == 0 && down == 0:
 		return "unknown", ""
 	case up == 0:
-		return "target_down", "every observer that looks finds it down"
+		return "target_down", "all observers that probe it see it as down"
 	case down > 0:
-		return "path_broken", api.Counted(up, "observer reaches", "observers reach") + " it and " + api.Counted(down, "does", "do") + " not: the target is up, a path to it is not"
+		return "path_broken", api.Counted(up, "observer reaches", "observers reach") + " it and " + api.Counted(down, "does", "do") + " not, so the target is up but a network path to it is broken"
 	}
 	return "ok", ""
 }
 
-// counts reports whether an entry counts as a vote: it is recent, and its
-// observer does not abstain.
-func (r *seenRow) counts(e healthprobe.Entry, fresh time.Duration) bool {
+// isVote reports whether an entry counts as a vote, which requires that it is recent
+// and that its observer is not abstaining.
+func (r *observerRow) isVote(e healthprobe.Entry, fresh time.Duration) bool {
 	return e.Age >= 0 && r.age+e.Age < fresh && !r.row.Abstains
 }
 
-// cell is one location's result for a target: that of most of its nodes.
-func cell(location routing.LocationName, id healthprobe.TargetID, rows []seenRow, fresh time.Duration) api.Cell {
+// cell returns one location's result for a target, which is that of the majority of its
+// nodes.
+func cell(location routing.LocationName, id healthprobe.TargetID, rows []observerRow, fresh time.Duration) api.Cell {
 	out := api.Cell{Observer: string(location)}
 	balance, reported, abstains := 0, false, false
 	for i := range rows {
@@ -144,7 +145,7 @@ func cell(location routing.LocationName, id healthprobe.TargetID, rows []seenRow
 			out.AgeMs, out.Reason = &age, string(e.Reason)
 		}
 		abstains = abstains || rows[i].row.Abstains
-		if !rows[i].counts(e, fresh) {
+		if !rows[i].isVote(e, fresh) {
 			continue
 		}
 		reported = true
@@ -162,15 +163,16 @@ func cell(location routing.LocationName, id healthprobe.TargetID, rows []seenRow
 	return out
 }
 
-// tallied counts how often an observer finds a target down that others find up.
-type tallied struct{ looks, dissents int }
+// observerTally counts an observer's recent results, and how many of them say down for
+// a target that other observers reach.
+type observerTally struct{ results, dissents int }
 
-func (t *tallied) count(target *api.MatrixTarget, c *api.Cell) *tallied {
+func (t *observerTally) count(target *api.MatrixTarget, c *api.Cell) *observerTally {
 	if t == nil {
-		t = &tallied{}
+		t = &observerTally{}
 	}
 	if c.Fresh {
-		t.looks++
+		t.results++
 	}
 	if c.Fresh && c.Verdict == routing.Down.String() && target.Conclusion == "path_broken" {
 		t.dissents++
@@ -178,24 +180,24 @@ func (t *tallied) count(target *api.MatrixTarget, c *api.Cell) *tallied {
 	return t
 }
 
-// column is an observer of the matrix.
-func column(location routing.LocationName, rows []seenRow, t *tallied) api.Observer {
+// column describes one observer of the matrix.
+func column(location routing.LocationName, rows []observerRow, t *observerTally) api.Observer {
 	out := api.Observer{Location: string(location), State: "silent", Conclusion: "ok"}
 	for i := range rows {
 		r := &rows[i]
 		out.Nodes = append(out.Nodes, r.node)
 		switch {
 		case r.row.Abstains && out.State != "voting":
-			out.State, out.Reason = "abstaining", "its nodes do not trust their own bad news now"
+			out.State, out.Reason = "abstaining", "its nodes currently do not trust their own failed probes"
 		case !r.row.Abstains && r.age < members.ContactTime:
 			out.State, out.Reason = "voting", ""
 		}
 	}
 	slices.SortFunc(out.Nodes, cmp.Compare[string])
 	out.Nodes = slices.Compact(out.Nodes)
-	if t != nil && t.looks > 1 && 2*t.dissents > t.looks {
+	if t != nil && t.results > 1 && 2*t.dissents > t.results {
 		out.Conclusion = "observer_cut_off"
-		out.Text = fmt.Sprintf("it finds down %d of %d targets that others reach", t.dissents, t.looks)
+		out.Text = fmt.Sprintf("it cannot reach %d of %d targets, although other observers can", t.dissents, t.results)
 	}
 	return out
 }

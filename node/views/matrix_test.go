@@ -26,31 +26,31 @@ func TestMismatchesOfVotes(t *testing.T) {
       - {name: a, target: 192.0.2.1}
       - {name: b, target: 192.0.2.2}
 `, map[healthprobe.TargetID]healthprobe.Decision{"shop/a": {Health: routing.Up}, "shop/b": {Health: routing.Up}})
-	row := func(a, b routing.Health) []seenRow {
-		return []seenRow{{row: healthprobe.Row{Entries: []healthprobe.Entry{{Target: "shop/a", Health: a, Age: time.Second}, {Target: "shop/b", Health: b, Age: time.Second}}}}}
+	row := func(a, b routing.Health) []observerRow {
+		return []observerRow{{row: healthprobe.Row{Entries: []healthprobe.Entry{{Target: "shop/a", Health: a, Age: time.Second}, {Target: "shop/b", Health: b, Age: time.Second}}}}}
 	}
 	tests := []struct {
 		name string
-		rows map[routing.LocationName][]seenRow
+		rows map[routing.LocationName][]observerRow
 		code string
 		want []string
 	}{
-		{"all agree", map[routing.LocationName][]seenRow{"eu": row(routing.Up, routing.Up), "us": row(routing.Up, routing.Up)}, "", nil},
+		{"all agree", map[routing.LocationName][]observerRow{"eu": row(routing.Up, routing.Up), "us": row(routing.Up, routing.Up)}, "", nil},
 		{
 			"one that can be reached",
-			map[routing.LocationName][]seenRow{"eu": row(routing.Down, routing.Up), "us": nil, "jp": nil},
+			map[routing.LocationName][]observerRow{"eu": row(routing.Down, routing.Up), "us": nil, "jp": nil},
 			"down_unconfirmed",
 			[]string{"shop/a is down for all reachable observers", "meridian health force shop/a down --for 1h --reason WHY"},
 		},
 		{
 			"a broken path",
-			map[routing.LocationName][]seenRow{"eu": row(routing.Down, routing.Up), "us": row(routing.Up, routing.Up)},
+			map[routing.LocationName][]observerRow{"eu": row(routing.Down, routing.Up), "us": row(routing.Up, routing.Up)},
 			"path_broken",
-			[]string{"eu does not reach shop/a, which others do"},
+			[]string{"eu cannot reach shop/a, although other locations can"},
 		},
 	}
 	for _, tt := range tests {
-		got := shown{l}.mismatches(tt.rows)
+		got := liveView{l}.mismatches(tt.rows)
 		if tt.code == "" && len(got) == 0 {
 			continue
 		}
@@ -61,8 +61,8 @@ func TestMismatchesOfVotes(t *testing.T) {
 }
 
 // seen is a row of a node in which one target is as said.
-func seen(node string, id healthprobe.TargetID, h routing.Health, age time.Duration) seenRow {
-	return seenRow{node: node, age: age, row: healthprobe.Row{Entries: []healthprobe.Entry{{Target: id, Health: h, Reason: "timeout_connect"}}}}
+func seen(node string, id healthprobe.TargetID, h routing.Health, age time.Duration) observerRow {
+	return observerRow{node: node, age: age, row: healthprobe.Row{Entries: []healthprobe.Entry{{Target: id, Health: h, Reason: "timeout_connect"}}}}
 }
 
 // TestCells: a location says what most of its nodes say; old words and those of
@@ -74,19 +74,19 @@ func TestCells(t *testing.T) {
 	distrusted.row.Abstains = true
 	tests := []struct {
 		name    string
-		rows    []seenRow
+		rows    []observerRow
 		verdict string
 		fresh   bool
 	}{
 		{"nobody", nil, "silent", false},
-		{"one", []seenRow{up}, "up", true},
-		{"a tie", []seenRow{up, down}, "unchecked", true},
-		{"most", []seenRow{up, down, down}, "down", true},
-		{"old words", []seenRow{up, old, old}, "up", true},
-		{"only old words", []seenRow{old}, "silent", false},
-		{"no trust", []seenRow{distrusted}, "abstains", false},
-		{"no trust in one", []seenRow{distrusted, up}, "up", true},
-		{"of another target", []seenRow{seen("5", "shop/b", routing.Up, 0)}, "silent", false},
+		{"one", []observerRow{up}, "up", true},
+		{"a tie", []observerRow{up, down}, "unchecked", true},
+		{"most", []observerRow{up, down, down}, "down", true},
+		{"old words", []observerRow{up, old, old}, "up", true},
+		{"only old words", []observerRow{old}, "silent", false},
+		{"no trust", []observerRow{distrusted}, "abstains", false},
+		{"no trust in one", []observerRow{distrusted, up}, "up", true},
+		{"of another target", []observerRow{seen("5", "shop/b", routing.Up, 0)}, "silent", false},
 	}
 	for _, tt := range tests {
 		c := cell("us", id, tt.rows, fresh)
@@ -104,26 +104,26 @@ func TestConclusions(t *testing.T) {
       - {name: b, target: 192.0.2.2}
       - {name: c, target: 192.0.2.3}
 `, nil)
-	say := func(node string, words map[healthprobe.TargetID]routing.Health) []seenRow {
-		r := seenRow{node: node}
+	say := func(node string, words map[healthprobe.TargetID]routing.Health) []observerRow {
+		r := observerRow{node: node}
 		for _, id := range []healthprobe.TargetID{"shop/a", "shop/b", "shop/c"} {
 			if h, ordered := words[id]; ordered {
 				r.row.Entries = append(r.row.Entries, healthprobe.Entry{Target: id, Health: h})
 			}
 		}
-		return []seenRow{r}
+		return []observerRow{r}
 	}
 	type words = map[healthprobe.TargetID]routing.Health
-	rows := map[routing.LocationName][]seenRow{
+	rows := map[routing.LocationName][]observerRow{
 		"eu": say("eu-1", words{"shop/a": routing.Down, "shop/b": routing.Up, "shop/c": routing.Up}),
 		"jp": say("jp-1", words{"shop/a": routing.Down, "shop/b": routing.Down, "shop/c": routing.Down}),
 		"us": say("us-1", words{"shop/a": routing.Down, "shop/b": routing.Up, "shop/c": routing.Up}),
 	}
 	locations := []routing.LocationName{"eu", "jp", "us"}
-	table := map[routing.LocationName]*tallied{}
+	table := map[routing.LocationName]*observerTally{}
 	want := map[healthprobe.TargetID]string{"shop/a": "target_down", "shop/b": "path_broken", "shop/c": "path_broken"}
 	for id, conclusion := range want {
-		m := shown{l}.matrixTarget(id, locations, rows)
+		m := liveView{l}.matrixTarget(id, locations, rows)
 		if m.Conclusion != conclusion || len(m.Cells) != 3 {
 			t.Errorf("%s: got %+v, want %s", id, m, conclusion)
 		}
@@ -141,7 +141,7 @@ func TestConclusions(t *testing.T) {
 			t.Errorf("%s: got %+v, want %s", at, o, want)
 		}
 	}
-	if m := (shown{l}).matrixTarget("shop/a", locations, nil); m.Conclusion != "unknown" {
+	if m := (liveView{l}).matrixTarget("shop/a", locations, nil); m.Conclusion != "unknown" {
 		t.Errorf("nobody looks: got %+v", m)
 	}
 }
@@ -150,7 +150,7 @@ func TestConclusions(t *testing.T) {
 func TestOneOfAKind(t *testing.T) {
 	_, path := conclude(1, 1)
 	for _, tt := range [][2]string{
-		{path, "1 observer reaches it and 1 does not: the target is up, a path to it is not"},
+		{path, "1 observer reaches it and 1 does not, so the target is up but a network path to it is broken"},
 		{edge.RuleText(&breaker.Rule{Count: 1}), "1 failure in 0s, open for 0s"},
 	} {
 		if tt[0] != tt[1] {

@@ -11,17 +11,16 @@ import (
 	"meridian/cluster/intent"
 	"meridian/healthprobe"
 	"meridian/node/current"
-	"meridian/node/journal"
 	"meridian/node/overrides"
 	"meridian/routing"
 )
 
-// mismatches reports targets whose state in answers differs from the results of
-// the observers, and why: an order, a freeze, too few votes, a broken path.
-func (l shown) mismatches(rows map[routing.LocationName][]seenRow) []api.Problem {
+// mismatches reports targets whose health status disagrees with the probe results. The
+// cause is an override, paused failover, too few votes or a broken network path.
+func (l liveView) mismatches(rows map[routing.LocationName][]observerRow) []api.Problem {
 	locations := slices.Sorted(maps.Keys(rows))
 	var out []api.Problem
-	unreached := map[string][]string{} // targets that others reach, by observer
+	unreached := map[string][]string{} // by observer, the targets that only other observers reach
 	for _, id := range slices.Sorted(maps.Keys(l.Index.Monitor)) {
 		t := l.matrixTarget(id, locations, rows)
 		switch {
@@ -41,63 +40,67 @@ func (l shown) mismatches(rows map[routing.LocationName][]seenRow) []api.Problem
 	for _, observer := range slices.Sorted(maps.Keys(unreached)) {
 		out = append(out, api.Problem{
 			Severity: "warning", Code: "path_broken", Subject: "location/" + observer,
-			Text: fmt.Sprintf("%s does not reach %s, which others do: unless that has just gone down or come back, a network between them is broken or loses packets, and clients may notice; meridian health --matrix",
-				observer, some(unreached[observer])),
+			Text: fmt.Sprintf("%s cannot reach %s, although other locations can. Unless the target has only just failed or recovered, the network between them is broken or losing packets, which may affect clients. For details, run: meridian health --matrix",
+				observer, abbreviate(unreached[observer])),
 		})
 	}
 	return out
 }
 
-// forced reports a verdict that an operator has set: critical if clients are
-// sent to a target that is down.
-func (l shown) forced(t *api.MatrixTarget) api.Problem {
+// forced reports a health status that an operator has overridden. It is critical if
+// that sends clients to a target that is down.
+func (l liveView) forced(t *api.MatrixTarget) api.Problem {
 	o := intent.TargetObject(t.ID)
 	e := l.Outcome.Effective[intent.Target{Object: o, Property: intent.Verdict}]
 	p := api.Problem{Severity: "info", Code: "verdict_forced", Subject: string(o)}
 	found := ""
 	switch {
 	case t.Verdict == routing.Up.String() && t.Conclusion == "target_down":
-		p.Severity, found = "critical", "; it is down, and clients are sent there all the same"
+		p.Severity, found = "critical", "; its probes fail, but clients are still sent there"
 	case t.Verdict == routing.Down.String() && t.Conclusion == "ok":
-		found = "; all who probe it find it up"
+		found = "; all of its probes succeed"
 	}
-	p.Text = fmt.Sprintf("%s counts as %s%s%s; to end that: meridian health force %[1]s auto", t.ID, t.Verdict, l.ordered(e.By), found)
+	p.Text = fmt.Sprintf("%s is forced %s%s%s. To return to automatic health checks, run: meridian health force %[1]s auto", t.ID, t.Verdict, l.describeOverride(e.By), found)
 	return p
 }
 
-// unconfirmed reports a target that is answered although no observer reaches
-// it.
-func (l shown) unconfirmed(t *api.MatrixTarget) api.Problem {
+// unconfirmed reports a target that is still in DNS answers although no observer
+// reaches it.
+func (l liveView) unconfirmed(t *api.MatrixTarget) api.Problem {
 	p := api.Problem{Severity: "critical", Code: "down_unconfirmed", Subject: "target/" + t.ID}
 	if current.Frozen(l.Outcome) {
-		p.Text = t.ID + " is down, and clients are sent there all the same: verdicts are frozen; meridian freeze --off"
+		p.Text = t.ID + " is down, but clients are still sent there because automatic failover is paused. To resume it, run: meridian freeze --off"
 		return p
 	}
 	way := "meridian health force " + t.ID + " down --for 1h --reason WHY"
 	if at := l.Index.Monitor[healthprobe.TargetID(t.ID)].Location; at != "" {
 		way = "meridian location disable " + string(at) + " --reason WHY"
 	}
-	p.Text = fmt.Sprintf("%s is down for all reachable observers, but these are too few to be sure, and clients are still sent there; if you know that it is dead: %s", t.ID, way)
+	p.Text = fmt.Sprintf("%s is down for all reachable observers, but they are too few for a quorum, so clients are still sent there. If you know that it is down, run: %s", t.ID, way)
 	return p
 }
 
-// ordered describes who gave an order, why, and until when it is in force.
-func (l shown) ordered(h *intent.Held) string {
-	text := journal.ByWhom(h)
+// describeOverride returns a suffix with an override's author, reason, start and
+// expiry.
+func (l liveView) describeOverride(h *intent.Held) string {
 	if h == nil {
-		return text
+		return " in the plan"
 	}
-	text += ", since " + h.ID.Time.Wall().UTC().Format("2006-01-02 15:04Z")
+	text := " by " + h.By
+	if h.Reason != "" {
+		text += " (" + h.Reason + ")"
+	}
+	text += " since " + h.ID.Time.Wall().UTC().Format("2006-01-02 15:04Z")
 	if until := overrides.Until(h, l.Live); until != nil {
 		text += " until " + until.Format("2006-01-02 15:04Z")
 	}
 	return text
 }
 
-// withdrawn reports what operators have taken out of service. That is no fault,
-// but often explains where clients are sent. It is one if the name of the
-// service does not exist for clients, or another name that they ask for.
-func (l shown) withdrawn(asked func(profile string) bool) []api.Problem {
+// disabledProblems reports what operators have disabled. That is usually just
+// information that explains where clients are sent. It is critical for the service's
+// own profile, and a warning for another profile that clients have queried.
+func (l liveView) disabledProblems(asked func(profile string) bool) []api.Problem {
 	var out []api.Problem
 	service := intent.Target{Object: intent.ProfileObject(l.Service.Name), Property: intent.ProfileStatus}
 	all := maps.Clone(l.Outcome.Effective)
@@ -117,7 +120,7 @@ func (l shown) withdrawn(asked func(profile string) bool) []api.Problem {
 		}
 		severity, effect := "info", ""
 		if t.Property == intent.ProfileStatus {
-			effect = ": its name does not exist for clients"
+			effect = ", so its DNS name does not resolve"
 			switch {
 			case t == service:
 				severity = "critical"
@@ -127,15 +130,15 @@ func (l shown) withdrawn(asked func(profile string) bool) []api.Problem {
 		}
 		out = append(out, api.Problem{
 			Severity: severity, Code: "switched_off", Subject: string(t.Object),
-			Text: fmt.Sprintf("%s %s is switched off%s%s; to put it back: meridian %[1]s enable %[2]s", kind, name, l.ordered(e.By), effect),
+			Text: fmt.Sprintf("%s %s is disabled%s%s. To enable it, run: meridian %[1]s enable %[2]s", kind, name, l.describeOverride(e.By), effect),
 		})
 	}
 	return sorted(out)
 }
 
-// asked returns a function that reports whether clients have asked this node for a
-// profile in the last hours.
-func (vw *Views) asked() func(profile string) bool {
+// recentlyQueried returns a function that reports whether this node has received
+// queries for a profile in the last few hours.
+func (vw *Views) recentlyQueried() func(profile string) bool {
 	read := sync.OnceValue(func() map[routing.ProfileName]bool {
 		out := map[routing.ProfileName]bool{}
 		if vw.DNS != nil {
@@ -149,8 +152,8 @@ func (vw *Views) asked() func(profile string) bool {
 	return func(profile string) bool { return read()[routing.ProfileName(profile)] }
 }
 
-// some lists the first few of many.
-func some(all []string) string {
+// abbreviate lists the first three names and counts the rest.
+func abbreviate(all []string) string {
 	const most = 3
 	if len(all) <= most {
 		return strings.Join(all, ", ")

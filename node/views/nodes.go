@@ -14,7 +14,7 @@ import (
 	"meridian/routing"
 )
 
-// Nodes lists the registered nodes by name.
+// Nodes lists the registered nodes, sorted by name.
 func (vw *Views) Nodes(context.Context) ([]api.Node, error) {
 	dir, l := vw.Members.Directory(), vw.Current.Load()
 	gossip := vw.Members.Gossip()
@@ -46,7 +46,7 @@ func (vw *Views) showNode(r *intent.Node, l *current.Live, gossip map[cluster.No
 		x.Member = string(m.State)
 	}
 	if l != nil && r.State == intent.Active && l.LeavesOut(routing.LocationName(r.Location)) {
-		x.State, x.Why = "unassigned", "the plan has no location "+r.Location+": it answers nothing and serves nothing"
+		x.State, x.Why = "unassigned", "its location "+r.Location+" is not in the plan, so it serves neither DNS queries nor requests"
 	}
 	if h, known := reports[id]; known {
 		x.Plan, x.LastSeen = plans.ShowVersion(h.Plan()).Text, api.Instant(h.LastSeen)
@@ -54,24 +54,24 @@ func (vw *Views) showNode(r *intent.Node, l *current.Live, gossip map[cluster.No
 	return x
 }
 
-// ForgetNode takes a node off the registry for good.
+// ForgetNode permanently removes a node from the registry.
 func (vw *Views) ForgetNode(ctx context.Context, node string, t api.Terms) (api.Change, error) {
 	r, err := vw.Members.Find(node)
 	if err != nil {
 		return api.Change{}, err
 	}
 	if cluster.NodeID(r.ID) == vw.Members.Replicas.Id() {
-		return api.Change{}, api.Errorf(api.Conflict, "node %s is the one you ask: have another node forget it", r.Name)
+		return api.Change{}, api.Errorf(api.Conflict, "node %s cannot forget itself; send the request to another node", r.Name)
 	}
 	if m, known := vw.Members.Gossip()[cluster.NodeID(r.ID)]; known && m.State == cluster.Alive && !slices.Contains(t.Bypass, "alive") {
-		return api.Change{}, api.Errorf(api.Conflict, "node %s is alive: stop it first, or say --bypass alive with a reason", r.Name)
+		return api.Change{}, api.Errorf(api.Conflict, "node %s is alive; stop it first, or use --bypass alive and give a reason", r.Name)
 	}
 	return vw.Orders.Execute(ctx, []intent.Command{{
 		Object: intent.NodeObject(r.ID), Property: intent.Forgotten, Text: current.True, By: t.By, Reason: t.Reason,
 	}}, t)
 }
 
-// Promote makes another node the writer of the plan.
+// Promote makes a node the primary.
 func (vw *Views) Promote(ctx context.Context, node string, t api.Terms) (api.Change, error) {
 	return vw.Plans.Promote(ctx, node, t)
 }

@@ -15,44 +15,45 @@ import (
 	"meridian/node/replica"
 )
 
-// mostNamed is how many gateways a problem names; it counts the others.
-const mostNamed = 3
+// maxNamedGateways is the number of gateways that a problem lists by name. The rest are
+// counted.
+const maxNamedGateways = 3
 
-// outage is a pool or backend that serves no requests at some gateways: every
-// member is unresponsive or shut off.
+// outage describes a pool or backend that serves no requests at some gateways, because
+// every member is unresponsive, disabled or has an open circuit breaker.
 type outage struct {
 	subject, name string
-	members       []string // names of backends, in lower case
-	gateways      []string // gateways at which it is out, with their locations
-	why           []string // reasons at the first of them, one for each member
+	members       []string // backend names in lower case
+	gateways      []string // the affected gateways, with their locations
+	why           []string // one reason per member, as seen by the first affected gateway
 	since         *time.Time
-	unresponsive  bool // a member is unresponsive, not shut off
-	part          bool // this is a member of pools that have others
-	meant         bool // operators have disabled all of it
+	unresponsive  bool // at least one member is unresponsive
+	poolMember    bool // the backend is a member of a pool
+	intentional   bool // operators have disabled every member
 }
 
-// outOfUse are the backends that serve no requests at a gateway, by name in
-// lower case.
-type outOfUse struct {
-	shut         map[string]*api.OpenBreaker    // disabled, or their breaker is open
-	unresponsive map[string]replica.Unreachable // unresponsive for a while
+// unavailableBackends holds the backends that serve no requests at one gateway, by name
+// in lower case.
+type unavailableBackends struct {
+	blocked      map[string]*api.OpenBreaker    // disabled, or the circuit breaker is open
+	unresponsive map[string]replica.Unreachable // have not responded for a while
 }
 
 // outages reports pools and backends that serve no requests at some gateway.
 func (vw *Views) outages(ctx context.Context, l *current.Live) []api.Problem {
 	all, err := vw.Edge.Breakers(ctx)
 	if err != nil {
-		return nil // there is no plan, which is reported already
+		return nil // there is no plan, which is reported separately
 	}
 	now := time.Now()
 	out := outages(l.Service, all, vw.Edge.Unresponsive(now), now)
 	return append(out, openBreakers(all, out)...)
 }
 
-// openBreakers reports each backend whose breaker is not closed at some
-// gateway, except those that are reported already.
+// openBreakers reports each backend whose circuit breaker is not closed at some
+// gateway, unless the backend is already in reported.
 func openBreakers(all api.Breakers, reported []api.Problem) (out []api.Problem) {
-	at := map[string]int{} // by backend
+	at := map[string]int{} // index into out, by subject
 	for i := range all.Breakers {
 		b := &all.Breakers[i]
 		subject := "backend/" + b.Backend
@@ -68,20 +69,20 @@ func openBreakers(all api.Breakers, reported []api.Problem) (out []api.Problem) 
 		at[subject] = len(out)
 		out = append(out, api.Problem{
 			Severity: "warning", Code: "breaker_open", Subject: subject, Since: b.Breaker.Since,
-			Text: fmt.Sprintf("the breaker of backend %s is %s (%s) at %s", b.Backend, b.Breaker.State, b.Breaker.Cause, where),
+			Text: fmt.Sprintf("the circuit breaker of backend %s is %s (%s) at %s", b.Backend, b.Breaker.State, b.Breaker.Cause, where),
 		})
 	}
 	return out
 }
 
-// shutAt lists the backends that get no requests because they are disabled or
-// their breaker is open, by gateway with a recent report and by name in lower
-// case.
-func shutAt(all api.Breakers) map[string]map[string]*api.OpenBreaker {
+// blockedBackends returns the backends that are disabled or have an open circuit
+// breaker, by gateway and then by name in lower case. It leaves out gateways without a
+// recent report.
+func blockedBackends(all api.Breakers) map[string]map[string]*api.OpenBreaker {
 	shut := map[string]map[string]*api.OpenBreaker{}
 	for i := range all.Breakers {
 		b := &all.Breakers[i]
-		if !isShut(b) || !isRecent(b) {
+		if !isBlocked(b) || !isRecent(b) {
 			continue
 		}
 		if shut[b.Node] == nil {
@@ -93,12 +94,12 @@ func shutAt(all api.Breakers) map[string]map[string]*api.OpenBreaker {
 }
 
 func outages(s *configs.Service, all api.Breakers, unresponsive map[string]map[string]replica.Unreachable, now time.Time) (out []api.Problem) {
-	shut := shutAt(all)
+	shut := blockedBackends(all)
 	type place struct{ gateway, member string }
-	reported := map[place]bool{} // members of what is reported as out
-	for _, o := range sendable(s) {
+	reported := map[place]bool{} // members of the outages that are already reported
+	for _, o := range destinations(s) {
 		for _, g := range all.Nodes {
-			if o.part && reported[place{g.Node, o.members[0]}] || !o.at(g, outOfUse{shut[g.Node], unresponsive[g.Node]}, now) {
+			if o.poolMember && reported[place{g.Node, o.members[0]}] || !o.addGateway(g, unavailableBackends{shut[g.Node], unresponsive[g.Node]}, now) {
 				continue
 			}
 			for _, name := range o.members {
@@ -112,18 +113,17 @@ func outages(s *configs.Service, all api.Breakers, unresponsive map[string]map[s
 	return out
 }
 
-// isRecent reports whether the gateway of a breaker has reported recently. The
-// last state at an unreachable gateway affects no requests.
+// isRecent reports whether the gateway of a circuit breaker has reported recently. The
+// last known state of an unreachable gateway affects no requests.
 func isRecent(b *api.OpenBreaker) bool { return b.AgeSeconds < members.ContactTime.Seconds() }
 
-func isShut(b *api.OpenBreaker) bool {
+func isBlocked(b *api.OpenBreaker) bool {
 	return b.Disabled || b.Breaker.State == breaker.Open.String() || b.Breaker.State == breaker.ForcedOpen.String()
 }
 
-// sendable lists the destinations of requests, without gateways yet: pools
-// first, then backends without a pool, then members of pools that have no
-// breaker.
-func sendable(s *configs.Service) (out []*outage) {
+// destinations returns an empty outage for everything that requests can be sent to: the
+// pools, and then the backends that are not in a pool or have no circuit breaker.
+func destinations(s *configs.Service) (out []*outage) {
 	pooled := map[string]bool{}
 	for i := range s.Pools {
 		p := &s.Pools[i]
@@ -138,18 +138,18 @@ func sendable(s *configs.Service) (out []*outage) {
 		b := &s.Backends[i]
 		lower := strings.ToLower(b.Name)
 		if !pooled[lower] || b.Breaker == nil {
-			out = append(out, &outage{subject: "backend/" + b.Name, name: "backend " + b.Name, members: []string{lower}, part: pooled[lower]})
+			out = append(out, &outage{subject: "backend/" + b.Name, name: "backend " + b.Name, members: []string{lower}, poolMember: pooled[lower]})
 		}
 	}
-	return append(out, &outage{subject: "backend/gateway.backend", name: "gateway.backend of the node file", members: []string{current.UnclaimedBackend}})
+	return append(out, &outage{subject: "backend/gateway.backend", name: "the node file's gateway.backend", members: []string{current.UnclaimedBackend}})
 }
 
-// at adds a gateway if all members are out of use there; for a member of pools,
-// only if it is unresponsive. It reports whether it did.
-func (o *outage) at(g api.BreakerNews, out outOfUse, now time.Time) bool {
+// addGateway adds a gateway to the outage if all members are unavailable there, and
+// reports whether it did. A pool member counts only if it is unresponsive.
+func (o *outage) addGateway(g api.BreakerNews, out unavailableBackends, now time.Time) bool {
 	for _, name := range o.members {
 		_, unresponsive := out.unresponsive[name]
-		if shut := out.shut[name] != nil; !unresponsive && !shut || o.part && shut {
+		if shut := out.blocked[name] != nil; !unresponsive && !shut || o.poolMember && shut {
 			return false
 		}
 	}
@@ -160,16 +160,16 @@ func (o *outage) at(g api.BreakerNews, out outOfUse, now time.Time) bool {
 	if len(o.gateways) > 1 {
 		return true
 	}
-	o.meant = true
+	o.intentional = true
 	for _, name := range o.members {
-		o.because(name, out, now)
+		o.addReason(name, out, now)
 	}
 	return true
 }
 
-// because adds why a member is out, and since when.
-func (o *outage) because(name string, out outOfUse, now time.Time) {
-	b := out.shut[name]
+// addReason records why a member is unavailable, and since when.
+func (o *outage) addReason(name string, out unavailableBackends, now time.Time) {
+	b := out.blocked[name]
 	var since *time.Time
 	switch {
 	case b == nil:
@@ -181,29 +181,29 @@ func (o *outage) because(name string, out outOfUse, now time.Time) {
 	default:
 		o.why, since = append(o.why, fmt.Sprintf("%s is %s (%s)", b.Backend, b.Breaker.State, b.Breaker.Cause)), b.Breaker.Since
 	}
-	o.meant = false
+	o.intentional = false
 	if o.since == nil || since != nil && since.After(*o.since) {
 		o.since = since
 	}
 }
 
 func (o *outage) problem() api.Problem {
-	where := strings.Join(o.gateways[:min(len(o.gateways), mostNamed)], ", ")
-	if more := len(o.gateways) - mostNamed; more > 0 {
+	where := strings.Join(o.gateways[:min(len(o.gateways), maxNamedGateways)], ", ")
+	if more := len(o.gateways) - maxNamedGateways; more > 0 {
 		where += fmt.Sprintf(" and %d more", more)
 	}
-	what := "lets no request pass"
+	what := "is blocking all requests"
 	if o.unresponsive {
-		what = "answers no request"
+		what = "is not responding"
 	}
 	p := api.Problem{
 		Severity: "critical", Code: "backends_out", Subject: o.subject, Since: o.since,
 		Text: fmt.Sprintf("%s %s at %s: %s", o.name, what, where, strings.Join(o.why, ", ")),
 	}
-	if o.part {
-		p.Text += "; it has no breaker, so its pools go on asking it"
+	if o.poolMember {
+		p.Text += "; it has no circuit breaker, so its pools keep sending requests to it"
 	}
-	if o.meant || o.part {
+	if o.intentional || o.poolMember {
 		p.Severity = "warning"
 	}
 	return p

@@ -31,7 +31,7 @@ func TestOutages(t *testing.T) {
 	half := api.OpenBreaker{Backend: "A", Breaker: api.Breaker{State: "halfOpen"}}
 	pool := api.Problem{
 		Severity: "critical", Code: "backends_out", Subject: "pool/pool", Since: &late,
-		Text: "pool pool lets no request pass at one (westus): A is open (3 failures in 5m0s), b is open (3 failures in 5m0s)",
+		Text: "pool pool is blocking all requests at one (westus): A is open (3 failures in 5m0s), b is open (3 failures in 5m0s)",
 	}
 	gateways := []string{"one", "two", "three", "four", "five"}
 	for _, c := range []struct {
@@ -46,14 +46,14 @@ func TestOutages(t *testing.T) {
 		{"both", map[string][]api.OpenBreaker{"one": {opened("A", early), opened("b", late)}}, []api.Problem{pool}},
 		{"the backend in no pool", map[string][]api.OpenBreaker{"two": {opened("lone", early)}}, []api.Problem{{
 			Severity: "critical", Code: "backends_out", Subject: "backend/lone", Since: &early,
-			Text: "backend lone lets no request pass at two (westus): lone is open (3 failures in 5m0s)",
+			Text: "backend lone is blocking all requests at two (westus): lone is open (3 failures in 5m0s)",
 		}}},
 		{"everywhere", map[string][]api.OpenBreaker{
 			"one": {{Backend: "A", Disabled: true}, off}, "two": {{Backend: "A", Disabled: true}, off}, "three": {{Backend: "A", Disabled: true}, off},
 			"four": {{Backend: "A", Disabled: true}, off}, "five": {{Backend: "A", Disabled: true}, off},
 		}, []api.Problem{{
 			Severity: "warning", Code: "backends_out", Subject: "pool/pool",
-			Text: "pool pool lets no request pass at one (westus), two (westus), three (westus) and 2 more: A is disabled, b is disabled",
+			Text: "pool pool is blocking all requests at one (westus), two (westus), three (westus) and 2 more: A is disabled, b is disabled",
 		}}},
 	} {
 		var all api.Breakers
@@ -89,7 +89,7 @@ func TestOpenBreakers(t *testing.T) {
 	}}
 	want := []api.Problem{{
 		Severity: "warning", Code: "breaker_open", Subject: "backend/a", Since: &since,
-		Text: "the breaker of backend a is open (3 failures in 5m0s) at one (westus), two (westeurope)",
+		Text: "the circuit breaker of backend a is open (3 failures in 5m0s) at one (westus), two (westeurope)",
 	}}
 	if diff := cmp.Diff(want, openBreakers(all, []api.Problem{{Subject: "backend/reported"}})); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
@@ -118,20 +118,20 @@ func TestUnresponsiveBackends(t *testing.T) {
 	}{
 		{"the backend in no pool", nil, []replica.Unreachable{row("lone", late)}, []api.Problem{{
 			Severity: "critical", Code: "backends_out", Subject: "backend/lone", Since: &late,
-			Text: "backend lone answers no request at one (westus): lone has answered none of 7 attempts since 1970-01-01T00:33:00Z, last asked 2s ago: connection refused",
+			Text: "backend lone is not responding at one (westus): lone has not responded to any of 7 attempts since 1970-01-01T00:33:00Z (last tried 2s ago): connection refused",
 		}}},
 		{"a pool, one member with its breaker open", []api.OpenBreaker{opened}, []replica.Unreachable{row("b", late)}, []api.Problem{{
 			Severity: "critical", Code: "backends_out", Subject: "pool/pool", Since: &late,
-			Text: "pool pool answers no request at one (westus): A is open (3 failures in 5m0s), b has answered none of 7 attempts since 1970-01-01T00:33:00Z, last asked 2s ago: connection refused",
+			Text: "pool pool is not responding at one (westus): A is open (3 failures in 5m0s), b has not responded to any of 7 attempts since 1970-01-01T00:33:00Z (last tried 2s ago): connection refused",
 		}}},
 		{"a member without a breaker", nil, []replica.Unreachable{row("b", late)}, []api.Problem{{
 			Severity: "warning", Code: "backends_out", Subject: "backend/b", Since: &late,
-			Text: "backend b answers no request at one (westus): b has answered none of 7 attempts since 1970-01-01T00:33:00Z, last asked 2s ago: connection refused; it has no breaker, so its pools go on asking it",
+			Text: "backend b is not responding at one (westus): b has not responded to any of 7 attempts since 1970-01-01T00:33:00Z (last tried 2s ago): connection refused; it has no circuit breaker, so its pools keep sending requests to it",
 		}}},
 		{"a member whose breaker is about to open", nil, []replica.Unreachable{row("A", late)}, nil},
 		{"the node file's", nil, []replica.Unreachable{row(current.UnclaimedBackend, late)}, []api.Problem{{
 			Severity: "critical", Code: "backends_out", Subject: "backend/gateway.backend", Since: &late,
-			Text: "gateway.backend of the node file answers no request at one (westus): gateway.backend has answered none of 7 attempts since 1970-01-01T00:33:00Z, last asked 2s ago: connection refused",
+			Text: "the node file's gateway.backend is not responding at one (westus): gateway.backend has not responded to any of 7 attempts since 1970-01-01T00:33:00Z (last tried 2s ago): connection refused",
 		}}},
 		{"a member that is disabled since", []api.OpenBreaker{{Backend: "b", Disabled: true}}, []replica.Unreachable{row("b", late)}, nil},
 	} {

@@ -9,7 +9,7 @@ import (
 )
 
 // outageDrillOf returns the id of the outage drill that affects one of the targets, or "".
-func (l shown) outageDrillOf(targets ...healthprobe.TargetID) string {
+func (l liveView) outageDrillOf(targets ...healthprobe.TargetID) string {
 	for _, id := range targets {
 		if drill := l.OutageOf(id); drill != "" {
 			return drill
@@ -26,7 +26,7 @@ func (l shown) outageDrillOf(targets ...healthprobe.TargetID) string {
 
 // outageDrillNote returns a clause that names the outage drill affecting one of the
 // targets, to be appended to their health status. It is empty if there is no such drill.
-func (l shown) outageDrillNote(targets ...healthprobe.TargetID) string {
+func (l liveView) outageDrillNote(targets ...healthprobe.TargetID) string {
 	if drill := l.outageDrillOf(targets...); drill != "" {
 		return " (outage simulated by drill " + drill + ")"
 	}
@@ -35,7 +35,7 @@ func (l shown) outageDrillNote(targets ...healthprobe.TargetID) string {
 
 // noteOutageDrills adds a note to a trace for each outage drill that affects a profile
 // or its nested profiles.
-func (l shown) noteOutageDrills(profile routing.ProfileID, trace *routing.Trace) {
+func (l liveView) noteOutageDrills(profile routing.ProfileID, trace *routing.Trace) {
 	if len(trace.Steps) == 0 {
 		return
 	}
@@ -52,7 +52,7 @@ func (l shown) noteOutageDrills(profile routing.ProfileID, trace *routing.Trace)
 	}
 }
 
-func (l shown) dependsOnLocation(profile routing.ProfileID, location routing.LocationName) bool {
+func (l liveView) dependsOnLocation(profile routing.ProfileID, location routing.LocationName) bool {
 	return slices.ContainsFunc(l.TargetsIn(location), func(id healthprobe.TargetID) bool {
 		_, dependent := l.Concerned(id, []routing.ProfileID{profile})
 		return len(dependent) > 0

@@ -13,8 +13,9 @@ import (
 	"meridian/routing/geo"
 )
 
-// Places lists the places that clients are known to be at, each with its largest
-// network of IPv4 clients, and where a profile sends that.
+// Places lists the geographic areas that have known clients. Each comes with a sample
+// IPv4 network and, if profile is not empty, the locations that the profile sends it
+// to.
 func (vw *Views) Places(_ context.Context, profile string) ([]api.Place, error) {
 	l, err := vw.Current.Serving()
 	if err != nil {
@@ -22,7 +23,7 @@ func (vw *Views) Places(_ context.Context, profile string) ([]api.Place, error) 
 	}
 	id, known := l.Structure.ProfileID(routing.ProfileName(strings.ToLower(profile)))
 	if profile != "" && !known {
-		return nil, api.Errorf(api.NotFound, "profile %q: no such profile in plan %d", profile, l.Serial)
+		return nil, api.Errorf(api.NotFound, "profile %q is not in plan %d; run \"meridian profile list\" to see the profiles", profile, l.Serial)
 	}
 	networks := largestNetworks(l.Structure.Clients())
 	var out []api.Place
@@ -54,7 +55,7 @@ func largestNetworks(t *routing.ClientTable) map[routing.GeoCode]netip.Prefix {
 	return out
 }
 
-// sentTo returns the locations that a profile answers to a client.
+// sentTo returns the locations in a profile's answer for a client.
 func sentTo(l *current.Live, id routing.ProfileID, client netip.Prefix) (out []string) {
 	var d routing.Decision
 	l.Snapshot.Decide(&routing.Query{Profile: id, Client: routing.Client{Addr: client.Addr(), Bits: uint8(client.Bits())}}, &d)
@@ -73,7 +74,7 @@ func sentTo(l *current.Live, id routing.ProfileID, client netip.Prefix) (out []s
 	return out
 }
 
-// placeOf returns where an endpoint is; "" if the plan does not say it.
+// placeOf returns the location of an endpoint, or "" if the plan gives none.
 func placeOf(plan *routing.Plan, id routing.EndpointID) routing.LocationName {
 	at := int(id)
 	for i := range plan.Profiles {

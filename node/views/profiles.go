@@ -14,9 +14,8 @@ import (
 	"meridian/routing"
 )
 
-// shown is what is in service, with methods that convert it to types of the
-// admin API.
-type shown struct{ *current.Live }
+// liveView adds methods to current.Live that convert it to the admin API's types.
+type liveView struct{ *current.Live }
 
 // Profiles lists all profiles in plan order.
 func (vw *Views) Profiles(context.Context) ([]api.Profile, error) {
@@ -31,7 +30,7 @@ func (vw *Views) Profiles(context.Context) ([]api.Profile, error) {
 	return out, nil
 }
 
-// Profile shows one profile.
+// Profile returns one profile.
 func (vw *Views) Profile(_ context.Context, name string) (api.Profile, error) {
 	l, err := vw.Current.Serving()
 	if err != nil {
@@ -39,13 +38,13 @@ func (vw *Views) Profile(_ context.Context, name string) (api.Profile, error) {
 	}
 	id, ok := l.Structure.ProfileID(routing.ProfileName(strings.ToLower(name)))
 	if !ok {
-		return api.Profile{}, api.Errorf(api.NotFound, "profile %q: no such profile in plan %d", name, l.Serial)
+		return api.Profile{}, api.Errorf(api.NotFound, "profile %q is not in plan %d; run \"meridian profile list\" to see the profiles", name, l.Serial)
 	}
 	return vw.profile(l, id), nil
 }
 
 func (vw *Views) profile(l *current.Live, id routing.ProfileID) api.Profile {
-	out := shown{l}.profile(id)
+	out := liveView{l}.profile(id)
 	out.Settings = vw.Orders.Settings(l, intent.ProfileObject(out.Name), intent.ProfileStatus)
 	for i := range out.Endpoints {
 		e := &out.Endpoints[i]
@@ -54,9 +53,9 @@ func (vw *Views) profile(l *current.Live, id routing.ProfileID) api.Profile {
 	return out
 }
 
-func (l shown) profile(id routing.ProfileID) api.Profile {
+func (l liveView) profile(id routing.ProfileID) api.Profile {
 	p := &l.Snapshot.Plan().Profiles[id]
-	fqdn, _ := l.Service.Zones[0].Origin.Child(string(p.Name)) // checked when the plan was compiled: it is not too long
+	fqdn, _ := l.Service.Zones[0].Origin.Child(string(p.Name)) // the compiler has checked that the name is not too long
 	out := api.Profile{
 		Name: string(p.Name), FQDN: fqdn.String(),
 		Status: enabled(l.Snapshot.ProfileSwitch(id)), Method: p.Method.String(), TTL: p.TTL,
@@ -87,7 +86,7 @@ func enabled(s routing.Switch) string {
 	return "Enabled"
 }
 
-func (l shown) endpoint(profile routing.ProfileID, i int) api.Endpoint {
+func (l liveView) endpoint(profile routing.ProfileID, i int) api.Endpoint {
 	e := &l.Snapshot.Plan().Profiles[profile].Endpoints[i]
 	id, _ := l.Structure.EndpointID(l.Snapshot.Plan().Profiles[profile].Name, e.Name)
 	tier := l.Snapshot.EndpointTier(id)
@@ -124,7 +123,7 @@ func (l shown) endpoint(profile routing.ProfileID, i int) api.Endpoint {
 }
 
 // whyEndpoint explains in a sentence why an endpoint has its status.
-func (l shown) whyEndpoint(e *api.Endpoint, id routing.EndpointID, plan *routing.Endpoint) string {
+func (l liveView) whyEndpoint(e *api.Endpoint, id routing.EndpointID, plan *routing.Endpoint) string {
 	switch l.Snapshot.EndpointStatus(id) {
 	case routing.Disabled:
 		if l.Snapshot.EndpointState(id).Switch == routing.Off {
@@ -135,27 +134,27 @@ func (l shown) whyEndpoint(e *api.Endpoint, id routing.EndpointID, plan *routing
 		return "the profile is disabled"
 	case routing.Stopped:
 		if plan.Target.Kind == routing.TargetProfile {
-			return "the nested profile has nothing to answer"
+			return "the nested profile has no endpoint to return"
 		}
 		return "no address is known for it"
 	case routing.Unmonitored:
-		return "not probed: always served"
+		return "always served, without health checks"
 	}
 	return l.whyHealth(e, plan)
 }
 
 // whyHealth explains what determines an endpoint's health.
-func (l shown) whyHealth(e *api.Endpoint, plan *routing.Endpoint) string {
+func (l liveView) whyHealth(e *api.Endpoint, plan *routing.Endpoint) string {
 	switch {
 	case plan.Target.Kind == routing.TargetProfile:
 		return "follows the nested profile " + string(plan.Target.Profile)
 	case len(e.HealthTargets) == 0:
 		return "not probed"
 	}
-	return fmt.Sprintf("%d of %d targets are up%s", l.countUp(e.HealthTargets), len(e.HealthTargets), l.wantedUp(e.Location))
+	return fmt.Sprintf("%d of %d targets are up%s", l.countUp(e.HealthTargets), len(e.HealthTargets), l.minHealthyNote(e.Location))
 }
 
-func (l shown) countUp(targets []string) int {
+func (l liveView) countUp(targets []string) int {
 	up := 0
 	for _, t := range targets {
 		if l.Health(healthprobe.TargetID(t)) == routing.Up {
@@ -166,7 +165,7 @@ func (l shown) countUp(targets []string) int {
 }
 
 // monitorOf returns the monitor settings of the first endpoint that is probed.
-func (l shown) monitorOf(id routing.ProfileID) *api.MonitorConfig {
+func (l liveView) monitorOf(id routing.ProfileID) *api.MonitorConfig {
 	for i := range l.Snapshot.Plan().Profiles[id].Endpoints {
 		if targets := l.TargetsOf(id, i); len(targets) > 0 {
 			m := monitorConfig(&l.Index.Monitor[targets[0]].Check)

@@ -15,13 +15,13 @@ import (
 	"meridian/routing/geo"
 )
 
-// Resolve answers a question as the DNS server would.
+// Resolve answers a query as the DNS server would.
 func (vw *Views) Resolve(_ context.Context, q api.ResolveRequest) (api.ResolveResult, error) {
 	l, err := vw.Current.Serving()
 	if err != nil {
 		return api.ResolveResult{}, err
 	}
-	name, err := shown{l}.qualify(q.Name)
+	name, err := liveView{l}.qualify(q.Name)
 	if err != nil {
 		return api.ResolveResult{}, api.Errorf(api.Invalid, "name: %v", err)
 	}
@@ -62,7 +62,7 @@ func (vw *Views) explain(l *current.Live, out api.ResolveResult, q *routing.Quer
 		trace.Outcome.TTL = out.TTL // for a flattened name it may be less than the profile's
 	}
 	vw.Names.NoteSteering(l, trace)
-	shown{l}.noteOutageDrills(q.Profile, trace)
+	liveView{l}.noteOutageDrills(q.Profile, trace)
 	out.Profile, out.Block = string(trace.Profile), trace.Block
 	out.TTL, out.Reason = trace.Outcome.TTL, trace.Outcome.Reason.String()
 	out.Endpoints = trace.Outcome.Endpoints
@@ -81,9 +81,10 @@ func (vw *Views) explain(l *current.Live, out api.ResolveResult, q *routing.Quer
 	return out, err
 }
 
-// qualify makes a full name of a requested one: unchanged if it is in one of
-// our zones, else below the service's zone.
-func (l shown) qualify(s string) (dnswire.Name, error) {
+// qualify turns the name in a request into a fully qualified one. A name is left as it
+// is if it is in one of the plan's zones or ends with a dot. Otherwise the service's
+// zone is appended if the result is a known name or the name is a single label.
+func (l liveView) qualify(s string) (dnswire.Name, error) {
 	name, err := dnswire.ParseName(s)
 	if err != nil {
 		return "", err

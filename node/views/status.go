@@ -16,12 +16,12 @@ import (
 	"meridian/routing"
 )
 
-// Ready reports whether the node serves, and which of its addresses it does not
-// serve.
+// Ready reports whether the node is serving, and lists the addresses that it could not
+// bind.
 func (vw *Views) Ready() api.Ready {
 	out := api.Ready{Ready: vw.DNS == nil || len(vw.DNS.Addrs()) > 0}
 	if vw.Current.Load() == nil {
-		out = api.Ready{Reasons: []string{"no plan is in service yet"}}
+		out = api.Ready{Reasons: []string{"this node has no active plan yet"}}
 	}
 	for _, p := range vw.Problems.All() {
 		if p.Code == base.ListenerMissing {
@@ -31,7 +31,7 @@ func (vw *Views) Ready() api.Ready {
 	return out
 }
 
-// Status makes the one-screen summary.
+// Status returns the summary that "meridian status" shows.
 func (vw *Views) Status(ctx context.Context) (api.Status, error) {
 	c := vw.Config
 	out := api.Status{
@@ -40,7 +40,7 @@ func (vw *Views) Status(ctx context.Context) (api.Status, error) {
 	l := vw.Current.Load()
 	if l == nil {
 		out.Problems = append(slices.Concat(vw.clusterProblems(nil), vw.Problems.All()), api.Problem{
-			Severity: "critical", Code: "no_plan", Subject: "plan", Text: "no plan is in service yet: questions are refused",
+			Severity: "critical", Code: "no_plan", Subject: "plan", Text: "this node has no active plan yet, so it refuses DNS queries",
 		})
 		return out, nil
 	}
@@ -63,31 +63,31 @@ func (vw *Views) Status(ctx context.Context) (api.Status, error) {
 	if vw.DNS != nil {
 		out.Queries = vw.DNS.Queries()
 	}
-	shown{l}.count(&out)
+	liveView{l}.count(&out)
 	vw.countNodes(&out)
 	out.Units = vw.Scaling.Summary(l)
 	out.Problems = slices.Concat(
-		shown{l}.withdrawn(vw.asked()), vw.explained(shown{l}.problems()), shown{l}.mismatches(vw.matrixRows(l)), vw.Plans.RejectionProblems(l),
-		vw.clusterProblems(l), vw.doubts(), vw.Problems.All(), vw.Zone.Problems(), vw.Names.Problems(l), vw.outages(ctx, l),
+		liveView{l}.disabledProblems(vw.recentlyQueried()), vw.addProbeDetails(liveView{l}.problems()), liveView{l}.mismatches(vw.matrixRows(l)), vw.Plans.RejectionProblems(l),
+		vw.clusterProblems(l), vw.proberProblems(), vw.Problems.All(), vw.Zone.Problems(), vw.Names.Problems(l), vw.outages(ctx, l),
 		vw.Edge.Problems(l), vw.Scaling.Problems(l), vw.Certs.Problems(time.Now()), vw.Notices.Problems(l, time.Now()),
 		vw.Latency.Problems(),
 	)
-	vw.consequences(l, out.Problems)
+	vw.linkCauses(l, out.Problems)
 	slices.SortStableFunc(out.Problems, func(a, b api.Problem) int {
-		return cmp.Or(cmp.Compare(severity(a), severity(b)), cmp.Compare(reach(a), reach(b)))
+		return cmp.Or(cmp.Compare(severityRank(a), severityRank(b)), cmp.Compare(impactRank(a), impactRank(b)))
 	})
 	out.OK = !slices.ContainsFunc(out.Problems, func(p api.Problem) bool { return p.Severity != "info" })
 	return out, nil
 }
 
-// severity orders problems: the worst has the least value.
-func severity(p api.Problem) int {
+// severityRank sorts the most severe problems first.
+func severityRank(p api.Problem) int {
 	return slices.Index([]string{"critical", "warning", "info"}, p.Severity)
 }
 
-// reach orders problems of one severity: those that concern most clients have
-// the least value.
-func reach(p api.Problem) int {
+// impactRank sorts problems of equal severity so that those that affect the most
+// clients come first.
+func impactRank(p api.Problem) int {
 	kind, _, _ := strings.Cut(p.Subject, "/")
 	switch kind {
 	case "cluster":
@@ -102,9 +102,9 @@ func reach(p api.Problem) int {
 	return 3
 }
 
-// explained adds to problems of targets that are down since when, and why, as
-// far as this node's own probes show.
-func (vw *Views) explained(problems []api.Problem) []api.Problem {
+// addProbeDetails adds the time and the reason from this node's own probes to each
+// target_down problem.
+func (vw *Views) addProbeDetails(problems []api.Problem) []api.Problem {
 	if vw.Observer.Prober() == nil {
 		return problems
 	}
@@ -119,45 +119,46 @@ func (vw *Views) explained(problems []api.Problem) []api.Problem {
 		case !known || p.Code != "target_down":
 		case v.Health == routing.Down:
 			p.Since = api.Instant(v.Since)
-			p.Text += fmt.Sprintf(" since %s (%s)%s", v.Since.UTC().Format(time.RFC3339), v.Reason, waiting(&v))
+			p.Text += fmt.Sprintf(" since %s (%s)%s", v.Since.UTC().Format(time.RFC3339), v.Reason, recoveryNote(&v))
 		case v.Last.Reason == healthprobe.ReasonOK:
-			p.Text += ", as other locations say; this node reaches it"
+			p.Text += " according to other locations, although this node can reach it"
 		}
 	}
 	return problems
 }
 
-// waiting explains why a target that answers its probes again is still down.
-func waiting(v *healthprobe.Verdict) string {
+// recoveryNote explains why a target is still down although its probes succeed again.
+func recoveryNote(v *healthprobe.Verdict) string {
 	switch v.Waiting {
 	case "hold_down":
-		return "; it answers again, and stays out until it has been steady for a while, for it went up and down; to have it back now: meridian health release " + string(v.Target)
+		return "; it is responding again, but it has been flapping, so it stays down until it has been stable for a while. To restore it now, run: meridian health release " + string(v.Target)
 	case "release":
-		return "; it answers again, and waits for you (failback: manual): meridian health release " + string(v.Target)
+		return "; it is responding again, but failback is manual. To restore it, run: meridian health release " + string(v.Target)
 	case "rise":
-		return "; it answers again, and comes back after some more successes"
+		return "; it is responding again, and will be up after a few more successful probes"
 	}
 	return ""
 }
 
-// doubts reports a prober that abstains: no verdict of it changes.
-func (vw *Views) doubts() []api.Problem {
+// proberProblems reports when this node's prober cannot determine the health of
+// targets.
+func (vw *Views) proberProblems() []api.Problem {
 	if vw.Observer.Prober() == nil {
 		return nil
 	}
 	if row := vw.Observer.Prober().Row(); row.Abstains {
 		return []api.Problem{{
 			Severity: "warning", Code: "prober_abstains", Subject: "prober",
-			Text: "verdicts are held: " + vw.proberState(&row).Reason,
+			Text: "this node is not voting on health because " + vw.proberState(&row).Reason,
 		}}
 	}
 	verdicts := vw.Observer.Prober().Verdicts()
-	return append(blind(verdicts), unjudged(verdicts)...)
+	return append(inconclusiveProblem(verdicts), uncheckedProblem(verdicts)...)
 }
 
-// unjudged reports targets without a verdict yet whose last probe failed. They
-// are answered, although they are probably down.
-func unjudged(verdicts []healthprobe.Verdict) []api.Problem {
+// uncheckedProblem reports targets that have no health status yet and failed their
+// latest probe. They are still in DNS answers, although they are probably down.
+func uncheckedProblem(verdicts []healthprobe.Verdict) []api.Problem {
 	failing := 0
 	first := ""
 	for _, v := range verdicts {
@@ -172,13 +173,13 @@ func unjudged(verdicts []healthprobe.Verdict) []api.Problem {
 	}
 	return []api.Problem{{
 		Severity: "warning", Code: "target_unchecked", Subject: "prober",
-		Text: api.Counted(failing, "target has no verdict yet and failed its last probe: "+first, "targets have no verdict yet and failed their last probe: "+first+" first"),
+		Text: api.Counted(failing, "target has no health status yet and failed its latest probe: "+first, "targets have no health status yet and failed their latest probe, including "+first),
 	}}
 }
 
-// blind reports a prober whose last probes were all inconclusive: it has no
-// route, no resolver or no file descriptors.
-func blind(verdicts []healthprobe.Verdict) []api.Problem {
+// inconclusiveProblem reports a prober whose latest probes were all inconclusive, for
+// example because it has no route, no resolver or no file descriptors.
+func inconclusiveProblem(verdicts []healthprobe.Verdict) []api.Problem {
 	for _, v := range verdicts {
 		if v.Trouble.At.IsZero() {
 			return nil
@@ -190,12 +191,12 @@ func blind(verdicts []healthprobe.Verdict) []api.Problem {
 	last := verdicts[0].Trouble
 	return []api.Problem{{
 		Severity: "warning", Code: "prober_blind", Subject: "prober", Since: api.Instant(last.At),
-		Text: fmt.Sprintf("no probe teaches anything, verdicts are held: %s (%s)", last.Reason, last.Detail),
+		Text: fmt.Sprintf("all probes from this node are inconclusive, so it cannot detect health changes: %s (%s)", last.Reason, last.Detail),
 	}}
 }
 
-// count adds the numbers of targets, profiles and locations by state.
-func (l shown) count(out *api.Status) {
+// count sets the numbers of profiles, endpoints, locations and targets in each state.
+func (l liveView) count(out *api.Status) {
 	for i := range l.Snapshot.Plan().Profiles {
 		id := routing.ProfileID(i)
 		tally(&out.Profiles, l.Snapshot.ProfileTier(id), l.Snapshot.ProfileSwitch(id) == routing.Off)
@@ -242,8 +243,8 @@ func tally(c *api.Count, t routing.Tier, off bool) {
 	}
 }
 
-// problems lists what is wrong with profiles, locations and targets.
-func (l shown) problems() []api.Problem {
+// problems reports the problems of profiles, locations and targets.
+func (l liveView) problems() []api.Problem {
 	var out []api.Problem
 	add := base.Collect(&out)
 	gateways := l.gateways()
@@ -252,8 +253,9 @@ func (l shown) problems() []api.Problem {
 			continue
 		}
 		severity := "warning"
-		// No clients are sent there. In a drill a gateway fails the probes of endpoints
-		// that have its address, but not its own: the drill may have to yield to it.
+		// It is only information if no clients are sent there. During a drill, a gateway fails
+		// the probes of endpoints that have its address, but not its own probes, because the
+		// drill may have to yield and use it again.
 		if l.SwitchedOff(m.Location) || m.Location == "" && l.Off(gateways[m.Addr].location) || l.Leaving(m.Gateway) {
 			severity = "info"
 		}
@@ -266,33 +268,33 @@ func (l shown) problems() []api.Problem {
 	for _, name := range l.lost() {
 		effect := ""
 		if service, known := l.Structure.ProfileID(routing.ProfileName(l.Service.Name)); known && l.Snapshot.ProfileTier(service) == routing.TierAvailable {
-			effect = ": its clients are sent to other locations"
+			effect = ", so its clients are sent to other locations"
 		}
-		add("warning", locationLost, "location/"+string(name), "no gateway of %s is up%s", name, effect)
+		add("warning", locationLost, "location/"+string(name), "no gateway in %s is up%s", name, effect)
 	}
 	if !l.Durable {
-		add("warning", "plan_not_durable", "plan", "plan %d is not safe on this node's disk", l.Serial)
+		add("warning", "plan_not_durable", "plan", "plan %d has not been saved to this node's disk", l.Serial)
 	}
 	return append(l.unserved(), sorted(append(out, lookup.AddressProblems(l.Live)...))...)
 }
 
-// locationLost is the code of a problem: a location has no gateway that is up.
+// locationLost is the problem code for a location whose gateways are all down.
 const locationLost = "location_lost"
 
-// lost lists the enabled locations without a gateway that is up, unless a drill is the cause.
-func (l shown) lost() (out []routing.LocationName) {
+// lost lists the enabled locations whose gateways are all down, unless a drill is the
+// cause.
+func (l liveView) lost() (out []routing.LocationName) {
 	for name := range l.Index.Gateways {
-		if l.dead(name) && !l.Off(name) && l.outageDrillOf(l.TargetsOfGateways(name)...) == "" {
+		if l.allGatewaysDown(name) && !l.Off(name) && l.outageDrillOf(l.TargetsOfGateways(name)...) == "" {
 			out = append(out, name)
 		}
 	}
 	return out
 }
 
-// follows reports whether a profile has the tier of the gateway profile only
-// because it stands for a location or a gateway, and falls back on that
-// profile.
-func (l shown) follows(name routing.ProfileName, tier routing.Tier) bool {
+// mirrorsService reports whether a profile is the generated name of a location or node
+// that falls back to the service's profile, and has the same tier as that profile.
+func (l liveView) mirrorsService(name routing.ProfileName, tier routing.Tier) bool {
 	_, word, _ := strings.Cut(string(name), ".")
 	id, known := l.Structure.ProfileID(routing.ProfileName(l.Service.Name))
 	return known && (word == "regional" || word == "node") && l.Snapshot.ProfileTier(id) == tier

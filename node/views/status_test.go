@@ -21,10 +21,10 @@ func TestBlind(t *testing.T) {
 		{"no targets", nil, ""},
 		{"not probed yet", []healthprobe.Verdict{{}}, ""},
 		{"one of two taught something", []healthprobe.Verdict{troubled, taught}, ""},
-		{"none did", []healthprobe.Verdict{troubled, troubled}, "no probe teaches anything, verdicts are held: no_route (no route to 192.0.2.1)"},
+		{"none did", []healthprobe.Verdict{troubled, troubled}, "all probes from this node are inconclusive, so it cannot detect health changes: no_route (no route to 192.0.2.1)"},
 	} {
 		got := ""
-		for _, p := range blind(tt.verdicts) {
+		for _, p := range inconclusiveProblem(tt.verdicts) {
 			got += p.Text
 		}
 		if got != tt.want {
@@ -45,10 +45,10 @@ func TestUnjudged(t *testing.T) {
 	}{
 		{"not probed yet", []healthprobe.Verdict{{}}, ""},
 		{"judged", []healthprobe.Verdict{down}, ""},
-		{"one of two failed before any verdict", []healthprobe.Verdict{failed, down}, "1 target has no verdict yet and failed its last probe: shop/a (refused)"},
+		{"one of two failed before any verdict", []healthprobe.Verdict{failed, down}, "1 target has no health status yet and failed its latest probe: shop/a (refused)"},
 	} {
 		got := ""
-		for _, p := range unjudged(tt.verdicts) {
+		for _, p := range uncheckedProblem(tt.verdicts) {
 			got += p.Text
 		}
 		if got != tt.want {

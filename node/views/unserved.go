@@ -13,29 +13,29 @@ import (
 	"meridian/routing"
 )
 
-// cause is why a profile is not served by what is up.
+// cause groups the profiles that have no healthy endpoint for the same reason.
 type cause struct {
 	code, remedies string
-	alone          routing.ProfileName // empty: it shares its cause with others
+	alone          routing.ProfileName // set if the cause is specific to this profile
 }
 
-// unserved reports profiles whose clients get endpoints that are down, or
-// nothing. Those with one cause follow from the first of them, whose text names
-// them, and what is up but switched off.
-func (l shown) unserved() []api.Problem {
+// unserved reports the profiles that return unhealthy endpoints or nothing at all. Of
+// several profiles with the same cause, the first one's problem names them all and
+// lists anything that is healthy but disabled. The other problems follow from it.
+func (l liveView) unserved() []api.Problem {
 	var order []cause
 	alike := map[cause][]string{}
 	gateways := l.gateways()
 	for i := range l.Snapshot.Plan().Profiles {
 		id, name := routing.ProfileID(i), l.Snapshot.Plan().Profiles[i].Name
 		tier := l.Snapshot.ProfileTier(id)
-		if l.Snapshot.ProfileSwitch(id) == routing.Off || l.follows(name, tier) || tier != routing.TierOff && tier != routing.TierDegraded {
+		if l.Snapshot.ProfileSwitch(id) == routing.Off || l.mirrorsService(name, tier) || tier != routing.TierOff && tier != routing.TierDegraded {
 			continue
 		}
-		if l.ownNameOnly(&l.Snapshot.Plan().Profiles[i]) {
+		if l.failureIsRedundant(&l.Snapshot.Plan().Profiles[i]) {
 			continue
 		}
-		r := reserve{shown: l, gateways: gateways}
+		r := remedySearch{liveView: l, gateways: gateways}
 		r.search(id, 0)
 		c := cause{code: "serving_best_effort", remedies: strings.Join(r.remedies, "; ")}
 		if tier == routing.TierOff {
@@ -52,15 +52,15 @@ func (l shown) unserved() []api.Problem {
 	slices.SortStableFunc(order, func(a, b cause) int { return cmp.Compare(len(alike[b]), len(alike[a])) })
 	var out []api.Problem
 	for _, c := range order {
-		out = append(out, l.together(c, alike[c])...)
+		out = append(out, l.groupProblems(c, alike[c])...)
 	}
 	return out
 }
 
-// ownNameOnly reports whether a profile is the own name of a location or a node
-// whose failure tells nothing new: the name has no fallback, and its location is
-// disabled or the node is one of several behind a load balancer.
-func (l shown) ownNameOnly(p *routing.Profile) bool {
+// failureIsRedundant reports whether a profile is the generated name of a location or
+// node, and reporting its failure would add nothing. That is so if the name has no
+// fallback, and either its location is disabled or the node is behind a load balancer.
+func (l liveView) failureIsRedundant(p *routing.Profile) bool {
 	if len(p.Endpoints) != 1 || !l.Service.Derived[p.Name] {
 		return false
 	}
@@ -73,21 +73,21 @@ func (l shown) ownNameOnly(p *routing.Profile) bool {
 	return l.SwitchedOff(t.Location)
 }
 
-// together returns the problems of profiles with one cause.
-func (l shown) together(c cause, names []string) []api.Problem {
-	if i := slices.Index(names, l.Service.Name); i > 0 { // most clients know the service by this one
+// groupProblems returns the problems of the profiles that share a cause.
+func (l liveView) groupProblems(c cause, names []string) []api.Problem {
+	if i := slices.Index(names, l.Service.Name); i > 0 { // most clients use the service's own profile, so it comes first
 		names = slices.Insert(slices.Delete(names, i, i+1), 0, l.Service.Name)
 	}
 	what := "locations"
 	if c.alone != "" {
 		what = "endpoints"
 	}
-	text := fmt.Sprintf("all clients of %s are sent to %s that are down", some(names), what)
+	text := fmt.Sprintf("all clients of %s are sent to %s that are down", abbreviate(names), what)
 	if c.code == "serving_nothing" {
-		text = fmt.Sprintf("there is nothing to answer for %s: every endpoint is off or without an address", some(names))
+		text = fmt.Sprintf("there is no DNS answer for %s because every endpoint is disabled or has no address", abbreviate(names))
 	}
 	first := api.Problem{Severity: "critical", Code: c.code, Subject: "profile/" + names[0]}
-	first.Text = text + "; " + cmp.Or(c.remedies, "nothing else is up: meridian profile show "+names[0])
+	first.Text = text + "; " + cmp.Or(c.remedies, "no healthy alternative exists. For details, run: meridian profile show "+names[0])
 	out := []api.Problem{first}
 	for _, name := range names[1:] {
 		p := first
@@ -97,15 +97,16 @@ func (l shown) together(c cause, names []string) []api.Problem {
 	return out
 }
 
-// reserve is what a profile could answer if it were not switched off.
-type reserve struct {
-	shown
+// remedySearch finds the healthy endpoints and locations that a profile could use if
+// they were enabled.
+type remedySearch struct {
+	liveView
 	gateways  map[netip.Addr]gatewayPlace
-	remedies  []string // with the command that enables each
-	elsewhere bool     // an endpoint that is on is in no location whose gateways are all down
+	remedies  []string // each includes the command that enables it
+	elsewhere bool     // some enabled endpoint is outside the locations whose gateways are all down
 }
 
-func (r *reserve) search(id routing.ProfileID, depth int) {
+func (r *remedySearch) search(id routing.ProfileID, depth int) {
 	p := &r.Snapshot.Plan().Profiles[id]
 	for i := range p.Endpoints {
 		e := &p.Endpoints[i]
@@ -122,7 +123,7 @@ func (r *reserve) search(id routing.ProfileID, depth int) {
 		lives := slices.ContainsFunc(r.TargetsOf(id, i), up)
 		switch {
 		case r.SwitchedOff(at):
-			for _, gw := range r.Index.Gateways[at] { // one that is switched off fails the probes of endpoints
+			for _, gw := range r.Index.Gateways[at] { // a disabled gateway fails the probes of endpoints, so check its own probes
 				lives = lives || up(gw.Target)
 			}
 			if lives {
@@ -130,30 +131,30 @@ func (r *reserve) search(id routing.ProfileID, depth int) {
 			}
 		case off && lives:
 			r.add(intent.EndpointObject(string(p.Name), string(e.Name)), "endpoint "+string(p.Name)+"/"+string(e.Name))
-		case !off && !r.dead(at):
+		case !off && !r.allGatewaysDown(at):
 			r.elsewhere = true
 		}
 	}
 }
 
-func (r *reserve) add(o intent.Object, name string) {
-	text := fmt.Sprintf("%s is up but switched off: meridian %s enable %s", name, o.Kind(), o.Name())
+func (r *remedySearch) add(o intent.Object, name string) {
+	text := fmt.Sprintf("%s is up but disabled (to use it, run: meridian %s enable %s)", name, o.Kind(), o.Name())
 	if !slices.Contains(r.remedies, text) {
 		r.remedies = append(r.remedies, text)
 		slices.Sort(r.remedies)
 	}
 }
 
-// display returns the name of a location for people.
-func (l shown) display(name routing.LocationName) string {
+// display returns the display name of a location.
+func (l liveView) display(name routing.LocationName) string {
 	if id, known := l.Structure.LocationID(name); known {
 		return cmp.Or(l.Snapshot.Plan().Locations[id].Display, string(name))
 	}
 	return string(name)
 }
 
-// dead reports whether a location has gateways, and all of them are down.
-func (l shown) dead(name routing.LocationName) bool {
+// allGatewaysDown reports whether a location has gateways and all of them are down.
+func (l liveView) allGatewaysDown(name routing.LocationName) bool {
 	for _, gw := range l.Index.Gateways[name] {
 		if !gw.Behind && l.Health(gw.Target) != routing.Down {
 			return false
@@ -162,15 +163,15 @@ func (l shown) dead(name routing.LocationName) bool {
 	return len(l.Index.Gateways[name]) > 0
 }
 
-// gatewayPlace is a gateway and where it is.
+// gatewayPlace is the name and the location of a gateway.
 type gatewayPlace struct {
 	name     string
 	location routing.LocationName
 }
 
-// gateways returns the gateways by their addresses: an endpoint may have one of
-// them as its target.
-func (l shown) gateways() map[netip.Addr]gatewayPlace {
+// gateways returns the gateways by address, for matching endpoints that target a
+// gateway's address.
+func (l liveView) gateways() map[netip.Addr]gatewayPlace {
 	out := map[netip.Addr]gatewayPlace{}
 	for _, gw := range l.Service.Gateways {
 		for _, a := range gw.Addrs {

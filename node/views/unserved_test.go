@@ -39,16 +39,16 @@ profiles:
 		"@westus2/w1/192.0.2.10": down, "@japaneast/j1/192.0.2.30": down, "@westeurope/e1/192.0.2.20": up,
 		"addresses/w": down, "addresses/e": down, "shop/a": down, "shop/b": up, "blog/a": down,
 	})
-	all := shown{l}.unserved()
+	all := liveView{l}.unserved()
 	var got []string
 	for _, p := range (api.Status{Problems: all}).Causes() {
 		got = append(got, p.Severity+" "+p.Subject+" "+p.Text)
 	}
 	slices.Sort(got)
 	want := []string{
-		"critical profile/blog all clients of blog are sent to endpoints that are down; nothing else is up: meridian profile show blog",
-		"critical profile/contoso all clients of contoso, addresses, nested are sent to locations that are down; West Europe is up but switched off: meridian location enable westeurope",
-		"critical profile/shop all clients of shop are sent to endpoints that are down; endpoint shop/b is up but switched off: meridian endpoint enable shop/b",
+		"critical profile/blog all clients of blog are sent to endpoints that are down; no healthy alternative exists. For details, run: meridian profile show blog",
+		"critical profile/contoso all clients of contoso, addresses, nested are sent to locations that are down; West Europe is up but disabled (to use it, run: meridian location enable westeurope)",
+		"critical profile/shop all clients of shop are sent to endpoints that are down; endpoint shop/b is up but disabled (to use it, run: meridian endpoint enable shop/b)",
 	}
 	if diff := cmp.Diff(want, got); diff != "" || len(all) != 5 {
 		t.Errorf("got %d problems, want one for each of 5 profiles; -want +got:\n%s", len(all), diff)
@@ -62,7 +62,7 @@ func TestProfileSwitchedOff(t *testing.T) {
 profiles:
   - {name: contoso, profileStatus: Disabled, trafficRoutingMethod: Priority, endpoints: [{name: a, target: 192.0.2.1}]}
 `, nil)
-	if got := (shown{l}).withdrawn(nil); len(got) != 1 || got[0].Severity != "critical" || !strings.Contains(got[0].Text, ", as set in the plan: its name") {
+	if got := (liveView{l}).disabledProblems(nil); len(got) != 1 || got[0].Severity != "critical" || !strings.Contains(got[0].Text, "disabled in the plan, so its DNS name") {
 		t.Errorf("disabled by the plan: got %+v", got)
 	}
 	for _, name := range []string{"contoso", "shop", "old"} {
@@ -72,10 +72,10 @@ profiles:
 		l.Outcome.Effective[intent.Target{Object: intent.ProfileObject(name), Property: intent.ProfileStatus}] = e
 	}
 	got := map[string]string{}
-	for _, p := range (shown{l}).withdrawn(func(profile string) bool { return profile == "shop" }) {
+	for _, p := range (liveView{l}).disabledProblems(func(profile string) bool { return profile == "shop" }) {
 		got[p.Subject] = p.Severity
 		name := strings.TrimPrefix(p.Subject, "profile/")
-		for _, part := range []string{", by alice: test", "its name does not exist for clients", "meridian profile enable " + name} {
+		for _, part := range []string{" by alice (test)", "its DNS name does not resolve", "meridian profile enable " + name} {
 			if !strings.Contains(p.Text, part) {
 				t.Errorf("%s: got %q, want %q in it", name, p.Text, part)
 			}
