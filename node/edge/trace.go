@@ -64,7 +64,8 @@ func (ed *Edge) Request(ctx context.Context, q api.RequestQuery) (api.RequestRes
 	return ed.traceRemotely(ctx, nodes, traceRequest{Query: q})
 }
 
-// traceRemotely tries the nodes in order and returns the first trace that succeeds.
+// traceRemotely tries the nodes in order and returns the first trace that succeeds. It
+// skips nodes that are known to be gone, because calling one could use up the timeout.
 func (ed *Edge) traceRemotely(ctx context.Context, nodes []string, o traceRequest) (out api.RequestResult, err error) {
 	body, err := json.Marshal(o)
 	if err != nil {
@@ -73,9 +74,14 @@ func (ed *Edge) traceRemotely(ctx context.Context, nodes []string, o traceReques
 	ctx, cancel := context.WithTimeout(ctx, traceTimeout)
 	defer cancel()
 	why := "none of its nodes runs a gateway; add a gateway section to the node file of one of them"
+	gossip := ed.opts.Transport.Gossip()
 	for _, name := range nodes {
 		id, ok := ed.NodeID(name)
 		if !ok {
+			continue
+		}
+		if state := gossip[id].State; state == cluster.Dead || state == cluster.Left {
+			why = "node " + name + " is unreachable"
 			continue
 		}
 		reply, err := ed.opts.Transport.Call(ctx, id, callRequest, body)
