@@ -1,4 +1,0 @@
-package load
-
-// Load is the former name of Tracker.
-type Load = Tracker
