@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/admin/api"
+	"meridian/internal/certfile"
 	"meridian/internal/text/textfile"
 )
 
@@ -41,10 +42,8 @@ func (t TLS) validate() error {
 	return nil
 }
 
-const (
-	maxPEM     = 1 << 20         // bytes of a PEM file that are read
-	recheckPEM = 1 * time.Second // between two checks of the files
-)
+// recheckPEM is the minimum time between two checks of the files.
+const recheckPEM = time.Second
 
 // certificates are the files of a TLS listener. The first handshake after a
 // change reads them again. Unusable files change nothing.
@@ -87,26 +86,21 @@ func newCertificates(files TLS, log *slog.Logger, refused prometheus.Counter) (*
 }
 
 func (t TLS) load() (*credentials, error) {
-	var data [3][]byte
-	for i, path := range t.paths() {
-		if path == "" {
-			continue
-		}
-		var err error
-		if data[i], err = textfile.Read(path, maxPEM); err != nil {
-			return nil, fmt.Errorf("reading admin TLS file: %w", err)
-		}
-	}
-	own, err := tls.X509KeyPair(data[0], data[1])
+	pair, err := certfile.Read(t.Certificate, t.Key)
 	if err != nil {
-		return nil, fmt.Errorf("reading admin TLS certificate %q and key %q: %w", t.Certificate, t.Key, err)
+		return nil, fmt.Errorf("admin TLS: %w", err)
 	}
-	out := &credentials{own: own}
-	if t.ClientCAs != "" {
-		out.clients = x509.NewCertPool()
-		if !out.clients.AppendCertsFromPEM(data[2]) {
-			return nil, fmt.Errorf("reading admin client CAs %q: the file must contain at least one PEM certificate", t.ClientCAs)
-		}
+	out := &credentials{own: pair.Cert}
+	if t.ClientCAs == "" {
+		return out, nil
+	}
+	cas, err := textfile.Read(t.ClientCAs, certfile.MaxSize)
+	if err != nil {
+		return nil, fmt.Errorf("reading admin client CAs: %w", err)
+	}
+	out.clients = x509.NewCertPool()
+	if !out.clients.AppendCertsFromPEM(cas) {
+		return nil, fmt.Errorf("reading admin client CAs %q: the file must contain at least one PEM certificate", t.ClientCAs)
 	}
 	return out, nil
 }

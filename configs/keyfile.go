@@ -1,11 +1,11 @@
 package configs
 
 import (
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 
+	"meridian/internal/certfile"
 	"meridian/internal/text/textfile"
 )
 
@@ -18,9 +18,6 @@ func ReadGossipKeys(name string) ([][]byte, error) {
 // ReadSecretsKeys reads a node.secretsKeyFile, which holds keys of 32 bytes. The first
 // key encrypts. Errors never include the content of the file.
 func ReadSecretsKeys(name string) ([][]byte, error) { return textfile.ReadKeys(name, "32", 32) }
-
-// maxPEM is the size limit of a certificate or key file, in bytes.
-const maxPEM = 1 << 20
 
 // CheckFiles reads every key and certificate file that the node file refers to, as a
 // node does at startup, and returns the errors of all that are unusable. Errors never
@@ -62,25 +59,15 @@ func (k *KeyPair) check() error {
 	if k == nil || *k == (KeyPair{}) {
 		return nil
 	}
-	certificate, err := textfile.Read(k.Certificate, maxPEM)
-	if err != nil {
-		return err
-	}
-	key, err := textfile.Read(k.Key, maxPEM)
-	if err != nil {
-		return err
-	}
-	if _, err := tls.X509KeyPair(certificate, key); err != nil {
-		return fmt.Errorf("reading certificate %s with key %s: %w", k.Certificate, k.Key, err)
-	}
-	return nil
+	_, err := certfile.Read(k.Certificate, k.Key)
+	return err
 }
 
 func checkCAs(name string) error {
 	if name == "" {
 		return nil
 	}
-	data, err := textfile.Read(name, maxPEM)
+	data, err := textfile.Read(name, certfile.MaxSize)
 	if err == nil && !x509.NewCertPool().AppendCertsFromPEM(data) {
 		err = fmt.Errorf("reading %s: the file contains no PEM certificate", name)
 	}

@@ -8,10 +8,11 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 	"unicode/utf8"
+
+	"meridian/internal/bufpool"
 )
 
 // accessLog writes the access log in the background, so that requests never wait for
@@ -20,9 +21,9 @@ import (
 type accessLog struct {
 	out          io.Writer
 	queue        chan *[]byte
-	lines        sync.Pool // pool of *[]byte
-	okSampler    sampler   // for responses with a status below 500
-	errorSampler sampler   // for the rest; sampled separately, so that heavy traffic does not hide errors
+	lines        bufpool.Pool[[]byte]
+	okSampler    sampler // for responses with a status below 500
+	errorSampler sampler // for the rest; sampled separately, so that heavy traffic does not hide errors
 	dropped      atomic.Uint64
 	failed       atomic.Uint64 // number of failed writes
 	started      atomic.Bool
@@ -110,10 +111,7 @@ func (l *accessLog) write(batch []byte) {
 
 // add queues the line that build appends to its argument.
 func (l *accessLog) add(build func([]byte) []byte) {
-	line, ok := l.lines.Get().(*[]byte)
-	if !ok {
-		line = new([]byte)
-	}
+	line := l.lines.Get()
 	*line = build((*line)[:0])
 	select {
 	case l.queue <- line:

@@ -9,6 +9,8 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"testing"
+
+	"meridian/internal/bufpool"
 )
 
 // instant is an Options.Local that responds immediately.
@@ -40,7 +42,7 @@ func BenchmarkFront(b *testing.B) {
 	})
 	target, _ := url.Parse("http://backend")
 	b.Run("reverse proxy", func(b *testing.B) {
-		askServer(b, &httputil.ReverseProxy{Transport: local, BufferPool: &pool{new(bufferPool)}, Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target); r.SetXForwarded() }})
+		askServer(b, &httputil.ReverseProxy{Transport: local, BufferPool: &pool{new(bufpool.Pool[[bufferSize]byte])}, Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target); r.SetXForwarded() }})
 	})
 	b.Run("server alone", func(b *testing.B) {
 		askServer(b, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -1,20 +1,15 @@
 package gateway
 
 import (
-	"bytes"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"log/slog"
 	"strings"
 	"sync/atomic"
 	"time"
 
-	"meridian/internal/text/textfile"
+	"meridian/internal/certfile"
 )
-
-// maxPEM is the maximum size of a certificate or key file.
-const maxPEM = 1 << 20
 
 // certificates selects certificates for TLS listeners. It holds the configured
 // certificate files and reloads them when they change. For other names it falls back to
@@ -26,11 +21,9 @@ type certificates struct {
 	loaded atomic.Pointer[[]*keyPair]
 }
 
-// keyPair is a parsed certificate along with the raw contents of its files.
+// keyPair is the certificate that was last loaded from a pair of files.
 type keyPair struct {
-	cert      tls.Certificate
-	chain     []byte
-	key       []byte
+	certfile.Pair
 	lastError string // error of the latest reload
 }
 
@@ -75,31 +68,23 @@ type CertificateState struct {
 func (g *Gateway) Certificates() []CertificateState {
 	var out []CertificateState
 	for i, p := range *g.certs.loaded.Load() {
-		if p.cert.Leaf == nil {
+		if p.Cert.Leaf == nil {
 			out = append(out, CertificateState{File: g.certs.files[i].CertFile, Error: p.lastError, Missing: true})
 			continue
 		}
 		out = append(out, CertificateState{
-			File: g.certs.files[i].CertFile, Names: strings.Join(p.cert.Leaf.DNSNames, " "), NotBefore: p.cert.Leaf.NotBefore, NotAfter: p.cert.Leaf.NotAfter, Error: p.lastError,
+			File: g.certs.files[i].CertFile, Names: strings.Join(p.Cert.Leaf.DNSNames, " "), NotBefore: p.Cert.Leaf.NotBefore, NotAfter: p.Cert.Leaf.NotAfter, Error: p.lastError,
 		})
 	}
 	return out
 }
 
 func readPair(f Certificate) (*keyPair, error) {
-	chain, err := textfile.Read(f.CertFile, maxPEM)
+	pair, err := certfile.Read(f.CertFile, f.KeyFile)
 	if err != nil {
-		return nil, fmt.Errorf("reading certificate file: %w", err)
+		return nil, err
 	}
-	key, err := textfile.Read(f.KeyFile, maxPEM)
-	if err != nil {
-		return nil, fmt.Errorf("reading key file: %w", err)
-	}
-	cert, err := tls.X509KeyPair(chain, key)
-	if err != nil {
-		return nil, fmt.Errorf("reading certificate %s with key %s: %w", f.CertFile, f.KeyFile, err)
-	}
-	return &keyPair{cert: cert, chain: chain, key: key}, nil
+	return &keyPair{Pair: pair}, nil
 }
 
 // watch reloads the files at the given interval until done is closed.
@@ -133,10 +118,10 @@ func (c *certificates) reload(f Certificate, old *keyPair) *keyPair {
 		}
 		return &previous
 	}
-	if bytes.Equal(p.chain, old.chain) && bytes.Equal(p.key, old.key) {
+	if p.Equal(&old.Pair) {
 		return p
 	}
-	c.log.Info("certificate replaced", "cert_file", f.CertFile, "not_after", p.cert.Leaf.NotAfter)
+	c.log.Info("certificate replaced", "cert_file", f.CertFile, "not_after", p.Cert.Leaf.NotAfter)
 	return p
 }
 
@@ -151,12 +136,12 @@ func (c *certificates) choose(hello *tls.ClientHelloInfo) (*tls.Certificate, err
 	var first *tls.Certificate
 	for _, p := range *c.loaded.Load() {
 		switch {
-		case p.cert.Leaf == nil:
+		case p.Cert.Leaf == nil:
 			continue
-		case hello.SupportsCertificate(&p.cert) == nil:
-			return &p.cert, nil
+		case hello.SupportsCertificate(&p.Cert) == nil:
+			return &p.Cert, nil
 		case first == nil:
-			first = &p.cert
+			first = &p.Cert
 		}
 	}
 	cert, err := c.issued(hello)
@@ -181,7 +166,7 @@ func (x *exchange) checkMisdirected() bool {
 	}
 	used := c.forHost(files, strings.ToLower(state.ServerName))
 	if used == nil && len(files) > 0 {
-		used = &files[0].cert
+		used = &files[0].Cert
 	}
 	return wanted != used && x.refuse(ReasonMisdirected)
 }
@@ -190,8 +175,8 @@ func (x *exchange) checkMisdirected() bool {
 // certificate issued for it, or else nil.
 func (c *certificates) forHost(files []*keyPair, name string) *tls.Certificate {
 	for _, p := range files {
-		if p.cert.Leaf != nil && p.cert.Leaf.VerifyHostname(name) == nil {
-			return &p.cert
+		if p.Cert.Leaf != nil && p.Cert.Leaf.VerifyHostname(name) == nil {
+			return &p.Cert
 		}
 	}
 	if cert, err := c.issued(&tls.ClientHelloInfo{ServerName: name}); err == nil {

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"meridian/internal/bufpool"
 )
 
 // Gateway is the HTTP gateway of one node.
@@ -26,7 +28,7 @@ type Gateway struct {
 	log           *slog.Logger
 	access        *accessLog // nil if the access log is disabled
 	via           via
-	buffers       bufferPool
+	buffers       bufpool.Pool[[bufferSize]byte]
 	tunnels       tunnelSet
 	inFlight      atomic.Int64 // number of in-flight requests
 	relaying      atomic.Int64 // number of in-flight requests that are being relayed to a peer

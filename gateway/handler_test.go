@@ -9,6 +9,8 @@ import (
 	"net/netip"
 	"net/url"
 	"testing"
+
+	"meridian/internal/bufpool"
 )
 
 // discard is an http.ResponseWriter that writes nothing.
@@ -57,7 +59,9 @@ func BenchmarkHandler(b *testing.B) {
 }
 
 // pool is an httputil.BufferPool.
-type pool struct{ of *bufferPool }
+type pool struct {
+	bufs *bufpool.Pool[[bufferSize]byte]
+}
 
-func (p *pool) Get() []byte  { return p.of.get()[:] }
-func (p *pool) Put(b []byte) { p.of.put((*[bufferSize]byte)(b)) }
+func (p *pool) Get() []byte  { return p.bufs.Get()[:] }
+func (p *pool) Put(b []byte) { p.bufs.Put((*[bufferSize]byte)(b)) }

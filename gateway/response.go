@@ -6,7 +6,6 @@ import (
 	"net"
 	"net/http"
 	"strconv"
-	"sync"
 	"time"
 )
 
@@ -188,8 +187,8 @@ func (x *exchange) copyBody(res *http.Response) error {
 			return err
 		}
 	}
-	buffer := x.g.buffers.get()
-	defer x.g.buffers.put(buffer)
+	buffer := x.g.buffers.Get()
+	defer x.g.buffers.Put(buffer)
 	sent := int64(0)
 	for {
 		n, err := res.Body.Read(buffer[:])
@@ -228,18 +227,7 @@ func (x *exchange) writeChunk(p []byte, last bool) error {
 	return x.w.FlushError()
 }
 
-// bufferPool holds buffers for copying bodies. The zero value is ready to use.
-type bufferPool struct{ pool sync.Pool }
-
+// bufferSize is the size of the buffers for copying bodies.
 const bufferSize = 32 << 10
-
-func (b *bufferPool) get() *[bufferSize]byte {
-	if p, ok := b.pool.Get().(*[bufferSize]byte); ok {
-		return p
-	}
-	return new([bufferSize]byte)
-}
-
-func (b *bufferPool) put(p *[bufferSize]byte) { b.pool.Put(p) }
 
 func formatInt(n int64) string { return strconv.FormatInt(n, 10) }

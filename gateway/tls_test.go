@@ -123,7 +123,7 @@ func TestIssued(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		issued[name] = &p.cert
+		issued[name] = &p.Cert
 	}
 	get := func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 		if cert := issued[hello.ServerName]; cert != nil {

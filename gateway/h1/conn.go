@@ -8,6 +8,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"meridian/internal/bufpool"
 )
 
 // conn is a connection to the backend. One exchange uses it at a time.
@@ -126,14 +128,15 @@ func (b *buffer) makeRoom(limit int) bool {
 // bufferPool holds buffers of one initial size.
 type bufferPool struct {
 	size int
-	pool sync.Pool
+	pool bufpool.Pool[buffer]
 }
 
 func (s *bufferPool) get() *buffer {
-	if b, ok := s.pool.Get().(*buffer); ok {
-		return b
+	b := s.pool.Get()
+	if b.b == nil {
+		b.b = make([]byte, s.size)
 	}
-	return &buffer{b: make([]byte, s.size)}
+	return b
 }
 
 // put returns a buffer to the pool, unless it has grown too large.

@@ -5,8 +5,9 @@ import (
 	"errors"
 	"io"
 	"net"
-	"sync"
 	"sync/atomic"
+
+	"meridian/internal/bufpool"
 )
 
 // copier copies one direction of a connection that no event loop handles, because it
@@ -16,25 +17,13 @@ type copier struct {
 	copied       *atomic.Int64
 	onReadError  Reason // abort reason if a read fails
 	onWriteError Reason
-	buffers      *bufferPool
+	buffers      *bufpool.Pool[[largeBufferSize]byte]
 }
 
 const (
 	largeBufferSize = 16 << 10 // one TLS record
 	smallBufferSize = 1 << 10  // used while little or no data arrives
 )
-
-// bufferPool holds the large buffers that all copiers share.
-type bufferPool struct{ pool sync.Pool }
-
-func (s *bufferPool) get() *[largeBufferSize]byte {
-	if b, ok := s.pool.Get().(*[largeBufferSize]byte); ok {
-		return b
-	}
-	return new([largeBufferSize]byte)
-}
-
-func (s *bufferPool) put(b *[largeBufferSize]byte) { s.pool.Put(b) }
 
 // copy copies until EOF, or returns the reason and error if either side fails. To save
 // memory, it holds a large buffer only while a lot of data is arriving.
@@ -57,10 +46,10 @@ func (c *copier) copy() (Reason, error) {
 		}
 		switch {
 		case large == nil && n == len(small):
-			large = c.buffers.get()
+			large = c.buffers.Get()
 			buffer = large[:]
 		case large != nil && n < len(small):
-			c.buffers.put(large)
+			c.buffers.Put(large)
 			large, buffer = nil, small
 		}
 	}

@@ -11,13 +11,13 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
 	"github.com/pires/go-proxyproto"
 
 	"meridian/gateway/backend"
+	"meridian/internal/bufpool"
 )
 
 // preamble holds what the proxy learns about a connection before it routes it.
@@ -34,14 +34,15 @@ var errPortCheck = errors.New("the client closed the connection without sending 
 const maxHello = 16 << 10
 
 // readerPool holds the buffered readers for preambles.
-type readerPool struct{ pool sync.Pool }
+type readerPool struct{ pool bufpool.Pool[bufio.Reader] }
 
 func (r *readerPool) get(from io.Reader) *bufio.Reader {
-	if b, ok := r.pool.Get().(*bufio.Reader); ok {
-		b.Reset(from)
-		return b
+	b := r.pool.Get()
+	if b.Size() == 0 {
+		*b = *bufio.NewReaderSize(nil, maxHello)
 	}
-	return bufio.NewReaderSize(from, maxHello)
+	b.Reset(from)
+	return b
 }
 
 func (r *readerPool) put(b *bufio.Reader) {

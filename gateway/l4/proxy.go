@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"meridian/gateway/backend"
+	"meridian/internal/bufpool"
 )
 
 // Proxy serves the TCP and UDP listeners of a plan.
@@ -20,7 +21,7 @@ type Proxy struct {
 	log         *slog.Logger
 	sniConfig   *tls.Config // for peekServerName
 	readers     readerPool
-	buffers     bufferPool
+	buffers     bufpool.Pool[[largeBufferSize]byte] // shared by all copiers
 	loops       *tcpLoops
 	udpEngine   udpEngine
 	baseContext func() context.Context // returns a context that is cancelled at the end of Shutdown
