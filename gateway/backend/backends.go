@@ -28,8 +28,8 @@ type Backends struct {
 
 	mu         sync.Mutex
 	shared     sharedState
-	overrides  map[string]Order // by lower-case backend name
-	generation uint64           // incremented whenever overrides or shared changes
+	overrides  map[string]Override // by lower-case backend name
+	generation uint64              // incremented whenever overrides or shared changes
 	adhoc      adhocOrigins
 
 	locations Locations
@@ -129,10 +129,10 @@ func (b *Backends) Build(c Config) (*Set, error) {
 // Live returns the most recently built Set, or an empty Set before the first Build.
 func (b *Backends) Live() *Set { return b.current.Load() }
 
-// Order replaces all operator overrides. The map is keyed by backend name, and backends
+// SetOverrides replaces all operator overrides. The map is keyed by backend name, and backends
 // that are not in it have no override.
-func (b *Backends) Order(overrides map[string]Order) {
-	lower := make(map[string]Order, len(overrides))
+func (b *Backends) SetOverrides(overrides map[string]Override) {
+	lower := make(map[string]Override, len(overrides))
 	for name, o := range overrides {
 		lower[strings.ToLower(name)] = o
 	}

@@ -17,7 +17,7 @@ type circuit struct {
 	onTransition func(Transition)
 	counts       *counters
 
-	override     atomic.Pointer[Order]
+	override     atomic.Pointer[Override]
 	breakerInUse atomic.Bool // there is a rule or a forced state; otherwise requests skip the breaker and its lock
 	lastFailure  atomic.Pointer[breaker.Failure]
 
@@ -115,14 +115,14 @@ func (c *circuit) advance(now time.Time) {
 }
 
 // setOverride replaces the circuit's override. A nil o removes it.
-func (c *circuit) setOverride(o *Order, now time.Time) {
-	var want Order
+func (c *circuit) setOverride(o *Override, now time.Time) {
+	var want Override
 	if o != nil {
 		want = *o
 	}
 	c.mu.Lock()
 	before := c.override.Swap(o)
-	var was Order
+	var was Override
 	if before != nil {
 		was = *before
 	}

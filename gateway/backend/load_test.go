@@ -109,7 +109,7 @@ func TestLoad(t *testing.T) {
 	}
 	again(func(i int) { set.Store(build(t, b, plan(i))) })
 	again(func(i int) {
-		b.Order(map[string]backend.Order{"b": {Disabled: i%2 == 0, Breaker: breaker.Forced(i % 3)}}) //nolint:gosec // 0 to 2
+		b.SetOverrides(map[string]backend.Override{"b": {Disabled: i%2 == 0, Breaker: breaker.Forced(i % 3)}}) //nolint:gosec // 0 to 2
 	})
 	again(func(i int) { d.set("app.example", nil, "127.0.0.1", []string{"127.0.0.2", "127.0.0.1"}[i%2]) })
 	again(func(int) {
@@ -121,10 +121,10 @@ func TestLoad(t *testing.T) {
 	busy.Wait()
 	cancel()
 	others.Wait()
-	b.Order(nil)
+	b.SetOverrides(nil)
 	for _, s := range set.Load().Status(time.Now()) {
 		if s.InFlight != 0 || s.Breaker.State == breaker.ForcedOpen {
-			t.Errorf("at rest: got %+v, want nothing in flight and no orders", s)
+			t.Errorf("at rest: got %+v, want nothing in flight and no overrides", s)
 		}
 	}
 }

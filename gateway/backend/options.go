@@ -87,8 +87,8 @@ type Transition struct {
 	breaker.Transition
 }
 
-// Order is an operator's override for one backend.
-type Order struct {
+// Override is an operator's override for one backend.
+type Override struct {
 	Disabled      bool           // send no requests to the backend
 	DisabledUntil time.Time      // zero means until the override is cleared
 	Breaker       breaker.Forced // forced circuit breaker state; works even if the backend has no rule

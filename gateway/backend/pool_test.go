@@ -313,7 +313,7 @@ func TestIdentity(t *testing.T) {
 	}
 }
 
-func TestOrders(t *testing.T) {
+func TestOverrides(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		f := newFarm(t, rule(1, time.Hour), "a", "b")
 		f.config.Backends[1].Breaker = nil
@@ -322,7 +322,7 @@ func TestOrders(t *testing.T) {
 		o := f.options()
 		o.Changed = func(t backend.Transition) { notified = append(notified, t.Backend+" "+t.To.String()) }
 		b := start(t, o)
-		b.Order(map[string]backend.Order{"A": {Disabled: true}})
+		b.SetOverrides(map[string]backend.Override{"A": {Disabled: true}})
 		s := build(t, b, f.config)
 		check := func(name, want string) {
 			t.Helper()
@@ -332,7 +332,7 @@ func TestOrders(t *testing.T) {
 		}
 		check("p", "b200 b200")
 		check("a", "- -")
-		b.Order(map[string]backend.Order{"a": {Disabled: true, DisabledUntil: time.Now().Add(time.Minute)}, "b": {Breaker: breaker.ForceOpen, Reason: "test"}})
+		b.SetOverrides(map[string]backend.Override{"a": {Disabled: true, DisabledUntil: time.Now().Add(time.Minute)}, "b": {Breaker: breaker.ForceOpen, Reason: "test"}})
 		check("p", "- -")
 		if healthy, all := find(t, s, "p").Share(time.Now()); healthy != 0 || all != 2 {
 			t.Errorf("share: got %d of %d, want 0 of 2", healthy, all)
@@ -340,9 +340,9 @@ func TestOrders(t *testing.T) {
 		time.Sleep(time.Minute)
 		check("p", "a200 a200")
 		f.answers["192.0.2.1"] = status(500)
-		b.Order(map[string]backend.Order{"a": {Breaker: breaker.ForceClosed}})
+		b.SetOverrides(map[string]backend.Override{"a": {Breaker: breaker.ForceClosed}})
 		check("a", "a500 a500")
-		b.Order(nil)
+		b.SetOverrides(nil)
 		check("b", "b200 b200")
 		check("a", "a500 -")
 		synctest.Wait()
@@ -376,7 +376,7 @@ func TestExplain(t *testing.T) {
 	b := start(t, f.options())
 	target := find(t, build(t, b, f.config), "p")
 	calls(t, target, 1)
-	b.Order(map[string]backend.Order{"c": {Disabled: true}})
+	b.SetOverrides(map[string]backend.Override{"c": {Disabled: true}})
 	got := target.Explain(time.Now())
 	why := map[string]string{}
 	for _, m := range got.Members {

@@ -18,17 +18,17 @@ func TestProbes(t *testing.T) {
 	}}}
 	all := start(t, f.options())
 	s := build(t, all, f.config)
-	off := func(names ...string) map[string]backend.Order {
-		out := map[string]backend.Order{}
+	off := func(names ...string) map[string]backend.Override {
+		out := map[string]backend.Override{}
 		for _, name := range names {
-			out[name] = backend.Order{Disabled: true}
+			out[name] = backend.Override{Disabled: true}
 		}
 		return out
 	}
 	for _, x := range []struct {
 		what     string
 		probes   map[string]bool
-		disabled map[string]backend.Order
+		disabled map[string]backend.Override
 		want     []string
 		healthy  int
 	}{
@@ -40,7 +40,7 @@ func TestProbes(t *testing.T) {
 		{"the probe was removed", map[string]bool{"a": true}, nil, []string{"a200", "b200"}, 3},
 	} {
 		all.Probed(probed(x.probes))
-		all.Order(x.disabled)
+		all.SetOverrides(x.disabled)
 		target := find(t, s, "p")
 		first := target.Explain(time.Now()).Chosen
 		got := calls(t, target, 2)
@@ -106,7 +106,7 @@ func TestPreferLatency(t *testing.T) {
 			}
 			all.Probed(results)
 		}
-		all.Order(map[string]backend.Order{x.disabled: {Disabled: true}})
+		all.SetOverrides(map[string]backend.Override{x.disabled: {Disabled: true}})
 		if first, got := target.Explain(time.Now()).Chosen, calls(t, target, 1)[0]; first+"200" != got {
 			t.Errorf("%s: explained as %s, got %s", x.what, first, got)
 		}

@@ -504,7 +504,7 @@ func TestAt(t *testing.T) {
 			t.Errorf("%s: got key %q of %q at %s, want %+v", test.path, h.Get("Seen-Key"), c.Backend, h.Get("Uri"), test)
 		}
 	}
-	b.Order(map[string]backend.Order{"api": {Disabled: true}})
+	b.SetOverrides(map[string]backend.Override{"api": {Disabled: true}})
 	_, err := ask(t, set.At(at(t, s.URL+"/api")), &backend.Call{})
 	var open *backend.OpenError
 	if !errors.As(err, &open) {

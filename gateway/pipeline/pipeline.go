@@ -86,9 +86,11 @@ func (p *Pipeline) put(g *generation) {
 	}
 }
 
-// Order sets the operators' orders for backends, by name. A backend that is not
-// in orders has none.
-func (p *Pipeline) Order(orders map[string]backend.Order) { p.backends.Order(orders) }
+// SetOverrides replaces all operator overrides. The map is keyed by backend name, and
+// backends that are not in it have no override.
+func (p *Pipeline) SetOverrides(overrides map[string]backend.Override) {
+	p.backends.SetOverrides(overrides)
+}
 
 // Probed sets the results of this gateway's probes of backends, by name.
 // Backends that are missing are not probed.

@@ -12,8 +12,8 @@ import (
 // backendOverrides returns the operators' overrides for backends, by backend name. A
 // backend whose credential is missing is treated as disabled, so that the other members
 // of its pool receive the requests.
-func backendOverrides(l *current.Live) map[string]backend.Order {
-	out := map[string]backend.Order{}
+func backendOverrides(l *current.Live) map[string]backend.Override {
+	out := map[string]backend.Override{}
 	for t, e := range l.Outcome.Effective {
 		if t.Object.Kind() != "backend" || e.By == nil {
 			continue

@@ -155,7 +155,7 @@ func (ed *Edge) FollowPlan(l *current.Live) {
 		s.version = l.Service
 		ed.followListeners(l.Service)
 	}
-	s.Order(backendOverrides(l))
+	s.SetOverrides(backendOverrides(l))
 	s.SetLocations(backendLocations(l, ed.opts.Location))
 	s.Renew() // names in our own zones may resolve differently now
 	ed.scheduleReport()
