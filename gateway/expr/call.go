@@ -10,9 +10,9 @@ func (n *callNode) compile(c *compiler) typed {
 	m, ok := n.fn.(*memberNode)
 	if !ok {
 		if name, isName := n.fn.(*nameNode); isName {
-			return c.problem(n.fn.at(), "there is no function %s", name.name)
+			return c.problem(n.fn.at(), "unknown function %s", name.name)
 		}
-		return c.problem(n.fn.at(), "this cannot be called")
+		return c.problem(n.fn.at(), "this expression cannot be called")
 	}
 	c.noteRegionCall(m, n.args)
 	x := m.x.compile(c)
@@ -57,7 +57,7 @@ func (c *compiler) invoke(m *memberNode, x typed, args []actual) typed {
 	case !ok:
 		return c.mismatch(m, m.name, x.t, rows, args)
 	case (m.name == "Sum" || m.name == "Average") && !best.results[0].numeric():
-		return c.problem(m.at(), "%s adds numbers, not %s", m.name, best.results[0])
+		return c.problem(m.at(), "%s requires numbers, not %s", m.name, best.results[0])
 	}
 	c.literals(m.at(), best)
 	return c.emit(best, x, 1)
@@ -69,7 +69,7 @@ func (c *compiler) arrayCall(n *callNode, m *memberNode) typed {
 	as := map[string]string{"Exists": "Any", "Find": "FirstOrDefault", "TrueForAll": "All"}
 	switch {
 	case as[m.name] == "":
-		return c.problem(m.at(), "Array has no member %s; allowed are Exists, Find, TrueForAll", m.name)
+		return c.problem(m.at(), "Array has no member %s; supported members are Exists, Find, TrueForAll", m.name)
 	case len(n.args) != 2:
 		return c.problem(m.at(), "Array.%s takes an array and a lambda expression", m.name)
 	}
@@ -93,7 +93,7 @@ func (c *compiler) literals(pos int, ch chosen) {
 			}
 		})
 		if failed != nil {
-			c.warnings = append(c.warnings, Problem{pos, "requests that come here fail with 500: " + failed.Message})
+			c.warnings = append(c.warnings, Problem{pos, "requests that reach this expression fail with 500: " + failed.Message})
 		}
 	}
 }
@@ -104,7 +104,7 @@ func (n *memberNode) compile(c *compiler) typed {
 	case x.bad():
 		return x
 	case x.space != "":
-		return c.typeOrSpace(n, x.space+"."+n.name, "the type or namespace %s is not allowed; these types are: %s")
+		return c.typeOrSpace(n, x.space+"."+n.name, "the type or namespace %s is not allowed; supported types are %s")
 	case x.static:
 		for _, v := range enumValues(x.t.kind()) {
 			if v.name == n.name {
@@ -138,11 +138,11 @@ func (c *compiler) noMember(n *memberNode, x typed, args []actual) typed {
 	names, t := memberNames(x.t, x.static), x.t
 	switch {
 	case len(named(membersOf(t, x.static), n.name, true)) > 0:
-		return c.problem(n.at(), "%s.%s is a method: brackets are missing", t, n.name)
+		return c.problem(n.at(), "%s.%s is a method; add parentheses to call it", t, n.name)
 	case len(named(membersOf(t, x.static), n.name, false)) > 0:
-		return c.problem(n.at(), "%s.%s is no method: leave the brackets out", t, n.name)
+		return c.problem(n.at(), "%s.%s is not a method; remove the parentheses", t, n.name)
 	case t.is(kRecord):
-		return c.problem(n.at(), "what new {…} makes is written as JSON and not read: keep %s in a variable of its own", n.name)
+		return c.problem(n.at(), "an anonymous object (new {…}) can only be written as JSON; to read %s, store it in a separate variable", n.name)
 	case slices.ContainsFunc(args, func(a actual) bool { return a.fn != nil }):
 		names = nil
 		for _, m := range sequenceMembers() {
@@ -151,13 +151,13 @@ func (c *compiler) noMember(n *memberNode, x typed, args []actual) typed {
 			}
 		}
 		slices.Sort(names)
-		return c.problem(n.at(), "%s has no method %s that takes a lambda expression; these do: %s", t, n.name, strings.Join(slices.Compact(names), ", "))
+		return c.problem(n.at(), "%s has no method %s that takes a lambda expression; the methods that do are %s", t, n.name, strings.Join(slices.Compact(names), ", "))
 	case len(names) == 0:
 		return c.problem(n.at(), "%s has no member %s", t, n.name)
 	case t == Any && !x.static:
 		return c.problem(n.at(), "object has no member %s: cast it first, as in ((string)x).%s", n.name, n.name)
 	}
-	return c.problem(n.at(), "%s has no member %s; allowed are %s", t, n.name, strings.Join(names, ", "))
+	return c.problem(n.at(), "%s has no member %s; supported members are %s", t, n.name, strings.Join(names, ", "))
 }
 
 func (n *newNode) compile(c *compiler) typed {
@@ -260,7 +260,7 @@ func (c *compiler) newArray(n *newNode) typed {
 func (c *compiler) emptyArray(n *newNode, elem Type) typed {
 	size := c.value(n.size)
 	if size.t != Int {
-		return c.problem(n.size.at(), "the size of an array is an int, not %s", size.t)
+		return c.problem(n.size.at(), "the size of an array must be an int, not %s", size.t)
 	}
 	return size.then(arrayType(elem), func(f *frame, v Value) Value {
 		if v.n < 0 {

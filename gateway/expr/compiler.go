@@ -79,7 +79,7 @@ func (c *compiler) problem(pos int, format string, args ...any) typed {
 // type. A syntax error ends it with a panic, which Compile recovers.
 func (c *compiler) source(block bool) typed {
 	if len(c.src) > maxSource {
-		failAt(0, "the expression has %d bytes, at most %d are allowed", len(c.src), maxSource)
+		failAt(0, "the expression is %d bytes long; the maximum is %d", len(c.src), maxSource)
 	}
 	p := newParser(tokens(c.src), 0)
 	if block {
@@ -100,9 +100,9 @@ func (c *compiler) value(n node) typed {
 	case x.bad():
 		return bad()
 	case x.space != "":
-		return c.problem(n.at(), "%s is a namespace, a value is expected", x.space)
+		return c.problem(n.at(), "%s is a namespace; expected a value", x.space)
 	case x.static:
-		return c.problem(n.at(), "%s is a type, a value is expected", x.t)
+		return c.problem(n.at(), "%s is a type; expected a value", x.t)
 	}
 	return x
 }
@@ -115,7 +115,7 @@ func (c *compiler) wanted(pos int, x typed) typed {
 		return x
 	}
 	if x.t.is(kVoid) {
-		return c.problem(pos, "the expression has no value, %s is expected", want)
+		return c.problem(pos, "the expression has no value; expected %s", want)
 	}
 	if want == String {
 		return x // attributes use the text of any value
@@ -173,7 +173,7 @@ func (c *compiler) leave(n int) {
 func (c *compiler) resolve(ref typeRef) (Type, bool) {
 	t, ok := ref.resolve()
 	if !ok {
-		c.unknown(ref, "the type %s is not allowed; these types are: %s")
+		c.unknown(ref, "the type %s is not allowed; supported types are %s")
 	}
 	return t, ok
 }
@@ -195,7 +195,7 @@ func (n *nameNode) compile(c *compiler) typed {
 	if n.name == "context" {
 		return typed{t: Type(kContext), run: func(f *frame) Value { return object(kContext, f.x) }}
 	}
-	return c.typeOrSpace(n, n.name, "the name %s does not exist here; context and these types do: %s")
+	return c.typeOrSpace(n, n.name, "the name %s does not exist here; you can use context and the types %s")
 }
 
 // read returns the value of a local.
@@ -252,7 +252,7 @@ type lambda struct {
 // position.
 func (c *compiler) lambda(n *lambdaNode, each Type) *lambda {
 	if len(n.params) == 0 || len(n.params) > 2 {
-		c.problem(n.at(), "a lambda expression with one parameter is expected")
+		c.problem(n.at(), "expected a lambda expression with one parameter")
 		return &lambda{t: Type(kBad)}
 	}
 	scope := len(c.locals)
@@ -272,7 +272,7 @@ func (c *compiler) lambda(n *lambdaNode, each Type) *lambda {
 }
 
 func (n *lambdaNode) compile(c *compiler) typed {
-	return c.problem(n.at(), "a lambda expression stands only as an argument")
+	return c.problem(n.at(), "a lambda expression can only be used as an argument")
 }
 
 // apply runs a lambda expression on an element; without one the result is the

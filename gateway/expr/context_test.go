@@ -110,8 +110,8 @@ func TestContext(t *testing.T) {
 		{`context.Request.Body.As<int>()`, "error The body cannot be read as int…"},
 		{`context.Request.Body.As<JArray>()`, "error Error reading JArray from JsonReader. Current JsonReader item is not an array: Object…"},
 		{`((IResponse)context.Variables["answer"]).Body.As<JObject>()["access_token"].ToString()`, "string tok"},
-		{`context.Foo`, "problem 1:9: IContext has no member Foo; allowed are Api, Backend, Deployment…"},
-		{`context.Request.Foo`, "problem 1:17: IRequest has no member Foo; allowed are Body, Certificate…"},
+		{`context.Foo`, "problem 1:9: IContext has no member Foo; supported members are Api, Backend, Deployment…"},
+		{`context.Request.Foo`, "problem 1:17: IRequest has no member Foo; supported members are Body, Certificate…"},
 		{`context.Deployment.Region.Foo(1)`, "problem 1:27: string has no member Foo…"},
 		{`context`, "IContext context"},
 		{`Context.Request`, "problem 1:1: the name Context does not exist here…"},
@@ -205,7 +205,7 @@ func TestWant(t *testing.T) {
 		{`1`, String, "int 1"},
 		{`'a'`, Int, "int 97"},
 		{`context.Response?.StatusCode`, Int, "int 429"},
-		{`context.Trace("x")`, String, "problem 1:9: the expression has no value, string is expected"},
+		{`context.Trace("x")`, String, "problem 1:9: the expression has no value; expected string"},
 	} {
 		p, problems := Compile(row.src, false, row.want)
 		var got string

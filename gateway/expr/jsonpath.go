@@ -17,7 +17,7 @@ func readPath(path string) []pathStep {
 		dots := len(rest) - len(strings.TrimLeft(rest, "."))
 		step, tail := readStep(rest[dots:])
 		if step == nil || dots > 2 {
-			panic(fail(BadJSON, "Path '"+path+"' is not supported: names, [index], ['name'], *, .. and [?(@.name == 'value')] are."))
+			panic(fail(BadJSON, "Path '"+path+"' is not supported; use names, [index], ['name'], *, .. or [?(@.name == 'value')]."))
 		}
 		if dots == 2 {
 			step = within(step)

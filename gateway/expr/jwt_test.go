@@ -20,7 +20,7 @@ func TestJWT(t *testing.T) {
 		{token[:len(token)-len(".AsJwt()")] + `.TryParseJwt(out Jwt t) && t.Issuer == "me"`, "bool True"},
 		{`"Basic dXNlcjpwYXNz".TryParseBasic(out BasicAuthCredentials who) && who.Username == "user"`, "bool True"},
 		{`"x".TryParseJwt()`, "problem 1:5: TryParseJwt takes an out variable"},
-		{`int.TryParse("1", out var n) && "x".TryParseJwt(out n)`, "problem 1:49: TryParseJwt gives Jwt, n is of type int"},
+		{`int.TryParse("1", out var n) && "x".TryParseJwt(out n)`, "problem 1:49: TryParseJwt outputs Jwt, but n is of type int"},
 		{`"".AsJwt() == null`, "bool True"},
 	})
 }

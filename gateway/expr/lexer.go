@@ -150,7 +150,7 @@ func (l *lexer) skipSpace() {
 		case strings.HasPrefix(rest, "/*"):
 			end := strings.Index(rest[2:], "*/")
 			if end < 0 {
-				failAt(l.i, "the comment has no end")
+				failAt(l.i, "unterminated comment")
 			}
 			l.i += end + 4
 		default:
@@ -183,9 +183,9 @@ func (l *lexer) text(t *token, verbatim, interpolated bool) {
 		rest := l.src[l.i:]
 		switch {
 		case rest == "":
-			failAt(t.pos, "the string has no end")
+			failAt(t.pos, "unterminated string")
 		case rest[0] == '\n' && !verbatim:
-			failAt(t.pos, "the string has no end on its line")
+			failAt(t.pos, "unterminated string at the end of the line")
 		case doubled(rest, verbatim, interpolated):
 			sb.WriteByte(rest[0])
 			l.i += 2
@@ -200,7 +200,7 @@ func (l *lexer) text(t *token, verbatim, interpolated bool) {
 		case rest[0] == '\\' && !verbatim:
 			sb.WriteRune(l.escape())
 		case rest[0] == '}' && interpolated:
-			failAt(l.i, "a single } in an interpolated string: write }}")
+			failAt(l.i, "a literal } in an interpolated string must be written as }}")
 		case rest[0] == '{' && interpolated:
 			t.parts = append(t.parts, part{text: sb.String()}, l.hole())
 			sb.Reset()
@@ -221,7 +221,7 @@ func doubled(s string, verbatim, interpolated bool) bool {
 func (l *lexer) hole() part {
 	start := l.i
 	if !strings.Contains(l.src[l.i:], "}") {
-		failAt(start, "the { of the interpolated string has no end")
+		failAt(start, "unclosed { in an interpolated string")
 	}
 	l.i++
 	var p part
@@ -233,7 +233,7 @@ func (l *lexer) hole() part {
 		case ")", "]", "}":
 			depth--
 		case "":
-			failAt(start, "the { of the interpolated string has no end")
+			failAt(start, "unclosed { in an interpolated string")
 		}
 		p.hole = append(p.hole, t)
 		t = l.next()
@@ -244,7 +244,7 @@ func (l *lexer) hole() part {
 	p.hole = append(p.hole, token{pos: t.pos})
 	rest, _, ok := strings.Cut(l.src[t.pos:], "}")
 	if !ok {
-		failAt(start, "the { of the interpolated string has no end")
+		failAt(start, "unclosed { in an interpolated string")
 	}
 	l.i = t.pos + len(rest) + 1
 	align, format, _ := strings.Cut(rest, ":")
@@ -252,7 +252,7 @@ func (l *lexer) hole() part {
 	if align = strings.TrimPrefix(align, ","); align != "" {
 		n, err := strconv.Atoi(strings.TrimSpace(align))
 		if err != nil || n > 1000 || n < -1000 {
-			failAt(start, "alignment %q: a number from -1000 to 1000 is allowed", align)
+			failAt(start, "alignment %q must be a number between -1000 and 1000", align)
 		}
 		p.align = n
 	}
@@ -263,7 +263,7 @@ func (l *lexer) hole() part {
 func (l *lexer) escape() rune {
 	rest := l.src[l.i:]
 	if len(rest) < 2 {
-		failAt(l.i, "the string has no end")
+		failAt(l.i, "unterminated string")
 	}
 	if i := strings.IndexByte(`'"\0abfnrtv`, rest[1]); i >= 0 {
 		l.i += 2
@@ -321,11 +321,11 @@ func (l *lexer) char() Value {
 		l.i += n
 	}
 	if !strings.HasPrefix(l.src[l.i:], "'") || n == 1 && l.src[start+1] == '\'' {
-		failAt(start, "a character literal holds one character")
+		failAt(start, "a character literal must contain exactly one character")
 	}
 	l.i++
 	if r > math.MaxUint16 {
-		failAt(start, "a character literal holds one UTF-16 code unit")
+		failAt(start, "a character literal must fit in one UTF-16 code unit")
 	}
 	return char(uint16(r))
 }

@@ -113,11 +113,11 @@ func (n *condNode) compile(c *compiler) typed {
 		return bad()
 	}
 	if cond.t.plain() != Bool {
-		return c.problem(n.at(), "the condition before ? is of type %s, bool is expected", cond.t)
+		return c.problem(n.at(), "the condition before ? must be a bool, not %s", cond.t)
 	}
 	a, b, ok := c.unified(yes, no)
 	if !ok {
-		return c.problem(n.at(), "the values around : are of types %s and %s, one must convert to the other", yes.t, no.t)
+		return c.problem(n.at(), "the branches of ?: have the incompatible types %s and %s", yes.t, no.t)
 	}
 	return cond.then(a.t, func(f *frame, v Value) Value {
 		if v.bool() {
@@ -401,7 +401,7 @@ func (n *interpNode) compile(c *compiler) typed {
 		if p.x != nil {
 			x = c.value(p.x)
 			if x.t.is(kVoid) {
-				x = c.problem(p.x.at(), "an expression without a value stands in an interpolated string")
+				x = c.problem(p.x.at(), "an expression in an interpolated string must have a value")
 			}
 			if p.align != 0 || p.format != "" {
 				x = x.then(String, func(_ *frame, v Value) Value { return Text(pad(format(v, p.format), p.align)) })

@@ -214,21 +214,21 @@ func (c *compiler) mismatch(n node, name string, t Type, rows []member, args []a
 		case at < 0:
 			return c.problem(n.at(), "%s takes an out variable", name)
 		case args[at].t != gives && !args[at].t.is(kBad):
-			return c.problem(args[at].at(), "%s gives %s, %s is of type %s", name, gives, path(args[at].x), args[at].t)
+			return c.problem(args[at].at(), "%s outputs %s, but %s is of type %s", name, gives, path(args[at].x), args[at].t)
 		}
 	}
 	var got, want []string
 	params = rows[len(rows)-1].signature().params
 	for i, a := range args {
 		if a.fn != nil && i < len(params) && (params[i].returns() == "bool" || params[i].returns() == "string") {
-			return c.problem(a.at(), "the lambda expression is of type %s, %s is expected", a.fn.t, params[i].returns())
+			return c.problem(a.at(), "the lambda expression is of type %s; expected %s", a.fn.t, params[i].returns())
 		}
 		got = append(got, a.String())
 	}
 	for _, row := range rows {
 		want = append(want, strings.ReplaceAll(strings.TrimPrefix(row.sig, "static "), "!", ""))
 	}
-	return c.problem(n.at(), "no overload of %s.%s takes (%s); allowed are %s", t, name, strings.Join(got, ", "), strings.Join(want, "; "))
+	return c.problem(n.at(), "no overload of %s.%s takes (%s); supported overloads are %s", t, name, strings.Join(got, ", "), strings.Join(want, "; "))
 }
 
 // emit makes the code of a call on x or, without steps, of a property. The

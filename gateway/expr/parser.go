@@ -192,7 +192,7 @@ func (p *parser) expect(s string) {
 func (p *parser) ident() token {
 	t := p.next()
 	if t.kind != tokName {
-		failAt(t.pos, "a name expected before %s", t.what())
+		failAt(t.pos, "expected a name before %s", t.what())
 	}
 	return t
 }
@@ -376,7 +376,7 @@ func (p *parser) primary() node {
 		p.expect(")")
 		return x
 	}
-	failAt(t.pos, "an expression expected before %s", t.what())
+	failAt(t.pos, "expected an expression before %s", t.what())
 	return nil
 }
 
@@ -603,7 +603,7 @@ func (p *parser) typ() typeRef {
 	t := p.peek()
 	ref, ok := p.tryType()
 	if !ok {
-		failAt(t.pos, "a type expected before %s", t.what())
+		failAt(t.pos, "expected a type before %s", t.what())
 	}
 	return ref
 }

@@ -155,7 +155,7 @@ func (f *frame) step(n int) {
 func (f *frame) take(n int) {
 	if n > f.room {
 		f.room = 0
-		panic(fail(Limit, fmt.Sprintf("The expression makes more than %d bytes.", f.bytes)))
+		panic(fail(Limit, fmt.Sprintf("The expression allocates more than %d bytes.", f.bytes)))
 	}
 	f.room -= n
 }

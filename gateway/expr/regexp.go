@@ -81,7 +81,7 @@ func compilePattern(source string, options int64) *pattern {
 	}
 	re, err := regexp.Compile(text)
 	if err != nil {
-		panic(fail(Argument, "parsing \""+source+"\" - "+err.Error()+"; want a pattern without look-around and back references"))
+		panic(fail(Argument, "parsing \""+source+"\" - "+err.Error()+"; lookaround and backreferences are not supported"))
 	}
 	p := &pattern{Regexp: re, source: source, options: options}
 	if tree, err := parsed.Parse(text, parsed.Perl); err == nil {
@@ -155,7 +155,7 @@ func patternOf(f *frame, v Value, options int64) *pattern {
 		return p
 	}
 	if len(v.s) > maxPattern {
-		panic(fail(Limit, "A pattern has at most 4096 bytes."))
+		panic(fail(Limit, "A pattern must not exceed 4096 bytes."))
 	}
 	f.step(len(v.s) + stepsPerClass*wideClasses(v.s))
 	p := compilePattern(v.s, options)

@@ -187,7 +187,7 @@ func (p *parser) keyword(t token, at place) statement {
 		p.expect(")")
 		return &blockStmt{at, []statement{held, p.statement()}}
 	case "lock", "goto", "yield", "fixed", "unsafe", "checked", "unchecked", "class", "struct", "enum":
-		failAt(t.pos, "the statement %s is not supported in a policy expression: var, assignment, if, switch, for, foreach, while, do, try, using, throw and return are", t.text)
+		failAt(t.pos, "the statement %s is not supported in a policy expression; supported statements are var, assignment, if, switch, for, foreach, while, do, try, using, throw and return", t.text)
 	}
 	return nil
 }
@@ -258,7 +258,7 @@ func (p *parser) simple() statement {
 	}
 	all := &listStmt{place(t.pos), []statement{p.variable(t, ref)}}
 	if p.isOp(",") && ref.name == "var" {
-		failAt(p.peek().pos, "var declares one variable: write the type, or var again")
+		failAt(p.peek().pos, "var can declare only one variable; use an explicit type or separate declarations")
 	}
 	for p.accept(",") {
 		all.list = append(all.list, p.variable(p.peek(), ref))
@@ -484,7 +484,7 @@ func (s *exprStmt) build(c *compiler) action {
 	switch s.x.(type) {
 	case *callNode, *assignNode, *guardNode, *newNode:
 	default:
-		c.problem(s.at(), "only a call, an assignment, ++ or -- can stand as a statement")
+		c.problem(s.at(), "only a call, an assignment, ++ or -- can be used as a statement")
 		return nothing
 	}
 	x := s.x.compile(c)
@@ -565,7 +565,7 @@ func (r *returned) join(c *compiler, pos int, t Type) {
 func (c *compiler) condition(n node) code {
 	x := c.value(n)
 	if !x.bad() && x.t.plain() != Bool {
-		c.problem(n.at(), "the condition is of type %s, bool is expected", x.t)
+		c.problem(n.at(), "the condition must be a bool, not %s", x.t)
 	}
 	return x.run
 }
@@ -596,7 +596,7 @@ func (s *jumpStmt) how() flow {
 func (s *jumpStmt) build(c *compiler) action {
 	how := s.how()
 	if c.loops == 0 && (c.switches == 0 || s.word == "continue") {
-		c.problem(s.at(), "%s stands outside of a loop", s.word)
+		c.problem(s.at(), "%s can only be used inside a loop", s.word)
 	}
 	return func(*frame) flow { return how }
 }
@@ -634,7 +634,7 @@ func (s *foreachStmt) build(c *compiler) action {
 	x := c.value(s.x)
 	t, n := x.t.each(), len(c.locals)
 	if t.is(kBad) && !x.bad() {
-		c.problem(s.x.at(), "foreach goes through a collection, not through %s", x.t)
+		c.problem(s.x.at(), "foreach requires a collection, not %s", x.t)
 	}
 	if s.typ.name != "var" {
 		t, _ = c.resolve(s.typ)
@@ -674,7 +674,7 @@ func (s *switchStmt) build(c *compiler) action {
 			other = i
 		}
 		if exits(one.body...)&onward != 0 {
-			c.problem(one.at(), "a case runs on into what follows it: end it with break or return")
+			c.problem(one.at(), "a case cannot fall through; end it with break or return")
 		}
 		bodies[i] = c.scoped(one.body...)
 	}

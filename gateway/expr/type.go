@@ -297,14 +297,14 @@ func typeNames() string {
 // allows and this language does not have; "" for others.
 func typeInstead(name string) string {
 	for _, row := range [][2]string{
-		{"XElement XDocument XNode XAttribute XName XNamespace XText XCData XContainer XObject", "no XML is read here: take the text apart with Regex.Match, or have the backend answer JSON"},
-		{"TimeZoneInfo TimeZone", "time zones are not known here: add the offset, as in DateTime.UtcNow.AddHours(1)"},
+		{"XElement XDocument XNode XAttribute XName XNamespace XText XCData XContainer XObject", "the gateway does not parse XML; extract the text with Regex.Match, or have the backend return JSON"},
+		{"TimeZoneInfo TimeZone", "the gateway has no time zone data; add the offset yourself, as in DateTime.UtcNow.AddHours(1)"},
 		{"IPAddress", "compare context.Request.IpAddress as a string"},
-		{"RSA RSACryptoServiceProvider AsymmetricAlgorithm SymmetricAlgorithm Aes AesManaged", "HMACSHA256 signs with a key that both sides have"},
-		{"RNGCryptoServiceProvider RandomNumberGenerator", "Guid.NewGuid() cannot be guessed"},
-		{"Queue Stack IReadOnlyList IReadOnlyCollection LinkedList", "List does the same"},
-		{"Tuple ValueTuple", "KeyValuePair holds two values, Dictionary more"},
-		{"StringReader StringWriter", "string.Split gives lines, StringBuilder takes them"},
+		{"RSA RSACryptoServiceProvider AsymmetricAlgorithm SymmetricAlgorithm Aes AesManaged", "use HMACSHA256 to sign with a shared key"},
+		{"RNGCryptoServiceProvider RandomNumberGenerator", "use Guid.NewGuid() for unpredictable values"},
+		{"Queue Stack IReadOnlyList IReadOnlyCollection LinkedList", "use List instead"},
+		{"Tuple ValueTuple", "use KeyValuePair for two values, or Dictionary for more"},
+		{"StringReader StringWriter", "use string.Split to read lines, and StringBuilder to write them"},
 	} {
 		if slices.Contains(strings.Fields(row[0]), name) {
 			return row[1]

@@ -12,7 +12,7 @@ func TestHashes(t *testing.T) {
 		{`Convert.ToBase64String(SHA256.Create().ComputeHash(new byte[0]))`, "string 47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU="},
 		{`new HMACSHA512(Encoding.UTF8.GetBytes("k")).ComputeHash(null)`, "error Value cannot be null.\r\nParameter name: buffer"},
 		{`new HMACSHA256("key")`, "problem 1:1: no overload of HMACSHA256.new takes (string)…"},
-		{`RSA.Create()`, "problem 1:1: RSA is not supported: HMACSHA256 signs with a key that both sides have"},
+		{`RSA.Create()`, "problem 1:1: RSA is not supported: use HMACSHA256 to sign with a shared key"},
 	})
 }
 
@@ -23,7 +23,7 @@ func TestPatterns(t *testing.T) {
 		{`Regex.Replace("Order 12 of 345", @"\d+", m => "<" + m.Value.Length + ">")`, "string Order <2> of <3>"},
 		{`new Regex("b", RegexOptions.IgnoreCase).Replace("aBc", m => m.Index + m.Value)`, "string a1Bc"},
 		{`Regex.Replace("AB", "b", m => "x", RegexOptions.IgnoreCase)`, "string Ax"},
-		{`Regex.Replace("a", "a", m => 1)`, "problem 1:25: the lambda expression is of type int, string is expected"},
+		{`Regex.Replace("a", "a", m => 1)`, "problem 1:25: the lambda expression is of type int; expected string"},
 		{`Regex.Match("müller 5", @"^\w+").Value`, "string müller"},
 		{`Regex.IsMatch("a\u00a0b", @"^a[\s]b\Z")`, "bool True"},
 		{`"" + Regex.Match("xay", "a") + Regex.Match("x", "a").Success`, "string aFalse"},
@@ -46,7 +46,7 @@ func TestCollections(t *testing.T) {
 		{`new[]{1, 2, 3}.ElementAt(-1)`, "error Index was out of range.…"},
 		{`new[] { 3, 1, 2 }.Max() + new List<int> { 1, 2 }.Sum()`, "int 6"},
 		{`new[] { 1, 2 }.Average() + new[] { "a", "bbb" }.Average(s => s.Length)`, "double 3.5"},
-		{`new[] { "a" }.Sum()`, "problem 1:15: Sum adds numbers, not string"},
+		{`new[] { "a" }.Sum()`, "problem 1:15: Sum requires numbers, not string"},
 		{`new int[0].FirstOrDefault() + new[] { 1 }.FirstOrDefault(x => x > 1)`, "int 0"},
 		{`new[] { 1, 2 }.SingleOrDefault()`, "error Sequence contains more than one element"},
 		{`new[] { 1, 2 }.Single(x => x > 0)`, "error Sequence contains more than one matching element"},
@@ -58,7 +58,7 @@ func TestCollections(t *testing.T) {
 		{`new HashSet<string>(StringComparer.OrdinalIgnoreCase) { "A", "a", "b" }.Count`, "int 2"},
 		{`new HashSet<string>(new[] { "x" }).Contains("X")`, "bool False"},
 		{`new Dictionary<string, int>(StringComparer.OrdinalIgnoreCase) { ["De"] = 49 }["de"]`, "int 49"},
-		{`new[] { 1 }.GroupBy(x => x)`, "problem 1:13: int[] has no method GroupBy that takes a lambda expression; these do: All, …"},
+		{`new[] { 1 }.GroupBy(x => x)`, "problem 1:13: int[] has no method GroupBy that takes a lambda expression; the methods that do are All, …"},
 	})
 	table(t, true, [][2]string{
 		{`var l = new List<string> { "c", "a" }; l.Sort(); return l[0];`, "string a"},
@@ -80,7 +80,7 @@ func TestExactTimes(t *testing.T) {
 		{`DateTime.TryParseExact("1/2/24", "d/M/yy", null, DateTimeStyles.AssumeUniversal, out var d) ? d.ToString("o") : "no"`, "string 2024-02-01T00:00:00.0000000Z"},
 		{`(int)new DateTime(2024, 3, 9).DayOfWeek + "" + new DateTime(2024, 3, 9).DayOfWeek`, "string 6Saturday"},
 		{`new DateTime(2024, 3, 9).DayOfWeek == DayOfWeek.Saturday && new DateTime(2024, 3, 9).DayOfWeek == "Saturday"`, "bool True"},
-		{`TimeZoneInfo.Utc`, "problem 1:1: TimeZoneInfo is not supported: time zones are not known here…"},
+		{`TimeZoneInfo.Utc`, "problem 1:1: TimeZoneInfo is not supported: the gateway has no time zone data…"},
 	})
 }
 

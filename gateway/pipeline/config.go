@@ -71,7 +71,7 @@ const anyMethod = "*"
 // newTable finds.
 func (c *Config) check() error {
 	if len(c.APIs) > maxAPIs {
-		return fmt.Errorf("%d APIs: want at most %d", len(c.APIs), maxAPIs)
+		return fmt.Errorf("there are %d APIs; the maximum is %d", len(c.APIs), maxAPIs)
 	}
 	operations, hosts := 0, 0
 	for i := range c.APIs {
@@ -79,15 +79,15 @@ func (c *Config) check() error {
 		hosts += len(c.APIs[i].Hosts)
 	}
 	if operations > maxOperations || hosts > maxHosts {
-		return fmt.Errorf("%d operations and %d hosts of APIs: want at most %d and %d", operations, hosts, maxOperations, maxHosts)
+		return fmt.Errorf("the APIs have %d operations and %d hosts; the limits are %d and %d", operations, hosts, maxOperations, maxHosts)
 	}
 	known := c.backends()
 	if c.Default != "" && !known[strings.ToLower(c.Default)] {
-		return fmt.Errorf("default backend %q: no backend or pool has that name", c.Default)
+		return fmt.Errorf("default backend %q is not a known backend or pool", c.Default)
 	}
 	for i := range c.APIs {
 		if a := &c.APIs[i]; a.Backend != "" && !known[strings.ToLower(a.Backend)] {
-			return fmt.Errorf("API %q: backend %q: no backend or pool has that name", a.Name, a.Backend)
+			return fmt.Errorf("API %q: backend %q is not a known backend or pool", a.Name, a.Backend)
 		}
 	}
 	return nil

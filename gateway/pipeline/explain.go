@@ -60,7 +60,7 @@ type explaining struct {
 
 func (e *explaining) explain() Explanation {
 	if reason := record.RefusesMethod(e.in.Method); reason != "" {
-		return explainRefusal(e.out, &refusal{status: http.StatusNotImplemented, reason: reason, message: "No backend is asked with the method " + e.in.Method})
+		return explainRefusal(e.out, &refusal{status: http.StatusNotImplemented, reason: reason, message: "The gateway does not forward requests with the method " + e.in.Method})
 	}
 	claimed, no := e.g.claim(&e.match, e.in)
 	if no != nil {
@@ -155,7 +155,7 @@ func (e *explaining) run(policies func(context.Context, *policy.Exchange, policy
 	case err != nil:
 		return explainRefusal(e.out, &refusal{status: http.StatusInternalServerError, reason: ReasonInternal, message: err.Error()})
 	case y.Response == nil || y.Response.HTTP == nil:
-		return explainRefusal(e.out, &refusal{status: http.StatusInternalServerError, reason: ReasonInternal, message: "the policies left no answer"})
+		return explainRefusal(e.out, &refusal{status: http.StatusInternalServerError, reason: ReasonInternal, message: "the policies produced no response"})
 	case len(e.out.Forwards) == 0 || y.Response.HTTP.StatusCode != http.StatusOK:
 		e.out.Status = y.Response.HTTP.StatusCode
 	}
@@ -171,7 +171,7 @@ func (e *explaining) watched() *policy.Exchange {
 	y.Tracing = true
 	y.Trace = func(entry policy.TraceEntry) {
 		if sent, _, answered := strings.Cut(entry.Message, ": 200 after "); answered { // the assumed response
-			entry.Message = sent + ": taken to answer 200, nothing is sent"
+			entry.Message = sent + ": not sent, assuming status 200"
 		}
 		e.out.Policies = append(e.out.Policies, entry)
 	}

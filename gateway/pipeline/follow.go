@@ -27,7 +27,7 @@ func (x *exchange) follow(program *policy.Program) (*http.Response, error) {
 	}
 	if y.Response == nil || y.Response.HTTP == nil {
 		h.drop(nil)
-		return nil, x.p.refused(x.in, errors.New("the policies left no answer"))
+		return nil, x.p.refused(x.in, errors.New("the policies produced no response"))
 	}
 	if y.LastError != nil && y.LastError.Reason == policy.ReasonMissing {
 		h.refused = &refusal{status: http.StatusServiceUnavailable, reason: ReasonSecret, message: y.LastError.Message, kind: policy.ReasonMissing}

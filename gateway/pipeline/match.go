@@ -103,7 +103,7 @@ func (g *generation) claim(m *match, r *http.Request) (claimed bool, no *refusal
 	}
 	claimed = g.find(m, r)
 	if (claimed || m.api == nil) && loosest != p.text && g.other(m, r, path{text: loosest}) {
-		return false, refusePath("The path can be read as one of another API or operation")
+		return false, refusePath("The path is ambiguous and could match another API or operation")
 	}
 	return claimed, nil
 }

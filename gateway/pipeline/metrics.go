@@ -17,13 +17,13 @@ type metrics struct {
 func newMetrics(r prometheus.Registerer) (*metrics, error) {
 	m := &metrics{
 		refusals: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "meridian_api_refusals_total", Help: "Requests that no backend answered, by reason.",
+			Name: "meridian_api_refusals_total", Help: "Requests that got no response from a backend, by reason.",
 		}, []string{"reason"}),
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "meridian_api_requests_total", Help: "Requests that an API claimed, by the class of their answer.",
+			Name: "meridian_api_requests_total", Help: "Requests that matched an API, by response status class.",
 		}, []string{"api", "class"}),
 		healthy: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "meridian_api_pools_healthy", Help: "Whether the pools with healthOf location have their share, with hysteresis.",
+			Name: "meridian_api_pools_healthy", Help: "Whether enough members of the pools with healthOf: location are healthy (1) or not (0), with hysteresis.",
 		}),
 	}
 	m.healthy.Set(1)

@@ -36,16 +36,16 @@ func TestProtocols(t *testing.T) {
 		{"http", "", "/", ""},
 		{"https", "websocket", "/", ""},
 		{"https", "", "/secure", ""},
-		{"http", "", "/secure", "https, not over http"},
-		{"https", "websocket", "/secure", "https, not over wss"},
+		{"http", "", "/secure", "https, not http"},
+		{"https", "websocket", "/secure", "https, not wss"},
 		{"http", "", "/plain", ""},
 		{"http", "WebSocket", "/plain", ""},
-		{"https", "", "/plain", "http, ws, not over https"},
+		{"https", "", "/plain", "http, ws, not https"},
 		{"https", "websocket", "/socket", ""},
-		{"https", "", "/socket", "wss, not over https"},
-		{"http", "websocket", "/socket", "wss, not over ws"},
+		{"https", "", "/socket", "wss, not https"},
+		{"http", "websocket", "/socket", "wss, not ws"},
 		{"https", "", "/handled/7", ""},
-		{"http", "", "/handled/7", "https, wss, not over http"},
+		{"http", "", "/handled/7", "https, wss, not http"},
 	} {
 		arrival.Scheme = test.scheme
 		ask := func() *http.Request {

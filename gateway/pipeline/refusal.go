@@ -47,7 +47,7 @@ func refusePath(why string) *refusal {
 	return &refusal{status: http.StatusBadRequest, reason: ReasonBadPath, message: why, kind: policy.ReasonClient}
 }
 
-func refuseDots() *refusal { return refusePath("The path has a segment that is . or ..") }
+func refuseDots() *refusal { return refusePath("The path must not contain a . or .. segment") }
 
 func refusePlanless() *refusal {
 	return &refusal{status: http.StatusServiceUnavailable, reason: ReasonNoPlan, message: "Service Unavailable", retry: time.Second}
@@ -145,12 +145,12 @@ func openRefusal(open *backend.OpenError) *refusal {
 func attemptRefusal(attempt *backend.AttemptError) *refusal {
 	switch attempt.Reason {
 	case breaker.Timeout:
-		return &refusal{status: http.StatusGatewayTimeout, reason: ReasonTimeout, message: "The backend did not answer in time", kind: policy.ReasonTimeout, err: attempt}
+		return &refusal{status: http.StatusGatewayTimeout, reason: ReasonTimeout, message: "The backend did not respond in time", kind: policy.ReasonTimeout, err: attempt}
 	case breaker.BackendConnectionFailure:
 		if _, refused := errors.AsType[*backend.RefusedError](attempt); refused {
-			return &refusal{status: http.StatusBadGateway, reason: ReasonConnect, message: "The gateway is not allowed to connect to the backend's address; its operator finds the cause in log and status", kind: policy.ReasonConnection, err: attempt}
+			return &refusal{status: http.StatusBadGateway, reason: ReasonConnect, message: "The gateway is not allowed to connect to the backend's address; see the gateway's log and status for the cause", kind: policy.ReasonConnection, err: attempt}
 		}
-		return &refusal{status: http.StatusBadGateway, reason: ReasonConnect, message: "The backend cannot be connected to", kind: policy.ReasonConnection, err: attempt}
+		return &refusal{status: http.StatusBadGateway, reason: ReasonConnect, message: "The gateway could not connect to the backend", kind: policy.ReasonConnection, err: attempt}
 	}
-	return &refusal{status: http.StatusBadGateway, reason: ReasonBroken, message: "The backend broke the connection off", kind: policy.ReasonConnection, err: attempt}
+	return &refusal{status: http.StatusBadGateway, reason: ReasonBroken, message: "The backend closed the connection unexpectedly", kind: policy.ReasonConnection, err: attempt}
 }

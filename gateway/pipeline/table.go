@@ -140,13 +140,13 @@ func (t *trie) add(a *api) error {
 		segments = nil
 	}
 	if len(segments) > maxSegments || len(a.config.Path) > maxTemplate || slices.Contains(segments, "") {
-		return fmt.Errorf("path %q: want at most %d segments and %d bytes, none empty", a.config.Path, maxSegments, maxTemplate)
+		return fmt.Errorf("path %q must have at most %d segments and %d bytes, and no empty segment", a.config.Path, maxSegments, maxTemplate)
 	}
 	for _, s := range segments {
 		t = t.down(segment{literals: []string{s}})
 	}
 	if t.api != nil {
-		return fmt.Errorf("path %q is that of API %q too", a.config.Path, t.api.about.Name)
+		return fmt.Errorf("path %q is already used by API %q", a.config.Path, t.api.about.Name)
 	}
 	t.api = a
 	return nil

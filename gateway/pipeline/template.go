@@ -48,7 +48,7 @@ type condition struct {
 // parseTemplate parses a urlTemplate such as "/users/{id}/*?view={view}".
 func parseTemplate(text string) (*template, error) {
 	if len(text) > maxTemplate {
-		return nil, fmt.Errorf("urlTemplate of %d bytes: want at most %d", len(text), maxTemplate)
+		return nil, fmt.Errorf("urlTemplate is %d bytes long; the maximum is %d", len(text), maxTemplate)
 	}
 	path, query, _ := strings.Cut(text, "?")
 	t := &template{}
@@ -62,7 +62,7 @@ func parseTemplate(text string) (*template, error) {
 	case err != nil:
 		return nil, fmt.Errorf("%q: %w", text, err)
 	case len(t.params) > maxParams:
-		return nil, fmt.Errorf("%q: %d parameters: want at most %d", text, len(t.params), maxParams)
+		return nil, fmt.Errorf("%q has %d parameters; the maximum is %d", text, len(t.params), maxParams)
 	}
 	return t, nil
 }
@@ -83,7 +83,7 @@ func (t *template) parsePath(path string) error {
 	}
 	parts := strings.Split(path, "/")
 	if len(parts) > maxSegments {
-		return fmt.Errorf("%d parts: want at most %d", len(parts), maxSegments)
+		return fmt.Errorf("the path has %d segments; the maximum is %d", len(parts), maxSegments)
 	}
 	for i, part := range parts {
 		t.captured = strings.HasPrefix(part, "{*") && strings.HasSuffix(part, "}")
@@ -91,7 +91,7 @@ func (t *template) parsePath(path string) error {
 		var err error
 		switch {
 		case t.wild && i < len(parts)-1:
-			err = fmt.Errorf("%q before the end: want it last", part)
+			err = fmt.Errorf("%q must be the last segment", part)
 		case t.captured:
 			err = t.param(strings.Trim(part, "{*}"))
 		case !t.wild:
@@ -108,9 +108,9 @@ func (t *template) parsePath(path string) error {
 func (t *template) param(name string) error {
 	switch {
 	case name == "" || strings.ContainsAny(name, "{}*"):
-		return fmt.Errorf("a parameter %q: want {name}", name)
+		return fmt.Errorf("parameter %q must have the form {name}", name)
 	case slices.Contains(t.params, name):
-		return fmt.Errorf("parameter %q is there twice: want each once", name)
+		return fmt.Errorf("duplicate parameter %q", name)
 	}
 	t.params = append(t.params, name)
 	return nil
@@ -122,10 +122,10 @@ func (t *template) parseSegment(part string) error {
 		before, rest, found := strings.Cut(left, "{")
 		literal, err := url.PathUnescape(before)
 		if err != nil || strings.ContainsAny(before, "}*") {
-			return fmt.Errorf("part %q: want text and {parameters}, * alone at the end", part)
+			return fmt.Errorf("segment %q must consist of text and {parameters}; * is only allowed as the whole last segment", part)
 		}
 		if found && len(s.literals) > 0 && before == "" {
-			return fmt.Errorf("part %q: want text between two parameters", part)
+			return fmt.Errorf("segment %q must have text between its parameters", part)
 		}
 		if s.literals = append(s.literals, lower(literal)); !found {
 			t.segments = append(t.segments, s)
@@ -133,7 +133,7 @@ func (t *template) parseSegment(part string) error {
 		}
 		name, after, closed := strings.Cut(rest, "}")
 		if !closed {
-			return fmt.Errorf("part %q: want {name}", part)
+			return fmt.Errorf("segment %q must write each parameter as {name}", part)
 		}
 		if err := t.param(name); err != nil {
 			return err
@@ -144,7 +144,7 @@ func (t *template) parseSegment(part string) error {
 
 // parseCondition parses name=value or name={parameter}.
 func (t *template) parseCondition(one string) error {
-	wrong := fmt.Errorf("query %q: want name=value or name={parameter}", one)
+	wrong := fmt.Errorf("query %q must have the form name=value or name={parameter}", one)
 	name, value, _ := strings.Cut(one, "=")
 	name, err := url.QueryUnescape(name)
 	if err != nil || name == "" {

@@ -30,7 +30,7 @@ func compileAddresses(c *compiler, e *element, t terms) runner {
 		return nil
 	}
 	if len(e.children) == 0 {
-		c.refuse(e.src, e.at, "<ip-filter> has no <address> and no <address-range>; want at least one")
+		c.refuse(e.src, e.at, "<ip-filter> must contain at least one <address> or <address-range>")
 		return nil
 	}
 	o, ok := &addresses{action: t["action"]}, true
@@ -63,7 +63,7 @@ func (o *addresses) address(c *compiler, e *element) bool {
 		return false
 	}
 	if _, err := parseAddress(t.literal); t.program == nil && err != nil {
-		c.refuse(t.src, t.at, "address %q is no IP address; for several write <address-range from=\"…\" to=\"…\" />", t.literal)
+		c.refuse(t.src, t.at, "address %q is not an IP address; for a range, use <address-range from=\"…\" to=\"…\" />", t.literal)
 		return false
 	}
 	o.single = append(o.single, t)
@@ -78,7 +78,7 @@ func (o *addresses) between(c *compiler, e *element) bool {
 	from, err := parseAddress(t["from"].literal)
 	to, bad := parseAddress(t["to"].literal)
 	if err != nil || bad != nil || from.Is4() != to.Is4() || to.Less(from) {
-		c.refuse(e.src, e.at, "from %q to %q is no range; want two addresses of one family, the lower first", t["from"].literal, t["to"].literal)
+		c.refuse(e.src, e.at, "from %q to %q is not a valid range; both must be IP addresses of the same family, with the lower one first", t["from"].literal, t["to"].literal)
 		return false
 	}
 	o.ranges = append(o.ranges, [2]netip.Addr{from, to})

@@ -76,7 +76,7 @@ func mockKind() kind {
 }
 
 func compileMock(c *compiler, e *element, t terms) runner {
-	c.warn(e.src, e.at, "<mock-response> answers without a body, as operations have no examples here; <return-response> with <set-body> answers with one")
+	c.warn(e.src, e.at, "<mock-response> returns an empty body because operations have no examples in Meridian; to return a body, use <return-response> with <set-body>")
 	code, form := t["status-code"], t["content-type"]
 	c.flow = endFlow
 	return func(_ context.Context, r *run) error {

@@ -34,7 +34,7 @@ func compileChoose(c *compiler, e *element, _ terms) runner {
 			return nil
 		}
 		if last {
-			c.refuse(child.src, child.at, "<%s> behind <otherwise>, which is the last", child.name)
+			c.refuse(child.src, child.at, "<%s> cannot follow <otherwise>, which must come last", child.name)
 		}
 		if child.name == "otherwise" {
 			last = true
@@ -45,7 +45,7 @@ func compileChoose(c *compiler, e *element, _ terms) runner {
 		out.branches = append(out.branches, c.branch(child, fmt.Sprintf("when[%d]", i+1), when))
 	}
 	if len(out.branches) == 0 {
-		c.refuse(e.src, e.at, "<choose> has no <when>; want at least one")
+		c.refuse(e.src, e.at, "<choose> must contain at least one <when>")
 	}
 	c.flow = out.flow
 	return out.run
@@ -87,7 +87,7 @@ func (o *choose) passed(n int) string {
 		parts[i] = fmt.Sprintf("%d (line %d)", i+1, o.branches[i].line)
 	}
 	if n == 1 {
-		return ", as when " + parts[0] + " was false"
+		return ", because condition " + parts[0] + " was false"
 	}
-	return ", as when " + list(parts) + " were false"
+	return ", because conditions " + list(parts) + " were false"
 }

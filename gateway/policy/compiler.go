@@ -70,11 +70,11 @@ func (c *compiler) step(e *element) (step, bool) {
 		return step{}, false
 	}
 	if !k.in.has(c.section) && !c.response {
-		c.refuse(e.src, e.at, "<%s> is not allowed in <%s>; it may stand in %s", e.name, c.section, k.in)
+		c.refuse(e.src, e.at, "<%s> is not allowed in <%s>; it can be used in %s", e.name, c.section, k.in)
 		return step{}, false
 	}
 	if k.once && c.once[k.name] {
-		c.refuse(e.src, e.at, "<%s> is there twice; a document may hold one", e.name)
+		c.refuse(e.src, e.at, "<%s> can be used only once in a document", e.name)
 	}
 	c.once[k.name] = true
 	asked, missing := c.asked, c.missing
@@ -118,7 +118,7 @@ func (c *compiler) kind(e *element) *kind {
 		c.refuse(e.src, e.at, "<%s> is not supported: %s", e.name, use)
 		return nil
 	}
-	c.refuse(e.src, e.at, "<%s>: there is no such element; supported in <%s>: %s", e.name, c.section, list(c.allowed()))
+	c.refuse(e.src, e.at, "unknown element <%s>; the elements supported in <%s> are %s", e.name, c.section, list(c.allowed()))
 	return nil
 }
 
@@ -138,7 +138,7 @@ func (c *compiler) allowed() []string {
 func (c *compiler) room(e *element) bool {
 	c.elements++
 	if c.elements == MaxElements+1 {
-		c.refuse(e.src, e.at, "more than %d elements, with fragments", MaxElements)
+		c.refuse(e.src, e.at, "the document has more than %d elements, including its fragments", MaxElements)
 	}
 	return c.elements <= MaxElements
 }
@@ -148,7 +148,7 @@ func (c *compiler) holds(e *element, what content) bool {
 	ok := true
 	if what == nothing {
 		for _, child := range e.children {
-			c.refuse(child.src, child.at, "<%s> in <%s>, which holds nothing", child.name, e.name)
+			c.refuse(child.src, child.at, "<%s> is not allowed in <%s>, which must be empty", child.name, e.name)
 			ok = false
 		}
 	}
@@ -162,9 +162,9 @@ func (c *compiler) noText(e *element) bool {
 			lead := len(p.text.value) - len(strings.TrimLeft(p.text.value, " \t\r\n"))
 			title := "<" + e.name + ">"
 			if e.name == "" {
-				title = "the document, outside of its elements"
+				title = "the document outside its elements"
 			}
-			c.refuse(e.src, p.at+p.text.origin(lead), "text in %s, which holds none", title)
+			c.refuse(e.src, p.at+p.text.origin(lead), "text is not allowed in %s", title)
 			return false
 		}
 	}
@@ -178,7 +178,7 @@ func (c *compiler) terms(e *element, table []attr) (terms, bool) {
 		a := e.attribute(row.name)
 		if a == nil {
 			if row.required {
-				c.refuse(e.src, e.at, "<%s> has no attribute %s", e.name, row.name)
+				c.refuse(e.src, e.at, "<%s> is missing the required attribute %s", e.name, row.name)
 				ok = false
 			}
 			continue
@@ -198,15 +198,15 @@ func (c *compiler) known(e *element, table []attr) bool {
 		if a.name == "id" || slices.ContainsFunc(table, func(row attr) bool { return row.name == a.name }) {
 			continue
 		}
-		allowed := "it takes none"
+		allowed := "it has no attributes"
 		if len(table) > 0 {
 			names := make([]string, len(table))
 			for i, row := range table {
 				names[i] = row.name
 			}
-			allowed = "it takes " + list(names)
+			allowed = "valid attributes are " + list(names)
 		}
-		c.refuse(e.src, a.at, "<%s> has no attribute %s; %s", e.name, a.name, allowed)
+		c.refuse(e.src, a.at, "<%s> does not support the attribute %s; %s", e.name, a.name, allowed)
 		ok = false
 	}
 	return ok
@@ -249,7 +249,7 @@ func (c *compiler) term(src *source, row attr, at int, parts []part) *term {
 // compile compiles an expression.
 func (c *compiler) compile(t *term, p part) *term {
 	if !t.attr.code {
-		c.refuse(t.src, p.at, "%s takes no expression", t.attr.name)
+		c.refuse(t.src, p.at, "%s cannot be an expression", t.attr.name)
 		return nil
 	}
 	t.at = p.at
@@ -284,11 +284,11 @@ func (c *compiler) regions(t *term, p *code, text text) {
 		if c.o.Region(literal.Text, literal.IgnoreCase) {
 			continue
 		}
-		spelled := ", spelled so"
+		spelled := " (the comparison is case-sensitive)"
 		if literal.IgnoreCase {
 			spelled = ""
 		}
-		c.warn(t.src, p.at+text.origin(literal.At), "context.Deployment.Region is never %q: no location has that display name%s", literal.Text, spelled)
+		c.warn(t.src, p.at+text.origin(literal.At), "context.Deployment.Region is never %q because no location has that display name%s", literal.Text, spelled)
 	}
 }
 
@@ -296,14 +296,14 @@ func (c *compiler) regions(t *term, p *code, text text) {
 func (c *compiler) instead(part string) (why, use string) {
 	switch part {
 	case "Subscription":
-		return "there are no subscriptions yet", "context.Request.IpAddress, or a field of the request, tells clients apart"
+		return "subscriptions are not supported yet", "use context.Request.IpAddress or a request header to identify clients"
 	case "User":
-		return "there are no users yet", "a claim of the request's token, by AsJwt, tells users apart"
+		return "users are not supported yet", "use AsJwt to identify users by a claim in the request's token"
 	case "Product":
-		return "there are no products yet", "context.Api has the API"
+		return "products are not supported yet", "use context.Api to identify the API"
 	case "LastError":
 		if c.section != onError {
-			return "nothing has failed outside of <on-error>", "it has members in <on-error>"
+			return "it is only set in <on-error>", "move the expression to <on-error>"
 		}
 	}
 	return "", ""
@@ -322,14 +322,14 @@ func (c *compiler) absent(t *term, p *code, text text) {
 		at := p.at + text.origin(a.At)
 		if t.attr.client && a.Part != "LastError" {
 			t.lacks = true
-			each := "address of clients"
+			each := "client address"
 			if a.Part == "Product" {
 				each = "API"
 			}
-			c.warn(t.src, at, "context.%s is null, %s: %s counts for each %s; %s", a.Part, why, t.attr.name, each, use)
+			c.warn(t.src, at, "context.%s is null because %s, so %s counts per %s; %s", a.Part, why, t.attr.name, each, use)
 			continue
 		}
-		c.warn(t.src, at, "context.%s is null, %s: requests that come here fail with 500; %s", a.Part, why, use)
+		c.warn(t.src, at, "context.%s is null because %s, so requests that reach this expression fail with 500; %s", a.Part, why, use)
 	}
 	c.asked = append(slices.Clip(c.asked), t.program.Asked()...)
 }
@@ -338,7 +338,7 @@ func (c *compiler) absent(t *term, p *code, text text) {
 // space, or one expression.
 func (c *compiler) value(e *element, row attr) *term {
 	for _, child := range e.children {
-		c.refuse(child.src, child.at, "<%s> in <%s>, which holds text or an expression", child.name, e.name)
+		c.refuse(child.src, child.at, "<%s> is not allowed in <%s>, which can only contain text or an expression", child.name, e.name)
 		return nil
 	}
 	t := c.term(e.src, row, e.at, e.parts)
@@ -372,7 +372,7 @@ func (c *compiler) only(e *element, allowed ...string) bool {
 	ok := c.noText(e)
 	for _, child := range e.children {
 		if !slices.Contains(allowed, child.name) {
-			c.refuse(child.src, child.at, "<%s> in <%s>, which holds %s", child.name, e.name, list(allowed))
+			c.refuse(child.src, child.at, "<%s> is not allowed in <%s>, which can only contain %s", child.name, e.name, list(allowed))
 			ok = false
 		}
 	}

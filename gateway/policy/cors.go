@@ -52,14 +52,14 @@ func compileCORS(c *compiler, e *element, t terms) runner {
 		ok = o.list(c, child, item, list) && fine && ok
 	}
 	if ok && len(o.origins) == 0 {
-		c.refuse(e.src, e.at, "<cors> has no <origin> in <allowed-origins>; want at least one")
+		c.refuse(e.src, e.at, "<cors> must have at least one <origin> in <allowed-origins>")
 		return nil
 	}
 	if !ok {
 		return nil
 	}
 	if slices.ContainsFunc(o.origins, func(t *term) bool { return t.constant() == anyOrigin }) && strings.EqualFold(o.credentials.constant(), "true") {
-		c.warn(e.src, o.credentials.at, "allow-credentials has no effect for pages of any origin: browsers take no * with it; list the origins")
+		c.warn(e.src, o.credentials.at, "allow-credentials has no effect with the origin *, because browsers reject that combination; list the origins explicitly")
 	}
 	return o.run
 }
@@ -94,7 +94,7 @@ func parseOrigin(text string) (string, error) {
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme == "" || u.Hostname() == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.User != nil {
-		return "", fmt.Errorf("origin %q; want *, or a scheme and a host such as https://app.example.com", text)
+		return "", fmt.Errorf("origin %q must be *, or a scheme and a host such as https://app.example.com", text)
 	}
 	if u.Port() == "" || u.Scheme == "http" && u.Port() == "80" || u.Scheme == "https" && u.Port() == "443" {
 		return u.Scheme + "://" + strings.TrimSuffix(u.Host, ":"+u.Port()), nil
@@ -119,11 +119,11 @@ func (o *cors) run(_ context.Context, r *run) error {
 	origin := req.Header.Get("Origin")
 	switch {
 	case origin == "":
-		return r.did("the request is of no other origin")
+		return r.did("not a cross-origin request")
 	case slices.ContainsFunc(r.fields, func(f field) bool { return f.name == allowOrigin }):
 		return r.did("an earlier <cors> has allowed the origin")
 	case !r.asking && Asked(req) != "":
-		return r.did("an operation answers OPTIONS itself")
+		return r.did("the API has its own OPTIONS operation")
 	}
 	allowed := o.allows(r, origin)
 	terminate := o.terminate.isTrue(r, true)
@@ -131,7 +131,7 @@ func (o *cors) run(_ context.Context, r *run) error {
 		if terminate && (r.asking || req.Method == http.MethodGet || req.Method == http.MethodHead) {
 			r.drop()
 			r.x.Response = NewResponse(&r.x.Context, http.StatusOK)
-			_ = r.did("origin not allowed: answered with an empty 200")
+			_ = r.did("origin not allowed; returned an empty 200 response")
 			return errReturned
 		}
 		return r.did("origin not allowed")

@@ -62,7 +62,7 @@ func ParseScope(name string) (Scope, error) {
 			return s, nil
 		}
 	}
-	return 0, fmt.Errorf("scope %q: want global, workspace, product, api or operation", name)
+	return 0, fmt.Errorf("scope %q must be global, workspace, product, api or operation", name)
 }
 
 // section is one of the four parts of a document.

@@ -36,7 +36,7 @@ type forward struct{ t terms }
 
 func compileForward(c *compiler, e *element, t terms) runner {
 	if t["timeout"] != nil && t["timeout-ms"] != nil {
-		c.refuse(e.src, t["timeout-ms"].at, "timeout and timeout-ms; want one of them")
+		c.refuse(e.src, t["timeout-ms"].at, "timeout and timeout-ms cannot both be set")
 		return nil
 	}
 	c.flow = forwardFlow
@@ -94,7 +94,7 @@ func (r *run) outcome(took time.Duration) string {
 	req := r.x.Request.HTTP
 	message := fmt.Sprintf("%s %s to %s", req.Method, req.URL.RequestURI(), to)
 	if r.x.Response == nil {
-		return message + ": nothing is sent"
+		return message + " (not sent)"
 	}
 	return fmt.Sprintf("%s: %d after %v", message, r.x.Response.HTTP.StatusCode, took)
 }
@@ -109,14 +109,14 @@ func (r *run) ready(f *Forward) error {
 			f.BufferRequest, err = false, nil
 		}
 		if err != nil {
-			return &Failure{Reason: ReasonClient, Message: "reading the request's body: " + err.Error(), Status: http.StatusBadRequest}
+			return &Failure{Reason: ReasonClient, Message: "reading the request body: " + err.Error(), Status: http.StatusBadRequest}
 		}
 	}
 	body := req.HTTP.Body != nil && req.HTTP.Body != http.NoBody && req.HTTP.ContentLength != 0
 	if !req.Rewind() && r.sent && body {
 		return &Failure{
 			Reason:  ReasonConnection,
-			Message: "The request's body was sent before and is not kept; write buffer-request-body=\"true\".",
+			Message: "The request body was already sent and was not buffered; set buffer-request-body=\"true\".",
 		}
 	}
 	r.sent = true

@@ -23,15 +23,15 @@ func compileInclude(c *compiler, e *element, t terms) runner {
 		c.refuse(e.src, t["fragment-id"].at, "fragment %q does not exist", id)
 		return nil
 	case slices.Contains(c.includes, id):
-		c.refuse(e.src, t["fragment-id"].at, "fragment %q includes itself, by %s", id, list(c.includes))
+		c.refuse(e.src, t["fragment-id"].at, "fragment %q includes itself through %s", id, list(c.includes))
 		return nil
 	case len(c.includes) >= MaxIncludes:
-		c.refuse(e.src, t["fragment-id"].at, "fragments more than %d deep", MaxIncludes)
+		c.refuse(e.src, t["fragment-id"].at, "fragments are nested more than %d levels deep", MaxIncludes)
 		return nil
 	}
 	c.included += len(d.Text)
 	if c.included > maxIncluded {
-		c.refuse(e.src, t["fragment-id"].at, "more than %d bytes of fragments", maxIncluded)
+		c.refuse(e.src, t["fragment-id"].at, "the included fragments exceed %d bytes", maxIncluded)
 		return nil
 	}
 	root := c.fragment(id, d)
@@ -64,14 +64,14 @@ func (c *compiler) fragment(id string, d Document) *element {
 	c.fragments[id] = nil
 	src, ok := newSource(d, c.o)
 	if !ok {
-		c.report.refuse(src, 0, "", "more than %d bytes, with named values", MaxText)
+		c.report.refuse(src, 0, "", "the fragment exceeds %d bytes, including named values", MaxText)
 		return nil
 	}
 	root, m := readMarkup(src, c.report, MaxElements)
 	src.xml = !m.typed
 	c.secrets = append(c.secrets, src.secrets...)
 	if len(root.children) > 0 && root.children[0].name == "policies" {
-		c.report.refuse(src, root.children[0].at, "", "<policies> in a fragment; want <fragment>")
+		c.report.refuse(src, root.children[0].at, "", "the root element of a fragment must be <fragment>, not <policies>")
 		return nil
 	}
 	if root = c.unwrapped(root); !c.noText(root) {

@@ -37,15 +37,15 @@ func compileHeader(c *compiler, e *element, t terms) runner {
 	if name := o.name.constant(); name != "" {
 		name = strings.TrimSpace(name)
 		if !httpguts.ValidHeaderFieldName(name) {
-			c.refuse(o.name.src, o.name.at, "name %q is no name of a header field", name)
+			c.refuse(o.name.src, o.name.at, "name %q is not a valid header name", name)
 			return nil
 		}
 		o.fixed = http.CanonicalHeaderKey(name)
 		switch {
 		case hopField(o.fixed):
-			c.warn(o.name.src, o.name.at, "%s belongs to the connection: no policy can change it, this one has no effect", o.fixed)
+			c.warn(o.name.src, o.name.at, "%s is a connection-level header that policies cannot change, so this element has no effect", o.fixed)
 		case o.fixed == "Server" && o.action != nil && o.action.literal == "delete":
-			c.warn(o.name.src, o.name.at, "Server cannot be removed, this has no effect")
+			c.warn(o.name.src, o.name.at, "the Server header cannot be removed, so this element has no effect")
 		}
 	}
 	var ok bool
@@ -56,7 +56,7 @@ func compileHeader(c *compiler, e *element, t terms) runner {
 		return nil
 	}
 	if len(o.values) == 0 && (o.action == nil || o.action.program == nil && o.action.literal != "delete") {
-		c.warn(e.src, e.at, "<set-header> without <value> sets nothing; write exists-action=\"delete\" to remove the field")
+		c.warn(e.src, e.at, "<set-header> without <value> has no effect; to remove the header, set exists-action=\"delete\"")
 	}
 	return o.run
 }
@@ -67,7 +67,7 @@ func (c *compiler) unfitSecret(v *term) bool {
 	if v.program != nil || httpguts.ValidHeaderFieldValue(v.literal) || !secret {
 		return false
 	}
-	c.refuse(v.src, v.at, "a secret with line ends or control characters: want visible characters on one line")
+	c.refuse(v.src, v.at, "the secret contains line breaks or control characters; a header value must be a single line of printable characters")
 	return true
 }
 
@@ -115,7 +115,7 @@ func (o *header) run(_ context.Context, r *run) error {
 		delete(h, name)
 		return r.did(name + " removed")
 	case action == "skip" && exists:
-		return r.did(name + " is there")
+		return r.did(name + " is already set")
 	}
 	return o.set(r, h, name, action)
 }
@@ -160,9 +160,9 @@ func (o *header) setHost(r *run, host *string, action string) error {
 	switch action {
 	case "delete":
 		*host = ""
-		return r.did("Host removed: the backend's own")
+		return r.did("Host removed; the backend's host is used")
 	case "skip":
-		return r.did("Host is there")
+		return r.did("Host is already set")
 	}
 	for _, v := range o.values {
 		value := o.value(r, v)
@@ -205,7 +205,7 @@ func (o *header) set(r *run, h http.Header, name, action string) error {
 func (o *header) value(r *run, v *term) string {
 	value := v.text(r)
 	if !httpguts.ValidHeaderFieldValue(value) {
-		must(&valueError{"value holds characters that no header field can hold"})
+		must(&valueError{"value contains characters that are not allowed in a header"})
 	}
 	return value
 }

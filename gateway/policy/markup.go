@@ -85,7 +85,7 @@ func readMarkup(src *source, r *report, limit int) (root *element, m *markup) {
 	root = &element{src: src}
 	m = &markup{src: src, report: r, open: []*element{root}, limit: limit}
 	if !utf8.ValidString(src.text) {
-		m.refuse(invalidAt(src.text), "not UTF-8; save the file as UTF-8")
+		m.refuse(invalidAt(src.text), "the file is not valid UTF-8; save it as UTF-8")
 		return root, m
 	}
 	for m.i < len(src.text) && !m.stopped {
@@ -135,7 +135,7 @@ func (m *markup) step() {
 	case strings.HasPrefix(s, "<?"):
 		m.skip("?>", "a processing instruction")
 	case strings.HasPrefix(s, "<!"):
-		m.refuse(m.i, "a document type or other declaration; want elements only")
+		m.refuse(m.i, "document types and other declarations are not allowed")
 		m.declaration()
 	case strings.HasPrefix(s, "</"):
 		m.endTag()
@@ -150,7 +150,7 @@ func (m *markup) skip(stop, what string) int {
 		m.i += i + len(stop)
 		return m.i
 	}
-	m.refuse(m.i, "%s that is not closed; want %s", what, stop)
+	m.refuse(m.i, "%s is not closed; expected %s", what, stop)
 	m.i = len(m.src.text)
 	return m.i
 }
@@ -212,9 +212,9 @@ func (m *markup) text(parts *[]part, stop byte, name string) {
 			from = m.i
 			continue
 		case s[m.i] == '<':
-			m.refuse(m.i, "< %soutside of an expression; write &lt;", where)
+			m.refuse(m.i, "< %smust be written as &lt; outside an expression", where)
 		case s[m.i] == '&' && !startsEntity(s[m.i:]):
-			m.refuse(m.i, "& %soutside of an expression; write &amp;", where)
+			m.refuse(m.i, "& %smust be written as &amp; outside an expression", where)
 		}
 		m.i++
 	}
@@ -236,10 +236,10 @@ func (m *markup) expression(stop byte, first bool, name string) part {
 		m.i = end
 		return part{at: at, code: &c}
 	case name != "":
-		m.refuse(at, "an expression in %s that is not closed, or goes on behind its end; want %s and the quote", name, closing(s[at:]))
+		m.refuse(at, "the expression in %s is not closed, or is followed by more text; expected %s and then the closing quote", name, closing(s[at:]))
 		m.i = recoverValue(s, at, stop)
 	default:
-		m.refuse(at, "an expression that is not closed; want %s", closing(s[at:]))
+		m.refuse(at, "the expression is not closed; expected %s", closing(s[at:]))
 		if m.i = len(s); strings.Contains(s[at:], "</") {
 			m.i = at + strings.Index(s[at:], "</")
 		}
@@ -261,7 +261,7 @@ func (m *markup) closeTo(n, end int) {
 	for len(m.open) > n+1 {
 		e := m.top()
 		if !m.stopped {
-			m.refuse(e.at, "<%s> is not closed; want </%s>", e.name, e.name)
+			m.refuse(e.at, "<%s> is not closed; expected </%s>", e.name, e.name)
 		}
 		e.inner[1] = end
 		m.open = m.open[:len(m.open)-1]
@@ -275,7 +275,7 @@ func (m *markup) named(root *element) {
 		switch {
 		case m.commented(n.at) || liquid(root, n.at):
 		case strings.TrimSpace(n.name) != n.name:
-			m.report.warn(m.src, n.at, "", "{{%s}} names no named value and stays as it is", n.name)
+			m.report.warn(m.src, n.at, "", "{{%s}} does not match a named value and is left unchanged", n.name)
 		default:
 			m.refuse(n.at, "named value %q does not exist", n.name)
 		}
@@ -313,7 +313,7 @@ func (m *markup) startTag() {
 	m.i++
 	name := m.name()
 	if name == "" {
-		m.refuse(at, "< outside of an expression; write &lt;, or the name of an element")
+		m.refuse(at, "< must be followed by an element name, or be written as &lt; outside an expression")
 		return
 	}
 	if !m.room(at) {
@@ -329,7 +329,7 @@ func (m *markup) startTag() {
 		m.i++
 	}
 	if !strings.HasPrefix(m.rest(), ">") {
-		m.refuse(m.i, "the tag of <%s> is not closed; want an attribute, > or />", name)
+		m.refuse(m.i, "the tag <%s> is not closed; expected an attribute, > or />", name)
 		m.resync()
 	} else {
 		m.i++
@@ -359,9 +359,9 @@ func (m *markup) room(at int) bool {
 	m.elements++
 	switch {
 	case m.elements > m.limit:
-		m.refuse(at, "more than %d elements", MaxElements)
+		m.refuse(at, "the document has more than %d elements", MaxElements)
 	case len(m.open) > MaxDepth:
-		m.refuse(at, "elements more than %d deep", MaxDepth)
+		m.refuse(at, "elements are nested more than %d levels deep", MaxDepth)
 	default:
 		return true
 	}
@@ -378,7 +378,7 @@ func (m *markup) endTag() {
 	if strings.HasPrefix(m.rest(), ">") {
 		m.i++
 	} else {
-		m.refuse(at, "the end tag </%s is not closed; want >", name)
+		m.refuse(at, "the end tag </%s is not closed; expected >", name)
 		m.resync()
 	}
 	for n := len(m.open) - 1; n > 0; n-- {
@@ -391,9 +391,9 @@ func (m *markup) endTag() {
 	}
 	expected := ""
 	if len(m.open) > 1 {
-		expected = "; want </" + m.top().name + ">"
+		expected = "; expected </" + m.top().name + ">"
 	}
-	m.refuse(at, "</%s> closes nothing%s", name, expected)
+	m.refuse(at, "</%s> has no matching start tag%s", name, expected)
 }
 
 // name parses a name; "" if there is none.
@@ -425,23 +425,23 @@ func (m *markup) attribute(e *element) bool {
 	}
 	m.space()
 	if !strings.HasPrefix(m.rest(), "=") {
-		m.refuse(a.at, "attribute %s of <%s> has no value; want %s=\"…\"", a.name, e.name, a.name)
+		m.refuse(a.at, "attribute %s of <%s> has no value; expected %s=\"…\"", a.name, e.name, a.name)
 		return true
 	}
 	m.i++
 	m.space()
 	if s := m.rest(); s == "" || s[0] != '"' && s[0] != '\'' {
-		m.refuse(m.i, "the value of %s is not in quotes", a.name)
+		m.refuse(m.i, "the value of %s must be in quotes", a.name)
 		return false
 	}
 	m.value(&a)
 	if e.attribute(a.name) != nil {
-		m.refuse(a.at, "attribute %s is there twice", a.name)
+		m.refuse(a.at, "duplicate attribute %s", a.name)
 		return true
 	}
 	e.attributes = append(e.attributes, a)
 	if len(e.attributes) > MaxAttributes {
-		m.refuse(a.at, "more than %d attributes", MaxAttributes)
+		m.refuse(a.at, "the element has more than %d attributes", MaxAttributes)
 		m.stopped = true
 	}
 	return !m.stopped
@@ -453,7 +453,7 @@ func (m *markup) value(a *attribute) {
 	m.i++
 	m.text(&a.parts, quote, a.name)
 	if m.i >= len(m.src.text) {
-		m.refuse(start, "the value of %s is not closed; want %c", a.name, quote)
+		m.refuse(start, "the value of %s is not closed; expected %c", a.name, quote)
 		return
 	}
 	m.i++

@@ -12,11 +12,11 @@ import (
 // nor a word of it, and each still says where it is and what is allowed.
 func TestProblemsKeepSecrets(t *testing.T) {
 	for _, tt := range []struct{ secret, element, want string }{
-		{"hunter-two", `<set-backend-service base-url="{{x}}"/>`, `base-url is "***"; want http://`},
-		{`hunter"\two`, `<set-backend-service base-url='ftp://{{x}}'/>`, `base-url is "ftp://***"; want http://`},
-		{"hunter-two", `<set-backend-service backend-id="{{x}}"/>`, `backend-id "***": there is no such backend`},
-		{"hunter-two", `<rate-limit calls="{{x}}" renewal-period="60"/>`, `calls is "***"; want a whole number`},
-		{"86", `<rate-limit calls="1" renewal-period="{{x}}00000"/>`, `renewal-period is "***00000"; want a whole number`},
+		{"hunter-two", `<set-backend-service base-url="{{x}}"/>`, `base-url is "***"; it must be an http://`},
+		{`hunter"\two`, `<set-backend-service base-url='ftp://{{x}}'/>`, `base-url is "ftp://***"; it must be an http://`},
+		{"hunter-two", `<set-backend-service backend-id="{{x}}"/>`, `backend-id "***" is not a backend`},
+		{"hunter-two", `<rate-limit calls="{{x}}" renewal-period="60"/>`, `calls is "***"; it must be an integer`},
+		{"86", `<rate-limit calls="1" renewal-period="{{x}}00000"/>`, `renewal-period is "***00000"; it must be an integer`},
 		{"hunter-two", `<set-variable name="v" value="@({{x}})"/>`, "p.xml:1:"},
 		{"hunter + two", `<set-variable name="v" value="@(1 + {{x}})"/>`, "p.xml:1:"},
 		{"<hunter/><two/>", `{{x}}`, "p.xml:1:"},

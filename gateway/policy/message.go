@@ -23,7 +23,7 @@ func methodKind() kind {
 				return nil
 			}
 			if m := value.constant(); m != "" && !httpguts.ValidHeaderFieldName(m) {
-				c.refuse(value.src, value.at, "method %q is no method; want GET, POST and the like", m)
+				c.refuse(value.src, value.at, "method %q is not a valid HTTP method, such as GET or POST", m)
 				return nil
 			}
 			return func(_ context.Context, r *run) error {
@@ -55,7 +55,7 @@ func statusKind() kind {
 func compileStatus(c *compiler, _ *element, t terms) runner {
 	code, reason := t["code"].constant(), t["reason"].constant()
 	if n, err := strconv.Atoi(strings.TrimSpace(code)); err == nil && reason != "" && !strings.EqualFold(reason, http.StatusText(n)) {
-		c.warn(t["reason"].src, t["reason"].at, "reason %q is context.Response.StatusReason and is not sent, clients get %q: put it in a body or a header", reason, strings.TrimSpace(code+" "+http.StatusText(n)))
+		c.warn(t["reason"].src, t["reason"].at, "reason %q only sets context.Response.StatusReason, and clients receive %q; to send it, put it in the body or a header", reason, strings.TrimSpace(code+" "+http.StatusText(n)))
 	}
 	return func(_ context.Context, r *run) error {
 		code := t["code"].number(r, http.StatusOK)
@@ -87,7 +87,7 @@ func bodyKind() kind {
 func compileBody(c *compiler, e *element, t terms) runner {
 	for _, name := range []string{"template", "xsi-nil"} {
 		if t[name] != nil && (name != "template" || t[name].constant() != "none") {
-			c.refuse(e.src, e.attribute(name).at, "%s=%q: Liquid templates are not supported; want text or an expression", name, t[name].literal)
+			c.refuse(e.src, e.attribute(name).at, "%s=%q: Liquid templates are not supported; use text or an expression", name, t[name].literal)
 			return nil
 		}
 	}
@@ -160,7 +160,7 @@ const maxReplaced = 4 << 20
 
 func compileReplace(c *compiler, _ *element, t terms) runner {
 	if t["from"].program == nil && t["from"].literal == "" {
-		c.refuse(t["from"].src, t["from"].at, "from is empty; want the text to look for")
+		c.refuse(t["from"].src, t["from"].at, "from must not be empty; set it to the text to replace")
 		return nil
 	}
 	response := c.toResponse()
@@ -172,7 +172,7 @@ func compileReplace(c *compiler, _ *element, t terms) runner {
 		} = r.x.Request
 		if response {
 			if r.x.Response == nil {
-				return r.did("there is no response to look through")
+				return r.did("there is no response to search")
 			}
 			message = r.x.Response
 		}
@@ -185,13 +185,13 @@ func compileReplace(c *compiler, _ *element, t terms) runner {
 		}
 		n := bytes.Count(data, []byte(from))
 		if h, _ := r.header(response); n == 0 && h.Get("Content-Encoding") != "" {
-			return r.did("the body is compressed, nothing is found in it: remove Accept-Encoding in <inbound>")
+			return r.did("the body is compressed and cannot be searched; remove Accept-Encoding in <inbound>")
 		}
 		if n == 0 {
-			return r.did("the body has no such text")
+			return r.did("the text was not found in the body")
 		}
 		if len(data)+n*(len(to)-len(from)) > maxReplaced {
-			return &valueError{fmt.Sprintf("the body would have more than %d bytes", maxReplaced)}
+			return &valueError{fmt.Sprintf("the body would exceed %d bytes", maxReplaced)}
 		}
 		message.SetBody(bytes.ReplaceAll(data, []byte(from), []byte(to)))
 		return r.did(fmt.Sprintf("replaced %d times", n))

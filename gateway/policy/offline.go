@@ -194,7 +194,7 @@ func answerOf(s string) (status int, err error) {
 	}
 	status, err = strconv.Atoi(s)
 	if err != nil || status < 200 || status > 599 {
-		return 0, fmt.Errorf("backend response %q: want a status from 200 to 599, timeout or refused", s)
+		return 0, fmt.Errorf("backend response %q must be a status from 200 to 599, timeout or refused", s)
 	}
 	return status, nil
 }

@@ -18,7 +18,7 @@ func (s *source) pastedHint(at int) string {
 	line, _, _ := strings.Cut(s.text[from:to], "\n")
 	line, _, _ = strings.Cut(line, "<!--")
 	if c, found := pasted.Nearest(line, at-from); found && !s.inNamedValue(from+c.Offset) {
-		return "; the line has " + c.String()
+		return "; the line contains " + c.String()
 	}
 	return ""
 }

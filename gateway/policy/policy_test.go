@@ -281,14 +281,14 @@ func TestLimits(t *testing.T) {
 		o          Options
 		want       string
 	}{
-		{"text", strings.Repeat(" ", MaxText+1), Options{}, "more than 1048576 bytes"},
-		{"named", strings.Repeat("{{a}}", 2000), Options{NamedValues: map[string]string{"a": strings.Repeat("x", 1000)}}, "more than 1048576 bytes"},
+		{"text", strings.Repeat(" ", MaxText+1), Options{}, "exceeds 1048576 bytes"},
+		{"named", strings.Repeat("{{a}}", 2000), Options{NamedValues: map[string]string{"a": strings.Repeat("x", 1000)}}, "exceeds 1048576 bytes"},
 		{"elements", strings.Repeat("<base />", MaxElements+1), Options{}, "more than 10000 elements"},
-		{"depth", strings.Repeat("<choose>", MaxDepth+1), Options{}, "more than 100 deep"},
-		{"fragments", `<include-fragment fragment-id="a" />`, Options{Fragments: double}, "fragments more than 16 deep"},
+		{"depth", strings.Repeat("<choose>", MaxDepth+1), Options{}, "more than 100 levels deep"},
+		{"fragments", `<include-fragment fragment-id="a" />`, Options{Fragments: double}, "fragments are nested more than 16 levels deep"},
 		{"brackets", `<set-method>@(` + strings.Repeat(`$"{`, 5000), Options{}, "not closed"},
 		{"problems", strings.Repeat("<nothing />", 500), Options{}, "more problems are not shown"},
-		{"utf8", "<a>\xff</a>", Options{}, "not UTF-8"},
+		{"utf8", "<a>\xff</a>", Options{}, "not valid UTF-8"},
 	}
 	for _, tt := range tests {
 		tree, problems := Read(Document{Name: "p", Text: []byte(tt.text)}, ScopeAPI, tt.o)

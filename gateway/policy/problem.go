@@ -64,7 +64,7 @@ func (list Problems) without(masked Problems) Problems {
 			list[i] = masked[at]
 			continue
 		}
-		list[i].Path, list[i].Message = "", "a secret named value does not fit in this document; what is wrong would show it: try another text in its place"
+		list[i].Path, list[i].Message = "", "a secret named value makes this document invalid, and the details are hidden because they would reveal it; to see them, substitute a value that is not secret"
 	}
 	return slices.Compact(list)
 }

@@ -38,5 +38,5 @@ func protocolOf(scheme string, h http.Header) string {
 // ForeignText returns the message for a request over a protocol that its API
 // does not accept.
 func ForeignText(protocols []string, over string) string {
-	return "the API answers over " + strings.Join(protocols, ", ") + ", not over " + over
+	return "the API accepts " + strings.Join(protocols, ", ") + ", not " + over
 }

@@ -18,7 +18,7 @@ func queryKind() kind {
 				return nil
 			}
 			if len(values) == 0 && t["exists-action"].constant() != "delete" && (t["exists-action"] == nil || t["exists-action"].program == nil) {
-				c.warn(e.src, e.at, "<set-query-parameter> without <value> sets nothing; write exists-action=\"delete\" to remove the parameter")
+				c.warn(e.src, e.at, "<set-query-parameter> without <value> has no effect; to remove the parameter, set exists-action=\"delete\"")
 			}
 			return func(_ context.Context, r *run) error {
 				return r.setParameter(t["name"].name(r), t["exists-action"].choice(r, "override"), values)
@@ -32,7 +32,7 @@ func (r *run) setParameter(name, action string, values []*term) error {
 	q := parseQuery(r.x.Request.HTTP.URL.RawQuery)
 	switch {
 	case action == "skip" && q.has(name):
-		return r.did("query parameter " + name + " is there")
+		return r.did("query parameter " + name + " is already set")
 	case action != "delete" && len(values) == 0:
 		return r.did("query parameter " + name + " has no value")
 	case action == "delete" || action == "override":

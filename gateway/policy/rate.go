@@ -56,10 +56,10 @@ type limit struct {
 
 func compileRate(c *compiler, e *element, t terms) runner {
 	if c.scope == ScopeGlobal {
-		c.refuse(e.src, e.at, "<rate-limit> in the global document; it may stand in those of a product, an API or an operation. <rate-limit-by-key> may stand here")
+		c.refuse(e.src, e.at, "<rate-limit> is not allowed in the global policy; move it to a product, API or operation policy, or use <rate-limit-by-key>")
 		return nil
 	}
-	c.warn(e.src, e.at, "<rate-limit> counts for each subscription, and there are none yet: it counts for each address of clients; <rate-limit-by-key> counts for what its counter-key says")
+	c.warn(e.src, e.at, "<rate-limit> counts per client address because subscriptions are not supported yet; to count by another key, use <rate-limit-by-key>")
 	c.flow = rateFlow(t)
 	o := &rate{t: t, limits: []limit{limitOf(t)}}
 	if !c.only(e, "api") {
@@ -96,7 +96,7 @@ func (o *rate) child(c *compiler, e *element, above limit) (limit, bool) {
 	l := limitOf(t)
 	who := cmp.Or(t["id"].constant(), t["name"].constant())
 	if who == "" {
-		c.refuse(e.src, e.at, "<%s> has neither id nor name; want one", e.name)
+		c.refuse(e.src, e.at, "<%s> must have an id or a name", e.name)
 		return limit{}, false
 	}
 	l.api = who

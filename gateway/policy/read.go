@@ -9,7 +9,7 @@ func Read(d Document, s Scope, o Options) (*Tree, Problems) {
 	r := &report{file: d.Name}
 	src, ok := newSource(d, &o)
 	if !ok {
-		r.refuse(src, 0, "", "more than %d bytes, with named values", MaxText)
+		r.refuse(src, 0, "", "the document exceeds %d bytes, including named values", MaxText)
 		return nil, r.sorted()
 	}
 	root, m := readMarkup(src, r, MaxElements)
@@ -46,7 +46,7 @@ func (c *compiler) document(t *Tree, root *element) {
 	}
 	switch {
 	case len(root.children) == 0:
-		c.refuse(root.src, 0, "no elements; want <policies>")
+		c.refuse(root.src, 0, "the document has no elements; expected <policies>")
 	case root.children[0].name == "policies":
 		c.policies(t, root.children)
 	case slices.ContainsFunc(root.children, isSection):
@@ -70,7 +70,7 @@ func (t *Tree) inherit(list ...section) {
 // missing sections are empty.
 func (c *compiler) policies(t *Tree, roots []*element) {
 	for _, extra := range roots[1:] {
-		c.refuse(extra.src, extra.at, "<%s> behind </policies>; a document has one root", extra.name)
+		c.refuse(extra.src, extra.at, "<%s> cannot follow </policies>; a document must have a single root element", extra.name)
 	}
 	e := roots[0]
 	if c.noText(e) {
@@ -81,7 +81,7 @@ func (c *compiler) policies(t *Tree, roots []*element) {
 		return
 	}
 	if !slices.ContainsFunc(e.children, func(e *element) bool { return e.name == inbound.String() }) {
-		c.warn(e.src, e.at, "no <inbound>: the policies of outer scopes do not apply; write <inbound><base /></inbound> if they shall")
+		c.warn(e.src, e.at, "<inbound> is missing, so the inbound policies of outer scopes do not apply; to apply them, add <inbound><base /></inbound>")
 	}
 }
 
@@ -92,9 +92,9 @@ func (c *compiler) sections(t *Tree, around *element) {
 		s, is := parseSection(e.name)
 		switch {
 		case !is:
-			c.refuse(e.src, e.at, "<%s> is no section; want inbound, backend, outbound and on-error", e.name)
+			c.refuse(e.src, e.at, "<%s> is not a section; the sections are inbound, backend, outbound and on-error", e.name)
 		case seen[s]:
-			c.refuse(e.src, e.at, "<%s> is there twice", e.name)
+			c.refuse(e.src, e.at, "duplicate section <%s>", e.name)
 		case c.known(e, nil) && c.noText(e):
 			c.section = s
 			t.parts[s] = block{steps: c.steps(e.children)}

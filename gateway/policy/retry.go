@@ -39,11 +39,11 @@ type retry struct {
 
 func compileRetry(c *compiler, e *element, t terms) runner {
 	if t["max-interval"] != nil && t["delta"] == nil {
-		c.warn(e.src, t["max-interval"].at, "max-interval without delta: the interval is fixed, and cut to max-interval")
+		c.warn(e.src, t["max-interval"].at, "max-interval is set without delta, so the interval is fixed and capped at max-interval")
 	}
 	unpaused := t["interval"].constant() == "0" && (t["delta"] == nil || t["delta"].constant() == "0")
 	if n, err := strconv.Atoi(t["count"].constant()); err == nil && n > maxImmediateRetries && unpaused {
-		c.warn(e.src, t["count"].at, "count %d without a pause: a backend that fails is asked up to %d times at once for each request, unless safety.retryBudget bounds it; want an interval, or a count of at most %d", n, n+1, maxImmediateRetries)
+		c.warn(e.src, t["count"].at, "count %d with no interval sends each request to a failing backend up to %d times without a pause, unless safety.retryBudget limits it; set an interval, or a count of at most %d", n, n+1, maxImmediateRetries)
 	}
 	o := &retry{t: t, steps: c.steps(e.children)}
 	c.flow = nestedFlow(o.steps)
@@ -55,7 +55,7 @@ func (o *retry) run(ctx context.Context, r *run) error {
 	self := r.step
 	for pass := 0; ; pass++ {
 		if r.x.Trace != nil {
-			r.note(fmt.Sprintf("pass %d of at most %d", pass+1, p.count+1))
+			r.note(fmt.Sprintf("attempt %d of at most %d", pass+1, p.count+1))
 		}
 		err := r.steps(ctx, o.steps)
 		if pass == p.count || !o.again(r, err) {
@@ -71,7 +71,7 @@ func (o *retry) run(ctx context.Context, r *run) error {
 
 // ErrNoBudget means that the retry budget allows no further pass. The result of
 // the last pass stands.
-var ErrNoBudget = errors.New("the retry budget is used up")
+var ErrNoBudget = errors.New("the retry budget is exhausted")
 
 // pause waits for the next pass and prepares r for it. On an error r stays as
 // the last pass left it.
@@ -79,11 +79,11 @@ func (o *retry) pause(ctx context.Context, r *run, self *step, d time.Duration) 
 	last := r.step
 	r.step = self
 	if r.x.Trace != nil {
-		r.note("again in " + d.String())
+		r.note("retrying in " + d.String())
 	}
 	if err := r.waits(func() error { return r.h.Wait(ctx, d) }); err != nil {
 		if r.x.Trace != nil {
-			r.note("no other pass: " + err.Error())
+			r.note("not retrying: " + err.Error())
 		}
 		r.step = last
 		return err

@@ -26,7 +26,7 @@ func compileRewrite(c *compiler, e *element, t terms) runner {
 	if text := pattern.constant(); text != "" {
 		plain, _ := expand(text, func(string, bool) (string, bool) { return "x", true })
 		if _, err := url.Parse(rooted(plain)); err != nil {
-			c.refuse(pattern.src, pattern.at, "template %q; want a path and maybe a query", text)
+			c.refuse(pattern.src, pattern.at, "template %q must be a path with an optional query", text)
 			return nil
 		}
 	}
@@ -44,7 +44,7 @@ func compileRewrite(c *compiler, e *element, t terms) runner {
 		}
 		u, err := url.Parse(rooted(text))
 		if err != nil {
-			return &valueError{fmt.Sprintf("template gives %q, which is no path", text)}
+			return &valueError{fmt.Sprintf("template evaluates to %q, which is not a valid path", text)}
 		}
 		q := parseQuery(u.RawQuery)
 		if copied.isTrue(r, true) {

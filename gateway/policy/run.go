@@ -142,10 +142,10 @@ func (r *run) steps(ctx context.Context, list []step) error {
 func (r *run) one(ctx context.Context, s *step) error {
 	r.taken++
 	if r.taken > MaxSteps {
-		return &valueError{fmt.Sprintf("more than %d policies in one request", MaxSteps)}
+		return &valueError{fmt.Sprintf("the request ran more than %d policies", MaxSteps)}
 	}
 	if r.worked() > MaxTime {
-		return &valueError{fmt.Sprintf("the policies of one request worked for more than %v", MaxTime)}
+		return &valueError{fmt.Sprintf("the policies of the request ran for more than %v", MaxTime)}
 	}
 	around := r.step
 	r.step = s

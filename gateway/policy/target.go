@@ -31,14 +31,14 @@ type target struct {
 func compileTarget(c *compiler, e *element, t terms) runner {
 	o := &target{address: t["base-url"], id: t["backend-id"]}
 	if (o.address == nil) == (o.id == nil) {
-		c.refuse(e.src, e.at, "<set-backend-service> has both or neither of base-url and backend-id; want one")
+		c.refuse(e.src, e.at, "<set-backend-service> must have exactly one of base-url and backend-id")
 		return nil
 	}
 	c.flow = o.flow
 	if o.id != nil {
 		id := o.id.constant()
 		if id != "" && c.o.Backend != nil && !c.o.Backend(id) {
-			c.refuse(o.id.src, o.id.at, "backend-id %q: there is no such backend or pool for requests", id)
+			c.refuse(o.id.src, o.id.at, "backend-id %q is not a backend or pool that can receive requests", id)
 		}
 		return func(_ context.Context, r *run) error {
 			id := o.id.name(r)
@@ -70,7 +70,7 @@ func parseTarget(address string) (*url.URL, string) {
 		u.Scheme = "http" + u.Scheme[len("ws"):]
 	}
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.Fragment != "" {
-		return nil, "is " + strconv.Quote(address) + "; want http:// or https://, a host and maybe a path and a query"
+		return nil, "is " + strconv.Quote(address) + "; it must be an http:// or https:// URL with a host, and an optional path and query"
 	}
 	return u, ""
 }
@@ -87,7 +87,7 @@ func (o *target) byURL(_ context.Context, r *run) error {
 		}
 	}
 	if r.x.Target.Backend != "" {
-		return r.did("base-url has no effect behind backend-id " + r.x.Target.Backend)
+		return r.did("base-url has no effect after backend-id " + r.x.Target.Backend)
 	}
 	if u.RawQuery != "" { // it precedes the query of the request
 		now, bare := *r.x.Request.HTTP.URL, *u

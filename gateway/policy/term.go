@@ -36,19 +36,19 @@ func (a attr) check(value string) string {
 	switch a.want {
 	case wantName:
 		if strings.TrimSpace(value) == "" {
-			return "is empty"
+			return "must not be empty"
 		}
 	case wantBool:
 		if !strings.EqualFold(value, "true") && !strings.EqualFold(value, "false") {
-			return fmt.Sprintf("is %q; want true or false%s", value, a.orCode())
+			return fmt.Sprintf("is %q; it must be true or false%s", value, a.orCode())
 		}
 	case wantNumber:
 		if _, ok := a.number(value); !ok {
-			return fmt.Sprintf("is %q; want a whole number from %d to %d%s", value, a.min, a.max, a.orCode())
+			return fmt.Sprintf("is %q; it must be an integer between %d and %d%s", value, a.min, a.max, a.orCode())
 		}
 	case wantChoice:
 		if !slices.Contains(a.choices, value) {
-			return fmt.Sprintf("is %q; want %s%s", value, joined(a.choices, " or "), a.orCode())
+			return fmt.Sprintf("is %q; it must be %s%s", value, joined(a.choices, " or "), a.orCode())
 		}
 	}
 	return ""
