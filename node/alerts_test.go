@@ -20,7 +20,7 @@ func TestAlertedMetrics(t *testing.T) {
 	c := startRegions(t, ownGateways, one)
 	descs := make(chan *prometheus.Desc)
 	go func() {
-		c.list[0].Registry.Describe(descs)
+		c.list[0].registry.Describe(descs)
 		close(descs)
 	}()
 	labels, parts := map[string][]string{}, regexp.MustCompile(`fqName: "(\w+)".*variableLabels: \{([^}]*)\}`)

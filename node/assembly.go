@@ -4,31 +4,33 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"meridian/admin"
 	"meridian/admin/api"
 	"meridian/configs"
-	"meridian/node/base"
-	"meridian/node/beacon"
 	"meridian/node/current"
 	"meridian/node/delivery"
+	"meridian/node/journal"
 	"meridian/node/latency"
+	"meridian/node/lifecycle"
 	"meridian/node/members"
+	"meridian/node/problems"
 	"meridian/node/roster"
 	"meridian/node/secretstore"
 	"meridian/node/startup"
+	"meridian/node/statefile"
 	"meridian/node/views"
+	"meridian/routing"
 )
 
 // assembly is a Node under construction, plus the components that are needed only to
 // build others.
 type assembly struct {
 	*Node
-	options      Options
 	delivery     *delivery.Delivery
 	secretValues *secretstore.Values
-	beacon       *beacon.Beacon
 }
 
 // New creates a node and binds its sockets. Nothing is served until Start, and nothing
@@ -41,15 +43,20 @@ func New(o Options) (*Node, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	common, err := base.New(o.Config, *o.system, o.Version, o.Logger, o.Registry)
-	if err != nil {
+	n := &assembly{Node: &Node{options: o, config: o.Config, log: o.Logger, registry: o.Registry}}
+	if err := n.openDataDir(); err != nil {
 		return nil, err
 	}
-	n := &assembly{Node: &Node{Base: common}, options: o}
 	for _, do := range []func() error{
-		n.newBasics,
 		n.checkFiles,
 		n.newMembers,
+		n.newPublisher,
+		n.newLoad,
+		n.newSamples,
+		n.newObserver,
+		n.newOverrides,
+		n.newEdge,
+		n.newUsage,
 		n.newBeacon,
 		n.newChallenges,
 		n.newPlans,
@@ -72,75 +79,73 @@ func New(o Options) (*Node, error) {
 		n.newAdmin,
 	} {
 		if err := do(); err != nil {
-			n.End()
-			return nil, errors.Join(err, n.Stop(context.Background()))
+			return nil, errors.Join(err, n.stop(context.Background()))
 		}
 	}
 	return n.Node, nil
 }
 
-func (n *assembly) newBasics() (err error) {
-	if n.current, err = current.NewPublisher(n.Log, n.Registry); err != nil {
-		return fmt.Errorf("registering metrics: %w", err)
+// openDataDir creates the support objects that most components use. If it fails, there
+// is nothing to stop.
+func (n *assembly) openDataDir() (err error) {
+	n.group, n.problems = lifecycle.New(n.log), &problems.List{}
+	if n.journal, err = journal.New(n.group.Started(), n.log); err != nil {
+		return fmt.Errorf("creating the event log: %w", err)
 	}
-	if err := registerMetrics(n.Registry, n.Version, n.current.Load); err != nil {
+	n.state, err = statefile.Open(statefile.Options{
+		Path: n.config.DataDir, Started: n.group.Started(), Logger: n.log, Problems: n.problems, Event: n.journal.Event,
+	})
+	if err != nil {
 		return err
 	}
-	planApplied := debounce(n.Group, planSettleTime, n.options.Settled)
-	n.current.Published = func(prev, next *current.Live) {
-		n.Journal.Published(prev, next)
-		n.usage.Follow(prev, next)
-		n.edge.FollowLocation(next)
-		n.edge.FollowPlan(next)
-		n.beacon.Follow(next)
-		n.samples.SetEnabled(n.Config.Gateway != nil && next.Service.Learning.Mode != configs.LearnOff)
-		n.certs.Follow(prev, next)
-		n.drills.Follow(next)
-		if prev == nil || prev.Service != next.Service {
-			n.load.Follow(next.Service.Autoscale, time.Now())
-		}
-		n.roster.Follow(prev, next)
-		n.observer.Follow(prev, next)
-		if next.Recompiled(prev) {
-			planApplied()
-		}
-	}
+	n.startup = startup.New(startup.Options{
+		HadPlan: n.state.Exists(statefile.Plan), Group: n.group, Logger: n.log, Problems: n.problems, Event: n.journal.Event,
+	})
 	return nil
 }
 
 // checkFiles fails a first start if a key or certificate file is unusable. On later
 // starts, each component handles its own files.
 func (n *assembly) checkFiles() error {
-	if n.HadPlan {
+	if n.startup.HadPlan() {
 		return nil
 	}
-	return n.Config.CheckFiles()
+	return n.config.CheckFiles()
 }
 
-// newMembers creates the membership and the components that need no plan.
 func (n *assembly) newMembers() (err error) {
+	c := n.config
 	n.members, err = members.New(members.Options{
-		Self: members.Describe(n.Config, n.Version), Cluster: n.Config.Cluster,
-		Group: n.Group, State: n.State, Startup: n.Startup, Logger: n.Log, Event: n.Journal.Event,
+		Self: members.Describe(c, n.options.Version), Cluster: c.Cluster,
+		Group: n.group, State: n.state, Startup: n.startup, Logger: n.log, Event: n.journal.Event,
 	})
 	if err != nil {
 		return err
 	}
-	n.members.Base = n.Base
-	if err := n.newLoad(); err != nil {
+	n.delivery = delivery.New(delivery.Options{Name: c.Name, Location: c.Location, Cluster: n.members, Group: n.group, Logger: n.log})
+	n.members.Handle(delivery.Method, n.delivery.Handler(n.members.Tables().States(), n.applyPush))
+	return nil
+}
+
+func (n *assembly) newPublisher() (err error) {
+	c, o := n.config, current.Options{Logger: n.log, Registerer: n.registry}
+	if !n.members.Standalone() {
+		o.Home = c.Location
+	}
+	if c.Roles.Probe {
+		o.Voters, o.HasReferences = []routing.LocationName{c.Location}, len(c.Probe.References) > 0
+	}
+	if n.current, err = current.NewPublisher(o); err != nil {
 		return err
 	}
-	n.samples = latency.NewCollector(n.Config.Location)
-	if err := n.Registry.Register(n.samples); err != nil {
+	return registerMetrics(n.registry, n.options.Version, n.current.Load)
+}
+
+func (n *assembly) newSamples() error {
+	n.samples = latency.NewCollector(n.config.Location)
+	if err := n.registry.Register(n.samples); err != nil {
 		return fmt.Errorf("registering metrics: %w", err)
 	}
-	n.newObserver()
-	n.delivery = delivery.New(delivery.Options{Name: n.Config.Name, Location: n.Config.Location, Cluster: n.members, Group: n.Group, Logger: n.Log})
-	n.delivery.Members = n.members
-	n.members.Handle(delivery.Method, n.delivery.Handler(n.members.Tables().States(), n.applyPush))
-	n.newOverrides()
-	n.newEdge()
-	n.newUsage()
 	return nil
 }
 
@@ -150,10 +155,9 @@ func (n *assembly) newCluster() error {
 	if n.members.Standalone() {
 		return nil
 	}
-	n.current.Home = n.Config.Location
 	n.relays = startup.NewLateListener("relays")
-	n.OnStop("cluster", n.stopCluster)
-	if err := n.bindCluster(); err != nil && !n.HadPlan {
+	n.group.OnStop("cluster", n.stopCluster)
+	if err := n.bindCluster(); err != nil && !n.startup.HadPlan() {
 		return err
 	}
 	return nil
@@ -163,10 +167,10 @@ func (n *assembly) newRoster() error {
 	o := roster.Options{
 		Registry: n.members, Membership: n.members, Tables: n.members.Tables(), Publisher: n.current,
 		StoreLater: n.members.StoreLater, PushAll: n.delivery.PushAll,
-		Primary: n.plans.Primary, ForgetAfter: n.Config.ForgetAfter, GatewaysChanged: n.plans.FollowGateways,
+		Primary: n.plans.Primary, ForgetAfter: n.config.ForgetAfter, GatewaysChanged: n.plans.FollowGateways,
 		DescribeGateway: n.edge.DescribeGateway, CloseListeners: n.edge.CloseListeners,
 		NodesChanged: n.edge.SetNodeIDs,
-		Group:        n.Group, Logger: n.Log,
+		Group:        n.group, Logger: n.log,
 	}
 	if n.edge.Gateway() != nil {
 		o.Gateway = n.edge.Gateway()
@@ -176,23 +180,36 @@ func (n *assembly) newRoster() error {
 }
 
 func (n *assembly) newViews() error {
-	n.views = &views.Views{
-		Base: n.Base, Current: n.current, Members: n.members, Orders: n.orders, Plans: n.plans, Secrets: n.secrets, Observer: n.observer,
-		Edge: n.edge, Names: n.names, Zone: n.dns.Delegation(), Scaling: n.scaling, Certs: n.certs, Notices: n.notices, Latency: n.latency, DNS: n.dns.Server(), AdminAddr: n.AdminAddr,
-	}
+	c := n.config
+	n.views = views.New(views.Options{
+		Self: members.Describe(c, n.options.Version), Started: n.group.Started(), DataDir: c.DataDir, Probe: c.Probe, Cluster: c.Cluster,
+		Snapshots: n.current, Registry: n.members, Peers: n.members, Keys: n.members, Tables: n.members.Tables(),
+		Overrides: n.overrides, Plans: n.plans, Secrets: n.secrets, Gateways: n.edge, Journal: n.journal,
+		DNS: n.dns.Server(), Gateway: n.edge.Gateway(), Prober: n.observer.Prober(),
+		Slow: n.observer.Slow, Units: n.scaling.Summary, NoteSteering: n.names.NoteSteering,
+		AdminAddr: n.AdminAddr, // the admin API is created later, because it serves these views
+		Problems:  n.problems, DiskError: n.state.Disk().Failed,
+		DNSProblems: func(l *current.Live) []api.Problem {
+			return slices.Concat(n.dns.Delegation().Problems(), n.names.Problems(l))
+		},
+		OtherProblems: func(l *current.Live) []api.Problem {
+			now := time.Now()
+			return slices.Concat(n.edge.Problems(l), n.scaling.Problems(l), n.certs.Problems(now), n.notices.Problems(l, now), n.latency.Problems())
+		},
+	})
 	return nil
 }
 
 func (n *assembly) newAdmin() (err error) {
-	c := &n.Config.Admin
-	if !n.Config.Roles.Admin || c.Listen == "" && c.Socket == "" {
+	c := &n.config.Admin
+	if !n.config.Roles.Admin || c.Listen == "" && c.Socket == "" {
 		return nil
 	}
-	learned := views.NewLatency(n.Config.Name, n.current.Serving, n.latency)
+	learned := views.NewLatency(n.config.Name, n.current.Serving, n.latency)
 	sources := admin.Sources{
 		Readiness: n.views, Status: n.views, Resolver: n.views, Geo: n.views,
-		Profiles: n.views, Locations: n.views, Location: n.views, Names: n.views, Zone: n.dns.Delegation(), Events: n.Journal,
-		Switches: n.orders, Changes: n.orders, Plan: n.plans, PlanEdit: n.plans, Past: n.plans,
+		Profiles: n.views, Locations: n.views, Location: n.views, Names: n.views, Zone: n.dns.Delegation(), Events: n.journal,
+		Switches: n.overrides, Changes: n.overrides, Plan: n.plans, PlanEdit: n.plans, Past: n.plans,
 		Nodes: n.views, Cluster: n.views, Secrets: n.secrets, Tokens: n.secrets, Records: n.challenges, Matrix: n.views,
 		Drills: n.drills, Reports: n.drills, Backends: n.edge, Listeners: n.edge, Requests: n.edge, Forecasts: n.forecasts,
 		Autoscale: n.scaling, Certificates: n.certs, Notified: n.notices,
@@ -202,28 +219,28 @@ func (n *assembly) newAdmin() (err error) {
 		sources.Health = n.views
 	}
 	audit, err := admin.OpenAudit(admin.AuditOptions{
-		Dir: AuditDir(n.Config.DataDir), Node: n.Config.Name, Logger: n.Component("audit"),
+		Dir: AuditDir(n.config.DataDir), Node: n.config.Name, Logger: n.log.With("component", "audit"),
 	})
 	if err != nil {
 		err = fmt.Errorf("opening the audit log: %w", err)
 	}
-	if err := n.Forgo("audit", "the audit log is not being written", err); err != nil {
+	if err := n.startup.ContinueWithout("audit", "the audit log is not being written", err); err != nil {
 		return err
 	}
 	if audit != nil {
 		n.audit = audit.Append
-		n.OnStop("audit log", func(context.Context) error { return audit.Close() })
+		n.group.OnStop("audit log", func(context.Context) error { return audit.Close() })
 	}
 	n.admin, err = admin.New(admin.Options{
-		Audit: audit, RetryCertificates: n.HadPlan, Bind: n.BindLater,
-		Listen: c.Listen, Socket: c.Socket, TLS: adminTLS(c), Authenticator: n.secrets, RequireAuth: c.AuthRequired, Resumed: n.Resumed,
-		Sources: sources, Gatherer: n.current.Gatherer(n.Registry),
-		Registerer: n.Registry, Logger: n.Component("admin"),
+		Audit: audit, RetryCertificates: n.startup.HadPlan(), Bind: n.startup.Listen,
+		Listen: c.Listen, Socket: c.Socket, TLS: adminTLS(c), Authenticator: n.secrets, RequireAuth: c.AuthRequired, Resumed: n.group.JustResumed,
+		Sources: sources, Gatherer: n.current.Gatherer(n.registry),
+		Registerer: n.registry, Logger: n.log.With("component", "admin"),
 	})
 	if err != nil {
 		return fmt.Errorf("binding the admin API: %w", err)
 	}
-	n.OnStop("admin API", n.admin.Shutdown)
+	n.group.OnStop("admin API", n.admin.Shutdown)
 	return nil
 }
 

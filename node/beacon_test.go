@@ -28,7 +28,7 @@ func TestBeacon(t *testing.T) {
 		return strings.Contains(fetch(us, gateway.BeaconScriptPath), `"http://contoso-`+r.location+"-01.regional.gtm.test:"+port+gateway.BeaconPingPath+`"`)
 	}
 	counter := func(r *member, name string) float64 {
-		families, _ := r.Registry.Gather()
+		families, _ := r.registry.Gather()
 		for _, f := range families {
 			if f.GetName() == name {
 				return f.GetMetric()[0].GetCounter().GetValue()

@@ -76,7 +76,7 @@ apis: [{name: bad, path: /page, backend: bad}]
 		return time.Since(start)
 	}, func() {
 		reset := []api.Switch{{Object: "backend/bad", Property: "breaker", Text: "closed", For: 2 * time.Second}}
-		must[api.Change](t)(us.Node.orders.Switch(t.Context(), reset, asked()))
+		must[api.Change](t)(us.Node.overrides.Switch(t.Context(), reset, asked()))
 		known("")
 	})
 	all := must[api.Breakers](t)(us.Node.edge.Breakers(t.Context()))
@@ -86,7 +86,7 @@ apis: [{name: bad, path: /page, backend: bad}]
 	if !hasEvent(jp.Node, "breaker_open", "bad") || hasEvent(us.Node, "breaker_open", "bad") || hasEvent(eu.Node, "breaker_open", "bad") {
 		t.Errorf("events: got %v, %v and %v, want one, at jp-1", kinds(jp.Node), kinds(us.Node), kinds(eu.Node))
 	}
-	must[api.Change](t)(us.Node.orders.Switch(t.Context(), []api.Switch{{Object: "backend/other", Property: "backendStatus", Text: current.Disabled}}, asked()))
+	must[api.Change](t)(us.Node.overrides.Switch(t.Context(), []api.Switch{{Object: "backend/other", Property: "backendStatus", Text: current.Disabled}}, asked()))
 	wait(t, "what the operator said", func() bool {
 		open, _ := eu.openAt(t, "jp-1")
 		return open == "bad/open/jp-1/false other/closed/jp-1/true other/closed/eu-1/true other/closed/us-1/true"

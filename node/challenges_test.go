@@ -20,7 +20,7 @@ func textsAt(t *testing.T, n *Node, name string) []string {
 	}}
 	out, err := r.LookupTXT(t.Context(), name)
 	if missing := (&net.DNSError{}); err != nil && (!errors.As(err, &missing) || !missing.IsNotFound) {
-		t.Errorf("TXT %s at %s: %v", name, n.Config.Name, err)
+		t.Errorf("TXT %s at %s: %v", name, n.config.Name, err)
 	}
 	slices.Sort(out)
 	return out

@@ -71,7 +71,7 @@ func checkService(path string, c *configs.Node) (CheckReport, error) {
 	compiler := &current.Compiler{Atlas: current.OpenAtlas, Log: slog.New(slog.DiscardHandler), ReadOnly: true}
 	if c != nil {
 		compiler.Databases, compiler.Node = c.Geo.Databases, c
-		compiler.Registered.Store(new(c.Registration()))
+		compiler.SetGateways(c.Registration())
 	}
 	g, err := compiler.Compile(b, path, intent.PlanVersion{Term: 1, Seq: 1}, nil)
 	if err != nil {

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/node/base"
 	"meridian/node/delivery"
 	"meridian/node/observer"
 	"meridian/node/plans"
 	"meridian/node/replica"
+	"meridian/node/startup"
 )
 
 func (n *Node) stopCluster(ctx context.Context) error {
@@ -22,7 +22,7 @@ func (n *Node) stopCluster(ctx context.Context) error {
 }
 
 func (n *Node) bindCluster() error {
-	if err := n.members.Bind(n.System.Network, n.stateChanged, n.Registry); err != nil {
+	if err := n.members.Bind(n.options.system.Network, n.stateChanged, n.registry); err != nil {
 		return err
 	}
 	return n.relays.Bind(func() (net.Listener, error) { return n.members.Transport().Relays(), nil })
@@ -32,14 +32,14 @@ func (n *Node) bindCluster() error {
 func (n *Node) startCluster() error {
 	n.roster.Join()
 	n.sendReport() // the admin API needs this node's own report too
-	n.Every("reports", observer.Interval, n.tick)
-	n.Every("challenges", time.Second, n.challenges.Expire)
-	n.Every("drills", observer.Interval, n.drills.Measure)
+	n.group.Every("reports", observer.Interval, n.tick)
+	n.group.Every("challenges", time.Second, n.challenges.Expire)
+	n.group.Every("drills", observer.Interval, n.drills.Measure)
 	n.scaling.Start(n.audit)
 	if n.members.Standalone() {
 		return nil
 	}
-	return n.Spare(base.Part{Subject: "cluster", Without: "this node is disconnected from the cluster and receives no changes", Get: n.joinCluster})
+	return n.startup.Start(startup.Component{Subject: "cluster", Consequence: "this node is disconnected from the cluster and receives no changes", Start: n.joinCluster})
 }
 
 // joinCluster starts gossip and begins to follow the cluster's plan.
@@ -48,7 +48,7 @@ func (n *Node) joinCluster() error {
 		if err := n.bindCluster(); err != nil {
 			return err
 		}
-		if n.Running().Err() != nil { // the node is stopping, and stopCluster may already have run
+		if n.group.Context().Err() != nil { // the node is stopping, and stopCluster may already have run
 			return n.stopCluster(context.Background())
 		}
 		n.members.Register() // the registration now includes the bound addresses
@@ -56,8 +56,8 @@ func (n *Node) joinCluster() error {
 	if err := n.members.Transport().Start(); err != nil {
 		return fmt.Errorf("starting the cluster: %w", err)
 	}
-	n.Spawn(func() { n.plans.Follow(n.Running()) })
-	n.Spawn(func() { n.load.CatchUp(n.Running()) })
+	n.group.Go(func() { n.plans.Follow(n.group.Context()) })
+	n.group.Go(func() { n.load.CatchUp(n.group.Context()) })
 	return nil
 }
 
@@ -71,11 +71,11 @@ func (n *Node) catchUp() error {
 	if !n.members.Connected() {
 		return nil
 	}
-	n.members.CatchUp(n.Running())
-	ctx, cancel := context.WithTimeout(n.Running(), catchUpPlanTimeout)
+	n.members.CatchUp(n.group.Context())
+	ctx, cancel := context.WithTimeout(n.group.Context(), catchUpPlanTimeout)
 	defer cancel()
 	if err := n.plans.ApplyNewest(ctx); err != nil {
-		n.Log.Warn("newest plan not applied before serving", "error", err)
+		n.log.Warn("newest plan not applied before serving", "error", err)
 	}
 	n.current.Flush()
 	return nil
@@ -92,7 +92,7 @@ func (n *Node) stateChanged(kind cluster.Kind) {
 		n.members.StoreLater(kind)
 	case replica.KindRegistry:
 		if replica.Outlive(n.members.Tables(), n.members.Tables().Registry, string(n.members.ID())) { // another node had a newer registration of this node than the one on disk
-			n.Spawn(n.members.Register)
+			n.group.Go(n.members.Register)
 		}
 		n.roster.Update()
 		n.members.StoreLater(kind)
@@ -140,6 +140,6 @@ func (n *Node) applyPush(ctx context.Context, kind cluster.Kind, changed bool) d
 		n.challenges.Publish()
 		return delivery.Reply{Applied: n.current.Load() != nil, Durable: n.members.Store(kind) == nil}
 	}
-	err := n.orders.Apply()
+	err := n.overrides.Apply()
 	return delivery.Reply{Applied: n.current.Load() != nil, Durable: err == nil}
 }

@@ -42,7 +42,7 @@ func TestWithoutGossipKey(t *testing.T) {
 	c.down(t, us)
 	must[struct{}](t)(struct{}{}, os.Remove(us.world.path("gossip.key")))
 	c.up(t, us)
-	if us.members.Cluster.Load() != nil {
+	if us.members.Transport() != nil {
 		t.Fatal("got a cluster without a key")
 	}
 	before := us.seq()
@@ -73,7 +73,7 @@ func TestKeysComeBack(t *testing.T) {
 	}
 	c.up(t, us)
 	missing := func() (out []string) {
-		for _, p := range us.Problems.All() {
+		for _, p := range us.problems.All() {
 			out = append(out, p.Subject)
 		}
 		slices.Sort(out)

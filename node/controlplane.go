@@ -14,83 +14,85 @@ import (
 
 // This file constructs the components that accept and distribute changes.
 
-func (n *assembly) newOverrides() {
-	n.orders = overrides.New(overrides.Options{
-		Node: n.Config.Name, Tables: n.members.Tables(), Members: n.members, Delivery: n.delivery, Publisher: n.current,
-		CheckRelay: n.relayCheck().Relayable, Group: n.Group,
+func (n *assembly) newOverrides() error {
+	n.overrides = overrides.New(overrides.Options{
+		Node: n.config.Name, Tables: n.members.Tables(), Members: n.members, Delivery: n.delivery, Publisher: n.current,
+		CheckRelay: n.relayCheck().Relayable, Group: n.group,
 	})
+	return nil
 }
 
-func (n *assembly) newUsage() {
-	c := n.Config
+func (n *assembly) newUsage() error {
+	c := n.config
 	n.usage = usage.New(usage.Options{
 		Node: c.Name, DNS: c.Roles.DNS, Gateway: c.Roles.Gateway, Members: n.members,
 		Live: n.current.Load, APIs: n.edge.TakeUsedAPIs, Listeners: n.edge.ListenerCounts,
-		Group: n.Group, State: n.State, Logger: n.Log,
+		Group: n.group, State: n.state, Logger: n.log,
 	})
+	return nil
 }
 
 func (n *assembly) newChallenges() error {
 	n.challenges = challenges.New(challenges.Options{
-		Node: n.Config.Name, Tables: n.members.Tables(), Members: n.members, Publisher: n.current, Deliver: n.delivery.Deliver,
-		Event: n.Journal.Event, Logger: n.Log,
+		Node: n.config.Name, Tables: n.members.Tables(), Members: n.members, Publisher: n.current, Deliver: n.delivery.Deliver,
+		Event: n.journal.Event, Logger: n.log,
 	})
 	return nil
 }
 
 func (n *assembly) newPlans() (err error) {
-	c := n.Config
+	c := n.config
 	n.secretValues = secretstore.NewValues(n.members.Tables().Secrets)
 	compiler := &current.Compiler{
-		Atlas: n.options.atlas, Databases: c.Geo.Databases, Log: n.Log.With("component", "geo"),
+		Atlas: n.options.atlas, Databases: c.Geo.Databases, Log: n.log.With("component", "geo"),
 		Changed: n.current.CheckClientTable, Learned: n.current.Learned, Node: c, Secret: n.secretValues.Value,
 	}
 	compiler.SetGateways(n.members.RegisteredGateways()) // from the previous run, so that the first answers include them
 	n.plans, err = plans.New(plans.Options{
 		Node: c.Name, File: c.Service, Source: c.PlanSource,
-		Clustered: c.Cluster != nil, Pinned: c.Cluster != nil && c.Cluster.Pinned, HadPlan: n.Startup.HadPlan(),
+		Clustered: c.Cluster != nil, Pinned: c.Cluster != nil && c.Cluster.Pinned, HadPlan: n.startup.HadPlan(),
 		Compiler: compiler, Tables: n.members.Tables(), Publisher: n.current, Serve: n.applyPlan,
 		Members: n.members, RPC: n.members, Replicator: n.members, Deliver: n.delivery.Deliver,
-		Overrides: n.orders, CheckTraffic: n.usage.Check, SafeToRemove: n.edge.Drained,
-		WatchFiles: n.System.WatchFiles, ReadDocument: n.options.readDocument,
-		Event: n.Journal.Event, Group: n.Group, State: n.State, Logger: n.Log, Registerer: n.Registry,
+		Overrides: n.overrides, CheckTraffic: n.usage.Check, SafeToRemove: n.edge.Drained,
+		WatchFiles: n.options.system.WatchFiles, ReadDocument: n.options.readDocument,
+		Event: n.journal.Event, Group: n.group, State: n.state, Logger: n.log, Registerer: n.registry,
 	})
 	return err
 }
 
 func (n *assembly) newForecasts() error {
 	n.forecasts = preview.New(preview.Options{
-		Node: n.Config.Name, Members: n.members, Serving: n.current.Serving,
-		Simulate: n.orders.Simulate, CompileDraft: n.plans.CompileDraft, ClientRates: n.load.ClientRates,
+		Node: n.config.Name, Members: n.members, Serving: n.current.Serving,
+		Simulate: n.overrides.Simulate, CompileDraft: n.plans.CompileDraft, ClientRates: n.load.ClientRates,
 	})
 	return nil
 }
 
 func (n *assembly) newCertificates() (err error) {
 	n.certs, err = certificates.New(certificates.Options{
-		Node: n.Config.Name, Version: n.options.Version, Gateway: n.Config.Gateway != nil,
+		Node: n.config.Name, Version: n.options.Version, Gateway: n.config.Gateway != nil,
 		Tables: n.members.Tables(), Members: n.members, Challenges: n.challenges,
 		Live: n.current.Load, Ring: n.secretValues.Ring, Secret: n.secretValues.Value, Files: n.edge.CertificateFiles,
-		Event: n.Journal.Event, Group: n.Group, Logger: n.Log, Registerer: n.Registry,
+		Event: n.journal.Event, Group: n.group, Logger: n.log, Registerer: n.registry,
 	})
 	return err
 }
 
 func (n *assembly) newSecrets() error {
-	c := n.Config
+	c := n.config
 	n.secrets = secretstore.New(secretstore.Options{
 		Node: c.Name, KeyFile: c.SecretsKeyFile, Admin: c.Admin,
 		Values: n.secretValues, Tables: n.members.Tables(), Members: n.members, Deliver: n.delivery.Deliver,
-		Plans: n.plans, Live: n.current.Load, Startup: n.Startup, Problems: n.Problems,
+		Plans: n.plans, Live: n.current.Load, Startup: n.startup, Problems: n.problems,
 	})
 	return n.secrets.Open()
 }
 
 func (n *assembly) newNotices() (err error) {
 	n.notices, err = notify.New(notify.Options{
-		Node: n.Config.Name, Timing: n.options.notices, Tables: n.members.Tables(), Members: n.members,
+		Node: n.config.Name, Timing: n.options.notices, Tables: n.members.Tables(), Members: n.members,
 		Serving: n.current.Serving, Drills: n.drills.Drills,
-		Event: n.Journal.Event, Group: n.Group, Logger: n.Log, Registerer: n.Registry,
+		Event: n.journal.Event, Group: n.group, Logger: n.log, Registerer: n.registry,
 	})
 	return err
 }

@@ -27,7 +27,7 @@ func (n *assembly) handle(handlers map[string]cluster.Handler) {
 
 // gossipKeyFile returns the path of the gossip keys, or "" on a standalone node.
 func (n *assembly) gossipKeyFile() string {
-	if c := n.Config.Cluster; c != nil {
+	if c := n.config.Cluster; c != nil {
 		return c.KeyFile
 	}
 	return ""
@@ -35,7 +35,7 @@ func (n *assembly) gossipKeyFile() string {
 
 func (n *assembly) newLoad() (err error) {
 	n.load, err = load.New(load.Options{
-		Peers: n.members, HasGateway: n.Config.Roles.Gateway, Started: n.Group.Started(), Logger: n.Log, Registerer: n.Registry,
+		Peers: n.members, HasGateway: n.config.Roles.Gateway, Started: n.group.Started(), Logger: n.log, Registerer: n.registry,
 	})
 	if err == nil {
 		n.handle(n.load.Handlers())
@@ -45,20 +45,21 @@ func (n *assembly) newLoad() (err error) {
 
 func (n *assembly) relayCheck() edge.RelayCheck {
 	return edge.RelayCheck{
-		Location: n.Config.Location, HasGateway: n.Config.Gateway != nil, Others: n.members.Others, Transport: n.members, Group: n.Group,
+		Location: n.config.Location, HasGateway: n.config.Gateway != nil, Others: n.members.Others, Transport: n.members, Group: n.group,
 	}
 }
 
-func (n *assembly) newEdge() {
-	c := n.Config
+func (n *assembly) newEdge() error {
+	c := n.config
 	n.edge = edge.New(edge.Options{
 		Node: c.Name, Location: c.Location, Config: c.Gateway, GossipKeyFile: n.gossipKeyFile(), Resolvers: c.Resolver.Servers,
 		QuietPeriod: plans.SafeQuiet,
-		Snapshots:   n.current, Registry: n.members, Transport: n.members, Leaving: n.members.Leaving, Settings: n.orders.Settings,
+		Snapshots:   n.current, Registry: n.members, Transport: n.members, Leaving: n.members.Leaving, Settings: n.overrides.Settings,
 		PipelineConfig: func(s *configs.Service) pipeline.Config { return current.PipelineOf(s, c) },
-		Event:          n.Journal.Event, Group: n.Group, State: n.State, Startup: n.Startup, Logger: n.Log, Registerer: n.Registry,
+		Event:          n.journal.Event, Group: n.group, State: n.state, Startup: n.startup, Logger: n.log, Registerer: n.registry,
 	})
 	n.handle(n.edge.Handlers())
+	return nil
 }
 
 func (n *assembly) newGateway() error {
@@ -69,19 +70,20 @@ func (n *assembly) newGateway() error {
 	return n.edge.OpenGateway(o)
 }
 
-func (n *assembly) newObserver() {
-	c := n.Config
+func (n *assembly) newObserver() error {
+	c := n.config
 	n.observer = observer.New(observer.Options{
-		Node: c.Name, Location: c.Location, Config: c.Probe, Dialer: n.System.ProbeDialer,
+		Node: c.Name, Location: c.Location, Config: c.Probe, Dialer: n.options.system.ProbeDialer,
 		Live: n.current.Load, Publisher: n.current,
 		Registry: n.members, Gossip: n.members, Records: n.members, Tables: n.members.Tables(),
-		Changed: n.Journal.Observe, Event: n.Journal.Event, Group: n.Group, State: n.State, Logger: n.Log, Registerer: n.Registry,
+		Changed: n.journal.Observe, Event: n.journal.Event, Group: n.group, State: n.state, Logger: n.log, Registerer: n.registry,
 	})
 	n.handle(n.observer.Handlers())
+	return nil
 }
 
 func (n *assembly) newProber() error {
-	if !n.Config.Roles.Probe {
+	if !n.config.Roles.Probe {
 		return nil
 	}
 	return n.observer.OpenProber(n.names.Resolver())
@@ -89,28 +91,28 @@ func (n *assembly) newProber() error {
 
 func (n *assembly) newNames() (err error) {
 	n.names, err = lookup.New(lookup.Options{
-		Servers: n.Config.Resolver.Servers, Live: n.current.Load, Publisher: n.current,
-		Group: n.Group, State: n.State, Logger: n.Log, Registerer: n.Registry,
+		Servers: n.config.Resolver.Servers, Live: n.current.Load, Publisher: n.current,
+		Group: n.group, State: n.state, Logger: n.log, Registerer: n.registry,
 	})
 	return err
 }
 
 func (n *assembly) newDNS() (err error) {
 	n.dns, err = nameserver.New(nameserver.Options{
-		Config: n.Config.DNS, Serve: n.Config.Roles.DNS, GossipKeyFile: n.gossipKeyFile(),
+		Config: n.config.DNS, Serve: n.config.Roles.DNS, GossipKeyFile: n.gossipKeyFile(),
 		Serving: n.current.Serving, Resolver: n.names.Resolver(), Update: n.challenges.Update, UnknownLabel: n.beacon.Lookup,
-		Group: n.Group, State: n.State, Startup: n.Startup, Logger: n.Log, Registerer: n.Registry,
+		Group: n.group, State: n.state, Startup: n.startup, Logger: n.log, Registerer: n.registry,
 	})
 	return err
 }
 
 func (n *assembly) newDrills() (err error) {
-	c := n.Config
+	c := n.config
 	n.drills, err = drillrunner.New(drillrunner.Options{
 		Node: c.Name, Location: c.Location, Roles: c.Roles,
-		Snapshots: n.current, Peers: n.members, Primary: n.plans.Primary, Override: n.orders.Execute,
-		GatewayCounts: n.edge.Counts, Arrivals: n.edge.ArrivalsOf, ClientRates: n.load.ClientRates, Gatherer: n.current.Gatherer(n.Registry),
-		Event: n.Journal.Event, Group: n.Group, State: n.State, Logger: n.Log, Registerer: n.Registry,
+		Snapshots: n.current, Peers: n.members, Primary: n.plans.Primary, Override: n.overrides.Execute,
+		GatewayCounts: n.edge.Counts, Arrivals: n.edge.ArrivalsOf, ClientRates: n.load.ClientRates, Gatherer: n.current.Gatherer(n.registry),
+		Event: n.journal.Event, Group: n.group, State: n.state, Logger: n.log, Registerer: n.registry,
 	})
 	if err == nil {
 		n.handle(n.drills.Handlers())
@@ -119,13 +121,13 @@ func (n *assembly) newDrills() (err error) {
 }
 
 func (n *assembly) newScaling() (err error) {
-	c := n.Config
+	c := n.config
 	n.scaling, err = scaling.New(scaling.Options{
 		Node: c.Name, Location: c.Location, Display: c.Display, Config: c.Scaling, OpenDriver: n.options.driver,
 		Snapshots: n.current, Peers: n.members, Tables: n.members.Tables(),
 		Metrics: n.load, Query: load.NewPrometheus(n.secretValues.Value).Query,
-		Override: n.orders.Execute, SendReport: n.sendReport, InTouch: n.observer.InTouch,
-		Event: n.Journal.Event, Group: n.Group, State: n.State, Startup: n.Startup, Logger: n.Log, Registerer: n.Registry,
+		Override: n.overrides.Execute, SendReport: n.sendReport, InTouch: n.observer.InTouch,
+		Event: n.journal.Event, Group: n.group, State: n.state, Startup: n.startup, Logger: n.log, Registerer: n.registry,
 	})
 	if err == nil {
 		n.handle(n.scaling.Handlers())

@@ -213,7 +213,7 @@ func testDrillYields(t *testing.T, c *regionSet) {
 	id := us.drilled(t, "westus2", "1h")
 	for target, m := range us.current.Load().Index.Monitor {
 		if m.Location != "westus2" {
-			must[api.Change](t)(us.Node.orders.Switch(t.Context(), []api.Switch{{Object: "target/" + string(target), Property: "verdict", Text: "down"}}, asked()))
+			must[api.Change](t)(us.Node.overrides.Switch(t.Context(), []api.Switch{{Object: "target/" + string(target), Property: "verdict", Text: "down"}}, asked()))
 		}
 	}
 	for _, r := range c.list {
@@ -223,7 +223,7 @@ func testDrillYields(t *testing.T, c *regionSet) {
 	}
 	for target, m := range us.current.Load().Index.Monitor {
 		if m.Location != "westus2" {
-			must[api.Change](t)(us.Node.orders.Switch(t.Context(), []api.Switch{{Object: "target/" + string(target), Property: "verdict", Reset: true}}, asked()))
+			must[api.Change](t)(us.Node.overrides.Switch(t.Context(), []api.Switch{{Object: "target/" + string(target), Property: "verdict", Reset: true}}, asked()))
 		}
 	}
 }

@@ -48,7 +48,7 @@ profiles:
 	}
 
 	disable := func(text string, terms api.Terms) api.Change {
-		return must[api.Change](t)(n.orders.Switch(t.Context(), []api.Switch{{Object: "location/westus2", Property: "disableGateway", Text: text}}, terms))
+		return must[api.Change](t)(n.overrides.Switch(t.Context(), []api.Switch{{Object: "location/westus2", Property: "disableGateway", Text: text}}, terms))
 	}
 	dry := asked()
 	dry.DryRun = true

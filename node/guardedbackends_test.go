@@ -64,7 +64,7 @@ apis:
 		wait(t, "the log's "+line, func() bool { return strings.Contains(w.log.String(), line) })
 	}
 	var places []string
-	for _, p := range checked(t, w, s.Node.Config) {
+	for _, p := range checked(t, w, s.Node.config) {
 		if places = append(places, p.Path); !p.Warning || !strings.Contains(p.Message, setting) || strings.Count(p.Message, "127.0.0.1") != 1 {
 			t.Errorf("check: got %v, want a warning with %s", p, setting)
 		}
@@ -82,7 +82,7 @@ apis:
 	if got := s.edge.Problems(s.current.Load()); len(got) > 0 {
 		t.Errorf("status: got %v where it is allowed, want nothing", got)
 	}
-	if got := checked(t, s.world, s.Node.Config); len(got) > 0 {
+	if got := checked(t, s.world, s.Node.config); len(got) > 0 {
 		t.Errorf("check: got %v where it is allowed, want nothing", got)
 	}
 }

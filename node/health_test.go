@@ -169,16 +169,14 @@ func TestWarmBeforeTheFirstAnswer(t *testing.T) {
 	wait(t, "the answer moves", func() bool { return addrs(t, n, "shop.gtm.test.") == "127.0.0.3" })
 	stop(t, n)
 	o := w.options(t)
-	next := must[*Node](t)(New(o))
-	defer stop(t, next)
 	var first *current.Live
-	published := next.current.Published
-	next.current.Published = func(prev, l *current.Live) {
+	o.published = func(prev, l *current.Live) {
 		if prev == nil {
 			first = l
 		}
-		published(prev, l)
 	}
+	next := must[*Node](t)(New(o))
+	defer stop(t, next)
 	if err := next.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -519,7 +517,7 @@ func TestMismatches(t *testing.T) {
 	order := func(object string, p intent.Property, text string) {
 		t.Helper()
 		s := api.Switch{Object: object, Property: string(p), Text: text, Reset: text == ""}
-		must[api.Change](t)(n.orders.Switch(t.Context(), []api.Switch{s}, asked()))
+		must[api.Change](t)(n.overrides.Switch(t.Context(), []api.Switch{s}, asked()))
 	}
 	says := func(code, severity string, texts ...string) {
 		t.Helper()

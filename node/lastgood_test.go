@@ -7,7 +7,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/internal/storage/store"
-	"meridian/node/base"
+	"meridian/node/statefile"
 )
 
 // TestPlanStoredInPart: a plan that cannot be stored whole does not come back
@@ -23,7 +23,7 @@ func TestPlanStoredInPart(t *testing.T) {
 		t.Fatalf("got plan %d, durable %t, want the next one with its history refused", l.Serial, l.Durable)
 	}
 	var stored struct{ Serial uint32 }
-	err := base.Into(&stored)(must[store.Generation](t)(n.Disk.Load(base.PlanBlob)))
+	err := statefile.JSON(&stored)(must[store.Generation](t)(n.state.Disk().Load(statefile.Plan)))
 	if err != nil || stored.Serial != first.Serial {
 		t.Errorf("plan on disk: got %d, %v, want %d", stored.Serial, err, first.Serial)
 	}

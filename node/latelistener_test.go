@@ -10,7 +10,7 @@ import (
 	"meridian/admin/api"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/network/resolver"
-	"meridian/node/base"
+	"meridian/node/startup"
 )
 
 // TestDNSAddressLate: a node that has served before starts while other programs
@@ -35,7 +35,7 @@ func TestDNSAddressLate(t *testing.T) {
 		if ready.Ready != (taken < len(addrs)) || len(ready.Reasons) != taken {
 			t.Errorf("%d taken: got %+v", taken, ready)
 		}
-		if got := problem(must[api.Status](t)(n.views.Status(t.Context())), base.ListenerMissing); strings.Contains(got, "ss -lunpt") != (taken > 0) {
+		if got := problem(must[api.Status](t)(n.views.Status(t.Context())), startup.ListenerMissing); strings.Contains(got, "ss -lunpt") != (taken > 0) {
 			t.Errorf("%d taken: got problem %q", taken, got)
 		}
 		for _, c := range others {

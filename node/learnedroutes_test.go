@@ -43,7 +43,7 @@ func TestResolveExplainsRoundTripTimes(t *testing.T) {
 		}
 	}
 	block, area := entry("194.25.0.0/16", rtt.KindBlock), entry("0.0.0.0/0", rtt.KindArea)
-	prior := n.current.Load().Conditions(n.Started).Prior
+	prior := n.current.Load().Conditions(n.group.Started()).Prior
 	block.Scope.Area = prior(rtt.Scope{Network: netip.MustParsePrefix("194.25.2.0/24")}).Area
 	area.Scope = rtt.Scope{Area: prior(rtt.Scope{Network: netip.MustParsePrefix("133.11.0.0/24")}).Area}
 	learned := rtt.NewTable([]rtt.Entry{

@@ -23,8 +23,8 @@ func (n *assembly) newLatency() (err error) {
 		Self: n.members.ID(), Cluster: latencyCluster{n.members}, Samples: n.samples,
 		NewEstimator: func(previous *rtt.Table) latency.Estimator { return rtt.NewEstimator(previous) },
 		Settings:     n.learningSettings, Conditions: n.learningConditions, Apply: n.applyLearned, Announce: n.sendReport,
-		Disk: n.Disk, Restore: n.Restore,
-		Now: time.Now, Event: n.Journal.Event, Logger: n.Component("latency"), Registerer: n.Registry,
+		Disk: n.state.Disk(), Restore: n.state.Restore,
+		Now: time.Now, Event: n.journal.Event, Logger: n.log.With("component", "latency"), Registerer: n.registry,
 	})
 	if err != nil {
 		return err
@@ -38,12 +38,12 @@ func (n *assembly) newLatency() (err error) {
 // startLatency starts learning. It waits briefly for a table that was published while
 // this node was stopped.
 func (n *Node) startLatency() error {
-	ctx, cancel := context.WithTimeout(n.Running(), catchUpTableTimeout)
+	ctx, cancel := context.WithTimeout(n.group.Context(), catchUpTableTimeout)
 	defer cancel()
-	n.Spawn(func() {
-		n.latency.CatchUp(n.Running())
+	n.group.Go(func() {
+		n.latency.CatchUp(n.group.Context())
 		cancel()
-		n.latency.Run(n.Running())
+		n.latency.Run(n.group.Context())
 	})
 	<-ctx.Done()
 	return nil

@@ -18,13 +18,13 @@ import (
 func TestClockSetBackBeforeStart(t *testing.T) {
 	w := newWorld(t, plain("192.0.2.1"))
 	n := w.start(t, nil)
-	id := string(n.members.Replicas.Id())
-	state := func() intent.NodeState { return n.members.Replicas.Registry.Of(id)[0].Value.State }
+	id := string(n.members.ID())
+	state := func() intent.NodeState { return n.members.Tables().Registry.Of(id)[0].Value.State }
 
-	gone := n.members.Replicas.Registry.Of(id)[0].Value.Node
+	gone := n.members.Tables().Registry.Of(id)[0].Value.Node
 	gone.State = intent.Left
 	body := must[[]byte](t)(gone.Encode())
-	later := n.members.Replicas.Next()
+	later := n.members.Tables().Next()
 
 	for _, from := range []struct {
 		name string
@@ -34,8 +34,8 @@ func TestClockSetBackBeforeStart(t *testing.T) {
 		{"other nodes", func() { n.stateChanged(replica.KindRegistry) }},
 	} {
 		later.Major += uint64(time.Hour)
-		farewell := must[[]byte](t)(n.members.Replicas.Registry.Sign(n.members.Replicas.Self, id, later, body))
-		if changed, err := n.members.Replicas.Registry.Merge(farewell); !changed || err != nil || state() != intent.Left {
+		farewell := must[[]byte](t)(n.members.Tables().Registry.Sign(n.members.Tables().Self, id, later, body))
+		if changed, err := n.members.Tables().Registry.Merge(farewell); !changed || err != nil || state() != intent.Left {
 			t.Fatalf("%s: got %v, %v, %v, want the farewell of an earlier life held", from.name, changed, err, state())
 		}
 		from.hear()
@@ -48,7 +48,7 @@ func TestClockSetBackBeforeStart(t *testing.T) {
 func TestReturnAfterDays(t *testing.T) {
 	w := newWorld(t, plain("192.0.2.1"))
 	n := w.start(t, nil)
-	r := n.members.Replicas
+	r := n.members.Tables()
 	own := func() intent.Node { return r.Registry.Of(string(r.Id()))[0].Value.Node }
 	for _, away := range []time.Duration{23 * time.Hour, 25 * time.Hour} {
 		before := own()

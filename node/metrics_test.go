@@ -8,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"meridian/node/current"
-
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 	dto "github.com/prometheus/client_model/go"
+
+	"meridian/node/current"
 )
 
 // TestProcessMetrics: what the process uses is shown by each of two nodes with
@@ -45,7 +45,7 @@ func TestMetricNames(t *testing.T) {
 	c := startRegions(t, ownGateways, withGateways(threeRegions())[:1])
 	descs := make(chan *prometheus.Desc)
 	go func() {
-		c.list[0].Registry.Describe(descs)
+		c.list[0].registry.Describe(descs)
 		close(descs)
 	}()
 	count, parts := 0, regexp.MustCompile(`fqName: ("(?:[^"\\]|\\.)*"), help: ("(?:[^"\\]|\\.)*")`)

@@ -2,22 +2,29 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"log/slog"
 	"net/netip"
 	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/admin"
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/gateway"
 	"meridian/healthprobe"
-	"meridian/node/base"
+	"meridian/node/beacon"
 	"meridian/node/certificates"
 	"meridian/node/challenges"
 	"meridian/node/current"
 	"meridian/node/drillrunner"
 	"meridian/node/edge"
+	"meridian/node/journal"
 	"meridian/node/latency"
+	"meridian/node/lifecycle"
 	"meridian/node/load"
 	"meridian/node/lookup"
 	"meridian/node/members"
@@ -27,24 +34,34 @@ import (
 	"meridian/node/overrides"
 	"meridian/node/plans"
 	"meridian/node/preview"
+	"meridian/node/problems"
 	"meridian/node/roster"
 	"meridian/node/scaling"
 	"meridian/node/secretstore"
 	"meridian/node/startup"
+	"meridian/node/statefile"
 	"meridian/node/usage"
 	"meridian/node/views"
-	"meridian/routing"
 	"meridian/routing/geo/rtt"
 )
 
 // Node is one running instance of Meridian.
 type Node struct {
-	*base.Base
+	options  Options
+	config   *configs.Node
+	log      *slog.Logger
+	registry *prometheus.Registry
+
+	group    *lifecycle.Group
+	problems *problems.List
+	state    *statefile.Dir
+	startup  *startup.Starter
+	journal  *journal.Journal
 
 	current    *current.Publisher
 	members    *members.Members
 	load       *load.Tracker
-	orders     *overrides.Overrides
+	overrides  *overrides.Overrides
 	plans      *plans.Plans
 	secrets    *secretstore.Store
 	challenges *challenges.Challenges
@@ -58,6 +75,7 @@ type Node struct {
 	forecasts  *preview.Forecasts
 	samples    *latency.Collector
 	latency    *latency.Service
+	beacon     *beacon.Beacon
 	views      *views.Views
 	names      *lookup.Names
 	roster     *roster.Roster
@@ -79,17 +97,15 @@ type Node struct {
 // If the plan comes from other nodes and has not arrived yet, queries are refused until
 // it does.
 func (n *Node) Start() error {
-	if c := n.Config; c.Roles.Probe {
-		n.current.Voters, n.current.Anchors = []routing.LocationName{c.Location}, len(c.Probe.References) > 0
-	}
 	n.current.Start(current.Hooks{
 		Overrides: n.members.Tables().Held,
 		Texts:     n.challenges.Texts,
 		Prepare:   n.drills.CountBefore,
 		Swap:      n.dns.Publish,
 		SendRow:   n.observer.SendRow,
+		Published: n.publishHook(),
 	})
-	n.OnStop("publisher", func(context.Context) error {
+	n.group.OnStop("publisher", func(context.Context) error {
 		n.current.Stop()
 		return nil
 	})
@@ -120,13 +136,40 @@ func (n *Node) Start() error {
 	return nil
 }
 
+// publishHook returns the function that passes each published state to the components
+// that depend on it.
+func (n *Node) publishHook() func(prev, next *current.Live) {
+	planApplied := debounce(n.group, planSettleTime, n.options.Settled)
+	return func(prev, next *current.Live) {
+		if n.options.published != nil {
+			n.options.published(prev, next)
+		}
+		n.journal.Published(prev, next)
+		n.usage.Follow(prev, next)
+		n.edge.FollowLocation(next)
+		n.edge.FollowPlan(next)
+		n.beacon.Follow(next)
+		n.samples.SetEnabled(n.config.Gateway != nil && next.Service.Learning.Mode != configs.LearnOff)
+		n.certs.Follow(prev, next)
+		n.drills.Follow(next)
+		if prev == nil || prev.Service != next.Service {
+			n.load.Follow(next.Service.Autoscale, time.Now())
+		}
+		n.roster.Follow(prev, next)
+		n.observer.Follow(prev, next)
+		if next.Recompiled(prev) {
+			planApplied()
+		}
+	}
+}
+
 // applyFirstPlan applies the plan that was loaded at start-up, if there is one.
 func (n *Node) applyFirstPlan() error {
 	first := n.plans.TakeInitial()
 	if first.Generation == nil {
-		n.Log.Info("node started without a plan")
+		n.log.Info("node started without a plan")
 		if n.edge.Gateway() != nil {
-			n.edge.Gateway().Apply(gateway.State{Off: true, Bare: true, Since: n.Started})
+			n.edge.Gateway().Apply(gateway.State{Off: true, Bare: true, Since: n.group.Started()})
 		}
 		return nil
 	}
@@ -135,7 +178,7 @@ func (n *Node) applyFirstPlan() error {
 	if l == nil {
 		return fmt.Errorf("starting the node: %w: the DNS answers for the first plan could not be built", plans.ErrNotServing)
 	}
-	n.Log.Info("node started", "plan", l.Serial, "source", l.Source, "profiles", len(l.Service.Plan.Profiles))
+	n.log.Info("node started", "plan", l.Serial, "source", l.Source, "profiles", len(l.Service.Plan.Profiles))
 	return nil
 }
 
@@ -150,11 +193,20 @@ func (n *Node) startListeners() error {
 func (n *Node) Shutdown(ctx context.Context) error {
 	n.stopped.Do(func() {
 		n.roster.Leave(ctx)
-		n.End()
+		n.group.Cancel()
 		n.plans.Close(ctx)
-		n.stopped.err = n.Stop(ctx)
+		n.stopped.err = n.stop(ctx)
 	})
 	return n.stopped.err
+}
+
+// stop runs the stop hooks and then releases the data directory.
+func (n *Node) stop(ctx context.Context) error {
+	err := n.group.Stop(ctx)
+	if closeErr := n.state.Close(); closeErr != nil {
+		err = errors.Join(err, fmt.Errorf("closing the data directory: %w", closeErr))
+	}
+	return err
 }
 
 // DNSAddrs returns the addresses the DNS server is bound to.
@@ -179,7 +231,7 @@ func (n *Node) applyPlan(g *current.Generation, durable bool, rejected string) {
 			err = n.observer.Prober().SetTargets(targets)
 		}
 		if err != nil {
-			n.Log.Error("probe targets not set", "error", err)
+			n.log.Error("probe targets not set", "error", err)
 		}
 	}
 	var localRow func() healthprobe.Row
@@ -191,7 +243,7 @@ func (n *Node) applyPlan(g *current.Generation, durable bool, rejected string) {
 	}
 	n.updateTrust(g.Service)
 	if err := n.names.Follow(g); err != nil {
-		n.Log.Error("endpoint names not watched", "error", err)
+		n.log.Error("endpoint names not watched", "error", err)
 	}
 	n.switchGeoSource(before, g)
 	if before == nil {
@@ -215,14 +267,14 @@ func (n *Node) switchGeoSource(before *current.Live, g *current.Generation) {
 		return
 	}
 	if err := g.Geo.Start(); err != nil {
-		n.Log.Error("geo databases not watched", "error", err)
+		n.log.Error("geo databases not watched", "error", err)
 	}
 	if before == nil {
-		n.OnStop("geo", func(ctx context.Context) error { return n.current.Load().Geo.Shutdown(ctx) })
+		n.group.OnStop("geo", func(ctx context.Context) error { return n.current.Load().Geo.Shutdown(ctx) })
 		return
 	}
 	if err := before.Geo.Shutdown(context.Background()); err != nil {
-		n.Log.Error("old geo databases not closed", "error", err)
+		n.log.Error("old geo databases not closed", "error", err)
 	}
 }
 

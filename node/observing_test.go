@@ -7,8 +7,6 @@ import (
 
 	"meridian/admin/api"
 	"meridian/internal/network/dnswire"
-
-	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/node/observer"
 )
@@ -27,8 +25,8 @@ func TestAlone(t *testing.T) {
 		t.Error("alone at once")
 	}
 	wait(t, "the other's last word being old", func() bool {
-		for _, e := range us.members.Replicas.Reports.Entries() {
-			if e.Record.Key != string(us.members.Replicas.Id()) && e.Record.Age > members.ContactTime {
+		for _, e := range us.members.Tables().Reports.Entries() {
+			if e.Record.Key != string(us.members.ID()) && e.Record.Age > members.ContactTime {
 				return true
 			}
 		}
@@ -40,7 +38,8 @@ func TestAlone(t *testing.T) {
 	alone := func(what string, ok func() bool) { // again while the node itself, which is not alone for long enough yet, says no
 		t.Helper()
 		wait(t, what, func() bool {
-			us.current.Wait(func(p *current.Publisher) { p.SetAlone(true) })
+			us.current.SetIsolated(true)
+			us.current.Flush()
 			return ok()
 		})
 	}
@@ -51,7 +50,8 @@ func TestAlone(t *testing.T) {
 		r := ask(t, us.Node, "contoso.gtm.test.", dnswire.TypeA)
 		return len(r.Answer) > 0 && r.Answer[0].TTL <= 10
 	})
-	us.current.Wait(func(p *current.Publisher) { p.SetAlone(false) })
+	us.current.SetIsolated(false)
+	us.current.Flush()
 	c.up(t, c.list[1])
 	wait(t, "touch", func() bool {
 		return !us.observer.Alone(time.Now().Add(observer.AloneAfter))

@@ -8,7 +8,6 @@ import (
 
 	"meridian/configs"
 	"meridian/internal/autoscale/driver"
-	"meridian/node/base"
 	"meridian/node/current"
 	"meridian/node/notify"
 	"meridian/routing/geo"
@@ -29,9 +28,10 @@ type Options struct {
 	driver func(*driver.Options, *slog.Logger) (driver.Driver, error) // creates the autoscaling driver; defaults to driver.New
 
 	readDocument func(path string) (*configs.Bundle, error) // reads the service document; nil means configs.LoadBundle
+	published    func(prev, next *current.Live)             // if not nil, called after each publish, before the components
 
 	notices notify.Timing // defaults to notify.DefaultTiming
-	system  *base.System  // defaults to the real network and file events
+	system  *system       // defaults to the real network and file events
 }
 
 func (o *Options) validate() error {
@@ -51,7 +51,7 @@ func (o *Options) validate() error {
 		o.atlas = current.OpenAtlas
 	}
 	if o.system == nil {
-		o.system = new(base.OperatingSystem())
+		o.system = operatingSystem()
 	}
 	if o.driver == nil {
 		o.driver = driver.New

@@ -60,7 +60,7 @@ func TestOutageDrill(t *testing.T) {
 	}
 
 	old := must[[]byte](t)(withoutFeatures(t, jp))
-	must[struct{}](t)(struct{}{}, jp.members.Write(replica.KindRegistry, string(jp.members.Replicas.Id()), old))
+	must[struct{}](t)(struct{}{}, jp.members.Write(replica.KindRegistry, string(jp.members.ID()), old))
 	_, err := jp.drills.StartDrill(t.Context(), api.DrillOrder{Location: "westus2", Mode: "outage", For: "1m", Force: true}, asked())
 	refused(t, "with a node of an earlier release", err, api.Conflict, "release running on jp-1")
 }

@@ -10,7 +10,7 @@ import (
 func keysOf(list ...*member) string {
 	text := "nodeKeys:\n"
 	for _, r := range list {
-		text += fmt.Sprintf("  - {name: %s, key: %q}\n", r.name, r.members.Replicas.Id())
+		text += fmt.Sprintf("  - {name: %s, key: %q}\n", r.name, r.members.ID())
 	}
 	return text
 }

@@ -14,6 +14,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
+	"meridian/healthprobe"
 	"meridian/internal/testing/geotest"
 	"meridian/node/current"
 	"meridian/node/overrides"
@@ -158,7 +159,7 @@ func testRefusal(t *testing.T, c *regionSet) {
 	no := true
 	e := api.PlanEdit{Add: &api.LocationOrder{Name: "Brazil South", Disabled: &no}}
 	_, err := c.list[1].Node.plans.EditPlan(t.Context(), e, "", asked())
-	refused(t, "a plan eu-1 cannot compile", err, api.Conflict, "node eu-1 cannot compile it: making the client table")
+	refused(t, "a plan eu-1 cannot compile", err, api.Conflict, "node eu-1 cannot compile it: building the client table")
 	held := c.list[0].plan(t).Held
 	if held == nil || len(held.Problems) != 1 || held.Problems[0].Name != "eu-1" {
 		t.Errorf("held: got %+v, want it by eu-1", held)
@@ -305,7 +306,7 @@ func TestPromoteDuringNewPlan(t *testing.T) {
 	held := make(chan struct{})
 	release := sync.OnceFunc(func() { close(held) })
 	defer release()
-	eu.current.Do(func(*current.Publisher) { <-held })
+	eu.current.ObserveLocal(eu.observer.Prober().Row(), func(*healthprobe.Quorum) { <-held }) // blocks the publisher
 	must[api.Change](t)(us.put(t, "", "192.0.2.10", "192.0.2.14", api.Terms{By: "alice", Wait: api.WaitNone}))
 	want := us.plan(t).Version.Hash
 	wait(t, "eu-1 taking up the plan", func() bool { return running("(*Plans).activate") })
@@ -453,7 +454,7 @@ func TestStalePlan(t *testing.T) {
 func metricOf(t *testing.T, n *Node, name string) float64 {
 	t.Helper()
 	sum := 0.0
-	for _, f := range must[[]*dto.MetricFamily](t)(n.current.Gatherer(n.Registry).Gather()) {
+	for _, f := range must[[]*dto.MetricFamily](t)(n.current.Gatherer(n.registry).Gather()) {
 		for _, m := range f.GetMetric() {
 			if f.GetName() == name {
 				sum += m.GetCounter().GetValue()
@@ -481,7 +482,7 @@ func TestRestartTells(t *testing.T) {
 	us.world.write(t, "service.yaml", string(b.Document))
 	c.up(t, us)
 	wait(t, "the untold plan at the other node", func() bool { return eu.seq() == v.Seq })
-	if time.Since(us.Started) > patience {
-		t.Errorf("took %v", time.Since(us.Started))
+	if time.Since(us.group.Started()) > patience {
+		t.Errorf("took %v", time.Since(us.group.Started()))
 	}
 }

@@ -265,7 +265,7 @@ func TestFirstNodeWithoutDocument(t *testing.T) {
 				c.up(t, r)
 				t.Cleanup(func() { c.down(t, r) })
 			}
-			wait(t, "the first plan, or the end of a stand-in's delay", func() bool { return with.seq() > 0 || time.Since(with.Started) > 10*time.Second })
+			wait(t, "the first plan, or the end of a stand-in's delay", func() bool { return with.seq() > 0 || time.Since(with.group.Started()) > 10*time.Second })
 			c.allServe(t, "192.0.2.1")
 			if got := without.plan(t).Writer.Name; got != "with" {
 				t.Errorf("got the primary %q, want the node with the document", got)

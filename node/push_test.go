@@ -32,7 +32,7 @@ func newStranger(t *testing.T, seed string) *stranger {
 func (s *stranger) says(t *testing.T, n *Node, location, text string) []byte {
 	t.Helper()
 	v := intent.Value{
-		ID:  intent.ID{Time: s.clock.Next(n.Started), Node: intent.NodeID(s.self.ID())},
+		ID:  intent.ID{Time: s.clock.Next(n.group.Started()), Node: intent.NodeID(s.self.ID())},
 		Key: intent.Key{Object: intent.LocationObject(location), Property: intent.DisableGateway, Layer: intent.Standing}, Text: text, By: "bob",
 	}
 	body := must[[]byte](t)(v.Encode())

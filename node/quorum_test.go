@@ -57,7 +57,7 @@ safety:`, 1), list)
 		wait(t, "three votes against it at "+r.name, func() bool { x := target(r); return x.Conclusion == "target_down" && x.Verdict == "down" })
 	}
 	freeze := api.Switch{Object: string(intent.ServiceObject), Property: string(intent.Frozen), Text: current.True, For: time.Hour}
-	must[api.Change](t)(c.list[0].Node.orders.Switch(t.Context(), []api.Switch{freeze}, asked()))
+	must[api.Change](t)(c.list[0].Node.overrides.Switch(t.Context(), []api.Switch{freeze}, asked()))
 	first.up(t)
 	for _, r := range c.list {
 		wait(t, "votes for it at "+r.name, func() bool { return target(r).Conclusion == "ok" })
@@ -67,7 +67,7 @@ safety:`, 1), list)
 	wait(t, "votes for it after a restart", func() bool { x := target(c.list[1]); return len(x.Cells) == 3 && x.Conclusion == "ok" })
 	everywhere("frozen: the second answer still", "127.0.0.52")
 	freeze.Text, freeze.For, freeze.Reset = "", 0, true
-	must[api.Change](t)(c.list[2].Node.orders.Switch(t.Context(), []api.Switch{freeze}, asked()))
+	must[api.Change](t)(c.list[2].Node.overrides.Switch(t.Context(), []api.Switch{freeze}, asked()))
 	everywhere("the first answer again", "127.0.0.51")
 	c.down(t, c.list[2])
 	wait(t, "two that vote", func() bool { return len(c.list[0].members.Voters()) == 2 })
@@ -127,7 +127,7 @@ func TestNameTakenOver(t *testing.T) {
 	c := startRegions(t, threePlaces, threeRegions())
 	c.inReach(t)
 	jp := c.list[2]
-	former := jp.members.Replicas.Id()
+	former := jp.members.ID()
 	c.down(t, jp)
 	if err := os.RemoveAll(jp.world.path("data")); err != nil {
 		t.Fatal(err)
@@ -136,13 +136,13 @@ func TestNameTakenOver(t *testing.T) {
 	for _, r := range c.list {
 		wait(t, "the new node under its name at "+r.name, func() bool {
 			id, _ := r.edge.NodeID("jp-1")
-			return id == jp.members.Replicas.Id()
+			return id == jp.members.ID()
 		})
 		if got := problem(must[api.Status](t)(r.Node.views.Status(t.Context())), "node_duplicate"); got != "" {
 			t.Errorf("%s: got %q, want no duplicate", r.name, got)
 		}
 	}
-	if jp.members.Replicas.Id() == former {
+	if jp.members.ID() == former {
 		t.Errorf("got the identity %s again, want a new one", former)
 	}
 }

@@ -184,7 +184,7 @@ func testLostBackends(t *testing.T, c *regionSet) {
 func testRegionalHealth(t *testing.T, c *regionSet) {
 	terms := asked()
 	terms.Bypass = []string{overrides.RuleEmptyPool}
-	must[api.Change](t)(c.list[0].Node.orders.Switch(t.Context(), []api.Switch{{Object: "backend/eu", Property: "backendStatus", Text: "Disabled"}}, terms))
+	must[api.Change](t)(c.list[0].Node.overrides.Switch(t.Context(), []api.Switch{{Object: "backend/eu", Property: "backendStatus", Text: "Disabled"}}, terms))
 	for _, r := range c.list {
 		r.edge.Pipeline().Observe(time.Now())
 		r.edge.Pipeline().Observe(time.Now().Add(time.Minute))

@@ -230,7 +230,7 @@ func (c *regionSet) inReach(t *testing.T) {
 
 // streamsOf is where r would call another node.
 func (r *member) streamsOf(other *member) string {
-	registered, _ := r.members.Directory().Node(intent.NodeID(other.members.Replicas.Id()))
+	registered, _ := r.members.Directory().Node(intent.NodeID(other.members.ID()))
 	return registered.Streams
 }
 
@@ -266,7 +266,7 @@ func asked() api.Terms {
 func (r *member) off(t *testing.T, location string, off bool, terms api.Terms) (api.Change, error) {
 	t.Helper()
 	r.calm(t)
-	return r.Node.orders.Switch(t.Context(), []api.Switch{{
+	return r.Node.overrides.Switch(t.Context(), []api.Switch{{
 		Object: "location/" + location, Property: "disableGateway", Text: current.BoolText(off),
 	}}, terms)
 }

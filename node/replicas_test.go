@@ -19,7 +19,7 @@ func TestDamagedStateIsReplaced(t *testing.T) {
 	n := w.start(t, nil)
 	r := &member{Node: n, name: "a-1"}
 	r.switched(t, "westus2", true)
-	until := must[api.Change](t)(n.orders.Switch(t.Context(), []api.Switch{
+	until := must[api.Change](t)(n.overrides.Switch(t.Context(), []api.Switch{
 		{Object: "location/westeurope", Property: "disableGateway", Text: current.True, For: time.Hour},
 	}, api.Terms{By: "alice", Reason: "test"})).Until
 	r.switched(t, "westus2", false)

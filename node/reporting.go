@@ -62,7 +62,7 @@ func (n *Node) sendReport() {
 		err = n.members.Write(replica.KindReport, string(n.members.ID()), body)
 	}
 	if err != nil {
-		n.Log.Error("cluster state not updated", "kind", string(replica.KindReport), "error", err)
+		n.log.Error("cluster state not updated", "kind", string(replica.KindReport), "error", err)
 	}
 }
 
@@ -70,7 +70,7 @@ func (n *Node) sendReport() {
 func (n *Node) report() replica.Report {
 	now := time.Now()
 	r := replica.Report{
-		Started: n.Since(now).UTC(), Alone: n.current.Isolated(),
+		Started: n.group.RunningSince(now).UTC(), Alone: n.current.Isolated(),
 		Breakers: n.edge.BreakerRow(now), Unresponsive: n.edge.OwnUnresponsive(now), Load: n.load.Own(), Scaling: n.scaling.Report(now),
 		Certificates: n.certs.CanOrder(), Notifies: n.current.Load() != nil, Own: n.notices.LocalProblems(), Latency: n.latency.Report(),
 	}

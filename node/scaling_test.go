@@ -329,7 +329,7 @@ func testScaleRestart(t *testing.T, c *regionSet, f *fleet) {
 func testScaleReset(t *testing.T, c *regionSet, f *fleet) {
 	us, before := c.list[0], len(f.since(0))
 	reset := intent.Command{Object: "location/westeurope", Property: intent.Units, Reset: true, By: "alice", Reason: "test"}
-	must[api.Change](t)(us.orders.Execute(t.Context(), []intent.Command{reset}, asked()))
+	must[api.Change](t)(us.overrides.Execute(t.Context(), []intent.Command{reset}, asked()))
 	if is := us.units(t, "westeurope"); is.Wanted != is.Units || len(is.History) > 0 {
 		t.Errorf("got %+v, want neither order nor history", is)
 	}
@@ -397,13 +397,13 @@ autoscale:
 	}
 
 	frozen := api.Switch{Object: "service", Property: "frozen", Text: "true", For: time.Hour}
-	must[api.Change](t)(n.orders.Switch(t.Context(), []api.Switch{frozen}, asked()))
+	must[api.Change](t)(n.overrides.Switch(t.Context(), []api.Switch{frozen}, asked()))
 	f.set(9, 0)
 	wait(t, "an evaluation during the freeze", func() bool {
 		is := us.units(t, "westus2")
 		return is.Units == 9 && is.Evaluation != nil && strings.Contains(is.Evaluation.Waits, "freeze")
 	})
-	must[api.Change](t)(n.orders.Switch(t.Context(), []api.Switch{{Object: "service", Property: "frozen", Reset: true}}, asked()))
+	must[api.Change](t)(n.overrides.Switch(t.Context(), []api.Switch{{Object: "service", Property: "frozen", Reset: true}}, asked()))
 	wait(t, "the limit after it", func() bool { return us.units(t, "westus2").Units == 4 })
 	if text := <-sent; !strings.Contains(text, `"newCapacity":"4"`) || len(sent) > 0 {
 		t.Errorf("webhook: got %s and %d more, want one for each change", text, len(sent))

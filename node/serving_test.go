@@ -165,7 +165,7 @@ func (s *gatewayNode) overruled(t *testing.T) {
 	t.Helper()
 	say := func(w api.Switch) {
 		t.Helper()
-		must[api.Change](t)(s.Node.orders.Switch(t.Context(), []api.Switch{w}, asked()))
+		must[api.Change](t)(s.Node.overrides.Switch(t.Context(), []api.Switch{w}, asked()))
 	}
 	say(api.Switch{Object: "backend/test1", Property: "backendStatus", Text: "Disabled"})
 	s.lastMember(t)
@@ -182,7 +182,7 @@ func (s *gatewayNode) overruled(t *testing.T) {
 		s.want(t, "/suffix/foo", 200, "good")
 	}
 	say(api.Switch{Object: "backend/test2", Property: "breaker", Reset: true})
-	if _, err := s.Node.orders.Switch(t.Context(), []api.Switch{{Object: "backend/none", Property: "breaker", Text: "open", For: time.Minute}}, asked()); err == nil {
+	if _, err := s.Node.overrides.Switch(t.Context(), []api.Switch{{Object: "backend/none", Property: "breaker", Text: "open", For: time.Minute}}, asked()); err == nil {
 		t.Error("a backend that the plan does not have was tripped")
 	}
 }
@@ -195,15 +195,15 @@ func (s *gatewayNode) lastMember(t *testing.T) {
 	dry, meant := asked(), asked()
 	dry.DryRun, meant.Bypass = true, []string{overrides.RuleEmptyPool}
 	for _, terms := range []api.Terms{asked(), dry} {
-		_, err := s.Node.orders.Switch(t.Context(), last, terms)
+		_, err := s.Node.overrides.Switch(t.Context(), last, terms)
 		refused(t, "disabling the last member", err, api.Conflict, "pool test-pool would have no enabled member (it has 2)")
 	}
-	must[api.Change](t)(s.Node.orders.Switch(t.Context(), last, meant))
-	again := must[api.Change](t)(s.Node.orders.Switch(t.Context(), []api.Switch{{Object: "backend/test1", Property: "backendStatus", Text: "Disabled"}}, asked()))
+	must[api.Change](t)(s.Node.overrides.Switch(t.Context(), last, meant))
+	again := must[api.Change](t)(s.Node.overrides.Switch(t.Context(), []api.Switch{{Object: "backend/test1", Property: "backendStatus", Text: "Disabled"}}, asked()))
 	if !again.Noop {
 		t.Errorf("a member that is off already: got %+v, want no change", again)
 	}
-	must[api.Change](t)(s.Node.orders.Switch(t.Context(), []api.Switch{{Object: "backend/test2", Property: "backendStatus", Reset: true}}, asked()))
+	must[api.Change](t)(s.Node.overrides.Switch(t.Context(), []api.Switch{{Object: "backend/test2", Property: "backendStatus", Reset: true}}, asked()))
 }
 
 // TestGuard: backends on this machine are refused unless the node file allows
@@ -250,7 +250,7 @@ apis: [{name: shop, path: /, backend: shop}]
 	turn := func(verdict, want string) time.Duration {
 		t.Helper()
 		start := time.Now()
-		must[api.Change](t)(s.Node.orders.Switch(t.Context(), []api.Switch{{Object: "target/shop/a", Property: "verdict", Text: verdict}}, asked()))
+		must[api.Change](t)(s.Node.overrides.Switch(t.Context(), []api.Switch{{Object: "target/shop/a", Property: "verdict", Text: verdict}}, asked()))
 		wait(t, "the "+want, func() bool {
 			status, text, _, err := s.get("/x")
 			if err != nil || status != 200 {
@@ -288,7 +288,7 @@ func promptly(t *testing.T, what string, try func() time.Duration, again func())
 // changes the name's, and at no other time. It returns how long after.
 func (s *gatewayNode) idle(t *testing.T) time.Duration {
 	t.Helper()
-	must[api.Change](t)(s.Node.orders.Switch(t.Context(), []api.Switch{{Object: "target/shop/a", Property: "verdict", Text: "down"}}, asked()))
+	must[api.Change](t)(s.Node.overrides.Switch(t.Context(), []api.Switch{{Object: "target/shop/a", Property: "verdict", Text: "down"}}, asked()))
 	var since time.Time
 	wait(t, "the second address, without a request", func() bool {
 		a := s.edge.Pipeline().Backends().Status(time.Now())[0].Addresses
@@ -520,7 +520,7 @@ apis: [{name: a, path: /, backend: pool}]
 	s.want(t, deep, 200, "")
 	meant := asked()
 	meant.Bypass = []string{overrides.RuleEmptyPool}
-	must[api.Change](t)(s.Node.orders.Switch(t.Context(), []api.Switch{{Object: "backend/a", Property: "backendStatus", Text: "Disabled"}}, meant))
+	must[api.Change](t)(s.Node.overrides.Switch(t.Context(), []api.Switch{{Object: "backend/a", Property: "backendStatus", Text: "Disabled"}}, meant))
 	now := time.Now()
 	for i := range 12 { // as time passes
 		s.edge.Pipeline().Observe(now.Add(time.Duration(i) * time.Second))

@@ -123,7 +123,7 @@ func (s *simulation) changePlan(r *simRegion) {
 	kind := s.rand.IntN(10)
 	if s.planSource == "file" && kind < 9 { // operators mostly edit the file at a node that acts as primary
 		for _, other := range s.regions {
-			if other.serving() && other.process.node.plans.Primary() == other.process.node.members.Replicas.Id() {
+			if other.serving() && other.process.node.plans.Primary() == other.process.node.members.ID() {
 				r = other
 			}
 		}
@@ -188,6 +188,6 @@ func (s *simulation) override(r, location *simRegion, disable bool) {
 		c.mayHaveSeen[earlier], c.hasSeen[earlier] = earlier.mayBeKnown.has(r), earlier.applied.has(r)
 	}
 	s.submit(c, func(ctx context.Context, n *Node, t api.Terms) (api.Change, error) {
-		return n.orders.Switch(ctx, []api.Switch{{Object: "location/" + location.name, Property: "disableGateway", Text: current.BoolText(disable)}}, t)
+		return n.overrides.Switch(ctx, []api.Switch{{Object: "location/" + location.name, Property: "disableGateway", Text: current.BoolText(disable)}}, t)
 	})
 }

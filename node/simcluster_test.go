@@ -14,7 +14,6 @@ import (
 
 	"meridian/configs"
 	"meridian/internal/testing/simnet"
-	"meridian/node/base"
 	"meridian/node/current"
 	"meridian/node/filewatch"
 )
@@ -152,15 +151,11 @@ func (s *simulation) start(r *simRegion) {
 	p := &simProcess{region: r}
 	p.node, err = New(Options{
 		Config: config, Version: "test", Logger: s.logger(r), atlas: pocketAtlas,
-		system: &base.System{Network: p, ProbeDialer: p, WatchFiles: pollFiles},
+		system:    &system{Network: p, ProbeDialer: p, WatchFiles: pollFiles},
+		published: func(prev, next *current.Live) { s.locked(func() { s.published(p, prev, next) }) },
 	})
 	if !s.noError(err) {
 		return
-	}
-	published := p.node.current.Published
-	p.node.current.Published = func(prev, next *current.Live) {
-		s.locked(func() { s.published(p, prev, next) })
-		published(prev, next)
 	}
 	r.process = p
 	began, peers := time.Now(), s.answersOfPeers(r)

@@ -136,15 +136,15 @@ func testSwitchMinimum(t *testing.T, c *regionSet) {
 func testSwitchUnknown(t *testing.T, c *regionSet) {
 	_, err := c.list[0].off(t, "atlantis", true, asked())
 	refused(t, "off", err, api.NotFound, "atlantis")
-	_, err = c.list[0].Node.orders.Switch(t.Context(), []api.Switch{{Object: "location/atlantis", Property: "disableGateway", Reset: true}}, asked())
+	_, err = c.list[0].Node.overrides.Switch(t.Context(), []api.Switch{{Object: "location/atlantis", Property: "disableGateway", Reset: true}}, asked())
 	refused(t, "reset", err, api.NotFound, "atlantis")
-	_, err = c.list[0].Node.orders.Change(t.Context(), "nothing", asked())
+	_, err = c.list[0].Node.overrides.Change(t.Context(), "nothing", asked())
 	refused(t, "change", err, api.NotFound, "nothing")
 }
 
 // testSwitchLease: a switch with a lease ends by itself, at all nodes.
 func testSwitchLease(t *testing.T, c *regionSet) {
-	out := must[api.Change](t)(c.list[1].Node.orders.Switch(t.Context(), []api.Switch{{
+	out := must[api.Change](t)(c.list[1].Node.overrides.Switch(t.Context(), []api.Switch{{
 		Object: "location/westeurope", Property: "disableGateway", Text: current.True, For: time.Second,
 	}}, asked()))
 	if out.Until == nil || !out.Reached {
@@ -166,7 +166,7 @@ func testForcedVerdict(t *testing.T, c *regionSet) {
 		for id := range c.list[0].current.Load().Index.Monitor {
 			s.Object, s.Property = "target/"+string(id), "verdict"
 			if strings.Contains(string(id), "192.0.2.10") {
-				must[api.Change](t)(c.list[2].Node.orders.Switch(t.Context(), []api.Switch{s}, asked()))
+				must[api.Change](t)(c.list[2].Node.overrides.Switch(t.Context(), []api.Switch{s}, asked()))
 			}
 		}
 	}
@@ -196,9 +196,9 @@ func testForcedVerdict(t *testing.T, c *regionSet) {
 // testFreeze: a freeze is everywhere, and ends.
 func testFreeze(t *testing.T, c *regionSet) {
 	freeze := api.Switch{Object: string(intent.ServiceObject), Property: string(intent.Frozen), Text: current.True, For: time.Hour}
-	must[api.Change](t)(c.list[0].Node.orders.Switch(t.Context(), []api.Switch{freeze}, asked()))
+	must[api.Change](t)(c.list[0].Node.overrides.Switch(t.Context(), []api.Switch{freeze}, asked()))
 	for _, r := range c.list {
-		if f := must[api.Freeze](t)(r.Node.orders.ReadFreeze(t.Context())); !f.Frozen || f.Intent == nil || f.Intent.By != "alice" {
+		if f := must[api.Freeze](t)(r.Node.overrides.ReadFreeze(t.Context())); !f.Frozen || f.Intent == nil || f.Intent.By != "alice" {
 			t.Errorf("%s: got %+v, want it frozen by alice", r.name, f)
 		}
 		if got := problem(must[api.Status](t)(r.Node.views.Status(t.Context())), "frozen"); got == "" {
@@ -206,9 +206,9 @@ func testFreeze(t *testing.T, c *regionSet) {
 		}
 	}
 	freeze.Text, freeze.For, freeze.Reset = "", 0, true
-	must[api.Change](t)(c.list[1].Node.orders.Switch(t.Context(), []api.Switch{freeze}, asked()))
+	must[api.Change](t)(c.list[1].Node.overrides.Switch(t.Context(), []api.Switch{freeze}, asked()))
 	for _, r := range c.list {
-		if f := must[api.Freeze](t)(r.Node.orders.ReadFreeze(t.Context())); f.Frozen {
+		if f := must[api.Freeze](t)(r.Node.overrides.ReadFreeze(t.Context())); f.Frozen {
 			t.Errorf("%s: still frozen", r.name)
 		}
 	}
@@ -225,16 +225,16 @@ func testSwitchWaits(t *testing.T, c *regionSet) {
 	}
 	terms := asked()
 	terms.Wait, terms.Timeout = api.WaitAll, 300*time.Millisecond
-	if out := must[api.Change](t)(c.list[0].Node.orders.Change(t.Context(), out.ID, terms)); out.Reached {
+	if out := must[api.Change](t)(c.list[0].Node.overrides.Change(t.Context(), out.ID, terms)); out.Reached {
 		t.Errorf("waiting for all: got %+v, want it not reached", out)
 	}
 	terms.Wait = api.WaitNone
-	if out := must[api.Change](t)(c.list[0].Node.orders.Change(t.Context(), out.ID, terms)); !out.Reached {
+	if out := must[api.Change](t)(c.list[0].Node.overrides.Change(t.Context(), out.ID, terms)); !out.Reached {
 		t.Errorf("waiting for none: got %+v, want it reached", out)
 	}
 	c.up(t, gone)
 	terms.Wait, terms.Timeout = api.WaitAll, patience
-	if out := must[api.Change](t)(c.list[0].Node.orders.Change(t.Context(), out.ID, terms)); !out.Reached || len(out.Applied) != 3 {
+	if out := must[api.Change](t)(c.list[0].Node.overrides.Change(t.Context(), out.ID, terms)); !out.Reached || len(out.Applied) != 3 {
 		t.Errorf("when it is back: got %+v, want it everywhere", out)
 	}
 	if got := gone.orderList(t, "westeurope"); len(got) != 1 || got[0].By != "alice" || got[0].Node != "us-1" {

@@ -274,7 +274,7 @@ func (x *target) port() string {
 // kinds are the kinds of a node's events, oldest first.
 func kinds(n *Node) []string {
 	var out []string
-	events, _ := n.Journal.Since("", journal.MaxEvents)
+	events, _ := n.journal.Since("", journal.MaxEvents)
 	for _, e := range events {
 		out = append(out, e.Kind)
 	}
@@ -284,7 +284,7 @@ func kinds(n *Node) []string {
 // hasEvent reports whether an event of a kind has a text.
 func hasEvent(n *Node, kind, text string) bool {
 	n.current.Flush() // answers change first, and the journal follows
-	events, _ := n.Journal.Since("", journal.MaxEvents)
+	events, _ := n.journal.Since("", journal.MaxEvents)
 	for _, e := range events {
 		if e.Kind == kind && strings.Contains(e.Text, text) {
 			return true

@@ -71,7 +71,7 @@ ns2.gtm.test. 86400 IN AAAA 2001:db8::2`
 
 func delegationMetric(t *testing.T, n *Node) float64 {
 	t.Helper()
-	for _, f := range must[[]*dto.MetricFamily](t)(n.Registry.Gather()) {
+	for _, f := range must[[]*dto.MetricFamily](t)(n.registry.Gather()) {
 		if f.GetName() == "meridian_zone_delegation_ok" {
 			return f.GetMetric()[0].GetGauge().GetValue()
 		}

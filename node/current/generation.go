@@ -91,16 +91,16 @@ type Compiler struct {
 	ReadOnly  bool                                      // do not write to the node's data directory
 	Secret    func(name string) (value string, ok bool) // if nil, all secrets are assumed to exist
 
-	Registered atomic.Pointer[[]configs.Gateway]
+	registered atomic.Pointer[[]configs.Gateway]
 }
 
 // SetGateways sets the registered gateways that later compilations use. It is safe
 // for concurrent use.
-func (c *Compiler) SetGateways(all []configs.Gateway) { c.Registered.Store(&all) }
+func (c *Compiler) SetGateways(all []configs.Gateway) { c.registered.Store(&all) }
 
 // Gateways lists the gateways that nodes have registered.
 func (c *Compiler) Gateways() []configs.Gateway {
-	if all := c.Registered.Load(); all != nil {
+	if all := c.registered.Load(); all != nil {
 		return *all
 	}
 	return nil

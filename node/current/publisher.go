@@ -1,6 +1,7 @@
 package current
 
 import (
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -25,96 +26,107 @@ const quorumInterval = time.Second
 // update changes the publisher's state. It runs on the publisher's goroutine.
 type update func(*Publisher)
 
-// Publisher owns what is published. All its fields but the atomic ones belong to
-// its one goroutine, Run.
-type Publisher struct {
-	log       *slog.Logger
-	metrics   *publisherMetrics
-	Voters    []routing.LocationName // locations with a probing node
-	Anchors   bool                   // references are configured
-	Home      routing.LocationName   // location of this node; empty without a cluster: then it answers in any case
-	inbox     chan update
-	Quit      chan struct{}
-	Done      chan struct{}
-	Prepare   func(*intent.Outcome)  // before a view goes into service
-	Swap      func(*dnsserver.View)  // puts a view into service
-	Published func(prev, next *Live) // after a publish; prev is nil at the first
-	Spread    func(healthprobe.Row)  // sends this node's stamped row to the others
-	Current   atomic.Pointer[Live]   // for readers
-	AloneNow  atomic.Bool            // alone, for readers
+// Options are the parameters of NewPublisher.
+type Options struct {
+	Logger     *slog.Logger          // required
+	Registerer prometheus.Registerer // required
 
-	Intents   func() []intent.Held    // all operators' orders
-	Texts     func() []dnsserver.Text // TXT records besides those of the plan
-	Wanted    *Generation
-	Quorum    healthprobe.Quorum
-	Verdicts  map[healthprobe.TargetID]healthprobe.Decision
-	Addresses map[dnswire.Name]resolver.Answer
-	lifetimes map[dnswire.Name]*Lifetime // lifetimes of the addresses of every flattened name
-	leaving   map[string]bool            // names of nodes that are leaving or have left: their gateways are not answered
-	alone     bool                       // no contact to most locations for a while
-	Frozen    bool                       // verdicts change no answer
-	Rejected  string
-	Durable   bool
-	dirty     bool                   // something has to be published
-	changes   Changes                // what has changed since the last publish
-	row       *healthprobe.Row       // what this node's prober sees; sent when all other work is done
-	lease     *time.Timer            // fires when the next lease ends
-	exact     bool                   // the snapshot's scopes are minimal
-	refining  *Live                  // what is being refined
-	refined   chan *routing.Snapshot // receives the refined snapshot; nil: nothing is being refined
-
-	learned    atomic.Pointer[rtt.Table] // the newest learned table
-	checkTable chan struct{}             // requests a check whether the client table is out of date
-	rebuilt    chan rebuild              // receives the result of the running rebuild; nil if none is running
+	// Home is this node's location, or "" on a standalone node. If it is set and the plan
+	// does not have it, the node answers no queries.
+	Home routing.LocationName
+	// Voters are the locations that vote on health until UpdateVoters is called.
+	Voters []routing.LocationName
+	// HasReferences is true if this node probes reference addresses.
+	HasReferences bool
 }
 
-func NewPublisher(log *slog.Logger, r prometheus.Registerer) (*Publisher, error) {
-	m, err := newPublisherMetrics(r)
+// Publisher builds and publishes the Live state. Its exported methods are safe for
+// concurrent use.
+type Publisher struct {
+	o       Options
+	log     *slog.Logger
+	metrics *publisherMetrics
+	inbox   chan update
+	quit    chan struct{}
+	done    chan struct{}
+
+	current    atomic.Pointer[Live]
+	isolated   atomic.Bool               // copy of alone, for other goroutines
+	learned    atomic.Pointer[rtt.Table] // the newest learned table
+	checkTable chan struct{}             // requests a check whether the client table is out of date
+
+	// The remaining fields belong to the publisher's goroutine.
+
+	hooks     Hooks
+	plan      *Generation // the plan to publish
+	rejected  string      // becomes Live.Rejected
+	durable   bool        // becomes Live.Durable
+	voters    []routing.LocationName
+	quorum    healthprobe.Quorum
+	statuses  map[healthprobe.TargetID]healthprobe.Decision
+	frozen    bool // automatic failover is paused
+	addresses map[dnswire.Name]resolver.Answer
+	lifetimes map[dnswire.Name]*Lifetime
+	leaving   map[string]bool // names of the nodes whose gateways are withdrawn from DNS
+	alone     bool            // this node has lost contact with most locations
+
+	dirty   bool             // there is something to publish
+	changes Changes          // since the last publish
+	row     *healthprobe.Row // this node's probe results, which are sent after the publish
+	lease   *time.Timer      // fires when the next override expires
+
+	exact    bool                   // the current snapshot has minimal ECS scopes
+	refining *Live                  // the state whose scopes are being refined
+	refined  chan *routing.Snapshot // receives the refined snapshot; nil unless refining
+	rebuilt  chan rebuild           // receives the rebuilt client table; nil unless rebuilding
+}
+
+// NewPublisher returns a Publisher without a plan. Updates are queued until Start.
+func NewPublisher(o Options) (*Publisher, error) {
+	m, err := newPublisherMetrics(o.Registerer)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("registering metrics: %w", err)
 	}
 	return &Publisher{
-		log: log, metrics: m,
-		inbox: make(chan update, 256), Quit: make(chan struct{}), Done: make(chan struct{}), checkTable: make(chan struct{}, 1),
-		Prepare: func(*intent.Outcome) {}, Swap: func(*dnsserver.View) {}, Published: func(_, _ *Live) {}, Intents: func() []intent.Held { return nil },
-		Texts:     func() []dnsserver.Text { return nil },
+		o: o, log: o.Logger, metrics: m, voters: o.Voters,
+		inbox: make(chan update, 256), quit: make(chan struct{}), done: make(chan struct{}), checkTable: make(chan struct{}, 1),
 		lease:     time.NewTimer(time.Hour),
-		Verdicts:  map[healthprobe.TargetID]healthprobe.Decision{},
-		Addresses: map[dnswire.Name]resolver.Answer{},
+		statuses:  map[healthprobe.TargetID]healthprobe.Decision{},
+		addresses: map[dnswire.Name]resolver.Answer{},
 	}, nil
 }
 
-// Do queues an update. The update is dropped if the publisher has stopped.
-func (p *Publisher) Do(c update) {
+// enqueue queues an update. The update is dropped if the publisher has stopped.
+func (p *Publisher) enqueue(c update) {
 	select {
 	case p.inbox <- c:
-	case <-p.Quit:
+	case <-p.quit:
 	}
 }
 
-// Wait queues an update and waits until its result is published.
-func (p *Publisher) Wait(c update) {
+// wait queues an update and waits until its result is published.
+func (p *Publisher) wait(c update) {
 	published := make(chan struct{})
-	p.Do(c)
-	p.Do(func(p *Publisher) {
+	p.enqueue(c)
+	p.enqueue(func(p *Publisher) {
 		p.publish()
 		close(published)
 	})
 	select {
 	case <-published:
-	case <-p.Done:
+	case <-p.done:
 	}
 }
 
 // Flush waits until all queued updates are published and the Published hook has
 // returned for them. Load may show an update slightly earlier.
-func (p *Publisher) Flush() { p.Wait(func(*Publisher) {}) }
+func (p *Publisher) Flush() { p.wait(func(*Publisher) {}) }
 
-// Run is the publisher's goroutine. It applies all queued updates together and then
+// run is the publisher's goroutine. It applies all queued updates together and then
 // publishes once. The ECS scopes are refined in the background, so that updates never
 // wait for that.
-func (p *Publisher) Run() {
-	defer close(p.Done)
+func (p *Publisher) run() {
+	defer close(p.done)
 	votes := time.NewTicker(quorumInterval)
 	defer votes.Stop()
 	for {
@@ -138,7 +150,7 @@ func (p *Publisher) Run() {
 		case <-p.lease.C:
 			p.dirty = true
 			p.publish()
-		case <-p.Quit:
+		case <-p.quit:
 			if p.refined != nil {
 				<-p.refined
 			}
@@ -159,8 +171,8 @@ func (p *Publisher) drain() {
 
 // publish publishes a new Live if anything has changed.
 func (p *Publisher) publish() {
-	if p.dirty && p.Wanted != nil {
-		p.publishFrom(p.Current.Load())
+	if p.dirty && p.plan != nil {
+		p.publishFrom(p.current.Load())
 	}
 }
 
@@ -169,14 +181,14 @@ func (p *Publisher) publish() {
 func (p *Publisher) publishFrom(base *Live) {
 	p.dirty = false
 	start := time.Now()
-	prev := p.Current.Load()
-	orders := p.Intents()
+	prev := p.current.Load()
+	overrides := p.hooks.Overrides()
 	now := time.Now()
-	outcome := intent.Fold(p.Wanted.WantedOf(orders))
+	outcome := intent.Fold(p.plan.WantedOf(overrides))
 	p.scheduleExpiry(outcome.Next)
 	p.freeze(Frozen(&outcome), start)
 	next := &Live{
-		Folding: p.Wanted.Fold(&outcome, p.Verdicts, p.Addresses, p.leaving, now), Intents: orders, Outcome: &outcome, Texts: p.Texts(), changes: p.changes,
+		Folding: p.plan.Fold(&outcome, p.statuses, p.addresses, p.leaving, now), Intents: overrides, Outcome: &outcome, Texts: p.hooks.Texts(), changes: p.changes,
 	}
 	changes := p.changes
 	changes.plan = changes.plan || base != prev // anything may have changed during a rebuild
@@ -186,7 +198,7 @@ func (p *Publisher) publishFrom(base *Live) {
 	}
 	p.exact, p.changes = false, Changes{}
 	p.metrics.published(next, time.Since(start))
-	p.Published(prev, next)
+	p.hooks.Published(prev, next)
 }
 
 // scheduleExpiry schedules a publish for the time at which the next override expires.
@@ -200,8 +212,8 @@ func (p *Publisher) scheduleExpiry(next time.Duration) {
 // freeze pauses or resumes automatic failover. On resuming, it applies the health
 // changes that happened during the pause.
 func (p *Publisher) freeze(frozen bool, now time.Time) {
-	thawed := p.Frozen && !frozen
-	p.Frozen = frozen
+	thawed := p.frozen && !frozen
+	p.frozen = frozen
 	if thawed {
 		p.decideHealth(now)
 	}
@@ -211,8 +223,8 @@ func (p *Publisher) freeze(frozen bool, now time.Time) {
 // fails, it keeps the previous Live and returns false.
 func (p *Publisher) swap(base, next *Live) bool {
 	next.Number, next.At = 1, time.Now()
-	next.Alone, next.Rejected, next.Durable = p.alone, p.Rejected, p.Durable
-	if prev := p.Current.Load(); prev != nil {
+	next.Alone, next.Rejected, next.Durable = p.alone, p.rejected, p.durable
+	if prev := p.current.Load(); prev != nil {
 		next.Number = prev.Number + 1
 	}
 	view, err := next.viewAfter(base, p.lifetimes)
@@ -221,16 +233,16 @@ func (p *Publisher) swap(base, next *Live) bool {
 		return false
 	}
 	next.View = view
-	p.Prepare(next.Outcome)
-	p.Swap(p.servedView(view))
-	p.Current.Store(next)
+	p.hooks.Prepare(next.Outcome)
+	p.hooks.Swap(p.servedView(view))
+	p.current.Store(next)
 	return true
 }
 
 // servedView returns the view from which queries are answered. It has no zones if this
 // node's location is not in the plan.
 func (p *Publisher) servedView(view *dnsserver.View) *dnsserver.View {
-	if !p.Wanted.LeavesOut(p.Home) {
+	if !p.plan.LeavesOut(p.o.Home) {
 		return view
 	}
 	none, err := dnsserver.Build(dnsserver.Content{}, nil)
@@ -243,7 +255,7 @@ func (p *Publisher) servedView(view *dnsserver.View) *dnsserver.View {
 // startRefining starts computing the minimal ECS scopes of the current snapshot, unless
 // that is done or in progress.
 func (p *Publisher) startRefining() {
-	l := p.Current.Load()
+	l := p.current.Load()
 	if l == nil || p.exact || p.refined != nil {
 		return
 	}
@@ -257,11 +269,11 @@ func (p *Publisher) startRefining() {
 func (p *Publisher) refine(s *routing.Snapshot) {
 	l := p.refining
 	p.refined, p.refining = nil, nil
-	if p.Current.Load() != l {
+	if p.current.Load() != l {
 		return
 	}
 	p.exact = true
-	if l.Generation == p.Wanted { // otherwise the last publish failed
+	if l.Generation == p.plan { // otherwise the last publish failed
 		next := *l
 		next.Snapshot = s
 		p.swap(l, &next)
@@ -270,33 +282,33 @@ func (p *Publisher) refine(s *routing.Snapshot) {
 
 // decideHealth re-evaluates the quorum for all targets.
 func (p *Publisher) decideHealth(now time.Time) {
-	if p.Wanted == nil {
+	if p.plan == nil {
 		return
 	}
-	verdicts := make(map[healthprobe.TargetID]healthprobe.Decision, len(p.Wanted.Index.subjects))
-	for _, r := range p.Quorum.Decide(now, p.Voters, p.Anchors, p.Wanted.Index.subjects) {
-		if before, known := p.Verdicts[r.Target]; p.Frozen && known {
+	statuses := make(map[healthprobe.TargetID]healthprobe.Decision, len(p.plan.Index.subjects))
+	for _, r := range p.quorum.Decide(now, p.voters, p.o.HasReferences, p.plan.Index.subjects) {
+		if before, known := p.statuses[r.Target]; p.frozen && known {
 			r.Health, r.Failing, r.Since = before.Health, before.Failing, before.Since
 		}
-		verdicts[r.Target] = r
-		if before := p.Verdicts[r.Target]; before.Health != r.Health || before.Failing != r.Failing {
+		statuses[r.Target] = r
+		if before := p.statuses[r.Target]; before.Health != r.Health || before.Failing != r.Failing {
 			p.changes.targets = append(p.changes.targets, r.Target)
 			p.dirty = true
 		}
 	}
-	p.dirty = p.dirty || len(verdicts) != len(p.Verdicts)
-	p.Verdicts = verdicts
+	p.dirty = p.dirty || len(statuses) != len(p.statuses)
+	p.statuses = statuses
 }
 
 // warmUp marks a location as changed if one of its gateways has reached the next step
 // of its warm-up.
 func (p *Publisher) warmUp(now time.Time) {
-	l := p.Current.Load()
-	if l == nil || l.Generation != p.Wanted {
+	l := p.current.Load()
+	if l == nil || l.Generation != p.plan {
 		return
 	}
 	later := *l.Folding
-	later.Folded, later.Verdicts = now, p.Verdicts
+	later.Folded, later.Verdicts = now, p.statuses
 	for i := range l.Service.Regions {
 		id := routing.LocationID(i)
 		was, is := l.Snapshot.LocationState(id), later.Location(id)
@@ -306,52 +318,52 @@ func (p *Publisher) warmUp(now time.Time) {
 	}
 }
 
-// Adopt makes g the plan to publish, and returns false if a newer one is already set.
+// adopt makes g the plan to publish, and returns false if a newer one is already set.
 // Plan versions are compared only here, on the publisher's goroutine.
-func (p *Publisher) Adopt(g *Generation, durable bool, rejected string) bool {
-	if p.Wanted != nil && p.Wanted.Version.Compare(g.Version) > 0 {
+func (p *Publisher) adopt(g *Generation, durable bool, rejected string) bool {
+	if p.plan != nil && p.plan.Version.Compare(g.Version) > 0 {
 		p.metrics.stale.Inc()
-		p.log.Warn("outdated plan ignored", "serial", g.Serial, "in_service", p.Wanted.Serial)
+		p.log.Warn("outdated plan ignored", "serial", g.Serial, "in_service", p.plan.Serial)
 		return false
 	}
-	p.Wanted, p.Rejected, p.Durable, p.dirty, p.changes.plan = g, rejected, durable, true, true
+	p.plan, p.rejected, p.durable, p.dirty, p.changes.plan = g, rejected, durable, true, true
 	addrs, lasting := map[dnswire.Name]resolver.Answer{}, map[dnswire.Name]*Lifetime{} // only for the names that g needs
 	for _, name := range g.ResolvedNames() {
-		if a, known := p.Addresses[name]; known {
+		if a, known := p.addresses[name]; known {
 			addrs[name] = a
 		}
 		if lasting[name] = p.lifetimes[name]; lasting[name] == nil {
 			lasting[name] = &Lifetime{}
 		}
 	}
-	p.Addresses, p.lifetimes = addrs, lasting
+	p.addresses, p.lifetimes = addrs, lasting
 	p.decideHealth(time.Now())
 	p.CheckClientTable() // a learned table or a database may have arrived while g was compiled
 	return true
 }
 
-// Annotate changes the metadata of the active plan without changing any answer.
-func (p *Publisher) Annotate(source, rejected string, durable bool) {
-	p.Rejected, p.Durable = rejected, durable
-	l := p.Current.Load()
+// annotate changes the metadata of the active plan without changing any answer.
+func (p *Publisher) annotate(source, rejected string, durable bool) {
+	p.rejected, p.durable = rejected, durable
+	l := p.current.Load()
 	if l == nil {
 		return
 	}
 	next := *l
 	next.Rejected, next.Durable = rejected, durable
-	if l.Source != source && l.Generation == p.Wanted {
+	if l.Source != source && l.Generation == p.plan {
 		g, f := *l.Generation, *l.Folding
 		g.Source, f.Generation = source, &g
-		p.Wanted, next.Folding = &g, &f
+		p.plan, next.Folding = &g, &f
 	}
-	p.Current.Store(&next)
+	p.current.Store(&next)
 	p.metrics.annotated(&next)
 }
 
-// Observe counts this node's probe results.
-func (p *Publisher) Observe(now time.Time, row healthprobe.Row) {
-	p.Quorum.Stamp(&row)
-	if _, err := p.Quorum.Receive(now, row); err != nil {
+// observeLocal counts this node's probe results.
+func (p *Publisher) observeLocal(now time.Time, row healthprobe.Row) {
+	p.quorum.Stamp(&row)
+	if _, err := p.quorum.Receive(now, row); err != nil {
 		p.log.Error("probe results rejected", "observer", row.Observer, "error", err)
 	}
 	p.decideHealth(now)
@@ -362,8 +374,8 @@ func (p *Publisher) Observe(now time.Time, row healthprobe.Row) {
 // health statuses.
 func (p *Publisher) sendRow() {
 	if p.row != nil {
-		p.Quorum.Stamp(p.row)
-		p.Spread(*p.row)
+		p.quorum.Stamp(p.row)
+		p.hooks.SendRow(*p.row)
 		p.row = nil
 	}
 }
@@ -375,14 +387,14 @@ type ObserverRow struct {
 	At  time.Time
 }
 
-// ObserveOthers implements ObservePeers.
-func (p *Publisher) ObserveOthers(rows []ObserverRow, gone []string) {
+// observePeers implements ObservePeers.
+func (p *Publisher) observePeers(rows []ObserverRow, gone []string) {
 	news := len(gone) > 0
 	for _, observer := range gone {
-		p.Quorum.Remove(observer)
+		p.quorum.Remove(observer)
 	}
 	for i := range rows {
-		updated, err := p.Quorum.Receive(rows[i].At, rows[i].Row)
+		updated, err := p.quorum.Receive(rows[i].At, rows[i].Row)
 		if err != nil {
 			p.log.Warn("probe results rejected", "observer", rows[i].Row.Observer, "error", err)
 		}
@@ -393,52 +405,46 @@ func (p *Publisher) ObserveOthers(rows []ObserverRow, gone []string) {
 	}
 }
 
-// IntentsChanged has the operators' orders folded again.
-func (p *Publisher) IntentsChanged() { p.dirty = true }
-
-// TextsChanged has the TXT records besides those of the plan published again.
-func (p *Publisher) TextsChanged() { p.dirty = true }
-
-// SetVoters implements UpdateVoters.
-func (p *Publisher) SetVoters(voters []routing.LocationName, leaving map[string]bool) {
-	if slices.Equal(voters, p.Voters) && maps.Equal(leaving, p.leaving) {
+// setVoters implements UpdateVoters.
+func (p *Publisher) setVoters(voters []routing.LocationName, leaving map[string]bool) {
+	if slices.Equal(voters, p.voters) && maps.Equal(leaving, p.leaving) {
 		return
 	}
 	p.changes.Nodes = p.changes.Nodes || !maps.Equal(leaving, p.leaving)
-	p.Voters, p.leaving, p.dirty = voters, leaving, true
+	p.voters, p.leaving, p.dirty = voters, leaving, true
 	p.decideHealth(time.Now())
 }
 
-// SetAlone implements SetIsolated.
-func (p *Publisher) SetAlone(alone bool) {
+// setAlone implements SetIsolated.
+func (p *Publisher) setAlone(alone bool) {
 	if p.alone != alone {
 		p.alone, p.dirty = alone, true
-		p.AloneNow.Store(alone)
+		p.isolated.Store(alone)
 	}
 }
 
-// SetAddresses implements UpdateAddresses.
-func (p *Publisher) SetAddresses(name dnswire.Name, a resolver.Answer) {
-	if known := p.Addresses[name].Addrs; len(a.Addrs) == 0 && len(known) > 0 {
+// setAddresses implements UpdateAddresses.
+func (p *Publisher) setAddresses(name dnswire.Name, a resolver.Answer) {
+	if known := p.addresses[name].Addrs; len(a.Addrs) == 0 && len(known) > 0 {
 		a.Addrs, a.Stale = known, true
 	}
 	if lasts := p.lifetimes[name]; lasts != nil {
 		lasts.Store(&a.Lasts)
 	}
-	if known, present := p.Addresses[name]; present && known.Same(a) {
+	if known, present := p.addresses[name]; present && known.Same(a) {
 		return
 	}
-	p.Addresses = maps.Clone(p.Addresses)
-	p.Addresses[name] = a
+	p.addresses = maps.Clone(p.addresses)
+	p.addresses[name] = a
 	p.changes.names, p.dirty = append(p.changes.names, name), true
 }
 
 // Load returns the current state, or nil if no plan has been applied yet.
-func (p *Publisher) Load() *Live { return p.Current.Load() }
+func (p *Publisher) Load() *Live { return p.current.Load() }
 
 // Serving is like Load, but returns an api.Unavailable error instead of nil.
 func (p *Publisher) Serving() (*Live, error) {
-	if l := p.Current.Load(); l != nil {
+	if l := p.current.Load(); l != nil {
 		return l, nil
 	}
 	return nil, api.Errorf(api.Unavailable, "this node has no active plan yet")

@@ -29,23 +29,18 @@ type stand struct {
 
 func newStand(t *testing.T) *stand {
 	t.Helper()
-	s := &stand{Publisher: must[*Publisher](t)(NewPublisher(slog.New(slog.DiscardHandler), prometheus.NewRegistry()))}
-	s.Swap = func(*dnsserver.View) {
+	s := &stand{Publisher: must[*Publisher](t)(NewPublisher(Options{Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()}))}
+	s.hooks.Swap = func(*dnsserver.View) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.swaps++
 	}
-	s.Published = func(_, next *Live) {
+	s.hooks.Published = func(_, next *Live) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.order = append(s.order, next.Number)
 	}
 	return s
-}
-
-func (s *stand) end() {
-	close(s.Quit)
-	<-s.Done
 }
 
 func (s *stand) swapped() int {
@@ -69,8 +64,8 @@ func TestPublisherIdles(t *testing.T) {
 	g := compiled(t, plain("192.0.2.1"), nil)
 	clocktest.Bubble(t, func(t *testing.T) {
 		s := newStand(t)
-		go s.Run()
-		s.Wait(func(p *Publisher) { p.Adopt(g, true, "") })
+		s.Start(s.hooks)
+		s.wait(func(p *Publisher) { p.adopt(g, true, "") })
 		synctest.Wait()
 		if got := s.swapped(); got != 2 {
 			t.Errorf("after the first change: got %d swaps, want 2: a publish and its refinement", got)
@@ -83,7 +78,7 @@ func TestPublisherIdles(t *testing.T) {
 		if got := testutil.ToFloat64(s.metrics.publishes); got != 1 {
 			t.Errorf("publishes: got %v, want 1", got)
 		}
-		s.end()
+		s.Stop()
 	})
 }
 
@@ -94,35 +89,35 @@ func TestChangesCoalesce(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		s := newStand(t)
 		for i := range 100 { // before anybody reads
-			s.Do(func(p *Publisher) {
+			s.enqueue(func(p *Publisher) {
 				if i == 0 {
-					p.Adopt(g, true, "")
+					p.adopt(g, true, "")
 				}
-				p.SetAddresses("a.example.net.", resolver.Answer{Addrs: []netip.Addr{netip.AddrFrom4([4]byte{192, 0, 2, byte(i)})}})
+				p.setAddresses("a.example.net.", resolver.Answer{Addrs: []netip.Addr{netip.AddrFrom4([4]byte{192, 0, 2, byte(i)})}})
 			})
 		}
-		go s.Run()
+		s.Start(s.hooks)
 		synctest.Wait()
 		if got := testutil.ToFloat64(s.metrics.publishes); got != 1 {
 			t.Errorf("100 changes: got %v publishes, want 1", got)
 		}
-		if got := s.Current.Load().Snapshot.EndpointState(0).Addrs; len(got) != 1 || got[0] != netip.MustParseAddr("192.0.2.99") {
+		if got := s.current.Load().Snapshot.EndpointState(0).Addrs; len(got) != 1 || got[0] != netip.MustParseAddr("192.0.2.99") {
 			t.Errorf("addresses: got %v, want those of the last change", got)
 		}
 		for i := range 20 { // one at a time
-			s.Wait(func(p *Publisher) {
-				p.SetAddresses("a.example.net.", resolver.Answer{Addrs: []netip.Addr{netip.AddrFrom4([4]byte{192, 0, 3, byte(i)})}})
+			s.wait(func(p *Publisher) {
+				p.setAddresses("a.example.net.", resolver.Answer{Addrs: []netip.Addr{netip.AddrFrom4([4]byte{192, 0, 3, byte(i)})}})
 			})
-			if got := s.Current.Load().Snapshot.EndpointState(0).Addrs[0]; got != netip.AddrFrom4([4]byte{192, 0, 3, byte(i)}) {
+			if got := s.current.Load().Snapshot.EndpointState(0).Addrs[0]; got != netip.AddrFrom4([4]byte{192, 0, 3, byte(i)}) {
 				t.Errorf("change %d: got %v when wait returned", i, got)
 			}
 		}
-		s.end()
+		s.Stop()
 		if len(s.order) != 21 || !slices.IsSorted(s.order) || len(slices.Compact(slices.Clone(s.order))) != 21 {
 			t.Errorf("reported: got %v, want 21 ascending", s.order)
 		}
-		s.Do(func(*Publisher) { t.Error("a change ran after the end") })
-		s.Wait(func(*Publisher) { t.Error("a change ran after the end") })
+		s.enqueue(func(*Publisher) { t.Error("a change ran after the end") })
+		s.wait(func(*Publisher) { t.Error("a change ran after the end") })
 	})
 }
 
@@ -137,24 +132,24 @@ func TestViewFails(t *testing.T) {
 	}
 	clocktest.Bubble(t, func(t *testing.T) {
 		s := newStand(t)
-		go s.Run()
-		s.Wait(func(p *Publisher) { p.Adopt(&bad, true, "") })
-		if got := s.Current.Load(); got != nil {
+		s.Start(s.hooks)
+		s.wait(func(p *Publisher) { p.adopt(&bad, true, "") })
+		if got := s.current.Load(); got != nil {
 			t.Errorf("bad first generation: got %v, want nothing in service", got)
 		}
-		s.Wait(func(p *Publisher) { p.Adopt(g, true, "") })
-		good := s.Current.Load().View
-		s.Wait(func(p *Publisher) { p.Adopt(&bad, true, "") })
+		s.wait(func(p *Publisher) { p.adopt(g, true, "") })
+		good := s.current.Load().View
+		s.wait(func(p *Publisher) { p.adopt(&bad, true, "") })
 		<-time.After(time.Minute)
-		if got := s.Current.Load(); got.Generation != g || good == nil {
+		if got := s.current.Load(); got.Generation != g || good == nil {
 			t.Errorf("bad generation: got %v, want the good one still in service", got.Generation)
 		}
 		before := s.swapped()
-		s.Wait(func(p *Publisher) { p.Adopt(g, true, "") })
+		s.wait(func(p *Publisher) { p.adopt(g, true, "") })
 		if s.swapped() == before {
 			t.Error("good generation again: not swapped in")
 		}
-		s.end()
+		s.Stop()
 	})
 }
 
@@ -164,13 +159,13 @@ func TestForgottenNames(t *testing.T) {
 	one := compiled(t, flat, nil)
 	two := compiled(t, strings.ReplaceAll(flat, "a.example.net", "b.example.net"), one)
 	s := newStand(t)
-	s.Adopt(one, true, "")
-	s.SetAddresses("a.example.net.", resolver.Answer{Addrs: []netip.Addr{netip.MustParseAddr("192.0.2.1")}})
-	s.Adopt(one, true, "")
-	if len(s.Addresses) != 1 {
-		t.Errorf("same plan: got %v, want the address kept", s.Addresses)
+	s.adopt(one, true, "")
+	s.setAddresses("a.example.net.", resolver.Answer{Addrs: []netip.Addr{netip.MustParseAddr("192.0.2.1")}})
+	s.adopt(one, true, "")
+	if len(s.addresses) != 1 {
+		t.Errorf("same plan: got %v, want the address kept", s.addresses)
 	}
-	if s.Adopt(two, true, ""); len(s.Addresses) != 0 {
-		t.Errorf("other plan: got %v, want nothing", s.Addresses)
+	if s.adopt(two, true, ""); len(s.addresses) != 0 {
+		t.Errorf("other plan: got %v, want nothing", s.addresses)
 	}
 }

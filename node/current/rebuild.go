@@ -49,8 +49,8 @@ func (p *Publisher) tableChecks() <-chan struct{} {
 
 // startRebuild starts a rebuild if the client table of the active plan is out of date.
 func (p *Publisher) startRebuild() {
-	l, learned := p.Current.Load(), p.learned.Load()
-	if l == nil || l.Generation != p.Wanted || l.Learned == learned && l.Current() {
+	l, learned := p.current.Load(), p.learned.Load()
+	if l == nil || l.Generation != p.plan || l.Learned == learned && l.Current() {
 		return // the next plan requests another check
 	}
 	done := make(chan rebuild, 1)
@@ -91,19 +91,19 @@ func (l *Live) withLearned(learned *rtt.Table) (*Live, error) {
 // meantime.
 func (p *Publisher) finishRebuild(r rebuild) {
 	p.rebuilt = nil
-	l := p.Current.Load()
+	l := p.current.Load()
 	switch {
-	case r.from != p.Wanted || r.from != l.Generation:
+	case r.from != p.plan || r.from != l.Generation:
 		p.CheckClientTable()
 	case r.err != nil:
 		p.log.Error("geo table not rebuilt, keeping previous", "error", r.err)
 	case r.next.Structure == l.Structure: // only the measured times are new, so no answer changes
 		f, next := *l.Folding, *l
 		f.Generation, next.Folding = r.next.Generation, &f
-		p.Wanted = f.Generation
-		p.Current.Store(&next)
+		p.plan = f.Generation
+		p.current.Store(&next)
 	default:
-		p.Wanted = r.next.Generation
+		p.plan = r.next.Generation
 		p.publishFrom(r.next)
 	}
 }

@@ -91,13 +91,13 @@ func withLearningStand(t *testing.T, test func(*testing.T, *learningStand)) {
 	t.Helper()
 	clocktest.Bubble(t, func(t *testing.T) {
 		s := &learningStand{stand: newStand(t), t: t, atlas: &gatedAtlas{}}
-		s.Published = func(prev, next *Live) {
+		s.hooks.Published = func(prev, next *Live) {
 			if next.Recompiled(prev) {
 				s.recompiled.Add(1)
 			}
 		}
-		go s.Run()
-		defer s.end()
+		s.Start(s.hooks)
+		defer s.Stop()
 		test(t, s)
 	})
 }
@@ -110,7 +110,7 @@ func (s *learningStand) compile(text string) *Generation {
 	return must[*Generation](s.t)(c.Compile(b, "service.yaml", intent.PlanVersion{Term: 1, Seq: s.seq}, s.Load().Lend()))
 }
 
-func (s *learningStand) adopt(g *Generation) { s.Wait(func(p *Publisher) { p.Adopt(g, true, "") }) }
+func (s *learningStand) adopt(g *Generation) { s.wait(func(p *Publisher) { p.adopt(g, true, "") }) }
 
 // expect checks the answer for 8.8.8.0/24, with several draws, once the publisher is
 // idle.
@@ -191,9 +191,9 @@ func TestOverridesDoNotWaitForARebuild(t *testing.T) {
 		s.expect("during the rebuild", inUS)
 
 		disabled := intent.Held{Value: intent.Value{Key: intent.Key{Object: intent.EndpointObject("shop", "us"), Property: intent.EndpointStatus}, Text: Disabled}}
-		s.Wait(func(p *Publisher) {
-			p.Intents = func() []intent.Held { return []intent.Held{disabled} }
-			p.IntentsChanged()
+		s.wait(func(p *Publisher) {
+			p.hooks.Overrides = func() []intent.Held { return []intent.Held{disabled} }
+			p.dirty = true
 		})
 		s.expect("endpoint disabled during the rebuild", inEurope)
 

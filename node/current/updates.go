@@ -27,126 +27,131 @@ type Hooks struct {
 	SendRow   func(healthprobe.Row)   // sends this node's probe results to the other nodes
 }
 
+// withDefaults replaces nil hooks with functions that do nothing.
+func (h Hooks) withDefaults() Hooks {
+	if h.Overrides == nil {
+		h.Overrides = func() []intent.Held { return nil }
+	}
+	if h.Texts == nil {
+		h.Texts = func() []dnsserver.Text { return nil }
+	}
+	if h.Prepare == nil {
+		h.Prepare = func(*intent.Outcome) {}
+	}
+	if h.Swap == nil {
+		h.Swap = func(*dnsserver.View) {}
+	}
+	if h.Published == nil {
+		h.Published = func(_, _ *Live) {}
+	}
+	if h.SendRow == nil {
+		h.SendRow = func(healthprobe.Row) {}
+	}
+	return h
+}
+
 // Start starts the publisher's goroutine.
 func (p *Publisher) Start(h Hooks) {
-	if h.Overrides != nil {
-		p.Intents = h.Overrides
-	}
-	if h.Texts != nil {
-		p.Texts = h.Texts
-	}
-	if h.Prepare != nil {
-		p.Prepare = h.Prepare
-	}
-	if h.Swap != nil {
-		p.Swap = h.Swap
-	}
-	if h.Published != nil {
-		p.Published = h.Published
-	}
-	if h.SendRow != nil {
-		p.Spread = h.SendRow
-	}
-	if p.Spread == nil {
-		p.Spread = func(healthprobe.Row) {}
-	}
-	go p.Run()
+	p.hooks = h.withDefaults()
+	go p.run()
 }
 
 // Stop stops the goroutine that Start started, and waits for it.
 func (p *Publisher) Stop() {
-	close(p.Quit)
-	<-p.Done
+	close(p.quit)
+	<-p.done
 }
 
 // Apply makes g the active plan and waits until it is published. It returns false if
 // a newer plan is already active. durable and rejected become the fields of Live. If
 // localRow is not nil, its probe results are counted before the first answers are built.
 func (p *Publisher) Apply(g *Generation, durable bool, rejected string, localRow func() healthprobe.Row) (applied bool) {
-	p.Wait(func(p *Publisher) {
+	p.wait(func(p *Publisher) {
 		if localRow != nil {
-			p.Observe(time.Now(), localRow())
+			p.observeLocal(time.Now(), localRow())
 		}
-		applied = p.Adopt(g, durable, rejected)
+		applied = p.adopt(g, durable, rejected)
 	})
 	return applied
 }
 
 // Republish publishes again after the overrides or the temporary TXT records have
 // changed. Call Flush to wait for the result.
-func (p *Publisher) Republish() { p.Do(func(p *Publisher) { p.dirty = true }) }
+func (p *Publisher) Republish() { p.enqueue(func(p *Publisher) { p.dirty = true }) }
 
 // SetRejected sets Live.Rejected and waits until readers see it.
 func (p *Publisher) SetRejected(reason string) {
-	p.Wait(func(p *Publisher) { p.Annotate(p.source(), reason, p.Durable) })
+	p.wait(func(p *Publisher) { p.annotate(p.source(), reason, p.durable) })
 }
 
 // MarkDurable sets Live.Durable and waits until readers see it.
 func (p *Publisher) MarkDurable() {
-	p.Wait(func(p *Publisher) { p.Annotate(p.source(), p.Rejected, true) })
+	p.wait(func(p *Publisher) { p.annotate(p.source(), p.rejected, true) })
 }
 
 // Confirm records that the active plan was loaded again, unchanged, from source. It
 // clears Live.Rejected and waits until readers see the result.
 func (p *Publisher) Confirm(source string, durable bool) {
-	p.Wait(func(p *Publisher) { p.Annotate(source, "", durable) })
+	p.wait(func(p *Publisher) { p.annotate(source, "", durable) })
 }
 
 // source returns the source of the latest plan, or "" if there is none.
 func (p *Publisher) source() string {
-	if p.Wanted == nil {
+	if p.plan == nil {
 		return ""
 	}
-	return p.Wanted.Source
+	return p.plan.Source
 }
 
 // ObserveLocal counts this node's probe results and sends them to the other nodes.
 // Once they are counted, it calls then on the publisher's goroutine. then must not
 // retain the quorum.
 func (p *Publisher) ObserveLocal(row healthprobe.Row, then func(*healthprobe.Quorum)) {
-	p.Do(func(p *Publisher) {
-		p.Observe(time.Now(), row)
-		then(&p.Quorum)
+	p.enqueue(func(p *Publisher) {
+		p.observeLocal(time.Now(), row)
+		then(&p.quorum)
 	})
 }
 
 // ObservePeers counts the probe results of other nodes, and discards those of the
 // observers in gone.
 func (p *Publisher) ObservePeers(rows []ObserverRow, gone []string) {
-	p.Do(func(p *Publisher) { p.ObserveOthers(rows, gone) })
+	p.enqueue(func(p *Publisher) { p.observePeers(rows, gone) })
 }
 
 // RestoreFrozen restores the health statuses that were frozen when the node last
 // stopped. If the freeze has ended since, the first publish releases them.
 func (p *Publisher) RestoreFrozen(statuses map[healthprobe.TargetID]healthprobe.Decision) {
-	p.Do(func(p *Publisher) { p.Verdicts, p.Frozen = statuses, true })
+	p.enqueue(func(p *Publisher) { p.statuses, p.frozen = statuses, true })
 }
 
 // UpdateVoters sets the locations that vote on health, and the names of the nodes that
 // are leaving.
 func (p *Publisher) UpdateVoters(voters []routing.LocationName, leaving map[string]bool) {
-	p.Do(func(p *Publisher) { p.SetVoters(voters, leaving) })
+	p.enqueue(func(p *Publisher) { p.setVoters(voters, leaving) })
 }
 
 // SetIsolated sets whether this node has lost contact with most locations. The answers
 // of an isolated node are marked as stale.
-func (p *Publisher) SetIsolated(isolated bool) { p.Do(func(p *Publisher) { p.SetAlone(isolated) }) }
+func (p *Publisher) SetIsolated(isolated bool) {
+	p.enqueue(func(p *Publisher) { p.setAlone(isolated) })
+}
 
 // Isolated returns the value that was last applied by SetIsolated.
-func (p *Publisher) Isolated() bool { return p.AloneNow.Load() }
+func (p *Publisher) Isolated() bool { return p.isolated.Load() }
 
 // UpdateAddresses sets the addresses of a flattened name. An empty result never
 // replaces known addresses, because only probes decide whether those still work.
 func (p *Publisher) UpdateAddresses(name dnswire.Name, a resolver.Answer) {
-	p.Do(func(p *Publisher) { p.SetAddresses(name, a) })
+	p.enqueue(func(p *Publisher) { p.setAddresses(name, a) })
 }
 
 // RestoreAddresses restores the addresses that the previous run saved, marked as
 // stale. It must be called before the first Apply.
 func (p *Publisher) RestoreAddresses(saved map[dnswire.Name][]netip.Addr) {
-	p.Do(func(p *Publisher) {
+	p.enqueue(func(p *Publisher) {
 		for name, addrs := range saved {
-			p.Addresses[name] = resolver.Answer{Addrs: addrs, Stale: true}
+			p.addresses[name] = resolver.Answer{Addrs: addrs, Stale: true}
 		}
 	})
 }

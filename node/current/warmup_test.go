@@ -122,12 +122,12 @@ func TestSlowStartIsPublished(t *testing.T) {
 		}
 		serving := func(r healthprobe.Row) *stand {
 			s := newStand(t)
-			s.Spread = func(healthprobe.Row) {}
-			go s.Run()
-			s.Wait(func(p *Publisher) {
-				p.SetVoters([]routing.LocationName{"westeurope"}, nil)
-				p.Observe(time.Now(), r)
-				p.Adopt(g, true, "")
+			s.hooks.SendRow = func(healthprobe.Row) {}
+			s.Start(s.hooks)
+			s.wait(func(p *Publisher) {
+				p.setVoters([]routing.LocationName{"westeurope"}, nil)
+				p.observeLocal(time.Now(), r)
+				p.adopt(g, true, "")
 			})
 			return s
 		}
@@ -137,25 +137,25 @@ func TestSlowStartIsPublished(t *testing.T) {
 			t.Errorf("nothing warms up: got %v publishes, want 1", got)
 		}
 		r := row(routing.Up, time.Now())
-		s.Wait(func(p *Publisher) { p.Observe(time.Now(), r) })
+		s.wait(func(p *Publisher) { p.observeLocal(time.Now(), r) })
 		<-time.After(8500 * time.Millisecond)
-		l := s.Current.Load().Snapshot.LocationState(0)
+		l := s.current.Load().Snapshot.LocationState(0)
 		if l.Gateways[1].Warmup != 8 || l.Units != 24 {
 			t.Errorf("after 8.5 of 16 s: got %+v, want 8 steps", l)
 		}
 		r.At, r.Entries = time.Now(), slices.Clone(r.Entries) // each publisher stamps its own
 		late := serving(r)
-		if got := late.Current.Load().Snapshot.LocationState(0); !slices.Equal(got.Gateways, l.Gateways) || got.Units != l.Units {
+		if got := late.current.Load().Snapshot.LocationState(0); !slices.Equal(got.Gateways, l.Gateways) || got.Units != l.Units {
 			t.Errorf("at a node that has just started: got %+v, want %+v", got, l)
 		}
 		<-time.After(time.Hour)
-		if l := s.Current.Load().Snapshot.LocationState(0); l.Gateways[1].Warmup != 0 || l.Units != 32 {
+		if l := s.current.Load().Snapshot.LocationState(0); l.Gateways[1].Warmup != 0 || l.Units != 32 {
 			t.Errorf("later: got %+v, want all of them warm", l)
 		}
 		if got := testutil.ToFloat64(s.metrics.publishes); got != 1+routing.WarmupSteps {
 			t.Errorf("got %v publishes, want one for each of %d steps", got, routing.WarmupSteps)
 		}
-		s.end()
-		late.end()
+		s.Stop()
+		late.Stop()
 	})
 }

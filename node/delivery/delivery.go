@@ -33,7 +33,6 @@ type Options struct {
 
 // Delivery pushes changes to the other nodes and tracks their progress.
 type Delivery struct {
-	*members.Members
 	o Options
 	history
 }

@@ -64,10 +64,10 @@ func awaitLoss(ctx context.Context, state func() cluster.MemberState) {
 
 // Call calls a method on another node.
 func (m *Members) Call(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error) {
-	if m.Cluster.Load() == nil {
+	if m.transport.Load() == nil {
 		return nil, cluster.ErrStopped
 	}
-	return m.Cluster.Load().Call(ctx, to, method, body)
+	return m.transport.Load().Call(ctx, to, method, body)
 }
 
 // Caller calls methods on other nodes. Members implements it.

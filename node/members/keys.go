@@ -32,10 +32,10 @@ func (m *Members) handleKeys(_ context.Context, from cluster.NodeID, body []byte
 	if err := json.Unmarshal(body, &o); err != nil {
 		return nil, fmt.Errorf("reading a gossip key request: %w", err)
 	}
-	if m.Cluster.Load() == nil {
+	if m.transport.Load() == nil {
 		return nil, cluster.ErrStopped
 	}
-	ring := m.Cluster.Load().Keys()
+	ring := m.transport.Load().Keys()
 	var err error
 	switch o.Do {
 	case "add":
@@ -120,7 +120,7 @@ func (m *Members) ChangeKeys(ctx context.Context, o api.KeyOrder, t api.Terms) (
 	if m.o.Cluster == nil {
 		return out, api.Errorf(api.Conflict, "this node has no gossip keys because its node file has no cluster section")
 	}
-	if m.Cluster.Load() == nil {
+	if m.transport.Load() == nil {
 		return out, api.Errorf(api.Unavailable, "the gossip keys were not changed because this node is not connected to its cluster; run \"meridian status\" for details")
 	}
 	if t.DryRun {
@@ -143,7 +143,7 @@ func (m *Members) changeKeys(ctx context.Context, o api.KeyOrder) (notes []strin
 	case "use", "remove":
 		return nil, m.keyStep(ctx, keyRequest{Do: o.Do, Fingerprint: o.Fingerprint})
 	}
-	old := m.Cluster.Load().Keys().Fingerprints()[0]
+	old := m.transport.Load().Keys().Fingerprints()[0]
 	if notes, err = m.addKey(ctx, key); err != nil {
 		return notes, err
 	}

@@ -11,7 +11,6 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/internal/storage/store"
-	"meridian/node/base"
 	"meridian/node/lifecycle"
 	"meridian/node/replica"
 	"meridian/node/startup"
@@ -33,12 +32,11 @@ type Options struct {
 // Members is this node's view of the cluster: the registered nodes, the transport that
 // reaches them, and the records that it shares with them.
 type Members struct {
-	*base.Base
 	o            Options
-	Replicas     *replica.Set
-	Cluster      atomic.Pointer[cluster.Cluster] // nil until Bind has succeeded
+	tables       *replica.Set
+	transport    atomic.Pointer[cluster.Cluster] // nil until Bind has succeeded
 	identityLost bool                            // the identity file is damaged
-	Departing    atomic.Bool                     // MarkLeaving has been called
+	leaving      atomic.Bool                     // MarkLeaving has been called
 
 	handlers map[string]cluster.Handler // by method name
 	savers   map[cluster.Kind]*store.Saver
@@ -67,7 +65,7 @@ func New(o Options) (*Members, error) {
 		label, pinned = c.Label, c.Pinned
 	}
 	r := replica.New(label, self, uint64(o.Group.Started().UnixNano()), pinned)
-	m.Replicas = r
+	m.tables = r
 	m.restorePins()
 	m.savers = map[cluster.Kind]*store.Saver{}
 	for _, l := range []struct {
@@ -96,10 +94,10 @@ func New(o Options) (*Members, error) {
 }
 
 // ID returns the ID of this node.
-func (m *Members) ID() cluster.NodeID { return m.Replicas.Id() }
+func (m *Members) ID() cluster.NodeID { return m.tables.Id() }
 
 // Tables returns this node's copy of the replicated records.
-func (m *Members) Tables() *replica.Set { return m.Replicas }
+func (m *Members) Tables() *replica.Set { return m.tables }
 
 // restore loads a state file. If it had to fall back to the previous generation, it
 // saves the file again immediately, so that there is more than one good copy.
@@ -129,7 +127,7 @@ func (m *Members) StoreLater(kind cluster.Kind) { m.o.Group.Go(func() { _ = m.St
 
 // Broadcast sends records to all reachable nodes in the background.
 func (m *Members) Broadcast(kind cluster.Kind, messages ...[]byte) {
-	if c := m.Cluster.Load(); c != nil { // otherwise the other nodes get the records when they next synchronize
+	if c := m.transport.Load(); c != nil { // otherwise the other nodes get the records when they next synchronize
 		for _, message := range messages {
 			c.Broadcast(kind, message)
 		}
@@ -141,7 +139,7 @@ func (m *Members) Broadcast(kind cluster.Kind, messages ...[]byte) {
 func (m *Members) Write(kind cluster.Kind, key string, body []byte) (err error) {
 	var message []byte
 	var earlier bool
-	switch r := m.Replicas; kind {
+	switch r := m.tables; kind {
 	case replica.KindRow:
 		message, earlier, err = replica.WriteOwn(r, r.Rows, key, body)
 	case replica.KindReport:
@@ -163,7 +161,7 @@ func (m *Members) Write(kind cluster.Kind, key string, body []byte) (err error) 
 func (m *Members) Tick(now time.Time) intent.Time {
 	m.clockMu.Lock()
 	defer m.clockMu.Unlock()
-	for _, h := range m.Replicas.Held() {
+	for _, h := range m.tables.Held() {
 		m.clock.Met(h.Value, intent.NodeID(m.ID()), now)
 	}
 	return m.clock.Next(now)

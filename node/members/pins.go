@@ -27,7 +27,7 @@ func (m *Members) Trust(ids []cluster.NodeID) bool {
 		}
 		m.o.State.LogSaveError(pinsFile, err)
 	}
-	return m.Replicas.Pin(ids)
+	return m.tables.Pin(ids)
 }
 
 // restorePins loads the list that Trust saved.
@@ -39,7 +39,7 @@ func (m *Members) restorePins() {
 			return err
 		}
 		m.pins.Store(&ids)
-		m.Replicas.Pin(ids)
+		m.tables.Pin(ids)
 		kept = data
 		return nil
 	}, func() []byte { return kept })

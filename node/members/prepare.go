@@ -32,7 +32,7 @@ type Ledger interface {
 func (m *Members) Prepare(file string, l Ledger, bypass []string, drafts ...Draft) error {
 	var messages [][]byte
 	for _, d := range drafts {
-		message, err := l.Sign(m.Replicas.Self, d.Key, d.Version, d.Body)
+		message, err := l.Sign(m.tables.Self, d.Key, d.Version, d.Body)
 		if err != nil {
 			return api.Errorf(api.Invalid, "the change was not applied: %v", err)
 		}

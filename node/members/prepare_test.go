@@ -17,7 +17,7 @@ func TestPrepareIsAllOrNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &Members{Replicas: replica.New("test", self, 1, false)}
+	m := &Members{tables: replica.New("test", self, 1, false)}
 	ledger := cluster.NewLedger("test", cluster.RecordType[string]{
 		Kind: "text", MaxKeys: 2, Displaces: func(a, b string) bool { return a > b },
 		Parse: func(r cluster.Record) (string, error) {

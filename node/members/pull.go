@@ -26,7 +26,7 @@ const (
 func (m *Members) CatchUp(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, pullTimeout)
 	defer cancel()
-	for !m.pullAll(ctx) && !m.Cluster.Load().Alone() {
+	for !m.pullAll(ctx) && !m.transport.Load().Alone() {
 		select {
 		case <-time.After(catchUpRetry):
 		case <-ctx.Done():
@@ -93,7 +93,7 @@ func (m *Members) pull(ctx context.Context, nodes []Registration, kinds ...clust
 	results := make(chan pullResult)
 	for _, node := range nodes {
 		go func() {
-			err := m.Cluster.Load().Pull(ctx, node.ID, kinds...)
+			err := m.transport.Load().Pull(ctx, node.ID, kinds...)
 			if err != nil {
 				m.o.Logger.Debug("records not fetched", "peer", node.Name, "error", err)
 			}

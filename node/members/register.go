@@ -18,10 +18,10 @@ func (m *Members) Join(describe func(*intent.Node)) {
 }
 
 // MarkLeaving makes later registrations say that this node is shutting down.
-func (m *Members) MarkLeaving() { m.Departing.Store(true) }
+func (m *Members) MarkLeaving() { m.leaving.Store(true) }
 
 // Leaving reports whether MarkLeaving has been called.
-func (m *Members) Leaving() bool { return m.Departing.Load() }
+func (m *Members) Leaving() bool { return m.leaving.Load() }
 
 // Register writes this node's current registration and sends it to the other nodes. It
 // does nothing before Join.
@@ -46,7 +46,7 @@ func (m *Members) Renew() {
 	var now intent.Node
 	(*describe)(&now)
 	after := now.ForgetAfter
-	for _, e := range m.Replicas.Registry.Of(string(m.ID())) {
+	for _, e := range m.tables.Registry.Of(string(m.ID())) {
 		moved := now.GatewayPort != 0 && e.Value.GatewayPort != now.GatewayPort
 		if moved || e.Value.ForgetAfter != after || after > 0 && e.Record.Age >= e.Value.Renewal() {
 			m.Register()
@@ -58,12 +58,12 @@ func (m *Members) writeRegistration(describe func(*intent.Node)) error {
 	m.registerMu.Lock() // so that a later version never has older content
 	defer m.registerMu.Unlock()
 	id, me := m.ID(), m.o.Self
-	me.ID, me.Key, me.State = intent.NodeID(id), m.Replicas.Self.Public(), intent.Active
+	me.ID, me.Key, me.State = intent.NodeID(id), m.tables.Self.Public(), intent.Active
 	if m.Leaving() {
 		me.State = intent.Leaving
 	}
 	me.Registered, me.Features = m.firstRegistered(id), intent.Features()
-	if c := m.Cluster.Load(); c != nil {
+	if c := m.transport.Load(); c != nil {
 		me.Gossip = advertised(m.o.Cluster.Advertise, c.GossipAddr())
 		me.Streams = advertised(m.o.Cluster.StreamsAdvertise, c.StreamsAddr())
 	}
@@ -78,7 +78,7 @@ func (m *Members) writeRegistration(describe func(*intent.Node)) error {
 // firstRegistered returns the time of this node's first registration. It returns the
 // current time if the node has never registered or its registration has expired.
 func (m *Members) firstRegistered(id cluster.NodeID) intent.Time {
-	for _, e := range m.Replicas.Registry.Of(string(id)) {
+	for _, e := range m.tables.Registry.Of(string(id)) {
 		if lifetime := e.Value.Lifetime(); lifetime == 0 || e.Record.Age < lifetime {
 			return e.Value.Registered
 		}
@@ -103,12 +103,12 @@ func advertised(configured, bound string) string {
 func Describe(c *configs.Node, version string) intent.Node {
 	return intent.Node{
 		Name: c.Name, Location: string(c.Location), Display: c.Display, Zone: c.Zone,
-		Roles: RolesOf(c), Version: version, GeoBuiltIn: string(c.Geo.BuiltIn),
+		Roles: rolesOf(c), Version: version, GeoBuiltIn: string(c.Geo.BuiltIn),
 	}
 }
 
-// RolesOf lists the roles that a node file enables.
-func RolesOf(c *configs.Node) []string {
+// rolesOf lists the roles that a node file enables.
+func rolesOf(c *configs.Node) []string {
 	var out []string
 	for _, r := range []struct {
 		name string

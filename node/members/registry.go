@@ -17,8 +17,8 @@ import (
 // Gossip returns the gossip state of every node. This node is always included as alive.
 func (m *Members) Gossip() map[cluster.NodeID]cluster.Member {
 	out := map[cluster.NodeID]cluster.Member{}
-	if m.Cluster.Load() != nil {
-		for _, other := range m.Cluster.Load().Members() {
+	if m.transport.Load() != nil {
+		for _, other := range m.transport.Load().Members() {
 			out[other.ID] = other
 		}
 	}
@@ -66,14 +66,14 @@ type Registration struct {
 func (m *Members) Directory() intent.Registry {
 	var nodes []intent.Node
 	var unreachable, forgotten []intent.NodeID
-	c := m.Cluster.Load()
-	for _, e := range m.Replicas.Registry.Entries() {
+	c := m.transport.Load()
+	for _, e := range m.tables.Registry.Entries() {
 		nodes = append(nodes, e.Value.Node)
 		if id := cluster.NodeID(e.Value.ID); id != m.ID() && (c == nil || !c.Reaches(id)) {
 			unreachable = append(unreachable, e.Value.ID)
 		}
 	}
-	for _, h := range m.Replicas.Held() {
+	for _, h := range m.tables.Held() {
 		if h.Property == intent.Forgotten && !h.Clear && h.Text == current.True {
 			forgotten = append(forgotten, intent.NodeID(h.Object.Name()))
 		}
@@ -95,7 +95,7 @@ func (m *Members) Registered() []Registration {
 // Others lists the registered nodes except this one. It is empty if there is no
 // transport.
 func (m *Members) Others() []Registration {
-	if m.Cluster.Load() == nil {
+	if m.transport.Load() == nil {
 		return nil
 	}
 	return slices.DeleteFunc(m.Registered(), func(r Registration) bool { return r.ID == m.ID() })
@@ -124,7 +124,7 @@ func (m *Members) peers() []cluster.Peer {
 // to this one. The node must be registered, which requires the gossip key. If trust is
 // pinned, the plan must also list it.
 func (m *Members) authorizeStream(key ed25519.PublicKey) error {
-	if err := m.Replicas.Trusted(key); err != nil {
+	if err := m.tables.Trusted(key); err != nil {
 		return err
 	}
 	if _, known := m.Directory().Node(intent.NodeID(cluster.IDOf(key))); !known {

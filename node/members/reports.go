@@ -23,7 +23,7 @@ type Report struct {
 func (m *Members) Reports() map[cluster.NodeID]Report {
 	now := time.Now()
 	out := map[cluster.NodeID]Report{}
-	for _, e := range m.Replicas.Reports.Entries() {
+	for _, e := range m.tables.Reports.Entries() {
 		out[cluster.NodeID(e.Record.Key)] = Report{e.Value, now.Add(-e.Record.Age), e.Record.Version}
 	}
 	return out

@@ -26,17 +26,17 @@ func (m *Members) Bind(network cluster.Network, changed func(cluster.Kind), r pr
 		proved = []cluster.Kind{replica.KindIntent, replica.KindRow, replica.KindReport, replica.KindChallenge}
 	}
 	bound, err := cluster.New(cluster.Options{
-		Label: c.Label, Identity: m.Replicas.Self, Name: m.o.Self.Name,
+		Label: c.Label, Identity: m.tables.Self, Name: m.o.Self.Name,
 		Bind: c.Bind, Advertise: c.Advertise, Join: c.Join, Keys: keys, Streams: c.Streams,
 		Network: m.o.Startup.Network(network),
-		States:  m.Replicas.States(), Proved: proved, Changed: changed, Trusted: m.authorizeStream, Roster: m.peers,
+		States:  m.tables.States(), Proved: proved, Changed: changed, Trusted: m.authorizeStream, Roster: m.peers,
 		Handlers: m.handlers,
 		Logger:   m.o.Logger.With("component", "cluster"), Registerer: r,
 	})
 	if err != nil {
 		return fmt.Errorf("binding the cluster: %w", err)
 	}
-	m.Cluster.Store(bound)
+	m.transport.Store(bound)
 	return nil
 }
 
@@ -45,15 +45,15 @@ func (m *Members) Bind(network cluster.Network, changed func(cluster.Kind), r pr
 func (m *Members) Standalone() bool { return m.o.Cluster == nil || m.identityLost }
 
 // Transport returns the gossip and stream transport, or nil until Bind has succeeded.
-func (m *Members) Transport() *cluster.Cluster { return m.Cluster.Load() }
+func (m *Members) Transport() *cluster.Cluster { return m.transport.Load() }
 
 // Connected reports whether the transport exists. Other nodes may still be unreachable.
-func (m *Members) Connected() bool { return m.Cluster.Load() != nil }
+func (m *Members) Connected() bool { return m.transport.Load() != nil }
 
 // Awareness returns gossip's local health score, which rises when this node misses
 // replies. It is 0 if the node is healthy or has no transport.
 func (m *Members) Awareness() int {
-	if c := m.Cluster.Load(); c != nil {
+	if c := m.transport.Load(); c != nil {
 		return c.Awareness()
 	}
 	return 0
@@ -61,7 +61,7 @@ func (m *Members) Awareness() int {
 
 // DialRelay opens a stream that relays client requests to another node's gateway.
 func (m *Members) DialRelay(ctx context.Context, to cluster.NodeID) (net.Conn, error) {
-	c := m.Cluster.Load()
+	c := m.transport.Load()
 	if c == nil {
 		return nil, cluster.ErrStopped
 	}
@@ -70,7 +70,7 @@ func (m *Members) DialRelay(ctx context.Context, to cluster.NodeID) (net.Conn, e
 
 // LeaveGossip tells the other nodes that this node is shutting down cleanly.
 func (m *Members) LeaveGossip(ctx context.Context) error {
-	if c := m.Cluster.Load(); c != nil {
+	if c := m.transport.Load(); c != nil {
 		return c.Leave(ctx)
 	}
 	return nil

@@ -118,7 +118,7 @@ func (f *Fixture) Publisher(t testing.TB, document string, h current.Hooks) *cur
 
 func startPublisher(t testing.TB, h current.Hooks) *current.Publisher {
 	t.Helper()
-	p, err := current.NewPublisher(slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	p, err := current.NewPublisher(current.Options{Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()})
 	check(t, err)
 	p.Start(h)
 	return p

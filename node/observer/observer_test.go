@@ -49,7 +49,7 @@ func TestInTouch(t *testing.T) {
 // counts as news when it votes again.
 func TestFormerVoters(t *testing.T) {
 	ob := &Observer{newest: map[string]cluster.Version{}}
-	p, err := current.NewPublisher(slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	p, err := current.NewPublisher(current.Options{Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()})
 	if err != nil {
 		t.Fatal(err)
 	}

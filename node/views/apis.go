@@ -12,7 +12,7 @@ import (
 
 // APIs lists the APIs of the active plan.
 func (vw *Views) APIs(context.Context) (api.APIs, error) {
-	l, err := vw.Current.Serving()
+	l, err := vw.o.Snapshots.Serving()
 	if err != nil {
 		return api.APIs{}, err
 	}

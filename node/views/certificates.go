@@ -4,12 +4,12 @@ import (
 	"time"
 
 	"meridian/gateway"
-	"meridian/node/base"
+	"meridian/node/problems"
 )
 
 // certificateProblems reports certificates that clients reject or soon will, and
 // certificate files that cannot be read.
-func certificateProblems(list []gateway.CertificateState, now time.Time, add base.Add) {
+func certificateProblems(list []gateway.CertificateState, now time.Time, add problems.Add) {
 	for _, c := range list {
 		subject := "certificate/" + c.File
 		if c.Missing {
@@ -21,7 +21,7 @@ func certificateProblems(list []gateway.CertificateState, now time.Time, add bas
 			add("critical", "certificate_not_yet_valid", subject, "the certificate is not valid before %s, so clients reject it", c.NotBefore.UTC().Format(time.RFC3339))
 		case left <= 0:
 			add("critical", "certificate_expired", subject, "the certificate expired at %s, so clients reject it", c.NotAfter.UTC().Format(time.RFC3339))
-		case left < min(base.ExpiresSoon, c.NotAfter.Sub(c.NotBefore)/5):
+		case left < min(problems.ExpiresSoon, c.NotAfter.Sub(c.NotBefore)/5):
 			add("warning", "certificate_expires", subject, "the certificate expires at %s; replace its files, which are reloaded automatically", c.NotAfter.UTC().Format(time.RFC3339))
 		}
 		if c.Error != "" {

@@ -9,12 +9,12 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/internal/text/duration"
-	"meridian/node/base"
 	"meridian/node/current"
 	"meridian/node/journal"
 	"meridian/node/members"
 	"meridian/node/observer"
 	"meridian/node/plans"
+	"meridian/node/problems"
 	"meridian/routing"
 )
 
@@ -22,37 +22,37 @@ import (
 // is nil if there is no plan yet.
 func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 	var out []api.Problem
-	add := base.Collect(&out)
+	add := problems.Collect(&out)
 	vw.shutdownProgress(add)
-	if vw.Edge.Gateway() != nil {
-		certificateProblems(vw.Edge.Gateway().Certificates(), time.Now(), add)
+	if vw.o.Gateway != nil {
+		certificateProblems(vw.o.Gateway.Certificates(), time.Now(), add)
 	}
-	vw.Secrets.TokenProblems(time.Now(), add)
+	vw.o.Secrets.TokenProblems(time.Now(), add)
 	vw.diskProblem(add)
-	vw.Plans.ReportProblems(add)
-	if vw.Members.Replicas.Cloned() {
-		add("critical", "identity_twice", "node/"+vw.Config.Name,
+	vw.o.Plans.ReportProblems(add)
+	if vw.o.Tables.Cloned() {
+		add("critical", "identity_twice", "node/"+vw.o.Self.Name,
 			"another node has the same identity as this one, because it uses a copy of the same data directory. Stop one of them, and restart it with an empty data directory and a different name")
 	}
-	if vw.Members.Cluster.Load() != nil {
+	if vw.o.Peers.Transport() != nil {
 		vw.memberProblems(add)
-		geoTableProblem(vw.Members.Registered(), add)
-		if _, known := vw.Members.Directory().Node(intent.NodeID(vw.Members.Replicas.Id())); !known {
-			add("critical", "forgotten", "node/"+vw.Config.Name,
+		geoTableProblem(vw.o.Registry.Registered(), add)
+		if _, known := vw.o.Registry.Directory().Node(intent.NodeID(vw.o.Peers.ID())); !known {
+			add("critical", "forgotten", "node/"+vw.o.Self.Name,
 				"the other nodes ignore this node because it was forgotten or another node has the same name. Stop it, or restart it with an empty data directory or a different name")
 		}
 	}
 	if l == nil {
 		return out
 	}
-	if vw.Edge.Unassigned(l.Generation) {
-		add("critical", "unassigned", "node/"+vw.Config.Name,
-			"this node's location %s is not in the plan, so it serves neither DNS queries nor requests", vw.Config.Location)
+	if vw.o.Gateways.Unassigned(l.Generation) {
+		add("critical", "unassigned", "node/"+vw.o.Self.Name,
+			"this node's location %s is not in the plan, so it serves neither DNS queries nor requests", vw.here())
 	}
 	if l.Alone {
 		add("critical", "isolated", "cluster", "this node has had no contact with a majority of the locations for at least %s. Either they are down or this node is cut off, so check from one of them before you forget or promote a node. Until contact returns, DNS answers have a TTL of at most 10s", observer.AloneAfter)
 	}
-	vw.Secrets.SecretProblems(l, add)
+	vw.o.Secrets.SecretProblems(l, add)
 	geoProblems(l, add)
 	for i := range l.NeverChosen { // only a note, because a standby location is a valid design
 		add("info", "location_never_chosen", "routing/"+string(l.NeverChosen[i].Location), "%s", l.NeverChosen[i].Message)
@@ -63,10 +63,10 @@ func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 }
 
 // memberProblems reports unreachable and duplicate nodes.
-func (vw *Views) memberProblems(add base.Add) {
-	gossip := vw.Members.Gossip()
+func (vw *Views) memberProblems(add problems.Add) {
+	gossip := vw.o.Peers.Gossip()
 	var away []string
-	for _, r := range vw.Members.Others() {
+	for _, r := range vw.o.Registry.Others() {
 		m := gossip[r.ID]
 		alive := m.State.Live()
 		if !alive {
@@ -79,15 +79,15 @@ func (vw *Views) memberProblems(add base.Add) {
 			peerProblem(r, m, add)
 		}
 	}
-	if from := vw.Members.Cluster.Load().ForeignNode(); from != "" && len(away) > 0 {
+	if from := vw.o.Peers.Transport().ForeignNode(); from != "" && len(away) > 0 {
 		add("critical", "gossip_key_differs", "cluster", "a node at %s uses a gossip key that this node does not have, and %s cannot be reached. "+
 			"Put the same keys in cluster.keyFile on all nodes, and restart the nodes whose file was wrong", from, abbreviate(away))
 	}
-	for _, d := range vw.Members.Directory().Refused() {
+	for _, d := range vw.o.Registry.Directory().Refused() {
 		add("warning", "node_duplicate", "node/"+string(d.Node.ID), "node %s at %s was not admitted to the cluster: %s", d.Node.ID, d.Node.Gossip, d.Why)
 	}
-	if w := vw.Plans.Primary(); w != "" && gossip[w].State != cluster.Alive {
-		add("warning", "writer_unreachable", "plan", "the primary, node %s, cannot be reached. Traffic and overrides are not affected, but the plan cannot be changed until it returns. If it is lost for good, promote another node: meridian management promote NODE --reason WHY", vw.Members.NameOf(w))
+	if w := vw.o.Plans.Primary(); w != "" && gossip[w].State != cluster.Alive {
+		add("warning", "writer_unreachable", "plan", "the primary, node %s, cannot be reached. Traffic and overrides are not affected, but the plan cannot be changed until it returns. If it is lost for good, promote another node: meridian management promote NODE --reason WHY", vw.o.Registry.NameOf(w))
 	}
 }
 
@@ -97,12 +97,12 @@ const nodeUnreachable = "node_unreachable"
 // gatewayResponds reports whether probes that started after a node became unreachable
 // found one of its gateways healthy.
 func (vw *Views) gatewayResponds(r members.Registration, since time.Time) bool {
-	l := vw.Current.Load()
+	l := vw.o.Snapshots.Load()
 	if l == nil {
 		return false
 	}
-	if since.Before(vw.Started) {
-		since = vw.Started // health statuses from the previous run are outdated
+	if since.Before(vw.o.Started) {
+		since = vw.o.Started // health statuses from the previous run are outdated
 	}
 	for id, m := range l.Index.Monitor {
 		seen := time.Duration(m.Check.Tolerated+2) * (m.Check.Interval + m.Check.Timeout) // enough time for the probes to detect a failure
@@ -115,7 +115,7 @@ func (vw *Views) gatewayResponds(r members.Registration, since time.Time) bool {
 
 // peerProblem reports the problem of another node, if it has one. m is zero if gossip
 // does not know the node.
-func peerProblem(r members.Registration, m cluster.Member, add base.Add) {
+func peerProblem(r members.Registration, m cluster.Member, add problems.Add) {
 	subject := "node/" + r.Name
 	switch {
 	case r.State != intent.Active:
@@ -133,7 +133,7 @@ func peerProblem(r members.Registration, m cluster.Member, add base.Add) {
 
 // overrideProblems reports overrides that are on hold or in conflict, pending location
 // removals, paused failover and running drills.
-func overrideProblems(l *current.Live, add base.Add) {
+func overrideProblems(l *current.Live, add problems.Add) {
 	for _, h := range l.Outcome.Holds {
 		add("warning", "intent_held", string(h.Object), "the override of %s on %s by %s is on hold: %s", h.Property, h.Object, h.By, h.Why)
 	}
@@ -155,7 +155,7 @@ func overrideProblems(l *current.Live, add base.Add) {
 }
 
 // geoProblems reports geo databases whose files cannot be read.
-func geoProblems(l *current.Live, add base.Add) {
+func geoProblems(l *current.Live, add problems.Add) {
 	for _, d := range l.Geo.Databases() {
 		switch {
 		case d.Error == "":
@@ -169,14 +169,14 @@ func geoProblems(l *current.Live, add base.Add) {
 
 // nodeCountProblems reports locations that have fewer nodes than their capacity, and
 // nodes or gateways that the plan has no place for.
-func (vw *Views) nodeCountProblems(l *current.Live, add base.Add) {
-	gossip := vw.Members.Gossip()
+func (vw *Views) nodeCountProblems(l *current.Live, add problems.Add) {
+	gossip := vw.o.Peers.Gossip()
 	live := map[string]int{}
-	for _, r := range vw.Members.Registered() {
+	for _, r := range vw.o.Registry.Registered() {
 		if r.State == intent.Active && gossip[r.ID].State == cluster.Alive {
 			live[string(r.Place)]++
 		}
-		if r.ID != vw.Members.Replicas.Id() && r.State == intent.Active && l.LeavesOut(r.Place) {
+		if r.ID != vw.o.Peers.ID() && r.State == intent.Active && l.LeavesOut(r.Place) {
 			add("critical", "unassigned", "node/"+r.Name, "location %s is not in the plan, so its node %s serves neither DNS queries nor requests. "+
 				"Correct node.location in its node file, or add the location to the plan", r.Place, r.Name)
 		}
@@ -187,7 +187,7 @@ func (vw *Views) nodeCountProblems(l *current.Live, add base.Add) {
 		if n, err := strconv.Atoi(l.Outcome.At(intent.Target{Object: intent.LocationObject(string(r.Name)), Property: intent.Units}).Text); err == nil {
 			wanted = min(wanted, n) // the location was scaled in
 		}
-		if have := live[string(r.Name)]; vw.Members.Cluster.Load() != nil && have < wanted && !scaled {
+		if have := live[string(r.Name)]; vw.o.Peers.Transport() != nil && have < wanted && !scaled {
 			add("warning", "capacity", "location/"+string(r.Name), "only %d of %d nodes in %s are alive", have, wanted, r.Display)
 		}
 	}
@@ -198,8 +198,8 @@ func (vw *Views) nodeCountProblems(l *current.Live, add base.Add) {
 
 // countNodes sets the node counts and the name of the primary.
 func (vw *Views) countNodes(out *api.Status) {
-	gossip := vw.Members.Gossip()
-	for _, r := range vw.Members.Registered() {
+	gossip := vw.o.Peers.Gossip()
+	for _, r := range vw.o.Registry.Registered() {
 		out.Nodes.Total++
 		switch {
 		case r.State != intent.Active:
@@ -210,25 +210,25 @@ func (vw *Views) countNodes(out *api.Status) {
 			out.Nodes.Bad++
 		}
 	}
-	out.Cluster = vw.Clustered()
-	if w := vw.Plans.Primary(); w != "" {
-		out.Writer = vw.Members.NameOf(w)
+	out.Cluster = vw.o.Cluster != nil
+	if w := vw.o.Plans.Primary(); w != "" {
+		out.Writer = vw.o.Registry.NameOf(w)
 	}
 }
 
 // diskProblem reports a data directory that cannot be written.
-func (vw *Views) diskProblem(add base.Add) {
-	if err := vw.Disk.Failed(); err != nil {
-		add("critical", "state_not_saved", "state", "%v. Changes that this node receives now will be lost if it restarts. Free up disk space, or make %s writable", err, vw.Config.DataDir)
+func (vw *Views) diskProblem(add problems.Add) {
+	if err := vw.o.DiskError(); err != nil {
+		add("critical", "state_not_saved", "state", "%v. Changes that this node receives now will be lost if it restarts. Free up disk space, or make %s writable", err, vw.o.DataDir)
 	}
 }
 
 // shutdownProgress reports what a node that is shutting down is still waiting for.
-func (vw *Views) shutdownProgress(add base.Add) {
-	if !vw.Members.Departing.Load() || vw.Edge.Gateway() == nil {
+func (vw *Views) shutdownProgress(add problems.Add) {
+	if !vw.o.Peers.Leaving() || vw.o.Gateway == nil {
 		return
 	}
-	c := vw.Edge.Gateway().Counts()
-	add("info", "node_leaving", "node/"+vw.Config.Name, "this node is shutting down; its gateway still has %s, %s and %s",
+	c := vw.o.Gateway.Counts()
+	add("info", "node_leaving", "node/"+vw.o.Self.Name, "this node is shutting down; its gateway still has %s, %s and %s",
 		api.Counted(c.InFlight-c.Tunnels, "request"), api.Counted(c.Tunnels, "tunnel"), api.Counted(c.Connections, "connection"))
 }

@@ -11,8 +11,8 @@ import (
 // linkCauses links problems to their root cause. That is a lost location if all of its
 // gateways are down, and otherwise an unreachable node.
 func (vw *Views) linkCauses(l *current.Live, problems []api.Problem) {
-	causes, gossip := map[string][]string{}, vw.Members.Gossip()
-	for _, r := range vw.Members.Others() {
+	causes, gossip := map[string][]string{}, vw.o.Peers.Gossip()
+	for _, r := range vw.o.Registry.Others() {
 		place, node := "location/"+string(r.Place), "node/"+r.Name
 		causes[node] = []string{place}
 		if gossip[r.ID].State != cluster.Alive {

@@ -7,15 +7,15 @@ import (
 	"strings"
 
 	"meridian/cluster/intent"
-	"meridian/node/base"
 	"meridian/node/members"
+	"meridian/node/problems"
 	"meridian/routing/geo"
 )
 
 // geoTableProblem reports name servers that use different built-in location
 // tables. It is not a warning, because operators wait for a clean status between
 // the steps of a rolling upgrade, during which the tables are expected to differ.
-func geoTableProblem(nodes []members.Registration, add base.Add) {
+func geoTableProblem(nodes []members.Registration, add problems.Add) {
 	names := make(map[string][]string) // by table
 	for i := range nodes {
 		if n := &nodes[i]; n.Has(intent.RoleDNS) {

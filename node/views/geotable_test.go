@@ -6,8 +6,8 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
-	"meridian/node/base"
 	"meridian/node/members"
+	"meridian/node/problems"
 )
 
 func TestGeoTableProblem(t *testing.T) {
@@ -26,7 +26,7 @@ func TestGeoTableProblem(t *testing.T) {
 	}
 	for _, tt := range tests {
 		var got []api.Problem
-		geoTableProblem([]members.Registration{node("a", intent.RoleDNS, "countries"), tt.other}, base.Collect(&got))
+		geoTableProblem([]members.Registration{node("a", intent.RoleDNS, "countries"), tt.other}, problems.Collect(&got))
 		if (len(got) == 0) != (tt.want == "") || len(got) > 0 && (got[0].Severity != "info" || !strings.Contains(got[0].Text, tt.want)) {
 			t.Errorf("%s: got %+v, want %q", tt.name, got, tt.want)
 		}

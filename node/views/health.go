@@ -22,14 +22,14 @@ import (
 
 // Health returns the health of all targets, sorted by ID.
 func (vw *Views) Health(context.Context) (api.Health, error) {
-	l, err := vw.Current.Serving()
+	l, err := vw.o.Snapshots.Serving()
 	if err != nil {
 		return api.Health{}, err
 	}
-	row := vw.Observer.Prober().Row()
+	row := vw.o.Prober.Row()
 	out := api.Health{Node: row.Observer, Location: string(row.Location), Prober: vw.proberState(&row)}
 	others := vw.matrixRows(l)
-	for _, v := range vw.Observer.Prober().Verdicts() {
+	for _, v := range vw.o.Prober.Verdicts() {
 		if m := l.Index.Monitor[v.Target]; m != nil {
 			t := vw.target(l, m, &v, &row)
 			t.Votes = append(t.Votes, otherVotes(v.Target, m.Check.Interval, others, row.Location)...)
@@ -42,12 +42,12 @@ func (vw *Views) Health(context.Context) (api.Health, error) {
 func (vw *Views) proberState(row *healthprobe.Row) api.Prober {
 	out := api.Prober{State: "probing"}
 	switch {
-	case row.Abstains && vw.Observer.Slow():
+	case row.Abstains && vw.o.Slow():
 		out.State, out.Reason = "abstaining", "this process is running slowly, so its failed probes cannot be trusted"
 	case row.Abstains:
 		out.State, out.Reason = "abstaining", "most targets and all reference addresses are unreachable, so this node may have lost its network"
 	}
-	for _, r := range vw.Config.Probe.References {
+	for _, r := range vw.o.Probe.References {
 		out.References = append(out.References, api.Reference{Address: r.String(), Answered: row.Anchor == healthprobe.AnchorAnswered})
 	}
 	return out
@@ -61,7 +61,7 @@ func (vw *Views) target(l *current.Live, m *configs.Monitor, v *healthprobe.Verd
 		Verdict: verdict.Health.String(), Reason: string(v.Reason), Detail: v.Last.Detail, Since: v.Since.UTC(),
 		Warm:       v.Observed.IsZero() && v.Health != routing.Unchecked,
 		Monitor:    monitorConfig(&m.Check),
-		LastChange: vw.Journal.Incident(v.Target),
+		LastChange: vw.o.Journal.Incident(v.Target),
 		Votes:      []api.Vote{vote(v, row)},
 	}
 	if a := firstValid(m, v); a != "" {
@@ -122,14 +122,14 @@ func otherVotes(id healthprobe.TargetID, interval time.Duration, rows map[routin
 
 // Probe probes a target now and returns a full report.
 func (vw *Views) Probe(ctx context.Context, target string) (api.ProbeReport, error) {
-	d, err := vw.Observer.Prober().ProbeNow(ctx, healthprobe.TargetID(target))
+	d, err := vw.o.Prober.ProbeNow(ctx, healthprobe.TargetID(target))
 	if errors.Is(err, healthprobe.ErrUnknownTarget) {
 		return api.ProbeReport{}, api.Errorf(api.NotFound, "no probe target has the ID %q; run \"meridian health\" to list the targets", target)
 	}
 	if err != nil {
 		return api.ProbeReport{}, err
 	}
-	out := api.ProbeReport{Target: target, Node: vw.Config.Name, Text: d.String(), Result: api.Probe{
+	out := api.ProbeReport{Target: target, Node: vw.o.Self.Name, Text: d.String(), Result: api.Probe{
 		At: d.At.UTC(), OK: d.Reason == healthprobe.ReasonOK, Reason: string(d.Reason), Detail: d.Detail, TotalMs: api.Millis(d.Resolve),
 	}}
 	if len(d.Tries) == 0 {
@@ -175,11 +175,11 @@ func (vw *Views) Release(ctx context.Context, target string) (api.Released, erro
 	if before == nil {
 		return api.Released{}, api.Errorf(api.NotFound, "no probe target has the ID %q; run \"meridian health\" to list the targets", target)
 	}
-	out := api.Released{Target: target, Node: vw.Config.Name, Outcome: "unchanged", Text: target + " is not down, so there is nothing to release"}
-	if l := vw.Current.Load(); before.Health != routing.Down && (l == nil || l.Health(id) != routing.Down) {
+	out := api.Released{Target: target, Node: vw.o.Self.Name, Outcome: "unchanged", Text: target + " is not down, so there is nothing to release"}
+	if l := vw.o.Snapshots.Load(); before.Health != routing.Down && (l == nil || l.Health(id) != routing.Down) {
 		return out, nil
 	}
-	if err := vw.Observer.Prober().Release(id); err != nil {
+	if err := vw.o.Prober.Release(id); err != nil {
 		return api.Released{}, err
 	}
 	missed := vw.releaseElsewhere(ctx, target)
@@ -191,7 +191,7 @@ func (vw *Views) Release(ctx context.Context, target string) (api.Released, erro
 	if len(missed) > 0 {
 		out.Text += "; the release failed on " + strings.Join(missed, ", ")
 	}
-	vw.Journal.Event("target_released", "target/"+target, "%s", out.Text)
+	vw.o.Journal.Event("target_released", "target/"+target, "%s", out.Text)
 	return out, nil
 }
 
@@ -200,11 +200,11 @@ func (vw *Views) Release(ctx context.Context, target string) (api.Released, erro
 func (vw *Views) releaseElsewhere(ctx context.Context, target string) []string {
 	ctx, cancel := context.WithTimeout(ctx, delivery.NodeTime)
 	defer cancel()
-	others := vw.Members.Others()
+	others := vw.o.Registry.Others()
 	errs := make([]error, len(others))
 	var all sync.WaitGroup
 	for i, peer := range others {
-		all.Go(func() { _, errs[i] = vw.Members.Call(ctx, peer.ID, observer.CallRelease, []byte(target)) })
+		all.Go(func() { _, errs[i] = vw.o.Peers.Call(ctx, peer.ID, observer.CallRelease, []byte(target)) })
 	}
 	all.Wait()
 	var missed []string
@@ -219,7 +219,7 @@ func (vw *Views) releaseElsewhere(ctx context.Context, target string) []string {
 // localHealth returns the health of a target according to this node's prober, or nil if
 // it does not probe the target.
 func (vw *Views) localHealth(id healthprobe.TargetID) *healthprobe.Verdict {
-	for _, v := range vw.Observer.Prober().Verdicts() {
+	for _, v := range vw.o.Prober.Verdicts() {
 		if v.Target == id {
 			return &v
 		}

@@ -15,7 +15,7 @@ import (
 
 // Locations lists the locations that the plan declares.
 func (vw *Views) Locations(context.Context) ([]api.Location, error) {
-	l, err := vw.Current.Serving()
+	l, err := vw.o.Snapshots.Serving()
 	if err != nil {
 		return nil, err
 	}
@@ -33,7 +33,7 @@ func (vw *Views) Locations(context.Context) ([]api.Location, error) {
 // it.
 func (vw *Views) LocationID(text string) string {
 	id := routing.ParseLocationName(text)
-	if l := vw.Current.Load(); l != nil {
+	if l := vw.o.Snapshots.Load(); l != nil {
 		found, named := l.Service.Names.Find(text)
 		if !named && strings.ContainsFunc(text, func(r rune) bool { return r > unicode.MaxASCII }) {
 			return text
@@ -45,7 +45,7 @@ func (vw *Views) LocationID(text string) string {
 
 // Location returns one location, including the request counts of all its nodes.
 func (vw *Views) Location(ctx context.Context, id string) (api.Location, error) {
-	l, err := vw.Current.Serving()
+	l, err := vw.o.Snapshots.Serving()
 	if err != nil {
 		return api.Location{}, err
 	}
@@ -55,7 +55,7 @@ func (vw *Views) Location(ctx context.Context, id string) (api.Location, error) 
 	}
 	at, _ := l.Structure.LocationID(name)
 	out := vw.location(l, at)
-	out.Arrivals = vw.Edge.ArrivalsOf(ctx, l, name)
+	out.Arrivals = vw.o.Gateways.ArrivalsOf(ctx, l, name)
 	return out, nil
 }
 
@@ -64,7 +64,7 @@ func (vw *Views) location(l *current.Live, id routing.LocationID) api.Location {
 	out := api.Location{
 		ID: string(plan.Name), Name: plan.Display, Primary: l.Service.Primary == plan.Name,
 		DisableGateway: st.Switch == routing.Off, MinHealthy: max(1, plan.MinHealthyGateways),
-		Settings: vw.Orders.Settings(l, intent.LocationObject(string(plan.Name)), intent.DisableGateway, intent.Shed),
+		Settings: vw.o.Overrides.Settings(l, intent.LocationObject(string(plan.Name)), intent.DisableGateway, intent.Shed),
 	}
 	if at := place.Coordinates; at != nil {
 		out.Latitude, out.Longitude = &at.Latitude, &at.Longitude
@@ -92,8 +92,8 @@ func networkType(internal bool) string {
 
 // addNodes adds a location's nodes and gateways.
 func (vw *Views) addNodes(l *current.Live, out *api.Location, gateways []routing.Gateway) {
-	states, gossip := map[string]string{}, vw.Members.Gossip()
-	for _, r := range vw.Members.Registered() {
+	states, gossip := map[string]string{}, vw.o.Peers.Gossip()
+	for _, r := range vw.o.Registry.Registered() {
 		states[r.Name] = string(r.State)
 		if string(r.Place) != out.ID {
 			continue

@@ -28,29 +28,29 @@ type observerRow struct {
 // matrixRows returns the latest probe results of all voting nodes, by location.
 func (vw *Views) matrixRows(l *current.Live) map[routing.LocationName][]observerRow {
 	out := map[routing.LocationName][]observerRow{}
-	votes := vw.Members.Voters()
+	votes := vw.o.Registry.Voters()
 	for _, location := range votes {
 		out[location] = nil
 	}
-	if vw.Observer.Prober() != nil {
-		here := vw.Config.Location
-		out[here] = append(out[here], observerRow{vw.Config.Name, vw.Observer.Prober().Row(), 0})
+	if vw.o.Prober != nil {
+		here := vw.here()
+		out[here] = append(out[here], observerRow{vw.o.Self.Name, vw.o.Prober.Row(), 0})
 	}
-	for _, e := range vw.Members.Replicas.Rows.Entries() {
+	for _, e := range vw.o.Tables.Rows.Entries() {
 		id, _, _ := replica.CutPart(e.Record.Key)
 		location, may := votes[cluster.NodeID(id)]
 		row, err := healthprobe.DecodeRow(e.Value.Data, l.Index.Target)
-		if !may || err != nil || id == string(vw.Members.Replicas.Id()) {
+		if !may || err != nil || id == string(vw.o.Peers.ID()) {
 			continue
 		}
-		out[location] = append(out[location], observerRow{vw.Members.NameOf(cluster.NodeID(id)), row, e.Record.Age})
+		out[location] = append(out[location], observerRow{vw.o.Registry.NameOf(cluster.NodeID(id)), row, e.Record.Age})
 	}
 	return out
 }
 
 // Matrix returns every location's probe result for every target.
 func (vw *Views) Matrix(context.Context) (api.Matrix, error) {
-	l, err := vw.Current.Serving()
+	l, err := vw.o.Snapshots.Serving()
 	if err != nil {
 		return api.Matrix{}, err
 	}

@@ -141,8 +141,8 @@ func (l liveView) disabledProblems(asked func(profile string) bool) []api.Proble
 func (vw *Views) recentlyQueried() func(profile string) bool {
 	read := sync.OnceValue(func() map[routing.ProfileName]bool {
 		out := map[routing.ProfileName]bool{}
-		if vw.DNS != nil {
-			all, _, _ := vw.DNS.Asked()
+		if vw.o.DNS != nil {
+			all, _, _ := vw.o.DNS.Asked()
 			for _, a := range all {
 				out[a.Profile] = true
 			}

@@ -16,10 +16,10 @@ import (
 
 // Nodes lists the registered nodes, sorted by name.
 func (vw *Views) Nodes(context.Context) ([]api.Node, error) {
-	dir, l := vw.Members.Directory(), vw.Current.Load()
-	gossip := vw.Members.Gossip()
-	reports := vw.Members.Reports()
-	writer := vw.Plans.Primary()
+	dir, l := vw.o.Registry.Directory(), vw.o.Snapshots.Load()
+	gossip := vw.o.Peers.Gossip()
+	reports := vw.o.Registry.Reports()
+	writer := vw.o.Plans.Primary()
 	var out []api.Node
 	for _, r := range dir.Nodes() {
 		x := vw.showNode(&r, l, gossip, reports)
@@ -39,7 +39,7 @@ func (vw *Views) showNode(r *intent.Node, l *current.Live, gossip map[cluster.No
 	id := cluster.NodeID(r.ID)
 	x := api.Node{
 		ID: string(id), Name: r.Name, Location: r.Location, Display: r.Display, Zone: r.Zone, Roles: r.Roles, State: string(r.State),
-		Member: "unknown", Here: id == vw.Members.Replicas.Id(), Gossip: r.Gossip, Peer: r.Streams, Gateways: r.Gateways,
+		Member: "unknown", Here: id == vw.o.Peers.ID(), Gossip: r.Gossip, Peer: r.Streams, Gateways: r.Gateways,
 		Version: r.Version, Registered: r.Registered.Wall().UTC(),
 	}
 	if m, known := gossip[id]; known {
@@ -56,22 +56,22 @@ func (vw *Views) showNode(r *intent.Node, l *current.Live, gossip map[cluster.No
 
 // ForgetNode permanently removes a node from the registry.
 func (vw *Views) ForgetNode(ctx context.Context, node string, t api.Terms) (api.Change, error) {
-	r, err := vw.Members.Find(node)
+	r, err := vw.o.Registry.Find(node)
 	if err != nil {
 		return api.Change{}, err
 	}
-	if cluster.NodeID(r.ID) == vw.Members.Replicas.Id() {
+	if cluster.NodeID(r.ID) == vw.o.Peers.ID() {
 		return api.Change{}, api.Errorf(api.Conflict, "node %s cannot forget itself; send the request to another node", r.Name)
 	}
-	if m, known := vw.Members.Gossip()[cluster.NodeID(r.ID)]; known && m.State == cluster.Alive && !slices.Contains(t.Bypass, "alive") {
+	if m, known := vw.o.Peers.Gossip()[cluster.NodeID(r.ID)]; known && m.State == cluster.Alive && !slices.Contains(t.Bypass, "alive") {
 		return api.Change{}, api.Errorf(api.Conflict, "node %s is alive; stop it first, or use --bypass alive and give a reason", r.Name)
 	}
-	return vw.Orders.Execute(ctx, []intent.Command{{
+	return vw.o.Overrides.Execute(ctx, []intent.Command{{
 		Object: intent.NodeObject(r.ID), Property: intent.Forgotten, Text: current.True, By: t.By, Reason: t.Reason,
 	}}, t)
 }
 
 // Promote makes a node the primary.
 func (vw *Views) Promote(ctx context.Context, node string, t api.Terms) (api.Change, error) {
-	return vw.Plans.Promote(ctx, node, t)
+	return vw.o.Plans.Promote(ctx, node, t)
 }

@@ -41,12 +41,12 @@ type unavailableBackends struct {
 
 // outages reports pools and backends that serve no requests at some gateway.
 func (vw *Views) outages(ctx context.Context, l *current.Live) []api.Problem {
-	all, err := vw.Edge.Breakers(ctx)
+	all, err := vw.o.Gateways.Breakers(ctx)
 	if err != nil {
 		return nil // there is no plan, which is reported separately
 	}
 	now := time.Now()
-	out := outages(l.Service, all, vw.Edge.Unresponsive(now), now)
+	out := outages(l.Service, all, vw.o.Gateways.Unresponsive(now), now)
 	return append(out, openBreakers(all, out)...)
 }
 

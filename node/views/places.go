@@ -17,7 +17,7 @@ import (
 // IPv4 network and, if profile is not empty, the locations that the profile sends it
 // to.
 func (vw *Views) Places(_ context.Context, profile string) ([]api.Place, error) {
-	l, err := vw.Current.Serving()
+	l, err := vw.o.Snapshots.Serving()
 	if err != nil {
 		return nil, err
 	}

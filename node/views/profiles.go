@@ -19,7 +19,7 @@ type liveView struct{ *current.Live }
 
 // Profiles lists all profiles in plan order.
 func (vw *Views) Profiles(context.Context) ([]api.Profile, error) {
-	l, err := vw.Current.Serving()
+	l, err := vw.o.Snapshots.Serving()
 	if err != nil {
 		return nil, err
 	}
@@ -32,7 +32,7 @@ func (vw *Views) Profiles(context.Context) ([]api.Profile, error) {
 
 // Profile returns one profile.
 func (vw *Views) Profile(_ context.Context, name string) (api.Profile, error) {
-	l, err := vw.Current.Serving()
+	l, err := vw.o.Snapshots.Serving()
 	if err != nil {
 		return api.Profile{}, err
 	}
@@ -45,10 +45,10 @@ func (vw *Views) Profile(_ context.Context, name string) (api.Profile, error) {
 
 func (vw *Views) profile(l *current.Live, id routing.ProfileID) api.Profile {
 	out := liveView{l}.profile(id)
-	out.Settings = vw.Orders.Settings(l, intent.ProfileObject(out.Name), intent.ProfileStatus)
+	out.Settings = vw.o.Overrides.Settings(l, intent.ProfileObject(out.Name), intent.ProfileStatus)
 	for i := range out.Endpoints {
 		e := &out.Endpoints[i]
-		e.Settings = vw.Orders.Settings(l, intent.EndpointObject(out.Name, e.Name), intent.EndpointStatus, intent.Shed)
+		e.Settings = vw.o.Overrides.Settings(l, intent.EndpointObject(out.Name, e.Name), intent.EndpointStatus, intent.Shed)
 	}
 	return out
 }

@@ -17,7 +17,7 @@ import (
 
 // Resolve answers a query as the DNS server would.
 func (vw *Views) Resolve(_ context.Context, q api.ResolveRequest) (api.ResolveResult, error) {
-	l, err := vw.Current.Serving()
+	l, err := vw.o.Snapshots.Serving()
 	if err != nil {
 		return api.ResolveResult{}, err
 	}
@@ -61,7 +61,7 @@ func (vw *Views) explain(l *current.Live, out api.ResolveResult, q *routing.Quer
 	if len(out.Answers) > 0 {
 		trace.Outcome.TTL = out.TTL // for a flattened name it may be less than the profile's
 	}
-	vw.Names.NoteSteering(l, trace)
+	vw.o.NoteSteering(l, trace)
 	liveView{l}.noteOutageDrills(q.Profile, trace)
 	out.Profile, out.Block = string(trace.Profile), trace.Block
 	out.TTL, out.Reason = trace.Outcome.TTL, trace.Outcome.Reason.String()
@@ -109,7 +109,7 @@ func (l liveView) qualify(s string) (dnswire.Name, error) {
 
 // Geo returns the location of a client address.
 func (vw *Views) Geo(_ context.Context, a netip.Addr) (api.GeoResult, error) {
-	l, err := vw.Current.Serving()
+	l, err := vw.o.Snapshots.Serving()
 	if err != nil {
 		return api.GeoResult{}, err
 	}

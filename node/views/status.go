@@ -10,21 +10,21 @@ import (
 
 	"meridian/admin/api"
 	"meridian/healthprobe"
-	"meridian/node/base"
 	"meridian/node/lookup"
-	"meridian/node/members"
+	"meridian/node/problems"
+	"meridian/node/startup"
 	"meridian/routing"
 )
 
 // Ready reports whether the node is serving, and lists the addresses that it could not
 // bind.
 func (vw *Views) Ready() api.Ready {
-	out := api.Ready{Ready: vw.DNS == nil || len(vw.DNS.Addrs()) > 0}
-	if vw.Current.Load() == nil {
+	out := api.Ready{Ready: vw.o.DNS == nil || len(vw.o.DNS.Addrs()) > 0}
+	if vw.o.Snapshots.Load() == nil {
 		out = api.Ready{Reasons: []string{"this node has no active plan yet"}}
 	}
-	for _, p := range vw.Problems.All() {
-		if p.Code == base.ListenerMissing {
+	for _, p := range vw.o.Problems.All() {
+		if p.Code == startup.ListenerMissing {
 			out.Reasons = append(out.Reasons, p.Text)
 		}
 	}
@@ -33,13 +33,13 @@ func (vw *Views) Ready() api.Ready {
 
 // Status returns the summary that "meridian status" shows.
 func (vw *Views) Status(ctx context.Context) (api.Status, error) {
-	c := vw.Config
+	c := &vw.o.Self
 	out := api.Status{
-		Node: c.Name, Location: string(c.Location), Display: c.Display, Roles: members.RolesOf(c), Version: vw.Version, Started: vw.Started.UTC(),
+		Node: c.Name, Location: c.Location, Display: c.Display, Roles: c.Roles, Version: c.Version, Started: vw.o.Started.UTC(),
 	}
-	l := vw.Current.Load()
+	l := vw.o.Snapshots.Load()
 	if l == nil {
-		out.Problems = append(slices.Concat(vw.clusterProblems(nil), vw.Problems.All()), api.Problem{
+		out.Problems = append(slices.Concat(vw.clusterProblems(nil), vw.o.Problems.All()), api.Problem{
 			Severity: "critical", Code: "no_plan", Subject: "plan", Text: "this node has no active plan yet, so it refuses DNS queries",
 		})
 		return out, nil
@@ -47,30 +47,28 @@ func (vw *Views) Status(ctx context.Context) (api.Status, error) {
 	out.Serving, out.Zone, out.Generation = true, string(l.Service.Zones[0].Origin), l.Number
 	out.Plan = api.Plan{
 		Source: l.Source, Hash: l.Service.Hash, Serial: l.Serial, Applied: api.Instant(l.Applied), Rejected: l.Rejected, Durable: l.Durable,
-		Provision: vw.Clustered() && l.Provisional(),
+		Provision: vw.o.Cluster != nil && l.Provisional(),
 	}
-	if vw.DNS != nil {
-		for _, a := range vw.DNS.Addrs() {
+	if vw.o.DNS != nil {
+		for _, a := range vw.o.DNS.Addrs() {
 			out.Listeners = append(out.Listeners, "dns udp "+a.String(), "dns tcp "+a.String())
 		}
 	}
-	for _, a := range vw.Edge.GatewayAddrs() {
+	for _, a := range vw.o.Gateways.GatewayAddrs() {
 		out.Listeners = append(out.Listeners, "gateway tcp "+a.String())
 	}
-	if a := vw.AdminAddr(); a != "" {
+	if a := vw.o.AdminAddr(); a != "" {
 		out.Listeners = append(out.Listeners, "admin tcp "+a)
 	}
-	if vw.DNS != nil {
-		out.Queries = vw.DNS.Queries()
+	if vw.o.DNS != nil {
+		out.Queries = vw.o.DNS.Queries()
 	}
 	liveView{l}.count(&out)
 	vw.countNodes(&out)
-	out.Units = vw.Scaling.Summary(l)
+	out.Units = vw.o.Units(l)
 	out.Problems = slices.Concat(
-		liveView{l}.disabledProblems(vw.recentlyQueried()), vw.addProbeDetails(liveView{l}.problems()), liveView{l}.mismatches(vw.matrixRows(l)), vw.Plans.RejectionProblems(l),
-		vw.clusterProblems(l), vw.proberProblems(), vw.Problems.All(), vw.Zone.Problems(), vw.Names.Problems(l), vw.outages(ctx, l),
-		vw.Edge.Problems(l), vw.Scaling.Problems(l), vw.Certs.Problems(time.Now()), vw.Notices.Problems(l, time.Now()),
-		vw.Latency.Problems(),
+		liveView{l}.disabledProblems(vw.recentlyQueried()), vw.addProbeDetails(liveView{l}.problems()), liveView{l}.mismatches(vw.matrixRows(l)), vw.o.Plans.RejectionProblems(l),
+		vw.clusterProblems(l), vw.proberProblems(), vw.o.Problems.All(), vw.o.DNSProblems(l), vw.outages(ctx, l), vw.o.OtherProblems(l),
 	)
 	vw.linkCauses(l, out.Problems)
 	slices.SortStableFunc(out.Problems, func(a, b api.Problem) int {
@@ -105,11 +103,11 @@ func impactRank(p api.Problem) int {
 // addProbeDetails adds the time and the reason from this node's own probes to each
 // target_down problem.
 func (vw *Views) addProbeDetails(problems []api.Problem) []api.Problem {
-	if vw.Observer.Prober() == nil {
+	if vw.o.Prober == nil {
 		return problems
 	}
 	found := map[string]healthprobe.Verdict{} // by subject
-	for _, v := range vw.Observer.Prober().Verdicts() {
+	for _, v := range vw.o.Prober.Verdicts() {
 		found["target/"+string(v.Target)] = v
 	}
 	for i := range problems {
@@ -143,16 +141,16 @@ func recoveryNote(v *healthprobe.Verdict) string {
 // proberProblems reports when this node's prober cannot determine the health of
 // targets.
 func (vw *Views) proberProblems() []api.Problem {
-	if vw.Observer.Prober() == nil {
+	if vw.o.Prober == nil {
 		return nil
 	}
-	if row := vw.Observer.Prober().Row(); row.Abstains {
+	if row := vw.o.Prober.Row(); row.Abstains {
 		return []api.Problem{{
 			Severity: "warning", Code: "prober_abstains", Subject: "prober",
 			Text: "this node is not voting on health because " + vw.proberState(&row).Reason,
 		}}
 	}
-	verdicts := vw.Observer.Prober().Verdicts()
+	verdicts := vw.o.Prober.Verdicts()
 	return append(inconclusiveProblem(verdicts), uncheckedProblem(verdicts)...)
 }
 
@@ -246,7 +244,7 @@ func tally(c *api.Count, t routing.Tier, off bool) {
 // problems reports the problems of profiles, locations and targets.
 func (l liveView) problems() []api.Problem {
 	var out []api.Problem
-	add := base.Collect(&out)
+	add := problems.Collect(&out)
 	gateways := l.gateways()
 	for id, m := range l.Index.Monitor {
 		if l.Health(id) != routing.Down {

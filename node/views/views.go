@@ -1,41 +1,129 @@
 package views
 
 import (
+	"context"
+	"net"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/cluster"
+	"meridian/cluster/intent"
+	"meridian/configs"
 	"meridian/dnsserver"
-	"meridian/node/base"
-	"meridian/node/certificates"
+	"meridian/gateway"
+	"meridian/healthprobe"
 	"meridian/node/current"
-	"meridian/node/delegation"
-	"meridian/node/edge"
-	"meridian/node/latency"
-	"meridian/node/lookup"
 	"meridian/node/members"
-	"meridian/node/notify"
-	"meridian/node/observer"
-	"meridian/node/overrides"
-	"meridian/node/plans"
-	"meridian/node/scaling"
-	"meridian/node/secretstore"
+	"meridian/node/problems"
+	"meridian/node/replica"
+	"meridian/routing"
 )
 
-// Views makes the answers of the admin API from what is in service and from the
-// records that nodes share. It has no state.
-type Views struct {
-	*base.Base
-	Current  *current.Publisher
-	Members  *members.Members
-	Orders   *overrides.Overrides
-	Plans    *plans.Plans
-	Secrets  *secretstore.Store
-	Observer *observer.Observer
-	Edge     *edge.Edge
-	Names    *lookup.Names
-	Zone     *delegation.Checker
-	Scaling  *scaling.Scaler
-	Certs    *certificates.Certificates
-	Notices  *notify.Notifier
-	Latency  *latency.Service
-	DNS      *dnsserver.Server // nil without the role
-
-	AdminAddr func() string
+// Snapshots reads the published state.
+type Snapshots interface {
+	Load() *current.Live
+	Serving() (*current.Live, error)
+	Isolated() bool
 }
+
+// Registry reads the registered nodes.
+type Registry interface {
+	Directory() intent.Registry
+	Registered() []members.Registration
+	Others() []members.Registration
+	Voters() map[cluster.NodeID]routing.LocationName
+	Reports() map[cluster.NodeID]members.Report
+	Find(node string) (intent.Node, error)
+	NameOf(cluster.NodeID) string
+}
+
+// Peers reaches the other nodes.
+type Peers interface {
+	members.Caller
+	Transport() *cluster.Cluster // nil if this node is not connected to a cluster
+	Leaving() bool
+}
+
+// GossipKeys lists and changes the gossip keys of all nodes.
+type GossipKeys interface {
+	KeyUse(context.Context) []api.KeyUse
+	ChangeKeys(context.Context, api.KeyOrder, api.Terms) (api.Change, error)
+}
+
+// Overrides reads and writes overrides.
+type Overrides interface {
+	Settings(l *current.Live, object intent.Object, properties ...intent.Property) []api.Setting
+	Execute(context.Context, []intent.Command, api.Terms) (api.Change, error)
+}
+
+// Plans knows the primary and the problems of plans.
+type Plans interface {
+	Primary() cluster.NodeID
+	Promote(ctx context.Context, node string, t api.Terms) (api.Change, error)
+	ReportProblems(problems.Add)
+	RejectionProblems(*current.Live) []api.Problem
+}
+
+// Secrets reports the problems of secrets and tokens.
+type Secrets interface {
+	TokenProblems(time.Time, problems.Add)
+	SecretProblems(*current.Live, problems.Add)
+}
+
+// Gateways reports on this node's gateway and those of other nodes.
+type Gateways interface {
+	GatewayAddrs() []net.Addr
+	Unassigned(*current.Generation) bool
+	ArrivalsOf(context.Context, *current.Live, routing.LocationName) *api.Arrivals
+	Breakers(context.Context) (api.Breakers, error)
+	Unresponsive(time.Time) map[string]map[string]replica.Unreachable
+}
+
+// Journal records events and incidents.
+type Journal interface {
+	Event(kind, subject, format string, args ...any)
+	Incident(healthprobe.TargetID) *api.Incident
+}
+
+// Options are the parameters of New. All are required, except where noted.
+type Options struct {
+	Self    intent.Node          // this node's name, location, roles and version
+	Started time.Time            // when this node started
+	DataDir string               // named in the advice for a full disk
+	Probe   configs.NodeProbe    // the probe section of the node file
+	Cluster *configs.NodeCluster // nil on a standalone node
+
+	Snapshots Snapshots
+	Registry  Registry
+	Peers     Peers
+	Keys      GossipKeys
+	Tables    *replica.Set
+	Overrides Overrides
+	Plans     Plans
+	Secrets   Secrets
+	Gateways  Gateways
+	Journal   Journal
+
+	DNS     *dnsserver.Server    // nil without the dns role
+	Gateway *gateway.Gateway     // nil without the gateway role
+	Prober  *healthprobe.Monitor // nil without the probe role
+
+	Slow         func() bool                         // reports whether this process is running slowly
+	AdminAddr    func() string                       // returns the address of the admin API
+	Units        func(*current.Live) []api.Autoscale // summarizes autoscaling
+	NoteSteering func(*current.Live, *routing.Trace) // adds notes on flattened names to a trace
+
+	Problems      *problems.List
+	DiskError     func() error                      // returns why the data directory cannot be written
+	DNSProblems   func(*current.Live) []api.Problem // problems of the delegation and of name lookups
+	OtherProblems func(*current.Live) []api.Problem // problems of the remaining components
+}
+
+// Views implements the parts of the admin API that combine data from several components.
+type Views struct{ o Options }
+
+// New returns a Views.
+func New(o Options) *Views { return &Views{o} }
+
+// here returns the location of this node.
+func (vw *Views) here() routing.LocationName { return routing.LocationName(vw.o.Self.Location) }

@@ -1,4 +1,4 @@
-package base
+package node
 
 import (
 	"log/slog"
@@ -8,15 +8,15 @@ import (
 	"meridian/node/filewatch"
 )
 
-// System holds the services of the operating system that the cluster simulation
-// replaces, because waiting for them would stop its fake clock.
-type System struct {
+// system holds the operating system services that the cluster simulation replaces,
+// because blocking on them would stop its fake clock.
+type system struct {
 	Network     cluster.Network    // carries gossip and calls between nodes
 	ProbeDialer healthprobe.Dialer // connects to targets and references; nil means a net.Dialer
 	WatchFiles  func(files func() []string, changed func(), log *slog.Logger) (*filewatch.Watcher, error)
 }
 
-// OperatingSystem returns the real network and file events.
-func OperatingSystem() System {
-	return System{Network: cluster.Machine(), WatchFiles: filewatch.New}
+// operatingSystem returns the real network and file events.
+func operatingSystem() *system {
+	return &system{Network: cluster.Machine(), WatchFiles: filewatch.New}
 }
