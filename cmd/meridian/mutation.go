@@ -31,7 +31,7 @@ func (o *mutationFlags) addFlags(cmd *cobra.Command) {
 
 // addBypass adds --bypass, for commands that a safety check can reject.
 func (o *mutationFlags) addBypass(cmd *cobra.Command) {
-	cmd.Flags().StringSliceVar(&o.bypass, "bypass", nil, "safety check to skip, such as minEnabledLocations or degraded; requires --reason")
+	cmd.Flags().StringSliceVar(&o.bypass, "bypass", nil, "name of a safety check to skip, such as minEnabledLocations; requires --reason")
 }
 
 // mutateFunc sends a change to the admin API.
