@@ -18,10 +18,10 @@ const maxCallTime = 5 * time.Minute
 // second time, on a new stream, only if no byte of it was written to the first.
 func (s *streams) call(ctx context.Context, to NodeID, method string, body []byte) ([]byte, error) {
 	if method == "" || len(method) > maxMethod {
-		return nil, fmt.Errorf("method %.80q: want 1 .. %d bytes", method, maxMethod)
+		return nil, fmt.Errorf("method %.80q: must be 1 to %d bytes long", method, maxMethod)
 	}
 	if len(body) > MaxBody {
-		return nil, fmt.Errorf("calling %s of node %s with %d bytes: %w: want at most %d", method, to, len(body), ErrTooLarge, MaxBody)
+		return nil, fmt.Errorf("calling %s on node %s with %d bytes: %w (the limit is %d)", method, to, len(body), ErrTooLarge, MaxBody)
 	}
 	if _, err := s.addressOf(to); err != nil {
 		return nil, fmt.Errorf("calling %s: %w", method, err)
@@ -35,7 +35,7 @@ func (s *streams) call(ctx context.Context, to NodeID, method string, body []byt
 		if over := context.Cause(ctx); over != nil && !errors.Is(err, over) {
 			err = fmt.Errorf("%w: %w", over, err)
 		}
-		return nil, fmt.Errorf("calling %s of node %s: %w", method, to, err)
+		return nil, fmt.Errorf("calling %s on node %s: %w", method, to, err)
 	}
 	s.metrics.seconds.Observe(time.Since(start).Seconds())
 	if a.status == statusOK {
@@ -45,7 +45,7 @@ func (s *streams) call(ctx context.Context, to NodeID, method string, body []byt
 	s.metrics.calls.WithLabelValues("refused").Inc()
 	remote, err := parseRemoteError(a.body, to, method)
 	if err != nil {
-		return nil, fmt.Errorf("calling %s of node %s: %w", method, to, err)
+		return nil, fmt.Errorf("calling %s on node %s: %w", method, to, err)
 	}
 	return nil, remote
 }
@@ -135,11 +135,11 @@ func readRequestHead(from io.Reader) (r request, length int, err error) {
 	length = int(binary.BigEndian.Uint32(head[6:]))
 	switch {
 	case head[0] != frameVersion:
-		return r, 0, fmt.Errorf("request of version %d: %w: want %d", head[0], errProtocol, frameVersion)
+		return r, 0, fmt.Errorf("request of version %d: %w (expected version %d)", head[0], errProtocol, frameVersion)
 	case head[1] == 0 || head[1] > maxMethod:
-		return r, 0, fmt.Errorf("method of %d bytes: %w: want 1 .. %d", head[1], errProtocol, maxMethod)
+		return r, 0, fmt.Errorf("method of %d bytes: %w (must be 1 to %d)", head[1], errProtocol, maxMethod)
 	case length > MaxBody:
-		return r, 0, fmt.Errorf("request of %d bytes: %w: %w: want at most %d", length, errProtocol, ErrTooLarge, MaxBody)
+		return r, 0, fmt.Errorf("request of %d bytes: %w: %w (the limit is %d)", length, errProtocol, ErrTooLarge, MaxBody)
 	}
 	method := make([]byte, head[1])
 	if _, err := io.ReadFull(from, method); err != nil {
@@ -169,9 +169,9 @@ func readAnswer(from io.Reader) (a answer, err error) {
 	length := int(binary.BigEndian.Uint32(head[2:]))
 	switch {
 	case head[0] != frameVersion || head[1] > statusError:
-		return a, fmt.Errorf("answer of version %d, status %d: %w", head[0], head[1], errProtocol)
+		return a, fmt.Errorf("response of version %d, status %d: %w", head[0], head[1], errProtocol)
 	case length > MaxBody:
-		return a, fmt.Errorf("answer of %d bytes: %w: %w: want at most %d", length, errProtocol, ErrTooLarge, MaxBody)
+		return a, fmt.Errorf("response of %d bytes: %w: %w (the limit is %d)", length, errProtocol, ErrTooLarge, MaxBody)
 	}
 	a.status = head[1]
 	a.body, err = readBody(from, length)

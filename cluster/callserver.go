@@ -178,7 +178,7 @@ func (s *callStream) run(ctx context.Context, r request) answer {
 		return s.refusal(kind, err)
 	}
 	if len(body) > MaxBody {
-		return s.refusal(RemoteTooLarge, fmt.Errorf("answer of %d bytes: %w: want at most %d", len(body), ErrTooLarge, MaxBody))
+		return s.refusal(RemoteTooLarge, fmt.Errorf("response of %d bytes: %w (the limit is %d)", len(body), ErrTooLarge, MaxBody))
 	}
 	s.metrics.served.WithLabelValues("ok").Inc()
 	return answer{status: statusOK, body: body}
@@ -193,7 +193,7 @@ func (s *callStream) invoke(ctx context.Context, r request) (body []byte, kind s
 	}()
 	handler, ok := s.handlers[r.method]
 	if !ok {
-		return nil, RemoteUnknown, fmt.Errorf("no method %q", r.method)
+		return nil, RemoteUnknown, fmt.Errorf("unknown method %q", r.method)
 	}
 	body, err = handler(ctx, s.from, r.body)
 	return body, kindOf(err), err

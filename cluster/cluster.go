@@ -13,7 +13,7 @@ import (
 )
 
 // ErrStopped is returned by a Cluster that is not running.
-var ErrStopped = errors.New("cluster does not run")
+var ErrStopped = errors.New("cluster is not running")
 
 // leaveTimeout is how long Leave waits for its message to go out.
 const leaveTimeout = 3 * time.Second
@@ -82,7 +82,7 @@ func assemble(o Options, s *streams) (*Cluster, error) {
 	}
 	if err := c.gossip.metrics.register(o.Registerer); err != nil {
 		_ = t.Shutdown() // never fails
-		return nil, fmt.Errorf("registering metrics of gossip: %w", err)
+		return nil, fmt.Errorf("registering gossip metrics: %w", err)
 	}
 	return c, nil
 }
@@ -189,7 +189,7 @@ func (c *Cluster) Shutdown(ctx context.Context) error {
 	c.running.Wait()
 	c.gossip.streamQueues.wg.Wait()
 	if err != nil {
-		return fmt.Errorf("ending the cluster: %w", err)
+		return fmt.Errorf("shutting down the cluster: %w", err)
 	}
 	return nil
 }

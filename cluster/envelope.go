@@ -165,10 +165,10 @@ func appendMessage(b []byte, age time.Duration, raw []byte) []byte {
 func cutMessage(message []byte) (age time.Duration, raw []byte, err error) {
 	ms, n := binary.Uvarint(message)
 	if n <= 0 {
-		return 0, nil, fmt.Errorf("message of %d bytes: %w: no age", len(message), ErrMalformed)
+		return 0, nil, fmt.Errorf("message of %d bytes: %w: the age is missing", len(message), ErrMalformed)
 	}
 	if len(message)-n > MaxRecord {
-		return 0, nil, fmt.Errorf("message of %d bytes: %w: want a record of at most %d", len(message), ErrMalformed, MaxRecord)
+		return 0, nil, fmt.Errorf("message of %d bytes: %w: the record exceeds %d bytes", len(message), ErrMalformed, MaxRecord)
 	}
 	return clampAge(time.Duration(min(ms, uint64(maxAge/time.Millisecond))) * time.Millisecond), message[n:], nil
 }

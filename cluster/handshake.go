@@ -46,7 +46,7 @@ func newTLSProof(id *Identity, trusted func(ed25519.PublicKey) error) (*tlsProof
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, id.Public(), id.key)
 	if err != nil {
-		return nil, fmt.Errorf("making the certificate of peer streams: %w", err)
+		return nil, fmt.Errorf("creating the certificate for peer streams: %w", err)
 	}
 	return &tlsProof{certificate: tls.Certificate{Certificate: [][]byte{der}, PrivateKey: id.key}, trusted: trusted}, nil
 }
@@ -81,7 +81,7 @@ func keyOf(state tls.ConnectionState) (ed25519.PublicKey, error) {
 	}
 	key, ok := state.PeerCertificates[0].PublicKey.(ed25519.PublicKey)
 	if !ok {
-		return nil, fmt.Errorf("certificate with a key of type %T: want ed25519", state.PeerCertificates[0].PublicKey)
+		return nil, fmt.Errorf("the certificate has a key of type %T; it must be ed25519", state.PeerCertificates[0].PublicKey)
 	}
 	return key, nil
 }
@@ -89,7 +89,7 @@ func keyOf(state tls.ConnectionState) (ed25519.PublicKey, error) {
 func (p *tlsProof) client(ctx context.Context, conn net.Conn, to NodeID, protocol string) (net.Conn, error) {
 	expected := func(key ed25519.PublicKey) error {
 		if got := IDOf(key); got != to {
-			return fmt.Errorf("%w: %s, not %s", ErrWrongNode, got, to)
+			return fmt.Errorf("%w: reached %s instead of %s", ErrWrongNode, got, to)
 		}
 		return nil
 	}

@@ -25,13 +25,13 @@ func IDOf(key ed25519.PublicKey) NodeID {
 func ParseNodeID(s string) (NodeID, error) {
 	raw, err := hex.DecodeString(s)
 	if err != nil || len(raw) != nodeIDBytes {
-		return "", fmt.Errorf("node id %.40q: want %d hexadecimal digits", s, 2*nodeIDBytes)
+		return "", fmt.Errorf("node id %.40q: must be %d hexadecimal digits", s, 2*nodeIDBytes)
 	}
 	return NodeID(hex.EncodeToString(raw)), nil
 }
 
 // ErrBadSeed is returned for a seed of the wrong length.
-var ErrBadSeed = errors.New("identity seed: want 32 bytes")
+var ErrBadSeed = errors.New("the identity seed must be 32 bytes long")
 
 // Identity is the key with which a node authenticates itself.
 type Identity struct{ key ed25519.PrivateKey }
@@ -40,7 +40,7 @@ type Identity struct{ key ed25519.PrivateKey }
 // stored and kept secret.
 func NewIdentity(seed []byte) (*Identity, error) {
 	if len(seed) != ed25519.SeedSize {
-		return nil, fmt.Errorf("making identity: %w, got %d", ErrBadSeed, len(seed))
+		return nil, fmt.Errorf("creating identity: %w, got %d", ErrBadSeed, len(seed))
 	}
 	return &Identity{key: ed25519.NewKeyFromSeed(seed)}, nil
 }

@@ -16,7 +16,7 @@ import (
 
 // Errors of a KeyRing.
 var (
-	ErrBadKey     = errors.New("gossip key: want 16, 24 or 32 bytes")
+	ErrBadKey     = errors.New("a gossip key must be 16, 24 or 32 bytes long")
 	ErrUnknownKey = errors.New("no such gossip key")
 	ErrKeyInUse   = errors.New("gossip key in use")
 	ErrManyKeys   = errors.New("too many gossip keys")
@@ -62,11 +62,11 @@ func newSealer(key []byte) (sealer, error) {
 	}
 	block, err := aes.NewCipher(key)
 	if err != nil {
-		return sealer{}, fmt.Errorf("making cipher: %w", err)
+		return sealer{}, fmt.Errorf("creating cipher: %w", err)
 	}
 	aead, err := cipher.NewGCM(block)
 	if err != nil {
-		return sealer{}, fmt.Errorf("making cipher: %w", err)
+		return sealer{}, fmt.Errorf("creating cipher: %w", err)
 	}
 	return sealer{fingerprint: Fingerprint(key), key: slices.Clone(key), aead: aead}, nil
 }
@@ -76,7 +76,7 @@ func newKeyRing(keys [][]byte) (*KeyRing, error) {
 	r.keys.Store(&[]sealer{})
 	library, err := memberlist.NewKeyring(nil, slices.Clone(keys[0]))
 	if err != nil {
-		return nil, fmt.Errorf("making key ring: %w", err)
+		return nil, fmt.Errorf("creating key ring: %w", err)
 	}
 	r.library = library
 	for _, key := range keys {
@@ -109,7 +109,7 @@ func (r *KeyRing) AddKey(key []byte) (string, error) {
 		return s.fingerprint, nil
 	}
 	if len(old) >= maxKeys {
-		return "", fmt.Errorf("adding gossip key: %w: have %d, want at most %d", ErrManyKeys, len(old), maxKeys)
+		return "", fmt.Errorf("adding gossip key: %w: %d are installed and the limit is %d", ErrManyKeys, len(old), maxKeys)
 	}
 	if err := r.library.AddKey(s.key); err != nil {
 		return "", fmt.Errorf("adding gossip key: %w", err)

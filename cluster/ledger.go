@@ -16,7 +16,7 @@ import (
 // Errors of records that are valid but not accepted.
 var (
 	ErrFull       = errors.New("ledger full")
-	ErrSuperseded = errors.New("a newer record is held")
+	ErrSuperseded = errors.New("a newer record already exists")
 )
 
 // Limits of a ledger where its record type sets none.
@@ -130,7 +130,7 @@ func (l *Ledger[V]) read(raw []byte, age time.Duration) (*held[V], error) {
 		return nil, err
 	}
 	if r.Kind != l.recordType.Kind {
-		return nil, fmt.Errorf("record %s/%.60q: %w: want kind %s", r.Kind, r.Key, ErrMalformed, l.recordType.Kind)
+		return nil, fmt.Errorf("record %s/%.60q: %w: expected kind %s", r.Kind, r.Key, ErrMalformed, l.recordType.Kind)
 	}
 	if err := l.trusted(r.Author); err != nil {
 		return nil, fmt.Errorf("record %s/%.60q: %w", r.Kind, r.Key, err)
@@ -190,11 +190,11 @@ func (l *Ledger[V]) room(h *held[V], old, rest []*held[V]) error {
 	var limit string
 	switch {
 	case len(rest) >= l.recordType.MaxPerKey:
-		limit = fmt.Sprintf("%d records of the key, want at most %d", len(rest)+1, l.recordType.MaxPerKey)
+		limit = fmt.Sprintf("%d records for this key exceed the limit of %d", len(rest)+1, l.recordType.MaxPerKey)
 	case len(old) == 0 && len(l.keys) >= l.recordType.MaxKeys:
-		limit = fmt.Sprintf("%d keys, want at most %d", len(l.keys)+1, l.recordType.MaxKeys)
+		limit = fmt.Sprintf("%d keys exceed the limit of %d", len(l.keys)+1, l.recordType.MaxKeys)
 	case size > l.most && size > l.bytes:
-		limit = fmt.Sprintf("%d bytes, want at most %d", size, l.most)
+		limit = fmt.Sprintf("%d bytes exceed the limit of %d", size, l.most)
 	default:
 		return nil
 	}
@@ -422,7 +422,7 @@ func (l *Ledger[V]) Import(data []byte, since time.Duration) error {
 	for data = data[1:]; len(data) > 0; count++ {
 		n, used := binary.Uvarint(data)
 		if used <= 0 || n > uint64(len(data)-used) {
-			return fmt.Errorf("importing %s ledger: %w: cut off after %d records", l.recordType.Kind, ErrMalformed, count)
+			return fmt.Errorf("importing %s ledger: %w: truncated after %d records", l.recordType.Kind, ErrMalformed, count)
 		}
 		if err := l.importOne(data[used:used+int(n)], since); err != nil {
 			refused++
@@ -433,7 +433,7 @@ func (l *Ledger[V]) Import(data []byte, since time.Duration) error {
 		data = data[used+int(n):]
 	}
 	if first != nil {
-		return fmt.Errorf("importing %s ledger: %d of %d records refused, the first: %w", l.recordType.Kind, refused, count, first)
+		return fmt.Errorf("importing %s ledger: %d of %d records were rejected; first error: %w", l.recordType.Kind, refused, count, first)
 	}
 	return nil
 }

@@ -24,9 +24,9 @@ func newMetrics(g *gossip) *metrics {
 	}
 	return &metrics{
 		refused: counter("meridian_cluster_gossip_refused_total",
-			"Gossip packets and streams refused, by path and reason: label, key, plain, size, compressed, malformed, flood, broken.", "path", "reason"),
-		refusedRecords: counter("meridian_cluster_records_refused_total", "Replicated records refused, by reason.", "reason"),
-		merged:         counter("meridian_cluster_records_merged_total", "Replicated records merged that were new here, by kind.", "kind"),
+			"Gossip packets and streams rejected, by path and reason: label, key, plain, size, compressed, malformed, flood, broken.", "path", "reason"),
+		refusedRecords: counter("meridian_cluster_records_refused_total", "Replicated records rejected, by reason.", "reason"),
+		merged:         counter("meridian_cluster_records_merged_total", "New replicated records merged on this node, by kind.", "kind"),
 		sent:           counter("meridian_cluster_messages_sent_total", "Gossip messages sent in packets, by type.", "type"),
 		joins:          counter("meridian_cluster_joins_total", "Attempts to join a node that is not a live member, by result.", "result"),
 		sendErrors: prometheus.NewCounter(prometheus.CounterOpts{
@@ -96,11 +96,11 @@ func newView(g *gossip) *view {
 		g:          g,
 		members:    desc("meridian_cluster_members", "Cluster members known to gossip, this node included, by state.", "state"),
 		broken:     desc("meridian_cluster_packets_broken", "1 for each live member that UDP packets do not reach, by failure: unreachable, one_way.", "node", "how"),
-		awareness:  desc("meridian_cluster_awareness", "Memberlist's health score of this node: 0 is healthy, more is slower."),
+		awareness:  desc("meridian_cluster_awareness", "Memberlist's health score for this node. 0 is healthy; higher values mean that the node responds slowly."),
 		suspicions: desc("meridian_cluster_suspicions_total", "Members that became suspect."),
 		failures:   desc("meridian_cluster_failures_total", "Members that failed without leaving."),
 		depth:      desc("meridian_cluster_queue_depth", "Entries waiting in a gossip queue.", "queue"),
-		limit:      desc("meridian_cluster_queue_limit", "Limit of a gossip queue.", "queue"),
+		limit:      desc("meridian_cluster_queue_limit", "Capacity of a gossip queue.", "queue"),
 		dropped:    desc("meridian_cluster_queue_dropped_total", "Entries dropped from a gossip queue.", "queue"),
 	}
 }
@@ -177,23 +177,23 @@ type streamMetrics struct {
 func newStreamMetrics(openRelays func() int) *streamMetrics {
 	return &streamMetrics{
 		calls: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "meridian_cluster_calls_total", Help: "Calls made to other nodes, by result: ok, refused (by the handler there), failed.",
+			Name: "meridian_cluster_calls_total", Help: "Calls made to other nodes, by result: ok, refused (the remote handler returned an error), failed.",
 		}, []string{"result"}),
 		seconds: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "meridian_cluster_call_duration_seconds", Help: "Time of calls to other nodes until their answer.",
+			Name: "meridian_cluster_call_duration_seconds", Help: "Duration of calls to other nodes.",
 			Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
 		}),
 		served: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "meridian_cluster_calls_served_total", Help: "Calls of other nodes answered here, by result: ok, or the kind of the error.",
+			Name: "meridian_cluster_calls_served_total", Help: "Calls from other nodes handled by this node, by result: ok, or the kind of error.",
 		}, []string{"result"}),
 		refused: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "meridian_cluster_streams_refused_total", Help: "Peer connections refused or cut, by reason: crowded, untrusted, handshake, malformed, busy, unserved.",
+			Name: "meridian_cluster_streams_refused_total", Help: "Peer connections rejected or closed, by reason: crowded, untrusted, handshake, malformed, busy, unserved.",
 		}, []string{"reason"}),
 		dialled: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "meridian_cluster_streams_dialled_total", Help: "Peer connections opened from here, by protocol.",
+			Name: "meridian_cluster_streams_dialled_total", Help: "Peer connections opened by this node, by protocol.",
 		}, []string{"protocol"}),
 		relays: prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "meridian_cluster_relay_connections", Help: "Relay connections of other nodes open here.",
+			Name: "meridian_cluster_relay_connections", Help: "Open relay connections from other nodes.",
 		}, func() float64 { return float64(openRelays()) }),
 	}
 }

@@ -67,17 +67,17 @@ const (
 func (o *Options) validate() error {
 	var errs []error
 	if o.Identity == nil {
-		errs = append(errs, errors.New("identity: want one"))
+		errs = append(errs, errors.New("an identity is required"))
 	}
 	if o.Label == "" || len(o.Label) > maxLabel {
-		errs = append(errs, fmt.Errorf("label %.20q of %d bytes: want 1 .. %d", o.Label, len(o.Label), maxLabel))
+		errs = append(errs, fmt.Errorf("label %.20q is %d bytes long; must be 1 to %d", o.Label, len(o.Label), maxLabel))
 	}
 	return errors.Join(append(errs, o.checkKeys(), o.checkStates(), o.checkAdvertise())...)
 }
 
 func (o *Options) checkKeys() error {
 	if len(o.Keys) == 0 || len(o.Keys) > maxKeys {
-		return fmt.Errorf("%d gossip keys: want 1 .. %d", len(o.Keys), maxKeys)
+		return fmt.Errorf("%d gossip keys: must have 1 to %d", len(o.Keys), maxKeys)
 	}
 	for i, k := range o.Keys {
 		if err := checkKey(k); err != nil {
@@ -89,11 +89,11 @@ func (o *Options) checkKeys() error {
 
 func (o *Options) checkStates() error {
 	if len(o.States) > maxKinds {
-		return fmt.Errorf("%d kinds: want at most %d", len(o.States), maxKinds)
+		return fmt.Errorf("%d kinds: at most %d are allowed", len(o.States), maxKinds)
 	}
 	for k, s := range o.States {
 		if k == "" || len(k) > maxKind || s == nil {
-			return fmt.Errorf("kind %.40q: want a name of 1 .. %d bytes and a state", k, maxKind)
+			return fmt.Errorf("kind %.40q: must have a name of 1 to %d bytes and a state", k, maxKind)
 		}
 	}
 	return nil
@@ -104,7 +104,7 @@ func (o *Options) checkAdvertise() error {
 		return nil
 	}
 	if at, err := netip.ParseAddrPort(o.Advertise); err != nil || at.Addr().IsUnspecified() || at.Port() == 0 {
-		return fmt.Errorf("advertise %.60q: want ip:port", o.Advertise)
+		return fmt.Errorf("advertise %.60q: must be ip:port", o.Advertise)
 	}
 	return nil
 }

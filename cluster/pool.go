@@ -189,7 +189,7 @@ func (c *callConn) readOne(from *bufio.Reader) error {
 	waiting := c.waiting
 	c.mu.Unlock()
 	if waiting == nil {
-		return fmt.Errorf("answer to no request: %w", errProtocol)
+		return fmt.Errorf("unsolicited response: %w", errProtocol)
 	}
 	a, err := readAnswer(from)
 	if err != nil {

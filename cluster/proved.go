@@ -12,7 +12,7 @@ const callRecords = "cluster.records"
 // provedTime is how long one delivery may take.
 const provedTime = 5 * time.Second
 
-var errUnproved = errors.New("record in gossip: want it over a peer stream")
+var errUnproved = errors.New("this kind of record is only accepted over a peer stream, not over gossip")
 
 func provedEnvelope(items ...item) []byte {
 	envelope := recordsEnvelope(items...)

@@ -59,14 +59,14 @@ func (i *Identity) seal(label string, r *Record) ([]byte, error) {
 	}
 	raw := r.append(nil)
 	if len(raw)+ed25519.SignatureSize > MaxRecord {
-		return nil, fmt.Errorf("record %s/%.60q of %d bytes: want at most %d", r.Kind, r.Key, len(raw)+ed25519.SignatureSize, MaxRecord)
+		return nil, fmt.Errorf("record %s/%.60q is %d bytes long; the limit is %d", r.Kind, r.Key, len(raw)+ed25519.SignatureSize, MaxRecord)
 	}
 	return append(raw, ed25519.Sign(i.key, signed(label, raw))...), nil
 }
 
 func (r *Record) check() error {
 	if r.Kind == "" || len(r.Kind) > maxKind || r.Key == "" || len(r.Key) > maxKey {
-		return fmt.Errorf("record %.40q/%.60q: %w: want a kind of 1 .. %d and a key of 1 .. %d bytes", r.Kind, r.Key, ErrMalformed, maxKind, maxKey)
+		return fmt.Errorf("record %.40q/%.60q: %w: the kind must be 1 to %d bytes long and the key 1 to %d", r.Kind, r.Key, ErrMalformed, maxKind, maxKey)
 	}
 	return nil
 }
@@ -106,7 +106,7 @@ func open(label string, raw []byte) (Record, error) {
 
 func parseRecord(raw []byte) (r Record, err error) {
 	if len(raw) > MaxRecord {
-		return r, fmt.Errorf("record of %d bytes: %w: want at most %d", len(raw), ErrMalformed, MaxRecord)
+		return r, fmt.Errorf("record of %d bytes: %w: the limit is %d", len(raw), ErrMalformed, MaxRecord)
 	}
 	if len(raw) < 1 || raw[0] != recordFormat {
 		return r, fmt.Errorf("record of %d bytes: %w: unknown format", len(raw), ErrMalformed)

@@ -12,10 +12,10 @@ import (
 
 // Errors of streams.
 var (
-	ErrUnknownPeer  = errors.New("node is not registered, or its streams are not")
-	ErrWrongNode    = errors.New("another node answered")
+	ErrUnknownPeer  = errors.New("node is not registered or has no peer stream address")
+	ErrWrongNode    = errors.New("connected to the wrong node")
 	ErrTooLarge     = errors.New("body too large")
-	ErrRelayRefused = errors.New("node takes no relay connection")
+	ErrRelayRefused = errors.New("node does not accept relay connections")
 	errProtocol     = errors.New("malformed stream")
 )
 
@@ -66,7 +66,7 @@ func newProvedStreams(o Options, p proof) (*streams, error) {
 	s.metrics = newStreamMetrics(s.relay.inside.count)
 	if err := s.metrics.register(o.Registerer); err != nil {
 		listener.Close()
-		return nil, fmt.Errorf("registering metrics of peer streams: %w", err)
+		return nil, fmt.Errorf("registering peer stream metrics: %w", err)
 	}
 	s.calls = newCallServer(o.Handlers, o.Logger, s.metrics)
 	s.pool = newPool(func(ctx context.Context, to NodeID) (net.Conn, error) { return s.dial(ctx, to, callProtocol) })
@@ -103,7 +103,7 @@ func (s *streams) shutdown(ctx context.Context) error {
 	select {
 	case <-done:
 	case <-ctx.Done():
-		err = errors.Join(err, fmt.Errorf("waiting for calls of other nodes: %w", ctx.Err()))
+		err = errors.Join(err, fmt.Errorf("waiting for calls from other nodes to finish: %w", ctx.Err()))
 	}
 	s.stopWork()
 	<-done
@@ -152,7 +152,7 @@ func (s *streams) serve(accepting, working context.Context, raw net.Conn) {
 	s.calls.serve(accepting, working, conn, from)
 }
 
-var errTooManyHandshakes = errors.New("too many connections at their handshake")
+var errTooManyHandshakes = errors.New("too many handshakes in progress")
 
 func (s *streams) admit(ctx context.Context, raw net.Conn) (conn net.Conn, from NodeID, protocol string, err error) {
 	host, _, err := net.SplitHostPort(raw.RemoteAddr().String())

@@ -116,7 +116,7 @@ func interfaceAddress() (netip.Addr, error) {
 			return prefix.Addr().Unmap(), nil
 		}
 	}
-	return netip.Addr{}, errors.New("no interface has an address that others reach: set advertise")
+	return netip.Addr{}, errors.New("no network interface has an address that other nodes can reach; set advertise")
 }
 
 // serve receives packets and streams until Shutdown.

@@ -51,7 +51,7 @@ func (v *View) Ask(q Question) (Reply, error) {
 	w := v.asker(q.Draw)
 	var reply dns.Msg
 	if err := reply.Unpack(w.respond(nil, msg, Peer{Addr: q.Resolver, Transport: TCP}, time.Now())); err != nil {
-		return Reply{}, fmt.Errorf("reading our own reply about %q: %w", q.Name, err)
+		return Reply{}, fmt.Errorf("parsing this server's reply for %q: %w", q.Name, err)
 	}
 	out := Reply{
 		Rcode: dns.RcodeToString[reply.Rcode], Scope: dnswire.SubnetScope(&reply),
@@ -61,7 +61,7 @@ func (v *View) Ask(q Question) (Reply, error) {
 		head := rr.Header()
 		name, err := dnswire.ParseName(head.Name)
 		if err != nil {
-			return Reply{}, fmt.Errorf("reading our own reply about %q: %w", q.Name, err)
+			return Reply{}, fmt.Errorf("parsing this server's reply for %q: %w", q.Name, err)
 		}
 		out.Answers = append(out.Answers, ReplyRecord{
 			Name: name, Type: dnswire.TypeName(head.Rrtype), TTL: head.Ttl, Data: strings.TrimPrefix(rr.String(), head.String()),

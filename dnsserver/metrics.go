@@ -21,20 +21,20 @@ func descs() map[string]*prometheus.Desc {
 		labels     []string
 	}{
 		{"queries_total", "Queries answered.", []string{"transport", "type", "rcode"}},
-		{"reply_bytes_total", "Octets of replies.", []string{"transport"}},
+		{"reply_bytes_total", "Total size of replies, in bytes.", []string{"transport"}},
 		{"ecs_scope_bits", "Scope prefix lengths of replies with a client subnet.", []string{"family"}},
-		{"decisions_total", "Routing decisions, by method and by why they came out as they did.", []string{"method", "reason"}},
-		{"explored_decisions_total", "Routing decisions that sent a client to another location than usual in order to measure it.", nil},
-		{"dropped_total", "Queries without a reply.", []string{"reason"}},
-		{"rate_limited_total", "Replies over the rate limit of their network.", []string{"action"}},
-		{"truncated_total", "Replies that say to come over TCP.", nil},
-		{"receive_overflows_total", "Packets that came faster than they were read. Known on Linux only.", nil},
-		{"panics_total", "Queries that made the server panic, and were answered SERVFAIL.", nil},
-		{"connections_closed_total", "TCP connections that ended.", []string{"reason"}},
+		{"decisions_total", "Routing decisions, by method and reason.", []string{"method", "reason"}},
+		{"explored_decisions_total", "Routing decisions that sent a client to an alternative location to measure its latency.", nil},
+		{"dropped_total", "Queries dropped without a reply.", []string{"reason"}},
+		{"rate_limited_total", "Replies that exceeded the rate limit for the client's network.", []string{"action"}},
+		{"truncated_total", "Truncated replies, which tell the client to retry over TCP.", nil},
+		{"receive_overflows_total", "Packets dropped because the socket's receive buffer was full (Linux only).", nil},
+		{"panics_total", "Queries that caused a panic and were answered with SERVFAIL.", nil},
+		{"connections_closed_total", "TCP connections closed, by reason.", []string{"reason"}},
 		{"connections", "Open TCP connections.", nil},
-		{"endpoint_answers_total", "Answers that hold an endpoint.", []string{"profile", "endpoint"}},
-		{"location_answers_total", "Answers that hold the gateways of a location.", []string{"location"}},
-		{"zone_serial", "Serial of a zone served, the version of its plan.", []string{"zone"}},
+		{"endpoint_answers_total", "Answers that included an endpoint, by profile and endpoint.", []string{"profile", "endpoint"}},
+		{"location_answers_total", "Answers that included a location's gateways, by location.", []string{"location"}},
+		{"zone_serial", "SOA serial of each zone, which is the version of the active plan.", []string{"zone"}},
 	} {
 		out[m.name] = prometheus.NewDesc("meridian_dns_"+m.name, m.help, m.labels, nil)
 	}

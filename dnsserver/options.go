@@ -129,7 +129,7 @@ func (o *Options) validate() error {
 
 func between[T cmp.Ordered](name string, got, low, high T) error {
 	if got < low || got > high {
-		return fmt.Errorf("%s %v: want %v .. %v", name, got, low, high)
+		return fmt.Errorf("%s %v: must be between %v and %v", name, got, low, high)
 	}
 	return nil
 }

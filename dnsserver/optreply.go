@@ -14,11 +14,11 @@ type extendedError struct {
 
 // The extended errors in use. None is about health: there is an answer in any
 // case.
-func edeStale() extendedError      { return extendedError{3, "no contact to the other nodes"} }
+func edeStale() extendedError      { return extendedError{3, "no contact with the other nodes"} }
 func edeNotReady() extendedError   { return extendedError{14, "no zone loaded yet"} }
-func edeProhibited() extendedError { return extendedError{18, "zone transfer is not offered"} }
+func edeProhibited() extendedError { return extendedError{18, "zone transfers are not supported"} }
 
-func edeOff() extendedError              { return extendedError{18, "switched off by the operator"} }
+func edeOff() extendedError              { return extendedError{18, "disabled by the operator"} }
 func edeNoAddress() extendedError        { return extendedError{14, "no address is known yet"} }
 func edeNotAuthoritative() extendedError { return extendedError{20, ""} }
 func edeInvalidType() extendedError      { return extendedError{30, ""} }

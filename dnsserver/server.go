@@ -237,7 +237,7 @@ func parseListen(text string) ([]netip.AddrPort, error) {
 	}
 	addr, err := netip.ParseAddrPort(full)
 	if err != nil {
-		return nil, fmt.Errorf("dns address %q: want an IP address and a port 0 .. 65535", text)
+		return nil, fmt.Errorf("dns address %q: must be an IP address and a port between 0 and 65535", text)
 	}
 	out := []netip.AddrPort{netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port())}
 	if all {

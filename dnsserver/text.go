@@ -19,7 +19,7 @@ type Text struct {
 }
 
 // ErrNotInZone is the error of names that no zone has, or that are delegated.
-var ErrNotInZone = errors.New("want a name in a zone that this service answers")
+var ErrNotInZone = errors.New("the name must be in a zone that this service is authoritative for")
 
 // WithTexts returns v with other texts. The cost depends on their number, not on
 // the number of names.
@@ -46,9 +46,9 @@ func (v *View) zoneOfText(name dnswire.Name, wire []byte) (*zone, error) {
 	case n.cut != nil:
 		return nil, fmt.Errorf("TXT record at %q: the name is delegated to other name servers: %w", name, ErrNotInZone)
 	case exact && n.alias != nil:
-		return nil, fmt.Errorf("TXT record at %q: the name has a CNAME record, which allows no other beside it (RFC 2181 §10.1): set it where that leads", name)
+		return nil, fmt.Errorf("TXT record at %q: the name has a CNAME record, which cannot coexist with other records (RFC 2181 §10.1); set the TXT record at the CNAME's target", name)
 	case exact && n.dynamic && v.content.Snapshot.Answers(n.profile).CNAME:
-		return nil, fmt.Errorf("TXT record at %q: its profile answers a CNAME record, which allows no other beside it (RFC 2181 §10.1)", name)
+		return nil, fmt.Errorf("TXT record at %q: the profile at this name answers with a CNAME record, which cannot coexist with other records (RFC 2181 §10.1)", name)
 	}
 	return n.zone, nil
 }

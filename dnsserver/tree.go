@@ -109,7 +109,7 @@ func (b *zoneBuild) fail(format string, args ...any) {
 func (b *zoneBuild) build() {
 	origin := b.in.Origin.AppendWire(nil)
 	if old, ok := b.tree.names[string(origin)]; ok && len(old.zone.origin) == len(origin) {
-		b.fail("is there twice")
+		b.fail("is defined twice")
 		return
 	}
 	b.zone = &zone{origin: origin, labels: uint8(countLabels(origin)), serial: b.in.Serial}
@@ -145,7 +145,7 @@ func (b *zoneBuild) build() {
 // it lies outside.
 func (b *zoneBuild) node(name dnswire.Name) *node {
 	if !name.IsSubdomainOf(b.in.Origin) {
-		b.fail("name %q: want a name in the zone", name)
+		b.fail("name %q is outside the zone", name)
 		return nil
 	}
 	return b.tree.insert(b.zone, name.AppendWire(nil))
@@ -215,7 +215,7 @@ type zone struct {
 // addSOA makes the SOA record. The first name server is the primary.
 func (b *zoneBuild) addSOA() {
 	if len(b.in.NameServers) == 0 {
-		b.fail("has no name servers: want at least 1")
+		b.fail("has no name servers; at least one is required")
 		return
 	}
 	given := &b.in.SOA
@@ -223,7 +223,7 @@ func (b *zoneBuild) addSOA() {
 	if mailbox == "" {
 		var err error
 		if mailbox, err = b.in.Origin.Child("hostmaster"); err != nil {
-			b.fail("has no room for a mailbox: %w", err)
+			b.fail("the name is too long for the default hostmaster mailbox: %w", err)
 			return
 		}
 	}
@@ -263,7 +263,7 @@ func (b *zoneBuild) addServers() {
 			continue
 		}
 		if len(ns.Addresses) == 0 {
-			b.fail("name server %q is in the zone and has no address: want at least one, as glue", ns.Name)
+			b.fail("name server %q is inside the zone, so it needs at least one address for its glue records", ns.Name)
 		}
 		for _, addr := range ns.Addresses {
 			addr = addr.Unmap()
@@ -312,12 +312,12 @@ func (b *zoneBuild) addRecords() {
 		switch r.Type {
 		case dns.TypeSOA, dns.TypeNS:
 			if r.Name == b.in.Origin {
-				b.fail("%s record at %q: at the apex it comes from the document", dnswire.TypeName(r.Type), r.Name)
+				b.fail("%s record at %q: is not allowed at the apex, where it is generated from the service document", dnswire.TypeName(r.Type), r.Name)
 				continue
 			}
 		case dns.TypeA, dns.TypeAAAA, dns.TypeCNAME:
 			if slices.ContainsFunc(b.in.NameServers, func(ns NameServer) bool { return ns.Name == r.Name }) {
-				b.fail("%s record at %q: the addresses of a name server stand beside its name", dnswire.TypeName(r.Type), r.Name)
+				b.fail("%s record at %q: the name belongs to a name server; set its addresses under nameServers", dnswire.TypeName(r.Type), r.Name)
 				continue
 			}
 		}
@@ -367,10 +367,10 @@ func (b *zoneBuild) check() {
 	}
 	for _, n := range b.nodes {
 		if n.alias != nil && len(n.sets) > 1 {
-			b.fail("CNAME record beside other data at a name (RFC 2181 §10.1)")
+			b.fail("a CNAME record cannot coexist with other records at the same name (RFC 2181 §10.1)")
 		}
 		if n.wildcard != nil && n.wildcard.set(dns.TypeNS) != nil {
-			b.fail("NS record at a wildcard (RFC 4592 §4.2)")
+			b.fail("an NS record is not allowed at a wildcard name (RFC 4592 §4.2)")
 		}
 	}
 }
@@ -379,7 +379,7 @@ func (b *zoneBuild) check() {
 // profile that answers a name conflicts with all; at the apex it is refused.
 func (b *zoneBuild) checkProfile(name dnswire.Name, n *node, isName bool) {
 	if isName && n == b.zone.apex {
-		b.fail("profile at %q answers a name: the apex cannot be a CNAME (RFC 1034 §3.6.2)", name)
+		b.fail("profile at %q answers with a host name, but the apex cannot be a CNAME (RFC 1034 §3.6.2)", name)
 		return
 	}
 	if n.cut != nil {
@@ -387,7 +387,7 @@ func (b *zoneBuild) checkProfile(name dnswire.Name, n *node, isName bool) {
 	}
 	for _, s := range n.sets {
 		if isName || slices.Contains([]uint16{dns.TypeA, dns.TypeAAAA, dns.TypeCNAME, dns.TypeHTTPS}, s.rrtype) {
-			b.fail("%s record at %q: a profile is answered there", dnswire.TypeName(s.rrtype), name)
+			b.fail("%s record at %q: conflicts with the profile at the same name", dnswire.TypeName(s.rrtype), name)
 		}
 	}
 }

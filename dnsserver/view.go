@@ -163,7 +163,7 @@ func (v *View) checkProfiles() error {
 	for _, z := range v.content.Zones {
 		for name, id := range z.Profiles {
 			if int(id) >= known {
-				errs = append(errs, fmt.Errorf("zone %q: profile %d at %q: want an id below %d", z.Origin, id, name, known))
+				errs = append(errs, fmt.Errorf("zone %q: profile %d at %q: the id must be less than %d", z.Origin, id, name, known))
 			}
 		}
 	}

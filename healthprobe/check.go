@@ -66,7 +66,7 @@ func (c Check) Validate() error {
 		c.HoldDown.validate(),
 	}
 	if c.Port == 0 {
-		errs = append(errs, errors.New("port 0: want 1 to 65535"))
+		errs = append(errs, errors.New("port 0: must be between 1 and 65535"))
 	}
 	if c.Protocol == TCP {
 		return errors.Join(append(errs, c.validateTCP())...)
@@ -77,7 +77,7 @@ func (c Check) Validate() error {
 
 func between(name string, got, low, high int) error {
 	if got < low || got > high {
-		return fmt.Errorf("%s %d: want %d to %d", name, got, low, high)
+		return fmt.Errorf("%s %d: must be between %d and %d", name, got, low, high)
 	}
 	return nil
 }
@@ -85,24 +85,24 @@ func between(name string, got, low, high int) error {
 // oneOf checks a setting with a few values, the last of which is last.
 func oneOf[T ~uint8](name string, got, last T, want string) error {
 	if got > last {
-		return fmt.Errorf("%s %d: want %s", name, uint8(got), want)
+		return fmt.Errorf("%s %d: must be %s", name, uint8(got), want)
 	}
 	return nil
 }
 
 func (c Check) validateTiming() error {
 	if c.Interval < MinInterval || c.Interval > MaxInterval {
-		return fmt.Errorf("interval %v: want %v to %v", c.Interval, MinInterval, MaxInterval)
+		return fmt.Errorf("interval %v: must be between %v and %v", c.Interval, MinInterval, MaxInterval)
 	}
 	if c.Timeout < MinTimeout || c.Timeout > c.Interval {
-		return fmt.Errorf("timeout %v: want %v to the interval, %v", c.Timeout, MinTimeout, c.Interval)
+		return fmt.Errorf("timeout %v: must be between %v and the interval (%v)", c.Timeout, MinTimeout, c.Interval)
 	}
 	return nil
 }
 
 func (c Check) validateTCP() error {
 	if c.Path != "" || c.Host != "" || len(c.Headers) > 0 || len(c.Ranges) > 0 {
-		return fmt.Errorf("protocol TCP with path %q, host %q, %d headers, %d status ranges: want none of them",
+		return fmt.Errorf("a TCP check cannot have HTTP settings, but has path %q, host %q, %d headers and %d status ranges",
 			c.Path, c.Host, len(c.Headers), len(c.Ranges))
 	}
 	return nil
@@ -110,16 +110,16 @@ func (c Check) validateTCP() error {
 
 func (c Check) validatePath() error {
 	if !strings.HasPrefix(c.Path, "/") || strings.HasPrefix(c.Path, "//") {
-		return fmt.Errorf("path %.80q: want it to begin with one slash", c.Path)
+		return fmt.Errorf("path %.80q: must begin with exactly one slash", c.Path)
 	}
 	if len(c.Path) > maxPath {
-		return fmt.Errorf("path of %d bytes: want at most %d", len(c.Path), maxPath)
+		return fmt.Errorf("path is %d bytes long; the limit is %d", len(c.Path), maxPath)
 	}
 	if strings.ContainsAny(c.Path, " #") {
-		return fmt.Errorf("path %.80q: want no space and no fragment", c.Path)
+		return fmt.Errorf("path %.80q: must not contain a space or a fragment", c.Path)
 	}
 	if _, err := url.ParseRequestURI(c.Path); err != nil {
-		return fmt.Errorf("path %.80q: want a path that can be sent as it is", c.Path)
+		return fmt.Errorf("path %.80q: must be a valid URL path, with special characters percent-encoded", c.Path)
 	}
 	return nil
 }
@@ -127,7 +127,7 @@ func (c Check) validatePath() error {
 // validateEach validates a list that may have so many entries at the most.
 func validateEach[T interface{ validate() error }](what string, list []T, most int) error {
 	if len(list) > most {
-		return fmt.Errorf("%d %s: want at most %d", len(list), what, most)
+		return fmt.Errorf("%d %s: at most %d are allowed", len(list), what, most)
 	}
 	for _, entry := range list {
 		if err := entry.validate(); err != nil {
@@ -140,20 +140,20 @@ func validateEach[T interface{ validate() error }](what string, list []T, most i
 func (h Header) validate() error {
 	switch strings.ToLower(h.Name) {
 	case "host", "connection", "content-length", "transfer-encoding", "upgrade", "te", "trailer":
-		return fmt.Errorf("custom header %q: want none that frames the message (Host has its own field)", h.Name)
+		return fmt.Errorf("custom header %q: connection and framing headers cannot be set, and Host has a separate setting", h.Name)
 	}
 	if !httpguts.ValidHeaderFieldName(h.Name) {
-		return fmt.Errorf("custom header name %.80q: want a token (RFC 9110 §5.6.2)", h.Name)
+		return fmt.Errorf("custom header name %.80q: must be a valid HTTP token (RFC 9110 §5.6.2)", h.Name)
 	}
 	if len(h.Value) > maxHeaderSize || !httpguts.ValidHeaderFieldValue(h.Value) {
-		return fmt.Errorf("custom header %q: value %.80q: want at most %d visible bytes on one line", h.Name, h.Value, maxHeaderSize)
+		return fmt.Errorf("custom header %q: value %.80q must be a single line of at most %d printable bytes", h.Name, h.Value, maxHeaderSize)
 	}
 	return nil
 }
 
 func (r StatusRange) validate() error {
 	if r.Min < 100 || r.Max > 999 || r.Min > r.Max {
-		return fmt.Errorf("status range %d-%d: want 100 to 999, min not above max", r.Min, r.Max)
+		return fmt.Errorf("status range %d-%d: must be within 100 to 999, and min must not exceed max", r.Min, r.Max)
 	}
 	return nil
 }
@@ -163,10 +163,10 @@ func (c Check) validateNames() error {
 		return err
 	}
 	if c.Host != "" && !httpguts.ValidHostHeader(c.Host) || strings.ContainsAny(c.Host, "*/ ") || len(c.Host) > maxHostName+6 {
-		return fmt.Errorf("host header %.80q: want a name, with a port if need be", c.Host)
+		return fmt.Errorf("host header %.80q: must be a host name with an optional port", c.Host)
 	}
 	if len(c.ServerName) > maxHostName || strings.ContainsAny(c.ServerName, "*/: ") {
-		return fmt.Errorf("server name %.80q: want a host name", c.ServerName)
+		return fmt.Errorf("server name %.80q: must be a host name", c.ServerName)
 	}
 	return nil
 }
@@ -211,7 +211,7 @@ func ParseProtocol(s string) (Protocol, error) {
 			return p, nil
 		}
 	}
-	return 0, fmt.Errorf("protocol %q: want HTTP, HTTPS or TCP", s)
+	return 0, fmt.Errorf("protocol %q: must be HTTP, HTTPS or TCP", s)
 }
 
 // String returns the protocol's name.
@@ -302,13 +302,13 @@ func (h HoldDown) orDefaults() HoldDown {
 func (h HoldDown) validate() error {
 	h = h.orDefaults()
 	if h.Start < time.Second || h.Start > time.Hour {
-		return fmt.Errorf("hold-down start %v: want 1s to 1h", h.Start)
+		return fmt.Errorf("hold-down start %v: must be between 1s and 1h", h.Start)
 	}
 	if h.Most < h.Start || h.Most > 24*time.Hour {
-		return fmt.Errorf("hold-down most %v: want its start, %v, to 24h", h.Most, h.Start)
+		return fmt.Errorf("hold-down maximum %v: must be between the start value (%v) and 24h", h.Most, h.Start)
 	}
 	if h.Memory < time.Second || h.Memory > 24*time.Hour {
-		return fmt.Errorf("hold-down memory %v: want 1s to 24h", h.Memory)
+		return fmt.Errorf("hold-down memory %v: must be between 1s and 24h", h.Memory)
 	}
 	return nil
 }

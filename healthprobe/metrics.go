@@ -25,17 +25,17 @@ type metrics struct {
 func newMetrics() *metrics {
 	return &metrics{
 		up: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "meridian_probe_target_up", Help: "This node's verdict on a target: 1 up, 0 down; absent before the first.",
+			Name: "meridian_probe_target_up", Help: "Health of a target as seen by this node: 1 if up, 0 if down. Absent until the health is known.",
 		}, []string{"target"}),
 		probes: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meridian_probes_total", Help: "Probes finished, by reason.",
 		}, []string{"reason"}),
 		duration: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "meridian_probe_duration_seconds", Help: "Time from the start of a probe to its outcome.",
+			Name: "meridian_probe_duration_seconds", Help: "Duration of probes.",
 			Buckets: []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
 		}),
 		lateness: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "meridian_probe_lateness_seconds", Help: "Delay of a probe's start behind its schedule.",
+			Name: "meridian_probe_lateness_seconds", Help: "Delay between a probe's scheduled and actual start.",
 			Buckets: []float64{.001, .005, .01, .05, .1, .25, .5, 1, 5},
 		}),
 		dropped: prometheus.NewCounterVec(prometheus.CounterOpts{
@@ -45,10 +45,10 @@ func newMetrics() *metrics {
 			Name: "meridian_prober_isolated", Help: "1 while this prober considers itself isolated and abstains from votes.",
 		}),
 		changes: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "meridian_probe_verdicts_total", Help: "Verdict changes, by new verdict.",
+			Name: "meridian_probe_verdicts_total", Help: "Health status changes on this node, by new status.",
 		}, []string{"health"}),
 		asked: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "meridian_probe_references_total", Help: "Checks of the references, by result: answered, silent, unasked, none.",
+			Name: "meridian_probe_references_total", Help: "Connectivity checks against the reference hosts, by result: answered, silent, unasked, none.",
 		}, []string{"anchor"}),
 	}
 }

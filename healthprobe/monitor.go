@@ -13,7 +13,7 @@ import (
 // The sentinels of Monitor.
 var (
 	ErrUnknownTarget = errors.New("unknown target")
-	ErrNoDescription = errors.New("the prober cannot describe")
+	ErrNoDescription = errors.New("the prober does not support detailed reports")
 	ErrClosed        = errors.New("monitor is shut down")
 )
 
@@ -277,13 +277,13 @@ func (m *Monitor) prune(wanted map[TargetID]Target) {
 // index checks the targets and makes a map of them.
 func index(targets []Target) (map[TargetID]Target, error) {
 	if len(targets) > MaxTargets {
-		return nil, fmt.Errorf("%d targets: want at most %d", len(targets), MaxTargets)
+		return nil, fmt.Errorf("%d targets: at most %d are allowed", len(targets), MaxTargets)
 	}
 	wanted := make(map[TargetID]Target, len(targets))
 	var errs []error
 	for _, t := range targets {
 		if _, twice := wanted[t.ID]; twice {
-			errs = append(errs, fmt.Errorf("target %q: want it once", t.ID))
+			errs = append(errs, fmt.Errorf("target %q is listed twice", t.ID))
 		}
 		wanted[t.ID] = t
 		errs = append(errs, t.Validate())

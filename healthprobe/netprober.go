@@ -210,7 +210,7 @@ func (x *exchange) judgeStatus() {
 	}
 	x.detail = "status " + strconv.Itoa(x.response.StatusCode)
 	if x.says("disabled") {
-		x.detail += ", switched off"
+		x.detail += ", disabled"
 	} else if !x.target.Check.accepts(x.response.StatusCode) {
 		x.reason = ReasonStatus
 	}
@@ -325,7 +325,7 @@ const (
 	readBuffer   = 4 << 10
 )
 
-var errHeadersTooLarge = errors.New("more than 64 KiB of header")
+var errHeadersTooLarge = errors.New("response headers exceed 64 KiB")
 
 // malformed wraps an error of a response that is not HTTP/1.x.
 type malformed struct{ err error }
@@ -391,7 +391,7 @@ func readFinal(limited *io.LimitedReader, req *http.Request) (*http.Response, er
 			return resp, nil
 		}
 	}
-	return nil, malformed{errors.New("interim answers without end")}
+	return nil, malformed{errors.New("too many 1xx responses")}
 }
 
 // brokenAnswer distinguishes errors of the network from malformed responses.

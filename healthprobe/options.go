@@ -52,10 +52,10 @@ type Options struct {
 func (o *Options) validate() error {
 	var errs []error
 	if o.Node == "" || o.Location == "" {
-		errs = append(errs, fmt.Errorf("node %q in location %q: want both", o.Node, o.Location))
+		errs = append(errs, fmt.Errorf("node %q in location %q: both names are required", o.Node, o.Location))
 	}
 	if len(o.References) > MaxReferences {
-		errs = append(errs, fmt.Errorf("%d references: want at most %d", len(o.References), MaxReferences))
+		errs = append(errs, fmt.Errorf("%d references: at most %d are allowed", len(o.References), MaxReferences))
 	}
 	for _, r := range o.References {
 		errs = append(errs, ValidateReference(r))

@@ -84,7 +84,7 @@ func (q *Quorum) Receive(now time.Time, r Row) (bool, error) {
 		return false, nil
 	}
 	if !known && len(q.rows) >= MaxObservers {
-		return false, fmt.Errorf("receiving the row of %q: %w: want at most %d", r.Observer, ErrTooManyObservers, MaxObservers)
+		return false, fmt.Errorf("receiving the row of %q: %w (the limit is %d)", r.Observer, ErrTooManyObservers, MaxObservers)
 	}
 	if q.rows == nil {
 		q.rows = make(map[string]received)

@@ -39,13 +39,13 @@ type NetReferenceProber struct {
 func ValidateReference(s string) error {
 	host, port, err := net.SplitHostPort(s)
 	if err != nil {
-		return fmt.Errorf("reference %.80q: want host:port", s)
+		return fmt.Errorf("reference %.80q: must be host:port", s)
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
-		return fmt.Errorf("reference %.80q: port %q: want 1 to 65535", s, port)
+		return fmt.Errorf("reference %.80q: port %q must be between 1 and 65535", s, port)
 	}
 	if host == "" || len(host) > maxHostName {
-		return fmt.Errorf("reference %.80q: host %.40q: want an address or a name", s, host)
+		return fmt.Errorf("reference %.80q: host %.40q must be an IP address or a host name", s, host)
 	}
 	return nil
 }
@@ -74,14 +74,14 @@ func (a NetReferenceProber) address(ctx context.Context, host string) (netip.Add
 		return addr, nil
 	}
 	if a.Resolver == nil {
-		return netip.Addr{}, errors.New("looking the name up: no resolver")
+		return netip.Addr{}, errors.New("looking up the name: no resolver")
 	}
 	found, err := a.Resolver.LookupAddrs(ctx, host)
 	if err != nil {
-		return netip.Addr{}, fmt.Errorf("looking the name up: %w", err)
+		return netip.Addr{}, fmt.Errorf("looking up the name: %w", err)
 	}
 	if len(found) == 0 {
-		return netip.Addr{}, errors.New("looking the name up: no address")
+		return netip.Addr{}, errors.New("looking up the name: no address")
 	}
 	return found[0], nil
 }

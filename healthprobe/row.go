@@ -44,17 +44,17 @@ const maxReason = 40
 // Validate reports whether a received row is within all limits.
 func (r Row) Validate() error {
 	if r.Observer == "" || len(r.Observer) > maxTargetID || r.Location == "" || len(r.Location) > maxTargetID {
-		return fmt.Errorf("row of observer %.40q in location %.40q: want 1 to %d bytes each", r.Observer, r.Location, maxTargetID)
+		return fmt.Errorf("row of observer %.40q in location %.40q: both names must be 1 to %d bytes long", r.Observer, r.Location, maxTargetID)
 	}
 	if len(r.Entries) > MaxTargets {
-		return fmt.Errorf("row of %q: %d entries: want at most %d", r.Observer, len(r.Entries), MaxTargets)
+		return fmt.Errorf("row of %q has %d entries; the limit is %d", r.Observer, len(r.Entries), MaxTargets)
 	}
 	for i, e := range r.Entries {
 		if err := e.validate(); err != nil {
 			return fmt.Errorf("row of %q: %w", r.Observer, err)
 		}
 		if i > 0 && r.Entries[i-1].Target >= e.Target {
-			return fmt.Errorf("row of %q: entry %.40q: want targets in ascending order", r.Observer, e.Target)
+			return fmt.Errorf("row of %q: entry %.40q is out of order; targets must be in ascending order", r.Observer, e.Target)
 		}
 	}
 	return nil
@@ -62,10 +62,10 @@ func (r Row) Validate() error {
 
 func (e Entry) validate() error {
 	if e.Target == "" || len(e.Target) > maxTargetID || len(e.Reason) > maxReason {
-		return fmt.Errorf("entry %.40q, reason %.40q: want at most %d and %d bytes", e.Target, e.Reason, maxTargetID, maxReason)
+		return fmt.Errorf("entry %.40q, reason %.40q: the target must be 1 to %d bytes long, and the reason at most %d", e.Target, e.Reason, maxTargetID, maxReason)
 	}
 	if e.Health > routing.Down || e.Held > routing.Down {
-		return fmt.Errorf("entry %.40q: health %d, held %d: want 0 to %d", e.Target, e.Health, e.Held, routing.Down)
+		return fmt.Errorf("entry %.40q: health %d and held %d must be between 0 and %d", e.Target, e.Health, e.Held, routing.Down)
 	}
 	return nil
 }
@@ -221,7 +221,7 @@ func DecodeRow(data []byte, targets func(hash uint64) (TargetID, bool)) (Row, er
 		}
 	}
 	if d.short {
-		return Row{}, fmt.Errorf("row of %d bytes: %w: cut short", len(data), ErrRowFormat)
+		return Row{}, fmt.Errorf("row of %d bytes: %w: truncated", len(data), ErrRowFormat)
 	}
 	slices.SortFunc(r.Entries, func(a, b Entry) int { return strings.Compare(string(a.Target), string(b.Target)) })
 	return r, nil

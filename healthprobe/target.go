@@ -33,11 +33,11 @@ type Target struct {
 func (t Target) Validate() error {
 	switch {
 	case t.ID == "" || len(t.ID) > maxTargetID:
-		return fmt.Errorf("target id %.40q: want 1 to %d bytes", t.ID, maxTargetID)
+		return fmt.Errorf("target id %.40q: must be 1 to %d bytes long", t.ID, maxTargetID)
 	case t.Host == "" && !t.Addr.IsValid():
-		return fmt.Errorf("target %q: want a host or an address", t.ID)
+		return fmt.Errorf("target %q: a host or an address is required", t.ID)
 	case len(t.Host) > maxHostName:
-		return fmt.Errorf("target %q: host %.40q…: want at most %d bytes", t.ID, t.Host, maxHostName)
+		return fmt.Errorf("target %q: host %.40q… must be at most %d bytes long", t.ID, t.Host, maxHostName)
 	}
 	if err := t.Check.Validate(); err != nil {
 		return fmt.Errorf("target %q: %w", t.ID, err)

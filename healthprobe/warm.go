@@ -17,7 +17,7 @@ const (
 )
 
 // ErrBadExport is returned for data that Export did not write.
-var ErrBadExport = errors.New("not an export of probe verdicts")
+var ErrBadExport = errors.New("invalid saved health status")
 
 // warmFile is the exported form: verdicts, without results.
 type warmFile struct {
@@ -83,7 +83,7 @@ func ago(now, then time.Time) time.Duration {
 func (m *Monitor) Import(data []byte, age time.Duration) error {
 	found, err := decodeWarm(data, max(age, 0))
 	if err != nil {
-		return fmt.Errorf("importing probe verdicts: %w", err)
+		return fmt.Errorf("importing saved health status: %w", err)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -104,14 +104,14 @@ func (m *Monitor) Import(data []byte, age time.Duration) error {
 // decodeWarm reads an export and drops what is too old.
 func decodeWarm(data []byte, age time.Duration) (map[TargetID]warmTarget, error) {
 	if len(data) > maxWarm {
-		return nil, fmt.Errorf("%w: %d bytes: want at most %d", ErrBadExport, len(data), maxWarm)
+		return nil, fmt.Errorf("%w: %d bytes exceed the limit of %d", ErrBadExport, len(data), maxWarm)
 	}
 	var file warmFile
 	if err := json.Unmarshal(data, &file); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrBadExport, err)
 	}
 	if file.Version != warmVersion || len(file.Targets) > MaxTargets {
-		return nil, fmt.Errorf("%w: version %d with %d targets: want version %d and at most %d",
+		return nil, fmt.Errorf("%w: version %d with %d targets; must be version %d with at most %d targets",
 			ErrBadExport, file.Version, len(file.Targets), warmVersion, MaxTargets)
 	}
 	found := make(map[TargetID]warmTarget, len(file.Targets))
@@ -132,15 +132,15 @@ const maxStood = 100 * 365 * 24 * time.Hour
 
 func (t warmTarget) validate() error {
 	if t.Health != routing.Up.String() && t.Health != routing.Down.String() {
-		return fmt.Errorf("%w: target %.40q: health %.20q: want up or down", ErrBadExport, t.ID, t.Health)
+		return fmt.Errorf("%w: target %.40q: health %.20q must be up or down", ErrBadExport, t.ID, t.Health)
 	}
 	for _, d := range []time.Duration{t.Stood, t.Age, t.Down, t.BackFor} {
 		if d < 0 || d > maxStood {
-			return fmt.Errorf("%w: target %.40q: duration %v: want 0 to %v", ErrBadExport, t.ID, d, maxStood)
+			return fmt.Errorf("%w: target %.40q: duration %v must be between 0 and %v", ErrBadExport, t.ID, d, maxStood)
 		}
 	}
 	if len(t.ID) > maxTargetID || len(t.Reason) > maxReason || t.Level < 0 || t.Level > maxLevel {
-		return fmt.Errorf("%w: target %.40q: reason %.40q, level %d: out of limits", ErrBadExport, t.ID, t.Reason, t.Level)
+		return fmt.Errorf("%w: target %.40q: reason %.40q or level %d is out of range, or the id is too long", ErrBadExport, t.ID, t.Reason, t.Level)
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func (t Time) String() string { return fmt.Sprintf("%016x", uint64(t)) }
 func ParseTime(s string) (Time, error) {
 	raw, err := hex.DecodeString(s)
 	if err != nil || len(raw) != 8 {
-		return 0, fmt.Errorf("time %.40q: want 16 hexadecimal digits", s)
+		return 0, fmt.Errorf("time %.40q: must be 16 hexadecimal digits", s)
 	}
 	n, err := strconv.ParseUint(s, 16, 64)
 	return Time(n), err

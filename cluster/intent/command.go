@@ -27,7 +27,7 @@ type Command struct {
 }
 
 // ErrNoLength is returned for a drill that would not end.
-var ErrNoLength = errors.New("want a length")
+var ErrNoLength = errors.New("a duration is required")
 
 // Validate reports what is wrong with a command.
 func (c Command) Validate() error {
@@ -42,10 +42,10 @@ func (c Command) Validate() error {
 
 func (c Command) checkLease() error {
 	if c.For < 0 || c.For > MaxFor {
-		return fmt.Errorf("lease of %s: want 0s .. %s", c.For, MaxFor)
+		return fmt.Errorf("duration %s: must be between 0s and %s", c.For, MaxFor)
 	}
 	if c.Drill && !c.Reset && c.For == 0 {
-		return fmt.Errorf("drill: %w of more than 0s, at most %s", ErrNoLength, MaxFor)
+		return fmt.Errorf("drill: %w; it must be more than 0s and at most %s", ErrNoLength, MaxFor)
 	}
 	return nil
 }
@@ -55,7 +55,7 @@ func (c Command) checkText() error {
 		return c.Property.check(c.Text)
 	}
 	if c.Text != "" || c.For != 0 {
-		return fmt.Errorf("reset with text %.80q and lease of %s: want neither", c.Text, c.For)
+		return fmt.Errorf("a reset cannot have a value or a duration, but has %.80q and %s", c.Text, c.For)
 	}
 	return nil
 }

@@ -60,14 +60,14 @@ func encode(what string, v any) ([]byte, error) {
 	}
 	data := bytes.TrimSuffix(b.Bytes(), []byte("\n"))
 	if len(data) > MaxEncoded {
-		return nil, fmt.Errorf("encoding %s: %d bytes, want at most %d", what, len(data), MaxEncoded)
+		return nil, fmt.Errorf("encoding %s: %d bytes exceed the limit of %d", what, len(data), MaxEncoded)
 	}
 	return data, nil
 }
 
 func decode(what string, data []byte, v any) error {
 	if len(data) > MaxEncoded {
-		return fmt.Errorf("decoding %s: %d bytes, want at most %d", what, len(data), MaxEncoded)
+		return fmt.Errorf("decoding %s: %d bytes exceed the limit of %d", what, len(data), MaxEncoded)
 	}
 	if err := json.Unmarshal(data, v); err != nil {
 		return fmt.Errorf("decoding %s: %w", what, err)

@@ -218,5 +218,5 @@ func (s *stack) out() bool { return s.effective[Drill] != nil || DisableGateway.
 func (v Value) bypasses(rule string) bool { return slices.Contains(v.Bypass, rule) }
 
 func tooFew(enabled, locations, minimum int) string {
-	return fmt.Sprintf("%d of %d locations would be enabled, at least %d have to be (%s)", enabled, locations, minimum, BypassMinEnabled)
+	return fmt.Sprintf("%d of %d locations would be enabled, but the minimum is %d (%s)", enabled, locations, minimum, BypassMinEnabled)
 }

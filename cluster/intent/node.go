@@ -125,13 +125,13 @@ func (n Node) Validate() error {
 
 func (n Node) checkIdentity() error {
 	if len(n.Key) != keyBytes {
-		return fmt.Errorf("key of %d bytes: want %d", len(n.Key), keyBytes)
+		return fmt.Errorf("key is %d bytes long; must be %d", len(n.Key), keyBytes)
 	}
 	if want := NodeIDOf(n.Key); n.ID != want {
-		return fmt.Errorf("id %.40q: its key makes it %s", n.ID, want)
+		return fmt.Errorf("id %.40q does not match the node's key, whose id is %s", n.ID, want)
 	}
 	if n.Registered == 0 {
-		return fmt.Errorf("registered at %s: want a time after 1970", n.Registered)
+		return fmt.Errorf("registration time %s: must be after 1970", n.Registered)
 	}
 	return nil
 }
@@ -139,15 +139,15 @@ func (n Node) checkIdentity() error {
 func (n Node) checkNames() error {
 	switch {
 	case !label(n.Name):
-		return fmt.Errorf("name %.70q: want a label of 1 .. %d lower-case letters, digits and hyphens", n.Name, maxLabel)
+		return fmt.Errorf("name %.70q: must be a DNS label of 1 to %d lower-case letters, digits and hyphens", n.Name, maxLabel)
 	case !label(n.Location) || strings.Contains(n.Location, "-"):
-		return fmt.Errorf("location %.70q: want 1 .. %d lower-case letters and digits", n.Location, maxLabel)
+		return fmt.Errorf("location %.70q: must be 1 to %d lower-case letters and digits", n.Location, maxLabel)
 	case len(n.Display) > maxDisplay || !printable(n.Display):
-		return fmt.Errorf("display %.110q: want at most %d bytes of printable text", n.Display, maxDisplay)
+		return fmt.Errorf("display %.110q: must be at most %d bytes of printable text", n.Display, maxDisplay)
 	case len(n.Zone) > maxZone || !printable(n.Zone):
-		return fmt.Errorf("zone %.40q: want at most %d bytes of printable text", n.Zone, maxZone)
+		return fmt.Errorf("zone %.40q: must be at most %d bytes of printable text", n.Zone, maxZone)
 	case len(n.Version) > maxVersion || !printable(n.Version):
-		return fmt.Errorf("version %.70q: want at most %d bytes of printable text", n.Version, maxVersion)
+		return fmt.Errorf("version %.70q: must be at most %d bytes of printable text", n.Version, maxVersion)
 	case n.GeoBuiltIn != "" && !label(n.GeoBuiltIn):
 		return fmt.Errorf("geoBuiltIn %.70q: must be at most %d lower-case letters, digits and hyphens", n.GeoBuiltIn, maxLabel)
 	}
@@ -158,13 +158,13 @@ func (n Node) checkNames() error {
 func (n Node) checkRoles() error {
 	unknown := func(r string) bool { return !slices.Contains(roles(), r) && (len(r) > maxProperty || !letters(r)) }
 	if i := slices.IndexFunc(n.Roles, unknown); i >= 0 {
-		return fmt.Errorf("role %.40q: want one of %q", n.Roles[i], roles())
+		return fmt.Errorf("role %.40q: must be one of %q", n.Roles[i], roles())
 	}
 	if len(n.Roles) == 0 || len(n.Roles) > maxRoles {
-		return fmt.Errorf("%d roles: want 1 .. %d", len(n.Roles), maxRoles)
+		return fmt.Errorf("%d roles: must have 1 to %d", len(n.Roles), maxRoles)
 	}
 	if s := n.State; s != Active && s != Leaving && s != Left {
-		return fmt.Errorf("state %.40q: want %s, %s or %s", s, Active, Leaving, Left)
+		return fmt.Errorf("state %.40q: must be %s, %s or %s", s, Active, Leaving, Left)
 	}
 	return nil
 }
@@ -172,7 +172,7 @@ func (n Node) checkRoles() error {
 func (n Node) checkPeer() error {
 	for _, address := range []string{n.Gossip, n.Streams} {
 		if address != "" && !hostPort(address) {
-			return fmt.Errorf("peer address %.270q: want host:port", address)
+			return fmt.Errorf("peer address %.270q: must be host:port", address)
 		}
 	}
 	return nil
@@ -180,15 +180,15 @@ func (n Node) checkPeer() error {
 
 func (n Node) checkGateways() error {
 	if len(n.Gateways) > MaxGateways {
-		return fmt.Errorf("%d gateway addresses: want at most %d", len(n.Gateways), MaxGateways)
+		return fmt.Errorf("%d gateway addresses: at most %d are allowed", len(n.Gateways), MaxGateways)
 	}
 	for _, s := range n.Gateways {
 		if a, err := netip.ParseAddr(s); err != nil || a.Zone() != "" {
-			return fmt.Errorf("gateway address %.60q: want an IPv4 or IPv6 address", s)
+			return fmt.Errorf("gateway address %.60q: must be an IPv4 or IPv6 address", s)
 		}
 	}
 	if n.GatewayPort < 0 || n.GatewayPort > 65535 {
-		return fmt.Errorf("gateway port %d: want 1 .. 65535, or 0 for none", n.GatewayPort)
+		return fmt.Errorf("gateway port %d: must be between 1 and 65535, or 0 for none", n.GatewayPort)
 	}
 	return nil
 }

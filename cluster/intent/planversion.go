@@ -52,7 +52,7 @@ func (v PlanVersion) Forks(o PlanVersion) bool {
 
 func (v PlanVersion) validate() error {
 	if len(v.Hash) > maxHash || !printable(v.Hash) {
-		return fmt.Errorf("plan hash %.40q: want at most %d bytes of printable text", v.Hash, maxHash)
+		return fmt.Errorf("plan hash %.40q: must be at most %d bytes of printable text", v.Hash, maxHash)
 	}
 	return nil
 }

@@ -115,10 +115,10 @@ func (p Property) orDefault(plan string) string {
 // properties are accepted.
 func (p Property) validate(kind string) error {
 	if p == "" || len(p) > maxProperty || !letters(string(p)) {
-		return fmt.Errorf("property %.40q: want 1 .. %d letters", p, maxProperty)
+		return fmt.Errorf("property %.40q: must be 1 to %d letters", p, maxProperty)
 	}
 	if d, ok := p.definition(); ok && !slices.Contains(strings.Fields(d.kinds), kind) {
-		return fmt.Errorf("property %s of a %.40s: want one of %q", p, kind, strings.Fields(d.kinds))
+		return fmt.Errorf("property %s does not apply to a %.40s; it applies to %q", p, kind, strings.Fields(d.kinds))
 	}
 	return nil
 }
@@ -126,17 +126,17 @@ func (p Property) validate(kind string) error {
 // check reports whether text is a value of the property.
 func (p Property) check(text string) error {
 	if text == "" || len(text) > maxText || !printable(text) {
-		return fmt.Errorf("%s %.80q: want 1 .. %d bytes of printable text", p, text, maxText)
+		return fmt.Errorf("%s %.80q: must be 1 to %d bytes of printable text", p, text, maxText)
 	}
 	d, ok := p.definition()
 	switch texts := strings.Fields(d.texts); {
 	case !ok:
 	case len(texts) == 0:
 		if n, err := strconv.Atoi(text); err != nil || n < 0 || n > d.most || strconv.Itoa(n) != text {
-			return fmt.Errorf("%s %.80q: want 0 .. %d", p, text, d.most)
+			return fmt.Errorf("%s %.80q: must be between 0 and %d", p, text, d.most)
 		}
 	case !slices.Contains(texts, text):
-		return fmt.Errorf("%s %.80q: want one of %q", p, text, texts)
+		return fmt.Errorf("%s %.80q: must be one of %q", p, text, texts)
 	}
 	return nil
 }

@@ -42,17 +42,17 @@ func (v Value) Validate() error {
 
 func (k Key) validate() error {
 	if k.Object == "" || len(k.Object) > maxObject || !printable(string(k.Object)) {
-		return fmt.Errorf("object %.60q: want 1 .. %d bytes of printable text", k.Object, maxObject)
+		return fmt.Errorf("object %.60q: must be 1 to %d bytes of printable text", k.Object, maxObject)
 	}
 	if k.Layer >= layers {
-		return fmt.Errorf("layer %d: want 0 .. %d", uint8(k.Layer), layers-1)
+		return fmt.Errorf("layer %d: must be between 0 and %d", uint8(k.Layer), layers-1)
 	}
 	return k.Property.validate(k.Object.Kind())
 }
 
 func (v Value) checkID() error {
 	if v.ID.Time == 0 {
-		return fmt.Errorf("id %s: want a time after 1970", v.ID)
+		return fmt.Errorf("id %s: the time must be after 1970", v.ID)
 	}
 	if err := errors.Join(v.Seen.validate(), v.Over.validate()); err != nil {
 		return err
@@ -80,7 +80,7 @@ func (v Value) checkText() error {
 		return v.Property.check(v.Text)
 	}
 	if v.Text != "" {
-		return fmt.Errorf("text %.80q: want none of a value that clears", v.Text)
+		return fmt.Errorf("text %.80q: must be empty in a value that clears an override", v.Text)
 	}
 	return nil
 }
@@ -90,9 +90,9 @@ func (v Value) checkText() error {
 func (v Value) checkLease() error {
 	switch forever := v.Layer == Standing || v.Clear; {
 	case forever && v.For != 0:
-		return fmt.Errorf("lease of %s: want none in the layer %s, nor of a value that clears", v.For, Standing)
+		return fmt.Errorf("duration %s: is not allowed in the %s layer or in a value that clears an override", v.For, Standing)
 	case !forever && (v.For <= 0 || v.For > MaxFor):
-		return fmt.Errorf("lease of %s in the layer %s: want more than 0s, at most %s", v.For, v.Layer, MaxFor)
+		return fmt.Errorf("duration %s in the %s layer: must be more than 0s and at most %s", v.For, v.Layer, MaxFor)
 	}
 	return nil
 }
@@ -100,27 +100,27 @@ func (v Value) checkLease() error {
 func (v Value) checkWords() error {
 	switch {
 	case len(v.By) > maxBy || !printable(v.By):
-		return fmt.Errorf("by %.120q: want at most %d bytes of printable text", v.By, maxBy)
+		return fmt.Errorf("by %.120q: must be at most %d bytes of printable text", v.By, maxBy)
 	case len(v.Reason) > MaxReason || !printable(v.Reason):
-		return fmt.Errorf("reason of %d bytes: want at most %d of printable text", len(v.Reason), MaxReason)
+		return fmt.Errorf("reason of %d bytes: must be at most %d bytes of printable text", len(v.Reason), MaxReason)
 	case len(v.Bypass) > maxBypass:
-		return fmt.Errorf("bypass of %d rules: want at most %d", len(v.Bypass), maxBypass)
+		return fmt.Errorf("bypass lists %d safety checks; at most %d are allowed", len(v.Bypass), maxBypass)
 	case len(v.Bypass) > 0 && strings.TrimSpace(v.Reason) == "":
-		return fmt.Errorf("bypass of %.80q: want a reason", v.Bypass)
+		return fmt.Errorf("bypassing %.80q requires a reason", v.Bypass)
 	}
 	bad := func(rule string) bool { return len(rule) > maxRule || !letters(rule) }
 	if i := slices.IndexFunc(v.Bypass, bad); i >= 0 {
-		return fmt.Errorf("bypass %.80q: want the name of a rule, 1 .. %d letters", v.Bypass[i], maxRule)
+		return fmt.Errorf("bypass %.80q: must be the name of a safety check (1 to %d letters)", v.Bypass[i], maxRule)
 	}
 	return nil
 }
 
 func (v Value) checkDetail() error {
 	if len(v.Detail) > MaxDetail {
-		return fmt.Errorf("detail of %d bytes: want at most %d", len(v.Detail), MaxDetail)
+		return fmt.Errorf("detail is %d bytes long; the limit is %d", len(v.Detail), MaxDetail)
 	}
 	if len(v.Detail) > 0 && (!json.Valid(v.Detail) || !utf8.Valid(v.Detail)) {
-		return fmt.Errorf("detail %.80q: want JSON", v.Detail)
+		return fmt.Errorf("detail %.80q: must be valid JSON", v.Detail)
 	}
 	return nil
 }

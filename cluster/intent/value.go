@@ -88,13 +88,13 @@ func ParseLayer(s string) (Layer, error) {
 			return l, nil
 		}
 	}
-	return 0, fmt.Errorf("layer %.40q: want standing, timed or drill", s)
+	return 0, fmt.Errorf("layer %.40q: must be standing, timed or drill", s)
 }
 
 // MarshalText returns the layer's name.
 func (l Layer) MarshalText() ([]byte, error) {
 	if l >= layers {
-		return nil, fmt.Errorf("layer %d: want 0 .. %d", uint8(l), layers-1)
+		return nil, fmt.Errorf("layer %d: must be between 0 and %d", uint8(l), layers-1)
 	}
 	return []byte(l.String()), nil
 }
@@ -136,7 +136,7 @@ const nodeIDDigits = 32
 
 func (n NodeID) validate() error {
 	if _, err := hex.DecodeString(string(n)); err != nil || len(n) != nodeIDDigits || strings.ToLower(string(n)) != string(n) {
-		return fmt.Errorf("node id %.40q: want %d hexadecimal digits in lower case", n, nodeIDDigits)
+		return fmt.Errorf("node id %.40q: must be %d lower-case hexadecimal digits", n, nodeIDDigits)
 	}
 	return nil
 }

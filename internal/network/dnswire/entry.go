@@ -61,7 +61,7 @@ func (s *entryEnd) step(text string, i int) int {
 func (s *entryEnd) problem() string {
 	switch {
 	case s.quoted:
-		return "quoted string does not end on its line"
+		return "quoted string is not closed before the end of the line"
 	case s.depth < 0:
 		return "closing parenthesis without an opening one"
 	}

@@ -32,11 +32,11 @@ func ParseName(s string) (Name, error) {
 		return Root, nil
 	}
 	if len(s) > 4*MaxNameOctets+1 {
-		return "", fmt.Errorf("name %.40q… of %d characters: want at most %d octets", s, len(s), MaxNameOctets)
+		return "", fmt.Errorf("name %.40q… has %d characters; the limit is %d bytes", s, len(s), MaxNameOctets)
 	}
 	wire, err := appendLabels(make([]byte, 0, len(s)+2), s)
 	if err == nil && len(wire) > MaxNameOctets {
-		err = fmt.Errorf("name is longer than %d octets", MaxNameOctets)
+		err = fmt.Errorf("name is longer than %d bytes", MaxNameOctets)
 	}
 	if err != nil {
 		return "", fmt.Errorf("name %q: %w", s, err)
@@ -95,10 +95,10 @@ func appendLabels(wire []byte, s string) ([]byte, error) {
 func closeLabel(wire []byte, start int) error {
 	size := len(wire) - start - 1
 	if size == 0 {
-		return fmt.Errorf("empty label: want 1 .. %d octets between dots", MaxLabelOctets)
+		return fmt.Errorf("empty label; each label must be 1 to %d bytes long", MaxLabelOctets)
 	}
 	if size > MaxLabelOctets {
-		return fmt.Errorf("label of %d octets: want 1 .. %d", size, MaxLabelOctets)
+		return fmt.Errorf("label is %d bytes long; the limit is %d", size, MaxLabelOctets)
 	}
 	wire[start] = byte(size)
 	return nil
@@ -117,11 +117,11 @@ func unescape(s string) (c byte, size int, err error) {
 		return s[1], 2, nil
 	}
 	if len(s) < 4 || !digit(s[2]) || !digit(s[3]) {
-		return 0, 0, fmt.Errorf("escape %q: want a backslash and three digits 000 .. 255", s[:min(4, len(s))])
+		return 0, 0, fmt.Errorf("escape %q: must be a backslash followed by three digits from 000 to 255", s[:min(4, len(s))])
 	}
 	value := int(s[1]-'0')*100 + int(s[2]-'0')*10 + int(s[3]-'0')
 	if value > 255 {
-		return 0, 0, fmt.Errorf("escape %q: want 000 .. 255", s[:4])
+		return 0, 0, fmt.Errorf("escape %q: must be between 000 and 255", s[:4])
 	}
 	return byte(value), 4, nil
 }
@@ -193,7 +193,7 @@ func (n Name) Child(prefix string) (Name, error) {
 		return n, nil
 	}
 	if strings.HasSuffix(prefix, ".") && !strings.HasSuffix(prefix, `\.`) {
-		return "", fmt.Errorf("name %q below %q: want a relative name, without a trailing dot", prefix, n)
+		return "", fmt.Errorf("name %q below %q: must be relative, without a trailing dot", prefix, n)
 	}
 	if n == Root {
 		return ParseName(prefix + ".")
@@ -212,7 +212,7 @@ func ParseHostName(s string) (Name, error) {
 		return "", err
 	}
 	if name == Root {
-		return "", fmt.Errorf("host name %q: want at least one label", s)
+		return "", fmt.Errorf("host name %q: must have at least one label", s)
 	}
 	labels := strings.Split(strings.TrimSuffix(string(name), "."), ".")
 	for _, label := range labels {
@@ -221,7 +221,7 @@ func ParseHostName(s string) (Name, error) {
 		}
 	}
 	if last := labels[len(labels)-1]; strings.Trim(last, "0123456789") == "" {
-		return "", fmt.Errorf("host name %q: last label %q is a number; want a name, not an address", s, last)
+		return "", fmt.Errorf("host name %q: the last label %q is a number; use a name, not an IP address", s, last)
 	}
 	return name, nil
 }
@@ -230,13 +230,13 @@ func checkHostLabel(label string) error {
 	for i := range len(label) {
 		if c := label[i]; !hostOctet(c) {
 			if c == '\\' && i+1 < len(label) && digit(label[i+1]) {
-				return fmt.Errorf("label %q: want letters, digits, - and _ (other scripts in their xn-- form)", label)
+				return fmt.Errorf("label %q: may only contain letters, digits, - and _; write international names in their xn-- form", label)
 			}
-			return fmt.Errorf("label %q holds %q: want letters, digits, - and _", label, c)
+			return fmt.Errorf("label %q contains %q; only letters, digits, - and _ are allowed", label, c)
 		}
 	}
 	if label[0] == '-' || label[len(label)-1] == '-' {
-		return fmt.Errorf("label %q: want no hyphen at either end", label)
+		return fmt.Errorf("label %q: must not begin or end with a hyphen", label)
 	}
 	return nil
 }

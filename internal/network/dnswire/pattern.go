@@ -29,7 +29,7 @@ func ParsePattern(s string) (Pattern, error) {
 		p.first = string(labels)
 	}
 	if err != nil || s == "" {
-		return Pattern{}, fmt.Errorf("pattern %.80q: want a name, which stands for itself and all below it, or one with an asterisk for any labels, as _acme-challenge.*", s)
+		return Pattern{}, fmt.Errorf("pattern %.80q: must be a name, which also matches its subdomains, or a name with an asterisk that matches any labels, such as _acme-challenge.*", s)
 	}
 	return p, nil
 }

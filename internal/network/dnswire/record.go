@@ -91,14 +91,14 @@ func ParseType(s string) (uint16, error) {
 	if n, err := fmt.Sscanf(upper, "TYPE%d", &t); err == nil && n == 1 && fmt.Sprintf("TYPE%d", t) == upper {
 		return t, nil
 	}
-	return 0, fmt.Errorf("record type %q: want a name such as AAAA, or TYPE0 .. TYPE65535", s)
+	return 0, fmt.Errorf("record type %q: must be a name such as AAAA, or TYPE0 to TYPE65535", s)
 }
 
 // ParseTTL reads seconds, or numbers with the units s, m, h, d and w as in
 // "1h30m".
 func ParseTTL(s string) (uint32, error) {
 	if s == "" || strings.Contains(s, " ") {
-		return 0, fmt.Errorf("TTL %q: want one value, 0 .. %d seconds", s, MaxTTL)
+		return 0, fmt.Errorf("TTL %q: must be a single value between 0 and %d seconds", s, MaxTTL)
 	}
 	units := map[byte]uint64{'s': 1, 'm': 60, 'h': 3600, 'd': 86400, 'w': 604800}
 	var total, number uint64
@@ -110,10 +110,10 @@ func ParseTTL(s string) (uint32, error) {
 		} else if unit := units[c|0x20]; unit > 0 && pending {
 			total, number, pending = total+number*unit, 0, false
 		} else {
-			return 0, fmt.Errorf("TTL %q: want seconds, or units as in 1h30m", s)
+			return 0, fmt.Errorf("TTL %q: must be a number of seconds or a duration such as 1h30m", s)
 		}
 		if total+number > MaxTTL {
-			return 0, fmt.Errorf("TTL %q: want 0 .. %d seconds", s, MaxTTL)
+			return 0, fmt.Errorf("TTL %q: must be between 0 and %d seconds", s, MaxTTL)
 		}
 	}
 	return uint32(total + number), nil
@@ -183,7 +183,7 @@ func ParseContact(s string) (Name, error) {
 	}
 	host, err := ParseHostName(domain)
 	if err != nil || local == "" {
-		return "", fmt.Errorf("contact %q: want a mailbox such as hostmaster@example.com", s)
+		return "", fmt.Errorf("contact %q: must be an email address such as hostmaster@example.com", s)
 	}
 	if address {
 		local = strings.NewReplacer(`\`, `\\`, ".", `\.`).Replace(local)
@@ -204,7 +204,7 @@ func RData(rr dns.RR) ([]byte, error) {
 	}
 	_, off, err := dns.UnpackDomainName(buf[:end], 0)
 	if err != nil || off+10 > end {
-		return nil, fmt.Errorf("packing %s record of %q: owner is cut", TypeName(rr.Header().Rrtype), rr.Header().Name)
+		return nil, fmt.Errorf("packing %s record of %q: the owner name is truncated", TypeName(rr.Header().Rrtype), rr.Header().Name)
 	}
 	return buf[off+10 : end : end], nil
 }

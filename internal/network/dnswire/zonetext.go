@@ -53,7 +53,7 @@ func ParseRecords(text string, origin Name, defaultTTL uint32, others ...Name) (
 // those with dynamic answers. Wildcards do not match these names.
 func ParseRecordsBeside(existing []Name, text string, origin Name, defaultTTL uint32, others ...Name) ([]Record, []RecordError) {
 	if len(text) > MaxTextOctets {
-		return nil, []RecordError{{Line: 1, Problem: fmt.Sprintf("text of %d octets: want at most %d", len(text), MaxTextOctets)}}
+		return nil, []RecordError{{Line: 1, Problem: fmt.Sprintf("text is %d bytes long; the limit is %d", len(text), MaxTextOctets)}}
 	}
 	z := &zoneText{zones: append([]Name{origin}, others...), origin: origin, ttl: defaultTTL, buf: make([]byte, 66<<10), sets: map[setKey]uint32{}}
 	if z.read(text) {
@@ -69,7 +69,7 @@ func tidy(errs []RecordError) []RecordError {
 	})
 	if len(errs) > MaxErrors {
 		errs = append(errs[:MaxErrors:MaxErrors], RecordError{
-			Line: errs[MaxErrors].Line, Problem: fmt.Sprintf("more than %d errors; the rest is not shown", MaxErrors),
+			Line: errs[MaxErrors].Line, Problem: fmt.Sprintf("more than %d errors; the rest are not shown", MaxErrors),
 		})
 	}
 	return errs
@@ -86,7 +86,7 @@ func (z *zoneText) read(text string) bool {
 			z.fail(e.line, 0, "%s", problem)
 		case e.blank():
 		case len(e.text) > MaxEntryOctets:
-			z.fail(e.line, 0, "entry of %d octets: want at most %d", len(e.text), MaxEntryOctets)
+			z.fail(e.line, 0, "entry is %d bytes long; the limit is %d", len(e.text), MaxEntryOctets)
 		default:
 			z.entry(e)
 		}
@@ -136,7 +136,7 @@ func (z *zoneText) directive(e entry, token, rest string) {
 	arg, more := argument(rest)
 	switch strings.ToUpper(token) {
 	case "$INCLUDE", "$GENERATE":
-		z.fail(e.line, 1, "%s is refused: write the records out", token)
+		z.fail(e.line, 1, "%s is not supported; list the records explicitly", token)
 	case "$ORIGIN":
 		z.setOrigin(e.line, arg, more)
 	case "$TTL":
@@ -147,7 +147,7 @@ func (z *zoneText) directive(e entry, token, rest string) {
 		}
 		z.ttl, z.given = ttl, true
 	default:
-		z.fail(e.line, 1, "directive %q: want $ORIGIN or $TTL", token)
+		z.fail(e.line, 1, "directive %q: must be $ORIGIN or $TTL", token)
 	}
 }
 
@@ -155,11 +155,11 @@ func (z *zoneText) setOrigin(line int, arg, more string) {
 	origin, err := z.absolute(arg)
 	switch {
 	case arg == "" || more != "":
-		z.fail(line, 0, "$ORIGIN %q: want one name", strings.TrimSpace(arg+" "+more))
+		z.fail(line, 0, "$ORIGIN %q: must be exactly one name", strings.TrimSpace(arg+" "+more))
 	case err != nil:
 		z.fail(line, 0, "$ORIGIN: %v", err)
 	case !slices.ContainsFunc(z.zones, func(zone Name) bool { return origin.IsSubdomainOf(zone) || zone.IsSubdomainOf(origin) }):
-		z.fail(line, 0, "$ORIGIN %q: want a name at, below or above the zone %s", arg, list(z.zones))
+		z.fail(line, 0, "$ORIGIN %q: must be a name at, below or above the zone %s", arg, list(z.zones))
 	default:
 		z.origin = origin
 	}
@@ -203,7 +203,7 @@ func (z *zoneText) record(line, skipped int, rest string) {
 		if at == 0 {
 			column += skipped
 		}
-		z.fail(line+at, column, "escape %q: want a backslash and three digits, 000 .. 255, or a character that is no digit", escape)
+		z.fail(line+at, column, "escape %q: a backslash must be followed by three digits from 000 to 255, or by a character other than a digit", escape)
 		return
 	}
 	text := string(z.owner) + rest
@@ -217,11 +217,11 @@ func (z *zoneText) record(line, skipped int, rest string) {
 		return
 	}
 	if class := rr.Header().Class; class != dns.ClassINET {
-		z.fail(line, 0, "class %s: want IN", dns.Class(class))
+		z.fail(line, 0, "class %s: must be IN", dns.Class(class))
 		return
 	}
 	if ttl := rr.Header().Ttl; ttl > MaxTTL {
-		z.fail(line, 0, "TTL %d: want 0 .. %d", ttl, MaxTTL)
+		z.fail(line, 0, "TTL %d: must be between 0 and %d", ttl, MaxTTL)
 		return
 	}
 	if problem := refusedType(rr.Header().Rrtype); problem != "" {
@@ -265,7 +265,7 @@ func (z *zoneText) settle(rr dns.RR, stated bool) {
 func parseRR(text string, origin Name, ttl uint32) (rr dns.RR, err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			rr, err = nil, fmt.Errorf("data cannot be read: %v", p)
+			rr, err = nil, fmt.Errorf("cannot parse the data: %v", p)
 		}
 	}()
 	parser := dns.NewZoneParser(strings.NewReader(text+"\n"), string(origin), "")
@@ -275,10 +275,10 @@ func parseRR(text string, origin Name, ttl uint32) (rr dns.RR, err error) {
 		return nil, err
 	}
 	if !ok || rr == nil {
-		return nil, errors.New("record is incomplete: want an owner, a type and its data")
+		return nil, errors.New("record is incomplete; it needs an owner, a type and data")
 	}
 	if _, more := parser.Next(); more || parser.Err() != nil {
-		return nil, errors.New("more text than one record")
+		return nil, errors.New("unexpected text after the record")
 	}
 	return rr, nil
 }
@@ -290,14 +290,14 @@ func parseRR(text string, origin Name, ttl uint32) (rr dns.RR, err error) {
 func (z *zoneText) canonical(rr dns.RR, generic bool) (dns.RR, error) {
 	end, err := dns.PackRR(rr, z.buf, 0, nil, false)
 	if err != nil {
-		return nil, fmt.Errorf("cannot be put on the wire: %w", err)
+		return nil, fmt.Errorf("cannot be encoded in wire format: %w", err)
 	}
 	if end == z.owner.WireLen()+10 && !mayBeEmpty(rr, generic) {
 		return nil, errors.New("data is missing")
 	}
 	out, _, err := dns.UnpackRR(z.buf[:end], 0)
 	if err != nil {
-		return nil, fmt.Errorf("cannot be read back from the wire: %w", err)
+		return nil, fmt.Errorf("cannot be decoded from wire format: %w", err)
 	}
 	out.Header().Name = string(z.owner)
 	return out, nil
@@ -317,13 +317,13 @@ func mayBeEmpty(rr dns.RR, generic bool) bool {
 // plainer rewrites messages of the record parser in plain words.
 func plainer() *strings.Replacer {
 	return strings.NewReplacer(
-		"not a TTL: ", "want a TTL such as 300 or 1h30m, the class IN or a record type: ",
-		"expecting RR type or TTL, not this...: ", "want a TTL or a record type: ",
-		"expecting RR type or class, not this...: ", "want a class or a record type: ",
+		"not a TTL: ", "expected a TTL such as 300 or 1h30m, the class IN or a record type: ",
+		"expecting RR type or TTL, not this...: ", "expected a TTL or a record type: ",
+		"expecting RR type or class, not this...: ", "expected a class or a record type: ",
 		"no blank before TTL", "type and data are missing",
-		"garbage after rdata: ", "more than the data of this type: ",
-		"bad A A: ", "want an IPv4 address: ",
-		"bad AAAA AAAA: ", "want an IPv6 address: ",
+		"garbage after rdata: ", "unexpected text after the record data: ",
+		"bad A A: ", "expected an IPv4 address: ",
+		"bad AAAA AAAA: ", "expected an IPv6 address: ",
 	)
 }
 

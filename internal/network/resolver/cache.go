@@ -84,7 +84,7 @@ func (r *Resolver) entry(name dnswire.Name) (*entry, error) {
 		return e, nil
 	}
 	if len(r.entries) >= r.opts.MaxNames && !r.evict() {
-		return nil, &Error{Name: name, Kind: Unreachable, Detail: fmt.Sprintf("%d names are held and watched: want at most that many", r.opts.MaxNames)}
+		return nil, &Error{Name: name, Kind: Unreachable, Detail: fmt.Sprintf("the cache is full: all %d names in it are being watched", r.opts.MaxNames)}
 	}
 	e := &entry{name: name}
 	r.entries[name] = e

@@ -40,7 +40,7 @@ const maxDatagram = 4096
 var (
 	errStrays = errors.New("too many replies that do not match the question")
 	errCase   = errors.New("reply changes the case of the name")
-	errLong   = errors.New("datagram is longer than was asked for")
+	errLong   = errors.New("datagram exceeds the advertised UDP size")
 )
 
 // exchange sends q once over one transport. The message is an answer to q, read
@@ -111,7 +111,7 @@ func overTCP(conn net.Conn, out []byte, q question) (*dns.Msg, error) {
 	}
 	buf := make([]byte, binary.BigEndian.Uint16(length[:]))
 	if _, err := io.ReadFull(conn, buf); err != nil {
-		return nil, fmt.Errorf("reading %d octets: %w", len(buf), err)
+		return nil, fmt.Errorf("reading %d bytes: %w", len(buf), err)
 	}
 	msg, err := q.accept(buf)
 	if errors.Is(err, errCase) {

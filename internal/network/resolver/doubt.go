@@ -38,11 +38,11 @@ func (t tally) doubt(had, vouched bool, age time.Duration) string {
 		if vouched || age >= aloneFor {
 			return ""
 		}
-		return "no other name is known to compare it with"
+		return "there is no other name to check the server with"
 	case t.found == 0:
-		return "no other name has been found since"
+		return "no other name has resolved since"
 	case had && lost > 1 && lost >= t.found:
-		return fmt.Sprintf("%d of %d names were lost at once", lost, lost+t.found)
+		return fmt.Sprintf("%d of %d names stopped resolving at the same time", lost, lost+t.found)
 	}
 	return ""
 }

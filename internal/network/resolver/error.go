@@ -35,12 +35,12 @@ func (k Kind) names() [2]string {
 		NoData:      {"nodata", "name has no address (NODATA)"},
 		AliasLoop:   {"alias_loop", "CNAME records form a loop or a chain of more than 8"},
 		ServFail:    {"servfail", "server failed (SERVFAIL)"},
-		Refused:     {"refused", "server refused"},
-		Timeout:     {"timeout", "no answer in time"},
+		Refused:     {"refused", "server refused the query"},
+		Timeout:     {"timeout", "query timed out"},
 		Unreachable: {"unreachable", "server cannot be reached"},
 		BadReply:    {"bad_reply", "reply is not usable"},
-		Canceled:    {"canceled", "given up"},
-		Doubtful:    {"doubtful", "denial is in doubt"},
+		Canceled:    {"canceled", "lookup was canceled"},
+		Doubtful:    {"doubtful", "negative answer is not trusted yet"},
 	}
 	if int(k) < len(names) {
 		return names[k]
@@ -72,13 +72,13 @@ type Error struct {
 func (e *Error) Error() string {
 	text := fmt.Sprintf("looking up %s: %s", e.Name, e.Kind.Error())
 	if e.Server.IsValid() {
-		text += fmt.Sprintf(", asked %s", e.Server)
+		text += fmt.Sprintf(" (server %s)", e.Server)
 	}
 	if e.Detail != "" {
 		text += ": " + e.Detail
 	}
 	if e.Expired > 0 {
-		text += fmt.Sprintf("; the last addresses are stale for more than %s", e.Expired)
+		text += fmt.Sprintf("; the last known addresses have been stale for more than %s", e.Expired)
 	}
 	return text
 }

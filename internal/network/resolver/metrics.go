@@ -22,7 +22,7 @@ func newMetrics(r *Resolver, registerer prometheus.Registerer) (*metrics, error)
 	}
 	names := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "meridian_resolver_names",
-		Help: "Names held in the cache.",
+		Help: "Names in the cache.",
 	}, func() float64 { return float64(len(r.Status())) })
 	stale := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "meridian_resolver_stale_names",

@@ -62,7 +62,7 @@ func (o *Options) validate() error {
 
 func between[T cmp.Ordered](name string, got, low, high T) error {
 	if got < low || got > high {
-		return fmt.Errorf("%s %v: want %v .. %v", name, got, low, high)
+		return fmt.Errorf("%s %v: must be between %v and %v", name, got, low, high)
 	}
 	return nil
 }
@@ -70,11 +70,11 @@ func between[T cmp.Ordered](name string, got, low, high T) error {
 func (o *Options) validateServers() (errs []error) {
 	for _, server := range o.Servers {
 		if !server.IsValid() || server.Port() == 0 {
-			errs = append(errs, fmt.Errorf("server %q: want an address and a port 1 .. 65535", server))
+			errs = append(errs, fmt.Errorf("server %q: must be an IP address and a port between 1 and 65535", server))
 		}
 	}
 	if len(o.Servers) > MaxServers {
-		errs = append(errs, fmt.Errorf("%d servers: want at most %d", len(o.Servers), MaxServers))
+		errs = append(errs, fmt.Errorf("%d servers: at most %d are allowed", len(o.Servers), MaxServers))
 	}
 	return errs
 }

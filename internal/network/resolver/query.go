@@ -41,7 +41,7 @@ type ReplyRecord struct {
 // means that there was no usable reply; it is an *Error.
 func (c Client) Query(ctx context.Context, server netip.AddrPort, network string, name dnswire.Name, rrtype uint16, opts QueryOptions) (*Reply, error) {
 	if network != "udp" && network != "tcp" {
-		return nil, fmt.Errorf("network %q: want udp or tcp", network)
+		return nil, fmt.Errorf("network %q: must be udp or tcp", network)
 	}
 	q := newQuestion(name, rrtype)
 	q.rd, q.edns = false, opts.EDNS

@@ -59,7 +59,7 @@ func (w *Watch) Set(names []dnswire.Name) error {
 		wanted[name] = true
 	}
 	if held := r.watchedBeside(w, wanted); held > r.opts.MaxNames {
-		return fmt.Errorf("watching %d names: %d would be watched in all; want at most %d", len(wanted), held, r.opts.MaxNames)
+		return fmt.Errorf("watching %d names would bring the total to %d; the limit is %d", len(wanted), held, r.opts.MaxNames)
 	}
 	for name := range w.subs {
 		if !wanted[name] {

@@ -60,7 +60,7 @@ func openBatched(o Options) (Socket, error) {
 	}
 	timeout := unix.NsecToTimeval(int64(sendPatience))
 	if err := errors.Join(unix.SetNonblock(s.fd, false), unix.SetsockoptTimeval(s.fd, unix.SOL_SOCKET, unix.SO_SNDTIMEO, &timeout)); err != nil {
-		return nil, fmt.Errorf("making the socket wait: %w", errors.Join(err, s.Close()))
+		return nil, fmt.Errorf("setting the socket to blocking mode: %w", errors.Join(err, s.Close()))
 	}
 	return s, nil
 }

@@ -29,7 +29,7 @@ func Detach(c *net.UDPConn) (fd int, err error) {
 		return -1, err
 	}
 	if e := raw.Control(func(old uintptr) { fd, err = unix.FcntlInt(old, unix.F_DUPFD_CLOEXEC, 0) }); e != nil || err != nil {
-		return -1, fmt.Errorf("taking the socket from the poller: %w", errors.Join(e, err))
+		return -1, fmt.Errorf("detaching the socket from the poller: %w", errors.Join(e, err))
 	}
 	return fd, nil
 }

@@ -33,12 +33,12 @@ type Key struct {
 // NewKey makes the key of 32 random bytes.
 func NewKey(raw []byte) (*Key, error) {
 	if len(raw) != KeySize {
-		return nil, fmt.Errorf("secrets key of %d bytes: want %d", len(raw), KeySize)
+		return nil, fmt.Errorf("the secrets key is %d bytes long; must be %d", len(raw), KeySize)
 	}
 	sealing := Derive(raw, "meridian secrets seal", 0)
 	aead, err := chacha20poly1305.NewX(sealing[:])
 	if err != nil {
-		return nil, fmt.Errorf("making secrets key: %w", err)
+		return nil, fmt.Errorf("creating secrets key: %w", err)
 	}
 	k := &Key{seal: aead, print: Derive(raw, "meridian secrets fingerprint", 0)}
 	id := Derive(raw, "meridian secrets id", 0)
@@ -83,8 +83,8 @@ const boxOverhead = keyIDSize + chacha20poly1305.NonceSizeX + chacha20poly1305.O
 
 // Errors of boxes that cannot be decrypted.
 var (
-	ErrOtherKey = errors.New("sealed under another secrets key")
-	ErrDamaged  = errors.New("sealed value is damaged, or of another name or version")
+	ErrOtherKey = errors.New("encrypted with a different secrets key")
+	ErrDamaged  = errors.New("the encrypted value is corrupt, or belongs to a different name or version")
 	ErrDeleted  = errors.New("secret is deleted")
 )
 
@@ -100,7 +100,7 @@ func (b Box) Key() KeyID {
 func (k *Key) Seal(name Name, clear []byte, o Origin) (Secret, error) {
 	s := Secret{Name: name, Version: o.Version, Created: o.At.UTC(), By: o.By, Author: o.Author}
 	if len(clear) > MaxClear {
-		return Secret{}, fmt.Errorf("sealing secret %.80q of %d bytes: want at most %d", name, len(clear), MaxClear)
+		return Secret{}, fmt.Errorf("secret %.80q is %d bytes long; the limit is %d", name, len(clear), MaxClear)
 	}
 	s.Box = make(Box, keyIDSize+chacha20poly1305.NonceSizeX, boxOverhead+len(clear))
 	copy(s.Box, k.id[:])
@@ -108,7 +108,7 @@ func (k *Key) Seal(name Name, clear []byte, o Origin) (Secret, error) {
 	_, _ = rand.Read(nonce) // never fails
 	s.Box = k.seal.Seal(s.Box, nonce, clear, s.bound())
 	if err := s.Validate(); err != nil {
-		return Secret{}, fmt.Errorf("sealing secret: %w", err)
+		return Secret{}, fmt.Errorf("encrypting secret: %w", err)
 	}
 	return s, nil
 }
@@ -125,7 +125,7 @@ func (s Secret) bound() []byte {
 func (k *Key) Open(s Secret) ([]byte, error) {
 	clear, err := k.open(s)
 	if err != nil {
-		return nil, fmt.Errorf("opening secret %.80q version %d: %w", s.Name, s.Version, err)
+		return nil, fmt.Errorf("decrypting secret %.80q version %d: %w", s.Name, s.Version, err)
 	}
 	return clear, nil
 }
@@ -137,7 +137,7 @@ func (k *Key) open(s Secret) ([]byte, error) {
 	case len(s.Box) < boxOverhead:
 		return nil, ErrDamaged
 	case s.Box.Key() != k.ID():
-		return nil, fmt.Errorf("%w: %s, not %s", ErrOtherKey, s.Box.Key(), k.ID())
+		return nil, fmt.Errorf("%w: %s instead of %s", ErrOtherKey, s.Box.Key(), k.ID())
 	}
 	nonce, sealed := s.Box[keyIDSize:keyIDSize+chacha20poly1305.NonceSizeX], s.Box[keyIDSize+chacha20poly1305.NonceSizeX:]
 	clear, err := k.seal.Open(nil, nonce, sealed, s.bound())

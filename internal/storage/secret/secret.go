@@ -57,9 +57,9 @@ func (s Secret) Validate() error {
 func (s Secret) checkBox() error {
 	switch {
 	case s.Deleted && len(s.Box) != 0:
-		return fmt.Errorf("deleted secret with %d sealed bytes: want none", len(s.Box))
+		return fmt.Errorf("a deleted secret must be empty, but has %d encrypted bytes", len(s.Box))
 	case !s.Deleted && (len(s.Box) < boxOverhead || len(s.Box) > boxOverhead+MaxClear):
-		return fmt.Errorf("secret of %d sealed bytes: want %d .. %d", len(s.Box), boxOverhead, boxOverhead+MaxClear)
+		return fmt.Errorf("the encrypted secret is %d bytes long; must be between %d and %d", len(s.Box), boxOverhead, boxOverhead+MaxClear)
 	}
 	return nil
 }
@@ -67,13 +67,13 @@ func (s Secret) checkBox() error {
 func checkOrigin(version uint64, by, author string, created time.Time) error {
 	switch {
 	case version == 0:
-		return errors.New("version 0: want 1 or more")
+		return errors.New("version 0: must be at least 1")
 	case len(by) > maxText:
-		return fmt.Errorf("author's name of %d bytes: want at most %d", len(by), maxText)
+		return fmt.Errorf("author's name is %d bytes long; the limit is %d", len(by), maxText)
 	case len(author) > maxText:
-		return fmt.Errorf("author of %d bytes: want at most %d", len(author), maxText)
+		return fmt.Errorf("author is %d bytes long; the limit is %d", len(author), maxText)
 	case created.Year() < 1970 || created.Year() > 9999:
-		return fmt.Errorf("created in the year %d: want 1970 .. 9999", created.Year())
+		return fmt.Errorf("creation year %d: must be between 1970 and 9999", created.Year())
 	}
 	return nil
 }
@@ -108,7 +108,7 @@ func Decode(b []byte) (Secret, error) {
 // The decoder's errors name places and kinds, and never quote a value.
 func decode(what string, b []byte, to valid) error {
 	if len(b) > maxEncoded {
-		return fmt.Errorf("reading %s: %d bytes: want at most %d", what, len(b), maxEncoded)
+		return fmt.Errorf("reading %s: %d bytes exceed the limit of %d", what, len(b), maxEncoded)
 	}
 	err := json.Unmarshal(b, to)
 	if err == nil {
@@ -143,7 +143,7 @@ const maxName = 64
 func ParseName(s string) (Name, error) {
 	odd := func(r rune) bool { return !alphanumeric(r) && r != '.' && r != '-' && r != '_' }
 	if s == "" || len(s) > maxName || !alphanumeric(rune(s[0])) || strings.ContainsFunc(s, odd) {
-		return "", fmt.Errorf("name %.80q: want 1 .. %d letters, digits, dots, dashes and underscores, beginning with a letter or a digit", s, maxName)
+		return "", fmt.Errorf("name %.80q: must be 1 to %d letters, digits, dots, dashes and underscores, and begin with a letter or a digit", s, maxName)
 	}
 	return Name(s), nil
 }

@@ -33,7 +33,7 @@ func ParseRole(s string) (Role, error) {
 	case Viewer, Operator, Admin, RecordWriter:
 		return r, nil
 	}
-	return "", fmt.Errorf("role %.40q: want viewer, operator, admin or record", s)
+	return "", fmt.Errorf("role %.40q: must be viewer, operator, admin or record", s)
 }
 
 // Token is one version of a token's record. It has only the SHA-256 of the
@@ -68,7 +68,7 @@ func (t Token) Validate() error {
 	_, roleErr := ParseRole(string(t.Role))
 	var expiryErr error
 	if !t.Expires.IsZero() && t.Expires.Before(t.Created) {
-		expiryErr = fmt.Errorf("token expires %s: want a time after it was made, %s", t.Expires.Format(time.RFC3339), t.Created.Format(time.RFC3339))
+		expiryErr = fmt.Errorf("token expiry %s: must be after its creation time, %s", t.Expires.Format(time.RFC3339), t.Created.Format(time.RFC3339))
 	}
 	return errors.Join(nameErr, roleErr, expiryErr, checkOrigin(t.Version, t.By, t.Author, t.Created))
 }
@@ -95,7 +95,7 @@ const (
 )
 
 // ErrBadToken is returned for a text that is no token: mistyped or truncated.
-var ErrBadToken = errors.New("no token: want mrd_ and 58 characters, as it was shown when it was made")
+var ErrBadToken = errors.New("malformed token: a token is mrd_ followed by 58 characters; check that it was copied completely")
 
 // Hash is the SHA-256 of a token's clear text. That text has 256 random bits,
 // so that a slow hash would add nothing.
@@ -108,7 +108,7 @@ func (h Hash) MarshalText() ([]byte, error) { return []byte(hex.EncodeToString(h
 func (h *Hash) UnmarshalText(b []byte) error {
 	raw, err := hex.DecodeString(string(b))
 	if err != nil || len(raw) != len(h) {
-		return fmt.Errorf("hash of %d characters: want %d hexadecimal digits", len(b), 2*len(h))
+		return fmt.Errorf("hash has %d characters; must be %d hexadecimal digits", len(b), 2*len(h))
 	}
 	copy(h[:], raw)
 	return nil

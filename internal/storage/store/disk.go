@@ -63,7 +63,7 @@ func (f folder) read(name string, limit int64) ([]byte, error) {
 		return nil, err
 	}
 	if !info.Mode().IsRegular() {
-		return nil, fmt.Errorf("%s is a file of mode %s: want a regular file", name, info.Mode())
+		return nil, fmt.Errorf("%s has mode %s; it must be a regular file", name, info.Mode())
 	}
 	data, err := io.ReadAll(io.LimitReader(file, limit+1))
 	if err == nil && int64(len(data)) > limit {

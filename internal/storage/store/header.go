@@ -21,9 +21,9 @@ const (
 
 // What is wrong with a file; DamageError wraps one of these.
 var (
-	ErrTruncated   = errors.New("file is shorter than it says")
-	ErrTrailing    = errors.New("file is longer than it says")
-	ErrNotOurs     = errors.New("file does not begin as a state file does")
+	ErrTruncated   = errors.New("file is truncated")
+	ErrTrailing    = errors.New("file is longer than its header specifies")
+	ErrNotOurs     = errors.New("file does not have a state file header")
 	ErrNewerFormat = errors.New("file was written by a newer version of the program")
 	ErrChecksum    = errors.New("checksum does not match")
 	ErrTooLarge    = errors.New("larger than 64 MiB")
@@ -50,19 +50,19 @@ func decode(name string, file []byte) (savedAt time.Time, data []byte, err error
 		return savedAt, nil, ErrNotOurs
 	}
 	if len(file) < headerSize {
-		return savedAt, nil, fmt.Errorf("%w: %d bytes, want at least %d", ErrTruncated, len(file), headerSize)
+		return savedAt, nil, fmt.Errorf("%w: %d bytes, expected at least %d", ErrTruncated, len(file), headerSize)
 	}
 	fields := file[len(magic):]
 	version, nanos, length := binary.BigEndian.Uint32(fields), binary.BigEndian.Uint64(fields[4:]), binary.BigEndian.Uint64(fields[12:])
 	if version > format {
-		return savedAt, nil, fmt.Errorf("%w: format %d, want at most %d", ErrNewerFormat, version, format)
+		return savedAt, nil, fmt.Errorf("%w: it has format %d, and this version reads formats up to %d", ErrNewerFormat, version, format)
 	}
 	data = file[headerSize:]
 	switch {
 	case uint64(len(data)) < length:
-		return savedAt, nil, fmt.Errorf("%w: %d bytes of data, want %d", ErrTruncated, len(data), length)
+		return savedAt, nil, fmt.Errorf("%w: %d bytes of data, expected %d", ErrTruncated, len(data), length)
 	case uint64(len(data)) > length:
-		return savedAt, nil, fmt.Errorf("%w: %d bytes of data, want %d", ErrTrailing, len(data), length)
+		return savedAt, nil, fmt.Errorf("%w: %d bytes of data, expected %d", ErrTrailing, len(data), length)
 	}
 	if sum := checksum(name, file[:sumOffset], data); !bytes.Equal(sum[:], file[sumOffset:headerSize]) {
 		return savedAt, nil, ErrChecksum

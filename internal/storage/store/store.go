@@ -36,7 +36,7 @@ type Generation struct {
 // disk can be opened; Save fails then.
 func Open(dir string) (*Store, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("making data directory: %w", err)
+		return nil, fmt.Errorf("creating data directory: %w", err)
 	}
 	held, err := lock(dir)
 	if err != nil {
@@ -132,7 +132,7 @@ func (s *Store) write(name string, file, data []byte) error {
 		doing string
 		do    func() error
 	}{
-		{"removing the leftover of an earlier attempt", func() error { return s.disk.remove(newFile(name)) }},
+		{"removing a leftover temporary file", func() error { return s.disk.remove(newFile(name)) }},
 		{"writing", func() error { return s.writeFile(newFile(name), file) }},
 		{"keeping the previous generation", func() error { return s.keepPrevious(name, data) }},
 		{"switching to the new generation", func() error { return s.disk.move(newFile(name), currentFile(name)) }},
@@ -187,7 +187,7 @@ func checkName(name string) error {
 	const letters = "abcdefghijklmnopqrstuvwxyz"
 	short := name != "" && len(name) <= MaxName
 	if !short || !strings.ContainsRune(letters, rune(name[0])) || strings.Trim(name, letters+"0123456789-") != "" {
-		return fmt.Errorf("state name %q: want a to z, 0 to 9 and hyphens, a letter first, at most %d bytes", name, MaxName)
+		return fmt.Errorf("state name %q: must begin with a letter, contain only a-z, 0-9 and hyphens, and be at most %d bytes long", name, MaxName)
 	}
 	return nil
 }
@@ -220,7 +220,7 @@ type LostError struct {
 
 // Error implements error.
 func (e *LostError) Error() string {
-	return fmt.Sprintf("state %q: no generation can be used: current: %v; previous: %v", e.Name, e.Current, e.Previous)
+	return fmt.Sprintf("state %q: neither generation is usable (current: %v; previous: %v)", e.Name, e.Current, e.Previous)
 }
 
 // Unwrap returns both reasons.
