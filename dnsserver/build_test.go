@@ -37,19 +37,19 @@ func TestBuildRefuses(t *testing.T) {
 		change func(z *Zone)
 		want   string
 	}{
-		{"A at an address profile", func(z *Zone) { z.Records = parse(t, "api A 192.0.2.1") }, `A record at "api.gtm.test.": a profile is answered there`},
+		{"A at an address profile", func(z *Zone) { z.Records = parse(t, "api A 192.0.2.1") }, `A record at "api.gtm.test.": conflicts with the profile at the same name`},
 		{"AAAA at an address profile", func(z *Zone) { z.Records = parse(t, "api AAAA 2001:db8::1") }, `AAAA record at "api.gtm.test."`},
 		{"CNAME at an address profile", func(z *Zone) { z.Records = parse(t, "api CNAME x.example.") }, `CNAME record at "api.gtm.test."`},
 		{"HTTPS at an address profile", func(z *Zone) { z.Records = parse(t, "api HTTPS 1 . alpn=h2") }, `HTTPS record at "api.gtm.test."`},
 		{"TXT at a name profile", func(z *Zone) { z.Records = parse(t, `alias TXT "x"`) }, `TXT record at "alias.gtm.test."`},
 		{"name profile at the apex", func(z *Zone) { z.Profiles["gtm.test."] = id("alias") }, "cannot be a CNAME"},
 		{"profile below a delegation", func(z *Zone) { z.Records = parse(t, "api NS ns.example.") }, "the name is delegated"},
-		{"profile outside", func(z *Zone) { z.Profiles["api.example."] = id("api") }, `name "api.example.": want a name in the zone`},
-		{"unknown profile", func(z *Zone) { z.Profiles["x.gtm.test."] = 4711 }, `profile 4711 at "x.gtm.test.": want an id below`},
-		{"no name servers", func(z *Zone) { z.NameServers = nil }, "want at least 1"},
-		{"name server without address", func(z *Zone) { z.NameServers = []NameServer{{Name: "ns.gtm.test."}} }, `"ns.gtm.test." is in the zone and has no address`},
-		{"address of a name server twice", func(z *Zone) { z.Records = parse(t, "ns1 A 192.0.2.9") }, "stand beside its name"},
-		{"profile at a name server", func(z *Zone) { z.Profiles["ns1.gtm.test."] = id("api") }, `A record at "ns1.gtm.test.": a profile`},
+		{"profile outside", func(z *Zone) { z.Profiles["api.example."] = id("api") }, `name "api.example." is outside the zone`},
+		{"unknown profile", func(z *Zone) { z.Profiles["x.gtm.test."] = 4711 }, `profile 4711 at "x.gtm.test.": the id must be less than`},
+		{"no name servers", func(z *Zone) { z.NameServers = nil }, "at least one is required"},
+		{"name server without address", func(z *Zone) { z.NameServers = []NameServer{{Name: "ns.gtm.test."}} }, `"ns.gtm.test." is inside the zone, so it needs at least one address`},
+		{"address of a name server twice", func(z *Zone) { z.Records = parse(t, "ns1 A 192.0.2.9") }, "set its addresses under nameServers"},
+		{"profile at a name server", func(z *Zone) { z.Profiles["ns1.gtm.test."] = id("api") }, `A record at "ns1.gtm.test.": conflicts with the profile`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			z := world.zone(t)

@@ -156,7 +156,7 @@ func TestOptions(t *testing.T) {
 	if err == nil {
 		t.Fatal("got no error")
 	}
-	for _, want := range []string{"listen addresses 0: want 1", "NSID 65: want 0 .. 64", "sockets 300: want 1 .. 256", "idle timeout 1ms", "answers per second -1"} {
+	for _, want := range []string{"listen addresses 0: must be between 1", "NSID 65: must be between 0 and 64", "sockets 300: must be between 1 and 256", "idle timeout 1ms", "answers per second -1"} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want it to say %q", err, want)
 		}

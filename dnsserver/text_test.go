@@ -189,7 +189,7 @@ func TestCheckText(t *testing.T) {
 		{"sub.gtm.test.", "delegated", false},
 		{"x.host.sub.gtm.test.", "delegated", false},
 		{"chain1.gtm.test.", "CNAME", true},
-		{"alias.gtm.test.", "profile answers a CNAME", true},
+		{"alias.gtm.test.", "profile at this name answers with a CNAME", true},
 	} {
 		err := view.CheckText(c.name)
 		if (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) || errors.Is(err, ErrNotInZone) == c.inZone {

@@ -224,7 +224,7 @@ func TestSetTargetsKeepsState(t *testing.T) {
 		if got := b.health("t0"); got != "unchecked" {
 			t.Errorf("another place: got %s want unchecked", got)
 		}
-		if err := b.SetTargets(append(moved, moved...)); err == nil || !strings.Contains(err.Error(), "once") {
+		if err := b.SetTargets(append(moved, moved...)); err == nil || !strings.Contains(err.Error(), "is listed twice") {
 			t.Errorf("a target twice: got %v", err)
 		}
 	})

@@ -32,12 +32,12 @@ func TestParseName(t *testing.T) {
 		{in: "..", err: "empty label"},
 		{in: ".a", err: "empty label"},
 		{in: "a..b", err: "empty label"},
-		{in: label63 + "a.x", err: "label of 64 octets: want 1 .. 63"},
-		{in: strings.Repeat(label63+".", 3) + strings.Repeat("b", 62), err: "longer than 255 octets"},
+		{in: label63 + "a.x", err: "label is 64 bytes long; the limit is 63"},
+		{in: strings.Repeat(label63+".", 3) + strings.Repeat("b", 62), err: "longer than 255 bytes"},
 		{in: `a\`, err: "lone backslash"},
 		{in: `a\25`, err: "three digits"},
-		{in: `a\256`, err: "want 000 .. 255"},
-		{in: strings.Repeat("a.", 600), err: "want at most 255 octets"},
+		{in: `a\256`, err: "between 000 and 255"},
+		{in: strings.Repeat("a.", 600), err: "the limit is 255 bytes"},
 	} {
 		got, err := ParseName(test.in)
 		if got != test.want || (err == nil) != (test.err == "") || err != nil && !strings.Contains(err.Error(), test.err) {
@@ -53,11 +53,11 @@ func TestParseHostName(t *testing.T) {
 		"xn--caf-dma.fr.": "",
 		"1.2.3.4":         "is a number",
 		"10.0.0.5.":       "is a number",
-		"*.example.com":   `holds '*'`,
-		"-a.example":      "no hyphen at either end",
-		"a-.example":      "no hyphen at either end",
+		"*.example.com":   `contains '*'`,
+		"-a.example":      "begin or end with a hyphen",
+		"a-.example":      "begin or end with a hyphen",
 		"caf\u00e9.fr":    "xn-- form",
-		"a b.example":     "want letters",
+		"a b.example":     "only letters",
 		".":               "at least one label",
 		"a..b":            "empty label",
 	} {

@@ -163,8 +163,8 @@ func TestSeveralZones(t *testing.T) {
 	}
 	_, errs := ParseRecords(text+"example. TXT x\neu.shop.example. NS ns.example.\n", testZone, 300, "shop.example.", "eu.shop.example.")
 	want := []RecordError{
-		{Line: 6, Problem: `owner "example.": want a name in the zone "gtm.test." or "shop.example." or "eu.shop.example."`},
-		{Line: 7, Problem: "NS record at the apex: name servers come from nameServers"},
+		{Line: 6, Problem: `owner "example.": must be a name in the zone "gtm.test." or "shop.example." or "eu.shop.example."`},
+		{Line: 7, Problem: "NS record at the apex: list the zone's name servers under nameServers instead"},
 	}
 	if diff := cmp.Diff(want, errs); diff != "" {
 		t.Errorf("errors (-want +got):\n%s", diff)
@@ -191,10 +191,10 @@ func TestLimits(t *testing.T) {
 	for name, test := range map[string]struct {
 		text, want string
 	}{
-		"records in a set": {set.String(), "line 1: 1001 A records of \"x.gtm.test.\": want at most 1000"},
-		"octets in a set":  {"x TXT " + long + "\n", "line 1: TXT records of \"x.gtm.test.\" take 65036 octets"},
-		"text":             {strings.Repeat(" ", MaxTextOctets+1), "line 1: text of 8388609 octets"},
-		"entry":            {"x TXT " + strings.Repeat("a ", MaxEntryOctets/2) + "\n", "line 1: entry of"},
+		"records in a set": {set.String(), "line 1: 1001 A records of \"x.gtm.test.\": at most 1000 are allowed"},
+		"octets in a set":  {"x TXT " + long + "\n", "line 1: TXT records of \"x.gtm.test.\" take 65036 bytes"},
+		"text":             {strings.Repeat(" ", MaxTextOctets+1), "line 1: text is 8388609 bytes long"},
+		"entry":            {"x TXT " + strings.Repeat("a ", MaxEntryOctets/2) + "\n", "line 1: entry is"},
 		"records":          {strings.Repeat("x A 192.0.2.1\n", MaxRecords+1), "line 100001: more than 100000 records"},
 		"errors":           {many.String(), "line 201: more than 200 errors"},
 	} {

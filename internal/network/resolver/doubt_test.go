@@ -96,7 +96,7 @@ func TestDenialsFromTheStart(t *testing.T) {
 		lookup(t, r, "n2.test.")
 		after(time.Hour)
 		_, err := r.Lookup(t.Context(), "n1.test.")
-		if err == nil || !strings.Contains(err.Error(), "(NXDOMAIN), but no other name has been found") {
+		if err == nil || !strings.Contains(err.Error(), "(NXDOMAIN), but no other name has resolved") {
 			t.Errorf("two: got %v, want a doubt that says why", err)
 		}
 		server.set(names("rcode=NXDOMAIN", 2, 3))

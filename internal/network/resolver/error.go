@@ -72,7 +72,7 @@ type Error struct {
 func (e *Error) Error() string {
 	text := fmt.Sprintf("looking up %s: %s", e.Name, e.Kind.Error())
 	if e.Server.IsValid() {
-		text += fmt.Sprintf(" (server %s)", e.Server)
+		text += fmt.Sprintf(", using server %s", e.Server)
 	}
 	if e.Detail != "" {
 		text += ": " + e.Detail

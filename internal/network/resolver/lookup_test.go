@@ -119,7 +119,7 @@ func TestErrorText(t *testing.T) {
 		if !errors.Is(err, ServFail) || errors.Is(err, NXDomain) || ServFail.Definite() || !NXDomain.Definite() {
 			t.Errorf("got %v, want SERVFAIL, which is not definite", err)
 		}
-		if want := "looking up x.test.: server failed (SERVFAIL), asked 192.0.2.1:53"; err == nil || err.Error() != want {
+		if want := "looking up x.test.: server failed (SERVFAIL), using server 192.0.2.1:53"; err == nil || err.Error() != want {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	})

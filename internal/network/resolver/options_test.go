@@ -19,8 +19,8 @@ func TestOptionsAreChecked(t *testing.T) {
 		MinTTL: time.Minute, MaxTTL: time.Second, StaleFor: 1000 * time.Hour, Interval: time.Millisecond, MaxNames: -1,
 	})
 	for _, want := range []string{
-		`server "192.0.2.1:0": want an address and a port`, "9 servers: want at most 8", "timeout 1ms: want 10ms .. 1m0s", "attempts 11: want 1 .. 10",
-		"maximum TTL 1s: want 1m0s .. 168h0m0s", "stale time 1000h0m0s: want 0s .. 168h0m0s", "interval 1ms: want 1s .. 24h0m0s", "names -1: want 1 .. 1048576",
+		`server "192.0.2.1:0": must be an IP address and a port`, "9 servers: at most 8 are allowed", "timeout 1ms: must be between 10ms and 1m0s", "attempts 11: must be between 1 and 10",
+		"maximum TTL 1s: must be between 1m0s and 168h0m0s", "stale time 1000h0m0s: must be between 0s and 168h0m0s", "interval 1ms: must be between 1s and 24h0m0s", "names -1: must be between 1 and 1048576",
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want it to say %q", err, want)

@@ -428,7 +428,7 @@ func TestMaxNames(t *testing.T) {
 			t.Errorf("got %d names, want 3", got)
 		}
 		names := []dnswire.Name{"a.test.", "b.test.", "c.test.", "d.test."}
-		if err := w.Set(names); err == nil || !strings.Contains(err.Error(), "want at most 3") {
+		if err := w.Set(names); err == nil || !strings.Contains(err.Error(), "the limit is 3") {
 			t.Errorf("got %v, want an error that names the limit", err)
 		}
 		if err := w.Set(names[1:]); err != nil {

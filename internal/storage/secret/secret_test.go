@@ -162,9 +162,9 @@ func TestValidate(t *testing.T) {
 		"version 0":        func(s *Secret) { s.Version = 0 },
 		"200 bytes":        func(s *Secret) { s.By = strings.Repeat("x", 200) },
 		"201 bytes":        func(s *Secret) { s.Author = strings.Repeat("x", 201) },
-		"the year 1":       func(s *Secret) { s.Created = time.Time{} },
-		"0 sealed bytes":   func(s *Secret) { s.Box = nil },
-		"want none":        func(s *Secret) { s.Deleted = true },
+		"creation year 1":  func(s *Secret) { s.Created = time.Time{} },
+		"is 0 bytes long":  func(s *Secret) { s.Box = nil },
+		"must be empty":    func(s *Secret) { s.Deleted = true },
 		"at most":          func(s *Secret) { s.By = strings.Repeat("x", 129) },
 		"30000 sealed byt": func(s *Secret) { s.Box = make(Box, 30000) },
 	} {

@@ -112,7 +112,7 @@ func TestPipeForAFile(t *testing.T) {
 	if err := syscall.Mkfifo(name, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.Load("plan"); err == nil || !strings.Contains(err.Error(), "plan.current is a file of mode prw-------: want a regular file") {
+	if _, err := s.Load("plan"); err == nil || !strings.Contains(err.Error(), "plan.current has mode prw-------; it must be a regular file") {
 		t.Errorf("named pipe: got %v", err)
 	}
 }
