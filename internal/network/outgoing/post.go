@@ -35,7 +35,7 @@ func Post(ctx context.Context, via http.RoundTripper, m *Message) (answer string
 	a, err := Send(via, r, m.Timeout)
 	switch {
 	case a != nil && !a.OK(): // the status decides even if the body could not be read
-		return "", a.Refused(fmt.Errorf("%s responded with %v", r.URL.Host, a))
+		return "", a.Refused(fmt.Errorf("%s answered %v", r.URL.Host, a))
 	case err != nil:
 		return "", err
 	}

@@ -37,20 +37,20 @@ type Answer struct {
 // answers like others. If only reading the body fails, it returns the status and
 // headers together with the error.
 func Send(via http.RoundTripper, r *http.Request, limit time.Duration) (*Answer, error) {
-	ctx, cancel := context.WithTimeoutCause(r.Context(), limit, fmt.Errorf("no response within %v", limit))
+	ctx, cancel := context.WithTimeoutCause(r.Context(), limit, fmt.Errorf("no answer within %v", limit))
 	defer cancel()
 	resp, err := via.RoundTrip(r.WithContext(ctx))
 	if err != nil {
-		return nil, fmt.Errorf("sending a request to %s: %w", r.URL.Host, Cause(ctx, err))
+		return nil, fmt.Errorf("asking %s: %w", r.URL.Host, Cause(ctx, err))
 	}
 	defer func() { _ = resp.Body.Close() }() // read only
 	a := &Answer{Status: resp.StatusCode, Header: resp.Header}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, MaxAnswer+1))
 	switch {
 	case err != nil:
-		return a, fmt.Errorf("reading the response from %s: %w", r.URL.Host, Cause(ctx, err))
+		return a, fmt.Errorf("reading the answer of %s: %w", r.URL.Host, Cause(ctx, err))
 	case len(body) > MaxAnswer:
-		return a, fmt.Errorf("the response from %s is larger than %d bytes", r.URL.Host, MaxAnswer)
+		return a, fmt.Errorf("reading the answer of %s: more than %d octets", r.URL.Host, MaxAnswer)
 	}
 	a.Body = body
 	return a, nil

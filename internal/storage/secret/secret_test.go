@@ -165,8 +165,8 @@ func TestValidate(t *testing.T) {
 		"creation year 1":  func(s *Secret) { s.Created = time.Time{} },
 		"is 0 bytes long":  func(s *Secret) { s.Box = nil },
 		"must be empty":    func(s *Secret) { s.Deleted = true },
-		"at most":          func(s *Secret) { s.By = strings.Repeat("x", 129) },
-		"30000 sealed byt": func(s *Secret) { s.Box = make(Box, 30000) },
+		"limit is 128":     func(s *Secret) { s.By = strings.Repeat("x", 129) },
+		"30000 bytes long": func(s *Secret) { s.Box = make(Box, 30000) },
 	} {
 		s := good
 		change(&s)
@@ -177,7 +177,7 @@ func TestValidate(t *testing.T) {
 	if err := good.Validate(); err != nil {
 		t.Errorf("good: got %v", err)
 	}
-	if _, err := Decode(make([]byte, maxEncoded+1)); err == nil || !strings.Contains(err.Error(), "at most 49152") {
+	if _, err := Decode(make([]byte, maxEncoded+1)); err == nil || !strings.Contains(err.Error(), "limit of 49152") {
 		t.Errorf("too long: got %v", err)
 	}
 }

@@ -120,7 +120,7 @@ func TestTokenTravels(t *testing.T) {
 		"role \"root\"": func(t *Token) { t.Role = "root" },
 		"name \"\"":     func(t *Token) { t.Name = "" },
 		"version 0":     func(t *Token) { t.Version = 0 },
-		"expires":       func(t *Token) { t.Expires = t.Created.Add(-time.Second) },
+		"expiry":        func(t *Token) { t.Expires = t.Created.Add(-time.Second) },
 	} {
 		bad := token
 		change(&bad)
