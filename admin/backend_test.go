@@ -76,7 +76,7 @@ func (c *fakeCluster) Forecast(ctx context.Context, s api.Scenario) (api.Forecas
 			ID: "westeurope", Name: "West Europe", Before: 0.6, After: 1,
 			Load: &api.ForecastLoad{Before: 78, After: &after, Limit: 100, Over: true, Basis: "requests"},
 		}},
-		Warnings: []string{"West Europe would get 1.7 times its present clients: 130 % of its capacity"}, Text: "40 % of the clients go elsewhere",
+		Warnings: []string{"West Europe would get 1.7 times as many clients as now and run at 130 % of its capacity"}, Text: "40 % of the clients move",
 	}, err
 }
 

@@ -325,7 +325,7 @@ func TestWarnings(t *testing.T) {
 		"no gateways":      {head + "locations: [{name: West US 2}]", `warning: locations[0]: "West US 2" has no gateways`},
 		"never healthy":    {head + "locations: [{name: West US 2, minHealthyGateways: 2, gateways: [{name: g, addresses: [192.0.2.1]}]}]", "warning: locations[0].minHealthyGateways: 2 is more than the number of gateways (1)"},
 		"monitor in vain":  {head + "profiles: [{name: a, trafficRoutingMethod: Weighted, monitorConfig: {}, endpoints: [{name: x, target: 192.0.2.1, alwaysServe: true}]}]", "warning: profiles[0].monitorConfig: has no effect"},
-		"a family is lost": {head + "profiles: [{name: a, trafficRoutingMethod: Priority, endpoints: [{name: x, profile: b}, {name: y, target: 192.0.2.2}]}, {name: b, trafficRoutingMethod: MultiValue, endpoints: [{name: x, target: 192.0.2.1}, {name: y, target: \"2001:db8::1\"}]}]", "warning: profiles[0].endpoints: AAAA is not answered"},
+		"a family is lost": {head + "profiles: [{name: a, trafficRoutingMethod: Priority, endpoints: [{name: x, profile: b}, {name: y, target: 192.0.2.2}]}, {name: b, trafficRoutingMethod: MultiValue, endpoints: [{name: x, target: 192.0.2.1}, {name: y, target: \"2001:db8::1\"}]}]", "warning: profiles[0].endpoints: AAAA queries get an empty answer"},
 	} {
 		s := mustCompile(t, c.text)
 		if len(s.Warnings) == 0 || !strings.Contains(s.Warnings[0].String(), c.want) {

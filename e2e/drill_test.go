@@ -281,8 +281,8 @@ func (w drillWorld) checkLate(t *testing.T, of *region, got drillReport) {
 func (w drillWorld) documents(t *testing.T, id string, got drillReport) {
 	t.Helper()
 	want := []string{
-		fmt.Sprintf("Relayed %d requests from %d networks: they would have failed in a real loss.", got.Late.Relayed, got.Late.Networks),
-		"Verdict: met",
+		fmt.Sprintf("Relayed %d requests from %d networks, which would have failed in a real loss of the location.", got.Late.Relayed, got.Late.Networks),
+		"Result: met",
 	}
 	for _, r := range w.regions {
 		out := run(t, "meridian", "--server", r.server(), "drill", "report", id)

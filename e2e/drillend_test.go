@@ -109,7 +109,7 @@ func (c *cluster) drillURL(t *testing.T) {
 	})
 	bad.Store(true)
 	t.Logf("over everywhere %v after the signal turned bad", c.on(t, of, abortTime))
-	c.ended(t, id, "aborted", "signal shop", "answers 500, wanted 200", c.regions...)
+	c.ended(t, id, "aborted", "signal shop", "returned 500, expected 200", c.regions...)
 }
 
 // drillMetric ends a drill by a metric of one node.
@@ -130,7 +130,7 @@ func (c *cluster) drillMetric(t *testing.T) {
 		_ = resp.Body.Close() // empty
 	}
 	t.Logf("over everywhere %v after the metric turned bad", c.on(t, of, abortTime))
-	c.ended(t, id, "aborted", "signal signal-1", "wanted < 1000", c.regions...)
+	c.ended(t, id, "aborted", "signal signal-1", "expected < 1000", c.regions...)
 }
 
 // drillBlocked has a blocking signal refuse a drill.
@@ -139,7 +139,7 @@ func (c *cluster) drillBlocked(t *testing.T) {
 	defer s.Close()
 	o := api.DrillOrder{Location: c.regions[1].id, For: "1m", Block: api.List[api.DrillSignal]{{Name: "quiet", URL: s.URL}}}
 	_, err := c.regions[1].api.StartDrill(t.Context(), o, api.Terms{Reason: "test"})
-	if err == nil || !strings.Contains(err.Error(), "blocking signal quiet is red") || !strings.Contains(err.Error(), "answers 404, wanted 200") {
+	if err == nil || !strings.Contains(err.Error(), "blocking signal quiet is red") || !strings.Contains(err.Error(), "returned 404, expected 200") {
 		t.Errorf("got %v, want a refusal that tells of the signal", err)
 	}
 }

@@ -121,7 +121,7 @@ func (c *cluster) drillCapacity(t *testing.T) {
 	load := startDrillClients(c.regions)
 	defer load.stop()
 	order := api.DrillOrder{Location: of.id, For: "10m"}
-	numbers := regexp.MustCompile(`load ([0-9,]+) rps > 40 rps of the remaining`)
+	numbers := regexp.MustCompile(`the load of ([0-9,]+) rps would exceed the remaining locations' capacity of 40 rps`)
 	eventually(t, startTime, "a drill being refused for want of capacity", func() (bool, string) {
 		dry, err := of.api.StartDrill(t.Context(), order, api.Terms{Reason: "test", DryRun: true})
 		seen := fmt.Sprintf("%v %+v", err, dry.Findings)

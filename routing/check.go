@@ -57,21 +57,21 @@ func (c *checker) warn(p *Profile, e *Endpoint, field string, value any, format 
 // within reports a number outside [low, high].
 func (c *checker) within(p *Profile, e *Endpoint, field string, value, low, high int) {
 	if value < low || value > high {
-		c.add(p, e, field, value, "want %d to %d", low, high)
+		c.add(p, e, field, value, "must be between %d and %d", low, high)
 	}
 }
 
 func (c *checker) locationNames() {
 	if len(c.plan.Locations) > int(NoLocation) {
-		c.issues = append(c.issues, Issue{Field: "locations", Value: strconv.Itoa(len(c.plan.Locations)), Problem: fmt.Sprintf("want at most %d", NoLocation)})
+		c.issues = append(c.issues, Issue{Field: "locations", Value: strconv.Itoa(len(c.plan.Locations)), Problem: fmt.Sprintf("must have at most %d entries", NoLocation)})
 	}
 	for i := range c.plan.Locations {
 		l := &c.plan.Locations[i]
 		if !l.Name.Valid() {
-			c.issues = append(c.issues, Issue{Field: "locations", Value: string(l.Name), Problem: "want letters a to z and digits only"})
+			c.issues = append(c.issues, Issue{Field: "locations", Value: string(l.Name), Problem: "must contain only the letters a to z and digits"})
 		}
 		if c.locations[l.Name] != nil {
-			c.issues = append(c.issues, Issue{Field: "locations", Value: l.Display, Problem: fmt.Sprintf("another location has the id %q too", l.Name)})
+			c.issues = append(c.issues, Issue{Field: "locations", Value: l.Display, Problem: fmt.Sprintf("another location already has the ID %q", l.Name)})
 		}
 		c.locations[l.Name] = l
 	}
@@ -81,7 +81,7 @@ func (c *checker) profileNames() {
 	for i := range c.plan.Profiles {
 		p := &c.plan.Profiles[i]
 		if c.profiles[p.Name] != nil {
-			c.add(p, nil, "name", p.Name, "another profile has this name too")
+			c.add(p, nil, "name", p.Name, "another profile already has this name")
 		}
 		c.profiles[p.Name] = p
 	}
@@ -89,25 +89,25 @@ func (c *checker) profileNames() {
 
 func (c *checker) profile(p *Profile) {
 	if p.Method >= methodCount {
-		c.add(p, nil, "trafficRoutingMethod", p.Method, "want one of %v", Methods())
+		c.add(p, nil, "trafficRoutingMethod", p.Method, "must be one of %v", Methods())
 		return
 	}
 	if p.TTL > math.MaxInt32 {
-		c.add(p, nil, "ttl", p.TTL, "want 0 to %d seconds", math.MaxInt32)
+		c.add(p, nil, "ttl", p.TTL, "must be between 0 and %d seconds", math.MaxInt32)
 	}
 	if len(p.Endpoints) > MaxEndpoints {
-		c.add(p, nil, "endpoints", len(p.Endpoints), "want at most %d", MaxEndpoints)
+		c.add(p, nil, "endpoints", len(p.Endpoints), "must have at most %d entries", MaxEndpoints)
 	}
 	names := map[EndpointName]bool{}
 	targets := map[Target]EndpointName{}
 	for i := range p.Endpoints {
 		e := &p.Endpoints[i]
 		if names[e.Name] {
-			c.add(p, e, "name", e.Name, "another endpoint of the profile has this name too")
+			c.add(p, e, "name", e.Name, "another endpoint in this profile already has this name")
 		}
 		names[e.Name] = true
 		if first, twice := targets[e.Target]; twice && e.Target.Kind == TargetAddress {
-			c.add(p, e, "target", e.Target.Addr, "endpoint %q has this address too: one profile may hold it once", first)
+			c.add(p, e, "target", e.Target.Addr, "endpoint %q already has this address; an address can appear only once in a profile", first)
 		}
 		targets[e.Target] = e.Name
 		c.target(p, e)
@@ -123,11 +123,11 @@ func (c *checker) target(p *Profile, e *Endpoint) {
 	switch t := &e.Target; t.Kind {
 	case TargetName:
 		if t.Name == "" {
-			c.add(p, e, "target", "", "want a host name or an IP address")
+			c.add(p, e, "target", "", "must be a host name or an IP address")
 		}
 	case TargetAddress:
 		if !t.Addr.IsValid() || t.Addr.Is4In6() || t.Addr.Zone() != "" {
-			c.add(p, e, "target", t.Addr, "want a plain IPv4 or IPv6 address")
+			c.add(p, e, "target", t.Addr, "must be an IPv4 or IPv6 address that is not IPv4-mapped and has no zone")
 		}
 	case TargetLocation, TargetGateway:
 		if c.locations[t.Location] == nil {
@@ -138,7 +138,7 @@ func (c *checker) target(p *Profile, e *Endpoint) {
 			c.add(p, e, "profile", t.Profile, "no such profile")
 		}
 		if e.Serve != ServeProbed {
-			c.add(p, e, "alwaysServe", "Enabled", "not allowed on a nested profile: its health is the child's")
+			c.add(p, e, "alwaysServe", "Enabled", "not allowed for a nested profile, whose health depends on its own endpoints")
 		}
 	}
 }
@@ -186,7 +186,7 @@ func (c *checker) nesting() {
 	for i := range c.plan.Profiles {
 		p := &c.plan.Profiles[i]
 		if d := visit(p.Name, nil); d == MaxDepth+1 {
-			c.add(p, nil, "endpoints", "", "nested %d deep: want at most %d", d, MaxDepth)
+			c.add(p, nil, "endpoints", "", "profiles are nested %d levels deep, but the limit is %d", d, MaxDepth)
 		}
 	}
 }
@@ -208,7 +208,7 @@ func (c *checker) kinds(p *Profile) {
 		}
 	}
 	if name != "" && address != "" {
-		c.add(p, nil, "endpoints", "", "endpoint %q answers a name and endpoint %q addresses: want one kind, or flatten: true to answer the names' addresses", name, address)
+		c.add(p, nil, "endpoints", "", "endpoint %q is a host name, but endpoint %q has IP addresses; use only one kind, or set flatten: true to resolve host names to addresses", name, address)
 	}
 }
 
@@ -297,11 +297,11 @@ func (c *checker) families(p *Profile) {
 	switch {
 	case f.every == f.some:
 	case !f.every.IPv4 && !f.every.IPv6:
-		c.add(p, nil, "endpoints", "", "IPv4 endpoints (%s) and IPv6 endpoints (%s) are mixed, so no question could be answered for all clients: want one family, MultiValue, or partialFamilies: true", v4, v6)
+		c.add(p, nil, "endpoints", "", "IPv4 endpoints (%s) and IPv6 endpoints (%s) are mixed, so neither A nor AAAA queries could be answered for all clients; use one address family, use the MultiValue method, or set partialFamilies: true", v4, v6)
 	case f.every.IPv4:
-		c.warn(p, nil, "endpoints", "", "AAAA is not answered: only %s has an IPv6 address", v6)
+		c.warn(p, nil, "endpoints", "", "AAAA queries get an empty answer, because only some endpoints have an IPv6 address (%s)", v6)
 	default:
-		c.warn(p, nil, "endpoints", "", "A is not answered: only %s has an IPv4 address", v4)
+		c.warn(p, nil, "endpoints", "", "A queries get an empty answer, because only some endpoints have an IPv4 address (%s)", v4)
 	}
 }
 
@@ -318,10 +318,10 @@ func (c *checker) minimums(p *Profile) {
 			value int
 		}{{"minChildEndpoints", e.MinChild}, {"minChildEndpointsIPv4", e.MinChildIPv4}, {"minChildEndpointsIPv6", e.MinChildIPv6}} {
 			if m.value < 0 {
-				c.add(p, e, m.field, m.value, "want 1 or more")
+				c.add(p, e, m.field, m.value, "must be at least 1")
 			}
 			if m.value > n {
-				c.warn(p, e, m.field, m.value, "the child has %d endpoints only: it will always be Degraded", n)
+				c.warn(p, e, m.field, m.value, "the nested profile has only %d endpoints, so this endpoint will always be Degraded", n)
 			}
 		}
 	}

@@ -173,16 +173,16 @@ func TestClientTableRefusals(t *testing.T) {
 	}{
 		{"no class", nil, nil, "the client table has 0 classes, but must have between 1 and 65535"},
 		{"too many classes", nil, make([]ClassInfo, MaxClasses+1), "the client table has 65536 classes, but must have between 1 and 65535"},
-		{"class out of range", []Block{{p("10.0.0.0/8"), 1}}, one, "client table: block 10.0.0.0/8 of class 1: want a masked prefix of 32 bits and a class below 1"},
+		{"class out of range", []Block{{p("10.0.0.0/8"), 1}}, one, "client table: block 10.0.0.0/8 of class 1: must be a masked prefix of 32 bits and have a class below 1"},
 		{"unsorted", []Block{{p("11.0.0.0/8"), 0}, {p("10.0.0.0/8"), 0}}, one, "client table: block 10.0.0.0/8 overlaps an earlier one or is out of order"},
 		{"the same twice", []Block{{p("10.0.0.0/8"), 0}, {p("10.0.0.0/8"), 0}}, one, "client table: block 10.0.0.0/8 overlaps an earlier one or is out of order"},
 		{"overlapping", []Block{{p("10.0.0.0/8"), 0}, {p("10.255.0.0/16"), 0}}, one, "client table: block 10.255.0.0/16 overlaps an earlier one or is out of order"},
 		{"overlapping at the end of the space", []Block{{p("255.0.0.0/8"), 0}, {p("255.255.255.255/32"), 0}}, one, "client table: block 255.255.255.255/32 overlaps an earlier one or is out of order"},
 		{"overlapping at the end of IPv6", []Block{{p("ff00::/8"), 0}, {p("ffff::/16"), 0}}, one, "client table: block ffff::/16 overlaps an earlier one or is out of order"},
 		{"after everything", []Block{{p("::/0"), 0}, {p("::/0"), 0}}, one, "client table: block ::/0 overlaps an earlier one or is out of order"},
-		{"unmasked", []Block{{netip.PrefixFrom(netip.MustParseAddr("10.0.0.1"), 8), 0}}, one, "client table: block 10.0.0.1/8 of class 0: want a masked prefix of 32 bits and a class below 1"},
-		{"no prefix", []Block{{}}, one, "client table: block invalid Prefix of class 0: want a masked prefix of 128 bits and a class below 1"},
-		{"IPv4 after IPv6", []Block{{p("2001:db8::/32"), 0}, {p("10.0.0.0/8"), 0}}, one, "client table: block 10.0.0.0/8 of class 0: want a masked prefix of 128 bits and a class below 1"},
+		{"unmasked", []Block{{netip.PrefixFrom(netip.MustParseAddr("10.0.0.1"), 8), 0}}, one, "client table: block 10.0.0.1/8 of class 0: must be a masked prefix of 32 bits and have a class below 1"},
+		{"no prefix", []Block{{}}, one, "client table: block invalid Prefix of class 0: must be a masked prefix of 128 bits and have a class below 1"},
+		{"IPv4 after IPv6", []Block{{p("2001:db8::/32"), 0}, {p("10.0.0.0/8"), 0}}, one, "client table: block 10.0.0.0/8 of class 0: must be a masked prefix of 128 bits and have a class below 1"},
 	} {
 		if _, err := NewClientTable(slices.Values(tt.blocks), tt.classes); err == nil || err.Error() != tt.want {
 			t.Errorf("%s: got %v, want %s", tt.row, err, tt.want)

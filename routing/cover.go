@@ -41,7 +41,7 @@ func (c *covering) end() word128 { return pow2(c.width) }
 func (c *covering) place(b Block) error {
 	p := b.Prefix
 	if !p.IsValid() || p != p.Masked() || p.Addr().BitLen() != c.width || int(b.Class) >= c.classes {
-		return fmt.Errorf("client table: block %v of class %d: want a masked prefix of %d bits and a class below %d", p, b.Class, c.width, c.classes)
+		return fmt.Errorf("client table: block %v of class %d: must be a masked prefix of %d bits and have a class below %d", p, b.Class, c.width, c.classes)
 	}
 	first := number(p.Addr())
 	if c.some && (c.next == c.end() || first.less(c.next)) {

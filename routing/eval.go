@@ -17,7 +17,7 @@ func (s *Snapshot) eval(id nodeID, members []uint8, k *key, t *Step) option {
 		return c.spread(members, k, t)
 	case c.top() == TierOff:
 		o := s.nothing(n)
-		t.note("nothing can be answered: %s", o.reason)
+		t.note("no endpoint can be returned (%s)", o.reason)
 		return o
 	}
 	return n.algorithm.answer(&c, k, t)
@@ -32,10 +32,10 @@ func (s *Snapshot) evalPlace(id nodeID, k *key, t *Step) option {
 		return off()
 	}
 	i := below(mix(k.draw^s.nodes[id].place.seed^saltRing), n)
-	t.note("drew %d of its %d answers", i+1, n)
+	t.note("picked answer %d of %d at random", i+1, n)
 	for _, m := range st.rings.ring[f] {
 		if m.warmup > 0 {
-			t.note("%s is warming up: it is in %d/%d of them", m.label(), m.warmup, WarmupSteps)
+			t.note("%s is warming up and appears in %d/%d of the answers", m.label(), m.warmup, WarmupSteps)
 		}
 	}
 	set := st.rings.set(f, i)

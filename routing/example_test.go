@@ -22,14 +22,14 @@ func ExampleSnapshot_Explain() {
 	// Output:
 	// shop for client 203.0.113.0/24 (block 203.0.113.0/24, [DE GEO-EU WORLD])
 	//   shop (Geographic)
-	//     germany              Degraded          degraded   maps [DE]; skipped: others are available
-	//   * europe               Online            available  maps [GEO-EU]
-	//     world                Online            available  maps [WORLD]
+	//     germany              Degraded          degraded   mapped to [DE]; skipped because other endpoints are in tier available
+	//   * europe               Online            available  mapped to [GEO-EU]
+	//     world                Online            available  mapped to [WORLD]
 	//     europe: client is in GEO-EU
 	//   shop-europe (Weighted)
 	//   * blue                 Online            available  weight 80
-	//     green                Disabled          drill      weight 20; skipped: others are available
-	//     old                  Disabled          off        weight 10; off: left out of all answers
+	//     green                Disabled          drill      weight 20; skipped because other endpoints are in tier available
+	//     old                  Disabled          off        weight 10; never returned while it is off
 	//     blue: the only candidate
 	// => 198.51.100.20  ttl 30  scope /24  reason available  from shop-europe/blue
 }

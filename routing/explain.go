@@ -73,7 +73,7 @@ func (s *Snapshot) newStep(id nodeID, members []uint8, k *key) Step {
 	n := s.nodes[id].profile
 	step := Step{Name: string(n.Name), Method: n.Method.String()}
 	if members != nil {
-		step.Name, step.Method = fmt.Sprintf("%d equals of %s", len(members), n.Name), "spread"
+		step.Name, step.Method = fmt.Sprintf("%d equally ranked endpoints of %s", len(members), n.Name), "spread"
 	}
 	c := s.contest(n, k)
 	for i := range n.Endpoints {
@@ -83,7 +83,7 @@ func (s *Snapshot) newStep(id nodeID, members []uint8, k *key) Step {
 			Tier:     c.endpoints[i].tier.String(),
 		})
 		if c.endpoints[i].tier != s.profile[n.id].endpoints[i].tier {
-			step.note("%s sheds this client", n.Endpoints[i].Name)
+			step.note("%s is being drained for this client", n.Endpoints[i].Name)
 		}
 	}
 	return step
@@ -103,9 +103,9 @@ func (t *Step) close() {
 	}
 	for i := range t.Candidates {
 		c := &t.Candidates[i]
-		why := "skipped: others are " + top
+		why := "skipped because other endpoints are in tier " + top
 		if c.Tier == TierOff.String() {
-			why = "off: left out of all answers"
+			why = "never returned while it is off"
 		}
 		switch {
 		case c.Chosen || c.Tier == top:

@@ -87,14 +87,14 @@ func (c *contest) explore(info *ClassInfo, usual option, k *key, t *Step) option
 	}
 	name := c.snapshot.plan.Locations[info.Explore].Name
 	if !c.canExplore(members) {
-		t.note("%s is not explored because it is not fully available", name)
+		t.note("%s gets no exploration queries because it is not fully available", name)
 		return usual
 	}
 	o := c.equal(members, TierAvailable)
 	if o == usual {
 		return usual
 	}
-	t.note("%.3g%% of this client's queries explore %s", 100*c.snapshot.plan.Exploration, name)
+	t.note("%.3g%% of this client's queries are sent to %s to measure its latency", 100*c.snapshot.plan.Exploration, name)
 	if t != nil {
 		t.Explore = name
 		for i := range t.Candidates {
@@ -104,7 +104,7 @@ func (c *contest) explore(info *ClassInfo, usual option, k *key, t *Step) option
 	if !k.explore {
 		return usual
 	}
-	t.choose(c.at(TierAvailable, members)[0], "chosen because this query explores")
+	t.choose(c.at(TierAvailable, members)[0], "chosen for this query to measure its latency")
 	k.explored = true
 	return o
 }

@@ -118,7 +118,7 @@ func TestExplorationLimitsTheScope(t *testing.T) {
 func TestExplorationIsExplainedAndDoesNotAllocate(t *testing.T) {
 	b := exploringBed(t, "profile p Performance\n a @eu\n b 192.0.2.1 in=us\n c 192.0.2.2 in=us")
 	s, q := b.publish(), Query{Client: client(t, "de", 0)}
-	if got, want := s.Explain(&q).String(), "10% of this client's queries explore us"; !strings.Contains(got, want) {
+	if got, want := s.Explain(&q).String(), "10% of this client's queries are sent to us to measure its latency"; !strings.Contains(got, want) {
 		t.Errorf("got no %q in\n%s", want, got)
 	}
 	var d Decision

@@ -61,9 +61,9 @@ func ParseGeoCode(s string) (GeoCode, error) {
 	case s == "UK":
 		return "", fmt.Errorf("geographic code %q: the code of the United Kingdom is GB", s)
 	case s != strings.ToUpper(s):
-		return "", fmt.Errorf("geographic code %q: want upper case, %q", s, strings.ToUpper(s))
+		return "", fmt.Errorf("geographic code %q: must be uppercase (%q)", s, strings.ToUpper(s))
 	}
-	return "", fmt.Errorf("geographic code %q: want WORLD, a grouping (GEO-EU), a country (DE) or a state of AU, CA or US (US-WA)", s)
+	return "", fmt.Errorf("geographic code %q: must be WORLD, a regional grouping (GEO-EU), a country (DE) or a state of AU, CA or US (US-WA)", s)
 }
 
 // Parent returns the code one step coarser, and "" for World and for codes

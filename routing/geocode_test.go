@@ -98,14 +98,14 @@ func TestGeoHierarchy(t *testing.T) {
 func TestGeoCodeRefusals(t *testing.T) {
 	tests := []struct{ row, code, want string }{
 		{"UK is not a code", "UK", `geographic code "UK": the code of the United Kingdom is GB`},
-		{"lower case", "de", `geographic code "de": want upper case, "DE"`},
-		{"unknown country", "QQ", `geographic code "QQ": want WORLD, a grouping (GEO-EU), a country (DE) or a state of AU, CA or US (US-WA)`},
-		{"unknown grouping", "GEO-QQ", `geographic code "GEO-QQ": want WORLD, a grouping (GEO-EU), a country (DE) or a state of AU, CA or US (US-WA)`},
-		{"state of a country without states", "DE-BE", `geographic code "DE-BE": want WORLD, a grouping (GEO-EU), a country (DE) or a state of AU, CA or US (US-WA)`},
-		{"state of another country", "US-QC", `geographic code "US-QC": want WORLD, a grouping (GEO-EU), a country (DE) or a state of AU, CA or US (US-WA)`},
-		{"empty", "", `geographic code "": want WORLD, a grouping (GEO-EU), a country (DE) or a state of AU, CA or US (US-WA)`},
-		{"no state", "US-", `geographic code "US-": want WORLD, a grouping (GEO-EU), a country (DE) or a state of AU, CA or US (US-WA)`},
-		{"two codes", "DE FR", `geographic code "DE FR": want WORLD, a grouping (GEO-EU), a country (DE) or a state of AU, CA or US (US-WA)`},
+		{"lower case", "de", `geographic code "de": must be uppercase ("DE")`},
+		{"unknown country", "QQ", `geographic code "QQ": must be WORLD, a regional grouping (GEO-EU), a country (DE) or a state of AU, CA or US (US-WA)`},
+		{"unknown grouping", "GEO-QQ", `geographic code "GEO-QQ": must be WORLD, a regional grouping (GEO-EU), a country (DE) or a state of AU, CA or US (US-WA)`},
+		{"state of a country without states", "DE-BE", `geographic code "DE-BE": must be WORLD, a regional grouping (GEO-EU), a country (DE) or a state of AU, CA or US (US-WA)`},
+		{"state of another country", "US-QC", `geographic code "US-QC": must be WORLD, a regional grouping (GEO-EU), a country (DE) or a state of AU, CA or US (US-WA)`},
+		{"empty", "", `geographic code "": must be WORLD, a regional grouping (GEO-EU), a country (DE) or a state of AU, CA or US (US-WA)`},
+		{"no state", "US-", `geographic code "US-": must be WORLD, a regional grouping (GEO-EU), a country (DE) or a state of AU, CA or US (US-WA)`},
+		{"two codes", "DE FR", `geographic code "DE FR": must be WORLD, a regional grouping (GEO-EU), a country (DE) or a state of AU, CA or US (US-WA)`},
 	}
 	for _, tt := range tests {
 		if _, err := ParseGeoCode(tt.code); err == nil || err.Error() != tt.want {

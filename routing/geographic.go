@@ -14,17 +14,17 @@ import (
 func (c *contest) geographic(k *key, t *Step) option {
 	chain := c.snapshot.chains[c.snapshot.clients.Info(k.class).Geo]
 	for e := range c.n.Endpoints {
-		t.remark(uint8(e), "maps %v", c.n.Endpoints[e].Geo)
+		t.remark(uint8(e), "mapped to %v", c.n.Endpoints[e].Geo)
 	}
 	if e, code, ok := c.geoRounds().match(chain, c.n.mapping); ok {
 		t.choose(e, "client is in %s", code)
 		return c.option(e)
 	}
 	if c.n.Strict {
-		t.note("no mapping holds any of %v", chain)
+		t.note("no endpoint is mapped to any of %v", chain)
 		return noMatch()
 	}
-	t.note("no candidate maps any of %v: dealt evenly over all", chain)
+	t.note("no candidate is mapped to any of %v, so clients are spread evenly over all candidates", chain)
 	return c.equal(c.n.everyone, c.top())
 }
 
@@ -94,20 +94,20 @@ func (c *checker) geo(p *Profile) {
 	for i := range p.Endpoints {
 		e := &p.Endpoints[i]
 		if len(e.Geo) == 0 {
-			c.add(p, e, "geoMapping", "", "required under Geographic: at least one code")
+			c.add(p, e, "geoMapping", "", "the Geographic method requires at least one code for each endpoint")
 		}
 		for _, code := range e.Geo {
 			if _, err := ParseGeoCode(string(code)); err != nil {
 				c.add(p, e, "geoMapping", code, "%v", err)
 			}
 			if first, taken := owner[code]; taken {
-				c.add(p, e, "geoMapping", code, "endpoint %q has this code too: a code belongs to one endpoint", first)
+				c.add(p, e, "geoMapping", code, "endpoint %q already has this code; a code can be mapped to only one endpoint", first)
 			}
 			owner[code] = e.Name
 		}
 	}
 	if _, all := owner[World]; p.Strict && !all && !p.NoMatchNoData && len(p.Endpoints) > 0 {
-		c.add(p, nil, "geographic", "strict", "clients outside every mapping would get no answer: map %s, or accept that with noMatch: nodata", World)
+		c.add(p, nil, "geographic", "strict", "clients that match no geoMapping would get no answer; map %s to an endpoint, or set noMatch: nodata to allow this", World)
 	}
 }
 

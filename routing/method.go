@@ -83,7 +83,7 @@ func ParseMethod(s string) (Method, error) {
 			return Method(m), nil
 		}
 	}
-	return 0, fmt.Errorf("traffic-routing method %q: want one of %v", s, Methods())
+	return 0, fmt.Errorf("traffic-routing method %q: must be one of %v", s, Methods())
 }
 
 // String returns the method's name.

@@ -14,7 +14,7 @@ func (c *contest) multiValue(k *key, t *Step) option {
 	start := below(mix(k.draw^c.n.seed^saltRing), n)
 	set := r.set(f, start)
 	for _, e := range set.Endpoints {
-		t.choose(uint8(e-c.n.first), "in the window that starts at place %d of the ring", start+1)
+		t.choose(uint8(e-c.n.first), "among the endpoints returned in rotation, starting at position %d", start+1)
 	}
 	return option{Choice(c.snapshot.dynamic.byKey[set.key()]), reasonOf(tiers[f])}
 }
@@ -59,7 +59,7 @@ func (c *checker) multiValue(p *Profile) {
 	for i := range p.Endpoints {
 		e := &p.Endpoints[i]
 		if e.Target.Kind != TargetAddress {
-			c.add(p, e, "target", e.Target.display(), "MultiValue endpoints are IPv4 or IPv6 addresses")
+			c.add(p, e, "target", e.Target.display(), "must be an IPv4 or IPv6 address in a MultiValue profile")
 		}
 	}
 }

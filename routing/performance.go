@@ -26,7 +26,7 @@ func (c *contest) performance(k *key, t *Step) option {
 		rank += len(near)
 	}
 	if nearest == nil {
-		t.note("no distance is known for this client: dealt evenly over all candidates")
+		t.note("no latency is known for this client, so such clients are spread evenly over all candidates")
 		nearest = c.n.everyone
 	}
 	return c.explore(&info, c.equal(nearest, top), k, t)
@@ -36,7 +36,7 @@ func (c *contest) performance(k *key, t *Step) option {
 func (c *contest) noteNearest(candidates []uint8, t *Step) {
 	elsewhere := func(e uint8) bool { return c.n.where[e] != c.n.where[candidates[0]] }
 	if t == nil || !slices.ContainsFunc(candidates, elsewhere) {
-		t.choose(candidates[0], "first location in the client's ranking that has a candidate")
+		t.choose(candidates[0], "the candidate with the lowest latency for this client")
 		return
 	}
 	names := make([]string, 0, len(candidates))
@@ -44,7 +44,7 @@ func (c *contest) noteNearest(candidates []uint8, t *Step) {
 		t.Candidates[e].Chosen = true
 		names = append(names, string(c.n.Endpoints[e].Name))
 	}
-	t.note("%s: in locations that are equally near: their clients are dealt evenly over them", strings.Join(names, ", "))
+	t.note("%s are in equally near locations, so clients are spread evenly over them", strings.Join(names, ", "))
 }
 
 // performancePick has an option for each location with a candidate, and one for
@@ -134,7 +134,7 @@ func (c *checker) places(p *Profile) {
 		name := cmp.Or(e.Location, e.Target.Location)
 		switch {
 		case name == "":
-			c.add(p, e, "endpointLocation", "", "required under Performance: say where the endpoint is")
+			c.add(p, e, "endpointLocation", "", "the Performance method requires the location of each endpoint")
 		case c.locations[name] == nil:
 			c.add(p, e, "endpointLocation", name, "no such location")
 		}

@@ -32,7 +32,7 @@ func TestEquallyNear(t *testing.T) {
 		"* here                 Online            available  rank 1 for this client",
 		"* there                Online            available  rank 1 for this client",
 		"  away                 Online            available  rank 3 for this client",
-		"here, there: in locations that are equally near: their clients are dealt evenly over them",
+		"here, there are in equally near locations, so clients are spread evenly over them",
 	} {
 		if !strings.Contains(trace, want) {
 			t.Errorf("got no %q in\n%s", want, trace)

@@ -13,7 +13,7 @@ func (c *contest) priority(_ *key, t *Step) option {
 	top := c.top()
 	i := slices.IndexFunc(c.n.order, func(e uint8) bool { return c.endpoints[e].tier == top })
 	best := c.n.order[i]
-	t.choose(best, "lowest priority number of the candidates")
+	t.choose(best, "the candidate with the lowest priority number")
 	return c.equal(c.n.peers[best], top)
 }
 

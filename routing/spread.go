@@ -11,7 +11,7 @@ func (c *contest) spread(members []uint8, k *key, t *Step) option {
 	candidates := c.at(tier, members)
 	options, hashes := c.spreadTable(candidates)
 	i := spreadOver(hashes, k, c.n.seed)
-	t.choose(candidates[i], "dealt evenly over %d equals", len(candidates))
+	t.choose(candidates[i], "clients are spread evenly over %d equally ranked endpoints", len(candidates))
 	return options[i]
 }
 

@@ -11,12 +11,12 @@ func (c *contest) subnet(k *key, t *Step) option {
 	at := -1
 	w, f := number(k.addr), familyOf(k.addr)
 	for _, e := range c.n.everyone {
-		t.remark(e, "%d ranges of its own", len(c.n.Endpoints[e].Subnets))
+		t.remark(e, "address ranges: %d", len(c.n.Endpoints[e].Subnets))
 	}
 	for _, sp := range c.n.spans[f] {
 		if !w.less(sp.first) && !sp.last.less(w) {
 			at = int(sp.ordinal)
-			t.remark(sp.ordinal, "one of its ranges holds the client")
+			t.remark(sp.ordinal, "one of its ranges contains the client")
 		}
 	}
 	return c.forRange(at, t)
@@ -36,13 +36,13 @@ func (c *contest) forRange(e int, t *Step) option {
 	}
 	switch {
 	case own > TierOff && own >= rest:
-		t.choose(uint8(e), "has the client's range and is at least as available as the fallback")
+		t.choose(uint8(e), "matches the client's address and is at least as healthy as the fallback")
 		return c.option(uint8(e))
 	case rest > TierOff:
-		t.note("the fallback takes clients without an available range")
+		t.note("no available endpoint has a range that contains the client, so the fallback is used")
 		return c.equal(fallback, rest)
 	}
-	t.note("no range holds the client and no fallback is on")
+	t.note("no enabled endpoint has a range that contains the client, and there is no enabled fallback")
 	return noMatch()
 }
 
@@ -175,7 +175,7 @@ func (c *checker) subnets(p *Profile) {
 	}
 	fallback := slices.ContainsFunc(p.Endpoints, func(e Endpoint) bool { return len(e.Subnets) == 0 })
 	if len(p.Endpoints) > 0 && !fallback && !p.NoMatchNoData {
-		c.add(p, nil, "endpoints", "", "clients outside every range would get no answer: leave one endpoint without subnets, or accept that with noMatch: nodata")
+		c.add(p, nil, "endpoints", "", "clients outside every range would get no answer; leave one endpoint without subnets, or set noMatch: nodata to allow this")
 	}
 }
 
@@ -186,7 +186,7 @@ func (c *checker) ranges(p *Profile) []ownedRange {
 		e := &p.Endpoints[i]
 		for _, r := range e.Subnets {
 			if !r.First.IsValid() || r.First.BitLen() != r.Last.BitLen() || r.Last.Less(r.First) {
-				c.add(p, e, "subnets", fmt.Sprintf("%v-%v", r.First, r.Last), "want first and last of one family, first not after last")
+				c.add(p, e, "subnets", fmt.Sprintf("%v-%v", r.First, r.Last), "first and last must be in the same address family, and first must not be greater than last")
 				continue
 			}
 			all = append(all, ownedRange{r, e})

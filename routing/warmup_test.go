@@ -89,7 +89,7 @@ func TestWarmupIsExplained(t *testing.T) {
 	gateways[1].Warmup = 6
 	b.gateways(0, gateways...)
 	got := b.publish().Explain(&Query{Client: client(t, "de", 0)}).String()
-	if want := "203.0.113.2 is warming up: it is in 6/16 of them"; !strings.Contains(got, want) {
+	if want := "203.0.113.2 is warming up and appears in 6/16 of the answers"; !strings.Contains(got, want) {
 		t.Errorf("got %s, want %q in it", got, want)
 	}
 }

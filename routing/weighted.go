@@ -20,12 +20,12 @@ func (c *contest) weighted(k *key, t *Step) option {
 	if k.subnet {
 		slot, mask := k.slot(c.n.seed, saltSlot), maskOf(candidates)
 		e := c.slots.pick(slot, &mask)
-		t.choose(e, "slot %d of %d belongs to it", slot, Slots)
+		t.choose(e, "owns the client's hash slot (%d of %d)", slot, Slots)
 		return c.option(e)
 	}
 	cum := c.cumulate(candidates)
 	i := weightAt(cum, k.deal(c.n.seed, saltSlot))
-	t.choose(candidates[i], "drawn by weight %d of %d", c.slots.weight[candidates[i]], cum[len(cum)-1])
+	t.choose(candidates[i], "picked at random with weight %d of %d", c.slots.weight[candidates[i]], cum[len(cum)-1])
 	return c.option(candidates[i])
 }
 

@@ -33,7 +33,7 @@ func TestParseScenarioEndpoint(t *testing.T) {
 func TestWriteForecast(t *testing.T) {
 	var b strings.Builder
 	writeForecast(&b, &api.Forecast{
-		Text: "67 % of the clients go elsewhere", Warnings: []string{"US is full"},
+		Text: "67 % of the clients move", Warnings: []string{"US is full"},
 		Clients: api.ForecastClients{Source: "population", Queries: 1, Missing: []string{"eu-1"}},
 		Locations: []api.ForecastLocation{
 			{ID: "eu", Name: "EU", Before: 2. / 3, Latency: api.ForecastLatency{Before: new(10.)}, Gained: new(-80.), Load: &api.ForecastLoad{Before: 60, After: new(0.), Limit: 100, Basis: "requests"}},
@@ -41,7 +41,7 @@ func TestWriteForecast(t *testing.T) {
 			{ID: "shop/a", Name: "shop/a", Before: 0.0001, After: 0.0001, Load: &api.ForecastLoad{Before: 40, Limit: 100}},
 		},
 	})
-	want := `67 % of the clients go elsewhere
+	want := `67 % of the clients move
 warning: US is full
 
 LOCATION  CLIENTS      ROUND TRIP  ITS CLIENTS  LOAD

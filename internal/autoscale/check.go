@@ -32,7 +32,7 @@ type Issue struct {
 func (s *Setting) Check() []Issue {
 	c := &checker{setting: s, multiple: s.multiple()}
 	if n := len(s.Profiles); n == 0 || n > MaxProfiles {
-		c.fail("profiles", "%d profiles: want 1 .. %d", n, MaxProfiles)
+		c.fail("profiles", "has %d profiles, but must have between 1 and %d", n, MaxProfiles)
 	}
 	c.defaults()
 	for i := range s.Profiles {
@@ -40,7 +40,7 @@ func (s *Setting) Check() []Issue {
 		c.times(i, path)
 		limited := c.capacity(p, path+".capacity")
 		if n := len(p.Rules); n > MaxRules {
-			c.fail(path+".rules", "%d rules: want at most %d", n, MaxRules)
+			c.fail(path+".rules", "has %d rules, but must have at most %d", n, MaxRules)
 			continue
 		}
 		for j := range p.Rules {
@@ -78,10 +78,10 @@ func (c *checker) defaults() {
 		switch path := fmt.Sprintf("profiles[%d]", i); {
 		case all[i].Date != nil || all[i].Weekly != nil:
 		case first >= 0:
-			c.fail(path, "neither fixedDate nor recurrence, as profiles[%d]: want one default profile", first)
+			c.fail(path, "only one profile can be the default, and profiles[%d] already is; add a fixedDate or a recurrence", first)
 		default:
 			if first = i; recurring >= 0 {
-				c.warn(path, "never active, because profiles[%d] lasts from one week to the next: want a recurrence for the time at which this one begins", recurring)
+				c.warn(path, "this profile is never active, because the recurrence of profiles[%d] lasts until another recurrence starts; add a recurrence to this profile too", recurring)
 			}
 		}
 	}
@@ -92,20 +92,20 @@ func (c *checker) times(i int, path string) {
 	p := &c.setting.Profiles[i]
 	switch {
 	case p.Date != nil && p.Weekly != nil:
-		c.fail(path+".recurrence", "beside a fixedDate: want one of them")
+		c.fail(path+".recurrence", "cannot be combined with fixedDate; remove one of them")
 		return
 	case p.Date != nil && !p.Date.End.After(p.Date.Start):
-		c.fail(path+".fixedDate.end", "%s: want a time after the start, %s", p.Date.End.Format(time.RFC3339), p.Date.Start.Format(time.RFC3339))
+		c.fail(path+".fixedDate.end", "%s: must be after the start, %s", p.Date.End.Format(time.RFC3339), p.Date.Start.Format(time.RFC3339))
 		return
 	}
 	for j := range c.setting.Profiles[:i] {
 		o := &c.setting.Profiles[j]
 		if p.Date != nil && o.Date != nil && p.Date.Start.Before(o.Date.End) && o.Date.Start.Before(p.Date.End) {
-			c.fail(path+".fixedDate", "overlaps profiles[%d], which is active from %s to %s: want one at a time", j,
+			c.fail(path+".fixedDate", "overlaps profiles[%d], which is active from %s to %s; only one profile can be active at a time", j,
 				o.Date.Start.Format(time.RFC3339), o.Date.End.Format(time.RFC3339))
 		}
 		if day, same := p.Weekly.meets(o.Weekly); same {
-			c.fail(path+".recurrence.schedule", "%s %02d:%02d is when profiles[%d] begins: want a time of its own", day, p.Weekly.Hour, p.Weekly.Minute, j)
+			c.fail(path+".recurrence.schedule", "%s %02d:%02d is also the start time of profiles[%d]; choose a different time", day, p.Weekly.Hour, p.Weekly.Minute, j)
 		}
 	}
 }
@@ -127,11 +127,11 @@ func (c *checker) capacity(p *Profile, path string) bool {
 	before := len(c.issues)
 	switch {
 	case p.Minimum < 1 || p.Minimum > MaxUnits:
-		c.fail(path+".minimum", "%d: want 1 .. %d, as a location without a unit has no load by which it could grow", p.Minimum, MaxUnits)
+		c.fail(path+".minimum", "%d: must be between 1 and %d, because a location without units has no load that could trigger a scale-out", p.Minimum, MaxUnits)
 	case p.Maximum < p.Minimum || p.Maximum > MaxUnits:
-		c.fail(path+".maximum", "%d: want %d .. %d, and not less than the minimum", p.Maximum, p.Minimum, MaxUnits)
+		c.fail(path+".maximum", "%d: must be between %d (the minimum) and %d", p.Maximum, p.Minimum, MaxUnits)
 	case p.Default < p.Minimum || p.Default > p.Maximum:
-		c.fail(path+".default", "%d: want %d .. %d, from the minimum to the maximum", p.Default, p.Minimum, p.Maximum)
+		c.fail(path+".default", "%d: must be between %d (the minimum) and %d (the maximum)", p.Default, p.Minimum, p.Maximum)
 	}
 	c.whole(p.Minimum, path+".minimum")
 	c.whole(p.Maximum, path+".maximum")
@@ -142,27 +142,27 @@ func (c *checker) capacity(p *Profile, path string) bool {
 // whole checks that a number of units is the same in each zone.
 func (c *checker) whole(n int, path string) {
 	if n%c.multiple != 0 {
-		c.fail(path, "%d: want a multiple of %d, the number of zones", n, c.multiple)
+		c.fail(path, "%d: must be a multiple of %d, the number of zones", n, c.multiple)
 	}
 }
 
 func (c *checker) rule(r *Rule, path string) {
 	grain, window, value := r.Series.Grain, r.Window, r.Action.Value
 	if grain < MinGrain || grain > MaxGrain {
-		c.fail(path+".metricTrigger.timeGrain", "%s: want %s .. %s", duration.Short(grain), duration.Short(MinGrain), duration.Short(MaxGrain))
+		c.fail(path+".metricTrigger.timeGrain", "%s: must be between %s and %s", duration.Short(grain), duration.Short(MinGrain), duration.Short(MaxGrain))
 	} else if window < grain || window/grain > MaxGrains {
-		c.fail(path+".metricTrigger.timeWindow", "%s: want %s .. %s, 1 to %d grains", duration.Short(window), duration.Short(grain), duration.Short(MaxGrains*grain), MaxGrains)
+		c.fail(path+".metricTrigger.timeWindow", "%s: must be between %s and %s (1 to %d times the timeGrain)", duration.Short(window), duration.Short(grain), duration.Short(MaxGrains*grain), MaxGrains)
 	}
 	if slices.Contains([]string{Capacity, CPUPercent, MemoryPercent, ConnectionsPercent}, r.Series.Metric) && (r.Threshold < 1 || r.Threshold > 100) {
-		c.fail(path+".metricTrigger.threshold", "%s: want 1 .. 100, as %s is in percent", figure(r.Threshold, 0), r.Series.Metric)
+		c.fail(path+".metricTrigger.threshold", "%s: must be between 1 and 100, because %s is a percentage", figure(r.Threshold, 0), r.Series.Metric)
 	}
 	if value < 1 {
-		c.fail(path+".scaleAction.value", "%d: want at least 1", value)
+		c.fail(path+".scaleAction.value", "%d: must be at least 1", value)
 	} else if r.Action.Change != PercentChangeCount {
 		c.whole(value, path+".scaleAction.value")
 	}
 	if r.Action.Cooldown < 0 || r.Action.Cooldown > MaxCooldown {
-		c.fail(path+".scaleAction.cooldown", "%s: want 0s .. %s", duration.Short(r.Action.Cooldown), duration.Short(MaxCooldown))
+		c.fail(path+".scaleAction.cooldown", "%s: must be between 0s and %s", duration.Short(r.Action.Cooldown), duration.Short(MaxCooldown))
 	}
 }
 
@@ -176,13 +176,13 @@ func (c *checker) conflicts(p *Profile, path string) {
 				continue
 			}
 			if v, both := in.common(out); both && in.below() && out.above() && in.Threshold > out.Threshold {
-				c.fail(at, "%s: rules[%d] removes units below it, and rules[%d] adds them above %s: want the two thresholds swapped, %[4]s here and %[1]s there",
+				c.fail(at, "%s: rules[%d] scales in below this value, but rules[%d] scales out above %s; swap the thresholds, so that the scale-in rule has %[4]s and the scale-out rule has %[1]s",
 					figure(in.Threshold, 0), i, j, figure(out.Threshold, 0))
 			} else if both {
-				c.fail(at, "%s: where %s is %s, rules[%d] scales out instead: want thresholds of which one holds at a time",
+				c.fail(at, "%s: when %s is %s, both this rule and the scale-out rule rules[%d] match; choose thresholds that do not overlap",
 					figure(in.Threshold, 0), in.Series.name(), figure(v, 0), j)
 			} else if late := c.late(p, in, out); late != "" {
-				c.fail(at, "%s: fewer units would scale out again by rules[%d], so that they are removed only below %s: want at most %s",
+				c.fail(at, "%s: scaling in at this value would trigger the scale-out rule rules[%d], so units are only removed below %s; set the threshold to at most %s",
 					figure(in.Threshold, 0), j, late, figure(out.Threshold*float64(p.Minimum)/float64(p.Minimum+c.multiple), 0))
 			}
 		}

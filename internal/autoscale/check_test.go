@@ -16,33 +16,33 @@ func TestCheck(t *testing.T) {
 		want   []Issue
 	}{
 		{"recommended", func(*Setting) {}, nil},
-		{"no profile", func(s *Setting) { s.Profiles = nil }, []Issue{{"profiles", "0 profiles: want 1 .. 20", false}}},
+		{"no profile", func(s *Setting) { s.Profiles = nil }, []Issue{{"profiles", "has 0 profiles, but must have between 1 and 20", false}}},
 		{"no unit", func(s *Setting) { s.Profiles[0].Minimum = 0 }, []Issue{
-			{"profiles[0].capacity.minimum", "0: want 1 .. 512, as a location without a unit has no load by which it could grow", false},
+			{"profiles[0].capacity.minimum", "0: must be between 1 and 512, because a location without units has no load that could trigger a scale-out", false},
 		}},
 		{"limits the wrong way round", func(s *Setting) { s.Profiles[0].Minimum = 5 }, []Issue{
-			{"profiles[0].capacity.maximum", "4: want 5 .. 512, and not less than the minimum", false},
+			{"profiles[0].capacity.maximum", "4: must be between 5 (the minimum) and 512", false},
 		}},
 		{"default outside", func(s *Setting) { s.Profiles[0].Default = 5 }, []Issue{
-			{"profiles[0].capacity.default", "5: want 1 .. 4, from the minimum to the maximum", false},
+			{"profiles[0].capacity.default", "5: must be between 1 (the minimum) and 4 (the maximum)", false},
 		}},
-		{"too many rules", func(s *Setting) { s.Profiles[0].Rules = make([]Rule, 11) }, []Issue{{"profiles[0].rules", "11 rules: want at most 10", false}}},
+		{"too many rules", func(s *Setting) { s.Profiles[0].Rules = make([]Rule, 11) }, []Issue{{"profiles[0].rules", "has 11 rules, but must have at most 10", false}}},
 		{"zones", func(s *Setting) { s.Multiple = 2 }, []Issue{
-			{"profiles[0].capacity.minimum", "1: want a multiple of 2, the number of zones", false},
-			{"profiles[0].rules[0].scaleAction.value", "1: want a multiple of 2, the number of zones", false},
-			{"profiles[0].rules[1].scaleAction.value", "1: want a multiple of 2, the number of zones", false},
+			{"profiles[0].capacity.minimum", "1: must be a multiple of 2, the number of zones", false},
+			{"profiles[0].rules[0].scaleAction.value", "1: must be a multiple of 2, the number of zones", false},
+			{"profiles[0].rules[1].scaleAction.value", "1: must be a multiple of 2, the number of zones", false},
 		}},
 		{"durations", func(s *Setting) {
 			r := s.Profiles[0].Rules
 			r[0].Series.Grain, r[0].Action.Cooldown = time.Second, -time.Second
 			r[1].Window = 721 * time.Minute
 		}, []Issue{
-			{"profiles[0].rules[0].metricTrigger.timeGrain", "1s: want 5s .. 12h", false},
-			{"profiles[0].rules[0].scaleAction.cooldown", "-1s: want 0s .. 168h", false},
-			{"profiles[0].rules[1].metricTrigger.timeWindow", "12h1m: want 1m .. 12h, 1 to 720 grains", false},
+			{"profiles[0].rules[0].metricTrigger.timeGrain", "1s: must be between 5s and 12h", false},
+			{"profiles[0].rules[0].scaleAction.cooldown", "-1s: must be between 0s and 168h", false},
+			{"profiles[0].rules[1].metricTrigger.timeWindow", "12h1m: must be between 1m and 12h (1 to 720 times the timeGrain)", false},
 		}},
 		{"two defaults", func(s *Setting) { s.Profiles = append(s.Profiles, s.Profiles[0]) }, []Issue{
-			{"profiles[1]", "neither fixedDate nor recurrence, as profiles[0]: want one default profile", false},
+			{"profiles[1]", "only one profile can be the default, and profiles[0] already is; add a fixedDate or a recurrence", false},
 		}},
 		{"dates", func(s *Setting) {
 			for _, span := range [][2]time.Duration{{0, 2 * hour}, {2 * hour, 3 * hour}, {hour, 3 * hour}, {5 * hour, 5 * hour}} {
@@ -51,9 +51,9 @@ func TestCheck(t *testing.T) {
 				s.Profiles = append(s.Profiles, p)
 			}
 		}, []Issue{
-			{"profiles[3].fixedDate", "overlaps profiles[1], which is active from 2026-12-21T12:00:00Z to 2026-12-21T14:00:00Z: want one at a time", false},
-			{"profiles[3].fixedDate", "overlaps profiles[2], which is active from 2026-12-21T14:00:00Z to 2026-12-21T15:00:00Z: want one at a time", false},
-			{"profiles[4].fixedDate.end", "2026-12-21T17:00:00Z: want a time after the start, 2026-12-21T17:00:00Z", false},
+			{"profiles[3].fixedDate", "overlaps profiles[1], which is active from 2026-12-21T12:00:00Z to 2026-12-21T14:00:00Z; only one profile can be active at a time", false},
+			{"profiles[3].fixedDate", "overlaps profiles[2], which is active from 2026-12-21T14:00:00Z to 2026-12-21T15:00:00Z; only one profile can be active at a time", false},
+			{"profiles[4].fixedDate.end", "2026-12-21T17:00:00Z: must be after the start, 2026-12-21T17:00:00Z", false},
 		}},
 		{"recurring profiles", func(s *Setting) {
 			for _, w := range []Weekly{
@@ -66,28 +66,28 @@ func TestCheck(t *testing.T) {
 				s.Profiles = append(s.Profiles, p)
 			}
 		}, []Issue{
-			{"profiles[0]", "never active, because profiles[1] lasts from one week to the next: want a recurrence for the time at which this one begins", true},
-			{"profiles[2].recurrence.schedule", "Tuesday 06:00 is when profiles[1] begins: want a time of its own", false},
+			{"profiles[0]", "this profile is never active, because the recurrence of profiles[1] lasts until another recurrence starts; add a recurrence to this profile too", true},
+			{"profiles[2].recurrence.schedule", "Tuesday 06:00 is also the start time of profiles[1]; choose a different time", false},
 		}},
 		{"thresholds the wrong way round", func(s *Setting) { s.Profiles[0].Rules[1].Threshold = 80 }, []Issue{
 			{
 				"profiles[0].rules[1].metricTrigger.threshold",
-				"80: rules[1] removes units below it, and rules[0] adds them above 70: want the two thresholds swapped, 70 here and 80 there", false,
+				"80: rules[1] scales in below this value, but rules[0] scales out above 70; swap the thresholds, so that the scale-in rule has 70 and the scale-out rule has 80", false,
 			},
 		}},
 		{"a share in place of percent", func(s *Setting) { s.Profiles[0].Rules[1].Threshold = 0.35 }, []Issue{
-			{"profiles[0].rules[1].metricTrigger.threshold", "0.35: want 1 .. 100, as Capacity is in percent", false},
+			{"profiles[0].rules[1].metricTrigger.threshold", "0.35: must be between 1 and 100, because Capacity is a percentage", false},
 		}},
 		{"one common value", func(s *Setting) {
 			r := s.Profiles[0].Rules
 			r[0].Operator, r[1].Operator, r[1].Threshold = GreaterThanOrEqual, LessThanOrEqual, 70
 		}, []Issue{
-			{"profiles[0].rules[1].metricTrigger.threshold", "70: where Capacity is 70, rules[0] scales out instead: want thresholds of which one holds at a time", false},
+			{"profiles[0].rules[1].metricTrigger.threshold", "70: when Capacity is 70, both this rule and the scale-out rule rules[0] match; choose thresholds that do not overlap", false},
 		}},
 		{"thresholds too near", func(s *Setting) { s.Profiles[0].Rules[1].Threshold = 60 }, []Issue{
 			{
 				"profiles[0].rules[1].metricTrigger.threshold",
-				"60: fewer units would scale out again by rules[0], so that they are removed only below 35 with 2 units, 46.67 with 3 units, 52.5 with 4 units: want at most 35",
+				"60: scaling in at this value would trigger the scale-out rule rules[0], so units are only removed below 35 with 2 units, 46.67 with 3 units, 52.5 with 4 units; set the threshold to at most 35",
 				false,
 			},
 		}},

@@ -98,19 +98,19 @@ func (e *evaluation) decide() Decision {
 	missing := e.first(func(s *ruleReading) bool { return s.Missing })
 	switch {
 	case e.Units < p.Minimum:
-		return e.correct(p.Minimum, "that is the minimum")
+		return e.correct(p.Minimum, "that is the minimum of the profile")
 	case e.Units > p.Maximum:
-		return e.correct(p.Maximum, "that is the maximum")
+		return e.correct(p.Maximum, "that is the maximum of the profile")
 	case len(e.rules) == 0:
 		return e.stay("the profile has no rules")
 	case out != nil:
 		return e.act(out, e.target(out), out.String())
 	case missing != nil && e.Units < p.Default:
-		return e.correct(p.Default, missing.String()+"; that is the default until there are")
+		return e.correct(p.Default, missing.String()+"; the default unit count applies until there is enough data")
 	case waiting != nil:
 		return e.stay(e.cooldown(waiting))
 	case full != nil:
-		return e.stay(full.String() + ", but no more are allowed")
+		return e.stay(full.String() + ", but the maximum has been reached")
 	case unknown != nil:
 		return e.stay(unknown.String())
 	}
@@ -157,7 +157,7 @@ func (e *evaluation) scaleIn() Decision {
 	case in == nil:
 		return e.stay(e.quiet(&e.rules[0]))
 	case e.target(in) >= e.Units:
-		return e.stay(in.String() + ", but no fewer are allowed")
+		return e.stay(in.String() + ", but the minimum has been reached")
 	case partial != nil:
 		return e.stay(in.String() + ", but scale-in is suspended because the data of " + partial.Series.name() + " may be incomplete")
 	case e.cooling(slowest):
@@ -206,7 +206,9 @@ func (e *evaluation) act(s *ruleReading, n int, why string) Decision {
 	return d
 }
 
-// correct changes the number of units without a rule; a cooldown goes on.
+// correct changes the number of units without a rule, and leaves the cooldown as it is.
+// Package node/scaling, also in older releases, recognizes these decisions by the
+// phrases ": that is the m" and " is missing, as ", so those must not be reworded.
 func (e *evaluation) correct(n int, why string) Decision {
 	return Decision{Units: n, Why: fmt.Sprintf("from %d to %s: %s", e.Units, units(n), why), State: e.State}
 }

@@ -66,13 +66,13 @@ func TestWorkedValues(t *testing.T) {
 			"but with 2 units Capacity (average of 30m) is 90, at least 80",
 		},
 		{"three units at 53 %", setting(rule(Increase, GreaterThanOrEqual, 80, 1, 0), rule(Decrease, LessThanOrEqual, 60, 1, 0)), 3, 53, 30, 2, 0, "at most 60"},
-		{"no metrics, below the default", recommended(), 1, 50, 0, 2, 0, "from 1 to 2 units: Capacity is missing, as 0 of 30 grains have samples; that is the default until there are"},
-		{"no metrics, above the default", recommended(), 4, 10, 14, 4, 0, "stays at 4 units: Capacity is missing, as 14 of 30 grains have samples"},
+		{"no metrics, below the default", recommended(), 1, 50, 0, 2, 0, "from 1 to 2 units: Capacity is missing, as only 0 of 30 intervals have samples; the default unit count applies until there is enough data"},
+		{"no metrics, above the default", recommended(), 4, 10, 14, 4, 0, "stays at 4 units: Capacity is missing, as only 14 of 30 intervals have samples"},
 		{"half of the metrics", recommended(), 4, 10, 15, 3, 90 * time.Minute, "below 35"},
-		{"more than the maximum", recommended(), 6, 90, 30, 4, 0, "from 6 to 4 units: that is the maximum"},
-		{"less than the minimum", recommended(), 0, 0, 0, 1, 0, "from 0 to 1 unit: that is the minimum"},
-		{"full", recommended(), 4, 90, 30, 4, 0, "stays at 4 units: Capacity (average of 30m) is 90, above 70, but no more are allowed"},
-		{"nothing to remove", recommended(), 1, 5, 30, 1, 0, "below 35, but no fewer are allowed"},
+		{"more than the maximum", recommended(), 6, 90, 30, 4, 0, "from 6 to 4 units: that is the maximum of the profile"},
+		{"less than the minimum", recommended(), 0, 0, 0, 1, 0, "from 0 to 1 unit: that is the minimum of the profile"},
+		{"full", recommended(), 4, 90, 30, 4, 0, "stays at 4 units: Capacity (average of 30m) is 90, above 70, but the maximum has been reached"},
+		{"nothing to remove", recommended(), 1, 5, 30, 1, 0, "below 35, but the minimum has been reached"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got := Evaluate(Input{Setting: c.setting, Samples: steady(capacity, c.value, c.units, c.grains), Units: c.units, Now: now})
@@ -113,8 +113,8 @@ func TestCooldown(t *testing.T) {
 	}{
 		{"scale-out", 2, 90, 30, 2, "above 70, but the rule's cooldown lasts until 2026-12-21 12:01:00Z"},
 		{"scale-in", 3, 10, 30, 3, "below 35, but the rule's cooldown lasts until 2026-12-21 12:31:00Z"},
-		{"limits", 7, 10, 30, 4, "that is the maximum"},
-		{"no metrics", 1, 10, 0, 2, "that is the default until there are"},
+		{"limits", 7, 10, 30, 4, "that is the maximum of the profile"},
+		{"no metrics", 1, 10, 0, 2, "the default unit count applies until there is enough data"},
 	} {
 		in := Input{Setting: recommended(), Samples: steady(capacity, c.value, c.units, c.grains), Units: c.units, Now: now, State: state}
 		got := Evaluate(in)

@@ -97,7 +97,7 @@ func (r *measurementReader) findColumns(measures []string) (err error) {
 			for _, cell := range header {
 				names = append(names, cell.Name())
 			}
-			return fmt.Errorf("line %d: no column %q, which the rules compare: there are %q", header[0].Line, name, names)
+			return fmt.Errorf("line %d: the rules need a column %q, but the columns are %q", header[0].Line, name, names)
 		}
 		r.measures = append(r.measures, c)
 	}
@@ -202,7 +202,7 @@ func (r *measurementReader) number(row table.Row, c *valueColumn) (v float64, kn
 		return 0, false, cell.Invalid("a number such as 71.5")
 	case n.Mark == 0:
 	case r.mark != 0 && n.Mark != r.mark:
-		return 0, false, cell.Problemf("%q: numbers above have %q before their decimals; use one decimal mark and no thousands separators", text, string(r.mark))
+		return 0, false, cell.Problemf("%q: earlier rows use %q as the decimal mark; use one decimal mark and no thousands separators", text, string(r.mark))
 	case !n.Ambiguous:
 		r.mark, r.confirmed = n.Mark, true
 	case r.ambiguous == nil:
@@ -216,7 +216,7 @@ func (r *measurementReader) number(row table.Row, c *valueColumn) (v float64, kn
 func (r *measurementReader) checkValues() error {
 	// Spreadsheets separate cells with semicolons where the decimal mark is a comma.
 	if r.ambiguous != nil && !r.confirmed && (r.mark == ',') != (r.rows.Separator == ';') {
-		return r.ambiguous.Problemf("%q may be 1000 times as much; save the table without thousands separators, and with fewer than three decimals", r.ambiguous.Text)
+		return r.ambiguous.Problemf("%q is ambiguous because it may contain a thousands separator; save the table without thousands separators, and with fewer than three decimals", r.ambiguous.Text)
 	}
 	measured := slices.ContainsFunc(r.measures, func(c valueColumn) bool { return c.values > 0 })
 	for _, c := range append(slices.Clip(r.measures), r.units) {

@@ -44,7 +44,7 @@ func TestSpreadsheetTables(t *testing.T) {
 		{"error values", "time,Capacity,units|2026-12-21 08:00,80,3|2026-12-21 08:05,#DIV/0!,3|2026-12-21 08:10,#NV,3", "", read, `"#DIV/0!" is a spreadsheet error value; treating 2 of the 3`},
 		{"only error values", "time,Capacity|2026-12-21 08:00,#N/A", "", "", `has no values: "#N/A" is a spreadsheet error value`},
 		{"a narrow column", "time,Capacity|########,80", "", "", "too narrow"},
-		{"thousands or decimals", "time;Capacity|2026-12-21;1.234", "", "", "may be 1000 times as much"},
+		{"thousands or decimals", "time;Capacity|2026-12-21;1.234", "", "", "is ambiguous because it may contain a thousands separator"},
 		{"decimals", "time;Capacity|2026-12-21;1.234|2026-12-22;1.5", "", "2026-12-21 00:00 1.234 0", ""},
 		{"thousands", "time;Capacity|2026-12-21;1.234,5", "", "2026-12-21 00:00 1234.5 0", ""},
 		{"an open quote", `time,Capacity,note|2026-12-21,80,"a|2026-12-22,80,b`, "", "", "line 2, column 15: the quote"},

@@ -165,7 +165,7 @@ func (r *timeReader) checkDistinct(times []time.Time) error {
 			if !r.stamps[i].HasClock {
 				hint = `add the time of day to this column, or in a column named "time"`
 			}
-			return r.cells[i].Problemf("%s is in line %d already; %s", r.cells[i].Text, first, hint)
+			return r.cells[i].Problemf("%s already appears on line %d; %s", r.cells[i].Text, first, hint)
 		}
 		lines[t] = r.cells[i].Line
 	}

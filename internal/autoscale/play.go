@@ -40,7 +40,7 @@ const maxSteps = 1_000_000
 // with twice as many, each has half of it. New units help at once.
 func Play(s *Setting, load []Measurement, units int) (*Playback, error) {
 	if len(load) == 0 || units < 1 {
-		return nil, errors.New("no measurements or no units: want at least one of each")
+		return nil, errors.New("a simulation needs at least one measurement and at least one unit")
 	}
 	p := &player{load: load, usual: usual(load), began: units, samples: Samples{}, tracks: s.tracks(load[0].At)}
 	out := &Playback{From: load[0].At, To: load[len(load)-1].At.Add(p.usual), Units: units}
@@ -49,7 +49,7 @@ func Play(s *Setting, load []Measurement, units int) (*Playback, error) {
 		step = min(step, t.Grain)
 	}
 	if n := out.To.Sub(out.From) / step; n > maxSteps {
-		return nil, fmt.Errorf("%s in steps of %s: want at most %s", duration.Short(out.To.Sub(out.From)), duration.Short(step), duration.Short(maxSteps*step))
+		return nil, fmt.Errorf("cannot simulate %s in steps of %s; the period must be at most %s", duration.Short(out.To.Sub(out.From)), duration.Short(step), duration.Short(maxSteps*step))
 	}
 	in := Input{Setting: s, Samples: p.samples, Since: out.From, Units: units}
 	for in.Now = out.From; !in.Now.After(out.To); in.Now = in.Now.Add(step) {

@@ -97,7 +97,7 @@ func TestPlayLimits(t *testing.T) {
 		t.Error("got no error without measurements")
 	}
 	_, err := Play(recommended(), []Measurement{{At: now}, {At: now.Add(20000 * time.Hour)}}, 1)
-	if err == nil || !strings.Contains(err.Error(), "40000h in steps of 1m: want at most 16666h40m") {
+	if err == nil || !strings.Contains(err.Error(), "cannot simulate 40000h in steps of 1m; the period must be at most 16666h40m") {
 		t.Errorf("got %v, want the longest time", err)
 	}
 }
@@ -135,18 +135,18 @@ func TestWrongMeasurements(t *testing.T) {
 		"":                                    "no header",
 		"a,b\n1,2\n":                          "no header",
 		"time,capacity\n":                     "no measurements below the header",
-		"\ntime,cpu\n1,2\n":                   `line 2: no column "Capacity", which the rules compare: there are ["time" "cpu"]`,
+		"\ntime,cpu\n1,2\n":                   `line 2: the rules need a column "Capacity", but the columns are ["time" "cpu"]`,
 		"time,capacity\n8 o'clock,2\n":        `line 2, column 1: "8 o'clock": must be a date and time such as 2026-12-21 08:00`,
 		"time,capacity\n01/02/2026 08:00,2\n": `"01/02/2026 08:00" is ambiguous`,
 		"time,capacity\n4637.33,2\n":          `"4637.33": must be a date and time`,
 		"time,capacity\n2026-12-21 08:00 CET,2\n":                     `CET": must be a date and time`,
 		"time,capacity,units\n2026-12-21,71,5,2\n":                    `line 2, column 17: 4 columns, but the header has 3; put quotes around numbers`,
 		"time,capacity\n2026-12-21,high\n":                            `line 2, column 12: "high": must be a number such as 71.5`,
-		"time,capacity\n2026-12-21,\"1,234\"\n":                       `"1,234" may be 1000 times as much`,
-		"time;capacity\n2026-12-21;71,5\n2026-12-22;1.234\n":          `line 3, column 12: "1.234": numbers above have "," before their decimals`,
+		"time,capacity\n2026-12-21,\"1,234\"\n":                       `"1,234" is ambiguous because it may contain a thousands separator`,
+		"time;capacity\n2026-12-21;71,5\n2026-12-22;1.234\n":          `line 3, column 12: "1.234": earlier rows use "," as the decimal mark`,
 		"time;capacity\n2026-12-21;1.23,5\n":                          `"1.23,5": must be a number`,
 		"time,capacity,units\n2026-12-21,1,0\n":                       `line 2, column 14: "0": must be a whole number of units between 1 and 512`,
-		"time,capacity\n2026-12-21 08:00,1\n2026-12-21T08:00:00Z,2\n": `line 3, column 1: 2026-12-21T08:00:00Z is in line 2 already; each time must occur once`,
+		"time,capacity\n2026-12-21 08:00,1\n2026-12-21T08:00:00Z,2\n": `line 3, column 1: 2026-12-21T08:00:00Z already appears on line 2; each time must occur once`,
 	} {
 		if got, _, err := ReadMeasurements([]byte(text), []string{Capacity}, ""); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, %v; want %q", text, got, err, want)

@@ -15,7 +15,7 @@ func (s *ruleReading) String() string {
 	case s.Collecting:
 		return fmt.Sprintf("%s has been collected for less than %s", s.Series.name(), duration.Short(s.Window))
 	case s.Missing:
-		return fmt.Sprintf("%s is missing, as %d of %d grains have samples", s.Series.name(), s.Grains, s.grains())
+		return fmt.Sprintf("%s is missing, as only %d of %d intervals have samples", s.Series.name(), s.Grains, s.grains())
 	}
 	return s.compared(s.Value)
 }
@@ -56,10 +56,10 @@ func (r *Rule) measure() string {
 	of := [...]string{"average", "minimum", "maximum", "total", "number of samples", "last"}
 	how := of[r.Aggregation] + " of " + duration.Short(r.Window)
 	if r.Statistic != Average {
-		how = of[r.Statistic] + " of the units, " + how
+		how = of[r.Statistic] + " across units, " + how
 	}
 	if r.PerUnit {
-		how += ", for each unit"
+		how += ", per unit"
 	}
 	return r.Series.name() + " (" + how + ")"
 }

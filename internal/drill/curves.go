@@ -47,7 +47,7 @@ func failed(l NodeLog, s Sample) map[routing.LocationName]uint64 {
 // decision is at the end of a step.
 func (t *Timeline) curves(decided Moment, of counter, how string) Curves {
 	if !decided.Known {
-		return Curves{How: "no node marked the drill"}
+		return Curves{How: "no node recorded the drill"}
 	}
 	zero := decided.At
 	from, to := t.extent(zero)

@@ -65,11 +65,11 @@ func (t *Timeline) detection(decided Moment, spans []span) Detection {
 	}
 	const undetected = "no node marked the location as down"
 	s, ok := t.earliest(Detected)
-	out.First = since(decided, s, ok, "when the first node published a snapshot with the location down", undetected)
+	out.First = since(decided, s, ok, "when the first node started to treat the location as down", undetected)
 	s, ok = t.lastFirst(Detected)
-	out.Last = since(decided, s, ok, "when the last of the nodes that detected the outage published such a snapshot", undetected)
+	out.Last = since(decided, s, ok, "when the last node that detected the outage started to treat the location as down", undetected)
 	s, ok = t.latest(Recovered)
-	out.Recovered = since(decided, s, ok, "when the last of the nodes that saw the recovery published a snapshot with the location up", "no node saw it while measuring")
+	out.Recovered = since(decided, s, ok, "when the last node that detected the recovery started to treat the location as up", "no node detected a recovery while the drill was being recorded")
 	return out
 }
 

@@ -52,7 +52,7 @@ func (r *Report) document() document {
 		d.Sections,
 		r.hypothesisSection(), r.timesSection(), r.detectionSection(), r.nodesSection(),
 		r.sharesSection(), r.curvesSection("DNS answers over time", "share of answers", r.Answers),
-		r.curvesSection("Arrivals over time", "share of arrivals", r.Arrivals),
+		r.curvesSection("Gateway requests over time", "share of requests", r.Arrivals),
 		r.lateSection(), r.failuresSection(), r.latencySection(), r.eventsSection(), r.notesSection(),
 	)
 	return d

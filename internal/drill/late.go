@@ -31,7 +31,7 @@ type AgeShare struct {
 
 // late adds up the gateways of the drilled location.
 func (t *Timeline) late(spans []span) Late {
-	out := Late{How: "no gateway of the location gave a log"}
+	out := Late{How: "no gateway in the location supplied a log"}
 	var ages piles
 	relayed, refused := map[string]bool{}, map[string]bool{}
 	for i, l := range t.Nodes {
@@ -39,7 +39,7 @@ func (t *Timeline) late(spans []span) Late {
 			continue
 		}
 		out.Known = true
-		out.How = "counted by the gateways of the location, from applying the drill to " + duration(Settle) + " after its end; ages since the location went off"
+		out.How = "counted by the location's gateways from the start of the drill until " + duration(Settle) + " after its end; ages are measured from when the location was taken out of service"
 		d := l.between(spans[i].settled())
 		ages = ages.add(l.LateBounds, d.Late)
 		out.Relayed += d.Relayed

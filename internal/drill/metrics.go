@@ -16,13 +16,13 @@ type metrics struct {
 func newMetrics(r prometheus.Registerer) (*metrics, error) {
 	m := &metrics{
 		watched: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "meridian_drill_watched", Help: "Running drills whose abort signals this node reads.",
+			Name: "meridian_drill_watched", Help: "Number of running drills whose abort signals this node checks.",
 		}),
 		readings: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "meridian_drill_signal_readings_total", Help: "Abort signal readings, by colour.",
+			Name: "meridian_drill_signal_readings_total", Help: "Number of abort signal checks, by result (green or red).",
 		}, []string{"colour"}),
 		aborts: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "meridian_drill_signal_aborts_total", Help: "Drills that this node saw ended by a signal.",
+			Name: "meridian_drill_signal_aborts_total", Help: "Number of drills that this node saw aborted by a signal.",
 		}),
 	}
 	if r == nil {

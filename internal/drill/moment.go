@@ -6,20 +6,21 @@ import (
 	"time"
 )
 
-// moments sets the times of the report.
+// moments sets the times of the report. The compatibility tests compare the How texts
+// of Decided, FirstApplied and Failures with those of earlier releases.
 func (r *Report) moments(t *Timeline) {
 	r.Decided = t.decided()
 	at := func(s sighting, ok bool, how, why string) Moment { return since(r.Decided, s, ok, how, why) }
 	s, ok := t.earliest(Applied)
-	r.FirstApplied = at(s, ok, "when the node published its first snapshot with the drill", "no node marked it")
+	r.FirstApplied = at(s, ok, "when the node published its first snapshot with the drill", "no node recorded this event")
 	s, ok = t.lastFirst(Applied)
-	r.LastApplied = at(s, ok, "when the last of the nodes that marked it published its first snapshot with the drill", "no node marked it")
+	r.LastApplied = at(s, ok, "when the last node applied the drill, among those that recorded it", "no node recorded this event")
 	r.FirstChanged = t.firstChanged(r.Decided)
 	r.LastOld = t.lastOld(r.Decided)
 	s, ok = t.firstLast(Lifted)
-	r.FirstRestored = at(s, ok, "when the node published its first snapshot without the drill", "no node marked it")
+	r.FirstRestored = at(s, ok, "when the first node restored normal routing", "no node recorded this event")
 	s, ok = t.latest(Lifted)
-	r.LastRestored = at(s, ok && t.allLifted(), "when the last node published its first snapshot without the drill", cmp.Or(t.unlifted(), "no node marked it"))
+	r.LastRestored = at(s, ok && t.allLifted(), "when the last node restored normal routing", cmp.Or(t.unlifted(), "no node recorded this event"))
 }
 
 func (t *Timeline) decided() Moment {
@@ -27,9 +28,9 @@ func (t *Timeline) decided() Moment {
 		return Moment{Known: true, At: s.at.At, Node: s.node, How: "when the node that was asked wrote it"}
 	}
 	if s, ok := t.earliest(Applied); ok {
-		return Moment{Known: true, At: s.at.At, Node: s.node, How: "the node that was asked left no log: when the first node applied it"}
+		return Moment{Known: true, At: s.at.At, Node: s.node, How: "when the first node applied the drill, because the node that started it supplied no log"}
 	}
-	return Moment{How: "no node marked it"}
+	return Moment{How: "no node recorded this event"}
 }
 
 func since(decided Moment, s sighting, ok bool, how, why string) Moment {
@@ -54,7 +55,7 @@ func (t *Timeline) firstChanged(decided Moment) Moment {
 			best, found = sighting{node: l.Node, at: Mark{At: at}}, true
 		}
 	}
-	return since(decided, best, found, "no later than this: the first sample with answers after the node had "+event, "no node gave an answer after it had "+event)
+	return since(decided, best, found, "upper bound, taken from the first sample with DNS answers after the node had "+event, "no node answered a DNS query after it had "+event)
 }
 
 // answeredAfter returns the first sample with more answers after t.
@@ -81,11 +82,11 @@ func (t *Timeline) lastOld(decided Moment) Moment {
 			best, found = sighting{node: l.Node, at: Mark{At: at}}, true
 		}
 	}
-	why := "no node gave DNS answers"
+	why := "no node answered DNS queries"
 	if counted {
-		why = "none: no answer led to the location once its node had applied the drill"
+		why = "no node returned the location after it had applied the drill"
 	}
-	return since(decided, best, found, "no later than this: the last sample, while the node had the drill, that counts an answer with the location", why)
+	return since(decided, best, found, "upper bound, taken from the last sample during the drill in which a DNS answer contained the location", why)
 }
 
 func (l NodeLog) lastLed(spec Spec, sp span) (at Stamp, found bool) {
@@ -110,7 +111,7 @@ func (t *Timeline) unlifted() string {
 	for _, l := range t.Nodes {
 		_, applied := l.first(Applied)
 		if _, lifted := l.last(Lifted); applied && !lifted {
-			out = fmt.Sprintf("node %s has not marked the end", l.Node)
+			out = fmt.Sprintf("node %s has not recorded the end of the drill", l.Node)
 		}
 	}
 	return out
@@ -125,9 +126,9 @@ func (t *Timeline) lines(decided Moment) []NodeLine {
 			Step: time.Duration(l.StepMillis) * time.Millisecond, Doubt: time.Duration(l.Doubt) * time.Millisecond,
 		}
 		applied, ok := l.first(Applied)
-		line.Applied = since(decided, sighting{l.Node, applied}, ok, "its first snapshot with the drill", "not marked")
+		line.Applied = since(decided, sighting{l.Node, applied}, ok, "when the node applied the drill", "not recorded")
 		lifted, ok := l.last(Lifted)
-		line.Lifted = since(decided, sighting{l.Node, lifted}, ok, "its first snapshot without the drill", "not marked")
+		line.Lifted = since(decided, sighting{l.Node, lifted}, ok, "when the node restored normal routing", "not recorded")
 		for _, m := range l.Marks {
 			if m.Kind == Gap {
 				line.Gaps++
@@ -157,7 +158,7 @@ func (t *Timeline) phases(spans []span) []Phase {
 			}
 		}
 		p := Phase{Name: name, Requests: took.total(), P50: took.quantile(.5), P99: took.quantile(.99)}
-		p.How = "measured by all gateways from a request's arrival to the end of its answer, in buckets"
+		p.How = "histogram of the time from the arrival of a request to the end of its response, over all gateways"
 		if p.Requests == 0 {
 			p.How = "no request was measured"
 		}

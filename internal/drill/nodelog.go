@@ -58,12 +58,12 @@ const maxCount = 1 << 53
 func (l NodeLog) Validate() error {
 	var p problems
 	p.label("drill", l.Drill)
-	p.add(l.Node == "", "node: empty")
+	p.add(l.Node == "", "node: must not be empty")
 	p.text("node", l.Node, 256)
-	p.add(!isLocation(l.Location), "location: %q is no location's id", clip(string(l.Location), 80))
-	p.add(!risingBounds(l.LateBounds, MaxBuckets), "lateBounds: not rising numbers from 0, at most %d", MaxBuckets)
-	p.add(!risingBounds(l.LatencyBounds, MaxBuckets), "latencyBounds: not rising numbers from 0, at most %d", MaxBuckets)
-	p.add(l.StepMillis < 0 || l.Doubt < 0, "stepMillis, doubtMillis: %d, %d, at least 0", l.StepMillis, l.Doubt)
+	p.add(!isLocation(l.Location), "location: %q is not a valid location ID", clip(string(l.Location), 80))
+	p.add(!risingBounds(l.LateBounds, MaxBuckets), "lateBounds: must be at most %d non-negative numbers in ascending order", MaxBuckets)
+	p.add(!risingBounds(l.LatencyBounds, MaxBuckets), "latencyBounds: must be at most %d non-negative numbers in ascending order", MaxBuckets)
+	p.add(l.StepMillis < 0 || l.Doubt < 0, "stepMillis (%d) and doubtMillis (%d) must not be negative", l.StepMillis, l.Doubt)
 	most(&p, "samples", len(l.Samples), maxSamples+maxPinned)
 	most(&p, "marks", len(l.Marks), maxMarks+1)
 	most(&p, "networks", len(l.Networks), maxNetworks)
@@ -76,7 +76,7 @@ func (l NodeLog) Validate() error {
 }
 
 func most(p *problems, field string, n, limit int) {
-	p.add(n > limit, "%s: %d, at most %d", field, n, limit)
+	p.add(n > limit, "%s: has %d entries, but must have at most %d", field, n, limit)
 }
 
 // checkEach stops at the first element that has a problem.
@@ -93,10 +93,10 @@ func (l NodeLog) checkSamples(p *problems) {
 	var last Sample
 	for i, s := range l.Samples {
 		at := "samples[" + strconv.Itoa(i) + "]"
-		p.add(!s.At.valid() || s.At < last.At, "%s.at: %d is before %d or out of range", at, s.At, last.At)
-		p.add(len(s.Late) > len(l.LateBounds)+1 || len(s.Latency) > len(l.LatencyBounds)+1, "%s: more buckets than bounds", at)
-		p.add(len(s.Answers) > maxAnswers, "%s.answers: %d locations, at most %d", at, len(s.Answers), maxAnswers)
-		p.add(!s.atLeast(last), "%s: a counter is less than before, or over %d", at, int64(maxCount))
+		p.add(!s.At.valid() || s.At < last.At, "%s.at: %d is out of range or earlier than the previous sample (%d)", at, s.At, last.At)
+		p.add(len(s.Late) > len(l.LateBounds)+1 || len(s.Latency) > len(l.LatencyBounds)+1, "%s: has more histogram buckets than the bounds allow", at)
+		p.add(len(s.Answers) > maxAnswers, "%s.answers: has %d locations, but must have at most %d", at, len(s.Answers), maxAnswers)
+		p.add(!s.atLeast(last), "%s: a counter has decreased or exceeds %d", at, int64(maxCount))
 		if len(p.list) > 0 {
 			return
 		}
@@ -143,9 +143,9 @@ func grew(now, before []uint64) bool {
 
 func (m Mark) check(p *problems, at string) {
 	p.add(!m.At.valid(), "%s.at: %d is out of range", at, m.At)
-	p.add(!m.Kind.known(), "%s.kind: %q", at, clip(string(m.Kind), 80))
-	p.add(m.Location != "" && !isLocation(m.Location), "%s.location: %q", at, clip(string(m.Location), 80))
-	p.add(m.Kind == Over && !m.Cause.early(), "%s.cause: %q", at, clip(string(m.Cause), 80))
+	p.add(!m.Kind.known(), "%s.kind: %q is not a known kind of event", at, clip(string(m.Kind), 80))
+	p.add(m.Location != "" && !isLocation(m.Location), "%s.location: %q is not a valid location ID", at, clip(string(m.Location), 80))
+	p.add(m.Kind == Over && !m.Cause.early(), "%s.cause: %q is not a valid cause for ending a drill early", at, clip(string(m.Cause), 80))
 	p.text(at+".by", m.By, maxText)
 	p.text(at+".text", m.Text, maxText)
 }
@@ -155,8 +155,8 @@ func (c Cause) early() bool { return c == Aborted || c == Yielded || c == Supers
 
 func (n Network) check(p *problems, at string) {
 	_, err := netip.ParsePrefix(n.Prefix)
-	p.add(err != nil, "%s.prefix: %q is no network", at, clip(n.Prefix, 80))
-	p.add(n.Relayed > maxCount || n.Refused > maxCount, "%s: a counter is over %d", at, int64(maxCount))
+	p.add(err != nil, "%s.prefix: %q is not a network in CIDR notation", at, clip(n.Prefix, 80))
+	p.add(n.Relayed > maxCount || n.Refused > maxCount, "%s: a counter exceeds %d", at, int64(maxCount))
 }
 
 // Encode returns the JSON of the log.
@@ -172,7 +172,7 @@ func (l NodeLog) Encode() ([]byte, error) {
 func DecodeLog(data []byte) (NodeLog, error) {
 	var l NodeLog
 	if len(data) > MaxLog {
-		return NodeLog{}, fmt.Errorf("decoding drill log: %d bytes, at most %d", len(data), MaxLog)
+		return NodeLog{}, fmt.Errorf("decoding drill log: %d bytes, the limit is %d", len(data), MaxLog)
 	}
 	if err := json.Unmarshal(data, &l); err != nil {
 		return NodeLog{}, fmt.Errorf("decoding drill log: %w", err)

@@ -49,7 +49,7 @@ type Inquiry struct {
 func Precheck(in Inquiry) []Finding {
 	own := slices.IndexFunc(in.Locations, func(l LocationState) bool { return l.Name == in.Spec.Location })
 	if own < 0 {
-		return []Finding{{Severity: Refuse, Rule: RuleLocation, Text: fmt.Sprintf("there is no location %q", in.Spec.Location)}}
+		return []Finding{{Severity: Refuse, Rule: RuleLocation, Text: fmt.Sprintf("location %q does not exist", in.Spec.Location)}}
 	}
 	c := inquiry{Inquiry: in, own: in.Locations[own]}
 	for _, l := range in.Locations {
@@ -91,9 +91,9 @@ func (c *inquiry) refuse(overruled bool, rule, format string, args ...any) {
 func (c *inquiry) location() {
 	switch {
 	case !c.own.Enabled:
-		c.refuse(c.Spec.Force, RuleLocation, "%s is switched off already: a drill would show nothing", c.own.Name.Label())
+		c.refuse(c.Spec.Force, RuleLocation, "%s is already disabled, so a drill would have no effect", c.own.Name.Label())
 	case !c.own.Healthy:
-		c.refuse(c.Spec.Force, RuleLocation, "%s is down already: a drill would show nothing", c.own.Name.Label())
+		c.refuse(c.Spec.Force, RuleLocation, "%s is already down, so a drill would have no effect", c.own.Name.Label())
 	}
 }
 
@@ -113,14 +113,14 @@ func (c *inquiry) minEnabled() {
 		}
 	}
 	if c.Spec.Portion() == 1 && left < c.MinEnabled {
-		c.refuse(c.Bypass, RuleMinEnabled, "%s would be left: want at least %d", count(left, "enabled location"), c.MinEnabled)
+		c.refuse(c.Bypass, RuleMinEnabled, "%s would remain, but safety.minEnabledLocations requires at least %d", count(left, "enabled location"), c.MinEnabled)
 	}
 }
 
 func (c *inquiry) others() {
 	for _, o := range c.Running {
 		if o.ID != c.Spec.ID {
-			c.refuse(c.Spec.Force, RuleOther, "drill %s of %s is on its way", o.ID, o.Location.Label())
+			c.refuse(c.Spec.Force, RuleOther, "drill %s is already running in %s", o.ID, o.Location.Label())
 		}
 	}
 }
@@ -135,7 +135,7 @@ func (c *inquiry) health() {
 		c.refuse(c.Spec.Force, RuleHealth, "%s is not healthy", l.Name.Label())
 	}
 	if up == 0 {
-		c.refuse(c.Spec.Force, RuleHealth, "no other location is up: the drill would yield at once")
+		c.refuse(c.Spec.Force, RuleHealth, "no other location is up, so the drill would end immediately")
 	}
 }
 
@@ -151,7 +151,7 @@ func (c *inquiry) windows() {
 	end := c.Now.Add(c.Spec.For)
 	for _, w := range c.Blocked {
 		if w.From.Before(end) && c.Now.Before(w.To) {
-			c.refuse(c.Spec.Force, RuleWindow, "no drill may run from %s to %s", w.From.UTC().Format(time.RFC3339), w.To.UTC().Format(time.RFC3339))
+			c.refuse(c.Spec.Force, RuleWindow, "drills are blocked from %s to %s", w.From.UTC().Format(time.RFC3339), w.To.UTC().Format(time.RFC3339))
 		}
 	}
 }
@@ -169,11 +169,11 @@ func (c *inquiry) capacity() {
 		room += l.room()
 	}
 	if len(unknown) > 0 {
-		c.warn(RuleCapacity, "capacity cannot be checked: the %s is not known", strings.Join(unknown, ", the "))
+		c.warn(RuleCapacity, "cannot check capacity without knowing the %s", strings.Join(unknown, ", the "))
 		return
 	}
 	if load > room {
-		c.refuse(c.Spec.Force, RuleCapacity, "load %s rps > %s rps of the remaining", group(load), group(room))
+		c.refuse(c.Spec.Force, RuleCapacity, "the load of %s rps would exceed the remaining locations' capacity of %s rps", group(load), group(room))
 		return
 	}
 	c.alone()
@@ -184,7 +184,7 @@ func (c *inquiry) capacity() {
 func (c *inquiry) alone() {
 	for _, l := range c.rest {
 		if all := l.Load + c.moved(); all > l.room() {
-			c.warn(RuleCapacity, "%s alone could not take what moves: %s rps > its %s rps", l.Name.Label(), group(all), group(l.room()))
+			c.warn(RuleCapacity, "if all traffic moved to %s, its load of %s rps would exceed its capacity of %s rps", l.Name.Label(), group(all), group(l.room()))
 		}
 	}
 }

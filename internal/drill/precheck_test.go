@@ -29,54 +29,54 @@ func TestPrecheck(t *testing.T) {
 		{"C17: no capacity", func(in *Inquiry) {
 			in.Locations[0].Load, in.Locations[1].Load = 1000, 900
 			in.Locations = in.Locations[:2]
-		}, []Finding{{Severity: Refuse, Rule: RuleCapacity, Text: "load 1,900 rps > 1,000 rps of the remaining"}}},
+		}, []Finding{{Severity: Refuse, Rule: RuleCapacity, Text: "the load of 1,900 rps would exceed the remaining locations' capacity of 1,000 rps"}}},
 		{"no capacity, forced", func(in *Inquiry) {
 			in.Locations[0].Load, in.Locations[1].Load = 1000, 900
 			in.Locations, in.Spec.Force = in.Locations[:2], true
-		}, []Finding{{Severity: Warn, Rule: RuleCapacity, Text: "load 1,900 rps > 1,000 rps of the remaining", Forced: true}}},
+		}, []Finding{{Severity: Warn, Rule: RuleCapacity, Text: "the load of 1,900 rps would exceed the remaining locations' capacity of 1,000 rps", Forced: true}}},
 		{"a share only moves its part", func(in *Inquiry) {
 			in.Locations[0].Load, in.Locations[1].Load = 1000, 900
 			in.Locations, in.Spec.Share = in.Locations[:2], .1
 		}, nil},
 		{"a gateway is dead", func(in *Inquiry) {
 			in.Locations[1].Nodes = 1
-		}, []Finding{{Severity: Warn, Rule: RuleCapacity, Text: "east alone could not take what moves: 800 rps > its 500 rps"}}},
-		{"capacity not declared", func(in *Inquiry) { in.Locations[2].UnitRPS = 0 }, []Finding{{Severity: Warn, Rule: RuleCapacity, Text: "capacity cannot be checked: the capacity of europe is not known"}}},
-		{"load not known", func(in *Inquiry) { in.Locations[0].LoadKnown = false }, []Finding{{Severity: Warn, Rule: RuleCapacity, Text: "capacity cannot be checked: the load of west is not known"}}},
+		}, []Finding{{Severity: Warn, Rule: RuleCapacity, Text: "if all traffic moved to east, its load of 800 rps would exceed its capacity of 500 rps"}}},
+		{"capacity not declared", func(in *Inquiry) { in.Locations[2].UnitRPS = 0 }, []Finding{{Severity: Warn, Rule: RuleCapacity, Text: "cannot check capacity without knowing the capacity of europe"}}},
+		{"load not known", func(in *Inquiry) { in.Locations[0].LoadKnown = false }, []Finding{{Severity: Warn, Rule: RuleCapacity, Text: "cannot check capacity without knowing the load of west"}}},
 		{"no gateway counts requests", func(in *Inquiry) { in.Locations[0].Nodes = 0 }, []Finding{{
 			Severity: Warn, Rule: RuleMeasurable,
 			Text: "no Meridian gateway is running in west to count requests, so the hypothesis cannot be met; use --abort-unless with a URL or a metric instead",
 		}}},
 		{"no gateway, no hypothesis", func(in *Inquiry) { in.Locations[0].Nodes, in.Spec.Hypothesis = 0, Hypothesis{} }, nil},
-		{"another drill", func(in *Inquiry) { in.Running = []Standing{{"d-2", "east"}, {in.Spec.ID, "west"}} }, []Finding{{Severity: Refuse, Rule: RuleOther, Text: "drill d-2 of east is on its way"}}},
+		{"another drill", func(in *Inquiry) { in.Running = []Standing{{"d-2", "east"}, {in.Spec.ID, "west"}} }, []Finding{{Severity: Refuse, Rule: RuleOther, Text: "drill d-2 is already running in east"}}},
 		{"one remaining is ill", func(in *Inquiry) { in.Locations[1].Healthy = false }, []Finding{
 			{Severity: Refuse, Rule: RuleHealth, Text: "east is not healthy"},
-			{Severity: Refuse, Rule: RuleCapacity, Text: "load 1,400 rps > 1,000 rps of the remaining"},
+			{Severity: Refuse, Rule: RuleCapacity, Text: "the load of 1,400 rps would exceed the remaining locations' capacity of 1,000 rps"},
 		}},
 		{"last one", func(in *Inquiry) { in.Locations = in.Locations[:1] }, []Finding{
-			{Severity: Refuse, Rule: RuleMinEnabled, Text: "0 enabled locations would be left: want at least 1"},
-			{Severity: Refuse, Rule: RuleHealth, Text: "no other location is up: the drill would yield at once"},
-			{Severity: Refuse, Rule: RuleCapacity, Text: "load 300 rps > 0 rps of the remaining"},
+			{Severity: Refuse, Rule: RuleMinEnabled, Text: "0 enabled locations would remain, but safety.minEnabledLocations requires at least 1"},
+			{Severity: Refuse, Rule: RuleHealth, Text: "no other location is up, so the drill would end immediately"},
+			{Severity: Refuse, Rule: RuleCapacity, Text: "the load of 300 rps would exceed the remaining locations' capacity of 0 rps"},
 		}},
-		{"force is no bypass of the safety rule", func(in *Inquiry) { in.MinEnabled, in.Spec.Force = 3, true }, []Finding{{Severity: Refuse, Rule: RuleMinEnabled, Text: "2 enabled locations would be left: want at least 3"}}},
-		{"bypass", func(in *Inquiry) { in.MinEnabled, in.Bypass = 3, true }, []Finding{{Severity: Warn, Rule: RuleMinEnabled, Text: "2 enabled locations would be left: want at least 3", Forced: true}}},
-		{"unknown", func(in *Inquiry) { in.Spec.Location = "mars" }, []Finding{{Severity: Refuse, Rule: RuleLocation, Text: `there is no location "mars"`}}},
-		{"off already", func(in *Inquiry) { in.Locations[0].Enabled = false }, []Finding{{Severity: Refuse, Rule: RuleLocation, Text: "west is switched off already: a drill would show nothing"}}},
+		{"force is no bypass of the safety rule", func(in *Inquiry) { in.MinEnabled, in.Spec.Force = 3, true }, []Finding{{Severity: Refuse, Rule: RuleMinEnabled, Text: "2 enabled locations would remain, but safety.minEnabledLocations requires at least 3"}}},
+		{"bypass", func(in *Inquiry) { in.MinEnabled, in.Bypass = 3, true }, []Finding{{Severity: Warn, Rule: RuleMinEnabled, Text: "2 enabled locations would remain, but safety.minEnabledLocations requires at least 3", Forced: true}}},
+		{"unknown", func(in *Inquiry) { in.Spec.Location = "mars" }, []Finding{{Severity: Refuse, Rule: RuleLocation, Text: `location "mars" does not exist`}}},
+		{"off already", func(in *Inquiry) { in.Locations[0].Enabled = false }, []Finding{{Severity: Refuse, Rule: RuleLocation, Text: "west is already disabled, so a drill would have no effect"}}},
 		{"off already, in any script", func(in *Inquiry) {
 			in.Spec.Location, in.Locations[0].Name, in.Locations[0].Enabled = "xn1lqs71d", "xn1lqs71d", false
-		}, []Finding{{Severity: Refuse, Rule: RuleLocation, Text: "東京 is switched off already: a drill would show nothing"}}},
-		{"down already", func(in *Inquiry) { in.Locations[0].Healthy = false }, []Finding{{Severity: Refuse, Rule: RuleLocation, Text: "west is down already: a drill would show nothing"}}},
+		}, []Finding{{Severity: Refuse, Rule: RuleLocation, Text: "東京 is already disabled, so a drill would have no effect"}}},
+		{"down already", func(in *Inquiry) { in.Locations[0].Healthy = false }, []Finding{{Severity: Refuse, Rule: RuleLocation, Text: "west is already down, so a drill would have no effect"}}},
 		{"those that are off carry nothing", func(in *Inquiry) { in.Locations[1].Enabled, in.Locations[2].Drilled = false, true }, []Finding{
-			{Severity: Refuse, Rule: RuleMinEnabled, Text: "0 enabled locations would be left: want at least 1"},
-			{Severity: Refuse, Rule: RuleHealth, Text: "no other location is up: the drill would yield at once"},
-			{Severity: Refuse, Rule: RuleCapacity, Text: "load 300 rps > 0 rps of the remaining"},
+			{Severity: Refuse, Rule: RuleMinEnabled, Text: "0 enabled locations would remain, but safety.minEnabledLocations requires at least 1"},
+			{Severity: Refuse, Rule: RuleHealth, Text: "no other location is up, so the drill would end immediately"},
+			{Severity: Refuse, Rule: RuleCapacity, Text: "the load of 300 rps would exceed the remaining locations' capacity of 0 rps"},
 		}},
 		{"red signal", func(in *Inquiry) {
-			in.Signals = []Reading{{Signal: "a", Green: true}, {Signal: "b", Text: "it answers 500, wanted 200"}}
-		}, []Finding{{Severity: Refuse, Rule: RuleSignal, Text: "blocking signal b is red: it answers 500, wanted 200"}}},
+			in.Signals = []Reading{{Signal: "a", Green: true}, {Signal: "b", Text: "it returned 500, expected 200"}}
+		}, []Finding{{Severity: Refuse, Rule: RuleSignal, Text: "blocking signal b is red: it returned 500, expected 200"}}},
 		{"blocked window", func(in *Inquiry) {
 			in.Blocked = []Interval{{date("2026-03-01T02:09:00Z"), date("2026-03-02T00:00:00Z")}, {date("2026-02-01T00:00:00Z"), in.Now}}
-		}, []Finding{{Severity: Refuse, Rule: RuleWindow, Text: "no drill may run from 2026-03-01T02:09:00Z to 2026-03-02T00:00:00Z"}}},
+		}, []Finding{{Severity: Refuse, Rule: RuleWindow, Text: "drills are blocked from 2026-03-01T02:09:00Z to 2026-03-02T00:00:00Z"}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			in := three()

@@ -126,7 +126,7 @@ func bucket(age float64) int {
 func stories(t testing.TB) map[string]*Report {
 	running := NewTimeline(exampleSpec())
 	aborted := story(t, Drain, func(s *Spec) { s.Schedule = "weekly" })
-	aborted.Nodes[0].Marks = append(aborted.Nodes[0].Marks, Mark{At: world0(90_000), Kind: Over, Cause: Aborted, By: SignalBy("errors"), Text: "rate(errors) is 0.02, wanted <= 0.01"})
+	aborted.Nodes[0].Marks = append(aborted.Nodes[0].Marks, Mark{At: world0(90_000), Kind: Over, Cause: Aborted, By: SignalBy("errors"), Text: "rate(errors) is 0.02, expected <= 0.01"})
 	return map[string]*Report{
 		"drain":   NewReport(story(t, Drain, func(s *Spec) { s.Hypothesis.MaxShiftSeconds = ptr(30.0) })),
 		"loss":    NewReport(story(t, Loss, func(s *Spec) { s.Hypothesis.MaxErrors = ptr(uint64(100)); s.Signals = Signals{} })),
@@ -168,12 +168,12 @@ func golden(t *testing.T, name string, got []byte) {
 func TestReportSaysWhatARealLossWouldCost(t *testing.T) {
 	for name, r := range stories(t) {
 		text := string(r.Markdown())
-		if !strings.Contains(text, "would have failed in a real loss") && !strings.Contains(text, "How many clients came late is not known") {
+		if !strings.Contains(text, "would have failed in a real loss") && !strings.Contains(text, "The number of late requests is unknown") {
 			t.Errorf("%s: the sentence is missing", name)
 		}
 	}
 	loss := string(stories(t)["loss"].Markdown())
-	if !strings.Contains(loss, "Refused 796 requests from 1 network: they did fail.") {
+	if !strings.Contains(loss, "Refused 796 requests from 1 network, which clients saw as errors.") {
 		t.Errorf("got %s, want the failures of the loss named", loss[:800])
 	}
 }
@@ -206,16 +206,16 @@ func TestVerdicts(t *testing.T) {
 		{"errors", Loss, Hypothesis{MaxErrors: ptr(uint64(795))}, nil, NotMet, ""},
 		{"errors, just", Loss, Hypothesis{MaxErrors: ptr(uint64(796))}, nil, Met, ""},
 		{"shift", Drain, Hypothesis{MaxShiftSeconds: ptr(10.0)}, nil, NotMet, ""},
-		{"shift beyond all buckets", Drain, Hypothesis{MaxShiftSeconds: ptr(60.0)}, nil, NotMeasurable, "the limit lies inside of the bucket that was hit"},
+		{"shift beyond all buckets", Drain, Hypothesis{MaxShiftSeconds: ptr(60.0)}, nil, NotMeasurable, "the limit and the measured value are in the same histogram bucket"},
 		{"p99", Drain, Hypothesis{MaxP99Millis: ptr(500.0)}, nil, Met, ""},
-		{"p99 inside of a bucket", Drain, Hypothesis{MaxP99Millis: ptr(300.0)}, nil, NotMeasurable, "the limit lies inside of the bucket that was hit"},
+		{"p99 inside of a bucket", Drain, Hypothesis{MaxP99Millis: ptr(300.0)}, nil, NotMeasurable, "the limit and the measured value are in the same histogram bucket"},
 		{"p99 too high", Drain, Hypothesis{MaxP99Millis: ptr(200.0)}, nil, NotMet, ""},
 		{"one is not met", Drain, Hypothesis{MaxP99Millis: ptr(200.0), MaxErrorRate: ptr(1.0), MaxShiftSeconds: ptr(60.0)}, nil, NotMet, ""},
-		{"nobody measured", Drain, Hypothesis{MaxErrors: ptr(uint64(0))}, func(tl *Timeline) { tl.Nodes = nil }, NotMeasurable, "no request came during the drill"},
-		{"no gateway there", Drain, Hypothesis{MaxShiftSeconds: ptr(60.0)}, func(tl *Timeline) { tl.Nodes = tl.Nodes[:1] }, NotMeasurable, "no gateway of the location gave a log"},
+		{"nobody measured", Drain, Hypothesis{MaxErrors: ptr(uint64(0))}, func(tl *Timeline) { tl.Nodes = nil }, NotMeasurable, "no requests arrived during the drill"},
+		{"no gateway there", Drain, Hypothesis{MaxShiftSeconds: ptr(60.0)}, func(tl *Timeline) { tl.Nodes = tl.Nodes[:1] }, NotMeasurable, "no gateway in the location supplied a log"},
 		{"aborted, within limits", Drain, Hypothesis{MaxErrorRate: ptr(1.0)}, func(tl *Timeline) {
 			tl.Nodes[0].Marks = append(tl.Nodes[0].Marks, Mark{At: world0(90_000), Kind: Over, Cause: Yielded})
-		}, NotMeasurable, "so far within the limit, but the drill did not run its time: yielded"},
+		}, NotMeasurable, "within the limit so far, but the drill has not run for its full duration: yielded"},
 		{"aborted, over the limit", Drain, Hypothesis{MaxErrorRate: ptr(.001)}, func(tl *Timeline) {
 			tl.Nodes[0].Marks = append(tl.Nodes[0].Marks, Mark{At: world0(90_000), Kind: Over, Cause: Yielded})
 		}, NotMet, ""},

@@ -85,9 +85,9 @@ func NewReport(t *Timeline) *Report {
 	r.moments(t)
 	r.Outcome = t.outcome()
 	r.Nodes = t.lines(r.Decided)
-	r.Answers = t.curves(r.Decided, answered, "DNS answers that each node gave, by the location they led to")
-	r.Arrivals = t.curves(r.Decided, arrived, "requests that clients sent to the gateways of each location; relays between gateways are none")
-	r.Failed = t.curves(r.Decided, failed, "arrivals that got a 5xx or no response, or were refused")
+	r.Answers = t.curves(r.Decided, answered, "DNS answers from all nodes, counted by the location that they contained")
+	r.Arrivals = t.curves(r.Decided, arrived, "requests that clients sent to the gateways of each location, excluding requests relayed between gateways")
+	r.Failed = t.curves(r.Decided, failed, "requests that were refused, or got a 5xx status or no response")
 	r.Shares = t.shares(spans)
 	r.Late = t.late(spans)
 	r.Failures = t.failures(spans)
@@ -136,26 +136,26 @@ func (t *Timeline) notes() []string {
 	var out []string
 	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	if len(t.Nodes) == 0 {
-		say("No node gave a log: nothing was measured.")
+		say("Nothing was measured, because no node supplied a log.")
 	}
 	for _, node := range t.Missing {
-		say("The log of node %s could not be read: what it measured is in no figure and not in the verdict.", node)
+		say("The log of node %s could not be read, so the figures and the result do not include its measurements.", node)
 	}
 	marks := 0
 	for _, l := range t.Nodes {
 		marks += len(l.Marks)
 		if _, ok := l.first(Applied); !ok {
-			say("Node %s did not mark that it applied the drill; for its figures the first mark of the others counts.", l.Node)
+			say("Node %s did not record when it applied the drill. Its figures use the earliest time that another node recorded.", l.Node)
 		}
 		if _, ok := l.first(Gap); ok {
-			say("Node %s restarted during the drill; what it counted between its last sample and its end is lost.", l.Node)
+			say("Node %s restarted during the drill. Its counts between the last sample and the restart were lost.", l.Node)
 		}
 		if l.Doubt > 0 {
 			say("The clock of node %s may be off by %s.", l.Node, duration(time.Duration(l.Doubt)*time.Millisecond))
 		}
 	}
 	if marks > maxEvents {
-		say("Of %d events the first %d are shown.", marks, maxEvents)
+		say("There were %d events, of which the first %d are shown.", marks, maxEvents)
 	}
 	return out
 }

@@ -96,7 +96,7 @@ func (s Signal) wanted() string {
 
 func (s Signal) check(p *problems, at string) {
 	p.label(at+".name", s.Name)
-	p.add((s.URL == "") == (s.Metric == ""), "%s: one of url and metric is required", at)
+	p.add((s.URL == "") == (s.Metric == ""), "%s: exactly one of url and metric must be set", at)
 	if s.URL != "" {
 		s.checkURL(p, at)
 	}
@@ -106,14 +106,14 @@ func (s Signal) check(p *problems, at string) {
 	if s.Every != 0 {
 		p.span(at+".every", s.Every, minEvery, maxEvery)
 	}
-	p.add(s.Failures < 0 || s.Failures > 100, "%s.failures: %d is outside of 1 .. 100", at, s.Failures)
+	p.add(s.Failures < 0 || s.Failures > 100, "%s.failures: %d must be between 1 and 100", at, s.Failures)
 }
 
 func (s Signal) checkURL(p *problems, at string) {
 	p.text(at+".url", s.URL, maxURL)
-	p.add(!fetchable(s.URL), "%s.url: %q, want http://host/… or https://host/… without user information", at, clip(s.URL, 80))
-	p.add(s.Status != 0 && (s.Status < 100 || s.Status > 599), "%s.status: %d is outside of 100 .. 599", at, s.Status)
-	p.add(s.Op != "" || s.Threshold != 0, "%s: op and threshold are for metrics", at)
+	p.add(!fetchable(s.URL), "%s.url: %q must be an http or https URL without a user name or password", at, clip(s.URL, 80))
+	p.add(s.Status != 0 && (s.Status < 100 || s.Status > 599), "%s.status: %d must be between 100 and 599", at, s.Status)
+	p.add(s.Op != "" || s.Threshold != 0, "%s: op and threshold can only be used with metric", at)
 }
 
 func fetchable(s string) bool {
@@ -123,9 +123,9 @@ func fetchable(s string) bool {
 
 func (s Signal) checkMetric(p *problems, at string) {
 	p.text(at+".metric", s.Metric, maxQuery)
-	p.add(!slices.Contains([]string{"<", "<=", ">", ">=", "==", "!="}, s.Op), "%s.op: %q, want one of < <= > >= == !=", at, clip(s.Op, 80))
-	p.add(!finite(s.Threshold), "%s.threshold: %v is no number", at, s.Threshold)
-	p.add(s.Status != 0, "%s: status is for urls", at)
+	p.add(!slices.Contains([]string{"<", "<=", ">", ">=", "==", "!="}, s.Op), "%s.op: %q must be one of < <= > >= == !=", at, clip(s.Op, 80))
+	p.add(!finite(s.Threshold), "%s.threshold: %v must be a finite number", at, s.Threshold)
+	p.add(s.Status != 0, "%s: status can only be used with url", at)
 }
 
 func finite(v float64) bool { return !math.IsNaN(v) && !math.IsInf(v, 0) }
@@ -193,7 +193,7 @@ func (r Reader) fetch(ctx context.Context, s Signal) (green bool, text string) {
 	if err != nil {
 		return false, fmt.Sprintf("%s cannot be read: %v", s.URL, err)
 	}
-	return status == s.status(), fmt.Sprintf("%s answers %d, wanted %s", s.URL, status, s.wanted())
+	return status == s.status(), fmt.Sprintf("%s returned %d, expected %s", s.URL, status, s.wanted())
 }
 
 func (r Reader) measure(ctx context.Context, s Signal) (green bool, text string) {
@@ -204,7 +204,7 @@ func (r Reader) measure(ctx context.Context, s Signal) (green bool, text string)
 	if err != nil {
 		return false, fmt.Sprintf("%s cannot be read: %v", s.Metric, err)
 	}
-	return s.green(v), fmt.Sprintf("%s is %s, wanted %s", s.Metric, digits(v), s.wanted())
+	return s.green(v), fmt.Sprintf("%s is %s, expected %s", s.Metric, digits(v), s.wanted())
 }
 
 // digits writes a number with up to four significant digits.

@@ -79,7 +79,7 @@ func (s Spec) Encode() (json.RawMessage, error) {
 		return nil, fmt.Errorf("encoding drill %q: %w", s.ID, err)
 	}
 	if len(data) > MaxSpec {
-		return nil, fmt.Errorf("encoding drill %q: %d bytes, at most %d", s.ID, len(data), MaxSpec)
+		return nil, fmt.Errorf("encoding drill %q: %d bytes, the limit is %d", s.ID, len(data), MaxSpec)
 	}
 	return data, nil
 }
@@ -100,7 +100,7 @@ func (s Signals) tidy() Signals {
 // else is checked.
 func DecodeSpec(data []byte) (Spec, error) {
 	if len(data) > MaxSpec {
-		return Spec{}, fmt.Errorf("decoding drill: %d bytes, at most %d", len(data), MaxSpec)
+		return Spec{}, fmt.Errorf("decoding drill: %d bytes, the limit is %d", len(data), MaxSpec)
 	}
 	var s Spec
 	if err := json.Unmarshal(data, &s); err != nil {
@@ -129,8 +129,8 @@ func (s Spec) Validate() error {
 	if s.Schedule != "" {
 		p.label("schedule", s.Schedule)
 	}
-	p.add(!isLocation(s.Location), "location: %q is no location's id: lower case letters and digits, at most 63", clip(string(s.Location), 80))
-	p.add(s.Mode != Drain && s.Mode != Loss && s.Mode != Outage, "mode: %q, must be %q, %q or %q", clip(string(s.Mode), 80), Drain, Loss, Outage)
+	p.add(!isLocation(s.Location), "location: %q is not a valid location ID; it must have at most 63 lowercase letters and digits", clip(string(s.Location), 80))
+	p.add(s.Mode != Drain && s.Mode != Loss && s.Mode != Outage, "mode: %q must be %q, %q or %q", clip(string(s.Mode), 80), Drain, Loss, Outage)
 	p.add(s.Mode == Outage && s.Portion() < 1, "share: %s is not allowed in outage mode, which affects all clients of the location", percent(s.Share))
 	p.span("for", s.For, minFor, maxFor)
 	p.number("share", &s.Share, 0, 1)
@@ -158,12 +158,12 @@ func (s Signals) check(p *problems) {
 }
 
 func checkSignals(p *problems, field string, list []Signal) {
-	p.add(len(list) > maxSignals, "%s: %d signals, at most %d", field, len(list), maxSignals)
+	p.add(len(list) > maxSignals, "%s: has %d signals, but must have at most %d", field, len(list), maxSignals)
 	seen := map[string]bool{}
 	for i, s := range list[:min(len(list), maxSignals)] {
 		at := field + "[" + strconv.Itoa(i) + "]"
 		s.check(p, at)
-		p.add(seen[s.Name], "%s.name: %q is there twice", at, clip(s.Name, 80))
+		p.add(seen[s.Name], "%s.name: %q is used by more than one signal", at, clip(s.Name, 80))
 		seen[s.Name] = true
 	}
 }
@@ -181,12 +181,12 @@ func (p *problems) err() error { return errors.Join(p.list...) }
 
 // span checks low ≤ d ≤ high.
 func (p *problems) span(field string, d, low, high time.Duration) {
-	p.add(d < low || d > high, "%s: %s is outside of %s .. %s", field, d, low, high)
+	p.add(d < low || d > high, "%s: %s must be between %s and %s", field, d, low, high)
 }
 
 // number checks low ≤ *v ≤ high if v is not nil.
 func (p *problems) number(field string, v *float64, low, high float64) {
-	p.add(v != nil && !(*v >= low && *v <= high), "%s: %v is outside of %v .. %v", field, value(v), low, high)
+	p.add(v != nil && !(*v >= low && *v <= high), "%s: %v must be between %v and %v", field, value(v), low, high)
 }
 
 func value(v *float64) float64 {
@@ -199,14 +199,14 @@ func value(v *float64) float64 {
 // label checks for 1 to 63 lower case letters, digits and hyphens.
 func (p *problems) label(field, s string) {
 	other := func(r rune) bool { return r != '-' && (r < '0' || r > '9') && (r < 'a' || r > 'z') }
-	p.add(s == "" || len(s) > 63 || strings.ContainsFunc(s, other), "%s: %q, want 1 to 63 lower case letters, digits and hyphens", field, clip(s, 80))
+	p.add(s == "" || len(s) > 63 || strings.ContainsFunc(s, other), "%s: %q must consist of 1 to 63 lowercase letters, digits and hyphens", field, clip(s, 80))
 }
 
 // text checks for UTF-8 on one line of at most limit bytes.
 func (p *problems) text(field, s string, limit int) {
-	p.add(len(s) > limit, "%s: %d bytes, at most %d", field, len(s), limit)
-	p.add(!utf8.ValidString(s), "%s: %q is not UTF-8", field, clip(s, 80))
-	p.add(strings.ContainsFunc(s, unprintable), "%s: %q has control characters", field, clip(s, 80))
+	p.add(len(s) > limit, "%s: is %d bytes long, but must be at most %d", field, len(s), limit)
+	p.add(!utf8.ValidString(s), "%s: %q is not valid UTF-8", field, clip(s, 80))
+	p.add(strings.ContainsFunc(s, unprintable), "%s: %q must not contain control characters", field, clip(s, 80))
 }
 
 // clip cuts s to n bytes.

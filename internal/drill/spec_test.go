@@ -42,24 +42,24 @@ func TestSpecNamesEveryProblem(t *testing.T) {
 		with func(*Spec)
 		want []string // one of each problem, in order
 	}{
-		{"nothing", func(s *Spec) { *s = Spec{} }, []string{`id: ""`, `location: ""`, `mode: ""`, "for: 0s is outside of 1s .. 24h0m0s"}},
+		{"nothing", func(s *Spec) { *s = Spec{} }, []string{`id: ""`, `location: ""`, `mode: ""`, "for: 0s must be between 1s and 24h0m0s"}},
 		{"id", func(s *Spec) { s.ID = "West 1" }, []string{`id: "West 1"`}},
 		{"location's display name", func(s *Spec) { s.Location = "West US 2" }, []string{`location: "West US 2"`}},
 		{"too long", func(s *Spec) { s.For = 25 * time.Hour }, []string{"for: 25h0m0s"}},
-		{"share", func(s *Spec) { s.Share = 1.5 }, []string{"share: 1.5 is outside of 0 .. 1"}},
-		{"reason of two lines", func(s *Spec) { s.Reason = "a\nb" }, []string{"reason: \"a\\nb\" has control characters"}},
+		{"share", func(s *Spec) { s.Share = 1.5 }, []string{"share: 1.5 must be between 0 and 1"}},
+		{"reason of two lines", func(s *Spec) { s.Reason = "a\nb" }, []string{"reason: \"a\\nb\" must not contain control characters"}},
 		{"reason that turns the line round", func(s *Spec) { s.Reason = "a\u202eb" }, []string{"reason:"}},
-		{"reason is long", func(s *Spec) { s.Reason = strings.Repeat("x", 1025) }, []string{"reason: 1025 bytes, at most 1024"}},
-		{"rate", func(s *Spec) { s.Hypothesis.MaxErrorRate = ptr(2.0) }, []string{"hypothesis.maxErrorRate: 2 is outside of 0 .. 1"}},
-		{"neither url nor metric", func(s *Spec) { s.Signals.Abort = []Signal{{Name: "x"}} }, []string{"signals.abort[0]: one of url and metric"}},
+		{"reason is long", func(s *Spec) { s.Reason = strings.Repeat("x", 1025) }, []string{"reason: is 1025 bytes long, but must be at most 1024"}},
+		{"rate", func(s *Spec) { s.Hypothesis.MaxErrorRate = ptr(2.0) }, []string{"hypothesis.maxErrorRate: 2 must be between 0 and 1"}},
+		{"neither url nor metric", func(s *Spec) { s.Signals.Abort = []Signal{{Name: "x"}} }, []string{"signals.abort[0]: exactly one of url and metric"}},
 		{"password", func(s *Spec) { s.Signals.Block[0].URL = "http://a:b@c/" }, []string{"signals.block[0].url:"}},
 		{"file", func(s *Spec) { s.Signals.Block[0].URL = "file:///etc/passwd" }, []string{"signals.block[0].url:"}},
 		{"status", func(s *Spec) { s.Signals.Block[0].Status = 600 }, []string{"signals.block[0].status: 600"}},
-		{"no op", func(s *Spec) { s.Signals.Abort[0].Op = "" }, []string{`signals.abort[0].op: "", want one of`}},
-		{"too often", func(s *Spec) { s.Signals.Abort[0].Every = time.Millisecond }, []string{"signals.abort[0].every: 1ms is outside of 100ms .. 5m0s"}},
+		{"no op", func(s *Spec) { s.Signals.Abort[0].Op = "" }, []string{`signals.abort[0].op: "" must be one of`}},
+		{"too often", func(s *Spec) { s.Signals.Abort[0].Every = time.Millisecond }, []string{"signals.abort[0].every: 1ms must be between 100ms and 5m0s"}},
 		{"failures", func(s *Spec) { s.Signals.Abort[0].Failures = -1 }, []string{"signals.abort[0].failures: -1"}},
-		{"twice", func(s *Spec) { s.Signals.Abort = append(s.Signals.Abort, s.Signals.Abort[0]) }, []string{`signals.abort[1].name: "errors" is there twice`}},
-		{"many", func(s *Spec) { s.Signals.Block = make([]Signal, 17) }, []string{"signals.block: 17 signals, at most 16"}},
+		{"twice", func(s *Spec) { s.Signals.Abort = append(s.Signals.Abort, s.Signals.Abort[0]) }, []string{`signals.abort[1].name: "errors" is used by more than one signal`}},
+		{"many", func(s *Spec) { s.Signals.Block = make([]Signal, 17) }, []string{"signals.block: has 17 signals, but must have at most 16"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := exampleSpec()
@@ -84,7 +84,7 @@ func TestSpecSize(t *testing.T) {
 	for i := range maxSignals {
 		s.Signals.Abort = append(s.Signals.Abort, Signal{Name: "s" + string(rune('a'+i)), Metric: strings.Repeat("<", maxQuery), Op: "<=", Threshold: 1})
 	}
-	if _, err := s.Encode(); err == nil || !strings.Contains(err.Error(), "at most 16384") {
+	if _, err := s.Encode(); err == nil || !strings.Contains(err.Error(), "the limit is 16384") {
 		t.Errorf("got %v, want a refusal of more than 16 KiB", err)
 	}
 	if _, err := DecodeSpec(make([]byte, MaxSpec+1)); err == nil {
@@ -138,7 +138,7 @@ func FuzzSpec(f *testing.F) {
 		if err != nil {
 			// What escapes to more than the limit is the only valid spec that
 			// cannot be written.
-			if !strings.Contains(err.Error(), "at most 16384") {
+			if !strings.Contains(err.Error(), "the limit is 16384") {
 				t.Fatalf("got %v, want what was read to be written", err)
 			}
 			return

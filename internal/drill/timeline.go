@@ -16,7 +16,7 @@ const (
 	maxNodes = 256
 )
 
-var errOtherDrill = errors.New("the log is of another drill")
+var errOtherDrill = errors.New("the log belongs to a different drill")
 
 // Timeline has the measurements of one drill from all nodes.
 type Timeline struct {
@@ -75,7 +75,7 @@ func (t *Timeline) Add(log NodeLog, ahead, doubt time.Duration) error {
 		t.Nodes[i] = log
 	case found:
 	case len(t.Nodes) >= maxNodes:
-		return fmt.Errorf("adding log of node %q: %d nodes have one, at most %d", clip(log.Node, 80), len(t.Nodes), maxNodes)
+		return fmt.Errorf("adding log of node %q: the timeline already has %d logs, and the limit is %d", clip(log.Node, 80), len(t.Nodes), maxNodes)
 	default:
 		t.Nodes = slices.Insert(t.Nodes, i, log)
 	}

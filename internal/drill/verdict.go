@@ -69,9 +69,9 @@ func (r *Report) early(c Clause) Clause {
 	if c.Verdict != Met || r.Outcome.State == Ended && r.Outcome.Cause == Expired {
 		return c
 	}
-	c.Verdict, c.Why = NotMeasurable, "so far within the limit, but the drill did not run its time: "+string(r.Outcome.State)
+	c.Verdict, c.Why = NotMeasurable, "within the limit so far, but the drill has not run for its full duration: "+string(r.Outcome.State)
 	if r.Outcome.Cause != "" {
-		c.Why = "so far within the limit, but the drill did not run its time: " + string(r.Outcome.Cause)
+		c.Why = "within the limit so far, but the drill has not run for its full duration: " + string(r.Outcome.Cause)
 	}
 	return c
 }
@@ -116,7 +116,7 @@ func (r *Report) whyNoRequests() string {
 	if len(r.Nodes) > 0 && len(r.Incomplete) > 0 {
 		return strings.Join(r.Incomplete, "; ")
 	}
-	return "no request came during the drill"
+	return "no requests arrived during the drill"
 }
 
 func shiftClause(r *Report) (Clause, bool) {
@@ -124,14 +124,14 @@ func shiftClause(r *Report) (Clause, bool) {
 	if limit == nil {
 		return Clause{}, false
 	}
-	c := Clause{Claim: "95 % of the late requests come within " + seconds(*limit), How: r.Late.How}
+	c := Clause{Claim: "95 % of the late requests arrive within " + seconds(*limit), How: r.Late.How}
 	switch {
 	case !r.Late.Known:
-		c.Verdict, c.Why = NotMeasurable, "no gateway of the location gave a log"
+		c.Verdict, c.Why = NotMeasurable, "no gateway in the location supplied a log"
 	case r.Late.N == 0 && r.beforeArrivals() == 0:
 		c.Verdict, c.Why = NotMeasurable, "no client used the location before the drill"
 	case r.Late.N == 0:
-		c.Verdict, c.Measured = Met, "no late request"
+		c.Verdict, c.Measured = Met, "no late requests"
 	default:
 		c.compare(r.Late.T95, *limit)
 	}
@@ -172,7 +172,7 @@ func (c *Clause) compare(q Quantile, limit float64) {
 	case q.Low >= limit:
 		c.Verdict = NotMet
 	default:
-		c.Verdict, c.Why = NotMeasurable, "the limit lies inside of the bucket that was hit"
+		c.Verdict, c.Why = NotMeasurable, "the limit and the measured value are in the same histogram bucket"
 	}
 }
 
@@ -180,7 +180,7 @@ func signalClause(r *Report) (Clause, bool) {
 	if len(r.Spec.Signals.Abort) == 0 {
 		return Clause{}, false
 	}
-	c := Clause{Claim: "no abort signal fires", Verdict: Met, Measured: "none fired", How: "read by the nodes at fixed intervals"}
+	c := Clause{Claim: "no abort signal fires", Verdict: Met, Measured: "none fired", How: "checked by the nodes at fixed intervals"}
 	if r.Outcome.Cause == Aborted && strings.HasPrefix(r.Outcome.By, signalBy) {
 		c.Verdict, c.Measured = NotMet, r.Outcome.By+" fired: "+r.Outcome.Text
 	}
@@ -201,7 +201,7 @@ func (f Failures) Failed() uint64 { return f.Errors + f.Refused }
 
 // failures adds up all gateways.
 func (t *Timeline) failures(spans []span) Failures {
-	out := Failures{How: "no gateway gave a log"}
+	out := Failures{How: "no gateway supplied a log"}
 	for i, l := range t.Nodes {
 		if !spans[i].known || !l.fromGateway() {
 			continue

@@ -22,10 +22,10 @@ type WatcherOptions struct {
 
 func (o WatcherOptions) validate() error {
 	if o.Abort == nil {
-		return errors.New("no Abort")
+		return errors.New("the Abort option is required")
 	}
 	if o.Logger == nil {
-		return errors.New("no Logger")
+		return errors.New("the Logger option is required")
 	}
 	return nil
 }
@@ -53,11 +53,11 @@ type watch struct {
 // NewWatcher returns a watcher without drills.
 func NewWatcher(o WatcherOptions) (*Watcher, error) {
 	if err := o.validate(); err != nil {
-		return nil, fmt.Errorf("making drill watcher: %w", err)
+		return nil, fmt.Errorf("creating drill watcher: %w", err)
 	}
 	m, err := newMetrics(o.Registerer)
 	if err != nil {
-		return nil, fmt.Errorf("making drill watcher: %w", err)
+		return nil, fmt.Errorf("creating drill watcher: %w", err)
 	}
 	return &Watcher{opts: o, metrics: m, drills: map[string]*watch{}}, nil
 }

@@ -84,14 +84,14 @@ func TestSignalAborts(t *testing.T) {
 		value  float64
 		text   string
 	}{
-		{"status", Signal{Name: "s", URL: "http://h/"}, func(context.Context) (int, error) { return 500, nil }, 0, "http://h/ answers 500, wanted 200"},
+		{"status", Signal{Name: "s", URL: "http://h/"}, func(context.Context) (int, error) { return 500, nil }, 0, "http://h/ returned 500, expected 200"},
 		{"error", Signal{Name: "s", URL: "http://h/"}, func(context.Context) (int, error) { return 0, errors.New("refused") }, 0, "http://h/ cannot be read: refused"},
 		{"hung", Signal{Name: "s", URL: "http://h/"}, func(ctx context.Context) (int, error) {
 			<-ctx.Done()
 			return 0, ctx.Err()
 		}, 0, "http://h/ cannot be read: context deadline exceeded"},
-		{"metric", Signal{Name: "s", Metric: "m", Op: "<=", Threshold: .5}, nil, .75, "m is 0.75, wanted <= 0.5"},
-		{"one failure is enough, read twice a second", Signal{Name: "s", Metric: "m", Op: ">=", Threshold: .5, Failures: 1, Every: time.Second / 2}, nil, -1, "m is -1, wanted >= 0.5"},
+		{"metric", Signal{Name: "s", Metric: "m", Op: "<=", Threshold: .5}, nil, .75, "m is 0.75, expected <= 0.5"},
+		{"one failure is enough, read twice a second", Signal{Name: "s", Metric: "m", Op: ">=", Threshold: .5, Failures: 1, Every: time.Second / 2}, nil, -1, "m is -1, expected >= 0.5"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			clocktest.Bubble(t, func(t *testing.T) {
@@ -253,7 +253,7 @@ func TestReadAll(t *testing.T) {
 		{Name: "b", Metric: "m", Op: "<=", Threshold: 1},
 	}
 	got := Reader{Fetcher: w, Metrics: w}.ReadAll(t.Context(), list)
-	if !got[0].Green || got[0].Text != "http://h/ answers 204, wanted 204" || got[1].Green || got[1].Text != "m is NaN, wanted <= 1" {
+	if !got[0].Green || got[0].Text != "http://h/ returned 204, expected 204" || got[1].Green || got[1].Text != "m is NaN, expected <= 1" {
 		t.Errorf("got %+v, want a green one and a red one", got)
 	}
 	for _, r := range (Reader{}).ReadAll(t.Context(), list) {

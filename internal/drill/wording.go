@@ -15,7 +15,7 @@ func (r *Report) lead() []string {
 	out := []string{
 		fmt.Sprintf("%s was taken out of service for a drill in %s mode: %s of its clients, for %s.", s.Location.Label(), s.Mode, percent(s.Portion()), duration(s.For)),
 		r.Outcome.sentence(),
-		"Verdict: " + string(r.Verdict) + ".",
+		"Result: " + string(r.Verdict) + ".",
 		r.Late.sentence(s.Mode),
 		r.Detection.sentence(s.Mode),
 	}
@@ -23,13 +23,13 @@ func (r *Report) lead() []string {
 		out = slices.Insert(out, 3, "Some requests were not counted, so more may have failed than this report shows: "+strings.Join(r.Incomplete, "; ")+".")
 	}
 	if s.By != "" {
-		out[0] += " Asked for by " + s.By + "."
+		out[0] += " Started by " + s.By + "."
 	}
 	if s.Reason != "" {
 		out[0] += " Reason: " + s.Reason
 	}
 	if s.Force {
-		out[1] += " Refusals of the precheck were overruled."
+		out[1] += " It was started with --force, which overrides failed prechecks."
 	}
 	return out
 }
@@ -37,13 +37,13 @@ func (r *Report) lead() []string {
 func (o Outcome) sentence() string {
 	switch {
 	case o.State == Running:
-		return "It is running; the figures are of what has been until now."
+		return "The drill is still running, so the figures are preliminary."
 	case o.Cause == Expired && o.State == Ended:
-		return "It ran its time and ended by itself on every node."
+		return "The drill ran for its full duration and ended automatically on every node."
 	case o.Cause == Expired:
-		return "Its time is over, but " + o.Text + "."
+		return "The drill has expired, but " + o.Text + "."
 	}
-	out := fmt.Sprintf("It was ended before its time: %s", o.Cause)
+	out := fmt.Sprintf("The drill ended early: %s", o.Cause)
 	if o.By != "" {
 		out += " by " + o.By
 	}
@@ -60,11 +60,11 @@ func (o Outcome) sentence() string {
 // real loss would have had.
 func (l Late) sentence(m Mode) string {
 	if !l.Known {
-		return "How many clients came late is not known: " + l.How + "."
+		return "The number of late requests is unknown, because " + l.How + "."
 	}
-	out := fmt.Sprintf("Relayed %s from %s: they would have failed in a real loss.", count(l.Relayed, "request"), networks(l.Networks, l.More))
+	out := fmt.Sprintf("Relayed %s from %s, which would have failed in a real loss of the location.", count(l.Relayed, "request"), networks(l.Networks, l.More))
 	if m != Drain || l.Refused > 0 {
-		out = fmt.Sprintf("Refused %s from %s: they did fail. %s", count(l.Refused, "request"), networks(l.Cut, l.More), out)
+		out = fmt.Sprintf("Refused %s from %s, which clients saw as errors. %s", count(l.Refused, "request"), networks(l.Cut, l.More), out)
 	}
 	return out
 }
@@ -87,10 +87,10 @@ func count[N int | uint64](n N, thing string) string {
 func (r *Report) hypothesisSection() section {
 	s := section{Title: "Hypothesis"}
 	if len(r.Clauses) == 0 {
-		s.Text = []string{"None was stated: there is nothing that the drill could have shown to be wrong."}
+		s.Text = []string{"No hypothesis was stated, so the drill can neither pass nor fail."}
 		return s
 	}
-	s.Table = &table{Caption: "Claims and what was measured", Head: []string{"Claim", "Verdict", "Measured", "Why not measurable", "How"}}
+	s.Table = &table{Caption: "Claims and measurements", Head: []string{"Claim", "Result", "Measured", "Why not measurable", "Method"}}
 	for _, c := range r.Clauses {
 		s.Table.add(c.Claim, string(c.Verdict), text(c.Measured), text(c.Why), c.How)
 	}
@@ -98,18 +98,18 @@ func (r *Report) hypothesisSection() section {
 }
 
 func (r *Report) timesSection() section {
-	t := &table{Caption: "Moments of the drill", Head: []string{"Moment", "At (UTC)", "After the decision", "Node", "How it was measured"}}
+	t := &table{Caption: "Timeline of the drill", Head: []string{"Event", "At (UTC)", "Since the start", "Node", "How it was measured"}}
 	for _, m := range []struct {
 		name string
 		at   Moment
 	}{
-		{"Decided", r.Decided},
+		{"Started", r.Decided},
 		{"First node applied", r.FirstApplied},
 		{"Last node applied", r.LastApplied},
 		{"First node detected the outage", r.Detection.First},
 		{"Last node detected the outage", r.Detection.Last},
-		{"First changed answer", r.FirstChanged},
-		{"Last answer with the location", r.LastOld},
+		{"First changed DNS answer", r.FirstChanged},
+		{"Last DNS answer with the location", r.LastOld},
 		{"First node restored", r.FirstRestored},
 		{"Last node restored", r.LastRestored},
 		{"Location up again", r.Detection.Recovered},
@@ -127,11 +127,11 @@ func (r *Report) timesSection() section {
 }
 
 func (r *Report) nodesSection() section {
-	t := &table{Caption: "Nodes", Head: []string{"Node", "Location", "Applied after", "Restored after", "Samples", "Every", "Clock may be off", "Restarts"}}
+	t := &table{Caption: "Nodes", Head: []string{"Node", "Location", "Applied after", "Restored after", "Samples", "Sample interval", "Clock uncertainty", "Restarts"}}
 	for _, n := range r.Nodes {
 		t.add(n.Node, n.Location.Label(), n.Applied.after(), n.Lifted.after(), fmt.Sprint(n.Samples), duration(n.Step), duration(n.Doubt), fmt.Sprint(n.Gaps))
 	}
-	return section{Title: "Nodes", Table: t, Text: []string{"Times are by each node's own clock, moved by what the collecting node measured of the difference."}}
+	return section{Title: "Nodes", Table: t, Text: []string{"Each node's times are corrected for its clock offset, as measured by the node that collected the logs."}}
 }
 
 func (m Moment) after() string {
@@ -143,7 +143,7 @@ func (m Moment) after() string {
 
 func (r *Report) sharesSection() section {
 	t := &table{Caption: "Share of each location", Head: []string{
-		"Location", "Answers before", "during", "after", "Arrivals before", "during", "after",
+		"Location", "Answers before", "during", "after", "Requests before", "during", "after",
 	}}
 	for _, s := range r.Shares {
 		row := []string{s.Location.Label()}
@@ -152,7 +152,7 @@ func (r *Report) sharesSection() section {
 		}
 		t.add(row...)
 	}
-	return section{Title: "Where clients were led, and where they went", Table: t}
+	return section{Title: "DNS answers and requests by location", Table: t}
 }
 
 // String writes "12.5 % (5 of 40)".
@@ -166,8 +166,8 @@ func (p Part) String() string {
 
 func (r *Report) failuresSection() section {
 	f := r.Failures
-	s := section{Title: "Errors that clients saw", Text: []string{"How: " + f.How + "."}}
-	s.Table = &table{Caption: "Requests that failed", Head: []string{"Counted by", "Requests", "Errors", "Refused by the drill", "Failed", "Rate"}}
+	s := section{Title: "Errors that clients saw", Text: []string{"Method: " + f.How + "."}}
+	s.Table = &table{Caption: "Failed requests", Head: []string{"Counted by", "Requests", "Errors", "Refused by the drill", "Failed", "Rate"}}
 	if f.Known {
 		s.Table.add("gateways", fmt.Sprint(f.Requests), fmt.Sprint(f.Errors), fmt.Sprint(f.Refused), fmt.Sprint(f.Failed()), rate(f.Failed(), f.Requests))
 	}
@@ -183,7 +183,7 @@ func rate(n, of uint64) string {
 }
 
 func (r *Report) latencySection() section {
-	t := &table{Caption: "Time to the end of an answer", Head: []string{"Phase", "Requests", "p50", "p99", "How it was measured"}}
+	t := &table{Caption: "Response time", Head: []string{"Phase", "Requests", "p50", "p99", "How it was measured"}}
 	for _, p := range r.Latency {
 		t.add(p.Name, fmt.Sprint(p.Requests), p.P50.String(), p.P99.String(), p.How)
 	}
@@ -191,7 +191,7 @@ func (r *Report) latencySection() section {
 }
 
 func (r *Report) eventsSection() section {
-	t := &table{Caption: "Events", Head: []string{"At (UTC)", "After the decision", "Node", "Event", "About", "By", "Text"}}
+	t := &table{Caption: "Events", Head: []string{"At (UTC)", "Since the start", "Node", "Event", "Location", "By", "Text"}}
 	for _, e := range r.Events {
 		what := string(e.Kind)
 		if e.Cause != "" {
@@ -203,11 +203,11 @@ func (r *Report) eventsSection() section {
 }
 
 func (r *Report) notesSection() section {
-	s := section{Title: "What limits these figures", Text: r.Notes}
+	s := section{Title: "Limitations", Text: r.Notes}
 	if len(s.Text) == 0 {
-		s.Text = []string{"No limits are known."}
+		s.Text = []string{"There are no known limitations."}
 	}
-	s.Text = append(s.Text, fmt.Sprintf("Points of the curves are %s apart; a count is that of the last sample that is not later.", duration(max(r.Answers.Step, time.Second))))
+	s.Text = append(s.Text, fmt.Sprintf("The points in the charts are %s apart. Each point uses the latest sample taken at or before its time.", duration(max(r.Answers.Step, time.Second))))
 	return s
 }
 
@@ -219,7 +219,7 @@ func (r *Report) lateSection() section {
 	if !l.Known {
 		return s
 	}
-	s.Text = append(s.Text, "How: "+l.How+".")
+	s.Text = append(s.Text, "Method: "+l.How+".")
 	s.Table = &table{Caption: "Age of late requests", Head: []string{"Figure", "Value"}}
 	s.Table.add("Late requests", fmt.Sprint(l.N))
 	s.Table.add("t50", l.T50.String())
@@ -235,7 +235,7 @@ func (r *Report) lateSection() section {
 
 // plot draws how many late requests were not older than each age.
 func (l Late) plot() *plot {
-	p := &plot{Title: "Late requests that had come, by age", X: "seconds since the location went off", Y: "share of late requests"}
+	p := &plot{Title: "Cumulative share of late requests, by age", X: "seconds since the location was taken out of service", Y: "share of late requests"}
 	xy := []point{{0, 0, true}}
 	for _, a := range l.Ages {
 		xy = append(xy, point{a.Seconds, float64(a.N) / float64(l.N), true})
@@ -246,12 +246,12 @@ func (l Late) plot() *plot {
 
 // curvesSection draws the shares of locations over time.
 func (r *Report) curvesSection(title, y string, c Curves) section {
-	s := section{Title: title, Text: []string{"How: " + c.How + "."}}
+	s := section{Title: title, Text: []string{"Method: " + c.How + "."}}
 	if len(c.Locations) == 0 {
 		s.Text = append(s.Text, "Nothing was counted.")
 		return s
 	}
-	s.Plot = &plot{Title: title, X: "seconds since the decision", Y: y}
+	s.Plot = &plot{Title: title, X: "seconds since the start", Y: y}
 	for i, name := range c.Locations {
 		line := curve{Name: name.Label()}
 		for j, at := range c.At {

@@ -65,7 +65,7 @@ func Make(in *Input) *api.Forecast {
 	addLoads(out.Locations, m.unanswered(all), in.Loads)
 	out.Warnings = slices.Concat(overloads(out.Locations), out.Warnings, m.lastOnes(in.Profiles))
 	if more := len(out.Warnings) - maxWarnings; more > 0 {
-		out.Warnings = append(out.Warnings[:maxWarnings], fmt.Sprintf("and %d more of the kind", more))
+		out.Warnings = append(out.Warnings[:maxWarnings], fmt.Sprintf("and %d more warnings", more))
 	}
 	out.Text = textOf(all)
 	return out

@@ -74,11 +74,11 @@ func TestForecast(t *testing.T) {
 		Clients: []Clients{from("10.1.1.1", 2), from("20.1.1.1", 1)}, Loads: map[routing.LocationName]Load{"us": {Resources: 40, Limit: 100}, "asia": {Resources: 1, Limit: 100}},
 	}
 	f := Make(in)
-	if f.Text != "67 % of the clients go elsewhere, where a round trip takes 80 ms longer on average" {
+	if f.Text != "67 % of the clients move, and their round trips take 80 ms longer on average" {
 		t.Errorf("got %q", f.Text)
 	}
-	only := "only US would be left for shop: nothing could take over from it"
-	if want := []string{"US would get 3.0 times its present clients: 120 % of its capacity", only}; !slices.Equal(f.Warnings, want) {
+	only := "only US would be left for shop, with nothing to fail over to"
+	if want := []string{"US would get 3.0 times as many clients as now and run at 120 % of its capacity", only}; !slices.Equal(f.Warnings, want) {
 		t.Errorf("got the warnings %q, want %q", f.Warnings, want)
 	}
 	at := map[string]api.ForecastLocation{}
@@ -120,7 +120,7 @@ func TestForecastOfTheDead(t *testing.T) {
 	before := Side{Snapshot: s.Publish(st, nil), Times: times}
 	st.Locations[1].Switch = routing.Off
 	f := Make(&Input{Before: before, After: Side{Snapshot: s.Publish(st, nil), Times: times}, Profiles: []routing.ProfileName{"shop"}, Clients: []Clients{from("10.1.1.1", 1)}})
-	if want := "100 % of the clients are sent to what is down, because nothing else is left"; f.Text != want || f.Profiles[0].Moved != 1 {
+	if want := "100 % of the clients are sent to endpoints that are down, because no healthy endpoint remains"; f.Text != want || f.Profiles[0].Moved != 1 {
 		t.Errorf("got %q with %v moved, want %q with all", f.Text, f.Profiles[0].Moved, want)
 	}
 }

@@ -38,7 +38,7 @@ func TestAddLoads(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", all[i].ID, got, want)
 		}
 	}
-	if got, want := overloads(all), []string{"New would get its first clients: 125 % of its capacity"}; !slices.Equal(got, want) {
+	if got, want := overloads(all), []string{"New would get its first clients and run at 125 % of its capacity"}; !slices.Equal(got, want) {
 		t.Errorf("got the warnings %q, want %q", got, want)
 	}
 }

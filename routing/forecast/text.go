@@ -28,16 +28,16 @@ const noticeable = 1e-4
 func textOf(t *tally) string {
 	var parts []string
 	if t.elsewhere >= noticeable {
-		parts = append(parts, Percent(t.elsewhere)+" of the clients go elsewhere"+further(t.gained.mean()))
+		parts = append(parts, Percent(t.elsewhere)+" of the clients move"+further(t.gained.mean()))
 	}
 	if t.failOpen >= noticeable {
-		parts = append(parts, Percent(t.failOpen)+" of the clients are sent to what is down, because nothing else is left")
+		parts = append(parts, Percent(t.failOpen)+" of the clients are sent to endpoints that are down, because no healthy endpoint remains")
 	}
 	if none := t.at(0).after; none >= noticeable {
 		parts = append(parts, Percent(none)+" of the clients get no answer")
 	}
 	if len(parts) == 0 {
-		return "no clients go elsewhere"
+		return "no clients move"
 	}
 	return strings.Join(parts, "; ")
 }
@@ -48,9 +48,9 @@ func further(gained *float64) string {
 	case gained == nil || math.Abs(*gained) < 1:
 		return ""
 	case *gained < 0:
-		return fmt.Sprintf(", where a round trip takes %.0f ms longer on average", -*gained)
+		return fmt.Sprintf(", and their round trips take %.0f ms longer on average", -*gained)
 	default:
-		return fmt.Sprintf(", where a round trip takes %.0f ms less on average", *gained)
+		return fmt.Sprintf(", and their round trips take %.0f ms less on average", *gained)
 	}
 }
 
@@ -60,7 +60,7 @@ func (t *tally) warnings(name routing.ProfileName) (out []string) {
 		out = append(out, fmt.Sprintf("%s of the clients of %s would get no answer", Percent(none.after), name))
 	}
 	if t.failOpen > t.failedBy+noticeable {
-		out = append(out, fmt.Sprintf("%s of the clients of %s would be sent to endpoints that are down, because nothing else is left", Percent(t.failOpen), name))
+		out = append(out, fmt.Sprintf("%s of the clients of %s would be sent to endpoints that are down, because no healthy endpoint remains", Percent(t.failOpen), name))
 	}
 	return out
 }
@@ -74,11 +74,11 @@ func overloads(all []api.ForecastLocation) (out []string) {
 		}
 		clients := "its first clients"
 		if l.Before > 0 {
-			clients = fmt.Sprintf("%.1f times its present clients", l.After/l.Before)
+			clients = fmt.Sprintf("%.1f times as many clients as now", l.After/l.Before)
 		}
-		text := fmt.Sprintf("%s would get %s: %.0f %% of its capacity", l.Name, clients, *l.Load.After)
+		text := fmt.Sprintf("%s would get %s and run at %.0f %% of its capacity", l.Name, clients, *l.Load.After)
 		if l.Load.Limit > 100 {
-			text += fmt.Sprintf(", which autoscale may raise to %.0f %% at most", l.Load.Limit)
+			text += fmt.Sprintf("; autoscaling can raise the capacity to at most %.0f %%", l.Load.Limit)
 		}
 		out = append(out, text)
 	}
@@ -106,7 +106,7 @@ func (m *maker) lastOnes(profiles []routing.ProfileName) (out []string) {
 		if len(names) > 1 {
 			text += fmt.Sprintf(" and %s", api.Counted(len(names)-1, "other profile"))
 		}
-		out = append(out, text+": nothing could take over from it")
+		out = append(out, text+", with nothing to fail over to")
 	}
 	return out
 }

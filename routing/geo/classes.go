@@ -165,7 +165,7 @@ func classify(facts []fact, joints []joint, places []Place, latency *measured, m
 			return &grouping{class, list.info, degrees, list}, nil
 		}
 	}
-	return nil, fmt.Errorf("geo: the latency table tells more than %d groups of clients apart: want fewer networks in it", most.classes)
+	return nil, fmt.Errorf("geo: the latency table divides clients into more than %d groups; list fewer networks in it", most.classes)
 }
 
 // addAll returns the class of views[i] for each i in viewOf, and false if there

@@ -17,10 +17,10 @@ type Coordinates struct {
 // Validate reports which of the two is out of range.
 func (c Coordinates) Validate() error {
 	if !(c.Latitude >= -90 && c.Latitude <= 90) {
-		return fmt.Errorf("latitude %v: want -90 .. 90", c.Latitude)
+		return fmt.Errorf("latitude %v: must be between -90 and 90", c.Latitude)
 	}
 	if !(c.Longitude >= -180 && c.Longitude <= 180) {
-		return fmt.Errorf("longitude %v: want -180 .. 180", c.Longitude)
+		return fmt.Errorf("longitude %v: must be between -180 and 180", c.Longitude)
 	}
 	return nil
 }
@@ -57,10 +57,10 @@ func parsePoint(s string) (Coordinates, error) {
 	var c Coordinates
 	var err error
 	if c.Latitude, err = strconv.ParseFloat(lat, 64); err != nil {
-		return c, fmt.Errorf("latitude %q: want a number", lat)
+		return c, fmt.Errorf("latitude %q: must be a number", lat)
 	}
 	if c.Longitude, err = strconv.ParseFloat(lon, 64); err != nil {
-		return c, fmt.Errorf("longitude %q: want a number", lon)
+		return c, fmt.Errorf("longitude %q: must be a number", lon)
 	}
 	return c, c.Validate()
 }

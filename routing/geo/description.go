@@ -74,7 +74,7 @@ func (d Description) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: ", d.Address)
 	if d.Inner.IsValid() {
-		fmt.Fprintf(&b, "carries %s, ", d.Inner)
+		fmt.Fprintf(&b, "embeds %s, ", d.Inner)
 	}
 	if d.Special.IsValid() {
 		fmt.Fprintf(&b, "in the special-purpose range %s, ", d.Special)

@@ -304,8 +304,8 @@ func TestDescriptionSaysItInOneLine(t *testing.T) {
 		"10.1.0.1":         "10.1.0.1: in the special-purpose range 10.0.0.0/8, US-WA (overrides) at 47.40,-121.60 (state)",
 		"10.2.0.1":         "10.2.0.1: in the special-purpose range 10.0.0.0/8, GEO-EU (overrides)",
 		"193.0.6.139":      "193.0.6.139: NL (embedded) at 52.37,4.90 (country)",
-		"2002:a00:1::1":    "2002:a00:1::1: carries 10.0.0.1, DE (overrides) at 52.50,13.40 (overrides)",
-		"2001:0:1::3fff:1": "2001:0:1::3fff:1: carries 192.0.255.254, in the special-purpose range 2001::/23, WORLD",
+		"2002:a00:1::1":    "2002:a00:1::1: embeds 10.0.0.1, DE (overrides) at 52.50,13.40 (overrides)",
+		"2001:0:1::3fff:1": "2001:0:1::3fff:1: embeds 192.0.255.254, in the special-purpose range 2001::/23, WORLD",
 	}
 	for a, want := range tests {
 		if got := s.Describe(addr(a)).String(); got != want {

@@ -106,7 +106,7 @@ func (p *latencyParser) parse(data []byte, take rowFunc) error {
 			return fmt.Errorf("%s:%d: more than %d rows", p.name, p.line, maxLatencyRows)
 		}
 		if len(p.errs) >= maxLatencyErrors {
-			p.errs = append(p.errs, fmt.Errorf("%s:%d: too many faults, the rest is not read", p.name, p.line))
+			p.errs = append(p.errs, fmt.Errorf("%s:%d: too many errors; the rest of the file was not read", p.name, p.line))
 			break
 		}
 	}
@@ -232,7 +232,7 @@ func (p *latencyParser) enter(t *LatencyTable, client table.Cell, location routi
 		return
 	}
 	if !enter(t.codes, code, location, ms) {
-		p.fault(client, "client %q has a time to %s already", client.Text, location)
+		p.fault(client, "client %q already has a round-trip time to %s", client.Text, location)
 	}
 }
 
@@ -245,7 +245,7 @@ func (p *latencyParser) enterNetwork(t *LatencyTable, client table.Cell, locatio
 	case err != nil:
 		p.fault(client, "client %q: %v", client.Text, err)
 	case !enter(t.networks, prefix, location, ms):
-		p.fault(client, "client %q has a time to %s already", client.Text, location)
+		p.fault(client, "client %q already has a round-trip time to %s", client.Text, location)
 	}
 }
 

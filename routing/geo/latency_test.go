@@ -103,10 +103,10 @@ func TestParseLatencyFaults(t *testing.T) {
 		{"a code page", "DE,M\xfcnchen,1", "f:1:4: not UTF-8"},
 		{"code of the United Kingdom", "  UK,westeurope,1", "f:1:3: client: must be a network (198.51.100.0/24) or a geographic code"},
 		{"address without length", "198.51.100.1,westeurope,1", "must be a network (198.51.100.0/24) or a geographic code"},
-		{"prefix is not masked", "198.51.100.1/24,westeurope,1", "want its first address, 198.51.100.0/24"},
+		{"prefix is not masked", "198.51.100.1/24,westeurope,1", "has host bits set; use 198.51.100.0/24"},
 		{"prefix is too long", "198.51.100.0/33,westeurope,1", `client "198.51.100.0/33"`},
-		{"prefix is IPv4-mapped", "::ffff:198.51.100.0/120,westeurope,1", "want an IPv4 prefix"},
-		{"twice", "DE,westeurope,1\nDE,West Europe,2", `f:2:1: client "DE" has a time to westeurope already`},
+		{"prefix is IPv4-mapped", "::ffff:198.51.100.0/120,westeurope,1", "must be written as an IPv4 prefix"},
+		{"twice", "DE,westeurope,1\nDE,West Europe,2", `f:2:1: client "DE" already has a round-trip time to westeurope`},
 		{"network twice", "10.0.0.0/8,westeurope,1\n10.0.0.0/8,westeurope,1", "f:2:1: client"},
 		{"column names further down", "DE,westeurope,1\nclient,location,ms", "f:2:"},
 	}

@@ -19,12 +19,12 @@ type metrics struct {
 func newMetrics(s *Source, builtIn BuiltIn, r prometheus.Registerer) (*metrics, error) {
 	m := &metrics{
 		loads: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "meridian_geo_db_loads_total", Help: "Database files read, by result: loaded, unchanged, error.",
+			Name: "meridian_geo_db_loads_total", Help: "Number of geo database reads, by result (loaded, unchanged or error).",
 		}, []string{"result"}),
-		blocks:  gauge("meridian_geo_table_blocks", "Blocks of the client table made last."),
-		classes: gauge("meridian_geo_table_classes", "Classes of the client table made last."),
+		blocks:  gauge("meridian_geo_table_blocks", "Number of address blocks in the most recently built client table."),
+		classes: gauge("meridian_geo_table_classes", "Number of client classes in the most recently built client table."),
 		grid: gauge("meridian_geo_table_grid_degrees",
-			"Cell width to which client coordinates were coarsened in the client table made last; 0 not at all, -1 to countries and states."),
+			"Width of the grid cells to which client coordinates were rounded in the most recently built client table. 0 means no rounding, and -1 means that only countries and states are used."),
 	}
 	if r == nil {
 		return m, nil

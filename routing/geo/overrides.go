@@ -24,7 +24,7 @@ type Override struct {
 // overrideLayer makes a layer of overrides. Every fault is reported.
 func overrideLayer(overrides []Override, from source) (*layer, error) {
 	if len(overrides) > maxOverrides {
-		return nil, fmt.Errorf("geo: %d overrides: want at most %d", len(overrides), maxOverrides)
+		return nil, fmt.Errorf("geo: there are %d overrides, but the limit is %d", len(overrides), maxOverrides)
 	}
 	seen := make(map[netip.Prefix]bool, len(overrides))
 	facts := newFactList()
@@ -33,7 +33,7 @@ func overrideLayer(overrides []Override, from source) (*layer, error) {
 	for i, o := range overrides {
 		f, err := o.fact(from)
 		if err == nil && seen[o.Prefix] {
-			err = errors.New("the prefix has an override already")
+			err = errors.New("another override already has this prefix")
 		}
 		if err != nil {
 			errs = append(errs, fmt.Errorf("geo: override %d (%s): %w", i+1, o.Prefix, err))
@@ -57,7 +57,7 @@ func (o *Override) fact(from source) (fact, error) {
 		return f, err
 	}
 	if o.Geo == "" && o.Coordinates == nil {
-		return f, errors.New("it says nothing: want a geographic code or coordinates")
+		return f, errors.New("must have a geographic code or coordinates")
 	}
 	if o.Geo != "" {
 		code, err := routing.ParseGeoCode(string(o.Geo))
@@ -77,11 +77,11 @@ func (o *Override) fact(from source) (fact, error) {
 func checkPrefix(p netip.Prefix) error {
 	switch {
 	case !p.IsValid():
-		return errors.New("prefix: want a network such as 192.0.2.0/24")
+		return errors.New("prefix: must be a network such as 192.0.2.0/24")
 	case p != p.Masked():
-		return fmt.Errorf("prefix %s: want its first address, %s", p, p.Masked())
+		return fmt.Errorf("prefix %s: has host bits set; use %s", p, p.Masked())
 	case p.Addr().Is4In6():
-		return fmt.Errorf("prefix %s: want an IPv4 prefix, not one in ::ffff:0:0/96", p)
+		return fmt.Errorf("prefix %s: must be written as an IPv4 prefix, not as an IPv4-mapped one (::ffff:0:0/96)", p)
 	}
 	return nil
 }

@@ -35,9 +35,9 @@ func TestOverrides(t *testing.T) {
 		{"World means unknown", "8.8.9.9", "WORLD (overrides)"},
 		{"a private network gets coordinates", "10.9.9.9", "in the special-purpose range 10.0.0.0/8, WORLD at 52.37,4.90 (overrides)"},
 		{"IPv6", "2a00:1450::1", "SE (overrides) at 59.33,18.05 (country)"},
-		{"all of Teredo", "2001:0:1::1", "carries 255.255.255.254, in the special-purpose range 2001::/23, NO (overrides) at 59.92,10.75 (country)"},
-		{"6to4 has the IPv4 override", "2002:808:808::1", "carries 8.8.8.8, JP (overrides) at 35.60,139.70 (overrides)"},
-		{"an IPv6 override inside of 6to4", "2002:808:900::1", "carries 8.8.9.0, CH (overrides) at 47.38,8.53 (country)"},
+		{"all of Teredo", "2001:0:1::1", "embeds 255.255.255.254, in the special-purpose range 2001::/23, NO (overrides) at 59.92,10.75 (country)"},
+		{"6to4 has the IPv4 override", "2002:808:808::1", "embeds 8.8.8.8, JP (overrides) at 35.60,139.70 (overrides)"},
+		{"an IPv6 override inside of 6to4", "2002:808:900::1", "embeds 8.8.9.0, CH (overrides) at 47.38,8.53 (country)"},
 	}
 	for _, tt := range tests {
 		want := addr(tt.address).String() + ": " + tt.want
@@ -53,13 +53,13 @@ func TestOverridesRefused(t *testing.T) {
 		in   Override
 		want string
 	}{
-		{"no prefix", Override{Geo: "DE"}, "want a network such as"},
-		{"not masked", Override{Prefix: netip.MustParsePrefix("10.0.0.1/8"), Geo: "DE"}, "prefix 10.0.0.1/8: want its first address, 10.0.0.0/8"},
-		{"IPv4-mapped", Override{Prefix: prefix("::ffff:10.0.0.0/104"), Geo: "DE"}, "want an IPv4 prefix"},
-		{"nothing said", Override{Prefix: prefix("10.0.0.0/8")}, "it says nothing"},
+		{"no prefix", Override{Geo: "DE"}, "must be a network such as"},
+		{"not masked", Override{Prefix: netip.MustParsePrefix("10.0.0.1/8"), Geo: "DE"}, "prefix 10.0.0.1/8: has host bits set; use 10.0.0.0/8"},
+		{"IPv4-mapped", Override{Prefix: prefix("::ffff:10.0.0.0/104"), Geo: "DE"}, "must be written as an IPv4 prefix"},
+		{"nothing said", Override{Prefix: prefix("10.0.0.0/8")}, "must have a geographic code or coordinates"},
 		{"code outside of the hierarchy", Override{Prefix: prefix("10.0.0.0/8"), Geo: "UK"}, "the code of the United Kingdom is GB"},
-		{"latitude out of range", Override{Prefix: prefix("10.0.0.0/8"), Coordinates: &Coordinates{90.1, 0}}, "latitude 90.1: want -90 .. 90"},
-		{"longitude is not a number", Override{Prefix: prefix("10.0.0.0/8"), Coordinates: &Coordinates{0, math.NaN()}}, "longitude NaN: want"},
+		{"latitude out of range", Override{Prefix: prefix("10.0.0.0/8"), Coordinates: &Coordinates{90.1, 0}}, "latitude 90.1: must be between -90 and 90"},
+		{"longitude is not a number", Override{Prefix: prefix("10.0.0.0/8"), Coordinates: &Coordinates{0, math.NaN()}}, "longitude NaN: must be between"},
 	}
 	var all []Override
 	for _, tt := range tests {
@@ -76,10 +76,10 @@ func TestOverridesRefused(t *testing.T) {
 		t.Errorf("got %v, want %d faults at once", err, len(tests))
 	}
 	twice := Override{Prefix: prefix("10.0.0.0/8"), Geo: "DE"}
-	if _, err := overrideLayer([]Override{twice, twice}, 0); err == nil || !strings.Contains(err.Error(), "override 2 (10.0.0.0/8): the prefix has an override already") {
+	if _, err := overrideLayer([]Override{twice, twice}, 0); err == nil || !strings.Contains(err.Error(), "override 2 (10.0.0.0/8): another override already has this prefix") {
 		t.Errorf("twice: got %v", err)
 	}
-	if _, err := overrideLayer(make([]Override, maxOverrides+1), 0); err == nil || !strings.Contains(err.Error(), "want at most 100000") {
+	if _, err := overrideLayer(make([]Override, maxOverrides+1), 0); err == nil || !strings.Contains(err.Error(), "the limit is 100000") {
 		t.Errorf("too many: got %v", err)
 	}
 }

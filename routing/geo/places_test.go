@@ -29,7 +29,7 @@ func TestDistances(t *testing.T) {
 
 func TestCoordinatesValidate(t *testing.T) {
 	for _, c := range []Coordinates{{91, 0}, {-90.5, 0}, {0, 181}, {0, -180.1}, {math.NaN(), 0}, {0, math.Inf(1)}} {
-		if err := c.Validate(); err == nil || !strings.Contains(err.Error(), "want -") {
+		if err := c.Validate(); err == nil || !strings.Contains(err.Error(), "must be between -") {
 			t.Errorf("%v: got %v, want an error with the range", c, err)
 		}
 	}

@@ -53,7 +53,7 @@ func TestParseSamplesErrors(t *testing.T) {
 		"DE,westus2,5\nDE,westus2":                   `s.csv:2:`,
 		"client,location,ms\n# nothing\n":            `s.csv: no samples found`,
 		strings.Repeat("x", 10_000) + ",westus2,5":   `s.csv:1:1: client "xxx`,
-		strings.Repeat("DE,Atlantis,5\n", 1000):      `the rest is not read`,
+		strings.Repeat("DE,Atlantis,5\n", 1000):      `the rest of the file was not read`,
 	} {
 		if _, _, err := readSamples(data); err == nil || !strings.Contains(err.Error(), want) || len(err.Error()) > 8000 {
 			t.Errorf("%.40q: got %.300v, want a short error with %s", data, err, want)

@@ -41,7 +41,7 @@ type Options struct {
 
 func (o *Options) validate() error {
 	if len(o.Databases) > maxDatabases {
-		return fmt.Errorf("geo: %d databases: want at most %d", len(o.Databases), maxDatabases)
+		return fmt.Errorf("geo: there are %d databases, but the limit is %d", len(o.Databases), maxDatabases)
 	}
 	return checkPaths(o.Databases)
 }
@@ -51,9 +51,9 @@ func checkPaths(paths []string) error {
 	for i, path := range paths {
 		switch {
 		case path == "":
-			errs = append(errs, fmt.Errorf("geo: databases[%d]: want a path", i))
+			errs = append(errs, fmt.Errorf("geo: databases[%d]: the path must not be empty", i))
 		case slices.Contains(paths[:i], path):
-			errs = append(errs, fmt.Errorf("geo: database %s is listed twice: want it once", path))
+			errs = append(errs, fmt.Errorf("geo: database %s is listed twice", path))
 		}
 	}
 	return errors.Join(errs...)

@@ -48,7 +48,7 @@ func (s *Source) Table(places []Place, latency *LatencyTable, learned *rtt.Table
 
 func checkPlaces(places []Place) error {
 	if len(places) > maxPlaces {
-		return fmt.Errorf("geo: %d places: want at most %d", len(places), maxPlaces)
+		return fmt.Errorf("geo: there are %d places, but the limit is %d", len(places), maxPlaces)
 	}
 	var errs []error
 	for _, p := range places {

@@ -33,7 +33,7 @@ func (c command) Units(ctx context.Context) (n int, known bool, err error) {
 	}
 	n, err = strconv.Atoi(printed)
 	if err != nil || n < 0 {
-		return 0, false, fmt.Errorf("%s printed %q: want the number of units, such as 3", c.Count[0], outgoing.Excerpt(printed))
+		return 0, false, fmt.Errorf("%s printed %q, but must print the number of units, such as 3", c.Count[0], outgoing.Excerpt(printed))
 	}
 	return n, true, nil
 }
@@ -64,7 +64,7 @@ const leftOver = time.Second
 // run runs a program to its end, or kills it and what it has started when its
 // time is over. It returns the end of both outputs.
 func (c command) run(ctx context.Context, program, env []string) (printed, complained string, err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, c.Timeout, fmt.Errorf("killed, because it ran longer than %v", c.Timeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, c.Timeout, fmt.Errorf("the command was killed because it ran longer than %v", c.Timeout))
 	defer cancel()
 	cmd := exec.CommandContext(ctx, program[0], program[1:]...)
 	subprocess.Bind(cmd)
@@ -79,7 +79,7 @@ func (c command) run(ctx context.Context, program, env []string) (printed, compl
 	}
 	err = fmt.Errorf("running %s: %w", program[0], outgoing.Cause(ctx, err))
 	if output := strings.TrimSpace(out.String() + "\n" + problems.String()); output != "" {
-		err = fmt.Errorf("%w; it printed: %s", err, output)
+		err = fmt.Errorf("%w; output: %s", err, output)
 	}
 	return "", "", err
 }

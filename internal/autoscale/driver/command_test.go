@@ -48,10 +48,10 @@ func TestCommandAnswers(t *testing.T) {
 		"output":               {"echo done", "done", ""},
 		"messages":             {"echo done >&2", "done", ""},
 		"a lot":                {"head -c 100000 /dev/zero | tr '\\0' x; echo done", strings.Repeat("x", maxKept-5) + "done", ""},
-		"status":               {"echo quota; echo exceeded >&2; exit 3", "", "exit status 3; it printed: quota\nexceeded"},
+		"status":               {"echo quota; echo exceeded >&2; exit 3", "", "exit status 3; output: quota\nexceeded"},
 		"status alone":         {"exit 3", "", "running /bin/sh: exit status 3"},
 		"who stays behind":     {"sleep 3 & echo done", "done", ""},
-		"a program that fails": {"no-such-program", "", "exit status 127; it printed: scale: 1: no-such-program: not found"},
+		"a program that fails": {"no-such-program", "", "exit status 127; output: scale: 1: no-such-program: not found"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got, err := script(c.run, "").Scale(t.Context(), order(1, 2))
@@ -99,8 +99,8 @@ func TestCommandCounts(t *testing.T) {
 		"":                       "0 false <nil>",
 		"echo 3; echo debug >&2": "3 true <nil>",
 		"echo 0":                 "0 true <nil>",
-		"echo three >&2":         `0 false /bin/sh printed "": want the number of units, such as 3`,
-		"echo -1":                `0 false /bin/sh printed "-1": want the number of units, such as 3`,
+		"echo three >&2":         `0 false /bin/sh printed "", but must print the number of units, such as 3`,
+		"echo -1":                `0 false /bin/sh printed "-1", but must print the number of units, such as 3`,
 		"exit 1":                 "0 false running /bin/sh: exit status 1",
 	} {
 		n, known, err := script("", count).Units(t.Context())
@@ -113,7 +113,7 @@ func TestCommandCounts(t *testing.T) {
 // TestCommandKilled: when its time is over, or the node ends, a program ends with
 // all that it has started.
 func TestCommandKilled(t *testing.T) {
-	for _, want := range []string{"killed, because it ran longer than 300ms", "node ends"} {
+	for _, want := range []string{"the command was killed because it ran longer than 300ms", "node ends"} {
 		file := filepath.Join(t.TempDir(), "pid")
 		c := script("sleep 1000 & echo $! > "+file+".new; mv "+file+".new "+file+"; wait", "")
 		ctx, cancel := context.WithCancelCause(t.Context())

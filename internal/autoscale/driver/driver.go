@@ -41,7 +41,7 @@ func New(o *Options, log *slog.Logger) (Driver, error) {
 	return nil, errNothing
 }
 
-var errNothing = errors.New("no way to change the number of units is given")
+var errNothing = errors.New("no scaling driver is configured")
 
 // Driver changes the number of units of one location.
 type Driver interface {

@@ -40,7 +40,7 @@ type pod struct {
 // login returns the login of the pod's service account.
 func (p pod) login() (*login, error) {
 	if p.host == "" || p.port == "" {
-		return nil, errors.New("this is no pod, KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set: want a kubeconfig")
+		return nil, errors.New("not running in a pod (KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set); configure a kubeconfig")
 	}
 	token, err := credential("", filepath.Join(p.account, "token"))
 	if err != nil {
@@ -107,7 +107,7 @@ func readKubeconfig(name, context string) (*login, error) {
 	}
 	var file kubeconfig
 	if err := yaml.Load(text, &file); err != nil {
-		return nil, fmt.Errorf("reading kubeconfig %s: not valid: %s", name, outgoing.Excerpt(err.Error()))
+		return nil, fmt.Errorf("reading kubeconfig %s: invalid file: %s", name, outgoing.Excerpt(err.Error()))
 	}
 	out, err := file.login(context, filepath.Dir(name))
 	if err != nil {
@@ -130,7 +130,7 @@ func (k *kubeconfig) login(context, dir string) (*login, error) {
 		}
 		names = append(names, c.Name)
 	}
-	return nil, fmt.Errorf("no context %q: want one of %q", context, names)
+	return nil, fmt.Errorf("context %q does not exist; known contexts are %q", context, names)
 }
 
 // parts returns the cluster and the user of a context.
@@ -147,21 +147,21 @@ func (k *kubeconfig) parts(cluster, user string) (*kubeCluster, *kubeUser, error
 			return c, u, u.supported(user)
 		}
 	}
-	return nil, nil, fmt.Errorf("want its cluster %q and its user %q in the file too", cluster, user)
+	return nil, nil, fmt.Errorf("cluster %q and user %q must both be defined in the file", cluster, user)
 }
 
 // supported reports how a user proves who it is, if that is not supported.
 func (u *kubeUser) supported(name string) error {
-	const instead = "want a token or a client certificate, such as the token of a service account"
+	const instead = "use a token or a client certificate, such as the token of a service account"
 	switch {
 	case u.Exec != nil:
-		return fmt.Errorf("user %q is known by what the program %s prints (exec), which is not run here: %s", name, u.Exec.Command, instead)
+		return fmt.Errorf("user %q authenticates with the exec plugin %s, which is not supported; %s", name, u.Exec.Command, instead)
 	case u.Provider != nil:
-		return fmt.Errorf("user %q is known by the auth-provider %s, which is not supported: %s", name, u.Provider.Name, instead)
+		return fmt.Errorf("user %q authenticates with the auth-provider %s, which is not supported; %s", name, u.Provider.Name, instead)
 	case u.Username != "":
-		return fmt.Errorf("user %q has a password, which is not supported: %s", name, instead)
+		return fmt.Errorf("user %q authenticates with a password, which is not supported; %s", name, instead)
 	case u.As != "":
-		return fmt.Errorf("user %q acts as %q, which is not supported: want a user with the rights itself", name, u.As)
+		return fmt.Errorf("user %q impersonates %q, which is not supported; grant the permissions to the user directly", name, u.As)
 	}
 	return nil
 }
@@ -174,7 +174,7 @@ func (c *kubeCluster) login(u *kubeUser, namespace, dir string) (*login, error) 
 	}
 	server, err := url.Parse(c.Server)
 	if err != nil || server.Scheme != "https" && server.Scheme != "http" || server.Host == "" {
-		return nil, fmt.Errorf("server %q: want a URL such as https://198.51.100.7:6443", c.Server)
+		return nil, fmt.Errorf("server %q: must be a URL such as https://198.51.100.7:6443", c.Server)
 	}
 	token := u.Token
 	if u.TokenFile != "" {
@@ -196,7 +196,7 @@ func (c *kubeCluster) transport(u *kubeUser) (*http.Transport, error) {
 	if c.Proxy != "" {
 		proxy, err := url.Parse(c.Proxy)
 		if err != nil {
-			return nil, errors.New("proxy-url is not valid")
+			return nil, errors.New("proxy-url is not a valid URL")
 		}
 		out.Proxy = http.ProxyURL(proxy)
 	}
@@ -207,7 +207,7 @@ func (c *kubeCluster) transport(u *kubeUser) (*http.Transport, error) {
 	if authority != "" {
 		out.TLSClientConfig.RootCAs = x509.NewCertPool()
 		if !out.TLSClientConfig.RootCAs.AppendCertsFromPEM([]byte(authority)) {
-			return nil, errors.New("certificate-authority holds no certificate in PEM form")
+			return nil, errors.New("certificate-authority contains no PEM certificate")
 		}
 	}
 	certificate, err := credential(u.CertificateData, u.Certificate)
@@ -221,7 +221,7 @@ func (c *kubeCluster) transport(u *kubeUser) (*http.Transport, error) {
 	if certificate != "" || key != "" {
 		pair, err := tls.X509KeyPair([]byte(certificate), []byte(key))
 		if err != nil {
-			return nil, fmt.Errorf("client-certificate with client-key: %w", err)
+			return nil, fmt.Errorf("loading client-certificate and client-key: %w", err)
 		}
 		out.TLSClientConfig.Certificates = []tls.Certificate{pair}
 	}
@@ -234,7 +234,7 @@ func credential(data, file string) (string, error) {
 	if data != "" {
 		text, err := base64.StdEncoding.DecodeString(data)
 		if err != nil {
-			return "", errors.New("a key that ends in -data is not in base64")
+			return "", errors.New("the value of a key that ends in -data is not valid base64")
 		}
 		return string(text), nil
 	}

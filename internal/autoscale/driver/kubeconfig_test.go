@@ -102,14 +102,14 @@ users:
 		"east":     "/k8s/clusters/c-1" + fmt.Sprintf(path, "edge", "Bearer from-file 0"),
 		"north":    "/k8s/clusters/c-1" + fmt.Sprintf(path, "default", " 1"),
 		"south":    fmt.Sprintf(path, "default", " 1"),
-		"up":       `no context "up": want one of ["west" "east" `,
-		"lost":     `context "lost": want its cluster "files" and its user "nobody" in the file too`,
-		"cloud":    `user "cloud" is known by what the program aws prints (exec), which is not run here: want a token or a client certificate`,
-		"old":      `user "old" is known by the auth-provider gcp, which is not supported`,
-		"plain":    `user "password" has a password, which is not supported`,
-		"disguise": `user "disguise" acts as "root", which is not supported`,
-		"odd":      `server "ssh://example.com": want a URL such as https://198.51.100.7:6443`,
-		"half":     "client-certificate with client-key: ",
+		"up":       `context "up" does not exist; known contexts are ["west" "east" `,
+		"lost":     `context "lost": cluster "files" and user "nobody" must both be defined in the file`,
+		"cloud":    `user "cloud" authenticates with the exec plugin aws, which is not supported; use a token or a client certificate`,
+		"old":      `user "old" authenticates with the auth-provider gcp, which is not supported`,
+		"plain":    `user "password" authenticates with a password, which is not supported`,
+		"disguise": `user "disguise" impersonates "root", which is not supported`,
+		"odd":      `server "ssh://example.com": must be a URL such as https://198.51.100.7:6443`,
+		"half":     "loading client-certificate and client-key: ",
 	} {
 		got = ""
 		o := &Kubernetes{Kind: "Deployment", Name: "gateway", Kubeconfig: file, Context: context, Timeout: 10 * time.Second}
@@ -132,9 +132,9 @@ users:
 func TestBrokenKubeconfig(t *testing.T) {
 	for text, want := range map[string]string{
 		"":               "no documents in stream",
-		"contexts: no":   "not valid: ",
-		"\tcontexts: []": "not valid: ",
-		"a: &a [*a]":     `no context ""`,
+		"contexts: no":   "invalid file: ",
+		"\tcontexts: []": "invalid file: ",
+		"a: &a [*a]":     `context "" does not exist`,
 	} {
 		file := filepath.Join(t.TempDir(), "config")
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
@@ -149,7 +149,7 @@ func TestBrokenKubeconfig(t *testing.T) {
 // TestNoPod: outside Kubernetes a kubeconfig is asked for, and a pod without a
 // service account is told what is missing.
 func TestNoPod(t *testing.T) {
-	if _, err := (pod{}).login(); err == nil || !strings.Contains(err.Error(), "want a kubeconfig") {
+	if _, err := (pod{}).login(); err == nil || !strings.Contains(err.Error(), "configure a kubeconfig") {
 		t.Errorf("got %v, want a kubeconfig asked for", err)
 	}
 	if _, err := (pod{host: "127.0.0.1", port: "1", account: t.TempDir()}).login(); err == nil || !strings.Contains(err.Error(), "token: no such file") {

@@ -56,7 +56,7 @@ func (k kubernetes) Scale(ctx context.Context, o Order) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("%s %s: %d replicas wanted, %d there", k.Kind, k.Name, s.Spec.Replicas, s.Status.Replicas), nil
+	return fmt.Sprintf("%s %s: %d replicas desired, %d current", k.Kind, k.Name, s.Spec.Replicas, s.Status.Replicas), nil
 }
 
 // maxConflicts is how often a request is repeated that met a change by others.
@@ -124,7 +124,7 @@ func (k kubernetes) send(ctx context.Context, l *login, method string, patch []b
 func readScale(a *outgoing.Answer, l *login) (*scale, error) {
 	var out scale
 	if err := json.Unmarshal(a.Body, &out); err != nil || out.Kind != "Scale" {
-		return nil, fmt.Errorf("%s is no API server of Kubernetes: want the scale of a workload, got %v", l.server.Host, a)
+		return nil, fmt.Errorf("%s is not a Kubernetes API server: expected a Scale object, got %v", l.server.Host, a)
 	}
 	return &out, nil
 }
@@ -137,19 +137,19 @@ func (k kubernetes) explain(a *outgoing.Answer, l *login) error {
 	}
 	if json.Unmarshal(a.Body, &status) != nil || status.Message == "" {
 		if a.Status == http.StatusTooManyRequests || a.Status >= http.StatusInternalServerError {
-			return fmt.Errorf("the API server answered %v", a) // plain text when the server is overloaded
+			return fmt.Errorf("the API server returned %v", a) // plain text when the server is overloaded
 		}
-		return fmt.Errorf("%s is no API server of Kubernetes: it answered %v", l.server.Host, a)
+		return fmt.Errorf("%s is not a Kubernetes API server: it returned %v", l.server.Host, a)
 	}
 	excerpt := outgoing.Excerpt(status.Message)
 	switch {
 	case a.Status == http.StatusUnauthorized:
-		return fmt.Errorf("the API server does not accept the token or certificate: %s", excerpt)
+		return fmt.Errorf("the API server rejected the token or certificate: %s", excerpt)
 	case a.Status == http.StatusForbidden:
-		return fmt.Errorf("%s; want a Role in namespace %s with the rule {apiGroups: [apps], resources: [%s/scale], verbs: [get, patch]}, and a RoleBinding",
+		return fmt.Errorf("%s; create a Role in namespace %s with the rule {apiGroups: [apps], resources: [%s/scale], verbs: [get, patch]}, and a RoleBinding for it",
 			excerpt, l.namespace, k.resource())
 	case a.Status == http.StatusNotFound && status.Details.Name == k.Name:
 		return fmt.Errorf("namespace %s has no %s %s", l.namespace, k.Kind, k.Name)
 	}
-	return fmt.Errorf("the API server answered %d: %s", a.Status, excerpt)
+	return fmt.Errorf("the API server returned %d: %s", a.Status, excerpt)
 }

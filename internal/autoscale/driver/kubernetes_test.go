@@ -24,7 +24,7 @@ func workload(p pod) kubernetes {
 func replicas(t *testing.T, k kubernetes, n int) {
 	t.Helper()
 	answer, err := k.Scale(t.Context(), order(1, n))
-	if want := fmt.Sprintf("%s gateway: %d replicas wanted, 0 there", k.Kind, n); answer != want || err != nil {
+	if want := fmt.Sprintf("%s gateway: %d replicas desired, 0 current", k.Kind, n); answer != want || err != nil {
 		t.Errorf("scale: got %q, %v; want %q", answer, err, want)
 	}
 	if got, known, err := k.Units(t.Context()); got != n || !known || err != nil {
@@ -73,10 +73,10 @@ func TestKubernetesRefuses(t *testing.T) {
 		token, workload, want string
 		busy                  time.Duration
 	}{
-		"token":      {"expired", "gateway", "the API server does not accept the token or certificate: Unauthorized", 0},
-		"no right":   {"stranger", "gateway", `want a Role in namespace edge with the rule {apiGroups: [apps], resources: [deployments/scale], verbs: [get, patch]}, and a RoleBinding`, 0},
+		"token":      {"expired", "gateway", "the API server rejected the token or certificate: Unauthorized", 0},
+		"no right":   {"stranger", "gateway", `create a Role in namespace edge with the rule {apiGroups: [apps], resources: [deployments/scale], verbs: [get, patch]}, and a RoleBinding`, 0},
 		"no object":  {"scaler", "gatewax", "namespace edge has no Deployment gatewax", 0},
-		"overloaded": {"throttled", "gateway", "the API server answered 429 Too Many Requests: Too many requests, please try again later.", time.Second},
+		"overloaded": {"throttled", "gateway", "the API server returned 429 Too Many Requests: Too many requests, please try again later.", time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, p := newAPIServer(t, c.token)
@@ -102,10 +102,10 @@ func TestNoAPIServer(t *testing.T) {
 		answer http.HandlerFunc
 		want   string
 	}{
-		"page":       {func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<h1>Welcome</h1>") }, "is no API server of Kubernetes: want the scale of a workload, got 200 OK: <h1>Welcome</h1>"},
-		"other JSON": {func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"kind":"Pod"}`) }, `is no API server of Kubernetes: want the scale of a workload, got 200 OK: {"kind":"Pod"}`},
-		"redirect":   {func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/login", http.StatusFound) }, "is no API server of Kubernetes: it answered 302 Found to /login"},
-		"no page":    {http.NotFound, "is no API server of Kubernetes: it answered 404 Not Found: 404 page not found"},
+		"page":       {func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<h1>Welcome</h1>") }, "is not a Kubernetes API server: expected a Scale object, got 200 OK: <h1>Welcome</h1>"},
+		"other JSON": {func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"kind":"Pod"}`) }, `is not a Kubernetes API server: expected a Scale object, got 200 OK: {"kind":"Pod"}`},
+		"redirect":   {func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/login", http.StatusFound) }, "is not a Kubernetes API server: it returned 302 Found to /login"},
+		"no page":    {http.NotFound, "is not a Kubernetes API server: it returned 404 Not Found: 404 page not found"},
 		"too much":   {func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, strings.Repeat("x", outgoing.MaxAnswer+1)) }, "more than 262144 octets"},
 		"abort":      {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, "asking 127.0.0.1"},
 		"silence": {func(w http.ResponseWriter, _ *http.Request) {

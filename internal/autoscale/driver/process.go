@@ -43,7 +43,7 @@ const reachedName = "units"
 func newProcesses(o *Process, log *slog.Logger, p pace) (*processes, error) {
 	state, err := store.Open(o.Dir)
 	if err != nil {
-		return nil, fmt.Errorf("opening the folder of units: %w", err)
+		return nil, fmt.Errorf("opening the directory of the units: %w", err)
 	}
 	d := &processes{Process: o, log: log, pace: p, state: state, kill: make(chan struct{}), changed: make(chan struct{})}
 	last, err := state.Load(reachedName)
@@ -67,7 +67,7 @@ func (d *processes) Units(context.Context) (n int, known bool, err error) {
 // does not. Those that are to end may still be at it.
 func (d *processes) Scale(ctx context.Context, o Order) (string, error) {
 	if o.To < 1 || o.To > maxProcesses {
-		return "", fmt.Errorf("%d units: want 1 .. %d; the node itself is the first", o.To, maxProcesses)
+		return "", fmt.Errorf("cannot scale to %d units: the count includes this node and must be between 1 and %d", o.To, maxProcesses)
 	}
 	d.change(func() { d.wanted = o.To })
 	for {
@@ -103,13 +103,13 @@ func (d *processes) progress(wanted int) (answer string, changed <-chan struct{}
 	}
 	switch surplus := len(d.units) + 1 - wanted; {
 	case d.closing:
-		return "", nil, errors.New("the node is ending")
+		return "", nil, errors.New("the node is shutting down")
 	case d.wanted != wanted:
-		return "", nil, fmt.Errorf("%d units: another order wants %d since", wanted, d.wanted)
+		return "", nil, fmt.Errorf("scaling to %d units was superseded by a request for %d", wanted, d.wanted)
 	case surplus > 0:
-		return fmt.Sprintf("ending %d of %d units, the highest first", surplus, len(d.units)+1), nil, nil
+		return fmt.Sprintf("stopping %d of %d units, starting with the highest number", surplus, len(d.units)+1), nil, nil
 	case up == wanted:
-		return fmt.Sprintf("%d of %d units run", up, wanted), nil, nil
+		return fmt.Sprintf("%d of %d units are running", up, wanted), nil, nil
 	}
 	return "", d.changed, nil
 }

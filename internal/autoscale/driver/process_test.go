@@ -66,12 +66,12 @@ func TestUnits(t *testing.T) {
 	if n, known, err := d.Units(t.Context()); n != 1 || !known || err != nil {
 		t.Errorf("at first: got %d, %v, %v; want the node itself", n, known, err)
 	}
-	scaledTo(t, d, 4, "4 of 4 units run")
-	scaledTo(t, d, 4, "4 of 4 units run")
-	scaledTo(t, d, 2, "ending 2 of 4 units, the highest first")
+	scaledTo(t, d, 4, "4 of 4 units are running")
+	scaledTo(t, d, 4, "4 of 4 units are running")
+	scaledTo(t, d, 2, "stopping 2 of 4 units, starting with the highest number")
 	want := []string{"+2", "+3", "+4", "-4", "-3"}
 	waitFor(t, func() bool { return len(history(t, dir)) >= len(want) })
-	scaledTo(t, d, 3, "3 of 3 units run")
+	scaledTo(t, d, 3, "3 of 3 units are running")
 	if got := history(t, dir); !slices.Equal(got, append(want, "+3")) {
 		t.Errorf("got %v, want %v", got, append(want, "+3"))
 	}
@@ -103,7 +103,7 @@ func TestUnitDies(t *testing.T) {
 	}
 	waitFor(t, func() bool {
 		answer, err := d.Scale(t.Context(), Order{To: 3})
-		return answer == "3 of 3 units run" && err == nil
+		return answer == "3 of 3 units are running" && err == nil
 	})
 }
 
@@ -113,11 +113,11 @@ func TestUnitsThatDoNotEnd(t *testing.T) {
 	dir := t.TempDir()
 	d := machine(t, dir, `trap '' TERM; echo +$MERIDIAN_UNIT >> $1/history; while :; do sleep 0.01; done`)
 	d.StopTimeout = 50 * time.Millisecond
-	scaledTo(t, d, 2, "2 of 2 units run")
-	scaledTo(t, d, 1, "ending 1 of 2 units, the highest first")
+	scaledTo(t, d, 2, "2 of 2 units are running")
+	scaledTo(t, d, 1, "stopping 1 of 2 units, starting with the highest number")
 	waitFor(t, func() bool { // what it has started may be gone a moment later
 		answer, err := d.Scale(t.Context(), Order{To: 2})
-		return answer == "2 of 2 units run" && err == nil
+		return answer == "2 of 2 units are running" && err == nil
 	})
 	if got := history(t, dir); !slices.Equal(got, []string{"+2", "+2"}) {
 		t.Errorf("got %v, want it killed and started again", got)
@@ -137,7 +137,7 @@ func TestUnitsThatDoNotEnd(t *testing.T) {
 func TestOldUnitStillEnds(t *testing.T) {
 	dir := t.TempDir()
 	old := machine(t, dir, polite)
-	scaledTo(t, old, 2, "2 of 2 units run")
+	scaledTo(t, old, 2, "2 of 2 units are running")
 	if err := old.state.Close(); err != nil { // as the kernel does when the node is killed
 		t.Fatal(err)
 	}
@@ -155,7 +155,7 @@ func TestOldUnitStillEnds(t *testing.T) {
 func TestUnitsOutOfRange(t *testing.T) {
 	d := machine(t, t.TempDir(), polite)
 	for _, n := range []int{-1, 0, 101} {
-		if _, err := d.Scale(t.Context(), Order{To: n}); err == nil || !strings.HasPrefix(err.Error(), fmt.Sprint(n, " units: want 1 .. 100")) {
+		if _, err := d.Scale(t.Context(), Order{To: n}); err == nil || !strings.HasPrefix(err.Error(), fmt.Sprintf("cannot scale to %d units: the count includes this node and must be between 1 and 100", n)) {
 			t.Errorf("%d: got %v, want the range", n, err)
 		}
 	}

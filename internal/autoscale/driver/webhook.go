@@ -49,7 +49,7 @@ func (w webhook) message(o Order) (*outgoing.Message, error) {
 	}
 	body, err := json.Marshal(notificationOf(o, w.Properties))
 	if err != nil {
-		return nil, fmt.Errorf("writing the notification: %w", err)
+		return nil, fmt.Errorf("encoding the webhook request: %w", err)
 	}
 	return &outgoing.Message{ID: o.ID, URL: w.URL, Keys: keys, Body: body, Timeout: w.Timeout}, nil
 }
