@@ -19,19 +19,18 @@ import (
 // assetsPath is where the files of the dashboard are served.
 const assetsPath = "/assets/"
 
-// files are what the dashboard loads, by name. Browsers keep them,
-// and ask each time whether they are still the same: a node may be of another
-// version after its next start.
+// files holds the dashboard's static files by name. Browsers cache them but revalidate
+// on every use, because a node may run another version after a restart.
 type files map[string]file
 
 type file struct {
 	kind   string // media type
 	tag    string // hash of the content
 	plain  []byte
-	packed func() []byte // with gzip, when first asked for
+	packed func() []byte // gzip-compressed on first request
 }
 
-// newFiles reads scripts, styles and pictures in a folder.
+// newFiles reads the scripts, styles and images in a directory.
 func newFiles(from fs.FS, dir string) (files, error) {
 	kinds := map[string]string{".js": "text/javascript; charset=utf-8", ".css": "text/css; charset=utf-8", ".svg": "image/svg+xml"}
 	entries, err := fs.ReadDir(from, dir)
@@ -57,12 +56,12 @@ func newFiles(from fs.FS, dir string) (files, error) {
 func gzipped(plain []byte) []byte {
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
-	_, _ = w.Write(plain) // a buffer takes everything
+	_, _ = w.Write(plain) // writing to a buffer cannot fail
 	_ = w.Close()
 	return packed.Bytes()
 }
 
-// named lists the files whose names have an ending.
+// named lists the files whose names end in the given suffix.
 func (f files) named(ending string) []string {
 	var out []string
 	for name := range f {

@@ -21,11 +21,11 @@ import (
 	"meridian/admin/api"
 )
 
-// The operations of entries about the log itself.
+// Operation names for entries that describe the log itself.
 const (
 	auditGap       = "audit_gap"       // entries could not be written
 	auditPruned    = "audit_pruned"    // the oldest file was removed, to make room
-	auditTruncated = "audit_truncated" // the end of the log was missing at the start of the node
+	auditTruncated = "audit_truncated" // the end of the log was missing when the node started
 )
 
 // errAuditClosed is what Append returns after Close.
@@ -33,13 +33,13 @@ var errAuditClosed = errors.New("the audit log is closed")
 
 // AuditOptions are the parameters of OpenAudit.
 type AuditOptions struct {
-	Dir      string       // created with mode 0700 if absent; no one else may write to it
+	Dir      string       // created with mode 0700 if missing; must not be writable by others
 	Node     string       // name of the node, written into each entry
-	FileSize int64        // bytes after which a new file is begun: 16 MiB when zero
-	Files    int          // files kept, the oldest are removed: 64 when zero
-	Logger   *slog.Logger // gets each entry too, so that a log collector has a second copy; nil: none
+	FileSize int64        // size in bytes at which the log is rotated; default 16 MiB
+	Files    int          // number of files to retain; default 64
+	Logger   *slog.Logger // if set, also receives each entry, so that a log collector has a copy
 
-	create func(path string) (auditWriter, error) // in place of createAudit in tests
+	create func(path string) (auditWriter, error) // replaces createAudit in tests
 }
 
 func (o AuditOptions) validate() error {
@@ -64,26 +64,26 @@ func (o AuditOptions) withDefaults() AuditOptions {
 	return o
 }
 
-// AuditLog appends entries to files of JSON lines, each entry linked to the one
-// before by its hash. When Append has returned without error, the entry is on
-// disk. If the disk cannot be written, operations go on: the lost entries are
-// counted, and the next entry that can be written is preceded by an audit_gap.
+// AuditLog appends entries to JSON Lines files. Each entry includes the hash of the
+// previous one. An entry is on disk once Append returns without error. If the disk
+// cannot be written, operations continue: the lost entries are counted, and an
+// audit_gap entry precedes the next successful write.
 type AuditLog struct {
 	o AuditOptions
 
 	mu      sync.Mutex
 	pending *auditBatch   // entries of the next commit
-	head    api.AuditHead // of the entries on disk
+	head    api.AuditHead // last entry on disk
 
 	commit sync.Mutex // held while writing; guards the fields below
 	out    auditWriter
 	size   int64
-	mark   *os.File // the head's file; nil where it cannot be written
+	mark   *os.File // file that stores the head; nil if it cannot be written
 	gap    auditLoss
 	closed bool
 }
 
-// auditBatch are the entries of one commit.
+// auditBatch holds the entries of one commit.
 type auditBatch struct {
 	entries []api.AuditEntry
 	done    bool // guarded by AuditLog.commit, as is err
@@ -97,8 +97,8 @@ type auditLoss struct {
 	why    error
 }
 
-// OpenAudit opens the log in a directory, or begins one. The unfinished line of
-// a process that was killed is dropped; a missing end is recorded.
+// OpenAudit opens or creates the log in a directory. It drops a partial line left by a
+// killed process, and records an entry if the end of the log is missing.
 func OpenAudit(o AuditOptions) (*AuditLog, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
@@ -113,8 +113,7 @@ func OpenAudit(o AuditOptions) (*AuditLog, error) {
 	return l, nil
 }
 
-// Append numbers, chains and writes an entry. Callers at the same time share
-// one fsync.
+// Append numbers, chains and writes an entry. Concurrent callers share one fsync.
 func (l *AuditLog) Append(e api.AuditEntry) error {
 	bound(&e)
 	e.Node = l.o.Node
@@ -194,7 +193,7 @@ func (l *AuditLog) write(entries []api.AuditEntry, head api.AuditHead) (api.Audi
 	return next, nil
 }
 
-// entries returns the entry about the lost ones, if there are any.
+// entries returns an entry that reports the lost entries, if there are any.
 func (g *auditLoss) entries(node string) []api.AuditEntry {
 	if g.missed == 0 {
 		return nil
@@ -211,15 +210,14 @@ func (l *AuditLog) log(e *api.AuditEntry) {
 		"status", e.Status, "outcome", e.Outcome, "reason", e.Reason, "hash", e.Hash)
 }
 
-// Head returns the end of what is on disk, and how many entries could not be
-// written since.
+// Head returns the last entry on disk and the number of entries lost since then.
 func (l *AuditLog) Head() api.AuditHead {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.head
 }
 
-// Close closes the files. Entries appended later are errors.
+// Close closes the files. Later calls to Append fail.
 func (l *AuditLog) Close() error {
 	l.commit.Lock()
 	defer l.commit.Unlock()
@@ -238,16 +236,16 @@ func (l *AuditLog) Close() error {
 }
 
 const (
-	maxAuditLine = 64 << 10 // bytes of a line that is read
-	maxAuditText = 1024     // bytes of one field that is written
-	maxBypass    = 16       // names of rules that are written
+	maxAuditLine = 64 << 10 // maximum line length when reading, in bytes
+	maxAuditText = 1024     // maximum field length when writing, in bytes
+	maxBypass    = 16       // maximum number of bypassed rules in an entry
 )
 
 // hashField separates the part of an entry that its hash covers from the hash.
 // Quotes inside of values are escaped, so it cannot occur in one.
 const hashField = `,"hash":"`
 
-// noHash stands before the first entry.
+// noHash is the previous hash of the first entry.
 func noHash() string { return strings.Repeat("0", 2*sha256.Size) }
 
 // seal numbers entries and links them to a head. It returns their lines and the
@@ -270,8 +268,8 @@ func seal(entries []api.AuditEntry, head api.AuditHead) ([]byte, api.AuditHead, 
 	return out, head, nil
 }
 
-// parseAudit reads a line without its newline. Where only the hash is wrong,
-// the entry is returned with the error.
+// parseAudit parses a line without its newline. If only the hash is wrong, it returns
+// the entry along with the error.
 func parseAudit(line []byte) (api.AuditEntry, error) {
 	var e api.AuditEntry
 	if err := json.Unmarshal(line, &e); err != nil {
@@ -305,7 +303,7 @@ func bound(e *api.AuditEntry) {
 	e.Bypass = names
 }
 
-// clip cuts a text at n bytes, between characters.
+// clip truncates text to n bytes at a character boundary.
 func clip(s string, n int) string {
 	if len(s) <= n {
 		return s
@@ -313,7 +311,7 @@ func clip(s string, n int) string {
 	return strings.ToValidUTF8(s[:n], "") + "…"
 }
 
-// errAuditEnough ends the reading of a page.
+// errAuditEnough stops reading once a page is full.
 var errAuditEnough = errors.New("the page is full")
 
 // List returns at most limit entries after the one numbered after, oldest
@@ -343,11 +341,11 @@ func (l *AuditLog) List(after uint64, limit int) (api.Audit, error) {
 	return out, nil
 }
 
-// filesBehind returns the files that may have entries after a given one.
+// filesBehind returns the files that may contain entries after a given one.
 func filesBehind(files []uint64, after uint64) []uint64 {
 	begin, found := slices.BinarySearch(files, after+1)
 	if !found && begin > 0 {
-		begin-- // the entry is in the file that begins before it
+		begin-- // the entry is in the preceding file
 	}
 	return files[begin:]
 }

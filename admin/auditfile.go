@@ -28,10 +28,11 @@ type auditWriter interface {
 	Close() error
 }
 
-// auditName is the name of the file whose first entry has the given number.
+// auditName returns the name of the file whose first entry has the given number.
 func auditName(first uint64) string { return fmt.Sprintf("audit-%020d.jsonl", first) }
 
-// auditFirst reads a file's name; false for other files.
+// auditFirst parses the number of the first entry from a file name. It returns false if
+// the file is not part of the log.
 func auditFirst(name string) (uint64, bool) {
 	var first uint64
 	_, err := fmt.Sscanf(name, "audit-%d.jsonl", &first)
@@ -78,8 +79,8 @@ func syncDir(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// turn makes sure that there is a file for the entry numbered next: a new one
-// if the present one is full, or was abandoned. Callers hold commit.
+// turn ensures that a file is open for the entry numbered next. It starts a new file if
+// the current one is full or was abandoned. The caller must hold commit.
 func (l *AuditLog) turn(next uint64) (turned bool, err error) {
 	if l.out != nil && l.size < l.o.FileSize {
 		return false, nil
@@ -119,7 +120,7 @@ func (l *AuditLog) giveUp() {
 	}
 }
 
-// note writes the head's file. Callers hold commit.
+// note writes the head to its file. The caller must hold commit.
 func (l *AuditLog) note(head api.AuditHead) {
 	if l.mark == nil {
 		return
@@ -129,8 +130,7 @@ func (l *AuditLog) note(head api.AuditHead) {
 	}
 }
 
-// readMark returns the head stored in a directory; the zero one if there is
-// none.
+// readMark returns the head stored in a directory, or the zero value if there is none.
 func readMark(dir string) (api.AuditHead, error) {
 	f, err := os.Open(filepath.Join(dir, auditMark))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -152,8 +152,7 @@ func readMark(dir string) (api.AuditHead, error) {
 	return api.AuditHead{Seq: seq, Hash: hash}, nil
 }
 
-// surplus returns the files that have to be removed, followed by the first one
-// that stays.
+// surplus returns the files to remove, followed by the oldest file to retain.
 func (l *AuditLog) surplus() []uint64 {
 	files, err := auditFiles(l.o.Dir)
 	if err != nil || len(files) <= l.o.Files {
@@ -183,14 +182,14 @@ func (l *AuditLog) remove(surplus []uint64) {
 	}
 }
 
-// prunedPrefix stands before the number of the last entry that was removed.
+// prunedPrefix precedes the number of the last removed entry.
 const prunedPrefix = "entries/"
 
 func prunedTarget(last uint64) string { return prunedPrefix + strconv.FormatUint(last, 10) }
 
-// lines calls do with each line of a reader, without its newline, and whether
-// it has one. A line longer than maxAuditLine is truncated. It stops at an
-// error.
+// lines calls do for each line of a reader, passing the line without its newline and
+// whether it had one. Lines longer than maxAuditLine are truncated. It stops at the
+// first error.
 func lines(r io.Reader, do func(line []byte, ended bool) error) error {
 	buffered := bufio.NewReaderSize(r, maxAuditLine)
 	for {
@@ -218,8 +217,8 @@ func lines(r io.Reader, do func(line []byte, ended bool) error) error {
 type auditTail struct {
 	head   api.AuditHead // of the last valid entry
 	size   int64         // bytes up to the last newline
-	loose  int64         // bytes after it
-	broken bool          // the last complete line is no valid entry
+	loose  int64         // bytes after the last newline
+	broken bool          // the last complete line is not a valid entry
 }
 
 func readTail(path string) (t auditTail, err error) {

@@ -14,17 +14,16 @@ import (
 // errAuditBad ends a verification; the report has the reason.
 var errAuditBad = errors.New("an entry failed verification")
 
-// VerifyAudit checks the chain of a log's files, oldest first, and reports the
-// first invalid entry. The log need not be open. With a head recorded earlier,
-// it also detects a log that was rewritten; the zero head is not checked. The
-// error is about reading the files; what is wrong with the log is in the
-// report.
+// VerifyAudit checks the hash chain of a log's files, oldest first, and reports the
+// first invalid entry. The log does not have to be open. Given a non-zero head that was
+// recorded earlier, it also detects a rewritten log. It returns an error only if the
+// files cannot be read; problems in the log are in the report.
 func VerifyAudit(dir string, noted api.AuditHead) (api.AuditReport, error) {
 	files, err := auditFiles(dir)
 	if err != nil {
 		return api.AuditReport{}, fmt.Errorf("reading the audit log: %w", err)
 	}
-	marked, err := readMark(dir) // before the files, which may grow meanwhile
+	marked, err := readMark(dir) // read this before the files, which may still be growing
 	v := &auditCheck{noted: []api.AuditHead{noted, marked}, report: api.AuditReport{Files: len(files), Head: api.AuditHead{Hash: noHash()}}}
 	if err != nil {
 		v.report.Warnings = append(v.report.Warnings, err.Error())
@@ -48,10 +47,10 @@ func VerifyAudit(dir string, noted api.AuditHead) (api.AuditReport, error) {
 // auditCheck is the state of a verification.
 type auditCheck struct {
 	report api.AuditReport
-	noted  []api.AuditHead // heads the log has had
+	noted  []api.AuditHead // previously recorded heads
 	pruned uint64          // the last entry that was removed according to the log
-	path   string          // of the present file
-	line   int             // lines read of it
+	path   string          // current file
+	line   int             // lines read from the current file
 }
 
 // bad records the first invalid entry.
@@ -108,7 +107,7 @@ func (v *auditCheck) entry(line []byte, first uint64) error {
 	return v.take(&e)
 }
 
-// order reports whether entry want comes later, or is missing.
+// order reports whether entry want is out of order or missing.
 func (v *auditCheck) order(got, want uint64) error {
 	if got < want {
 		return v.bad(got, "reordered", "found entry %d where entry %d was expected", got, want)
@@ -140,7 +139,7 @@ func holdsEntry(path string, seq uint64) (bool, error) {
 	return found, err
 }
 
-// take continues after a valid entry.
+// take advances past a valid entry.
 func (v *auditCheck) take(e *api.AuditEntry) error {
 	for _, noted := range v.noted {
 		if e.Seq == noted.Seq && e.Hash != noted.Hash {

@@ -17,16 +17,17 @@ import (
 // maxBearer is the longest bearer token that is accepted, in bytes.
 const maxBearer = 512
 
-// loopbackName is the principal of callers without authentication.
+// loopbackName is the principal name of loopback callers when authentication is not
+// required.
 const loopbackName = "loopback"
 
 // gate authenticates callers.
 type gate struct {
-	tokens       Authenticator // nil: there are none
+	tokens       Authenticator // nil if tokens are not configured
 	required     bool
-	certificates *certificates // nil: no TLS
+	certificates *certificates // nil if TLS is disabled
 	roles        map[string]api.Role
-	failures     *rates // by source
+	failures     *rates // failed authentications by source address
 	sessions     *sessions
 }
 
@@ -47,10 +48,10 @@ func (g *gate) inForce(c *caller) bool {
 
 func (g *gate) clientCAs() bool { return g.certificates != nil && g.certificates.files.ClientCAs != "" }
 
-// identify returns the principal of a request: by the socket's peer; else by a
-// bearer token, a session or a client certificate, whichever is found first;
-// else, if no authentication is in force, an admin. The zero Principal is a
-// caller without credentials. Wrong credentials are an error.
+// identify returns the principal of a request. On the unix socket it uses the peer's
+// credentials. Otherwise it uses a bearer token, a session or a client certificate,
+// whichever is found first. A caller without credentials is an admin if authentication
+// is not required, and the zero Principal if it is. Invalid credentials are an error.
 func (g *gate) identify(r *http.Request) (Principal, error) {
 	c := callerOf(r.Context())
 	switch {
@@ -80,8 +81,8 @@ func socketPrincipal(c *caller) (Principal, error) {
 	return Principal{Name: "socket:" + strconv.Itoa(c.uid), Role: api.Admin}, nil
 }
 
-// bearerOf returns the token of a request. Clients that know only names and
-// passwords send it as the password, with any name.
+// bearerOf returns the token of a request. Clients that only support basic
+// authentication send the token as the password, with any user name.
 func bearerOf(r *http.Request) (string, error) {
 	if _, password, basic := r.BasicAuth(); basic && password != "" && len(password) <= maxBearer {
 		return password, nil
@@ -120,9 +121,9 @@ func unauthorized(err error) bool {
 	return ok && known.Kind == api.Unauthorized
 }
 
-// certified returns the principal of a client certificate. It is verified
-// again, because it may have expired, and the CAs changed, since the connection
-// was made.
+// certified returns the principal of a client certificate. It verifies the certificate
+// again, because the certificate may have expired or the CAs may have changed since the
+// handshake.
 func (g *gate) certified(r *http.Request) (Principal, error) {
 	if r.TLS == nil || len(r.TLS.PeerCertificates) == 0 || g.certificates == nil {
 		return Principal{}, nil
@@ -148,26 +149,25 @@ func challenge(detail string) string {
 	}, detail))
 }
 
-// Principal is an authenticated caller. Its name has a prefix for how it was
-// authenticated: "token:", "cert:", "socket:" (a user id), or is "loopback" if
-// no authentication is in force.
+// Principal is an authenticated caller. The prefix of its name shows how it was
+// authenticated: "token:", "cert:" or "socket:" (followed by a user ID). The name is
+// "loopback" if authentication is not required.
 type Principal struct {
 	Name string
-	Role api.Role // empty: not authenticated
+	Role api.Role // empty if the caller is not authenticated
 
-	// Names are those whose records role record may set, separated by spaces, in the
-	// form of api.TokenOrder.Names; empty: any.
+	// Names lists the DNS names for which the record role may set records, separated by
+	// spaces, in the form of api.TokenOrder.Names. If empty, all names are allowed.
 	Names string
 }
 
-// Authenticator checks bearer tokens. Node implements it over the secret store.
-// Its methods may be called by many goroutines at once.
+// Authenticator checks bearer tokens. Package node implements it on top of the secret
+// store. It must be safe for concurrent use.
 //
-// Authenticate returns the principal of a token; an *api.Error of kind
-// api.Unauthorized for an invalid one, and of kind api.Unavailable if it cannot
-// be checked. Principal.Name is the token's, without a prefix. AnyToken reports
-// whether at least one token exists: from then on, callers over TCP must
-// present one.
+// Authenticate returns the principal of a token, whose Name is the token's name without
+// a prefix. It returns an *api.Error of kind api.Unauthorized if the token is invalid,
+// or api.Unavailable if the token cannot be checked. AnyToken reports whether at least
+// one token exists, in which case callers over TCP must authenticate.
 type Authenticator interface {
 	Authenticate(ctx context.Context, bearer string) (Principal, error)
 	AnyToken() bool

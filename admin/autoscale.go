@@ -57,7 +57,7 @@ func (r *routes) addAutoscale() {
 	})
 }
 
-// scalings lists the changes of all locations, or of one.
+// scalings lists the scaling operations of one location or of all locations.
 func (r *routes) scalings(_ context.Context, in *scalingsInput) (out api.Scalings, err error) {
 	location := ""
 	if in.Location != "" {

@@ -18,7 +18,7 @@ type BackendPath struct {
 	Name string `path:"name" minLength:"1" maxLength:"80" doc:"Name of the backend" example:"test1"`
 }
 
-// object is the backend as an object of package intent.
+// object returns the name of the backend in package intent.
 func (p BackendPath) object() string { return "backend/" + strings.ToLower(p.Name) }
 
 type patchBackendInput struct {

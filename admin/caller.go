@@ -11,13 +11,13 @@ import (
 // caller describes the other end of a connection.
 type caller struct {
 	socket bool   // it came over the unix socket
-	uid    int    // of the process at the other end of the socket; -1: unknown
-	beyond bool   // the TCP listener is bound to more than loopback
+	uid    int    // user ID of the socket's peer, or -1 if unknown
+	beyond bool   // the TCP listener is bound to a non-loopback address
 	remote string // address, or "socket"
-	source string // remote, or the /64 of an IPv6 address: the key of rate limits
+	source string // rate limit key: remote, or the /64 of an IPv6 address
 }
 
-// callerKey is the context's key of the caller.
+// callerKey is the context key for the caller.
 type callerKey struct{}
 
 // withCaller is an http.Server's ConnContext.
@@ -25,8 +25,8 @@ func withCaller(ctx context.Context, conn net.Conn) context.Context {
 	return context.WithValue(ctx, callerKey{}, callerAt(conn))
 }
 
-// callerOf returns a request's caller; without a connection, an unauthenticated
-// one from beyond loopback.
+// callerOf returns the caller of a request. A request without a connection is treated
+// as coming from an unauthenticated, non-loopback caller.
 func callerOf(ctx context.Context) *caller {
 	if c, ok := ctx.Value(callerKey{}).(*caller); ok {
 		return c
@@ -49,8 +49,8 @@ func callerAt(conn net.Conn) *caller {
 	return out
 }
 
-// sourceOf returns the key of rate limits: an IPv4 address, or the /64 of an
-// IPv6 one, which a single machine can use completely.
+// sourceOf returns the rate limit key for an address: the address itself for IPv4, or
+// its /64 for IPv6, because one machine can use a whole /64.
 func sourceOf(a netip.Addr) string {
 	a = a.Unmap().WithZone("")
 	if a.Is4() {
@@ -63,19 +63,19 @@ func sourceOf(a netip.Addr) string {
 	return p.String()
 }
 
-// visit is the state of one request in the guard: what its steps find out about
-// it, for later steps and for the audit log.
+// visit holds the data that the middleware collects about a request, for later
+// middleware and for the audit log.
 type visit struct {
 	principal Principal
-	operation string         // of the API; empty until the mux has chosen one
-	refused   api.Kind       // why the guard refused it; empty: it did not
+	operation string         // API operation; empty until the mux has matched one
+	refused   api.Kind       // why the guard rejected the request; empty if it did not
 	audit     api.AuditEntry // fields that only the handler can fill
 }
 
-// visitKey is the context's key of the visit.
+// visitKey is the context key for the visit.
 type visitKey struct{}
 
-// visitOf returns the request's visit; a new, unused one if there is none.
+// visitOf returns the request's visit, or a new one if there is none.
 func visitOf(ctx context.Context) *visit {
 	if v, ok := ctx.Value(visitKey{}).(*visit); ok {
 		return v
@@ -83,6 +83,6 @@ func visitOf(ctx context.Context) *visit {
 	return &visit{}
 }
 
-// PrincipalOf returns the caller of the request for which a source's method
-// runs; the zero Principal if there is none.
+// PrincipalOf returns the caller of the request that a source is handling, or the zero
+// Principal if there is none.
 func PrincipalOf(ctx context.Context) Principal { return visitOf(ctx).principal }

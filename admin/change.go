@@ -13,7 +13,8 @@ type changeInput struct {
 	Timeout string `query:"timeout" default:"0s" maxLength:"32" doc:"Maximum time to wait, from 0s to 5m"`
 }
 
-// input makes order wait for a change in the same way as when it was ordered.
+// input lets a request wait for an existing change in the same way as the request that
+// made the change.
 func (in *changeInput) input() *OrderInput { return &OrderInput{Wait: in.Wait, Timeout: in.Timeout} }
 
 func (r *routes) addChanges() {

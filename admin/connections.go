@@ -8,12 +8,12 @@ import (
 	"time"
 )
 
-// limitedListener is a listener with a limit of open connections. At the limit
-// a new one replaces another, so that many connections lock no caller out.
+// limitedListener limits the number of open connections. At the limit, a new connection
+// evicts an existing one, so that a flood of connections cannot lock callers out.
 type limitedListener struct {
 	net.Listener
 	limit  int
-	beyond bool // bound beyond loopback
+	beyond bool // bound to a non-loopback address
 
 	mu      sync.Mutex
 	members map[*member]struct{}
@@ -24,7 +24,7 @@ type member struct {
 	net.Conn
 	listener *limitedListener
 	busy     bool      // a request is being handled; guarded by listener.mu
-	since    time.Time // of its opening or of the last begin or end of a request; guarded by listener.mu
+	since    time.Time // when the connection opened, or a request last began or ended; guarded by listener.mu
 }
 
 func newLimitedListener(l net.Listener, limit int) *limitedListener {
@@ -49,10 +49,9 @@ func (c *limitedListener) Accept() (net.Conn, error) {
 	return m, nil
 }
 
-// victim returns the connection to close, nil if there is room: of those
-// without a request the one that has been idle longest. If requests take up
-// more than three quarters of the connections, it is the oldest of these.
-// Callers hold mu.
+// victim returns the connection to evict, or nil if there is room. It picks the
+// connection that has been idle longest. If more than three quarters of the connections
+// are busy, it picks the oldest busy one instead. The caller must hold mu.
 func (c *limitedListener) victim() *member {
 	if len(c.members) < c.limit {
 		return nil
@@ -80,7 +79,7 @@ func older(a, b *member) *member {
 	return a
 }
 
-// Close closes the connection and frees its place.
+// Close closes the connection and frees its slot.
 func (m *member) Close() error {
 	m.listener.mu.Lock()
 	delete(m.listener.members, m)

@@ -1,16 +1,16 @@
-// Package admin serves the admin API of a node: liveness, readiness, metrics,
-// and under /v1 the node's answers with explanations, its state, and orders.
-// Package admin/api has the wire types, admin/client the client.
+// Package admin serves a node's admin API: liveness, readiness and metrics, and the
+// operations under /v1 that explain DNS answers, show state and make changes. The wire
+// types are in admin/api and the client is in admin/client.
 //
-// A request passes, in this order: connection limit, TLS and timeouts, audit
-// trail (which writes when the answer is made), panic guard, metrics,
-// authentication (gate), Host and path check, cross-origin check, admission,
-// rate of changes, concurrency limit, body limit, ServeMux, least role of the
-// operation, huma's validation, handler, source. Every error answer is a
-// problem document (RFC 9457); api.Kind.Status is the table to statuses.
+// A request passes through these steps in order: connection limit, TLS and timeouts,
+// audit trail (written when the response is ready), panic recovery, metrics,
+// authentication (gate), Host and path checks, cross-origin check, rejection of
+// unauthenticated callers, rate limit for changes, concurrency limit, body size limit,
+// ServeMux, role check, huma's validation, handler and source. Every error response is
+// a problem document (RFC 9457), and api.Kind.Status maps its kind to an HTTP status.
 //
-// Options defines when a caller has to authenticate; beyond loopback always.
-// The package does not import node: its data and operations come from Sources,
-// which node implements. New binds, Start serves, Shutdown drains; several
-// servers may run in one process.
+// Options determines when callers must authenticate. They always must on a non-loopback
+// address. This package does not import node; it gets its data and operations from
+// Sources, which node implements. New binds the listeners, Start serves them and
+// Shutdown drains them. One process can run several servers.
 package admin

@@ -31,7 +31,7 @@ type drillReportInput struct {
 	Format string `query:"format" default:"json" enum:"json,markdown,html"`
 }
 
-// reportAnswer is a document in the form it was asked for.
+// reportAnswer is a drill report in the requested format.
 type reportAnswer struct {
 	ContentType string `header:"Content-Type"`
 	Body        []byte
@@ -88,7 +88,7 @@ func (r *routes) addReports() {
 	})
 }
 
-// checkDrill checks the form of an order for a drill.
+// checkDrill validates a request to start a drill.
 func checkDrill(o *api.DrillOrder) error {
 	if _, err := parseLease(o.For); err != nil {
 		return err

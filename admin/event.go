@@ -68,11 +68,11 @@ func (r *routes) events(_ context.Context, in *eventsInput) (*huma.StreamRespons
 	}}, nil
 }
 
-// jsonStream answers JSON for an operation that may also stream.
+// jsonStream sends the JSON response of an operation that can also stream.
 func jsonStream(h huma.API, v any) *huma.StreamResponse {
 	return &huma.StreamResponse{Body: func(c huma.Context) {
 		c.SetHeader("Content-Type", "application/json")
-		_ = h.Marshal(c.BodyWriter(), "application/json", v) // the caller has gone if this fails
+		_ = h.Marshal(c.BodyWriter(), "application/json", v) // fails only if the client has disconnected
 	}}
 }
 
@@ -81,7 +81,7 @@ func jsonStream(h huma.API, v any) *huma.StreamResponse {
 // and gets an EventLost event.
 type EventLog struct {
 	run  string // distinguishes the ids of this run from those of others
-	size int    // how many are kept
+	size int    // maximum number of events
 
 	mu      sync.Mutex
 	ring    []api.Event // grows up to size; the event numbered n is at (n-1) % size
@@ -89,9 +89,9 @@ type EventLog struct {
 	changed chan struct{}
 }
 
-// NewEventLog makes a log that keeps size events (1 to 100000). run is part of
-// the ids and must differ from one start of the node to the next: the time of
-// the start, say. It must not contain a hyphen.
+// NewEventLog returns a log that retains size events (1 to 100000). run becomes part of
+// each event ID. It must be different every time the node starts (the start time, for
+// example) and must not contain a hyphen.
 func NewEventLog(run string, size int) (*EventLog, error) {
 	if size < 1 || size > 100_000 {
 		return nil, fmt.Errorf("event log size %d: must be between 1 and 100000", size)
@@ -102,8 +102,8 @@ func NewEventLog(run string, size int) (*EventLog, error) {
 	return &EventLog{run: run, size: size, next: 1, changed: make(chan struct{})}, nil
 }
 
-// Append numbers an event, keeps it and wakes the readers. The event's ID is
-// set here; its Fields must not be written to afterwards.
+// Append stores an event, sets its ID and wakes the readers. The event's Fields must
+// not be modified afterwards.
 func (l *EventLog) Append(e api.Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -136,8 +136,8 @@ func (l *EventLog) Since(after string, limit int) ([]api.Event, bool) {
 	return out, lost
 }
 
-// number returns the number in an id; 0, before the first, for ids that are not
-// of this run.
+// number returns the sequence number in an event ID. For an ID from another run it
+// returns 0, which precedes the first event.
 func (l *EventLog) number(id string) uint64 {
 	run, digits, _ := strings.Cut(id, "-")
 	n, err := strconv.ParseUint(digits, 10, 64)
@@ -165,7 +165,7 @@ type stream struct {
 	control   *http.ResponseController
 	source    EventSource
 	after     string        // id of the last event written
-	heartbeat time.Duration // between two lines of an idle stream
+	heartbeat time.Duration // interval between keep-alive lines on an idle stream
 	patience  time.Duration // timeout of one write
 }
 

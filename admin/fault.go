@@ -12,14 +12,14 @@ import (
 	"meridian/admin/api"
 )
 
-// newFault makes the problem document of a kind.
+// newFault returns the problem document for an error kind.
 func newFault(kind api.Kind, detail string) *api.Fault {
 	status := kind.Status()
 	return &api.Fault{Type: "about:blank", Title: http.StatusText(status), Status: status, Detail: detail, Code: kind}
 }
 
-// faultOf turns a source's error into the answer. Only the text of an
-// *api.Error is sent; that of others is logged.
+// faultOf converts a source's error to a response. Only the text of an *api.Error is
+// sent to the client; other errors are logged.
 func faultOf(ctx context.Context, log *slog.Logger, err error) *api.Fault {
 	var known *api.Error
 	switch {
@@ -71,7 +71,7 @@ func shown(v any) any {
 	return v
 }
 
-// writeFault answers with a problem document outside of huma.
+// writeFault sends a problem document without going through huma.
 func writeFault(w http.ResponseWriter, kind api.Kind, detail string) {
 	f := newFault(kind, detail)
 	h := w.Header()
@@ -80,5 +80,5 @@ func writeFault(w http.ResponseWriter, kind api.Kind, detail string) {
 		h.Set("Retry-After", "1")
 	}
 	w.WriteHeader(f.Status)
-	_ = json.NewEncoder(w).Encode(f) // the caller has gone if this fails
+	_ = json.NewEncoder(w).Encode(f) // fails only if the client has disconnected
 }

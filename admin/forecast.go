@@ -8,8 +8,8 @@ import (
 	"meridian/admin/api"
 )
 
-// foreseen adds the forecast for a scenario to the dry run of an order. Without one
-// the dry run still has the change in answers.
+// foreseen adds the forecast for a scenario to the result of a dry run. If no forecast
+// is available, the result still lists the changed DNS answers.
 func (r *routes) foreseen(o ordered[api.Change], s api.Scenario) ordered[api.Change] {
 	order := o.do
 	o.do = func(ctx context.Context, t api.Terms) (api.Change, error) {
@@ -32,7 +32,7 @@ func (r *routes) addForecasts() {
 		detail: "Returns where clients would be sent, their round-trip times, and which locations would exceed their capacity. Nothing is changed. Simulating a plan requires the operator role.",
 		needs:  source{"plan", r.sources.Forecasts != nil},
 	}, func(ctx context.Context, in *struct{ Body api.Scenario }) (api.Forecast, error) {
-		if in.Body.Plan != nil { // compiling it takes the role that checking it does
+		if in.Body.Plan != nil { // compiling a plan requires the same role as checking one
 			if f := refusal(visitOf(ctx), api.Operator); f != nil {
 				return api.Forecast{}, api.Errorf(f.Code, "plan: %s", f.Detail)
 			}

@@ -16,13 +16,13 @@ import (
 	"meridian/admin/api"
 )
 
-// guard is everything a request passes before the mux.
+// guard is the middleware that runs before the mux.
 type guard struct {
 	limits  Limits
 	large   map[string]bool // operations whose body may be a plan, filled by routes
 	metrics *metrics
 	log     *slog.Logger
-	slots   chan struct{} // one for each request handled at once
+	slots   chan struct{} // semaphore that limits concurrent requests
 	gate    *gate
 	trail   *trail
 	rates   *rates // limit mutating requests, by principal and by source
@@ -58,8 +58,8 @@ func (g *guard) wrap(mux http.Handler) http.Handler {
 	return g.trail.record(g.recoverPanic(g.metrics.instrument(guarded)))
 }
 
-// recoverPanic answers Internal and counts the panic, so that no request ends
-// the process.
+// recoverPanic counts a panic and responds with an Internal error, so that a request
+// cannot crash the process.
 func (g *guard) recoverPanic(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer func() {
@@ -68,7 +68,7 @@ func (g *guard) recoverPanic(next http.Handler) http.Handler {
 				return
 			}
 			if r.Context().Err() != nil {
-				panic(http.ErrAbortHandler) // the caller disconnected while the answer was written
+				panic(http.ErrAbortHandler) // the client disconnected while the response was being written
 			}
 			g.metrics.panics.Inc()
 			g.log.Error("admin request panicked", "panic", fmt.Sprint(p), "route", r.Pattern, "stack", string(debug.Stack()))
@@ -92,14 +92,15 @@ func (g *guard) identify(w http.ResponseWriter, r *http.Request) (passes bool) {
 	return true
 }
 
-// deny answers a caller that failed to authenticate, or sent too many requests.
+// deny responds to a caller that failed to authenticate or sent too many requests.
 func (g *guard) deny(w http.ResponseWriter, r *http.Request, err error) (passes bool) {
 	f := refusalOf(r.Context(), g.log, w, err)
 	visitOf(r.Context()).refused = f.Code
 	return g.refuse(w, f.Code, f.Detail)
 }
 
-// refusalOf turns an error of the gate into the answer, and sets its headers.
+// refusalOf converts an authentication error to a response and sets the response
+// headers.
 func refusalOf(ctx context.Context, log *slog.Logger, w http.ResponseWriter, err error) *api.Fault {
 	if often, ok := errors.AsType[*tooMany](err); ok {
 		w.Header().Set("Retry-After", strconv.Itoa(retryAfter(often.wait)))
@@ -142,8 +143,9 @@ func public(r *http.Request) bool {
 	}
 }
 
-// checkPause refuses mutating requests just after the node was suspended: they may have
-// waited here since, their callers have given up, and others have decided otherwise.
+// checkPause rejects mutating requests just after the node resumes from a suspension.
+// Such requests may have been queued during the suspension, so their callers may have
+// given up and newer changes may have been made elsewhere.
 func (g *guard) checkPause(w http.ResponseWriter, r *http.Request) (passes bool) {
 	if !changes(r) || !g.resumed(time.Now()) {
 		return true
@@ -170,9 +172,9 @@ func (g *guard) limitChanges(w http.ResponseWriter, r *http.Request) (passes boo
 	return true
 }
 
-// checkHost refuses requests over loopback whose Host is not a loopback name,
-// if no authentication was required: a web page whose own name resolves to
-// loopback (DNS rebinding) sends that name. It has no token.
+// checkHost protects against DNS rebinding. If authentication was not required, it
+// rejects loopback requests whose Host is not a loopback name. A web page whose name
+// resolves to loopback sends that name as Host and has no token.
 func (g *guard) checkHost(w http.ResponseWriter, r *http.Request) (passes bool) {
 	c, p := callerOf(r.Context()), visitOf(r.Context()).principal
 	trusting := !c.socket && !c.beyond && (p.Role == "" || p.Name == loopbackName)
@@ -206,10 +208,10 @@ func (g *guard) checkOrigin(w http.ResponseWriter, r *http.Request) (passes bool
 	return true
 }
 
-// limitBody refuses bodies above the limit before they are read. A connection
-// whose body may be left unread is closed, so that the server does not wait for
-// the rest. Without a body the deadline for reading is removed here: it would
-// cancel handlers that take longer.
+// limitBody rejects oversized bodies before they are read. If a body may be left
+// unread, the connection is closed so that the server does not wait for the rest. For a
+// request without a body, it clears the read deadline, which would otherwise cancel
+// slow handlers.
 func (g *guard) limitBody(w http.ResponseWriter, r *http.Request) (passes bool) {
 	if r.ContentLength != 0 {
 		w.Header().Set("Connection", "close")
@@ -227,7 +229,7 @@ func (g *guard) limitBody(w http.ResponseWriter, r *http.Request) (passes bool) 
 	return true
 }
 
-// refuse answers a request that is refused.
+// refuse sends the response to a rejected request.
 func (g *guard) refuse(w http.ResponseWriter, kind api.Kind, detail string) (passes bool) {
 	g.metrics.refused.WithLabelValues(string(kind)).Inc()
 	writeFault(w, kind, detail)

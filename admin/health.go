@@ -90,8 +90,7 @@ func (r *routes) matrix(ctx context.Context, in *matrixInput) (api.Matrix, error
 	return m, nil
 }
 
-// listed returns the first matching entries of a list, and how many match in
-// all.
+// listed returns the first matching entries of a list and the total number of matches.
 func listed[T any](all []T, limit int, wanted func(*T) bool) (first []T, total int) {
 	for i := range all {
 		if !wanted(&all[i]) {

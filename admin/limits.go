@@ -5,27 +5,27 @@ import (
 	"time"
 )
 
-// Limits bounds the resources that callers can use. Zero fields mean the
-// default.
+// Limits bounds the resources that callers can use. A zero field selects the default,
+// which is given in parentheses.
 type Limits struct {
-	Header      int           // bytes of a request's header: 16 KiB
-	Body        int64         // bytes of a request's body: 64 KiB
-	Plan        int64         // bytes of a request's body that is a plan: 16 MiB
-	ReadHeader  time.Duration // until the header is received: 5 s
-	Read        time.Duration // until the whole request is received: 10 s
-	Handle      time.Duration // until a source must have answered: 25 s
-	Write       time.Duration // until the answer is sent: 30 s
-	StreamWrite time.Duration // for one write to an event stream: 5 s
-	Idle        time.Duration // a kept connection without request: 60 s
-	Heartbeat   time.Duration // between two lines of an idle stream: 15 s
-	Connections int           // open at once, for each listener: 256
-	Requests    int           // handled at once: 64; /healthz and /readyz do not count
-	Streams     int           // event streams at once: 16
-	Probes      int           // probes on demand at once: 4
-	Changes     int           // mutating requests per second, of one principal and from one address: 50
-	ChangeBurst int           // at once after a pause: 100
-	BadTokens   int           // failed authentications a second from one address, and at once after a pause: 10
-	Plans       int           // requests with a plan at once: 2
+	Header      int           // request header size in bytes (16 KiB)
+	Body        int64         // request body size in bytes (64 KiB)
+	Plan        int64         // size in bytes of a request body that contains a plan (16 MiB)
+	ReadHeader  time.Duration // timeout for reading the headers (5 s)
+	Read        time.Duration // timeout for reading the whole request (10 s)
+	Handle      time.Duration // timeout for a call to a source (25 s)
+	Write       time.Duration // timeout for writing the response (30 s)
+	StreamWrite time.Duration // timeout for one write to an event stream (5 s)
+	Idle        time.Duration // idle timeout of keep-alive connections (60 s)
+	Heartbeat   time.Duration // interval between keep-alive lines on an idle stream (15 s)
+	Connections int           // open connections per listener (256)
+	Requests    int           // concurrent requests, excluding /healthz and /readyz (64)
+	Streams     int           // concurrent event streams (16)
+	Probes      int           // concurrent on-demand probes (4)
+	Changes     int           // mutating requests per second, per principal and per address (50)
+	ChangeBurst int           // burst size for Changes (100)
+	BadTokens   int           // failed authentications per second per address, and their burst size (10)
+	Plans       int           // concurrent requests that contain a plan (2)
 }
 
 func (l Limits) withDefaults() Limits {
@@ -64,7 +64,7 @@ func (l Limits) validate() error {
 	return nil
 }
 
-// orElse sets *v to d where it is zero.
+// orElse sets *v to d if it is zero.
 func orElse[T comparable](v *T, d T) {
 	var zero T
 	if *v == zero {

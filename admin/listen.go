@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// listenTCP binds o.Listen, and reports whether that is beyond loopback. It
-// refuses that if the options lack TLS or authentication.
+// listenTCP binds o.Listen and reports whether it is a non-loopback address. Such an
+// address is rejected unless both TLS and authentication are configured.
 func listenTCP(o Options) (l net.Listener, beyond bool, err error) {
 	host, _, err := net.SplitHostPort(o.Listen)
 	if err != nil {
@@ -45,8 +45,8 @@ func isLoopback(host string) bool {
 	return err == nil && a.Unmap().IsLoopback()
 }
 
-// maxSocketPath is the longest path every supported kernel takes, less the
-// suffix of the name it is bound under first.
+// maxSocketPath is the longest socket path that all supported kernels accept, minus the
+// suffix of the temporary name used for binding.
 const maxSocketPath = 102
 
 // socket is a listener on a unix socket that removes its own file when it is
@@ -57,9 +57,9 @@ type socket struct {
 	file fs.FileInfo
 }
 
-// listenUnix binds a unix socket with mode 0600. The file of a dead process is
-// replaced; a socket that accepts connections is an error. The socket gets its
-// name only after its mode is set.
+// listenUnix binds a unix socket with mode 0600. It replaces a socket file left by a
+// dead process, and fails if another process is listening. The socket is moved to its
+// final path only after its mode is set.
 func listenUnix(path string) (net.Listener, error) {
 	if len(path) > maxSocketPath {
 		return nil, fmt.Errorf("admin socket %q: the path has %d bytes, but the limit is %d", path, len(path), maxSocketPath)
@@ -74,7 +74,8 @@ func listenUnix(path string) (net.Listener, error) {
 	return &socket{Listener: l, path: path, file: file}, nil
 }
 
-// bindUnix binds beside path, sets the mode and renames the socket to path.
+// bindUnix binds to a temporary name next to path, sets the mode and renames the socket
+// to path.
 func bindUnix(path string) (net.Listener, fs.FileInfo, error) {
 	fresh := path + ".new"
 	if err := os.Remove(fresh); err != nil && !errors.Is(err, fs.ErrNotExist) {

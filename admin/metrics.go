@@ -21,7 +21,7 @@ type metrics struct {
 	unaudited    prometheus.Counter
 }
 
-// newMetrics makes the metrics and registers them, where there is a registerer.
+// newMetrics creates the metrics and registers them if there is a registerer.
 func newMetrics(r prometheus.Registerer) (*metrics, error) {
 	m := &metrics{
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
@@ -73,7 +73,7 @@ func (m *metrics) instrument(next http.Handler) http.Handler {
 	})
 }
 
-// statusRecorder records the status of an answer.
+// statusRecorder records the status code of a response.
 type statusRecorder struct {
 	http.ResponseWriter
 	status int

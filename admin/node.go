@@ -54,8 +54,7 @@ func (r *routes) addNodes() {
 	})
 }
 
-// checkKeys checks that an order for keys has the fields it needs, and no
-// others.
+// checkKeys checks that a gossip key request has exactly the fields that it needs.
 func checkKeys(o *api.KeyOrder) error {
 	named := o.Do == "use" || o.Do == "remove"
 	switch {

@@ -20,11 +20,11 @@ import (
 	"meridian/internal/text/duration"
 )
 
-// maxWait is the longest time an order may wait for nodes.
+// maxWait is the longest time that a change may wait for nodes to apply it.
 const maxWait = 5 * time.Minute
 
-// OrderInput are the parameters of every mutating operation. The type is
-// exported because huma looks at exported fields only.
+// OrderInput holds the parameters common to all mutating operations. It is exported
+// because huma ignores unexported fields.
 type OrderInput struct {
 	Wait    string `query:"wait" default:"reachable" enum:"none,reachable,all" doc:"Nodes that must apply the change before the call returns"`
 	Timeout string `query:"timeout" default:"10s" maxLength:"32" doc:"Maximum time to wait for those nodes, from 0s to 5m. The change stays in effect if the time runs out"`
@@ -32,8 +32,8 @@ type OrderInput struct {
 	Key     string `header:"Idempotency-Key" maxLength:"128" pattern:"^[!-~]*$" doc:"If a caller repeats a request with the same key at the same node within a day, it is executed once"`
 }
 
-// ReasonInput are the parameters of mutating operations without a body. The type
-// is exported because huma looks at exported fields only.
+// ReasonInput holds the parameters of mutating operations that have no body. It is
+// exported because huma ignores unexported fields.
 type ReasonInput struct {
 	Reason string   `query:"reason" maxLength:"1024"`
 	Bypass []string `query:"bypass" maxItems:"8" nullable:"false" doc:"Safety checks to skip. Requires a reason"`
@@ -42,14 +42,15 @@ type ReasonInput struct {
 // input gives access to the OrderInput of types that embed it.
 func (in *OrderInput) input() *OrderInput { return in }
 
-// orderOf is an order whose other parameters are all in its body.
+// orderOf is the input of a mutating operation whose other parameters are all in the
+// body.
 type orderOf[B any] struct {
 	OrderInput
 	Body B
 }
 
-// ordered is an order: its object, the reason, and the function that carries it
-// out.
+// ordered describes a requested change: its object, its reason and the function that
+// executes it.
 type ordered[O outcome] struct {
 	target string // object, such as location/westus2
 	reason string
@@ -57,8 +58,8 @@ type ordered[O outcome] struct {
 	do     func(context.Context, api.Terms) (O, error)
 }
 
-// run checks the terms of an order, records them for the audit log, and carries
-// it out.
+// run validates the common parameters of a change, records them for the audit log and
+// executes the change.
 func (o *ordered[O]) run(ctx context.Context, in *OrderInput) (out O, err error) {
 	e := auditOf(ctx)
 	e.Target, e.Reason, e.Bypass, e.DryRun = o.target, o.reason, o.bypass, in.DryRun
@@ -81,7 +82,7 @@ func (o *ordered[O]) run(ctx context.Context, in *OrderInput) (out O, err error)
 	})
 }
 
-// isRule reports whether a rule to bypass has the form of a name.
+// isRule reports whether the name of a safety rule to bypass is well-formed.
 func isRule(name string) bool {
 	return name != "" && len(name) <= 64 && !strings.ContainsFunc(name, func(r rune) bool {
 		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && r != '_'
@@ -97,11 +98,11 @@ func parseTimeout(text string) (time.Duration, error) {
 	return d, nil
 }
 
-// outcome is the answer of an order.
+// outcome is the result of a mutating operation.
 type outcome interface{ Ordered() api.Change }
 
-// orderAnswer has status 200 if the condition that was waited for is met, 202
-// if it is not yet.
+// orderAnswer is the response to a mutating operation. Its status is 200 if the wait
+// condition is met, and 202 if it is not met yet.
 type orderAnswer[O outcome] struct {
 	Status   int
 	Location string `header:"Location" doc:"With status 202, the URL at which to poll the progress of the change"`
@@ -116,9 +117,9 @@ func newOrderAnswer[O outcome](out O) *orderAnswer[O] {
 	return a
 }
 
-// order registers a mutating operation: as add, but it may take the time that
-// the order waits, a repeated Idempotency-Key is answered without carrying the
-// order out again, and the answer may be 202.
+// order registers a mutating operation. Unlike add, it extends the deadline by the time
+// spent waiting for nodes, returns the stored result for a repeated Idempotency-Key,
+// and may respond with 202.
 func order[I any, P interface {
 	*I
 	input() *OrderInput
@@ -153,14 +154,14 @@ func order[I any, P interface {
 	})
 }
 
-// patient returns a context for a handler that waits for nodes: it ends when
-// the time for that plus the time of every handler is over, or when the server
-// shuts down. The connection's deadlines are set to it.
+// patient returns a context for a handler that waits for nodes. The context ends after
+// the wait timeout plus the normal handler timeout, or when the server shuts down. The
+// connection's deadlines are extended to match.
 func (r *routes) patient(ctx context.Context, timeout string) (context.Context, func()) {
 	wait, _ := parseTimeout(timeout) // run refuses an invalid value
 	total := wait + r.limits.Handle
 	if c, ok := ctx.Value(controlKey{}).(*http.ResponseController); ok {
-		// If setting a deadline fails, the answer may be cut short.
+		// If setting a deadline fails, the response may be cut short.
 		_ = c.SetReadDeadline(time.Time{})
 		_ = c.SetWriteDeadline(time.Now().Add(total + r.limits.Write))
 	}
@@ -179,7 +180,7 @@ func (r *routes) patient(ctx context.Context, timeout string) (context.Context, 
 	}
 }
 
-// controlKey is the context's key of the connection's controller.
+// controlKey is the context key for the connection's controller.
 type controlKey struct{}
 
 // withControl lets handlers set the deadlines of their connection.
@@ -189,34 +190,34 @@ func withControl(ctx huma.Context, next func(huma.Context)) {
 }
 
 const (
-	maxReplays = 1024           // outcomes kept; the oldest are dropped
-	replayLife = 24 * time.Hour // of an outcome
+	maxReplays = 1024           // maximum number of stored results; the oldest are dropped
+	replayLife = 24 * time.Hour // how long a result is stored
 )
 
-// replays keeps the outcomes of orders by Idempotency-Key, in memory: an order
-// that a caller repeats because it got no answer is not carried out again.
+// replays stores the results of mutating requests in memory by Idempotency-Key, so that
+// a request that is retried after a lost response is not executed twice.
 type replays struct {
 	mu   sync.Mutex
 	kept map[replayKey]*replay
-	keys []replayKey // in the order they came
+	keys []replayKey // oldest first
 }
 
-// replayKey identifies an order: each caller has its own keys.
+// replayKey identifies a request. Keys are scoped to the caller.
 type replayKey struct{ caller, key string }
 
-// replay is one order and its outcome.
+// replay is one mutating request and its result.
 type replay struct {
-	sum  [sha256.Size]byte // of the order
+	sum  [sha256.Size]byte // hash of the request
 	at   time.Time
-	done chan struct{} // closed when out and err are there
+	done chan struct{} // closed once out and err are set
 	out  any
 	err  error
 }
 
 func newReplays() *replays { return &replays{kept: map[replayKey]*replay{}} }
 
-// begin returns the order under a key, and whether it is new: then the caller
-// of begin carries it out.
+// begin returns the entry for a key and whether it is new. If it is new, the caller
+// must execute the request.
 func (r *replays) begin(k replayKey, sum [sha256.Size]byte) (p *replay, fresh bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -234,8 +235,8 @@ func (r *replays) begin(k replayKey, sum [sha256.Size]byte) (p *replay, fresh bo
 	return p, true
 }
 
-// end keeps an outcome, or drops the order if it was refused, so that it can be
-// tried again.
+// end stores a result. If the request was rejected, it drops the entry so that the
+// request can be retried.
 func (r *replays) end(k replayKey, p *replay, out any, err error) {
 	p.out, p.err = out, err
 	close(p.done)
@@ -251,8 +252,8 @@ func (r *replays) end(k replayKey, p *replay, out any, err error) {
 	r.keys = slices.DeleteFunc(r.keys, func(other replayKey) bool { return other == k })
 }
 
-// once carries an order out, or returns the outcome of the same order under the
-// same key. It waits for one that is being carried out.
+// once executes a request, or returns the result of an identical request with the same
+// key. If that request is still in flight, once waits for it.
 func once[O any](ctx context.Context, r *replays, s spec, in any, key string, do func() (O, error)) (O, error) {
 	if key == "" || s.unkept {
 		return do()
@@ -282,8 +283,8 @@ func once[O any](ctx context.Context, r *replays, s spec, in any, key string, do
 	return p.out.(O), nil // the same operation, so the same type
 }
 
-// carryOut carries out a new order; callers that wait for its outcome get one
-// even if it panics.
+// carryOut executes a new request. Callers waiting for its result get one even if it
+// panics.
 func carryOut[O any](r *replays, k replayKey, p *replay, do func() (O, error)) (out O, err error) {
 	err = api.Errorf(api.Internal, "the request was not executed")
 	defer func() { r.end(k, p, out, err) }()

@@ -11,8 +11,8 @@ import (
 	"meridian/admin/api"
 )
 
-// pagePolicy allows a page to load only what this server serves, and nothing
-// inline.
+// pagePolicy is the Content-Security-Policy. It allows only resources from this server,
+// and nothing inline.
 const pagePolicy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'"
 
 //go:generate node land.mjs assets/land.js
@@ -20,8 +20,9 @@ const pagePolicy = "default-src 'none'; script-src 'self'; style-src 'self'; con
 //go:embed assets
 var assets embed.FS
 
-// page is the dashboard. The server gives the frame and the session's CSRF
-// secret; the scripts in assets fill it from the API, with the caller's role.
+// page serves the dashboard. The server renders the page frame and the session's CSRF
+// secret. The scripts in assets then fill the page from the API, using the caller's
+// role.
 type page struct {
 	routes    *routes
 	gate      *gate
@@ -53,11 +54,11 @@ type pageView struct {
 	Role      api.Role
 	Session   bool     // the caller has logged in here
 	CSRF      string   // of the session
-	CanSwitch bool     // the caller may give orders, and this node takes them
-	Modules   []string // scripts, to be loaded at once
+	CanSwitch bool     // the caller may make changes, and this node accepts them
+	Modules   []string // scripts to preload
 }
 
-// show answers the page; callers without authentication get the login form.
+// show serves the page, or the login form if the caller is not authenticated.
 func (p *page) show(w http.ResponseWriter, r *http.Request) {
 	who := visitOf(r.Context()).principal
 	if who.Role == "" {
@@ -122,5 +123,5 @@ func (p *page) write(w http.ResponseWriter, status int, name string, data any) {
 	h.Set("Content-Security-Policy", pagePolicy)
 	h.Set("Referrer-Policy", "same-origin")
 	w.WriteHeader(status)
-	_, _ = out.WriteTo(w) // the caller has gone if this fails
+	_, _ = out.WriteTo(w) // fails only if the client has disconnected
 }

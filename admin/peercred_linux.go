@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// uidOf returns the user at the other end of a unix socket's connection when it
-// connected; -1 if the kernel does not report it.
+// uidOf returns the user ID that the peer of a unix socket had when it connected, or -1
+// if the kernel does not report it.
 func uidOf(conn *net.UnixConn) int {
 	raw, err := conn.SyscallConn()
 	if err != nil {

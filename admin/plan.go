@@ -31,7 +31,7 @@ type putPlanInput struct {
 	Body    api.PlanOrder
 }
 
-// tagged is an answer with the version of its plan, as ETag.
+// tagged is a response whose ETag is the plan version.
 type tagged[T any] struct {
 	ETag string `header:"ETag" doc:"Version of the plan"`
 	Body T
@@ -113,8 +113,8 @@ func etag(v *api.PlanVersion) string {
 	return `"` + v.Text + `"`
 }
 
-// parseIfMatch reads one strong ETag, and returns its version; "" for none and
-// for "*".
+// parseIfMatch parses a single strong ETag and returns its version. It returns "" if
+// the header is empty or "*".
 func parseIfMatch(header string) (string, error) {
 	if header == "" || header == "*" {
 		return "", nil
@@ -181,8 +181,8 @@ func (r *routes) addPlanEdits() {
 	})
 }
 
-// fewPlans limits how many plans are in memory at once, before their bodies are
-// read.
+// fewPlans limits how many plans are in memory concurrently. It runs before the request
+// body is read.
 func (r *routes) fewPlans(ctx huma.Context, next func(huma.Context)) {
 	select {
 	case r.plans <- struct{}{}:
@@ -194,8 +194,8 @@ func (r *routes) fewPlans(ctx huma.Context, next func(huma.Context)) {
 	}
 }
 
-// fewPlansIfLarge is fewPlans for operations that viewers may call. Only a large
-// body counts as a plan, so that viewers cannot keep one from being applied.
+// fewPlansIfLarge is fewPlans for operations that viewers may call. Only large bodies
+// count towards the limit, so that viewers cannot block a plan from being applied.
 func (r *routes) fewPlansIfLarge(ctx huma.Context, next func(huma.Context)) {
 	req, w := humago.Unwrap(ctx)
 	head, err := io.ReadAll(io.LimitReader(req.Body, r.limits.Body+1))

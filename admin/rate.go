@@ -7,23 +7,23 @@ import (
 	"time"
 )
 
-// maxBuckets is how many callers have a bucket at once; the least recently used
-// are dropped, and start again with a full bucket.
+// maxBuckets is the maximum number of tracked callers. The least recently used are
+// dropped and start again with a full bucket.
 const maxBuckets = 4096
 
-// rates are token buckets by caller.
+// rates holds a token bucket for each caller.
 type rates struct {
 	perSecond float64
 	burst     float64
 
 	mu      sync.Mutex
 	buckets map[string]*list.Element // of *bucket
-	recent  *list.List               // the latest used first
+	recent  *list.List               // most recently used first
 }
 
 type bucket struct {
 	key  string
-	left float64 // tokens at the time of filled
+	left float64 // tokens left at the time in filled
 	at   time.Time
 }
 
@@ -31,12 +31,11 @@ func newRates(perSecond float64, burst int) *rates {
 	return &rates{perSecond: perSecond, burst: float64(burst), buckets: map[string]*list.Element{}, recent: list.New()}
 }
 
-// take takes a token from a caller's bucket. If there is none, it returns how
-// long until there is.
+// take removes a token from a caller's bucket. If the bucket is empty, it returns the
+// time until the next token.
 func (r *rates) take(key string) (wait time.Duration, ok bool) { return r.draw(key, 1) }
 
-// allows reports whether there is a token in a caller's bucket, and how long
-// until there is. It takes none.
+// allows is like take but does not remove a token.
 func (r *rates) allows(key string) (wait time.Duration, ok bool) { return r.draw(key, 0) }
 
 func (r *rates) draw(key string, tokens float64) (time.Duration, bool) {
@@ -68,7 +67,7 @@ func (r *rates) bucket(key string) *bucket {
 	return b
 }
 
-// tooMany is the refusal of a caller that sends too many requests.
+// tooMany is the error for a caller that exceeds a rate limit.
 type tooMany struct {
 	wait time.Duration
 	text string
@@ -77,5 +76,5 @@ type tooMany struct {
 // Error implements error.
 func (t *tooMany) Error() string { return t.text }
 
-// retryAfter returns the seconds of a Retry-After header for a time to wait.
+// retryAfter converts a delay to the seconds of a Retry-After header.
 func retryAfter(wait time.Duration) int { return max(1, int(math.Ceil(wait.Seconds()))) }

@@ -53,8 +53,8 @@ func (r *routes) addRecords() {
 	r.addChallenges()
 }
 
-// addChallenges adds the calls of lego's provider httpreq, which many tools
-// have. They send the token as the password of basic authentication.
+// addChallenges registers the endpoints of lego's httpreq DNS provider, which many ACME
+// clients support. These clients send the token as the basic authentication password.
 func (r *routes) addChallenges() {
 	records := r.sources.Records
 	store := source{"records", records != nil}
@@ -82,5 +82,6 @@ func challengeChange(change api.Change, c api.Challenge) api.ChallengeChange {
 	return api.ChallengeChange{Change: change, FQDN: c.FQDN}
 }
 
-// challengeTTL is the TTL of challenges in seconds: nobody keeps an old one.
+// challengeTTL is the TTL of challenge records in seconds. It is short so that
+// resolvers do not cache an old challenge.
 const challengeTTL = 5

@@ -44,8 +44,8 @@ func (r *routes) resolve(ctx context.Context, in *resolveInput) (api.ResolveResu
 	return r.sources.Resolver.Resolve(ctx, q)
 }
 
-// parseClient reads an address or a network; the zero Prefix for "". The
-// address is kept unmasked; a v4-mapped one is unmapped.
+// parseClient parses an address or a network, and returns the zero Prefix for "". It
+// does not mask the address, but it unmaps an IPv4-mapped one.
 func parseClient(s string) (netip.Prefix, error) {
 	if p, err := netip.ParsePrefix(s); err == nil {
 		return p, nil
@@ -63,7 +63,7 @@ func parseClient(s string) (netip.Prefix, error) {
 	}
 }
 
-// parseAddress reads an address without zone; the zero Addr for "".
+// parseAddress parses an address without a zone, and returns the zero Addr for "".
 func parseAddress(field, s string) (netip.Addr, error) {
 	if s == "" {
 		return netip.Addr{}, nil

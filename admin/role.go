@@ -10,15 +10,14 @@ import (
 	"meridian/admin/api"
 )
 
-// roleExtension is the member of an operation in the OpenAPI document with the
-// role that it needs.
+// roleExtension is the OpenAPI extension that names the role an operation requires.
 const roleExtension = "x-meridian-role"
 
-// open is the role of operations that need none.
+// open marks operations that do not require a role.
 const open api.Role = "none"
 
-// least returns the role an operation needs: that of its spec, else viewer to
-// read and admin to change.
+// least returns the minimum role for an operation. Unless the spec sets one, it is
+// viewer for reads and admin for changes.
 func (s spec) least() api.Role {
 	switch {
 	case s.role != "":
@@ -48,13 +47,13 @@ func (r *routes) withRole(c huma.Context, next func(huma.Context)) {
 	if f := refusal(v, api.Role(need)); f != nil {
 		c.SetHeader("Content-Type", f.ContentType(""))
 		c.SetStatus(f.Status)
-		_ = json.NewEncoder(c.BodyWriter()).Encode(f) // the caller has gone if this fails
+		_ = json.NewEncoder(c.BodyWriter()).Encode(f) // fails only if the client has disconnected
 		return
 	}
 	next(c)
 }
 
-// permit is withRole for what is served without huma.
+// permit is withRole for handlers that do not use huma.
 func permit(need api.Role, operation string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		v := visitOf(r.Context())
@@ -67,7 +66,8 @@ func permit(need api.Role, operation string, next http.Handler) http.Handler {
 	})
 }
 
-// refusal returns the answer to a caller whose role is too low, and nil to others.
+// refusal returns the error response if the caller's role is insufficient, and nil
+// otherwise.
 func refusal(v *visit, need api.Role) *api.Fault {
 	if need == open || v.principal.Role.Allows(need) {
 		return nil

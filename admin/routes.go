@@ -22,7 +22,7 @@ import (
 // changes that break existing clients.
 const apiVersion = "1.0.0"
 
-// routes are the handlers and their dependencies.
+// routes holds the handlers' dependencies.
 type routes struct {
 	sources Sources
 	limits  Limits
@@ -35,7 +35,7 @@ type routes struct {
 	large   map[string]bool // operations whose body may be a plan, as "PUT /v1/plan"
 	replays *replays
 	trail   *trail
-	audit   *AuditLog // nil: none is kept
+	audit   *AuditLog // nil if there is no audit log
 	huma    huma.API
 }
 
@@ -43,7 +43,7 @@ type routes struct {
 func newHandler(o Options, m *metrics, closing <-chan struct{}, gate *gate) (http.Handler, error) {
 	mux := http.NewServeMux()
 	r := newRoutes(o, m, closing, mux)
-	openAPI := sync.OnceValues(func() ([]byte, error) { return json.Marshal(r.huma.OpenAPI()) }) // few nodes are ever asked for it
+	openAPI := sync.OnceValues(func() ([]byte, error) { return json.Marshal(r.huma.OpenAPI()) }) // built lazily because it is rarely requested
 	mux.Handle("GET /openapi.json", permit(api.Viewer, "getOpenAPI", http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		document, err := openAPI()
 		if err != nil {
@@ -52,7 +52,7 @@ func newHandler(o Options, m *metrics, closing <-chan struct{}, gate *gate) (htt
 			return
 		}
 		w.Header().Set("Content-Type", "application/openapi+json")
-		_, _ = w.Write(document) // the caller has gone if this fails
+		_, _ = w.Write(document) // fails only if the client has disconnected
 	})))
 	mux.Handle("GET /metrics", promhttp.HandlerFor(o.Gatherer, promhttp.HandlerOpts{
 		ErrorLog: slog.NewLogLogger(o.Logger.Handler(), slog.LevelWarn), ErrorHandling: promhttp.ContinueOnError,
@@ -111,7 +111,7 @@ func newRoutes(o Options, m *metrics, closing <-chan struct{}, mux *http.ServeMu
 	return r
 }
 
-// humaConfig is huma without its documentation pages, link headers and content
+// humaConfig configures huma without its documentation pages, link headers and content
 // negotiation.
 func humaConfig() huma.Config {
 	c := huma.DefaultConfig("Meridian admin API", apiVersion)
@@ -126,9 +126,9 @@ func humaConfig() huma.Config {
 	return c
 }
 
-// plainAccept is a request whose Accept header is either event stream or JSON:
-// there is nothing else to negotiate, and huma's parser of the header panics on
-// some values (FuzzRequest).
+// plainAccept wraps a request so that its Accept header is either event stream or JSON.
+// No other type is supported, and huma's parser panics on some values of the header
+// (see FuzzRequest).
 type plainAccept struct{ exchange }
 
 // exchange names the embedded field, because Context is one of its methods.
@@ -152,14 +152,14 @@ func (p plainAccept) Header(name string) string {
 // Unwrap is for humago.Unwrap.
 func (p plainAccept) Unwrap() huma.Context { return p.exchange }
 
-// spec has the settings of an operation besides its types.
+// spec holds the settings of an operation other than its types.
 type spec struct {
 	method, path, id, summary, detail string
-	needs                             source                    // source of its answers; the zero source: every node has it
-	role                              api.Role                  // least role of the caller; empty: viewer to read, admin to change
+	needs                             source                    // source that the operation requires; zero if every node supports it
+	role                              api.Role                  // minimum role; defaults to viewer for reads and admin for changes
 	large                             bool                      // the body may be a whole plan
-	unkept                            bool                      // outcomes are not kept for a repeated Idempotency-Key
-	responses                         map[string]*huma.Response // in addition to the default, and in place of those that huma makes
+	unkept                            bool                      // do not store results for a repeated Idempotency-Key
+	responses                         map[string]*huma.Response // added to the default response, replacing those that huma generates
 }
 
 func (r *routes) operation(s spec) huma.Operation {
@@ -186,14 +186,14 @@ func (r *routes) operation(s spec) huma.Operation {
 	return op
 }
 
-// answer is a 200 with a JSON body.
+// answer is a 200 response with a JSON body.
 type answer[T any] struct{ Body T }
 
 type limitInput struct {
 	Limit int `query:"limit" default:"100" minimum:"1" maximum:"1000" doc:"Maximum number of entries to return"`
 }
 
-// add registers an operation that answers with a JSON body.
+// add registers an operation that responds with a JSON body.
 func add[I, O any](r *routes, s spec, handle func(context.Context, *I) (O, error)) {
 	serve(r, s, func(ctx context.Context, in *I) (*answer[O], error) {
 		out, err := handle(ctx, in)
@@ -217,7 +217,7 @@ func serve[I, A any](r *routes, s spec, handle func(context.Context, *I) (*A, er
 	})
 }
 
-// source is a source of operations, and whether this node has it.
+// source describes a dependency of an operation and whether this node has it.
 type source struct {
 	name    string
 	present bool
@@ -231,8 +231,8 @@ func (s source) absent() error {
 	return api.Errorf(api.Unsupported, "this node has no %s, because the required role is not enabled in its node file", s.name)
 }
 
-// noRoute answers requests that no pattern matches: 405 if another method would
-// match.
+// noRoute handles requests that match no pattern. It responds with 405 if another
+// method would match.
 func noRoute(mux *http.ServeMux) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var allowed []string

@@ -8,8 +8,8 @@ import (
 	"meridian/admin/api"
 )
 
-// maxSecret is the most bytes of a secret: encrypted, it must fit into a
-// record.
+// maxSecret is the maximum size of a secret in bytes. The encrypted secret must fit in
+// a record.
 const maxSecret = 32 << 10
 
 // NamePath names a secret or a token.

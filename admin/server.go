@@ -15,31 +15,32 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Options are the parameters of New. Listen, Socket or both must be given.
+// Options configures a Server. At least one of Listen and Socket must be set.
 //
-// Authentication is in force over TCP if it is required, if client CAs are
-// given, if the address is beyond loopback, and as soon as a token exists.
-// Otherwise a caller over loopback is an admin. Root and the process's own user
-// are always admins over the socket.
+// Callers over TCP must authenticate if RequireAuth is set, if client CAs are
+// configured, if the address is not a loopback address, or once a token exists.
+// Otherwise, every loopback caller is an admin. On the unix socket, root and the user
+// that runs the process are always admins.
 type Options struct {
-	Listen            string        // host:port; beyond loopback only with TLS, and with tokens or client CAs; port 0 picks one
-	Socket            string        // path of a unix socket; made with mode 0600
-	TLS               TLS           // of Listen; the zero value: none
-	Authenticator     Authenticator // nil: there are no tokens
-	RequireAuth       bool          // over loopback too, before there is a token
-	RetryCertificates bool          // New succeeds even if certificates cannot be read: handshakes fail until they can
-	Audit             *AuditLog     // nil: none is kept; the caller closes it, after Shutdown
+	Listen            string        // host:port; a non-loopback address requires TLS and either tokens or client CAs; port 0 picks a free port
+	Socket            string        // path of a unix socket, created with mode 0600
+	TLS               TLS           // TLS for Listen; the zero value disables it
+	Authenticator     Authenticator // nil if tokens are not configured
+	RequireAuth       bool          // require authentication on loopback even before a token exists
+	RetryCertificates bool          // let New succeed if the certificates are unreadable; handshakes fail until they can be read
+	Audit             *AuditLog     // optional; the caller must close it after Shutdown
 	Sources           Sources
-	Gatherer          prometheus.Gatherer   // what /metrics shows; nil: nothing
-	Registerer        prometheus.Registerer // for the server's own metrics; nil: none
+	Gatherer          prometheus.Gatherer   // source for /metrics; if nil, /metrics is empty
+	Registerer        prometheus.Registerer // registers the server's own metrics; optional
 
-	// Resumed reports whether this node was suspended until a moment ago; nil: never.
+	// Resumed reports whether this node has just resumed from a suspension. It is optional.
 	Resumed func(now time.Time) bool
 
-	// Bind makes a listener, by calling bind or in its place; nil: bind.
+	// Bind creates a listener, either by calling bind or by other means. If Bind is nil,
+	// bind is called directly.
 	Bind func(address string, bind func() (net.Listener, error)) (net.Listener, error)
 
-	Logger *slog.Logger // nil: no log
+	Logger *slog.Logger // nil disables logging
 	Limits Limits
 }
 
@@ -56,8 +57,8 @@ func (o Options) validate() error {
 	return errors.Join(o.TLS.validate(), o.Limits.validate())
 }
 
-// beyondLoopback returns which option is missing for an address beyond
-// loopback, or nil.
+// beyondLoopback returns an error if an option required for a non-loopback address is
+// missing.
 func (o Options) beyondLoopback() error {
 	var missing []string
 	if o.TLS.Certificate == "" {
@@ -97,7 +98,7 @@ type Server struct {
 	addr      net.Addr // of the TCP listener; nil without one
 	log       *slog.Logger
 
-	closing    chan struct{} // closed by Shutdown: ends event streams, so that draining can end
+	closing    chan struct{} // closed by Shutdown to end event streams, so that draining can finish
 	serving    sync.WaitGroup
 	shutdown   sync.Once
 	shutdownOf error // result of the first Shutdown
@@ -180,8 +181,8 @@ func (s *Server) Loopback() bool {
 	return ok && a.IP.IsLoopback()
 }
 
-// Start serves the listeners that New has bound. Connections made since New are
-// answered.
+// Start serves the listeners that New has bound, including connections that have
+// arrived since New.
 func (s *Server) Start() {
 	for _, l := range s.listeners {
 		s.serving.Go(func() {
@@ -192,9 +193,9 @@ func (s *Server) Start() {
 	}
 }
 
-// Shutdown stops accepting, ends event streams, waits for requests until the
-// context ends, and then closes their connections. Further calls return the
-// same.
+// Shutdown stops accepting connections, ends event streams and waits for in-flight
+// requests. When the context ends, it closes their connections. Later calls return the
+// same result.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.shutdown.Do(func() {
 		close(s.closing)

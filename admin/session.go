@@ -13,16 +13,16 @@ import (
 
 const (
 	maxSessions = 256
-	sessionIdle = 15 * time.Minute // without a request
+	sessionIdle = 15 * time.Minute // idle timeout of a session
 	sessionLife = 8 * time.Hour
-	// csrfHeader has the session's second secret in mutating requests; a page of
-	// another site cannot read it.
+	// csrfHeader carries the session's CSRF secret in mutating requests. Pages from other
+	// sites cannot read the secret.
 	csrfHeader = "Meridian-Csrf"
 )
 
-// sessions are the sessions of the dashboard: a cookie in place of the token
-// used to log in. A session is bound to the address it was started from and to
-// the token: it ends when the token does.
+// sessions holds the dashboard sessions. A session cookie replaces the token used to
+// log in. A session is bound to the address that started it, and ends when its token is
+// no longer valid.
 type sessions struct {
 	mu   sync.Mutex
 	live map[[sha256.Size]byte]*session // by hash of the cookie
@@ -81,7 +81,8 @@ func (s *sessions) end(r *http.Request) {
 	delete(s.live, cookieOf(r))
 }
 
-// find returns a request's session; false where it has none, or no longer.
+// find returns a request's session. It returns false if there is none or it has
+// expired.
 func (s *sessions) find(r *http.Request) (session, bool) {
 	now := time.Now()
 	s.mu.Lock()
@@ -125,8 +126,8 @@ func (o *session) signs(r *http.Request) bool {
 	return r.URL.Path == logoutPath || subtle.ConstantTimeCompare([]byte(o.csrf), []byte(r.Header.Get(csrfHeader))) == 1
 }
 
-// cookieName returns the session cookie's name: over TLS one that browsers
-// accept only from this very host.
+// cookieName returns the name of the session cookie. Over TLS, the name makes browsers
+// accept the cookie only from this exact host.
 func cookieName(r *http.Request) string {
 	if r.TLS != nil {
 		return "__Host-meridian"

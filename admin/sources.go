@@ -7,12 +7,12 @@ import (
 	"meridian/admin/api"
 )
 
-// Sources are the data and operations behind the admin API. Node implements
-// them. Every method may be called by many goroutines at once, must return soon
-// (or when the context ends) and must not return memory that is modified later.
-// An *api.Error chooses the answer's status; other errors are Internal. If a
-// source is nil, its paths answer api.Unsupported, except Status and Readiness,
-// which are required.
+// Sources provides the data and operations behind the admin API. Package node
+// implements it. Every method must be safe for concurrent use, must return promptly (or
+// when the context ends) and must not return memory that is modified later. An
+// *api.Error sets the response status; any other error becomes Internal. Status and
+// Readiness are required. If another source is nil, its paths respond with
+// api.Unsupported.
 type Sources struct {
 	Readiness Readiness
 	Status    StatusSource
@@ -25,7 +25,7 @@ type Sources struct {
 	Events    EventSource
 
 	Location  LocationDetail
-	Names     LocationNames // nil: ids are derived from names
+	Names     LocationNames // if nil, IDs are derived from names
 	Switches  Switches
 	Changes   ChangeSource
 	Plan      PlanSource
@@ -54,34 +54,35 @@ type Sources struct {
 	LatencyEdit  LatencyWriter
 }
 
-// Readiness reports whether the node serves, and what is missing. Answering
-// from a last good plan counts as serving.
+// Readiness reports whether the node is ready to serve, and if not, why. A node that
+// serves its last good plan is ready.
 type Readiness interface {
 	Ready() api.Ready
 }
 
-// StatusSource makes the one-screen summary.
+// StatusSource provides the status summary.
 type StatusSource interface {
 	Status(ctx context.Context) (api.Status, error)
 }
 
-// Resolver answers a query as the DNS server would, without counting it.
-// api.Invalid: an invalid name or type. Names outside the zones are not errors:
-// the Rcode is REFUSED.
+// Resolver answers a query as the DNS server would, without counting it. It returns
+// api.Invalid for an invalid name or type. A name outside the zones is not an error;
+// its Rcode is REFUSED.
 type Resolver interface {
 	Resolve(ctx context.Context, q api.ResolveRequest) (api.ResolveResult, error)
 }
 
-// RequestSource explains what would happen to a request: it runs the gateway's
-// own code on what is in service, without sending or counting anything. The
-// query has been checked: an absolute URL, an address where one is given,
-// Location as an id. api.Unavailable: no node of the location can be called.
+// RequestSource traces a request by running the gateway's code against the active plan,
+// without sending or counting anything. The server has already validated the query: the
+// URL is absolute, the address (if any) is valid and Location is an ID. It returns
+// api.Unavailable if no node in the location is reachable.
 type RequestSource interface {
 	Request(ctx context.Context, q api.RequestQuery) (api.RequestResult, error)
 }
 
-// HealthSource lists all targets by id, probes one now, and releases one that
-// is down (api.NotFound: no such target). A probe on demand changes no verdict.
+// HealthSource lists all targets by ID, probes a target on demand, and releases a
+// target that is down. An unknown target is api.NotFound. An on-demand probe does not
+// change the health status.
 type HealthSource interface {
 	Health(ctx context.Context) (api.Health, error)
 	Probe(ctx context.Context, target string) (api.ProbeReport, error)
@@ -131,18 +132,18 @@ type ZoneSource interface {
 
 // EventSource is a bounded, ordered list of events. EventLog implements it.
 //
-// Since returns the events after the one with the given id, oldest first, at
-// most limit, and whether events in between are lost. The empty id, and an id
-// of another run, come before the oldest event kept. Changed returns a channel
-// that is closed when there is an event newer than all at the time of the call.
+// Since returns up to limit events after the given ID, oldest first, and reports
+// whether any events in between were lost. An empty ID or an ID from another run starts
+// at the oldest stored event. Changed returns a channel that is closed when the next
+// event is added.
 type EventSource interface {
 	Since(after string, limit int) (events []api.Event, lost bool)
 	Changed() <-chan struct{}
 }
 
-// BackendSource shows the plan's backends, in plan order, with their state at
-// every gateway that reports it; one by name (api.NotFound). Breakers are those
-// in gateways' reports; no node is called.
+// BackendSource lists the backends in plan order, or returns one by name (api.NotFound
+// if unknown). Each includes its state at every gateway that reports it. Circuit
+// breaker states come from the gateways' reports; no other node is called.
 type BackendSource interface {
 	Backends(ctx context.Context) ([]api.Backend, error)
 	Backend(ctx context.Context, name string) (api.Backend, error)
@@ -154,78 +155,89 @@ type APISource interface {
 	APIs(ctx context.Context) (api.APIs, error)
 }
 
-// ListenerSource shows the plan's listeners, in plan order, with their state at
-// every gateway that has them; one by name (api.NotFound).
+// ListenerSource lists the listeners in plan order, or returns one by name
+// (api.NotFound if unknown). Each includes its state at every gateway that has it.
 type ListenerSource interface {
 	Listeners(ctx context.Context) ([]api.Listener, error)
 	Listener(ctx context.Context, name string) (api.Listener, error)
 }
 
-// TrafficSource has what name servers and gateways of all nodes did lately.
+// TrafficSource provides the recent traffic of the name servers and gateways on all
+// nodes.
 type TrafficSource interface {
 	Traffic(ctx context.Context) (api.Traffic, error)
 }
 
-// PlaceSource lists the places of clients, and where a profile sends them; ""
-// for none (api.NotFound).
+// PlaceSource lists client places. If the profile name is not empty, it also shows
+// where that profile routes each place (api.NotFound if the profile is unknown).
 type PlaceSource interface {
 	Places(ctx context.Context, profile string) ([]api.Place, error)
 }
 
-// ForecastSource predicts what a scenario would do to clients, and changes nothing.
-// Locations are named by id. api.NotFound: no such location or endpoint;
-// api.Invalid: a plan that does not compile, or a change that is not valid for an endpoint.
+// ForecastSource predicts how a scenario would affect clients, without changing
+// anything. Locations are given by ID. It returns api.NotFound for an unknown location
+// or endpoint, and api.Invalid if the plan does not compile or a change is not valid
+// for an endpoint.
 type ForecastSource interface {
 	Forecast(ctx context.Context, s api.Scenario) (api.Forecast, error)
 }
 
-// NotificationSource lists the receivers of notifications, in plan order, and sends a test
-// message to one by name (api.NotFound). A message that is not accepted is no error.
+// NotificationSource lists the notification receivers in plan order, and sends a test
+// message to one by name (api.NotFound if unknown). It is not an error if the receiver
+// rejects the message.
 type NotificationSource interface {
 	Notifications(ctx context.Context) ([]api.Notification, error)
 	TestNotification(ctx context.Context, name string) (api.NotificationTest, error)
 }
 
-// The sources below carry out orders: they change something. api.Terms has the
-// caller, the reason, how long to wait, and whether it is a dry run; the server
-// has checked its form. If an order is refused with one of these errors,
-// nothing has changed: api.NotFound (no such object), api.Invalid (an invalid
-// value), api.Conflict (a safety rule or the present state does not allow it,
-// as planSource file does; the text explains what to do), api.Precondition
-// (If-Match), api.Unavailable (the node that would have to carry it out is
-// unreachable, and why). After an error of another kind it is unknown whether
-// the order was carried out. Every other outcome is a Change: accepted, on disk
-// here and on a second node's if one is up. A source returns when the condition
-// in the terms is met, when the timeout has passed, or when the context ends;
-// the change stays accepted, and Reached is false. Without a condition, Reached
-// is true. An order that changes nothing is a Change with Noop. DryRun returns
-// what would change, with Answers.
+// The sources below make changes. api.Terms, which the server has validated, holds the
+// caller, the reason, how long to wait and whether this is a dry run.
+//
+// These errors guarantee that nothing has changed:
+//
+//	api.NotFound      the object does not exist
+//	api.Invalid       a value is invalid
+//	api.Conflict      a safety rule or the current state (such as planSource: file)
+//	                  forbids the change; the message explains what to do
+//	api.Precondition  If-Match does not match
+//	api.Unavailable   the node that must execute the change is unreachable
+//
+// After any other error, the outcome is unknown.
+//
+// On success, a source returns a Change, which is stored on disk on this node and on a
+// second node if one is up. The source returns when the wait condition is met, the
+// timeout expires or the context ends. In the last two cases the change remains
+// accepted and Reached is false. Without a wait condition, Reached is true. A request
+// that changes nothing returns a Change with Noop set. A dry run returns what would
+// change, including Answers.
 
-// Switches carries out operators' orders: together the switches are one Change,
-// named by the first. ReadFreeze shows whether verdicts are frozen.
+// Switches applies operator overrides. All switches of a call form one Change, which is
+// named after the first. ReadFreeze reports whether automatic failover is paused.
 type Switches interface {
 	Switch(ctx context.Context, s []api.Switch, t api.Terms) (api.Change, error)
 	ReadFreeze(ctx context.Context) (api.Freeze, error)
 }
 
-// ChangeSource has the changes that this node accepted. Change waits by t.Wait
-// and t.Timeout for one (api.NotFound); Changes lists the newest first, at most
-// limit.
+// ChangeSource provides the changes that this node has accepted. Change returns one
+// (api.NotFound if unknown) after waiting as t.Wait and t.Timeout specify. Changes
+// lists up to limit changes, newest first.
 type ChangeSource interface {
 	Change(ctx context.Context, id string, t api.Terms) (api.Change, error)
 	Changes(ctx context.Context, limit int) ([]api.Change, error)
 }
 
-// PlanSource shows the plan, and checks one: this node compiles it, and has
-// every reachable node compile it. A plan that does not compile is no error.
+// PlanSource returns the current plan and checks proposed plans. A check compiles the
+// plan on this node and on every reachable node. Compile problems are part of the
+// result, not an error.
 type PlanSource interface {
 	Plan(ctx context.Context) (api.PlanState, error)
 	CheckPlan(ctx context.Context, b api.Bundle) (api.PlanCheck, error)
 }
 
-// PlanWriter changes the plan, at whichever node writes it. Put replaces it:
-// ifMatch is the version it was made from ("" is any), as PlanVersion.Text.
-// Edit makes one change of it. Rollback makes an older one the newest.
+// PlanWriter changes the plan on the primary. Put replaces the plan; ifMatch is the
+// version that the new plan is based on, formatted as PlanVersion.Text, or "" to match
+// any version. Edit makes a single change to the plan. Rollback restores an earlier
+// plan as a new version.
 type PlanWriter interface {
 	PutPlan(ctx context.Context, b api.Bundle, ifMatch string, t api.Terms) (api.Change, error)
 	EditPlan(ctx context.Context, e api.PlanEdit, ifMatch string, t api.Terms) (api.Change, error)
@@ -234,25 +246,25 @@ type PlanWriter interface {
 	DismissPlan(ctx context.Context, version string, t api.Terms) (api.Change, error)
 }
 
-// PlanArchive keeps all plans (api.NotFound). Versions are written as
-// PlanVersion.Text or as a seq; "" is the one in service. PlanHistory is newest
-// first, at most limit.
+// PlanArchive provides all stored plans. A version is given as PlanVersion.Text or as a
+// sequence number, and "" means the active plan. An unknown version is api.NotFound.
+// PlanHistory lists up to limit plans, newest first.
 type PlanArchive interface {
 	PlanDocument(ctx context.Context, version string) (api.Bundle, error)
 	PlanHistory(ctx context.Context, limit int) ([]api.PlanEntry, error)
 	PlanDiff(ctx context.Context, from, to string) (api.PlanDiff, error)
 }
 
-// NodeSource lists the registered nodes by name, forgets one for good, and makes
-// another the writer of the plan; nodes are named by id or name.
+// NodeSource lists the registered nodes by name, removes a node permanently, and
+// promotes a node to primary. Nodes are given by ID or name.
 type NodeSource interface {
 	Nodes(ctx context.Context) ([]api.Node, error)
 	ForgetNode(ctx context.Context, node string, t api.Terms) (api.Change, error)
 	Promote(ctx context.Context, node string, t api.Terms) (api.Change, error)
 }
 
-// ClusterSource shows the other nodes as this node sees them, and changes the
-// gossip keys of all.
+// ClusterSource shows this node's view of the other nodes, and changes the gossip keys
+// on all nodes.
 type ClusterSource interface {
 	Cluster(ctx context.Context) (api.Cluster, error)
 	ChangeKeys(ctx context.Context, o api.KeyOrder, t api.Terms) (api.Change, error)
@@ -267,18 +279,18 @@ type SecretSource interface {
 	DeleteSecret(ctx context.Context, name string, t api.Terms) (api.Change, error)
 }
 
-// TokenSource lists bearer tokens, makes one (Created and By are set by the
-// source; api.Conflict if the name is taken) and returns its text, which is not
-// stored, and deletes one.
+// TokenSource lists, creates and deletes bearer tokens. Creating a token sets Created
+// and By and returns the token's text, which is not stored. It returns api.Conflict if
+// the name is taken.
 type TokenSource interface {
 	Tokens(ctx context.Context) ([]api.Token, error)
 	AddToken(ctx context.Context, described api.Token, t api.Terms) (clear string, change api.Change, err error)
 	DeleteToken(ctx context.Context, name string, t api.Terms) (api.Change, error)
 }
 
-// RecordSource lists the TXT records that live for a while, and sets and deletes
-// one. Without a text all at the name are deleted. Terms.Names limits what the
-// caller may do (api.NotPermitted).
+// RecordSource lists, sets and deletes temporary TXT records. Deleting without a text
+// removes all records at the name. A name that Terms.Names does not allow is
+// api.NotPermitted.
 type RecordSource interface {
 	Records(ctx context.Context) ([]api.TextRecord, error)
 	SetRecord(ctx context.Context, name string, o api.RecordOrder, t api.Terms) (api.Change, error)
@@ -291,18 +303,19 @@ type DrillSource interface {
 	AbortDrill(ctx context.Context, id string, t api.Terms) (api.Change, error)
 }
 
-// DrillReports shows drills, newest first, at most limit, and their
-// measurements. format is json, markdown or html.
+// DrillReports lists up to limit drills, newest first, and returns their reports.
+// format is json, markdown or html.
 type DrillReports interface {
 	Drills(ctx context.Context, limit int) (api.Drills, error)
 	Drill(ctx context.Context, id string) (api.Drill, error)
 	DrillReport(ctx context.Context, id, format string) (api.DrillReport, error)
 }
 
-// AutoscaleSource shows how many units a location has, with its latest changes
-// (api.NotFound); without a name all locations, in plan order. OrderUnits gives
-// one a number of units (api.Conflict: no node could carry it out). Scalings lists the
-// latest changes of one location or all, in any order.
+// AutoscaleSource returns the number of units and the recent scaling operations of a
+// location (api.NotFound if unknown), or of all locations in plan order if no name is
+// given. OrderUnits sets the number of units of a location, and returns api.Conflict if
+// no node can scale it. Scalings lists the recent operations of one or all locations,
+// in no particular order.
 type AutoscaleSource interface {
 	Autoscale(ctx context.Context, location string) ([]api.Autoscale, error)
 	Scalings(location string) ([]api.Scaling, error)

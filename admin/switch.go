@@ -9,8 +9,8 @@ import (
 	"meridian/admin/api"
 )
 
-// longestFreeze bounds how long verdicts may be frozen: a forgotten freeze
-// would hide every failure.
+// longestFreeze limits how long automatic failover can be paused, because a forgotten
+// freeze would hide every failure.
 const longestFreeze = 24 * time.Hour
 
 type patchLocationInput struct {
@@ -108,16 +108,16 @@ func (r *routes) addFreeze() {
 
 func (r *routes) switches() source { return source{"override store", r.sources.Switches != nil} }
 
-// setting is an operator's order for one property of an object.
+// setting is a request to override one property of an object.
 type setting struct {
 	object, property string
-	value            *string       // nil: the operators' value is cleared
-	off              string        // the value that disables the object, if that may be for a share of its clients
-	lease, share     string        // as given
-	longest          time.Duration // of the lease; 0: any
+	value            *string       // nil clears the override
+	off              string        // the value that disables the object, if it can be disabled for a share of its clients
+	lease, share     string        // as given in the request
+	longest          time.Duration // maximum lease; 0 means no limit
 }
 
-// set orders a setting.
+// set applies a setting.
 func (r *routes) set(s setting, reason string, bypass []string) ordered[api.Change] {
 	return ordered[api.Change]{s.object, reason, bypass, func(ctx context.Context, t api.Terms) (api.Change, error) {
 		all, err := s.switches()
@@ -128,9 +128,8 @@ func (r *routes) set(s setting, reason string, bypass []string) ordered[api.Chan
 	}}
 }
 
-// switches returns the switches that make a setting. If only a share of the
-// clients is sent elsewhere, the object stays enabled; any other value but off
-// also clears the share.
+// switches converts a setting to switches. If only a share of the clients is moved, the
+// object stays enabled. Any value other than off also clears the share.
 func (s *setting) switches() ([]api.Switch, error) {
 	out := api.Switch{Object: s.object, Property: s.property, Text: orNone(s.value), Reset: s.value == nil}
 	back := s.off != "" && out.Text != s.off
@@ -161,7 +160,7 @@ func (s *setting) switches() ([]api.Switch, error) {
 	return []api.Switch{out}, nil
 }
 
-// parseLease parses how long an order is in force; 0 for "".
+// parseLease parses the duration of an override. It returns 0 for "".
 func parseLease(text string) (time.Duration, error) {
 	if text == "" {
 		return 0, nil
@@ -184,7 +183,7 @@ func oneOf(choice *bool, yes, no string) *string {
 	return &no
 }
 
-// orNone returns what p points to; the zero value for nil.
+// orNone returns *p, or the zero value if p is nil.
 func orNone[T any](p *T) (out T) {
 	if p != nil {
 		out = *p

@@ -11,19 +11,19 @@ import (
 )
 
 const (
-	refusalsPerSecond = 10 // of authenticated callers, written to the audit log
-	strangersPerHour  = 60 // refusals of other callers
+	refusalsPerSecond = 10 // limit on audit entries for rejected requests from authenticated callers
+	strangersPerHour  = 60 // the same limit for unauthenticated callers
 	refusalBurst      = 100
 )
 
-// trail writes the audit log: every change, and refused attempts up to a limit.
-// It writes before the answer is sent, so that every answered request is in the
-// log.
+// trail writes every change to the audit log, and rejected requests up to a rate limit.
+// It writes the entry before the response is sent, so that a caller never sees a
+// response that is not yet logged.
 type trail struct {
-	log       *AuditLog // nil: none is kept
+	log       *AuditLog // nil if there is no audit log
 	metrics   *metrics
 	known     *rates // limits refused attempts of authenticated callers
-	strangers *rates // limits those of others, which thus cannot use up the first limit
+	strangers *rates // separate limit for unauthenticated callers, so that they cannot exhaust the first
 	skipped   atomic.Uint64
 }
 
@@ -52,7 +52,7 @@ func (t *trail) write(r *http.Request, v *visit, status int) {
 	e := v.entry(r, status)
 	e.Skipped = t.skipped.Swap(0)
 	if err := t.log.Append(e); err != nil {
-		t.metrics.unaudited.Inc() // the log itself has reported why
+		t.metrics.unaudited.Inc() // the audit log has already reported the cause
 	}
 }
 
@@ -71,7 +71,8 @@ func (t *trail) wanted(r *http.Request, v *visit, status int) bool {
 	return false
 }
 
-// room reports whether one more refusal of a caller may be written.
+// room reports whether the rate limit allows logging another rejected request from a
+// caller.
 func (t *trail) room(p Principal) bool {
 	if p.Role == "" {
 		_, ok := t.strangers.take("")
@@ -101,7 +102,7 @@ func (t *trail) status(s api.Status) api.Status {
 // auditOf returns the request's audit entry, for handlers to fill.
 func auditOf(ctx context.Context) *api.AuditEntry { return &visitOf(ctx).audit }
 
-// entry makes the audit entry of an answered request.
+// entry builds the audit entry for a completed request.
 func (v *visit) entry(r *http.Request, status int) api.AuditEntry {
 	e := v.audit
 	e.At, e.Principal, e.Role, e.Remote = time.Now().UTC(), v.principal.Name, v.principal.Role, callerOf(r.Context()).remote
@@ -123,7 +124,7 @@ func (v *visit) entry(r *http.Request, status int) api.AuditEntry {
 
 // noteChange adds an accepted change to an entry.
 func noteChange(e *api.AuditEntry, c api.Change) {
-	e.Change = c.ID // empty: nothing had to change
+	e.Change = c.ID // empty if nothing had to change
 	if c.Kind == "intent" && c.Property != "" {
 		e.Set = c.Property + "=" + c.Value
 	}

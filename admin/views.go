@@ -11,7 +11,7 @@ import (
 	"meridian/routing"
 )
 
-// readyAnswer is a readiness with its status.
+// readyAnswer is the readiness response with its HTTP status.
 type readyAnswer struct {
 	Status int
 	Body   api.Ready
@@ -109,8 +109,8 @@ func withFailover(p api.Profile) api.Profile {
 	return p
 }
 
-// LocationPath names a location. This type and its like are exported because
-// huma looks at exported fields only.
+// LocationPath names a location. This and similar types are exported because huma
+// ignores unexported fields.
 type LocationPath struct {
 	ID string `path:"id" minLength:"1" maxLength:"255" doc:"ID or name of the location" example:"westus2"`
 }

@@ -46,7 +46,7 @@ type Audit struct {
 	Oldest  uint64           `json:"oldest" doc:"Sequence number of the oldest stored entry, or 0 if the log is empty"`
 }
 
-// AuditReport is what the verification of an audit log found.
+// AuditReport is the result of verifying an audit log.
 type AuditReport struct {
 	OK       bool         `json:"ok"`
 	Files    int          `json:"files"`
@@ -58,7 +58,7 @@ type AuditReport struct {
 	Warnings List[string] `json:"warnings" nullable:"false"`
 }
 
-// AuditFault is the first invalid place of a log, and why.
+// AuditFault gives the position and cause of the first error in an audit log.
 type AuditFault struct {
 	File string `json:"file"`
 	Line int    `json:"line" doc:"Line number, starting at 1. If entries are missing at the end, this is the line after the last one"`

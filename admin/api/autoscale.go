@@ -2,8 +2,8 @@ package api
 
 import "time"
 
-// Autoscale is how many units a location has, and why. A unit is a node with a
-// gateway.
+// Autoscale is the scaling state of a location: its number of units and the reason for
+// it. A unit is a node with a gateway.
 type Autoscale struct {
 	Location string `json:"location" doc:"Id" example:"westus2"`
 	Name     string `json:"name" example:"West US 2"`
@@ -25,7 +25,7 @@ type Autoscale struct {
 	History    List[Scaling] `json:"history,omitempty" nullable:"false" doc:"Recent scaling operations, newest first. Not included in lists"`
 }
 
-// Evaluation is what the rules of a location found.
+// Evaluation is the result of evaluating a location's autoscale rules.
 type Evaluation struct {
 	At      time.Time         `json:"at"`
 	Profile string            `json:"profile" doc:"Active autoscale profile"`
@@ -38,7 +38,7 @@ type Evaluation struct {
 	Rules   List[RuleReading] `json:"rules" nullable:"false"`
 }
 
-// RuleReading is a rule of the active profile, and what it read.
+// RuleReading is a rule of the active profile and its metric value.
 type RuleReading struct {
 	Metric    string   `json:"metric" doc:"Name of the metric, or the Prometheus query" example:"Capacity"`
 	Window    float64  `json:"windowSeconds" example:"1800"`
@@ -70,12 +70,12 @@ type AutoscaleList struct {
 	Locations List[Autoscale] `json:"locations" nullable:"false"`
 }
 
-// Scalings lists changes, newest first.
+// Scalings lists scaling operations, newest first.
 type Scalings struct {
 	Scalings List[Scaling] `json:"scalings" nullable:"false"`
 }
 
-// UnitsOrder orders a number of units.
+// UnitsOrder is a request to set the number of units.
 type UnitsOrder struct {
 	Units  int    `json:"units" minimum:"1" maximum:"512" doc:"Desired number of units. It stays until an autoscale rule fires or it is outside the autoscale limits" example:"3"`
 	Reason string `json:"reason,omitempty" maxLength:"1024"`

@@ -15,7 +15,7 @@ type Backend struct {
 	Nodes         List[BackendState] `json:"nodes" nullable:"false" doc:"State at each gateway, sorted by location and name. For an unreachable gateway, this is its last report"`
 }
 
-// PoolMember is a backend's place in a pool.
+// PoolMember is a backend's membership in a pool.
 type PoolMember struct {
 	Pool     string `json:"pool" example:"test-pool"`
 	Priority int    `json:"priority" doc:"Priority in the pool. Lower values are preferred"`
@@ -34,7 +34,7 @@ type BackendState struct {
 	Addresses List[BackendAddress] `json:"addresses" nullable:"false"`
 }
 
-// BackendProbe is what a gateway's probes say about a backend.
+// BackendProbe is the result of a gateway's probes of a backend.
 type BackendProbe struct {
 	Health string     `json:"health" enum:"up,down,unchecked" doc:"Health status. Pools skip a member that is down unless no other member is available"`
 	Since  *time.Time `json:"since,omitempty"`
@@ -83,7 +83,7 @@ type Backends struct {
 	Backends List[Backend] `json:"backends" nullable:"false"`
 }
 
-// BackendPatch switches a backend.
+// BackendPatch enables or disables a backend.
 type BackendPatch struct {
 	Disabled *bool        `json:"disabled" nullable:"true" doc:"Set to true to disable the backend at all gateways, false to enable it, or null to remove the override"`
 	For      string       `json:"for,omitempty" maxLength:"32" doc:"Duration of the override, such as 30m or PT30M. By default, it lasts until it is removed" example:"30m"`
@@ -105,8 +105,8 @@ type BreakerReset struct {
 	Bypass List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8" doc:"Safety checks to skip. Requires a reason"`
 }
 
-// Breakers are the breakers of all gateways that are not closed, and the
-// backends that operators have disabled.
+// Breakers lists every gateway's circuit breakers that are not closed, and the backends
+// that operators have disabled.
 type Breakers struct {
 	Breakers List[OpenBreaker] `json:"breakers" nullable:"false" doc:"Breakers that gateways have reported as not closed, sorted by backend, location and node"`
 	Nodes    List[BreakerNews] `json:"nodes" nullable:"false" doc:"Age of each gateway's report, sorted by location and name"`

@@ -24,8 +24,8 @@ type Certificate struct {
 	Retry     *time.Time `json:"retry,omitempty" doc:"Earliest time of the next attempt"`
 }
 
-// Certificates lists certificates: those of the service in the order of the plan, then
-// those of files.
+// Certificates lists the service's certificates in plan order, followed by certificates
+// loaded from files.
 type Certificates struct {
 	Certificates List[Certificate] `json:"certificates" nullable:"false"`
 }

@@ -6,21 +6,22 @@ import (
 	"time"
 )
 
-// How long a mutating call waits until nodes have the change in service.
+// Wait conditions, which select the nodes that must apply a change before a mutating
+// call returns.
 const (
-	WaitNone      = "none"      // no node
+	WaitNone      = "none"      // do not wait
 	WaitReachable = "reachable" // every registered node that is reachable
 	WaitAll       = "all"       // every registered node
 )
 
-// Terms are the parameters that all mutating calls have besides the change
-// itself. The server fills By and Names; the rest comes from the caller.
+// Terms holds the parameters common to all mutating calls. The server sets By and
+// Names, and the caller provides the rest.
 type Terms struct {
-	By      string        // the caller: the name of a token, of a certificate, "socket:0"
-	Reason  string        // why
+	By      string        // the caller: a token name, a certificate name or "socket:0", for example
+	Reason  string        // reason for the change
 	Bypass  []string      // safety rules to override, such as "minEnabledLocations"
-	Wait    string        // WaitNone, WaitReachable or WaitAll; "" from a client: the server's default, reachable
-	Timeout time.Duration // how long to wait; 0 from a client: the server's default, 10 s
+	Wait    string        // WaitNone, WaitReachable or WaitAll; the server defaults to WaitReachable
+	Timeout time.Duration // how long to wait; the server defaults to 10 s
 	DryRun  bool          // return what would change, without changing it
 	Names   string        // names whose records the caller may set, as Principal.Names; not sent
 	Key     string        // Idempotency-Key; used by client and server, not by sources
@@ -32,7 +33,7 @@ type Reason struct {
 	Bypass List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8"`
 }
 
-// Change is one accepted change, and which nodes have it in service.
+// Change is an accepted change and the nodes that have applied it.
 type Change struct {
 	ID       string         `json:"id" doc:"ID of the change under /v1/changes. Empty for a dry run, or if nothing had to change"`
 	Kind     string         `json:"kind" enum:"intent,plan,secret,token,drill,node,cluster,record,certificate,latency" doc:"Kind of state that was changed. intent means an override"`
@@ -59,10 +60,10 @@ type Change struct {
 	Forecast *Forecast      `json:"forecast,omitempty" doc:"Predicted effect on clients. Included only for dry runs that disable or enable a location"`
 }
 
-// Ordered returns the change an order made: itself.
+// Ordered returns the change itself.
 func (c Change) Ordered() Change { return c }
 
-// Applied is a node that has a change in service.
+// Applied is a node that has applied a change.
 type Applied struct {
 	Node     string  `json:"node" doc:"ID of the node"`
 	Name     string  `json:"name"`
@@ -70,7 +71,7 @@ type Applied struct {
 	Ms       float64 `json:"ms" doc:"Milliseconds from accepting the change until the node applied it"`
 }
 
-// Missing is a node that does not have a change in service yet.
+// Missing is a node that has not applied a change yet.
 type Missing struct {
 	Node             string     `json:"node" doc:"ID of the node"`
 	Name             string     `json:"name"`
@@ -87,8 +88,8 @@ type Finding struct {
 	Text     string `json:"text"`
 }
 
-// AnswerChanges is a change in answers: those to groups of clients, and the
-// records of the zone.
+// AnswerChanges describes how a change affects the DNS answers for client groups and
+// the records of the zone.
 type AnswerChanges struct {
 	Groups   int                 `json:"groups" doc:"Number of client groups that were compared"`
 	Profiles List[ProfileChange] `json:"profiles" nullable:"false" doc:"Profiles whose answer changes for at least one client"`
@@ -113,7 +114,7 @@ type ProfileChange struct {
 	Examples List[AnswerChange] `json:"examples" nullable:"false"`
 }
 
-// AnswerChange is another answer for one client group.
+// AnswerChange is a changed DNS answer for one client group.
 type AnswerChange struct {
 	Client string `json:"client" doc:"An example network from the group"`
 	Geo    string `json:"geo,omitempty"`

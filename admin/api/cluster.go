@@ -15,7 +15,7 @@ type Cluster struct {
 	Keys      List[KeyUse] `json:"keys" nullable:"false" doc:"Gossip keys and the nodes that have them"`
 }
 
-// Member is one node as gossip sees it. It affects no answer.
+// Member is the gossip state of one node. It does not affect DNS answers.
 type Member struct {
 	ID      string    `json:"id"`
 	Name    string    `json:"name"`
@@ -35,9 +35,9 @@ type KeyUse struct {
 	Unknown     List[string] `json:"unknown" nullable:"false" doc:"Nodes that did not respond"`
 }
 
-// KeyOrder changes the gossip keys of all nodes. Rotate is add, use and remove
-// one after the other, each after every registered node has completed the one
-// before.
+// KeyOrder is a request to change the gossip keys on all nodes. Rotate performs add,
+// use and remove in sequence, and waits for every registered node to complete each
+// step.
 type KeyOrder struct {
 	Do          string `json:"do" enum:"add,use,remove,rotate"`
 	Key         []byte `json:"key,omitempty" maxLength:"44" doc:"For add, a key of 16, 24 or 32 bytes in base64. If it is omitted, a key is generated"`
@@ -72,7 +72,7 @@ type Nodes struct {
 	Nodes List[Node] `json:"nodes" nullable:"false"`
 }
 
-// PromoteOrder makes another node the writer of the plan.
+// PromoteOrder is a request to make another node the primary.
 type PromoteOrder struct {
 	Node   string       `json:"node" minLength:"1" maxLength:"255" doc:"Name or ID of the node to promote"`
 	Reason string       `json:"reason" minLength:"1" maxLength:"1024"`

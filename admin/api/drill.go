@@ -2,8 +2,8 @@ package api
 
 import "time"
 
-// DrillOrder starts a drill: a location is taken out of service for a while,
-// and the effect is measured.
+// DrillOrder is a request to start a drill, which disables a location temporarily and
+// measures the effect.
 type DrillOrder struct {
 	Location   string            `json:"location" minLength:"1" maxLength:"255" doc:"ID or name of the location"`
 	Mode       string            `json:"mode,omitempty" enum:"drain,loss,outage" default:"drain" doc:"drain: DNS changes immediately and late requests are relayed. loss: DNS changes immediately and late requests are refused. outage: probes and requests fail, and health checks have to detect it"`
@@ -17,7 +17,7 @@ type DrillOrder struct {
 	Bypass     List[string]      `json:"bypass,omitempty" nullable:"false" maxItems:"8" doc:"Safety checks to skip. Requires a reason"`
 }
 
-// DrillHypothesis is what a drill is expected to show.
+// DrillHypothesis is the expected result of a drill.
 type DrillHypothesis struct {
 	MaxErrorRate    *float64 `json:"maxErrorRate,omitempty" minimum:"0" maximum:"1" doc:"Maximum share of requests that may fail"`
 	MaxErrors       *int64   `json:"maxErrors,omitempty" minimum:"0"`

@@ -2,8 +2,8 @@ package api
 
 import "time"
 
-// Event is one thing that happened. Events of one node are in order; ids are
-// opaque and name a place in that order.
+// Event is an entry in a node's event log. The events of one node are ordered, and an
+// ID is an opaque position in that order.
 type Event struct {
 	ID      string            `json:"id" doc:"Opaque ID. Pass it as Last-Event-ID or after to continue from this event"`
 	At      time.Time         `json:"at"`
@@ -13,8 +13,8 @@ type Event struct {
 	Fields  map[string]string `json:"fields,omitempty" doc:"Additional details"`
 }
 
-// EventLost is the kind of the first event of a stream if events between the
-// requested id and the oldest one kept are lost.
+// EventLost is the kind of the first event in a stream if events after the requested ID
+// have already been dropped.
 const EventLost = "events_lost"
 
 // Events is a list of recent events, oldest first.

@@ -6,10 +6,11 @@ import (
 	"strings"
 )
 
-// Kind is the kind of an error: stable, in snake_case, the problem's code.
+// Kind classifies an error. It is a stable snake_case string, sent as the code of the
+// problem document.
 type Kind string
 
-// The kinds of error. Kind.Status is the table from kinds to HTTP statuses.
+// The error kinds. Kind.Status maps them to HTTP statuses.
 const (
 	Invalid     Kind = "invalid"     // the request has an invalid value
 	NotFound    Kind = "not_found"   // no such name
@@ -17,18 +18,18 @@ const (
 	Forbidden   Kind = "forbidden"   // a cross-origin request of a browser
 	Misdirected Kind = "misdirected" // the Host header names another host
 	TooLarge    Kind = "too_large"   // body above the limit
-	Busy        Kind = "busy"        // too many requests at once
-	Unavailable Kind = "unavailable" // cannot be answered now, and can later
+	Busy        Kind = "busy"        // too many concurrent requests
+	Unavailable Kind = "unavailable" // temporarily unavailable; retry later
 	Unsupported Kind = "unsupported" // this node has no such role
-	Timeout     Kind = "timeout"     // it took too long
+	Timeout     Kind = "timeout"     // the request timed out
 	Internal    Kind = "internal"    // a defect; details are in the log
 
 	Unauthorized Kind = "unauthorized"        // there are no credentials, or wrong ones
 	NotPermitted Kind = "not_permitted"       // the caller is known, and its role is too low
 	Conflict     Kind = "conflict"            // the present state, or a safety rule, does not allow it
-	Precondition Kind = "precondition_failed" // If-Match names another version than the present one
-	TooMany      Kind = "too_many"            // too many recent requests of this caller
-	Unknown      Kind = "unknown"             // an answer that is not from Meridian (client side)
+	Precondition Kind = "precondition_failed" // If-Match does not match the current version
+	TooMany      Kind = "too_many"            // the caller exceeded a rate limit
+	Unknown      Kind = "unknown"             // set by the client for a response that is not from Meridian
 )
 
 // Status returns the HTTP status of a kind; 500 for kinds without one.
@@ -59,9 +60,8 @@ func statuses() map[Kind]int {
 	}
 }
 
-// Error is an error with a kind. Sources return it (wrapped or not) to choose
-// the answer's status; any other error is Internal, and its text is only
-// logged.
+// Error is an error with a kind. Sources return it, possibly wrapped, to set the
+// response status. Any other error becomes Internal, and its text is only logged.
 type Error struct {
 	Kind   Kind
 	Detail string // for the caller: quotes the bad value and the allowed range
@@ -75,7 +75,7 @@ func Errorf(kind Kind, format string, args ...any) *Error {
 // Error implements error.
 func (e *Error) Error() string { return e.Detail }
 
-// Fault is a problem document (RFC 9457), the body of every error answer.
+// Fault is a problem document (RFC 9457), the body of every error response.
 type Fault struct {
 	Type   string           `json:"type" format:"uri-reference" doc:"URI of the kind of problem" example:"about:blank"`
 	Title  string           `json:"title" doc:"Short description of the kind of error"`
@@ -85,7 +85,7 @@ type Fault struct {
 	Errors List[FaultField] `json:"errors,omitempty" nullable:"false" doc:"Individual errors, if there are several"`
 }
 
-// FaultField is one finding about a request.
+// FaultField is one validation error in a request.
 type FaultField struct {
 	Location string `json:"location,omitempty" doc:"Position of the error in the request, such as query.client"`
 	Message  string `json:"message"`
@@ -98,7 +98,7 @@ func (f *Fault) GetStatus() int { return f.Status }
 // ContentType returns the media type of problem documents.
 func (f *Fault) ContentType(string) string { return "application/problem+json" }
 
-// Error implements error: the detail and the single findings, on one line.
+// Error returns the detail and all validation errors on one line.
 func (f *Fault) Error() string {
 	var b strings.Builder
 	b.WriteString(f.Detail)

@@ -2,8 +2,8 @@ package api
 
 import "time"
 
-// Scenario is a change that is tried on paper, on top of what is in service now.
-// Without any part, the forecast shows how things are.
+// Scenario is a hypothetical change to the current state. An empty scenario forecasts
+// the current state.
 type Scenario struct {
 	Disable   List[string]           `json:"disable,omitempty" nullable:"false" maxItems:"1000" doc:"Locations to disable, by ID or name" example:"[\"westeurope\"]"`
 	Enable    List[string]           `json:"enable,omitempty" nullable:"false" maxItems:"1000" doc:"Locations to enable, by ID or name"`
@@ -11,7 +11,7 @@ type Scenario struct {
 	Plan      *Bundle                `json:"plan,omitempty" doc:"Plan to use instead of the active one"`
 }
 
-// ScenarioEndpoint is what a scenario says of one endpoint.
+// ScenarioEndpoint is a scenario's change to one endpoint.
 type ScenarioEndpoint struct {
 	Profile  string `json:"profile" minLength:"1" maxLength:"253" example:"contoso"`
 	Endpoint string `json:"endpoint" minLength:"1" maxLength:"260" example:"a"`
@@ -19,9 +19,10 @@ type ScenarioEndpoint struct {
 	Weight   int    `json:"weight,omitempty" minimum:"1" maximum:"1000" doc:"Weight to use instead of the one in the plan"`
 }
 
-// Forecast is what a scenario does to clients. Nothing was changed. Shares are of
-// clients' queries, 0 to 1; times are round trips in milliseconds, expected by
-// what Performance ranks locations by: measured latencies, else the distance.
+// Forecast is the predicted effect of a scenario on clients. Shares are fractions of
+// client queries, from 0 to 1. Times are round-trip times in milliseconds, estimated as
+// for Performance routing: from measured latencies if available, otherwise from
+// distance.
 type Forecast struct {
 	Clients   ForecastClients        `json:"clients"`
 	Profiles  List[ForecastProfile]  `json:"profiles" nullable:"false" doc:"The 200 most queried profiles, in plan order. Profiles that are only used by other profiles are omitted"`
@@ -49,15 +50,15 @@ type ForecastProfile struct {
 	Locations  List[ForecastLocation] `json:"locations" nullable:"false"`
 }
 
-// ForecastLatency are average round trips. A side is absent where no distance is
-// known, or nobody goes there.
+// ForecastLatency holds average round-trip times. A value is omitted if no distance is
+// known or no clients are routed there.
 type ForecastLatency struct {
 	Before *float64 `json:"before,omitempty"`
 	After  *float64 `json:"after,omitempty"`
 }
 
-// ForecastLocation is the forecast for a location, or for an endpoint of which no
-// location is known.
+// ForecastLocation is the forecast for a location, or for an endpoint whose location is
+// unknown.
 type ForecastLocation struct {
 	ID      string          `json:"id" doc:"ID of the location, or profile/endpoint for an endpoint without a location" example:"westeurope"`
 	Name    string          `json:"name" example:"West Europe"`
@@ -68,8 +69,8 @@ type ForecastLocation struct {
 	Load    *ForecastLoad   `json:"load,omitempty" doc:"Load of the location's gateways. Included only in the totals, and only if the gateways have reported it"`
 }
 
-// ForecastLoad is the load of a location's gateways, in per cent of what those
-// that run now can do.
+// ForecastLoad is the load on a location's gateways, as a percentage of the capacity of
+// those currently running.
 type ForecastLoad struct {
 	Before float64  `json:"before" example:"62"`
 	After  *float64 `json:"after,omitempty" doc:"Load after the change, in percent. Absent if the location has no clients now and no unitCapacity to estimate from" example:"130"`

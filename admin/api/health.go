@@ -65,7 +65,7 @@ type Probe struct {
 	TotalMs float64   `json:"totalMs" doc:"Duration of the whole probe"`
 }
 
-// Incident is the timeline of one change of a verdict.
+// Incident is the timeline of one change in health status.
 type Incident struct {
 	Target             string       `json:"target"`
 	From               string       `json:"from" enum:"unchecked,up,down"`
@@ -78,7 +78,7 @@ type Incident struct {
 	Profiles           List[string] `json:"profiles" nullable:"false" doc:"Profiles whose answers changed"`
 }
 
-// Released is what releasing a target did.
+// Released is the result of releasing a target.
 type Released struct {
 	Target  string `json:"target"`
 	Node    string `json:"node" doc:"Node whose prober released the target"`
@@ -86,8 +86,8 @@ type Released struct {
 	Text    string `json:"text" doc:"The result as a sentence"`
 }
 
-// ProbeReport describes one probe made on demand, with the bytes exchanged
-// where they matter. It changes no verdict.
+// ProbeReport describes an on-demand probe, including the bytes exchanged where
+// relevant. Such a probe does not change the health status.
 type ProbeReport struct {
 	Target  string       `json:"target"`
 	Node    string       `json:"node" doc:"Node that probed"`

@@ -16,14 +16,14 @@ type Listener struct {
 	Nodes        List[ListenerState] `json:"nodes" nullable:"false" doc:"State at each gateway, sorted by location and name. For an unreachable gateway, this is its last report"`
 }
 
-// ListenerRoute is what gets the clients that ask for some server names.
+// ListenerRoute routes the clients that request certain server names.
 type ListenerRoute struct {
 	ServerNames List[string] `json:"serverNames" nullable:"false" example:"[\"db.example.com\"]"`
 	Backend     string       `json:"backend"`
 }
 
-// ListenerState is the state of a listener at one gateway. Its counters begin with
-// the node.
+// ListenerState is the state of a listener at one gateway. Its counters reset when the
+// node restarts.
 type ListenerState struct {
 	Node      string                `json:"node" doc:"Name of the node"`
 	Location  string                `json:"location" doc:"ID of the node's location"`

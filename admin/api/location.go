@@ -41,7 +41,7 @@ type Locations struct {
 	Locations List[Location] `json:"locations" nullable:"false"`
 }
 
-// LocationOrder adds a location to the plan.
+// LocationOrder is a request to add a location to the plan.
 type LocationOrder struct {
 	Name      string       `json:"name" minLength:"1" maxLength:"255" example:"Brazil South"`
 	ID        string       `json:"id,omitempty" maxLength:"63" pattern:"^[a-z0-9]*$" doc:"ID of the location. By default, it is derived from the name" example:"brazilsouth"`

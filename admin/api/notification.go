@@ -2,7 +2,7 @@ package api
 
 import "time"
 
-// Notification is a receiver of what happens. URLs and keys are never shown.
+// Notification is a receiver of notifications. URLs and keys are never shown.
 type Notification struct {
 	Name      string       `json:"name"`
 	Type      string       `json:"type" enum:"Slack,Teams,PagerDuty,Webhook"`
@@ -28,7 +28,7 @@ type Notifications struct {
 	Notifications List[Notification] `json:"notifications" nullable:"false"`
 }
 
-// NotificationTest is what became of a test message.
+// NotificationTest is the result of sending a test message.
 type NotificationTest struct {
 	Name     string `json:"name"`
 	Node     string `json:"node" doc:"Name of the node that sent the message"`

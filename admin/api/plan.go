@@ -27,7 +27,7 @@ type PlanState struct {
 	Schedules   List[DrillSchedule] `json:"schedules" nullable:"false" doc:"Scheduled drills"`
 }
 
-// PlanWriter is the one node that may write the plan.
+// PlanWriter is the primary, the only node that may write the plan.
 type PlanWriter struct {
 	Node      string `json:"node,omitempty" doc:"ID of the primary. Absent if no node is eligible"`
 	Name      string `json:"name,omitempty"`
@@ -37,7 +37,7 @@ type PlanWriter struct {
 	Why       string `json:"why" doc:"Explanation of why this node is the primary, or why it is unreachable"`
 }
 
-// PlanHeld is a plan that was proposed and is not in service.
+// PlanHeld is a plan that was proposed but has not been applied.
 type PlanHeld struct {
 	Version  *PlanVersion      `json:"version,omitempty"`
 	Since    time.Time         `json:"since"`
@@ -54,7 +54,7 @@ type PlanRejected struct {
 	Why   string    `json:"why" doc:"The errors, with file, line and column. They are truncated if the file is on another node"`
 }
 
-// PlanNode is the plan in service at one node.
+// PlanNode is the active plan on one node.
 type PlanNode struct {
 	Node      string       `json:"node"`
 	Name      string       `json:"name"`
@@ -73,7 +73,7 @@ type PlanRefusal struct {
 	Problems List[PlanProblem] `json:"problems" nullable:"false"`
 }
 
-// PlanProblem is one thing that is wrong in a document.
+// PlanProblem is one problem in a document.
 type PlanProblem struct {
 	File    string `json:"file,omitempty"`
 	Line    int    `json:"line,omitempty"`
@@ -91,14 +91,14 @@ type Bundle struct {
 	Files    List[File]   `json:"files,omitempty" nullable:"false" maxItems:"10000"`
 }
 
-// File is one file a plan names.
+// File is a file that a plan refers to.
 type File struct {
 	Path   string `json:"path" minLength:"1" maxLength:"512" doc:"Path relative to the service document's directory, with forward slashes"`
 	SHA256 string `json:"sha256,omitempty" doc:"SHA-256 in hexadecimal. It is ignored in requests"`
 	Data   []byte `json:"data" doc:"Base64"`
 }
 
-// PlanCheck is what compiling a plan found.
+// PlanCheck is the result of compiling a plan.
 type PlanCheck struct {
 	OK       bool                `json:"ok"`
 	Version  *PlanVersion        `json:"version,omitempty" doc:"Version that the plan would get"`
@@ -109,7 +109,7 @@ type PlanCheck struct {
 	Answers  *AnswerChanges      `json:"answers,omitempty"`
 }
 
-// HiddenSetting is a setting of the plan that an operator's order overrides.
+// HiddenSetting is a plan setting that an operator has overridden.
 type HiddenSetting struct {
 	Object   string `json:"object" example:"location/westus2"`
 	Property string `json:"property" example:"disableGateway"`
@@ -145,14 +145,14 @@ type PlanDiff struct {
 	Document string        `json:"document" doc:"Unified diff of the service documents, and of the names and checksums of their files"`
 }
 
-// PlanOrder replaces the plan.
+// PlanOrder is a request to replace the plan.
 type PlanOrder struct {
 	Plan   Bundle       `json:"plan"`
 	Reason string       `json:"reason,omitempty" maxLength:"1024"`
 	Bypass List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8" doc:"Safety checks to skip. Requires a reason"`
 }
 
-// RollbackOrder makes an older plan the newest.
+// RollbackOrder is a request to roll back to an earlier plan.
 type RollbackOrder struct {
 	To     string       `json:"to" minLength:"1" maxLength:"64" doc:"Version, as term.seq.hash12 or seq" example:"41"`
 	Reason string       `json:"reason" minLength:"1" maxLength:"1024"`
@@ -165,12 +165,12 @@ type DismissRequest struct {
 	Reason  string `json:"reason,omitempty" maxLength:"1024"`
 }
 
-// PlanEdit is one change of the plan, made by the node that writes it, in place
-// of a whole new document.
+// PlanEdit is a single change that the primary makes to the plan, as an alternative to
+// submitting a whole document.
 type PlanEdit struct {
 	Add    *LocationOrder // add a location; Disabled is never nil
 	Remove string         // id of a location to remove
-	Now    bool           // with Remove: do not wait until arrivals end
+	Now    bool           // with Remove, do not wait for traffic to drain
 	Scale  string         // id of a location whose capacity changes
 	To     int            // with Scale: the new capacity
 }

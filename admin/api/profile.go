@@ -44,7 +44,7 @@ type Endpoint struct {
 	Settings List[Setting] `json:"settings" nullable:"false" doc:"Effective values, plan values and overrides of endpointStatus and shed"`
 }
 
-// MonitorConfig is how targets are probed.
+// MonitorConfig holds the settings for probing targets.
 type MonitorConfig struct {
 	Protocol  string       `json:"protocol" enum:"HTTP,HTTPS,TCP"`
 	Port      int          `json:"port" minimum:"1" maximum:"65535"`
@@ -57,9 +57,10 @@ type MonitorConfig struct {
 	Expected  List[string] `json:"expectedStatusCodes" nullable:"false" doc:"Status ranges that count as success" example:"[\"200-202\"]"`
 }
 
-// Failover is how long it takes until clients have left a failed endpoint,
-// calculated from the settings, in seconds. Detection is from the failure to
-// the verdict; clients adds the TTL in resolvers' caches.
+// Failover is the time in seconds until clients stop using a failed endpoint,
+// calculated from the settings. Detection is the time from the failure until the
+// endpoint is marked down. The time for clients adds the TTL for which resolvers cache
+// the answer.
 type Failover struct {
 	DetectionBest  float64 `json:"detectionBestSeconds" doc:"Shortest detection time, which is interval × tolerated failures. It applies if connections are refused just before a probe"`
 	DetectionWorst float64 `json:"detectionWorstSeconds" doc:"Longest detection time, which is interval × (tolerated failures + 1) + timeout. It applies if probes start to time out just after a probe"`

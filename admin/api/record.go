@@ -2,7 +2,7 @@ package api
 
 import "time"
 
-// TextRecord is a TXT record that lives for a while.
+// TextRecord is a temporary TXT record.
 type TextRecord struct {
 	Name    string    `json:"name" example:"_acme-challenge.www.example.com"`
 	Text    string    `json:"text"`
@@ -16,7 +16,7 @@ type TextRecords struct {
 	Records List[TextRecord] `json:"records" nullable:"false"`
 }
 
-// RecordOrder sets a TXT record.
+// RecordOrder is a request to set a TXT record.
 type RecordOrder struct {
 	Text   string `json:"text" maxLength:"1024" doc:"Text of the record, up to 1024 bytes. Other records at the same name are not affected"`
 	For    string `json:"for,omitempty" maxLength:"32" doc:"Lifetime of the record, from 1s to 7 days. The default is one hour"`
@@ -31,7 +31,7 @@ type ChallengeChange struct {
 	FQDN string `json:"fqdn" doc:"Record name from the request" example:"_acme-challenge.www.example.com."`
 }
 
-// Challenge is what lego's provider httpreq and its like send.
+// Challenge is the request body sent by lego's httpreq provider and compatible clients.
 type Challenge struct {
 	FQDN  string `json:"fqdn" minLength:"1" maxLength:"1024" example:"_acme-challenge.www.example.com."`
 	Value string `json:"value" maxLength:"1024"`

@@ -1,6 +1,6 @@
 package api
 
-// RequestQuery asks what would happen to a request at a gateway.
+// RequestQuery describes a request to trace through a gateway.
 type RequestQuery struct {
 	URL      string       `json:"url" minLength:"1" maxLength:"8192" doc:"URL with the scheme http or https. Its host is used as the Host header" example:"https://contoso.gtm.example.com/suffix/foo"`
 	Method   string       `json:"method,omitempty" maxLength:"32" pattern:"^[!#$%&'*+.^_|~0-9A-Za-z-]+$" doc:"HTTP method. The default is GET"`
@@ -11,14 +11,13 @@ type RequestQuery struct {
 	Explain  bool         `json:"explain,omitempty" doc:"Include every policy step, and the pool members that were not chosen"`
 }
 
-// Header is one field of a request.
+// Header is one HTTP request header.
 type Header struct {
 	Name  string `json:"name" minLength:"1" maxLength:"256" pattern:"^[!#$%&'*+.^_|~0-9A-Za-z-]+$"`
 	Value string `json:"value" maxLength:"8192"`
 }
 
-// RequestResult is what would happen to a request. Nothing was sent, and
-// nothing was counted.
+// RequestResult is the trace of a request. Tracing does not send or count the request.
 type RequestResult struct {
 	Node       string           `json:"node" doc:"Name of the node that traced the request"`
 	Location   string           `json:"location" doc:"ID of the location that would receive the request"`
@@ -39,8 +38,7 @@ type RequestResult struct {
 	Text       string           `json:"text" doc:"The result as a sentence"`
 }
 
-// RequestRelay is where a request is relayed that arrives at a disabled
-// location.
+// RequestRelay is the destination to which a disabled location relays a request.
 type RequestRelay struct {
 	To   string `json:"to,omitempty" doc:"ID of the location that the request is relayed to. Absent if there is none and the request is refused"`
 	Node string `json:"node,omitempty"`

@@ -11,11 +11,11 @@ type ResolveRequest struct {
 	// Name is the question's name: fully qualified, or relative to the zone; a
 	// trailing dot is optional.
 	Name string
-	// Client is the client's network as a resolver would send it in EDNS client
-	// subnet; the address is not masked. The zero Prefix: no client subnet.
+	// Client is the client's network as a resolver would send it in EDNS Client Subnet. The
+	// address is not masked. The zero Prefix means that the query has no client subnet.
 	Client netip.Prefix
-	// Resolver is the sender of the query; it decides if there is no client
-	// subnet. The zero Addr: loopback.
+	// Resolver is the source address of the query, used for routing if there is no client
+	// subnet. The zero Addr means loopback.
 	Resolver netip.Addr
 	// Type is the question's type: A, AAAA, HTTPS, ….
 	Type string

@@ -2,10 +2,12 @@ package api
 
 import "fmt"
 
-// Role is what a caller may do. Each includes the ones before it.
+// Role determines what a caller may do. Each role includes the permissions of the lower
+// ones.
 type Role string
 
-// The roles. RecordWriter is beside the others: only admins may do what it may.
+// The roles. RecordWriter is outside the hierarchy: only Admin includes its
+// permissions.
 const (
 	RecordWriter Role = "record"   // set and delete TXT records
 	Viewer       Role = "viewer"   // read everything but the audit log
@@ -21,8 +23,8 @@ func ParseRole(s string) (Role, error) {
 	return "", fmt.Errorf("role %q: must be %s, %s, %s or %s", s, Viewer, Operator, Admin, RecordWriter)
 }
 
-// Allows reports whether the role includes another. No role includes the empty
-// one, and an unknown one includes none.
+// Allows reports whether the role includes another. It returns false if the other role
+// is empty or this role is unknown.
 func (r Role) Allows(need Role) bool {
 	if need == RecordWriter {
 		return r == RecordWriter || r == Admin

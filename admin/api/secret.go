@@ -39,7 +39,7 @@ type Tokens struct {
 	Tokens List[Token] `json:"tokens" nullable:"false"`
 }
 
-// TokenOrder makes a token.
+// TokenOrder is a request to create a token.
 type TokenOrder struct {
 	Name   string   `json:"name" minLength:"1" maxLength:"64" pattern:"^[A-Za-z0-9][A-Za-z0-9._-]*$"`
 	Role   string   `json:"role" enum:"viewer,operator,admin,record"`
@@ -48,12 +48,12 @@ type TokenOrder struct {
 	Reason string   `json:"reason,omitempty" maxLength:"1024"`
 }
 
-// NewToken is a token just made.
+// NewToken is a newly created token.
 type NewToken struct {
 	Token  Token  `json:"token"`
 	Clear  string `json:"clear" doc:"The token. It is returned only once and is not stored"`
 	Change Change `json:"change"`
 }
 
-// Ordered returns the change an order made.
+// Ordered returns the change that created the token.
 func (n NewToken) Ordered() Change { return n.Change }

@@ -2,7 +2,7 @@ package api
 
 import "time"
 
-// Status is the one-screen summary.
+// Status is a summary of the node and the cluster.
 type Status struct {
 	OK        bool          `json:"ok" doc:"Whether the node has no warnings or critical problems"`
 	Problems  List[Problem] `json:"problems" nullable:"false" doc:"Current problems, most serious first"`
@@ -42,7 +42,7 @@ type Count struct {
 	Off   int `json:"off"`
 }
 
-// Plan is the plan in service.
+// Plan describes the active plan.
 type Plan struct {
 	Source    string     `json:"source" doc:"File that the plan was read from, or disk if it was restored from the data directory" example:"service.yaml"`
 	Hash      string     `json:"hash" doc:"SHA-256 of the service document and its files, in hexadecimal"`
@@ -64,8 +64,9 @@ type Problem struct {
 	FollowsFrom string `json:"followsFrom,omitempty" doc:"Subject of the problem that causes this one" example:"node/westeurope-1"`
 }
 
-// Causes lists the problems for people: a problem that is caused by another one
-// is in the line of that one, whose own text names those of its kind.
+// Causes lists the problems for display. A problem caused by another one is folded into
+// the line of its cause, whose text already names the affected problems of its own
+// kind.
 func (s Status) Causes() []Problem {
 	var out []Problem
 	at := map[string]int{}
@@ -90,13 +91,13 @@ func (s Status) Causes() []Problem {
 	return out
 }
 
-// Ready is whether the node serves.
+// Ready reports whether the node is ready to serve.
 type Ready struct {
 	Ready   bool         `json:"ready"`
 	Reasons List[string] `json:"reasons" nullable:"false" doc:"Reasons that the node is not ready. For a ready node, the addresses that it has not bound yet"`
 }
 
-// Alive is the answer of a running process.
+// Alive is the response to a liveness check.
 type Alive struct {
 	Status string `json:"status" enum:"alive"`
 }

@@ -2,22 +2,27 @@ package api
 
 import "time"
 
-// Switch is one order of an operator for an object. Object and Property are
-// those of package intent: "location/westus2" and disableGateway ("true",
-// "false") or shed ("0" to "4096" of 4096 clients); "profile/shop" and
-// profileStatus, and "endpoint/shop/us" and endpointStatus ("Enabled",
-// "Disabled") or shed; "target/shop/us" and verdict ("up", "down");
-// "backend/test1" and backendStatus ("Enabled", "Disabled") or breaker ("open",
-// "closed"); "service" and frozen ("true").
+// Switch is one operator override. Object and Property use the names of package intent:
+//
+//	Object            Property        Values
+//	location/westus2  disableGateway  true, false
+//	location/westus2  shed            0 to 4096 (out of 4096 clients)
+//	profile/shop      profileStatus   Enabled, Disabled
+//	endpoint/shop/us  endpointStatus  Enabled, Disabled
+//	endpoint/shop/us  shed            0 to 4096
+//	target/shop/us    verdict         up, down
+//	backend/test1     backendStatus   Enabled, Disabled
+//	backend/test1     breaker         open, closed
+//	service           frozen          true
 type Switch struct {
 	Object   string
 	Property string
-	Text     string        // empty with Reset
-	Reset    bool          // clear the operators' orders: the plan or the probes decide again
-	For      time.Duration // lease; 0: until it is cleared
+	Text     string        // empty if Reset is set
+	Reset    bool          // clear the overrides, so that the plan or the probes apply again
+	For      time.Duration // duration of the override; 0 means until it is cleared
 }
 
-// LocationPatch switches a location.
+// LocationPatch enables or disables a location.
 type LocationPatch struct {
 	DisableGateway *bool        `json:"disableGateway" nullable:"true" doc:"Set to true to disable the location, false to enable it, or null to remove the override so that the plan applies"`
 	For            string       `json:"for,omitempty" maxLength:"32" doc:"Duration of the override, such as 30m or PT30M. By default, it lasts until it is removed" example:"30m"`
@@ -26,7 +31,7 @@ type LocationPatch struct {
 	Bypass         List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8" doc:"Safety checks to skip, such as minEnabledLocations or degraded. Requires a reason"`
 }
 
-// ProfilePatch switches a profile.
+// ProfilePatch enables or disables a profile.
 type ProfilePatch struct {
 	Status *string      `json:"profileStatus" nullable:"true" enum:"Enabled,Disabled" doc:"New status, or null to remove the override"`
 	For    string       `json:"for,omitempty" maxLength:"32" doc:"Duration of the override, such as 30m or PT30M. By default, it lasts until it is removed" example:"30m"`
@@ -34,7 +39,7 @@ type ProfilePatch struct {
 	Bypass List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8" doc:"Safety checks to skip. Requires a reason"`
 }
 
-// EndpointPatch switches an endpoint.
+// EndpointPatch enables or disables an endpoint.
 type EndpointPatch struct {
 	Status *string      `json:"endpointStatus" nullable:"true" enum:"Enabled,Disabled" doc:"New status, or null to remove the override"`
 	For    string       `json:"for,omitempty" maxLength:"32" doc:"Duration of the override, such as 30m or PT30M. By default, it lasts until it is removed" example:"30m"`
@@ -43,7 +48,7 @@ type EndpointPatch struct {
 	Bypass List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8" doc:"Safety checks to skip. Requires a reason"`
 }
 
-// TargetPatch forces the verdict of a target.
+// TargetPatch overrides the health status of a target.
 type TargetPatch struct {
 	Verdict *string      `json:"verdict" nullable:"true" enum:"up,down" doc:"Health status to use instead of the probe results, or null to remove the override"`
 	For     string       `json:"for,omitempty" maxLength:"32" doc:"Duration of the override, such as 30m or PT30M. By default, it lasts until it is removed" example:"30m"`
@@ -51,21 +56,21 @@ type TargetPatch struct {
 	Bypass  List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8" doc:"Safety checks to skip. Requires a reason"`
 }
 
-// FreezeOrder freezes verdicts for a while: they change no answer. Operators'
-// orders still do.
+// FreezeOrder is a request to pause automatic failover. While it is paused, health
+// changes do not affect DNS answers, but overrides still do.
 type FreezeOrder struct {
 	For    string `json:"for" minLength:"1" maxLength:"32" doc:"Duration of the pause, such as 30m or PT30M" example:"30m"`
 	Reason string `json:"reason" minLength:"1" maxLength:"1024"`
 }
 
-// Freeze is whether verdicts are frozen.
+// Freeze reports whether automatic failover is paused.
 type Freeze struct {
 	Frozen bool    `json:"frozen"`
 	Intent *Intent `json:"intent,omitempty" doc:"Override that pauses automatic failover"`
 }
 
-// Setting is one setting of an object: the value in force, that of the plan,
-// and those of operators.
+// Setting is one setting of an object, with its effective value, its value in the plan
+// and any overrides.
 type Setting struct {
 	Property  string       `json:"property" example:"disableGateway"`
 	Effective string       `json:"effective" doc:"Value in effect" example:"true"`
@@ -74,7 +79,7 @@ type Setting struct {
 	Layers    List[Intent] `json:"layers" nullable:"false" doc:"All overrides of this setting in order of precedence, including held ones"`
 }
 
-// Intent is one operator's order for a setting.
+// Intent is one operator's override of a setting.
 type Intent struct {
 	ID       string       `json:"id"`
 	Layer    string       `json:"layer" enum:"standing,timed,drill"`

@@ -2,7 +2,7 @@ package api
 
 import "time"
 
-// Traffic is what name servers answered and gateways did lately, in steps of one
+// Traffic is the recent traffic of name servers and gateways, in intervals of equal
 // length.
 type Traffic struct {
 	Start       time.Time             `json:"start" doc:"Start of the first interval. The data covers the last hour, or the time since this node started"`

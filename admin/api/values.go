@@ -32,8 +32,8 @@ func Instant(t time.Time) *time.Time {
 	return &t
 }
 
-// Counted writes a number of things: "1 target", "2 targets"; many is for what
-// takes more than an s.
+// Counted formats a count with its noun, as in "1 target" or "2 targets". Pass many for
+// an irregular plural.
 func Counted[N int | int64 | uint64](n N, one string, many ...string) string {
 	switch {
 	case n == 1:
@@ -45,7 +45,8 @@ func Counted[N int | int64 | uint64](n N, one string, many ...string) string {
 	}
 }
 
-// ParseDuration parses a duration, as duration.Parse does; 1 s to 366 days.
+// ParseDuration is like duration.Parse, but the result must be between 1 second and 366
+// days.
 func ParseDuration(text string) (time.Duration, error) {
 	d, err := duration.Parse(text)
 	if err != nil {
@@ -63,8 +64,8 @@ const Shares = 4096
 // WarmupSteps is the number of steps in which gateways warm up.
 const WarmupSteps = routing.WarmupSteps
 
-// ParseShare reads a share of the clients, "20%", in parts of Shares; more than
-// 0 % and at most 100 %.
+// ParseShare parses a share of clients, such as "20%", into parts of Shares. The share
+// must be greater than 0% and at most 100%.
 func ParseShare(text string) (int, error) {
 	number, found := strings.CutSuffix(text, "%")
 	percent, err := strconv.ParseFloat(number, 64)
@@ -75,5 +76,5 @@ func ParseShare(text string) (int, error) {
 	return int(parts), nil
 }
 
-// Millis is a duration in milliseconds, as JSON has it.
+// Millis converts a duration to milliseconds for JSON.
 func Millis(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }

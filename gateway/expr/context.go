@@ -13,7 +13,7 @@ import (
 type Context struct {
 	Request      *Request
 	Response     *Response
-	Unanswered   bool // no request was sent to a backend yet: a Response that is null has the members of an empty 200
+	Unanswered   bool // no request has been sent to a backend yet, so a null Response has the members of an empty 200
 	LastError    *LastError
 	Variables    map[string]Value
 	API          API

@@ -1,21 +1,20 @@
-// Package expr is the C# subset in which API Management policies are written:
-// the text between @( and ), or @{ and }.
+// Package expr implements the subset of C# used in API Management policy expressions,
+// which is the text between @( and ), or between @{ and }.
 //
-// It owns the lexer, the parser, the static types, the members of the context
-// object and of the .NET types that expressions may name, and the evaluation
-// with .NET's messages and Azure's traps. It does not depend on policy
-// documents, backends or listeners and imports nothing of this module.
+// It contains the lexer, the parser, the static types, and the members of the context
+// object and of the supported .NET types. Evaluation reproduces .NET's error messages
+// and Azure's quirks. The package imports nothing else from this module.
 //
-// Data flows one way: text → tokens → syntax tree → typed closures (Program).
-// Every error that can be found without a request is reported by Compile, as a
-// Problem with line, column and name. A Program is immutable and serves any
-// number of requests at once; the data of a request is in Context.
+// Compile turns text into tokens, a syntax tree and finally typed closures (a Program).
+// It reports every error that can be found without a request as a Problem with a line,
+// a column and a name. A Program is immutable and safe for concurrent use; per-request
+// data is in a Context.
 //
-// Where .NET throws an exception a closure panics with an *Error, and syntax
-// errors end lexer and parser the same way: Compile, Eval, try and the Try…
-// methods recover them, and no such panic leaves the package.
+// Where .NET would throw an exception, a closure panics with an *Error. The lexer and
+// the parser also panic on syntax errors. Compile, Eval, try and the Try… methods
+// recover these panics, so they never leave the package.
 //
-// To add a member, add a row to the table of its type (…Members, see member),
-// and run go generate for the manual. To add a type, add a row to classes. To
-// add a construct, add a node with a compile method.
+// To add a member, add a row to the table of its type (…Members, see member), and run
+// go generate to update the manual. To add a type, add a row to classes. To add a
+// language construct, add a node with a compile method.
 package expr

@@ -68,9 +68,9 @@ func (r *Request) SetBody(data []byte) {
 	r.Rewind()
 }
 
-// Rewind makes HTTP.Body start again, for another attempt. It reports whether
-// the body is kept; without Body or SetBody before it is a stream and cannot be
-// sent twice.
+// Rewind resets HTTP.Body for another attempt and reports whether the body is buffered.
+// Unless Body or SetBody was called earlier, the body is a stream and cannot be sent
+// twice.
 func (r *Request) Rewind() bool {
 	if !r.content.rewind(r.message()) {
 		return false
@@ -132,8 +132,8 @@ func (r *Response) message() message {
 // which must not be read to its end.
 func (r *Response) tunnel() bool { return r.HTTP.StatusCode == http.StatusSwitchingProtocols }
 
-// Body returns the whole body and keeps it, with the errors of Request.Body. An
-// answer that switches protocols has none.
+// Body reads and buffers the whole body, and fails like Request.Body. A response that
+// switches protocols has no body.
 func (r *Response) Body(limit int) ([]byte, error) {
 	if r.tunnel() {
 		return nil, nil
@@ -164,8 +164,8 @@ func responseMembers() []member {
 	}
 }
 
-// unanswered gives context.Response its members before the first answer, as in
-// API Management: those of an empty 200. In comparisons it is null until then.
+// unanswered gives context.Response the members of an empty 200 until the first
+// response arrives, as API Management does. Until then it still compares equal to null.
 func unanswered(x typed) typed {
 	return x.then(x.t, func(f *frame, v Value) Value {
 		if v.k == kNull && f.x.Unanswered {

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Regular expressions run on Go's engine, whose time is linear in the text.
-// What it lacks (look-around, back references) is reported when an expression
+// Regular expressions run on Go's engine, which takes time linear in the input.
+// Unsupported features (lookaround and backreferences) are reported when the expression
 // is compiled.
 
 const (

@@ -10,14 +10,14 @@ import (
 	"meridian/gateway/policy"
 )
 
-// Config is the part of a plan that concerns requests served here. It must not
-// be modified after it was passed on.
+// Config is the part of a plan that applies to requests served by this node. It must
+// not be modified after it is passed to a Pipeline.
 type Config struct {
 	Deployment expr.Deployment // Region is the display name ("West US"), GatewayID the id of the location
 	APIs       []API
 	Backends   backend.Config
-	Program    *policy.Program // policies of the scope around all APIs: its on-error runs for requests that match no API; nil: none
-	Default    string          // backend for requests that match no API, with the client's Host; "": none
+	Program    *policy.Program // optional policies of the scope above all APIs; its on-error runs for requests that match no API
+	Default    string          // optional backend for requests that match no API; it receives the client's Host
 
 	// These decide which pools the health of this gateway depends on.
 	Listened []string // backends and pools of the TCP and UDP listeners in this location
@@ -34,18 +34,18 @@ type Site struct {
 type API struct {
 	Name        string   // context.Api.Id
 	DisplayName string   // context.Api.Name; "": Name
-	Path        string   // "" and "/": all paths. Compared segment by segment, ignoring the case of ASCII letters
-	Hosts       []string // names without port; "*.example.com" for all names below it; none: every host
+	Path        string   // "" and "/" match all paths; compared by segment, ignoring ASCII case
+	Hosts       []string // host names without a port; "*.example.com" matches all subdomains; empty matches every host
 	Revision    string
 	Version     string
 	Backend     string   // name of a backend or pool; "": URL is used
 	URL         *url.URL // if Backend is ""; nil: policies set the backend
 	Protocols   []string // protocols it accepts: http, https, ws, wss; none: all
 
-	AsWritten bool // accept a path even if a backend may read it as one of another operation
+	AsWritten bool // accept a path even if a backend could interpret it as that of another operation
 
 	Operations []Operation     // none: every method and path, with Program
-	Program    *policy.Program // nil: only forwards. If no operation matches the request, only its on-error runs
+	Program    *policy.Program // if nil, requests are only forwarded; if no operation matches, only on-error runs
 }
 
 // Operation is one of an API's operations.

@@ -1,22 +1,22 @@
-// Package pipeline processes a request that is served on this node: API,
-// operation, policies, backend. A Pipeline is an http.RoundTripper, and so is
-// everything below it. Thus a response is a value that a policy can change or
-// replace, and retry can send the request again; a handler would have to record
-// what it wrote.
+// Package pipeline processes the requests that this node serves: it matches the API and
+// operation, runs the policies and calls the backend. A Pipeline is an
+// http.RoundTripper, as is every layer below it. This makes a response a value that a
+// policy can change or replace, and lets a retry resend the request. An http.Handler
+// would have to buffer its output to allow that.
 //
 //	RoundTrip ─► generation, loaded once ─► match: host, longest path, operation
 //	   plain program ──────────────────────────► backend.Target.Do ─► *http.Response
 //	   else policy.Program.Run over a host ────►        "           ─► *http.Response
 //
-// A generation is immutable and complete: the tables that find an API, its
-// compiled policies, and the set of backends. Apply creates the next one and
-// swaps it in; a request ends on the generation on which it began. State that a
-// new plan does not change stays in backend.Backends: breakers, connections,
-// schedules, ejections.
+// A generation is an immutable snapshot of the routing tables, the compiled policies
+// and the set of backends. Apply builds the next generation and swaps it in, and
+// in-flight requests finish on the generation that they started on. State that must
+// survive a plan change is stored in backend.Backends: circuit breakers, connections,
+// schedules and ejections.
 //
-// Explain takes the same steps on the live generation and sends nothing.
+// Explain traces a request through the active generation without sending it.
 //
-// The package imports its siblings backend, breaker, expr, limit, policy and
-// record. It does not depend on listeners or relays (gateway), on documents
-// (configs), or on name resolution (node passes backend.Names in).
+// The package imports its siblings backend, breaker, expr, limit, policy and record. It
+// does not depend on listeners or relays (gateway), on documents (configs), or on name
+// resolution (node passes in backend.Names).
 package pipeline

@@ -23,7 +23,7 @@ type Explanation struct {
 	Policies  []policy.TraceEntry
 	Forwards  []Forwarding // in order; more than one with retries
 	Status    int          // of the response; 0: the backend's
-	Reason    string       // why the response is created here; "": it comes from a policy or the backend
+	Reason    string       // why the gateway generated the response; empty if it comes from a policy or the backend
 	Message   string       // the reason in words
 	Version   uint64       // of the generation: grows with each Apply
 }

@@ -86,7 +86,7 @@ type host struct {
 	refused *refusal       // refusal of the last Forward; nil: it had a response
 	asked   []string       // backends tried by all Forwards
 
-	target *backend.Target // target of the last Forward in this pass of a retry; nil: none yet
+	target *backend.Target // target of the last Forward in the current retry attempt; nil if there was none
 	again  bool            // the next Forward is a repetition that the retry budget has already been charged for
 }
 

@@ -9,9 +9,9 @@ import (
 	"meridian/gateway/backend"
 )
 
-// Thresholds for the share of a pool's members that take requests: below
-// shareDown for shareFor the location is unhealthy, at shareUp or above for as
-// long it is healthy again.
+// Health thresholds for the share of a pool's members that accept requests. The
+// location becomes unhealthy after the share has been below shareDown for shareFor, and
+// healthy again after it has been at least shareUp for the same time.
 const (
 	shareDown = 50 // percent; less is unhealthy
 	shareUp   = 75 // percent; from here on healthy again
@@ -22,11 +22,11 @@ const (
 type watch struct {
 	down  atomic.Bool
 	mu    sync.Mutex
-	since time.Time // since when the share has been beyond the other threshold; zero: it is not
+	since time.Time // when the share crossed the threshold for changing state; zero if it has not
 }
 
-// observe records that healthy out of all members take requests, and reports
-// whether the pools are down. Without any members they are up.
+// observe records how many members are healthy out of the total, and reports whether
+// the pools are down. Pools without members count as up.
 func (w *watch) observe(healthy, all int, now time.Time) (down bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

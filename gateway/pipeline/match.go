@@ -86,9 +86,9 @@ func hostOf(host string) string {
 	return lower(strings.TrimSuffix(host, "."))
 }
 
-// claim fills in m and reports whether anything matches the request. A path
-// that a backend may read as one of another API or operation is refused,
-// because it would bypass the policies of that one.
+// claim fills in m and reports whether anything matches the request. It rejects a path
+// that a backend could interpret as belonging to another API or operation, because the
+// request would bypass that API's or operation's policies.
 func (g *generation) claim(m *match, r *http.Request) (claimed bool, no *refusal) {
 	p := pathOf(r.URL)
 	if !p.odd() {

@@ -67,8 +67,8 @@ func redirection(at *url.URL, r *http.Request, resp *http.Response) *http.Reques
 // sameOrigin reports whether two URLs have the same scheme, host and port.
 func sameOrigin(a, b *url.URL) bool { return a.Scheme == b.Scheme && strings.EqualFold(a.Host, b.Host) }
 
-// forAnybody reports whether a field may be sent to another server than the
-// original one. Other fields may be credentials or identify the client.
+// forAnybody reports whether a header may be sent to a server other than the original
+// one. Other headers may contain credentials or identify the client.
 func forAnybody(name string) bool {
 	switch name {
 	case "Accept", "Accept-Charset", "Accept-Encoding", "Accept-Language", "Cache-Control", "Pragma", "Range", "If-Match", "If-None-Match",

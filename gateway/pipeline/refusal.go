@@ -98,9 +98,8 @@ func (p *Pipeline) refused(r *http.Request, err error) error {
 	return out
 }
 
-// refusalOf is the one table that maps the errors of a backend to responses. It
-// returns nil if none can be sent: the client has gone, or its body cannot be
-// read.
+// refusalOf maps backend errors to responses. It returns nil if no response can be sent
+// because the client has disconnected or its body cannot be read.
 func refusalOf(ctx context.Context, err error) *refusal {
 	var known *refusal
 	var open *backend.OpenError

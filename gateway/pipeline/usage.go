@@ -103,12 +103,12 @@ type healthPool struct {
 	byTraffic bool   // it counts only while this gateway sends requests to it
 }
 
-// healthPools returns the pools by which this gateway is judged. The plan decides
-// that where it can, so that the result does not depend on traffic.
+// healthPools returns the pools that determine this gateway's health. Where possible
+// they are derived from the plan, so that the result does not depend on traffic.
 //
-// A pool that this gateway never uses is left out. So is a pool in other
-// locations that all gateways use alike, if this gateway has a pool of its own:
-// its failure would otherwise mark every location down.
+// Pools that this gateway never uses are excluded. If the gateway has a dedicated pool,
+// pools in other locations that all gateways share are excluded too, because their
+// failure would otherwise mark every location down.
 func (c *Config) healthPools(t *table) (out []healthPool) {
 	here := sync.OnceValue(func() map[string]usage { return c.usageAt(Site{c.Deployment, c.Listened}, t) })
 	others := sync.OnceValue(func() (all []map[string]usage) {

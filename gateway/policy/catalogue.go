@@ -43,12 +43,11 @@ func catalogue() []kind {
 	}
 }
 
-// substitute is what to write instead of elements of API Management that are
-// not in the catalogue.
+// substitute suggests an alternative to API Management elements that are not supported.
 type substitute struct{ elements, instead string }
 
-// substituteFor returns what to write instead of an element of API Management;
-// false if it has no such element.
+// substituteFor returns the alternative to an unsupported element. It returns false if
+// API Management has no such element either.
 func substituteFor(element string) (string, bool) {
 	for _, row := range substitutes() {
 		if slices.Contains(strings.Fields(row.elements), element) {

@@ -379,8 +379,8 @@ func (c *compiler) only(e *element, allowed ...string) bool {
 	return ok
 }
 
-// lacks reports whether a part needs a named value that is not set yet, and
-// records this for the enclosing element, which then cannot be compiled.
+// lacks reports whether a part needs a named value that is not set yet. If so, it marks
+// the enclosing element, which cannot be compiled.
 func (c *compiler) lacks(src *source, p part) bool {
 	name := mentioned(src.missing, p)
 	if name != "" {

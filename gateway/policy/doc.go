@@ -1,23 +1,22 @@
-// Package policy parses, compiles and runs policy documents written for Azure
-// API Management.
+// Package policy parses, compiles and runs policy documents written for Azure API
+// Management.
 //
-// It owns the parser (documents are not XML, because they contain expressions
-// as people type them), the catalogue of elements, the linking of scopes at
-// <base />, and the run of one request through the four sections. The language
-// between @( and ) is gateway/expr. Backends, listeners and rate limits are
-// outside of this package: a policy reaches them through Host. It imports
-// gateway/expr and nothing else of this module.
+// It contains the parser, the catalogue of supported elements, the linking of scopes at
+// <base />, and the code that runs a request through the four sections. It needs a
+// custom parser because policy documents are not valid XML: they contain unescaped
+// expressions. The expression language between @( and ) is implemented in gateway/expr,
+// the only package of this module that it imports. Policies reach backends and rate
+// limits through the Host interface.
 //
-// Data flows one way: text → named values filled in (source) → elements with
-// their positions (scanner) → steps (compiler, by the catalogue) → Tree, one
-// per scope → Link → Program. Read rejects every error that can be detected
-// without a request, with file, line and column. A Program is immutable and
-// serves any number of requests at once. The state of a request is in its
-// Exchange. Program.Destinations finds the backends that a Program can choose,
-// without a request.
+// Read substitutes named values into the text (source), parses it into elements with
+// positions (scanner), and compiles these into steps (compiler). The result is one Tree
+// per scope, and Link combines the trees into a Program. Read reports every error that
+// can be detected without a request, with its file, line and column. A Program is
+// immutable and safe for concurrent use; per-request state is in an Exchange.
+// Program.Destinations finds the backends that a Program can select, without running a
+// request.
 //
-// Each element of the language is one entry of the catalogue with its
-// attributes and its behaviour, in the same file as related elements. If a
-// value cannot be evaluated, its element ends: terms panic with the error, and
-// the run recovers it (see performed).
+// Each policy element is one catalogue entry that defines its attributes and behaviour.
+// Related elements share a file. If a value cannot be evaluated, its term panics with
+// the error, which aborts the element, and the run recovers the panic (see performed).
 package policy

@@ -13,13 +13,13 @@ type Document struct {
 // Options are the names that a document may refer to.
 type Options struct {
 	NamedValues map[string]string      // by name, for {{name}}
-	Secret      func(name string) bool // reports whether a named value is secret, so that no trace may show it; nil: none is
-	Missing     func(name string) bool // reports whether a named value is not set yet; nil: all are set
+	Secret      func(name string) bool // reports whether a named value must be masked in traces; if nil, none is secret
+	Missing     func(name string) bool // reports whether a named value is not set yet; if nil, all are set
 	Fragments   map[string]Document    // by fragment-id
-	Backend     func(name string) bool // reports whether requests can be sent to a backend or pool of that name; nil: to all
+	Backend     func(name string) bool // reports whether a backend or pool can receive requests; if nil, all names are accepted
 
-	// Region reports whether a location has this display name, in exactly this
-	// spelling or, with ignoreCase, in any case; nil: every name is accepted.
+	// Region reports whether a location has this display name. The comparison is
+	// case-sensitive unless ignoreCase is set. If Region is nil, every name is accepted.
 	Region func(display string, ignoreCase bool) bool
 }
 

@@ -10,8 +10,8 @@ import (
 	"meridian/gateway/expr"
 )
 
-// MaxBuffered is the longest request body that buffer-request-body keeps for
-// another attempt. A longer one is streamed and can be sent only once.
+// MaxBuffered is the largest request body that buffer-request-body buffers for a retry.
+// A larger body is streamed and can be sent only once.
 const MaxBuffered = 8 << 20
 
 // forwardKind is <forward-request>.
@@ -99,8 +99,8 @@ func (r *run) outcome(took time.Duration) string {
 	return fmt.Sprintf("%s: %d after %v", message, r.x.Response.HTTP.StatusCode, took)
 }
 
-// ready rewinds the request's body. A body that was sent before and has not
-// been kept cannot be sent again.
+// ready rewinds the request body. It fails if the body was already sent and was not
+// buffered.
 func (r *run) ready(f *Forward) error {
 	req := r.x.Request
 	if f.BufferRequest {

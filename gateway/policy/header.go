@@ -200,8 +200,8 @@ func (o *header) set(r *run, h http.Header, name, action string) error {
 	return nil
 }
 
-// value evaluates one value; characters that a header field cannot contain,
-// such as line ends, are an error.
+// value evaluates one value. Characters that are not allowed in a header, such as line
+// breaks, are an error.
 func (o *header) value(r *run, v *term) string {
 	value := v.text(r)
 	if !httpguts.ValidHeaderFieldValue(value) {
@@ -235,8 +235,8 @@ func separate(name string) bool {
 	return false
 }
 
-// presenceKind is <check-header>: the request must have a field, with one of
-// the given values if there are any.
+// presenceKind is <check-header>, which requires a request header and optionally
+// restricts its value.
 func presenceKind() kind {
 	return kind{
 		name: "check-header", in: in(inbound), content: anything,

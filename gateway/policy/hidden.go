@@ -69,8 +69,8 @@ func (h *hidden) add(secret string) {
 	}
 }
 
-// piece masks the base64 digits of a secret that follows the given number of
-// octets in a group of three.
+// piece masks the base64 encoding of a secret that starts at the given byte offset
+// within a three-byte group.
 func (h *hidden) piece(before int, secret string) {
 	all := base64.StdEncoding.EncodeToString(append(make([]byte, before), secret...))
 	its := all[(8*before+5)/6 : 8*(before+len(secret))/6]
@@ -89,12 +89,12 @@ func (h *hidden) made(value string) {
 	}
 }
 
-// name marks a variable or field as secret, so that results of expressions that
+// name marks a variable or header as secret, so that the results of expressions that
 // read it are masked.
 func (h *hidden) name(name string) { h.names = append(h.names, strconv.Quote(name)) }
 
-// mentions reports whether an expression reads a variable or field that is
-// marked as secret.
+// mentions reports whether an expression reads a variable or header that is marked as
+// secret.
 func (h *hidden) mentions(expression string) bool {
 	return slices.ContainsFunc(h.names, func(name string) bool { return strings.Contains(expression, name) })
 }
@@ -144,8 +144,8 @@ func (h *hidden) veil(s string) string {
 
 const mask = "***"
 
-// cover masks a piece of base64 together with the digit before and after it,
-// which hold the remaining bits of its first and last octet.
+// cover masks a piece of base64 and the digit on each side of it, which hold the
+// remaining bits of its first and last byte.
 func cover(s, piece string) string {
 	for from := 0; ; {
 		at := strings.Index(s[from:], piece)

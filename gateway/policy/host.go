@@ -9,8 +9,8 @@ import (
 	"meridian/gateway/expr"
 )
 
-// Host connects a running program to backends, rate limits and time. With a
-// Host that sends nothing, a run is an explanation.
+// Host connects a running program to backends, rate limits and the clock. Tracing uses
+// a Host that sends nothing.
 type Host interface {
 	// Forward sends x.Request to x.Target and sets x.Response. Policies see a
 	// *Failure as context.LastError; any other error except ctx's is an internal
@@ -19,8 +19,8 @@ type Host interface {
 	Forward(ctx context.Context, x *Exchange, f Forward) error
 	// Count takes c.N calls from a rate limit, or returns why that is not allowed.
 	Count(ctx context.Context, c Count) (Verdict, error)
-	// Wait pauses a retry for d, which may be 0, or until ctx ends. It returns
-	// ErrNoBudget at once if another pass is not allowed.
+	// Wait pauses a retry for d, which may be 0, or until ctx ends. It returns ErrNoBudget
+	// immediately if another attempt is not allowed.
 	Wait(ctx context.Context, d time.Duration) error
 }
 

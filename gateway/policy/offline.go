@@ -32,9 +32,9 @@ type TestOptions struct {
 	Variables map[string]string // initial context.Variables
 	Matched   map[string]string // context.Request.MatchedParameters
 	Template  string            // context.Operation.UrlTemplate
-	Unmatched bool              // the request matches no operation, and no API if Scope is outside of one: only on-error runs
-	Protocols []string          // protocols that the API accepts: a request over another one matches none of its operations; none: all
-	Answers   []string          // responses of the backend, one per call, the last one repeated: a status, "timeout" or "refused"; none: 200
+	Unmatched bool              // run only on-error, as for a request that matches no operation (or no API, if Scope is above the API)
+	Protocols []string          // protocols that the API accepts (all if empty); a request over another protocol matches no operation
+	Answers   []string          // backend responses, one per call, with the last repeated: a status, "timeout" or "refused"; default 200
 }
 
 // TestResult is the result of an offline run.
@@ -240,8 +240,7 @@ func (h *offline) Wait(_ context.Context, d time.Duration) error {
 	return nil
 }
 
-// AddField adds a header field to a request that is tried out. Host sets the
-// request's host.
+// AddField adds a header to a test request. The Host header sets the request's host.
 func AddField(r *http.Request, name, value string) {
 	if strings.EqualFold(name, "Host") {
 		r.Host = value
@@ -250,9 +249,9 @@ func AddField(r *http.Request, name, value string) {
 	r.Header.Add(name, value)
 }
 
-// Arrive adds the fields that a gateway sets before policies see a request from
-// a client: the length of its body, and who sent it to which host. Existing
-// forwarding fields and an existing request id are kept.
+// Arrive adds the headers that a gateway sets before policies run: the body length and
+// the forwarding headers. It preserves existing forwarding headers and an existing
+// request ID.
 func Arrive(r *http.Request, client netip.Addr, id string) {
 	switch {
 	case r.ContentLength > 0:

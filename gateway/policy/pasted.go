@@ -30,8 +30,9 @@ func (s *source) inNamedValue(offset int) bool {
 	return i > 0 && s.cuts[i-1].value
 }
 
-// warnPasted warns about such characters in values and expressions, where they are
-// valid but keep a name or a comparison from matching. Bodies and messages are prose.
+// warnPasted warns about word processor characters in values and expressions, where
+// they are valid but prevent names and comparisons from matching. Bodies and messages
+// are exempt because they contain prose.
 func (m *markup) warnPasted(e *element) {
 	if slices.Contains([]string{"set-body", "message"}, e.name) {
 		return

@@ -43,8 +43,8 @@ type block struct {
 	inherits bool // not in the document: the outer scope's section applies
 }
 
-// Program is the linked policies of one API or operation. It is immutable and
-// serves any number of requests at once.
+// Program holds the linked policies of one API or operation. It is immutable and safe
+// for concurrent use.
 type Program struct {
 	levels  []*Tree // outermost first
 	plain   bool

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// Foreign returns the protocol of a request if the API does not accept it; ""
-// if it does. protocols are those that the API accepts, out of http, https, ws
-// and wss; none means all. scheme is the one that the client used.
+// Foreign returns the protocol of a request if the API does not accept it, and ""
+// otherwise. protocols lists the accepted protocols (http, https, ws, wss); an empty
+// list accepts all. scheme is the scheme that the client used.
 func Foreign(protocols []string, scheme string, h http.Header) string {
 	if len(protocols) == 0 {
 		return ""

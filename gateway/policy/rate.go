@@ -174,8 +174,8 @@ func (r *run) keep(name *term, n int) {
 	}
 }
 
-// announce stores a number in the response field that an attribute names, if
-// there is one.
+// announce writes a number to the response header that an attribute names, if the
+// attribute is set.
 func (r *run) announce(name *term, n int) {
 	if header := name.constant(); header != "" {
 		r.fields = append(r.fields, field{header, strconv.Itoa(n)})

@@ -69,8 +69,8 @@ func (o *retry) run(ctx context.Context, r *run) error {
 	}
 }
 
-// ErrNoBudget means that the retry budget allows no further pass. The result of
-// the last pass stands.
+// ErrNoBudget means that the retry budget does not allow another attempt. The result of
+// the last attempt is used.
 var ErrNoBudget = errors.New("the retry budget is exhausted")
 
 // pause waits for the next pass and prepares r for it. On an error r stays as

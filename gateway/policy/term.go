@@ -93,8 +93,8 @@ type term struct {
 // terms are an element's attributes by name; nil if an attribute is missing.
 type terms map[string]*term
 
-// ended is a panic with an error: a value could not be evaluated, so that the
-// element ends.
+// ended is the panic value that aborts an element when one of its values cannot be
+// evaluated.
 type ended struct{ err error }
 
 // performed runs an element or a part of it, and returns the error if a value
