@@ -19,11 +19,11 @@ import (
 	"time"
 )
 
-// inConfigs runs meridian check in the folder of the examples and returns what
+// inConfigs runs meridian check in the configs folder and returns what
 // it wrote to standard output and standard error, and its exit code.
 func inConfigs(t *testing.T, file string) (out, errs string, code int) {
 	t.Helper()
-	return checkIn(t, filepath.Join(root, "configs", "examples"), file)
+	return checkIn(t, filepath.Join(root, "configs"), file)
 }
 
 func checkIn(t *testing.T, dir, file string) (out, errs string, code int) {
@@ -40,12 +40,12 @@ func checkIn(t *testing.T, dir, file string) (out, errs string, code int) {
 
 func documents(t *testing.T, pattern string, least int) []string {
 	t.Helper()
-	found, err := filepath.Glob(filepath.Join(root, "configs", "examples", pattern))
+	found, err := filepath.Glob(filepath.Join(root, "configs", pattern))
 	if err != nil || len(found) < least {
 		t.Fatalf("%s: got %d files, %v, want at least %d", pattern, len(found), err, least)
 	}
 	for i := range found {
-		found[i] = strings.TrimPrefix(found[i], filepath.Join(root, "configs", "examples")+"/")
+		found[i] = strings.TrimPrefix(found[i], filepath.Join(root, "configs")+"/")
 	}
 	return found
 }
@@ -103,7 +103,8 @@ func certificate(t *testing.T, until time.Time, names ...string) (cert, key []by
 // may have says that check has no secrets to look names up in.
 func TestExamplesCheck(t *testing.T) {
 	dir := withSecrets(t)
-	for _, file := range documents(t, "*.yaml", 13) {
+	for _, file := range documents(t, "examples/*.yaml", 13) {
+		file = filepath.Base(file)
 		t.Run(file, func(t *testing.T) {
 			t.Parallel()
 			out, errs, code := checkIn(t, dir, file)
@@ -124,7 +125,7 @@ func TestBrokenDocumentsCheck(t *testing.T) {
 		t.Run(file, func(t *testing.T) {
 			t.Parallel()
 			out, errs, code := inConfigs(t, file)
-			want := read(t, filepath.Join(root, "configs", "examples", strings.TrimSuffix(file, ".yaml")+".want"))
+			want := read(t, filepath.Join(root, "configs", strings.TrimSuffix(file, ".yaml")+".want"))
 			if code != 1 || out != "" || errs != want || !place.MatchString(errs) {
 				t.Errorf("exit %d\n%s%s\nwant exit 1 and\n%s", code, out, errs, want)
 			}

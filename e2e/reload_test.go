@@ -173,7 +173,7 @@ func TestSignalReload(t *testing.T) {
 	at := n.dns(t)
 	answered(t, converge, at, "A web.gtm.test", "192.0.2.81")
 	n.signal(t, syscall.SIGHUP)
-	n.says(t, converge, "the document is the one in service") // the look that a start ends with is over too
+	n.says(t, converge, "the document is identical to the active one") // the look that a start ends with is over too
 	if err := os.Symlink("v2", n.path("docs.new")); err != nil {
 		t.Fatal(err)
 	}

@@ -81,6 +81,9 @@ func (c *initCommand) run(cmd *cobra.Command) error {
 	if err := c.parseFlags(cmd.Flags().Changed); err != nil {
 		return err
 	}
+	if err := c.checkUnusedFlags(cmd.Flags().Changed); err != nil {
+		return err
+	}
 	if missing := c.missing(); missing != "" {
 		p := &prompter{in: bufio.NewReader(cmd.InOrStdin()), out: cmd.ErrOrStderr(), setup: &c.setup, hasFlag: cmd.Flags().Changed}
 		if err := p.complete(); err != nil {

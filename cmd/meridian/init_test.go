@@ -251,7 +251,10 @@ func TestInitRefusals(t *testing.T) {
 		{append(gateways, "--tls", "none", "--key", "a.key"), "cannot be used with --tls none"},
 		{append(gateways, "--backend", "West US 2=ftp://a"), "must be an http or https URL"},
 		{append(gateways, "--tls", "none", "--backend", "West Europe=10.0.2.5"), `"West Europe" has no node`},
-		{append(gateways, "--tls", "none", "--backend", "West US 2=203.0.113.10"), "which the gateway needs"},
+		{append(gateways, "--tls", "none", "--backend", "West US 2=203.0.113.10"), "which Meridian needs"},
+		{append(gateways, "--tls", "none", "--backend", "West US 2=http://203.0.113.10:8053"), "which Meridian needs"},
+		{append(gateways, "--tls", "private-ca", "--backend", "West US 2=http://10.0.0.9", "--hostname", "bücher.test"), "xn-- form"},
+		{[]string{"--zone", "gtm.test", "--node", "westus2=203.0.113.10", "--backend", "westus2=http://10.0.0.9", "--port", "81"}, "--port and --protocol apply only"},
 		{append(gateways, "--tls", "none", "--protocol", "TCP", "--port", "5432"), "HTTP and HTTPS servers only"},
 		{append(good, "--reference", "resolver"), "node.yaml:"},
 	} {

@@ -55,6 +55,17 @@ func (b initBackend) addrs() []netip.Addr {
 
 func (m machine) has(a netip.Addr) bool { return a == m.Public || a == m.Private }
 
+// checkUnusedFlags rejects --port and --protocol if every backend is a URL, because
+// they would have no effect.
+func (s *setup) checkUnusedFlags(hasFlag func(string) bool) error {
+	servers := s.servers()
+	isPlain := func(server string) bool { return parseBackendURL(server) == nil }
+	if len(servers) > 0 && !slices.ContainsFunc(servers, isPlain) && (hasFlag("port") || hasFlag("protocol")) {
+		return errors.New("--port and --protocol apply only to backends that are not URLs; put the scheme and port in each --backend URL instead")
+	}
+	return nil
+}
+
 // checkBackends rejects backends that the gateways could not serve.
 func (s *setup) checkBackends() error {
 	if s.Protocol == "TCP" {
@@ -65,15 +76,16 @@ func (s *setup) checkBackends() error {
 			return fmt.Errorf("location %q has no node to run its gateway; add a --node there, or move its backends to a location that has one", at.Name)
 		}
 	}
-	gatewayPorts := []string{strconv.Itoa(s.Ports().HTTP)}
+	p := s.Ports()
+	nodePorts := []string{strconv.Itoa(p.HTTP), strconv.Itoa(p.Admin), strconv.Itoa(p.Gossip), strconv.Itoa(p.Peer)}
 	if s.GatewayTLS() {
-		gatewayPorts = append(gatewayPorts, strconv.Itoa(s.Ports().HTTPS))
+		nodePorts = append(nodePorts, strconv.Itoa(p.HTTPS))
 	}
 	for _, b := range s.Backends() {
 		port := cmp.Or(b.URL.Port(), defaultPort(b.URL.Scheme))
 		for _, m := range s.Machines {
-			if slices.ContainsFunc(b.addrs(), m.has) && slices.Contains(gatewayPorts, port) {
-				return fmt.Errorf("backend %s uses port %s on node %s, which the gateway needs; move the backend to another port", b.URL.Redacted(), port, m.Name)
+			if slices.ContainsFunc(b.addrs(), m.has) && slices.Contains(nodePorts, port) {
+				return fmt.Errorf("backend %s uses port %s on node %s, which Meridian needs; move the backend to another port", b.URL.Redacted(), port, m.Name)
 			}
 		}
 	}

@@ -261,6 +261,9 @@ func (s *setup) finish() error {
 	for i, name := range s.Hostnames {
 		s.Hostnames[i] = strings.TrimSuffix(name, ".")
 	}
+	if err := s.checkNames(); err != nil {
+		return err
+	}
 	if !s.Clustered() && s.PlanSource == "api" {
 		return errors.New("--plan-source api needs at least two nodes, because a single node always reads service.yaml; add a --node or use --plan-source file")
 	}
@@ -275,6 +278,18 @@ func (s *setup) finish() error {
 		}
 	}
 	return errors.Join(s.checkSocketPaths(), s.checkTLS())
+}
+
+// checkNames rejects characters that no DNS name has, before the names are written to
+// certificates and comments. The other rules are checked in the generated files.
+func (s *setup) checkNames() error {
+	invalid := func(r rune) bool { return r <= ' ' || r > '~' }
+	for _, name := range append([]string{s.Zone, s.Name}, s.Hostnames...) {
+		if strings.ContainsFunc(name, invalid) {
+			return fmt.Errorf("DNS name %q: must be ASCII without spaces; write an international name in its xn-- form", name)
+		}
+	}
+	return nil
 }
 
 // Domain returns the name that clients look up.

@@ -91,7 +91,8 @@ func formatted() []member {
 	}
 }
 
-// doubleText is the shortest text that reads back, as .NET writes it.
+// doubleText returns the shortest text that parses back to the same number, in the
+// notation of .NET.
 func doubleText(d float64) string {
 	switch {
 	case math.IsNaN(d):
@@ -138,7 +139,8 @@ func formatNumber(v Value, spec string) string {
 	panic(fail(Format, "Format specifier was invalid."))
 }
 
-// formatFixed writes F, N, P and C.
+// formatFixed implements the .NET format specifiers F (fixed), N (number), P (percent)
+// and C (currency).
 func formatFixed(d float64, letter byte, precision int) string {
 	if precision < 0 {
 		precision = 2
@@ -164,8 +166,8 @@ func formatFixed(d float64, letter byte, precision int) string {
 	return s
 }
 
-// decimals writes d with n decimals, half away from zero as .NET does it on the
-// shortest decimal text.
+// decimals formats d with n decimal places. Like .NET, it rounds the shortest decimal
+// form of d, with halves rounded away from zero.
 func decimals(d float64, n int) string {
 	r, _ := new(big.Rat).SetString(strconv.FormatFloat(d, 'f', -1, 64))
 	return r.FloatString(n)
@@ -183,7 +185,8 @@ func grouped(s string) string {
 	return whole
 }
 
-// formatGeneral writes E, G and R.
+// formatGeneral implements the .NET format specifiers E (exponential), G (general) and
+// R (round trip).
 func formatGeneral(v Value, letter byte, precision int) string {
 	if letter|0x20 == 'e' {
 		if precision < 0 {

@@ -131,8 +131,8 @@ func currentURL(r *http.Request) *url.URL {
 	return &u
 }
 
-// current returns where the request is sent at this point: below the backend's
-// URL if that is known.
+// current returns the URL that the request would be sent to now. It is based on the
+// backend's URL once a backend has been selected.
 func (r *Request) current() *url.URL {
 	u := currentURL(r.HTTP)
 	if r.Backend == nil {
@@ -157,7 +157,7 @@ func urlMembers() []member {
 		{"Query IReadOnlyDictionary<string,string[]>", func(_ *frame, a []Value) Value {
 			return object(kHeaders, http.Header(a[0].o.(*url.URL).Query()))
 		}},
-		{"ToUri() Uri", func(_ *frame, a []Value) Value { return parseURI(urlText(a[0].o.(*url.URL))) }}, // Uri has more members
+		{"ToUri() Uri", func(_ *frame, a []Value) Value { return parseURI(urlText(a[0].o.(*url.URL))) }}, // Uri offers members that IUrl does not
 	}
 }
 

@@ -128,8 +128,8 @@ func (o *retry) pauses(r *run) pauses {
 	}
 }
 
-// before returns the pause after pass n, counted from 0, by Azure's formulas;
-// the documented series 10, 20, 40, 80, 100 starts at 0.
+// before returns the delay before retry n, where n starts at 0. It uses Azure's
+// formulas, whose documented example gives 10, 20, 40, 80 and 100.
 func (p pauses) before(n int, draw func() float64) time.Duration {
 	wait := p.interval
 	switch {

@@ -330,7 +330,7 @@ func precise(d time.Duration) string {
 	if d >= time.Minute {
 		out += fmt.Sprintf("%d min ", d/time.Minute)
 	}
-	return out + strconv.FormatFloat((d%time.Minute).Round(time.Millisecond).Seconds(), 'f', -1, 64) + " s"
+	return out + strconv.FormatFloat(float64((d%time.Minute).Round(time.Millisecond).Milliseconds())/1000, 'f', -1, 64) + " s"
 }
 
 func duration(d time.Duration) string { return seconds(d.Seconds()) }
