@@ -1,46 +1,71 @@
-// Package node composes a running node from its parts and owns what flows
-// between them.
+// Package node creates the components of a running node, connects them, and starts and
+// stops them in order.
 //
-//	plan: file, API or another node ─► current.Compiler ─► Generation ┐
-//	rows of all observers ─► quorum  ─► verdicts ─────────────────────┤
-//	operators' orders and drills ─► replica.Set ─► intent.Fold ───────┤
-//	resolver ─► addresses of flattened names ─────────────────────────┴► current.Publisher ─► Live ─► DNS, gateway, admin API
+// Everything that a node serves comes from one immutable snapshot, current.Live. A
+// single goroutine builds a new snapshot whenever one of its inputs changes:
 //
-// The packages below do not depend on node: what they need is passed in. Each
-// imports at most those above it in this list:
+//	service document ─► compiled plan ──────────┐
+//	probe results ─► quorum ─► health statuses ─┤
+//	overrides and drills ───────────────────────┼► current.Publisher ─► Live ─► DNS, gateway, admin API
+//	addresses of flattened names ───────────────┘
 //
-//	filewatch    notifies when files have changed
-//	current      what is in service: plans compiled, folded with orders and verdicts, published
-//	journal      events and incidents
-//	replica      records that nodes replicate: heads of plans, orders, registry, rows, reports, secrets
-//	base         log, events, state files and tasks of every part
-//	members      which nodes there are, and how they are reached
-//	load         how much gateways have to do
-//	delivery     delivers accepted changes to all nodes
-//	orders       operators' orders
-//	challenges   TXT records that live for a while
-//	usage        which APIs, listeners and names receive traffic
-//	latency      round-trip times of clients, and the table that is learned from them
-//	beacon       the script that makes browsers measure every location
-//	plans        plans: read, checked, put into service, kept and distributed
-//	forecasts    what a change would do to clients
-//	secrets      secrets that plans name, and tokens of the admin API
-//	certificates orders and renews certificates, and gives them to gateways
-//	drills       starts, watches and measures drills
-//	names        lookups of endpoints' names
-//	upstream     addresses of backends, and which of them may be connected to
-//	edge         where requests arrive: gateway, relays, APIs, backends
-//	observer     probes targets, and follows the results of other observers
-//	scaling      gives each location the number of gateways that it needs
-//	delegation   the delegation in the parent zone, compared with the answers of name servers
-//	nameserver   binds the DNS server, and runs that check
-//	roster       puts the registry into service; this node joins and leaves
-//	notices      notifications to people and programs
-//	views        answers of the admin API, made from all of these
+// # Components
 //
-// node itself makes and connects them (assembly.go), starts and stops them in
-// order (node.go), hands them the records of other nodes (clustering.go), and
-// collects what they report to other nodes (reporting.go).
+// Each subpackage owns its state and can be constructed and tested alone. Its Options
+// name what it needs, as values, functions and small interfaces. The table in
+// internal/arch lists what each one may import.
 //
-// Nothing of this module but cmd/meridian, e2e and bench may import node.
+// Support for all components:
+//
+//	lifecycle     background tasks and stop hooks
+//	problems      the problems shown by "meridian status"
+//	statefile     state files in the data directory
+//	startup       retries of components that fail at start-up
+//	journal       events and incident timelines
+//	filewatch     notification of changed files
+//	nodetest      test fixtures
+//
+// Shared state:
+//
+//	current       compiles plans and publishes the snapshot
+//	replica       the records that nodes replicate
+//	members       the registered nodes, and calls to them
+//	roster        joining, leaving, and applying the registry
+//	delivery      pushes changes to all nodes
+//
+// Accepting changes:
+//
+//	plans         loads, checks, stores and distributes plans
+//	overrides     settings that operators put on top of the plan
+//	secretstore   secrets and admin API tokens
+//	challenges    temporary TXT records
+//	certificates  ACME certificates
+//	preview       forecasts of the effect of a change
+//	usage         which APIs, listeners and names get traffic
+//
+// Serving and measuring traffic:
+//
+//	nameserver    runs the DNS server
+//	delegation    checks the delegation in the parent zone
+//	lookup        resolves the host names of endpoints
+//	observer      probes targets and exchanges the results
+//	edge          runs the gateway, the relays and the TCP and UDP listeners
+//	upstream      resolves backends and restricts their addresses
+//	load          measures the load on gateways
+//	scaling       changes the number of gateways in a location
+//	latency       learns round-trip times from clients
+//	beacon        lets browsers measure all locations
+//	drillrunner   runs failover drills and reports on them
+//
+// Reporting:
+//
+//	views         builds the responses of the admin API
+//	notify        sends notifications
+//
+// # Where to start reading
+//
+// New, in assembly.go, lists the components in order of construction; most are built in
+// controlplane.go and datapath.go. node.go starts and stops them. clustering.go passes
+// them the records that arrive from other nodes, and reporting.go collects the report
+// that this node sends to the others.
 package node

@@ -75,6 +75,7 @@ func module(archive *txtar.Archive) (fs.FS, []string) {
 // TestTableIsAcyclic proves that no row of the package table allows a way
 // back up.
 func TestTableIsAcyclic(t *testing.T) {
+	done := map[string]bool{}
 	var visit func(dir string, path []string)
 	visit = func(dir string, path []string) {
 		for _, p := range path {
@@ -82,6 +83,10 @@ func TestTableIsAcyclic(t *testing.T) {
 				t.Fatalf("cycle: %v", append(path, dir))
 			}
 		}
+		if done[dir] {
+			return
+		}
+		done[dir] = true
 		row, ok := layerOf(dir)
 		if !ok && dir != "gateway/policy" {
 			t.Errorf("%s is allowed by %v and has no row", dir, path)

@@ -11,8 +11,8 @@ import (
 // problems.
 const codePage = "docs/monitoring.md"
 
-// checkCodes checks that the table lists every code in the source. There, codes
-// follow the severity.
+// checkCodes checks that the table lists every problem code in the source. It finds a
+// code by the severity that precedes it.
 func checkCodes(t *Tree) []Finding {
 	page, err := fs.ReadFile(t.root, codePage)
 	if err != nil {

@@ -20,7 +20,7 @@ func (f Finding) String() string {
 	return fmt.Sprintf("%s:%d: %s", f.Path, f.Line, f.What)
 }
 
-// Rule is one rule of the house.
+// Rule is one architecture rule.
 type Rule struct {
 	Name  string // as in testdata/NAME.txtar
 	Why   string // printed with every failure

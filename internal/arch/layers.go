@@ -14,9 +14,8 @@ type layer struct {
 	only  string   // if set, the only packages that may import this one
 }
 
-// layers is the table of who may import whom. A package may also import its own
-// subpackages, and a subpackage its siblings; a package without a row is a
-// finding.
+// layers returns the table of allowed imports. Every package needs a row. A package may
+// also import the subpackages of its own component; see related.
 func layers() []layer {
 	words := []string{"routing"}
 	return []layer{
@@ -65,28 +64,38 @@ func layers() []layer {
 		{path: "admin/api", allow: []string{"routing", "internal/text/duration"}},
 		{path: "admin/client", allow: []string{"admin/api", "internal/text/textfile"}, only: "cmd/meridian cmd/meridian/demo e2e e2e/bench"},
 		{path: "node", allow: []string{"*"}, only: "cmd/meridian e2e e2e/bench"},
-		{path: "node/lifecycle"},
-		{path: "node/problems", allow: []string{"admin/api"}},
-		{path: "node/statefile", allow: []string{"admin/api", "internal/storage/store"}},
-		{path: "node/startup", allow: []string{"admin/api", "cluster"}},
-		{path: "node/plans", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "internal/text/textfile", "node/current", "node/delivery", "node/filewatch", "node/journal", "node/lifecycle", "node/members", "node/problems", "node/replica", "node/statefile", "routing"}},
-		{path: "node/overrides", allow: []string{"admin/api", "cluster", "cluster/intent", "gateway/backend", "node/current", "node/delivery", "node/journal", "node/lifecycle", "node/members", "node/replica", "routing"}},
-		{path: "node/secretstore", allow: []string{"admin", "admin/api", "cluster", "configs", "internal/network/dnswire", "internal/storage/secret", "node/current", "node/delivery", "node/members", "node/problems", "node/replica", "node/startup"}},
-		{path: "node/challenges", allow: []string{"admin/api", "cluster", "cluster/intent", "dnsserver", "internal/network/dnswire", "internal/text/duration", "node/current", "node/delivery", "node/members", "node/replica"}},
+		{path: "node/beacon", allow: []string{"configs", "dnsserver", "gateway", "internal/network/dnswire", "internal/storage/secret", "node/current", "routing", "routing/geo/rtt"}},
 		{path: "node/certificates", allow: []string{"admin/api", "cluster", "configs", "gateway", "internal/network/dnswire", "internal/network/outgoing", "internal/storage/secret", "internal/storage/store", "node/current", "node/lifecycle", "node/problems", "node/replica"}},
-		{path: "node/usage", allow: []string{"cluster", "cluster/intent", "configs", "gateway/l4", "internal/network/dnswire", "node/current", "node/lifecycle", "node/members", "node/statefile", "routing"}},
-		{path: "node/edge", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "gateway", "gateway/backend", "gateway/breaker", "gateway/l4", "gateway/limit", "gateway/pipeline", "gateway/policy", "gateway/sampling", "healthprobe", "internal/drill", "internal/network/dnswire", "internal/storage/secret", "node/current", "node/delivery", "node/journal", "node/lifecycle", "node/members", "node/overrides", "node/replica", "node/startup", "node/statefile", "node/upstream", "routing"}},
-		{path: "node/upstream", allow: []string{"configs", "gateway/pipeline", "internal/network/dnswire", "internal/network/resolver", "node/current", "routing", "routing/geo"}},
-		{path: "node/observer", allow: []string{"cluster", "cluster/intent", "configs", "healthprobe", "internal/network/dnswire", "internal/network/resolver", "internal/storage/store", "node/current", "node/lifecycle", "node/members", "node/replica", "node/statefile", "routing"}},
-		{path: "node/lookup", allow: []string{"admin/api", "internal/network/dnswire", "internal/network/resolver", "node/current", "node/lifecycle", "node/statefile", "routing"}},
-		{path: "node/nameserver", allow: []string{"admin/api", "configs", "dnsserver", "internal/network/dnswire", "internal/network/resolver", "internal/storage/secret", "internal/text/textfile", "node/current", "node/delegation", "node/lifecycle", "node/startup", "node/statefile"}},
+		{path: "node/challenges", allow: []string{"admin/api", "cluster", "cluster/intent", "dnsserver", "internal/network/dnswire", "internal/text/duration", "node/current", "node/delivery", "node/members", "node/replica"}},
+		{path: "node/current", allow: []string{"admin/api", "cluster/intent", "configs", "dnsserver", "gateway", "gateway/backend", "gateway/expr", "gateway/pipeline", "healthprobe", "internal/drill", "internal/network/dnswire", "internal/network/resolver", "routing", "routing/geo", "routing/geo/rtt"}},
 		{path: "node/delegation", allow: []string{"admin/api", "dnsserver", "internal/network/dnswire", "internal/network/resolver", "node/current"}},
-		{path: "node/load", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "gateway", "internal/autoscale", "node/members", "node/replica", "routing"}},
-		{path: "node/scaling", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "internal/autoscale", "internal/autoscale/driver", "internal/network/outgoing", "node/current", "node/delivery", "node/lifecycle", "node/load", "node/members", "node/problems", "node/replica", "node/startup", "node/statefile", "routing"}},
+		{path: "node/delivery", allow: []string{"admin/api", "cluster", "cluster/intent", "node/lifecycle", "node/members", "node/replica", "routing"}},
 		{path: "node/drillrunner", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "gateway", "healthprobe", "internal/drill", "internal/storage/store", "node/current", "node/delivery", "node/lifecycle", "node/members", "node/statefile", "routing"}},
-		{path: "node/preview", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "dnsserver", "internal/autoscale", "node/current", "node/members", "routing", "routing/forecast", "routing/geo"}},
+		{path: "node/edge", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "gateway", "gateway/backend", "gateway/breaker", "gateway/l4", "gateway/limit", "gateway/pipeline", "gateway/policy", "gateway/sampling", "healthprobe", "internal/drill", "internal/network/dnswire", "internal/storage/secret", "node/current", "node/delivery", "node/journal", "node/lifecycle", "node/members", "node/overrides", "node/replica", "node/startup", "node/statefile", "node/upstream", "routing"}},
+		{path: "node/filewatch", allow: []string{"internal/text/textfile"}},
+		{path: "node/journal", allow: []string{"admin", "admin/api", "cluster/intent", "healthprobe", "node/current", "routing"}},
+		{path: "node/latency", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "gateway/sampling", "internal/network/tcp", "internal/storage/store", "node/replica", "routing", "routing/geo/rtt"}},
+		{path: "node/lifecycle"},
+		{path: "node/load", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "gateway", "internal/autoscale", "node/members", "node/replica", "routing"}},
+		{path: "node/lookup", allow: []string{"admin/api", "internal/network/dnswire", "internal/network/resolver", "node/current", "node/lifecycle", "node/statefile", "routing"}},
+		{path: "node/members", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "internal/storage/store", "node/current", "node/lifecycle", "node/replica", "node/startup", "node/statefile", "routing"}},
+		{path: "node/nameserver", allow: []string{"admin/api", "configs", "dnsserver", "internal/network/dnswire", "internal/network/resolver", "internal/storage/secret", "internal/text/textfile", "node/current", "node/delegation", "node/lifecycle", "node/startup", "node/statefile"}},
+		{path: "node/nodetest", allow: []string{"admin/api", "cluster/intent", "configs", "node/current", "node/delivery", "node/lifecycle", "node/members", "node/problems", "node/startup", "node/statefile", "routing/geo"}},
 		{path: "node/notify", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "healthprobe", "internal/network/outgoing", "internal/text/duration", "internal/text/textfile", "node/current", "node/lifecycle", "node/members", "node/replica", "routing"}},
-		{path: "node/...", allow: []string{"*"}},
+		{path: "node/observer", allow: []string{"cluster", "cluster/intent", "configs", "healthprobe", "internal/network/dnswire", "internal/network/resolver", "internal/storage/store", "node/current", "node/lifecycle", "node/members", "node/replica", "node/statefile", "routing"}},
+		{path: "node/overrides", allow: []string{"admin/api", "cluster", "cluster/intent", "gateway/backend", "node/current", "node/delivery", "node/journal", "node/lifecycle", "node/members", "node/replica", "routing"}},
+		{path: "node/plans", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "internal/text/textfile", "node/current", "node/delivery", "node/filewatch", "node/journal", "node/lifecycle", "node/members", "node/problems", "node/replica", "node/statefile", "routing"}},
+		{path: "node/preview", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "dnsserver", "internal/autoscale", "node/current", "node/members", "routing", "routing/forecast", "routing/geo"}},
+		{path: "node/problems", allow: []string{"admin/api"}},
+		{path: "node/replica", allow: []string{"cluster", "cluster/intent", "internal/network/dnswire", "internal/storage/secret"}},
+		{path: "node/roster", allow: []string{"cluster", "cluster/intent", "configs", "gateway", "node/current", "node/lifecycle", "node/members", "node/replica", "routing"}},
+		{path: "node/scaling", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "internal/autoscale", "internal/autoscale/driver", "internal/network/outgoing", "node/current", "node/delivery", "node/lifecycle", "node/load", "node/members", "node/problems", "node/replica", "node/startup", "node/statefile", "routing"}},
+		{path: "node/secretstore", allow: []string{"admin", "admin/api", "cluster", "configs", "internal/network/dnswire", "internal/storage/secret", "node/current", "node/delivery", "node/members", "node/problems", "node/replica", "node/startup"}},
+		{path: "node/startup", allow: []string{"admin/api", "cluster", "node/lifecycle", "node/problems"}},
+		{path: "node/statefile", allow: []string{"admin/api", "internal/storage/store", "node/problems"}},
+		{path: "node/upstream", allow: []string{"configs", "gateway/pipeline", "internal/network/dnswire", "internal/network/resolver", "node/current", "routing", "routing/geo"}},
+		{path: "node/usage", allow: []string{"cluster", "cluster/intent", "configs", "gateway/l4", "internal/network/dnswire", "node/current", "node/lifecycle", "node/members", "node/statefile", "routing"}},
+		{path: "node/views", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "dnsserver", "gateway", "gateway/backend", "gateway/breaker", "gateway/pipeline", "gateway/policy", "healthprobe", "internal/network/dnswire", "internal/text/duration", "internal/text/textfile", "node/current", "node/delivery", "node/journal", "node/latency", "node/lookup", "node/members", "node/observer", "node/overrides", "node/plans", "node/problems", "node/replica", "node/startup", "routing", "routing/geo", "routing/geo/rtt"}},
 		{path: "cmd/meridian/demo", allow: []string{"admin/client", "admin/api", "internal/network/dnswire", "routing", "internal/subprocess"}, only: "cmd/meridian e2e"},
 		{path: "cmd/meridian", allow: []string{"cmd/meridian/demo", "node", "configs", "configs/azure", "admin/client", "admin/api", "gateway/policy", "internal/text/textfile", "internal/text/textfile/pasted", "internal/text/duration", "internal/text/calendar", "internal/autoscale"}},
 		{path: "e2e", allow: []string{"node", "configs", "admin/client", "admin/api"}},
@@ -160,13 +169,18 @@ func (l layer) mayImport(dir, target string) bool {
 	return related(dir, target) || slices.Contains(l.allow, target) || slices.Contains(l.allow, "*")
 }
 
-// related reports whether target is a subpackage of the component that dir
-// belongs to. The admin API is stricter, because its client and its server must
-// not import each other.
+// related reports whether target is a subpackage of the component that dir belongs to.
+// Two components are stricter. The admin API's client and server must not import each
+// other, and a package under node may import only the siblings that its row lists.
 func related(dir, target string) bool {
 	root := component(dir)
-	if root != component(target) || target == root {
+	switch {
+	case root != component(target), target == root:
 		return false
+	case root == "admin":
+		return dir == root && target != "admin/client"
+	case root == "node":
+		return dir == root
 	}
-	return root != "admin" || dir == root && target != "admin/client"
+	return true
 }

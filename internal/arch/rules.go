@@ -1,20 +1,21 @@
 package arch
 
-// Rules returns the rules of the house.
+// Rules returns all rules.
 func Rules() []Rule {
 	return []Rule{
-		{"packages", "a package appears when it has something to own, and the design says what", checkPackages},
-		{"layers", "arrows point down only and siblings do not know each other: declare an interface of one to three methods and let node pass it in", checkLayers},
-		{"pure", "what decides must be repeatable: now and randomness are arguments, results are values", checkPure},
-		{"libraries", "each protocol library has its importers, so that it can be replaced in one place", checkLibraries},
-		{"vars", "a package variable is shared state nobody owns; allowed are sentinels (errX, ErrX) made by errors.New or fmt.Errorf, var _ Interface = …, go:embed, and the version the linker stamps", checkVars},
-		{"later", "what is left for later is an issue, not a comment", checkLater},
-		{"sleep", "a test that sleeps is slow or flaky: use a synctest bubble or wait for the event", checkSleep},
-		{"instants", "an instant as a number goes back when somebody sets the clock, and what waits for it waits that long: keep the time.Time, or the time since another; numbers are for what leaves the process", checkInstants},
+		{"packages", "every package needs a declared place in the architecture", checkPackages},
+		{"layers", "imports must follow the table in layers.go; to use another component, declare a small interface and let node pass it in", checkLayers},
+		{"components", "each package under node must be constructed and tested alone; put what it needs in its Options", checkComponents},
+		{"pure", "decision logic must be deterministic, so it takes the time and randomness as arguments and returns values", checkPure},
+		{"libraries", "each third-party library is confined to a few packages, so that it is easy to replace", checkLibraries},
+		{"vars", "a package variable is shared state without an owner; only sentinel errors (errX, ErrX), var _ Interface = …, go:embed and the version set by the linker are allowed", checkVars},
+		{"later", "unfinished work belongs in the issue tracker, not in a comment", checkLater},
+		{"sleep", "a test that sleeps is slow or flaky; use a synctest bubble or wait for the event", checkSleep},
+		{"instants", "a timestamp stored as a number loses the monotonic clock, so it jumps when the system clock is set; use a time.Time or a duration unless the value leaves the process", checkInstants},
 		{"places", "the project must build on any machine", checkPlaces},
-		{"doc", "doc.go says what the package owns, what it must not import, and how data flows through", checkDoc},
-		{"dependencies", "who updates or replaces a module must know what it is there for", checkDependencies},
-		{"codes", "who sees a code of meridian status looks it up", checkCodes},
-		{"links", "who follows a link from a page or a message must arrive", checkLinks},
+		{"doc", "every package needs a doc.go that explains its purpose", checkDoc},
+		{"dependencies", "anyone who updates or replaces a module needs to know what it is used for", checkDependencies},
+		{"codes", "users must be able to look up every code that meridian status shows", checkCodes},
+		{"links", "links in pages and messages must not be broken", checkLinks},
 	}
 }

@@ -1,0 +1,72 @@
+package arch
+
+import (
+	"go/ast"
+	"path"
+	"slices"
+	"strings"
+)
+
+// underNode reports whether dir is a package below node.
+func underNode(dir string) bool { return strings.HasPrefix(dir, "node/") }
+
+// checkComponents checks that each package under node has tests, and that no struct in
+// node or below embeds the main type of another package under node. A main type is one
+// that a constructor (New, Open, NewX or OpenX) returns.
+func checkComponents(t *Tree) []Finding {
+	var out []Finding
+	for _, dir := range t.Dirs {
+		if underNode(dir) && !slices.ContainsFunc(t.Files, func(f *File) bool { return f.Dir == dir && f.Test }) {
+			out = append(out, Finding{Path: dir + "/", What: "the package has no tests"})
+		}
+	}
+	mains := mainTypes(t)
+	for _, f := range t.Product() {
+		if f.Dir != "node" && !underNode(f.Dir) {
+			continue
+		}
+		for _, field := range embeddedFields(f.AST) {
+			if name := selector(withoutPointer(field.Type)); mains[name] {
+				out = append(out, t.at(f, field.Pos(), "a struct embeds %s", name))
+			}
+		}
+	}
+	return out
+}
+
+// mainTypes returns the main types of the packages under node, as "package.Type".
+func mainTypes(t *Tree) map[string]bool {
+	out := map[string]bool{}
+	for f, decl := range decls(t.Product()) {
+		fn, ok := decl.(*ast.FuncDecl)
+		if !ok || !underNode(f.Dir) || fn.Recv != nil || fn.Type.Results == nil {
+			continue
+		}
+		result, named := withoutPointer(fn.Type.Results.List[0].Type).(*ast.Ident)
+		if named && (strings.HasPrefix(fn.Name.Name, "New") || strings.HasPrefix(fn.Name.Name, "Open")) {
+			out[path.Base(f.Dir)+"."+result.Name] = true
+		}
+	}
+	return out
+}
+
+// embeddedFields returns the embedded fields of all structs in a file.
+func embeddedFields(file *ast.File) (out []*ast.Field) {
+	for n := range ast.Preorder(file) {
+		if s, ok := n.(*ast.StructType); ok {
+			for _, field := range s.Fields.List {
+				if len(field.Names) == 0 {
+					out = append(out, field)
+				}
+			}
+		}
+	}
+	return out
+}
+
+func withoutPointer(e ast.Expr) ast.Expr {
+	if star, ok := e.(*ast.StarExpr); ok {
+		return star.X
+	}
+	return e
+}
