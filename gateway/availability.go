@@ -10,10 +10,10 @@ import (
 
 // State is the state of a gateway's location.
 type State struct {
-	Off   bool          // the location is disabled, by disableGateway or a drill
-	Bare  bool          // if Off, the reason is that the node has no plan to serve
-	Since time.Time     // if Off, when it was disabled, which also identifies the period
-	TTL   time.Duration // if Off, the largest TTL of the names that resolved to the location
+	Off    bool          // the location is disabled, by disableGateway or a drill
+	NoPlan bool          // if Off, the reason is that the node has no plan to serve
+	Since  time.Time     // if Off, when it was disabled, which also identifies the period
+	TTL    time.Duration // if Off, the largest TTL of the names that resolved to the location
 }
 
 // availability tracks whether the gateway wants clients. It determines the response on
@@ -86,7 +86,7 @@ func (a *availability) headerValue() string {
 		return ""
 	case s.leaving:
 		return "leaving"
-	case s.Bare:
+	case s.NoPlan:
 		return "no-plan"
 	}
 	return "disabled"

@@ -169,7 +169,7 @@ func (n *Node) applyFirstPlan() error {
 	if first.Generation == nil {
 		n.log.Info("node started without a plan")
 		if n.edge.Gateway() != nil {
-			n.edge.Gateway().Apply(gateway.State{Off: true, Bare: true, Since: n.group.Started()})
+			n.edge.Gateway().Apply(gateway.State{Off: true, NoPlan: true, Since: n.group.Started()})
 		}
 		return nil
 	}
