@@ -13,6 +13,8 @@ import (
 	"runtime/debug"
 	"sync/atomic"
 	"time"
+
+	"meridian/internal/loglimit"
 )
 
 // How long a call stream may be idle.
@@ -37,7 +39,7 @@ type callServer struct {
 	streams  *limiter[NodeID]
 	running  *limiter[NodeID]
 	bodies   atomic.Int64
-	oddities logLimiter
+	oddities loglimit.Limiter
 }
 
 func newCallServer(handlers map[string]Handler, logger *slog.Logger, m *streamMetrics) *callServer {
@@ -88,7 +90,7 @@ func (s *callServer) serve(accepting, working context.Context, conn net.Conn, fr
 
 func (s *callServer) malformed(from NodeID, err error) {
 	s.metrics.refuse("malformed")
-	if skipped, ok := s.oddities.allow(); ok {
+	if skipped, ok := s.oddities.Allow(1, time.Second); ok {
 		s.logger.Warn("peer stream closed", "node", string(from), "error", err, "lines_skipped", skipped)
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"meridian/internal/loglimit"
 )
 
 // ErrStopped is returned by a Cluster that is not running.
@@ -25,7 +27,7 @@ type Cluster struct {
 	transport *transport
 	gossip    *gossip
 	streams   *streams
-	refusals  logLimiter
+	refusals  loglimit.Limiter
 	foreign   atomic.Pointer[foreignNode] // the last one; nil: there was none
 
 	mu      sync.Mutex // serializes Start, Leave and Shutdown
@@ -122,7 +124,7 @@ func (c *Cluster) refused(path, from string, why error) {
 	if r == refusedKey {
 		c.foreign.Store(&foreignNode{from, time.Now()})
 	}
-	if skipped, ok := c.refusals.allow(); ok {
+	if skipped, ok := c.refusals.Allow(1, time.Second); ok {
 		c.o.Logger.Warn("gossip refused", "path", path, "reason", reason, "address", from, "lines_skipped", skipped)
 	}
 }

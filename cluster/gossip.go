@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"meridian/internal/loglimit"
 )
 
 // Pace of replication.
@@ -48,8 +50,8 @@ type gossip struct {
 
 	joinTried    atomic.Bool // the first round of joining is over
 	turn         []NodeID    // members to send a hello to, in a random order
-	refusals     logLimiter
-	joinFailures logLimiter
+	refusals     loglimit.Limiter
+	joinFailures loglimit.Limiter
 	address      func() string
 	call         func(ctx context.Context, to NodeID, method string, body []byte) ([]byte, error)
 }
@@ -230,7 +232,7 @@ func reasonOf(err error) string {
 // refuse counts what was refused and logs it, once a second at most.
 func (g *gossip) refuse(reason string, err error) {
 	g.metrics.refusedRecords.WithLabelValues(reason).Inc()
-	if skipped, ok := g.refusals.allow(); ok {
+	if skipped, ok := g.refusals.Allow(1, time.Second); ok {
 		g.o.Logger.Warn("gossip update rejected", "reason", reason, "error", err, "lines_skipped", skipped)
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"meridian/internal/loglimit"
 )
 
 // Timings of membership: timeouts that a link around the world meets, intervals
@@ -95,7 +97,7 @@ func libraryLog(to *slog.Logger) *log.Logger {
 	if !to.Enabled(context.Background(), slog.LevelError) {
 		return log.New(io.Discard, "", 0)
 	}
-	return log.New(&lines{to: to, spare: map[slog.Level]*logLimiter{
+	return log.New(&lines{to: to, spare: map[slog.Level]*loglimit.Limiter{
 		slog.LevelDebug: {}, slog.LevelInfo: {}, slog.LevelWarn: {}, slog.LevelError: {},
 	}}, "", 0)
 }
@@ -103,7 +105,7 @@ func libraryLog(to *slog.Logger) *log.Logger {
 // lines is the writer behind memberlist's log.
 type lines struct {
 	to    *slog.Logger
-	spare map[slog.Level]*logLimiter
+	spare map[slog.Level]*loglimit.Limiter
 }
 
 func (l *lines) Write(b []byte) (int, error) {
@@ -111,7 +113,7 @@ func (l *lines) Write(b []byte) (int, error) {
 	if !l.to.Enabled(context.Background(), level) {
 		return len(b), nil
 	}
-	if skipped, ok := l.spare[level].allow(); ok {
+	if skipped, ok := l.spare[level].Allow(1, time.Second); ok {
 		l.to.LogAttrs(context.Background(), level, "memberlist message", slog.String("text", text), slog.Int("lines_skipped", skipped))
 	}
 	return len(b), nil

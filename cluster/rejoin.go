@@ -142,7 +142,7 @@ func (g *gossip) joinFailed(address string, err error) {
 	if cause := errors.Unwrap(err); cause != nil { // memberlist returns a list of one, on several lines
 		err = cause
 	}
-	if skipped, ok := g.joinFailures.allow(); ok {
+	if skipped, ok := g.joinFailures.Allow(1, time.Second); ok {
 		g.o.Logger.Info("node join failed", "address", address, "error", err, "lines_skipped", skipped)
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"meridian/internal/loglimit"
 )
 
 // Errors of streams.
@@ -38,7 +40,7 @@ type streams struct {
 	relay      *relays
 	pool       *pool
 	metrics    *streamMetrics
-	refusals   logLimiter
+	refusals   loglimit.Limiter
 
 	running    sync.WaitGroup
 	stopAccept context.CancelFunc // no more connections, handshakes, requests
@@ -124,7 +126,7 @@ func (s *streams) accept(accepting, working context.Context) {
 		if accepting.Err() != nil || errors.Is(err, net.ErrClosed) {
 			return
 		}
-		if skipped, ok := s.refusals.allow(); ok {
+		if skipped, ok := s.refusals.Allow(1, time.Second); ok {
 			s.o.Logger.Warn("accepting peer connection failed", "error", err, "lines_skipped", skipped)
 		}
 		select {
@@ -177,7 +179,7 @@ func (s *streams) refuse(raw net.Conn, err error) {
 		reason = "untrusted"
 	}
 	s.metrics.refuse(reason)
-	if skipped, ok := s.refusals.allow(); ok {
+	if skipped, ok := s.refusals.Allow(1, time.Second); ok {
 		s.o.Logger.LogAttrs(context.Background(), slog.LevelWarn, "peer stream refused",
 			slog.String("address", raw.RemoteAddr().String()), slog.String("reason", reason), slog.Any("error", err), slog.Int("lines_skipped", skipped))
 	}

@@ -3,7 +3,6 @@ package dnsserver
 import (
 	"fmt"
 	"log/slog"
-	"sync"
 	"time"
 
 	"github.com/miekg/dns"
@@ -40,35 +39,10 @@ func (s *Server) logRefusal(peer Peer, signature *dns.TSIG, r *refusal, suppress
 // logUnverified logs a refused message that has no valid signature. Anyone can send
 // these, so the number of log lines is limited.
 func (s *Server) logUnverified(peer Peer, signature *dns.TSIG, r *refusal) {
-	if suppressed, ok := s.refusals.take(time.Now()); ok {
+	if suppressed, ok := s.refusals.Allow(logsPerMinute, time.Minute); ok {
 		s.logRefusal(peer, signature, r, suppressed)
 	}
 }
 
-// logsPerMinute is the size of a logBudget.
+// logsPerMinute limits the log lines about refused messages without a valid signature.
 const logsPerMinute = 30
-
-// logBudget limits how many lines are logged per minute. The zero value is ready to use.
-type logBudget struct {
-	mu         sync.Mutex
-	start      time.Time // of the current minute
-	used       int
-	suppressed int
-}
-
-// take reports whether a line may be logged, and how many were suppressed since
-// the previous one.
-func (b *logBudget) take(now time.Time) (suppressed int, ok bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if now.Sub(b.start) >= time.Minute {
-		b.start, b.used = now, 0
-	}
-	if b.used == logsPerMinute {
-		b.suppressed++
-		return 0, false
-	}
-	b.used++
-	suppressed, b.suppressed = b.suppressed, 0
-	return suppressed, true
-}

@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"meridian/internal/loglimit"
 	"meridian/internal/network/udp"
 )
 
@@ -29,7 +30,7 @@ type Server struct {
 	workers        atomic.Int64
 	lastPanic      atomic.Int64              // second of the last one logged
 	lastUnaccepted atomic.Pointer[time.Time] // last time a failure to accept was logged; nil: never
-	refusals       logBudget                 // for refused messages without a valid signature
+	refusals       loglimit.Limiter          // for refused messages without a valid signature
 	collector      *collector
 	stop           chan struct{}
 	updates        chan struct{} // one for each update that is being carried out

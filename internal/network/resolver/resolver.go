@@ -12,6 +12,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"meridian/internal/loglimit"
 	"meridian/internal/network/dnswire"
 )
 
@@ -21,18 +22,18 @@ const maxFlights = 256
 // Resolver looks names up and caches them. All methods may be called from any
 // number of goroutines.
 type Resolver struct {
-	opts    Options
-	rules   rules
-	client  Client
-	servers servers
-	conf    *resolvConf // nil with configured servers
-	metrics *metrics
-	log     *slog.Logger
-	quiet   quiet
-	flights chan struct{} // a slot for each lookup in progress
-	run     func(func(context.Context))
-	cancel  context.CancelFunc
-	tasks   sync.WaitGroup
+	opts      Options
+	rules     rules
+	client    Client
+	servers   servers
+	conf      *resolvConf // nil with configured servers
+	metrics   *metrics
+	log       *slog.Logger
+	changeLog loglimit.Limiter
+	flights   chan struct{} // a slot for each lookup in progress
+	run       func(func(context.Context))
+	cancel    context.CancelFunc
+	tasks     sync.WaitGroup
 
 	mu      sync.RWMutex
 	entries map[dnswire.Name]*entry

@@ -225,8 +225,12 @@ func (r *Resolver) notify(e *entry) {
 	}
 }
 
+// logsPerMinute limits the log lines about changed names. Clients may be able to
+// choose the names, and all names change together when the DNS servers fail.
+const logsPerMinute = 60
+
 func (r *Resolver) logChange(name dnswire.Name, a Answer) {
-	logged, skipped := r.quiet.take(time.Now())
+	skipped, logged := r.changeLog.Allow(logsPerMinute, time.Minute)
 	if skipped > 0 {
 		r.log.Warn("name change logs suppressed", "changes", skipped)
 	}

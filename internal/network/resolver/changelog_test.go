@@ -26,8 +26,8 @@ func TestChangesAreLoggedInBounds(t *testing.T) {
 		}
 		w := watch(t, r, newDiary(), names...)
 		synctest.Wait()
-		if got := strings.Count(out.String(), "without usable addresses"); got != mostLogged {
-			t.Errorf("got %d lines of 500 names, want %d", got, mostLogged)
+		if got := strings.Count(out.String(), "without usable addresses"); got != logsPerMinute {
+			t.Errorf("got %d lines of 500 names, want %d", got, logsPerMinute)
 		}
 		w.Close()
 		after(2 * time.Minute)
