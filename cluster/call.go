@@ -11,11 +11,11 @@ import (
 	"time"
 )
 
-// maxCallTime is how long a call may take, whatever its context allows.
+// maxCallTime is the upper limit on a call's duration, regardless of its context.
 const maxCallTime = 5 * time.Minute
 
-// call sends a request to another node and waits for its answer. It is sent a
-// second time, on a new stream, only if no byte of it was written to the first.
+// call sends a request to another node and waits for the response. It retries once on a
+// new stream, but only if no byte was written to the first.
 func (s *streams) call(ctx context.Context, to NodeID, method string, body []byte) ([]byte, error) {
 	if method == "" || len(method) > maxMethod {
 		return nil, fmt.Errorf("method %.80q: must be 1 to %d bytes long", method, maxMethod)
@@ -82,10 +82,10 @@ func (s *streams) use(ctx context.Context, c *callConn, to NodeID, r request) (a
 	return a, true, nil
 }
 
-// MaxBody is the most bytes of a call's request, and of its answer.
+// MaxBody is the maximum size of a request or response body, in bytes.
 const MaxBody = 16 << 20
 
-// maxMethod is the most bytes of a method's name.
+// maxMethod is the maximum length of a method name, in bytes.
 const maxMethod = 64
 
 // A request on a call stream is
@@ -150,7 +150,7 @@ func readRequestHead(from io.Reader) (r request, length int, err error) {
 	return r, length, nil
 }
 
-// answer is the answer of a call.
+// answer is the response to a call.
 type answer struct {
 	status byte
 	body   []byte
@@ -223,10 +223,10 @@ func transferTime(length int) time.Duration {
 // Kinds of a RemoteError.
 const (
 	RemoteFailed   = "failed"         // the handler returned an error
-	RemoteExpired  = "expired"        // the handler's time was over
+	RemoteExpired  = "expired"        // the handler timed out
 	RemotePanicked = "panicked"       // the handler has a bug, logged at that node
 	RemoteUnknown  = "unknown_method" // no handler
-	RemoteBusy     = "busy"           // too many calls there; nothing was done
+	RemoteBusy     = "busy"           // the node has too many calls in progress; the request was not executed
 	RemoteTooLarge = "too_large"      // the answer has more than 16 MiB
 )
 

@@ -14,9 +14,9 @@ const DigestSize = buckets * 8
 
 const buckets = 64
 
-// digest sums up a set of records, whatever their order: the keys fall into
-// buckets, and each bucket is the exclusive or of the checksums of its records.
-// An empty bucket is 0. Ages are not included.
+// digest is an order-independent summary of a set of records. Keys are hashed into
+// buckets, and each bucket is the XOR of its records' checksums, or 0 if it is empty.
+// Ages are not included.
 type digest [buckets]uint64
 
 // sumOf returns the first 8 bytes of a record's SHA-256.
@@ -54,7 +54,8 @@ func toggle[V any](d *digest, key string, hs []*held[V]) {
 	}
 }
 
-// Digest returns DigestSize bytes that are equal where the records are.
+// Digest returns DigestSize bytes, which are equal for ledgers that hold the same
+// records.
 func (l *Ledger[V]) Digest() []byte {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -65,11 +66,11 @@ func (l *Ledger[V]) Digest() []byte {
 	return b
 }
 
-// Delta returns messages of the records in the buckets where two digests
-// differ: at most limit bytes, but at least one message. Half of the room is
-// for the newest records, the rest for a run that starts elsewhere at each
-// call, so that repeated calls cover everything. For a malformed digest it
-// returns nothing.
+// Delta returns the records in the buckets that differ from the given digest, as
+// messages of at most limit bytes in total, but at least one message. Half of the space
+// goes to the newest records. The rest goes to a run that starts at a different record
+// on each call, so that repeated calls cover everything. A malformed digest yields
+// nothing.
 func (l *Ledger[V]) Delta(peer []byte, limit int) [][]byte {
 	theirs, ok := parseDigest(peer)
 	if !ok {
@@ -82,8 +83,8 @@ func (l *Ledger[V]) Delta(peer []byte, limit int) [][]byte {
 	if others > 0 || newest == len(all) {
 		return l.messages(all[:newest+others])
 	}
-	// The newest leave no room for any of the others: the one whose turn it is
-	// goes first.
+	// If the newest records leave no room for any other, send the next one in the rotation
+	// first.
 	if newest > 0 {
 		rotate(all, turn)
 	}

@@ -1,16 +1,17 @@
-// Package cluster connects the nodes of a service: it tracks members,
-// replicates records, and opens streams between nodes. It is independent of
-// DNS: the records are of opaque kinds, signed by the node that wrote them.
+// Package cluster connects the nodes of a service. It tracks membership, replicates
+// records and opens streams between nodes. It knows nothing about DNS: a record is an
+// opaque value, signed by the node that wrote it.
 //
 //	Ledger.Write ─► record ─► broadcast ┐
 //	digests, every second ─► deltas ────┴─► Ledger.Merge ─► Options.Changed     on every node
-//	Cluster.Pull ─► one node's deltas, on request ─► the same              on the caller
-//	Cluster.Call ─► TLS stream, both ends authenticated ─► Handler              from node to node
+//	Cluster.Pull ─► one node's deltas ─► Ledger.Merge ─► Options.Changed        on the caller
+//	Cluster.Call ─► mutually authenticated TLS stream ─► Handler                from node to node
 //
-// Membership (SWIM, by memberlist, which only this package imports) is a hint:
-// it gives addresses to connect to. It carries no metadata and decides nothing.
-// Its callbacks only put into bounded queues. All access to the network goes
-// through Options.Network, so that a whole cluster runs in a test's memory.
+// Membership uses the SWIM protocol as implemented by memberlist, which no other
+// package imports. It only supplies addresses to connect to; it carries no metadata,
+// and no decision depends on it. Memberlist's callbacks do nothing but append to
+// bounded queues. All network access goes through Options.Network, so tests can run a
+// whole cluster in memory.
 //
-// It imports tcp, and nothing else of this module.
+// The only package of this module that it imports is tcp.
 package cluster

@@ -31,11 +31,11 @@ type hello struct {
 // digests are the digests of a node's records.
 type digests struct {
 	from   NodeID
-	answer bool // send yours too
+	answer bool // asks the receiver to reply with its digests
 	all    []item
 }
 
-// item is a kind with something of that kind.
+// item is a record kind with a payload for that kind.
 type item struct {
 	kind Kind
 	body []byte
@@ -150,8 +150,8 @@ func sumUp(digest []byte) []byte {
 	return sum[:sumBytes]
 }
 
-// maxAge is what ages are clamped to: more than any lease, and far from the
-// end of time.Duration.
+// maxAge is the upper bound for ages. It exceeds any lease and is far from overflowing
+// time.Duration.
 const maxAge = 50 * 365 * 24 * time.Hour
 
 // appendMessage writes a record with its age in whole milliseconds. Rounding is

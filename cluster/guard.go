@@ -69,7 +69,7 @@ const (
 	readStep  = 16 << 10
 )
 
-// refusal is why something was refused; its text is a metric's label.
+// refusal is the reason for rejecting gossip traffic. It is used as a metric label.
 type refusal string
 
 func (r refusal) Error() string { return "refused: " + string(r) }
@@ -81,13 +81,13 @@ const (
 	refusedSize       refusal = "size"       // too long, or too short
 	refusedCompressed refusal = "compressed" // its size when unpacked is unknown
 	refusedMalformed  refusal = "malformed"
-	refusedFlood      refusal = "flood" // too much at once
+	refusedFlood      refusal = "flood" // too much concurrent traffic
 )
 
-// guard checks everything before memberlist reads it, and refuses what is not
-// from the cluster or declares wrong lengths. Without it, memberlist would
-// unpack data that grows a thousandfold, allocate whatever a header declares,
-// and crash on an empty encrypted text.
+// guard validates all traffic before memberlist reads it, and rejects messages that
+// come from outside the cluster or declare incorrect lengths. Without it, memberlist
+// would decompress data that expands a thousandfold, allocate as much memory as a
+// header declares, and crash on an empty ciphertext.
 type guard struct {
 	label string
 	keys  *KeyRing
@@ -231,9 +231,9 @@ func pushPull(b []byte) bool {
 	return h.UserStateLen == uint(len(rest))
 }
 
-// readStream reads a whole stream and returns it unchanged. Memory grows with
-// what arrives, not with what is declared, and is charged to grow, which may
-// refuse.
+// readStream reads a whole stream and returns it unchanged. Memory is allocated as data
+// arrives, regardless of the declared length, and is charged to grow, which may deny
+// it.
 func (g *guard) readStream(r io.Reader, labelled bool, grow func(int) bool) ([]byte, error) {
 	front := 5 // the sealed mark and a length
 	if labelled {

@@ -58,7 +58,7 @@ func (p *tlsProof) config(protocols []string, verify func(ed25519.PublicKey) err
 		MinVersion:             tls.VersionTLS13,
 		Certificates:           []tls.Certificate{p.certificate},
 		ClientAuth:             tls.RequireAnyClientCert,
-		InsecureSkipVerify:     true, // VerifyConnection does it: a key is expected, not a chain
+		InsecureSkipVerify:     true, // VerifyConnection checks the key; there is no chain to verify
 		SessionTicketsDisabled: true,
 		NextProtos:             protocols,
 		VerifyConnection: func(state tls.ConnectionState) error {

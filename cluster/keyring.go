@@ -22,10 +22,9 @@ var (
 	ErrManyKeys   = errors.New("too many gossip keys")
 )
 
-// KeyRing holds the keys of gossip. A rotation adds the new key at all nodes,
-// then uses it at all nodes, then removes the old one at all nodes. Before each
-// step, the caller has to check that every registered node has done the one
-// before.
+// KeyRing holds the gossip keys. A rotation has three steps: add the new key, make it
+// the primary key, and remove the old key. Before each step, the caller must check that
+// every registered node has completed the previous one.
 type KeyRing struct {
 	mu   sync.Mutex               // serializes changes
 	keys atomic.Pointer[[]sealer] // the first encrypts; never empty

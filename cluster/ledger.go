@@ -30,21 +30,22 @@ const (
 // change: its lease then ends earlier.
 const minAgeChange = time.Second
 
-// Ledger is a State of signed records: of each key those that no other
-// displaces. The functions of its record type are called with its lock held, except
-// Parse and Trusted: Displaces and Lifetime must be quick and call nothing.
+// Ledger is a State of signed records. For each key, it holds the records that no other
+// record displaces. The functions of its RecordType, except Parse and Trusted, are
+// called with the lock held, so Displaces and Lifetime must be fast and must not call
+// other code.
 type Ledger[V any] struct {
 	label      string
 	recordType RecordType[V]
-	epoch      time.Time // what born is counted from; only its monotonic reading matters
-	most       int       // bytes of all records
+	epoch      time.Time // origin for born; only its monotonic reading matters
+	most       int       // limit on the total size of all records, in bytes
 
 	mu      sync.RWMutex
 	keys    map[string][]*held[V]
 	expired map[uint64]time.Duration // checksums of records that Expire has dropped, and when, since epoch
 	digest  digest
 	bytes   int
-	turn    uint64 // of Delta, so that successive ones begin elsewhere
+	turn    uint64 // counts Delta calls, so that each starts at a different record
 }
 
 // held is a record in the ledger. Of its fields only born changes.
@@ -267,10 +268,10 @@ func (l *Ledger[V]) Recheck() (dropped int) {
 	return l.drop(func(h *held[V]) bool { return bad[string(h.record.Author)] })
 }
 
-// expiredMemory is how long a ledger remembers what it has dropped because it
-// had expired: longer than the ages of one record at two nodes differ. Otherwise
-// those where it is younger would send it to the others again, and it would get
-// a little younger with each message, without end.
+// expiredMemory is how long a ledger remembers the records that it dropped as expired.
+// It must exceed the difference between a record's ages on any two nodes. Otherwise, a
+// node with a younger copy would resend the record, and since it gets slightly younger
+// with each transfer, it would never expire.
 const expiredMemory = time.Hour
 
 // Expire drops the records that have expired and reports whether there were any.
@@ -291,9 +292,9 @@ func (l *Ledger[V]) Expire() (changed bool) {
 	}) > 0
 }
 
-// over reports whether the lifetime of a record is over. None is before the
-// ledger itself has existed for a tenth of it: nodes that were all down for
-// long find each other by what their disks hold.
+// over reports whether a record has expired. No record expires until the ledger has
+// existed for a tenth of the record's lifetime, so that nodes can find each other from
+// their stored records after a long outage of the whole cluster.
 func (l *Ledger[V]) over(h *held[V]) bool {
 	if l.recordType.Lifetime == nil {
 		return false
@@ -331,8 +332,8 @@ func (l *Ledger[V]) authors() []string {
 	return out
 }
 
-// Entries returns what is held, by key, then author, then version, with ages
-// as of now. The records are shared and must not be changed.
+// Entries returns all records with their current ages, sorted by key, author and
+// version. The records are shared and must not be modified.
 func (l *Ledger[V]) Entries() []Entry[V] {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -347,7 +348,7 @@ func (l *Ledger[V]) Entries() []Entry[V] {
 	return out
 }
 
-// Of returns what is held of one key, by author, then version.
+// Of returns the records of one key, sorted by author and version.
 func (l *Ledger[V]) Of(key string) []Entry[V] {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -447,16 +448,16 @@ func (l *Ledger[V]) importOne(message []byte, since time.Duration) error {
 	return err
 }
 
-// State is something replicated: a set of records that becomes the same on
-// every node, whatever the order in which they arrive. Its methods may be
-// called by many goroutines at once. Ledger implements it.
+// State is a replicated set of records that converges on every node, regardless of the
+// order in which the records arrive. Implementations must be safe for concurrent use.
+// Ledger implements it.
 //
-// Nodes exchange messages: a record with its age. Digest sums up the records in
-// a few hundred bytes. Delta returns messages that the owner of a digest may
-// lack, at most limit bytes in all but at least one message; none if both are
-// equal. Merge adds one and reports whether anything changed; after an error
-// nothing has changed. Expire drops what has expired and reports whether there
-// was any; it is called every second.
+// Nodes exchange messages, each of which is a record with its age. Digest summarizes
+// the records in a few hundred bytes. Delta returns the messages that the owner of a
+// digest may be missing: at most limit bytes in total, but at least one message unless
+// the digests are equal. Merge adds one message and reports whether anything changed;
+// on error, nothing has. Expire is called every second. It drops expired records and
+// reports whether there were any.
 type State interface {
 	Digest() []byte
 	Delta(digest []byte, limit int) [][]byte

@@ -22,7 +22,8 @@ type Member struct {
 	RTT     time.Duration // of the last probe answered; 0: none yet
 }
 
-// MemberState is what gossip knows of a node; empty if it has not met it.
+// MemberState is a node's state according to gossip. It is empty for a node that gossip
+// has never seen.
 type MemberState string
 
 // States of a member.
@@ -67,7 +68,7 @@ type member struct {
 	since time.Time
 	rtt   time.Duration
 
-	suspected, proved uint32 // greatest incarnations of suspicion and life that this node passed on
+	suspected, proved uint32 // highest incarnation numbers in the suspect and alive messages that this node forwarded
 
 	packetFrom, packetTo time.Time // when a packet of theirs last arrived here, and one of ours there
 }
@@ -76,7 +77,7 @@ func newMembers(self NodeID) *members {
 	return &members{self: self, all: map[NodeID]*member{}}
 }
 
-// NotifyAlive is memberlist.AliveDelegate's. It decides which nodes may be
+// NotifyAlive implements memberlist.AliveDelegate. It decides which nodes may be
 // members.
 func (m *members) NotifyAlive(n *memberlist.Node) error {
 	if _, err := ParseNodeID(n.Name); err != nil {
@@ -106,14 +107,14 @@ func (m *members) dropOldest() bool {
 	return oldest != ""
 }
 
-// NotifyJoin is memberlist.EventDelegate's.
+// NotifyJoin implements memberlist.EventDelegate.
 func (m *members) NotifyJoin(n *memberlist.Node) { m.set(n, Alive) }
 
-// NotifyUpdate is memberlist.EventDelegate's. There is nothing to update.
+// NotifyUpdate implements memberlist.EventDelegate. There is nothing to update.
 func (m *members) NotifyUpdate(*memberlist.Node) {}
 
-// NotifyLeave is memberlist.EventDelegate's. Whether the member failed or left
-// shows in the message that is passed on.
+// NotifyLeave implements memberlist.EventDelegate. The forwarded message shows whether
+// the member failed or left.
 func (m *members) NotifyLeave(n *memberlist.Node) { m.set(n, Dead) }
 
 func (m *members) set(n *memberlist.Node, state MemberState) {
@@ -133,10 +134,10 @@ func (m *members) set(n *memberlist.Node, state MemberState) {
 	e.node, e.state, e.since = *n, state, time.Now()
 }
 
-// AckPayload is memberlist.PingDelegate's.
+// AckPayload implements memberlist.PingDelegate.
 func (m *members) AckPayload() []byte { return nil }
 
-// NotifyPingComplete is memberlist.PingDelegate's.
+// NotifyPingComplete implements memberlist.PingDelegate.
 func (m *members) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, _ []byte) {
 	m.with(NodeID(n.Name), func(e *member) { e.rtt = rtt })
 }
@@ -150,10 +151,10 @@ func (m *members) with(id NodeID, change func(*member)) {
 	}
 }
 
-// sent sees the messages of memberlist that this node sends. It passes on every
-// change that it accepts, which is the only sign of a suspicion. Sometimes its
-// queue loses one (two messages of one length, when it runs empty), so signs of
-// life are taken from received messages too, and every suspicion expires.
+// sent observes the memberlist messages that this node sends. Memberlist forwards every
+// change that it accepts, and this is the only way to detect a suspicion. Its queue
+// occasionally loses a message (when it runs empty with two messages of equal length),
+// so alive messages are also taken from received traffic, and every suspicion expires.
 func (m *members) sent(kind byte, body []byte) {
 	switch kind {
 	case wireSuspect:

@@ -105,14 +105,14 @@ func newView(g *gossip) *view {
 	}
 }
 
-// Describe is prometheus.Collector's.
+// Describe implements prometheus.Collector.
 func (v *view) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{v.members, v.broken, v.awareness, v.suspicions, v.failures, v.depth, v.limit, v.dropped} {
 		ch <- d
 	}
 }
 
-// Collect is prometheus.Collector's.
+// Collect implements prometheus.Collector.
 func (v *view) Collect(ch chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, n int, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, float64(n), labels...)

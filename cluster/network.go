@@ -15,9 +15,9 @@ type Network interface {
 	Dial(ctx context.Context, addr string) (net.Conn, error)
 }
 
-// patience is how long a stream may be without an acknowledgement, so that
-// callers do not wait long for a node that has lost its power or its network. A
-// node that acknowledges but reads nothing is not cut off: an upload may pause.
+// patience is how long data on a stream may remain unacknowledged, so that callers
+// quickly notice a node that has lost power or connectivity. A node that acknowledges
+// data but does not read it stays connected, because an upload may pause.
 const patience = 5 * time.Second
 
 // Machine is the machine's own network, for callers that wrap it.

@@ -19,27 +19,27 @@ type Peer struct {
 	Gossip, Streams string // host:port; empty: unknown
 }
 
-// Handler answers a Call. What it returns belongs to the caller.
+// Handler handles a Call. The caller takes ownership of the returned bytes.
 type Handler func(ctx context.Context, from NodeID, body []byte) ([]byte, error)
 
-// Options are a Cluster's.
+// Options configure a Cluster.
 type Options struct {
 	Label    string    // the cluster's name, 1 .. 255 bytes; nodes of other labels are refused
 	Identity *Identity // identity of this node
 	Name     string    // name of this node
 
-	Bind      string   // gossip, UDP and TCP, ip:port; port 0: any that is free
-	Advertise string   // address at which others reach Bind, ip:port; empty: the bound one
+	Bind      string   // gossip listen address for UDP and TCP, ip:port; port 0 picks a free port
+	Advertise string   // address at which other nodes reach Bind, ip:port; defaults to the bound address
 	Join      []string // gossip addresses to keep trying, host:port; a name is looked up each time
 
 	// Keys encrypt gossip, 16, 24 or 32 bytes each; the first is used, all are
 	// accepted. At least one is required, at most 8 are kept.
 	Keys [][]byte
 
-	Streams string  // where calls and relays are listened for, ip:port
-	Network Network // nil: the machine's own
+	Streams string  // listen address for calls and relays, ip:port
+	Network Network // defaults to the host's network
 
-	States map[Kind]State // what is replicated; at most 16 kinds
+	States map[Kind]State // replicated states; at most 16 kinds
 
 	// Proved are kinds whose records are accepted only over peer streams, from
 	// nodes that Trusted accepts. Anyone with a gossip key can send any record
@@ -50,12 +50,12 @@ type Options struct {
 	// several changes may be one call. It may be nil.
 	Changed func(Kind)
 
-	Trusted  func(ed25519.PublicKey) error // which nodes may open streams to this one; nil: any
-	Roster   func() []Peer                 // registered nodes, with or without this one; nil: none
+	Trusted  func(ed25519.PublicKey) error // decides which nodes may open streams to this one; nil allows all
+	Roster   func() []Peer                 // returns the registered nodes, with or without this one; may be nil
 	Handlers map[string]Handler            // by method
 
-	Logger     *slog.Logger          // nil: none
-	Registerer prometheus.Registerer // nil: no metrics
+	Logger     *slog.Logger          // nil disables logging
+	Registerer prometheus.Registerer // nil disables metrics
 }
 
 const (
@@ -109,7 +109,7 @@ func (o *Options) checkAdvertise() error {
 	return nil
 }
 
-// withDefaults fills in what may be left out.
+// withDefaults fills in default values.
 func (o Options) withDefaults() Options {
 	if o.Network == nil {
 		o.Network = machine{}

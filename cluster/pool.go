@@ -13,12 +13,12 @@ import (
 
 // Limits of the streams to one node.
 const (
-	maxCallsEach = 64 // at once; more wait
+	maxCallsEach = 64 // concurrent calls; further calls wait
 	maxIdle      = 4
 	idleTime     = 60 * time.Second
 )
 
-// pool keeps call streams to other nodes.
+// pool is a connection pool for calls to other nodes.
 type pool struct {
 	dial    func(ctx context.Context, to NodeID) (net.Conn, error)
 	readers sync.WaitGroup
@@ -29,10 +29,10 @@ type pool struct {
 	open   map[*callConn]struct{}
 }
 
-// peerStreams are those to one node.
+// peerStreams holds the call streams to one node.
 type peerStreams struct {
-	slots chan struct{} // one for each call that runs
-	idle  []*callConn   // the one used last is the last
+	slots chan struct{} // semaphore for in-flight calls
+	idle  []*callConn   // most recently used last
 }
 
 func newPool(dial func(ctx context.Context, to NodeID) (net.Conn, error)) *pool {
@@ -97,7 +97,7 @@ func (p *pool) fresh(ctx context.Context, to NodeID) (*callConn, error) {
 	return c, nil
 }
 
-// adopt starts to read from a stream; false: the pool is closed.
+// adopt starts reading from a stream. It returns false if the pool is closed.
 func (p *pool) adopt(c *callConn, to NodeID) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -164,7 +164,7 @@ type callConn struct {
 	reason error         // why, once broken is closed
 
 	mu      sync.Mutex
-	waiting chan answer // for the answer of the running call; nil: no call runs
+	waiting chan answer // receives the response to the in-flight call; nil if there is none
 }
 
 func newCallConn(conn net.Conn) *callConn {

@@ -6,17 +6,16 @@ import (
 	"slices"
 )
 
-// callPull is the method by which a node requests the records that it lacks. The
-// request holds its digests, and the response the records.
+// callPull is the method with which a node requests the records that it is missing. The
+// request holds its digests, and the response holds the records.
 const callPull = "cluster.pull"
 
 // pullBytes limits the records in one response. Gossip delivers the rest.
 const pullBytes = MaxBody / 2
 
-// Pull fetches the records that another node has and this node lacks, of the
-// given kinds or, if none are given, of all kinds. Unlike gossip it tells the
-// caller when that is done: it returns nil after Options.Changed has returned
-// for everything that was merged.
+// Pull fetches the records that another node has and this node is missing. If no kinds
+// are given, it fetches all kinds. Unlike gossip, it is synchronous: it returns nil
+// after Options.Changed has returned for everything that was merged.
 func (c *Cluster) Pull(ctx context.Context, from NodeID, kinds ...Kind) error {
 	g := c.gossip
 	if len(kinds) == 0 {

@@ -10,8 +10,8 @@ import (
 // Limits of send queues.
 const (
 	sendQueueBytes = 1 << 20 // for one member
-	maxSendQueues  = 256     // members at once
-	maxSending     = 8       // streams at once
+	maxSendQueues  = 256     // members with a queue
+	maxSending     = 8       // concurrent streams
 )
 
 // sendQueues send envelopes to members by streams, one at a time to each. An
@@ -25,7 +25,7 @@ type sendQueues struct {
 	closed  bool
 	dropped int
 
-	sending chan struct{} // one place for each stream
+	sending chan struct{} // semaphore for streams
 	wg      sync.WaitGroup
 }
 
@@ -143,15 +143,14 @@ func (c *sendQueues) close() {
 // Limits of a broadcast queue.
 const (
 	maxBroadcasts = 1024
-	maxPacketed   = 1300 // bytes of a message that packets carry
+	maxPacketed   = 1300 // largest message that fits in a packet, in bytes
 	retransmits   = 4    // times the decimal digits of the number of members
 	itemFront     = 1 + 1 + maxKind + 5
 )
 
-// broadcastQueue keeps records that packets carry until each has been sent
-// often enough to have reached all members, most likely. A newer record of the
-// same author and key takes its predecessor's place; when it is full the oldest
-// goes.
+// broadcastQueue holds records until each has been sent in enough packets to have
+// reached all members with high probability. A newer record with the same author and
+// key replaces the older one. When the queue is full, the oldest record is dropped.
 type broadcastQueue struct {
 	mu      sync.Mutex
 	waiting []*broadcast // oldest first

@@ -22,7 +22,7 @@ const (
 // replaces it.
 type Record struct {
 	Kind    Kind
-	Key     string // what it is about; not empty, at most 255 bytes
+	Key     string // the record's subject; 1 to 255 bytes
 	Version Version
 	Author  ed25519.PublicKey
 	Body    []byte
@@ -32,7 +32,8 @@ type Record struct {
 	Age time.Duration
 }
 
-// Version orders what one author writes under one key: (boot, n), (term, seq).
+// Version orders one author's records under one key. Examples are (boot, n) and (term,
+// seq).
 type Version struct{ Major, Minor uint64 }
 
 // Less reports whether v is older than o.
@@ -83,7 +84,7 @@ func (r *Record) append(b []byte) []byte {
 	return append(b, r.Body...)
 }
 
-// signed is what a signature is over.
+// signed returns the bytes that the signature covers.
 func signed(label string, raw []byte) []byte {
 	b := append([]byte("meridian record\x00"), byte(len(label)))
 	b = append(b, label...)
@@ -150,17 +151,18 @@ type RecordType[V any] struct {
 	// displaced are kept.
 	Displaces func(a, b V) bool
 
-	// Trusted returns an error for authors whose records are refused (nil: none
-	// are).
+	// Trusted returns an error for authors whose records must be rejected. If it is nil,
+	// all authors are trusted.
 	Trusted func(ed25519.PublicKey) error
 
-	// Lifetime returns how long after it was written a record expires; 0: never
-	// (nil: none does). Expired records are dropped, and not accepted.
+	// Lifetime returns how long after its creation a record expires, or 0 if it never does.
+	// If Lifetime is nil, no record expires. Expired records are dropped and are not
+	// accepted again.
 	Lifetime func(V) time.Duration
 
-	MaxKeys   int // most keys; 0: 65536
-	MaxPerKey int // most records of one key; 0: 256
-	MaxBytes  int // of all records; 0: 64 MiB
+	MaxKeys   int // maximum number of keys; default 65536
+	MaxPerKey int // maximum number of records per key; default 256
+	MaxBytes  int // maximum total size; default 64 MiB
 }
 
 // Entry is a record as a Ledger holds it.
@@ -170,5 +172,5 @@ type Entry[V any] struct {
 	raw    []byte
 }
 
-// Message returns the record as it travels, for a Ledger to Merge.
+// Message returns the record in its wire format, as Ledger.Merge accepts it.
 func (e Entry[V]) Message() []byte { return appendMessage(nil, e.Record.Age, e.raw) }

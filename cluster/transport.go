@@ -205,13 +205,13 @@ func (t *transport) admit(g *inboundStream) {
 	}
 }
 
-// FinalAdvertiseAddr is memberlist.Transport's.
+// FinalAdvertiseAddr implements memberlist.Transport.
 func (t *transport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
 	return t.advertise.Addr().AsSlice(), int(t.advertise.Port()), nil
 }
 
-// WriteTo is memberlist.Transport's. Errors are returned unchanged: memberlist
-// uses them to distinguish a failed peer from a local failure.
+// WriteTo implements memberlist.Transport. Errors are returned unchanged, because
+// memberlist uses them to distinguish a failed peer from a local failure.
 func (t *transport) WriteTo(b []byte, addr string) (time.Time, error) {
 	at, err := netip.ParseAddrPort(addr)
 	if err != nil {
@@ -225,13 +225,13 @@ func (t *transport) WriteTo(b []byte, addr string) (time.Time, error) {
 	return now, err
 }
 
-// WriteToAddress is memberlist.NodeAwareTransport's.
+// WriteToAddress implements memberlist.NodeAwareTransport.
 func (t *transport) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
 	return t.WriteTo(b, a.Addr)
 }
 
-// DialTimeout is memberlist.Transport's. The connection has a deadline from the
-// start: memberlist writes messages without one.
+// DialTimeout implements memberlist.Transport. It sets a deadline on the connection,
+// because memberlist writes messages without one.
 func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
@@ -256,15 +256,15 @@ func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, e
 	return d, nil
 }
 
-// DialAddressTimeout is memberlist.NodeAwareTransport's.
+// DialAddressTimeout implements memberlist.NodeAwareTransport.
 func (t *transport) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
 	return t.DialTimeout(a.Addr, timeout)
 }
 
-// PacketCh is memberlist.Transport's. It is never closed.
+// PacketCh implements memberlist.Transport. The channel is never closed.
 func (t *transport) PacketCh() <-chan *memberlist.Packet { return t.packetCh }
 
-// StreamCh is memberlist.Transport's. It is never closed.
+// StreamCh implements memberlist.Transport. The channel is never closed.
 func (t *transport) StreamCh() <-chan net.Conn { return t.streamCh }
 
 // Shutdown closes everything and waits for the readers.

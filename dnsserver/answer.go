@@ -15,17 +15,17 @@ import (
 type answer struct {
 	name  *rrset    // CNAME
 	addrs [2]*rrset // by routing.Family
-	lasts Lifetime  // of the addresses; nil: the profile's TTL applies
+	lasts Lifetime  // of the addresses; nil if the profile's TTL applies
 	https *binding
 	from  routing.AnswerSet
 }
 
-// answersPage is the number of answers in a page: adding one copies a page at
-// most.
+// answersPage is the number of answers per page. Adding an answer copies at most one
+// page.
 const answersPage = 256
 
-// answers are all answers, by SetID. Those of a View are never changed; the
-// next View shares all pages but the last.
+// answers holds all packed answers, indexed by SetID. A View's answers are immutable,
+// and the next View shares all pages except the last.
 type answers [][]answer
 
 func (a answers) at(id routing.SetID) *answer { return &a[id/answersPage][id%answersPage] }
@@ -46,7 +46,7 @@ func (v *View) addAnswers() error {
 	known := v.answers.len()
 	v.answers = slices.Clone(v.answers)
 	if last := len(v.answers) - 1; last >= 0 {
-		v.answers[last] = slices.Clip(v.answers[last]) // appending copies: it may be another View's
+		v.answers[last] = slices.Clip(v.answers[last]) // force append to copy, because another View may share the page
 	}
 	for id := known; id < snapshot.Sets(); id++ {
 		a, err := newAnswer(snapshot.Set(routing.SetID(id)), &v.content)
@@ -87,8 +87,8 @@ func newAnswer(set routing.AnswerSet, c *Content) (answer, error) {
 	return a, nil
 }
 
-// ttl returns the time to live of a profile's answer to a query of a type; that
-// of an HTTPS record bounds its hints of both families.
+// ttl returns the TTL of a profile's answer for a query type. The TTL of an HTTPS
+// record covers the address hints of both families.
 func (a *answer) ttl(profile uint32, rrtype uint16, now time.Time) uint32 {
 	if a.lasts == nil {
 		return profile

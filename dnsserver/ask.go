@@ -13,12 +13,11 @@ import (
 	"meridian/routing"
 )
 
-// Question is a query that is answered without sockets and without being
-// counted.
+// Question is a query that is answered in memory and is not counted in the metrics.
 type Question struct {
 	Name     dnswire.Name
 	Type     uint16
-	Client   netip.Prefix // EDNS client subnet; the zero Prefix: none is sent
+	Client   netip.Prefix // EDNS client subnet; the zero Prefix sends none
 	Resolver netip.Addr   // sender of the query; unmapped
 	Draw     uint64       // random number for the decision
 }
@@ -28,7 +27,7 @@ type Reply struct {
 	Rcode   string
 	Answers []ReplyRecord
 	Scope   uint8 // ECS SCOPE PREFIX-LENGTH
-	Decided bool  // a profile decided, by Query
+	Decided bool  // the answer came from a profile; Query is the routing input
 	Query   routing.Query
 }
 
@@ -40,9 +39,8 @@ type ReplyRecord struct {
 	Data string // in presentation form
 }
 
-// Ask answers a question exactly as a server would over TCP: with the same
-// steps and the same octets. It never explores, so that it gives the client's usual
-// answer.
+// Ask answers a question exactly as the server would over TCP, with the same steps and
+// the same bytes. Exploration is disabled, so the result is the client's usual answer.
 func (v *View) Ask(q Question) (Reply, error) {
 	msg, err := q.pack()
 	if err != nil {

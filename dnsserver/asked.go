@@ -9,17 +9,17 @@ import (
 	"meridian/routing"
 )
 
-// Asked is how many queries for a profile came from a network, as far as a sample
-// shows.
+// Asked is the estimated number of queries that a network sent for a profile, based on
+// a sample.
 type Asked struct {
 	Profile routing.ProfileName
 	Client  routing.Client // a /24 or /48, or shorter; Bits is 0 for the network of a resolver that sent no client subnet
 	Queries float64
 }
 
-// A sample has a random part of the queries of one period and of the one before:
-// each query of a period has the same chance to be in it, however many there are
-// (Vitter's algorithm R). It holds networks, never whole addresses.
+// sample is a uniform random sample of the queries in the current and the previous
+// period (reservoir sampling, Vitter's algorithm R). It stores networks, never full
+// addresses.
 type sample struct {
 	seen atomic.Uint64 // queries of this period
 
@@ -28,7 +28,8 @@ type sample struct {
 	before period
 }
 
-// period is a part of a sample. Queries without a profile are not there yet.
+// period holds the sampled queries of one period. Entries without a profile are unused
+// slots.
 type period struct {
 	since time.Time
 	seen  uint64 // in the period before
@@ -36,7 +37,7 @@ type period struct {
 }
 
 const (
-	// sampled is how many queries of a period one socket keeps.
+	// sampled is the number of queries that one socket stores per period.
 	sampled = 2048
 	// A period ends after shortPeriod or, with fewer queries than that, after
 	// longPeriod.
@@ -48,7 +49,8 @@ func newSample() *sample {
 	return &sample{now: period{kept: make([]Asked, sampled)}, before: period{kept: make([]Asked, sampled)}}
 }
 
-// note counts a query, and seldom keeps it: the more there have been, the less.
+// note counts a query and adds it to the sample with a probability that falls as the
+// count grows.
 func (s *sample) note(x *exchange) {
 	n := s.seen.Add(1)
 	at := n - 1
@@ -75,7 +77,7 @@ func (s *sample) keep(at uint64, x *exchange) {
 	s.now.kept[at] = Asked{Profile: x.view.plan().Profiles[x.question.Profile].Name, Client: network(x.question.Client)}
 }
 
-// network returns the network of a client in which routing treats all alike.
+// network returns the client's network, within which routing treats all clients alike.
 func network(c routing.Client) routing.Client {
 	length := 48
 	if c.Addr.Is4() {
@@ -88,7 +90,7 @@ func network(c routing.Client) routing.Client {
 	return routing.Client{Addr: p.Addr(), Bits: min(c.Bits, uint8(length))}
 }
 
-// read appends what is known of both periods.
+// read appends the sampled queries of both periods.
 func (s *sample) read(all []Asked) (out []Asked, since time.Time, queries uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -113,8 +115,8 @@ func (s *sample) read(all []Asked) (out []Asked, since time.Time, queries uint64
 	return all, since, queries
 }
 
-// Asked returns who has sent queries for profiles in the last hours, and how many
-// there were since when.
+// Asked returns the networks that queried profiles in the last few hours, the total
+// number of queries, and the start of that time span.
 func (s *Server) Asked() (all []Asked, since time.Time, queries uint64) {
 	for _, c := range s.allCounters() {
 		var from time.Time

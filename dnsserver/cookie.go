@@ -27,8 +27,8 @@ const (
 	cookieRenew  = 1800
 )
 
-// cookieHash computes the hash of a cookie whose client part, version, reserved
-// octets and time stand in cookie[:16] (RFC 9018 §4.4).
+// cookieHash computes a cookie's hash. cookie[:16] holds the client cookie, version,
+// reserved bytes and timestamp (RFC 9018 §4.4).
 func cookieHash(secret *CookieSecret, cookie []byte, client netip.Addr) uint64 {
 	input := append(make([]byte, 0, 16+16), cookie[:16]...)
 	input, _ = client.WithZone("").AppendBinary(input) // never fails
@@ -44,9 +44,9 @@ func (s *CookieSecrets) makeCookie(clientPart []byte, client netip.Addr, now uin
 	return cookie
 }
 
-// check reports whether option, the data of a cookie option, has a server
-// cookie of ours for this client that is neither too old nor from the future,
-// and whether it is recent enough to stay in use.
+// check reports whether the cookie option data contains a valid server cookie for this
+// client, neither expired nor from the future, and whether that cookie is recent enough
+// to reuse.
 func (s *CookieSecrets) check(option []byte, client netip.Addr, now uint32) (valid, fresh bool) {
 	if len(option) != cookieSize || option[8] != 1 {
 		return false, false

@@ -8,7 +8,7 @@ import (
 	"meridian/routing"
 )
 
-// dropReason is why a query had no reply.
+// dropReason is the reason for dropping a query without a reply.
 type dropReason uint8
 
 const (
@@ -21,7 +21,7 @@ func (r dropReason) String() string {
 	return [...]string{"unreadable", "rate_limit"}[r]
 }
 
-// limitAction is what happened to a reply over the rate limit.
+// limitAction is the action taken on a reply that exceeded the rate limit.
 type limitAction uint8
 
 const (
@@ -40,9 +40,9 @@ const (
 	closeClient   closeReason = iota // the client closed it, or it was interrupted
 	closeIdle                        // no query arrived in time
 	closeEvicted                     // closed to make room for another
-	closeQueries                     // reached its number of queries
+	closeQueries                     // reached the query limit
 	closeUnread                      // the client did not read its replies
-	closeShutdown                    // the server stops
+	closeShutdown                    // the server is shutting down
 	closeReasons
 )
 
@@ -85,8 +85,8 @@ func rcodeSlot(code rcode) int {
 	return int(code)
 }
 
-// counters are the numbers of one worker, or of all workers of TCP. One writer
-// at a time keeps them cheap; a scrape reads them while they change.
+// counters holds the statistics of one UDP worker or of all TCP workers. Updates are
+// cheap because there is little contention, and a scrape reads them concurrently.
 type counters struct {
 	typeIndex [lowTypeSlots]uint8
 	queries   [2][typeSlots][rcodeSlots]atomic.Uint64 // by Transport
@@ -99,7 +99,7 @@ type counters struct {
 	truncated atomic.Uint64
 	panics    atomic.Uint64
 	octets    [2]atomic.Uint64 // of replies, by Transport
-	asked     *sample          // nil: none is kept
+	asked     *sample          // nil if queries are not sampled
 }
 
 func newCounters() *counters {
@@ -110,7 +110,8 @@ func newCounters() *counters {
 	return c
 }
 
-// newSocketCounters makes the counters of a socket, which also keep who asks.
+// newSocketCounters creates the counters for a socket, including the sample of client
+// networks.
 func newSocketCounters() *counters {
 	c := newCounters()
 	c.asked = newSample()
@@ -178,8 +179,9 @@ type answerKey struct {
 	location routing.LocationName
 }
 
-// newAnswerCounts returns the counters of a plan: those of prev if it is the
-// same plan, else new ones that start where prev's of the same names ended.
+// newAnswerCounts returns the counters for a plan. If the plan is unchanged, it returns
+// prev. Otherwise, each new counter starts at the value of the counter with the same
+// name in prev.
 func newAnswerCounts(plan *routing.Plan, prev *View) *answerCounts {
 	if prev != nil && prev.counts.plan == plan {
 		return prev.counts
@@ -202,11 +204,11 @@ func newAnswerCounts(plan *routing.Plan, prev *View) *answerCounts {
 	return c
 }
 
-// makeCounters makes n counters that share no cache line with those of another
-// shard: 8 fit in one.
+// makeCounters allocates n counters, padded so that they share no cache line (8
+// counters) with another shard.
 func makeCounters(n int) []atomic.Uint64 { return make([]atomic.Uint64, n, (n+7)&^7) }
 
-// carry takes over the counts of another plan's endpoints.
+// carry copies the endpoint counts from another plan.
 func (c *answerCounts) carry(old *answerCounts) {
 	sums := map[answerKey]uint64{}
 	old.walk(func(key answerKey, of shardCounter) {

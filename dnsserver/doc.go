@@ -1,29 +1,27 @@
-// Package dnsserver answers DNS queries over UDP and TCP.
+// Package dnsserver is an authoritative DNS server for UDP and TCP.
 //
-// It owns the transports, EDNS, client subnets, cookies, response rate
-// limiting, the static part of the zones and the View: every name with its
-// packed answers, built when a routing.Snapshot is published. It decides
-// nothing about endpoints, and it reads no clock and no random source below its
-// socket loops.
+// It implements the transports, EDNS, client subnets, cookies, response rate limiting
+// and the static records of each zone. Queries are answered from a View, an immutable
+// table of all names and their prepacked answers that is built whenever a
+// routing.Snapshot is published. Endpoints are chosen by package routing. Only the
+// socket loops read the clock or a source of randomness.
 //
 // Data flows one way:
 //
-//	Content (zones, records, routing.Snapshot) ─► Build ─► View      once per plan
-//	View + routing.Snapshot ─► With ─► View                          once per publish
-//	Texts ─► WithTexts ─► View                                       once per change of TXT records that live for a while
-//	socket loop ─► worker.respond ─► socket loop                     once per query: bytes in, bytes out
-//	socket loop ─► answerUpdate ─► Options.Update ─► reply           once per signed update (RFC 2136), in a goroutine of its own
+//	Content (zones, records, routing.Snapshot) ─► Build ─► View      for each plan
+//	View + routing.Snapshot ─► With ─► View                          for each snapshot
+//	Texts ─► WithTexts ─► View                                       for each change to temporary TXT records
+//	socket loop ─► worker.respond ─► socket loop                     for each query
+//	socket loop ─► answerUpdate ─► Options.Update ─► reply           for each signed update (RFC 2136), in a separate goroutine
 //
-// A worker belongs to one socket loop or to one connection. It loads the
-// current View once per query and runs the steps listed in respond.go over one
-// exchange; no step waits, locks or does I/O, so a reply leaves as soon as its
-// query has been read. The exceptions are a rate-limited log line for a refused
-// update or signature, and Options.UnknownLabel, through which the beacon learns the
-// resolvers of clients. It is called only for names that do not exist.
+// Each socket loop and each TCP connection has one worker. For every query, the worker
+// loads the current View and runs the steps listed in respond.go. No step blocks, takes
+// a lock or does I/O, with two exceptions. Rejected updates and signatures are logged,
+// subject to a rate limit. And queries for names that do not exist call
+// Options.UnknownLabel, which the beacon uses to learn which resolver a client uses.
 //
-// Messages are parsed and written here without a library: a server of miekg/dns
-// starts a goroutine for each packet without a limit, and its messages
-// allocate. miekg/dns packs the data of static records, writes and reads the
-// messages of Ask, which go through the same worker, reads and signs updates, and
-// checks every reply in the tests.
+// Queries are parsed and replies are written by hand, because the miekg/dns server
+// starts an unbounded number of goroutines and its messages allocate. miekg/dns is used
+// to pack the data of static records, to build and parse the messages of Ask, to parse
+// and sign updates, and to validate every reply in the tests.
 package dnsserver

@@ -6,8 +6,8 @@ import (
 	"meridian/routing"
 )
 
-// answerDynamic answers from the profile at a node. It reports false if the
-// answer is the node's static data, or that there is none.
+// answerDynamic answers from the profile at a node. It returns false if the node's
+// static data, or a negative answer, must be used instead.
 func (x *exchange) answerDynamic(n *node, o owner, hop int) bool {
 	answers := x.view.content.Snapshot.Answers(n.profile)
 	x.decide(n.profile, routing.IPv4)
@@ -31,9 +31,9 @@ func (x *exchange) answerDynamic(n *node, o owner, hop int) bool {
 	return true
 }
 
-// decide gets a decision from routing. The client is the client subnet, or the
-// resolver. All decisions of one exchange share one draw, so that hints and
-// addresses agree.
+// decide gets a routing decision for the client subnet, or for the resolver if there is
+// no subnet. All decisions in one exchange use the same random number, so that hints
+// and addresses agree.
 func (x *exchange) decide(id routing.ProfileID, family routing.Family) {
 	x.question.Profile, x.question.Family = id, family
 	x.question.Client = x.query.edns.subnet.client(x.view.resolver(x.peer.Addr))
@@ -92,9 +92,9 @@ func (x *exchange) answerDecided(o owner, hop int, pick func(*answer) *rrset) {
 	}
 }
 
-// denyClient answers NODATA to this client. Resolvers may use any negative
-// answer for all clients, so its scope is 0 (RFC 7871 §7.4); one that is valid
-// only within a scope must then not be cached at all (RFC 2308 §5).
+// denyClient answers NODATA to this client. Resolvers may reuse a negative answer for
+// all clients, so its scope is 0 (RFC 7871 §7.4). A negative answer that only applies
+// to some clients must therefore not be cached at all (RFC 2308 §5).
 func (x *exchange) denyClient(scope uint8) {
 	if scope != 0 {
 		x.denyFor(rcodeSuccess, 0)

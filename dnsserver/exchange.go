@@ -8,7 +8,7 @@ import (
 	"meridian/routing"
 )
 
-// Peer is where a query came from.
+// Peer is the source of a query.
 type Peer struct {
 	Addr      netip.Addr // unmapped, without zone
 	Transport Transport
@@ -40,7 +40,7 @@ type exchange struct {
 	flags    uint16 // AA, TC
 	scope    uint8  // ECS SCOPE PREFIX-LENGTH
 	zone     *zone  // the zone answered from, for ZONEVERSION
-	limit    int    // octets the reply may have, an OPT record and its options included
+	limit    int    // maximum reply size in bytes, including the OPT record and its options
 	cookie   cookieState
 	ede      [2]extendedError
 	edes     int
@@ -57,10 +57,10 @@ const (
 	cookieNone   cookieState = iota
 	cookieClient             // a client cookie, or a server cookie that is not ours
 	cookieValid
-	cookieFresh // valid, and recent enough to be kept
+	cookieFresh // valid, and recent enough to reuse
 )
 
-// answerClass is a kind of reply; each has a rate limit of its own.
+// answerClass is a kind of reply. Each kind has a separate rate limit.
 type answerClass uint8
 
 const (
@@ -113,7 +113,7 @@ func (x *exchange) extend(e extendedError) {
 	}
 }
 
-// room returns the octets left for records.
+// room returns the number of bytes left for records.
 func (x *exchange) room() int { return x.limit - (len(x.buf) - x.from) - x.optSize() }
 
 // add appends a set to a section. If there is no room it reports false, and
@@ -141,10 +141,11 @@ func (x *exchange) originPointer() uint16 {
 	return uint16(0xC000 | headerSize + len(x.query.name) - len(x.zone.origin))
 }
 
-// asked is the name in the question, as owner.
+// asked returns the query name as a record owner.
 func (x *exchange) asked() owner { return owner{pointer: 0xC000 | headerSize} }
 
-// at is a name of the zone, as owner; prefix is the name without the origin.
+// at returns a name in the zone as a record owner. prefix is the name without the
+// origin.
 func (x *exchange) at(prefix []byte) owner { return owner{prefix, x.originPointer()} }
 
 // truncate empties the reply and sets TC: a partial answer must not be used

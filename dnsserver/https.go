@@ -21,16 +21,16 @@ const httpsPort = 443
 
 func (b ServiceBinding) port() uint16 { return cmp.Or(b.Port, httpsPort) }
 
-// binding is the data of an HTTPS record in parts: a reply has the hints of the
-// families that the profile answers.
+// binding holds the data of an HTTPS record in parts, so that a reply can include hints
+// for only the families that the profile serves.
 type binding struct {
 	head  []byte    // priority, target, alpn, port
-	hints [2][]byte // by routing.Family; empty: no such hint
+	hints [2][]byte // by routing.Family; empty if there is no hint
 }
 
-// newBinding returns the data of an answer set's HTTPS record, nil if it has
-// none: some endpoint has no TLS listener, or they disagree on the port or have
-// no protocol in common.
+// newBinding returns the HTTPS record data for an answer set. It returns nil if an
+// endpoint has no TLS listener, or if the endpoints use different ports or share no
+// protocol.
 func newBinding(set routing.AnswerSet, c *Content) *binding {
 	shared, ok := sharedBinding(set, c)
 	if !ok || len(shared.ALPN) == 0 {
@@ -87,8 +87,8 @@ func appendHints(key uint16, addrs []netip.Addr) []byte {
 	return appendParam(nil, key, list)
 }
 
-// secureProfiles returns which profiles may have an HTTPS record at all. For
-// others it is denied to every client.
+// secureProfiles returns which profiles can have an HTTPS record. The others answer
+// NODATA to every client.
 func (v *View) secureProfiles() []bool {
 	plan := v.plan()
 	if plan == nil || len(v.content.HTTPS)+len(v.content.LocationHTTPS) == 0 {

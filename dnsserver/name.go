@@ -3,10 +3,10 @@ package dnsserver
 // maxName is the length limit of a name in wire form (RFC 1035 §2.3.4).
 const maxName = 255
 
-// nameEnd returns the offset after the uncompressed name at msg[off:], and -1
-// if it is truncated, longer than 255 octets, or has a pointer or a reserved
-// label type. The name of a first question can have no valid pointer: there is
-// no name before it.
+// nameEnd returns the offset after the uncompressed name at msg[off:]. It returns -1 if
+// the name is truncated, is longer than 255 bytes, or contains a pointer or a reserved
+// label type. The first question cannot contain a valid pointer, because no name
+// precedes it.
 func nameEnd(msg []byte, off int) int {
 	for start := off; off < len(msg); {
 		size := int(msg[off])
@@ -47,8 +47,8 @@ func skipName(msg []byte, off int) int {
 	return -1
 }
 
-// appendLower appends the wire-form name with ASCII letters in lower case (RFC
-// 4343). Length octets are below 'A' and stay.
+// appendLower appends the wire-format name with ASCII letters in lower case (RFC 4343).
+// Length bytes are less than 'A', so they are unaffected.
 func appendLower(dst, name []byte) []byte {
 	for _, c := range name {
 		if c >= 'A' && c <= 'Z' {

@@ -21,35 +21,35 @@ type Options struct {
 	// "192.0.2.1:53", "[::]:53", ":53" (all of IPv4 and IPv6). Port 0 picks one
 	// that is free for both.
 	Listen []string
-	// Bind has an address bound, by calling bind: at once, or again later if it
-	// fails. New returns its error. nil: bind.
+	// Bind binds an address by calling bind, and may retry later if that fails. New returns
+	// its error. If Bind is nil, bind is called once.
 	Bind func(address string, bind func() error) error
-	// NSID is sent to clients that request it (RFC 5001): at most 64 octets;
-	// empty: nothing.
+	// NSID is sent to clients that request it (RFC 5001). It may be up to 64 bytes long. If
+	// it is empty, no NSID is sent.
 	NSID string
-	// Update makes edits that a key of the View has signed, and returns when all
-	// name servers answer them or ctx ends. nil: there are no updates.
+	// Update applies edits that were signed with one of the View's keys. It returns when
+	// all name servers serve them or ctx ends. If it is nil, updates are not supported.
 	Update func(ctx context.Context, key dnswire.Name, edits []TextEdit) error
 	// UnknownLabel is called for a query without a client subnet whose name is directly
 	// below the apex of a zone and has no records of its own. The label is in lower case
 	// and valid only during the call. The function must not block, and may be nil.
 	UnknownLabel func(label []byte, resolver netip.Addr, now time.Time)
-	Cookies      CookieSecrets // a zero Current: a random one
+	Cookies      CookieSecrets // if Current is zero, a random secret is used
 	Limits       Limits
 	RateLimit    RateLimit
-	Logger       *slog.Logger          // nil: none
-	Registerer   prometheus.Registerer // nil: none
+	Logger       *slog.Logger          // nil disables logging
+	Registerer   prometheus.Registerer // nil disables metrics
 }
 
 // Limits bound the resources that clients can use. Zero values are defaults.
 type Limits struct {
-	Sockets       int           // UDP sockets per address, 1 .. 256; 0: one per core
-	Connections   int           // TCP connections in all, fewer if the process has too few descriptors; 0: 1024
-	PerSource     int           // TCP connections of one /24 or /56; 0: 64
-	Queries       int           // per TCP connection; 0: 10,000
-	IdleTimeout   time.Duration // for a whole query to arrive; 0: 10 s
-	WriteTimeout  time.Duration // for a client to read a reply; 0: 5 s
-	ReceiveBuffer int           // octets per UDP socket, as far as the system grants them; 0: 4 MiB
+	Sockets       int           // UDP sockets per address, 1 to 256; default one per core
+	Connections   int           // total TCP connections, reduced if file descriptors are scarce; default 1024
+	PerSource     int           // TCP connections per /24 or /56; default 64
+	Queries       int           // per TCP connection; default 10,000
+	IdleTimeout   time.Duration // time allowed for a complete query to arrive; default 10s
+	WriteTimeout  time.Duration // time allowed for a client to read a reply; default 5s
+	ReceiveBuffer int           // bytes per UDP socket, subject to the system limit; default 4 MiB
 }
 
 const (
@@ -84,16 +84,15 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// Descriptors reserved for everything but TCP connections to the DNS server:
-// its sockets, probes, files, the admin API. And the least number of
-// connections.
+// The number of file descriptors reserved for uses other than DNS connections (sockets,
+// probes, files and the admin API), and the minimum number of connections.
 const (
 	otherDescriptors = 512
 	fewConnections   = 16
 )
 
-// affordable returns the number of TCP connections allowed for a process with a
-// limit of descriptors, and warns if they are fewer than configured.
+// affordable returns the number of TCP connections that the descriptor limit allows,
+// and logs a warning if that is less than configured.
 func (o *Options) affordable(descriptors uint64) int {
 	wanted := o.Limits.Connections
 	if descriptors >= uint64(wanted)+otherDescriptors {

@@ -9,11 +9,11 @@ import (
 // extendedError is an extended DNS error (RFC 8914).
 type extendedError struct {
 	code uint16
-	text string // at most 64 octets
+	text string // at most 64 bytes
 }
 
-// The extended errors in use. None is about health: there is an answer in any
-// case.
+// The extended errors that the server sends. None concerns health, because failed
+// probes never prevent an answer.
 func edeStale() extendedError      { return extendedError{3, "no contact with the other nodes"} }
 func edeNotReady() extendedError   { return extendedError{14, "no zone loaded yet"} }
 func edeProhibited() extendedError { return extendedError{18, "zone transfers are not supported"} }
@@ -23,14 +23,14 @@ func edeNoAddress() extendedError        { return extendedError{14, "no address 
 func edeNotAuthoritative() extendedError { return extendedError{20, ""} }
 func edeInvalidType() extendedError      { return extendedError{30, ""} }
 
-// size returns the octets of the option.
+// size returns the size of the option in bytes.
 func (e extendedError) size() int { return 4 + 2 + len(e.text) }
 
 // optHead is the length of an OPT record without options.
 const optHead = 11
 
-// optSize returns the octets of the reply's OPT record, without extended
-// errors: those are left out before a record is.
+// optSize returns the size of the reply's OPT record. It excludes extended errors,
+// which are dropped first when space runs out.
 func (x *exchange) optSize() int {
 	e := &x.query.edns
 	if !e.seen {
@@ -116,8 +116,8 @@ func (x *exchange) appendOptions(b []byte) []byte {
 	return b
 }
 
-// appendEDE appends an extended error, without its text or not at all if room
-// is too small (RFC 8914 §3).
+// appendEDE appends an extended error. If space is short, it omits the text or the
+// whole option (RFC 8914 §3).
 func appendEDE(b []byte, e extendedError, room int) []byte {
 	if e.size() > room {
 		e.text = ""
@@ -130,9 +130,9 @@ func appendEDE(b []byte, e extendedError, room int) []byte {
 	return append(b, e.text...)
 }
 
-// appendCookie appends the client's cookie with a server part: the one it has
-// while that is recent. A client part alone would mean that the server has no
-// cookies.
+// appendCookie appends the client cookie and a server cookie, reusing the client's
+// server cookie if it is recent. A client cookie alone would signal that the server
+// does not support cookies.
 func (x *exchange) appendCookie(b []byte) []byte {
 	b = appendOption(b, dns.EDNS0COOKIE, cookieSize)
 	if x.cookie == cookieFresh {

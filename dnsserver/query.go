@@ -9,9 +9,9 @@ import (
 	"meridian/routing"
 )
 
-// query is a received message, as far as an authoritative server reads it. Its
-// slices point into the message or into the query itself, so they are valid for
-// one exchange only.
+// query holds the parts of a received message that an authoritative server needs. Its
+// slices point into the message or into the query itself, so they are valid for one
+// exchange only.
 type query struct {
 	id       uint16
 	flags    uint16
@@ -26,7 +26,7 @@ type query struct {
 	lower [maxName]byte // backs name
 }
 
-// header reads the fixed part; msg has at least headerSize octets.
+// header reads the fixed header. msg must have at least headerSize bytes.
 func (q *query) header(msg []byte) {
 	q.id = binary.BigEndian.Uint16(msg)
 	q.flags = binary.BigEndian.Uint16(msg[2:])
@@ -116,8 +116,8 @@ type edns struct {
 	zoneVersion bool
 }
 
-// accept reads an OPT record's fixed part. It reports false for a second one,
-// one outside the additional section (3) and one with an owner.
+// accept reads the fixed part of an OPT record. It returns false if the record is a
+// duplicate, is outside the additional section (3), or has a non-root owner.
 func (e *edns) accept(head []byte, section int, rootOwner bool) bool {
 	if section != 3 {
 		return false
@@ -149,10 +149,9 @@ func (e *edns) read() rcode {
 	return rcodeSuccess
 }
 
-// option records one option; it reports false if it is malformed. Options that
-// only request something have no data. Data they have all the same is malformed
-// in ZONEVERSION (RFC 9660 §3.2), and ignored in NSID (RFC 5001 §2.2) and
-// keepalive.
+// option records one option and returns false if it is malformed. Options that only
+// request something carry no data. Unexpected data is an error in ZONEVERSION (RFC 9660
+// §3.2), and is ignored in NSID (RFC 5001 §2.2) and keepalive.
 func (e *edns) option(code uint16, data []byte) bool {
 	switch code {
 	case dns.EDNS0SUBNET:
@@ -239,14 +238,14 @@ func (c *clientSubnet) client(resolver netip.Addr) routing.Client {
 	return routing.Client{Addr: c.addr, Bits: c.source}
 }
 
-// scope converts the scope of a decision for client into one for the network as
-// sent.
+// scope converts the scope of a routing decision to the address family that the query
+// used.
 func (c *clientSubnet) scope(decided uint8) uint8 {
 	switch {
 	case c.raw == nil || c.source == 0:
 		return 0
 	case c.mapped():
-		return decided + mappedBits // constant in all of IPv4 is not constant in all of IPv6
+		return decided + mappedBits // a decision that covers all of IPv4 does not cover all of IPv6
 	}
 	return decided
 }

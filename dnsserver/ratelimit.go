@@ -15,16 +15,16 @@ import (
 // proved their address and are not limited.
 type RateLimit struct {
 	Off     bool
-	Answers int // positive answers and referrals per second; 0: 1000
-	Denials int // negative answers and errors per second; 0: 250
-	Slots   int // networks tracked at a time, rounded up to a power of 2; 0: 131,072
-	// Exempt networks are not limited; nil: loopback.
+	Answers int // positive answers and referrals per second; default 1000
+	Denials int // negative answers and errors per second; default 250
+	Slots   int // networks tracked at a time, rounded up to a power of 2; default 131,072
+	// Exempt networks are not limited. If it is nil, loopback addresses are exempt.
 	Exempt []netip.Prefix
 }
 
 const (
 	maxRateSlots = 1 << 24
-	rateBurst    = time.Second // credit of a network that sent nothing for a while
+	rateBurst    = time.Second // burst allowance of an idle network
 )
 
 // limiter is a fixed table of leaky buckets. A slot holds a tag of its network
@@ -59,8 +59,8 @@ func newLimiter(r RateLimit, start time.Time) *limiter {
 	return l
 }
 
-// allow takes one reply from a network's share and reports whether there was
-// any left.
+// allow charges one reply to a network's bucket and reports whether the reply is within
+// the limit.
 func (l *limiter) allow(client netip.Addr, class answerClass, now time.Time) bool {
 	for _, p := range l.exempt {
 		if p.Contains(client) {
@@ -104,9 +104,9 @@ func (l *limiter) place(client netip.Addr, class answerClass) (*atomic.Uint64, u
 	return &l.slots[hash&uint64(len(l.slots)-1)], hash >> timeBits
 }
 
-// stepRate reports whether a reply may be sent. Of the replies over the limit
-// every other is sent in short form, so that a real client can retry over TCP
-// ("slip 2"), or get a cookie (BADCOOKIE, RFC 7873 §5.2.3).
+// stepRate reports whether a reply may be sent. Every second reply over the limit is
+// sent in short form, so that a real client can retry over TCP ("slip 2") or obtain a
+// cookie (BADCOOKIE, RFC 7873 §5.2.3).
 func (x *exchange) stepRate() bool {
 	l := x.worker.server.limiter
 	if l == nil || x.peer.Transport == TCP || x.cookie >= cookieValid || l.allow(x.peer.Addr, x.class, x.now) {

@@ -30,7 +30,7 @@ func (x *exchange) stepName() bool {
 	return true
 }
 
-// reportUnknownLabel calls Options.UnknownLabel if the query is one that it is for.
+// reportUnknownLabel calls Options.UnknownLabel if the query meets its conditions.
 func (x *exchange) reportUnknownLabel() {
 	report, name := x.worker.server.options.UnknownLabel, x.query.name
 	end := 1 + int(name[0])
@@ -93,8 +93,8 @@ func (x *exchange) refers(n *node, exact bool, hop int) bool {
 	return true
 }
 
-// answer answers from a node's data. If it answers a CNAME, it returns the
-// target, to continue with.
+// answer answers from a node's data. If the answer is a CNAME, it returns the target
+// for the caller to follow.
 func (x *exchange) answer(n *node, o owner, hop int) (alias []byte) {
 	if n.dynamic && x.answerDynamic(n, o, hop) {
 		return nil
@@ -117,8 +117,8 @@ func (x *exchange) answer(n *node, o owner, hop int) (alias []byte) {
 	return nil
 }
 
-// answerSet answers a static set, with the name servers' addresses beside their
-// names where there is room.
+// answerSet answers with a static RRset. For NS records, it adds the name servers'
+// addresses if they fit.
 func (x *exchange) answerSet(s *rrset, o owner) {
 	if !x.add(sectionAnswer, s, o, s.ttl, true) || s != x.zone.apex.set(dns.TypeNS) {
 		return
@@ -137,8 +137,8 @@ func (x *exchange) answerAny(o owner) {
 	x.add(sectionAnswer, s, o, refusedAnyTTL, true)
 }
 
-// deny answers that there is no such name, or no such data. clientTTL bounds
-// the time to live of a negative answer that may soon be wrong; 0: no bound.
+// deny answers NXDOMAIN or NODATA. If clientTTL is not 0, it caps the TTL of a negative
+// answer that may soon be out of date.
 func (x *exchange) deny(code rcode, clientTTL uint32) {
 	ttl := x.zone.soa.ttl
 	if clientTTL > 0 {
@@ -147,7 +147,7 @@ func (x *exchange) deny(code rcode, clientTTL uint32) {
 	x.denyFor(code, ttl)
 }
 
-// denyFor does so with a time to live of ttl seconds.
+// denyFor is like deny, with a TTL of ttl seconds.
 func (x *exchange) denyFor(code rcode, ttl uint32) {
 	x.rcode = code
 	x.class = classNoData

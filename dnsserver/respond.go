@@ -6,9 +6,8 @@ import (
 	"github.com/miekg/dns"
 )
 
-// respond appends the reply to msg to dst and returns it; a result as long as
-// dst means that there is none. It connects sockets and answers: octets in,
-// octets out, nothing of msg is kept.
+// respond appends the reply to msg to dst and returns the extended slice. If there is
+// no reply, it appends nothing. It does not retain msg.
 func (w *worker) respond(dst, msg []byte, peer Peer, now time.Time) (reply []byte) {
 	if !answerable(msg) {
 		w.counters.dropped[dropUnreadable].Add(1)
@@ -36,8 +35,8 @@ func (w *worker) respond(dst, msg []byte, peer Peer, now time.Time) (reply []byt
 	return reply
 }
 
-// steps runs the steps of answering a query, up to the first that reports the
-// reply to be complete but for what finish adds.
+// steps runs the steps of answering a query until one of them completes the reply. The
+// caller then calls finish.
 func (x *exchange) steps() bool {
 	return x.stepOpcode() || x.stepForm() || x.stepCookie() || x.stepQuestion() ||
 		x.stepClass() || x.stepReady() || x.stepType() || x.stepName()
@@ -47,8 +46,7 @@ func (x *exchange) steps() bool {
 // Answering a reply could cause a loop (RFC 1035 §4.1.1, QR).
 func answerable(msg []byte) bool { return len(msg) >= headerSize && msg[2]&0x80 == 0 }
 
-// survive makes the reply to a query that caused a panic: SERVFAIL without any
-// data.
+// survive builds an empty SERVFAIL reply to a query that caused a panic.
 func (w *worker) survive(dst, msg []byte, cause any) []byte {
 	w.counters.panics.Add(1)
 	w.server.panicked(cause, w.exchange.peer.Transport, w.exchange.now)
@@ -137,8 +135,8 @@ func (x *exchange) stepReady() bool {
 	return x.refuse(rcodeRefused)
 }
 
-// stepType refuses types that are no data. Transfers are refused later, when
-// the zone is known.
+// stepType rejects meta types. Zone transfers are rejected later, once the zone is
+// known.
 func (x *exchange) stepType() bool {
 	switch x.query.rrtype {
 	case dns.TypeNXNAME: // RFC 9824 §3.6

@@ -22,15 +22,16 @@ type rrset struct {
 	used   atomic.Bool // for View.TakeUsed
 	count  int
 	bodies []byte
-	// pointers are the offsets in bodies of compression pointers to the zone's
-	// origin, ascending. Where the origin stands depends on the question.
+	// pointers holds the ascending offsets in bodies of compression pointers to the zone's
+	// origin. They are patched for each reply, because the origin's position depends on the
+	// question.
 	pointers []int
 
-	room [32]byte // backs bodies while they are one address, so that they are read with the set
+	room [32]byte // inline storage for bodies that fit, which saves a cache miss
 }
 
-// add appends a record. Of data, octets from nameAt on are a name (two names,
-// for a SOA) that may be compressed (RFC 3597 §4); -1 where there is none.
+// add appends a record. data[nameAt:] is a name (two names for an SOA record) that may
+// be compressed (RFC 3597 §4). nameAt is -1 if there is no such name.
 func (s *rrset) add(data []byte, nameAt int, origin []byte) {
 	if s.count++; s.bodies == nil {
 		s.bodies = s.room[:0]
@@ -79,7 +80,7 @@ func (s *rrset) reset(rrtype uint16) {
 	s.bodies, s.pointers = s.bodies[:0], s.pointers[:0]
 }
 
-// addParts appends a record whose data is the parts in a row.
+// addParts appends a record whose data is the concatenation of the parts.
 func (s *rrset) addParts(parts ...[]byte) {
 	s.add(nil, -1, nil)
 	start := len(s.bodies)
@@ -143,7 +144,7 @@ func (s *rrset) equal(o *rrset) bool {
 	return s.count == o.count
 }
 
-// size returns the octets the set takes in a reply.
+// size returns the size of the set in a reply, in bytes.
 func (s *rrset) size(o owner) int { return s.count*(len(o.prefix)+2) + len(s.bodies) }
 
 // owner is the name before each record of a set: labels, and a pointer to the

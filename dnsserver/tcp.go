@@ -17,7 +17,7 @@ import (
 
 const (
 	tcpReadBuffer = 4096
-	tcpReplyBatch = 16 << 10 // octets of replies collected before they are written
+	tcpReplyBatch = 16 << 10 // bytes of replies to buffer before writing
 )
 
 // accept is the loop of one listening socket.
@@ -39,12 +39,11 @@ func (s *Server) accept(l net.Listener) {
 const (
 	minAcceptPause  = 5 * time.Millisecond
 	maxAcceptPause  = time.Second
-	acceptQuiet     = time.Second // without a failure, after which pauses are short again
+	acceptQuiet     = time.Second // the backoff resets after this long without a failure
 	acceptLogPeriod = 10 * time.Second
 )
 
-// acceptPause is how long an accept loop waits after a failure: each pause is
-// longer than the one before.
+// acceptPause is the backoff of an accept loop after consecutive failures.
 type acceptPause struct {
 	wait time.Duration
 	last time.Time // end of the last pause
@@ -61,9 +60,9 @@ func (p *acceptPause) next(now time.Time) time.Duration {
 	return p.wait
 }
 
-// unaccepted handles a connection that could not be accepted. If descriptors
-// have run out, it closes the connection that has been idle longest, and the
-// next is accepted at once; else it waits.
+// unaccepted handles an accept error. If the process is out of file descriptors, it
+// closes the connection that has been idle longest so that the loop can retry
+// immediately. Otherwise, it backs off.
 func (s *Server) unaccepted(err error, p *acceptPause) {
 	now := time.Now()
 	evicted := (errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)) && s.conns.evict()
@@ -142,16 +141,15 @@ func (s *Server) serve(c *connection, w *worker) closeReason {
 	return closeQueries
 }
 
-// readQuery reads a message after its two octets of length, however they are
-// split into packets. All of it must arrive in the idle time; memory grows with
-// what arrives, not with what is declared.
+// readQuery reads a length-prefixed message, which must arrive completely within the
+// idle timeout. Memory is allocated as data arrives, regardless of the declared length.
 func (s *Server) readQuery(c *connection, in *bufio.Reader, query *bytes.Buffer) error {
 	query.Reset()
 	if !wholeQuery(in) {
 		if err := c.SetReadDeadline(time.Now().Add(s.options.Limits.IdleTimeout)); err != nil {
 			return err
 		}
-		if s.stopping() { // after setting a deadline, so that the one of Shutdown is not lost
+		if s.stopping() { // checked after setting the deadline, which could overwrite that of Shutdown
 			return net.ErrClosed
 		}
 	}
@@ -172,7 +170,7 @@ func wholeQuery(in *bufio.Reader) bool {
 	return in.Buffered()-2 >= int(binary.BigEndian.Uint16(length))
 }
 
-// respondTCP appends a reply after its length.
+// respondTCP appends a length-prefixed reply.
 func (w *worker) respondTCP(replies, query []byte, client netip.Addr, now time.Time) []byte {
 	start := len(replies) + 2
 	out := w.respond(append(replies, 0, 0), query, Peer{client, TCP}, now)
@@ -214,9 +212,9 @@ func (c *connection) evict() {
 	_ = c.Close()
 }
 
-// connTable holds the open connections. Room for a new one is made by closing
-// the one that has been idle longest, of its own network if that has reached
-// its limit (RFC 7766 §6.2.3).
+// connTable holds the open connections. When it is full, it evicts the connection that
+// has been idle longest. If the new connection's network has reached its limit, the
+// evicted connection is from that network (RFC 7766 §6.2.3).
 type connTable struct {
 	total     int
 	perSource int

@@ -10,15 +10,15 @@ import (
 	"meridian/internal/network/dnswire"
 )
 
-// Text is a TXT record that is answered besides the static records of the zones
-// and changes more often than they do: a challenge of a certificate authority.
+// Text is a temporary TXT record, such as an ACME challenge, that is served in addition
+// to the zones' static records.
 type Text struct {
 	Name dnswire.Name
-	Text string // any octets; more than 255 are answered as several strings
+	Text string // arbitrary bytes; split into several strings if longer than 255
 	TTL  uint32 // seconds
 }
 
-// ErrNotInZone is the error of names that no zone has, or that are delegated.
+// ErrNotInZone is returned for names that are outside all zones or are delegated.
 var ErrNotInZone = errors.New("the name must be in a zone that this service is authoritative for")
 
 // WithTexts returns v with other texts. The cost depends on their number, not on
@@ -30,8 +30,7 @@ func (v *View) WithTexts(texts []Text) *View {
 	return &next
 }
 
-// CheckText returns why a text at a name would not be answered; nil: it would
-// be.
+// CheckText returns an error if a TXT record at the name could not be served.
 func (v *View) CheckText(name dnswire.Name) error {
 	_, err := v.zoneOfText(name, name.AppendWire(nil))
 	return err
@@ -53,9 +52,9 @@ func (v *View) zoneOfText(name dnswire.Name, wire []byte) (*zone, error) {
 	return n.zone, nil
 }
 
-// overlayOf makes the names that texts add to the zones, and those that they
-// change; nil: there are none. Texts that CheckText refuses are left out: the
-// plan may have changed since they were set.
+// overlayOf builds the nodes that the texts add or change, or returns nil if there are
+// none. It skips texts that CheckText rejects, because the plan may have changed since
+// they were set.
 func (v *View) overlayOf(texts []Text) *tree {
 	var over *tree
 	for i := range texts {
@@ -73,8 +72,8 @@ func (v *View) overlayOf(texts []Text) *tree {
 	return over
 }
 
-// overlay returns the node of a name of zone z that stands in place of the one
-// in base. It makes nodes for the names above it as far as base lacks them.
+// overlay returns the node that replaces a name of zone z in base. It also creates any
+// ancestors that base does not have.
 func (t *tree) overlay(base *tree, z *zone, name []byte) *node {
 	if n, ok := t.names[string(name)]; ok {
 		return n
@@ -83,7 +82,7 @@ func (t *tree) overlay(base *tree, z *zone, name []byte) *node {
 	old, exists := base.names[string(name)]
 	if exists {
 		*n = *old
-		n.sets = slices.Clip(old.sets) // appending copies: they are the other node's
+		n.sets = slices.Clip(old.sets) // force append to copy, because the other node shares the slice
 	} else if encloser, _ := base.find(name); encloser.wildcard != nil {
 		n.inherit(encloser.wildcard)
 	}

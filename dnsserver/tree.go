@@ -158,7 +158,7 @@ type node struct {
 	zone    *zone
 	cut     *cut // the topmost delegation at or above
 	sets    []*rrset
-	room    [2]*rrset // memory of sets while they are few
+	room    [2]*rrset // inline storage for up to two sets
 	dynamic bool      // a profile is answered here
 	parent  bool      // names exist below
 	profile routing.ProfileID

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// answerUDP is the udp.Answer of a worker.
+// answerUDP implements udp.Answer for a worker.
 func (w *worker) answerUDP(dst, query []byte, from netip.AddrPort, now time.Time) []byte {
 	if from.Port() == 0 { // there is no port to reply to
 		w.counters.dropped[dropUnreadable].Add(1)
@@ -19,8 +19,7 @@ func (w *worker) answerUDP(dst, query []byte, from netip.AddrPort, now time.Time
 	return w.respond(dst, query, Peer{from.Addr(), UDP}, now)
 }
 
-// updateLater has an update carried out while the worker goes on, and answered
-// then.
+// updateLater applies an update in the background and replies when it is done.
 func (w *worker) updateLater(query []byte, peer Peer) {
 	if len(w.server.updates) == cap(w.server.updates) {
 		w.counters.dropped[dropLimited].Add(1)

@@ -10,11 +10,11 @@ import (
 	"meridian/internal/network/dnswire"
 )
 
-// Key is a key that signs updates (RFC 8945), and what they may change.
+// Key is a TSIG key (RFC 8945) and the names that it may update.
 type Key struct {
 	Name   dnswire.Name
-	Secret string            // in base64; empty: this server does not have it
-	Names  []dnswire.Pattern // of the records that it may change; none: all
+	Secret string            // in base64; empty if this server cannot read the secret
+	Names  []dnswire.Pattern // names that the key may change; empty allows all
 }
 
 // TextEdit is a change of one text at a name.
@@ -24,13 +24,13 @@ type TextEdit struct {
 }
 
 const (
-	maxUpdates = 64              // that are carried out at once
+	maxUpdates = 64              // concurrent updates
 	updateTime = 5 * time.Second // for one update to reach all name servers
 	maxEdits   = 100             // records of one update
 )
 
-// isUpdate reports whether a message is an update (RFC 2136) that the View in
-// service has keys for. Others are answered like any unknown opcode.
+// isUpdate reports whether a message is an update (RFC 2136) and the current View has
+// update keys. Without keys, updates are treated like any unknown opcode.
 func (s *Server) isUpdate(msg []byte) bool {
 	if len(msg) < headerSize || msg[2]&0xF8 != dns.OpcodeUpdate<<3 || s.options.Update == nil {
 		return false
@@ -39,7 +39,7 @@ func (s *Server) isUpdate(msg []byte) bool {
 	return v != nil && len(v.content.Keys) > 0
 }
 
-// answerUpdate carries out an update and returns the reply. It may take
+// answerUpdate applies an update and returns the reply. It may block for up to
 // updateTime.
 func (s *Server) answerUpdate(msg []byte, peer Peer) (reply []byte) {
 	defer func() {
@@ -153,12 +153,12 @@ func (s *Server) untilStopped(limit time.Duration) (context.Context, func()) {
 	}
 }
 
-// update is one that is being checked.
+// update is a dynamic update that is being validated.
 type update struct {
 	view  *View
 	zone  *zone
 	key   Key
-	edits []TextEdit // of each text the last one
+	edits []TextEdit // the last edit of each text
 }
 
 // node returns the node of a record's name, nil if nothing is there. It reports
@@ -188,7 +188,7 @@ type setKey struct {
 
 // require checks the prerequisites (RFC 2136 §3.2).
 func (u *update) require(list []dns.RR) *refusal {
-	exact := map[setKey]*rrset{} // sets that must be there just so
+	exact := map[setKey]*rrset{} // sets that must exist with exactly these records
 	for _, rr := range list {
 		_, n, inside := u.node(rr)
 		code := dns.RcodeFormatError
@@ -232,7 +232,7 @@ func (u *update) requireUse(h *dns.RR_Header, n *node) int {
 	return dns.RcodeNXRrset
 }
 
-// requireRecord adds a record to the sets that must be there just so.
+// requireRecord adds a record to the sets that must match exactly.
 func (u *update) requireRecord(rr dns.RR, n *node, exact map[setKey]*rrset) int {
 	key := setKey{n, rr.Header().Rrtype}
 	if n == nil || n.set(key.rrtype) == nil {
@@ -311,8 +311,8 @@ func (u *update) deleteAll(name dnswire.Name) {
 	}
 }
 
-// textOf returns the text of a TXT record. It reports false where textData would
-// not make the same record of it.
+// textOf returns the text of a TXT record. It returns false if textData would not
+// reproduce the same record from that text.
 func textOf(rr dns.RR) (text string, ok bool) {
 	data, err := dnswire.RData(rr)
 	if err != nil {

@@ -14,8 +14,8 @@ func markUsed(flag *atomic.Bool) {
 	}
 }
 
-// TakeUsed reports the profiles and the static record sets that clients have been
-// answered from since the last call, by any View of this plan.
+// TakeUsed reports the profiles and static record sets that have answered client
+// queries since the last call, across all Views of this plan.
 func (v *View) TakeUsed(profile func(routing.ProfileName), record func(name dnswire.Name, rrtype uint16)) {
 	for id := range v.used {
 		if v.used[id].Load() && v.used[id].Swap(false) {

@@ -11,13 +11,13 @@ import (
 	"meridian/routing"
 )
 
-// Content is everything that is answered. It must not be changed after it has
-// been passed to Build.
+// Content is the data that the server answers from. It must not be modified after it is
+// passed to Build.
 type Content struct {
 	Zones    []Zone
 	Snapshot *routing.Snapshot
 	Texts    []Text // TXT records besides those of the zones
-	Keys     []Key  // that sign updates of Texts; none: there are no updates
+	Keys     []Key  // keys that may sign updates of Texts; empty disables updates
 	// HTTPS and LocationHTTPS have the endpoints and the locations with a TLS
 	// listener. HTTPS records are answered if all endpoints of an answer have one,
 	// on the same port.
@@ -28,8 +28,8 @@ type Content struct {
 	Lifetimes map[routing.EndpointID]Lifetime
 	// LocationLifetimes does the same for locations whose gateways have host names.
 	LocationLifetimes map[routing.LocationID]Lifetime
-	// Unwrap returns the IPv4 address inside a resolver's 6to4 or Teredo address,
-	// and other addresses as they are. Nil: none is unwrapped.
+	// Unwrap returns the IPv4 address embedded in a resolver's 6to4 or Teredo address, and
+	// other addresses unchanged. It may be nil.
 	Unwrap func(netip.Addr) netip.Addr
 	// Stale marks answers as possibly out of date: EDE 3, TTL of dynamic
 	// answers at most 10 s.
@@ -43,7 +43,7 @@ type Lifetime interface {
 	Left(f routing.Family, now time.Time) uint32
 }
 
-// Zone is a zone served with authority.
+// Zone is a zone for which the server is authoritative.
 type Zone struct {
 	Origin      dnswire.Name
 	NameServers []NameServer
@@ -91,7 +91,7 @@ const (
 type View struct {
 	content Content
 	tree    *tree
-	overlay *tree // names that Texts add or change; nil: none
+	overlay *tree // names that Texts add or change; nil if there are none
 	answers answers
 	secure  []bool        // by ProfileID: some endpoint has a TLS listener
 	used    []atomic.Bool // by ProfileID, for TakeUsed; shared by the Views of one plan
@@ -118,9 +118,8 @@ func Build(c Content, prev *View) (*View, error) {
 	return v, v.addAnswers()
 }
 
-// With returns v with another snapshot of the same Plan, and marked as
-// possibly out of date or not. The cost depends on the number of new answers,
-// not on the number of names.
+// With returns a copy of v with a new snapshot of the same Plan and the given
+// staleness. The cost depends on the number of new answers, not on the number of names.
 func (v *View) With(s *routing.Snapshot, stale bool) (*View, error) {
 	next := *v
 	next.content.Snapshot, next.content.Stale = s, stale

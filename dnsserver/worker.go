@@ -36,13 +36,13 @@ func (s *Server) newWorker(c *counters) *worker {
 	return w
 }
 
-// view returns the View in service, nil before the first Publish.
+// view returns the current View, or nil before the first Publish.
 func (w *worker) view() *View { return w.server.view.Load() }
 
 func (w *worker) secrets() *CookieSecrets { return w.server.cookies.Load() }
 
-// panicked logs a panic, at most one a second: whoever can send such a query
-// can send many.
+// panicked logs a panic. It logs at most once a second, because a client could repeat
+// the query at a high rate.
 func (s *Server) panicked(cause any, transport Transport, now time.Time) {
 	second := now.Unix()
 	if last := s.lastPanic.Load(); second == last || !s.lastPanic.CompareAndSwap(last, second) {

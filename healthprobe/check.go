@@ -13,7 +13,8 @@ import (
 	"golang.org/x/net/http/httpguts"
 )
 
-// Limits of a check: Azure's, but interval and timeout go lower.
+// Limits of a check. They match Azure's, except that shorter intervals and timeouts are
+// allowed.
 const (
 	MaxHeaders   = 8
 	MaxRanges    = 8
@@ -27,28 +28,28 @@ const (
 	maxHeaderSize = 4096 // bytes of one value
 )
 
-// Check configures how a target is probed and how results become a verdict. The
-// zero values of Rise, Ranges and HoldDown mean their defaults.
+// Check configures how a target is probed and how the results determine its health. The
+// zero values of Rise, Ranges and HoldDown select their defaults.
 type Check struct {
 	Protocol   Protocol
 	Port       uint16
 	Path       string        // HTTP(S): absolute, with query; empty for TCP
-	Host       string        // HTTP(S): Host header, "name" or "name:port"; empty: the target's name
+	Host       string        // HTTP(S) Host header, "name" or "name:port"; defaults to the target's name
 	Headers    []Header      // HTTP(S): at most 8, never Host
-	Ranges     []StatusRange // HTTP(S): statuses that count as success; none: exactly 200
+	Ranges     []StatusRange // HTTP(S) statuses that count as success; defaults to 200 only
 	Interval   time.Duration // 1s .. 10m, between the starts of two probes
 	Timeout    time.Duration // 100ms .. Interval, for the whole probe
-	Tolerated  int           // 0 .. 9 failures in a row that do not yet mean down
-	Rise       int           // 1 .. 10 successes in a row that mean up; 0 means 1
+	Tolerated  int           // consecutive failures tolerated before the target is down, 0 to 9
+	Rise       int           // consecutive successes before the target is up, 1 to 10; default 1
 	Failback   Failback
 	HoldDown   HoldDown
 	Verify     Verify
-	ServerName string // HTTPS: SNI and name in the certificate; empty: Host header, else the target's name
+	ServerName string // HTTPS SNI and certificate name; defaults to the Host header, then the target's name
 	Initial    Initial
 	Gateway    bool // the target is one of our gateways: if it reports that it is disabled, it counts as up
 }
 
-// Header is one request header field.
+// Header is a request header.
 type Header struct{ Name, Value string }
 
 // StatusRange is an inclusive range of HTTP statuses.
@@ -124,7 +125,7 @@ func (c Check) validatePath() error {
 	return nil
 }
 
-// validateEach validates a list that may have so many entries at the most.
+// validateEach validates the length of a list and each of its entries.
 func validateEach[T interface{ validate() error }](what string, list []T, most int) error {
 	if len(list) > most {
 		return fmt.Errorf("%d %s: at most %d are allowed", len(list), what, most)
@@ -244,16 +245,16 @@ func (p Protocol) defaultPort() uint16 {
 	return 80
 }
 
-// Failback is how a target comes back after it was down.
+// Failback determines how a target that is down returns to service.
 type Failback uint8
 
-// The ways to come back.
+// The failback modes.
 const (
 	FailbackAuto   Failback = iota // by successful probes
 	FailbackManual                 // by an operator's Release
 )
 
-// Initial is the state of a target before its first verdict.
+// Initial is the state of a target before its health is known.
 type Initial uint8
 
 // The initial states.
@@ -262,7 +263,7 @@ const (
 	InitialWait                 // Down until the first success
 )
 
-// Verify is how much of a target's certificate is checked.
+// Verify is the level of certificate verification.
 type Verify uint8
 
 // Azure checks nothing; Meridian checks everything by default.
@@ -272,19 +273,19 @@ const (
 	VerifyNone                // nothing
 )
 
-// HoldDown damps a target that goes up and down. The rule:
+// HoldDown damps a flapping target:
 //
-//   - A target that goes down within Memory of its last way up has flapped; its
-//     level rises by one. After more than Memory of being up the level is 0.
+//   - A target that goes down within Memory of its last recovery has flapped, and
+//     its level rises by one. After it has been up for longer than Memory, the
+//     level resets to 0.
 //   - A clean shutdown, the time before a target is first up, and an outage that
 //     the other observers did not see are ignored.
 //   - At level 0 there is no hold-down: `rise` successes bring a target back.
-//   - At level k > 0 its successes must also have lasted, without a failure
-//     between them, for Start × 2^(k-1), at most Most.
+//   - At level k > 0, its probes must also succeed without interruption for
+//     Start × 2^(k-1), capped at Most.
 //
-// What is required is a quiet time and not a mere waiting time, so a target
-// whose probes alternate comes back once and then stays down until it has
-// settled. The zero HoldDown means the defaults.
+// Because any failure restarts the wait, a target whose probes alternate comes back
+// once and then stays down until it is stable. The zero HoldDown selects the defaults.
 type HoldDown struct {
 	Start  time.Duration // 1s .. 1h; default 30s
 	Most   time.Duration // Start .. 24h; default 10m
@@ -316,7 +317,7 @@ func (h HoldDown) validate() error {
 // maxLevel limits the level; the hold-down reaches its maximum long before.
 const maxLevel = 20
 
-// quiet is how long successes must have lasted at a level.
+// quiet returns how long probes must succeed without interruption at a level.
 func (h HoldDown) quiet(level int) time.Duration {
 	h = h.orDefaults()
 	if level <= 0 || h.Off {

@@ -7,17 +7,17 @@ import (
 	"meridian/routing"
 )
 
-// Vote is one probing node's verdict on one target, as received.
+// Vote is one probing node's view of one target, as received by this node.
 type Vote struct {
 	Location routing.LocationName
-	Health   routing.Health // Unchecked: no opinion
+	Health   routing.Health // Unchecked if the node does not vote
 	Holding  bool           // Health is up, but the node delays the target's return
 	InForce  routing.Health // the health status at that node; Unchecked if it is unknown or may be outdated
-	Failing  bool           // no verdict yet, but every probe has failed
+	Failing  bool           // health is not known yet, but every probe has failed
 	Anchored bool           // its references answered in this round, or the target itself did
 	Abstains bool
 	RowAge   time.Duration // since its row arrived, on the receiver's monotonic clock
-	Age      time.Duration // since the probe behind it, transit included
+	Age      time.Duration // since the underlying probe, including transit time
 	Since    time.Time     // of Health, on the receiver's clock
 }
 
@@ -41,15 +41,15 @@ type Electorate struct {
 	Fresh      time.Duration        // age below which a vote counts: FreshFor(interval)
 }
 
-// Decision is the verdict on one target, with how it came about.
+// Decision is the health status of one target and how it was determined.
 type Decision struct {
 	Target   TargetID
 	Health   routing.Health
 	Failing  bool      // Unchecked, and by a quorum every probe has failed
-	Since    time.Time // Up: since when, on this node's clock; zero: unknown
+	Since    time.Time // when the target came up, on this node's clock; zero if unknown
 	Electors int       // n: the locations that decide
 	Needed   int       // electors that have to agree
-	Up, Down int       // locations that voted so
+	Up, Down int       // number of locations that voted up and down
 	Cause    Cause
 }
 
@@ -70,22 +70,21 @@ const (
 // FreshFor is the age below which a vote on a target counts.
 func FreshFor(interval time.Duration) time.Duration { return max(3*interval, 10*time.Second) }
 
-// Decide decides about one target. Observers are locations: a location votes as
-// most of its fresh nodes do; a tie is no vote. It is pure; the order of
-// electors and votes does not matter.
+// Decide counts the votes on one target. Each location has one vote, which is that of
+// the majority of its nodes with fresh results; a tie is no vote. Decide is pure, and
+// the order of electors and votes does not matter.
 //
-//   - Electors are all locations with a probing node, without those that are lost
-//     and have no fresh rows, and without the target's own location unless it is
-//     the only one left.
-//   - A verdict changes when ⌊n/2⌋+1 electors agree. Of two electors one is
-//     enough if the other has no vote and it is anchored; an only elector must
+//   - The electors are all locations with a probing node, except those that are
+//     lost and have no fresh rows. The target's own location is an elector only
+//     if no other is left.
+//   - The health status changes when ⌊n/2⌋+1 electors agree. With two electors,
+//     one anchored vote is enough if the other does not vote. A sole elector must
 //     be anchored if references are configured.
 //
-// A majority of the received votes would not be enough: the last rows of lost
-// nodes expire one by one, and a minority that is cut off would become the
-// majority of what is left. It cannot distinguish being cut off from the loss
-// of the others, and a wrong "all others are down" would move the clients of
-// every region to it.
+// A majority of the received votes would not be enough. The rows of unreachable nodes
+// expire one by one, so an isolated minority would become the majority of the remaining
+// votes. It cannot tell its own isolation from the loss of the others, and wrongly
+// declaring them down would send every region's clients to it.
 func Decide(held routing.Health, e Electorate, votes []Vote) Decision {
 	electors := e.deciding(votes)
 	r := Decision{Health: held, Electors: len(electors), Needed: len(electors)/2 + 1}
@@ -112,8 +111,8 @@ func Decide(held routing.Health, e Electorate, votes []Vote) Decision {
 	return r
 }
 
-// onlyFailures reports whether a quorum, though it has no verdict yet, has seen
-// nothing but failures. It alters the votes.
+// onlyFailures reports whether a quorum has seen only failures of a target whose health
+// is not known yet. It modifies the votes.
 func onlyFailures(e Electorate, votes []Vote) bool {
 	for i := range votes {
 		if votes[i].Failing {
@@ -123,9 +122,9 @@ func onlyFailures(e Electorate, votes []Vote) bool {
 	return Decide(routing.Unchecked, e, votes).Health == routing.Down
 }
 
-// upSince returns since when a target is up: the median of the observers that
-// find it up, the earlier of two. So all nodes agree, and an observer that was
-// restarted or has missed a moment changes nothing. It alters the votes.
+// upSince returns the time at which a target came up: the median among the observers
+// that find it up, or the earlier of the two middle values. All nodes therefore agree,
+// even if an observer restarted or missed a probe. It modifies the votes.
 func upSince(votes []Vote) time.Time {
 	up := slices.DeleteFunc(votes, func(v Vote) bool { return v.Health != routing.Up || v.Holding })
 	if len(up) == 0 {

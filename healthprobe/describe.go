@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// Description is a probe shown to people ("probe now"): every address, the
-// request, the response.
+// Description is the detailed report of an on-demand probe, with the request and
+// response for every address.
 type Description struct {
 	Target  TargetID
 	Host    string
@@ -31,10 +31,10 @@ type Try struct {
 	Reason     Reason
 	Detail     string
 	Phases     Phases
-	Request    []string             // request line and header fields as sent
-	TLS        *tls.ConnectionState // nil: there was no handshake
+	Request    []string             // request line and headers as sent
+	TLS        *tls.ConnectionState // nil if there was no handshake
 	StatusLine string
-	Headers    []string // of the answer, sorted by name
+	Headers    []string // response headers, sorted by name
 	Body       string   // its first 512 bytes
 }
 
@@ -44,7 +44,7 @@ const (
 	maxNamesShown = 20
 )
 
-// Describe implements Describer: it probes all addresses of t to their end.
+// Describe implements Describer. It completes the probe of every address of t.
 func (p *NetProber) Describe(ctx context.Context, t Target) Description {
 	d := Description{Target: t.ID, Host: t.Host, At: time.Now()}
 	tries, res := p.look(ctx, t, true)

@@ -1,31 +1,34 @@
-// Package healthprobe finds out which targets are healthy.
+// Package healthprobe probes targets and decides which of them are healthy.
 //
-// It owns the probers (HTTP, HTTPS, TCP), the schedule, the tracker that turns
-// results into verdicts, the references by which a prober checks its own
-// network, the rows in which observers exchange their verdicts, and the quorum
-// that makes one verdict of many rows. It imports routing for its types and
-// nothing else of this module: names are looked up through a Resolver that is
-// passed in.
+// It contains the HTTP, HTTPS and TCP probers and their schedule. A Tracker turns the
+// probe results for one target into this node's view of its health (a Verdict). Each
+// probing node, called an observer, sends its view of all targets to the other nodes as
+// a Row. A Quorum combines the rows into the health status that DNS answers follow.
 //
 // Data flows one way:
 //
 //	schedule ─► Prober.Probe ─► Result ─► Tracker.Observe ─► Transition    on this node
 //	trackers + references ─► Row ─► (gossip) ─► Quorum.Receive             between nodes
-//	rows ─► Votes ─► Decide, resolve ─► Decision                           what answers follow
+//	rows ─► Votes ─► Decide, resolve ─► Decision                           on every node
 //
-// A vote is what the probes find now. An observer that delays the return of a
-// target (rise, hold-down, manual failback) votes up and sets Entry.Holding.
-// Monitor.Follow is the only feedback from the quorum to the trackers: it ends
-// holds and discards flap history that the other observers do not share.
+// A vote reflects the current probe results. An observer that is delaying a target's
+// recovery (because of rise, hold-down or manual failback) votes up and sets
+// Entry.Holding. Monitor.Follow is the only feedback from the quorum to the trackers.
+// It ends holds and discards flap history that the other observers do not share.
 //
-// Tracker, Decide and Quorum are pure: now is an argument, changes are return
-// values. Monitor is the shell around them; it owns every goroutine and waits
-// for each in Shutdown, and while it holds its lock calls no other code but
+// Tracker, Decide and Quorum are pure: they take the current time as an argument and
+// return any changes. Monitor drives them. It owns all goroutines and waits for them in
+// Shutdown. The only callback that it invokes while holding its lock is
 // Options.Changed.
 //
-// Three rules apply everywhere. Every failure has a named cause (Reason). An
-// unknown result is never a failure: a lookup that fails, or a fault of this
-// machine, keeps the last verdict. And a prober suspects itself first: a
-// failure without any packet from the target is checked against references
-// before it counts.
+// Three rules apply throughout:
+//
+//   - Every failure has a named cause (Reason).
+//   - An inconclusive result, such as a failed lookup or a local fault, is not a
+//     failure and leaves the health status unchanged.
+//   - If a target does not respond at all, the prober first checks its own network
+//     against the references, which are hosts that are expected to be reachable.
+//
+// The only package of this module that it imports is routing. Names are looked up
+// through a Resolver that the caller provides.
 package healthprobe

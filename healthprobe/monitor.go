@@ -10,22 +10,21 @@ import (
 	"meridian/routing"
 )
 
-// The sentinels of Monitor.
+// Errors returned by Monitor.
 var (
 	ErrUnknownTarget = errors.New("unknown target")
 	ErrNoDescription = errors.New("the prober does not support detailed reports")
 	ErrClosed        = errors.New("monitor is shut down")
 )
 
-// Monitor probes targets on a fixed schedule, derives verdicts, checks its own
-// network, and reports changes. All its methods may be called at any time by
-// any goroutine.
+// Monitor probes targets on a fixed schedule, tracks their health, checks its own
+// network and reports changes. It is safe for concurrent use.
 type Monitor struct {
 	opt        Options
 	metrics    *metrics
 	references references
-	slots      chan struct{} // holds a token per probe under way
-	changed    chan struct{} // capacity 1: something is to be reported
+	slots      chan struct{} // semaphore for in-flight probes
+	changed    chan struct{} // signals the notifier; capacity 1
 	quit       chan struct{} // closed by Shutdown
 	wg         sync.WaitGroup
 
@@ -65,7 +64,7 @@ func New(o Options) (*Monitor, error) {
 	return m, nil
 }
 
-// Start begins to probe. It returns at once and may be called once.
+// Start starts probing and returns immediately. It may be called only once.
 func (m *Monitor) Start() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -82,8 +81,8 @@ func (m *Monitor) Start() error {
 	return nil
 }
 
-// Shutdown stops probing and waits for every goroutine, or for ctx. Probes
-// under way are broken off and do not count.
+// Shutdown stops probing and waits until all goroutines have exited or ctx ends.
+// In-flight probes are canceled and their results are discarded.
 func (m *Monitor) Shutdown(ctx context.Context) error {
 	m.mu.Lock()
 	if !m.closed {
@@ -165,8 +164,8 @@ func (m *Monitor) Distrust(slow bool) {
 	}
 }
 
-// ProbeNow probes a target outside the schedule and describes the whole
-// exchange. The outcome is for people and changes no verdict.
+// ProbeNow probes a target outside the schedule and describes the whole exchange. The
+// result does not affect the target's health.
 func (m *Monitor) ProbeNow(ctx context.Context, id TargetID) (Description, error) {
 	m.mu.Lock()
 	w, ok := m.watches[id]
@@ -233,14 +232,14 @@ type watch struct {
 	tracker  Tracker
 	last     Result
 	trouble  Result    // the last probe, if inconclusive; else zero
-	observed time.Time // when the last result counted; zero: none since start or thaw
-	known    time.Time // the same, kept over thaws and restarts
+	observed time.Time // when the last result counted; zero if none has since the start or the last freeze
+	known    time.Time // like observed, but preserved across freezes and restarts
 	counted  census    // what it adds to Monitor.census
 }
 
-// SetTargets replaces the set of targets. An unchanged target keeps its state
-// and its schedule. One whose check alone changes keeps its verdict. On an
-// error nothing changes.
+// SetTargets replaces the set of targets. An unchanged target keeps its state and
+// schedule. A target whose check changes keeps its health status. On error, nothing
+// changes.
 func (m *Monitor) SetTargets(targets []Target) error {
 	wanted, err := index(targets)
 	if err != nil {
@@ -291,8 +290,8 @@ func index(targets []Target) (map[TargetID]Target, error) {
 	return wanted, errors.Join(errs...)
 }
 
-// retire stops a watch; its worker ends by itself and is waited for in
-// Shutdown. The lock is held.
+// retire stops a watch. Its worker exits asynchronously, and Shutdown waits for it. The
+// caller must hold the lock.
 func (m *Monitor) retire(w *watch) {
 	w.cancel()
 	m.census.alive -= w.counted.alive
@@ -300,7 +299,7 @@ func (m *Monitor) retire(w *watch) {
 	w.counted = census{}
 }
 
-// adopt makes t a watch unless it is one. The lock is held.
+// adopt starts watching t if it is not watched yet. The caller must hold the lock.
 func (m *Monitor) adopt(t Target) {
 	old, known := m.watches[t.ID]
 	if known && old.target.same(t) {
@@ -338,8 +337,9 @@ func (m *Monitor) launch(w *watch) {
 
 const (
 	beatEvery = time.Second
-	// freezeGap is the time without a beat after which this process must have been
-	// stopped (SIGSTOP, a starved machine): probe results from that time are void.
+	// freezeGap is the gap between heartbeats that indicates that this process was paused,
+	// for example by SIGSTOP or CPU starvation. Probe results from such a period are
+	// discarded.
 	freezeGap = 3 * time.Second
 )
 
@@ -359,11 +359,13 @@ func (m *Monitor) beats() {
 	}
 }
 
-// beat records that the process runs at now. After a freeze every probe begun
-// before is void, no entry of the row is a vote until its target has been
-// probed again, and that happens at once. Verdicts stay. The lock is held.
+// beat records that the process is running at now. After a freeze, it invalidates all
+// earlier probes and probes every target again immediately. Health statuses are
+// unchanged, but do not count as votes until the new results arrive. The caller must
+// hold the lock.
 //
-// Results call it too: after a thaw one may be faster than the ticker.
+// beat is also called for each result, because after a freeze a result may arrive
+// before the next tick.
 func (m *Monitor) beat(now time.Time) {
 	gap := now.Sub(m.lastBeat)
 	m.lastBeat = now
@@ -377,7 +379,7 @@ func (m *Monitor) beat(now time.Time) {
 	m.wake()
 }
 
-// restart discards a target's last result and has it probed at once.
+// restart discards a target's last result and triggers an immediate probe.
 func (m *Monitor) restart(w *watch) {
 	w.observed = time.Time{}
 	w.last = Result{Reason: ReasonUnchecked}

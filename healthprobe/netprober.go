@@ -21,8 +21,8 @@ import (
 	"time"
 )
 
-// MaxAddresses is the most addresses of one name that are probed; the first in
-// address order are.
+// MaxAddresses is the maximum number of addresses probed for one name. The lowest
+// addresses are chosen.
 const MaxAddresses = 8
 
 // Dialer opens connections; *net.Dialer is one.
@@ -32,16 +32,15 @@ type Dialer interface {
 
 // ProberOptions configures a NetProber.
 type ProberOptions struct {
-	Resolver Resolver       // looks up targets without an address; nil: they get no_address
-	Dialer   Dialer         // nil: a net.Dialer
-	Roots    *x509.CertPool // trusted authorities; nil: the system's
-	Agent    string         // User-Agent; empty: "Meridian"
+	Resolver Resolver       // looks up targets without an address; if nil, they get no_address
+	Dialer   Dialer         // defaults to a net.Dialer
+	Roots    *x509.CertPool // trusted CAs; defaults to the system's
+	Agent    string         // User-Agent; defaults to "Meridian"
 }
 
-// NetProber probes over the network. A target name with several addresses is
-// probed at all of them at once (at most MaxAddresses) within the one timeout,
-// and is up if any of them is: clients that are sent to the name try its
-// addresses themselves.
+// NetProber probes over the network. If a target's name has several addresses, up to
+// MaxAddresses of them are probed concurrently within one timeout. The target is up if
+// any of them is, because clients that receive the name try its addresses themselves.
 type NetProber struct {
 	opt ProberOptions
 }
@@ -69,9 +68,8 @@ func (p *NetProber) Probe(ctx context.Context, t Target) Result {
 	return res
 }
 
-// look looks t up and tries all its addresses. If there is none, the Result has
-// the reason. With full set, every address is tried to its end and bodies are
-// kept.
+// look resolves t and probes all its addresses. If there are none, the Result gives the
+// reason. If full is set, every probe runs to completion and bodies are retained.
 func (p *NetProber) look(ctx context.Context, t Target, full bool) ([]*exchange, Result) {
 	ctx, cancel := context.WithTimeout(ctx, t.Check.Timeout)
 	defer cancel()
@@ -123,7 +121,7 @@ func (p *NetProber) addresses(ctx context.Context, t Target) ([]netip.Addr, Reas
 	return addrs[:min(len(addrs), MaxAddresses)], "", ""
 }
 
-// mostRelevant returns the exchange to report; of equals the first.
+// mostRelevant returns the exchange to report, choosing the first in a tie.
 func mostRelevant(tries []*exchange) *exchange {
 	var best *exchange
 	for _, x := range tries {
@@ -153,7 +151,8 @@ type exchange struct {
 	detail string
 }
 
-// attempt carries x out: connect, TLS, request, answer.
+// attempt connects, performs the TLS handshake, sends the request and reads the
+// response.
 func (p *NetProber) attempt(ctx context.Context, x *exchange) {
 	start := time.Now()
 	defer func() { x.phases.Total = time.Since(start) }()
@@ -202,7 +201,7 @@ func (p *NetProber) converse(ctx context.Context, x *exchange, conn net.Conn) er
 	return p.roundTrip(x, conn)
 }
 
-// judgeStatus decides an exchange in which nothing broke.
+// judgeStatus evaluates the status of a completed exchange.
 func (x *exchange) judgeStatus() {
 	x.reason = ReasonOK
 	if x.response == nil {
@@ -219,9 +218,9 @@ func (x *exchange) judgeStatus() {
 	}
 }
 
-// says reports whether one of our gateways declares itself disabled or leaving.
-// One disabled by an operator is healthy all the same. The header needs no
-// authentication: whoever can send it could also send a 200.
+// says reports whether a Meridian gateway declared itself disabled or leaving. A
+// gateway that an operator has disabled is still healthy. The header needs no
+// authentication, because anyone who can forge it could also forge a 200.
 func (x *exchange) says(word string) bool {
 	return x.target.Check.Gateway && x.response.StatusCode == http.StatusServiceUnavailable &&
 		x.response.Header.Get("Meridian-Gateway") == word
@@ -247,7 +246,7 @@ func (p *NetProber) hasRoute(ctx context.Context, x *exchange) bool {
 	return true
 }
 
-// result is x without the details for people.
+// result summarizes x as a Result.
 func (x *exchange) result() Result {
 	r := Result{
 		Phases: x.phases, Addr: x.addr, Reason: x.reason, Detail: x.detail,
@@ -394,7 +393,7 @@ func readFinal(limited *io.LimitedReader, req *http.Request) (*http.Response, er
 	return nil, malformed{errors.New("too many 1xx responses")}
 }
 
-// brokenAnswer distinguishes errors of the network from malformed responses.
+// brokenAnswer distinguishes network errors from malformed responses.
 func brokenAnswer(err error) error {
 	if _, network := errors.AsType[net.Error](err); network || closedEarly(err) {
 		return err

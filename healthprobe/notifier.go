@@ -23,9 +23,9 @@ func (m *Monitor) notifier() {
 	}
 }
 
-// pace lets notifyBurst reports go at once and then waits until all of them
-// would have gone at one per notifyEvery: a single verdict is reported without
-// delay, thousands become two publishes a second.
+// pace rate-limits reports. It allows a burst of notifyBurst, and then waits until the
+// average is back to one per notifyEvery. A single change is reported without delay,
+// while thousands of changes result in two reports per second.
 type pace struct {
 	due time.Time // when the reports so far would have gone at one per notifyEvery
 }

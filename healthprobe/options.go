@@ -27,26 +27,26 @@ const (
 type Options struct {
 	Node     string               // this node's name; seeds the schedule's phases
 	Location routing.LocationName // this node's location
-	Boot     uint64               // greater at every start; 0: the time of New in nanoseconds
+	Boot     uint64               // increases with every start; defaults to the time of New in nanoseconds
 
-	Prober          Prober          // nil: a NetProber with Resolver
-	Resolver        Resolver        // for the nil Prober and the nil ReferenceProber
-	ReferenceProber ReferenceProber // nil: a NetReferenceProber with Resolver
-	References      []string        // "host:port"; none: this node never abstains
+	Prober          Prober          // defaults to a NetProber that uses Resolver
+	Resolver        Resolver        // used by the default Prober and ReferenceProber
+	ReferenceProber ReferenceProber // defaults to a NetReferenceProber that uses Resolver
+	References      []string        // "host:port"; if empty, this node never abstains
 
-	Concurrency int // probes at once, 1 .. 8192; 0 means 512
+	Concurrency int // concurrent probes, 1 to 8192; default 512
 
 	// Notify is called after changes of verdicts, of the anchor and of abstention,
 	// by one goroutine, in order, and at most twice a second while there are many.
 	// It may call the Monitor, but not Shutdown.
 	Notify func(Row)
-	// Changed is called with each change of a verdict before any Row shows it, and
-	// so with the Monitor's lock held: it must return at once, and wait for nobody
-	// who calls the Monitor.
+	// Changed is called for each health change before any Row includes it. It runs with the
+	// Monitor's lock held, so it must return quickly and must not wait for any caller of
+	// the Monitor.
 	Changed func(Transition)
 
-	Logger     *slog.Logger          // nil: none
-	Registerer prometheus.Registerer // nil: none
+	Logger     *slog.Logger          // nil disables logging
+	Registerer prometheus.Registerer // nil disables metrics
 }
 
 func (o *Options) validate() error {
@@ -64,7 +64,7 @@ func (o *Options) validate() error {
 	return errors.Join(errs...)
 }
 
-// orDefaults fills in what was left out.
+// orDefaults fills in default values.
 func (o Options) orDefaults() Options {
 	o.Boot = cmp.Or(o.Boot, uint64(time.Now().UnixNano()))
 	o.Concurrency = cmp.Or(o.Concurrency, defaultConcurrency)

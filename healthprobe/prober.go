@@ -8,8 +8,8 @@ import (
 
 // Prober probes one target.
 type Prober interface {
-	// Probe returns within t.Check.Timeout, or at once when ctx ends (reason
-	// canceled). It never fails otherwise than by the Result's reason.
+	// Probe returns within t.Check.Timeout, or immediately with the reason canceled when
+	// ctx ends. All failures are reported through the Result's reason.
 	Probe(ctx context.Context, t Target) Result
 }
 

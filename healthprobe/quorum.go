@@ -34,12 +34,12 @@ type Subject struct {
 	Target   TargetID
 	Own      routing.LocationName // its location if it is one of our gateways; else empty
 	Interval time.Duration
-	Initial  Initial // what it is before there is any verdict
+	Initial  Initial // status before any decision has been made
 }
 
-// Quorum holds the received rows and the decided verdicts. It is pure: now is
-// an argument, changes are return values; one goroutine at a time may use it.
-// The zero Quorum is empty and ready.
+// Quorum holds the received rows and the decided health statuses. It is pure: it takes
+// the current time as an argument and returns any changes. It is not safe for
+// concurrent use. The zero Quorum is ready to use.
 type Quorum struct {
 	rows  map[string]received
 	held  map[TargetID]routing.Health
@@ -100,7 +100,8 @@ func (q *Quorum) Receive(now time.Time, r Row) (bool, error) {
 // Remove drops an observer that has left for good.
 func (q *Quorum) Remove(observer string) { delete(q.rows, observer) }
 
-// Stamp writes the present verdicts into r, for joining nodes to adopt.
+// Stamp writes the current health statuses into r, so that joining nodes can adopt
+// them.
 func (q *Quorum) Stamp(r *Row) {
 	for i := range r.Entries {
 		if h, known := q.held[r.Entries[i].Target]; known {
@@ -254,8 +255,8 @@ func votesOn(votes []Vote, now time.Time, observers []received, s Subject, chang
 	return votes, Tipped(balance)
 }
 
-// Tipped returns the verdict of a majority, if there is one. The balance is the
-// number of votes for up minus those for down.
+// Tipped returns the health status that has a majority, if any. The balance is the
+// number of up votes minus the number of down votes.
 func Tipped(balance int) routing.Health {
 	switch {
 	case balance > 0:

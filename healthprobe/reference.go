@@ -184,9 +184,8 @@ type round struct {
 // configured reports whether there are references.
 func (w *references) configured() bool { return len(w.addresses) > 0 }
 
-// check returns the result of a round that began at notBefore or later; it
-// starts one if there is none. It returns AnchorUnchecked if ctx ends before
-// the round does.
+// check returns the result of a round that began at or after notBefore, starting one if
+// necessary. It returns AnchorUnchecked if ctx ends first.
 func (w *references) check(ctx context.Context, notBefore time.Time) Anchor {
 	if !w.configured() {
 		return AnchorNone
@@ -268,8 +267,8 @@ const minSuspicious = 3
 // problem lasts.
 type census struct{ alive, unanswered int }
 
-// suspicious reports whether so many targets were lost at once that the prober
-// itself may be cut off: half or more of at least three targets.
+// suspicious reports whether enough targets failed together to suggest that the prober
+// itself is cut off. The threshold is half of at least three targets.
 func (c census) suspicious() bool {
 	return c.alive >= minSuspicious && 2*c.unanswered >= c.alive
 }
@@ -277,9 +276,10 @@ func (c census) suspicious() bool {
 // isolation is whether a prober considers itself isolated. It is pure.
 type isolation struct{ isolated bool }
 
-// update sets it from the census and the references' state in this round, and
-// reports whether it changed. A prober is isolated from a mass loss on while no
-// reference answers, until one does or the targets answer again.
+// update recomputes the state from the census and the latest reference check, and
+// reports whether it changed. A prober becomes isolated when many targets fail together
+// and no reference responds. It stays isolated until a reference or the targets respond
+// again.
 func (i *isolation) update(c census, a Anchor) bool {
 	was := i.isolated
 	switch {

@@ -13,19 +13,19 @@ import (
 	"meridian/routing"
 )
 
-// Row holds all verdicts of one observer at one moment. Nodes send it to each
-// other as a whole; only a greater (Boot, N) replaces an observer's row.
+// Row is one observer's view of all targets at one moment. It is always sent as a
+// whole, and only a row with a greater (Boot, N) replaces it.
 type Row struct {
 	Observer string
 	Location routing.LocationName
 	Boot, N  uint64
-	At       time.Time // the observer's clock; for people only
+	At       time.Time // on the observer's clock; for display only
 	Anchor   Anchor
-	Abstains bool // the observer may be isolated: nothing here is a vote
+	Abstains bool // the observer may be isolated, so the entries do not count as votes
 	Entries  []Entry
 }
 
-// Entry is an observer's verdict on one target. Entries are sorted by Target.
+// Entry is an observer's view of one target. Entries are sorted by Target.
 type Entry struct {
 	Target   TargetID
 	Health   routing.Health // what the observer's probes find: its vote
@@ -34,8 +34,8 @@ type Entry struct {
 	Since    time.Time      // of Health
 	Reason   Reason
 	Answered bool          // the reason came from the target itself: a vote that needs no anchor
-	First    time.Time     // first failed probe of the way down; zero when not down
-	Age      time.Duration // since the last conclusive probe; negative: none since start
+	First    time.Time     // first failed probe of the current outage; zero if not down
+	Age      time.Duration // since the last conclusive probe; negative if there has been none
 }
 
 // maxReason is the most bytes of a Reason in a received row.
@@ -87,7 +87,7 @@ func (r Row) Entry(id TargetID) (Entry, bool) {
 	return Entry{}, false
 }
 
-// ErrRowFormat is returned for bytes that are no encoded row.
+// ErrRowFormat is returned for data that is not a valid encoded row.
 var ErrRowFormat = errors.New("malformed row")
 
 const (

@@ -5,14 +5,15 @@ import (
 	"time"
 )
 
-// firstSpread is the time over which the first probes after a start are spread,
-// so that a node has its verdicts soon but does not probe everything at once.
+// firstSpread is the period over which the first probes are spread after startup. It is
+// short enough to learn the targets' health quickly, but avoids probing all of them
+// simultaneously.
 const firstSpread = 2 * time.Second
 
-// schedule is the fixed timetable of one target on one node: a slot every
-// interval, on the wall clock's grid, shifted by a phase that a hash of the two
-// gives. So nodes do not probe one target at the same time, and a restart keeps
-// the phase. The wall clock is read once; from then on only durations count.
+// schedule is the fixed timetable of one target on one node. Slots are aligned to the
+// wall clock, one per interval, and offset by a hash of the node and the target. Nodes
+// therefore probe a target at different times, and the offset survives a restart. The
+// wall clock is read only once; after that, the schedule uses durations.
 type schedule struct {
 	interval time.Duration
 	slot     time.Time // the next slot
@@ -44,9 +45,10 @@ func mix(x uint64) uint64 {
 	return x ^ x>>31
 }
 
-// next returns when to probe next. A slot missed by up to half an interval is
-// taken at once, as after a timeout of a whole interval; older ones are skipped.
-// After an extra probe the next slot is at least half an interval away.
+// next returns the time of the next probe. A slot that was missed by up to half an
+// interval, as happens after a timeout of a whole interval, is used immediately. Older
+// slots are skipped. After an extra probe, the next slot is at least half an interval
+// away.
 func (s *schedule) next(now time.Time) time.Time {
 	if !s.early.IsZero() {
 		at := s.early

@@ -50,7 +50,7 @@ func (t Target) same(o Target) bool {
 	return t.ID == o.ID && t.place() == o.place() && t.Roots == o.Roots && t.Check.fingerprint() == o.Check.fingerprint()
 }
 
-// place is where a target is: what its verdict is about.
+// place identifies the network destination that a health status belongs to.
 func (t Target) place() string { return fmt.Sprintf("%s %v", t.Host, t.Addr) }
 
 // hostHeader is the value of the Host header field: the custom one, else the

@@ -6,17 +6,17 @@ import (
 	"meridian/routing"
 )
 
-// Tracker turns the results of one target into a verdict. It is pure: the zero
-// value is not usable, NewTracker makes one, a copy is independent.
+// Tracker turns the probe results of one target into a health status. It is pure, and
+// copies are independent. Use NewTracker to create one.
 //
-//   - tolerated+1 failures in a row: down.
-//   - The first success of a target not yet judged: up.
-//   - rise successes in a row, the hold-down's quiet time, and with manual
-//     failback a Release: up again.
-//   - An unknown result changes nothing: no verdict, no counter.
+//   - After tolerated+1 consecutive failures, the target is down.
+//   - A target whose health is not known yet is up after its first success.
+//   - A target that is down comes up after rise consecutive successes, the
+//     hold-down period and, with manual failback, a Release.
+//   - An inconclusive result changes neither the status nor any counter.
 //
-// Between its first successful probe and its return, a target is on hold. A hold
-// is reported separately from the vote, which shows only what the probes find.
+// Between its first successful probe and its return, a target is on hold. A hold is
+// reported separately from the vote, which reflects only the probe results.
 type Tracker struct {
 	id    TargetID
 	check Check
@@ -29,7 +29,7 @@ type Tracker struct {
 	storedUp bool      // the target was up before a restart, and no probe has confirmed or changed that
 
 	streak   streak
-	down     time.Time // first failed probe of the way down; zero when not down
+	down     time.Time // first failed probe of the current outage; zero if not down
 	holding  bool      // the target is down, but responds again
 	freed    bool      // an operator has lifted hold-down and manual failback
 	stopping bool      // the target's node has announced that it is shutting down
@@ -46,7 +46,7 @@ type flapHistory struct {
 	level  int       // hold-down level
 }
 
-// streak is the run of equal outcomes that is going on.
+// streak is the current run of identical outcomes.
 type streak struct {
 	ok      bool
 	count   int
@@ -64,7 +64,7 @@ func NewTracker(id TargetID, c Check, now time.Time) Tracker {
 	return t
 }
 
-// Health returns the verdict, and since when it stands.
+// Health returns the health status and the time of its last change.
 func (t *Tracker) Health() (routing.Health, time.Time) { return t.health, t.since }
 
 // Observe processes one result, at the time it became known, and returns the
@@ -80,7 +80,7 @@ func (t *Tracker) Observe(now time.Time, r Result) (Transition, bool) {
 	return t.fail(now, r)
 }
 
-// Drops reports whether Observe would turn the verdict to down on r.
+// Drops reports whether observing r would take the target down.
 func (t *Tracker) Drops(r Result) bool {
 	next := *t
 	change, changed := next.Observe(r.At, r)
@@ -171,7 +171,7 @@ func (t *Tracker) discountOutage(upSince time.Time) {
 	}
 }
 
-// turn changes the verdict.
+// turn changes the health status.
 func (t *Tracker) turn(now time.Time, to routing.Health, r Result) Transition {
 	change := Transition{
 		Target: t.id, Old: t.health, New: to, Reason: r.Reason, Detail: r.Detail,
@@ -182,9 +182,9 @@ func (t *Tracker) turn(now time.Time, to routing.Health, r Result) Transition {
 	return change
 }
 
-// Release lets a target that is down come back: at once if its last `rise`
-// probes succeeded, else with the probe that makes it so. It lifts both manual
-// failback and hold-down, until the target goes down again.
+// Release allows a target that is down to come back. It comes up immediately if its
+// last `rise` probes succeeded, and otherwise as soon as they do. Release lifts both
+// manual failback and hold-down until the target goes down again.
 func (t *Tracker) Release(now time.Time) (Transition, bool) {
 	if t.health != routing.Down || !t.proven {
 		return Transition{}, false
@@ -196,8 +196,9 @@ func (t *Tracker) Release(now time.Time) (Transition, bool) {
 	return t.rise(now, Result{Reason: ReasonReleased, Answered: true}), true
 }
 
-// Waiting returns what a target that is down and whose last probe succeeded
-// waits for: "rise", "hold_down" or "release"; empty when it waits for nothing.
+// Waiting returns the reason why a target is still down although its last probe
+// succeeded: "rise", "hold_down" or "release". It is empty if the target is not
+// waiting.
 func (t *Tracker) Waiting() string {
 	switch {
 	case t.health != routing.Down || !t.streak.ok || t.streak.count == 0:
@@ -234,7 +235,7 @@ func (t *Tracker) Rebase(c Check) {
 // count. The verdict stays.
 func (t *Tracker) Interrupt() { t.streak = streak{} }
 
-// Transition is a change of a verdict.
+// Transition is a change of health status.
 type Transition struct {
 	Target   TargetID
 	Old, New routing.Health

@@ -8,13 +8,13 @@ import (
 	"meridian/routing"
 )
 
-// Verdict is this node's verdict on one target.
+// Verdict is this node's view of one target's health.
 type Verdict struct {
 	Target   TargetID
 	Health   routing.Health
 	Since    time.Time // of Health
 	Reason   Reason    // reason of Health
-	First    time.Time // first failed probe of the way down; zero when not down
+	First    time.Time // first failed probe of the current outage; zero if not down
 	Waiting  string    // what a target that is down but answers waits for: rise, hold_down, release
 	Holding  bool      // the target is down here, but responds again
 	Level    int       // of hold-down

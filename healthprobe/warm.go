@@ -76,10 +76,10 @@ func ago(now, then time.Time) time.Duration {
 	return max(now.Sub(then), 1)
 }
 
-// Import adopts the verdicts of an export that is age old, for targets that are
-// at the same place, now or when SetTargets names them. They are used until
-// probes find otherwise, and are no votes, because nothing was probed since
-// this start. On an error nothing changes.
+// Import restores the health statuses from an export of the given age. They apply to
+// targets with the same destination, including targets that SetTargets adds later. They
+// are used until probes contradict them, but do not count as votes until the target has
+// been probed. On error, nothing changes.
 func (m *Monitor) Import(data []byte, age time.Duration) error {
 	found, err := decodeWarm(data, max(age, 0))
 	if err != nil {

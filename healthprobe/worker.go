@@ -16,7 +16,7 @@ const (
 	referenceEvery = 10 * time.Second
 )
 
-// work probes w until ctx ends: one probe after the other, never two at once.
+// work probes w sequentially until ctx ends.
 func (m *Monitor) work(ctx context.Context, w *watch) {
 	for {
 		slot := w.plan.next(time.Now())
@@ -37,7 +37,7 @@ func (m *Monitor) work(ctx context.Context, w *watch) {
 	}
 }
 
-// await waits for the slot, or for a call to probe again at once.
+// await waits for the next slot or for a request to probe immediately.
 func await(ctx context.Context, w *watch, slot time.Time) (scheduled, alive bool) {
 	timer := time.NewTimer(time.Until(slot))
 	defer timer.Stop()
@@ -51,7 +51,7 @@ func await(ctx context.Context, w *watch, slot time.Time) (scheduled, alive bool
 	}
 }
 
-// enter waits for one of the places for probes under way.
+// enter waits until the concurrency limit allows another probe.
 func (m *Monitor) enter(ctx context.Context) bool {
 	select {
 	case m.slots <- struct{}{}:
@@ -129,7 +129,7 @@ func (m *Monitor) current(w *watch, epoch uint64, now time.Time) bool {
 	return false
 }
 
-// settle lets a result count, unless this prober has to abstain.
+// settle applies a result, unless this prober has to abstain.
 func (m *Monitor) settle(w *watch, r Result, epoch uint64, anchor Anchor) {
 	now := time.Now()
 	m.mu.Lock()

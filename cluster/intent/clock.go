@@ -14,8 +14,8 @@ type Time uint64
 // counterBits are the bits of a Time below its milliseconds.
 const counterBits = 16
 
-// TimeOf returns the first reading of a wall clock's millisecond. Before 1970
-// it is the first of all, after the year 10889 that of the last millisecond.
+// TimeOf returns the first Time in a wall-clock millisecond. Times before 1970 or after
+// the year 10889 are clamped.
 func TimeOf(wall time.Time) Time {
 	ms := min(max(wall.UnixMilli(), 0), 1<<(64-counterBits)-1)
 	return Time(ms) << counterBits
@@ -60,8 +60,8 @@ func (c *Clock) Next(wall time.Time) Time {
 	return c.last
 }
 
-// Saw advances the clock past another node's reading. One more than MaxAhead
-// ahead of wall is reported and ignored, so that one wrong clock does not
+// Saw advances the clock past another node's reading. A reading that is more than
+// MaxAhead ahead of wall is reported and ignored, so that one wrong clock cannot
 // advance all others.
 func (c *Clock) Saw(t Time, wall time.Time) (ahead bool) {
 	if t > TimeOf(wall.Add(MaxAhead)) {
@@ -71,13 +71,13 @@ func (c *Clock) Saw(t Time, wall time.Time) (ahead bool) {
 	return false
 }
 
-// Had advances the clock past a reading of this node from before a restart. It
-// always does, because the readings of a node never go back.
+// Had advances the clock past a reading that this node made before a restart. It has no
+// upper limit, because a node's readings must never go backward.
 func (c *Clock) Had(t Time) { c.last = max(c.last, t) }
 
-// Met advances the clock past the readings in a value, for every value that is
-// merged or read from disk: past this node's own readings in it as Had does,
-// past its author's as Saw does.
+// Met advances the clock past the readings in a value. Call it for every value that is
+// merged or read from disk. It treats this node's readings as Had does, and the
+// author's as Saw does.
 func (c *Clock) Met(v Value, self NodeID, wall time.Time) (ahead bool) {
 	c.Had(v.known(self))
 	return v.ID.Node != self && c.Saw(v.ID.Time, wall)

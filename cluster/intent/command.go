@@ -9,16 +9,16 @@ import (
 	"time"
 )
 
-// Command is what an operator, or a drill, orders. Text is the value: "true" of
-// DisableGateway disables, "false" enables. Without For, Drill and Reset it is
-// in force until it is cleared.
+// Command is a request from an operator or a drill to change an override. Text is the
+// new value; for DisableGateway, "true" disables and "false" enables. Without For,
+// Drill or Reset, the override applies until it is cleared.
 type Command struct {
 	Object   Object
 	Property Property
 	Text     string
-	Reset    bool          // clear what was set, whatever it was; with Drill: end the drill
-	For      time.Duration // into the timed layer, or with Drill the length of the drill
-	Drill    bool          // into the drill layer
+	Reset    bool          // clear the override; with Drill, end the drill
+	For      time.Duration // duration of a timed override or, with Drill, of the drill
+	Drill    bool          // write to the drill layer
 	Repeat   bool          // write a value that disables even if it is set already, so that it wins over values not seen yet
 	By       string
 	Reason   string
@@ -68,12 +68,12 @@ func (c Command) value(l Layer) Value {
 	}
 }
 
-// Refusal is the safety rule that keeps a command from being accepted.
+// Refusal is the error for a command that a safety check rejects.
 type Refusal struct {
 	Rule    string // such as BypassMinEnabled
-	Why     string // in words
+	Why     string // human-readable explanation
 	Enabled int    // locations that would be enabled
-	Minimum int    // locations that have to be
+	Minimum int    // minimum number of enabled locations
 }
 
 func (r *Refusal) Error() string { return fmt.Sprintf("refused by %s: %s", r.Rule, r.Why) }
@@ -98,11 +98,11 @@ func (in Input) With(drafts []Value, id ID) Input {
 	return in
 }
 
-// Admit reports whether the drafts of one command may be written: nil, or a
-// *Refusal if they would be held, if they would disable a location and cause
-// others to be held, or if they would leave fewer locations enabled than
-// required, and fewer than now. Drafts that bypass BypassMinEnabled may do so;
-// and the end of a drill is never refused.
+// Admit checks whether the drafts of one command may be written. It returns a *Refusal
+// if they would be held, if they would disable a location and cause other values to be
+// held, or if they would reduce the number of enabled locations and leave it below the
+// minimum. Drafts that bypass BypassMinEnabled are exempt, and ending a drill is always
+// allowed.
 func Admit(drafts []Value, in Input, id ID) error {
 	bound := func(v Value) bool { return !v.bypasses(BypassMinEnabled) && (v.Layer != Drill || !v.Clear) }
 	if !slices.ContainsFunc(drafts, bound) {
@@ -147,10 +147,10 @@ const (
 	NoteDrill     Note = "drill"     // a drill keeps it out of service, until it ends or is aborted
 )
 
-// Drafts returns the values to write so that a command takes effect, complete
-// but for an id (Stamp). There are none if operators have already set the same;
-// a value with a lease, and a number of units, is always written again, and so
-// is one that disables if Repeat is set.
+// Drafts returns the values that must be written for a command to take effect. They
+// have no id until Stamp is called. The result is empty if the same override is already
+// set, except that values with a lease and unit counts are always rewritten, as are
+// disabling values if Repeat is set.
 //
 //	off                        sets the standing layer; clears the timed one if it differs
 //	not off                    clears the standing layer, or sets it where the plan differs; the timed one as above
@@ -224,8 +224,8 @@ func (d *drafting) stand(plan string, now Outcome) {
 // set writes the command's value into a layer.
 func (d *drafting) set(l Layer) { d.write(d.c.value(l)) }
 
-// clear clears a layer if it has another text than keep, or if operators
-// disagree in it; an empty keep keeps none.
+// clear clears a layer if its text differs from keep or if it has conflicting values.
+// If keep is empty, any text is cleared.
 func (d *drafting) clear(l Layer, keep string) {
 	v, ok, conflict := Resolve(d.heads[l])
 	if conflict != nil || ok && (keep == "" || v.Text != keep) {

@@ -1,16 +1,18 @@
-// Package intent holds operators' orders as values: the register of switches
-// with its layers, concurrency and leases, the fold that makes one effective
-// state of it, the order of plan versions, and the registry of nodes.
+// Package intent defines the replicated values behind operator overrides: their layers,
+// their expiry, the resolution of concurrent changes, and how they combine with the
+// plan into the effective state. It also defines the ordering of plan versions and the
+// node registry.
 //
-// It is pure: no clock, randomness, socket, log or lock; now is an argument. It
-// imports nothing of this module. cluster carries its values between nodes as
-// opaque records; node folds them into what is published; node/overrides uses it
-// to preview what a command would write.
+// The package is pure. It uses no clock, randomness, sockets, logs or locks, takes the
+// current time as an argument, and imports no other package of this module. Package
+// cluster replicates the values as opaque records, package node applies them to the
+// published state, and node/overrides uses this package to preview a command.
 //
 //	Command ─► Drafts ─► Admit ─► Stamp ─► (signed, sent) ─► Values ─► Resolve ─► Fold ─► Effective
 //
-// Values of one key are ordered by what their authors had seen: Value.Displaces
-// reports which are superfluous, and Resolve which of the rest is in force.
-// Fold applies those to the plan, layer by layer, and holds what would leave
-// too few locations enabled.
+// Values with the same key are ordered causally, by the values that their authors had
+// already seen. Value.Displaces reports whether one value supersedes another, and
+// Resolve picks the winner among the rest. Fold applies the winners to the plan one
+// layer at a time, and holds back any override that would leave too few locations
+// enabled.
 package intent

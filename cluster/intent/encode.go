@@ -6,8 +6,7 @@ import (
 	"fmt"
 )
 
-// MaxEncoded is the most bytes that a value or a node's registration takes
-// when it is encoded.
+// MaxEncoded is the maximum size of an encoded value or node registration, in bytes.
 const MaxEncoded = 48 << 10
 
 // Encode returns the value as JSON, at most MaxEncoded bytes of it.

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Input is what is folded: all values, in any order, the plan's settings, and
-// the plan's safety.
+// Input is the input of Fold: all values in any order, and the plan's settings and
+// safety limits.
 type Input struct {
 	Values     []Held
 	Plan       map[Target]string // settings of the plan; absent: none
@@ -18,10 +18,10 @@ type Input struct {
 // Effective is the setting in force for one target.
 type Effective struct {
 	Text   string   // the topmost layer that is not on hold: timed, standing, plan. Drills are in Drill
-	Plan   string   // the plan's setting; "": none
-	Layers [3]*Held // what operators set, by Layer; nil: nothing. It may be on hold (Outcome.Holds)
-	By     *Held    // the value that Text is from; nil: the plan
-	Drill  *Held    // the drill that keeps it out of service; nil: none
+	Plan   string   // the plan's setting; empty if there is none
+	Layers [3]*Held // overrides by Layer, nil if unset; they may be on hold (Outcome.Holds)
+	By     *Held    // the value that supplied Text; nil if the plan did
+	Drill  *Held    // the drill that keeps the target out of service, if any
 }
 
 // Hold is a value that has no effect, because it would leave too few locations
@@ -29,17 +29,17 @@ type Effective struct {
 type Hold struct {
 	Held
 	Rule    string // the safety rule, such as BypassMinEnabled
-	Why     string // in words
+	Why     string // human-readable explanation
 	Enabled int    // locations that would be enabled
 }
 
 // Outcome is the result of a fold.
 type Outcome struct {
-	Effective map[Target]Effective // of targets with operators' orders; see At
+	Effective map[Target]Effective // for targets that have overrides; see At
 	Holds     []Hold               // by id
 	Conflicts []Conflict           // by key
 	Enabled   int                  // of Input.Locations
-	Next      time.Duration        // until the next lease ends; 0: there is none
+	Next      time.Duration        // until the next lease ends; 0 if there is none
 
 	plan map[Target]string
 }
@@ -58,11 +58,11 @@ func (o Outcome) holds(v Value) bool {
 	return slices.ContainsFunc(o.Holds, func(h Hold) bool { return h.Key == v.Key && h.ID == v.ID })
 }
 
-// Fold applies operators' orders to the plan. Values that disable nothing are
-// applied in any case. Those that do are applied in the order of ids, and held
-// if they would leave fewer than MinEnabled locations enabled, and fewer than
-// before, unless they bypass BypassMinEnabled. A location with a drill counts
-// as not enabled. The outcome does not depend on the order of the values.
+// Fold applies the overrides to the plan. Values that disable nothing are always
+// applied. The others are applied in id order, and are held if they would reduce the
+// number of enabled locations and leave it below MinEnabled, unless they bypass
+// BypassMinEnabled. A location with a drill does not count as enabled. The outcome does
+// not depend on the order of the input values.
 func Fold(in Input) Outcome {
 	f := &folding{in: in, places: make(map[Object]bool, len(in.Locations)), targets: map[Target]*stack{}}
 	for _, l := range in.Locations {
@@ -196,7 +196,8 @@ type stack struct {
 	effective [layers]*Held // the same without those on hold
 }
 
-// by returns the order in force, without drills; nil: the plan decides.
+// by returns the effective override, ignoring drills, or nil if the plan's setting
+// applies.
 func (s *stack) by() *Held {
 	if timed := s.effective[Timed]; timed != nil {
 		return timed

@@ -11,9 +11,9 @@ import (
 	"time"
 )
 
-// Node is a node's registration. It is kept whether the node is reachable or not,
-// until operators remove it, or it does not come back and has announced that it leaves or
-// may be forgotten.
+// Node is a node's registration. It persists while the node is unreachable. It is
+// removed by an operator, or when a node that has announced that it is leaving or may
+// be forgotten does not come back.
 type Node struct {
 	ID          NodeID      `json:"id"`
 	Name        string      `json:"name"`              // a DNS label in lower case
@@ -28,9 +28,9 @@ type Node struct {
 	GatewayPort int         `json:"gatewayPort,omitempty"`
 	GatewayTLS  bool        `json:"gatewayTLS,omitempty"`
 	Version     string      `json:"version,omitempty"` // of the program
-	Registered  Time        `json:"registered"`        // for the first time
+	Registered  Time        `json:"registered"`        // time of the first registration
 	State       NodeState   `json:"state"`
-	Plan        PlanVersion `json:"plan"` // in service there
+	Plan        PlanVersion `json:"plan"` // the node's active plan
 
 	Features []Feature `json:"features,omitempty"` // absent in registrations of earlier releases
 
@@ -38,8 +38,9 @@ type Node struct {
 	// registrations of earlier releases, which have the country table.
 	GeoBuiltIn string `json:"geoBuiltIn,omitempty"`
 
-	// ForgetAfter is how long the node may be unreachable before the others forget it; 0:
-	// for ever. Where it is set, a new node may have its name as soon as it is unreachable.
+	// ForgetAfter is how long the node may be unreachable before the other nodes forget it,
+	// or 0 for never. If it is set, a new node may take over the name as soon as this one
+	// is unreachable.
 	ForgetAfter time.Duration `json:"forgetAfter,omitempty"`
 }
 

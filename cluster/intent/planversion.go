@@ -9,7 +9,7 @@ import (
 // was read by a node that does not write plans, and is replaced by any that is
 // not provisional.
 type PlanVersion struct {
-	Term uint64 `json:"term"` // raised by each promotion of a writer
+	Term uint64 `json:"term"` // incremented whenever a node is promoted to primary
 	Seq  uint64 `json:"seq"`  // raised by each plan, never reset
 	Hash string `json:"hash"` // of the plan's bytes; empty: there is no plan
 }
@@ -17,11 +17,11 @@ type PlanVersion struct {
 // maxHash is the length of a plan's hash in text.
 const maxHash = 128
 
-// Provisional reports whether any plan of a writer replaces it.
+// Provisional reports whether any plan written by a primary would replace this one.
 func (v PlanVersion) Provisional() bool { return v.Term == 0 || v.Seq == 0 }
 
-// Compare returns -1, 0 or 1: by term and sequence, then by hash. No plan comes
-// before a provisional one, and that before all others.
+// Compare returns -1, 0 or 1, comparing by term, sequence and hash. The absence of a
+// plan sorts first, followed by provisional plans.
 func (v PlanVersion) Compare(o PlanVersion) int {
 	if c := cmp.Compare(v.rank(), o.rank()); c != 0 || v.Provisional() {
 		return c

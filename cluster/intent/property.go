@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Property is the setting of an object that an order changes.
+// Property is a setting of an object that an override can change.
 type Property string
 
 // The properties. Values are text; Off reports which of them disable something.
@@ -16,10 +16,10 @@ const (
 	DisableGateway Property = "disableGateway" // of locations: "true" or "false"
 	EndpointStatus Property = "endpointStatus" // of endpoints: "Enabled" or "Disabled"
 	ProfileStatus  Property = "profileStatus"  // of profiles: "Enabled" or "Disabled"
-	Verdict        Property = "verdict"        // of targets: "up" or "down", in place of the probes' verdict
+	Verdict        Property = "verdict"        // of targets: "up" or "down", overriding the health status
 	Removing       Property = "removing"       // of locations: "true": it leaves the plan when no more clients arrive
 	Shed           Property = "shed"           // of locations and endpoints: clients sent elsewhere, "0" .. "4096" of 4096
-	Frozen         Property = "frozen"         // of the service: "true": verdicts change no answer
+	Frozen         Property = "frozen"         // of the service: "true" pauses automatic failover
 	Forgotten      Property = "forgotten"      // of nodes: "true": it is gone for good
 	BackendStatus  Property = "backendStatus"  // of backends: "Enabled" or "Disabled"
 	Breaker        Property = "breaker"        // of backends: "open" or "closed", in place of the state by the breaker's rule
@@ -42,8 +42,8 @@ type definition struct {
 	most   int
 	off    string // the text that disables; "" where none does
 
-	// An order is carried out once, and then done with: the same text again is a
-	// new order, and of concurrent ones the latest counts without a conflict.
+	// A one-shot property is executed once. Setting the same text again is a new request,
+	// and the latest of concurrent requests wins without a conflict.
 	once bool
 }
 
@@ -86,8 +86,8 @@ func (p Property) Documented() bool {
 // and Forgotten it is "true", which wins over "false".
 func (p Property) Off(text string) bool { return p.offness(text) > 0 }
 
-// offness reports how much a text disables: 0 nothing. Numbers are texts too:
-// the greater disables more.
+// offness returns how much a text disables, or 0 if it disables nothing. Among numeric
+// texts, a greater number disables more.
 func (p Property) offness(text string) int {
 	if p == Shed {
 		n, _ := strconv.Atoi(text) // text that is no number disables nothing
@@ -97,8 +97,7 @@ func (p Property) offness(text string) int {
 	return count(d.off != "" && text == d.off)
 }
 
-// once reports whether an order of the property is carried out once, and then
-// done with.
+// once reports whether setting the property is a one-shot request.
 func (p Property) once() bool {
 	d, _ := p.definition()
 	return d.once

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Registry is which nodes exist. It never changes; its slices must not be
+// Registry is an immutable list of the cluster's nodes. Its slices must not be
 // modified.
 type Registry struct {
 	nodes   []Node // by Registered, then ID
@@ -16,14 +16,14 @@ type Registry struct {
 // Refused is a node that is not accepted.
 type Refused struct {
 	Node Node
-	Why  string // in words
+	Why  string // human-readable explanation
 }
 
-// NewRegistry makes a registry of the nodes' registrations, one of each node,
-// without the forgotten ones. If two have one name, the one with the older
-// Registered keeps it, and the other is refused. But a node that has left, or is
-// unreachable and leaving or may be forgotten, gives its name to any that is not, and
-// is not listed then.
+// NewRegistry builds a registry from one registration per node, omitting forgotten
+// nodes. If two nodes have the same name, the one that registered first keeps it and
+// the other is refused. As an exception, a node that has left, or that is unreachable
+// and is either leaving or may be forgotten, yields its name to any node in none of
+// these states, and is then not listed.
 func NewRegistry(nodes []Node, forgotten, unreachable []NodeID) Registry {
 	gone, away := setOf(forgotten), setOf(unreachable)
 	stopped := func(n Node) bool { return n.State == Left || (n.State == Leaving || n.ForgetAfter > 0) && away[n.ID] }
@@ -84,10 +84,10 @@ func (r Registry) Members(location string) []Node {
 	return out
 }
 
-// Primary returns the node that writes plans: the one named primaryNode, or if
-// that is empty the first that registered in the primary location. ok is false
-// if there is none. A node that has left remains the writer until an operator
-// promotes another.
+// Primary returns the node that writes plans. This is the node named primaryNode or, if
+// that is empty, the first node that registered in the primary location. ok is false if
+// there is none. A node that has left remains the primary until an operator promotes
+// another.
 func (r Registry) Primary(location, primaryNode string) (n Node, ok bool) {
 	if primaryNode != "" {
 		return r.Named(primaryNode)

@@ -10,11 +10,11 @@ type Conflict struct {
 	Values []Value // as IDs
 }
 
-// Resolve returns which of the values of one key is in force: of those that no
-// other displaces and whose lease has not ended, off wins (of shares the
-// greater), else the latest. ok is false if there is none or if it clears;
-// conflict has all their ids, in order, if they differ; of numbers of units the
-// latest counts without a conflict.
+// Resolve returns the effective value among the values of one key. It ignores values
+// that are displaced or whose lease has ended. Of the rest, the one that disables most
+// wins, and otherwise the latest. ok is false if there is no such value or if it is a
+// Clear. If the remaining values differ, conflict lists their ids in order. For unit
+// counts, the latest value wins without a conflict.
 func Resolve(heads []Held) (v Held, ok bool, conflict []ID) {
 	if len(heads) == 1 {
 		v = heads[0]
@@ -55,8 +55,8 @@ func undisplaced(values []Held) []Held {
 	return out
 }
 
-// Seen is everything of one key that an author had seen: the newest time of
-// each node. It includes what the authors of those values had seen.
+// Seen is the version vector of one key: for each node, the time of the newest value
+// that an author had seen, directly or through other values.
 type Seen map[NodeID]Time
 
 // Has reports whether a value with that id had been seen.

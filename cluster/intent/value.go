@@ -11,15 +11,14 @@ import (
 	"time"
 )
 
-// Object is what a value is about: "location/westus2", "profile/shop",
-// "endpoint/shop/us", "target/shop/us", "node/<id>", "backend/test1",
-// "service".
+// Object identifies the subject of a value: "location/westus2", "profile/shop",
+// "endpoint/shop/us", "target/shop/us", "node/<id>", "backend/test1" or "service".
 type Object string
 
 // ServiceObject is the service as a whole.
 const ServiceObject Object = "service"
 
-// The kinds of objects: what stands before the first slash.
+// The kinds of objects. The kind is the part before the first slash.
 const (
 	locationKind = "location"
 	profileKind  = "profile"
@@ -38,7 +37,7 @@ func ProfileObject(profile string) Object { return object(profileKind, profile) 
 // EndpointObject returns the object of an endpoint of a profile.
 func EndpointObject(profile, endpoint string) Object { return object(endpointKind, profile, endpoint) }
 
-// TargetObject returns the object of what is probed, given its id ("shop/us").
+// TargetObject returns the object of a probe target, given its id ("shop/us").
 func TargetObject(target string) Object { return object(targetKind, target) }
 
 // NodeObject returns the object of a node.
@@ -185,18 +184,18 @@ func (id *ID) UnmarshalText(text []byte) (err error) {
 // lower case.
 type NodeID string
 
-// Value is one order of an operator. It never changes.
+// Value is one override. It is immutable.
 type Value struct {
 	Key
 	ID     ID              `json:"id"`
 	Seen   Seen            `json:"seen,omitempty"`
 	Clear  bool            `json:"clear,omitempty"`  // nothing is set: the next lower layer decides
 	Text   string          `json:"text,omitempty"`   // the value; empty where Clear
-	For    time.Duration   `json:"for,omitempty"`    // lease, from when it was written; 0: none, which is so in the standing layer and nowhere else
-	By     string          `json:"by,omitempty"`     // who gave the order: the name of a token, "socket", "drill"
+	For    time.Duration   `json:"for,omitempty"`    // lease, counted from when the value was written; 0 in the standing layer
+	By     string          `json:"by,omitempty"`     // who set the override: a token name, "socket" or "drill"
 	Reason string          `json:"reason,omitempty"` // why
 	Bypass []string        `json:"bypass,omitempty"` // safety rules that it overrides, such as BypassMinEnabled
-	Detail json.RawMessage `json:"detail,omitempty"` // data of the writer, such as a drill's plan
+	Detail json.RawMessage `json:"detail,omitempty"` // additional data from the author, such as a drill's plan
 
 	// Over is set in the timed layer: the standing values that the author had
 	// seen. Only those are overridden if they disable more. If it is nil, as in
@@ -219,16 +218,15 @@ func (v Value) offness() int {
 	return v.Property.offness(v.Text)
 }
 
-// Displaces reports whether v makes o superfluous: both have one key, and the
-// author of v had seen o and all that o's author had seen.
+// Displaces reports whether v supersedes o. It does if both have the same key, and v's
+// author had seen o and everything that o's author had seen.
 //
-// It compares what both authors had seen as version vectors, with their own ids
-// in them, so it is a strict partial order whatever the values claim: never
-// both ways, transitive. A single id would not be enough: an order by someone
-// who had seen two concurrent ones could name only one of them, and the value
-// in force would depend on the order of arrival. With the latest clock alone,
-// after a network partition the later of two operators would enable what the
-// other had to disable.
+// The values are compared as version vectors that include their own ids, so the
+// relation is a strict partial order whatever the values claim. A single predecessor id
+// would not be enough: an operator who had seen two concurrent values could name only
+// one of them, and the result would depend on the order of arrival. Last-write-wins
+// would not work either, because after a network partition the later of two operators
+// could re-enable something that the other had to disable.
 func (v Value) Displaces(o Value) bool {
 	return v.Key == o.Key && v.knows(o) && !o.knows(v)
 }

@@ -1,16 +1,15 @@
-// Package dnswire owns DNS names, records read from zone-file text, and the
-// wire form of both.
+// Package dnswire parses DNS names and zone-file records, and encodes both in wire
+// format.
 //
-// It imports nothing else of this module. Few packages may import miekg/dns
-// (internal/arch/libraries.go); all others use names and records as values of
-// this package.
+// Only a few packages may import miekg/dns (see internal/arch/libraries.go). All others
+// use the name and record types of this package, which imports no other package of this
+// module.
 //
 // Data flows one way:
 //
 //	configuration text ─► ParseName, ParseHostName ─► Name
-//	zone-file text     ─► ParseRecords ─► []Record, or every defect with its line
+//	zone-file text     ─► ParseRecords ─► []Record, or all errors with their line numbers
 //	Name, dns.RR       ─► AppendWire, RData ─► bytes of a prebuilt answer
 //
-// A Name is absolute and canonical, so that == compares names as RFC 4343
-// requires: two spellings of one name are one string.
+// A Name is absolute and canonical, so == compares names as RFC 4343 requires.
 package dnswire

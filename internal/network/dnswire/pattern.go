@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// Pattern stands for many names: "www.example.com" for itself and all names
-// below it, "_acme-challenge.*" for all that begin with this label, and
-// "_acme-challenge.*.example.com" for those of them in example.com. An asterisk
-// stands for any labels, or for none.
+// Pattern matches a set of names. "www.example.com" matches itself and its subdomains,
+// "_acme-challenge.*" matches all names that begin with that label, and
+// "_acme-challenge.*.example.com" matches those within example.com. An asterisk matches
+// zero or more labels.
 type Pattern struct {
 	first string // labels before the asterisk, each with its dot
 	below Name
@@ -42,14 +42,14 @@ func patternPart(s string) (Name, error) {
 	return ParseHostName(s + ".")
 }
 
-// Matches reports whether a pattern stands for a name.
+// Matches reports whether the pattern matches a name.
 func (p Pattern) Matches(n Name) bool {
 	rest, ok := strings.CutPrefix(string(n), p.first)
 	return ok && Name(rest).IsSubdomainOf(p.below)
 }
 
-// MatchesAny reports whether one of the patterns stands for a name; without any,
-// all names are meant.
+// MatchesAny reports whether any of the patterns matches a name. An empty list matches
+// all names.
 func MatchesAny(patterns []Pattern, n Name) bool {
 	return len(patterns) == 0 || slices.ContainsFunc(patterns, func(p Pattern) bool { return p.Matches(n) })
 }

@@ -132,24 +132,23 @@ const (
 
 // Limits of ParseRecords.
 const (
-	// MaxTextOctets is the most zone-file text read at once: what a plan may
-	// hold in all.
+	// MaxTextOctets is the maximum size of zone-file text, which equals the size limit of a
+	// plan.
 	MaxTextOctets = 8 << 20
-	// MaxRecords is the most records in one text.
+	// MaxRecords is the maximum number of records in one text.
 	MaxRecords = 100_000
-	// MaxSetRecords is the most records in one RRset.
+	// MaxSetRecords is the maximum number of records in one RRset.
 	MaxSetRecords = 1000
-	// MaxSetOctets is the most octets an RRset may take in a message: what is
-	// left of a TCP message after the header, the question and an OPT record.
+	// MaxSetOctets is the maximum wire size of an RRset: the space left in a TCP message
+	// after the header, the question and an OPT record.
 	MaxSetOctets = 65535 - 12 - (MaxNameOctets + 4) - 512
-	// MaxEntryOctets is the most text one record may take.
+	// MaxEntryOctets is the maximum size of the text of one record.
 	MaxEntryOctets = 256 << 10
-	// MaxAliases is the most CNAME records that may follow one another inside
-	// a zone.
+	// MaxAliases is the maximum length of a CNAME chain inside a zone.
 	MaxAliases = 8
 	// MaxTTL is the longest time to live, in seconds (RFC 2181 §8).
 	MaxTTL = 1<<31 - 1
-	// MaxErrors is the most defects reported for one text.
+	// MaxErrors is the maximum number of errors reported for one text.
 	MaxErrors = 200
 )
 
@@ -191,7 +190,8 @@ func ParseContact(s string) (Name, error) {
 	return host.Child(local)
 }
 
-// recordHead is the octets of a record with a pointer as owner, before its data.
+// recordHead is the size of a record without its data, if the owner is a compression
+// pointer.
 const recordHead = 2 + 2 + 2 + 4 + 2
 
 // RData returns the wire form of a record's data, without its length and

@@ -185,7 +185,7 @@ func (z *zoneCheck) checkNode(name Name, node *zoneNode) {
 	}
 }
 
-// checkSet checks one RRset by itself.
+// checkSet checks one RRset in isolation.
 func (z *zoneCheck) checkSet(set zoneSet) {
 	first, kind := set.records[0], TypeName(set.rrtype)
 	if len(set.records) > MaxSetRecords {

@@ -1,9 +1,10 @@
-// Package outgoing sends requests to external servers that are notified of events:
-// signed, and repeated until they are accepted or permanently rejected.
+// Package outgoing delivers webhook requests to external servers. Requests are signed,
+// and retried until they are accepted or permanently rejected.
 //
-//	Message ─► Post ─► answer, or an error and when to try again
+//	Message ─► Post ─► response, or an error and the time of the next retry
 //	            ▲                          │
 //	            └───────── Repeat ◄────────┘
 //
-// No error has the URL of a message or what it was sent with: both may hold secrets.
+// Errors never include a message's URL or credentials, because both may contain
+// secrets.
 package outgoing

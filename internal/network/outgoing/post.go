@@ -15,18 +15,18 @@ import (
 	"time"
 )
 
-// Message is a JSON document for a server.
+// Message is a JSON document to send to a webhook.
 type Message struct {
-	ID      string   // the same when it is repeated
+	ID      string   // unchanged across retries
 	URL     string   // http or https; may hold a secret
-	Keys    [][]byte // sign the message; none: it is not signed
+	Keys    [][]byte // signing keys; if empty, the message is not signed
 	Body    []byte
 	Type    string        // Content-Type of the body; application/json if empty
-	Timeout time.Duration // until there is an answer
+	Timeout time.Duration // for receiving the response
 }
 
-// Post sends a message once, and returns the start of the answer. Any status of 2xx
-// accepts it.
+// Post sends a message once and returns the start of the response body. Any 2xx status
+// counts as success.
 func Post(ctx context.Context, via http.RoundTripper, m *Message) (answer string, err error) {
 	r, err := m.request(ctx, time.Now())
 	if err != nil {

@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// firstPause is the time before a message is first repeated; each pause is three times
-// as long as the one before, up to longestPause.
+// firstPause is the delay before the first retry. Each delay is three times the
+// previous one, up to longestPause.
 const firstPause, longestPause = 10 * time.Second, 10 * time.Minute
 
-// Repeat calls send until it succeeds, with growing pauses, and longer ones where the
-// other side says so. It returns the last error if that is permanent, if the next call
-// would be later than limit allows, or if ctx ends. failed, which may be nil, is called
-// with each error that is followed by a pause.
+// Repeat calls send until it succeeds, with exponential backoff, and waits longer if
+// the server requests it. It returns the last error if that error is permanent, if the
+// next attempt would be later than limit allows, or if ctx ends. If failed is not nil,
+// it is called with each error that leads to a retry.
 func Repeat(ctx context.Context, limit time.Duration, send func(context.Context) error, failed func(error)) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

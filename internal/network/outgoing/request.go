@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	// MaxAnswer is how many octets are read of an answer.
+	// MaxAnswer is the maximum number of bytes read from a response body.
 	MaxAnswer = 256 << 10
 
 	maxShown = 300       // characters of it that are shown
-	maxWait  = time.Hour // that Retry-After is honoured
+	maxWait  = time.Hour // upper limit for Retry-After
 )
 
 // NewTransport returns a transport for infrequent requests: through the
@@ -33,9 +33,9 @@ type Answer struct {
 	Body   []byte
 }
 
-// Send sends a request and reads the answer, within a time. Redirects are
-// answers like others. If only reading the body fails, it returns the status and
-// headers together with the error.
+// Send sends a request and reads the response within a time limit. Redirects are not
+// followed. If only reading the body fails, it returns the status and headers together
+// with the error.
 func Send(via http.RoundTripper, r *http.Request, limit time.Duration) (*Answer, error) {
 	ctx, cancel := context.WithTimeoutCause(r.Context(), limit, fmt.Errorf("no answer within %v", limit))
 	defer cancel()
@@ -122,8 +122,8 @@ func (a *Answer) Refused(err error) error {
 	return &Busy{Err: err, After: min(wait, maxWait)}
 }
 
-// RetryAfter returns when a server wants to be asked again: the header field of that
-// name has seconds, or a date. The zero time: it says nothing.
+// RetryAfter returns the time given by the Retry-After header, which holds either
+// seconds or a date. It returns the zero time if the header gives none.
 func RetryAfter(h http.Header, now time.Time) time.Time {
 	text := h.Get("Retry-After")
 	if seconds, err := strconv.ParseUint(text, 10, 31); err == nil {

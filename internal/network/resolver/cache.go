@@ -14,11 +14,11 @@ type entry struct {
 	name   dnswire.Name
 	both   [2]family     // IPv4, IPv6
 	record record        // history of the servers' answers
-	flight chan struct{} // closed when the lookup in progress is done; nil: there is none
+	flight chan struct{} // closed when the in-flight lookup completes; nil if there is none
 	used   time.Time     // last asked for by Lookup
 
 	subs   []*subscription // its watches; the name is kept fresh while there are any
-	poke   chan struct{}   // wakes the keeper; nil: there is none
+	poke   chan struct{}   // wakes the refresh goroutine; nil if there is none
 	gone   chan struct{}   // closed when it is no longer watched
 	forced time.Time       // of the last early refresh
 	logged Answer          // the last one

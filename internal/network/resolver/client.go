@@ -24,8 +24,8 @@ type Dial func(ctx context.Context, network, address string) (net.Conn, error)
 
 // Client sends queries to single servers. The zero value is ready for use.
 type Client struct {
-	Timeout time.Duration // of one exchange; 0: 2 s
-	Dial    Dial          // nil: the network
+	Timeout time.Duration // for one exchange; default 2s
+	Dial    Dial          // defaults to the host's network
 }
 
 // maxStrays is how many unrelated datagrams are ignored before the query is
@@ -151,7 +151,7 @@ type question struct {
 	client netip.Prefix // IPv4 client subnet to send; the zero Prefix: none
 }
 
-// newQuestion draws the id and the capitals.
+// newQuestion picks a random id and randomizes the case of the name.
 func newQuestion(name dnswire.Name, rrtype uint16) question {
 	var random [2 + dnswire.MaxNameOctets/8 + 1]byte
 	_, _ = rand.Read(random[:]) // never fails (crypto/rand)

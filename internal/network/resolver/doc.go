@@ -1,19 +1,18 @@
-// Package resolver queries recursive DNS servers for the addresses of names and
-// caches them: for backends, for targets of probes and for flattened endpoints.
-// It does not recurse itself.
+// Package resolver is a caching stub resolver. It queries recursive DNS servers for the
+// addresses of backends, probe targets and flattened endpoints.
 //
-// It imports dnswire only. Its users see netip addresses, names and errors with
-// a Kind; no type of miekg/dns leaves the package.
+// The only package of this module that it imports is dnswire. Its API uses netip
+// addresses, names and errors with a Kind, and exposes no miekg/dns types.
 //
-// Data flows one way:
+// It is built in layers:
 //
-//	Client      one query to one server ─► a checked message
-//	servers     order in which servers are tried
-//	lookup      one family of one name: attempts, aliases, negative answers ─► result
-//	family      PURE: result, now ─► addresses of one family, and when to query again
-//	doubt       compares a negative answer with those to other names ─► accepted or not
-//	Resolver    the cache: Lookup waits, Cached never does, Watch keeps names fresh
+//	Client      sends one query to one server and validates the reply
+//	servers     chooses the order in which servers are tried
+//	lookup      resolves one address family of a name, with retries and CNAME chains
+//	family      holds the addresses of one family and schedules their refresh (pure)
+//	doubt       decides whether to trust a negative answer by comparing it with other names
+//	Resolver    is the cache: Lookup may block, Cached never does, Watch refreshes names
 //
-// A name keeps its addresses while its servers fail, for Options.StaleFor; and
-// while it is answered negatively, until three answers in a row agree.
+// If the servers fail, a name keeps its last addresses for Options.StaleFor. If the
+// servers answer negatively, it keeps them until three consecutive answers agree.
 package resolver

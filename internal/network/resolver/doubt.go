@@ -8,7 +8,7 @@ import (
 // Rules for doubting denials. A denial is a negative answer: NXDOMAIN or
 // NODATA.
 const (
-	atOnce     = 10 * time.Minute // denials that began within it belong together
+	atOnce     = 10 * time.Minute // denials that begin within this window are considered related
 	aloneFor   = 2 * time.Minute  // how long a name without any confirmation has to be denied
 	comparison = 8                // other names queried again for comparison
 )
@@ -28,9 +28,9 @@ type tally struct {
 	open   int // had addresses, and were not queried since
 }
 
-// doubt returns why a denial is attributed to the server and not the name;
-// empty if it is accepted. had: the name had addresses before; vouched: the
-// denial names its zone; age: how long the name has been denied.
+// doubt returns the reason for blaming a denial on the server rather than the name, or
+// "" if the denial is accepted. had is true if the name had addresses before, vouched
+// is true if the denial names its zone, and age is how long the name has been denied.
 func (t tally) doubt(had, vouched bool, age time.Duration) string {
 	lost := t.lost + 1
 	switch {

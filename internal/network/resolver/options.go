@@ -23,17 +23,17 @@ const (
 
 // Options of a Resolver. The zero value uses the servers of /etc/resolv.conf.
 type Options struct {
-	Servers    []netip.AddrPort // recursive servers, in order of preference; empty: ResolvConf
-	ResolvConf string           // read again when it changes; empty: /etc/resolv.conf
-	Timeout    time.Duration    // of one query to one server; 0: 2 s
-	Attempts   int              // queries per family and name, over all servers; 0: 3
-	MinTTL     time.Duration    // shorter TTLs count as this; 0: 5 s
-	MaxTTL     time.Duration    // longer TTLs count as this; 0: 1 h
-	StaleFor   time.Duration    // how long addresses outlive their TTL while servers fail; 0: 1 h; negative: not at all
-	Interval   time.Duration    // how long addresses are fresh, whatever their TTL; 0: their TTL
-	MaxNames   int              // names held at once; 0: 4096
-	Dial       Dial             // 0: the network
-	Logger     *slog.Logger     // nil: none
+	Servers    []netip.AddrPort // recursive servers in order of preference; if empty, ResolvConf is used
+	ResolvConf string           // reloaded when it changes; default /etc/resolv.conf
+	Timeout    time.Duration    // for one query to one server; default 2s
+	Attempts   int              // queries per name and family, across all servers; default 3
+	MinTTL     time.Duration    // shorter TTLs are raised to this; default 5s
+	MaxTTL     time.Duration    // longer TTLs are lowered to this; default 1h
+	StaleFor   time.Duration    // how long expired addresses are used while servers fail; default 1h, negative disables
+	Interval   time.Duration    // if set, replaces the TTL of all addresses
+	MaxNames   int              // cache capacity; default 4096
+	Dial       Dial             // defaults to the host's network
+	Logger     *slog.Logger     // nil disables logging
 	Registerer prometheus.Registerer
 }
 
@@ -48,7 +48,7 @@ func (o *Options) setDefaults() {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 }
 
-// validate reports everything wrong at once.
+// validate reports all invalid options.
 func (o *Options) validate() error {
 	return errors.Join(append(o.validateServers(),
 		between("timeout", o.Timeout, 10*time.Millisecond, time.Minute),

@@ -1,13 +1,13 @@
-// Package tcp detects that the other end of a TCP connection is gone without
-// closing it: its machine lost power, or the network between broke.
+// Package tcp detects TCP peers that have disappeared without closing the connection,
+// for example after a power failure or a network outage.
 //
-// It owns one rule: a peer that acknowledges is alive, however long it reads
-// nothing. TCP_USER_TIMEOUT alone does not implement it: the kernel counts a
-// window that stays closed, and a single lost probe, like a missing response.
-// So Watch sets that option only while sent data is unacknowledged.
+// A peer that acknowledges packets is considered alive, even if it reads nothing for a
+// long time. TCP_USER_TIMEOUT alone does not give this behavior, because the kernel
+// treats a receive window that stays closed, or a single lost probe, as a missing
+// response. Watch therefore sets that option only while sent data is unacknowledged.
 //
-// RoundTrip reads the kernel's round-trip time of a connection.
+// RoundTrip returns the kernel's round-trip time estimate for a connection.
 //
-// The package does not depend on what connections carry, and imports nothing else of
-// this module.
+// The package is independent of the application protocol and imports no other package
+// of this module.
 package tcp

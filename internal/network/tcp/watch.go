@@ -6,14 +6,13 @@ import (
 	"time"
 )
 
-// looks is how often a connection is checked within its patience.
+// looks is the number of times that a connection is checked per patience period.
 const looks = 5
 
-// Watch has the kernel end c with ETIMEDOUT once the other end has acknowledged
-// nothing for about patience, though it was sent something. A peer that reads
-// nothing for a while is not cut off. Idle connections are left to keep-alive
-// probes. The watch ends with c. On systems other than Linux, and for
-// connections that are not TCP, it does nothing.
+// Watch makes the kernel close c with ETIMEDOUT when sent data has remained
+// unacknowledged for about patience. A peer that merely stops reading stays connected,
+// and idle connections are left to keep-alive probes. The watch ends when c is closed.
+// Watch does nothing on systems other than Linux or for connections that are not TCP.
 func Watch(c net.Conn, patience time.Duration) {
 	t, ok := c.(*net.TCPConn)
 	if !ok || !supported {

@@ -1,16 +1,16 @@
-// Package udp has sockets that answer datagrams: one call per datagram, octets
-// in, octets out, from the address that was queried.
+// Package udp provides server sockets for request/response protocols. It calls a
+// function for each datagram and sends the reply from the address on which the datagram
+// arrived.
 //
-// It owns the sockets, their options and buffers, and the loop that reads and
-// writes. It does not interpret datagrams, and imports nothing else of this
-// module.
+// It manages the sockets, their options and buffers, and the read/write loop. It does
+// not interpret datagrams and imports no other package of this module.
 //
-// Data flows one way:
+//	Open ─► Serve: read ─► Answer ─► write
 //
-//	Open ─► Serve: read ─► Answer ─► write      until Stop, then what has arrived is answered
+// After Stop, datagrams that have already arrived are still answered.
 //
-// On Linux a loop reads and writes many datagrams with one system call, in a
-// thread that waits in the kernel (batched_linux.go). Elsewhere it reads one
-// after the other (portable.go). Open makes the choice; the tests of one are
-// those of the other.
+// On Linux, the loop reads and writes many datagrams per system call, on a thread that
+// blocks in the kernel (batched_linux.go). On other systems it handles one datagram at
+// a time (portable.go). Open chooses the implementation, and the same tests run against
+// both.
 package udp

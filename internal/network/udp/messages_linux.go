@@ -51,11 +51,11 @@ func (b *Batch) Full() bool { return b.size == batchSize }
 // Clear removes all datagrams.
 func (b *Batch) Clear() { b.size = 0 }
 
-// Datagram returns the octets of a datagram, until the batch is cleared.
+// Datagram returns the bytes of a datagram. They are valid until the batch is cleared.
 func (b *Batch) Datagram(i int) []byte { return b.memory[i*slot:][:b.messages[i].size] }
 
-// Receive adds datagrams that have arrived at a socket, at most so many, and does
-// not wait for any.
+// Receive adds up to the given number of datagrams that have already arrived at a
+// socket. It does not block.
 func (b *Batch) Receive(fd, most int) error {
 	free := b.messages[b.size:min(b.size+most, batchSize)]
 	for i := range free {
@@ -74,14 +74,14 @@ func (b *Batch) Receive(fd, most int) error {
 	return nil
 }
 
-// From returns who sent a datagram.
+// From returns the sender of a datagram.
 func (b *Batch) From(i int) Peer {
 	p := Peer{Addr: addrOf(&b.names[i])}
 	p.keep(b.controls[i][:b.messages[i].header.Controllen])
 	return p
 }
 
-// Address sets who gets a datagram. to must not change before Send.
+// Address sets the recipient of a datagram. to must not change before Send.
 func (b *Batch) Address(i int, to *Peer) {
 	m := &b.messages[i]
 	b.vectors[i].SetLen(int(m.size))

@@ -8,8 +8,8 @@ import (
 // MaxDatagram is the longest datagram that IPv4 has.
 const MaxDatagram = 65507
 
-// Peer is who sent a datagram, and how to answer from the address that it was sent
-// to. Two are equal if both of this is.
+// Peer holds the sender of a datagram and the local address to reply from. Two Peers
+// are equal if both are equal.
 type Peer struct {
 	Addr    netip.AddrPort // as the socket has it: a dual-stack one has IPv4 addresses within IPv6
 	control [peerControl]byte
@@ -37,5 +37,5 @@ func Write(c *net.UDPConn, b []byte, to *Peer) error {
 	return err
 }
 
-// keep takes what answers need from the control message of a datagram.
+// keep saves the part of a datagram's control message that replies need.
 func (p *Peer) keep(control []byte) { p.size = uint8(copy(p.control[:], replyControl(control))) }

@@ -15,9 +15,9 @@ type Socket interface {
 	// Serve answers until Stop is called and everything that arrived before is
 	// answered. It is called once, and continues after every error of the socket.
 	Serve(Answer)
-	// Later returns a function that sends a reply to the datagram that Answer is
-	// being called with, which then returns none. Only Answer calls Later; the
-	// function may be called by another goroutine, until Close.
+	// Later defers the reply to the current datagram and returns a function that sends it.
+	// Only Answer may call Later, and must then return no reply. The function may be called
+	// from another goroutine until Close.
 	Later() func(reply []byte)
 	// Stop ends Serve, soon. It may be called before Serve and more than once.
 	Stop()
@@ -30,24 +30,24 @@ type Socket interface {
 	Unsent() uint64
 }
 
-// Answer appends the reply to a datagram to dst and returns it; a result as long
-// as dst means that there is none. It keeps neither slice. now is when the
-// datagram was read.
+// Answer appends the reply to a datagram to dst and returns the extended slice. If
+// there is no reply, it appends nothing. It must not retain either slice. now is the
+// time at which the datagram was read.
 type Answer func(dst, datagram []byte, from netip.AddrPort, now time.Time) []byte
 
 // Options are the parameters of Open.
 type Options struct {
 	Addr          netip.AddrPort // port 0: one that is free
-	ReceiveBuffer int            // octets, as far as the system grants them
-	MaxReply      int            // octets of the longest reply
+	ReceiveBuffer int            // bytes, subject to the system limit
+	MaxReply      int            // size of the largest reply, in bytes
 
 	alone bool // no other socket shares the address
 }
 
 const (
-	maxDatagram = 4096 // octets read of a datagram
+	maxDatagram = 4096 // bytes read per datagram
 	errorPause  = 10 * time.Millisecond
-	fewErrors   = 8 // in a row, after which each is followed by a pause
+	fewErrors   = 8 // consecutive errors after which the loop pauses after each
 )
 
 // errorCount is a number of errors in a row.

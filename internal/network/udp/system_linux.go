@@ -21,8 +21,8 @@ const maxControl = 64
 // Open opens a socket.
 func Open(o Options) (Socket, error) { return openBatched(o) }
 
-// Detach returns a descriptor of its own for a socket. Go's poller is woken for each
-// datagram that arrives, until the caller closes c.
+// Detach returns a duplicate of a socket's file descriptor. Go's poller is still woken
+// for each datagram until the caller closes c.
 func Detach(c *net.UDPConn) (fd int, err error) {
 	raw, err := c.SyscallConn()
 	if err != nil {

@@ -1,15 +1,14 @@
-// Package secret protects data that must not be readable in the state of the
-// cluster: encrypted values, keys derived from the cluster's key, and the
-// hashes of the tokens of the admin API.
+// Package secret protects data that must not be readable in the replicated cluster
+// state. It encrypts secrets, derives keys from the cluster key, and hashes admin API
+// tokens.
 //
 //	secrets key ─► Key ─► Ring ─► Seal, Open ─► Secret.Encode ─► (signed, replicated by cluster)
 //	cluster key ─► Derive(purpose, generation) ─► cookie and relay keys
-//	NewToken ─► clear text, shown once, and Hash ─► Token.Encode ─► Tokens.Lookup
+//	NewToken ─► plaintext, shown once, and Hash ─► Token.Encode ─► Tokens.Lookup
 //
-// The secrets key is put on each node by hand and is never sent. The only clear
-// text that leaves this package is returned by Open and NewToken, and the
-// caller keeps it out of logs, errors and answers: those show Name, Version,
-// Fingerprint.
+// The operator installs the secrets key on each node; it is never sent over the
+// network. Only Open and NewToken return plaintext. Callers must keep it out of logs,
+// errors and responses, and show the Name, Version and Fingerprint instead.
 //
-// It imports nothing of this module, and reads no file.
+// The package reads no files and imports no other package of this module.
 package secret

@@ -28,7 +28,7 @@ type Secret struct {
 	Deleted bool      `json:"deleted,omitempty"`
 }
 
-// Origin is who made a version, and when.
+// Origin records the author and creation time of a version.
 type Origin struct {
 	Version uint64
 	At      time.Time
@@ -42,8 +42,8 @@ func Delete(name Name, o Origin) Secret {
 	return Secret{Name: name, Version: o.Version, Created: o.At.UTC(), By: o.By, Author: o.Author, Deleted: true}
 }
 
-// Displaces reports whether s makes o superfluous: the higher version does, of
-// equal versions the one of the greater author.
+// Displaces reports whether s supersedes o. The higher version wins, and the greater
+// author breaks a tie.
 func (s Secret) Displaces(o Secret) bool {
 	return displaces(cmp.Or(cmp.Compare(s.Version, o.Version), cmp.Compare(s.Author, o.Author)), s, o)
 }

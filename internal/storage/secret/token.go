@@ -16,10 +16,11 @@ import (
 	"time"
 )
 
-// Role is what the holder of a token may do.
+// Role determines the permissions of a token.
 type Role string
 
-// The roles. Each may do what those before it may; RecordWriter is beside them.
+// The roles. Each includes the permissions of the previous one, except for
+// RecordWriter, which is separate.
 const (
 	RecordWriter Role = "record"   // set and delete TXT records
 	Viewer       Role = "viewer"   // read
@@ -41,7 +42,7 @@ func ParseRole(s string) (Role, error) {
 type Token struct {
 	Name    Name      `json:"name"`
 	Role    Role      `json:"role"`
-	Names   []string  `json:"names,omitempty"` // that role RecordWriter may set, as dnswire.Pattern; none: any
+	Names   []string  `json:"names,omitempty"` // dnswire.Patterns for the names that a RecordWriter may set; empty allows all
 	Hash    Hash      `json:"hash"`
 	Version uint64    `json:"version"` // from 1
 	Created time.Time `json:"created"`
@@ -94,7 +95,7 @@ const (
 	tokenSum    = 4
 )
 
-// ErrBadToken is returned for a text that is no token: mistyped or truncated.
+// ErrBadToken is returned for a mistyped or truncated token.
 var ErrBadToken = errors.New("malformed token: a token is mrd_ followed by 58 characters; check that it was copied completely")
 
 // Hash is the SHA-256 of a token's clear text. That text has 256 random bits,

@@ -25,7 +25,7 @@ type content interface {
 	read(name string, limit int64) ([]byte, error)
 	// create makes a new file with mode 0600; one of that name is an error.
 	create(name string) (handle, error)
-	// remove takes a name away; an absent one is no error.
+	// remove deletes a file. A missing file is not an error.
 	remove(name string) error
 }
 
@@ -41,8 +41,8 @@ type handle interface {
 type directory interface {
 	// move gives a file another name, replacing the file of that name.
 	move(from, to string) error
-	// keep gives a file a second name; one of that name is an error. Not every
-	// file system can.
+	// keep creates a hard link, and fails if the new name exists. Not every file system
+	// supports it.
 	keep(from, to string) error
 	sync() error
 }

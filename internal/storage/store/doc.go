@@ -1,15 +1,15 @@
-// Package store keeps named blobs on disk so that a crash at any moment leaves
-// the old or the new generation whole, never a mixture.
+// Package store saves named blobs to disk atomically. After a crash, a blob has either
+// its old or its new contents, never a mixture.
 //
-// A blob NAME has up to four files in the directory: NAME.current,
-// NAME.previous (the generation before it) and, while it is being saved,
-// NAME.new and NAME.kept. Each begins with a header: magic, format version,
-// time, length and a SHA-256 over all of that, the name and the data
-// (header.go). Save writes NAME.new, syncs it, keeps a good current file as the
-// previous one, renames and syncs the directory. Load verifies: a damaged
-// generation is never returned, but the previous one, marked as such.
+// A blob NAME has up to four files: NAME.current, NAME.previous (the generation before
+// it) and, during a save, NAME.new and NAME.kept. Each file begins with a header that
+// holds a magic number, the format version, the time, the length, and a SHA-256
+// checksum of these fields, the name and the data (header.go). Save writes and syncs
+// NAME.new, retains the current file as the previous generation if it is valid, renames
+// the new file into place and syncs the directory. Load verifies the checksum. If the
+// current generation is corrupt, it returns the previous one and marks it as such.
 //
-// Nothing here ends the process or stops serving: failures are errors, and the
-// caller goes on with what it has in memory. The package imports nothing of
-// this module and does not interpret the data.
+// Failures are returned as errors, so that the caller can continue with its in-memory
+// state. The package does not interpret the data and imports no other package of this
+// module.
 package store

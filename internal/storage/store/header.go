@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// MaxSize is the most bytes one blob may have.
+// MaxSize is the maximum size of a blob, in bytes.
 const MaxSize = 64 << 20
 
 const (

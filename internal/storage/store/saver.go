@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 )
 
-// Saver saves something for many callers at once: one save serves all callers
-// that were waiting when it began.
+// Saver coalesces concurrent saves. One save satisfies all callers that were waiting
+// when it began.
 type Saver struct {
 	Save  func() error
 	asked atomic.Uint64

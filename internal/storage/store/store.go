@@ -92,10 +92,9 @@ func (s *Store) read(name, file string) (Generation, error) {
 	return Generation{Data: data, SavedAt: savedAt}, nil
 }
 
-// Save makes data the current generation of a blob and the one before it the
-// previous. It returns nil only when the new generation is durable; after a
-// first failure it writes everything again to a new file, after a second it
-// returns a *SaveError.
+// Save makes data the current generation of a blob, and the old current generation the
+// previous one. It returns nil only when the new generation is durable. After a
+// failure, it retries once with a new file, and then returns a *SaveError.
 func (s *Store) Save(name string, data []byte) error {
 	if err := checkName(name); err != nil {
 		return err
@@ -179,7 +178,7 @@ func (s *Store) keepGeneration(name string, g Generation) error {
 	return s.disk.move(keptFile(name), previousFile(name))
 }
 
-// MaxName is the most bytes a blob's name may have.
+// MaxName is the maximum length of a blob's name, in bytes.
 const MaxName = 64
 
 // checkName accepts lower-case letters, digits and hyphens, a letter first.
