@@ -32,8 +32,7 @@ type placeKey struct {
 	byHost   bool
 }
 
-// Build compiles a plan. The error is the Issues of Check that are not
-// warnings, all at once.
+// Build compiles a plan. If Check finds errors, Build returns all of them as Issues.
 func Build(p *Plan, clients *ClientTable) (*Structure, error) {
 	if issues := Check(p).Errors(); len(issues) > 0 {
 		return nil, issues

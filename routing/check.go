@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// Check returns everything wrong with a plan, all at once. A plan without
-// errors can be built and published.
+// Check returns all errors and warnings for a plan. A plan without errors can be built
+// and published.
 func Check(p *Plan) Issues {
 	c := &checker{plan: p, profiles: map[ProfileName]*Profile{}, locations: map[LocationName]*Location{}, trees: map[ProfileName]answered{}}
 	c.locationNames()
@@ -18,7 +18,7 @@ func Check(p *Plan) Issues {
 		c.profile(&p.Profiles[i])
 	}
 	if len(c.issues.Errors()) > 0 {
-		return c.issues // what follows walks trees, which must have no loops
+		return c.issues // the remaining checks walk the profile trees, which must have no loops
 	}
 	c.nesting()
 	if len(c.issues.Errors()) > 0 {
@@ -159,8 +159,8 @@ func (t *Target) display() string {
 	return t.Name
 }
 
-// nesting refuses loops and trees that are too deep, and finds out what the
-// others answer, children before parents.
+// nesting rejects loops and trees that are too deep. It also fills c.trees, visiting
+// children before their parents.
 func (c *checker) nesting() {
 	depth := map[ProfileName]int{}
 	var visit func(name ProfileName, path []string) int
@@ -212,7 +212,8 @@ func (c *checker) kinds(p *Profile) {
 	}
 }
 
-// answered is what the leaves of a tree answer, as far as the plan alone shows.
+// answered describes the kinds of records that a profile tree can return, as far as the
+// plan determines them.
 type answered struct {
 	name, address bool // neither if there are no leaves
 	families      Answers
@@ -329,8 +330,8 @@ func (c *checker) minimums(p *Profile) {
 
 // Issue is one thing wrong with a plan.
 type Issue struct {
-	Profile  ProfileName  // empty: the plan's locations
-	Endpoint EndpointName // empty: the profile itself
+	Profile  ProfileName  // empty if the issue concerns the plan's locations
+	Endpoint EndpointName // empty if the issue concerns the profile itself
 	Field    string       // as the service document names it
 	Value    string
 	Problem  string // what is wrong and what is allowed

@@ -13,7 +13,7 @@ const (
 // Client is the client that a query is answered for.
 type Client struct {
 	Addr netip.Addr // unmapped; the client's network, or the resolver's address where Bits is 0
-	Bits uint8      // ECS SOURCE PREFIX-LENGTH; 0: no client subnet was given
+	Bits uint8      // ECS SOURCE PREFIX-LENGTH, or 0 if the query has no client subnet
 }
 
 // Query is the input of a decision.

@@ -1,30 +1,28 @@
 // Package routing decides which endpoints a client is sent to.
 //
-// It owns the terms of the product (Profile, Endpoint, Method, Status,
-// Location, Client, Decision) and the one rule by which an answer is chosen. It
-// is pure: no clock, no randomness, no sockets, no log, no lock. It imports
-// nothing else of this module.
+// It defines the core types (Profile, Endpoint, Method, Status, Location, Client,
+// Decision) and the algorithm that chooses a DNS answer. It uses no clock, randomness,
+// sockets, logging or locks, and imports no other package of this module.
 //
-// Data flows one way:
+// Data flows in one direction:
 //
-//	Plan + ClientTable ─► Build ─► Structure          everything that does not depend on health
-//	Structure + State  ─► Publish ─► Snapshot         tables
-//	Snapshot + Change  ─► Update ─► Snapshot          only what a change of health or orders affects; the rest is shared
-//	Snapshot + Query   ─► Decide ─► Decision          no allocation, no lock
-//	Snapshot + Query   ─► Explain ─► Trace            the same rule, with every step recorded
+//	Plan + ClientTable ─► Build ─► Structure    the parts that do not depend on health
+//	Structure + State  ─► Publish ─► Snapshot   precomputed lookup tables
+//	Snapshot + Change  ─► Update ─► Snapshot    recomputes only the affected tables
+//	Snapshot + Query   ─► Decide ─► Decision    does not allocate or lock
+//	Snapshot + Query   ─► Explain ─► Trace      records every step of the decision
 //
-// The rule is eval (eval.go). Publish calls it to fill tables over the finite
-// key space, Explain calls it with a trace, tests call it as the oracle; Decide
-// only reads the tables, since a query may cost less than a microsecond and no
-// lock. A Structure and a Snapshot are immutable once returned and may be read
-// by any number of goroutines.
+// The algorithm is implemented once, in eval (eval.go). Publish calls it for every
+// possible key to fill the tables, Explain calls it with a trace, and tests use it as
+// the reference. Decide only reads the tables, so that a query takes less than a
+// microsecond. Structures and Snapshots are immutable and safe for concurrent use.
 //
-// A Performance profile may answer a small share of some clients' queries with
-// another location than their nearest, so that it gets measured (explore.go).
+// A Performance profile may answer a small share of a client's queries with a location
+// other than the nearest, in order to measure its latency (explore.go).
 //
-// To add a routing method: a constant and a row in algorithms (method.go), and
-// a file with what the row names, as priority.go. It has to be expressed over a
-// finite key space (class of clients, slot, range), or it does not fit. Then
-// the tests of routing, configs and admin name the places that list the
-// methods.
+// To add a routing method, add a constant and an entry in algorithms (method.go), and
+// implement it in a new file like priority.go. The method must choose by a key with a
+// finite number of values, such as a client class, a hash slot or an address range. The
+// tests of routing, configs and admin will then point out the other places that list
+// the methods.
 package routing

@@ -52,7 +52,7 @@ func (nd *node) seed() uint64 {
 // place is a set of gateways: all of a location, or one node's.
 type place struct {
 	location LocationID
-	gateway  string // the node's name; empty: all
+	gateway  string // the node's name, or empty for all gateways of the location
 	byHost   bool   // as in Target
 	minimum  int    // nodes that must be up
 	seed     uint64

@@ -96,7 +96,7 @@ type Target struct {
 	ByHost bool
 }
 
-// Serve is what may take an endpoint out of the answer.
+// Serve determines the conditions under which an endpoint is removed from answers.
 type Serve uint8
 
 const (

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// Bounds of the tables that Snapshots share: beyond them, and beyond four times
-// what was in use when they were last rebuilt, tables are rebuilt.
+// The tables that Snapshots share are rebuilt when they exceed both these limits and
+// four times their size after the last rebuild.
 const (
 	maxCarriedSets        = 1 << 16
 	maxCarriedProjections = 1 << 10
@@ -33,8 +33,8 @@ func (s *Structure) Publish(st *State, prev *Snapshot) *Snapshot {
 	return p.finish()
 }
 
-// Update makes the Snapshot that Publish would make of the State of s with a
-// change. It computes only what the change affects, and shares the rest.
+// Update returns the Snapshot that results from applying a change to the State of s. It
+// recomputes only the affected tables and shares the rest with s.
 func (s *Snapshot) Update(c *Change) *Snapshot {
 	p := s.begin(s)
 	for id, l := range c.Locations {
@@ -54,7 +54,7 @@ func (s *Snapshot) Update(c *Change) *Snapshot {
 // on a change, children before parents, and shares the rest.
 type publisher struct {
 	next      *Snapshot
-	prev      *Snapshot                 // whose tables may be reused; nil: everything is rebuilt
+	prev      *Snapshot                 // snapshot whose tables may be reused, or nil to rebuild everything
 	touched   []bool                    // by ProfileID: to be computed again
 	own       []bool                    // by ProfileID: it has changed, and has a state of its own
 	todo      [MaxDepth + 1][]ProfileID // touched, by height
@@ -141,7 +141,7 @@ func (p *publisher) touch(id ProfileID) {
 	}
 }
 
-// edit gives a profile a state of its own, to change it.
+// edit gives a profile a private copy of its state, so that it can be modified.
 func (p *publisher) edit(id ProfileID) *profileState {
 	if !p.own[id] {
 		p.touch(id)

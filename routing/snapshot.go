@@ -154,8 +154,8 @@ func (s *Snapshot) ProfileStatus(id ProfileID) Status { return s.profile[id].sta
 // ProfileTier returns the highest tier of a profile's endpoints.
 func (s *Snapshot) ProfileTier(id ProfileID) Tier { return s.profile[id].top }
 
-// LocationStatus returns a location's status by its gateways, without
-// operators' orders; Stopped if no profile names it or no gateway is known.
+// LocationStatus returns a location's status based on its gateways, ignoring overrides.
+// It returns Stopped if no profile refers to the location or it has no known gateway.
 func (s *Snapshot) LocationStatus(name LocationName) Status {
 	if id, known := s.location[name]; known {
 		return s.StatusWith(name, s.locations[id].Gateways)

@@ -30,20 +30,20 @@ const (
 	Off          // disabled: never answered
 )
 
-// Health is the verdict of probes on one target.
+// Health is the health status of one target, as determined by probes.
 type Health uint8
 
 const (
-	Unchecked Health = iota // no verdict yet: serves, as Azure's CheckingEndpoint does
+	Unchecked Health = iota // no health status yet; returned in answers, like Azure's CheckingEndpoint
 	Up
 	Down
-	Failing // no verdict yet, and no probe has succeeded: answered only if no endpoint has succeeded
+	Failing // no health status yet and no successful probe; returned only if no endpoint has had one
 )
 
-// Judged reports whether h is a verdict.
+// Judged reports whether h is up or down, rather than undecided.
 func (h Health) Judged() bool { return h == Up || h == Down }
 
-// String returns the verdict's name in lower case; Failing is none yet.
+// String returns the status in lower case. Failing is still undecided.
 func (h Health) String() string {
 	switch h {
 	case Up:
@@ -66,7 +66,7 @@ type EndpointState struct {
 	Switch Switch
 	Health Health
 	Shed   uint16       // of Slots: the share of clients sent elsewhere; 0 none
-	Addrs  []netip.Addr // the present addresses of a flattened name; empty: it cannot be answered yet
+	Addrs  []netip.Addr // current addresses of a flattened name; empty if it cannot be returned yet
 }
 
 func (e *EndpointState) equal(o *EndpointState) bool {
@@ -96,7 +96,7 @@ type Gateway struct {
 	Host   string // set instead of Addr: fully qualified, lower case, with trailing dot
 	Behind bool   // it is behind the location's load balancer, so only its own name answers it
 	Health Health
-	Warmup uint8 // of WarmupSteps: the part of the answers that have it while it warms up; 0: all
+	Warmup uint8 // share of answers during warm-up, out of WarmupSteps; 0 if it is not warming up
 }
 
 // Status is an endpoint's or a profile's monitor status. The names are Azure

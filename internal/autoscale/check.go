@@ -28,7 +28,7 @@ type Issue struct {
 	Warning bool   // the setting can be used as it is
 }
 
-// Check returns everything that is wrong with a setting by itself, all at once.
+// Check returns all errors and warnings that can be found in the setting alone.
 func (s *Setting) Check() []Issue {
 	c := &checker{setting: s, multiple: s.multiple()}
 	if n := len(s.Profiles); n == 0 || n > MaxProfiles {

@@ -1,9 +1,9 @@
-// Package autoscale decides how many units a location needs: the rules of Azure
-// Monitor's autoscale settings, for any location.
+// Package autoscale decides how many units a location needs, using the rules of Azure
+// Monitor's autoscale settings. A unit is a node with the gateway role.
 //
-// A unit is a node with a gateway. The package is pure: time, samples and state
-// are arguments, the wanted number is a value. Who measures, stores and acts are
-// the packages that use it.
+// The package has no side effects. It takes the time, the samples and the previous
+// state as arguments, and returns the desired number of units. Its callers collect the
+// samples, store the state and apply the decision.
 //
 //	Setting ─► Check ─► Issues
 //	Setting, State, Units, Samples, now ─► Evaluate ─► Decision: wanted number, reason, next State

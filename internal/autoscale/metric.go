@@ -13,9 +13,9 @@ const (
 	// MemoryPercent is the memory in use, in percent of the limit of the process's
 	// cgroup, else of the machine. Page cache that can be given back is not in use.
 	MemoryPercent = "MemoryPercent_Gateway"
-	// ConnectionsPercent is the open connections, in percent of
-	// gateway.limits.maxConnections. Each listener may have so many: the one with
-	// the most counts.
+	// ConnectionsPercent is the number of open connections as a percentage of
+	// gateway.limits.maxConnections. The limit applies to each listener, so the busiest
+	// listener is used.
 	ConnectionsPercent = "ConnectionsPercent"
 	// Requests is the number of requests handled in the grain, of clients and of
 	// other gateways that relay them here.

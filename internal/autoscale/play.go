@@ -35,9 +35,9 @@ type Step struct {
 // maxSteps is how many evaluations are played: nearly two years of minutes.
 const maxSteps = 1_000_000
 
-// Play applies a setting to what was measured, which is in the order of time. It
-// assumes that all units together have the same load whatever their number is:
-// with twice as many, each has half of it. New units help at once.
+// Play simulates a setting against measurements that are sorted by time. It assumes
+// that the total load does not depend on the number of units, is spread evenly over
+// them, and that new units take load immediately.
 func Play(s *Setting, load []Measurement, units int) (*Playback, error) {
 	if len(load) == 0 || units < 1 {
 		return nil, errors.New("a simulation needs at least one measurement and at least one unit")

@@ -64,7 +64,7 @@ type Series struct {
 	Metric string        // of a gateway's load, as Capacity; empty with Query
 	URL    string        // of a Prometheus server
 	Query  string        // for that server
-	Scheme string        // of the Authorization field that it wants, as Bearer; empty: none
+	Scheme string        // scheme of the Authorization header, such as Bearer; empty if there is none
 	Secret string        // name of the secret that follows the scheme there
 	Grain  time.Duration // length of a cell
 }

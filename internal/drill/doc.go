@@ -1,20 +1,20 @@
-// Package drill is the disaster-recovery drill: its specification, the checks
-// before it starts, the signals that stop it, the measurements, and the report.
+// Package drill implements disaster-recovery drills: their specification, prechecks,
+// abort signals, measurements and reports.
 //
-// Of this module it imports only routing, for its types, and calendar. It owns no
-// socket, no file and no state of the cluster: a drill itself is a value on the
-// drill layer of the register, with the Spec as its detail and a lease that
-// every node ends by its own clock. URLs and metrics are read through Fetcher
-// and Metrics, which are passed in.
+// The package opens no sockets or files and holds no cluster state. A running drill is
+// an override on the drill layer of the register. The override carries the Spec and has
+// a lease, which each node expires by its own clock. URLs and metrics are read through
+// the Fetcher and Metrics interfaces.
 //
-//	Schedule ─► Spec ─► Precheck ─► (a value on the drill layer, at all nodes)
-//	Watcher: abort signals ─► Abort ─► (the value is cleared)
-//	Yields: nothing else is up ─► (the value is cleared)
+//	Schedule ─► Spec ─► Precheck ─► (the override is set on all nodes)
+//	Watcher: an abort signal fires ─► Abort ─► (the override is cleared)
+//	Yields: no other location is up ─► (the override is cleared)
 //	Counts ─► Recorder ─► NodeLog   on each node
 //	NodeLogs ─► Timeline ─► NewReport ─► Markdown, HTML, Encode
 //
-// Everything but Watcher is pure or guarded memory: now is an argument. Watcher
-// owns its goroutines and waits for them in Shutdown.
+// Only Watcher starts goroutines, and its Shutdown waits for them. Everything else
+// takes the current time as an argument.
 //
-// Durations in JSON are nanoseconds, instants are milliseconds since 1970 UTC.
+// In JSON, durations are nanoseconds and timestamps are Unix milliseconds. The result
+// of a drill has the JSON key "verdict".
 package drill

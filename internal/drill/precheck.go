@@ -16,10 +16,10 @@ type LocationState struct {
 	Name      routing.LocationName
 	Enabled   bool    // no operator has disabled it
 	Drilled   bool    // it has a drill
-	Healthy   bool    // its verdict is up
+	Healthy   bool    // its health status is up
 	Internal  bool    // it serves internal clients only, and gets no load of others
 	Nodes     int     // gateways that are reachable and not stopping
-	UnitRPS   float64 // declared capacity of one node, requests per second; 0: unknown
+	UnitRPS   float64 // declared capacity of one node in requests per second, or 0 if unknown
 	Load      float64 // present requests per second of its clients
 	LoadKnown bool
 }
@@ -43,8 +43,8 @@ type Inquiry struct {
 	Outage     OutageInquiry
 }
 
-// Precheck lists what should keep a drill from starting, refusals first. With
-// Spec.Force most only warn. The exceptions are a missing location, an outage that
+// Precheck returns the reasons not to start a drill, refusals first. Spec.Force turns
+// most refusals into warnings. The exceptions are a missing location, an outage that
 // cannot be simulated, and minEnabledLocations, which has its own bypass.
 func Precheck(in Inquiry) []Finding {
 	own := slices.IndexFunc(in.Locations, func(l LocationState) bool { return l.Name == in.Spec.Location })

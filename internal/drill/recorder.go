@@ -172,8 +172,8 @@ type Kind string
 // The kinds of marks.
 const (
 	Decided   Kind = "decided"    // the drill was written here
-	Applied   Kind = "applied"    // this node has it in service
-	Lifted    Kind = "lifted"     // this node no longer has it in service
+	Applied   Kind = "applied"    // this node has applied the drill
+	Lifted    Kind = "lifted"     // this node has restored normal routing
 	Over      Kind = "over"       // it was ended early; Cause has the reason
 	SignalRed Kind = "signal_red" // a reading was red
 	Gap       Kind = "gap"        // this node recorded nothing for a while

@@ -20,12 +20,12 @@ import (
 type Signal struct {
 	Name      string        `json:"name"`                // lower case letters, digits and hyphens, ≤ 63
 	URL       string        `json:"url,omitempty"`       // http or https
-	Status    int           `json:"status,omitempty"`    // green of URL, 100 .. 599; 0: 200
+	Status    int           `json:"status,omitempty"`    // expected HTTP status of URL, from 100 to 599; defaults to 200
 	Metric    string        `json:"metric,omitempty"`    // a query
 	Op        string        `json:"op,omitempty"`        // green while value Op Threshold: < <= > >= == !=
 	Threshold float64       `json:"threshold,omitempty"` // of Metric
-	Every     time.Duration `json:"every,omitempty"`     // between readings, 100 ms .. 5 min; 0: 1 s
-	Failures  int           `json:"failures,omitempty"`  // red readings in a row that make it fire, 1 .. 100; 0: 2
+	Every     time.Duration `json:"every,omitempty"`     // interval between checks, from 100 ms to 5 min; defaults to 1 s
+	Failures  int           `json:"failures,omitempty"`  // consecutive failed checks before the signal fires, from 1 to 100; defaults to 2
 }
 
 // Limits and defaults of a Signal.

@@ -56,10 +56,10 @@ func ClockOffset(sent, read, answered Stamp) (ahead, doubt time.Duration) {
 	return ahead, max(ahead-least, most-ahead)
 }
 
-// Add merges the log of a node. ahead is how far the node's clock is ahead of
-// the reader's: its instants are moved back by it; doubt is how far that may be
-// wrong. Of two logs of one node the longer one is kept, so the order of Adds
-// does not matter, nor does repeating one.
+// Add merges the log of a node. ahead is the offset of the node's clock from the local
+// one, and is subtracted from the log's timestamps. doubt is the uncertainty of that
+// offset. If a node already has a log, the longer one is used, so Add is idempotent and
+// the order of calls does not matter.
 func (t *Timeline) Add(log NodeLog, ahead, doubt time.Duration) error {
 	if log.Drill != t.Spec.ID {
 		return fmt.Errorf("adding log of node %q: %w: %q instead of %q", clip(log.Node, 80), errOtherDrill, clip(log.Drill, 80), t.Spec.ID)

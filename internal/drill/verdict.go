@@ -8,7 +8,7 @@ import (
 // Verdict is the result of comparing the measurements with the hypothesis.
 type Verdict string
 
-// The verdicts.
+// The possible results of a drill.
 const (
 	Met           Verdict = "met"
 	NotMet        Verdict = "not met"
@@ -30,8 +30,8 @@ func SignalBy(name string) string { return signalBy + name }
 
 const signalBy = "signal "
 
-// judge returns the verdict: not met if one clause is not, else not measurable
-// if one is not, else met.
+// judge returns the drill's result and its clauses. The result is NotMet if any clause
+// is not met, otherwise NotMeasurable if any is not measurable, and otherwise Met.
 func judge(r *Report) (Verdict, []Clause) {
 	list := []Clause{}
 	for _, claim := range []func(*Report) (Clause, bool){rateClause, errorsClause, shiftClause, p99Clause} {

@@ -17,7 +17,7 @@ type WatcherOptions struct {
 	Abort      func(drill string, reading Reading) // called once for each drill that a signal ends; must not wait for the watcher
 	Read       func(drill string, reading Reading) // nil, or called for each reading; must not wait for the watcher
 	Logger     *slog.Logger
-	Registerer prometheus.Registerer // nil: no metrics
+	Registerer prometheus.Registerer // nil disables metrics
 }
 
 func (o WatcherOptions) validate() error {

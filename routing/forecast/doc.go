@@ -1,12 +1,12 @@
-// Package forecast says what a change of routing does to clients before it is
-// made: where they go, how long their round trips are, and what that means for
-// the gateways there.
+// Package forecast predicts how a routing change will affect clients: which locations
+// they move to, how their round-trip times change, and how much load each location's
+// gateways receive.
 //
 //	clients, snapshot before, snapshot after, loads ─► Make ─► api.Forecast
 //
-// It samples nothing: for every client routing.Snapshot.Odds returns all answers
-// that a query can get from the tables in service, and how likely each is.
+// It does not use sampling. For each client, routing.Snapshot.Odds returns every
+// possible answer with its probability.
 //
-// It is pure: who the clients are is counted by name servers (dnsserver), or
-// assumed by Population.
+// The package does no I/O. The list of clients is an input, which either comes from the
+// name servers' counts (dnsserver) or is estimated by Population.
 package forecast

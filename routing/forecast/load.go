@@ -5,7 +5,7 @@ import (
 	"meridian/routing"
 )
 
-// Load is what the gateways of a location have to do, and what they can.
+// Load is the current load and the capacity of a location's gateways.
 type Load struct {
 	Rate      float64 // requests per second of their clients
 	Capacity  float64 // requests per second that they can take; 0: not known, and Resources counts

@@ -7,7 +7,7 @@ import (
 	"meridian/routing"
 )
 
-// Side is what is in service before or after a change.
+// Side is the routing state before or after a change.
 type Side struct {
 	*routing.Snapshot
 	// Times returns the round-trip times, in ms, from a client to each location of

@@ -51,8 +51,8 @@ func (t *tally) at(n int) *row {
 	return &t.rows[n]
 }
 
-// count adds a client. Of its queries as few as possible move: routing keeps to
-// that, because it deals clients out by consistent hashing.
+// count adds a client. It assumes that as few of its queries as possible move, which
+// holds because routing assigns clients by consistent hashing.
 func (t *tally) count(was, is *portions, weight float64) {
 	later := mean{} // round trips of the queries that come to a destination
 	coming := 0.0   // their part of the client's queries

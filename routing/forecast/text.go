@@ -85,8 +85,8 @@ func overloads(all []api.ForecastLocation) (out []string) {
 	return out
 }
 
-// lastOnes warns of profiles that had endpoints in service in several places, and
-// would have them in one: nothing could take over from it.
+// lastOnes warns about profiles that the change would reduce from several available
+// destinations to one, leaving nothing to fail over to.
 func (m *maker) lastOnes(profiles []routing.ProfileName) (out []string) {
 	var last []int
 	of := map[int][]string{}

@@ -38,8 +38,8 @@ func (c command) Units(ctx context.Context) (n int, known bool, err error) {
 	return n, true, nil
 }
 
-// Scale runs the program with the order in its environment. What it printed last
-// is the answer.
+// Scale runs the program with the scaling request in its environment, and returns the
+// end of its output.
 func (c command) Scale(ctx context.Context, o Order) (string, error) {
 	printed, complained, err := c.run(ctx, c.Run, []string{
 		"MERIDIAN_UNITS=" + strconv.Itoa(o.To),

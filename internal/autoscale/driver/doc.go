@@ -1,9 +1,8 @@
-// Package driver changes the number of units of a location: the replicas of a
-// Kubernetes workload, what a webhook or a command looks after, or processes on
-// this machine.
+// Package driver changes the number of units in a location. A driver sets the replicas
+// of a Kubernetes workload, calls a webhook, runs a command, or starts and stops
+// processes on this machine.
 //
-//	Order ─► Driver.Scale ─► done, or an error and when to try again
-//
-// Drivers do what they are asked, once for each call. When to ask, and again
-// after an error, is decided by who owns them.
+// Each call of Driver.Scale makes one attempt to execute an Order, which is a scaling
+// request. An error may say how long to wait before retrying. The caller decides when
+// to scale and when to retry.
 package driver

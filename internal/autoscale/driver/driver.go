@@ -15,9 +15,9 @@ type Order struct {
 	Location string // its id, as westus2
 	Display  string // its name, as West US 2
 	Service  string // the service that the location belongs to
-	Setting  string // the autoscale setting that wants it; empty: a person does
+	Setting  string // the autoscale setting that made the request, or empty for manual scaling
 	From, To int
-	By       string // autoscale, or who gave the order
+	By       string // "autoscale", or the user who made the request
 	Reason   string
 	At       time.Time
 }

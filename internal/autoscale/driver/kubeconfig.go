@@ -19,11 +19,11 @@ import (
 	"meridian/internal/text/textfile"
 )
 
-// login says where an API server is, and who we are there.
+// login holds the address of an API server and the credentials for it.
 type login struct {
 	server    *url.URL
 	namespace string // where the workload is, unless the options say so
-	token     string // of a service account or a user; empty: the certificate says who we are
+	token     string // token of a service account or user; empty if a client certificate is used
 	via       *http.Transport
 }
 
@@ -34,7 +34,7 @@ const maxCredential = 1 << 20
 // pod is what Kubernetes gives to every pod.
 type pod struct {
 	host, port string // of the API server
-	account    string // folder of the service account
+	account    string // directory of the service account
 }
 
 // login returns the login of the pod's service account.
@@ -150,7 +150,7 @@ func (k *kubeconfig) parts(cluster, user string) (*kubeCluster, *kubeUser, error
 	return nil, nil, fmt.Errorf("cluster %q and user %q must both be defined in the file", cluster, user)
 }
 
-// supported reports how a user proves who it is, if that is not supported.
+// supported returns an error if the user's authentication method is not supported.
 func (u *kubeUser) supported(name string) error {
 	const instead = "use a token or a client certificate, such as the token of a service account"
 	switch {

@@ -51,7 +51,7 @@ type Kubernetes struct {
 	Timeout    time.Duration // for a request
 }
 
-// Webhook names a web service that is sent orders.
+// Webhook configures a web service that receives scaling requests.
 type Webhook struct {
 	URL        string            // http or https; may hold a secret
 	Properties map[string]string // sent as they are
@@ -59,7 +59,7 @@ type Webhook struct {
 	Timeout    time.Duration     // for a request
 }
 
-// Command names a program that carries out orders.
+// Command configures a program that executes scaling requests.
 type Command struct {
 	Run     []string      // the program and its arguments
 	Count   []string      // prints the number of units; empty: it is not known
@@ -69,8 +69,8 @@ type Command struct {
 // Process says what the units on this machine run. The node itself is unit 1.
 type Process struct {
 	Run         []string      // the program and its arguments
-	Dir         string        // a folder for logs and for what the next node must know
-	StopTimeout time.Duration // a unit that is asked to end is killed after it
+	Dir         string        // directory for logs and for the state that must survive a restart of the node
+	StopTimeout time.Duration // how long a unit may take to stop before it is killed
 }
 
 // UnitVariable is the environment variable with the number of a unit that is a

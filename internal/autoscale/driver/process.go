@@ -114,7 +114,7 @@ func (d *processes) progress(wanted int) (answer string, changed <-chan struct{}
 	return "", d.changed, nil
 }
 
-// change changes what is guarded, takes the next step, and wakes who waits.
+// change modifies the state under the lock, takes the next step, and wakes all waiters.
 func (d *processes) change(f func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

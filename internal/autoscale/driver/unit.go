@@ -38,7 +38,7 @@ func (u *unit) stop() {
 	}
 }
 
-// keep has a process of the unit running until it is asked to end.
+// keep restarts the unit's process whenever it exits, until the unit is stopped.
 func (d *processes) keep(u *unit) {
 	defer d.change(func() { d.units = slices.DeleteFunc(d.units, func(other *unit) bool { return other == u }) })
 	for pause := d.pace.pause; ; pause = min(2*pause, d.pace.longest) {
@@ -60,8 +60,8 @@ func (d *processes) keep(u *unit) {
 	}
 }
 
-// live runs one process of a unit to its end. It returns nil if the unit was
-// asked to end, else why it has.
+// live runs one process of a unit until it exits. It returns nil if the unit was
+// stopped on purpose, and otherwise the reason for the exit.
 func (d *processes) live(u *unit) error {
 	program := subprocess.Program{
 		Run: d.Run, Env: []string{fmt.Sprint(UnitVariable, "=", u.number)},
@@ -94,8 +94,7 @@ func (d *processes) live(u *unit) error {
 	}
 }
 
-// finish has a process end: it is asked to, waited for, and killed when its time
-// is over.
+// finish signals a process to stop, waits for it, and kills it after the timeout.
 func (d *processes) finish(u *unit, p *subprocess.Process) {
 	began := time.Now()
 	_ = p.Signal(syscall.SIGTERM) // if it gets none, its time ends below

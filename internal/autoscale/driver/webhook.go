@@ -26,7 +26,7 @@ func Notify(ctx context.Context, w *Webhook, o Order) (answer string, err error)
 	return webhook{w, outgoing.NewTransport()}.Scale(ctx, o)
 }
 
-// Units is not known: a webhook is sent orders, not asked.
+// Units reports that the count is unknown, because a webhook cannot be queried.
 func (w webhook) Units(context.Context) (n int, known bool, err error) { return 0, false, nil }
 
 // Shutdown has nothing to release.
