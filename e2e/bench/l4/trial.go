@@ -23,11 +23,11 @@ func (o *options) trials() []rig.Trial {
 	datagrams.Datagrams = true
 	var chosen []rig.Trial
 	for _, t := range []rig.Trial{
-		{Name: "exchanges", Title: "100 octets there and back", Unit: "exchange", Connections: 64, Exchange: kept()},
+		{Name: "exchanges", Title: "100 bytes there and back", Unit: "exchange", Connections: 64, Exchange: kept()},
 		{Name: "paced", Title: fmt.Sprintf("the same, %d a second", o.Rate), Unit: "exchange", Connections: 64, Rate: o.Rate, Exchange: kept()},
-		{Name: "connections", Title: "a connection for 100 octets there and back", Unit: "connection", Connections: 64, Exchange: once},
+		{Name: "connections", Title: "a connection for 100 bytes there and back", Unit: "connection", Connections: 64, Exchange: once},
 		{Name: "bulk", Title: "1 MB, half of it in each direction", Unit: "MB", Connections: 8, Exchange: echoed(500_000)},
-		{Name: "datagrams", Title: "a UDP datagram of 100 octets there and back", Unit: "exchange", Connections: 64, Exchange: datagrams},
+		{Name: "datagrams", Title: "a UDP datagram of 100 bytes there and back", Unit: "exchange", Connections: 64, Exchange: datagrams},
 	} {
 		if rig.Chosen(o.only, t.Name) {
 			chosen = append(chosen, t)

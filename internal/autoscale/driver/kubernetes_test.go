@@ -107,7 +107,7 @@ func TestNoAPIServer(t *testing.T) {
 		"redirect":   {func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/login", http.StatusFound) }, "is not a Kubernetes API server: it returned 302 Found to /login"},
 		"no page":    {http.NotFound, "is not a Kubernetes API server: it returned 404 Not Found: 404 page not found"},
 		"too much":   {func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, strings.Repeat("x", outgoing.MaxAnswer+1)) }, "more than 262144 octets"},
-		"abort":      {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, "asking 127.0.0.1"},
+		"abort":      {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, "sending a request to 127.0.0.1"},
 		"silence": {func(w http.ResponseWriter, _ *http.Request) {
 			conn, _, err := http.NewResponseController(w).Hijack() // else the end of this function would be an answer
 			if err != nil {
@@ -117,7 +117,7 @@ func TestNoAPIServer(t *testing.T) {
 				<-over
 				_ = conn.Close()
 			}()
-		}, "no answer within 200ms"},
+		}, "no response within 200ms"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			server := httptest.NewTLSServer(c.answer)

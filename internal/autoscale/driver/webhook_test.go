@@ -169,7 +169,7 @@ func TestWebhookUnreachable(t *testing.T) {
 	})
 	slow.Timeout = 50 * time.Millisecond
 	gone := hook(t, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
-	for want, w := range map[string]*Webhook{"no answer within 50ms": slow, "asking 127.0.0.1": gone} {
+	for want, w := range map[string]*Webhook{"no response within 50ms": slow, "sending a request to 127.0.0.1": gone} {
 		_, err := Notify(t.Context(), w, order(1, 2))
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
 			t.Errorf("got %v, want %q and no secret", err, want)

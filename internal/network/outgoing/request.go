@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	// MaxAnswer is the maximum number of bytes read from a response body.
+	// MaxAnswer is how many octets are read of an answer.
 	MaxAnswer = 256 << 10
 
 	maxShown = 300       // characters of it that are shown
-	maxWait  = time.Hour // upper limit for Retry-After
+	maxWait  = time.Hour // that Retry-After is honoured
 )
 
 // NewTransport returns a transport for infrequent requests: through the
@@ -33,24 +33,24 @@ type Answer struct {
 	Body   []byte
 }
 
-// Send sends a request and reads the response within a time limit. Redirects are not
-// followed. If only reading the body fails, it returns the status and headers together
-// with the error.
+// Send sends a request and reads the answer, within a time. Redirects are
+// answers like others. If only reading the body fails, it returns the status and
+// headers together with the error.
 func Send(via http.RoundTripper, r *http.Request, limit time.Duration) (*Answer, error) {
-	ctx, cancel := context.WithTimeoutCause(r.Context(), limit, fmt.Errorf("no answer within %v", limit))
+	ctx, cancel := context.WithTimeoutCause(r.Context(), limit, fmt.Errorf("no response within %v", limit))
 	defer cancel()
 	resp, err := via.RoundTrip(r.WithContext(ctx))
 	if err != nil {
-		return nil, fmt.Errorf("asking %s: %w", r.URL.Host, Cause(ctx, err))
+		return nil, fmt.Errorf("sending a request to %s: %w", r.URL.Host, Cause(ctx, err))
 	}
 	defer func() { _ = resp.Body.Close() }() // read only
 	a := &Answer{Status: resp.StatusCode, Header: resp.Header}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, MaxAnswer+1))
 	switch {
 	case err != nil:
-		return a, fmt.Errorf("reading the answer of %s: %w", r.URL.Host, Cause(ctx, err))
+		return a, fmt.Errorf("reading the response from %s: %w", r.URL.Host, Cause(ctx, err))
 	case len(body) > MaxAnswer:
-		return a, fmt.Errorf("reading the answer of %s: more than %d octets", r.URL.Host, MaxAnswer)
+		return a, fmt.Errorf("the response from %s is larger than %d bytes", r.URL.Host, MaxAnswer)
 	}
 	a.Body = body
 	return a, nil
@@ -122,8 +122,8 @@ func (a *Answer) Refused(err error) error {
 	return &Busy{Err: err, After: min(wait, maxWait)}
 }
 
-// RetryAfter returns the time given by the Retry-After header, which holds either
-// seconds or a date. It returns the zero time if the header gives none.
+// RetryAfter returns when a server wants to be asked again: the header field of that
+// name has seconds, or a date. The zero time: it says nothing.
 func RetryAfter(h http.Header, now time.Time) time.Time {
 	text := h.Get("Retry-After")
 	if seconds, err := strconv.ParseUint(text, 10, 31); err == nil {
