@@ -113,7 +113,7 @@ func TestNewFails(t *testing.T) {
 		{"prober", func(_ *testing.T, _ *world, o *Options) { o.Config.Location = "" }, "configuring the prober"},
 		{"document", func(t *testing.T, w *world, _ *Options) { w.write(t, "service.yaml", head+"ttl: 1\nprofiles: 7\n") }, "service.yaml:4:1"},
 		{"document missing", func(_ *testing.T, _ *world, o *Options) { o.Config.Service += "x" }, "service.yamlx"},
-		{"dns", func(_ *testing.T, _ *world, o *Options) { o.Config.DNS.Listen = []string{"127.0.0.1:0", busy} }, "binding the dns server"},
+		{"dns", func(_ *testing.T, _ *world, o *Options) { o.Config.DNS.Listen = []string{"127.0.0.1:0", busy} }, "binding the DNS server"},
 		{"cookies", func(t *testing.T, w *world, o *Options) {
 			w.write(t, "cookies", "00")
 			o.Config.DNS.CookieSecretFile = w.path("cookies")

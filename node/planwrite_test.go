@@ -306,7 +306,7 @@ func TestPromoteDuringNewPlan(t *testing.T) {
 	held := make(chan struct{})
 	release := sync.OnceFunc(func() { close(held) })
 	defer release()
-	eu.current.ObserveLocal(eu.observer.Prober().Row(), func(*healthprobe.Quorum) { <-held }) // blocks the publisher
+	eu.current.ObserveLocal(healthprobe.Row{Observer: eu.name, Location: eu.config.Location}, func(*healthprobe.Quorum) { <-held }) // blocks the publisher
 	must[api.Change](t)(us.put(t, "", "192.0.2.10", "192.0.2.14", api.Terms{By: "alice", Wait: api.WaitNone}))
 	want := us.plan(t).Version.Hash
 	wait(t, "eu-1 taking up the plan", func() bool { return running("(*Plans).activate") })

@@ -6,7 +6,7 @@ import (
 	"meridian/cluster/intent"
 )
 
-func TestUnordered(t *testing.T) {
+func TestDescribeDefault(t *testing.T) {
 	for _, tt := range []struct {
 		property   intent.Property
 		plan, want string
