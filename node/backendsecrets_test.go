@@ -38,8 +38,8 @@ backends:
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := &current.Generation{Service: s, Lacks: map[string]string{"shared": current.NotSet}}
-	if diff := cmp.Diff(want, g.WithoutSecrets()); diff != "" {
+	g := &current.Generation{Service: s, UnusableSecrets: map[string]string{"shared": current.NotSet}}
+	if diff := cmp.Diff(want, g.BackendsMissingSecrets()); diff != "" {
 		t.Errorf("backends without secrets (-want +got):\n%s", diff)
 	}
 }

@@ -91,7 +91,7 @@ func (n *Node) stateChanged(kind cluster.Kind) {
 		n.current.Republish()
 		n.members.StoreLater(kind)
 	case replica.KindRegistry:
-		if replica.Outlive(n.members.Tables(), n.members.Tables().Registry, string(n.members.ID())) { // another node had a newer registration of this node than the one on disk
+		if replica.RaiseVersion(n.members.Tables(), n.members.Tables().Registry, string(n.members.ID())) { // another node had a newer registration of this node than the one on disk
 			n.group.Go(n.members.Register)
 		}
 		n.roster.Update()

@@ -49,12 +49,12 @@ func TestReturnAfterDays(t *testing.T) {
 	w := newWorld(t, plain("192.0.2.1"))
 	n := w.start(t, nil)
 	r := n.members.Tables()
-	own := func() intent.Node { return r.Registry.Of(string(r.Id()))[0].Value.Node }
+	own := func() intent.Node { return r.Registry.Of(string(r.ID()))[0].Value.Node }
 	for _, away := range []time.Duration{23 * time.Hour, 25 * time.Hour} {
 		before := own()
 		gone := before
 		gone.State = intent.Leaving
-		message := must[[]byte](t)(r.Registry.Sign(r.Self, string(r.Id()), r.Next(), must[[]byte](t)(gone.Encode())))
+		message := must[[]byte](t)(r.Registry.Sign(r.Self, string(r.ID()), r.Next(), must[[]byte](t)(gone.Encode())))
 		aged := append(binary.AppendUvarint(nil, uint64(away/time.Millisecond)), message[1:]...) // the age is before the record
 		if changed, err := r.Registry.Merge(aged); !changed || err != nil || own().State != intent.Leaving {
 			t.Fatalf("got %v, %v, want the farewell held", changed, err)
@@ -82,11 +82,11 @@ func TestClockSetWhileRunning(t *testing.T) {
 		{"left alone since", 56 * 365 * 24 * time.Hour, false},
 		{"set back", time.Hour, true},
 	} {
-		if err := os.RemoveAll(w.path("data/" + replica.IntentBlob + ".current")); err != nil {
+		if err := os.RemoveAll(w.path("data/" + replica.OverrideFile + ".current")); err != nil {
 			t.Fatal(err)
 		}
 		n.observer.Tick(clocktest.Set(time.Now(), tt.set))
-		if _, err := os.Stat(w.path("data/" + replica.IntentBlob + ".current")); (err == nil) != tt.save {
+		if _, err := os.Stat(w.path("data/" + replica.OverrideFile + ".current")); (err == nil) != tt.save {
 			t.Errorf("%s: got %v, want orders saved: %t", tt.name, err, tt.save)
 		}
 	}

@@ -438,7 +438,7 @@ func TestForks(t *testing.T) {
 func TestStalePlan(t *testing.T) {
 	n := newWorld(t, plain("192.0.2.1")).start(t, nil)
 	old := n.current.Load().Generation
-	next := old.As(old.Version, old.Source)
+	next := old.WithVersion(old.Version, old.Source)
 	next.Version.Seq++
 	n.applyPlan(next, true, "")
 	n.applyPlan(old, true, "")
@@ -473,7 +473,7 @@ func TestRestartTells(t *testing.T) {
 	before := us.current.Load()
 	b := must[*configs.Bundle](t)(before.Bundle.ScaleLocation("westus2", 7))
 	v := us.plans.NextVersion()
-	g := must[*current.Generation](t)(us.plans.CompileDraft(api.Bundle{Document: string(b.Document)})).As(v, before.Source)
+	g := must[*current.Generation](t)(us.plans.CompileDraft(api.Bundle{Document: string(b.Document)})).WithVersion(v, before.Source)
 	stopped := us.plans
 	c.down(t, us)
 	if !stopped.Persist(g) { // as if it had ended between the two

@@ -36,7 +36,7 @@ func (s *stranger) says(t *testing.T, n *Node, location, text string) []byte {
 		Key: intent.Key{Object: intent.LocationObject(location), Property: intent.DisableGateway, Layer: intent.Standing}, Text: text, By: "bob",
 	}
 	body := must[[]byte](t)(v.Encode())
-	message, _, err := s.ledger.Orders.Write(s.self, v.Key.String(), cluster.Version{Major: uint64(v.ID.Time)}, body)
+	message, _, err := s.ledger.Overrides.Write(s.self, v.Key.String(), cluster.Version{Major: uint64(v.ID.Time)}, body)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -154,13 +154,13 @@ func TestPins(t *testing.T) {
 	r := replica.New(members.SoloLabel, self.self, 1, true)
 	n := newWorld(t, threePlaces).start(t, nil)
 	message := s.says(t, n, "westus2", current.True)
-	if _, err := r.Orders.Merge(message); err == nil || len(r.Held()) != 0 {
+	if _, err := r.Overrides.Merge(message); err == nil || len(r.Held()) != 0 {
 		t.Errorf("a stranger: got %v and %d values", err, len(r.Held()))
 	}
 	if !r.Pin([]cluster.NodeID{s.self.ID()}) || r.Pin([]cluster.NodeID{s.self.ID()}) {
 		t.Error("listing the stranger is not news, or is twice")
 	}
-	if _, err := r.Orders.Merge(message); err != nil || len(r.Held()) != 1 {
+	if _, err := r.Overrides.Merge(message); err != nil || len(r.Held()) != 1 {
 		t.Errorf("listed: got %v and %d values", err, len(r.Held()))
 	}
 	if r.Pin(nil); len(r.Held()) != 0 {

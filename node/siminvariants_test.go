@@ -75,7 +75,7 @@ func (s *simulation) answersOf(l *current.Live) simAnswer {
 			a.disabled |= only(r)
 		}
 	}
-	for id, verdict := range l.Verdicts {
+	for id, verdict := range l.Statuses {
 		if verdict.Health == routing.Down {
 			a.down |= only(s.region(string(l.Index.Monitor[id].Location)))
 		}
@@ -95,7 +95,7 @@ func (s *simulation) published(p *simProcess, prev, next *current.Live) {
 		s.logf("    %s: %v", p.region.name, now)
 	}
 	s.checkPlan(p, before, now)
-	for _, h := range next.Intents {
+	for _, h := range next.Overrides {
 		s.markServed(s.changeOf(h.Reason))
 	}
 	if head, known := p.node.members.Tables().Newest(); known && head.Version() == now.version {

@@ -272,7 +272,7 @@ func (c *Certificates) origin(name secret.Name) secret.Origin {
 	for _, e := range c.tables.Certificates.Of(string(name)) {
 		version = e.Value.Version + 1
 	}
-	return secret.Origin{Version: version, At: time.Now(), By: "certificates", Author: string(c.tables.Id())}
+	return secret.Origin{Version: version, At: time.Now(), By: "certificates", Author: string(c.tables.ID())}
 }
 
 func (c *Certificates) publish(s secret.Secret) error {

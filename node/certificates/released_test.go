@@ -39,7 +39,7 @@ func TestReleasedAccount(t *testing.T) {
 	disk, err := store.Open(dir)
 	check(err)
 	defer disk.Close()
-	stored, err := disk.Load(replica.CertificateBlob)
+	stored, err := disk.Load(replica.CertificateFile)
 	check(err)
 	self, err := cluster.NewIdentity(bytes.Repeat([]byte{1}, ed25519.SeedSize))
 	check(err)

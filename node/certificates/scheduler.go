@@ -32,7 +32,7 @@ func (c *Certificates) Step() {
 	}
 	now := time.Now()
 	nodes := c.eligibleNodes(now)
-	me := c.tables.Id()
+	me := c.tables.ID()
 	if !slices.Contains(nodes, me) {
 		return
 	}

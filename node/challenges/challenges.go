@@ -180,7 +180,7 @@ func (c *Challenges) write(edits []Edit, t api.Terms, out *api.Change) (messages
 	}
 	out.ID = fmt.Sprintf("record-%.12s-%d", drafts[0].Key, drafts[0].Version.Major)
 	r := c.tables
-	if err := c.members.Prepare(replica.ChallengeBlob, r.Challenges, t.Bypass, drafts...); err != nil {
+	if err := c.members.Prepare(replica.ChallengeFile, r.Challenges, t.Bypass, drafts...); err != nil {
 		return nil, err
 	}
 	for _, e := range edits {

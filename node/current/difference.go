@@ -23,8 +23,8 @@ const (
 // the same health and overrides. It tests one client from each group of clients that
 // the client tables treat alike.
 func Compare(before *Live, g *Generation) *api.AnswerChanges {
-	outcome := intent.Fold(g.WantedOf(before.Intents))
-	return CompareSnapshots(before, g, g.Fold(&outcome, before.Verdicts, before.Addresses, nil, before.Folded).Snapshot())
+	outcome := intent.Fold(g.FoldInput(before.Overrides))
+	return CompareSnapshots(before, g, g.Fold(&outcome, before.Statuses, before.Addresses, nil, before.Folded).Snapshot())
 }
 
 // CompareSnapshots is like Compare, for a given snapshot of g.

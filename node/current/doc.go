@@ -12,7 +12,7 @@
 // it rebuilds the client table in the background (rebuild.go).
 //
 // A plan can be examined before it is applied. Compare lists the answers that would
-// change, and Dangers runs the safety checks.
+// change, and CheckSafety runs the safety checks.
 //
 // The package does not talk to other nodes and keeps no state files.
 package current

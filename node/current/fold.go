@@ -20,7 +20,7 @@ import (
 type Folding struct {
 	*Generation
 	overrides overrideSet
-	Verdicts  map[healthprobe.TargetID]healthprobe.Decision
+	Statuses  map[healthprobe.TargetID]healthprobe.Decision
 	Addresses map[dnswire.Name]resolver.Answer
 	leaving   map[string]bool
 	Folded    time.Time // the time to which the ages of overrides and gateways refer
@@ -47,7 +47,7 @@ type override struct {
 func (g *Generation) Fold(
 	o *intent.Outcome, verdicts map[healthprobe.TargetID]healthprobe.Decision, addrs map[dnswire.Name]resolver.Answer, leaving map[string]bool, now time.Time,
 ) *Folding {
-	f := &Folding{Generation: g, Verdicts: verdicts, Addresses: addrs, leaving: leaving, Folded: now}
+	f := &Folding{Generation: g, Statuses: verdicts, Addresses: addrs, leaving: leaving, Folded: now}
 	if o != nil {
 		f.overrides, f.drillModes = g.overridesOf(o), drillModesOf(o)
 	}
@@ -57,9 +57,9 @@ func (g *Generation) Fold(
 // Snapshot builds the routing snapshot from scratch.
 func (f *Folding) Snapshot() *routing.Snapshot { return f.Structure.Publish(f.state(), nil) }
 
-// Since builds the same snapshot as Snapshot, incrementally from before. It recomputes
+// SnapshotFrom builds the same snapshot as Snapshot, incrementally from before. It recomputes
 // only the objects in n and those that have or had an override.
-func (f *Folding) Since(before *Live, n Changes) *routing.Snapshot {
+func (f *Folding) SnapshotFrom(before *Live, n Changes) *routing.Snapshot {
 	switch {
 	case before == nil:
 		return f.Snapshot()
@@ -137,7 +137,7 @@ func (f *Folding) Health(id healthprobe.TargetID) routing.Health {
 	if h, forced := f.overrides.health[id]; forced {
 		return h
 	}
-	if r := f.Verdicts[id]; !r.Failing {
+	if r := f.Statuses[id]; !r.Failing {
 		return r.Health
 	}
 	return routing.Failing

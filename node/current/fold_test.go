@@ -78,7 +78,7 @@ func TestSinceIsSnapshot(t *testing.T) {
 			}
 		}
 		f := g.Fold(&intent.Outcome{Effective: effective}, verdicts, addrs, leaving, now)
-		got, want := f.Since(before, n), f.Snapshot()
+		got, want := f.SnapshotFrom(before, n), f.Snapshot()
 		for id := range routing.EndpointID(want.Size().Endpoints) {
 			if a, b := got.EndpointState(id), want.EndpointState(id); !cmp.Equal(a, b, cmpopts.EquateComparable(netip.Addr{})) || got.EndpointTier(id) != want.EndpointTier(id) {
 				t.Fatalf("step %d, %+v: endpoint %d: got %+v, want %+v", step, n, id, a, b)

@@ -27,26 +27,26 @@ import (
 // Generation is a compiled plan. It holds everything that does not depend on health or
 // overrides.
 type Generation struct {
-	Bundle      *configs.Bundle
-	Service     *configs.Service
-	Source      string // where the document came from
-	Applied     time.Time
-	latency     *geo.LatencyTable
-	Learned     *rtt.Table // may be nil; it affects routing only with geo.learn: apply
-	priors      func(rtt.Scope) rtt.Prior
-	places      []geo.Place
-	Geo         *geoSource
-	databases   []geo.Database // the databases that Structure was built from
-	Structure   *routing.Structure
-	NeverChosen []NeverChosen // according to the client table of Structure
-	zones       []dnsserver.Zone
-	atPlaces    map[routing.LocationID]dnsserver.ServiceBinding
-	Index       index
-	registered  []configs.Gateway            // the gateways that were registered at compile time
-	secrets     map[string][sha256.Size]byte // checksums of the secrets that the plan refers to; zero for a missing one
-	Lacks       map[string]string            // for each secret that cannot be used, the reason
-	Version     intent.PlanVersion
-	Serial      uint32 // Version.Seq, which is the SOA serial of the zones
+	Bundle          *configs.Bundle
+	Service         *configs.Service
+	Source          string // where the document came from
+	Applied         time.Time
+	latency         *geo.LatencyTable
+	Learned         *rtt.Table // may be nil; it affects routing only with geo.learn: apply
+	priors          func(rtt.Scope) rtt.Prior
+	places          []geo.Place
+	Geo             *geoSource
+	databases       []geo.Database // the databases that Structure was built from
+	Structure       *routing.Structure
+	NeverChosen     []NeverChosen // according to the client table of Structure
+	zones           []dnsserver.Zone
+	atPlaces        map[routing.LocationID]dnsserver.ServiceBinding
+	Index           index
+	registered      []configs.Gateway            // the gateways that were registered at compile time
+	secrets         map[string][sha256.Size]byte // checksums of the secrets that the plan refers to; zero for a missing one
+	UnusableSecrets map[string]string            // for each secret that cannot be used, the reason
+	Version         intent.PlanVersion
+	Serial          uint32 // Version.Seq, which is the SOA serial of the zones
 }
 
 // geoSource is the source of client tables. It has a separate metrics registry, so that
@@ -106,16 +106,16 @@ func (c *Compiler) Gateways() []configs.Gateway {
 	return nil
 }
 
-// Lists reports whether g was compiled with the currently registered gateways and the
+// UpToDate reports whether g was compiled with the currently registered gateways and the
 // current secrets.
-func (c *Compiler) Lists(g *Generation) bool {
-	return (reflect.DeepEqual(g.registered, c.Gateways()) || len(g.registered)+len(c.Gateways()) == 0) && c.Knows(g)
+func (c *Compiler) UpToDate(g *Generation) bool {
+	return (reflect.DeepEqual(g.registered, c.Gateways()) || len(g.registered)+len(c.Gateways()) == 0) && c.SecretsUpToDate(g)
 }
 
-// Ingredients returns a partial Generation that records only g's version, the currently
-// registered gateways and the current values of g's secrets. It can be passed to Lists
+// Inputs returns a partial Generation that records only g's version, the currently
+// registered gateways and the current values of g's secrets. It can be passed to UpToDate
 // later, to find out whether those have changed.
-func (c *Compiler) Ingredients(g *Generation) *Generation {
+func (c *Compiler) Inputs(g *Generation) *Generation {
 	out := &Generation{Version: g.Version, registered: c.Gateways(), secrets: map[string][sha256.Size]byte{}}
 	for name := range g.secrets {
 		out.secrets[name] = c.sumOf(name)
@@ -134,7 +134,7 @@ func (c *Compiler) Compile(b *configs.Bundle, source string, v intent.PlanVersio
 	}
 	v.Hash = b.Hash
 	g := &Generation{
-		Bundle: b, Service: service, Source: source, registered: registered, secrets: secrets.sums, Lacks: secrets.unusable,
+		Bundle: b, Service: service, Source: source, registered: registered, secrets: secrets.sums, UnusableSecrets: secrets.unusable,
 		Version: v, Serial: uint32(v.Seq), Applied: time.Now(), Index: newIndex(service),
 	}
 	g.Learned = c.learned(prev)
@@ -203,8 +203,8 @@ func latencyWarnings(file string, t *geo.LatencyTable, places []configs.Place) c
 // file. Any plan from the primary replaces it.
 func (g *Generation) Provisional() bool { return g.Version.Term == 0 }
 
-// As returns a copy of g with a different version and source.
-func (g *Generation) As(v intent.PlanVersion, source string) *Generation {
+// WithVersion returns a copy of g with a different version and source.
+func (g *Generation) WithVersion(v intent.PlanVersion, source string) *Generation {
 	next := *g
 	v.Hash = g.Version.Hash
 	next.Version, next.Serial, next.Source, next.Applied = v, uint32(v.Seq), source, time.Now()
@@ -297,7 +297,7 @@ func (g *Generation) build(prev *Generation) error {
 // clients builds the client table and the priors, or reuses those of prev if they would
 // be the same.
 func (g *Generation) clients(prev *Generation) (*routing.ClientTable, error) {
-	same := prev != nil && prev.Geo == g.Geo && prev.Current() && g.latency == nil && prev.latency == nil &&
+	same := prev != nil && prev.Geo == g.Geo && prev.GeoUpToDate() && g.latency == nil && prev.latency == nil &&
 		slices.EqualFunc(prev.places, g.places, samePlace)
 	g.priors = g.Geo.Priors(g.places, g.latency)
 	if same {
@@ -316,15 +316,15 @@ func samePlace(a, b geo.Place) bool {
 	return a.Coordinates == nil || *a.Coordinates == *b.Coordinates
 }
 
-// Current reports whether the structure was built from the current geo databases.
-func (g *Generation) Current() bool { return sameDatabases(g.databases, g.Geo.Databases()) }
+// GeoUpToDate reports whether the structure was built from the current geo databases.
+func (g *Generation) GeoUpToDate() bool { return sameDatabases(g.databases, g.Geo.Databases()) }
 
 func sameDatabases(a, b []geo.Database) bool {
 	return slices.EqualFunc(a, b, func(a, b geo.Database) bool { return a.SHA256 == b.SHA256 })
 }
 
-// Weighing returns a copy of g with different endpoint weights.
-func (g *Generation) Weighing(weights map[routing.EndpointID]int) (*Generation, error) {
+// WithWeights returns a copy of g with different endpoint weights.
+func (g *Generation) WithWeights(weights map[routing.EndpointID]int) (*Generation, error) {
 	next, service, plan := *g, *g.Service, *g.Service.Plan
 	plan.Profiles = slices.Clone(plan.Profiles)
 	for id, weight := range weights {

@@ -17,17 +17,17 @@ import (
 // once for each request and use it throughout.
 type Live struct {
 	*Folding
-	Number   uint64 // increases with each publish
-	At       time.Time
-	Intents  []intent.Held // all stored overrides
-	Outcome  *intent.Outcome
-	Snapshot *routing.Snapshot
-	View     *dnsserver.View
-	Texts    []dnsserver.Text // temporary TXT records
-	changes  Changes          // changes since the previous publish
-	Alone    bool             // this node has had no contact with most locations for a while
-	Rejected string           // why a newer service document was rejected; empty if none was
-	Durable  bool             // the plan has been saved to this node's disk
+	Number    uint64 // increases with each publish
+	At        time.Time
+	Overrides []intent.Held // all stored overrides
+	Outcome   *intent.Outcome
+	Snapshot  *routing.Snapshot
+	View      *dnsserver.View
+	Texts     []dnsserver.Text // temporary TXT records
+	changes   Changes          // changes since the previous publish
+	Isolated  bool             // this node has had no contact with most locations for a while
+	Rejected  string           // why a newer service document was rejected; empty if none was
+	Durable   bool             // the plan has been saved to this node's disk
 }
 
 // viewAfter builds the DNS view that replaces that of prev, which may be nil. Its
@@ -35,7 +35,7 @@ type Live struct {
 // flattened names.
 func (l *Live) viewAfter(prev *Live, lifetimes map[dnswire.Name]*Lifetime) (*dnsserver.View, error) {
 	if prev != nil && prev.Generation == l.Generation {
-		view, err := prev.View.With(l.Snapshot, l.Alone)
+		view, err := prev.View.With(l.Snapshot, l.Isolated)
 		if err == nil && !slices.Equal(prev.Texts, l.Texts) {
 			view = view.WithTexts(l.Texts)
 		}
@@ -47,7 +47,7 @@ func (l *Live) viewAfter(prev *Live, lifetimes map[dnswire.Name]*Lifetime) (*dns
 	}
 	c := l.content(l.Snapshot)
 	c.Texts = l.Texts
-	c.Stale, c.Lifetimes = l.Alone, map[routing.EndpointID]dnsserver.Lifetime{}
+	c.Stale, c.Lifetimes = l.Isolated, map[routing.EndpointID]dnsserver.Lifetime{}
 	for id, name := range l.Index.Flattened {
 		if lasts := lifetimes[name]; lasts != nil {
 			c.Lifetimes[id] = lasts
@@ -57,26 +57,26 @@ func (l *Live) viewAfter(prev *Live, lifetimes map[dnswire.Name]*Lifetime) (*dns
 	return dnsserver.Build(c, before)
 }
 
-// Lend returns l.Generation, or nil if l is nil.
-func (l *Live) Lend() *Generation {
+// GenerationOrNil returns l.Generation, or nil if l is nil.
+func (l *Live) GenerationOrNil() *Generation {
 	if l == nil {
 		return nil
 	}
 	return l.Generation
 }
 
-// NewlyRuled lists the targets whose health status may have changed in this publish.
-func (l *Live) NewlyRuled() []healthprobe.TargetID {
+// ChangedTargets lists the targets whose health status may have changed in this publish.
+func (l *Live) ChangedTargets() []healthprobe.TargetID {
 	ids := l.changes.targets
 	if l.changes.plan {
-		ids = slices.Collect(maps.Keys(l.Verdicts))
+		ids = slices.Collect(maps.Keys(l.Statuses))
 	}
 	return slices.Compact(slices.Sorted(slices.Values(ids)))
 }
 
-// Concerned returns the names and the largest TTL of the changed profiles that depend
+// DependentProfiles returns the names and the largest TTL of the changed profiles that depend
 // on a target.
-func (l *Live) Concerned(id healthprobe.TargetID, changed []routing.ProfileID) (ttl uint32, names []string) {
+func (l *Live) DependentProfiles(id healthprobe.TargetID, changed []routing.ProfileID) (ttl uint32, names []string) {
 	m := l.Index.Monitor[id]
 	if m == nil {
 		return 0, nil
@@ -111,16 +111,16 @@ func (l *Live) dependsOn(p routing.ProfileID, m *configs.Monitor, depth int) boo
 	})
 }
 
-// Wanting returns the state that would result from different overrides, treating
+// WithOverrides returns the state that would result from different overrides, treating
 // leaving nodes as present. It publishes nothing, and sets only Folding and Outcome.
-func (l *Live) Wanting(in intent.Input) *Live {
+func (l *Live) WithOverrides(in intent.Input) *Live {
 	outcome := intent.Fold(in)
-	return &Live{Folding: l.Fold(&outcome, l.Verdicts, l.Addresses, nil, l.Folded), Outcome: &outcome}
+	return &Live{Folding: l.Fold(&outcome, l.Statuses, l.Addresses, nil, l.Folded), Outcome: &outcome}
 }
 
-// Supposing returns the snapshot that would result from the plan g, which may be the
+// SnapshotWith returns the snapshot that would result from the plan g, which may be the
 // active one, and different overrides. It publishes nothing.
-func (l *Live) Supposing(g *Generation, in intent.Input) *routing.Snapshot {
+func (l *Live) SnapshotWith(g *Generation, in intent.Input) *routing.Snapshot {
 	outcome := intent.Fold(in)
-	return g.Fold(&outcome, l.Verdicts, l.Addresses, l.leaving, l.Folded).Snapshot()
+	return g.Fold(&outcome, l.Statuses, l.Addresses, l.leaving, l.Folded).Snapshot()
 }

@@ -74,11 +74,11 @@ func drillModeOf(h *intent.Held) drill.Mode {
 	return detail.Mode
 }
 
-// Drilled reports whether the stored overrides show that a drill has started. That is
+// DrillStarted reports whether the stored overrides show that a drill has started. That is
 // so even if this node was killed before it could record the drill.
-func (l *Live) Drilled(spec drill.Spec) bool {
-	for i := range l.Intents {
-		h := &l.Intents[i]
+func (l *Live) DrillStarted(spec drill.Spec) bool {
+	for i := range l.Overrides {
+		h := &l.Overrides[i]
 		if h.Layer != intent.Drill || h.Object != intent.LocationObject(string(spec.Location)) {
 			continue
 		}

@@ -76,7 +76,7 @@ func (m *publisherMetrics) published(l *Live, took time.Duration) {
 
 // countOverrides updates the metrics about isolation, overrides and drills.
 func (m *publisherMetrics) countOverrides(l *Live) {
-	m.alone.Set(Number(l.Alone))
+	m.alone.Set(Number(l.Isolated))
 	m.frozen.Set(Number(Frozen(l.Outcome)))
 	m.drills.Set(float64(len(Drills(l.Outcome))))
 	for state, n := range map[string]int{

@@ -67,8 +67,8 @@ func (l *Live) DownForDrill(target healthprobe.TargetID, now time.Time) string {
 		return id
 	}
 	recovery := time.Duration(max(1, m.Check.Rise)+1)*m.Check.Interval + m.Check.Timeout
-	for i := range l.Intents {
-		h := &l.Intents[i]
+	for i := range l.Overrides {
+		h := &l.Overrides[i]
 		if h.Layer != intent.Drill || !h.Clear && !h.Ended() || h.Age-h.For+now.Sub(l.Folded) > recovery {
 			continue
 		}

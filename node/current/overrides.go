@@ -18,9 +18,9 @@ const (
 	textEnabled, Disabled = "Enabled", "Disabled"
 )
 
-// WantedOf builds the input of intent.Fold from the overrides and the plan's settings
+// FoldInput builds the input of intent.Fold from the overrides and the plan's settings
 // for the objects that they apply to.
-func (g *Generation) WantedOf(values []intent.Held) intent.Input {
+func (g *Generation) FoldInput(values []intent.Held) intent.Input {
 	in := intent.Input{Values: values, Plan: map[intent.Target]string{}, MinEnabled: g.Service.MinEnabledLocations}
 	for i := range g.Service.Places {
 		if p := &g.Service.Places[i]; p.Declared {

@@ -20,8 +20,8 @@ type OwnAnswer struct {
 	Err       error
 }
 
-// Holds reports whether a name is in one of the plan's zones.
-func (l *Live) Holds(name dnswire.Name) bool {
+// InOwnZone reports whether a name is in one of the plan's zones.
+func (l *Live) InOwnZone(name dnswire.Name) bool {
 	for i := range l.Service.Zones {
 		if name.IsSubdomainOf(l.Service.Zones[i].Origin) {
 			return true

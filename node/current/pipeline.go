@@ -12,13 +12,13 @@ import (
 	"meridian/routing"
 )
 
-// DnsPrefix marks a host that is resolved through DNS even if it is in one of the
+// DNSPrefix marks a host that is resolved through DNS even if it is in one of the
 // plan's zones. See backend.Names.
-const DnsPrefix = "dns:"
+const DNSPrefix = "dns:"
 
-// UnclaimedBackend is the name under which the node file's gateway.backend is added to
+// NodeFileBackend is the name under which the node file's gateway.backend is added to
 // a plan's backends. It is not a valid name in a service document.
-const UnclaimedBackend = "gateway.backend/"
+const NodeFileBackend = "gateway.backend/"
 
 // PipelineOf builds the configuration of the request pipeline from a service document
 // and the node file.
@@ -35,8 +35,8 @@ func PipelineOf(s *configs.Service, c *configs.Node) pipeline.Config {
 		}
 	}
 	if u := c.Gateway.Backend; u != nil {
-		out.Default = UnclaimedBackend
-		out.Backends.Backends = append(out.Backends.Backends, backend.Backend{Name: UnclaimedBackend, URL: u})
+		out.Default = NodeFileBackend
+		out.Backends.Backends = append(out.Backends.Backends, backend.Backend{Name: NodeFileBackend, URL: u})
 	}
 	for i := range out.APIs {
 		if a := &out.APIs[i]; a.Backend == "" && a.URL == nil {
@@ -90,7 +90,7 @@ func HostsOf(c *pipeline.Config) []string {
 		b := &c.Backends.Backends[i]
 		prefix := ""
 		if b.Resolve == "dns" {
-			prefix = DnsPrefix
+			prefix = DNSPrefix
 		}
 		if b.Proxy == nil { // otherwise the proxy resolves the host
 			add(b.URL, prefix)

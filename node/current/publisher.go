@@ -184,15 +184,15 @@ func (p *Publisher) publishFrom(base *Live) {
 	prev := p.current.Load()
 	overrides := p.hooks.Overrides()
 	now := time.Now()
-	outcome := intent.Fold(p.plan.WantedOf(overrides))
+	outcome := intent.Fold(p.plan.FoldInput(overrides))
 	p.scheduleExpiry(outcome.Next)
 	p.freeze(Frozen(&outcome), start)
 	next := &Live{
-		Folding: p.plan.Fold(&outcome, p.statuses, p.addresses, p.leaving, now), Intents: overrides, Outcome: &outcome, Texts: p.hooks.Texts(), changes: p.changes,
+		Folding: p.plan.Fold(&outcome, p.statuses, p.addresses, p.leaving, now), Overrides: overrides, Outcome: &outcome, Texts: p.hooks.Texts(), changes: p.changes,
 	}
 	changes := p.changes
 	changes.plan = changes.plan || base != prev // anything may have changed during a rebuild
-	next.Snapshot = next.Since(base, changes)
+	next.Snapshot = next.SnapshotFrom(base, changes)
 	if !p.swap(base, next) {
 		return
 	}
@@ -223,7 +223,7 @@ func (p *Publisher) freeze(frozen bool, now time.Time) {
 // fails, it keeps the previous Live and returns false.
 func (p *Publisher) swap(base, next *Live) bool {
 	next.Number, next.At = 1, time.Now()
-	next.Alone, next.Rejected, next.Durable = p.alone, p.rejected, p.durable
+	next.Isolated, next.Rejected, next.Durable = p.alone, p.rejected, p.durable
 	if prev := p.current.Load(); prev != nil {
 		next.Number = prev.Number + 1
 	}
@@ -308,7 +308,7 @@ func (p *Publisher) warmUp(now time.Time) {
 		return
 	}
 	later := *l.Folding
-	later.Folded, later.Verdicts = now, p.statuses
+	later.Folded, later.Statuses = now, p.statuses
 	for i := range l.Service.Regions {
 		id := routing.LocationID(i)
 		was, is := l.Snapshot.LocationState(id), later.Location(id)

@@ -50,7 +50,7 @@ func (p *Publisher) tableChecks() <-chan struct{} {
 // startRebuild starts a rebuild if the client table of the active plan is out of date.
 func (p *Publisher) startRebuild() {
 	l, learned := p.current.Load(), p.learned.Load()
-	if l == nil || l.Generation != p.plan || l.Learned == learned && l.Current() {
+	if l == nil || l.Generation != p.plan || l.Learned == learned && l.GeoUpToDate() {
 		return // the next plan requests another check
 	}
 	done := make(chan rebuild, 1)
@@ -67,10 +67,10 @@ func (p *Publisher) startRebuild() {
 func (l *Live) withLearned(learned *rtt.Table) (*Live, error) {
 	g, f, next := *l.Generation, *l.Folding, *l
 	g.Learned, f.Generation, next.Folding = learned, &g, &f
-	if l.Current() && g.routes().SameRoutes(l.routes()) {
+	if l.GeoUpToDate() && g.routes().SameRoutes(l.routes()) {
 		return &next, nil
 	}
-	if !l.Current() {
+	if !l.GeoUpToDate() {
 		g.databases = g.Geo.Databases()
 		g.priors = g.Geo.Priors(g.places, g.latency)
 	}
@@ -81,7 +81,7 @@ func (l *Live) withLearned(learned *rtt.Table) (*Live, error) {
 	g.Structure = g.Structure.WithClients(table)
 	g.NeverChosen = g.findNeverChosen()
 	next.Snapshot = f.Snapshot().Exact()
-	if next.View, err = l.View.With(next.Snapshot, l.Alone); err != nil {
+	if next.View, err = l.View.With(next.Snapshot, l.Isolated); err != nil {
 		return nil, fmt.Errorf("building answers: %w", err)
 	}
 	return &next, nil

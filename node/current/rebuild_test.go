@@ -107,7 +107,7 @@ func (s *learningStand) compile(text string) *Generation {
 	s.seq++
 	c := &Compiler{Atlas: func(geo.Options) (Atlas, error) { return s.atlas, nil }, Log: slog.New(slog.DiscardHandler), Learned: s.Learned}
 	b := must[*configs.Bundle](s.t)(configs.NewBundle("service.yaml", []byte(text), nil))
-	return must[*Generation](s.t)(c.Compile(b, "service.yaml", intent.PlanVersion{Term: 1, Seq: s.seq}, s.Load().Lend()))
+	return must[*Generation](s.t)(c.Compile(b, "service.yaml", intent.PlanVersion{Term: 1, Seq: s.seq}, s.Load().GenerationOrNil()))
 }
 
 func (s *learningStand) adopt(g *Generation) { s.wait(func(p *Publisher) { p.adopt(g, true, "") }) }
@@ -177,8 +177,8 @@ func TestLearnedTableIsNoNewPlan(t *testing.T) {
 		s.atlas.database.Store(&geo.Database{SHA256: "new"})
 		s.CheckClientTable()
 		s.expect("new database", inEurope)
-		if !s.Load().Current() || s.recompiled.Load() != 2 {
-			t.Errorf("new database: got current %v and %d new plans, want true and 2", s.Load().Current(), s.recompiled.Load())
+		if !s.Load().GeoUpToDate() || s.recompiled.Load() != 2 {
+			t.Errorf("new database: got current %v and %d new plans, want true and 2", s.Load().GeoUpToDate(), s.recompiled.Load())
 		}
 	})
 }

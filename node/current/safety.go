@@ -20,22 +20,22 @@ const (
 	RuleTraffic    = "liveTraffic"
 )
 
-// Danger is a safety check that a plan fails, with an explanation.
-type Danger struct{ Rule, Text string }
+// Violation is a safety check that a plan fails, with an explanation.
+type Violation struct{ Rule, Text string }
 
-// Dangers runs the safety checks on a valid plan that is about to replace before, and
+// CheckSafety runs the safety checks on a valid plan that is about to replace before, and
 // returns those that fail. overrides may be newer than those in before. moved is the
 // percentage of clients whose answers other plans have changed in the last minute.
-func Dangers(before *Live, g *Generation, orders []intent.Held, moved float64, bypass []string) []Danger {
+func CheckSafety(before *Live, g *Generation, orders []intent.Held, moved float64, bypass []string) []Violation {
 	if before == nil || before.Provisional() {
 		return nil
 	}
-	outcome := intent.Fold(g.WantedOf(orders))
-	after := g.Fold(&outcome, before.Verdicts, before.Addresses, nil, before.Folded).Snapshot()
-	var out []Danger
+	outcome := intent.Fold(g.FoldInput(orders))
+	after := g.Fold(&outcome, before.Statuses, before.Addresses, nil, before.Folded).Snapshot()
+	var out []Violation
 	add := func(rule, format string, args ...any) {
 		if !slices.Contains(bypass, rule) {
-			out = append(out, Danger{rule, fmt.Sprintf(format, args...)})
+			out = append(out, Violation{rule, fmt.Sprintf(format, args...)})
 		}
 	}
 	checkMinEnabled(before, g, &outcome, add)
@@ -59,14 +59,14 @@ func checkMinEnabled(before *Live, g *Generation, outcome *intent.Outcome, add f
 		add(RuleMinEnabled, "with the current overrides only %s would be enabled, but at least %d must be", api.Counted(on, "location"), g.Service.MinEnabledLocations)
 	}
 	for _, h := range outcome.Holds {
-		if !HeldIn(before.Outcome, &h) {
+		if !HasHold(before.Outcome, &h) {
 			add(RuleMinEnabled, "the override of %s on %s by %s would no longer apply: %s", h.Property, h.Object, h.By, h.Why)
 		}
 	}
 }
 
-// HeldIn reports whether o already contains the hold h.
-func HeldIn(o *intent.Outcome, h *intent.Hold) bool {
+// HasHold reports whether o already contains the hold h.
+func HasHold(o *intent.Outcome, h *intent.Hold) bool {
 	return slices.ContainsFunc(o.Holds, func(x intent.Hold) bool { return x.ID == h.ID && x.Key == h.Key })
 }
 
@@ -124,16 +124,16 @@ type planShift struct {
 	percent float64
 }
 
-// Note records the percentage of clients that a newly applied plan has moved.
-func (s *Shifts) Note(now time.Time, percent float64) {
+// Add records the percentage of clients that a newly applied plan has moved.
+func (s *Shifts) Add(now time.Time, percent float64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.latest = append(s.latest, planShift{now, percent})
 }
 
-// Lately returns the total percentage of clients that plans have moved in the last
+// LastMinute returns the total percentage of clients that plans have moved in the last
 // minute.
-func (s *Shifts) Lately(now time.Time) (percent float64) {
+func (s *Shifts) LastMinute(now time.Time) (percent float64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.latest = slices.DeleteFunc(s.latest, func(p planShift) bool { return now.Sub(p.at) >= time.Minute })

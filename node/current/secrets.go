@@ -63,7 +63,7 @@ func (h *secretLookup) value(name string) (string, bool) {
 func (c *Compiler) read(b *configs.Bundle, registered []configs.Gateway, prev *Generation) (*configs.Service, *secretLookup, error) {
 	try := func(barred map[string]string) (*configs.Service, *secretLookup, error) {
 		h := &secretLookup{values: c.values(), sums: map[string][sha256.Size]byte{}, unusable: map[string]string{}, barred: barred}
-		h.mayBeMissing = func(name string) bool { return prev == nil || prev.Lacks[name] != "" }
+		h.mayBeMissing = func(name string) bool { return prev == nil || prev.UnusableSecrets[name] != "" }
 		s, err := c.convert(b, registered, h)
 		return s, h, err
 	}
@@ -82,7 +82,7 @@ func (c *Compiler) read(b *configs.Bundle, registered []configs.Gateway, prev *G
 		why := barred[name]
 		delete(barred, name)
 		if _, _, err := try(barred); err != nil {
-			barred[name] = why + ": " + Misfit(err)
+			barred[name] = why + ": " + RedactedError(err)
 		}
 	}
 	return try(barred)
@@ -95,7 +95,7 @@ func (c *Compiler) stillBarred(prev *Generation) map[string]string {
 	if prev == nil {
 		return out
 	}
-	for name, why := range prev.Lacks {
+	for name, why := range prev.UnusableSecrets {
 		if value, ok := c.valueOf(name); ok && prev.secrets[name] == sha256.Sum256([]byte(value)) {
 			out[name] = why
 		}
@@ -133,9 +133,9 @@ func (c *Compiler) sumOf(name string) [sha256.Size]byte {
 	return [sha256.Size]byte{}
 }
 
-// Rejects returns an error if setting a secret to value would make a valid document
+// CheckSecret returns an error if setting a secret to value would make a valid document
 // fail to compile.
-func (c *Compiler) Rejects(b *configs.Bundle, name, value string) error {
+func (c *Compiler) CheckSecret(b *configs.Bundle, name, value string) error {
 	try := func(there bool) error {
 		h := &secretLookup{sums: map[string][sha256.Size]byte{}, unusable: map[string]string{}, mayBeMissing: func(string) bool { return true }}
 		h.values = func(other string) (string, bool) {
@@ -153,9 +153,9 @@ func (c *Compiler) Rejects(b *configs.Bundle, name, value string) error {
 	return nil
 }
 
-// Misfit describes a compile error that a secret caused. It leaves out any text that
+// RedactedError describes a compile error that a secret caused. It leaves out any text that
 // could quote the secret's value, such as the source of a policy.
-func Misfit(err error) string {
+func RedactedError(err error) string {
 	problems, ok := errors.AsType[configs.Problems](err)
 	if !ok {
 		return "the gateway cannot be configured with this value"
@@ -172,20 +172,20 @@ func Misfit(err error) string {
 	return "the service document is not valid with this value"
 }
 
-// WithoutSecrets returns the names of the backends whose credentials are missing.
-func (g *Generation) WithoutSecrets() []string {
+// BackendsMissingSecrets returns the names of the backends whose credentials are missing.
+func (g *Generation) BackendsMissingSecrets() []string {
 	var out []string
 	for i := range g.Service.Backends {
 		b := &g.Service.Backends[i]
-		if slices.ContainsFunc(g.Service.BackendSecrets[b.Name], func(name string) bool { return g.Lacks[name] != "" }) {
+		if slices.ContainsFunc(g.Service.BackendSecrets[b.Name], func(name string) bool { return g.UnusableSecrets[name] != "" }) {
 			out = append(out, b.Name)
 		}
 	}
 	return out
 }
 
-// Knows reports whether g was compiled with the current values of its secrets.
-func (c *Compiler) Knows(g *Generation) bool {
+// SecretsUpToDate reports whether g was compiled with the current values of its secrets.
+func (c *Compiler) SecretsUpToDate(g *Generation) bool {
 	if c.values() == nil {
 		return true
 	}

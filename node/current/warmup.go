@@ -117,7 +117,7 @@ func (f *Folding) upSince(gw *gatewayAddr) time.Time {
 	if _, forced := f.overrides.health[gw.Target]; forced || gw.Target == "" {
 		return time.Time{}
 	}
-	if v := f.Verdicts[gw.Target]; v.Health == routing.Up {
+	if v := f.Statuses[gw.Target]; v.Health == routing.Up {
 		return v.Since
 	}
 	return f.Folded

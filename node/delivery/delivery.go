@@ -54,7 +54,7 @@ func (d *Delivery) Deliver(kind cluster.Kind, messages [][]byte, change api.Chan
 	now := time.Now()
 	c := &Change{
 		// Accepted is change.At with a monotonic clock reading.
-		kind: kind, body: body, Accepted: now.Add(change.At.Sub(now)), timeout: NodeTime, change: change,
+		kind: kind, body: body, Accepted: now.Add(change.At.Sub(now)), timeout: NodeTimeout, change: change,
 		nodes: map[cluster.NodeID]*progress{}, updated: make(chan struct{}),
 	}
 	if kind == replica.KindPlan {

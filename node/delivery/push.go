@@ -63,9 +63,9 @@ func (d *Delivery) Handler(states map[cluster.Kind]cluster.State, apply Apply) c
 	}
 }
 
-// NodeTime is how long a node may take to apply a push before it is considered
+// NodeTimeout is how long a node may take to apply a push before it is considered
 // unreachable.
-const NodeTime = 2 * time.Second
+const NodeTimeout = 2 * time.Second
 
 // pushTo pushes records to one node.
 func (d *Delivery) pushTo(ctx context.Context, to cluster.NodeID, body []byte, timeout time.Duration) (r Reply, err error) {
@@ -88,7 +88,7 @@ func (d *Delivery) PushAll(ctx context.Context, kind cluster.Kind, messages [][]
 	var all sync.WaitGroup
 	for _, peer := range d.o.Cluster.Others() {
 		all.Go(func() {
-			if _, err := d.pushTo(ctx, peer.ID, body, NodeTime); err != nil {
+			if _, err := d.pushTo(ctx, peer.ID, body, NodeTimeout); err != nil {
 				d.o.Logger.Debug("push failed", "peer", peer.Name, "error", err)
 			}
 		})

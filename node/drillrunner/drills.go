@@ -271,8 +271,8 @@ func because(reason string) string {
 // drillOver records that a drill has ended. The caller must hold d.mu.
 func (d *Runner) drillOver(r *drillRun, l *current.Live, now time.Time, counts drill.Counts) {
 	r.ended, r.cause, r.saved = now, drill.Expired, time.Time{}
-	for i := range l.Intents {
-		h := &l.Intents[i]
+	for i := range l.Overrides {
+		h := &l.Overrides[i]
 		if h.Layer != intent.Drill || !h.Clear || h.Object != intent.LocationObject(string(r.spec.Location)) {
 			continue
 		}

@@ -33,7 +33,7 @@ func (d *Runner) StartDue(now time.Time) {
 			continue
 		}
 		spec := s.At(start)
-		if try, first := d.shouldTry(spec, now); try && !l.Drilled(spec) {
+		if try, first := d.shouldTry(spec, now); try && !l.DrillStarted(spec) {
 			d.opts.Group.Go(func() { d.startScheduled(spec, s.Blocked, first) })
 		}
 	}

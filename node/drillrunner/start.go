@@ -21,7 +21,7 @@ import (
 
 // termsOf returns the terms for a change whose caller does not wait for other nodes.
 func termsOf(by, why string) api.Terms {
-	return api.Terms{By: by, Reason: why, Wait: api.WaitNone, Timeout: delivery.NodeTime}
+	return api.Terms{By: by, Reason: why, Wait: api.WaitNone, Timeout: delivery.NodeTimeout}
 }
 
 // StartDrill starts a drill.
@@ -161,7 +161,7 @@ func (d *Runner) locationState(
 // that are reachable and not shutting down.
 func gatewaysAt(name routing.LocationName, registered []members.Registration, gossip map[cluster.NodeID]cluster.Member) (n int) {
 	for _, r := range registered {
-		if r.Place == name && r.Relieves() && gossip[r.ID].State == cluster.Alive {
+		if r.Place == name && r.CanTakeOver() && gossip[r.ID].State == cluster.Alive {
 			n++
 		}
 	}

@@ -106,7 +106,7 @@ func (ed *Edge) gatewaysAt(l *current.Live, location routing.LocationName) []str
 func (ed *Edge) offSince(l *current.Live, name routing.LocationName) time.Time {
 	e, ordered := l.Outcome.Effective[intent.Target{Object: intent.LocationObject(string(name)), Property: intent.DisableGateway}]
 	if ordered {
-		if h := journal.Counting(&e); h != nil {
+		if h := journal.DecidingOverride(&e); h != nil {
 			return l.Folded.Add(-h.Age)
 		}
 	}

@@ -34,7 +34,7 @@ func backendOverrides(l *current.Live) map[string]backend.Override {
 		}
 		out[name] = o
 	}
-	for _, name := range l.WithoutSecrets() {
+	for _, name := range l.BackendsMissingSecrets() {
 		o := out[name]
 		o.Disabled, o.DisabledUntil = true, time.Time{}
 		out[name] = o

@@ -234,7 +234,7 @@ func showForward(f *pipeline.Forwarding, full bool) api.Forward {
 		Method: f.Method, URL: forwardURL(f), Host: f.Host, Target: f.Target, Pool: f.Pool, Chosen: f.Chosen,
 		RetryAfter: f.Retry.Seconds(),
 	}
-	if out.Target == current.UnclaimedBackend {
+	if out.Target == current.NodeFileBackend {
 		out.Target, out.Chosen = "gateway.backend", "gateway.backend"
 	}
 	if f.Addr.IsValid() {

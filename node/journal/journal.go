@@ -70,8 +70,8 @@ func (j *Journal) Published(prev, next *current.Live) {
 	} else {
 		j.Event("plan_published", "plan", "plan %d from %s is active (%.12s)", next.Serial, next.Source, next.Service.Hash)
 	}
-	for _, id := range next.NewlyRuled() {
-		if was, is := prev.Verdicts[id].Health, next.Verdicts[id].Health; was != is {
+	for _, id := range next.ChangedTargets() {
+		if was, is := prev.Statuses[id].Health, next.Statuses[id].Health; was != is {
 			j.healthChanged(id, was, is, next, changed)
 		}
 	}
@@ -90,7 +90,7 @@ func (j *Journal) healthChanged(id healthprobe.TargetID, from, to routing.Health
 		in.Reason, in.Verdict = string(t.Reason), t.At.UTC()
 		in.FirstProbe = api.Instant(t.First)
 	}
-	if ttl, affected := l.Concerned(id, changed); len(affected) > 0 {
+	if ttl, affected := l.DependentProfiles(id, changed); len(affected) > 0 {
 		in.Profiles = affected
 		in.FirstChangedAnswer = api.Instant(l.At)
 		in.CachesExpire = api.Instant(l.At.Add(time.Duration(ttl) * time.Second))
@@ -140,13 +140,13 @@ func (j *Journal) overrideEvents(prev, next *current.Live) {
 // holdAndConflictEvents records the holds and conflicts that are new.
 func (j *Journal) holdAndConflictEvents(was, is *intent.Outcome) {
 	for _, h := range is.Holds {
-		if !current.HeldIn(was, &h) {
+		if !current.HasHold(was, &h) {
 			j.Event("intent_held", string(h.Object), "the override of %s on %s by %s is on hold: %s", h.Property, h.Object, h.By, h.Why)
 		}
 	}
 	for _, c := range is.Conflicts {
 		if !slices.ContainsFunc(was.Conflicts, func(o intent.Conflict) bool { return o.Key == c.Key && slices.Equal(o.IDs, c.IDs) }) {
-			j.Event("intent_conflict", string(c.Object), "%s of %s was set to different values at the same time; the value that disables it wins: %s", c.Property, c.Object, Spell(c.Values))
+			j.Event("intent_conflict", string(c.Object), "%s of %s was set to different values at the same time; the value that disables it wins: %s", c.Property, c.Object, FormatValues(c.Values))
 		}
 	}
 }
@@ -158,7 +158,7 @@ func (j *Journal) settingEvents(was *intent.Outcome, next *current.Live, first b
 	for t, e := range is.Effective {
 		former := was.Effective[t]
 		if EffectiveText(&e) != EffectiveText(&former) && (!first || e.By != nil) {
-			j.settingEvent(t, EffectiveText(&e)+ByWhom(Counting(&e)))
+			j.settingEvent(t, EffectiveText(&e)+ByWhom(DecidingOverride(&e)))
 		}
 	}
 	for t, former := range was.Effective {
@@ -166,7 +166,7 @@ func (j *Journal) settingEvents(was *intent.Outcome, next *current.Live, first b
 			continue
 		}
 		if plan, known := next.PlanText(t); known && plan != EffectiveText(&former) {
-			j.settingEvent(t, Unordered(t.Property, plan))
+			j.settingEvent(t, DescribeDefault(t.Property, plan))
 		}
 	}
 }
@@ -178,8 +178,8 @@ func (j *Journal) settingEvent(t intent.Target, value string) {
 	j.log.Info("setting changed", "object", string(t.Object), "setting", string(t.Property), "value", value)
 }
 
-// Unordered describes the value of a setting that has no override.
-func Unordered(p intent.Property, plan string) string {
+// DescribeDefault describes the value of a setting that has no override.
+func DescribeDefault(p intent.Property, plan string) string {
 	switch {
 	case plan != "":
 		return plan + ", as set in the plan"
@@ -189,8 +189,8 @@ func Unordered(p intent.Property, plan string) string {
 	return "determined by health checks"
 }
 
-// Spell formats the conflicting values of one setting, with their authors.
-func Spell(values []intent.Value) string {
+// FormatValues formats the conflicting values of one setting, with their authors.
+func FormatValues(values []intent.Value) string {
 	var parts []string
 	for _, v := range values {
 		text := v.Text
@@ -216,9 +216,9 @@ func ServingOf(t routing.Tier) string {
 	}
 }
 
-// Counting returns the override that determines a setting, or nil if the plan
+// DecidingOverride returns the override that determines a setting, or nil if the plan
 // determines it.
-func Counting(e *intent.Effective) *intent.Held {
+func DecidingOverride(e *intent.Effective) *intent.Held {
 	if e.Drill != nil && (e.By == nil || !e.By.Property.Off(e.Text)) {
 		return e.Drill
 	}

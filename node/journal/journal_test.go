@@ -15,7 +15,7 @@ func TestDescribeDefault(t *testing.T) {
 		{intent.Breaker, "", "controlled by its circuit breaker rule"},
 		{intent.Verdict, "", "determined by health checks"},
 	} {
-		if got := Unordered(tt.property, tt.plan); got != tt.want {
+		if got := DescribeDefault(tt.property, tt.plan); got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.property, got, tt.want)
 		}
 	}

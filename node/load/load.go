@@ -168,7 +168,7 @@ func (l *Tracker) add(from members.Registration, report members.Report) {
 		recent = recent[1:]
 	}
 	l.recent[from.ID] = append(recent, next)
-	if !from.Relieves() {
+	if !from.CanTakeOver() {
 		return
 	}
 	for key, series := range l.series[from.Place] {

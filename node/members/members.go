@@ -74,19 +74,19 @@ func New(o Options) (*Members, error) {
 		load   func([]byte, time.Duration) error
 		export func() []byte
 	}{
-		{replica.KindIntent, replica.IntentBlob, r.Orders.Import, r.Orders.Export},
-		{replica.KindRegistry, replica.RegistryBlob, r.Registry.Import, r.Registry.Export},
-		{replica.KindPlan, replica.HeadBlob, r.Plans.Import, r.Plans.Export},
-		{replica.KindSecret, replica.SecretBlob, r.Secrets.Import, r.Secrets.Export},
-		{replica.KindChallenge, replica.ChallengeBlob, r.Challenges.Import, r.Challenges.Export},
-		{replica.KindCertificate, replica.CertificateBlob, r.Certificates.Import, r.Certificates.Export},
-		{replica.KindNotice, replica.NoticeBlob, r.Notices.Import, r.Notices.Export},
+		{replica.KindIntent, replica.OverrideFile, r.Overrides.Import, r.Overrides.Export},
+		{replica.KindRegistry, replica.RegistryFile, r.Registry.Import, r.Registry.Export},
+		{replica.KindPlan, replica.HeadFile, r.Plans.Import, r.Plans.Export},
+		{replica.KindSecret, replica.SecretFile, r.Secrets.Import, r.Secrets.Export},
+		{replica.KindChallenge, replica.ChallengeFile, r.Challenges.Import, r.Challenges.Export},
+		{replica.KindCertificate, replica.CertificateFile, r.Certificates.Import, r.Certificates.Export},
+		{replica.KindNotice, replica.NoticeFile, r.Notices.Import, r.Notices.Export},
 	} {
 		m.savers[l.kind] = &store.Saver{Save: func() error { return o.State.Disk().Save(l.file, l.export()) }}
 		m.restore(l.file, l.load, l.export)
 	}
 	for _, h := range r.Held() {
-		if h.ID.Node == intent.NodeID(r.Id()) {
+		if h.ID.Node == intent.NodeID(r.ID()) {
 			m.clock.Had(h.ID.Time)
 		}
 	}
@@ -94,7 +94,7 @@ func New(o Options) (*Members, error) {
 }
 
 // ID returns the ID of this node.
-func (m *Members) ID() cluster.NodeID { return m.tables.Id() }
+func (m *Members) ID() cluster.NodeID { return m.tables.ID() }
 
 // Tables returns this node's copy of the replicated records.
 func (m *Members) Tables() *replica.Set { return m.tables }

@@ -175,6 +175,8 @@ func gatewayOf(r Registration) configs.Gateway {
 	return g
 }
 
-// Relieves reports whether the node has an active gateway that can take over the
+// CanTakeOver reports whether the node has an active gateway that can take over the
 // clients of another node.
-func (r Registration) Relieves() bool { return r.State == intent.Active && r.Has(intent.RoleGateway) }
+func (r Registration) CanTakeOver() bool {
+	return r.State == intent.Active && r.Has(intent.RoleGateway)
+}

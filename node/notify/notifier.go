@@ -144,7 +144,7 @@ func (n *Notifier) isSender(now time.Time) bool {
 		return false
 	}
 	able := n.members.Candidates(now, func(r *replica.Report) bool { return r.Notifies })
-	return len(able) > 0 && able[0] == n.tables.Id()
+	return len(able) > 0 && able[0] == n.tables.ID()
 }
 
 // step polls for changes and, if this node is the sender, delivers the queued messages.

@@ -109,7 +109,7 @@ func TestOnlyTheSenderNotifies(t *testing.T) {
 		n.run(t, n.breakCluster, 2*time.Second)
 		n.run(t, func() { n.problems = nil }, time.Minute) // resolved within one batch
 		n.run(t, func() { n.sender = "another"; n.breakCluster() }, time.Minute)
-		n.run(t, func() { n.sender = n.tables.Id() }, time.Minute, "two primaries → meridian status")
+		n.run(t, func() { n.sender = n.tables.ID() }, time.Minute, "two primaries → meridian status")
 		n.run(t, func() { n.problems = nil }, time.Minute, "resolved: two primaries")
 	})
 }

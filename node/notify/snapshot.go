@@ -65,7 +65,7 @@ func (n *Notifier) snapshot(ctx context.Context, l *current.Live, now time.Time,
 	for _, r := range n.members.Registered() {
 		places["node/"+r.Name] = string(r.Place)
 		own := reports[r.ID].Own
-		if r.ID == n.tables.Id() {
+		if r.ID == n.tables.ID() {
 			own = n.LocalProblems()
 		}
 		for _, p := range own[:min(len(own), replica.MaxOwn)] {
@@ -146,13 +146,13 @@ func overrideChanges(l *current.Live) (out []overrideChange) {
 		of intent.Object
 	}
 	more := map[part]bool{} // commands that change more than an object's traffic share
-	for i := range l.Intents {
-		if h := &l.Intents[i]; h.Property != intent.Shed {
+	for i := range l.Overrides {
+		if h := &l.Overrides[i]; h.Property != intent.Shed {
 			more[part{h.ID, h.Object}] = true
 		}
 	}
-	for i := range l.Intents {
-		h := &l.Intents[i]
+	for i := range l.Overrides {
+		h := &l.Overrides[i]
 		scaling := slices.Contains([]intent.Property{intent.Units, intent.RemovedUnits}, h.Property)
 		if h.Layer == intent.Drill || scaling || h.Clear && h.Property == intent.Shed && more[part{h.ID, h.Object}] {
 			continue

@@ -39,7 +39,7 @@ func (ob *Observer) loadFrozen() {
 // followFreeze saves the frozen health statuses when a freeze begins or the set of
 // targets changes.
 func (ob *Observer) followFreeze(prev, next *current.Live) {
-	if !current.Frozen(next.Outcome) || prev != nil && current.Frozen(prev.Outcome) && len(prev.Verdicts) == len(next.Verdicts) {
+	if !current.Frozen(next.Outcome) || prev != nil && current.Frozen(prev.Outcome) && len(prev.Statuses) == len(next.Statuses) {
 		return
 	}
 	ob.opts.Group.Go(func() {
@@ -54,8 +54,8 @@ func (ob *Observer) saveFrozen() error {
 	if l == nil || !current.Frozen(l.Outcome) {
 		return nil
 	}
-	saved := make(map[healthprobe.TargetID]frozenStatus, len(l.Verdicts))
-	for id, r := range l.Verdicts {
+	saved := make(map[healthprobe.TargetID]frozenStatus, len(l.Statuses))
+	for id, r := range l.Statuses {
 		saved[id] = frozenStatus{Health: r.Health.String(), Failing: r.Failing}
 	}
 	if err := ob.opts.State.SaveJSON(frozenFile, saved); err != nil {

@@ -53,23 +53,28 @@ func TestFormerVoters(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	p.Start(current.Hooks{})
+	defer p.Stop()
 	rows := []current.ObserverRow{}
 	for i, id := range []cluster.NodeID{"a", "b"} {
 		key := healthprobe.PartOf(string(id), i)
 		ob.newest[key] = cluster.Version{Major: 1, Minor: 1}
 		rows = append(rows, current.ObserverRow{Row: healthprobe.Row{Observer: key, Location: "us", Boot: 1, N: 1}, At: time.Now()})
 	}
-	p.ObserveOthers(rows, nil)
+	p.ObservePeers(rows, nil)
 	gone := ob.withdrawn(map[cluster.NodeID]routing.LocationName{"a": "us"})
 	if want := []string{rows[1].Row.Observer}; !slices.Equal(gone, want) {
 		t.Fatalf("got %q withdrawn, want %q", gone, want)
 	}
-	p.ObserveOthers(nil, gone)
-	for i, want := range []bool{false, true} {
-		if news, err := p.Quorum.Receive(time.Now(), rows[i].Row); news != want || err != nil {
-			t.Errorf("row of %s received again: got news %v, %v, want %v", rows[i].Row.Observer, news, err, want)
+	p.ObservePeers(nil, gone)
+	p.ObserveLocal(healthprobe.Row{Observer: "self", Location: "us"}, func(q *healthprobe.Quorum) {
+		for i, want := range []bool{false, true} {
+			if news, err := q.Receive(time.Now(), rows[i].Row); news != want || err != nil {
+				t.Errorf("row of %s received again: got news %v, %v, want %v", rows[i].Row.Observer, news, err, want)
+			}
 		}
-	}
+	})
+	p.Flush()
 	if again := ob.withdrawn(map[cluster.NodeID]routing.LocationName{"a": "us"}); len(again) > 0 {
 		t.Errorf("got %q withdrawn again", again)
 	}

@@ -17,7 +17,7 @@ func (ob *Observer) SendRow(row healthprobe.Row) {
 		return
 	}
 	for i, part := range row.Encode(rowLimit) {
-		if err := ob.opts.Records.Write(replica.KindRow, healthprobe.PartOf(string(ob.opts.Tables.Id()), i), part); err != nil {
+		if err := ob.opts.Records.Write(replica.KindRow, healthprobe.PartOf(string(ob.opts.Tables.ID()), i), part); err != nil {
 			ob.opts.Logger.Error("probe results not sent", "error", err)
 		}
 	}
@@ -36,7 +36,7 @@ func (ob *Observer) RowsChanged() {
 	for _, e := range ob.opts.Tables.Rows.Entries() {
 		id, _, _ := replica.CutPart(e.Record.Key)
 		location, votes := voters[cluster.NodeID(id)]
-		if id == string(ob.opts.Tables.Id()) || !votes || ob.newest[e.Record.Key] == e.Value.Version {
+		if id == string(ob.opts.Tables.ID()) || !votes || ob.newest[e.Record.Key] == e.Value.Version {
 			continue
 		}
 		ob.newest[e.Record.Key] = e.Value.Version

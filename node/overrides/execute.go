@@ -115,7 +115,7 @@ func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api
 			return nil, out, err
 		}
 	}
-	id := intent.ID{Time: o.members.Tick(now), Node: intent.NodeID(o.tables.Id())}
+	id := intent.ID{Time: o.members.Tick(now), Node: intent.NodeID(o.tables.ID())}
 	if err := o.runSafetyChecks(ctx, l, commands, drafts, before, id); err != nil {
 		return nil, out, err
 	}
@@ -153,13 +153,13 @@ func (o *Overrides) saveDrafts(values []intent.Value, commands []intent.Command,
 		}
 		drafts = append(drafts, members.Draft{Key: v.Key.String(), Version: cluster.Version{Major: uint64(v.ID.Time)}, Body: body})
 	}
-	return o.members.Prepare(replica.IntentBlob, o.tables.Orders, bypass, drafts...)
+	return o.members.Prepare(replica.OverrideFile, o.tables.Overrides, bypass, drafts...)
 }
 
 // inputFor returns the input for intent.Fold, which consists of the current overrides
 // and the plan's settings for the objects that commands refer to.
 func (o *Overrides) inputFor(g *current.Generation, commands []intent.Command) intent.Input {
-	in := g.WantedOf(o.tables.Held())
+	in := g.FoldInput(o.tables.Held())
 	for _, c := range commands {
 		t := intent.Target{Object: c.Object, Property: c.Property}
 		if text, known := g.PlanText(t); known {
@@ -204,7 +204,7 @@ func (o *Overrides) commit(values []intent.Value, ordered api.Change) (*delivery
 			return nil, api.Errorf(api.Invalid, "%v", err)
 		}
 		r := o.tables
-		message, _, err := r.Orders.Write(r.Self, v.Key.String(), cluster.Version{Major: uint64(v.ID.Time)}, body)
+		message, _, err := r.Overrides.Write(r.Self, v.Key.String(), cluster.Version{Major: uint64(v.ID.Time)}, body)
 		if err != nil {
 			return nil, fmt.Errorf("signing the override: %w", err)
 		}
@@ -230,5 +230,5 @@ func (o *Overrides) Apply() error {
 
 // preview returns the changes to DNS answers that in would cause.
 func (o *Overrides) preview(l *current.Live, in intent.Input) *api.AnswerChanges {
-	return current.CompareSnapshots(l, l.Generation, l.Wanting(in).Since(l, current.Changes{Nodes: true}))
+	return current.CompareSnapshots(l, l.Generation, l.WithOverrides(in).SnapshotFrom(l, current.Changes{Nodes: true}))
 }

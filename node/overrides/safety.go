@@ -32,7 +32,7 @@ func (o *Overrides) runSafetyChecks(ctx context.Context, l *current.Live, comman
 	case len(drafts) == 0:
 		return nil
 	}
-	next := l.Wanting(in.With(drafts, id))
+	next := l.WithOverrides(in.With(drafts, id))
 	for _, c := range commands {
 		var err error
 		switch {

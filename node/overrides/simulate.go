@@ -20,7 +20,7 @@ func (o *Overrides) Simulate(ctx context.Context, l *current.Live, g *current.Ge
 	if err != nil {
 		return nil, nil, err
 	}
-	id := intent.ID{Time: o.members.Tick(time.Now()), Node: intent.NodeID(o.tables.Id())}
+	id := intent.ID{Time: o.members.Tick(time.Now()), Node: intent.NodeID(o.tables.ID())}
 	var refused *api.Error
 	switch err := o.runSafetyChecks(ctx, l, commands, drafts, in, id); {
 	case errors.As(err, &refused) && refused.Kind == api.Conflict:
@@ -31,5 +31,5 @@ func (o *Overrides) Simulate(ctx context.Context, l *current.Live, g *current.Ge
 	case err != nil:
 		return nil, nil, err
 	}
-	return l.Supposing(g, in.With(drafts, id)), notes, nil
+	return l.SnapshotWith(g, in.With(drafts, id)), notes, nil
 }

@@ -46,7 +46,7 @@ func (pl *Plans) showPrimary() api.PlanWriter {
 	if id == "" {
 		return api.PlanWriter{Why: "no node in the primary location has registered yet"}
 	}
-	w := api.PlanWriter{Node: string(id), Name: pl.members.NameOf(id), Here: id == pl.tables.Id(), Reachable: true}
+	w := api.PlanWriter{Node: string(id), Name: pl.members.NameOf(id), Here: id == pl.tables.ID(), Reachable: true}
 	if r, known := pl.members.Directory().Node(intent.NodeID(id)); known {
 		w.Location = r.Location
 	}
@@ -102,7 +102,7 @@ func (pl *Plans) planNodes(l *current.Live) []api.PlanNode {
 	for _, r := range pl.members.Registered() {
 		x := api.PlanNode{Node: string(r.ID), Name: r.Name, Location: string(r.Place), Reachable: gossip[r.ID].State == cluster.Alive}
 		h, known := reports[r.ID]
-		if r.ID == pl.tables.Id() {
+		if r.ID == pl.tables.ID() {
 			h, known = members.Report{LastSeen: time.Now()}, true
 			pl.FillReport(&h.Report, l)
 		}
@@ -142,7 +142,7 @@ func (pl *Plans) CompileDraft(in api.Bundle) (*current.Generation, error) {
 	if err != nil {
 		return nil, err
 	}
-	g, err := pl.compiler.Compile(b, "api", pl.NextVersion(), pl.current.Load().Lend())
+	g, err := pl.compiler.Compile(b, "api", pl.NextVersion(), pl.current.Load().GenerationOrNil())
 	if err != nil {
 		return nil, api.Errorf(api.Invalid, "%v", err)
 	}
@@ -157,7 +157,7 @@ func (pl *Plans) CheckPlan(ctx context.Context, in api.Bundle) (api.PlanCheck, e
 		return api.PlanCheck{}, err
 	}
 	before := pl.current.Load()
-	g, err := pl.compiler.Compile(b, "api", pl.NextVersion(), before.Lend())
+	g, err := pl.compiler.Compile(b, "api", pl.NextVersion(), before.GenerationOrNil())
 	if err != nil {
 		return api.PlanCheck{Problems: showProblems(problemsOf(err))}, nil
 	}
@@ -181,10 +181,10 @@ func (pl *Plans) CheckPlan(ctx context.Context, in api.Bundle) (api.PlanCheck, e
 // overriddenSettings lists the settings of g that have no effect because an override
 // takes precedence.
 func (pl *Plans) overriddenSettings(l *current.Live, g *current.Generation) []api.HiddenSetting {
-	outcome := intent.Fold(g.WantedOf(pl.tables.Held()))
+	outcome := intent.Fold(g.FoldInput(pl.tables.Held()))
 	var out []api.HiddenSetting
 	for t, e := range outcome.Effective {
-		if by := journal.Counting(&e); by != nil && t.Property.Documented() && journal.EffectiveText(&e) != e.Plan {
+		if by := journal.DecidingOverride(&e); by != nil && t.Property.Documented() && journal.EffectiveText(&e) != e.Plan {
 			out = append(out, api.HiddenSetting{Object: string(t.Object), Property: string(t.Property), Plan: e.Plan, Intent: *pl.opts.Overrides.Describe(by, l)})
 		}
 	}
@@ -261,7 +261,7 @@ func (pl *Plans) PlanDiff(ctx context.Context, from, to string) (api.PlanDiff, e
 		return api.PlanDiff{}, err
 	}
 	former := *l
-	former.Folding, former.Intents = a.Fold(nil, l.Verdicts, l.Addresses, nil, l.Folded), nil
+	former.Folding, former.Overrides = a.Fold(nil, l.Statuses, l.Addresses, nil, l.Folded), nil
 	former.Snapshot = former.Folding.Snapshot()
 	return api.PlanDiff{
 		From: ShowVersion(a.Version), To: ShowVersion(b.Version), Answers: *current.Compare(&former, b),

@@ -62,7 +62,7 @@ func (pl *Plans) forward(ctx context.Context, id cluster.NodeID, o changeRequest
 // check fails, the change was certainly not applied, whereas a failure while sending
 // leaves the outcome unknown.
 func (pl *Plans) checkReachable(ctx context.Context, id cluster.NodeID) error {
-	if id == pl.tables.Id() {
+	if id == pl.tables.ID() {
 		return nil
 	}
 	if m, known := pl.members.Gossip()[id]; known && !m.State.Live() {
@@ -73,7 +73,7 @@ func (pl *Plans) checkReachable(ctx context.Context, id cluster.NodeID) error {
 
 // send has the given node execute a change.
 func (pl *Plans) send(ctx context.Context, id cluster.NodeID, o changeRequest) (api.Change, error) {
-	if id == pl.tables.Id() {
+	if id == pl.tables.ID() {
 		return pl.execute(ctx, o)
 	}
 	body, err := json.Marshal(o)
@@ -185,7 +185,7 @@ func (pl *Plans) checkWritable(l *current.Live, o changeRequest) error {
 	switch {
 	case l == nil:
 		return api.Errorf(api.Unavailable, "this node has no active plan yet")
-	case pl.Primary() != pl.tables.Id():
+	case pl.Primary() != pl.tables.ID():
 		return pl.notPrimaryError(pl.Primary())
 	case o.IfMatch != "" && o.IfMatch != ShowVersion(l.Version).Text:
 		return api.Errorf(api.Precondition, "the active plan is now %s, not %s; fetch the plan again and repeat the change", ShowVersion(l.Version).Text, o.IfMatch)
@@ -299,7 +299,7 @@ func (p proposal) changesNothing(before *current.Live) bool {
 // dryRun fills out with the version that a plan would get, its effect on DNS answers,
 // and the safety checks that would hold it.
 func (pl *Plans) dryRun(before *current.Live, p proposal, out *api.Change) error {
-	g, err := pl.compiler.Compile(p.bundle, p.source, pl.NextVersion(), before.Lend())
+	g, err := pl.compiler.Compile(p.bundle, p.source, pl.NextVersion(), before.GenerationOrNil())
 	if err != nil {
 		return api.Errorf(api.Invalid, "%s", Reason(err))
 	}

@@ -39,7 +39,7 @@ func (pl *Plans) commit(ctx context.Context, before *current.Live, p proposal) (
 	if err != nil {
 		return api.AnswerChanges{}, err
 	}
-	g, err := pl.compiler.Compile(p.bundle, p.source, v, before.Lend())
+	g, err := pl.compiler.Compile(p.bundle, p.source, v, before.GenerationOrNil())
 	if err != nil {
 		return api.AnswerChanges{}, err
 	}
@@ -73,7 +73,7 @@ func (pl *Plans) commit(ctx context.Context, before *current.Live, p proposal) (
 	}
 	diff := pl.activate(before, g)
 	if after := pl.current.Load(); before != nil && after != nil {
-		pl.shifts.Note(h.At, current.Shift(before, after.Snapshot, g))
+		pl.shifts.Add(h.At, current.Shift(before, after.Snapshot, g))
 	}
 	pl.noteFile(p.fileHash, g)
 	pl.replicator.Broadcast(replica.KindPlan, pl.headMessages()...)
@@ -96,7 +96,7 @@ func (pl *Plans) noteFile(hash string, g *current.Generation) {
 // replaces, and previous is the newest head so far.
 func (pl *Plans) newHead(g *current.Generation, before *current.Live, previous replica.Head, p proposal) replica.Head {
 	h := replica.Head{
-		Term: g.Version.Term, Seq: g.Version.Seq, Hash: g.Version.Hash, Writer: pl.tables.Id(), At: time.Now().UTC(),
+		Term: g.Version.Term, Seq: g.Version.Seq, Hash: g.Version.Hash, Writer: pl.tables.ID(), At: time.Now().UTC(),
 		By: headText(p.by), Reason: headText(p.reason), Source: headText(p.source), Resolved: pl.resolvedBy(previous, p),
 	}
 	if before != nil && !before.Provisional() {
@@ -145,7 +145,7 @@ func (pl *Plans) writeHead(g *current.Generation, h replica.Head, p proposal) er
 	}
 	r := pl.tables
 	draft := members.Draft{Key: replica.HeadKey, Version: cluster.Version{Major: h.Term, Minor: h.Seq}, Body: body}
-	if err := pl.replicator.Prepare(replica.HeadBlob, r.Plans, bypass, draft); err != nil {
+	if err := pl.replicator.Prepare(replica.HeadFile, r.Plans, bypass, draft); err != nil {
 		return err
 	}
 	_, _, err = r.Plans.Write(r.Self, draft.Key, draft.Version, draft.Body)
@@ -184,5 +184,5 @@ func (pl *Plans) restoreHead(ctx context.Context) {
 func (pl *Plans) headMissing() (h replica.Head, l *current.Live, missing bool) {
 	l = pl.current.Load() // read first, because a commit writes the head before it applies the plan
 	h, known := pl.tables.Newest()
-	return h, l, known && l != nil && h.Writer == pl.tables.Id() && l.Version.Term == h.Term && l.Version.Seq > h.Seq
+	return h, l, known && l != nil && h.Writer == pl.tables.ID() && l.Version.Term == h.Term && l.Version.Seq > h.Seq
 }

@@ -23,17 +23,17 @@ var errFetching = errors.New("fetching plan")
 // the primary's compile request or the active plan if the hash matches, and fetches the
 // plan otherwise.
 func (pl *Plans) compileHead(ctx context.Context, h replica.Head, before *current.Live) (*current.Generation, error) {
-	if g := pl.precompiled.Swap(nil); g != nil && g.Version.Hash == h.Hash && g.Current() && pl.compiler.Lists(g) {
-		return g.As(h.Version(), "cluster"), nil
+	if g := pl.precompiled.Swap(nil); g != nil && g.Version.Hash == h.Hash && g.GeoUpToDate() && pl.compiler.UpToDate(g) {
+		return g.WithVersion(h.Version(), "cluster"), nil
 	}
 	if before != nil && before.Version.Hash == h.Hash {
-		return before.As(h.Version(), before.Source), nil
+		return before.WithVersion(h.Version(), before.Source), nil
 	}
 	b, err := pl.fetch(ctx, h)
 	if err != nil {
 		return nil, fmt.Errorf("%w %d: %w", errFetching, h.Seq, err)
 	}
-	return pl.compiler.Compile(b, "cluster", h.Version(), before.Lend())
+	return pl.compiler.Compile(b, "cluster", h.Version(), before.GenerationOrNil())
 }
 
 // fetch returns a plan's bundle from the local history, or else from another node. It
@@ -43,7 +43,7 @@ func (pl *Plans) fetch(ctx context.Context, h replica.Head) (*configs.Bundle, er
 		return kept.bundle, nil
 	}
 	var sources []cluster.NodeID
-	if h.Writer != "" && h.Writer != pl.tables.Id() {
+	if h.Writer != "" && h.Writer != pl.tables.ID() {
 		sources = append(sources, h.Writer)
 	}
 	for _, p := range append(pl.members.Reachable(), pl.members.Others()...) {

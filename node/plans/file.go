@@ -150,7 +150,7 @@ func (pl *Plans) whyIgnored() string {
 	switch primary := pl.Primary(); {
 	case pl.ignoresFile():
 		return "the file is ignored because planSource is api"
-	case primary == pl.tables.Id():
+	case primary == pl.tables.ID():
 		return staleFileAdvice
 	default:
 		return "the file is ignored because node " + pl.members.NameOf(primary) + " is the primary"

@@ -20,7 +20,7 @@ import (
 type HeldPlan struct {
 	At         time.Time
 	Version    intent.PlanVersion
-	Dangers    []current.Danger
+	Dangers    []current.Violation
 	Rejections []peerRejection
 }
 
@@ -86,8 +86,8 @@ func (pl *Plans) hold(h *HeldPlan) {
 }
 
 // runSafetyChecks returns the safety checks that g fails, except those in bypass.
-func (pl *Plans) runSafetyChecks(before *current.Live, g *current.Generation, bypass []string) []current.Danger {
-	dangers := current.Dangers(before, g, pl.tables.Held(), pl.shifts.Lately(time.Now()), bypass)
+func (pl *Plans) runSafetyChecks(before *current.Live, g *current.Generation, bypass []string) []current.Violation {
+	dangers := current.CheckSafety(before, g, pl.tables.Held(), pl.shifts.LastMinute(time.Now()), bypass)
 	if before == nil || before.Provisional() || slices.Contains(bypass, current.RuleTraffic) {
 		return dangers
 	}
@@ -119,7 +119,7 @@ func (pl *Plans) compileOnPeers(ctx context.Context, g *current.Generation) []pe
 	}
 	body, err := g.Bundle.Encode()
 	if err != nil {
-		return []peerRejection{{Node: pl.tables.Id(), Name: pl.opts.Node, Problems: problemsOf(err)}}
+		return []peerRejection{{Node: pl.tables.ID(), Name: pl.opts.Node, Problems: problemsOf(err)}}
 	}
 	ctx, cancel := context.WithTimeout(ctx, peerCompileTimeout)
 	defer cancel()
@@ -173,7 +173,7 @@ func (pl *Plans) handleCompile(_ context.Context, writer cluster.NodeID, body []
 	b, err := configs.DecodeBundle(sentPlan, body)
 	var g *current.Generation
 	if err == nil {
-		g, err = pl.compiler.Compile(b, "cluster", intent.PlanVersion{}, pl.current.Load().Lend())
+		g, err = pl.compiler.Compile(b, "cluster", intent.PlanVersion{}, pl.current.Load().GenerationOrNil())
 	}
 	if err == nil {
 		err = pl.checkPrimaryTrusted(g, writer)

@@ -85,7 +85,7 @@ func (pl *Plans) startWithoutDocument(good *current.Generation) error {
 		pl.log.Warn("plan not received yet")
 		return nil
 	}
-	pl.initial.Generation = good.As(intent.PlanVersion{}, good.Source)
+	pl.initial.Generation = good.WithVersion(intent.PlanVersion{}, good.Source)
 	return nil
 }
 
@@ -115,7 +115,7 @@ func (pl *Plans) compileDocument(good *current.Generation) (*current.Generation,
 		v = good.Version
 	}
 	if good != nil && b.Hash == good.Version.Hash {
-		return good.As(v, pl.path), nil
+		return good.WithVersion(v, pl.path), nil
 	}
 	return pl.compiler.Compile(b, pl.path, v, good)
 }
@@ -170,7 +170,7 @@ func (pl *Plans) applyFile(ctx context.Context, before *current.Live, b *configs
 	case pl.IsPrimary():
 		return pl.commit(ctx, before, proposal{bundle: b, source: pl.path, by: byFile, fileHash: b.Hash})
 	case before == nil || before.Provisional():
-		g, err := pl.compiler.Compile(b, pl.path, intent.PlanVersion{}, before.Lend())
+		g, err := pl.compiler.Compile(b, pl.path, intent.PlanVersion{}, before.GenerationOrNil())
 		if err != nil {
 			return api.AnswerChanges{}, err
 		}

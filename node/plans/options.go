@@ -49,7 +49,7 @@ type Options struct {
 	// Deliver pushes a committed plan to the other nodes.
 	Deliver func(kind cluster.Kind, messages [][]byte, change api.Change, durable bool) (*delivery.Change, error)
 	// CheckTraffic is the safety check for removing something that has traffic.
-	CheckTraffic func(ctx context.Context, before, next *current.Generation) []current.Danger
+	CheckTraffic func(ctx context.Context, before, next *current.Generation) []current.Violation
 	// SafeToRemove reports whether a disabled location has stopped receiving clients.
 	SafeToRemove func(ctx context.Context, l *current.Live, name routing.LocationName) bool
 	// WatchFiles calls changed whenever the content of one of the files changes.

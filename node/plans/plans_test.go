@@ -41,7 +41,7 @@ func newNode(t *testing.T, dir string, edit func(*Options)) *testNode {
 		Logger: f.Logger, Registerer: f.Registry, Event: f.Event,
 		Publisher: p, Members: f.Members, RPC: f.Members, Replicator: f.Members, Deliver: f.Delivery.Deliver,
 		Serve:        func(g *current.Generation, durable bool, rejected string) { p.Apply(g, durable, rejected, nil) },
-		CheckTraffic: func(context.Context, *current.Generation, *current.Generation) []current.Danger { return nil },
+		CheckTraffic: func(context.Context, *current.Generation, *current.Generation) []current.Violation { return nil },
 	}
 	if edit != nil {
 		edit(&o)
@@ -144,8 +144,8 @@ func TestRejectedDocumentIsReportedOnce(t *testing.T) {
 func TestSafetyCheckHoldsPlan(t *testing.T) {
 	n := startNode(t, t.TempDir(), document("192.0.2.1"), func(o *Options) {
 		fromAPI(o)
-		o.CheckTraffic = func(context.Context, *current.Generation, *current.Generation) []current.Danger {
-			return []current.Danger{{Rule: current.RuleTraffic, Text: "it removes traffic"}}
+		o.CheckTraffic = func(context.Context, *current.Generation, *current.Generation) []current.Violation {
+			return []current.Violation{{Rule: current.RuleTraffic, Text: "it removes traffic"}}
 		}
 	})
 	next := api.Bundle{Document: document("192.0.2.2")}

@@ -12,7 +12,7 @@ import (
 // Primary returns the node that commits plans, or "" if there is none yet.
 func (pl *Plans) Primary() cluster.NodeID {
 	if !pl.opts.Clustered {
-		return pl.tables.Id()
+		return pl.tables.ID()
 	}
 	if h, known := pl.tables.Newest(); known {
 		return h.Writer
@@ -39,7 +39,7 @@ func (pl *Plans) firstPrimary() (id cluster.NodeID, standIn bool) {
 	for _, n := range slices.Concat([]intent.Node{designated}, dir.Members(string(l.Service.Primary)), dir.Nodes()) {
 		id := cluster.NodeID(n.ID)
 		// A node that has not reported yet may have a document, so wait for it.
-		if r, reported := reports[id]; id == pl.tables.Id() || !reported || r.Hash != "" {
+		if r, reported := reports[id]; id == pl.tables.ID() || !reported || r.Hash != "" {
 			return id, n.ID != designated.ID && n.Location != string(l.Service.Primary)
 		}
 	}
@@ -47,7 +47,7 @@ func (pl *Plans) firstPrimary() (id cluster.NodeID, standIn bool) {
 }
 
 // IsPrimary reports whether this node is the primary and may commit plans.
-func (pl *Plans) IsPrimary() bool { return pl.Primary() == pl.tables.Id() && pl.settled() }
+func (pl *Plans) IsPrimary() bool { return pl.Primary() == pl.tables.ID() && pl.settled() }
 
 // settleTime is how long a node that has received no head waits before it assumes that
 // the cluster has no plan.
@@ -78,7 +78,7 @@ func (pl *Plans) noteStandIn() {
 	if pl.hasHead() {
 		return
 	}
-	if id, standIn := pl.firstPrimary(); standIn && id == pl.tables.Id() {
+	if id, standIn := pl.firstPrimary(); standIn && id == pl.tables.ID() {
 		pl.standInSince.CompareAndSwap(nil, new(time.Now()))
 		return
 	}

@@ -18,7 +18,7 @@ type recompileFailure struct {
 // the current gateways and secrets. It returns "" unless that was tried and failed.
 func (pl *Plans) RecompileError() string {
 	l := pl.current.Load()
-	if l == nil || pl.compiler.Lists(l.Generation) {
+	if l == nil || pl.compiler.UpToDate(l.Generation) {
 		return ""
 	}
 	if f := pl.failedRecompile(l.Generation); f != nil {
@@ -31,7 +31,7 @@ func (pl *Plans) RecompileError() string {
 // current gateways and secrets, or nil if there was none.
 func (pl *Plans) failedRecompile(g *current.Generation) *recompileFailure {
 	f := pl.recompileErr.Load()
-	if f == nil || f.inputs.Version.Hash != g.Version.Hash || !pl.compiler.Lists(f.inputs) {
+	if f == nil || f.inputs.Version.Hash != g.Version.Hash || !pl.compiler.UpToDate(f.inputs) {
 		return nil
 	}
 	return f
@@ -44,15 +44,15 @@ func (pl *Plans) recompile(ctx context.Context) {
 	}
 	defer pl.unlock()
 	before := pl.current.Load()
-	if before == nil || pl.compiler.Lists(before.Generation) || pl.failedRecompile(before.Generation) != nil || pl.isClosed() {
+	if before == nil || pl.compiler.UpToDate(before.Generation) || pl.failedRecompile(before.Generation) != nil || pl.isClosed() {
 		return
 	}
-	with := pl.compiler.Ingredients(before.Generation)
+	with := pl.compiler.Inputs(before.Generation)
 	g, err := pl.compiler.Compile(before.Bundle, before.Source, before.Version, before.Generation)
 	if err != nil { // the plan compiled before and registry changes only cause warnings, so a secret is the cause
-		if last := pl.recompileErr.Swap(&recompileFailure{with, current.Misfit(err)}); last == nil || last.reason != current.Misfit(err) {
-			pl.log.Error("plan not recompiled", "serial", before.Serial, "reason", current.Misfit(err))
-			pl.event("plan_not_renewed", "plan", "plan %d could not be recompiled with the current secrets, so the previous values remain in use: %s", before.Serial, current.Misfit(err))
+		if last := pl.recompileErr.Swap(&recompileFailure{with, current.RedactedError(err)}); last == nil || last.reason != current.RedactedError(err) {
+			pl.log.Error("plan not recompiled", "serial", before.Serial, "reason", current.RedactedError(err))
+			pl.event("plan_not_renewed", "plan", "plan %d could not be recompiled with the current secrets, so the previous values remain in use: %s", before.Serial, current.RedactedError(err))
 		}
 		return
 	}

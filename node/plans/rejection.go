@@ -37,7 +37,7 @@ func (pl *Plans) findRejection(l *current.Live) (r *replica.Rejection, name stri
 		return r, pl.opts.Node
 	}
 	w := pl.Primary()
-	if w == "" || w == pl.tables.Id() {
+	if w == "" || w == pl.tables.ID() {
 		return nil, ""
 	}
 	return pl.members.Reports()[w].Rejected, pl.members.NameOf(w)

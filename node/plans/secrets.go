@@ -24,8 +24,8 @@ func (pl *Plans) CheckSecret(name, value string) error {
 		}
 	}
 	for _, b := range documents {
-		if err := pl.compiler.Rejects(b, name, value); err != nil {
-			return api.Errorf(api.Invalid, "the plan cannot use this value for secret %q: %s", name, current.Misfit(err))
+		if err := pl.compiler.CheckSecret(b, name, value); err != nil {
+			return api.Errorf(api.Invalid, "the plan cannot use this value for secret %q: %s", name, current.RedactedError(err))
 		}
 	}
 	return nil
@@ -42,7 +42,7 @@ func (pl *Plans) FollowSecrets() {
 	if l == nil {
 		return
 	}
-	if !pl.compiler.Knows(l.Generation) {
+	if !pl.compiler.SecretsUpToDate(l.Generation) {
 		pl.group.Go(func() { pl.recompile(pl.group.Context()) })
 	}
 	if l.Rejected != "" {
@@ -53,12 +53,12 @@ func (pl *Plans) FollowSecrets() {
 // SyncSecrets recompiles the active plan if its secrets have changed, and reports
 // whether it now uses the current values. ctx limits the wait for another load.
 func (pl *Plans) SyncSecrets(ctx context.Context) bool {
-	if l := pl.current.Load(); l != nil && !pl.compiler.Knows(l.Generation) {
+	if l := pl.current.Load(); l != nil && !pl.compiler.SecretsUpToDate(l.Generation) {
 		pl.recompile(ctx)
 	}
 	l := pl.current.Load()
 	pl.current.Flush() // FollowSecrets may have recompiled it, and the gateway may not have it yet
-	return l == nil || pl.compiler.Knows(l.Generation)
+	return l == nil || pl.compiler.SecretsUpToDate(l.Generation)
 }
 
 // retryRejected reloads a rejected document. It retries for a few seconds while other

@@ -26,7 +26,7 @@ func isNamed(v intent.PlanVersion, name string) bool {
 // is greater than that of any plan this node has served or received.
 func (pl *Plans) NextVersion() intent.PlanVersion {
 	h, _ := pl.tables.Newest()
-	return pl.versionAfter(h, cmp.Or(h.Writer, pl.tables.Id()), 0)
+	return pl.versionAfter(h, cmp.Or(h.Writer, pl.tables.ID()), 0)
 }
 
 // versionAfter returns the version that primary gives to the plan after h. term is the
@@ -48,10 +48,10 @@ func (pl *Plans) versionAfter(h replica.Head, writer cluster.NodeID, term uint64
 // that a higher version would replace.
 func (pl *Plans) versionToCommit(term uint64) (intent.PlanVersion, error) {
 	h, known := pl.tables.Newest()
-	if known && term == 0 && h.Writer != pl.tables.Id() {
+	if known && term == 0 && h.Writer != pl.tables.ID() {
 		return intent.PlanVersion{}, pl.notPrimaryError(h.Writer)
 	}
-	return pl.versionAfter(h, pl.tables.Id(), term), nil
+	return pl.versionAfter(h, pl.tables.ID(), term), nil
 }
 
 // fork returns the version under which two different plans were committed. It returns

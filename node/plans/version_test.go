@@ -23,7 +23,7 @@ func nodeAtPlan2(t *testing.T) *Plans {
 func (pl *Plans) writeTestHead(t *testing.T, term, seq uint64) []byte {
 	t.Helper()
 	r := pl.tables
-	h := replica.Head{Term: term, Seq: seq, Hash: strings.Repeat("a", 64), Writer: r.Id(), At: time.Now()}
+	h := replica.Head{Term: term, Seq: seq, Hash: strings.Repeat("a", 64), Writer: r.ID(), At: time.Now()}
 	body, err := json.Marshal(h)
 	if err != nil {
 		t.Fatal(err)

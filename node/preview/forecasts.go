@@ -132,7 +132,7 @@ func (f *Forecasts) resolveScenario(l *current.Live, s *api.Scenario) (g *curren
 		commands = append(commands, more...)
 	}
 	if len(weights) > 0 {
-		if g, err = g.Weighing(weights); err != nil {
+		if g, err = g.WithWeights(weights); err != nil {
 			return nil, nil, api.Errorf(api.Invalid, "%v", err)
 		}
 	}
@@ -252,7 +252,7 @@ func (f *Forecasts) loads(now time.Time, services ...*configs.Service) map[routi
 	used, gateways := map[routing.LocationName]float64{}, map[routing.LocationName]float64{}
 	reports, rates := f.members.Reports(), f.opts.ClientRates()
 	for _, r := range f.members.Registered() {
-		if report := reports[r.ID]; report.Load != nil && r.Relieves() && now.Sub(report.LastSeen) < members.ContactTime {
+		if report := reports[r.ID]; report.Load != nil && r.CanTakeOver() && now.Sub(report.LastSeen) < members.ContactTime {
 			used[r.Place] += max(report.Load[autoscale.CPUPercent], report.Load[autoscale.ConnectionsPercent])
 			gateways[r.Place]++
 		}

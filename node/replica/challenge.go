@@ -15,8 +15,8 @@ import (
 	"meridian/internal/network/dnswire"
 )
 
-// ChallengeBlob is the state file that holds the temporary TXT records.
-const ChallengeBlob = "challenges"
+// ChallengeFile is the state file that holds the temporary TXT records.
+const ChallengeFile = "challenges"
 
 // Challenge is a temporary TXT record, or the tombstone of a deleted one.
 type Challenge struct {

@@ -18,7 +18,7 @@ func TestClones(t *testing.T) {
 			if _, err := pair[1].Reports.Merge(message); err != nil {
 				t.Fatal(err)
 			}
-			if Outlive(pair[1], pair[1].Reports, key) {
+			if RaiseVersion(pair[1], pair[1].Reports, key) {
 				writes++
 			}
 		}

@@ -36,7 +36,7 @@ func TestLastWord(t *testing.T) {
 		say := func(by *cluster.Identity, v intent.Value) error {
 			body, err := v.Encode()
 			if err == nil {
-				_, _, err = r.Orders.Write(by, key.String(), cluster.Version{Major: 1}, body)
+				_, _, err = r.Overrides.Write(by, key.String(), cluster.Version{Major: 1}, body)
 			}
 			return err
 		}

@@ -7,8 +7,8 @@ import (
 	"meridian/cluster"
 )
 
-// NoticeBlob is the state file that holds the notification record.
-const NoticeBlob = "notices"
+// NoticeFile is the state file that holds the notification record.
+const NoticeFile = "notices"
 
 // NoticeKey is the key of the only notification record.
 const NoticeKey = "notices"

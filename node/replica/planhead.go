@@ -9,9 +9,9 @@ import (
 	"meridian/cluster/intent"
 )
 
-// HeadBlob is the state file that holds the newest plan head that this node has
+// HeadFile is the state file that holds the newest plan head that this node has
 // received.
-const HeadBlob = "head"
+const HeadFile = "head"
 
 // HeadKey is the key of the only plan head record.
 const HeadKey = "plan"

@@ -41,7 +41,7 @@ func (r *Set) ApplyRemovals(o *intent.Outcome) (dropped, self bool) {
 		}
 	}
 	r.removed.Store(&versions)
-	for _, e := range r.Registry.Of(string(r.Id())) {
+	for _, e := range r.Registry.Of(string(r.ID())) {
 		self = r.isRemoved(e.Value)
 	}
 	return len(versions) > 0 && r.Registry.Expire(), self

@@ -8,8 +8,8 @@ import (
 	"meridian/internal/storage/secret"
 )
 
-// SecretBlob is the state file that holds the encrypted secrets and the tokens.
-const SecretBlob = "secrets"
+// SecretFile is the state file that holds the encrypted secrets and the tokens.
+const SecretFile = "secrets"
 
 // Sealed is a record of KindSecret. It holds either an encrypted secret or a token.
 type Sealed struct {
@@ -72,9 +72,9 @@ func (a Sealed) Encode() (body []byte, version uint64, err error) {
 	return nil, 0, errors.New("the record has neither a secret nor a token")
 }
 
-// CertificateBlob is the state file that holds the encrypted certificates and their
+// CertificateFile is the state file that holds the encrypted certificates and their
 // keys.
-const CertificateBlob = "certificates"
+const CertificateFile = "certificates"
 
 // parseCertificate parses a record of KindCertificate, which is an encrypted value
 // stored under its name.

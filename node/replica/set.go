@@ -38,7 +38,7 @@ type Set struct {
 	n          atomic.Uint64
 	bootRaises atomic.Uint32 // how often boot has been raised since the start
 	Plans      *cluster.Ledger[Head]
-	Orders     *cluster.Ledger[intent.Value]
+	Overrides  *cluster.Ledger[intent.Value]
 	Registry   *cluster.Ledger[registration]
 	Rows       *cluster.Ledger[rowBody]
 	Reports    *cluster.Ledger[Report]
@@ -89,7 +89,7 @@ func (e registration) Renewal() time.Duration { return e.ForgetAfter / 4 }
 // lifetime returns the lifetime that this node currently applies to a registration.
 // Active nodes do not expire while this node may itself be cut off.
 func (r *Set) lifetime(e registration) time.Duration {
-	if cluster.NodeID(e.ID) != r.Id() && r.isRemoved(e) {
+	if cluster.NodeID(e.ID) != r.ID() && r.isRemoved(e) {
 		return time.Nanosecond
 	}
 	if until := r.Forgets.Load(); e.State == intent.Active && (until == nil || time.Now().After(*until)) {
@@ -109,7 +109,7 @@ func New(label string, self *cluster.Identity, boot uint64, pinned bool) *Set {
 	r.Plans = cluster.NewLedger(label, cluster.RecordType[Head]{
 		Kind: KindPlan, Parse: parseHead, Displaces: r.Newer, Trusted: r.Trusted, MaxKeys: 1, MaxPerKey: 1,
 	})
-	r.Orders = cluster.NewLedger(label, cluster.RecordType[intent.Value]{
+	r.Overrides = cluster.NewLedger(label, cluster.RecordType[intent.Value]{
 		Kind: KindIntent, Parse: parseValue, Displaces: intent.Value.Displaces, Trusted: r.Trusted, MaxBytes: maxIntent,
 	})
 	r.Registry = cluster.NewLedger(label, cluster.RecordType[registration]{
@@ -149,8 +149,8 @@ const (
 	maxIntent  = 8 << 20 // bytes; every override change saves all overrides to disk
 )
 
-// Id returns the id of this node.
-func (r *Set) Id() cluster.NodeID { return r.Self.ID() }
+// ID returns the id of this node.
+func (r *Set) ID() cluster.NodeID { return r.Self.ID() }
 
 // Next returns a version that is greater than all that it returned before.
 func (r *Set) Next() cluster.Version {
@@ -162,10 +162,10 @@ func (r *Set) Next() cluster.Version {
 // running with the same identity.
 const maxBootRaises = 8
 
-// Outlive ensures that records written from now on have higher versions than this
+// RaiseVersion ensures that records written from now on have higher versions than this
 // node's existing records under a key. It reports whether it had to raise the version,
 // which means that the clock was set back after those records were written.
-func Outlive[V any](r *Set, l *cluster.Ledger[V], key string) (earlier bool) {
+func RaiseVersion[V any](r *Set, l *cluster.Ledger[V], key string) (earlier bool) {
 	for _, e := range l.Of(key) {
 		for was := r.boot.Load(); e.Record.Version.Major > was && !r.Cloned(); was = r.boot.Load() {
 			if r.boot.CompareAndSwap(was, e.Record.Version.Major+1) {
@@ -186,7 +186,7 @@ func WriteOwn[V any](r *Set, l *cluster.Ledger[V], key string, body []byte) (mes
 	v := r.Next()
 	message, _, err = l.Write(r.Self, key, v, body)
 	if errors.Is(err, cluster.ErrSuperseded) {
-		if earlier = Outlive(r, l, key); r.boot.Load() > v.Major {
+		if earlier = RaiseVersion(r, l, key); r.boot.Load() > v.Major {
 			message, _, err = l.Write(r.Self, key, r.Next(), body)
 		}
 	}
@@ -196,7 +196,7 @@ func WriteOwn[V any](r *Set, l *cluster.Ledger[V], key string, body []byte) (mes
 // States returns all ledgers by kind.
 func (r *Set) States() map[cluster.Kind]cluster.State {
 	return map[cluster.Kind]cluster.State{
-		KindPlan: r.Plans, KindIntent: r.Orders, KindRegistry: r.Registry, KindRow: r.Rows, KindReport: r.Reports,
+		KindPlan: r.Plans, KindIntent: r.Overrides, KindRegistry: r.Registry, KindRow: r.Rows, KindReport: r.Reports,
 		KindSecret: r.Secrets, KindChallenge: r.Challenges, KindCertificate: r.Certificates, KindNotice: r.Notices,
 	}
 }
@@ -222,7 +222,7 @@ func (r *Set) Pin(ids []cluster.NodeID) bool {
 		r.mu.Unlock()
 		return false
 	}
-	next := map[cluster.NodeID]bool{r.Id(): true}
+	next := map[cluster.NodeID]bool{r.ID(): true}
 	for _, id := range ids {
 		next[id] = true
 	}
@@ -233,7 +233,7 @@ func (r *Set) Pin(ids []cluster.NodeID) bool {
 		return false
 	}
 	r.Plans.Recheck()
-	r.Orders.Recheck()
+	r.Overrides.Recheck()
 	r.Registry.Recheck()
 	r.Rows.Recheck()
 	r.Reports.Recheck()
@@ -290,7 +290,7 @@ func parseValue(r cluster.Record) (intent.Value, error) {
 
 // Held returns all stored overrides with their ages.
 func (r *Set) Held() []intent.Held {
-	entries := r.Orders.Entries()
+	entries := r.Overrides.Entries()
 	out := make([]intent.Held, 0, len(entries))
 	for _, e := range entries {
 		out = append(out, intent.Held{Value: e.Value, Age: e.Record.Age})
@@ -300,6 +300,6 @@ func (r *Set) Held() []intent.Held {
 
 // State files of the replicated records.
 const (
-	IntentBlob   = "intent"
-	RegistryBlob = "registry"
+	OverrideFile = "intent"
+	RegistryFile = "registry"
 )

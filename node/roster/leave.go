@@ -41,7 +41,7 @@ func (r *Roster) announce(ctx context.Context) {
 	r.o.Publisher.Flush()
 	r.o.Membership.Register()
 	r.Update()
-	for _, e := range r.o.Tables.Registry.Of(string(r.o.Tables.Id())) {
+	for _, e := range r.o.Tables.Registry.Of(string(r.o.Tables.ID())) {
 		r.o.PushAll(ctx, replica.KindRegistry, [][]byte{e.Message()})
 	}
 }
@@ -55,7 +55,7 @@ func (r *Roster) drainGateway(ctx context.Context) {
 	}
 	drain, cancel := allBut(ctx, shutdownReserve)
 	defer cancel()
-	if l := r.o.Publisher.Load(); l != nil && slices.ContainsFunc(r.o.Registry.Reachable(), members.Registration.Relieves) {
+	if l := r.o.Publisher.Load(); l != nil && slices.ContainsFunc(r.o.Registry.Reachable(), members.Registration.CanTakeOver) {
 		relay, done := allBut(drain, shutdownReserve) // in-flight requests need time to finish afterwards
 		if err := gw.Leave(relay, l.Index.LargestTTL); err != nil {
 			r.o.Logger.Warn("gateway stopped before client caches expired", "error", err)

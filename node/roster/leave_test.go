@@ -30,7 +30,7 @@ func TestRelief(t *testing.T) {
 		{"no gateway", other, "alive", false},
 	} {
 		others := []members.Registration{{Node: tt.node, ID: "b"}}
-		got := slices.ContainsFunc(members.ReachableOf(others, map[cluster.NodeID]cluster.Member{"b": {State: tt.state}}), members.Registration.Relieves)
+		got := slices.ContainsFunc(members.ReachableOf(others, map[cluster.NodeID]cluster.Member{"b": {State: tt.state}}), members.Registration.CanTakeOver)
 		if got != tt.want {
 			t.Errorf("%s: got %v, want %v", tt.name, got, tt.want)
 		}

@@ -85,7 +85,7 @@ func (r *Roster) Join() {
 // describe completes this node's registration. The primary must never be forgotten
 // automatically, and neither must a node that does not know yet whether it is the primary.
 func (r *Roster) describe(n *intent.Node) {
-	if primary := r.o.Primary(); primary != "" && primary != r.o.Tables.Id() {
+	if primary := r.o.Primary(); primary != "" && primary != r.o.Tables.ID() {
 		n.ForgetAfter = r.o.ForgetAfter
 	}
 	r.o.DescribeGateway(n)
@@ -104,7 +104,7 @@ func (r *Roster) Update() {
 	leaving, names := map[string]bool{}, map[string]cluster.NodeID{}
 	for _, node := range r.o.Registry.Registered() {
 		names[node.Name] = node.ID
-		if node.State != intent.Active || node.ID == r.o.Tables.Id() && r.o.Membership.Leaving() {
+		if node.State != intent.Active || node.ID == r.o.Tables.ID() && r.o.Membership.Leaving() {
 			leaving[node.Name] = true
 		}
 	}

@@ -134,7 +134,7 @@ func (s *Scaler) requestByRules(f *evaluation, is *situation) error {
 	if err != nil {
 		return err
 	}
-	change, err := s.opts.Override(s.opts.Group.Context(), []intent.Command{c}, api.Terms{By: byRules, Reason: why, Wait: api.WaitNone, Timeout: delivery.NodeTime})
+	change, err := s.opts.Override(s.opts.Group.Context(), []intent.Command{c}, api.Terms{By: byRules, Reason: why, Wait: api.WaitNone, Timeout: delivery.NodeTimeout})
 	if err != nil {
 		return fmt.Errorf("requesting %s: %w", api.Counted(f.Units, "unit"), err)
 	}

@@ -119,8 +119,8 @@ func (st *Store) SecretProblems(l *current.Live, add problems.Add) {
 	if why := st.plans.RecompileError(); why != "" {
 		add("warning", "plan_not_renewed", "plan", "the plan cannot use the latest secret values, so requests are served with the previous ones: %s", why)
 	}
-	for _, name := range slices.Sorted(maps.Keys(l.Lacks)) {
+	for _, name := range slices.Sorted(maps.Keys(l.UnusableSecrets)) {
 		add("critical", "secret_missing", "secret/"+name, "%s references the secret %s, but %s, so everything that depends on it is unavailable. To set it, run: meridian secret set %s < FILE",
-			strings.Join(l.Service.SecretPlaces[name], ", "), name, l.Lacks[name], name)
+			strings.Join(l.Service.SecretPlaces[name], ", "), name, l.UnusableSecrets[name], name)
 	}
 }

@@ -105,7 +105,7 @@ func (st *Store) origin(key string, t api.Terms) secret.Origin {
 	for _, e := range st.tables.Secrets.Of(key) {
 		version = max(version, e.Record.Version.Major)
 	}
-	return secret.Origin{Version: version + 1, At: time.Now().UTC(), By: t.By, Author: string(st.tables.Id())}
+	return secret.Origin{Version: version + 1, At: time.Now().UTC(), By: t.By, Author: string(st.tables.ID())}
 }
 
 // commit signs, stores and delivers a new version of a secret or token.
@@ -122,7 +122,7 @@ func (st *Store) commit(ctx context.Context, key string, item replica.Sealed, t 
 		return out, api.Errorf(api.Invalid, "%v", err)
 	}
 	r := st.tables
-	if err := st.members.Prepare(replica.SecretBlob, r.Secrets, t.Bypass, members.Draft{Key: key, Version: cluster.Version{Major: version}, Body: body}); err != nil {
+	if err := st.members.Prepare(replica.SecretFile, r.Secrets, t.Bypass, members.Draft{Key: key, Version: cluster.Version{Major: version}, Body: body}); err != nil {
 		return out, err
 	}
 	message, _, err := r.Secrets.Write(r.Self, key, cluster.Version{Major: version}, body)

@@ -45,7 +45,7 @@ func (st *Store) Authenticate(_ context.Context, bearer string) (admin.Principal
 // AnyToken reports whether callers must present a token. They must also if the
 // tokens on disk could not be read, because there may have been some.
 func (st *Store) AnyToken() bool {
-	return st.tokens.Load().Len() > 0 || slices.ContainsFunc(st.opts.Problems.All(), func(p api.Problem) bool { return p.Subject == "state/"+replica.SecretBlob })
+	return st.tokens.Load().Len() > 0 || slices.ContainsFunc(st.opts.Problems.All(), func(p api.Problem) bool { return p.Subject == "state/"+replica.SecretFile })
 }
 
 // Tokens lists the tokens by name.

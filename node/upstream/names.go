@@ -98,7 +98,7 @@ func (n *Names) resolved(name dnswire.Name, a resolver.Answer) {
 func (n *Names) Follow(c pipeline.Config) error {
 	var names []dnswire.Name
 	for _, host := range current.HostsOf(&c) {
-		if name, err := dnswire.ParseHostName(strings.TrimPrefix(host, current.DnsPrefix)); err == nil && len(Literal(host)) == 0 {
+		if name, err := dnswire.ParseHostName(strings.TrimPrefix(host, current.DNSPrefix)); err == nil && len(Literal(host)) == 0 {
 			names = append(names, name)
 		}
 	}
@@ -147,7 +147,7 @@ func (n *Names) Addresses(ctx context.Context, host string) ([]netip.Addr, error
 	if known := Literal(host); known != nil {
 		return known, nil
 	}
-	plain, looked := strings.CutPrefix(host, current.DnsPrefix)
+	plain, looked := strings.CutPrefix(host, current.DNSPrefix)
 	name, err := dnswire.ParseHostName(plain)
 	if err != nil {
 		return nil, err
@@ -170,7 +170,7 @@ func (n *Names) Addresses(ctx context.Context, host string) ([]netip.Addr, error
 
 // Refresh implements backend.Names.
 func (n *Names) Refresh(host string) <-chan struct{} {
-	name, err := dnswire.ParseHostName(strings.TrimPrefix(host, current.DnsPrefix))
+	name, err := dnswire.ParseHostName(strings.TrimPrefix(host, current.DNSPrefix))
 	if err != nil {
 		return nil
 	}
@@ -274,7 +274,7 @@ func (n *Names) Describe(text string) Host {
 	case err != nil:
 	case known && len(a.Addrs) > 0:
 		out.setLookup(a, n.opts.Fresh)
-	case l != nil && l.Holds(name):
+	case l != nil && l.InOwnZone(name):
 		out.Source, out.At = "zone", l.At
 	case n.lastKnown(name) != nil:
 		out.Source, out.Stale = "kept", true

@@ -27,7 +27,7 @@ const maxCachedAnswers = 1024
 // this node's location. ours is false if the name is in no such zone.
 func (n *Names) answerLocally(name dnswire.Name) (answer current.OwnAnswer, ours bool) {
 	l := n.opts.Live()
-	if l == nil || !l.Holds(name) {
+	if l == nil || !l.InOwnZone(name) {
 		return answer, false
 	}
 	d := n.own.Load()

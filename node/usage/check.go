@@ -23,7 +23,7 @@ const (
 // something that has recently had traffic on any node. Nodes that do not respond are
 // ignored, because it must be possible to change the plan during an outage, unless none
 // of the nodes that could have seen the traffic responds.
-func (t *Tracker) Check(ctx context.Context, before, next *current.Generation) []current.Danger {
+func (t *Tracker) Check(ctx context.Context, before, next *current.Generation) []current.Violation {
 	removals := configs.Compiled{Service: before.Service, Bundle: before.Bundle}.RemovedBy(configs.Compiled{Service: next.Service, Bundle: next.Bundle})
 	if len(removals) == 0 {
 		return nil
@@ -97,7 +97,7 @@ func (t *Tracker) queryTraffic(ctx context.Context, removals []configs.Removal) 
 	return seen
 }
 
-func danger(removals []configs.Removal, why string) []current.Danger {
+func danger(removals []configs.Removal, why string) []current.Violation {
 	var texts, entries []string
 	for _, r := range removals[:min(len(removals), maxListed)] {
 		texts = append(texts, r.Text)
@@ -108,7 +108,7 @@ func danger(removals []configs.Removal, why string) []current.Danger {
 	if more := len(removals) - maxListed; more > 0 {
 		texts = append(texts, fmt.Sprintf("%d more", more))
 	}
-	return []current.Danger{{Rule: current.RuleTraffic, Text: fmt.Sprintf(
+	return []current.Violation{{Rule: current.RuleTraffic, Text: fmt.Sprintf(
 		"the plan removes %s, %s. Check that the document is complete. If the removal is intended, add %s to safety.allowRemoval, or use --bypass %s with the command",
 		strings.Join(texts, ", "), why, strings.Join(entries, ", "), current.RuleTraffic,
 	)}}

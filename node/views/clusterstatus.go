@@ -49,7 +49,7 @@ func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 		add("critical", "unassigned", "node/"+vw.o.Self.Name,
 			"this node's location %s is not in the plan, so it serves neither DNS queries nor requests", vw.here())
 	}
-	if l.Alone {
+	if l.Isolated {
 		add("critical", "isolated", "cluster", "this node has had no contact with a majority of the locations for at least %s. Either they are down or this node is cut off, so check from one of them before you forget or promote a node. Until contact returns, DNS answers have a TTL of at most 10s", observer.AloneAfter)
 	}
 	vw.o.Secrets.SecretProblems(l, add)
@@ -106,7 +106,7 @@ func (vw *Views) gatewayResponds(r members.Registration, since time.Time) bool {
 	}
 	for id, m := range l.Index.Monitor {
 		seen := time.Duration(m.Check.Tolerated+2) * (m.Check.Interval + m.Check.Timeout) // enough time for the probes to detect a failure
-		if m.Gateway == r.Name && l.Verdicts[id].Health == routing.Up && time.Since(since) > seen {
+		if m.Gateway == r.Name && l.Statuses[id].Health == routing.Up && time.Since(since) > seen {
 			return true
 		}
 	}
@@ -138,7 +138,7 @@ func overrideProblems(l *current.Live, add problems.Add) {
 		add("warning", "intent_held", string(h.Object), "the override of %s on %s by %s is on hold: %s", h.Property, h.Object, h.By, h.Why)
 	}
 	for _, c := range l.Outcome.Conflicts {
-		add("warning", "intent_conflict", string(c.Object), "%s of %s was set to different values at the same time, and the value that disables it wins. Set it again to resolve the conflict. The values are: %s", c.Property, c.Object, journal.Spell(c.Values))
+		add("warning", "intent_conflict", string(c.Object), "%s of %s was set to different values at the same time, and the value that disables it wins. Set it again to resolve the conflict. The values are: %s", c.Property, c.Object, journal.FormatValues(c.Values))
 	}
 	for t, e := range l.Outcome.Effective {
 		if plans.Removing(t, &e) {

@@ -54,7 +54,7 @@ func (vw *Views) proberState(row *healthprobe.Row) api.Prober {
 }
 
 func (vw *Views) target(l *current.Live, m *configs.Monitor, v *healthprobe.Verdict, row *healthprobe.Row) api.TargetHealth {
-	verdict := l.Verdicts[v.Target]
+	verdict := l.Statuses[v.Target]
 	t := api.TargetHealth{
 		ID: string(m.ID), Profile: string(m.Profile), Endpoint: string(m.Endpoint), Location: string(m.Location), Host: m.Host,
 		Check:   fmt.Sprintf("%s :%d%s", m.Check.Protocol, m.Check.Port, m.Check.Path),
@@ -198,7 +198,7 @@ func (vw *Views) Release(ctx context.Context, target string) (api.Released, erro
 // releaseElsewhere asks the other nodes to release a target, and returns the names of
 // those that failed to.
 func (vw *Views) releaseElsewhere(ctx context.Context, target string) []string {
-	ctx, cancel := context.WithTimeout(ctx, delivery.NodeTime)
+	ctx, cancel := context.WithTimeout(ctx, delivery.NodeTimeout)
 	defer cancel()
 	others := vw.o.Registry.Others()
 	errs := make([]error, len(others))

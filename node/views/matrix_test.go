@@ -185,7 +185,7 @@ nameServers: [{name: ns1.gtm.test, addresses: [127.0.0.1]}]
 	if err != nil {
 		t.Fatal(err)
 	}
-	outcome := intent.Fold(g.WantedOf(nil))
+	outcome := intent.Fold(g.FoldInput(nil))
 	nodes := map[string]bool{}
 	for _, name := range leaving {
 		nodes[name] = true

@@ -141,7 +141,7 @@ func destinations(s *configs.Service) (out []*outage) {
 			out = append(out, &outage{subject: "backend/" + b.Name, name: "backend " + b.Name, members: []string{lower}, poolMember: pooled[lower]})
 		}
 	}
-	return append(out, &outage{subject: "backend/gateway.backend", name: "the node file's gateway.backend", members: []string{current.UnclaimedBackend}})
+	return append(out, &outage{subject: "backend/gateway.backend", name: "the node file's gateway.backend", members: []string{current.NodeFileBackend}})
 }
 
 // addGateway adds a gateway to the outage if all members are unavailable there, and

@@ -129,7 +129,7 @@ func TestUnresponsiveBackends(t *testing.T) {
 			Text: "backend b is not responding at one (westus): b has not responded to any of 7 attempts since 1970-01-01T00:33:00Z (last tried 2s ago): connection refused; it has no circuit breaker, so its pools keep sending requests to it",
 		}}},
 		{"a member whose breaker is about to open", nil, []replica.Unreachable{row("A", late)}, nil},
-		{"the node file's", nil, []replica.Unreachable{row(current.UnclaimedBackend, late)}, []api.Problem{{
+		{"the node file's", nil, []replica.Unreachable{row(current.NodeFileBackend, late)}, []api.Problem{{
 			Severity: "critical", Code: "backends_out", Subject: "backend/gateway.backend", Since: &late,
 			Text: "the node file's gateway.backend is not responding at one (westus): gateway.backend has not responded to any of 7 attempts since 1970-01-01T00:33:00Z (last tried 2s ago): connection refused",
 		}}},

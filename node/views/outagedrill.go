@@ -54,7 +54,7 @@ func (l liveView) noteOutageDrills(profile routing.ProfileID, trace *routing.Tra
 
 func (l liveView) dependsOnLocation(profile routing.ProfileID, location routing.LocationName) bool {
 	return slices.ContainsFunc(l.TargetsIn(location), func(id healthprobe.TargetID) bool {
-		_, dependent := l.Concerned(id, []routing.ProfileID{profile})
+		_, dependent := l.DependentProfiles(id, []routing.ProfileID{profile})
 		return len(dependent) > 0
 	})
 }
