@@ -30,7 +30,7 @@ func newDemo() *cobra.Command {
 	cmd.Flags().BoolVar(&tour, "tour", false, "run through all scenarios automatically, then exit")
 	cmd.Flags().IntVar(&o.GatewayPort, "gateway-port", demo.DefaultGatewayPort, "port of the gateways; 0 picks a free port")
 	cmd.Flags().IntVar(&o.AdminPort, "admin-port", demo.DefaultAdminPort, "port of the admin APIs; 0 picks a free port")
-	cmd.PersistentFlags().IntVar(&o.DNSPort, "dns-port", demo.DefaultDNSPort, "DNS port of the demo, which subcommands use to find it; when starting a demo, 0 picks a free port")
+	cmd.PersistentFlags().IntVar(&o.DNSPort, "dns-port", demo.DefaultDNSPort, "DNS port of the demo's nodes, also used by load, start and stop; 0 picks a free port for a new demo")
 	cmd.AddCommand(
 		newDemoAction("stop", &o),
 		newDemoAction("start", &o),

@@ -188,7 +188,7 @@ func newDrillReport(a *globalFlags) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&r.format, "format", "markdown", "report format: markdown, html or json; -o json implies json")
 	cmd.Flags().StringVar(&r.out, "out", "", "write the report to this file instead of standard output")
-	cmd.Flags().BoolVar(&r.check, "check", false, "exit 0 only if the drill has ended and stayed within its limits (its hypothesis)")
+	cmd.Flags().BoolVar(&r.check, "check", false, "exit 0 only if the drill has ended and stayed within the limits that were set for it")
 	return cmd
 }
 

@@ -48,7 +48,7 @@ func newInit() *cobra.Command {
 	f.StringVar(&c.certFile, "certificate", "", "PEM file with your certificate and its chain; implies --tls files")
 	f.StringVar(&c.keyFile, "key", "", "PEM file with the private key of --certificate")
 	f.StringVar(&c.Email, "acme-email", "", "contact address for your Let's Encrypt account")
-	f.BoolVar(&c.termsAgreed, "acme-agree-terms", false, "agree to the terms of service of Let's Encrypt, which --tls acme requires")
+	f.BoolVar(&c.termsAgreed, "acme-agree-terms", false, "agree to the terms of service of Let's Encrypt; required with --tls acme")
 	f.StringVar(&c.Dashboard, "dashboard", dashboardLoopback, "how to reach the dashboard and admin API: loopback (through an SSH tunnel) or https (directly, at the node's address)")
 	f.BoolVar(&c.Local, "local", false, "run all nodes on this machine without root, using loopback addresses and high ports; --tls defaults to private-ca")
 	f.StringSliceVar(&c.References, "reference", nil, "IP:PORT of a reliable server, such as your DNS resolver; nodes connect to it to check that their own network works")

@@ -42,7 +42,7 @@ func newLatency(a *globalFlags) *cobra.Command {
 
 func newLatencyExport(a *globalFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "export", Args: cobra.NoArgs}
-	all := cmd.Flags().Bool("all", false, "include every measured time, even if the file is not suitable for geo.latency")
+	all := cmd.Flags().Bool("all", false, "export all rows, without the sample and size limits; the file may then be unsuitable for geo.latency")
 	cmd.RunE = runQuery(a, func(ctx context.Context, c *client.Client, _ []string) (api.LatencyExport, error) {
 		return c.ExportLatency(ctx, *all)
 	}, func(w io.Writer, e *api.LatencyExport) {

@@ -54,7 +54,7 @@ func newPolicyTest(a *globalFlags) *cobra.Command {
 	f.StringToStringVar(&t.named, "named-value", nil, "named value to substitute for {{name}}, as name=value")
 	f.StringToStringVar(&t.secret, "secret", nil, "like --named-value, but the value is hidden in the trace")
 	f.StringToStringVar(&t.matched, "matched", nil, "values of the URL template's parameters, as name=value")
-	f.BoolVar(&t.unmatched, "unmatched", false, "simulate a request that matches no API or operation, which runs only the on-error section")
+	f.BoolVar(&t.unmatched, "unmatched", false, "simulate a request that matches no API or operation; only the on-error section runs")
 	f.StringToStringVar(&t.fragments, "fragment", nil, "policy fragment that the document includes, as ID=FILE")
 	return cmd
 }

@@ -32,7 +32,7 @@ func newRequest(a *globalFlags) *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringVar(&q.Client, "client", "", "IP address of the client (default 127.0.0.1)")
-	f.StringVar(&q.Location, "location", "", "location of the gateway that receives the request (default: that of the node you connect to)")
+	f.StringVar(&q.Location, "location", "", "location of the gateway that receives the request (default: the location of the node you connect to)")
 	f.StringVar(&q.Method, "method", "", "HTTP method of the request (default GET)")
 	f.StringArrayVar(&headers, "header", nil, "request header, as \"Name: value\"; can be repeated")
 	f.StringVar(&q.Body, "body", "", "request body")
