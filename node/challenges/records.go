@@ -40,7 +40,7 @@ func (c *Challenges) SetRecord(ctx context.Context, name string, o api.RecordOrd
 	e := Edit{Name: parsed, Text: o.Text, Life: DefaultLife, TTL: DefaultTTL}
 	if o.For != "" {
 		if e.Life, err = duration.Parse(o.For); err != nil {
-			return api.Change{}, api.Errorf(api.Invalid, "invalid lifetime %.40q; for must be a duration between 1s and 168h, such as 30m or P1D", o.For)
+			return api.Change{}, api.Errorf(api.Invalid, "invalid lifetime %.40q: must be a duration between 1s and 168h, such as 30m or P1D", o.For)
 		}
 	}
 	if o.TTL != nil {

@@ -154,7 +154,7 @@ func summaryText(l *api.Latency) string {
 	case l.Networks == 0:
 		return "Nothing has been measured yet."
 	case l.MovedShare > 0 && l.SavedMs < 0:
-		return fmt.Sprintf("Learned routing has moved %s of the traffic, which currently costs %.1f ms on average.", trafficShare(l.MovedShare), -l.SavedMs)
+		return fmt.Sprintf("Learned routing has moved %s of the traffic, and currently increases the average round-trip time by %.1f ms.", trafficShare(l.MovedShare), -l.SavedMs)
 	case l.MovedShare > 0:
 		return fmt.Sprintf("Learned routing saves %.1f ms on average by moving %s of the traffic.", l.SavedMs, trafficShare(l.MovedShare))
 	case l.MovableShare == 0:

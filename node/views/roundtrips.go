@@ -84,8 +84,8 @@ func showRoundTrip(location routing.LocationName, t *geo.RoundTrip, applies bool
 	return out
 }
 
-// describeOrigin sets where the samples of a measurement came from, and returns the
-// same as text.
+// describeOrigin fills in the fields of m that say where its samples came from, and
+// returns a description of that origin.
 func describeOrigin(m *api.ResolveMeasurement, t *geo.RoundTrip) string {
 	if t.Scope.Network.IsValid() {
 		m.Network = t.Scope.Network.String()
@@ -102,7 +102,7 @@ func describeOrigin(m *api.ResolveMeasurement, t *geo.RoundTrip) string {
 	case t.Kind == rtt.KindArea:
 		m.From = "area"
 		return fmt.Sprintf("%s from %s in the client's area (%s)", samples, networks, m.Geo)
-	case m.Network == "": // samples that were posted for a code
+	case m.Network == "": // samples that were posted for a geographic code
 		m.From = "area"
 		return fmt.Sprintf("%s for the client's area (%s)", samples, m.Geo)
 	}
@@ -110,7 +110,7 @@ func describeOrigin(m *api.ResolveMeasurement, t *geo.RoundTrip) string {
 	return fmt.Sprintf("%s from the client's network %s", samples, m.Network)
 }
 
-// latencyUse says whether measured times decide for the client.
+// latencyUse explains whether measured times are used to route the client.
 func latencyUse(l *api.ResolveLatency) string {
 	switch {
 	case l.Learn == string(configs.LearnOff):
@@ -126,7 +126,7 @@ func latencyUse(l *api.ResolveLatency) string {
 	}
 	first := &l.Locations[0]
 	if slices.ContainsFunc(l.Locations, func(t api.ResolveRoundTrip) bool { return t.Measured != nil && t.Ms < first.Ms }) {
-		text += " A client moves to a faster location only with enough samples and a clear gain, and no sooner than safety.maxShiftPerMinute allows."
+		text += " A client moves to a faster location only if there are enough samples and the gain is clear. The move may be delayed by safety.maxShiftPerMinute."
 	}
 	if l.Explore != "" {
 		text += fmt.Sprintf(" %g%% of the answers explore %s.", l.ExplorationPercent, l.Explore)
