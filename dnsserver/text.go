@@ -21,8 +21,8 @@ type Text struct {
 // ErrNotInZone is returned for names that are outside all zones or are delegated.
 var ErrNotInZone = errors.New("the name must be in a zone that this service is authoritative for")
 
-// WithTexts returns v with other texts. The cost depends on their number, not on
-// the number of names.
+// WithTexts returns a copy of v with its temporary TXT records replaced by texts. The
+// cost depends on the number of texts, not on the size of the zones.
 func (v *View) WithTexts(texts []Text) *View {
 	next := *v
 	next.content.Texts = texts
@@ -36,7 +36,8 @@ func (v *View) CheckText(name dnswire.Name) error {
 	return err
 }
 
-// zoneOfText returns the zone that answers a text at a name.
+// zoneOfText returns the zone that would serve a TXT record at name, or an error if
+// the name cannot have one.
 func (v *View) zoneOfText(name dnswire.Name, wire []byte) (*zone, error) {
 	n, exact := v.tree.find(wire)
 	switch {
@@ -72,7 +73,8 @@ func (v *View) overlayOf(texts []Text) *tree {
 	return over
 }
 
-// overlay returns the node that replaces a name of zone z in base. It also creates any
+// overlay returns t's node for a name in zone z, creating it if necessary. The node
+// takes precedence over base's node for the same name. overlay also creates any
 // ancestors that base does not have.
 func (t *tree) overlay(base *tree, z *zone, name []byte) *node {
 	if n, ok := t.names[string(name)]; ok {
