@@ -5,20 +5,23 @@ import (
 	"slices"
 )
 
-// placeState is the state of a set of gateways in a Snapshot.
+// placeState is the state of a place, which is either all gateways of a location or a
+// single gateway node.
 type placeState struct {
 	status  Status
-	failed  bool // as in endpointState
+	failed  bool // the place depends on gateways whose probes have only failed so far
 	answers Answers
 	rings   rings
 
-	failsOpen bool // all addresses of a family are down, and are answered anyway
+	failsOpen bool // all addresses of a family are down, and are returned anyway
 }
 
-// assessPlace finds out which gateways of a place are answered: the addresses
-// that are not down or, if all of a family are, that whole family. Up to
-// MaxAnswer addresses of each family are one answer, more are a ring. A CNAME
-// has one target, so host names are a ring of single answers.
+// assessPlace selects the addresses that DNS returns for a place. These are the
+// addresses that are not down, or all addresses of a family if all of them are down.
+//
+// An answer holds up to MaxAnswer addresses of a family. If there are more, they are
+// arranged in a ring, and each client gets a window of that ring. Host names use a
+// window of one, because a CNAME record has a single target.
 func (p *publisher) assessPlace(id nodeID) {
 	pl := p.next.nodes[id].place
 	st := &placeState{}
@@ -67,7 +70,8 @@ func (p *publisher) assessPlace(id nodeID) {
 	p.next.picks[id] = &pick{kind: pickRing, windows: w}
 }
 
-// better orders verdicts: up, unchecked, failing, down.
+// better reports whether a is healthier than b. From best to worst, the order is up,
+// unchecked, failing, down.
 func better(a, b Health) bool {
 	rank := [...]int{Up: 3, Unchecked: 2, Failing: 1, Down: 0}
 	return rank[a] > rank[b]
@@ -75,9 +79,9 @@ func better(a, b Health) bool {
 
 func (pl *place) has(g *Gateway) bool { return pl.gateway == "" && !g.Behind || g.Node == pl.gateway }
 
-// answerable lists the place's gateways in the form in which it answers them. If
-// it answers addresses, a host name is replaced by one entry for each of its
-// addresses, and is left out while none is known.
+// answerable lists the place's gateways as they appear in DNS answers. If the place
+// returns addresses, each host name is replaced by its addresses. A host name without
+// known addresses is left out.
 func (pl *place) answerable(l *LocationState) (out []Gateway) {
 	for _, g := range l.Gateways {
 		switch {
@@ -93,9 +97,10 @@ func (pl *place) answerable(l *LocationState) (out []Gateway) {
 	return out
 }
 
-// status applies the rule of nested profiles, with gateways as endpoints. A
-// node has the health of its best address. failed reports whether the place
-// needs gateways of which no probe has succeeded yet.
+// status computes the status of a place in the same way as for a nested profile, with
+// the gateway nodes as its endpoints. A node is as healthy as its best address. failed
+// is true if the place reaches its minimum only by counting gateways whose probes have
+// all failed so far.
 func (pl *place) status(gateways []Gateway) (status Status, failed bool) {
 	nodes := map[string]Health{}
 	for _, g := range gateways {
@@ -125,9 +130,9 @@ func placeStatus(nodes map[string]Health, minimum int) (status Status, failed bo
 	}
 }
 
-// assessEndpoint finds an endpoint's status as Azure does, and its tier. It
-// reports whether the endpoint may be answered and has succeeded, or is always
-// served.
+// assessEndpoint sets an endpoint's tier, and its status as Azure defines it. It
+// reports whether the endpoint can be returned and is either known to be up or exempt
+// from probes.
 func (p *publisher) assessEndpoint(n *profileNode, st *profileState, i int) (succeeded bool) {
 	e, is := &n.Endpoints[i], &st.endpoints[i]
 	status, drilled := p.observed(n, i, is)
@@ -144,8 +149,8 @@ func (p *publisher) assessEndpoint(n *profileNode, st *profileState, i int) (suc
 	case drilled:
 		tier = TierDrill
 	}
-	// Of the endpoint's own switch and share and those of its location, the
-	// stricter one applies.
+	// Both the endpoint and its location can be disabled or partly drained. The stricter
+	// setting applies.
 	sw, shed := max(is.given.Switch, min(st.given, Drill)), is.given.Shed
 	if l := n.stands[i]; l != NoLocation {
 		sw = max(sw, p.next.locations[l].Switch)
@@ -160,8 +165,8 @@ func (p *publisher) assessEndpoint(n *profileNode, st *profileState, i int) (suc
 	return succeeded && tier >= TierDrill
 }
 
-// yield puts endpoints of which no probe has succeeded yet behind those that
-// have, long before there is a verdict.
+// yield demotes endpoints whose probes have all failed so far. This lets clients avoid
+// them before the quorum has declared them down.
 func (st *profileState) yield() {
 	for i := range st.endpoints {
 		if e := &st.endpoints[i]; e.failed {
@@ -170,8 +175,8 @@ func (st *profileState) yield() {
 	}
 }
 
-// switched applies operators' orders for the profile and the endpoint to the
-// status by health.
+// switched combines the status from health checks with the overrides of the profile and
+// the endpoint.
 func switched(profile, sw Switch, status Status, tier Tier) (Status, Tier) {
 	switch {
 	case profile == Off && sw != Off:
@@ -185,8 +190,9 @@ func switched(profile, sw Switch, status Status, tier Tier) (Status, Tier) {
 	}
 }
 
-// observed returns the status of endpoint i of n by health alone, and whether
-// it is up only because of endpoints in a drill. It sets the endpoint's choice.
+// observed returns the status of endpoint i of n, ignoring its overrides. drilled is
+// true if the endpoint is up only because of nested endpoints that are in a drill.
+// observed also sets is.choice.
 func (p *publisher) observed(n *profileNode, i int, is *endpointState) (status Status, drilled bool) {
 	choice := n.static[i]
 	switch kind := n.Endpoints[i].Target.Kind; {
@@ -210,9 +216,9 @@ func (p *publisher) observed(n *profileNode, i int, is *endpointState) (status S
 	return status, drilled
 }
 
-// childStatus is the status of an endpoint that is a profile, as Azure has it,
-// first match; failed: the child needs endpoints of which no probe has
-// succeeded yet.
+// childStatus returns the status of a nested profile by Azure's rules, of which the
+// first matching one applies. failed is true if the profile reaches its minimum only by
+// counting endpoints whose probes have all failed so far.
 func childStatus(e *Endpoint, child *summary) (status Status, drilled, failed bool) {
 	possible := child.online.plus(child.checking)
 	switch {
