@@ -548,7 +548,7 @@ func TestMismatches(t *testing.T) {
 	})
 	order(string(intent.ServiceObject), intent.Frozen, current.True)
 	a.down()
-	says("down_unconfirmed", "critical", "shop/a is down, and clients are sent there", "meridian freeze --off")
+	says("down_unconfirmed", "critical", "shop/a is down, but clients are still sent there", "meridian freeze --off")
 	order(string(intent.ServiceObject), intent.Frozen, "")
 	a.up(t)
 }
