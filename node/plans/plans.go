@@ -71,6 +71,7 @@ type Plans struct {
 	// State of collectSuperseded.
 	collected     map[supersededReport]bool // superseded plans copied from other nodes
 	collectFailed time.Time                 // when a copy last failed
+	collectDelay  time.Duration             // how long to wait after that failure
 }
 
 // RPC methods for plans.

@@ -127,9 +127,11 @@ type supersededReport struct {
 // node can report and restore them even after the node that committed them is gone.
 func (pl *Plans) collectSuperseded() {
 	pl.reviewHistory()
-	if time.Since(pl.collectFailed) < collectRetryDelay {
+	if time.Since(pl.collectFailed) < pl.collectDelay {
 		return
 	}
+	retryDelay := min(max(2*pl.collectDelay, collectInterval/2), maxCollectDelay)
+	pl.collectDelay = 0
 	reports := pl.members.Reports()
 	for _, peer := range pl.members.Reachable() {
 		for _, v := range reports[peer.ID].Superseded {
@@ -138,15 +140,16 @@ func (pl *Plans) collectSuperseded() {
 			case pl.collect(pl.group.Context(), peer.ID, v):
 				pl.collected[report] = true
 			default:
-				pl.collectFailed = time.Now()
+				pl.collectFailed, pl.collectDelay = time.Now(), retryDelay
 			}
 		}
 	}
 }
 
-// collectRetryDelay is the delay after a superseded plan could not be copied. Each
-// attempt may request the document from every node.
-const collectRetryDelay = 5 * time.Second
+// maxCollectDelay is the longest delay after a superseded plan could not be copied. The
+// first retries are quick, because a node that has just returned may not accept calls
+// yet. Later ones back off, because each may request the document from every node.
+const maxCollectDelay = 5 * time.Second
 
 // collect copies one superseded plan, and reports whether this node now has it.
 func (pl *Plans) collect(ctx context.Context, from cluster.NodeID, v intent.PlanVersion) bool {
