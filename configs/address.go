@@ -50,7 +50,7 @@ func appendOnce(addrs []netip.Addr, a netip.Addr) []netip.Addr {
 func parseClientAddr(text string) (netip.Addr, error) {
 	a, err := netip.ParseAddr(text)
 	if err != nil || a.Zone() != "" || a.Is4In6() {
-		return netip.Addr{}, fmt.Errorf("%s is not an IP address; use an address such as 203.0.113.0 or 2001:db8::", quote(text))
+		return netip.Addr{}, fmt.Errorf("%s is not an IP address; use an address such as 2001:db8:: or 203.0.113.0", quote(text))
 	}
 	return a, nil
 }

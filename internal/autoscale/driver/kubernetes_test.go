@@ -106,7 +106,7 @@ func TestNoAPIServer(t *testing.T) {
 		"other JSON": {func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"kind":"Pod"}`) }, `is not a Kubernetes API server: expected a Scale object, got 200 OK: {"kind":"Pod"}`},
 		"redirect":   {func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/login", http.StatusFound) }, "is not a Kubernetes API server: it returned 302 Found to /login"},
 		"no page":    {http.NotFound, "is not a Kubernetes API server: it returned 404 Not Found: 404 page not found"},
-		"too much":   {func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, strings.Repeat("x", outgoing.MaxAnswer+1)) }, "more than 262144 octets"},
+		"too much":   {func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, strings.Repeat("x", outgoing.MaxAnswer+1)) }, "larger than 262144 bytes"},
 		"abort":      {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, "sending a request to 127.0.0.1"},
 		"silence": {func(w http.ResponseWriter, _ *http.Request) {
 			conn, _, err := http.NewResponseController(w).Hijack() // else the end of this function would be an answer

@@ -131,7 +131,7 @@ func TestWebhookRefuses(t *testing.T) {
 		"over":         {503, "Wed, 21 Oct 2015 07:28:00 GMT", "", "503 Service Unavailable", 0},
 		"no wait":      {500, "120", "", "500 Internal Server Error", 0},
 		"redirect":     {302, "", "", "answered 302 Found to /login", 0},
-		"too long":     {200, "", strings.Repeat("x", outgoing.MaxAnswer+1), "more than 262144 octets", 0},
+		"too long":     {200, "", strings.Repeat("x", outgoing.MaxAnswer+1), "larger than 262144 bytes", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := hook(t, func(out http.ResponseWriter, _ *http.Request) {
