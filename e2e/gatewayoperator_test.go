@@ -140,7 +140,7 @@ func (c *regional) wrongNames(t *testing.T) {
 	exitsWith(t, 1, `"nearest" is a pool, not a backend; its members are us, eu, jp`, at, "backend", "disable", "nearest", "--reason", "a pool")
 	exitsWith(t, 1, `"nearest" is a pool, not a backend; its members are us, eu, jp`, at, "backend", "show", "nearest")
 	exitsWith(t, 1, "--reason", at, "breaker", "trip", "us", "--for", "1m")
-	exitsWith(t, 1, `want --for: how long`, at, "breaker", "trip", "us", "--reason", "test")
+	exitsWith(t, 1, `--for is required`, at, "breaker", "trip", "us", "--reason", "test")
 	exitsWith(t, 1, "soon", at, "breaker", "trip", "us", "--for", "soon", "--reason", "test")
 	exitsWith(t, 1, "atlantis", at, "request", "http://contoso.gtm.test/near/x", "--location", "atlantis")
 	exitsWith(t, 1, "nowhere", at, "request", "http://contoso.gtm.test/near/x", "--client", "nowhere")
@@ -161,7 +161,7 @@ func (c *regional) explained(t *testing.T) {
 		{1, 0, "DELETE", "/shop/items", []string{"api shop", "404"}},
 	} {
 		to := c.regions[q.location]
-		out := exitsWith(t, 0, "at "+to.id+", says "+to.name, c.regions[q.at].server(), "request", "http://contoso.gtm.test"+q.path,
+		out := exitsWith(t, 0, "at "+to.id+", traced by "+to.name, c.regions[q.at].server(), "request", "http://contoso.gtm.test"+q.path,
 			"--method", q.method, "--client", "203.0.113.7", "--location", to.id, "--explain")
 		for _, want := range q.want {
 			if !strings.Contains(out, want) {

@@ -273,7 +273,7 @@ func TestConflict(t *testing.T) {
 		if e := r.event(t, "intent_conflict"); e.Subject != "location/"+three.id {
 			t.Errorf("%s: got conflict event %+v, want one about %s", r.name, e, three.id)
 		}
-		if e := r.event(t, "intent_held"); !strings.Contains(e.Text, "held") {
+		if e := r.event(t, "intent_held"); !strings.Contains(e.Text, "is on hold") {
 			t.Errorf("%s: got %+v, want the switch that is held named", r.name, e)
 		}
 		if got, err := r.ask("A contoso.gtm.test"); err != nil || !some(got) {
