@@ -202,14 +202,15 @@ func TestCommandValidate(t *testing.T) {
 	for want, c := range map[string]Command{
 		"a reset cannot have a value":               {Object: "location/a", Property: DisableGateway, Reset: true, Text: "true"},
 		"a reset cannot have a value or a duration": {Object: "location/a", Property: DisableGateway, Reset: true, For: time.Minute},
-		"duration -1s":                              {Object: "location/a", Property: DisableGateway, Text: "true", For: -time.Second},
-		"at most 720h0m0s":                          {Object: "location/a", Property: DisableGateway, Text: "true", Drill: true},
-		"0s and 720h0m0s":                           {Object: "location/a", Property: DisableGateway, Text: "true", For: MaxFor + 1},
-		"must be one of":                            {Object: "location/a", Property: DisableGateway, Text: "off"},
-		"to a profile":                              {Object: "profile/a", Property: DisableGateway, Text: "true"},
-		"requires a reason":                         {Object: "location/a", Property: DisableGateway, Text: "true", Bypass: []string{BypassMinEnabled}},
-		"reason of 501":                             {Object: "location/a", Property: DisableGateway, Text: "true", Reason: string(make([]byte, MaxReason+1))},
-		"valid JSON":                                {Object: "location/a", Property: DisableGateway, Text: "true", Detail: []byte("x")},
+
+		"duration -1s":      {Object: "location/a", Property: DisableGateway, Text: "true", For: -time.Second},
+		"at most 720h0m0s":  {Object: "location/a", Property: DisableGateway, Text: "true", Drill: true},
+		"0s and 720h0m0s":   {Object: "location/a", Property: DisableGateway, Text: "true", For: MaxFor + 1},
+		"must be one of":    {Object: "location/a", Property: DisableGateway, Text: "off"},
+		"to a profile":      {Object: "profile/a", Property: DisableGateway, Text: "true"},
+		"requires a reason": {Object: "location/a", Property: DisableGateway, Text: "true", Bypass: []string{BypassMinEnabled}},
+		"reason of 501":     {Object: "location/a", Property: DisableGateway, Text: "true", Reason: string(make([]byte, MaxReason+1))},
+		"valid JSON":        {Object: "location/a", Property: DisableGateway, Text: "true", Detail: []byte("x")},
 	} {
 		if err := c.Validate(); !contains(err, want) {
 			t.Errorf("%s: got %v", want, err)
