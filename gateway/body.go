@@ -33,7 +33,7 @@ type requestBody struct {
 
 // wrapBody replaces the body of the outgoing request with a requestBody. Only a body
 // with a declared length must keep up a minimum rate, because a stream of unknown
-// length may be slow for good reasons.
+// length can legitimately pause between messages.
 func (x *exchange) wrapBody() {
 	b := &x.reader
 	b.from, b.x = x.in.Body, x

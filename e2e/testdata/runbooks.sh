@@ -173,7 +173,7 @@ retry shows 127.0.0.1 answer $america
 
 crash japaneast-1
 member japaneast-1 dead
-#run runbooks.md#a-node-is-gone-for-good
+#run runbooks.md#a-node-is-permanently-lost
 rm -r data-japaneast-1
 NODE=japaneast-1
 #run runbooks.md#a-node-has-lost-its-data-directory

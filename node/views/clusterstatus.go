@@ -87,7 +87,7 @@ func (vw *Views) memberProblems(add problems.Add) {
 		add("warning", "node_duplicate", "node/"+string(d.Node.ID), "node %s at %s was not admitted to the cluster: %s", d.Node.ID, d.Node.Gossip, d.Why)
 	}
 	if w := vw.o.Plans.Primary(); w != "" && gossip[w].State != cluster.Alive {
-		add("warning", "writer_unreachable", "plan", "the primary, node %s, cannot be reached. Traffic and overrides are not affected, but the plan cannot be changed until it returns. If it is lost for good, promote another node: meridian management promote NODE --reason WHY", vw.o.Registry.NameOf(w))
+		add("warning", "writer_unreachable", "plan", "the primary, node %s, cannot be reached. Traffic and overrides are not affected, but the plan cannot be changed until it returns. If it will not return, promote another node: meridian management promote NODE --reason WHY", vw.o.Registry.NameOf(w))
 	}
 }
 

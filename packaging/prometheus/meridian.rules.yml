@@ -58,7 +58,7 @@ groups:
         annotations:
           summary: "{{ $value }} nodes cannot be reached by other nodes"
           description: "Start them, or forget those that will not return. See: meridian nodes"
-          runbook: docs/runbooks.md#a-node-is-gone-for-good
+          runbook: docs/runbooks.md#a-node-is-permanently-lost
       - alert: MeridianDatagramsLost
         expr: meridian_cluster_packets_broken > 0
         for: 5m
