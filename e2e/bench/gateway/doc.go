@@ -11,6 +11,12 @@
 // counted and makes the run fail. Latency counts from the time at which a
 // request was due, however late the one before it was.
 //
+// The workloads are http, https (HTTP/1.1 over TLS) and h2 (HTTP/2 over TLS, with
+// 8 streams on each of 8 connections). Each runs saturated, and at a fixed rate
+// under the same name with the suffix -paced. All proxies use the same ECDSA
+// certificate and TLS 1.3 with AES-128-GCM, and plain HTTP/1.1 to the backends.
+// Handshakes are not measured.
+//
 //	this program ─► roles: backend, control (httputil.ReverseProxy); peers: their programs
 //	rig.Load (closed or paced) ─► proxy ─► backend ─► proxy ─► load: judge, histogram
 //	/proc and CPU clocks before and after ─► µs per request, memory of idle connections ─► rig.Report

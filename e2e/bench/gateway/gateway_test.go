@@ -34,7 +34,11 @@ func TestMain(m *testing.M) {
 // TestRun makes the whole benchmark with the proxy that is always there, so that
 // it does not rot.
 func TestRun(t *testing.T) {
-	o, err := parse(strings.Fields("-servers control -rounds 1 -duration 200ms -rate 200 -connections 4 -idle 20 -server-cpu -1 -client-cpu -1"))
+	o, err := parse(strings.Fields("-servers control -rounds 1 -duration 200ms -rate 200 -connections 4 -streams 2 -idle 20 -server-cpu -1 -client-cpu -1"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c, err := newCertificate()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,32 +51,38 @@ func TestRun(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	if err := s.Launch(peers(), ready); err != nil {
+	if err := s.Launch(peers(c), ready); err != nil {
 		t.Fatal(err)
 	}
-	r := &rig.Report{Settings: o.Settings, Stage: s, Trials: o.trials(), Idle: o.idle, Kept: exchange()}
+	r := &rig.Report{Settings: o.Settings, Stage: s, Trials: o.trials(c), Idle: o.idle, Kept: exchange()}
 	if err := r.Measure(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	var out bytes.Buffer
 	r.Print(&out)
-	if err := r.Verdict(); err != nil || strings.Count(out.String(), "| control ") != 2 {
+	if err := r.Verdict(); err != nil || strings.Count(out.String(), "| control ") != 6 {
 		t.Errorf("got error %v and report:\n%s", err, &out)
 	}
-	paced := r.Samples(r.Trials[1], s.Servers[0])[0]
-	if paced.Sent != 40 || paced.Answered != 40 || paced.Cost <= 0 || paced.Latency.Total() != 40 {
-		t.Errorf("got %d sent, %d answered, %v CPU per request, %d latencies; want 40 requests in 200 ms at 200 a second",
-			paced.Sent, paced.Answered, paced.Cost, paced.Latency.Total())
+	for _, i := range []int{1, 3, 5} {
+		paced := r.Samples(r.Trials[i], s.Servers[0])[0]
+		if paced.Sent != 40 || paced.Answered != 40 || paced.Cost <= 0 || paced.Latency.Total() != 40 {
+			t.Errorf("%s: got %d sent, %d answered, %v CPU per request, %d latencies; want 40 requests in 200 ms at 200 a second",
+				r.Trials[i].Name, paced.Sent, paced.Answered, paced.Cost, paced.Latency.Total())
+		}
 	}
 }
 
 // TestConfigurationOfMeridian has what the other proxies' programs say when they
 // start.
 func TestConfigurationOfMeridian(t *testing.T) {
-	s := rig.Setup{Place: rig.Place{Dir: t.TempDir(), Addr: netip.MustParseAddrPort("127.0.0.1:1")}, Backends: []netip.AddrPort{
+	s := rig.Setup{Place: rig.Place{Dir: t.TempDir(), Addr: netip.MustParseAddrPort("127.0.0.1:1"), TLSAddr: netip.MustParseAddrPort("127.0.0.1:4")}, Backends: []netip.AddrPort{
 		netip.MustParseAddrPort("127.0.0.1:2"), netip.MustParseAddrPort("127.0.0.1:3"),
 	}}
-	if _, err := prepareMeridian(s); err != nil {
+	c, err := newCertificate()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := peers(c)[0].Prepare(s); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := node.Check(filepath.Join(s.Dir, "node.yaml")); err != nil {
@@ -206,7 +216,7 @@ func TestJudge(t *testing.T) {
 }
 
 func TestSettingsDefyMistakes(t *testing.T) {
-	for _, args := range []string{"-rounds 0", "-connections 0", "-duration 1ms", "-rate 1", "-server-cpu 4096", "-role king", "-idle -1"} {
+	for _, args := range []string{"-rounds 0", "-connections 0", "-duration 1ms", "-rate 1", "-server-cpu 4096", "-role king", "-idle -1", "-streams 0", "-workloads h3"} {
 		if _, err := parse(strings.Fields(args)); err == nil {
 			t.Errorf("%s: accepted", args)
 		}

@@ -6,7 +6,9 @@ import (
 	"context"
 	"errors"
 	"flag"
+	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"meridian/e2e/bench/rig"
@@ -16,6 +18,9 @@ import (
 type options struct {
 	rig.Settings
 	connections, idle int
+	streams           int
+	workloads         string
+	tlsListen         string // address of the role control
 	role              rig.Role
 }
 
@@ -27,7 +32,7 @@ func run(args []string) int {
 		return 2
 	}
 	if o.role.Name != "" {
-		return rig.ExitCode("gateway", o.role.Play(backend, control))
+		return rig.ExitCode("gateway", o.role.Play(backend, o.control))
 	}
 	return rig.ExitCode("gateway", rig.Measure(o.measure))
 }
@@ -38,28 +43,41 @@ func parse(args []string) (options, error) {
 	o.Register(flags, "requests")
 	flags.IntVar(&o.connections, "connections", 64, "kept by the load generator, 1 to 1024")
 	flags.IntVar(&o.idle, "idle", 8000, "connections whose memory is measured, 0 to 9000; 0: not measured")
+	flags.IntVar(&o.streams, "streams", 8, "concurrent streams per HTTP/2 connection, 1 to 100; HTTP/2 opens that many times fewer connections")
+	flags.StringVar(&o.workloads, "workloads", workloads, "workloads to run, separated by commas")
+	flags.StringVar(&o.tlsListen, "tls-listen", "", "TLS address of the role control")
 	o.role.Register(flags)
 	err := rig.Parse(flags, args, o.validate)
 	return o, err
 }
 
 func (o *options) validate() error {
+	for name := range strings.SplitSeq(o.workloads, ",") {
+		if !rig.Chosen(workloads, name) {
+			return fmt.Errorf("workload %q: must be one of %s", name, workloads)
+		}
+	}
 	return errors.Join(o.role.Validate(), o.Validate(
 		rig.Range{Name: "connections", V: o.connections, Low: 1, High: 1024},
+		rig.Range{Name: "streams", V: o.streams, Low: 1, High: 100},
 		rig.Range{Name: "idle", V: o.idle, Low: 0, High: 9000},
 	))
 }
 
 func (o *options) measure(ctx context.Context, root string) (err error) {
+	c, err := newCertificate()
+	if err != nil {
+		return err
+	}
 	s, err := o.NewStage(root, 2)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, s.Stop()) }()
-	if err := s.Launch(peers(), ready); err != nil {
+	if err := s.Launch(peers(c), ready); err != nil {
 		return err
 	}
-	r := &rig.Report{Settings: o.Settings, Stage: s, Trials: o.trials(), Idle: o.idle, Kept: exchange()}
+	r := &rig.Report{Settings: o.Settings, Stage: s, Trials: o.trials(c), Idle: o.idle, Kept: exchange()}
 	if err := r.Measure(ctx); err != nil {
 		return err
 	}

@@ -8,8 +8,27 @@ import (
 	"meridian/e2e/bench/rig"
 )
 
-func peers() []rig.Proxy {
-	return []rig.Proxy{meridian(), nginx(), haproxy(), caddy(), rig.Control()}
+// peers returns all proxies. Each serves plain HTTP on one port, and HTTP/1.1 and
+// HTTP/2 over TLS on another.
+func peers(c *certificate) []rig.Proxy {
+	all := []rig.Proxy{meridian(), nginx(), haproxy(), caddy(), control()}
+	for i, p := range all {
+		all[i].Prepare = func(s rig.Setup) ([]string, error) {
+			if err := c.install(s.Place); err != nil {
+				return nil, err
+			}
+			return p.Prepare(s)
+		}
+	}
+	return all
+}
+
+func control() rig.Proxy {
+	plain := rig.Control()
+	return rig.Proxy{Program: plain.Program, Prepare: func(s rig.Setup) ([]string, error) {
+		argv, err := plain.Prepare(s)
+		return append(argv, "-tls-listen", s.TLSAddr.String()), err
+	}}
 }
 
 // meridian has a typical production configuration: an API with a pool of two
@@ -22,14 +41,14 @@ func meridian() rig.Proxy {
 func prepareMeridian(s rig.Setup) ([]string, error) {
 	node := fmt.Sprintf(`node: {name: bench-1, location: West Europe, roles: [gateway], dataDir: data}
 gateway:
-  listen: [{address: "%s"}]
+  listen: [{address: "%s"}, {address: "%s", tls: true, certificate: cert.pem, key: key.pem}]
   advertise: [127.0.0.1]
   backends: {allow: [127.0.0.0/8]}
   limits: {maxConnections: 20000}
   accessLog: {file: access.log, rate: 100}
 log: {level: warn}
 service: service.yaml
-`, s.Addr)
+`, s.Addr, s.TLSAddr)
 	if err := s.Write("node.yaml", node); err != nil {
 		return nil, err
 	}
@@ -65,8 +84,11 @@ func prepareCaddy(s rig.Setup) ([]string, error) {
 	log {
 		level ERROR
 	}
+	servers {
+		protocols h1 h2
+	}
 }
-http://:%d {
+(proxy) {
 	bind 127.0.0.1
 	reverse_proxy %s %s {
 		lb_policy round_robin
@@ -77,7 +99,14 @@ http://:%d {
 		}
 	}
 }
-`, s.Dir, s.Addr.Port(), s.Backends[0], s.Backends[1])
+http://:%d {
+	import proxy
+}
+https://:%d {
+	tls cert.pem key.pem
+	import proxy
+}
+`, s.Dir, s.Backends[0], s.Backends[1], s.Addr.Port(), s.TLSAddr.Port())
 	return []string{"", "run", "--adapter", "caddyfile", "--config", s.Dir + "/Caddyfile"}, s.Write("Caddyfile", config)
 }
 
@@ -102,12 +131,13 @@ defaults
   unique-id-header X-Request-Id
 frontend front
   bind %s
+  bind %s ssl crt both.pem alpn h2,http/1.1 ciphersuites TLS_AES_128_GCM_SHA256
   default_backend orders
 backend orders
   balance roundrobin
   server one %s pool-max-conn 128
   server two %s pool-max-conn 128
-`, s.Addr, s.Backends[0], s.Backends[1])
+`, s.Addr, s.TLSAddr, s.Backends[0], s.Backends[1])
 	return []string{"", "-db", "-f", s.Dir + "/haproxy.cfg"}, s.Write("haproxy.cfg", config)
 }
 
@@ -129,6 +159,11 @@ http {
   upstream orders { server %[3]s; server %[4]s; keepalive 128; keepalive_requests 1000000000; }
   server {
     listen %[2]s;
+    listen %[5]s ssl http2;
+    ssl_certificate %[1]s/cert.pem;
+    ssl_certificate_key %[1]s/key.pem;
+    ssl_protocols TLSv1.3;
+    ssl_conf_command Ciphersuites TLS_AES_128_GCM_SHA256;
     location / {
       proxy_pass http://orders;
       proxy_http_version 1.1;
@@ -138,6 +173,6 @@ http {
     }
   }
 }
-`, s.Dir, s.Addr, s.Backends[0], s.Backends[1])
+`, s.Dir, s.Addr, s.Backends[0], s.Backends[1], s.TLSAddr)
 	return []string{"", "-p", s.Dir, "-e", s.Dir + "/error.log", "-c", s.Dir + "/nginx.conf"}, s.Write("nginx.conf", config)
 }

@@ -69,8 +69,12 @@ func answerAll(c net.Conn, answer []byte) {
 // control is a plain proxy of the standard library with the same setup as
 // Meridian: it alternates between both backends and reuses connections and
 // buffers.
-func control(at netip.AddrPort, to []netip.AddrPort) error {
+func (o *options) control(at netip.AddrPort, to []netip.AddrPort) error {
 	l, err := net.Listen("tcp", at.String())
+	if err != nil {
+		return err
+	}
+	secure, err := net.Listen("tcp", o.tlsListen)
 	if err != nil {
 		return err
 	}
@@ -87,8 +91,11 @@ func control(at netip.AddrPort, to []netip.AddrPort) error {
 		Transport:  &http.Transport{MaxIdleConnsPerHost: 1024, DisableCompression: true},
 		BufferPool: &bufferPool{},
 	}
-	server := &http.Server{Handler: proxy, ReadHeaderTimeout: 10 * time.Second}
-	return server.Serve(l)
+	newServer := func() *http.Server { return &http.Server{Handler: proxy, ReadHeaderTimeout: 10 * time.Second} }
+	failed := make(chan error, 2)
+	go func() { failed <- newServer().Serve(l) }()
+	go func() { failed <- newServer().ServeTLS(secure, "cert.pem", "key.pem") }()
+	return <-failed
 }
 
 // bufferPool implements httputil.BufferPool.

@@ -5,17 +5,35 @@ package main
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"meridian/e2e/bench/rig"
 )
 
-func (o *options) trials() []rig.Trial {
-	t := rig.Trial{Name: "saturated", Title: "as fast as it goes", Unit: "request", Connections: o.connections, Exchange: exchange()}
-	paced := t
-	paced.Name, paced.Title, paced.Rate = "paced", fmt.Sprintf("%d requests/s, each at its own moment", o.Rate), o.Rate
-	return []rig.Trial{t, paced}
+// workloads lists the names that the flag -workloads accepts.
+const workloads = "http,https,h2,http-paced,https-paced,h2-paced"
+
+// trials returns the chosen workloads. All of them have the same number of
+// concurrent requests.
+func (o *options) trials(c *certificate) []rig.Trial {
+	streams := min(o.streams, o.connections)
+	var out []rig.Trial
+	for _, t := range []rig.Trial{
+		{Name: "http", Title: "HTTP/1.1", Connections: o.connections, Exchange: exchange()},
+		{Name: "https", Title: "HTTP/1.1 over TLS", Connections: o.connections, Exchange: c.httpsExchange()},
+		{Name: "h2", Title: fmt.Sprintf("HTTP/2 over TLS, %d streams per connection", streams), Connections: o.connections / streams, Exchange: c.http2Exchange(streams)},
+	} {
+		t.Unit = "request"
+		paced := t
+		t.Title += ", saturated"
+		paced.Name, paced.Title, paced.Rate = t.Name+"-paced", fmt.Sprintf("%s, %d requests/s", paced.Title, o.Rate), o.Rate
+		out = append(out, t, paced)
+	}
+	return slices.DeleteFunc(out, func(t rig.Trial) bool { return !rig.Chosen(o.workloads, t.Name) })
 }
+
+const target = "/orders/7?view=short"
 
 // space is more than a response takes.
 const space = 8 << 10
@@ -23,7 +41,7 @@ const space = 8 << 10
 func exchange() rig.Exchange {
 	want := answerBody()
 	return rig.Exchange{
-		Request: []byte("GET /orders/7?view=short HTTP/1.1\r\nHost: api.bench.test\r\nUser-Agent: bench/1\r\nAccept: application/json\r\n" +
+		Request: []byte("GET " + target + " HTTP/1.1\r\nHost: " + host + "\r\nUser-Agent: bench/1\r\nAccept: application/json\r\n" +
 			"Accept-Language: en\r\nCookie: session=0123456789abcdef\r\nX-Client: load\r\n\r\n"),
 		Space: space,
 		Judge: func(received []byte) (complete, right bool) { return judge(received, want) },

@@ -5,6 +5,7 @@ package rig
 import (
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"time"
 
@@ -31,6 +32,16 @@ type Exchange struct {
 
 	// Datagrams sends the request as one UDP datagram.
 	Datagrams bool
+
+	// TLS selects the server's TLS address. NewSession performs the handshake.
+	TLS bool
+
+	// NewSession, if set, starts a protocol on a new connection. The session then
+	// replaces Request, Space and Judge.
+	NewSession func(net.Conn) (Session, error)
+
+	// Streams is the number of concurrent requests in a session. The default is 1.
+	Streams int
 }
 
 // Tally is the result of one run.
@@ -41,7 +52,7 @@ type Tally struct {
 }
 
 // Load is a load generator with one thread and many connections, each with at
-// most one outstanding request.
+// most one outstanding request per stream.
 type Load struct {
 	Exchange
 	to    netip.AddrPort
@@ -55,12 +66,14 @@ type Load struct {
 // NewLoad opens connections. The caller closes it.
 func NewLoad(to netip.AddrPort, connections int, x Exchange) (*Load, error) {
 	l := &Load{Exchange: x, to: to, tally: &Tally{}}
-	for i := range connections {
+	streams := max(x.Streams, 1)
+	for i := range connections * streams {
 		f := &flow{place: i, fd: -1, buf: make([]byte, x.Space)}
 		l.flows = append(l.flows, f)
+		f.first = l.flows[i-i%streams]
 		l.free = append(l.free, f)
 		l.polls = append(l.polls, unix.PollFd{Fd: -1})
-		if x.Once {
+		if x.Once || f != f.first {
 			continue
 		}
 		if err := l.open(f); err != nil {
@@ -152,13 +165,16 @@ func (l *Load) drain(start time.Time) error {
 func (l *Load) post(due time.Time) error {
 	f := l.free[0]
 	l.free = l.free[1:]
-	if f.fd < 0 {
-		if err := l.open(f); err != nil {
+	if f.first.fd < 0 {
+		if err := l.open(f.first); err != nil {
 			return err
 		}
 	}
 	f.due, f.got, f.unsent = due, 0, l.Request
 	l.tally.Sent++
+	if l.NewSession != nil {
+		return l.sendOnSession(f)
+	}
 	return l.send(f)
 }
 
@@ -205,6 +221,9 @@ func (l *Load) turn(wait time.Duration) error {
 
 // take reads from one connection and counts its response when it is complete.
 func (l *Load) take(f *flow) error {
+	if l.NewSession != nil {
+		return l.receiveOnSession(f)
+	}
 	n, err := unix.Read(f.fd, f.buf[f.got:])
 	if errors.Is(err, unix.EAGAIN) {
 		return nil
@@ -222,6 +241,12 @@ func (l *Load) take(f *flow) error {
 	case !complete || l.Once:
 		return nil
 	}
+	l.count(f, right)
+	return nil
+}
+
+// count records a complete response and frees its flow.
+func (l *Load) count(f *flow, right bool) {
 	l.tally.Answered++
 	l.tally.Latency.Add(time.Since(f.due))
 	if !right {
@@ -229,7 +254,6 @@ func (l *Load) take(f *flow) error {
 	}
 	f.due = time.Time{}
 	l.free = append(l.free, f)
-	return nil
 }
 
 // reopen replaces a connection that the server has closed.
@@ -245,7 +269,7 @@ func (l *Load) reopen(f *flow) error {
 	return l.open(f)
 }
 
-// flow is one connection.
+// flow is one connection, or one stream of a session.
 type flow struct {
 	place  int // index in Load.flows
 	fd     int
@@ -253,6 +277,9 @@ type flow struct {
 	unsent []byte
 	buf    []byte
 	got    int
+
+	first   *flow // of the flows that share a connection; only that one has fd and session
+	session Session
 }
 
 func (l *Load) open(f *flow) (err error) {
@@ -264,6 +291,9 @@ func (l *Load) open(f *flow) (err error) {
 		return err
 	}
 	l.polls[f.place] = unix.PollFd{Fd: int32(f.fd), Events: unix.POLLIN}
+	if l.NewSession != nil {
+		return l.startSession(f)
+	}
 	return nil
 }
 

@@ -289,11 +289,12 @@ func (p Program) release(path string) string {
 
 // Place is where a server runs.
 type Place struct {
-	Dir  string         // its working folder, absolute
-	Addr netip.AddrPort // address on which it listens
+	Dir     string         // its working folder, absolute
+	Addr    netip.AddrPort // address on which it listens
+	TLSAddr netip.AddrPort // address on which it listens for TLS, if the benchmark uses TLS
 }
 
-// newPlace creates a folder under root and finds a free address.
+// newPlace creates a folder under root and finds two free addresses.
 func newPlace(root, name string) (Place, error) {
 	p := Place{Dir: filepath.Join(root, name)}
 	err := os.MkdirAll(p.Dir, 0o755)
@@ -301,7 +302,18 @@ func newPlace(root, name string) (Place, error) {
 		return p, err
 	}
 	p.Addr, err = FreeAddr()
+	for p.TLSAddr = p.Addr; err == nil && p.TLSAddr == p.Addr; {
+		p.TLSAddr, err = FreeAddr()
+	}
 	return p, err
+}
+
+// addrFor returns the address that an exchange connects to.
+func (p Place) addrFor(x Exchange) netip.AddrPort {
+	if x.TLS {
+		return p.TLSAddr
+	}
+	return p.Addr
 }
 
 // Write writes a file into the folder, and creates the parent folders of the

@@ -107,7 +107,7 @@ func (r *Report) row(w io.Writer, t Trial, s *Server) {
 		ratio = Ratio(r.cost(t, ours), r.cost(t, s))
 	}
 	memory := "-"
-	if r.Idle > 0 {
+	if r.Idle > 0 && t.TLS == r.Kept.TLS {
 		memory = fmt.Sprintf("%.1f", float64(r.memory[s.Name])/float64(r.Idle)*10_000/(1<<20))
 	}
 	list := r.Samples(t, s)

@@ -30,7 +30,7 @@ type Sample struct {
 
 // Try runs one trial: a short warm-up, then the measured part.
 func (s *Server) Try(t Trial, d time.Duration) (Sample, error) {
-	l, err := NewLoad(s.Addr, t.Connections, t.Exchange)
+	l, err := NewLoad(s.addrFor(t.Exchange), t.Connections, t.Exchange)
 	if err != nil {
 		return Sample{}, err
 	}
@@ -63,7 +63,7 @@ func (s *Server) Answers(within time.Duration, x Exchange) error {
 
 // askOnce makes one exchange on a new connection, which the caller closes.
 func askOnce(s *Server, x Exchange) (*Load, error) {
-	l, err := NewLoad(s.Addr, 1, x)
+	l, err := NewLoad(s.addrFor(x), 1, x)
 	if err != nil {
 		return nil, err
 	}
