@@ -123,6 +123,8 @@ type NodeGateway struct {
 type GatewayListener struct {
 	Address string   // host:port or :port
 	TLS     *KeyPair // nil for plain HTTP; an empty KeyPair selects the service's ACME certificates
+
+	AcceptProxy bool // trusted proxies send the client's address with the PROXY protocol
 }
 
 // Public returns the index of the listener that the node registers and that is probed.

@@ -191,7 +191,7 @@ type GatewaySection struct {
 	// Allowed backend addresses and DNS refresh settings for backends.
 	Backends BackendsSection `json:"backends,omitzero"`
 	// IP addresses or networks of proxies in front of this gateway. The gateway trusts
-	// their Forwarded and X-Forwarded-* headers. Default: none.
+	// their Forwarded, X-Forwarded-* and PROXY protocol headers. Default: none.
 	TrustedProxies []string `json:"trustedProxies,omitempty" rule:"items=1000"`
 	// Access log of the gateway. Default: no access log.
 	AccessLog *AccessLogSection `json:"accessLog,omitempty"`
@@ -234,6 +234,10 @@ type ListenerSection struct {
 	// names they cover, and the service's ACME certificates for other names. ACME
 	// certificates require node.secretsKeyFile. Default: false.
 	TLS bool `json:"tls,omitempty"`
+	// Whether connections to this address begin with a PROXY protocol header (version 1 or
+	// 2) that gives the client's address. The header is accepted only from
+	// gateway.trustedProxies. Without it, only the status paths are served. Default: false.
+	AcceptProxyProtocol bool `json:"acceptProxyProtocol,omitempty"`
 	// Path of the PEM file with the certificate and its chain, relative to the node file.
 	// Default: none.
 	Certificate string `json:"certificate,omitempty" rule:"env,length=4096"`

@@ -78,7 +78,10 @@ func (c *nodeCompiler) listeners(docs []ListenerSection, p *path) []GatewayListe
 		if !strings.HasSuffix(d.Address, ":0") {
 			c.r.unique(taken, d.Address, i, at.key("address"), "%s is already listed as listen[%d]", quote(d.Address))
 		}
-		out = append(out, GatewayListener{Address: d.Address, TLS: c.keyPair(d, at)})
+		if d.AcceptProxyProtocol && len(c.doc.Gateway.TrustedProxies) == 0 {
+			c.r.fail(at.key("acceptProxyProtocol"), "requires gateway.trustedProxies; list the addresses of the load balancer there")
+		}
+		out = append(out, GatewayListener{Address: d.Address, AcceptProxy: d.AcceptProxyProtocol, TLS: c.keyPair(d, at)})
 	}
 	return out
 }

@@ -14,10 +14,11 @@ import (
 
 // connCounters holds the connection counters and penalties that all listeners share.
 type connCounters struct {
-	open        atomic.Int64
-	rejected    atomic.Uint64
-	floodCloses atomic.Uint64 // connections closed for sending too many control frames
-	resetCloses atomic.Uint64 // connections closed for resetting most of their requests
+	open              atomic.Int64
+	rejected          atomic.Uint64
+	floodCloses       atomic.Uint64 // connections closed for sending too many control frames
+	resetCloses       atomic.Uint64 // connections closed for resetting most of their requests
+	proxyHeaderErrors atomic.Uint64 // connections closed for an invalid, late or untrusted PROXY protocol header
 	penalties
 }
 
@@ -35,7 +36,8 @@ type limitedListener struct {
 	samples       sampling.Sink
 	open          atomic.Int64 // open connections of this listener
 	shared        *connCounters
-	overheadLimit int64 // overhead limit of each connection's frameBudget
+	overheadLimit int64          // overhead limit of each connection's frameBudget
+	proxy         *proxyAcceptor // nil unless the listener expects the PROXY protocol
 	once          sync.Once
 	err           error
 }
@@ -46,6 +48,18 @@ func newLimitedListener(l net.Listener, o Options, shared *connCounters) *limite
 
 // Accept implements net.Listener.
 func (c *limitedListener) Accept() (net.Conn, error) {
+	if c.proxy != nil {
+		return c.proxy.accept()
+	}
+	next, err := c.acceptSocket()
+	if err != nil {
+		return nil, err
+	}
+	return next, nil
+}
+
+// acceptSocket returns the next connection that is within the limit.
+func (c *limitedListener) acceptSocket() (*conn, error) {
 	for {
 		raw, err := c.Listener.Accept()
 		if err != nil {
@@ -62,28 +76,35 @@ func (c *limitedListener) Accept() (net.Conn, error) {
 
 // Close implements net.Listener.
 func (c *limitedListener) Close() error {
-	c.once.Do(func() { c.err = c.Listener.Close() })
+	c.once.Do(func() {
+		c.err = c.Listener.Close()
+		if c.proxy != nil {
+			c.proxy.close()
+		}
+	})
 	return c.err
 }
 
 func (c *limitedListener) wrap(raw net.Conn) *conn {
 	c.open.Add(1)
 	c.shared.open.Add(1)
-	client := addrOf(raw.RemoteAddr())
-	out := &conn{
-		Conn: raw, listener: c, opened: time.Now(), client: client,
-		address: client.Addr().String(), trusted: containsAddr(c.trusted, client.Addr()),
-	}
+	out := &conn{Conn: raw, listener: c, opened: time.Now()}
+	out.setClient(addrOf(raw.RemoteAddr()))
 	if tcp, ok := raw.(*net.TCPConn); ok {
 		out.reader.socket = tcp
 		if raw, err := tcp.SyscallConn(); err == nil {
 			_ = raw.Control(limitUnsent)
 		}
 	}
-	if !out.trusted {
-		out.penalty = c.shared.remaining(client.Addr(), out.opened)
-	}
 	return out
+}
+
+// setClient sets the client's address and everything that depends on it.
+func (c *conn) setClient(client netip.AddrPort) {
+	c.client, c.address = client, client.Addr().String()
+	if c.trusted = containsAddr(c.listener.trusted, client.Addr()); !c.trusted {
+		c.penalty = c.listener.shared.remaining(client.Addr(), c.opened)
+	}
 }
 
 // nearlyFull reports whether the listener has used 90 % of its connection limit, above
@@ -96,11 +117,12 @@ type conn struct {
 	net.Conn
 	listener         *limitedListener
 	opened           time.Time
-	client           netip.AddrPort
-	address          string       // the client's IP address as text
-	trusted          bool         // the peer is a trusted proxy, so its forwarding headers are honored
-	askedToClose     atomic.Bool  // the client was asked to close the connection and go elsewhere
-	deadlineSetAt    atomic.Int64 // when Write last set the write deadline, in nanoseconds since opened
+	client           netip.AddrPort // the socket's peer, or the client in the PROXY protocol header
+	address          string         // the client's IP address as text
+	trusted          bool           // the client is a trusted proxy, so its forwarding headers are honored
+	statusOnly       bool           // the PROXY protocol header is missing, so only the status paths are served
+	askedToClose     atomic.Bool    // the client was asked to close the connection and go elsewhere
+	deadlineSetAt    atomic.Int64   // when Write last set the write deadline, in nanoseconds since opened
 	closed           atomic.Bool
 	penalty          time.Duration // delay before the first read
 	forwarded        atomic.Pointer[cachedElement]

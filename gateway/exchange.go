@@ -51,6 +51,7 @@ func (g *Gateway) steps() []step {
 	return []step{
 		(*exchange).validateTarget,
 		(*exchange).serveStatus,
+		(*exchange).requireProxyHeader,
 		(*exchange).sampleRTT,
 		(*exchange).serveBeacon,
 		(*exchange).checkMisdirected,

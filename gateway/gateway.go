@@ -78,7 +78,11 @@ func (g *Gateway) bind(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("binding gateway listener %q: %w", l.Address, err)
 		}
-		g.frontends = append(g.frontends, g.newFrontend(ctx, bound, l.TLS, false))
+		f := g.newFrontend(ctx, bound, l.TLS, false)
+		if l.AcceptProxy {
+			f.listener.proxy = newProxyAcceptor(f.listener, g.log)
+		}
+		g.frontends = append(g.frontends, f)
 	}
 	if g.opts.Relays != nil {
 		g.relayFrontend = g.newFrontend(ctx, g.opts.Relays, false, true)

@@ -69,6 +69,10 @@ type Options struct {
 type Listener struct {
 	Address string // host:port, where port 0 picks a free port
 	TLS     bool   // serve HTTPS; otherwise HTTP/1.1 and h2c with prior knowledge
+
+	// AcceptProxy requires a PROXY protocol header from one of Options.Trusted. Connections
+	// without a header can use only the status paths.
+	AcceptProxy bool
 }
 
 // Certificate names a pair of PEM files. Changes to the files are picked up within

@@ -63,7 +63,7 @@ func (x *exchange) redirectPort(requested string) int {
 	if port := x.g.opts.Redirect.Port; port != 0 {
 		return port
 	}
-	if x.conn.trusted || requested != strconv.Itoa(portOf(x.conn.listener.Addr())) {
+	if x.conn.trusted || x.conn.behindBalancer() || requested != strconv.Itoa(portOf(x.conn.listener.Addr())) {
 		return httpsPort
 	}
 	for _, f := range x.g.frontends {

@@ -61,6 +61,7 @@ const (
 	ReasonSlowBody     Reason = "slow_body"         // the client sent the request body too slowly
 	ReasonBadRequest   Reason = "bad_request"       // the target or Host is malformed, or the request is an incomplete HTTP/2 preface
 	ReasonBadBody      Reason = "bad_body"          // the framing of the body is not valid HTTP
+	ReasonProxyHeader  Reason = "proxy_header"      // the listener expects a PROXY protocol header, and the connection had none
 	ReasonExhausted    Reason = "gateway_exhausted" // this machine has run out of ports, file descriptors or buffers
 	ReasonLoop         Reason = "loop"              // the request has passed through this gateway too often
 	ReasonMisdirected  Reason = "misdirected"       // the TLS connection was opened for a name with a different certificate
@@ -77,7 +78,7 @@ func (r Reason) Status() int {
 		return http.StatusBadGateway
 	case ReasonRelayTimeout:
 		return http.StatusGatewayTimeout
-	case ReasonBadRelay, ReasonBadRequest, ReasonBadBody:
+	case ReasonBadRelay, ReasonBadRequest, ReasonBadBody, ReasonProxyHeader:
 		return http.StatusBadRequest
 	case ReasonConnect, ReasonTrace:
 		return http.StatusNotImplemented

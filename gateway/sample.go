@@ -38,15 +38,15 @@ func (x *exchange) skipReason() (reason sampling.Reason, skip bool) {
 	return sampling.Proxy, x.proxied()
 }
 
-// proxied reports whether a request comes from a trusted proxy, or has a header that
-// proxies add.
+// proxied reports whether a request comes from a trusted proxy or through the PROXY
+// protocol, or has a header that proxies add.
 func (x *exchange) proxied() bool {
 	for name := range x.in.Header {
 		if name == "Via" || name == "Cdn-Loop" || isForwardingHeader(name) || isIdentityHeader(name) {
 			return true
 		}
 	}
-	return x.conn.trusted
+	return x.conn.trusted || x.conn.behindBalancer()
 }
 
 // isHealthProbe recognizes Meridian's own health probes, and those of common load

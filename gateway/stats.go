@@ -56,6 +56,8 @@ type Counts struct {
 	ChatterClosed uint64 // connections closed for sending too many control frames
 	ResetsClosed  uint64 // HTTP/2 connections closed for resetting most of their requests
 	LogDropped    uint64 // access log lines dropped because the output could not keep up
+
+	ProxyHeaderErrors uint64 // connections closed for an invalid, late or untrusted PROXY protocol header
 }
 
 // OutcomeCounts holds the counters of one outcome.
@@ -169,7 +171,7 @@ func (g *Gateway) Counts() Counts {
 	c := Counts{
 		Outcomes: map[Outcome]OutcomeCounts{}, RelayedTo: s.relayed.snapshot(), Refused: s.refused.snapshot(),
 		LateTotal: s.late.total.Load(), Late: s.late.snapshot(),
-		Connections: s.conns.open.Load(), Rejected: s.conns.rejected.Load(),
+		Connections: s.conns.open.Load(), Rejected: s.conns.rejected.Load(), ProxyHeaderErrors: s.conns.proxyHeaderErrors.Load(),
 		Tunnels: s.tunnels.Load(), TunnelsEver: s.tunnelsOpened.Load(), Relays: g.relaying.Load(),
 		Closes: s.closes.Load(), Panics: s.panics.Load(), InFlight: g.inFlight.Load(),
 		ChatterClosed: s.conns.floodCloses.Load(), ResetsClosed: s.conns.resetCloses.Load(), RelayedStreams: s.relayedStreams.Load(),

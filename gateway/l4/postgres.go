@@ -41,7 +41,7 @@ func (c *connection) negotiatePostgres() (byte, error) {
 		if _, err := c.client.Write([]byte{reply}); err != nil {
 			return 0, &refusal{ReasonClientReset, err}
 		}
-		kind, err := c.peekByte(ReasonHandshake)
+		kind, err := c.peekByte()
 		if err != nil || reply == 'S' {
 			c.clientInfo.Postgres = reply == 'S'
 			return kind, err

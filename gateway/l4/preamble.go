@@ -14,9 +14,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/pires/go-proxyproto"
-
 	"meridian/gateway/backend"
+	"meridian/gateway/proxyheader"
 	"meridian/internal/bufpool"
 )
 
@@ -61,13 +60,13 @@ func (c *connection) readPreamble() error {
 	if err := c.client.SetDeadline(c.opened.Add(c.proxy.opts.Limits.Hello)); err != nil {
 		return &refusal{ReasonClientReset, err}
 	}
-	c.buffered = c.proxy.readers.get(c.client)
 	if l.AcceptProxy {
 		if err := c.readProxyHeader(); err != nil {
 			return err
 		}
 	}
 	if l.needsHello() {
+		c.buffered = c.proxy.readers.get(c.client)
 		if err := c.readHello(); err != nil {
 			return err
 		}
@@ -79,8 +78,8 @@ func (c *connection) readPreamble() error {
 }
 
 // peekByte waits for the next byte from the client without consuming it. If that fails,
-// the connection is refused with the reason otherwise.
-func (c *connection) peekByte(otherwise Reason) (byte, error) {
+// the connection is refused with ReasonHandshake.
+func (c *connection) peekByte() (byte, error) {
 	b, err := c.buffered.Peek(1)
 	switch {
 	case err == nil:
@@ -88,7 +87,7 @@ func (c *connection) peekByte(otherwise Reason) (byte, error) {
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
 		return 0, errPortCheck
 	}
-	return 0, &refusal{otherwise, err}
+	return 0, &refusal{ReasonHandshake, err}
 }
 
 // readProxyHeader takes the client's address from the PROXY protocol header.
@@ -96,15 +95,14 @@ func (c *connection) readProxyHeader() error {
 	if !containsAddr(c.proxy.opts.Trusted, c.clientInfo.Addr.Addr()) {
 		return &refusal{ReasonProxyHeader, fmt.Errorf("%s is not a trusted proxy", c.clientInfo.Addr.Addr())}
 	}
-	if _, err := c.peekByte(ReasonProxyHeader); err != nil {
-		return err
-	}
-	h, err := proxyproto.Read(c.buffered)
-	if err != nil {
+	h, err := proxyheader.Read(c.client)
+	switch {
+	case errors.Is(err, proxyheader.ErrNoData):
+		return errPortCheck
+	case err != nil:
 		return &refusal{ReasonProxyHeader, err}
-	}
-	if client, local, ok := h.TCPAddrs(); ok && h.Command.IsProxy() {
-		c.clientInfo = backend.Client{Addr: addrOf(client), Local: addrOf(local)}
+	case h.Client.IsValid():
+		c.clientInfo = backend.Client{Addr: h.Client, Local: h.Local}
 	}
 	return nil
 }
@@ -112,7 +110,7 @@ func (c *connection) readProxyHeader() error {
 // readHello determines the server name, and terminates TLS if the listener is
 // configured to.
 func (c *connection) readHello() error {
-	kind, err := c.peekByte(ReasonHandshake)
+	kind, err := c.peekByte()
 	if err != nil {
 		return err
 	}

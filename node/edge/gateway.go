@@ -39,7 +39,7 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 		Logger: ed.opts.Logger.With("component", "gateway"), Registerer: ed.opts.Registerer, Issued: g.Issued,
 	}
 	for _, l := range c.Listen {
-		o.Listen = append(o.Listen, gateway.Listener{Address: l.Address, TLS: l.TLS != nil})
+		o.Listen = append(o.Listen, gateway.Listener{Address: l.Address, AcceptProxy: l.AcceptProxy, TLS: l.TLS != nil})
 		if l.TLS != nil && l.TLS.Certificate != "" {
 			o.Certificates = append(o.Certificates, gateway.Certificate{CertFile: l.TLS.Certificate, KeyFile: l.TLS.Key})
 		}
