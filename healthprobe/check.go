@@ -25,6 +25,7 @@ const (
 	MinTimeout   = 100 * time.Millisecond
 
 	maxPath       = 2048 // bytes
+	maxService    = 512  // bytes
 	maxHeaderSize = 4096 // bytes of one value
 )
 
@@ -33,10 +34,12 @@ const (
 type Check struct {
 	Protocol   Protocol
 	Port       uint16
-	Path       string        // HTTP(S): absolute, with query; empty for TCP
-	Host       string        // HTTP(S) Host header, "name" or "name:port"; defaults to the target's name
-	Headers    []Header      // HTTP(S): at most 8, never Host
+	Path       string        // HTTP(S): absolute, with query; empty for other protocols
+	Host       string        // HTTP(S) and gRPC: Host header, "name" or "name:port"; defaults to the target's name
+	Headers    []Header      // HTTP(S) and gRPC: at most 8, never Host
 	Ranges     []StatusRange // HTTP(S) statuses that count as success; defaults to 200 only
+	Body       BodyMatch     // HTTP(S): conditions for the response body
+	Service    string        // gRPC: service to check; empty for the server as a whole
 	Interval   time.Duration // 1s .. 10m, between the starts of two probes
 	Timeout    time.Duration // 100ms .. Interval, for the whole probe
 	Tolerated  int           // consecutive failures tolerated before the target is down, 0 to 9
@@ -44,7 +47,7 @@ type Check struct {
 	Failback   Failback
 	HoldDown   HoldDown
 	Verify     Verify
-	ServerName string // HTTPS SNI and certificate name; defaults to the Host header, then the target's name
+	ServerName string // TLS: SNI and certificate name; defaults to the Host header, then the target's name
 	Initial    Initial
 	Gateway    bool // the target is one of our gateways: if it reports that it is disabled, it counts as up
 }
@@ -69,11 +72,21 @@ func (c Check) Validate() error {
 	if c.Port == 0 {
 		errs = append(errs, errors.New("port 0: must be between 1 and 65535"))
 	}
-	if c.Protocol == TCP {
-		return errors.Join(append(errs, c.validateTCP())...)
+	if c.Service != "" && !c.Protocol.IsGRPC() {
+		errs = append(errs, fmt.Errorf("gRPC service %.80q: requires protocol GRPC or GRPCS", c.Service))
 	}
-	return errors.Join(append(errs, c.validatePath(), c.validateNames(),
-		validateEach("custom headers", c.Headers, MaxHeaders), validateEach("status ranges", c.Ranges, MaxRanges))...)
+	if c.Body.isSet() && !c.Protocol.IsHTTP() {
+		errs = append(errs, errors.New("matching the response body requires protocol HTTP or HTTPS"))
+	}
+	switch {
+	case c.Protocol == TCP:
+		return errors.Join(append(errs, c.validateTCP())...)
+	case c.Protocol.IsGRPC():
+		errs = append(errs, c.validateGRPC())
+	default:
+		errs = append(errs, c.validatePath(), c.Body.validate(), validateEach("status ranges", c.Ranges, MaxRanges))
+	}
+	return errors.Join(append(errs, c.validateNames(), validateEach("custom headers", c.Headers, MaxHeaders))...)
 }
 
 func between(name string, got, low, high int) error {
@@ -105,6 +118,16 @@ func (c Check) validateTCP() error {
 	if c.Path != "" || c.Host != "" || len(c.Headers) > 0 || len(c.Ranges) > 0 {
 		return fmt.Errorf("a TCP check cannot have HTTP settings, but has path %q, host %q, %d headers and %d status ranges",
 			c.Path, c.Host, len(c.Headers), len(c.Ranges))
+	}
+	return nil
+}
+
+func (c Check) validateGRPC() error {
+	if c.Path != "" || len(c.Ranges) > 0 {
+		return fmt.Errorf("a gRPC check cannot have a path or status ranges, but has path %q and %d status ranges", c.Path, len(c.Ranges))
+	}
+	if len(c.Service) > maxService {
+		return fmt.Errorf("gRPC service is %d bytes long; the limit is %d", len(c.Service), maxService)
 	}
 	return nil
 }
@@ -198,21 +221,23 @@ func (c Check) fingerprint() string { return fmt.Sprintf("%+v", c) }
 // Protocol is how a target is probed.
 type Protocol uint8
 
-// The protocols of Traffic Manager's monitors.
+// The protocols of Traffic Manager's monitors, and the gRPC health checking protocol.
 const (
 	HTTP Protocol = iota
 	HTTPS
 	TCP
+	GRPC  // over HTTP/2 without TLS
+	GRPCS // over TLS
 )
 
 // ParseProtocol reads a protocol's name, in upper case as Azure has it.
 func ParseProtocol(s string) (Protocol, error) {
-	for _, p := range []Protocol{HTTP, HTTPS, TCP} {
+	for _, p := range []Protocol{HTTP, HTTPS, TCP, GRPC, GRPCS} {
 		if s == p.String() {
 			return p, nil
 		}
 	}
-	return 0, fmt.Errorf("protocol %q: must be HTTP, HTTPS or TCP", s)
+	return 0, fmt.Errorf("protocol %q: must be HTTP, HTTPS, TCP, GRPC or GRPCS", s)
 }
 
 // String returns the protocol's name.
@@ -224,10 +249,23 @@ func (p Protocol) String() string {
 		return "HTTPS"
 	case TCP:
 		return "TCP"
+	case GRPC:
+		return "GRPC"
+	case GRPCS:
+		return "GRPCS"
 	default:
 		return fmt.Sprintf("Protocol(%d)", uint8(p))
 	}
 }
+
+// IsHTTP reports whether p is HTTP or HTTPS.
+func (p Protocol) IsHTTP() bool { return p == HTTP || p == HTTPS }
+
+// IsGRPC reports whether p is GRPC or GRPCS.
+func (p Protocol) IsGRPC() bool { return p == GRPC || p == GRPCS }
+
+// UsesTLS reports whether p is HTTPS or GRPCS.
+func (p Protocol) UsesTLS() bool { return p == HTTPS || p == GRPCS }
 
 // MarshalText implements encoding.TextMarshaler.
 func (p Protocol) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
@@ -239,7 +277,7 @@ func (p Protocol) validate() error {
 
 // defaultPort is the port a Host header leaves out.
 func (p Protocol) defaultPort() uint16 {
-	if p == HTTPS {
+	if p.UsesTLS() {
 		return 443
 	}
 	return 80

@@ -24,7 +24,7 @@ func TestChecksAreChecked(t *testing.T) {
 		change func(*Check)
 		want   string // in the message: the value and the range
 	}{
-		{"protocol", func(c *Check) { c.Protocol = 9 }, `"Protocol(9)": must be HTTP, HTTPS or TCP`},
+		{"protocol", func(c *Check) { c.Protocol = 9 }, `"Protocol(9)": must be HTTP, HTTPS, TCP, GRPC or GRPCS`},
 		{"port", func(c *Check) { c.Port = 0 }, "port 0: must be between 1 and 65535"},
 		{"interval", func(c *Check) { c.Interval = 999 * time.Millisecond }, "interval 999ms: must be between 1s and 10m0s"},
 		{"interval above", func(c *Check) { c.Interval = time.Hour }, "interval 1h0m0s"},

@@ -1,6 +1,7 @@
 package healthprobe
 
 import (
+	"net/netip"
 	"slices"
 	"time"
 
@@ -51,6 +52,8 @@ type Decision struct {
 	Needed   int       // electors that have to agree
 	Up, Down int       // number of locations that voted up and down
 	Cause    Cause
+
+	DownAddresses []netip.Addr // those of Subject.Addresses that are down
 }
 
 // Cause is the reason for a Decision.

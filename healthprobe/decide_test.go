@@ -2,6 +2,7 @@ package healthprobe
 
 import (
 	"fmt"
+	"reflect"
 	"testing"
 	"time"
 
@@ -297,7 +298,7 @@ func TestDecideEqualsTwin(t *testing.T) {
 			t.Fatalf("got %+v want %v for held %v, %+v, %+v", got, want, held, e, votes)
 		}
 		shuffled := rapid.Permutation(votes).Draw(t, "shuffled")
-		if again := Decide(held, e, shuffled); again != got {
+		if again := Decide(held, e, shuffled); !reflect.DeepEqual(again, got) {
 			t.Fatalf("got %+v, in another order %+v", got, again)
 		}
 	})

@@ -34,7 +34,7 @@ type Try struct {
 	Request    []string             // request line and headers as sent
 	TLS        *tls.ConnectionState // nil if there was no handshake
 	StatusLine string
-	Headers    []string // response headers, sorted by name
+	Headers    []string // response headers and then trailers, each sorted by name
 	Body       string   // its first 512 bytes
 }
 
@@ -62,14 +62,14 @@ func (x *exchange) describe() Try {
 	try := Try{
 		Addr:   netip.AddrPortFrom(x.addr, x.target.Check.Port),
 		Reason: x.reason, Detail: x.detail, Phases: x.phases, TLS: x.tls,
-		Body: strings.ToValidUTF8(string(x.body), "\ufffd"),
+		Body: strings.ToValidUTF8(string(x.body[:min(len(x.body), maxBodyShown)]), "\ufffd"),
 	}
 	if len(x.request) > 0 {
 		try.Request = strings.Split(strings.TrimRight(string(x.request), "\r\n"), "\r\n")
 	}
 	if x.response != nil {
 		try.StatusLine = x.response.Proto + " " + x.response.Status
-		try.Headers = headerLines(x.response.Header)
+		try.Headers = append(headerLines(x.response.Header), headerLines(x.response.Trailer)...)
 	}
 	return try
 }

@@ -1,6 +1,6 @@
 // Package healthprobe probes targets and decides which of them are healthy.
 //
-// It contains the HTTP, HTTPS and TCP probers and their schedule. A Tracker turns the
+// It contains the HTTP, gRPC and TCP probers and their schedule. A Tracker turns the
 // probe results for one target into this node's view of its health (a Verdict). Each
 // probing node, called an observer, sends its view of all targets to the other nodes as
 // a Row. A Quorum combines the rows into the health status that DNS answers follow.

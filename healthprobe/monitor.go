@@ -186,6 +186,11 @@ func (m *Monitor) announce(w *watch, change Transition) {
 	m.recount(w)
 	m.metrics.health(change.Target, change.New)
 	m.metrics.changes.WithLabelValues(change.New.String()).Inc()
+	m.queueForLog(change)
+}
+
+// queueForLog passes a change to the notifier. The lock is held.
+func (m *Monitor) queueForLog(change Transition) {
 	if len(m.pending) >= 2*MaxTargets {
 		m.pending = m.pending[1:]
 	}
@@ -235,6 +240,8 @@ type watch struct {
 	observed time.Time // when the last result counted; zero if none has since the start or the last freeze
 	known    time.Time // like observed, but preserved across freezes and restarts
 	counted  census    // what it adds to Monitor.census
+
+	addresses []addressWatch // with Target.EachAddress, in ascending order
 }
 
 // SetTargets replaces the set of targets. An unchanged target keeps its state and
@@ -314,6 +321,7 @@ func (m *Monitor) adopt(t Target) {
 	if known && old.target.place() == t.place() {
 		w.tracker, w.last, w.observed, w.known = old.tracker, old.last, old.observed, old.known
 		w.tracker.Rebase(t.Check)
+		w.inheritAddresses(old)
 	} else if warm, ok := m.warm[t.ID]; ok && warm.Place == t.place() {
 		w.restore(warm, now)
 	}
@@ -384,6 +392,10 @@ func (m *Monitor) restart(w *watch) {
 	w.observed = time.Time{}
 	w.last = Result{Reason: ReasonUnchecked}
 	w.tracker.Interrupt()
+	for i := range w.addresses {
+		w.addresses[i].observed = time.Time{}
+		w.addresses[i].tracker.Interrupt()
+	}
 	m.recount(w)
 	select {
 	case w.again <- struct{}{}:

@@ -21,9 +21,12 @@ import (
 	"time"
 )
 
-// MaxAddresses is the maximum number of addresses probed for one name. The lowest
-// addresses are chosen.
-const MaxAddresses = 8
+// The maximum number of addresses that are probed for one name. The lowest addresses are
+// chosen.
+const (
+	MaxAddresses         = 8
+	MaxSeparateAddresses = 64 // with Target.EachAddress
+)
 
 // Dialer opens connections; *net.Dialer is one.
 type Dialer interface {
@@ -38,9 +41,9 @@ type ProberOptions struct {
 	Agent    string         // User-Agent; defaults to "Meridian"
 }
 
-// NetProber probes over the network. If a target's name has several addresses, up to
-// MaxAddresses of them are probed concurrently within one timeout. The target is up if
-// any of them is, because clients that receive the name try its addresses themselves.
+// NetProber probes over the network. If a target's name has several addresses, they are
+// probed concurrently within one timeout, and the target is up if any of them is. The first
+// success ends the probe, unless the target has EachAddress.
 type NetProber struct {
 	opt ProberOptions
 }
@@ -64,13 +67,25 @@ func (p *NetProber) Probe(ctx context.Context, t Target) Result {
 		res.Phases.Resolve = resolve
 	}
 	res.At = start
-	res.Phases.Total = time.Since(start)
+	if !t.EachAddress || len(tries) == 0 {
+		res.Phases.Total = time.Since(start)
+		return res
+	}
+	res.Phases.Total += res.Phases.Resolve // the wait for slower addresses is not the target's latency
+	for _, x := range tries {
+		one := x.result()
+		one.At = start
+		res.Addresses = append(res.Addresses, one)
+	}
 	return res
 }
 
 // look resolves t and probes all its addresses. If there are none, the Result gives the
 // reason. If full is set, every probe runs to completion and bodies are retained.
 func (p *NetProber) look(ctx context.Context, t Target, full bool) ([]*exchange, Result) {
+	if t.Certificate != nil && t.Certificate.PrivateKey == nil {
+		return nil, Result{Reason: ReasonNoCertificate, Detail: "the secret with the client certificate is not available on this node"}
+	}
 	ctx, cancel := context.WithTimeout(ctx, t.Check.Timeout)
 	defer cancel()
 	start := time.Now()
@@ -82,7 +97,7 @@ func (p *NetProber) look(ctx context.Context, t Target, full bool) ([]*exchange,
 		tries[i] = &exchange{target: t, addr: a, full: full}
 		wg.Go(func() {
 			p.attempt(ctx, tries[i])
-			if tries[i].reason == ReasonOK && !full {
+			if tries[i].reason == ReasonOK && !full && !t.EachAddress {
 				cancel()
 			}
 		})
@@ -118,14 +133,18 @@ func (p *NetProber) addresses(ctx context.Context, t Target) ([]netip.Addr, Reas
 	addrs := slices.Clone(found)
 	slices.SortFunc(addrs, netip.Addr.Compare)
 	addrs = slices.Compact(addrs)
+	if t.EachAddress {
+		return addrs[:min(len(addrs), MaxSeparateAddresses)], "", ""
+	}
 	return addrs[:min(len(addrs), MaxAddresses)], "", ""
 }
 
-// mostRelevant returns the exchange to report, choosing the first in a tie.
+// mostRelevant returns the exchange to report. That is the fastest success, or else the
+// first of the most informative failures.
 func mostRelevant(tries []*exchange) *exchange {
 	var best *exchange
 	for _, x := range tries {
-		if best == nil || x.reason.severity() > best.reason.severity() {
+		if best == nil || x.reason.severity() > best.reason.severity() || x.reason == ReasonOK && x.phases.Total < best.phases.Total {
 			best = x
 		}
 	}
@@ -137,7 +156,7 @@ func mostRelevant(tries []*exchange) *exchange {
 type exchange struct {
 	target Target
 	addr   netip.Addr
-	full   bool // read a body even if the status is bad, and keep its head
+	full   bool // read a body even if the status is bad, and keep it
 
 	phase     phase
 	phases    Phases
@@ -168,7 +187,7 @@ func (p *NetProber) attempt(ctx context.Context, x *exchange) {
 		p.fail(ctx, x, err)
 		return
 	}
-	x.judgeStatus()
+	x.judge()
 }
 
 // connect opens the TCP connection.
@@ -188,34 +207,52 @@ func (x *exchange) hostPort() string {
 // converse does what the protocol requires after the connection: nothing for
 // TCP.
 func (p *NetProber) converse(ctx context.Context, x *exchange, conn net.Conn) error {
-	switch x.target.Check.Protocol {
-	case TCP:
+	protocol := x.target.Check.Protocol
+	if protocol == TCP {
 		return nil
-	case HTTPS:
+	}
+	if protocol.UsesTLS() {
 		secure, err := p.secure(ctx, x, conn)
 		if err != nil {
 			return err
 		}
 		conn = secure
 	}
+	if protocol.IsGRPC() {
+		return p.callHealth(ctx, x, conn)
+	}
 	return p.roundTrip(x, conn)
 }
 
-// judgeStatus evaluates the status of a completed exchange.
-func (x *exchange) judgeStatus() {
-	x.reason = ReasonOK
-	if x.response == nil {
-		return
+// judge evaluates a completed exchange.
+func (x *exchange) judge() {
+	switch {
+	case x.response == nil:
+		x.reason = ReasonOK
+	case x.target.Check.Protocol.IsGRPC():
+		x.reason, x.detail = x.judgeHealth()
+	default:
+		x.reason, x.detail = x.judgeResponse()
 	}
-	x.detail = "status " + strconv.Itoa(x.response.StatusCode)
+	x.detail = clip(x.detail)
+}
+
+// judgeResponse evaluates the status and the body of an HTTP response.
+func (x *exchange) judgeResponse() (Reason, string) {
+	detail := "status " + strconv.Itoa(x.response.StatusCode)
 	if x.says("disabled") {
-		x.detail += ", disabled"
-	} else if !x.target.Check.accepts(x.response.StatusCode) {
-		x.reason = ReasonStatus
+		return ReasonOK, detail + ", disabled"
 	}
-	if to := x.response.Header.Get("Location"); to != "" && x.reason == ReasonStatus {
-		x.detail = clip(x.detail + ", redirect not followed: " + strconv.Quote(to))
+	if !x.target.Check.accepts(x.response.StatusCode) {
+		if to := x.response.Header.Get("Location"); to != "" {
+			detail += ", redirect not followed: " + strconv.Quote(to)
+		}
+		return ReasonStatus, detail
 	}
+	if mismatch := x.target.Check.Body.mismatch(x.body); mismatch != "" {
+		return ReasonBody, detail + ", but " + mismatch
+	}
+	return ReasonOK, detail
 }
 
 // says reports whether a Meridian gateway declared itself disabled or leaving. A
@@ -265,9 +302,17 @@ func (p *NetProber) secure(ctx context.Context, x *exchange, conn net.Conn) (net
 	x.phase = phaseTLS
 	start := time.Now()
 	defer func() { x.phases.TLS = time.Since(start) }()
+	alpn := "http/1.1"
+	if x.target.Check.Protocol.IsGRPC() {
+		alpn = "h2"
+	}
 	secure := tls.Client(conn, &tls.Config{
 		ServerName: x.target.serverName(),
-		NextProtos: []string{"http/1.1"},
+		NextProtos: []string{alpn},
+		// Unlike Certificates, this sends the certificate even if the server names other CAs.
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			return cmp.Or(x.target.Certificate, &tls.Certificate{}), nil
+		},
 		// The certificate is checked in VerifyConnection, by the check's rules.
 		InsecureSkipVerify: true, //nolint:gosec // see above
 		VerifyConnection: func(state tls.ConnectionState) error {
@@ -277,6 +322,9 @@ func (p *NetProber) secure(ctx context.Context, x *exchange, conn net.Conn) (net
 	})
 	if err := secure.HandshakeContext(ctx); err != nil {
 		return nil, err
+	}
+	if alpn == "h2" && secure.ConnectionState().NegotiatedProtocol != alpn {
+		return nil, errors.New("the server did not select HTTP/2 (ALPN h2), which gRPC requires")
 	}
 	return secure, nil
 }
@@ -317,16 +365,16 @@ func (p *NetProber) roots(t Target) *x509.CertPool {
 // Limits of what is read of a response. A longer header is a failure, a longer
 // body is cut off.
 const (
-	maxHeader    = 64 << 10 // bytes of status lines and header fields
-	maxBody      = 64 << 10 // bytes of body
-	maxInterim   = 5        // 1xx answers before the final one
-	maxBodyShown = 512      // bytes of body kept for people
-	readBuffer   = 4 << 10
+	maxHeader     = 64 << 10    // bytes of status lines and header fields
+	maxFramedBody = 8 * MaxBody // bytes of body including chunk headers
+	maxInterim    = 5           // 1xx answers before the final one
+	maxBodyShown  = 512         // bytes of body kept for people
+	readBuffer    = 4 << 10
 )
 
 var errHeadersTooLarge = errors.New("response headers exceed 64 KiB")
 
-// malformed wraps an error of a response that is not HTTP/1.x.
+// malformed wraps an error of a response that is not HTTP/1.x or gRPC.
 type malformed struct{ err error }
 
 func (m malformed) Error() string { return m.err.Error() }
@@ -401,16 +449,14 @@ func brokenAnswer(err error) error {
 	return malformed{err}
 }
 
-// readBody reads at most maxBody bytes and keeps the first of them. A longer
-// body counts as complete.
-func (x *exchange) readBody(limited *io.LimitedReader) error {
-	limited.N = maxBody
-	body := io.LimitReader(x.response.Body, maxBody)
-	head, err := io.ReadAll(io.LimitReader(body, maxBodyShown))
-	if x.full {
-		x.body = head
-	}
-	if err == nil {
+// readBody reads at most MaxBody bytes, and keeps them if they are to be matched or shown.
+// A longer body counts as complete.
+func (x *exchange) readBody(limited *io.LimitedReader) (err error) {
+	limited.N = maxFramedBody
+	body := io.LimitReader(x.response.Body, MaxBody)
+	if x.full || x.target.Check.Body.isSet() {
+		x.body, err = io.ReadAll(body)
+	} else {
 		_, err = io.Copy(io.Discard, body)
 	}
 	if err == nil || limited.N <= 0 {

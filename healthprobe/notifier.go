@@ -92,6 +92,10 @@ func (m *Monitor) logChange(c Transition) {
 	if c.New == routing.Down {
 		log = m.opt.Logger.Warn
 	}
+	if c.Addr.IsValid() {
+		log("address health changed", "target", c.Target, "address", c.Addr, "old", c.Old, "new", c.New, "reason", c.Reason, "detail", c.Detail)
+		return
+	}
 	log("target health changed", "target", c.Target, "old", c.Old, "new", c.New,
 		"reason", c.Reason, "detail", c.Detail, "first_probe", c.First, "count", c.Count)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -35,6 +36,9 @@ type Subject struct {
 	Own      routing.LocationName // its location if it is one of our gateways; else empty
 	Interval time.Duration
 	Initial  Initial // status before any decision has been made
+	Extended bool    // Target.Extended; only votes with Entry.Extended count
+
+	Addresses []netip.Addr // addresses that are decided about separately; see Target.EachAddress
 }
 
 // Quorum holds the received rows and the decided health statuses. It is pure: it takes
@@ -130,7 +134,7 @@ func (q *Quorum) Decide(now time.Time, locations []routing.LocationName, referen
 	held := make(map[TargetID]routing.Health, len(subjects))
 	times := make(map[TargetID]targetTimes, len(subjects))
 	votes := make([]Vote, 0, len(observers))
-	for _, s := range subjects {
+	decide := func(s Subject) Decision {
 		electorate.Own, electorate.Fresh = s.Own, FreshFor(s.Interval)
 		var adopted routing.Health
 		changed := q.times[s.Target].changed
@@ -153,6 +157,15 @@ func (q *Quorum) Decide(now time.Time, locations []routing.LocationName, referen
 		case routing.Down, routing.Failing:
 		}
 		held[s.Target] = decision.Health
+		return decision
+	}
+	for _, s := range subjects {
+		decision := decide(s)
+		for i, address := range s.addressSubjects() {
+			if d := decide(address); d.Health == routing.Down || d.Failing {
+				decision.DownAddresses = append(decision.DownAddresses, s.Addresses[i])
+			}
+		}
 		decisions = append(decisions, decision)
 	}
 	q.held, q.times = held, times
@@ -235,7 +248,7 @@ func votesOn(votes []Vote, now time.Time, observers []received, s Subject, chang
 	for i := range observers {
 		h := &observers[i]
 		b := Vote{Location: h.row.Location, Abstains: h.row.Abstains, RowAge: now.Sub(h.at), Age: -1}
-		if e, ok := h.row.Entry(s.Target); ok {
+		if e, ok := h.row.Entry(s.Target); ok && (e.Extended || !s.Extended) {
 			b.Health, b.Holding, b.Anchored = e.Health, e.Holding, e.anchored(h.row.Anchor)
 			b.Abstains = b.Abstains || h.predatesReconnect(&e, s.Interval)
 			if b.RowAge < rowGrace && h.at.Sub(changed) >= spreadTime {

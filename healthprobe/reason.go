@@ -31,15 +31,18 @@ const ReasonReleased Reason = "released"
 const (
 	ReasonRefused             Reason = "refused"
 	ReasonReset               Reason = "reset"
-	ReasonClosed              Reason = "closed" // connection ended before an answer was complete
-	ReasonStatus              Reason = "status" // Result.Status has the number
+	ReasonClosed              Reason = "closed"      // connection ended before an answer was complete
+	ReasonStatus              Reason = "status"      // Result.Status has the number
+	ReasonBody                Reason = "body"        // the response body does not meet Check.Body
+	ReasonNotServing          Reason = "not_serving" // the gRPC health service reports a status other than SERVING
+	ReasonGRPCStatus          Reason = "grpc_status" // the call to the gRPC health service failed
 	ReasonTLSExpired          Reason = "tls_expired"
 	ReasonTLSNotYetValid      Reason = "tls_not_yet_valid"
 	ReasonTLSNameMismatch     Reason = "tls_name_mismatch"
 	ReasonTLSUnknownAuthority Reason = "tls_unknown_authority"
 	ReasonTLSAlert            Reason = "tls_alert"
 	ReasonTLSFailed           Reason = "tls_failed"        // handshake failed otherwise
-	ReasonProtocol            Reason = "protocol"          // not TLS, or not HTTP/1.x
+	ReasonProtocol            Reason = "protocol"          // not TLS, HTTP/1.x or gRPC, whichever was expected
 	ReasonHeadersTooLarge     Reason = "headers_too_large" // more than 64 KiB of header
 	ReasonTimeoutTLS          Reason = "timeout_tls"       // connected: the kernel of the target answered
 	ReasonTimeoutHeaders      Reason = "timeout_headers"
@@ -67,8 +70,9 @@ const (
 	ReasonTimeoutResolve Reason = "timeout_resolve"
 	ReasonDNSFailure     Reason = "dns_failure"
 	ReasonNoAddress      Reason = "no_address"
-	ReasonNoRoute        Reason = "no_route" // this machine has no route to that family or network
-	ReasonLocal          Reason = "local"    // this machine is out of descriptors, ports or memory
+	ReasonNoRoute        Reason = "no_route"       // this machine has no route to that family or network
+	ReasonLocal          Reason = "local"          // this machine is out of descriptors, ports or memory
+	ReasonNoCertificate  Reason = "no_certificate" // the client certificate is not available on this node
 	ReasonCanceled       Reason = "canceled"
 	ReasonPanic          Reason = "panic" // a defect of this program
 )
@@ -78,7 +82,7 @@ const (
 func (r Reason) Unknown() bool {
 	switch r {
 	case ReasonTimeoutResolve, ReasonDNSFailure, ReasonNoAddress, ReasonNoRoute, ReasonLocal,
-		ReasonCanceled, ReasonPanic, ReasonUnchecked, "":
+		ReasonNoCertificate, ReasonCanceled, ReasonPanic, ReasonUnchecked, "":
 		return true
 	}
 	return false

@@ -30,6 +30,7 @@ type Entry struct {
 	Target   TargetID
 	Health   routing.Health // what the observer's probes find: its vote
 	Holding  bool           // Health is up, but the observer delays the return: rise, hold-down or manual failback
+	Extended bool           // the observer probes with settings for which Target.Extended is true
 	Held     routing.Health // the quorum's verdict at the observer; a joining node adopts it
 	Since    time.Time      // of Health
 	Reason   Reason
@@ -106,6 +107,10 @@ const (
 	// An entry with flagHolding is encoded as down, so that older nodes, which
 	// ignore the flag, also keep the target out of their answers.
 	flagHolding = 1 << 5
+	// flagAddress marks the entry of one address of a target. Older nodes drop the entry,
+	// because they do not know its hash.
+	flagAddress  = 1 << 6
+	flagExtended = 1 << 7
 )
 
 // TargetHash is the hash that stands for a target in an encoded row.
@@ -176,7 +181,16 @@ func (r Row) encodeEntry(e *Entry, reasons []Reason) []byte {
 		health, flags = routing.Down, flags|flagHolding
 	}
 	flags |= byte(health) & 3
-	b := binary.BigEndian.AppendUint64(make([]byte, 0, maxEntry), TargetHash(e.Target))
+	if e.Extended {
+		flags |= flagExtended
+	}
+	hash, isAddress := addressHash(e.Target)
+	if isAddress {
+		flags |= flagAddress
+	} else {
+		hash = TargetHash(e.Target)
+	}
+	b := binary.BigEndian.AppendUint64(make([]byte, 0, maxEntry), hash)
 	b = append(b, flags, byte(max(0, slices.Index(reasons, e.Reason))))
 	b = appendAgo(b, r.At, e.Since)
 	b = appendAgo(b, r.At, e.First)
@@ -217,6 +231,8 @@ func DecodeRow(data []byte, targets func(hash uint64) (TargetID, bool)) (Row, er
 		hash, e := d.entry(r.At, reasons)
 		if id, known := targets(hash); known {
 			e.Target = id
+		}
+		if e.Target != "" {
 			r.Entries = append(r.Entries, e)
 		}
 	}
@@ -287,6 +303,10 @@ func (d *rowDecoder) entry(at time.Time, reasons []Reason) (hash uint64, e Entry
 	hash = binary.BigEndian.Uint64(d.take(8))
 	flags, reason := d.octet(), int(d.octet())
 	e.Health, e.Held, e.Answered = routing.Health(flags&3), routing.Health(flags>>2&3), flags&flagAnswered != 0
+	e.Extended = flags&flagExtended != 0
+	if flags&flagAddress != 0 {
+		e.Target = addressIDOf(hash)
+	}
 	if flags&flagHolding != 0 {
 		e.Health, e.Holding = routing.Up, true
 	}

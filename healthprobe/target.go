@@ -2,9 +2,11 @@ package healthprobe
 
 import (
 	"cmp"
+	"crypto/tls"
 	"fmt"
 	"net"
 	"net/netip"
+	"reflect"
 	"strings"
 )
 
@@ -26,7 +28,14 @@ type Target struct {
 	Check Check
 	Host  string     // name of the target: Host header, SNI, and what is looked up when Addr is not set
 	Addr  netip.Addr // where to connect; the zero Addr has Host looked up before each probe
-	Roots string     // HTTPS: PEM of authorities that are trusted beside the prober's; empty: none
+	Roots string     // TLS: PEM of authorities that are trusted in addition to the prober's
+
+	// Certificate is the client certificate for TLS probes, or nil. It has no private key
+	// if the key is not available on this node, and probes are then inconclusive.
+	Certificate *tls.Certificate
+	// EachAddress gives each address of Host its own health status. It is set where
+	// Meridian, rather than the client, chooses among the addresses.
+	EachAddress bool
 }
 
 // Validate reports the first thing wrong with t.
@@ -47,7 +56,22 @@ func (t Target) Validate() error {
 
 // same reports whether o is probed and judged exactly as t is.
 func (t Target) same(o Target) bool {
-	return t.ID == o.ID && t.place() == o.place() && t.Roots == o.Roots && t.Check.fingerprint() == o.Check.fingerprint()
+	return t.ID == o.ID && t.place() == o.place() && t.Roots == o.Roots && t.Check.fingerprint() == o.Check.fingerprint() &&
+		t.EachAddress == o.EachAddress && reflect.DeepEqual(t.certificateChain(), o.certificateChain())
+}
+
+func (t Target) certificateChain() [][]byte {
+	if t.Certificate == nil {
+		return nil
+	}
+	return t.Certificate.Certificate
+}
+
+// Extended reports whether t uses settings that older releases do not know. Their nodes
+// refuse such a plan and keep probing the target as their previous plan says, so their
+// votes must not count.
+func (t Target) Extended() bool {
+	return t.Check.Protocol.IsGRPC() || t.Check.Body.isSet() || t.Roots != "" || t.Certificate != nil
 }
 
 // place identifies the network destination that a health status belongs to.

@@ -1,6 +1,7 @@
 package healthprobe
 
 import (
+	"net/netip"
 	"time"
 
 	"meridian/routing"
@@ -238,6 +239,7 @@ func (t *Tracker) Interrupt() { t.streak = streak{} }
 // Transition is a change of health status.
 type Transition struct {
 	Target   TargetID
+	Addr     netip.Addr // valid if the change concerns only one address of the target
 	Old, New routing.Health
 	Reason   Reason    // of the probe that decided; released after an operator's Release
 	Detail   string    // the details

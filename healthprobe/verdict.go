@@ -21,6 +21,8 @@ type Verdict struct {
 	Last     Result    // the last conclusive probe; reason unchecked before
 	Trouble  Result    // the last probe, if inconclusive (Reason.Unknown); else zero
 	Observed time.Time // when it counted; zero: not since start or thaw
+
+	Addresses []AddressVerdict // with Target.EachAddress, in ascending order
 }
 
 // Verdicts returns all verdicts, sorted by target.
@@ -33,6 +35,7 @@ func (m *Monitor) Verdicts() []Verdict {
 		all = append(all, Verdict{
 			Target: w.target.ID, Health: t.health, Since: t.since, Reason: t.reason, First: t.down,
 			Waiting: t.Waiting(), Holding: t.holding, Level: t.level, Last: w.last, Trouble: w.trouble, Observed: w.observed,
+			Addresses: w.addressVerdicts(),
 		})
 	}
 	slices.SortFunc(all, func(a, b Verdict) int { return cmp.Compare(a.Target, b.Target) })
@@ -55,27 +58,32 @@ func (m *Monitor) row(now time.Time) Row {
 		Entries: make([]Entry, 0, len(m.watches)),
 	}
 	for _, w := range m.watches {
-		r.Entries = append(r.Entries, w.entry(now))
+		e := w.tracker.entry(w.observed, now)
+		e.Extended = w.target.Extended()
+		r.Entries = append(r.Entries, e)
+	}
+	for _, w := range m.watches {
+		r.Entries = w.appendAddressEntries(r.Entries, now)
 	}
 	slices.SortFunc(r.Entries, func(a, b Entry) int { return cmp.Compare(a.Target, b.Target) })
 	return r
 }
 
-// entry is w's entry in the row. A verdict from before this start is in Held
-// too, so that a node without others adopts its own.
-func (w *watch) entry(now time.Time) Entry {
-	t := &w.tracker
+// entry is t's entry in the row, given the time at which its last result counted. A
+// verdict from before this start is in Held too, so that a node without others adopts its
+// own.
+func (t *Tracker) entry(observed, now time.Time) Entry {
 	e := Entry{
-		Target: w.target.ID, Health: t.health, Since: t.since, Reason: t.reason,
+		Target: t.id, Health: t.health, Since: t.since, Reason: t.reason,
 		Answered: t.answered, First: t.down, Age: -1,
 	}
 	if t.holding {
 		e.Health, e.Reason, e.Holding = routing.Up, ReasonOK, true
 	}
-	if w.observed.IsZero() {
+	if observed.IsZero() {
 		e.Held = t.health
 	} else {
-		e.Age = now.Sub(w.observed)
+		e.Age = now.Sub(observed)
 	}
 	return e
 }

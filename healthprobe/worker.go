@@ -150,6 +150,7 @@ func (m *Monitor) settle(w *watch, r Result, epoch uint64, anchor Anchor) {
 		// interval.
 		w.tracker.Excuse(r)
 	}
+	m.observeAddresses(w, r.Addresses, now)
 	holding := w.tracker.holding
 	change, changed := w.tracker.Observe(now, r)
 	if !w.tracker.storedUp { // a tolerated failure must not turn a stored status into a vote
