@@ -1,0 +1,66 @@
+package front
+
+import (
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// lingerTime is how long a connection with unread data stays half-open after its last
+// response. Closing it earlier would send a reset, which can make the client discard
+// that response.
+const lingerTime = 500 * time.Millisecond
+
+// exchange holds one request and its response in a single allocation. It is not reused,
+// because a handler's goroutines may outlive the handler.
+type exchange struct {
+	conn *conn
+	req  http.Request
+	url  url.URL
+	ctx  requestContext
+	body requestBody
+	res  response
+}
+
+// serve runs the handler, and reports whether the connection can be used for another
+// request.
+func (x *exchange) serve() bool {
+	c := x.conn
+	x.ctx.conn, x.res.x = c, x
+	x.req.Body, x.req.RemoteAddr, x.req.TLS = http.NoBody, c.remoteAddr, c.tls
+	if x.req.ContentLength > 0 {
+		x.body.setup(x)
+		x.req.Body = &x.body
+	}
+	x.req = *x.req.WithContext(&x.ctx)
+	x.res.head, x.res.closeConn = x.req.Method == http.MethodHead, x.req.Close
+	c.current.Store(x)
+	defer c.current.Store(nil)
+	if c.state.Load() == stateClosed {
+		return false
+	}
+	completed := x.runHandler()
+	x.ctx.cancel()
+	if !completed {
+		x.res.abandon()
+		_ = c.accepted.SetReadDeadline(longAgo())
+		x.body.detach()
+		x.ctx.stopWatching()
+		return false
+	}
+	reusable := x.res.finish()
+	x.ctx.stopWatching()
+	reusable = x.body.discard() && reusable
+	if x.body.tooLarge() {
+		_ = closeWrite(c.nc)
+		time.Sleep(lingerTime)
+	}
+	return reusable
+}
+
+// runHandler reports whether the handler has returned without a panic.
+func (x *exchange) runHandler() (completed bool) {
+	defer func() { x.conn.recovered(recover()) }()
+	x.conn.server.config.Handler.ServeHTTP(&x.res, &x.req)
+	return true
+}

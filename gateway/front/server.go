@@ -1,0 +1,198 @@
+package front
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"meridian/internal/bufpool"
+	"meridian/internal/network/epoll"
+)
+
+// Server serves the connections of one listener.
+type Server struct {
+	config *http.Server
+	fresh  *fallback // for connections on which no request has been served
+	used   *fallback // for the others, which must not switch to HTTP/2
+
+	poller   *epoll.Poller // nil if connections cannot be parked
+	warm     atomic.Int32  // number of warm connections
+	draining atomic.Bool
+	buffers  bufpool.Pool[readBuffer]
+	outputs  bufpool.Pool[output]
+
+	mu       sync.Mutex
+	conns    map[uint64]*conn // by ID; excludes those that were handed to net/http
+	lastID   uint64
+	listener net.Listener
+	emptied  chan struct{} // closed when conns becomes empty while draining
+}
+
+// New returns a Server that behaves like config, and uses config for the connections
+// that it does not serve itself.
+//
+// config must have a Handler, a ReadHeaderTimeout, an IdleTimeout, MaxHeaderBytes, an
+// ErrorLog, a BaseContext and a ConnContext. The connection that ConnContext receives
+// may be wrapped in types with a NetConn method. If TLSConfig is set, connections use
+// TLS. ReadTimeout, WriteTimeout and ConnState are not supported.
+func New(config *http.Server) *Server {
+	http1 := &http.Server{
+		Handler: config.Handler, Protocols: new(http.Protocols),
+		ReadHeaderTimeout: config.ReadHeaderTimeout, IdleTimeout: config.IdleTimeout, MaxHeaderBytes: config.MaxHeaderBytes,
+		ErrorLog: config.ErrorLog, BaseContext: config.BaseContext, ConnContext: config.ConnContext,
+	}
+	http1.Protocols.SetHTTP1(true)
+	return &Server{config: config, fresh: newFallback(config), used: newFallback(http1), conns: map[uint64]*conn{}, emptied: make(chan struct{})}
+}
+
+// Serve accepts connections until l is closed or fails, and passes the error to failed
+// unless the server is shutting down. It continues to serve the open connections, and
+// returns once Shutdown or Close has ended them.
+func (s *Server) Serve(l net.Listener, failed func(error)) {
+	if !s.begin(l) {
+		return
+	}
+	base, tlsConfig := context.WithoutCancel(s.config.BaseContext(l)), s.config.TLSConfig.Clone()
+	var running sync.WaitGroup
+	running.Go(func() { s.fresh.serve(l.Addr()) })
+	running.Go(func() { s.used.serve(l.Addr()) })
+	if poller, err := epoll.New(); err == nil {
+		s.poller = poller
+		running.Go(func() { poller.Run(s.wake) })
+	}
+	for {
+		nc, err := s.accept(l)
+		if err != nil {
+			if !s.draining.Load() {
+				failed(err)
+			}
+			break
+		}
+		c := &conn{server: s, nc: nc, accepted: nc, opened: time.Now()}
+		if s.add(c) {
+			go c.start(base, tlsConfig)
+		}
+	}
+	<-s.emptied
+	if s.poller != nil {
+		s.poller.Close()
+	}
+	running.Wait()
+}
+
+// begin records the listener, and reports whether the server may still use it.
+func (s *Server) begin(l net.Listener) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.listener = l
+	return !s.draining.Load()
+}
+
+// accept returns the next connection. It retries after temporary errors, such as a
+// shortage of file descriptors.
+func (s *Server) accept(l net.Listener) (net.Conn, error) {
+	for delay := 5 * time.Millisecond; ; delay = min(2*delay, time.Second) {
+		nc, err := l.Accept()
+		var temporary interface{ Temporary() bool }
+		if err == nil || !errors.As(err, &temporary) || !temporary.Temporary() || s.draining.Load() {
+			return nc, err
+		}
+		s.config.ErrorLog.Printf("accepting a connection: %v; retrying in %v", err, delay)
+		time.Sleep(delay)
+	}
+}
+
+// add registers a new connection. If the server is draining, it closes the connection
+// and returns false.
+func (s *Server) add(c *conn) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.draining.Load() {
+		_ = c.nc.Close()
+		return false
+	}
+	s.lastID++
+	c.id = s.lastID
+	s.conns[c.id] = c
+	return true
+}
+
+func (s *Server) remove(c *conn) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.conns, c.id)
+	if len(s.conns) == 0 && s.draining.Load() {
+		close(s.emptied)
+	}
+}
+
+// wake resumes the parked connection with the given ID.
+func (s *Server) wake(id uint64) {
+	s.mu.Lock()
+	c := s.conns[id]
+	s.mu.Unlock()
+	if c != nil {
+		c.wake()
+	}
+}
+
+// drain stops accepting connections, and returns the open ones.
+func (s *Server) drain() []*conn {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.draining.Swap(true) {
+		if s.listener != nil {
+			_ = s.listener.Close()
+		}
+		if len(s.conns) == 0 {
+			close(s.emptied)
+		}
+	}
+	open := make([]*conn, 0, len(s.conns))
+	for _, c := range s.conns {
+		open = append(open, c)
+	}
+	return open
+}
+
+// Shutdown closes the listener and the idle connections, and waits until the others
+// have finished their requests or ctx is done.
+func (s *Server) Shutdown(ctx context.Context) error {
+	var group errgroup.Group
+	group.Go(func() error { return s.fresh.server.Shutdown(ctx) })
+	group.Go(func() error { return s.used.server.Shutdown(ctx) })
+	group.Go(func() error {
+		ticker := time.NewTicker(50 * time.Millisecond)
+		defer ticker.Stop()
+		for {
+			busy := false
+			for _, c := range s.drain() {
+				busy = !c.closeIfIdle() || busy
+			}
+			if !busy {
+				return nil
+			}
+			select {
+			case <-s.emptied:
+			case <-ticker.C:
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+		}
+	})
+	return group.Wait()
+}
+
+// Close closes the listener and all connections, and cancels their requests.
+func (s *Server) Close() error {
+	for _, c := range s.drain() {
+		c.abort()
+	}
+	return errors.Join(s.fresh.server.Close(), s.used.server.Close())
+}

@@ -1,0 +1,287 @@
+package front
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+)
+
+// startTLS runs a Server with TLS, and returns a configuration for its clients.
+func startTLS(t *testing.T, config *http.Server) (s *Server, address string, trust *tls.Config) {
+	t.Helper()
+	donor := httptest.NewTLSServer(nil)
+	defer donor.Close()
+	config.TLSConfig = &tls.Config{Certificates: donor.TLS.Certificates, NextProtos: []string{"h2", "http/1.1"}}
+	s, address = start(t, config)
+	return s, address, &tls.Config{RootCAs: donor.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs, ServerName: "example.com"}
+}
+
+// plainAndTLS runs a test twice. connect opens a connection to the server.
+func plainAndTLS(t *testing.T, config func() *http.Server, test func(t *testing.T, s *Server, connect func() *client)) {
+	t.Helper()
+	t.Run("plain", func(t *testing.T) {
+		s, address := start(t, config())
+		test(t, s, func() *client { return dial(t, address) })
+	})
+	t.Run("TLS", func(t *testing.T) {
+		s, address, trust := startTLS(t, config())
+		test(t, s, func() *client { return newClient(t, tls.Client(dial(t, address).Conn, trust)) })
+	})
+}
+
+func echo(w http.ResponseWriter, r *http.Request) { _, _ = io.Copy(w, r.Body) }
+
+func (s *Server) parkedConns() (n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, c := range s.conns {
+		c.mu.Lock()
+		if c.parked != nil && c.in == nil {
+			n++
+		}
+		c.mu.Unlock()
+	}
+	return n
+}
+
+func TestWhichServer(t *testing.T) {
+	t.Parallel()
+	_, address := start(t, configFor(tellServer))
+	for request, want := range map[string]string{
+		get: "front",
+		"POST /a%20b?c HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\nConnection: close\r\n\r\na": "front",
+		"GET / HTTP/1.1\r\nHost: x\r\nCookie: " + strings.Repeat("a", 10<<10) + "\r\n\r\n":     "front",
+		"GET / HTTP/1.1\r\nHost: x\r\nCookie: " + strings.Repeat("a", 20<<10) + "\r\n\r\n":     "net/http",
+		"GET / HTTP/1.0\r\n\r\n": "net/http",
+		"GET / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n": "net/http",
+		"POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n":      "net/http",
+		"POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\nContent-Length: 1\r\n\r\na":  "net/http",
+	} {
+		c := dial(t, address)
+		c.send(get + request)
+		c.expect("front")
+		c.expect(want)
+	}
+}
+
+func TestTLS(t *testing.T) {
+	t.Parallel()
+	_, address, trust := startTLS(t, configFor(tellServer))
+	c := newClient(t, tls.Client(dial(t, address).Conn, trust))
+	c.send(get + "GET / HTTP/1.0\r\n\r\n")
+	c.expect("front example.com")
+	c.expect("net/http example.com")
+
+	transport := &http.Transport{TLSClientConfig: trust, ForceAttemptHTTP2: true}
+	defer transport.CloseIdleConnections()
+	res, err := (&http.Client{Transport: transport}).Get("https://" + address)
+	if err != nil || res.ProtoMajor != 2 {
+		t.Fatalf("got %+v, %v, want HTTP/2", res, err)
+	}
+	res.Body.Close()
+
+	c = dial(t, address)
+	c.send(get)
+	c.expect("Client sent an HTTP request to an HTTPS server.\n")
+}
+
+// TestParking checks that idle connections give up their buffers and goroutines, and
+// that they still serve requests, notice a disconnect and close on Shutdown.
+func TestParking(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS != "linux" {
+		t.Skip("connections are parked only on Linux")
+	}
+	plainAndTLS(t, func() *http.Server { return configFor(echo) }, func(t *testing.T, s *Server, connect func() *client) {
+		clients := []*client{connect(), connect(), connect()}
+		for round := range 3 {
+			for _, c := range clients {
+				c.send(fmt.Sprintf("PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n\r\n%d", round))
+				c.expect(fmt.Sprint(round))
+			}
+			eventually(t, "all connections are parked", func() bool { return s.parkedConns() == len(clients) })
+			s.warm.Store(maxWarm) // from now on, connections are parked without waiting
+		}
+		clients[0].Close()
+		eventually(t, "the closed connection is gone", func() bool { return s.parkedConns() == 2 })
+		if err := s.Shutdown(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		clients[1].expectClosed()
+		clients[2].expectClosed()
+	})
+}
+
+func TestTimeouts(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		idle, header time.Duration
+		input        string
+	}{
+		"idle and warm":   {50 * time.Millisecond, time.Minute, ""},
+		"idle and parked": {warmTime + 100*time.Millisecond, time.Minute, ""},
+		"ordinary head":   {time.Minute, 2 * time.Second, "GET / HTTP/1.1\r\n"},
+		"unusual head":    {time.Minute, 2 * time.Second, "GET / HTTP/1.0\r\n"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			config := configFor(tellServer)
+			config.IdleTimeout, config.ReadHeaderTimeout = c.idle, c.header
+			_, address := start(t, config)
+			client := dial(t, address)
+			client.send(get + c.input)
+			client.expect("front")
+			client.expectClosed()
+		})
+	}
+}
+
+// deadlineRecorder is a connection that remembers its read deadline.
+type deadlineRecorder struct {
+	net.Conn
+	deadline time.Time
+}
+
+func (d *deadlineRecorder) SetReadDeadline(t time.Time) error {
+	d.deadline = t
+	return nil
+}
+
+func TestHandOverKeepsHeadDeadline(t *testing.T) {
+	t.Parallel()
+	original, later := time.Unix(100, 0), time.Unix(200, 0)
+	inner := &deadlineRecorder{}
+	c := &replayConn{Conn: inner, headDeadline: original}
+	for _, want := range []time.Time{original, later} {
+		if _ = c.SetReadDeadline(later); !inner.deadline.Equal(want) {
+			t.Errorf("got deadline %v, want %v", inner.deadline, want)
+		}
+	}
+}
+
+func TestDisconnectCancelsRequest(t *testing.T) {
+	t.Parallel()
+	waiting, ended := make(chan struct{}), make(chan error)
+	handler := func(_ http.ResponseWriter, r *http.Request) {
+		child, cancel := context.WithCancel(r.Context())
+		defer cancel()
+		_, _ = io.Copy(io.Discard, r.Body)
+		waiting <- struct{}{}
+		<-child.Done()
+		ended <- context.Cause(r.Context())
+	}
+	plainAndTLS(t, func() *http.Server { return configFor(handler) }, func(t *testing.T, s *Server, connect func() *client) {
+		for _, request := range []string{get, "PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n\r\na", "server"} {
+			c := connect()
+			end := c.Close
+			if request == "server" {
+				request, end = get, s.Close
+			}
+			c.send(request)
+			<-waiting
+			_ = end()
+			if err := <-ended; !errors.Is(err, context.Canceled) {
+				t.Errorf("got %v, want the request to be cancelled", err)
+			}
+		}
+	})
+}
+
+// TestWatchKeepsNextRequest checks that the byte that the background read takes from a
+// pipelined request is not lost.
+func TestWatchKeepsNextRequest(t *testing.T) {
+	t.Parallel()
+	contexts, proceed := make(chan *requestContext), make(chan struct{})
+	handler := func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/wait" {
+			r.Context().Done()
+			contexts <- r.Context().(*requestContext)
+			<-proceed
+		}
+		fmt.Fprint(w, r.Method, r.URL.Path, r.Context().Err())
+	}
+	plainAndTLS(t, func() *http.Server { return configFor(handler) }, func(t *testing.T, _ *Server, connect func() *client) {
+		c := connect()
+		for _, early := range []int{0, 5} { // bytes of the next request that arrive with the first
+			c.send("GET /wait HTTP/1.1\r\nHost: x\r\n\r\n" + get[:early])
+			ctx := <-contexts
+			c.send(get[early:])
+			var stopped chan struct{}
+			eventually(t, "the connection is watched", func() bool {
+				ctx.mu.Lock()
+				defer ctx.mu.Unlock()
+				stopped = ctx.waiters.Load().stopped
+				return stopped != nil
+			})
+			<-stopped
+			proceed <- struct{}{}
+			c.expect("GET/wait<nil>")
+			c.expect("GET/<nil>")
+		}
+	})
+}
+
+func TestUnreadBody(t *testing.T) {
+	t.Parallel()
+	_, address := start(t, configFor(tellServer))
+	c := dial(t, address)
+	c.send(fmt.Sprintf("PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n", 1000*len(get)))
+	c.expect("front")
+	c.send(strings.Repeat(get, 1000) + "GET / HTTP/1.0\r\n\r\n")
+	c.expect("net/http")
+
+	c = dial(t, address)
+	c.send(fmt.Sprintf("PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n%s", maxDiscard+1, get))
+	if res := c.expect("front"); !res.Close {
+		t.Error("the response does not announce that the connection is closed")
+	}
+	c.expectClosed()
+}
+
+func TestPanicClosesConnection(t *testing.T) {
+	t.Parallel()
+	_, address := start(t, configFor(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, "partial")
+		_ = http.NewResponseController(w).Flush()
+		panic(http.ErrAbortHandler)
+	}))
+	c := dial(t, address)
+	c.send(get + get)
+	if got, err := io.ReadAll(c); !strings.HasSuffix(string(got), "\r\n\r\n7\r\npartial\r\n") || err != nil {
+		t.Errorf("got %q, %v, want a response without its last chunk", got, err)
+	}
+}
+
+func TestShutdownWaitsForRequests(t *testing.T) {
+	t.Parallel()
+	waiting, proceed := make(chan struct{}), make(chan struct{})
+	s, address := start(t, configFor(func(w http.ResponseWriter, r *http.Request) {
+		waiting <- struct{}{}
+		<-proceed
+		tellServer(w, r)
+	}))
+	c := dial(t, address)
+	c.send(get)
+	<-waiting
+	expired, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := s.Shutdown(expired); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v while a request is running, want the context's error", err)
+	}
+	close(proceed)
+	if res := c.expect("front"); !res.Close {
+		t.Error("the response does not announce that the connection is closed")
+	}
+	if err := s.Shutdown(t.Context()); err != nil {
+		t.Error(err)
+	}
+}

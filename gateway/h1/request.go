@@ -1,0 +1,169 @@
+package h1
+
+import (
+	"errors"
+	"net/http"
+	"net/textproto"
+	"net/url"
+	"strconv"
+	"strings"
+)
+
+// The errors of ParseRequest.
+var (
+	ErrIncomplete = errors.New("the request head is incomplete")
+	ErrUnusual    = errors.New("the request is not an ordinary HTTP/1.1 request")
+)
+
+// spareHeaders is the room that a request's header map has for the headers that a proxy
+// adds.
+const spareHeaders = 7
+
+// ParseRequest parses the head at the start of b into r and u, and returns its length.
+// It sets the same fields as net/http's server would, except for Body.
+//
+// It accepts only ordinary requests: HTTP/1.1 with a common method, a target in origin
+// form, one Host, and either no body or a Content-Length. For everything else, whether
+// it is valid or not, it returns ErrUnusual, and the caller must use a complete parser.
+// It returns ErrIncomplete if the head has not ended and its lines so far are ordinary.
+func ParseRequest(b []byte, r *http.Request, u *url.URL) (int, error) {
+	var s headScanner
+	n, err := s.findEnd(b)
+	switch {
+	case err != nil || n > 0 && s.lines == 0:
+		return 0, ErrUnusual
+	case s.lines == 0:
+		return 0, ErrIncomplete
+	}
+	line, rest, _ := strings.Cut(string(b[:s.line]), "\r\n")
+	hosts, ok := parseRequestHeaders(rest, s.lines-1, r)
+	switch {
+	case !ok || !parseRequestLine(line, r, u):
+		return 0, ErrUnusual
+	case n == 0:
+		return 0, ErrIncomplete
+	case hosts != 1 || r.Host == "" || strings.ContainsFunc(r.Host, invalidHostRune):
+		return 0, ErrUnusual
+	}
+	return n, nil
+}
+
+func parseRequestLine(line string, r *http.Request, u *url.URL) bool {
+	line, ok := strings.CutSuffix(line, " HTTP/1.1")
+	r.Method, r.RequestURI, _ = strings.Cut(line, " ")
+	r.Proto, r.ProtoMajor, r.ProtoMinor, r.URL = "HTTP/1.1", 1, 1, u
+	switch r.Method {
+	case "GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS":
+		return ok && parseTarget(r.RequestURI, u)
+	}
+	return false
+}
+
+// parseTarget parses a request target in origin form.
+func parseTarget(target string, u *url.URL) bool {
+	if target == "" || target[0] != '/' || strings.ContainsFunc(target, invalidTargetRune) {
+		return false
+	}
+	path, query, hasQuery := strings.Cut(target, "?")
+	if isPlainPath(path) {
+		*u = url.URL{Path: path, RawQuery: query, ForceQuery: hasQuery && query == ""}
+		return true
+	}
+	parsed, err := url.ParseRequestURI(target)
+	if err == nil {
+		*u = *parsed
+	}
+	return err == nil
+}
+
+// isPlainPath reports whether path reads the same with and without percent-encoding.
+func isPlainPath(path string) bool {
+	for i := range len(path) {
+		switch c := path[i]; c {
+		case '/', '-', '.', '_', '~', '$', '&', '+', ',', ':', ';', '=', '@':
+		default:
+			if (c|0x20 < 'a' || c|0x20 > 'z') && (c < '0' || c > '9') {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// parseRequestHeaders parses n header lines from s into r, and returns the number of
+// Host headers. ok is false if a header is not ordinary.
+func parseRequestHeaders(s string, n int, r *http.Request) (hosts int, ok bool) {
+	h, values := make(http.Header, n+spareHeaders), make([]string, n)
+	r.Header, r.ContentLength, r.Close = h, 0, false
+	var hasLength, hasPragma bool
+	for i := range n {
+		var line string
+		line, s = cutLine(s)
+		name, value, err := parseHeaderLine(line)
+		if err != nil {
+			return 0, false
+		}
+		switch name = textproto.CanonicalMIMEHeaderKey(name); name {
+		case "Transfer-Encoding", "Trailer", "Expect", "Upgrade":
+			return 0, false
+		case "Host":
+			r.Host = value
+			hosts++
+			continue
+		case "Content-Length":
+			length, err := strconv.ParseUint(value, 10, 63)
+			if err != nil || hasLength {
+				return 0, false
+			}
+			r.ContentLength, hasLength = int64(length), true
+		case "Connection":
+			r.Close = r.Close || hasToken([]string{value}, "close")
+		case "Pragma":
+			hasPragma = true
+		}
+		values[i] = value
+		addHeader(h, name, values[i:i+1:i+1])
+	}
+	if hasPragma {
+		applyPragma(h)
+	}
+	return hosts, true
+}
+
+// cutLine splits s after its first line, which must end with CRLF.
+func cutLine(s string) (line, rest string) {
+	end := strings.IndexByte(s, '\n')
+	return s[:end-1], s[end+1:]
+}
+
+// addHeader adds a value, given as a slice of length one, to h.
+func addHeader(h http.Header, name string, value []string) {
+	if before, ok := h[name]; ok {
+		value = append(before, value...)
+	}
+	h[name] = value
+}
+
+// applyPragma treats "Pragma: no-cache" as "Cache-Control: no-cache", as net/http does
+// (RFC 7234 §5.4).
+func applyPragma(h http.Header) {
+	if h.Get("Pragma") == "no-cache" && h["Cache-Control"] == nil {
+		h["Cache-Control"] = []string{"no-cache"}
+	}
+}
+
+// AppendResponseHeader appends one line for each value of a header. Like net/http's
+// server, it drops a header with an invalid name, and replaces line breaks with spaces.
+func AppendResponseHeader(b []byte, name string, values []string) []byte {
+	if !validName(name) {
+		return b
+	}
+	for _, value := range values {
+		if !validText(value) {
+			value = strings.NewReplacer("\r", " ", "\n", " ").Replace(value)
+		}
+		b = append(append(b, name...), ": "...)
+		b = append(append(b, trim(value)...), "\r\n"...)
+	}
+	return b
+}
