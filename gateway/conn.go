@@ -7,6 +7,7 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"meridian/gateway/sampling"
@@ -91,7 +92,6 @@ func (c *limitedListener) wrap(raw net.Conn) *conn {
 	out := &conn{Conn: raw, listener: c, opened: time.Now()}
 	out.setClient(addrOf(raw.RemoteAddr()))
 	if tcp, ok := raw.(*net.TCPConn); ok {
-		out.reader.socket = tcp
 		if raw, err := tcp.SyscallConn(); err == nil {
 			_ = raw.Control(limitUnsent)
 		}
@@ -128,7 +128,6 @@ type conn struct {
 	forwarded        atomic.Pointer[cachedElement]
 	budget           frameBudget
 	resets           resetCounter
-	reader           socketReader
 	explicitDeadline atomic.Bool // the write deadline was set through SetWriteDeadline rather than by Write
 	sampled          atomic.Bool // the peer is a real client, so its round-trip time is measured
 	schedule         sampling.Schedule
@@ -155,13 +154,7 @@ func (c *conn) Read(p []byte) (int, error) {
 		time.Sleep(c.penalty)
 		c.penalty = 0
 	}
-	var n int
-	var err error
-	if c.reader.socket != nil {
-		n, err = c.reader.read(p)
-	} else {
-		n, err = c.Conn.Read(p)
-	}
+	n, err := c.Conn.Read(p)
 	if n > 0 && c.overBudget(n) {
 		c.closeForAbuse(&c.listener.shared.floodCloses)
 		return 0, errControlFrameFlood
@@ -191,12 +184,13 @@ func (c *conn) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// SetReadDeadline implements net.Conn.
-func (c *conn) SetReadDeadline(t time.Time) error {
-	if c.reader.socket == nil {
-		return c.Conn.SetReadDeadline(t)
+// SyscallConn implements syscall.Conn, so that the connection can be parked while it is
+// idle.
+func (c *conn) SyscallConn() (syscall.RawConn, error) {
+	if socket, ok := c.Conn.(syscall.Conn); ok {
+		return socket.SyscallConn()
 	}
-	return c.reader.setDeadline(t)
+	return nil, errors.ErrUnsupported
 }
 
 // SetWriteDeadline implements net.Conn. net/http clears the deadline after each

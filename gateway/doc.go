@@ -9,6 +9,9 @@
 //
 // # The path of a request
 //
+// Package front reads requests from the connections, and leaves HTTP/2 and unusual
+// requests to net/http. Both call the same handler.
+//
 // An exchange holds the state of one request and its response. It goes through
 // the steps in Gateway.steps until one of them handles it:
 //
@@ -27,9 +30,7 @@
 //
 // Bodies are streamed and never buffered in full. Hop-by-hop headers are not
 // forwarded. If a backend's response is cut short, the response to the client is
-// aborted too. To save work, the gateway checks whether a client is still
-// connected only while some code waits on the request's context; see
-// requestContext.
+// aborted too.
 //
 // Every request is counted once in Gateway.Counts, under one Outcome. Requests
 // for the status paths and the beacon, and redirects, do not count as traffic

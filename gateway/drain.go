@@ -62,7 +62,7 @@ func (g *Gateway) drainKeepAlives(ctx context.Context) {
 func (g *Gateway) finishRequests(ctx context.Context) error {
 	var group errgroup.Group
 	for _, f := range g.allFrontends() {
-		group.Go(func() error { return f.server.Shutdown(ctx) })
+		group.Go(func() error { return f.front.Shutdown(ctx) })
 	}
 	err := group.Wait()
 	if err == nil {
@@ -70,7 +70,7 @@ func (g *Gateway) finishRequests(ctx context.Context) error {
 	}
 	err = fmt.Errorf("draining the gateway: %d requests were aborted: %w", g.inFlight.Load()-g.stats.tunnels.Load(), err)
 	for _, f := range g.allFrontends() {
-		err = errors.Join(err, f.server.Close())
+		err = errors.Join(err, f.front.Close())
 	}
 	return err
 }

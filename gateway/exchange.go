@@ -33,7 +33,6 @@ type exchange struct {
 
 	informational informationalGate
 	hooks         httptrace.ClientTrace
-	ctx           requestContext
 	headerValues  [numHeaderSlots]string
 	writer        responseWriter // storage for w
 	reader        requestBody    // storage for body
@@ -75,7 +74,6 @@ func (g *Gateway) handler(relays bool) http.Handler {
 			return
 		}
 		x := g.newExchange(w, r, relays)
-		defer x.ctx.close()
 		defer x.finish()
 		for _, step := range steps {
 			if step(x) {
@@ -96,8 +94,7 @@ func (g *Gateway) newExchange(w http.ResponseWriter, r *http.Request, relayed bo
 	x.writer = responseWriter{ResponseWriter: w, x: x}
 	x.w = &x.writer
 	x.hooks.Got1xxResponse = x.forwardInformational
-	x.ctx.setup(r, httptrace.WithClientTrace(record.With(r.Context(), x), &x.hooks).Value, &c.reader)
-	x.r = r.WithContext(&x.ctx) // make a copy, because net/http inspects the original body afterwards
+	x.r = r.WithContext(httptrace.WithClientTrace(record.With(r.Context(), x), &x.hooks)) // make a copy, because net/http inspects the original body afterwards
 	x.r.RequestURI, x.r.Close = "", false
 	if r.Body != nil && r.Body != http.NoBody {
 		x.wrapBody()
@@ -151,7 +148,6 @@ func (x *exchange) finish() {
 	}
 	x.body.finish()
 	x.w.finish()
-	x.ctx.release()
 	x.count(recovered != nil)
 	if recovered != nil {
 		panic(http.ErrAbortHandler)

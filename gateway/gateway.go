@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"meridian/gateway/front"
 	"meridian/internal/bufpool"
 )
 
@@ -166,7 +167,8 @@ func (g *Gateway) Shutdown(ctx context.Context) error {
 // frontend is one listener and its HTTP server.
 type frontend struct {
 	listener *limitedListener
-	server   *http.Server
+	server   *http.Server // configures front, and serves the connections that front hands over
+	front    *front.Server
 	tls      bool
 	stopped  atomic.Bool
 }
@@ -201,20 +203,17 @@ func (g *Gateway) newFrontend(ctx context.Context, l net.Listener, secure, relay
 	if secure {
 		f.server.TLSConfig = &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: g.GetCertificate, NextProtos: []string{"h2", "http/1.1"}}
 	}
+	f.front = front.New(f.server)
 	return f
 }
 
-// serve serves requests until the listener is closed.
+// serve serves requests until the frontend is shut down.
 func (f *frontend) serve(log *slog.Logger) {
-	var err error
-	if f.tls {
-		err = f.server.ServeTLS(f.listener, "", "")
-	} else {
-		err = f.server.Serve(f.listener)
-	}
-	if !errors.Is(err, http.ErrServerClosed) && !f.stopped.Load() {
-		log.Error("gateway listener failed", "address", f.listener.Addr().String(), "error", err)
-	}
+	f.front.Serve(f.listener, func(err error) {
+		if !f.stopped.Load() {
+			log.Error("gateway listener failed", "address", f.listener.Addr().String(), "error", err)
+		}
+	})
 }
 
 // stop closes the listener, even if serve was never called. It leaves open connections
@@ -230,8 +229,8 @@ type connKey struct{}
 // connContext implements http.Server.ConnContext. It makes the *conn available to
 // handlers.
 func connContext(ctx context.Context, c net.Conn) context.Context {
-	if t, ok := c.(*tls.Conn); ok {
-		c = t.NetConn()
+	if wrapper, ok := c.(interface{ NetConn() net.Conn }); ok {
+		return connContext(ctx, wrapper.NetConn())
 	}
 	return context.WithValue(ctx, connKey{}, c)
 }

@@ -116,7 +116,6 @@ func (w *responseWriter) finish() {
 
 // hijack takes over the client's connection for a tunnel.
 func (w *responseWriter) hijack() (net.Conn, error) {
-	w.x.ctx.release()
 	c, brw, err := w.x.controller().Hijack()
 	if err != nil {
 		return nil, err
