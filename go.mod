@@ -33,6 +33,7 @@ require (
 	golang.org/x/text v0.43.0 // normal forms of names, width of characters
 	google.golang.org/grpc v1.85.0 // tests: a standard gRPC client and server, and the interoperability test cases
 	pgregory.net/rapid v1.3.0 // tests: properties of random input, state machines
+	software.sslmate.com/src/go-pkcs12 v0.7.4 // reads client certificates in PKCS #12 (PFX) files
 )
 
 require (

@@ -28,7 +28,7 @@ type BackendDocument struct {
 	ProxyProtocol string `json:"proxyProtocol,omitempty" rule:"enum=v1|v2"`
 	// HTTP proxy through which the gateways connect to this backend.
 	Proxy *ProxyDocument `json:"proxy,omitempty"`
-	// How the backend's TLS certificate is verified.
+	// How the backend's TLS certificate is verified, and the client certificate to present.
 	TLS BackendTLSDocument `json:"tls,omitzero"`
 	// Circuit breaker that temporarily stops requests to this backend after too many
 	// failures.
@@ -68,8 +68,13 @@ type CredentialsDocument struct {
 	Header map[string][]CredentialDocument `json:"header,omitempty" rule:"items=32"`
 	// Query parameters to add. Each parameter name maps to a list of values.
 	Query map[string][]CredentialDocument `json:"query,omitempty" rule:"items=32"`
+	// Azure's form of tls.clientCertificate: a list with the name or resource ID of one of
+	// the clientCertificates.
+	CertificateIDs []string `json:"certificateIds,omitempty" rule:"items=1,length=1024"`
+	// Like certificateIds, but with the thumbprint of the certificate.
+	Certificate []string `json:"certificate,omitempty" rule:"items=1,length=1024"`
 
-	_ struct{} `later:"certificate,certificateIds,managedIdentity"`
+	_ struct{} `later:"managedIdentity"`
 }
 
 // AuthorizationDocument is an Authorization header.
@@ -108,7 +113,7 @@ type ProxyDocument struct {
 	Secret string `json:"secret,omitempty" rule:"length=64"`
 }
 
-// BackendTLSDocument configures how a backend's certificate is verified.
+// BackendTLSDocument configures TLS connections to a backend.
 type BackendTLSDocument struct {
 	// Whether to verify that the certificate is signed by a trusted CA and is currently
 	// valid. Default: true.
@@ -122,6 +127,9 @@ type BackendTLSDocument struct {
 	// relative to this document. The file must be in the document's directory or a
 	// subdirectory.
 	CAFile string `json:"caFile,omitempty" rule:"length=1024"`
+	// Name of one of the clientCertificates, which the gateways present to the backend
+	// (mutual TLS). The authentication-certificate policy takes precedence. Default: none.
+	ClientCertificate string `json:"clientCertificate,omitempty" rule:"length=256"`
 }
 
 // BackendTimeoutsDocument sets the timeouts for a backend.

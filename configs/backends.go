@@ -52,6 +52,7 @@ func (c *compiler) singleBackend(d *BackendDocument, p *path) {
 		},
 		Credentials: c.credentials(d.Credentials, p.key("credentials")), Proxy: c.proxy(d.Proxy, p.key("proxy")),
 	}
+	out.TLS.ClientCertificate = c.backendCertificate(d, p)
 	slices.Sort(c.usedSecrets)
 	c.out.BackendSecrets[d.Name] = slices.Compact(c.usedSecrets)
 	for i := range d.CircuitBreaker.Rules {

@@ -220,6 +220,9 @@ func (b *Bundle) fileRefs() []fileRef {
 	for i := range b.doc.Backends {
 		add(b.doc.Backends[i].TLS.CAFile, top("backends").item(i).key("tls").key("caFile"))
 	}
+	for i, d := range b.doc.ClientCertificates {
+		add(d.File, top("clientCertificates").item(i).key("file"))
+	}
 	for i, f := range b.doc.Fragments {
 		add(f.File, top("fragments").item(i).key("file"))
 	}

@@ -66,6 +66,7 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 	c.out.Name = lower(b.doc.Name)
 	c.r.check(top("name"), checkLabel(c.out.Name))
 	c.zone = parsed(c.r, b.doc.Zone, top("zone"), dnswire.ParseHostName)
+	c.clientCertificates()
 	c.locations()
 	c.registered()
 	c.checkGatewayCounts()

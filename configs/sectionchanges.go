@@ -23,6 +23,7 @@ func (b *Bundle) GatewayChanges(next *Bundle) []string {
 		{"fragments", "fragment"},
 		{"namedValues", "named value"},
 		{"certificates", "certificates"},
+		{"clientCertificates", "client certificate"},
 	})
 	for _, f := range next.Files {
 		if was := b.file(f.Name); was != nil && f.Name != next.doc.Geo.Latency && !bytes.Equal(was.Data, f.Data) {

@@ -6,6 +6,7 @@ import (
 
 	"meridian/dnsserver"
 	"meridian/gateway/backend"
+	"meridian/gateway/mtls"
 	"meridian/gateway/pipeline"
 	"meridian/gateway/policy"
 	"meridian/healthprobe"
@@ -60,6 +61,7 @@ type Service struct {
 	Autoscale map[routing.LocationName]*Autoscale // no entry for locations without an autoscale setting
 
 	Certificates *Certificates // nil if ACME is not configured
+	MutualTLS    *mtls.Config  // client certificates, and the rules for those of clients
 
 	Notifications []Notification // receivers, in the order of the document
 

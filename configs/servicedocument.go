@@ -49,6 +49,9 @@ type ServiceDocument struct {
 	// Obtains and renews TLS certificates automatically (ACME) for the names that the
 	// gateways serve. Default: no automatic certificates.
 	Certificates *CertificateDocument `json:"certificates,omitempty"`
+	// Named client certificates, which the gateways present to backends or compare with the
+	// certificates of clients.
+	ClientCertificates []ClientCertificateDocument `json:"clientCertificates,omitempty" rule:"items=1000"`
 	// Safety limits for plan changes, overrides and retries.
 	Safety SafetyDocument `json:"safety,omitzero"`
 	// Failover drills that run on a schedule.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"meridian/gateway/breaker"
+	"meridian/gateway/mtls"
 )
 
 // Config holds the backends and pools of one plan.
@@ -55,12 +56,14 @@ func (Credentials) String() string { return "[credentials]" }
 // GoString hides the values.
 func (Credentials) GoString() string { return "[credentials]" }
 
-// TLS configures how a backend's certificate is verified.
+// TLS configures TLS connections to a backend.
 type TLS struct {
 	SkipChain  bool   // do not verify the certificate chain
 	SkipName   bool   // do not verify the host name
 	ServerName string // name to send as SNI and to verify; defaults to the URL's host
 	Roots      []byte // PEM-encoded CA certificates to trust in addition to the system's
+
+	ClientCertificate *mtls.Certificate // presented if the backend asks for one; may be nil
 }
 
 // Timeouts holds the timeouts of one attempt. A zero value selects the default.

@@ -145,14 +145,20 @@ func originKey(b Backend, cfg dialConfig) string {
 	if b.Proxy != nil {
 		fmt.Fprintf(h, " proxy %q", b.Proxy.String())
 	}
-	fmt.Fprintf(h, " tls %t %t %q %x", b.TLS.SkipChain, b.TLS.SkipName, b.TLS.ServerName, b.TLS.Roots)
+	fmt.Fprintf(h, " tls %t %t %q %x %q", b.TLS.SkipChain, b.TLS.SkipName, b.TLS.ServerName, b.TLS.Roots, b.TLS.ClientCertificate.ID())
 	return hex.EncodeToString(h.Sum(nil))
 }
+
+// sessionCacheSize is the number of TLS sessions that an origin keeps for resumption.
+const sessionCacheSize = 64
 
 // config returns the TLS client configuration for host.
 func (t TLS) config(host string) (*tls.Config, error) {
 	name := cmp.Or(t.ServerName, host)
-	c := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: name, ClientSessionCache: tls.NewLRUClientSessionCache(64)}
+	c := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: name, ClientSessionCache: tls.NewLRUClientSessionCache(sessionCacheSize)}
+	if t.ClientCertificate != nil {
+		t.ClientCertificate.Present(c)
+	}
 	if t.Roots != nil {
 		pool, err := x509.SystemCertPool()
 		if err != nil {
