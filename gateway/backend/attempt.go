@@ -23,6 +23,7 @@ type callState struct {
 	cancel    func()       // cancels the context of req; nil if there is no Call.Timeout
 	target    *Target
 	start     time.Time
+	grpc      bool   // the request is a gRPC call
 	retryable bool   // the request may be retried even after it was sent
 	session   string // value of the client's session cookie
 	tried     uint64 // bit set of the pool members that were already tried
@@ -40,16 +41,20 @@ func (x *callState) attempt(e *endpoint, p breaker.Permit, now time.Time) (*http
 	result := Attempt{Backend: e.name}
 	res, err := x.send(e, &result, now)
 	end := time.Now()
-	var o breaker.Outcome
+	o, final := breaker.Outcome{}, true
 	if err != nil {
 		o, err = x.classifyFailure(e, err)
 	} else {
-		o = breaker.Outcome{Status: res.StatusCode, RetryAfter: retryAfter(res, end)}
+		o, final = x.responseOutcome(e, p, res, end)
+		result.Status = res.StatusCode
+		e.origin.responded.note(x.grpc)
 	}
 	recorded = true
-	result.Tripped = e.circuit.record(p, o, end)
-	result.Status, result.Err, result.Took = o.Status, err, end.Sub(now)
-	e.counts.attempts[outcomeOf(o, err)].Add(1)
+	if final {
+		result.Tripped = e.circuit.record(p, o, end)
+		e.counts.attempts[outcomeOf(o, err)].Add(1)
+	}
+	result.Err, result.Took = err, end.Sub(now)
 	c := x.call
 	c.Attempts = append(c.Attempts, result)
 	c.Backend, c.Region, c.Addr = e.name, e.region, result.Addr
@@ -68,7 +73,7 @@ func (x *callState) send(e *endpoint, result *Attempt, now time.Time) (*http.Res
 	}
 	out := new(outboundRequest)
 	out.prepare(x.req, e)
-	v := chooseVersion(x.req, x.call.HTTPVersion, e.version, e.origin.config.secure)
+	v := chooseVersion(x.req, x.call.HTTPVersion, e.version, e.origin.config.secure, x.grpc)
 	addrs := addressIterator{list: list, limit: maxTries}
 	for {
 		a := addrs.next(e.origin, now)
@@ -157,8 +162,10 @@ func (x *callState) classifyFailure(e *endpoint, err error) (breaker.Outcome, er
 		o.Reason = breaker.BackendConnectionFailure
 	case errors.As(err, &timeoutErr) && timeoutErr.Timeout():
 		o.Reason = breaker.Timeout
+	case x.grpc && deadlineReached(x.original.Context(), x.start): // gRPC servers reset the stream at the deadline
+		o.Reason, o.Ignored = breaker.Timeout, true
 	default:
-		o.Reason = breaker.ServerErrors
+		o.Reason, o.Ignored = breaker.ServerErrors, x.wrongProtocol(e)
 	}
 	return o, &AttemptError{Backend: e.name, Reason: o.Reason, Err: err}
 }

@@ -32,8 +32,18 @@ func (p *connPool) retire() {
 	p.closeIdle()
 }
 
-func (p *connPool) closeIdle() {
-	if c, ok := p.transport.(interface{ CloseIdleConnections() }); ok {
+func (p *connPool) closeIdle() { closeIdleConnections(p.transport) }
+
+// usable reports whether new requests may use the pool.
+func (p *connPool) usable(now time.Time) bool {
+	if t, ok := p.transport.(*grpcTransport); ok && t.silent(now) {
+		return false
+	}
+	return now.Before(p.expires)
+}
+
+func closeIdleConnections(t http.RoundTripper) {
+	if c, ok := t.(interface{ CloseIdleConnections() }); ok {
 		c.CloseIdleConnections()
 	}
 }
@@ -45,14 +55,14 @@ type connPools struct {
 }
 
 // get returns the pool for an HTTP version. It creates a new one if there is none or
-// the current one has expired.
+// the current one is no longer usable.
 func (s *connPools) get(v httpVersion, now time.Time, connect func(httpVersion) http.RoundTripper, age time.Duration) *connPool {
-	if p := s.byVersion[v].Load(); p != nil && now.Before(p.expires) {
+	if p := s.byVersion[v].Load(); p != nil && p.usable(now) {
 		return p
 	}
 	s.mu.Lock()
 	old := s.byVersion[v].Load()
-	if old != nil && now.Before(old.expires) {
+	if old != nil && old.usable(now) {
 		s.mu.Unlock()
 		return old
 	}

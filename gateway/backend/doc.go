@@ -16,6 +16,9 @@
 // connections. An attempt goes to one backend and counts once for its circuit breaker.
 // Within an attempt, each connection to one address is called a try.
 //
+// The outcome of a gRPC call is its gRPC status, so it is recorded when the response ends
+// rather than when it begins.
+//
 // Mutable state lives outside the Set, so that it survives a plan change as long as the
 // relevant configuration stays the same: the circuit (breaker and operator override),
 // the origin (addresses, ejections and connections) and each pool's round-robin cursor.

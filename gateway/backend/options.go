@@ -74,6 +74,7 @@ type TransportOptions struct {
 	Secure  bool          // Dial returns a *tls.Conn
 	HTTP1   bool          // HTTP/1.1 may be used
 	HTTP2   bool          // HTTP/2 may be used, through ALPN if Secure is set and with prior knowledge otherwise
+	GRPC    bool          // the connections carry gRPC calls, whose servers limit the rate of pings
 	Proxy   *url.URL      // if set, requests are sent to this proxy in absolute form
 	Connect time.Duration // connect timeout
 	Header  time.Duration // timeout from the end of the request to the response headers

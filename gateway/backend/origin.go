@@ -50,7 +50,8 @@ type origin struct {
 	ejections   map[netip.AddrPort]*ejection
 	lookupError string
 
-	retired atomic.Bool // the origin is no longer part of the live Set
+	responded respondedTo
+	retired   atomic.Bool // the origin is no longer part of the live Set
 }
 
 // addressList is an immutable snapshot of an origin's addresses.

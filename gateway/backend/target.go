@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"meridian/gateway/breaker"
+	"meridian/gateway/grpcwire"
 )
 
 // Call holds the options and results of one Target.Do. The zero value is ready to use.
@@ -66,7 +67,7 @@ func (t *Target) Do(r *http.Request, c *Call) (*http.Response, error) {
 	if t.invalid != nil || t.kind != Requests {
 		return nil, t.unusableError("HTTP requests")
 	}
-	x := callState{req: r, original: r, call: c, target: t, start: time.Now()}
+	x := callState{req: r, original: r, call: c, target: t, start: time.Now(), grpc: grpcwire.IsCall(r)}
 	if r.Body != nil && r.Body != http.NoBody {
 		x.body = &requestBody{body: r.Body, getBody: r.GetBody}
 	}
@@ -76,6 +77,11 @@ func (t *Target) Do(r *http.Request, c *Call) (*http.Response, error) {
 		x.cancel = func() { cancel(nil) }
 		timer := time.AfterFunc(c.Timeout, func() { cancel(errCallTimeout) })
 		defer timer.Stop() // the timeout does not cover the response body
+		if x.grpc && x.body != nil && x.body.getBody == nil {
+			paused := &callTimer{ReadCloser: x.body.body, timeout: c.Timeout, timer: timer}
+			x.body.body = paused
+			defer paused.stop()
+		}
 	}
 	res, err := t.run(&x)
 	x.release(err)

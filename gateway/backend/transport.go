@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -18,33 +17,41 @@ import (
 type httpVersion int
 
 const (
-	http1    httpVersion = iota
-	http2                // HTTP/2 only
-	http2or1             // negotiated with ALPN
+	http1        httpVersion = iota
+	http2                    // HTTP/2 only
+	http2or1                 // negotiated with ALPN
+	grpcHTTP2                // like http2, with connections of their own for gRPC calls
+	grpcHTTP2or1             // like http2or1, with connections of their own for gRPC calls
 	numVersions
 )
 
 // chooseVersion returns the HTTP version for one request. Upgrades always use HTTP/1.1.
-// A gRPC request that arrived over HTTP/2 is forwarded over HTTP/2, unless a version is
-// configured.
-func chooseVersion(r *http.Request, requested, configured string, secure bool) httpVersion {
-	if len(r.Header["Upgrade"]) > 0 {
+// A gRPC call uses HTTP/2 even without TLS, unless version 1 is configured.
+func chooseVersion(r *http.Request, requested, configured string, secure, grpc bool) httpVersion {
+	switch version := cmp.Or(requested, configured); {
+	case version == "1" || len(r.Header["Upgrade"]) > 0:
 		return http1
-	}
-	switch cmp.Or(requested, configured) {
-	case "1":
-		return http1
-	case "2":
+	case grpc && (version == "2" || !secure):
+		return grpcHTTP2
+	case grpc:
+		return grpcHTTP2or1
+	case version == "2":
 		return http2
-	case "":
-		if r.ProtoMajor == 2 && strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc") {
-			return http2
-		}
-	}
-	if secure {
+	case secure:
 		return http2or1
 	}
 	return http1
+}
+
+// base returns the version without the distinction between gRPC and other requests.
+func (v httpVersion) base() httpVersion {
+	switch v {
+	case grpcHTTP2:
+		return http2
+	case grpcHTTP2or1:
+		return http2or1
+	}
+	return v
 }
 
 const (
@@ -86,6 +93,9 @@ func NewTransport(o TransportOptions) *http.Transport {
 		ExpectContinueTimeout:  expectContinueTimeout,
 		MaxResponseHeaderBytes: maxHeaderBytes,
 	}
+	if o.GRPC {
+		t.HTTP2.SendPingTimeout, t.HTTP2.PingTimeout = grpcPingAfter, grpcPingTimeout
+	}
 	if o.Proxy != nil {
 		t.Proxy = http.ProxyURL(o.Proxy)
 	}
@@ -97,9 +107,10 @@ func NewTransport(o TransportOptions) *http.Transport {
 
 // newTransport returns the HTTP client for the address a and the HTTP version v.
 func (o *origin) newTransport(a *address, v httpVersion) http.RoundTripper {
-	d := o.dialer(a)
+	d, grpc := o.dialer(a), v != v.base()
+	v = v.base()
 	options := TransportOptions{
-		Dial: d.dial, Secure: o.config.secure, HTTP1: v != http2, HTTP2: v != http1,
+		Dial: d.dial, Secure: o.config.secure, HTTP1: v != http2, HTTP2: v != http1, GRPC: grpc,
 		Connect: o.config.timeouts.Connect, Header: o.config.timeouts.Header, Idle: o.config.timeouts.Idle, MaxIdle: maxIdleConns,
 	}
 	switch {
@@ -111,6 +122,9 @@ func (o *origin) newTransport(a *address, v httpVersion) http.RoundTripper {
 		}
 	case o.config.absoluteForm():
 		options.Proxy = o.config.proxy
+	}
+	if grpc {
+		return &grpcTransport{RoundTripper: o.transport(options)}
 	}
 	return o.transport(options)
 }
