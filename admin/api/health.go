@@ -46,6 +46,15 @@ type TargetHealth struct {
 	LastProbe  *Probe        `json:"lastProbe,omitempty" doc:"Last probe from this node"`
 	LastChange *Incident     `json:"lastChange,omitempty" doc:"Timeline of the last change in health status"`
 	Votes      List[Vote]    `json:"votes" nullable:"false" doc:"Vote of each observing location"`
+
+	Addresses List[AddressHealth] `json:"addresses,omitempty" nullable:"false" doc:"Health of each address, if the target is a flattened host name"`
+}
+
+// AddressHealth is the health of one address of a flattened host name.
+type AddressHealth struct {
+	Address   string `json:"address" example:"198.51.100.20"`
+	Down      bool   `json:"down" doc:"Whether a quorum finds the address down. It is then left out of DNS answers, unless all addresses of its IP version are down"`
+	LastProbe Probe  `json:"lastProbe" doc:"Last probe from this node"`
 }
 
 // Vote is one location's vote on a target.

@@ -46,7 +46,7 @@ type Endpoint struct {
 
 // MonitorConfig holds the settings for probing targets.
 type MonitorConfig struct {
-	Protocol  string       `json:"protocol" enum:"HTTP,HTTPS,TCP"`
+	Protocol  string       `json:"protocol" enum:"HTTP,HTTPS,TCP,GRPC,GRPCS"`
 	Port      int          `json:"port" minimum:"1" maximum:"65535"`
 	Path      string       `json:"path,omitempty"`
 	Interval  float64      `json:"intervalInSeconds"`
@@ -55,6 +55,10 @@ type MonitorConfig struct {
 	Rise      int          `json:"rise" minimum:"1" doc:"Number of consecutive successful probes after which a target is up again"`
 	Failback  string       `json:"failback" enum:"auto,manual"`
 	Expected  List[string] `json:"expectedStatusCodes" nullable:"false" doc:"Status ranges that count as success" example:"[\"200-202\"]"`
+
+	GRPCService  string `json:"grpcService,omitempty" doc:"Service that gRPC probes check. Absent if they check the server as a whole"`
+	BodyContains string `json:"bodyContains,omitempty" doc:"Text that the response body must contain"`
+	BodyRegex    string `json:"bodyRegex,omitempty" doc:"Regular expression that the response body must match"`
 }
 
 // Failover is the time in seconds until clients stop using a failed endpoint,

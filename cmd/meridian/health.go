@@ -58,9 +58,24 @@ func writeHealth(w io.Writer, h *api.Health) {
 		return []any{t.ID, t.Verdict, t.Reason, age(t.Since), last, t.Check}
 	})
 	for i := range h.Targets {
+		writeAddressHealth(w, &h.Targets[i])
 		if in := h.Targets[i].LastChange; in != nil {
 			writeIncident(w, in)
 		}
+	}
+}
+
+// writeAddressHealth writes a line for each address of a flattened name that has several.
+func writeAddressHealth(w io.Writer, t *api.TargetHealth) {
+	if len(t.Addresses) < 2 {
+		return
+	}
+	for _, a := range t.Addresses {
+		state := "in use"
+		if a.Down {
+			state = "down"
+		}
+		printLine(w, "%s: address %s is %s (last probe: %s)", t.ID, a.Address, state, a.LastProbe.Reason)
 	}
 }
 

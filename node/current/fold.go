@@ -96,11 +96,12 @@ func (f *Folding) profile(id routing.ProfileID) routing.Switch {
 
 func (f *Folding) endpoint(id routing.EndpointID) routing.EndpointState {
 	e := routing.EndpointState{Switch: f.Service.Switches.Endpoints[id]}
-	for _, target := range f.Index.byEndpoint[id] {
+	var target healthprobe.TargetID // empty if the endpoint is not probed
+	for _, target = range f.Index.byEndpoint[id] {
 		e.Health = f.Health(target)
 	}
 	if name, flattened := f.Index.Flattened[id]; flattened {
-		e.Addrs = f.Addresses[name].Addrs
+		e.Addrs = f.usableAddresses(name, target)
 	}
 	if o, ordered := f.overrides.endpoints[id]; ordered {
 		o.apply(&e.Switch, &e.Shed)
@@ -121,7 +122,7 @@ func (f *Folding) Location(id routing.LocationID) routing.LocationState {
 			if l.HostAddrs == nil {
 				l.HostAddrs = map[string][]netip.Addr{}
 			}
-			l.HostAddrs[string(gw.Host)] = f.Addresses[gw.Host].Addrs
+			l.HostAddrs[string(gw.Host)] = f.usableAddresses(gw.Host, gw.Target)
 		}
 	}
 	f.warmUp(id, &l)

@@ -286,12 +286,12 @@ func (p *Publisher) decideHealth(now time.Time) {
 		return
 	}
 	statuses := make(map[healthprobe.TargetID]healthprobe.Decision, len(p.plan.Index.subjects))
-	for _, r := range p.quorum.Decide(now, p.voters, p.o.HasReferences, p.plan.Index.subjects) {
+	for _, r := range p.quorum.Decide(now, p.voters, p.o.HasReferences, p.subjects()) {
 		if before, known := p.statuses[r.Target]; p.frozen && known {
-			r.Health, r.Failing, r.Since = before.Health, before.Failing, before.Since
+			r.Health, r.Failing, r.Since, r.DownAddresses = before.Health, before.Failing, before.Since, before.DownAddresses
 		}
 		statuses[r.Target] = r
-		if before := p.statuses[r.Target]; before.Health != r.Health || before.Failing != r.Failing {
+		if before := p.statuses[r.Target]; before.Health != r.Health || before.Failing != r.Failing || !slices.Equal(before.DownAddresses, r.DownAddresses) {
 			p.changes.targets = append(p.changes.targets, r.Target)
 			p.dirty = true
 		}

@@ -85,6 +85,7 @@ func (g *Generation) Targets() ([]healthprobe.Target, error) {
 	deep := healthOfLocation(g.Service)
 	for i := range g.Service.Monitors {
 		t := g.Service.Monitors[i].Target
+		_, t.EachAddress = g.Index.flattenedName(&g.Service.Monitors[i])
 		if t.Check.Gateway && deep && t.Check.Path == gateway.StatusPath {
 			t.Check.Path += "?deep=1"
 		}
@@ -111,7 +112,7 @@ func subjectsOf(service *configs.Service) []healthprobe.Subject {
 	var out []healthprobe.Subject
 	for i := range service.Monitors {
 		m := &service.Monitors[i]
-		out = append(out, healthprobe.Subject{Target: m.ID, Own: m.Location, Interval: m.Check.Interval, Initial: m.Check.Initial})
+		out = append(out, healthprobe.Subject{Target: m.ID, Own: m.Location, Interval: m.Check.Interval, Initial: m.Check.Initial, Extended: m.Extended()})
 	}
 	return out
 }

@@ -2,6 +2,7 @@ package observer
 
 import (
 	"fmt"
+	"net/netip"
 
 	"meridian/healthprobe"
 	"meridian/node/current"
@@ -13,6 +14,8 @@ import (
 type frozenStatus struct {
 	Health  string `json:"health"`
 	Failing bool   `json:"failing,omitempty"`
+
+	DownAddresses []netip.Addr `json:"downAddresses,omitempty"`
 }
 
 // loadFrozen restores the health statuses that were frozen when the node stopped. If
@@ -24,7 +27,7 @@ func (ob *Observer) loadFrozen() {
 	}
 	statuses := make(map[healthprobe.TargetID]healthprobe.Decision, len(saved))
 	for id, v := range saved {
-		r := healthprobe.Decision{Target: id, Failing: v.Failing}
+		r := healthprobe.Decision{Target: id, Failing: v.Failing, DownAddresses: v.DownAddresses}
 		switch v.Health {
 		case routing.Up.String():
 			r.Health = routing.Up
@@ -56,7 +59,7 @@ func (ob *Observer) saveFrozen() error {
 	}
 	saved := make(map[healthprobe.TargetID]frozenStatus, len(l.Statuses))
 	for id, r := range l.Statuses {
-		saved[id] = frozenStatus{Health: r.Health.String(), Failing: r.Failing}
+		saved[id] = frozenStatus{Health: r.Health.String(), Failing: r.Failing, DownAddresses: r.DownAddresses}
 	}
 	if err := ob.opts.State.SaveJSON(frozenFile, saved); err != nil {
 		return fmt.Errorf("saving the frozen health status: %w", err)

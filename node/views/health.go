@@ -57,7 +57,7 @@ func (vw *Views) target(l *current.Live, m *configs.Monitor, v *healthprobe.Verd
 	verdict := l.Statuses[v.Target]
 	t := api.TargetHealth{
 		ID: string(m.ID), Profile: string(m.Profile), Endpoint: string(m.Endpoint), Location: string(m.Location), Host: m.Host,
-		Check:   fmt.Sprintf("%s :%d%s", m.Check.Protocol, m.Check.Port, m.Check.Path),
+		Check:   strings.TrimSpace(fmt.Sprintf("%s :%d%s %s", m.Check.Protocol, m.Check.Port, m.Check.Path, m.Check.Service)),
 		Verdict: verdict.Health.String(), Reason: string(v.Reason), Detail: v.Last.Detail, Since: v.Since.UTC(),
 		Warm:       v.Observed.IsZero() && v.Health != routing.Unchecked,
 		Monitor:    monitorConfig(&m.Check),
@@ -73,12 +73,39 @@ func (vw *Views) target(l *current.Live, m *configs.Monitor, v *healthprobe.Verd
 		last = v.Trouble
 	}
 	if !last.At.IsZero() {
-		t.LastProbe = &api.Probe{
-			At: last.At.UTC(), OK: last.Reason == healthprobe.ReasonOK, Reason: string(last.Reason), Detail: last.Detail,
-			Status: last.Status, TotalMs: api.Millis(last.Phases.Total),
-		}
+		t.LastProbe = new(showProbe(&last))
+	}
+	for i := range v.Addresses {
+		a := &v.Addresses[i]
+		t.Addresses = append(t.Addresses, api.AddressHealth{
+			Address: a.Addr.String(), Down: slices.Contains(verdict.DownAddresses, a.Addr), LastProbe: showProbe(&a.Last),
+		})
 	}
 	return t
+}
+
+func showProbe(r *healthprobe.Result) api.Probe {
+	return api.Probe{At: r.At.UTC(), OK: r.OK(), Reason: string(r.Reason), Detail: r.Detail, Status: r.Status, TotalMs: api.Millis(r.Phases.Total)}
+}
+
+// downAddresses reports the flattened names that are up although some of their addresses
+// are down.
+func (l liveView) downAddresses() (out []api.Problem) {
+	for id, d := range l.Statuses {
+		m := l.Index.Monitor[id]
+		if m == nil || len(d.DownAddresses) == 0 || l.Health(id) != routing.Up || l.SwitchedOff(m.Location) {
+			continue
+		}
+		var addresses []string
+		for _, a := range d.DownAddresses {
+			addresses = append(addresses, a.String())
+		}
+		out = append(out, api.Problem{
+			Severity: "warning", Code: "address_down", Subject: "target/" + string(id),
+			Text: fmt.Sprintf("%s is up, but some addresses of %s are down (%s). For details, run: meridian health probe %[1]s", id, m.Host, abbreviate(addresses)),
+		})
+	}
+	return out
 }
 
 func firstValid(m *configs.Monitor, v *healthprobe.Verdict) string {

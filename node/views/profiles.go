@@ -179,6 +179,7 @@ func monitorConfig(c *healthprobe.Check) api.MonitorConfig {
 	m := api.MonitorConfig{
 		Protocol: c.Protocol.String(), Port: int(c.Port), Path: c.Path, Interval: c.Interval.Seconds(), Timeout: c.Timeout.Seconds(),
 		Tolerated: c.Tolerated, Rise: cmp.Or(c.Rise, 1), Failback: "auto",
+		GRPCService: c.Service, BodyContains: c.Body.Contains, BodyRegex: c.Body.Regex,
 	}
 	if c.Failback == healthprobe.FailbackManual {
 		m.Failback = "manual"
@@ -186,7 +187,7 @@ func monitorConfig(c *healthprobe.Check) api.MonitorConfig {
 	for _, r := range c.Ranges {
 		m.Expected = append(m.Expected, fmt.Sprintf("%d-%d", r.Min, r.Max))
 	}
-	if len(c.Ranges) == 0 && c.Protocol != healthprobe.TCP {
+	if len(c.Ranges) == 0 && c.Protocol.IsHTTP() {
 		m.Expected = []string{"200-200"}
 	}
 	return m

@@ -273,7 +273,7 @@ func (l liveView) problems() []api.Problem {
 	if !l.Durable {
 		add("warning", "plan_not_durable", "plan", "plan %d has not been saved to this node's disk", l.Serial)
 	}
-	return append(l.unserved(), sorted(append(out, lookup.AddressProblems(l.Live)...))...)
+	return append(l.unserved(), sorted(slices.Concat(out, l.downAddresses(), lookup.AddressProblems(l.Live)))...)
 }
 
 // locationLost is the problem code for a location whose gateways are all down.

@@ -1,0 +1,49 @@
+package current
+
+import (
+	"net/netip"
+	"slices"
+
+	"meridian/configs"
+	"meridian/healthprobe"
+	"meridian/internal/network/dnswire"
+)
+
+// Meridian chooses the addresses in the answer for a flattened name, so each of them is
+// probed separately and left out while it is down. A name that is answered with a CNAME
+// has only one health status, because the client's resolver looks up its addresses.
+
+// flattenedName returns the host name of a target if some answers contain its addresses.
+func (x *index) flattenedName(m *configs.Monitor) (name dnswire.Name, ok bool) {
+	if m.Gateway == "" {
+		name, ok = x.Flattened[m.Position]
+		return name, ok
+	}
+	name = dnswire.Name(m.Host + ".")
+	return name, x.flatHosts[name]
+}
+
+// subjects returns the targets that the quorum decides on, with the current addresses of
+// flattened names.
+func (p *Publisher) subjects() []healthprobe.Subject {
+	x := &p.plan.Index
+	if len(x.Flattened)+len(x.flatHosts) == 0 {
+		return x.subjects
+	}
+	subjects := slices.Clone(x.subjects)
+	for i := range subjects {
+		if name, ok := x.flattenedName(x.Monitor[subjects[i].Target]); ok {
+			subjects[i].Addresses = p.addresses[name].Addrs
+		}
+	}
+	return subjects
+}
+
+// usableAddresses returns the addresses of a flattened name that may be in answers, given
+// the target that probes it. Forcing the health status of a target applies to all of them.
+func (f *Folding) usableAddresses(name dnswire.Name, target healthprobe.TargetID) []netip.Addr {
+	if _, forced := f.overrides.health[target]; forced {
+		return f.Addresses[name].Addrs
+	}
+	return f.Statuses[target].UsableAddresses(f.Addresses[name].Addrs)
+}
