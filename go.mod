@@ -32,6 +32,7 @@ require (
 	golang.org/x/sys v0.49.0 // socket options, file locks
 	golang.org/x/text v0.43.0 // normal forms of names, width of characters
 	google.golang.org/grpc v1.85.0 // tests: a standard gRPC client and server, and the interoperability test cases
+	google.golang.org/protobuf v1.36.12 // the wire format of gRPC health check messages
 	pgregory.net/rapid v1.3.0 // tests: properties of random input, state machines
 	software.sslmate.com/src/go-pkcs12 v0.7.4 // reads client certificates in PKCS #12 (PFX) files
 )
@@ -70,5 +71,4 @@ require (
 	golang.org/x/oauth2 v0.37.0 // indirect
 	golang.org/x/tools v0.52.0 // indirect
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20260817212433-ac3dfec99bb1 // indirect
-	google.golang.org/protobuf v1.36.12 // indirect
 )

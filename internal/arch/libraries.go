@@ -42,6 +42,7 @@ func libraries() []library {
 		{path: "golang.org/x/sync", in: "*"},
 		{path: "github.com/google/go-cmp", tests: true},
 		{path: "go.uber.org/goleak", tests: true},
+		{path: "google.golang.org/protobuf/encoding/protowire", in: "healthprobe"},
 		{path: "google.golang.org/grpc", tests: true},
 		{path: "pgregory.net/rapid", tests: true},
 		{path: "github.com/maxmind/mmdbwriter", tests: true},
