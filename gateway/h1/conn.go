@@ -24,7 +24,8 @@ type conn struct {
 	hasDeadline  bool      // a read deadline may be set
 	fastDeadline time.Time // deadline that setFastDeadline set; zero if another or none is set
 	idleSince    time.Time // when the connection became idle
-	abort        func()    // closes nc; safe to call from any goroutine
+	limits       reuseLimits
+	abort        func() // closes nc; safe to call from any goroutine
 	writeRead    writeRead
 	stepFunc     func(fd uintptr) bool // writeRead.step, bound once to avoid an allocation per request
 	checkFunc    func(fd uintptr)
@@ -34,7 +35,7 @@ type conn struct {
 
 // newConn takes ownership of nc.
 func newConn(t *Transport, nc net.Conn) *conn {
-	c := &conn{nc: nc, transport: t}
+	c := &conn{nc: nc, transport: t, limits: reuseLimits{idleTimeout: max(t.opts.IdleTimeout, 0)}}
 	c.abort = func() { nc.Close() }
 	c.stepFunc = c.writeRead.step
 	c.checkFunc = func(fd uintptr) { c.quiet = socketIsQuiet(fd) }
@@ -54,6 +55,11 @@ func newConn(t *Transport, nc net.Conn) *conn {
 		c.raw, _ = s.SyscallConn() // if this fails, reusable falls back to readWouldBlock
 	}
 	return c
+}
+
+// expired reports whether an idle connection has reached its idle timeout.
+func (c *conn) expired(now time.Time) bool {
+	return c.limits.idleTimeout > 0 && now.Sub(c.idleSince) >= c.limits.idleTimeout
 }
 
 // reusable reports whether an idle connection can be used for another request, which

@@ -10,7 +10,8 @@
 // goroutine writes it and reads the response. Other bodies are sent by a separate
 // goroutine, so that the backend can respond before it has read them. The connection
 // returns to the pool once the whole response has been read, provided that no data is
-// left over.
+// left over. A Keep-Alive header in a response can lower the connection's idle timeout and
+// limit its number of requests.
 //
 // Responses must follow RFC 9112 strictly: lines end with CRLF, only one framing is
 // declared, headers are not folded, and numbers have no sign. Any violation or

@@ -232,7 +232,7 @@ func (x *exchange) run() (*http.Response, error) {
 	if h.code == http.StatusSwitchingProtocols {
 		return x.switchProtocols()
 	}
-	x.closeConn = x.closeConn || !f.keepAlive
+	x.closeConn = x.closeConn || !f.keepAlive || !x.conn.limits.update(h.header["Keep-Alive"])
 	if x.kind == bodyNone {
 		x.res.Body = http.NoBody
 		x.err = io.EOF

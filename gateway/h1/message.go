@@ -2,6 +2,7 @@ package h1
 
 import (
 	"bytes"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -25,6 +26,7 @@ type message struct {
 	upgrade        bool
 	close          bool // the request asks to close the connection
 	retryable      bool // it is safe to send the request again
+	resent         bool // the request was sent on a stale connection and is being sent again
 	handedOff      bool // a bodySender has taken ownership of out and body
 	trailer        http.Header
 }
@@ -39,7 +41,7 @@ func (t *Transport) newMessage(r *http.Request) (*message, error) {
 	}
 	m.upgrade = m.body == nil && r.Header["Upgrade"] != nil && hasToken(r.Header["Connection"], "upgrade")
 	m.out = t.buffers.get()
-	b, err := m.appendHead(m.out.b[:0], r)
+	b, err := m.appendHead(m.out.b[:0], r, t.opts.Proxy)
 	if err == nil {
 		b, err = m.inlineBody(b, r)
 	}
@@ -118,10 +120,15 @@ func idempotent(r *http.Request) bool {
 
 // appendHead appends the request line, Host, the framing and connection headers, and
 // then all other headers.
-func (m *message) appendHead(b []byte, r *http.Request) ([]byte, error) {
-	b, err := appendRequestLine(b, r)
+func (m *message) appendHead(b []byte, r *http.Request, proxy *url.URL) ([]byte, error) {
+	b, err := appendRequestLine(b, r, proxy != nil)
 	if err != nil {
 		return b, err
+	}
+	if proxy != nil && proxy.User != nil {
+		password, _ := proxy.User.Password()
+		b = append(b, "Proxy-Authorization: Basic "...)
+		b = append(base64.StdEncoding.AppendEncode(b, []byte(proxy.User.Username()+":"+password)), "\r\n"...)
 	}
 	b = m.appendFraming(b, r)
 	b = m.appendConnectionHeaders(b, r)
@@ -182,8 +189,9 @@ func (m *message) appendConnectionHeaders(b []byte, r *http.Request) []byte {
 	return append(b, "\r\n"...)
 }
 
-// appendRequestLine appends the request line and the Host header.
-func appendRequestLine(b []byte, r *http.Request) ([]byte, error) {
+// appendRequestLine appends the request line and the Host header. If absolute is true,
+// the target is in absolute form (RFC 9112 §3.2.2).
+func appendRequestLine(b []byte, r *http.Request, absolute bool) ([]byte, error) {
 	method := r.Method
 	if method == "" {
 		method = http.MethodGet
@@ -191,17 +199,20 @@ func appendRequestLine(b []byte, r *http.Request) ([]byte, error) {
 	if !validName(method) || method == http.MethodConnect {
 		return b, &RequestError{fmt.Sprintf("method %.32q must be a valid token other than CONNECT", method)}
 	}
-	b = append(append(b, method...), ' ')
-	b, err := appendTarget(b, method, r.URL)
-	if err != nil {
-		return b, err
-	}
 	host := r.Host
-	if host == "" {
+	if host == "" && r.URL != nil {
 		host = r.URL.Host
 	}
 	if host == "" || strings.ContainsFunc(host, invalidHostRune) {
 		return b, &RequestError{fmt.Sprintf("host %.64q must have the form host or host:port", host)}
+	}
+	b = append(append(b, method...), ' ')
+	if absolute {
+		b = append(append(b, "http://"...), host...)
+	}
+	b, err := appendTarget(b, method, r.URL)
+	if err != nil {
+		return b, err
 	}
 	b = append(b, " HTTP/1.1\r\nHost: "...)
 	b = append(b, host...)

@@ -9,13 +9,13 @@ import (
 // idlePool holds the idle connections. It is a stack, so surplus connections stay at
 // the bottom and expire.
 type idlePool struct {
-	maxIdle     int
-	idleTimeout time.Duration // 0 means no limit
+	maxIdle int
 
 	mu       sync.Mutex
 	idle     []*conn
 	draining bool        // set by CloseIdleConnections; until the next request, released connections are closed
 	sweeper  *time.Timer // nil if no sweep is scheduled
+	sweepAt  time.Time   // when sweeper fires
 }
 
 // take removes and returns the most recently released connection, or nil if there is
@@ -42,10 +42,22 @@ func (p *idlePool) put(c *conn) bool {
 		return false
 	}
 	p.idle = append(p.idle, c)
-	if p.sweeper == nil && p.idleTimeout > 0 {
-		p.sweeper = time.AfterFunc(p.idleTimeout, p.sweep)
-	}
+	p.scheduleSweep(c)
 	return true
+}
+
+// scheduleSweep makes sure that a sweep runs no later than when c expires. The caller
+// holds mu.
+func (p *idlePool) scheduleSweep(c *conn) {
+	at := c.idleSince.Add(c.limits.idleTimeout)
+	switch {
+	case c.limits.idleTimeout == 0:
+	case p.sweeper == nil:
+		p.sweeper, p.sweepAt = time.AfterFunc(time.Until(at), p.sweep), at
+	case at.Before(p.sweepAt):
+		p.sweeper.Reset(time.Until(at))
+		p.sweepAt = at
+	}
 }
 
 // sweep closes the connections that have been idle for too long.
@@ -60,16 +72,19 @@ func (p *idlePool) sweep() {
 func (p *idlePool) removeExpired(now time.Time) []*conn {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	n := 0
-	for n < len(p.idle) && now.Sub(p.idle[n].idleSince) >= p.idleTimeout {
-		n++
+	if p.sweeper != nil {
+		p.sweeper.Stop()
+		p.sweeper = nil
 	}
-	out := slices.Clone(p.idle[:n])
-	p.idle = slices.Delete(p.idle, 0, n)
-	p.sweeper = nil
-	if len(p.idle) > 0 && p.idleTimeout > 0 {
-		p.sweeper = time.AfterFunc(p.idleTimeout-now.Sub(p.idle[0].idleSince), p.sweep)
-	}
+	var out []*conn
+	p.idle = slices.DeleteFunc(p.idle, func(c *conn) bool {
+		if c.expired(now) {
+			out = append(out, c)
+			return true
+		}
+		p.scheduleSweep(c)
+		return false
+	})
 	return out
 }
 

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptrace"
+	"net/url"
 	"time"
 )
 
@@ -25,7 +26,7 @@ func New(o Options) *Transport {
 	o = o.withDefaults()
 	return &Transport{
 		opts:    o,
-		pool:    idlePool{maxIdle: o.MaxIdle, idleTimeout: max(o.IdleTimeout, 0)},
+		pool:    idlePool{maxIdle: o.MaxIdle},
 		buffers: bufferPool{size: readBufferSize},
 		bodies:  bufferPool{size: bodyBufferSize},
 	}
@@ -42,21 +43,32 @@ func New(o Options) *Transport {
 // from Dial (in which case nothing was sent), the cause of the context's cancellation,
 // or an error from the connection.
 func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
+	res, _, err := t.Send(r, 1)
+	return res, err
+}
+
+// Send is like RoundTrip, but it repeats a request that was already sent only if
+// maxResends is positive. resends is 1 if it did so, and 0 otherwise.
+func (t *Transport) Send(r *http.Request, maxResends int) (res *http.Response, resends int, err error) {
 	if r.Context().Err() != nil {
 		closeBody(r)
-		return nil, context.Cause(r.Context())
+		return nil, 0, context.Cause(r.Context())
 	}
 	m, err := t.newMessage(r)
 	if err != nil {
 		closeBody(r)
-		return nil, err
+		return nil, 0, err
 	}
-	res, err := t.send(r, m)
+	m.retryable = m.retryable && maxResends > 0
+	res, err = t.send(r, m)
+	if m.resent {
+		resends = 1
+	}
 	if !m.handedOff { // otherwise the bodySender releases both
 		t.buffers.put(m.out)
 		closeBody(r)
 	}
-	return res, err
+	return res, resends, err
 }
 
 func closeBody(r *http.Request) {
@@ -99,7 +111,9 @@ func (t *Transport) attempt(r *http.Request, m *message, c *conn, at time.Time, 
 	if res, err = x.run(); err == nil {
 		return res, false, nil
 	}
-	retry = x.canRetry(err)
+	if retry = x.canRetry(err); retry && !x.nothingSent {
+		m.resent = true
+	}
 	x.finish(false)
 	return nil, retry, err
 }
@@ -123,7 +137,7 @@ func (t *Transport) getIdle() (*conn, time.Time) {
 			return nil, time.Time{}
 		}
 		now := time.Now()
-		if (t.pool.idleTimeout == 0 || now.Sub(c.idleSince) < t.pool.idleTimeout) && c.reusable() {
+		if !c.expired(now) && c.reusable() {
 			c.reused, c.in = true, t.buffers.get()
 			return c, now
 		}
@@ -176,8 +190,10 @@ func (t *Transport) CloseIdleConnections() {
 type Options struct {
 	Dial func(ctx context.Context) (net.Conn, error) // opens a connection to the address, with TLS if needed
 
+	Proxy *url.URL // if set, Dial connects to this forward proxy, and requests are sent to it in absolute form
+
 	MaxIdle               int           // maximum number of idle connections; default 64
-	IdleTimeout           time.Duration // how long an idle connection stays open; default 90 s
+	IdleTimeout           time.Duration // how long an idle connection stays open, unless the backend announces less; default 90 s
 	ResponseHeaderTimeout time.Duration // time from the end of the request to the response headers; no timeout by default
 	ExpectContinueTimeout time.Duration // how long to wait for 100 Continue before sending the body; default 1 s
 	MaxHeaderBytes        int           // size limit for all heads of a response together, and separately for its trailers; default 64 KiB
