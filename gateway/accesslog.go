@@ -216,6 +216,7 @@ func (x *exchange) appendLine(b []byte, ended time.Time, took time.Duration, fac
 	w.millis("total_ms", took)
 	w.flag("late", x.route.Late)
 	w.flag("tunnel", x.w.tunnel)
+	w.flag("pinned", s.Pinned)
 	w.flag("aborted", (x.interrupted || x.w.failed) && x.clientGone())
 	return w.end(factor)
 }

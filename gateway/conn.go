@@ -126,6 +126,7 @@ type conn struct {
 	closed           atomic.Bool
 	penalty          time.Duration // delay before the first read
 	forwarded        atomic.Pointer[cachedElement]
+	pins             connPins
 	budget           frameBudget
 	resets           resetCounter
 	explicitDeadline atomic.Bool // the write deadline was set through SetWriteDeadline rather than by Write
@@ -224,6 +225,7 @@ func (c *conn) markClosed() bool {
 	if first {
 		c.listener.open.Add(-1)
 		c.listener.shared.open.Add(-1)
+		c.pins.release()
 	}
 	return first
 }

@@ -28,6 +28,10 @@
 // A relayed request is always served by the node that receives it, even if that
 // node's location is disabled, so relaying cannot loop.
 //
+// Options.Local may pin a backend connection to a client connection, as NTLM and
+// Negotiate require. The gateway identifies that connection in each request's record,
+// also across a relay, and calls Options.Unpin on every node concerned when it closes.
+//
 // Bodies are streamed and never buffered in full. Hop-by-hop headers are not
 // forwarded. If a backend's response is cut short, the response to the client is
 // aborted too.

@@ -19,6 +19,7 @@ type exchange struct {
 	conn        *conn
 	body        *requestBody // nil if the request has no body
 	arrival     Arrival
+	relayedConn relayedConn // the client connection of a relayed request
 	proxies     *proxyChain // original request as reported by a trusted proxy; nil for other peers
 	traceParent string      // newly generated traceparent; empty if the request has a valid one
 	traceID     string
@@ -48,6 +49,7 @@ type step func(*exchange) bool
 // steps returns the steps that every request goes through, in order.
 func (g *Gateway) steps() []step {
 	return []step{
+		(*exchange).acceptUnpin,
 		(*exchange).validateTarget,
 		(*exchange).serveStatus,
 		(*exchange).requireProxyHeader,
@@ -130,7 +132,7 @@ func (x *exchange) dispatch() bool {
 func (x *exchange) serveLocal() {
 	x.g.NoteServed()
 	x.prepareOutgoing(x.arrival.Scheme, x.r.Host)
-	x.forward(nextHop{transport: x.g.opts.Local, onFailure: ReasonLocalFailed, onTimeout: ReasonLocalFailed})
+	x.forward(nextHop{transport: localTransport{x}, onFailure: ReasonLocalFailed, onTimeout: ReasonLocalFailed})
 }
 
 // finish cleans up and counts the request. It must be deferred, because it also

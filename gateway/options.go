@@ -14,6 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"meridian/gateway/record"
 	"meridian/gateway/sampling"
 )
 
@@ -28,7 +29,8 @@ type Options struct {
 	// certificate file matches. It may be nil.
 	Issued func(*tls.ClientHelloInfo) (*tls.Certificate, error)
 
-	Local  http.RoundTripper // serves requests on this node, and can call ArrivalOf for details about them
+	Local  http.RoundTripper   // serves requests on this node, and can call ArrivalOf for details about them
+	Unpin  func(record.ConnID) // closes the backend connections that Local has pinned to a client connection; may be nil
 	Router Router
 	Peers  Peers // if nil, requests cannot be relayed
 

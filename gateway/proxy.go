@@ -117,8 +117,14 @@ func (x *exchange) respond(res *http.Response) {
 	h["Via"] = x.g.via.appendTo(h["Via"], protocolOf(res.ProtoMajor, 1))
 	announced := declareTrailers(h, res.Trailer)
 	setContentHeaders(h, res)
+	if x.headerValues[slotUpgrade] != "" { // a refused handshake can list the supported versions
+		record.SpellWebSocketHeaders(h)
+	}
 	x.w.WriteHeader(res.StatusCode)
 	if err := x.copyBody(res); err != nil {
+		if x.arrival.Relayed {
+			_ = x.w.FlushError() // if the peer received nothing, it would send the request again
+		}
 		panic(http.ErrAbortHandler)
 	}
 	if len(res.Trailer) == 0 || res.Body == nil {

@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"sync/atomic"
 	"time"
+
+	"meridian/gateway/record"
 )
 
 // relay forwards the request to a node in the location that the Router chose.
@@ -27,7 +29,11 @@ func (x *exchange) relay() {
 	x.prepareOutgoing("http", relayHost)
 	a := x.arrival
 	a.From, a.Via, a.TTL = x.g.opts.Node, x.g.opts.Location, x.route.TTL
-	x.setHeader(x.r.Header, slotRelay, headerRelay, encodeRelayHeader(a))
+	name := headerRelay
+	if record.HasConnectionAuth(x.r.Header) {
+		name = headerRelayLogin
+	}
+	x.setHeader(x.r.Header, slotRelay, name, encodeRelayHeader(a)+x.conn.pins.params())
 	x.forward(nextHop{transport: &relayTransport{x: x}, onFailure: ReasonRelayFailed, onTimeout: ReasonRelayTimeout})
 }
 
@@ -40,7 +46,7 @@ type relayTransport struct{ x *exchange }
 // sent.
 func (c *relayTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	unreachable := &unreachableError{wait: ejectFor}
-	for _, node := range c.x.route.Nodes {
+	for _, node := range c.x.relayNodes() {
 		t := c.x.g.opts.Peers.RelayTransport(node)
 		if t == nil {
 			unreachable.add(node, errors.New("the node is unknown"), ReasonUnavailable.retryAfter())
@@ -53,6 +59,13 @@ func (c *relayTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 			continue
 		}
 		res, unsent, err := c.attempt(t, health, r)
+		if err == nil && c.x.refusedLogin(node, res) {
+			unreachable.add(node, errCannotPin, ReasonUnavailable.retryAfter())
+			if c.x.body != nil {
+				break // the body cannot be sent again
+			}
+			continue
+		}
 		if err == nil {
 			c.x.g.stats.relayedTo(c.x.route.Location)
 			return res, nil
@@ -165,7 +178,11 @@ func (x *exchange) acceptRelayed() bool {
 	if !x.arrival.Relayed {
 		return false
 	}
-	a, err := parseRelayHeader(x.r.Header[headerRelay])
+	values := x.r.Header[headerRelay]
+	if values == nil {
+		values = x.r.Header[headerRelayLogin]
+	}
+	a, err := parseRelayHeader(values)
 	stripInternal(x.r.Header)
 	stripInternal(x.r.Trailer)
 	if err != nil {
@@ -176,7 +193,7 @@ func (x *exchange) acceptRelayed() bool {
 	if peer := x.peer(); peer != "" {
 		a.From = peer
 	}
-	x.arrival = a
+	x.arrival, x.relayedConn = a, parseRelayedConn(values[0])
 	x.assignIDs()
 	x.outcome = OutcomeRelayedIn
 	x.serveLocal()

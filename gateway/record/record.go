@@ -18,6 +18,9 @@ type Record struct {
 	Breaker     string         // why a circuit breaker rejected the request or tripped; empty if neither happened
 	Reason      string         // Meridian-Reason of a response that the gateway generated; otherwise empty
 	BackendTime time.Duration  // time until the response headers of the last attempt
+
+	Client Client // set by the gateway
+	Pinned bool   // the client's connection has pinned backend connections; set by the gateway for earlier requests, and by the code that pins one
 }
 
 // Holder provides a Record.
