@@ -2,8 +2,9 @@
 // gateway may connect to.
 //
 // Names resolves a name in one of Meridian's own zones from the active plan, without
-// sending a query. It looks up all other names in the background, and keeps using their
-// last known addresses if a lookup fails.
+// sending a query. It looks up all other names in the background, as the host would, with
+// the hosts file and the search domains. It keeps using their last known addresses if a
+// lookup fails.
 //
 // Guard rejects addresses that a plan or a DNS answer must not direct requests to, such
 // as loopback addresses and cloud metadata services.

@@ -36,7 +36,7 @@ type Names struct {
 	mu     sync.Mutex
 	plan   []dnswire.Name                // the host names of the plan's backends
 	others []dnswire.Name                // other names that requests were sent to
-	known  map[dnswire.Name][]netip.Addr // the last known addresses, from this run or the previous one
+	known  map[dnswire.Name][]netip.Addr // the last known addresses by absolute name, from this run or the previous one
 }
 
 // Options configures Names.
@@ -44,6 +44,8 @@ type Options struct {
 	Location   routing.LocationName // the location of this gateway
 	Advertised netip.Addr           // the address of this gateway
 	Servers    []netip.AddrPort     // recursive DNS servers
+	ResolvConf string               // file with the search domains; default /etc/resolv.conf
+	HostsFile  string               // default /etc/hosts
 	Fresh      time.Duration        // how long an answer is cached; 0 means for its TTL
 	Logger     *slog.Logger
 	Live       func() *current.Live                      // returns the active snapshot, or nil if there is none yet
@@ -70,7 +72,10 @@ func NewNames(o Options) (*Names, error) {
 	maps.Copy(n.known, o.Saved)
 	n.watched.Store(&map[dnswire.Name]bool{})
 	var err error
-	n.resolver, err = resolver.New(resolver.Options{Servers: o.Servers, MaxNames: 2 * maxBackendNames, Interval: o.Fresh, Logger: o.Logger})
+	n.resolver, err = resolver.New(resolver.Options{
+		Servers: o.Servers, LikeHost: true, ResolvConf: o.ResolvConf, HostsFile: o.HostsFile,
+		MaxNames: 2 * maxBackendNames, Interval: o.Fresh, Logger: o.Logger,
+	})
 	if err != nil {
 		return nil, fmt.Errorf("configuring the resolver for backends: %w", err)
 	}
@@ -88,7 +93,7 @@ func (n *Names) Shutdown(ctx context.Context) error { return n.resolver.Shutdown
 func (n *Names) resolved(name dnswire.Name, a resolver.Answer) {
 	if len(a.Addrs) > 0 {
 		n.mu.Lock()
-		n.known[name] = a.Addrs
+		n.known[resolver.Absolute(name)] = a.Addrs
 		n.mu.Unlock()
 	}
 	n.opts.Renew()
@@ -98,7 +103,7 @@ func (n *Names) resolved(name dnswire.Name, a resolver.Answer) {
 func (n *Names) Follow(c pipeline.Config) error {
 	var names []dnswire.Name
 	for _, host := range current.HostsOf(&c) {
-		if name, err := dnswire.ParseHostName(strings.TrimPrefix(host, current.DNSPrefix)); err == nil && len(Literal(host)) == 0 {
+		if name, err := lookupName(host); err == nil && len(Literal(host)) == 0 {
 			names = append(names, name)
 		}
 	}
@@ -107,6 +112,21 @@ func (n *Names) Follow(c pipeline.Config) error {
 	defer n.mu.Unlock()
 	n.plan, n.others = slices.Compact(names), nil
 	return n.updateWatch()
+}
+
+// lookupName returns the name under which the resolver knows a host. The search domains
+// apply unless the host ends with a dot.
+func lookupName(host string) (dnswire.Name, error) {
+	name, err := dnswire.ParseHostName(strings.TrimPrefix(host, current.DNSPrefix))
+	if err != nil || strings.HasSuffix(host, ".") {
+		return name, err
+	}
+	return resolver.Relative(name), nil
+}
+
+// isWatched reports whether the absolute name or its relative form is in watched.
+func isWatched(watched map[dnswire.Name]bool, name dnswire.Name) bool {
+	return watched[name] || watched[resolver.Relative(name)]
 }
 
 // updateWatch passes the current names to the resolver. The caller must hold mu.
@@ -124,7 +144,7 @@ func (n *Names) updateWatch() error {
 	}
 	n.watched.Store(&watched)
 	maps.DeleteFunc(n.known, func(name dnswire.Name, _ []netip.Addr) bool {
-		return len(n.known) > 2*maxBackendNames && !watched[name]
+		return len(n.known) > 2*maxBackendNames && !isWatched(watched, name)
 	})
 	return nil
 }
@@ -147,8 +167,8 @@ func (n *Names) Addresses(ctx context.Context, host string) ([]netip.Addr, error
 	if known := Literal(host); known != nil {
 		return known, nil
 	}
-	plain, looked := strings.CutPrefix(host, current.DNSPrefix)
-	name, err := dnswire.ParseHostName(plain)
+	looked := strings.HasPrefix(host, current.DNSPrefix)
+	name, err := lookupName(host)
 	if err != nil {
 		return nil, err
 	}
@@ -156,7 +176,7 @@ func (n *Names) Addresses(ctx context.Context, host string) ([]netip.Addr, error
 		if looked {
 			return n.lookUp(ctx, name)
 		}
-		answer, ours := n.answerLocally(name)
+		answer, ours := n.answerLocally(resolver.Absolute(name))
 		switch {
 		case !ours:
 			return n.lookUp(ctx, name)
@@ -170,7 +190,7 @@ func (n *Names) Addresses(ctx context.Context, host string) ([]netip.Addr, error
 
 // Refresh implements backend.Names.
 func (n *Names) Refresh(host string) <-chan struct{} {
-	name, err := dnswire.ParseHostName(strings.TrimPrefix(host, current.DNSPrefix))
+	name, err := lookupName(host)
 	if err != nil {
 		return nil
 	}
@@ -221,7 +241,7 @@ func (n *Names) usableAddrs(name dnswire.Name, addrs []netip.Addr, err error) ([
 func (n *Names) lastKnown(name dnswire.Name) []netip.Addr {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.known[name]
+	return n.known[resolver.Absolute(name)]
 }
 
 // unknownDistance is greater than any real distance.
@@ -267,14 +287,14 @@ func (n *Names) Describe(text string) Host {
 		out.Source = "literal"
 		return out
 	}
-	name, err := dnswire.ParseHostName(out.Name)
+	name, err := lookupName(out.Name)
 	l := n.opts.Live()
 	a, known := n.resolver.Cached(name)
 	switch {
 	case err != nil:
 	case known && len(a.Addrs) > 0:
 		out.setLookup(a, n.opts.Fresh)
-	case l != nil && l.InOwnZone(name):
+	case l != nil && l.InOwnZone(resolver.Absolute(name)):
 		out.Source, out.At = "zone", l.At
 	case n.lastKnown(name) != nil:
 		out.Source, out.Stale = "kept", true
@@ -299,7 +319,7 @@ func (n *Names) Save() error {
 	n.mu.Lock()
 	kept := maps.Clone(n.known)
 	n.mu.Unlock()
-	maps.DeleteFunc(kept, func(name dnswire.Name, _ []netip.Addr) bool { return !watched[name] })
+	maps.DeleteFunc(kept, func(name dnswire.Name, _ []netip.Addr) bool { return !isWatched(watched, name) })
 	if len(watched) == 0 || maps.EqualFunc(kept, n.saved, slices.Equal[[]netip.Addr]) {
 		return nil
 	}

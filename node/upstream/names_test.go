@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -149,6 +152,32 @@ func eventually(t *testing.T, what string, holds func() bool) {
 	for deadline := time.Now().Add(30 * time.Second); !holds(); <-time.After(5 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatalf("timed out waiting for %s", what)
+		}
+	}
+}
+
+// TestNamesResolveAsOnTheHost checks that the hosts file and the search domains apply,
+// except to a name with a final dot and to the target of an alias.
+func TestNamesResolveAsOnTheHost(t *testing.T) {
+	dir := t.TempDir()
+	o := Options{ResolvConf: filepath.Join(dir, "resolv.conf"), HostsFile: filepath.Join(dir, "hosts")}
+	for path, text := range map[string]string{o.ResolvConf: "search svc.local\noptions ndots:5\n", o.HostsFile: "192.0.2.9 legacy\n"} {
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	n := newNames(t, o, func(name, rrtype string) dnstest.Answer {
+		if strings.HasSuffix(name, ".svc.local.") && rrtype == "A" {
+			return dnstest.Answer{Answer: []string{name + " 30 IN A 192.0.2.8"}}
+		}
+		return onlyGood(name, rrtype)
+	})
+	for host, want := range map[string]string{
+		"legacy": "[192.0.2.9]", "orders": "[192.0.2.8]", "dns:Orders.shop": "[192.0.2.8]",
+		"good.example.net": "[192.0.2.8]", "good.example.net.": "[192.0.2.7]", "alias.gtm.test": "[192.0.2.7]",
+	} {
+		if addrs, err := n.Addresses(t.Context(), host); err != nil || fmt.Sprint(addrs) != want {
+			t.Errorf("%s: got %v, %v; want %s", host, addrs, err, want)
 		}
 	}
 }

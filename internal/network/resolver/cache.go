@@ -17,6 +17,8 @@ type entry struct {
 	flight chan struct{} // closed when the in-flight lookup completes; nil if there is none
 	used   time.Time     // last asked for by Lookup
 
+	foundAs dnswire.Name // the candidate of the search list that last had addresses
+
 	subs   []*subscription // its watches; the name is kept fresh while there are any
 	poke   chan struct{}   // wakes the refresh goroutine; nil if there is none
 	gone   chan struct{}   // closed when it is no longer watched
@@ -126,6 +128,6 @@ func (r *Resolver) Status() []NameStatus {
 		})
 	}
 	r.mu.RUnlock()
-	slices.SortFunc(list, func(a, b NameStatus) int { return a.Name.Compare(b.Name) })
+	slices.SortFunc(list, func(a, b NameStatus) int { return Absolute(a.Name).Compare(Absolute(b.Name)) })
 	return list
 }

@@ -9,6 +9,7 @@
 //	Client      sends one query to one server and validates the reply
 //	servers     chooses the order in which servers are tried
 //	lookup      resolves one address family of a name, with retries and CNAME chains
+//	search      consults the hosts file and the search domains, if Options.LikeHost is set
 //	family      holds the addresses of one family and schedules their refresh (pure)
 //	doubt       decides whether to trust a negative answer by comparing it with other names
 //	Resolver    is the cache: Lookup may block, Cached never does, Watch refreshes names

@@ -25,6 +25,8 @@ const (
 type Options struct {
 	Servers    []netip.AddrPort // recursive servers in order of preference; if empty, ResolvConf is used
 	ResolvConf string           // reloaded when it changes; default /etc/resolv.conf
+	LikeHost   bool             // consult HostsFile first, and complete Relative names with the search domains of ResolvConf
+	HostsFile  string           // reloaded when it changes; default /etc/hosts
 	Timeout    time.Duration    // for one query to one server; default 2s
 	Attempts   int              // queries per name and family, across all servers; default 3
 	MinTTL     time.Duration    // shorter TTLs are raised to this; default 5s
@@ -39,6 +41,7 @@ type Options struct {
 
 func (o *Options) setDefaults() {
 	o.ResolvConf = cmp.Or(o.ResolvConf, "/etc/resolv.conf")
+	o.HostsFile = cmp.Or(o.HostsFile, "/etc/hosts")
 	o.Timeout = cmp.Or(o.Timeout, 2*time.Second)
 	o.Attempts = cmp.Or(o.Attempts, 3)
 	o.MinTTL = cmp.Or(o.MinTTL, 5*time.Second)

@@ -11,51 +11,51 @@ import (
 )
 
 const (
-	maxResolvConf    = 64 << 10        // octets read of resolv.conf
-	resolvConfPeriod = 5 * time.Second // between two checks whether it has changed
+	maxResolvConf = 64 << 10        // bytes read of resolv.conf
+	pollPeriod    = 5 * time.Second // minimum time between two checks whether a file has changed
 )
 
-// resolvConf is the file the servers come from.
-type resolvConf struct {
+// polledFile is a configuration file that is read again when it changes.
+type polledFile struct {
 	path   string
+	limit  int64 // maximum number of bytes to read
 	mu     sync.Mutex
 	looked time.Time
-	stamp  string // of the file as last read
+	stamp  string // modification time and size when the file was last read
 }
 
-// poll reads the file if it may have changed; ok is false if it did not or was
-// checked a moment ago.
-func (c *resolvConf) poll(now time.Time) (addrs []netip.AddrPort, ok bool, err error) {
+// poll returns the text of the file if it has changed. It checks at most once per
+// pollPeriod.
+func (c *polledFile) poll(now time.Time) (text string, changed bool, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.looked.IsZero() && now.Sub(c.looked) < resolvConfPeriod {
-		return nil, false, nil
+	if !c.looked.IsZero() && now.Sub(c.looked) < pollPeriod {
+		return "", false, nil
 	}
 	c.looked = now
 	info, err := os.Stat(c.path)
 	if err != nil {
-		return nil, false, fmt.Errorf("reading resolver configuration: %w", err)
+		return "", false, fmt.Errorf("reading resolver configuration: %w", err)
 	}
 	stamp := fmt.Sprint(info.ModTime().UnixNano(), info.Size())
 	if stamp == c.stamp {
-		return nil, false, nil
+		return "", false, nil
 	}
 	file, err := os.Open(c.path)
 	if err != nil {
-		return nil, false, fmt.Errorf("reading resolver configuration: %w", err)
+		return "", false, fmt.Errorf("reading resolver configuration: %w", err)
 	}
 	defer file.Close()
-	text, err := io.ReadAll(io.LimitReader(file, maxResolvConf))
+	data, err := io.ReadAll(io.LimitReader(file, c.limit))
 	if err != nil {
-		return nil, false, fmt.Errorf("reading resolver configuration: %w", err)
+		return "", false, fmt.Errorf("reading resolver configuration: %w", err)
 	}
 	c.stamp = stamp
-	return parseResolvConf(string(text)), true, nil
+	return string(data), true, nil
 }
 
-// parseResolvConf returns the name servers of resolv.conf(5) text; without any
-// it is the one on this machine. Other lines do not matter here: names are
-// absolute.
+// parseResolvConf returns the name servers in resolv.conf(5) text. If there are none, it
+// returns the server on this machine.
 func parseResolvConf(text string) []netip.AddrPort {
 	var addrs []netip.AddrPort
 	for line := range strings.Lines(text) {

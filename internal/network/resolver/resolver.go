@@ -1,6 +1,7 @@
 package resolver
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -26,7 +27,8 @@ type Resolver struct {
 	rules     rules
 	client    Client
 	servers   servers
-	conf      *resolvConf // nil with configured servers
+	conf      *polledFile // resolv.conf; nil with configured servers
+	host      *hostConfig // nil unless Options.LikeHost is set
 	metrics   *metrics
 	log       *slog.Logger
 	changeLog loglimit.Limiter
@@ -61,9 +63,15 @@ func New(opts Options) (*Resolver, error) {
 	r.run = func(task func(context.Context)) { r.tasks.Go(func() { task(ctx) }) }
 	r.servers.set(opts.Servers)
 	if len(opts.Servers) == 0 {
-		r.conf = &resolvConf{path: opts.ResolvConf}
+		r.conf = &polledFile{path: opts.ResolvConf, limit: maxResolvConf}
 		r.servers.set(parseResolvConf(""))
 		r.pollServers()
+	}
+	if opts.LikeHost {
+		r.host = &hostConfig{
+			resolvConf: polledFile{path: opts.ResolvConf, limit: maxResolvConf},
+			hostsFile:  polledFile{path: opts.HostsFile, limit: maxHostsFile},
+		}
 	}
 	var err error
 	if r.metrics, err = newMetrics(r, opts.Registerer); err != nil {
@@ -175,11 +183,12 @@ func (r *Resolver) pollServers() {
 	if r.conf == nil {
 		return
 	}
-	addrs, changed, err := r.conf.poll(time.Now())
+	text, changed, err := r.conf.poll(time.Now())
 	if err != nil {
 		r.log.Warn("resolver configuration unreadable, keeping servers", "error", err)
 	}
 	if changed {
+		addrs := parseResolvConf(text)
 		r.servers.set(addrs)
 		r.log.Info("resolver configuration loaded", "servers", addrs)
 	}
@@ -195,14 +204,20 @@ func (r *Resolver) refresh(e *entry) <-chan struct{} {
 	flight := make(chan struct{})
 	e.flight = flight
 	due, shifts := e.dueFamilies(time.Now()), [2]int{e.both[0].shift(), e.both[1].shift()}
+	last := e.foundAs
 	r.run(func(ctx context.Context) {
-		results := r.lookupFamilies(ctx, e.name, due, shifts)
+		found := r.resolve(ctx, e.name, last, due, shifts)
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.weigh(e, due, &results, time.Now())
+		e.foundAs = cmp.Or(found.foundAs, last)
+		if found.fromHosts {
+			e.record = record{} // the name says nothing about the servers
+		} else {
+			r.weigh(e, found.asked, &found.results, time.Now())
+		}
 		chance := rand.Float64()
-		for i, got := range results {
-			if due[i] && (got.err == nil || got.err.Kind != Canceled) {
+		for i, got := range found.results {
+			if found.asked[i] && (got.err == nil || got.err.Kind != Canceled) {
 				e.both[i].apply(time.Now(), got, chance, r.rules)
 			}
 		}

@@ -1,0 +1,107 @@
+package resolver
+
+import (
+	"cmp"
+	"context"
+	"net/netip"
+	"strings"
+	"time"
+
+	"meridian/internal/network/dnswire"
+)
+
+// Relative returns name without its final dot. A Resolver with Options.LikeHost completes
+// such a name with the search domains, and caches it separately from the absolute name.
+// The result is meant only for the methods of Resolver and Watch.
+func Relative(name dnswire.Name) dnswire.Name {
+	return dnswire.Name(strings.TrimSuffix(string(name), "."))
+}
+
+// Absolute undoes Relative. It returns other names unchanged.
+func Absolute(name dnswire.Name) dnswire.Name {
+	if strings.HasSuffix(string(name), ".") {
+		return name
+	}
+	return name + "."
+}
+
+// resolution is the result of looking up one name of the cache.
+type resolution struct {
+	results   [2]result    // IPv4, IPv6
+	asked     [2]bool      // which of the results are set
+	fromHosts bool         // the results come from the hosts file
+	foundAs   dnswire.Name // the candidate of the search list that had addresses, if any
+}
+
+// resolve looks up the due families of a name in the hosts file or in DNS. last is the
+// foundAs of the latest lookup that had addresses.
+func (r *Resolver) resolve(ctx context.Context, name, last dnswire.Name, due [2]bool, shifts [2]int) resolution {
+	var search searchList
+	if r.host != nil {
+		var addrs []netip.Addr
+		if addrs, search = r.host.find(name, time.Now()); len(addrs) > 0 {
+			return fromHostsFile(name, addrs)
+		}
+	}
+	candidates := search.candidates(name)
+	if len(candidates) == 1 {
+		return resolution{results: r.lookupFamilies(ctx, candidates[0], due, shifts), asked: due}
+	}
+	return r.search(ctx, Absolute(name), last, candidates, shifts)
+}
+
+func fromHostsFile(name dnswire.Name, addrs []netip.Addr) resolution {
+	out := resolution{asked: [2]bool{true, true}, fromHosts: true}
+	for _, addr := range addrs {
+		family := &out.results[addr.BitLen()/128]
+		family.addrs = append(family.addrs, addr)
+	}
+	for i := range out.results {
+		if len(out.results[i].addrs) == 0 {
+			out.results[i].err = &Error{Name: name, Kind: NoData}
+		}
+	}
+	return out
+}
+
+// search returns the addresses of the first candidate that has any. It always queries
+// both families, so that they belong to the same host.
+//
+// A server failure for last, the candidate that is in use, ends the search. The name then
+// keeps its addresses instead of moving to another host. If no server responds, the
+// remaining search domains are skipped, as in glibc.
+func (r *Resolver) search(ctx context.Context, asIs, last dnswire.Name, candidates []dnswire.Name, shifts [2]int) resolution {
+	both := [2]bool{true, true}
+	var failure *resolution // the most relevant result without addresses
+	unreachable := false
+	for _, candidate := range candidates {
+		if unreachable && candidate != asIs && candidate != last {
+			continue
+		}
+		got := resolution{results: r.lookupFamilies(ctx, candidate, both, shifts), asked: both}
+		if got.results[0].err == nil || got.results[1].err == nil {
+			got.foundAs = candidate
+			return got
+		}
+		kind := got.serverFailure()
+		if kind == Canceled || kind != 0 && candidate == last {
+			return got
+		}
+		unreachable = unreachable || kind == Timeout || kind == Unreachable
+		if failure == nil || candidate == cmp.Or(last, asIs) {
+			failure = &got
+		}
+	}
+	return *failure // asIs is always tried
+}
+
+// serverFailure returns why the server gave no definite answer for a family, or 0 if it
+// answered for both.
+func (got *resolution) serverFailure() Kind {
+	for _, family := range got.results {
+		if family.err != nil && !family.err.Kind.Definite() {
+			return family.err.Kind
+		}
+	}
+	return 0
+}
