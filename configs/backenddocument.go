@@ -55,6 +55,10 @@ type BackendDocument struct {
 	// HTTP version to use for this backend. 2or1 uses HTTP/2 if the backend offers it.
 	// Quote the values "1" and "2" in YAML. Default: 1 for http, 2or1 for https.
 	HTTPVersion string `json:"httpVersion,omitempty" rule:"enum=1|2|2or1"`
+	// How long open TCP connections, WebSockets and UDP sessions continue once the backend
+	// fails its probe, has an open circuit breaker, is disabled or removed, or no longer has
+	// their address, between 0 and 24h. Default: 0 for UDP, otherwise no limit.
+	CloseConnectionsAfter *Duration `json:"closeConnectionsAfter,omitempty"`
 	// Timeouts for connections and requests to this backend.
 	Timeouts BackendTimeoutsDocument `json:"timeouts,omitzero"`
 }
@@ -256,6 +260,14 @@ type FailureResponseDocument struct {
 type PoolDocument struct {
 	// Members of the pool. Each backend may be listed once.
 	Services []PoolServiceDocument `json:"services" rule:"required,items=30"`
+	// How traffic is distributed among equally preferred members. With roundRobin, they take
+	// turns. With leastRequests, the member with the fewest requests, connections or UDP
+	// sessions in progress is chosen. With hash, a consistent hash of the client's address or
+	// of hashHeader chooses the member. All methods respect weights. Default: roundRobin.
+	Balance string `json:"balance,omitempty" rule:"enum=roundRobin|leastRequests|hash"`
+	// With balance: hash, the request header to hash. Requests without it are distributed by
+	// round robin. Default: none, so the client's address is hashed.
+	HashHeader string `json:"hashHeader,omitempty" rule:"length=128"`
 	// Which members each gateway prefers among those with the same priority. With region,
 	// it prefers the geographically nearest. With latency, it prefers those that respond
 	// fastest to its probes. Default: no preference.

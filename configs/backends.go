@@ -43,7 +43,8 @@ func (c *compiler) singleBackend(d *BackendDocument, p *path) {
 	out := backend.Backend{
 		Name: d.Name, Region: c.backendRegion(d.AzureRegion, p.key(c.regionKey(p))),
 		Resolve: d.Resolve, EmptyDrains: d.EmptyAnswer == "drain", HTTPVersion: d.HTTPVersion, ProxyProtocol: proxyVersion(d.ProxyProtocol),
-		TLS: c.backendTLS(&d.TLS, p.key("tls")),
+		TLS:        c.backendTLS(&d.TLS, p.key("tls")),
+		CloseAfter: c.closeAfter(d.CloseConnectionsAfter, p.key("closeConnectionsAfter")),
 		Timeouts: backend.Timeouts{
 			Connect: c.duration(d.Timeouts.Connect, 5*time.Minute, timeouts.key("connect")),
 			Header:  c.duration(d.Timeouts.Response, time.Hour, timeouts.key("response")),
@@ -222,6 +223,7 @@ func (c *compiler) pool(d *BackendDocument, p *path) {
 		c.r.warn(at.key("prefer"), "has no effect, because no member of the pool has a region")
 	}
 	c.latencyPreference(d.Pool, &out, at)
+	c.balancing(d.Pool, c.kindOf(d), &out, at)
 	c.out.Pools = append(c.out.Pools, out)
 }
 
@@ -253,7 +255,8 @@ func (c *compiler) rejectSingleKeys(d *BackendDocument, p *path) {
 	for key, given := range map[string]bool{
 		"credentials": d.Credentials != nil, "proxy": d.Proxy != nil, "tls": d.TLS != (BackendTLSDocument{}),
 		"circuitBreaker": d.CircuitBreaker.Rules != nil, c.regionKey(p): d.AzureRegion != "", "resolve": d.Resolve != "",
-		"emptyAnswer": d.EmptyAnswer != "", "httpVersion": d.HTTPVersion != "", "proxyProtocol": d.ProxyProtocol != "", "probe": d.Probe != nil, "timeouts": d.Timeouts != (BackendTimeoutsDocument{}),
+		"closeConnectionsAfter": d.CloseConnectionsAfter != nil,
+		"emptyAnswer":           d.EmptyAnswer != "", "httpVersion": d.HTTPVersion != "", "proxyProtocol": d.ProxyProtocol != "", "probe": d.Probe != nil, "timeouts": d.Timeouts != (BackendTimeoutsDocument{}),
 	} {
 		if given {
 			c.r.fail(p.key(key), "cannot be set on a pool; set it on the members instead")

@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -76,6 +77,9 @@ func (x *exchange) runTunnel(client net.Conn, backend io.ReadWriteCloser, framed
 	t.run(&t.down, x.g.opts.Limits.Stall)
 	up.Wait()
 	t.close()
+	if why := t.evicted.Load(); why != nil {
+		x.record.Reason = *why
+	}
 	x.w.sent = t.down.bytes
 	x.reader.bytesRead.Add(t.up.bytes)
 }
@@ -108,6 +112,7 @@ type tunnel struct {
 	client     net.Conn
 	backend    io.ReadWriteCloser
 	up, down   direction
+	evicted    atomic.Pointer[string] // why the backend evicted the tunnel; nil if it has not
 	once       sync.Once
 	mu         sync.Mutex
 	closeTimer *time.Timer // closes the tunnel if it does not finish in time
@@ -267,6 +272,8 @@ type tunnelSet struct {
 	open    map[*tunnel]struct{}
 	running sync.WaitGroup // counts the tunnels in open
 	closed  bool
+
+	evictionTimer *time.Timer // nil unless a call to evict is scheduled or running
 }
 
 // add adds a tunnel. It returns false if drain has been called.
@@ -281,6 +288,7 @@ func (s *tunnelSet) add(t *tunnel) bool {
 	}
 	s.open[t] = struct{}{}
 	s.running.Add(1)
+	s.scheduleEviction()
 	return true
 }
 
@@ -288,6 +296,7 @@ func (s *tunnelSet) remove(t *tunnel) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.open, t)
+	s.scheduleEviction()
 	s.running.Done()
 }
 

@@ -68,6 +68,7 @@ type Forward struct {
 	Pool       bool                `json:"pool,omitempty"`
 	Members    List[RequestMember] `json:"members,omitempty" nullable:"false" doc:"Pool members in the order in which they would be tried. Without explain, only the chosen one is included"`
 	Chosen     string              `json:"chosen,omitempty" doc:"Name of the chosen backend. Absent if none is available"`
+	Basis      string              `json:"basis,omitempty" doc:"Reason that the pool prefers the chosen backend to equally preferred ones. Absent for plain round robin" example:"the hash of the client address selects it"`
 	Address    string              `json:"address,omitempty" doc:"Address that would be tried first" example:"10.0.0.5:80"`
 	RetryAfter float64             `json:"retryAfterSeconds,omitempty" doc:"If no backend is available, the time until the first one will be"`
 }

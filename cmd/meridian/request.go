@@ -121,4 +121,7 @@ func writeForward(w io.Writer, f *api.Forward) {
 		return
 	}
 	fmt.Fprintf(w, "chosen %s, address %s\n", f.Chosen, orDash(f.Address))
+	if f.Basis != "" {
+		printLine(w, "%s is chosen because %s", f.Chosen, f.Basis)
+	}
 }

@@ -23,9 +23,9 @@ type callState struct {
 	cancel    func()       // cancels the context of req; nil if there is no Call.Timeout
 	target    *Target
 	start     time.Time
-	grpc      bool   // the request is a gRPC call
-	retryable bool   // the request may be retried even after it was sent
-	session   string // value of the client's session cookie
+	grpc      bool // the request is a gRPC call
+	retryable bool // the request may be retried even after it was sent
+	selector  selector
 	tried     uint64 // bit set of the pool members that were already tried
 }
 
@@ -74,7 +74,7 @@ func (x *callState) send(e *endpoint, result *Attempt, now time.Time) (*http.Res
 	out := new(outboundRequest)
 	out.prepare(x.req, e)
 	v := chooseVersion(x.req, x.call.HTTPVersion, e.version, e.origin.config.secure, x.grpc)
-	addrs := addressIterator{list: list, limit: maxTries}
+	addrs := addressIterator{selector: x.selector, list: list, limit: maxTries}
 	for {
 		a := addrs.next(e.origin, now)
 		if a == nil && addrs.limit == maxTries && !x.target.hasAlternative(e, x.tried, now) {
@@ -126,7 +126,7 @@ func (x *callState) tryAddress(e *endpoint, out *outboundRequest, a *address, v 
 	removeGatewayHeaders(res.Header)
 	out.body = responseBody{ReadCloser: res.Body, conns: conns, counts: e.counts, cancel: x.cancel}
 	if writer, ok := res.Body.(io.Writer); ok && res.StatusCode == http.StatusSwitchingProtocols {
-		res.Body = upgradedBody{&out.body, writer}
+		res.Body = upgradedBody{&out.body, writer, new(x.target.attach(e, a))}
 	} else {
 		res.Body = &out.body
 	}

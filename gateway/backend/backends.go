@@ -239,6 +239,7 @@ func (b *Backends) newEndpoint(cfg Backend, before, next sharedState) (*endpoint
 	n := reuseOrCreate(name, before.counts, next.counts, func() *counters { return &counters{} })
 	rule, _ := json.Marshal(cfg.Breaker) // a Rule has only numbers and strings, so this cannot fail
 	e := &endpoint{
+		owner: b, closeAfter: cfg.CloseAfter,
 		name: cfg.Name, region: cfg.Region, version: cfg.HTTPVersion, authHeader: cfg.Credentials.Header, authQuery: cfg.Credentials.Query, counts: n,
 		probes:   reuseOrCreate(name, before.probes, next.probes, func() *probeState { return &probeState{} }),
 		location: reuseOrCreate(cfg.Region, before.locations, next.locations, func() *location { return &location{} }),
@@ -297,11 +298,13 @@ func (b *Backends) newPool(cfg Pool, endpoints map[string]*endpoint, near map[st
 	p := &pool{
 		failureStatus: cfg.FailureStatus, cookie: cfg.SessionCookie,
 		sessions: map[string]*member{},
+		balance:  cfg.Balance, hashHeader: cfg.HashHeader, clientOf: b.options.ClientOf,
 	}
 	weighted := map[int]bool{} // priorities in which some member has a weight
 	for i, m := range cfg.Members {
 		e := endpoints[strings.ToLower(m.Backend)]
 		next := &member{endpoint: e, bit: 1 << i, priority: m.Priority, weight: m.Weight, session: sessionValue(b.options.SessionKey, cfg.Name, e.name)}
+		next.nameHash = hashOf(strings.ToLower(e.name))
 		if cfg.PreferRegion {
 			next.rank = near[e.region]
 		}

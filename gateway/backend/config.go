@@ -41,6 +41,11 @@ type Backend struct {
 	HTTPVersion   string // "1", "2" or "2or1"; the default is "1" for http and "2or1" for https
 	ProxyProtocol uint8  // PROXY protocol version that passes the client's address to a TCP or UDP backend; 0 disables it
 	EmptyDrains   bool   // remove all addresses when a lookup returns none, instead of keeping the last known ones
+
+	// CloseAfter is how long connections, UDP sessions and tunnels stay open once the backend
+	// is down, tripped, disabled or removed. If it is nil, UDP sessions end immediately and
+	// the others stay open.
+	CloseAfter *time.Duration
 }
 
 // Credentials are sent with every request to a backend. They replace request headers
@@ -78,6 +83,8 @@ type Timeouts struct {
 type Pool struct {
 	Name             string
 	Members          []Member      // between 1 and 30
+	Balance          Balance       // how to choose among equally preferred members
+	HashHeader       string        // with Hash, the canonical name of the header to hash; if empty, the client's address is hashed
 	PreferRegion     bool          // within a priority, prefer members in nearer regions
 	PreferLatency    bool          // within a priority, prefer members with lower probe latency
 	Sensitivity      time.Duration // with PreferLatency, how much slower than the fastest member another may be and still receive requests

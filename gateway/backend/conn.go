@@ -34,6 +34,7 @@ type Conn struct {
 	Backend string         // name of the backend
 	Addr    netip.AddrPort // address that was connected to
 
+	attachment
 	endpoint   *endpoint
 	address    *address
 	permit     breaker.Permit
@@ -65,19 +66,20 @@ func (t *Target) Dial(ctx context.Context, client Client) (*Conn, error) {
 		return nil, t.unusableError("TCP or UDP connections")
 	}
 	start := time.Now()
-	e, m, permit := t.choose("", 0, start)
+	s := t.pool.selectorForClient(client.Addr.Addr())
+	e, m, permit := t.choose(s, 0, start)
 	if e == nil {
 		return nil, t.rejectCall(start)
 	}
 	tried := uint64(0)
 	for now := start; ; now = time.Now() {
-		c, err := e.dial(ctx, client, permit, t.pool == nil || len(t.pool.members) == 1, now)
+		c, err := t.dial(ctx, e, client, permit, now)
 		var failed *AttemptError
 		if err == nil || m == nil || !errors.As(err, &failed) || time.Since(start) >= maxAttempts*e.origin.config.timeouts.Connect {
 			return c, err
 		}
 		tried |= m.bit
-		if m, permit = t.pool.pickUntried("", tried, time.Now()); m == nil {
+		if m, permit = t.pool.pickUntried(s, tried, time.Now()); m == nil {
 			return nil, err
 		}
 		e = m.endpoint
@@ -94,24 +96,24 @@ func (t *Target) unusableError(use string) error {
 
 // dial makes one attempt to connect to e and records the outcome under the circuit
 // breaker permit p.
-func (e *endpoint) dial(ctx context.Context, client Client, p breaker.Permit, lastResort bool, now time.Time) (*Conn, error) {
-	c, a, err := e.dialAddresses(ctx, client, lastResort, now)
+func (t *Target) dial(ctx context.Context, e *endpoint, client Client, p breaker.Permit, now time.Time) (*Conn, error) {
+	e.counts.inFlight.Add(1) // count it while connecting, so that LeastRequests spreads a burst of clients
+	c, a, err := e.dialAddresses(ctx, client, t.pool.selectorForClient(client.Addr.Addr()), t.pool == nil || len(t.pool.members) == 1, now)
 	if err != nil {
+		e.counts.inFlight.Add(-1)
 		var o breaker.Outcome
 		o, err = e.classifyDialError(ctx, err)
 		e.record(p, o, err)
 		return nil, err
 	}
-	a.conns.Add(1)
-	e.counts.inFlight.Add(1)
-	out := &Conn{Conn: c, Backend: e.name, Addr: a.addr, endpoint: e, address: a, permit: p}
+	out := &Conn{Conn: c, Backend: e.name, Addr: a.addr, endpoint: e, address: a, permit: p, attachment: t.attach(e, a)}
 	out.trialTimer = time.AfterFunc(trialPeriod, out.recordSuccess)
 	return out, nil
 }
 
 // dialAddresses tries e's addresses until one accepts the connection. If they all fail
 // and lastResort is set, it also checks once for new addresses.
-func (e *endpoint) dialAddresses(ctx context.Context, client Client, lastResort bool, now time.Time) (net.Conn, *address, error) {
+func (e *endpoint) dialAddresses(ctx context.Context, client Client, s selector, lastResort bool, now time.Time) (net.Conn, *address, error) {
 	if err := e.simulatedFailure(); err != nil {
 		return nil, nil, err
 	}
@@ -123,7 +125,7 @@ func (e *endpoint) dialAddresses(ctx context.Context, client Client, lastResort 
 	if err != nil {
 		return nil, nil, &ConnectError{Err: err}
 	}
-	addrs := addressIterator{list: list, limit: maxTries}
+	addrs := addressIterator{selector: s, list: list, limit: maxTries}
 	for {
 		a := addrs.next(e.origin, time.Now())
 		if a == nil && lastResort {
@@ -135,10 +137,12 @@ func (e *endpoint) dialAddresses(ctx context.Context, client Client, lastResort 
 		}
 		d := e.origin.dialer(a)
 		d.tls, d.proxyHeader, d.postgres = e.origin.config.tls, header, client.Postgres
+		a.conns.Add(1)
 		c, err := d.dial(ctx)
 		if err == nil {
 			return c, a, nil
 		}
+		a.conns.Add(-1)
 		addrs.recordFailure(err)
 		if ctx.Err() != nil || time.Since(now) >= e.origin.config.timeouts.Connect {
 			return nil, nil, addrs.failure

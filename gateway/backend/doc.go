@@ -10,7 +10,9 @@
 //  2. That backend's origin picks an address that is not ejected.
 //  3. The connection pool of that address sends the request.
 //
-// Target.Dial follows the first two steps and returns a Conn.
+// Target.Dial follows the first two steps and returns a Conn. The pool's Balance applies
+// to both steps. The owner of a Conn or a tunnel polls its Evicted method to learn that
+// the backend is no longer in service.
 //
 // Each call consists of up to three attempts, or more if pool members refuse
 // connections. An attempt goes to one backend and counts once for its circuit breaker.

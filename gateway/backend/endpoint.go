@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 )
 
 // endpoint represents a backend in one Set. It holds the backend's settings and points
@@ -26,6 +27,9 @@ type endpoint struct {
 	probes      *probeState
 
 	location *location
+
+	owner      *Backends      // nil for a URL that matches no configured backend
+	closeAfter *time.Duration // Backend.CloseAfter
 }
 
 // setURL sets the fields of e that derive from the backend's URL.

@@ -1,6 +1,7 @@
 package backend
 
 import (
+	"context"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -16,6 +17,7 @@ type Explanation struct {
 	Pool    bool
 	Members []MemberExplanation // in the order in which they would be tried
 	Chosen  string              // name of the chosen backend; empty if there is none
+	Basis   string              // why the pool prefers that backend to its equals; empty for plain round robin
 	Addr    netip.AddrPort      // first address that would be tried; zero if none is known
 	URL     string              // URL of the request at the chosen backend
 	Retry   time.Duration       // if no backend is chosen, the shortest time until one may be available
@@ -35,16 +37,25 @@ type MemberExplanation struct {
 }
 
 // Explain describes the choice that the target would make at now for a request without
-// a session cookie. It does not change any state.
+// headers from an unknown client. It does not change any state.
 func (t *Target) Explain(now time.Time) Explanation {
+	return t.ExplainRequest(&http.Request{}, netip.Addr{}, now)
+}
+
+// ExplainRequest is like Explain, for the request r from client.
+func (t *Target) ExplainRequest(r *http.Request, client netip.Addr, now time.Time) Explanation {
 	out := Explanation{Target: t.name, Pool: t.pool != nil}
-	t.listMembers(&out, now)
-	out.skipRefused()
+	var s selector
+	if t.pool != nil {
+		s = t.pool.selectorFor(r, func(context.Context) netip.Addr { return client })
+	}
+	t.listMembers(&out, s, now)
+	t.skipRefused(&out, s, now)
 	out.Retry = breaker.Never
 	for i, m := range out.Members {
 		out.Retry = min(out.Retry, m.Wait)
 		if m.Why == whyChosen {
-			t.describeChoice(&out, i, now)
+			t.describeChoice(&out, s, i, now)
 		}
 	}
 	if out.Refused != "" || out.Chosen != "" || out.URL != "" || out.Retry == breaker.Never {
@@ -55,10 +66,10 @@ func (t *Target) Explain(now time.Time) Explanation {
 
 // listMembers adds the candidate backends to out, or the error if the target is
 // invalid.
-func (t *Target) listMembers(out *Explanation, now time.Time) {
+func (t *Target) listMembers(out *Explanation, s selector, now time.Time) {
 	switch {
 	case t.pool != nil:
-		out.Members = t.pool.explain(now)
+		out.Members = t.pool.explain(s, now)
 	case t.invalid != nil:
 		out.Refused = t.invalid.Error()
 	case t.single != nil:
@@ -83,7 +94,7 @@ const (
 
 // skipRefused moves the choice to the next usable member if a connection to the chosen
 // one would fail, as Do would after the failure.
-func (out *Explanation) skipRefused() {
+func (t *Target) skipRefused(out *Explanation, s selector, now time.Time) {
 	first := slices.IndexFunc(out.Members, func(m MemberExplanation) bool { return m.Why == whyChosen })
 	if first < 0 || out.Members[first].Refused == "" {
 		return
@@ -93,21 +104,26 @@ func (out *Explanation) skipRefused() {
 	if out.Members[first].Status.Lost {
 		out.Members[first].Why = whyLocationLost
 	}
-	for _, why := range []string{whyNext, whyStandby, whyLocationDisabled, whyProbesFail} {
-		at := slices.IndexFunc(out.Members, func(m MemberExplanation) bool { return m.Why == why && m.Refused == "" })
-		if at >= 0 {
-			out.Members[at].Why, out.Refused = whyChosen, ""
-			return
+	if t.pool == nil {
+		return
+	}
+	var refused uint64
+	for i, m := range t.pool.members {
+		if out.Members[i].Refused != "" {
+			refused |= m.bit
 		}
+	}
+	if m, _ := t.pool.peek(s, refused, now); m != nil {
+		out.Members[slices.Index(t.pool.members, m)].Why, out.Refused = whyChosen, ""
 	}
 }
 
 // describeChoice fills in the name, URL and address of the chosen member, which has
 // index i.
-func (t *Target) describeChoice(out *Explanation, i int, now time.Time) {
+func (t *Target) describeChoice(out *Explanation, s selector, i int, now time.Time) {
 	e := t.single
 	if t.pool != nil {
-		e = t.pool.members[i].endpoint
+		e, out.Basis = t.pool.members[i].endpoint, t.pool.describe(s, t.pool.members[i])
 	}
 	out.Chosen, out.URL = e.name, e.url
 	if t.kind == Requests {
@@ -117,7 +133,7 @@ func (t *Target) describeChoice(out *Explanation, i int, now time.Time) {
 		out.URL = f.url.String()
 	}
 	if r := e.origin.current.Load(); r != nil && len(r.all) > 0 {
-		out.Addr = r.choose(e.origin.cursor.Load(), nil, now).addr
+		out.Addr = r.chooseFor(s, e.origin.cursor.Load(), nil, now).addr
 	}
 }
 
@@ -131,13 +147,17 @@ func (e *endpoint) explain(now time.Time) MemberExplanation {
 	return out
 }
 
-// peek returns the member that would be picked next, and its group, without advancing
-// the cursor.
-func (p *pool) peek(now time.Time) (*member, *group) {
+// peek returns the member outside tried that would be picked next, without advancing the
+// cursor. It also returns the member's group, unless the session cookie selects it.
+func (p *pool) peek(s selector, tried uint64, now time.Time) (*member, *group) {
 	all, n := p.exclusions()
 	for _, skip := range all[:n] {
+		skip |= tried
+		if m := p.sessions[s.session]; m != nil && skip&m.bit == 0 && m.circuit.wait(now) == 0 {
+			return m, nil
+		}
 		for _, g := range p.groups {
-			if _, m := g.nextAvailable(g.cursor.pos.Load(), skip, now); m != nil {
+			if _, m := g.nextAvailable(s, g.cursor.pos.Load(), skip, now); m != nil {
 				return m, g
 			}
 		}
@@ -146,8 +166,8 @@ func (p *pool) peek(now time.Time) (*member, *group) {
 }
 
 // explain describes the members in the order in which they would be tried.
-func (p *pool) explain(now time.Time) []MemberExplanation {
-	first, firstGroup := p.peek(now)
+func (p *pool) explain(s selector, now time.Time) []MemberExplanation {
+	first, firstGroup := p.peek(s, 0, now)
 	out := make([]MemberExplanation, len(p.members))
 	for i, m := range p.members {
 		out[i] = m.endpoint.explain(now)

@@ -42,6 +42,10 @@ type Options struct {
 	Registerer prometheus.Registerer                      // nil disables metrics
 	Changed    func(t Transition)                         // optional; called without locks held, and must not block
 
+	// ClientOf returns the address of a request's client, for pools that hash it. If it is
+	// nil, those pools send requests by round robin.
+	ClientOf func(ctx context.Context) netip.Addr
+
 	// Dial connects to a backend address over the network "tcp" or "udp". If it is nil, a
 	// net.Dialer is used.
 	Dial func(ctx context.Context, network string, a netip.AddrPort) (net.Conn, error)
@@ -50,6 +54,9 @@ type Options struct {
 func (o Options) orDefaults() Options {
 	if o.Near == nil {
 		o.Near = func(string) int { return 0 }
+	}
+	if o.ClientOf == nil {
+		o.ClientOf = func(context.Context) netip.Addr { return netip.Addr{} }
 	}
 	if o.Transport == nil {
 		o.Transport = defaultTransport
@@ -95,4 +102,6 @@ type Override struct {
 	Breaker       breaker.Forced // forced circuit breaker state; works even if the backend has no rule
 	BreakerUntil  time.Time      // zero means until the override is cleared
 	Reason        string         // why the circuit breaker state is forced
+
+	CloseConnections bool // with Disabled, evict the open connections and tunnels immediately
 }

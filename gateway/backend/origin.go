@@ -204,11 +204,11 @@ func (o *origin) addressFor(before *addressList, a netip.Addr, now time.Time) *a
 }
 
 // next picks the next address to try, or returns nil if all have been tried.
-func (o *origin) next(r *addressList, tried []*address, now time.Time) *address {
+func (o *origin) next(s selector, r *addressList, tried []*address, now time.Time) *address {
 	if len(r.all) == 1 && len(tried) == 0 {
 		return r.all[0]
 	}
-	return r.choose(o.cursor.Add(1)-1, tried, now)
+	return r.chooseFor(s, o.cursor.Add(1)-1, tried, now)
 }
 
 // choose picks an untried address in round-robin order, starting at index turn. It
@@ -236,11 +236,12 @@ const maxTries = 3
 // addressIterator yields the addresses to try in one attempt, for as long as
 // connections fail.
 type addressIterator struct {
-	list    *addressList
-	tried   [2 * maxTries]*address
-	n       int   // number of entries in tried
-	limit   int   // maximum value of n
-	failure error // connection error to return to the caller
+	selector selector
+	list     *addressList
+	tried    [2 * maxTries]*address
+	n        int   // number of entries in tried
+	limit    int   // maximum value of n
+	failure  error // connection error to return to the caller
 }
 
 // next returns the next address to try, or nil if none is left.
@@ -248,7 +249,7 @@ func (it *addressIterator) next(o *origin, now time.Time) *address {
 	if it.n == it.limit {
 		return nil
 	}
-	a := o.next(it.list, it.tried[:it.n], now)
+	a := o.next(it.selector, it.list, it.tried[:it.n], now)
 	if a != nil {
 		it.tried[it.n] = a
 		it.n++

@@ -96,6 +96,7 @@ func (d *responseBody) release() {
 type upgradedBody struct {
 	*responseBody
 	io.Writer
+	*attachment
 }
 
 const maxReplayBytes = 64 << 10 // largest request body that is buffered for retries, in bytes

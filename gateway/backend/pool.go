@@ -1,6 +1,8 @@
 package backend
 
 import (
+	"context"
+	"net/netip"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -16,6 +18,9 @@ type pool struct {
 	failureStatus int
 	cookie        string
 	sessions      map[string]*member // by session cookie value
+	balance       Balance
+	hashHeader    string
+	clientOf      func(context.Context) netip.Addr
 }
 
 // member is a backend in a pool.
@@ -26,9 +31,10 @@ type member struct {
 	weight   int
 	rank     int
 	session  string // session cookie value that selects this member
+	nameHash uint64 // seed of its scores in a pool that hashes
 }
 
-// group holds equally preferred members, which share requests by weighted round robin.
+// group holds equally preferred members, which share requests by the pool's Balance.
 // A group is used only when no member of an earlier group is available.
 type group struct {
 	members  []*member
@@ -51,19 +57,26 @@ func (p *pool) memberBits(names []string) (members uint64) {
 	return members
 }
 
-// nextAvailable returns the first member at or after schedule position at that is not
-// in skip and whose circuit may admit a request, along with its offset from at. The
-// member is nil if there is none.
-func (g *group) nextAvailable(at uint64, skip uint64, now time.Time) (uint64, *member) {
+// nextAvailable returns the member for s among those that are not in skip and whose
+// circuits may admit a request, or nil if there is none. If several are equally suitable,
+// it returns the first at or after schedule position at. steps is the distance from at to
+// just past that member, or 0 if the schedule played no part.
+func (g *group) nextAvailable(s selector, at uint64, skip uint64, now time.Time) (steps uint64, _ *member) {
 	n := uint64(len(g.schedule))
 	skip |= g.slowMembers(skip, now)
+	switch s.balance {
+	case Hash:
+		return 0, g.highestScore(s.hash, skip, now)
+	case LeastRequests:
+		skip = ^g.leastLoaded(skip, now)
+	}
 	for i := range n {
 		m := g.schedule[(at+i)%n]
 		if skip&m.bit != 0 {
 			continue
 		}
-		if m.circuit.wait(now) == 0 {
-			return i, m
+		if s.balance == LeastRequests || m.circuit.wait(now) == 0 { // leastLoaded has checked the circuit
+			return i + 1, m
 		}
 		skip |= m.bit
 	}
@@ -73,14 +86,14 @@ func (g *group) nextAvailable(at uint64, skip uint64, now time.Time) (uint64, *m
 // pick picks the next available member and obtains a permit from its circuit. It moves
 // the cursor just past that member, so skipped members get their next turn as soon as
 // they are available again.
-func (g *group) pick(skip uint64, now time.Time) (*member, breaker.Permit) {
+func (g *group) pick(s selector, skip uint64, now time.Time) (*member, breaker.Permit) {
 	for {
 		at := g.cursor.pos.Load()
-		n, m := g.nextAvailable(at, skip, now)
+		steps, m := g.nextAvailable(s, at, skip, now)
 		if m == nil {
 			return nil, breaker.Permit{}
 		}
-		if !g.cursor.pos.CompareAndSwap(at, at+n+1) {
+		if steps > 0 && !g.cursor.pos.CompareAndSwap(at, at+steps) {
 			continue
 		}
 		if p, ok := m.circuit.admit(now); ok {
@@ -93,20 +106,20 @@ func (g *group) pick(skip uint64, now time.Time) (*member, breaker.Permit) {
 // pick picks the member that the session is bound to, or else the next member of the
 // first group with an available one. It picks a member in tried only if no other is
 // available.
-func (p *pool) pick(session string, tried uint64, now time.Time) (*member, breaker.Permit) {
-	m, permit := p.pickUntried(session, tried, now)
+func (p *pool) pick(s selector, tried uint64, now time.Time) (*member, breaker.Permit) {
+	m, permit := p.pickUntried(s, tried, now)
 	if m == nil && tried != 0 {
-		return p.pickUntried(session, 0, now)
+		return p.pickUntried(s, 0, now)
 	}
 	return m, permit
 }
 
 // pickUntried picks a member that is not in tried, in the order of preference that
 // exclusions defines.
-func (p *pool) pickUntried(session string, tried uint64, now time.Time) (*member, breaker.Permit) {
+func (p *pool) pickUntried(s selector, tried uint64, now time.Time) (*member, breaker.Permit) {
 	all, n := p.exclusions()
 	for _, skip := range all[:n] {
-		if m, permit := p.pickExcept(tried|skip, session, now); m != nil {
+		if m, permit := p.pickExcept(tried|skip, s, now); m != nil {
 			return m, permit
 		}
 	}
@@ -141,14 +154,14 @@ func (p *pool) impaired() (failing, avoided uint64) {
 }
 
 // pickExcept picks a member that is not in skip.
-func (p *pool) pickExcept(skip uint64, session string, now time.Time) (*member, breaker.Permit) {
-	if m := p.sessions[session]; m != nil && skip&m.bit == 0 {
+func (p *pool) pickExcept(skip uint64, s selector, now time.Time) (*member, breaker.Permit) {
+	if m := p.sessions[s.session]; m != nil && skip&m.bit == 0 {
 		if permit, ok := m.circuit.admit(now); ok {
 			return m, permit
 		}
 	}
 	for _, g := range p.groups {
-		if m, permit := g.pick(skip, now); m != nil {
+		if m, permit := g.pick(s, skip, now); m != nil {
 			return m, permit
 		}
 	}

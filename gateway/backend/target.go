@@ -112,9 +112,9 @@ func (t *Target) run(x *callState) (*http.Response, error) {
 		now = time.Now()
 	}
 	if t.pool != nil {
-		x.session, x.tried = t.pool.sessionFrom(x.req), t.pool.memberBits(x.call.AlreadyTried)
+		x.selector, x.tried = t.pool.selectorFor(x.req, t.pool.clientOf), t.pool.memberBits(x.call.AlreadyTried)
 	}
-	e, m, permit := t.choose(x.session, x.tried, now)
+	e, m, permit := t.choose(x.selector, x.tried, now)
 	if e == nil {
 		return nil, t.rejectCall(now)
 	}
@@ -122,7 +122,7 @@ func (t *Target) run(x *callState) (*http.Response, error) {
 		res, err := x.attempt(e, permit, now)
 		if err == nil {
 			if m != nil {
-				t.pool.setSessionCookie(res, m, x.session, x.req)
+				t.pool.setSessionCookie(res, m, x.selector.session, x.req)
 			}
 			return res, nil
 		}
@@ -146,10 +146,10 @@ func (t *Target) next(x *callState, e *endpoint, failure error, now time.Time) (
 	switch {
 	case t.pool == nil || !x.nothingSent(failure):
 		if x.retryable && t.allowRetry(x, failure, now) {
-			return t.choose(x.session, x.tried, now)
+			return t.choose(x.selector, x.tried, now)
 		}
 	case now.Sub(x.start) < maxAttempts*e.origin.config.timeouts.Connect:
-		if m, permit := t.pool.pickUntried(x.session, x.tried, now); m != nil {
+		if m, permit := t.pool.pickUntried(x.selector, x.tried, now); m != nil {
 			t.counts.retries.Add(1)
 			return m.endpoint, m, permit
 		}
@@ -159,14 +159,14 @@ func (t *Target) next(x *callState, e *endpoint, failure error, now time.Time) (
 
 // choose picks a backend and obtains a permit for one attempt. The member is nil unless
 // the target is a pool, and the endpoint is nil if no backend is available.
-func (t *Target) choose(session string, tried uint64, now time.Time) (*endpoint, *member, breaker.Permit) {
+func (t *Target) choose(s selector, tried uint64, now time.Time) (*endpoint, *member, breaker.Permit) {
 	if t.pool == nil {
 		if p, ok := t.single.circuit.admit(now); ok {
 			return t.single, nil, p
 		}
 		return nil, nil, breaker.Permit{}
 	}
-	m, p := t.pool.pick(session, tried, now)
+	m, p := t.pool.pick(s, tried, now)
 	if m == nil {
 		return nil, nil, p
 	}

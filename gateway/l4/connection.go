@@ -129,6 +129,7 @@ func (c *connection) dial() (net.Conn, error) {
 		return nil, &refusal{ReasonBackend, err}
 	}
 	c.record.Backend, c.record.Address = upstream.Backend, upstream.Addr
+	c.attached.Store(upstream)
 	return upstream, nil
 }
 

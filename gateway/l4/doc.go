@@ -20,13 +20,14 @@
 // # UDP
 //
 // The first datagram from a client starts a session, which picks a backend and keeps it
-// until the session is idle or the backend is unreachable. Sessions are never relayed.
-// A disabled location serves them until the listener's Drain time has passed, and
+// until the session is idle or the backend is unreachable or out of service. Sessions
+// are never relayed. A disabled location serves them until the listener's Drain time has passed, and
 // refuses them after that.
 //
 // # Timeouts and counters
 //
 // An open connection or session is called a flow. Once per second, a sweep adds up the
-// bytes that each flow has transferred. It ends flows that are idle or whose Drain time
-// has passed, and samples the round-trip times of TCP clients for Options.Samples.
+// bytes that each flow has transferred. It ends flows that are idle, whose Drain time
+// has passed or whose backend evicts them, and samples the round-trip times of TCP
+// clients for Options.Samples.
 package l4

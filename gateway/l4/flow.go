@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"meridian/gateway/backend"
 )
 
 // flow is the part of an open TCP connection or UDP session that the periodic sweep
@@ -20,6 +22,8 @@ type flow struct {
 	received atomic.Int64 // bytes from the client
 	sent     atomic.Int64 // bytes to the client
 	sawEmpty atomic.Bool  // an empty datagram was forwarded, which counts as activity
+
+	attached atomic.Pointer[backend.Conn] // nil while connecting, and for a connection that is relayed to another node
 
 	// The remaining fields are guarded by flowTable.mu.
 	countedIn  int64 // part of received that the flowTable has already counted
@@ -94,7 +98,7 @@ func (t *flowTable) count(f *flow) bool {
 	return in+out > 0 || f.sawEmpty.Load() && f.sawEmpty.Swap(false)
 }
 
-// sweep ends the flows that are idle or drained, and samples the active ones. It
+// sweep ends the flows that are idle, drained or evicted, and samples the active ones. It
 // enables TCP keep-alive only on flows that have been inactive for the duration quiet,
 // which saves the system calls for most short connections.
 func (t *flowTable) sweep(now time.Time, state locationState, quiet time.Duration) {
@@ -107,6 +111,21 @@ func (t *flowTable) sweep(now time.Time, state locationState, quiet time.Duratio
 	}
 	for _, f := range quietFlows {
 		f.owner.enableKeepAlive()
+	}
+	t.endEvicted(now)
+}
+
+// endEvicted ends the flows that must leave their backend.
+func (t *flowTable) endEvicted(now time.Time) {
+	t.mu.Lock()
+	open := slices.AppendSeq(make([]*flow, 0, len(t.open)), maps.Keys(t.open))
+	t.mu.Unlock()
+	for _, f := range open {
+		if c := f.attached.Load(); c != nil {
+			if why := c.Evicted(now); why != "" {
+				f.owner.end(Reason(why))
+			}
+		}
 	}
 }
 

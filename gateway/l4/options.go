@@ -125,7 +125,8 @@ const (
 	OutcomeCheck     Outcome = "check"      // a load balancer checked whether the port is open
 )
 
-// Reason says why a connection was refused or aborted.
+// Reason says why a connection was refused or aborted. It is one of the constants below,
+// or a result of backend.Conn.Evicted.
 type Reason string
 
 // The reasons for refusing or aborting a connection.

@@ -14,7 +14,7 @@ import (
 
 // session forwards datagrams between one UDP client and one backend. It ends when
 // neither has sent anything for the idle timeout. It also ends if the backend is
-// unreachable, and the client's next datagram then starts a new session.
+// unreachable or evicts it, and the client's next datagram then starts a new session.
 type session struct {
 	flow
 	port        *udpPort
@@ -92,6 +92,7 @@ func (s *session) connect() *refusal {
 		return &refusal{ReasonBackend, err}
 	}
 	s.backendConn, s.record.Backend, s.record.Address = c, c.Backend, c.Addr
+	s.attached.Store(c)
 	if socket, _ := c.Datagrams(); socket == nil {
 		return &refusal{ReasonBackend, fmt.Errorf("backend %q is not a UDP backend", c.Backend)}
 	}

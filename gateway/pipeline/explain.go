@@ -131,7 +131,7 @@ func explainRefusal(out Explanation, r *refusal) Explanation {
 
 // send records the request that would be sent.
 func (e *explaining) send(t *backend.Target, r *http.Request) error {
-	f := Forwarding{Method: r.Method, Host: r.Host, Path: r.URL.Path, Query: r.URL.RawQuery, Explanation: t.Explain(e.now)}
+	f := Forwarding{Method: r.Method, Host: r.Host, Path: r.URL.Path, Query: r.URL.RawQuery, Explanation: t.ExplainRequest(r, e.arrival.Client, e.now)}
 	e.out.Forwards = append(e.out.Forwards, f)
 	switch {
 	case f.URL != "":

@@ -68,6 +68,7 @@ func (ed *Edge) OpenPipeline() (err error) {
 	s.Pipeline, err = pipeline.New(pipeline.Options{
 		Backends: backend.Options{
 			Names: s.hosts, Near: s.hosts.Near, Allowed: s.guard.Allows, Dial: s.guard.Dial, SessionKey: key, Changed: ed.breakerChanged,
+			ClientOf: func(ctx context.Context) netip.Addr { return arrivalOf(ctx).Client },
 		},
 		Limiter: s.limiter, Arrival: arrivalOf, Logger: ed.opts.Logger.With("component", "pipeline"), Registerer: ed.opts.Registerer,
 	})

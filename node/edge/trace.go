@@ -231,7 +231,7 @@ func forwardURL(f *pipeline.Forwarding) string {
 
 func showForward(f *pipeline.Forwarding, full bool) api.Forward {
 	out := api.Forward{
-		Method: f.Method, URL: forwardURL(f), Host: f.Host, Target: f.Target, Pool: f.Pool, Chosen: f.Chosen,
+		Method: f.Method, URL: forwardURL(f), Host: f.Host, Target: f.Target, Pool: f.Pool, Chosen: f.Chosen, Basis: f.Basis,
 		RetryAfter: f.Retry.Seconds(),
 	}
 	if out.Target == current.NodeFileBackend {
