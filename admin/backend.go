@@ -63,7 +63,7 @@ func (r *routes) addBackends() {
 		detail: "Applies to every gateway and does not affect circuit breakers. Set disabled to null to remove the override.",
 	}, func(in *patchBackendInput) ordered[api.Change] {
 		b := in.Body
-		return r.set(setting{object: in.object(), property: "backendStatus", value: oneOf(b.Disabled, "Disabled", "Enabled"), lease: b.For}, b.Reason, b.Bypass)
+		return r.set(setting{object: in.object(), property: "backendStatus", value: oneOf(b.Disabled, "Disabled", "Enabled"), lease: b.For, closeConnections: b.CloseConnections}, b.Reason, b.Bypass)
 	})
 	order(r, spec{
 		method: http.MethodPost, path: "/v1/breakers/{name}/trip", id: "tripBreaker", summary: "Open a backend's breaker at every gateway", role: api.Operator, needs: switches,

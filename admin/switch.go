@@ -115,6 +115,7 @@ type setting struct {
 	off              string        // the value that disables the object, if it can be disabled for a share of its clients
 	lease, share     string        // as given in the request
 	longest          time.Duration // maximum lease; 0 means no limit
+	closeConnections bool          // also close the open connections of a backend that is being disabled
 }
 
 // set applies a setting.
@@ -131,7 +132,10 @@ func (r *routes) set(s setting, reason string, bypass []string) ordered[api.Chan
 // switches converts a setting to switches. If only a share of the clients is moved, the
 // object stays enabled. Any value other than off also clears the share.
 func (s *setting) switches() ([]api.Switch, error) {
-	out := api.Switch{Object: s.object, Property: s.property, Text: orNone(s.value), Reset: s.value == nil}
+	out := api.Switch{Object: s.object, Property: s.property, Text: orNone(s.value), Reset: s.value == nil, CloseConnections: s.closeConnections}
+	if s.closeConnections && out.Text != "Disabled" {
+		return nil, api.Errorf(api.Invalid, "closeConnections: is allowed only when disabled is true")
+	}
 	back := s.off != "" && out.Text != s.off
 	if s.share != "" {
 		if back {

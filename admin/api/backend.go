@@ -85,10 +85,11 @@ type Backends struct {
 
 // BackendPatch enables or disables a backend.
 type BackendPatch struct {
-	Disabled *bool        `json:"disabled" nullable:"true" doc:"Set to true to disable the backend at all gateways, false to enable it, or null to remove the override"`
-	For      string       `json:"for,omitempty" maxLength:"32" doc:"Duration of the override, such as 30m or PT30M. By default, it lasts until it is removed" example:"30m"`
-	Reason   string       `json:"reason,omitempty" maxLength:"1024"`
-	Bypass   List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8" doc:"Safety checks to skip. Requires a reason"`
+	Disabled         *bool        `json:"disabled" nullable:"true" doc:"Set to true to disable the backend at all gateways, false to enable it, or null to remove the override"`
+	CloseConnections bool         `json:"closeConnections,omitempty" doc:"If disabled is true, also close the open TCP connections and WebSockets to the backend"`
+	For              string       `json:"for,omitempty" maxLength:"32" doc:"Duration of the override, such as 30m or PT30M. By default, it lasts until it is removed" example:"30m"`
+	Reason           string       `json:"reason,omitempty" maxLength:"1024"`
+	Bypass           List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8" doc:"Safety checks to skip. Requires a reason"`
 }
 
 // BreakerTrip opens a backend's breaker at every gateway.

@@ -20,6 +20,8 @@ type Switch struct {
 	Text     string        // empty if Reset is set
 	Reset    bool          // clear the overrides, so that the plan or the probes apply again
 	For      time.Duration // duration of the override; 0 means until it is cleared
+
+	CloseConnections bool // when disabling a backend, also close its open connections
 }
 
 // LocationPatch enables or disables a location.

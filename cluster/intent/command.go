@@ -1,6 +1,7 @@
 package intent
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -209,16 +210,21 @@ func (d *drafting) stand(plan string, now Outcome) {
 		return
 	}
 	v, ok, conflict := Resolve(d.heads[Standing])
-	if !ok || conflict != nil || v.Text != c.Text || now.holds(v.Value) || c.Property.once() {
+	if !ok || conflict != nil || v.Text != c.Text || now.holds(v.Value) || c.Property.once() || c.addsDetail(v.Value) {
 		d.set(Standing)
 	} else if c.Repeat && v.Off() {
 		repeated := c.value(Standing)
 		if len(c.Bypass) == 0 { // without its bypass, the new value could be held
 			repeated.Bypass = v.Bypass
 		}
-		repeated.Reason = cmp.Or(c.Reason, v.Reason)
+		repeated.Reason, repeated.Detail = cmp.Or(c.Reason, v.Reason), v.Detail
 		d.write(repeated)
 	}
+}
+
+// addsDetail reports whether the command has a detail that v lacks.
+func (c Command) addsDetail(v Value) bool {
+	return len(c.Detail) > 0 && !bytes.Equal(c.Detail, v.Detail)
 }
 
 // set writes the command's value into a layer.

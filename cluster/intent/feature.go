@@ -12,11 +12,13 @@ const (
 	FeatureDrillReports Feature = "drillReports" // it stores and replicates drill reports
 
 	FeatureLearnedLatency Feature = "learnedLatency" // it collects latency samples and keeps the learned table
+
+	FeatureCloseConnections Feature = "closeConnections" // it acts on CloseConnectionsDetail
 )
 
 // Features returns the features of this build.
 func Features() []Feature {
-	return []Feature{FeatureOutageDrills, FeatureDrillReports, FeatureLearnedLatency}
+	return []Feature{FeatureOutageDrills, FeatureDrillReports, FeatureLearnedLatency, FeatureCloseConnections}
 }
 
 // Supports reports whether a node has a feature.

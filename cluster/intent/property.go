@@ -34,6 +34,10 @@ const (
 	MaxUnits = 512
 )
 
+// CloseConnectionsDetail is the Detail of a BackendStatus value that also closes the open
+// connections to the disabled backend. Earlier releases ignore it.
+const CloseConnectionsDetail = `{"closeConnections":true}`
+
 // definition defines a property. Lists have spaces between their entries.
 type definition struct {
 	kinds  string // kinds of objects that have it

@@ -20,12 +20,19 @@ func newBackend(a *globalFlags) *cobra.Command {
 		subcommand("list", runQuery(a, noArgument((*client.Client).Backends), writeBackends)),
 		subcommand("show NAME", runQuery(a, firstArgument((*client.Client).Backend), writeBackend)),
 	)
-	cmd.AddCommand(a.switchCommands(switchable{
+	var closeConnections bool
+	switches := a.switchCommands(switchable{
 		argument: "NAME",
 		patch: func(ctx context.Context, c *client.Client, name string, p api.EndpointPatch, t api.Terms) (api.Change, error) {
-			return c.PatchBackend(ctx, name, api.BackendPatch{Disabled: isDisabled(p.Status), For: p.For}, t)
+			return c.PatchBackend(ctx, name, api.BackendPatch{Disabled: isDisabled(p.Status), For: p.For, CloseConnections: closeConnections}, t)
 		},
-	})...)
+	})
+	for _, c := range switches {
+		if c.Name() == "disable" {
+			c.Flags().BoolVar(&closeConnections, "close-connections", false, "also close the open TCP connections and WebSockets to the backend")
+		}
+	}
+	cmd.AddCommand(switches...)
 	cmd.AddCommand(editCommands(a, backendKind())...)
 	return cmd
 }

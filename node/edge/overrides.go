@@ -1,6 +1,7 @@
 package edge
 
 import (
+	"slices"
 	"time"
 
 	"meridian/cluster/intent"
@@ -27,6 +28,9 @@ func backendOverrides(l *current.Live) map[string]backend.Override {
 		switch t.Property {
 		case intent.BackendStatus:
 			o.Disabled, o.DisabledUntil = e.Text == current.Disabled, until
+			o.CloseConnections = o.Disabled && slices.ContainsFunc(e.Layers[:], func(h *intent.Held) bool {
+				return h != nil && string(h.Detail) == intent.CloseConnectionsDetail
+			})
 		case intent.Breaker:
 			o.Breaker, o.BreakerUntil, o.Reason = forcedOf(e.Text), until, e.By.Reason
 		default:

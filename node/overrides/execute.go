@@ -20,12 +20,30 @@ import (
 func (o *Overrides) Switch(ctx context.Context, s []api.Switch, t api.Terms) (api.Change, error) {
 	commands := make([]intent.Command, 0, len(s))
 	for _, x := range s {
+		var detail []byte
+		if x.CloseConnections {
+			detail = []byte(intent.CloseConnectionsDetail)
+		}
 		commands = append(commands, intent.Command{
 			Object: intent.Object(x.Object), Property: intent.Property(x.Property), Text: x.Text, Reset: x.Reset, For: x.For,
-			By: t.By, Reason: t.Reason, Bypass: t.Bypass,
+			By: t.By, Reason: t.Reason, Bypass: t.Bypass, Detail: detail,
 		})
 	}
 	return o.Execute(ctx, append(commands, o.cancelRemovals(commands)...), t)
+}
+
+// unableToClose returns a note for each gateway that would ignore a command's request to
+// close connections.
+func (o *Overrides) unableToClose(c intent.Command) (notes []string) {
+	if string(c.Detail) != intent.CloseConnectionsDetail {
+		return nil
+	}
+	for _, n := range o.members.Registered() {
+		if n.Has(intent.RoleGateway) && !n.Supports(intent.FeatureCloseConnections) {
+			notes = append(notes, "gateway "+n.Name+" runs an older release, so it disables the backend but keeps its connections open")
+		}
+	}
+	return notes
 }
 
 // cancelRemovals returns the commands that cancel the pending removal of any location
@@ -109,7 +127,7 @@ func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api
 	if err != nil {
 		return nil, out, ExplainPool(l, commands[0].Object, err)
 	}
-	out.Notes = slices.Concat(notes, stillAnswered(l, commands))
+	out.Notes = slices.Concat(notes, stillAnswered(l, commands), o.unableToClose(commands[0]))
 	if len(drafts) > 0 && !waitingSince.IsZero() {
 		if err := checkNotOvertaken(commands, before.Values, now.Sub(waitingSince)); err != nil {
 			return nil, out, err

@@ -33,6 +33,7 @@ type Options struct {
 // Members stores records and shares them with the other nodes.
 type Members interface {
 	NameOf(id cluster.NodeID) string
+	Registered() []members.Registration
 	Tick(now time.Time) intent.Time
 	Refresh(ctx context.Context, kind cluster.Kind) (missing []string)
 	Prepare(file string, l members.Ledger, bypass []string, drafts ...members.Draft) error

@@ -1,0 +1,123 @@
+//go:build linux
+
+package e2e
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"net/http/httptest"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"golang.org/x/net/websocket"
+
+	"meridian/internal/testing/porttest"
+)
+
+// TestBehindHAProxy runs a gateway behind HAProxy, which sends the PROXY protocol. The
+// client's address must reach the backend, the policies, the pool and the access log.
+func TestBehindHAProxy(t *testing.T) {
+	t.Parallel()
+	need(t, "haproxy", "curl")
+	ns := newNamespace(t, gateway1, balancer, client1, client2)
+	file := strings.Replace(gatewayNode("West US", ":8080", nobody), "gateway: {listen: [", "gateway: {accessLog: {file: access.log}, trustedProxies: ["+balancer+"], listen: ["+
+		"{address: ':80', acceptProxyProtocol: true}, {address: ':443', acceptProxyProtocol: true, tls: true, certificate: web.pem, key: web.key}, ", 1)
+	n := listened{newNode(t, ns, file, apiService("West US", `
+backends:
+  - {name: a, url: "http://127.0.0.1:7001"}
+  - {name: b, url: "http://127.0.0.1:7002"}
+  - {name: web, type: Pool, pool: {services: [{id: a}, {id: b}], balance: hash}}
+apis:
+  - {name: open, path: /open, backend: web}
+  - {name: filtered, path: /filtered, backend: web, policies: {file: filter.xml}}
+`))}
+	private(t, n.path("secrets.key"), randomHex())
+	cert, key := certificate(t, time.Now().Add(time.Hour), "web.test")
+	private(t, n.path("web.key"), string(key))
+	write(t, n.dir, "web.pem", string(cert),
+		"filter.xml", `<policies><inbound><ip-filter action="allow"><address>`+client1+`</address></ip-filter></inbound><backend><forward-request/></backend></policies>`,
+		"haproxy.cfg", fmt.Sprintf(`
+defaults
+  timeout connect 10s
+  timeout client 1m
+  timeout server 1m
+frontend backends
+  mode http
+  bind 127.0.0.1:7001-7002
+  http-request return status 200 content-type text/plain lf-string "%%[req.fhdr(x-forwarded-for)] at %%[dst_port]"
+listen v1
+  bind %[1]s:7080
+  server gateway %[2]s:80 send-proxy source %[1]s
+listen v2
+  bind %[1]s:7443
+  option httpchk GET /status-0123456789abcdef
+  option log-health-checks
+  server gateway %[2]s:443 send-proxy-v2 proxy-v2-options crc32c source %[1]s check check-ssl check-send-proxy verify none
+`, balancer, gateway1))
+	n.start(t)
+	n.ready(t)
+	start(t, nil, n.ns.command("haproxy", "-db", "-f", n.path("haproxy.cfg"))...).says(t, startTime, "succeeded, reason: Layer7 check passed")
+	ask := func(client string, args ...string) string {
+		got, _ := attempt(t, n.ns.command(append([]string{"curl", "-sSk", "--interface", client, "-H", "X-Forwarded-For: 203.0.113.9"}, args...)...)...)
+		return got
+	}
+	for _, base := range []string{"http://" + balancer + ":7080", "https://" + balancer + ":7443"} {
+		for client, port := range map[string]string{client1: "7001", client2: "7002"} {
+			for range 2 {
+				if got, want := ask(client, base+"/open"), client+" at "+port; got != want {
+					t.Errorf("%s from %s: got %q, want %q", base, client, got, want)
+				}
+			}
+		}
+		if allowed, denied := ask(client1, base+"/filtered"), ask(client2, base+"/filtered"); !strings.HasPrefix(allowed, client1) || !strings.Contains(denied, "403") {
+			t.Errorf("%s with ip-filter: got %q for the allowed client and %q for the other", base, allowed, denied)
+		}
+	}
+	if got := ask(client1, "https://"+gateway1+"/status-0123456789abcdef"); got != "Service Operational\n" {
+		t.Errorf("a direct probe: got %q", got)
+	}
+	if got := ask(client1, "http://"+gateway1+"/open"); !strings.Contains(got, "400") {
+		t.Errorf("a direct request: got %q, want status 400", got)
+	}
+	eventually(t, startTime, "the access log having the client", func() (bool, string) {
+		text := read(t, n.path("access.log"))
+		return strings.Contains(text, `"client":"`+client2), text
+	})
+}
+
+// TestDisableClosesConnections checks that TCP connections and WebSockets outlive
+// `backend disable`, unless it is given --close-connections.
+func TestDisableClosesConnections(t *testing.T) {
+	t.Parallel()
+	sockets := httptest.NewServer(websocket.Handler(func(c *websocket.Conn) { io.Copy(c, c) }))
+	defer sockets.Close()
+	address := porttest.Reserve(t, "127.0.0.1")
+	n, base := serveGateway(t, gatewayNode("West US", "127.0.0.1:0", nobody), apiService("West US", fmt.Sprintf(`
+listeners: [{name: echo, port: %d, backend: echo}]
+apis: [{name: chat, path: /chat, backend: chat}]
+backends:
+  - {name: echo, url: "tcp://%s", proxyProtocol: v1}
+  - {name: chat, url: %q}
+`, address.Port(), startEcho(t), sockets.URL)))
+	stream := connect(t, address.String())
+	ws, err := websocket.Dial("ws"+strings.TrimPrefix(base, "http")+"/chat", "", base)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ws.Close()
+	ws.SetDeadline(time.Now().Add(time.Minute))
+	for name, c := range map[string]*talker{"echo": stream, "chat": {ws, bufio.NewReader(ws)}} {
+		run(t, "meridian", "--server", n.server(), "backend", "disable", name, "--reason", "maintenance")
+		if err := c.says("still open"); err != nil {
+			t.Errorf("%s is disabled: %v", name, err)
+		}
+		run(t, "meridian", "--server", n.server(), "backend", "disable", name, "--reason", "maintenance", "--close-connections")
+		if _, err := c.lines.ReadByte(); !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) {
+			t.Errorf("%s with --close-connections: got %v, want the connection to be closed", name, err)
+		}
+	}
+}
