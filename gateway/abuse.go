@@ -22,6 +22,7 @@ const (
 	overheadPerSecond  = 16 << 10    // rate at which overhead is forgiven, equal to 963 pings per second
 	frameAllowance     = 64          // framing allowed per read of a body
 	requestAllowance   = 512         // framing allowed per request, on top of its headers
+	messageAllowance   = 128         // allowed per write of a gRPC response, to which clients reply with a ping to estimate bandwidth
 	bytesPerUpdateByte = 32          // response bytes that justify one byte of window updates
 )
 
@@ -139,7 +140,7 @@ func (x *exchange) checkRapidReset(took time.Duration) {
 		return
 	}
 	all, reset := x.conn.resets.requests.Add(1), took < quickReset && x.in.Context().Err() != nil
-	if !reset {
+	if !reset || x.grpc != nil && x.w.sent > 0 { // cancelling is the normal way to leave a gRPC stream
 		return
 	}
 	quick := x.conn.resets.quick.Add(1)

@@ -168,7 +168,7 @@ func (x *exchange) logAccess(ended time.Time, took time.Duration) {
 		return
 	}
 	s := &l.okSampler
-	if x.w.status >= http.StatusInternalServerError {
+	if x.effectiveStatus() >= http.StatusInternalServerError {
 		s = &l.errorSampler
 	}
 	if factor := s.pick(ended); factor > 0 {
@@ -185,6 +185,9 @@ func (x *exchange) appendLine(b []byte, ended time.Time, took time.Duration, fac
 	w.text("location", x.g.opts.Location, maxLogText)
 	w.text("outcome", string(x.outcome), maxLogText)
 	w.number("status", int64(x.w.status))
+	if x.grpc != nil {
+		w.number("grpc_status", int64(x.grpc.code))
+	}
 	w.text("client", x.arrival.Client.Addr().String(), maxLogText)
 	w.text("method", x.in.Method, maxLogText)
 	w.text("scheme", x.arrival.Scheme, maxLogText)
@@ -217,7 +220,7 @@ func (x *exchange) appendLine(b []byte, ended time.Time, took time.Duration, fac
 	w.flag("late", x.route.Late)
 	w.flag("tunnel", x.w.tunnel)
 	w.flag("pinned", s.Pinned)
-	w.flag("aborted", (x.interrupted || x.w.failed) && x.clientGone())
+	w.flag("aborted", x.interrupted || x.w.failed)
 	return w.end(factor)
 }
 

@@ -63,7 +63,7 @@ func (s *apiSeries) insert(k seriesKey) *apiStats {
 }
 
 func (a *apiStats) count(x *exchange, took time.Duration) {
-	class := x.w.status / 100
+	class := x.effectiveStatus() / 100
 	if class < 0 || class >= len(a.classes) {
 		class = 0
 	}

@@ -27,6 +27,7 @@ type requestBody struct {
 	sawEOF     atomic.Bool
 	failed     atomic.Bool
 	badFraming atomic.Bool // the client sent invalid framing but is still connected
+	abandoned  atomic.Bool // the body was closed early, so a failed read is not the client's fault
 	finished   atomic.Bool // the exchange has ended, so further reads fail
 	inBudget   atomic.Bool // counted in frameBudget.openBodies
 }
@@ -66,16 +67,22 @@ func (b *requestBody) Read(p []byte) (int, error) {
 		return 0, http.ErrBodyReadAfterClose
 	}
 	b.started.Store(true)
-	b.stall.begin(b.x.g.opts.Limits, func() { _ = b.x.controller().SetReadDeadline(time.Unix(1, 0)) }, b.minRate)
+	call := b.x.grpc
+	if call == nil || b.x.in.ContentLength > 0 || !call.framing.BetweenMessages() { // a gRPC stream may pause indefinitely between messages
+		b.stall.begin(b.x.g.opts.Limits, func() { _ = b.x.controller().SetReadDeadline(time.Unix(1, 0)) }, b.minRate)
+	}
 	n, err := b.from.Read(p)
 	b.stall.done(n)
+	if call != nil {
+		call.framing.Advance(p[:n])
+	}
 	b.bytesRead.Add(int64(n))
 	b.x.conn.budget.credit(int64(n + n*frameHeaderSize + frameAllowance))
 	switch {
 	case err == nil:
 	case errors.Is(err, io.EOF):
 		b.onEOF()
-	default:
+	case !b.abandoned.Load():
 		b.badFraming.Store(b.x.in.ProtoMajor < 2 && !isDisconnect(err))
 		b.failed.Store(true)
 	}

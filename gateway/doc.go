@@ -36,6 +36,11 @@
 // forwarded. If a backend's response is cut short, the response to the client is
 // aborted too.
 //
+// A gRPC call takes the same path, but always ends with a gRPC status, including when the
+// gateway refuses it or its response is cut short; see grpcCall. Like other requests, it
+// is relayed over a full-duplex HTTP/1.1 connection of its own, so that calls of different
+// clients share no flow-control window.
+//
 // Every request is counted once in Gateway.Counts, under one Outcome. Requests
 // for the status paths and the beacon, and redirects, do not count as traffic
 // and are not written to the access log.

@@ -6,6 +6,7 @@ import (
 	"net/http/httptrace"
 	"time"
 
+	"meridian/gateway/grpcwire"
 	"meridian/gateway/record"
 )
 
@@ -18,6 +19,7 @@ type exchange struct {
 	w           *responseWriter
 	conn        *conn
 	body        *requestBody // nil if the request has no body
+	grpc        *grpcCall    // nil unless the request is a gRPC call
 	arrival     Arrival
 	relayedConn relayedConn // the client connection of a relayed request
 	proxies     *proxyChain // original request as reported by a trusted proxy; nil for other peers
@@ -26,7 +28,7 @@ type exchange struct {
 	route       Route
 	start       time.Time
 	outcome     Outcome
-	reason      Reason // set if the request was refused
+	reason      Reason // set if the request was refused or its response was cut short
 	latePeriod  *latePeriod
 	interrupted bool // the response was cut short
 	closeConn   bool // close the connection after this response
@@ -101,6 +103,9 @@ func (g *Gateway) newExchange(w http.ResponseWriter, r *http.Request, relayed bo
 	if r.Body != nil && r.Body != http.NoBody {
 		x.wrapBody()
 	}
+	if grpcwire.IsCall(r) {
+		x.beginGRPC()
+	}
 	return x
 }
 
@@ -150,7 +155,8 @@ func (x *exchange) finish() {
 	}
 	x.body.finish()
 	x.w.finish()
-	x.count(recovered != nil)
+	x.count(recovered != nil || x.interrupted)
+	x.grpc.finish()
 	if recovered != nil {
 		panic(http.ErrAbortHandler)
 	}

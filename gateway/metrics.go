@@ -4,10 +4,12 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"meridian/gateway/grpcwire"
 )
 
 // collector exports the gateway's stats as metrics. To bound cardinality, label values
-// are limited to outcomes, reasons, status classes, and the service's locations and
+// are limited to outcomes, reasons, status classes, gRPC codes, and the service's locations and
 // APIs.
 type collector struct {
 	g        *Gateway
@@ -18,6 +20,7 @@ type collector struct {
 	refused  *prometheus.Desc
 	relayed  *prometheus.Desc
 	late     *prometheus.Desc
+	grpc     *prometheus.Desc
 	scalars  []scalarMetric
 
 	// By location and API.
@@ -41,6 +44,7 @@ func newCollector(g *Gateway) *collector {
 		seconds:  prometheus.NewDesc("meridian_gateway_request_duration_seconds", "Time from the start of a request to the end of its response, excluding tunnels.", []string{"outcome"}, nil),
 		refused:  prometheus.NewDesc("meridian_gateway_refused_requests_total", "Number of refused requests, by reason.", []string{"reason"}, nil),
 		relayed:  prometheus.NewDesc("meridian_gateway_relayed_requests_total", "Number of requests relayed to another location, by the location that accepted them.", []string{"location"}, nil),
+		grpc:     prometheus.NewDesc("meridian_gateway_grpc_calls_total", "Number of finished gRPC calls, by gRPC status code.", []string{"code"}, nil),
 		late:     prometheus.NewDesc("meridian_gateway_late_request_age_seconds", "Time from when the location was last disabled to the arrival of each late request.", nil, nil),
 
 		apiRequests: prometheus.NewDesc("meridian_gateway_api_requests_total", "Number of requests, by the location that served them, API and status class.", append(api[:2:2], "class"), nil),
@@ -68,7 +72,7 @@ func newCollector(g *Gateway) *collector {
 
 // Describe implements prometheus.Collector.
 func (c *collector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{c.requests, c.errors, c.aborted, c.seconds, c.refused, c.relayed, c.late, c.apiRequests, c.apiSeconds, c.received, c.sent} {
+	for _, d := range []*prometheus.Desc{c.requests, c.errors, c.aborted, c.seconds, c.refused, c.relayed, c.late, c.grpc, c.apiRequests, c.apiSeconds, c.received, c.sent} {
 		out <- d
 	}
 	for _, n := range c.scalars {
@@ -93,6 +97,11 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	}
 	for location, n := range now.RelayedTo {
 		counter(c.relayed, n, string(location))
+	}
+	for code := range grpcwire.NumCodes {
+		if n := c.g.stats.grpcCalls[code].Load(); n > 0 {
+			counter(c.grpc, n, code.String())
+		}
 	}
 	if p := c.g.stats.late.current.Load(); p != nil {
 		out <- constHistogram(c.late, now.Late.Ages, p.ages.micros.Load())

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"net/textproto"
+	"os"
 	"strconv"
 	"sync"
 	"syscall"
@@ -32,6 +33,8 @@ func (x *exchange) forward(next nextHop) {
 		x.handleError(next, err)
 	case res.StatusCode == http.StatusSwitchingProtocols:
 		x.switchProtocols(next, res)
+	case x.grpc != nil:
+		x.respondGRPC(res)
 	default:
 		x.respond(res)
 	}
@@ -43,6 +46,8 @@ func (x *exchange) handleError(next nextHop, err error) {
 	var refusal record.Refusal
 	var timeout net.Error
 	switch {
+	case x.pastDeadline():
+		x.refuse(ReasonDeadline)
 	case errors.As(err, &unreachable) && !isExhausted(err):
 		x.sendRefusal(http.StatusServiceUnavailable, ReasonUnavailable, max(1, unreachable.wait), nil, "")
 	case x.body.slow():
@@ -122,6 +127,7 @@ func (x *exchange) respond(res *http.Response) {
 	}
 	x.w.WriteHeader(res.StatusCode)
 	if err := x.copyBody(res); err != nil {
+		x.reason = x.interruptReason(err)
 		if x.arrival.Relayed {
 			_ = x.w.FlushError() // if the peer received nothing, it would send the request again
 		}
@@ -135,6 +141,24 @@ func (x *exchange) respond(res *http.Response) {
 		_ = x.w.FlushError() // forces chunked encoding, even for a short body
 	}
 	copyTrailer(h, res.Trailer, announced)
+}
+
+// interruptReason returns why copying a response failed with err, or "" if the client
+// disconnected.
+func (x *exchange) interruptReason(err error) Reason {
+	switch {
+	case x.body.slow():
+		return ReasonSlowBody
+	case x.w.failed && (x.w.stall.expired() || errors.Is(err, os.ErrDeadlineExceeded)):
+		return ReasonSlowClient
+	case x.pastDeadline():
+		return ReasonDeadline
+	case x.clientGone():
+		return ""
+	case x.outcome == OutcomeRelayed:
+		return ReasonRelayFailed
+	}
+	return ReasonBackendBroken
 }
 
 // setContentHeaders makes Content-Length match what will be sent, and stops net/http

@@ -83,15 +83,22 @@ func (c *relayTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 func (c *relayTransport) attempt(t http.RoundTripper, health *peerHealth, r *http.Request) (res *http.Response, unsent bool, err error) {
 	var connected atomic.Bool
 	defer func() { health.release(connected.Load()) }()
-	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) {
+	var conn *relayConn
+	trace := &httptrace.ClientTrace{GotConn: func(info httptrace.GotConnInfo) {
 		connected.Store(true)
 		health.connected()
+		if conn, _ = info.Conn.(*relayConn); conn != nil && c.x.grpc != nil && r.Body != nil {
+			conn.sending.Store(&r.Body)
+		}
 	}}
 	out := r.WithContext(httptrace.WithClientTrace(r.Context(), trace))
 	if r.Body != nil {
 		out.Body = io.NopCloser(r.Body) // keep the body open for the next node
 	}
 	res, err = t.RoundTrip(out)
+	if conn != nil {
+		conn.sending.CompareAndSwap(&r.Body, nil) // another request may already be using the connection
+	}
 	var connect *ConnectError
 	unsent = errors.As(err, &connect) && !connected.Load()
 	if unsent && r.Context().Err() == nil && !isExhausted(err) {
@@ -242,7 +249,7 @@ func NewTransport(dial func(ctx context.Context) (net.Conn, error)) *http.Transp
 			if err != nil {
 				return nil, &ConnectError{Err: err}
 			}
-			return c, nil
+			return &relayConn{Conn: c}, nil
 		},
 		DisableCompression:     true,
 		MaxIdleConnsPerHost:    maxIdleRelayConns,

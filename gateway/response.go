@@ -100,10 +100,17 @@ func (w *responseWriter) beginWrite() {
 	w.stall.begin(w.x.g.opts.Limits, func() { _ = w.x.controller().SetWriteDeadline(time.Unix(1, 0)) }, nil)
 }
 
-// endWrite reports a completed write of n bytes to the stall timer.
+// endWrite reports a completed write of n bytes to the stall timers and the frame budget.
 func (w *responseWriter) endWrite(n int) {
-	if w.x.in.ProtoMajor >= 2 {
-		w.stall.done(n)
+	if b := w.x.body; n > 0 && b != nil && !b.sawEOF.Load() {
+		b.stall.extend() // a stream that moves in either direction is not stalled
+	}
+	if w.x.in.ProtoMajor < 2 {
+		return
+	}
+	w.stall.done(n)
+	if n > 0 && w.x.grpc != nil {
+		w.x.conn.budget.credit(messageAllowance)
 	}
 }
 
@@ -139,6 +146,10 @@ func (w *responseWriter) sendText(status int, text string) { w.send(status, []by
 
 // send sends a complete response.
 func (w *responseWriter) send(status int, body []byte, contentType string) {
+	if w.x.grpc != nil {
+		w.x.sendTrailersOnly(status, body, contentType)
+		return
+	}
 	h := w.Header()
 	h.Set("Content-Type", contentType)
 	h.Set("X-Content-Type-Options", "nosniff")

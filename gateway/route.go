@@ -40,33 +40,37 @@ type Route struct {
 	TTL      time.Duration        // TTL of the DNS answers for the host
 }
 
-// Reason says why a request was refused. It is sent in the Meridian-Reason header.
+// Reason says why a request was refused or its response was cut short. It is sent in the
+// Meridian-Reason header and written to the access log.
 type Reason string
 
 // The reasons for refusing a request. The first three come from the Router, and the
 // others from the gateway.
 const (
-	ReasonNoMatch      Reason = "no_match"          // strict geographic routing has no location for the client
-	ReasonDrillLoss    Reason = "drill_loss"        // a drill simulates the loss of a region
-	ReasonDirectDenied Reason = "direct_denied"     // the host is a direct name, and the client is not in an allowed network
-	ReasonUnavailable  Reason = "relay_unavailable" // no node accepted a connection
-	ReasonOverload     Reason = "relay_overload"    // Limits.Relays was exceeded
-	ReasonRelayFailed  Reason = "relay_failed"      // a node received at least part of the request but did not respond
-	ReasonRelayTimeout Reason = "relay_timeout"     // a node received the request but did not respond in time
-	ReasonLocalFailed  Reason = "local_failed"      // the request could not be served on this node
-	ReasonBadRelay     Reason = "bad_relay_field"   // a relayed request has no valid Meridian-Relay header
-	ReasonNoListener   Reason = "no_listener"       // a peer relayed a connection for a listener that this node does not have
-	ReasonConnect      Reason = record.ReasonConnect
-	ReasonTrace        Reason = record.ReasonTrace
-	ReasonSlowBody     Reason = "slow_body"         // the client sent the request body too slowly
-	ReasonBadRequest   Reason = "bad_request"       // the target or Host is malformed, or the request is an incomplete HTTP/2 preface
-	ReasonBadBody      Reason = "bad_body"          // the framing of the body is not valid HTTP
-	ReasonProxyHeader  Reason = "proxy_header"      // the listener expects a PROXY protocol header, and the connection had none
-	ReasonExhausted    Reason = "gateway_exhausted" // this machine has run out of ports, file descriptors or buffers
-	ReasonLoop         Reason = "loop"              // the request has passed through this gateway too often
-	ReasonMisdirected  Reason = "misdirected"       // the TLS connection was opened for a name with a different certificate
-	ReasonPools        Reason = "pool_share"        // on status paths, too few backends are healthy
-	ReasonPanic        Reason = "internal"          // a bug; see the log
+	ReasonNoMatch       Reason = "no_match"          // strict geographic routing has no location for the client
+	ReasonDrillLoss     Reason = "drill_loss"        // a drill simulates the loss of a region
+	ReasonDirectDenied  Reason = "direct_denied"     // the host is a direct name, and the client is not in an allowed network
+	ReasonUnavailable   Reason = "relay_unavailable" // no node accepted a connection
+	ReasonOverload      Reason = "relay_overload"    // Limits.Relays was exceeded
+	ReasonRelayFailed   Reason = "relay_failed"      // a node received at least part of the request but did not respond
+	ReasonRelayTimeout  Reason = "relay_timeout"     // a node received the request but did not respond in time
+	ReasonLocalFailed   Reason = "local_failed"      // the request could not be served on this node
+	ReasonBadRelay      Reason = "bad_relay_field"   // a relayed request has no valid Meridian-Relay header
+	ReasonNoListener    Reason = "no_listener"       // a peer relayed a connection for a listener that this node does not have
+	ReasonConnect       Reason = record.ReasonConnect
+	ReasonTrace         Reason = record.ReasonTrace
+	ReasonSlowBody      Reason = "slow_body"         // the client sent the request body too slowly
+	ReasonSlowClient    Reason = "slow_client"       // the client stopped reading the response
+	ReasonBackendBroken Reason = "backend_broken"    // the backend's response was cut short
+	ReasonDeadline      Reason = "deadline_exceeded" // the grpc-timeout of a gRPC call expired
+	ReasonBadRequest    Reason = "bad_request"       // the target or Host is malformed, or the request is an incomplete HTTP/2 preface
+	ReasonBadBody       Reason = "bad_body"          // the framing of the body is not valid HTTP
+	ReasonProxyHeader   Reason = "proxy_header"      // the listener expects a PROXY protocol header, and the connection had none
+	ReasonExhausted     Reason = "gateway_exhausted" // this machine has run out of ports, file descriptors or buffers
+	ReasonLoop          Reason = "loop"              // the request has passed through this gateway too often
+	ReasonMisdirected   Reason = "misdirected"       // the TLS connection was opened for a name with a different certificate
+	ReasonPools         Reason = "pool_share"        // on status paths, too few backends are healthy
+	ReasonPanic         Reason = "internal"          // a bug; see the log
 )
 
 // Status returns the HTTP status code for a request that is refused for this reason.
@@ -74,9 +78,9 @@ func (r Reason) Status() int {
 	switch r {
 	case ReasonDirectDenied:
 		return http.StatusForbidden
-	case ReasonRelayFailed, ReasonLocalFailed:
+	case ReasonRelayFailed, ReasonLocalFailed, ReasonBackendBroken:
 		return http.StatusBadGateway
-	case ReasonRelayTimeout:
+	case ReasonRelayTimeout, ReasonDeadline:
 		return http.StatusGatewayTimeout
 	case ReasonBadRelay, ReasonBadRequest, ReasonBadBody, ReasonProxyHeader:
 		return http.StatusBadRequest

@@ -9,13 +9,14 @@ import (
 // elsewhere, such as waiting for the backend, does not count. It belongs to one
 // exchange and does nothing after stop. The zero value is ready to use.
 type stallTimer struct {
-	mu      sync.Mutex
-	timer   *time.Timer
-	since   time.Time     // start of the current wait; zero if there is none
-	waited  time.Duration // total duration of earlier waits
-	bytes   int64
-	slow    bool
-	stopped bool
+	mu       sync.Mutex
+	timer    *time.Timer
+	since    time.Time     // start of the current wait; zero if there is none
+	extended time.Time     // when extend was last called
+	waited   time.Duration // total duration of earlier waits
+	bytes    int64
+	slow     bool
+	stopped  bool
 }
 
 // minRate is the transfer rate that a stallTimer enforces after a grace period.
@@ -52,6 +53,14 @@ func (t *stallTimer) done(n int) {
 	t.bytes += int64(n)
 }
 
+// extend restarts the stall timeout of the current wait. It does not affect the minimum
+// rate.
+func (t *stallTimer) extend() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.extended = time.Now()
+}
+
 // check runs periodically and calls expire if the client is too slow. It holds the lock
 // during that call, so that nothing expires after stop. That is safe because expire
 // only sets a deadline.
@@ -68,7 +77,7 @@ func (t *stallTimer) check(stall, interval time.Duration, expire func(), minimum
 			beyond := t.waited + waiting - minimum.grace
 			tooSlow = beyond > 0 && float64(t.bytes) < beyond.Seconds()*float64(minimum.rate)
 		}
-		if waiting >= stall || tooSlow {
+		if waiting >= stall && time.Since(t.extended) >= stall || tooSlow {
 			t.slow = true
 			expire()
 			return

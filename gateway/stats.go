@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"meridian/gateway/grpcwire"
 	"meridian/routing"
 )
 
@@ -105,6 +106,7 @@ type stats struct {
 	tunnelsOpened atomic.Uint64
 	closes        atomic.Uint64
 	panics        atomic.Uint64
+	grpcCalls     [grpcwire.NumCodes]atomic.Uint64
 
 	relayedStreams atomic.Int64
 	servedWhileOff atomic.Pointer[time.Time]
@@ -148,7 +150,7 @@ func (x *exchange) count(interrupted bool) {
 		s.tunnels.Add(-1)
 	case (interrupted || x.w.failed) && x.clientGone():
 		o.aborted.Add(1)
-	case interrupted, x.w.status >= http.StatusInternalServerError && x.outcome.isTraffic():
+	case interrupted, x.effectiveStatus() >= http.StatusInternalServerError && x.outcome.isTraffic():
 		o.errors.Add(1)
 	}
 	if !x.w.tunnel {
@@ -159,6 +161,9 @@ func (x *exchange) count(interrupted bool) {
 	}
 	if x.outcome.isTraffic() {
 		s.apis.get(x.seriesKey()).count(x, took)
+	}
+	if x.grpc != nil {
+		s.grpcCalls[x.grpc.code].Add(1)
 	}
 	x.latePeriod.countOutcome(x.outcome)
 	x.logAccess(now, took)
