@@ -12,6 +12,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"meridian/gateway/mtls"
 	"meridian/internal/bufpool"
 )
 
@@ -209,6 +210,13 @@ func (x *exchange) appendLine(b []byte, ended time.Time, took time.Duration, fac
 		w.millis("backend_ms", s.BackendTime)
 	}
 	w.text("reason", cmp.Or(string(x.reason), s.Reason), maxLogText)
+	if chain := x.clientChain(); len(chain) > 0 {
+		w.text("client_subject", mtls.FormatName(chain[0].RawSubject), maxLogText)
+		w.text("client_thumbprint", mtls.Thumbprint(chain[0]), maxLogText)
+	}
+	if x.certError != nil {
+		w.text("client_certificate_error", x.certError.Error(), maxLogText)
+	}
 	w.text("relayed_from", x.arrival.From, maxLogText)
 	w.text("relayed_via", x.arrival.Via, maxLogText)
 	if x.outcome == OutcomeRelayed {

@@ -29,6 +29,7 @@ type exchange struct {
 	start       time.Time
 	outcome     Outcome
 	reason      Reason // set if the request was refused or its response was cut short
+	certError   error  // why the client's certificate was refused
 	latePeriod  *latePeriod
 	interrupted bool // the response was cut short
 	closeConn   bool // close the connection after this response
@@ -62,6 +63,7 @@ func (g *Gateway) steps() []step {
 		(*exchange).acceptRelayed,
 		(*exchange).identify,
 		(*exchange).redirect,
+		(*exchange).checkClientCertificate,
 		(*exchange).dispatch,
 	}
 }
@@ -100,6 +102,9 @@ func (g *Gateway) newExchange(w http.ResponseWriter, r *http.Request, relayed bo
 	x.hooks.Got1xxResponse = x.forwardInformational
 	x.r = r.WithContext(httptrace.WithClientTrace(record.With(r.Context(), x), &x.hooks)) // make a copy, because net/http inspects the original body afterwards
 	x.r.RequestURI, x.r.Close = "", false
+	if relayed {
+		x.r.TLS = nil // the peer's certificate is not the client's
+	}
 	if r.Body != nil && r.Body != http.NoBody {
 		x.wrapBody()
 	}

@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -201,7 +200,7 @@ func (g *Gateway) newFrontend(ctx context.Context, l net.Listener, secure, relay
 		f.server.IdleTimeout = relayServerIdleTimeout
 	}
 	if secure {
-		f.server.TLSConfig = &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: g.GetCertificate, NextProtos: []string{"h2", "http/1.1"}}
+		f.server.TLSConfig = g.serverTLSConfig()
 	}
 	f.front = front.New(f.server)
 	return f

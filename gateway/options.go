@@ -14,6 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"meridian/gateway/mtls"
 	"meridian/gateway/record"
 	"meridian/gateway/sampling"
 )
@@ -28,6 +29,10 @@ type Options struct {
 	// tls.Config.GetCertificate. It is called in every handshake for a name that no
 	// certificate file matches. It may be nil.
 	Issued func(*tls.ClientHelloInfo) (*tls.Certificate, error)
+
+	// MutualTLS returns the rules for the certificates of clients in the active plan. It is
+	// called for every handshake and request. Both it and its result may be nil.
+	MutualTLS func() *mtls.Config
 
 	Local  http.RoundTripper   // serves requests on this node, and can call ArrivalOf for details about them
 	Unpin  func(record.ConnID) // closes the backend connections that Local has pinned to a client connection; may be nil
@@ -128,6 +133,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Issued == nil {
 		o.Issued = noneIssued
+	}
+	if o.MutualTLS == nil {
+		o.MutualTLS = func() *mtls.Config { return nil }
 	}
 	if o.PeerOf == nil {
 		o.PeerOf = func(net.Conn) string { return "" }

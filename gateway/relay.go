@@ -34,6 +34,7 @@ func (x *exchange) relay() {
 		name = headerRelayLogin
 	}
 	x.setHeader(x.r.Header, slotRelay, name, encodeRelayHeader(a)+x.conn.pins.params())
+	x.relayClientCertificate()
 	x.forward(nextHop{transport: &relayTransport{x: x}, onFailure: ReasonRelayFailed, onTimeout: ReasonRelayTimeout})
 }
 
@@ -190,6 +191,9 @@ func (x *exchange) acceptRelayed() bool {
 		values = x.r.Header[headerRelayLogin]
 	}
 	a, err := parseRelayHeader(values)
+	if err == nil {
+		x.r.TLS, err = relayedTLSState(x.r.Header)
+	}
 	stripInternal(x.r.Header)
 	stripInternal(x.r.Trailer)
 	if err != nil {
@@ -202,6 +206,9 @@ func (x *exchange) acceptRelayed() bool {
 	}
 	x.arrival, x.relayedConn = a, parseRelayedConn(values[0])
 	x.assignIDs()
+	if x.checkClientCertificate() { // the peer may have an older plan
+		return true
+	}
 	x.outcome = OutcomeRelayedIn
 	x.serveLocal()
 	return true

@@ -59,24 +59,26 @@ const (
 	ReasonNoListener    Reason = "no_listener"       // a peer relayed a connection for a listener that this node does not have
 	ReasonConnect       Reason = record.ReasonConnect
 	ReasonTrace         Reason = record.ReasonTrace
-	ReasonSlowBody      Reason = "slow_body"         // the client sent the request body too slowly
-	ReasonSlowClient    Reason = "slow_client"       // the client stopped reading the response
-	ReasonBackendBroken Reason = "backend_broken"    // the backend's response was cut short
-	ReasonDeadline      Reason = "deadline_exceeded" // the grpc-timeout of a gRPC call expired
-	ReasonBadRequest    Reason = "bad_request"       // the target or Host is malformed, or the request is an incomplete HTTP/2 preface
-	ReasonBadBody       Reason = "bad_body"          // the framing of the body is not valid HTTP
-	ReasonProxyHeader   Reason = "proxy_header"      // the listener expects a PROXY protocol header, and the connection had none
-	ReasonExhausted     Reason = "gateway_exhausted" // this machine has run out of ports, file descriptors or buffers
-	ReasonLoop          Reason = "loop"              // the request has passed through this gateway too often
-	ReasonMisdirected   Reason = "misdirected"       // the TLS connection was opened for a name with a different certificate
-	ReasonPools         Reason = "pool_share"        // on status paths, too few backends are healthy
-	ReasonPanic         Reason = "internal"          // a bug; see the log
+	ReasonSlowBody      Reason = "slow_body"                  // the client sent the request body too slowly
+	ReasonSlowClient    Reason = "slow_client"                // the client stopped reading the response
+	ReasonBackendBroken Reason = "backend_broken"             // the backend's response was cut short
+	ReasonDeadline      Reason = "deadline_exceeded"          // the grpc-timeout of a gRPC call expired
+	ReasonBadRequest    Reason = "bad_request"                // the target or Host is malformed, or the request is an incomplete HTTP/2 preface
+	ReasonBadBody       Reason = "bad_body"                   // the framing of the body is not valid HTTP
+	ReasonProxyHeader   Reason = "proxy_header"               // the listener expects a PROXY protocol header, and the connection had none
+	ReasonExhausted     Reason = "gateway_exhausted"          // this machine has run out of ports, file descriptors or buffers
+	ReasonLoop          Reason = "loop"                       // the request has passed through this gateway too often
+	ReasonMisdirected   Reason = "misdirected"                // the TLS connection was opened for a name with a different certificate
+	ReasonNoClientCert  Reason = "client_certificate_missing" // the host requires a client certificate, and the client presented none
+	ReasonBadClientCert Reason = "client_certificate_invalid" // the client's certificate is expired, revoked or not trusted
+	ReasonPools         Reason = "pool_share"                 // on status paths, too few backends are healthy
+	ReasonPanic         Reason = "internal"                   // a bug; see the log
 )
 
 // Status returns the HTTP status code for a request that is refused for this reason.
 func (r Reason) Status() int {
 	switch r {
-	case ReasonDirectDenied:
+	case ReasonDirectDenied, ReasonNoClientCert, ReasonBadClientCert:
 		return http.StatusForbidden
 	case ReasonRelayFailed, ReasonLocalFailed, ReasonBackendBroken:
 		return http.StatusBadGateway

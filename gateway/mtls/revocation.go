@@ -13,6 +13,7 @@ import (
 // RevocationList is a certificate revocation list (CRL) whose signature was verified.
 type RevocationList struct {
 	Issuer     *x509.Certificate
+	ThisUpdate time.Time // when the list was issued
 	NextUpdate time.Time // when the list expires
 
 	serials map[string]bool
@@ -63,7 +64,7 @@ func parseRevocationList(der []byte, cas []*x509.Certificate) (RevocationList, e
 	if crl.NextUpdate.IsZero() {
 		return RevocationList{}, errors.New("has no nextUpdate time, which RFC 5280 requires")
 	}
-	list := RevocationList{Issuer: cas[i], NextUpdate: crl.NextUpdate, serials: map[string]bool{}}
+	list := RevocationList{Issuer: cas[i], ThisUpdate: crl.ThisUpdate, NextUpdate: crl.NextUpdate, serials: map[string]bool{}}
 	for _, entry := range crl.RevokedCertificateEntries {
 		list.serials[entry.SerialNumber.String()] = true
 	}
