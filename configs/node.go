@@ -113,6 +113,7 @@ type NodeGateway struct {
 	Limits    gateway.Limits
 	Redirect  gateway.Redirect
 
+	BodyMemory      int64          // bytes for buffered and parsed bodies; 0 selects a default that depends on the machine
 	AllowedBackends []netip.Prefix // exemptions from the block list of loopback, link-local, metadata and own addresses
 	BackendRefresh  time.Duration  // how often backend names are resolved; 0 follows their TTL
 	TrustedProxies  []netip.Prefix // proxies whose Forwarded and X-Forwarded-* headers are trusted

@@ -45,7 +45,7 @@ gateway:
   advertise: [203.0.113.10, "::ffff:203.0.113.11", "2001:db8::10"]
   backend: https://backend.example.com:8443/api
   direct: {allow: [192.0.2.0/24, "2001:db8::1"]}
-  limits: {maxConnections: 7, maxHeaderBytes: 4096, headerTimeout: 3s, idleTimeout: PT1M, stallTimeout: 8s, maxRelays: 9}
+  limits: {maxConnections: 7, maxHeaderBytes: 4096, headerTimeout: 3s, idleTimeout: PT1M, stallTimeout: 8s, maxRelays: 9, bodyMemoryMiB: 64}
   backends: {allow: [127.0.0.0/8, "::1"], refresh: 30s}
   trustedProxies: [198.51.100.0/24]
   accessLog: {file: log/access.json}
@@ -69,6 +69,9 @@ gateway:
 	}
 	if g.Backend.String() != "https://backend.example.com:8443/api" {
 		t.Errorf("backend: got %s", g.Backend)
+	}
+	if g.BodyMemory != 64<<20 {
+		t.Errorf("body memory: got %d bytes, want 64 MiB", g.BodyMemory)
 	}
 	if g.BackendRefresh != 30*time.Second {
 		t.Errorf("backend refresh: got %v", g.BackendRefresh)

@@ -267,6 +267,10 @@ type GatewayLimitsSection struct {
 	StallTimeout Duration `json:"stallTimeout,omitempty"`
 	// Maximum number of concurrent requests relayed to other locations. Default: 4096.
 	MaxRelays int `json:"maxRelays,omitempty" rule:"min=1,max=1000000"`
+	// Memory for all buffered and parsed bodies together, in MiB. If it is in use, requests
+	// that need more wait for up to 5s and then get a 503. Default: a quarter of the memory
+	// of the container or machine, between 32 and 192.
+	BodyMemoryMiB int `json:"bodyMemoryMiB,omitempty" rule:"min=32,max=1048576"`
 }
 
 // ScalingSection selects the driver that starts and stops units. Exactly one driver

@@ -26,6 +26,7 @@ func (c *nodeCompiler) gateway(role bool) *NodeGateway {
 		Direct: parseEach(c.r, orDefault(d.Direct.Allow, private), p.key("direct").key("allow"), parseNetwork),
 		Limits: c.gatewayLimits(&d.Limits, p.key("limits")),
 
+		BodyMemory:      int64(d.Limits.BodyMemoryMiB) << 20,
 		AllowedBackends: parseEach(c.r, d.Backends.Allow, p.key("backends").key("allow"), parseNetwork),
 		BackendRefresh:  c.backendRefresh(&d.Backends, p.key("backends")),
 		TrustedProxies:  parseEach(c.r, d.TrustedProxies, p.key("trustedProxies"), parseNetwork),

@@ -53,8 +53,8 @@ func (n *assembly) newEdge() error {
 	c := n.config
 	n.edge = edge.New(edge.Options{
 		Node: c.Name, Location: c.Location, Config: c.Gateway, GossipKeyFile: n.gossipKeyFile(), Resolvers: c.Resolver.Servers,
-		QuietPeriod: plans.SafeQuiet,
-		Snapshots:   n.current, Registry: n.members, Transport: n.members, Leaving: n.members.Leaving, Settings: n.overrides.Settings,
+		QuietPeriod: plans.SafeQuiet, AvailableMemory: load.AvailableMemory(),
+		Snapshots: n.current, Registry: n.members, Transport: n.members, Leaving: n.members.Leaving, Settings: n.overrides.Settings,
 		PipelineConfig: func(s *configs.Service) pipeline.Config { return current.PipelineOf(s, c) },
 		Event:          n.journal.Event, Group: n.group, State: n.state, Startup: n.startup, Logger: n.log, Registerer: n.registry,
 	})

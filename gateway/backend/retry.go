@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"meridian/gateway/membudget"
 )
 
 // TakeRetry charges one retry to the retry budget and reports whether the budget allows
@@ -37,10 +39,22 @@ func (t *Target) prepareRetries(x *callState, now time.Time) (bool, error) {
 	switch n := x.req.ContentLength; {
 	case x.body == nil || x.body.getBody != nil:
 		return true, nil
-	case n > 0 && n <= maxReplayBytes:
+	case n > 0 && n <= maxReplayBytes && x.call.reserve(int(n)):
 		return true, x.body.buffer(n)
 	}
 	return false, nil
+}
+
+// reserve reports whether there is memory for a copy of a body of n bytes.
+func (c *Call) reserve(n int) bool {
+	if n <= membudget.Allowance {
+		return true
+	}
+	if !c.Memory.TryReserve(n) {
+		return false
+	}
+	c.reserved = n
+	return true
 }
 
 // idempotent reports whether r is safe to send twice, either because of its method (RFC

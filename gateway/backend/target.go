@@ -8,6 +8,8 @@ import (
 	"net/netip"
 	"time"
 
+	"meridian/gateway/membudget"
+
 	"meridian/gateway/breaker"
 	"meridian/gateway/grpcwire"
 )
@@ -21,12 +23,17 @@ type Call struct {
 	HTTPVersion  string        // "1", "2" or "2or1"; defaults to the backend's setting
 	AlreadyTried []string      // backends that earlier calls tried for the same request, which a pool avoids if possible
 
+	// Memory is charged for the copy of a body that a retry needs. If it is nil, there is no
+	// limit.
+	Memory *membudget.Budget
+
 	Attempts []Attempt      // set by Do: all attempts, in order
 	Backend  string         // set by Do: name of the last backend tried; empty for a plain URL
 	Region   string         // set by Do: region of that backend
 	Addr     netip.AddrPort // set by Do: last address tried
 
 	attemptsBuf [2]Attempt
+	reserved    int // bytes reserved in Memory
 }
 
 // Attempt describes one attempt at one backend. An attempt may try several addresses if
@@ -90,6 +97,8 @@ func (t *Target) Do(r *http.Request, c *Call) (*http.Response, error) {
 
 // release releases the request body, and also the context if the call failed.
 func (x *callState) release(err error) {
+	x.call.Memory.Release(x.call.reserved)
+	x.call.reserved = 0
 	if err != nil && x.cancel != nil {
 		x.cancel()
 	}

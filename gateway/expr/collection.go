@@ -99,16 +99,18 @@ func items(f *frame, v Value) []Value {
 	case kDict:
 		out = v.o.(*dict).pairs()
 	case kJObject, kJArray, kJValue, kJProperty:
-		out = tokenItems(v.token())
+		out = tokenItems(f, v.token())
 	default:
 		if l, ok := v.o.(*list); ok {
 			f.step(len(l.items))
 			return l.items
 		}
+		f.step(count(v))
 		out = make([]Value, count(v))
 		for i := range out {
 			out[i] = item(v, i)
 		}
+		return out
 	}
 	f.step(len(out))
 	return out

@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"strings"
 	"time"
+
+	"meridian/gateway/membudget"
 )
 
 // Context is the object context in expressions. It is built per request; nil
@@ -26,13 +28,16 @@ type Context struct {
 	Subscription *Subscription
 	User         *User
 	RequestID    string
-	Timestamp    time.Time         // when the request arrived
-	Now          func() time.Time  // nil: time.Now
-	Draw         func() uint64     // nil: math/rand/v2
-	Tracing      bool              // context.Tracing
-	Trace        func(text string) // nil: context.Trace does nothing
+	Timestamp    time.Time          // when the request arrived
+	Now          func() time.Time   // nil: time.Now
+	Draw         func() uint64      // nil: math/rand/v2
+	Tracing      bool               // context.Tracing
+	Trace        func(text string)  // nil: context.Trace does nothing
+	Memory       *membudget.Account // is charged for bodies and for what expressions create; nil if there is no limit
 
-	static *Static // set only by EvalStatic
+	metered bool    // an evaluation is running and is charged to Memory
+	scratch int     // bytes that it has reserved
+	static  *Static // set only by EvalStatic
 }
 
 // The strings of these structs are the properties of the same names; see

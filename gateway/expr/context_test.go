@@ -144,7 +144,7 @@ func TestBodyIsConsumed(t *testing.T) {
 func TestBodyLimit(t *testing.T) {
 	x := world()
 	x.Request.HTTP.Body = io.NopCloser(strings.NewReader(strings.Repeat("x", 100)))
-	_, err := x.Request.Body(99)
+	_, err := x.Request.Body(nil, 99)
 	if e, ok := err.(*Error); !ok || e.Kind != Limit { //nolint:errorlint // Body returns *Error as it is
 		t.Errorf("got %v, want an error of kind Limit", err)
 	}

@@ -14,6 +14,7 @@ import (
 func credentialForms() []member {
 	asJWT := func(f *frame, a []Value) Value {
 		f.take(len(a[0].s))
+		f.x.reserve(4 * len(a[0].s)) // for the parsed parts
 		return jwtOf(a[0].s)
 	}
 	asBasic := func(_ *frame, a []Value) Value { // null if it is invalid
@@ -71,7 +72,7 @@ func jwtOf(s string) Value {
 
 func jwtPart(s string) (part *Token) {
 	b, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(s, "="))
-	if err != nil || attempt(func() { part = parseAs(string(b), kJObject) }) != nil {
+	if err != nil || attempt(func() { part = parseAs(nil, string(b), kJObject) }) != nil {
 		return nil
 	}
 	return part
@@ -85,8 +86,8 @@ func texts(t *Token) []string {
 	case t.k != kJArray:
 		return []string{t.String()}
 	}
-	out := make([]string, len(t.items))
-	for i, it := range t.items {
+	out := make([]string, t.count())
+	for i, it := range t.children() {
 		out[i] = it.String()
 	}
 	return out
@@ -124,7 +125,7 @@ func jwtMembers() []member {
 		{"Audiences string[]", func(_ *frame, a []Value) Value { return stringsOf(texts(a[0].o.(*jwt).body.get("aud"))) }},
 		{"Claims IReadOnlyDictionary<string,string[]>", func(_ *frame, a []Value) Value {
 			out := http.Header{}
-			for _, p := range a[0].o.(*jwt).body.items {
+			for _, p := range a[0].o.(*jwt).body.children() {
 				out[p.name] = texts(p.child(0))
 			}
 			return object(kHeaders, out)

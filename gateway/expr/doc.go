@@ -3,7 +3,7 @@
 //
 // It contains the lexer, the parser, the static types, and the members of the context
 // object and of the supported .NET types. Evaluation reproduces .NET's error messages
-// and Azure's quirks. The package imports nothing else from this module.
+// and Azure's quirks. Of this module, it imports only gateway/membudget.
 //
 // Compile turns text into tokens, a syntax tree and finally typed closures (a Program).
 // It reports every error that can be found without a request as a Problem with a line,
@@ -13,6 +13,9 @@
 // Where .NET would throw an exception, a closure panics with an *Error. The lexer and
 // the parser also panic on syntax errors. Compile, Eval, try and the Try… methods
 // recover these panics, so they never leave the package.
+//
+// Bodies, strings, collections and parsed JSON are charged to the request's memory
+// account (memory.go). Parsed JSON is its text and a compact index (jsondocument.go).
 //
 // To add a member, add a row to the table of its type (…Members, see member), and run
 // go generate to update the manual. To add a type, add a row to classes. To add a

@@ -20,8 +20,9 @@ const (
 	BadJSON       Kind = "JsonReaderException"
 	Invalid       Kind = "InvalidOperationException"
 	Body          Kind = "IOException"
-	Thrown        Kind = "Exception"      // thrown by the expression itself
-	Limit         Kind = "LimitException" // not in .NET: too many steps or bytes, or too large a body
+	Thrown        Kind = "Exception"            // thrown by the expression itself
+	Limit         Kind = "LimitException"       // not in .NET: too many steps or bytes, or too large a body
+	Memory        Kind = "OutOfMemoryException" // the node's memory budget is exhausted; a later request may succeed
 )
 
 // is reports whether catch (name) takes an exception of the kind.
@@ -48,6 +49,7 @@ func (k Kind) is(name string) bool {
 type Error struct {
 	Kind    Kind
 	Message string
+	Budget  bool // the memory budget refused a reservation
 }
 
 func (e *Error) Error() string { return e.Message }

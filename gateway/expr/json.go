@@ -2,7 +2,6 @@ package expr
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -10,10 +9,10 @@ import (
 // Token is a JToken: an object, an array, a value or a property. Properties of
 // an object keep their order.
 type Token struct {
-	k      kind     // kJObject, kJArray, kJValue or kJProperty
-	items  []*Token // properties of an object, elements of an array, the value of a property
-	name   string   // of a property
-	val    Value    // of a value: null, string, bool, long, double, …
+	k      kind       // kJObject, kJArray, kJValue or kJProperty
+	list   *childList // nil if there are no children
+	name   string     // of a property
+	val    Value      // of a value: null, string, bool, long, double, …
 	parent *Token
 }
 
@@ -104,58 +103,6 @@ func scalarToken(v Value) *Token {
 	return newValue(Text(v.String()))
 }
 
-// insert inserts a token before the last tail children: a copy if it has a
-// parent already, or is one of t's.
-func (t *Token) insert(tail int, it *Token) {
-	above := false
-	for up := t; up != nil; up = up.parent {
-		above = above || up == it
-	}
-	if above || it.parent != nil {
-		it = it.clone()
-	}
-	it.parent = t
-	t.items = slices.Insert(t.items, len(t.items)-tail, it)
-}
-
-func (t *Token) append(it *Token) { t.insert(0, it) }
-
-func (t *Token) clone() *Token {
-	c := &Token{k: t.k, name: t.name, val: t.val, items: make([]*Token, len(t.items))}
-	for i, it := range t.items {
-		c.items[i] = it.clone()
-		c.items[i].parent = c
-	}
-	return c
-}
-
-// size is the number of tokens in t.
-func (t *Token) size() int {
-	n := 1
-	for _, it := range t.items {
-		n += it.size()
-	}
-	return n
-}
-
-// child is the i-th child, nil where there is none.
-func (t *Token) child(i int) *Token {
-	if i < 0 || i >= len(t.items) {
-		return nil
-	}
-	return t.items[i]
-}
-
-// property finds a property of an object.
-func (t *Token) property(name string) *Token {
-	for _, p := range t.items {
-		if t.k == kJObject && p.name == name {
-			return p
-		}
-	}
-	return nil
-}
-
 // get returns the value of a property of an object; nil if there is none.
 func (t *Token) get(name string) *Token {
 	if p := t.property(name); p != nil {
@@ -167,17 +114,11 @@ func (t *Token) get(name string) *Token {
 // set sets a property of an object.
 func (t *Token) set(name string, v *Token) {
 	if p := t.property(name); p != nil {
-		p.items = nil
+		p.clear()
 		p.append(v)
 		return
 	}
 	t.append(newProperty(name, v))
-}
-
-// remove removes t from its parent.
-func (t *Token) remove() {
-	t.parent.items = without(t.parent.items, slices.Index(t.parent.items, t))
-	t.parent = nil
 }
 
 // path returns the path of t, in the form that SelectToken accepts.
@@ -189,7 +130,7 @@ func (t *Token) path() string {
 	case up.k == kJProperty:
 		return up.path()
 	case up.k == kJArray:
-		return up.path() + "[" + strconv.Itoa(slices.Index(up.items, t)) + "]"
+		return up.path() + "[" + strconv.Itoa(t.position()) + "]"
 	case strings.ContainsAny(t.name, " .'/\"[]()\t\n\r\f\b\\"):
 		return up.path() + "['" + strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(t.name) + "']"
 	}
@@ -202,7 +143,7 @@ func (f *frame) charge(t *Token) { f.step(t.size()) }
 // put checks the limits before v is added under t, and refuses too deep a
 // nesting.
 func (f *frame) put(t, v *Token) {
-	f.step(1 + len(t.items)/16)
+	f.step(1 + t.count()/16)
 	f.charge(v)
 	depth := 0
 	for up := t; up != nil; up = up.parent {
@@ -233,8 +174,8 @@ func (f *frame) add(t *Token, tail int, v Value) {
 		f.put(t, it)
 		t.insert(tail, it)
 	case t.k == kJObject && it.k == kJObject:
-		for _, p := range it.items {
-			f.add(t, tail, tokenValue(p))
+		for _, p := range tokenItems(f, it) {
+			f.add(t, tail, p)
 		}
 	default:
 		panic(fail(Argument, "Can not add "+fullName(it.k)+" to "+fullName(t.k)+"."))
@@ -245,7 +186,7 @@ func (f *frame) add(t *Token, tail int, v Value) {
 func (f *frame) replace(t, with *Token) {
 	up := parentOf(t)
 	f.put(up, with)
-	up.insert(len(up.items)-slices.Index(up.items, t), with)
+	up.insert(up.count()-t.position(), with)
 	t.remove()
 }
 
@@ -315,20 +256,22 @@ func valueAs(t *Token, to Type) Value {
 }
 
 // objectAs is ToObject<T>(): it also converts arrays, lists and dictionaries.
-func objectAs(t *Token, to Type) Value {
+func objectAs(f *frame, t *Token, to Type) Value {
 	switch {
 	case t.k == kJObject && to.is(kDict):
+		f.x.reserve(t.count() * 3 * valueBytes)
 		d := &dict{}
-		for _, p := range t.items {
-			d.set(Text(p.name), objectAs(p.child(0), to.elem()))
+		for _, p := range t.children() {
+			d.set(Text(p.name), objectAs(f, p.child(0), to.elem()))
 		}
 		return object(kDict, d)
 	case t.k != kJArray || to.json() || to == Any:
 		return valueAs(t, to)
 	}
-	out := make([]Value, len(t.items))
-	for i, it := range t.items {
-		out[i] = valueAs(it, to.elem())
+	f.x.reserve(t.count() * valueBytes)
+	out := make([]Value, t.count())
+	for i := range out {
+		out[i] = t.element(i, to.elem())
 	}
 	if to.is(kList) || to.is(kSeq) {
 		return object(to.kind(), &list{out})
@@ -343,10 +286,10 @@ func tokenAt(_ *frame, x, i Value) Value {
 	case t.k == kJObject && (i.k == kString || i.k == kNull):
 		return tokenValue(t.get(i.s))
 	case t.k == kJArray && i.k == kInt:
-		if i.n < 0 || i.n >= int64(len(t.items)) {
+		if i.n < 0 || i.n >= int64(t.count()) {
 			panic(indexError("index"))
 		}
-		return tokenValue(t.items[i.n])
+		return tokenValue(t.child(i.int()))
 	case t.k == kJObject:
 		panic(fail(Argument, "Accessed JObject values with invalid key value: "+i.String()+". Object property name expected."))
 	case t.k == kJArray:
@@ -365,10 +308,19 @@ func setToken(f *frame, x, i, v Value) {
 	f.replace(tokenAt(f, x, i).token(), with)
 }
 
-// tokenItems are the children of a token.
-func tokenItems(t *Token) []Value {
-	out := make([]Value, len(t.items))
-	for i, it := range t.items {
+// tokenItems returns the children of a token. It fails before it creates them if the
+// evaluation has too few steps left to go through them.
+func tokenItems(f *frame, t *Token) []Value {
+	if t.count() > f.steps {
+		f.step(t.count())
+	}
+	return tokenValues(f, t.children())
+}
+
+func tokenValues(f *frame, tokens []*Token) []Value {
+	f.x.reserve(len(tokens) * valueBytes)
+	out := make([]Value, len(tokens))
+	for i, it := range tokens {
 		out[i] = tokenValue(it)
 	}
 	return out
@@ -393,19 +345,19 @@ func beside(by int) function {
 		if t.parent == nil {
 			return nil
 		}
-		return t.parent.child(slices.Index(t.parent.items, t) + by)
+		return t.parent.child(t.position() + by)
 	})
 }
 
 func tokenMembers() []member {
-	children := func(_ *frame, a []Value) Value { return seqOf(tokenItems(a[0].token())) }
+	children := func(f *frame, a []Value) Value { return seqOf(tokenItems(f, a[0].token())) }
 	return append(readingMembers(kJToken), []member{
 		{"Type JTokenType", func(_ *frame, a []Value) Value { return Value{k: kJTokenType, n: int64(a[0].token().typeNumber())} }},
-		{"HasValues bool", func(_ *frame, a []Value) Value { return boolean(len(a[0].token().items) > 0) }},
-		{"Count int", func(_ *frame, a []Value) Value { return integer(len(a[0].token().items)) }},
+		{"HasValues bool", func(_ *frame, a []Value) Value { return boolean(a[0].token().count() > 0) }},
+		{"Count int", func(_ *frame, a []Value) Value { return integer(a[0].token().count()) }},
 		{"Path string", func(_ *frame, a []Value) Value { return Text(a[0].token().path()) }},
 		{"First JToken", linked(func(t *Token) *Token { return t.child(0) })},
-		{"Last JToken", linked(func(t *Token) *Token { return t.child(len(t.items) - 1) })},
+		{"Last JToken", linked(func(t *Token) *Token { return t.child(t.count() - 1) })},
 		{"Next JToken", beside(1)},
 		{"Previous JToken", beside(-1)},
 		{"Parent JToken", linked(func(t *Token) *Token { return t.parent })},
@@ -423,7 +375,7 @@ func tokenMembers() []member {
 		}},
 		{"Value<T>() T", func(_ *frame, a []Value) Value { return valueAs(a[0].token(), a[1].typ()) }},
 		{"Value<T>(object key) T", func(f *frame, a []Value) Value { return valueAs(tokenAt(f, a[0], a[2]).token(), a[1].typ()) }},
-		{"ToObject<T>() T", func(_ *frame, a []Value) Value { return objectAs(a[0].token(), a[1].typ()) }},
+		{"ToObject<T>() T", func(f *frame, a []Value) Value { return objectAs(f, a[0].token(), a[1].typ()) }},
 		{"ToString(Formatting formatting) string", func(f *frame, a []Value) Value { return f.json(a[0].token(), a[1].bool()) }},
 		{"ToString(string format) string", formatMethod},
 		{"SelectToken(string path, bool errorWhenNoMatch = false) JToken", func(f *frame, a []Value) Value {
@@ -437,7 +389,7 @@ func tokenMembers() []member {
 			return null()
 		}},
 		{"SelectTokens(string path) IEnumerable<JToken>", func(f *frame, a []Value) Value {
-			return seqOf(tokenItems(&Token{items: walk(f, a[0].token(), readPath(a[1].s))}))
+			return seqOf(tokenValues(f, walk(f, a[0].token(), readPath(a[1].s))))
 		}},
 		{"Children() IEnumerable<JToken>", children},
 		{"Values() IEnumerable<JToken>", children},
@@ -448,18 +400,18 @@ func tokenMembers() []member {
 		{"Replace(JToken value) void", changing(func(f *frame, t *Token, a []Value) { f.replace(t, f.token(a[1])) })},
 		{"AddAfterSelf(object content) void", changing(func(f *frame, t *Token, a []Value) {
 			up := parentOf(t)
-			f.add(up, len(up.items)-slices.Index(up.items, t)-1, a[1])
+			f.add(up, up.count()-t.position()-1, a[1])
 		})},
 		{"AddBeforeSelf(object content) void", changing(func(f *frame, t *Token, a []Value) {
 			up := parentOf(t)
-			f.add(up, len(up.items)-slices.Index(up.items, t), a[1])
+			f.add(up, up.count()-t.position(), a[1])
 		})},
 		{"Remove() void", changing(func(f *frame, t *Token, _ []Value) {
 			if t.parent != nil && t.parent.k == kJProperty {
 				t = t.parent
 			}
 			if t.parent != nil {
-				f.step(len(t.parent.items) / 16)
+				f.step(t.parent.count() / 16)
 				t.remove()
 			}
 		})},
@@ -471,7 +423,7 @@ func readingMembers(k kind) []member {
 	return []member{
 		{"static Parse(string! s|json) this", func(f *frame, a []Value) Value {
 			f.take(len(a[0].s))
-			return tokenValue(parseAs(a[0].s, k))
+			return tokenValue(parseAs(f.x, a[0].s, k))
 		}},
 		{"static FromObject(object o) this", func(f *frame, a []Value) Value { return unbox(tokenValue(f.token(a[0])), Type(k)) }},
 	}
@@ -497,7 +449,7 @@ func jobjectMembers() []member {
 		{"Add(object content) void", changing(func(f *frame, t *Token, a []Value) { f.add(t, 0, a[1]) })},
 		{"Remove(string propertyName) bool", func(f *frame, a []Value) Value {
 			t := a[0].token()
-			f.step(len(t.items) / 16)
+			f.step(t.count() / 16)
 			p := t.property(a[1].s)
 			if p != nil {
 				p.remove()
@@ -506,15 +458,19 @@ func jobjectMembers() []member {
 		}},
 		{"ContainsKey(string propertyName) bool", func(_ *frame, a []Value) Value { return boolean(a[0].token().property(a[1].s) != nil) }},
 		{"Property(string name) JProperty", func(_ *frame, a []Value) Value { return tokenValue(a[0].token().property(a[1].s)) }},
-		{"Properties() IEnumerable<JProperty>", func(_ *frame, a []Value) Value { return seqOf(tokenItems(a[0].token())) }},
+		{"Properties() IEnumerable<JProperty>", func(f *frame, a []Value) Value { return seqOf(tokenItems(f, a[0].token())) }},
 		{"GetValue(string propertyName) JToken", get},
 		{"GetValue(string propertyName, StringComparison comparison) JToken", func(f *frame, a []Value) Value {
-			for _, p := range a[0].token().items {
-				if a[0].token().get(a[1].s) == nil && equalText(Text(p.name), a[1], a[2]) {
-					return tokenValue(p.child(0))
+			t := a[0].token()
+			if exact := get(f, a); exact.k != kNull {
+				return exact
+			}
+			for i := range t.count() {
+				if equalText(Text(t.propertyName(i)), a[1], a[2]) {
+					return tokenValue(t.child(i).child(0))
 				}
 			}
-			return get(f, a)
+			return null()
 		}},
 		{"TryGetValue(string propertyName, out JToken value) bool", func(f *frame, a []Value) Value {
 			v := get(f, a)
@@ -524,7 +480,7 @@ func jobjectMembers() []member {
 		{"Merge(object content) void", changing(func(f *frame, t *Token, a []Value) {
 			if from := a[1].token(); from != nil && from.k == kJObject {
 				f.charge(from)
-				for _, p := range from.items {
+				for _, p := range from.children() {
 					t.set(p.name, p.child(0).clone())
 				}
 			}
@@ -537,16 +493,16 @@ func jarrayMembers() []member {
 		containing(kJArray),
 		{"Add(object item) void", changing(func(f *frame, t *Token, a []Value) { f.add(t, 0, a[1]) })},
 		{"RemoveAt(int index) void", changing(func(f *frame, t *Token, a []Value) {
-			f.step(len(t.items) / 16)
+			f.step(t.count() / 16)
 			tokenAt(f, a[0], a[1]).token().remove()
 		})},
 		{"Insert(int index, JToken item) void", changing(func(f *frame, t *Token, a []Value) {
-			if a[1].n < 0 || a[1].n > int64(len(t.items)) {
+			if a[1].n < 0 || a[1].n > int64(t.count()) {
 				panic(rangeError("Index must be within the bounds of the List.", "index"))
 			}
-			f.add(t, len(t.items)-a[1].int(), a[2])
+			f.add(t, t.count()-a[1].int(), a[2])
 		})},
-		{"Clear() void", changing(func(_ *frame, t *Token, _ []Value) { t.items = nil })},
+		{"Clear() void", changing(func(_ *frame, t *Token, _ []Value) { t.clear() })},
 	}...)
 }
 
@@ -571,7 +527,7 @@ func jsonMembers() []member {
 		{"static SerializeObject(object value, Formatting formatting = 0) string", func(f *frame, a []Value) Value { return f.json(f.token(a[0]), a[1].bool()) }},
 		{"static DeserializeObject<T>(string value) T", func(f *frame, a []Value) Value {
 			f.take(len(a[1].s))
-			return objectAs(parseJSON(a[1].s), a[0].typ())
+			return objectAs(f, parseJSON(f.x, a[1].s), a[0].typ())
 		}},
 	}
 }

@@ -66,7 +66,7 @@ func readStep(s string) (pathStep, string) {
 func nameStep(name string) pathStep {
 	if name == "*" {
 		return func(f *frame, t *Token) []*Token {
-			f.step(len(t.items))
+			f.step(t.count())
 			return t.values()
 		}
 	}
@@ -93,11 +93,11 @@ func within(step pathStep) pathStep {
 // values returns the elements of an array and the values of an object.
 func (t *Token) values() []*Token {
 	if t.k != kJObject {
-		return t.items
+		return t.children()
 	}
 	var out []*Token
-	for _, it := range t.items {
-		out = append(out, it.items...)
+	for _, it := range t.children() {
+		out = append(out, it.children()...)
 	}
 	return out
 }
@@ -110,7 +110,7 @@ func readTest(s string) pathStep {
 	if at := strings.IndexAny(s, "=!<>"); at >= 0 && !strings.ContainsAny(s, "&|") {
 		rest := strings.TrimLeft(s[at:], "=!<>")
 		op = s[at : len(s)-len(rest)]
-		with = parseJSON(strings.TrimSpace(rest))
+		with = parseJSON(nil, strings.TrimSpace(rest))
 		ok = ok && with.k == kJValue && slices.Contains([]string{"==", "!=", "<", "<=", ">", ">="}, op)
 		s = strings.TrimSpace(s[:at])
 	}
@@ -119,8 +119,8 @@ func readTest(s string) pathStep {
 	}
 	path := readPath(s)
 	return func(f *frame, t *Token) []*Token {
-		f.step(len(t.items))
-		return slices.DeleteFunc(slices.Clone(t.values()), func(it *Token) bool {
+		f.step(t.count())
+		return slices.DeleteFunc(t.values(), func(it *Token) bool {
 			found := walk(f, it, path)
 			if op == "" {
 				return len(found) == 0

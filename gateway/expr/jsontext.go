@@ -11,8 +11,8 @@ import (
 const maxJSON = 64
 
 // parseAs is JObject.Parse and the same method of other types.
-func parseAs(s string, k kind) *Token {
-	t := parseJSON(s)
+func parseAs(x *Context, s string, k kind) *Token {
+	t := parseJSON(x, s)
 	if k != kJToken && t.k != k {
 		what := map[kind]string{kJObject: "an object", kJArray: "an array"}[k]
 		panic(fail(BadJSON, fmt.Sprintf("Error reading %s from JsonReader. Current JsonReader item is not %s: %s. Path '', line 1, position 1.", Type(k), what, t.typeName())))
@@ -23,20 +23,37 @@ func parseAs(s string, k kind) *Token {
 // jsonReader reads JSON as Newtonsoft.Json does: comments, single quotes, bare
 // names and trailing commas are allowed.
 type jsonReader struct {
-	s     string
-	i     int
-	depth int
+	s       string
+	i       int
+	depth   int
+	tape    []int32 // see document; nil during the first pass
+	entries int     // length of the tape so far
 }
 
-// parseJSON reads a document.
-func parseJSON(s string) *Token {
+// parseJSON parses a document and charges its memory to x, which may be nil. The first
+// pass validates the text and measures the tape, and the second fills the tape.
+func parseJSON(x *Context, s string) *Token {
 	r := &jsonReader{s: strings.TrimPrefix(s, "\ufeff")}
-	t := r.value()
+	r.value()
 	if r.peek() != 0 {
 		panic(r.failf("Additional text encountered after finished reading JSON content: %s.", r.char()))
 	}
-	return t
+	x.reserve(r.entries * tapeEntryBytes)
+	*r = jsonReader{s: r.s, tape: make([]int32, r.entries)}
+	r.value()
+	return (&document{text: r.s, tape: r.tape, context: x}).token(0)
 }
+
+// record appends the current offset to the tape and returns its position.
+func (r *jsonReader) record() int {
+	if r.tape != nil {
+		r.tape[r.entries] = int32(r.i)
+	}
+	r.entries++
+	return r.entries - 1
+}
+
+func isQuote(c byte) bool { return c == '"' || c == '\'' }
 
 func (r *jsonReader) char() string {
 	_, n := utf8.DecodeRuneInString(r.s[r.i:])
@@ -53,6 +70,8 @@ func (r *jsonReader) peek() byte {
 	for r.i < len(r.s) {
 		rest := r.s[r.i:]
 		switch {
+		case rest[0] > ' ' && rest[0] != '/':
+			return rest[0]
 		case strings.IndexByte(" \t\r\n", rest[0]) >= 0:
 			r.i++
 		case strings.HasPrefix(rest, "//"):
@@ -68,8 +87,10 @@ func (r *jsonReader) peek() byte {
 	return 0
 }
 
-func (r *jsonReader) value() *Token {
-	switch c := r.peek(); c {
+func (r *jsonReader) value() {
+	c := r.peek()
+	r.record()
+	switch c {
 	case 0:
 		panic(r.failf("Error reading JToken from JsonReader."))
 	case '{', '[':
@@ -77,72 +98,59 @@ func (r *jsonReader) value() *Token {
 		if r.depth > maxJSON {
 			panic(r.failf("The reader's MaxDepth of %d has been exceeded.", maxJSON))
 		}
-		t := r.container(c)
+		end := r.record()
+		r.container(c)
+		if r.tape != nil {
+			r.tape[end] = int32(r.entries)
+		}
 		r.depth--
-		return t
 	case '"', '\'':
-		return newValue(Text(r.text(c)))
+		r.quoted(nil)
+	default:
+		r.word()
 	}
-	return r.word()
 }
 
-func (r *jsonReader) container(c byte) *Token {
-	t, end := &Token{k: kJArray}, byte(']')
+func (r *jsonReader) container(c byte) {
+	k, end := kJArray, byte(']')
 	if c == '{' {
-		t, end = &Token{k: kJObject}, '}'
+		k, end = kJObject, '}'
 	}
-	places := map[string]int{} // positions of the properties
 	r.i++
 	for r.peek() != end {
-		if t.k == kJArray {
-			t.hold(r.value())
-		} else {
-			p := &Token{k: kJProperty, name: r.name()}
-			p.hold(r.value())
-			if at, ok := places[p.name]; ok { // the later one is used
-				t.items[at], p.parent = p, t
-			} else {
-				places[p.name] = len(t.items)
-				t.hold(p)
-			}
+		if k == kJObject {
+			r.name()
 		}
+		r.value()
 		switch r.peek() {
 		case end:
 		case ',':
 			r.i++
 		case 0:
-			panic(r.failf("Unexpected end of content while loading %s.", Type(t.k)))
+			panic(r.failf("Unexpected end of content while loading %s.", Type(k)))
 		default:
 			panic(r.failf("After parsing a value an unexpected character was encountered: %s.", r.char()))
 		}
 	}
 	r.i++
-	return t
-}
-
-// hold appends a token that has no parent yet.
-func (t *Token) hold(it *Token) {
-	it.parent = t
-	t.items = append(t.items, it)
 }
 
 // name reads a property's name and its colon.
-func (r *jsonReader) name() string {
+func (r *jsonReader) name() {
 	c := r.peek()
 	if c == 0 {
 		panic(r.failf("Unexpected end when reading JSON."))
 	}
-	var name string
-	if c == '"' || c == '\'' {
-		name = r.text(c)
-	} else if name = r.bare(); name == "" {
+	r.record()
+	if isQuote(c) {
+		r.quoted(nil)
+	} else if r.bare() == "" {
 		panic(r.failf("Invalid property identifier character: %s.", r.char()))
 	}
 	if r.peek() != ':' {
 		panic(r.failf("Invalid character after parsing property name. Expected ':'."))
 	}
 	r.i++
-	return name
 }
 
 // bare reads letters, digits and the other characters of numbers.
@@ -154,175 +162,94 @@ func (r *jsonReader) bare() string {
 	return r.s[start:r.i]
 }
 
-// word reads true, false, null and numbers.
-func (r *jsonReader) word() *Token {
+// word validates true, false, null or a number.
+func (r *jsonReader) word() {
 	start := r.i
-	w := r.bare()
+	if w := r.bare(); r.tape == nil && !validWord(w) {
+		r.i = start
+		panic(r.failf("Unexpected character encountered while parsing value: %s.", r.char()))
+	}
+}
+
+func validWord(w string) bool {
+	switch w {
+	case "":
+		return false
+	case "true", "false", "null", "undefined":
+		return true
+	}
+	_, err := strconv.ParseFloat(w, 64)
+	return err == nil && strings.IndexByte("-.0123456789", w[0]) >= 0
+}
+
+// wordValue decodes a valid word.
+func wordValue(w string) Value {
 	switch w {
 	case "true", "false":
-		return newValue(boolean(w == "true"))
+		return boolean(w == "true")
 	case "null", "undefined":
-		return newValue(null())
+		return null()
 	}
-	if w != "" && strings.IndexByte("-.0123456789", w[0]) >= 0 {
+	if strings.IndexByte(w, '.') < 0 {
 		if n, err := strconv.ParseInt(w, 10, 64); err == nil {
-			return newValue(long(n))
-		}
-		if d, err := strconv.ParseFloat(w, 64); err == nil {
-			return newValue(double(d))
+			return long(n)
 		}
 	}
-	r.i = start
-	panic(r.failf("Unexpected character encountered while parsing value: %s.", r.char()))
+	d, _ := strconv.ParseFloat(w, 64) // validWord has checked it
+	return double(d)
 }
 
-// text reads a string in quotes q.
-func (r *jsonReader) text(q byte) string {
+// text decodes a string in quotes. Without escapes, the result is a part of r.s.
+func (r *jsonReader) text() string {
 	start := r.i
-	r.i++
-	var sb strings.Builder
-	for {
-		rest := r.s[r.i:]
-		end := strings.IndexAny(rest, string([]byte{q, '\\'}))
-		if end < 0 || rest[end] != q && end+1 == len(rest) {
+	if escaped := r.quoted(nil); !escaped {
+		return r.s[start+1 : r.i-1]
+	}
+	var decoded strings.Builder
+	decoded.Grow(r.i - start)
+	r.i = start
+	r.quoted(&decoded)
+	return decoded.String()
+}
+
+// quoted reads a string in quotes, writes its content to out unless that is nil, and
+// reports whether it has escapes.
+func (r *jsonReader) quoted(out *strings.Builder) (escaped bool) {
+	start, quote := r.i, r.s[r.i]
+	for r.i++; ; escaped = true {
+		rest, end := r.s[r.i:], 0
+		for end < len(rest) && rest[end] != quote && rest[end] != '\\' {
+			end++
+		}
+		if end == len(rest) || rest[end] != quote && end+1 == len(rest) {
 			r.i = start
-			panic(r.failf("Unterminated string. Expected delimiter: %c.", q))
+			panic(r.failf("Unterminated string. Expected delimiter: %c.", quote))
 		}
-		sb.WriteString(rest[:end])
+		if out != nil {
+			out.WriteString(rest[:end])
+		}
 		r.i += end
-		if rest[end] == q {
+		if rest[end] == quote {
 			r.i++
-			return sb.String()
+			return escaped
 		}
-		r.escape(&sb)
+		if c := r.escape(); out != nil {
+			out.WriteRune(c)
+		}
 	}
 }
 
-func (r *jsonReader) escape(sb *strings.Builder) {
+// escape reads an escape sequence.
+func (r *jsonReader) escape() rune {
 	if i := strings.IndexByte(`"\/'bfnrt`, r.s[r.i+1]); i >= 0 {
-		sb.WriteByte("\"\\/'\b\f\n\r\t"[i])
 		r.i += 2
-		return
+		return rune("\"\\/'\b\f\n\r\t"[i])
 	}
 	c, n := hexEscape(r.s[r.i:])
 	if n == 0 || r.s[r.i+1] != 'u' {
 		r.i++
 		panic(r.failf("Bad JSON escape sequence: \\%s.", r.char()))
 	}
-	sb.WriteRune(c)
 	r.i += n
-}
-
-// jsonWriter writes a token as Newtonsoft.Json does, up to slightly more than a
-// limit.
-type jsonWriter struct {
-	b      []byte
-	limit  int
-	indent bool
-	level  int
-}
-
-func writeJSON(t *Token, indent bool, limit int) string {
-	w := &jsonWriter{limit: limit, indent: indent}
-	w.token(t)
-	return string(w.b)
-}
-
-// json returns the text of t and charges its bytes.
-func (f *frame) json(t *Token, indent bool) Value { return f.made(writeJSON(t, indent, f.room)) }
-
-// maxText bounds the text of a token if there is no budget.
-const maxText = 16 << 20
-
-// String is JToken.ToString(): the text of a value, JSON of anything else.
-func (t *Token) String() string {
-	if t.k == kJValue {
-		return t.val.String()
-	}
-	return writeJSON(t, true, maxText)
-}
-
-func (w *jsonWriter) token(t *Token) {
-	if len(w.b) > w.limit {
-		return
-	}
-	switch t.k {
-	case kJObject:
-		w.container(t, '{', '}')
-	case kJArray:
-		w.container(t, '[', ']')
-	case kJProperty:
-		w.text(t.name)
-		w.b = append(w.b, ':')
-		if w.indent {
-			w.b = append(w.b, ' ')
-		}
-		for _, v := range t.items {
-			w.token(v)
-		}
-	default:
-		w.value(t.val)
-	}
-}
-
-func (w *jsonWriter) container(t *Token, open, end byte) {
-	w.b = append(w.b, open)
-	w.level++
-	for i, it := range t.items {
-		if i > 0 {
-			w.b = append(w.b, ',')
-		}
-		w.line()
-		w.token(it)
-	}
-	w.level--
-	if len(t.items) > 0 {
-		w.line()
-	}
-	w.b = append(w.b, end)
-}
-
-func (w *jsonWriter) line() {
-	if w.indent {
-		w.b = append(w.b, '\r', '\n')
-		w.b = append(w.b, strings.Repeat("  ", w.level)...)
-	}
-}
-
-func (w *jsonWriter) value(v Value) {
-	s := v.String()
-	switch v.k {
-	case kNull:
-		s = "null"
-	case kBool:
-		s = strings.ToLower(s)
-	case kLong, kInt:
-	case kDouble:
-		if !strings.ContainsAny(s, ".EN") {
-			s += ".0"
-		}
-	case kDateTime:
-		w.text(formatTime(v, "yyyy-MM-ddTHH:mm:ss.FFFFFFFK"))
-		return
-	default:
-		w.text(s)
-		return
-	}
-	w.b = append(w.b, s...)
-}
-
-// text writes a string with quotes.
-func (w *jsonWriter) text(s string) {
-	w.b = append(w.b, '"')
-	for _, r := range s {
-		switch i := strings.IndexRune("\"\\\b\f\n\r\t", r); {
-		case i >= 0:
-			w.b = append(w.b, '\\', `"\bfnrt`[i])
-		case r < ' ' || r == 0x85 || r == 0x2028 || r == 0x2029:
-			w.b = fmt.Appendf(w.b, `\u%04x`, r)
-		default:
-			w.b = utf8.AppendRune(w.b, r)
-		}
-	}
-	w.b = append(w.b, '"')
+	return c
 }

@@ -3,16 +3,16 @@ package expr
 import (
 	"bytes"
 	"cmp"
-	"fmt"
 	"io"
 	"maps"
 	"net/http"
 	"net/netip"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
+
+	"meridian/gateway/membudget"
 )
 
 // Request is context.Request. Policies change HTTP in place.
@@ -29,12 +29,12 @@ func (r *Request) message() message {
 	return message{&r.HTTP.Body, &r.HTTP.ContentLength, &r.HTTP.TransferEncoding, r.HTTP.Header}
 }
 
-// Body returns the whole body and keeps it: HTTP.Body starts again afterwards,
-// and HTTP.GetBody is set. A body longer than limit bytes is an *Error of kind
-// Limit, an interrupted one an *Error of kind Body; HTTP.Body still returns
-// everything that was received.
-func (r *Request) Body(limit int) ([]byte, error) {
-	data, err := r.content.load(r.message(), limit)
+// Body implements Message. HTTP.Body starts again afterwards, and HTTP.GetBody is set.
+func (r *Request) Body(memory *membudget.Account, limit int) ([]byte, error) {
+	if !r.content.known && r.HTTP.ContentLength > int64(limit) {
+		return nil, bodyTooLong(limit)
+	}
+	data, err := r.content.load(r.message(), memory, limit)
 	r.Rewind()
 	return data, err
 }
@@ -63,10 +63,7 @@ func (r *Request) fields() http.Header {
 func (r *Request) Waited() time.Duration { return r.content.waited }
 
 // SetBody replaces the body. data is kept, not copied.
-func (r *Request) SetBody(data []byte) {
-	r.content.replace(r.message(), data)
-	r.Rewind()
-}
+func (r *Request) SetBody(data []byte) { r.SetReservedBody(nil, data) }
 
 // Rewind resets HTTP.Body for another attempt and reports whether the body is buffered.
 // Unless Body or SetBody was called earlier, the body is a stream and cannot be sent
@@ -134,26 +131,18 @@ func (r *Response) tunnel() bool { return r.HTTP.StatusCode == http.StatusSwitch
 
 // Body reads and buffers the whole body, and fails like Request.Body. A response that
 // switches protocols has no body.
-func (r *Response) Body(limit int) ([]byte, error) {
+func (r *Response) Body(memory *membudget.Account, limit int) ([]byte, error) {
 	if r.tunnel() {
 		return nil, nil
 	}
-	return r.content.load(r.message(), limit)
+	return r.content.load(r.message(), memory, limit)
 }
 
 // Waited returns how long Body has waited for the backend.
 func (r *Response) Waited() time.Duration { return r.content.waited }
 
 // SetBody replaces the body, if the response has one. data is kept, not copied.
-func (r *Response) SetBody(data []byte) {
-	if r.tunnel() {
-		return
-	}
-	if r.HTTP.Body != nil && !r.content.known {
-		_ = r.HTTP.Body.Close() // the stream is not read any more
-	}
-	r.content.replace(r.message(), data)
-}
+func (r *Response) SetBody(data []byte) { r.SetReservedBody(nil, data) }
 
 func responseMembers() []member {
 	return []member{
@@ -304,87 +293,11 @@ func pairsOf[T any](all map[string]T, of func(T) Value) []Value {
 	return out
 }
 
-// message has the common parts of a request and a response: where net/http
-// stores the body and the fields that describe it.
-type message struct {
-	stream   *io.ReadCloser
-	length   *int64
-	encoding *[]string
-	header   http.Header
-}
-
-// body is the content of a message: a stream until it is read as a whole, bytes
-// from then on.
-type body struct {
-	kept   []byte
-	known  bool          // kept has the whole body
-	waited time.Duration // time of waiting for its sender
-}
-
-// load returns the whole body and keeps it, reading at most limit bytes of the
-// stream. If it is longer, the message still has all of it.
-func (b *body) load(m message, limit int) ([]byte, error) {
-	if b.rewind(m) {
-		return b.kept, nil
-	}
-	stream := *m.stream
-	if stream == nil {
-		stream = http.NoBody
-	}
-	began := time.Now()
-	data, err := io.ReadAll(io.LimitReader(stream, int64(limit)+1))
-	b.waited += time.Since(began)
-	if err == nil && len(data) <= limit {
-		b.kept, b.known = data, true
-		b.rewind(m)
-		return data, stream.Close()
-	}
-	*m.stream = rejoined{io.MultiReader(bytes.NewReader(data), stream), stream}
-	if err != nil {
-		return nil, fail(Body, fmt.Sprintf("reading the body: %v", err))
-	}
-	return nil, fail(Limit, fmt.Sprintf("The body is longer than %d bytes.", limit))
-}
-
-// replace sets the body to data, and the header fields that describe it.
-func (b *body) replace(m message, data []byte) {
-	b.kept, b.known = data, true
-	*m.length, *m.encoding = int64(len(data)), nil
-	if m.header.Get("Content-Length") != "" {
-		m.header.Set("Content-Length", strconv.Itoa(len(data)))
-	}
-	b.rewind(m)
-}
-
-// rewind makes the message's stream start again, if the body is kept.
-func (b *body) rewind(m message) bool {
-	if !b.known {
-		return false
-	}
-	*m.stream = http.NoBody
-	if len(b.kept) > 0 {
-		*m.stream = b.reader()
-	}
-	return true
-}
-
-// reader returns the kept body from its start.
-func (b *body) reader() io.ReadCloser { return io.NopCloser(bytes.NewReader(b.kept)) }
-
-// rejoined reads from one place and closes another.
-type rejoined struct {
-	io.Reader
-	io.Closer
-}
-
 // bodyOf reads the whole body. Without preserve the message has none
-// afterwards, as in Azure.
+// afterwards, as in Azure. It reserves memory for one copy, which the caller makes.
 func bodyOf(f *frame, v, preserve Value) []byte {
-	msg := v.o.(interface {
-		Body(limit int) ([]byte, error)
-		SetBody(data []byte)
-	})
-	data, err := msg.Body(f.bytes)
+	msg := v.o.(Message)
+	data, err := msg.Body(f.x.Memory, f.bytes)
 	if err != nil {
 		panic(err)
 	}
@@ -405,9 +318,9 @@ func bodyMembers() []member {
 			data := bodyOf(f, a[0], a[2])
 			switch {
 			case t.is(kBytes):
-				return bytesOf(data)
+				return bytesOf(bytes.Clone(data))
 			case t.json():
-				return tokenValue(parseAs(string(data), t.kind()))
+				return tokenValue(parseAs(f.x, string(data), t.kind()))
 			}
 			return Text(strings.ToValidUTF8(strings.TrimPrefix(string(data), "\ufeff"), "\ufffd"))
 		}},

@@ -439,7 +439,7 @@ func (n *assignNode) compile(c *compiler) typed {
 				t := x.token()
 				with := f.token(v)
 				f.put(t, with)
-				t.items = nil
+				t.clear()
 				t.append(with)
 			})
 		}

@@ -72,8 +72,39 @@ func (p *Program) Warnings() []Problem { return p.warned }
 // Text evaluates the expression and returns its result as C#'s ToString
 // writes it; null is "".
 func (p *Program) Text(x *Context) (string, error) {
-	v, err := p.Eval(x)
-	return v.String(), err
+	v, err := p.eval(x, func(f *frame, v Value) Value { return Text(f.resultText(v)) })
+	return v.s, err
+}
+
+// Body evaluates the expression and returns a byte[] as it is, and any other result as
+// text. The data is reserved in x.Memory, for Message.SetReservedBody.
+func (p *Program) Body(x *Context) (data []byte, err error) {
+	_, err = p.eval(x, func(f *frame, v Value) Value {
+		var text string
+		if v.k != kBytes {
+			text = f.resultText(v)
+		}
+		size := len(text) + len(v.bytes())
+		if err := x.Reserve(size); err != nil {
+			panic(err)
+		}
+		data = append(append(make([]byte, 0, size), text...), v.bytes()...)
+		return null()
+	})
+	return data, err
+}
+
+// resultText converts the result of an evaluation to text.
+func (f *frame) resultText(v Value) string {
+	t := v.token()
+	if t == nil || t.k == kJValue {
+		return v.String()
+	}
+	s := writeJSON(f.x, t, true, maxText)
+	if len(s) > maxText {
+		panic(fail(Limit, fmt.Sprintf("The JSON text is longer than %d bytes.", maxText)))
+	}
+	return s
 }
 
 // Bool evaluates an expression of type Bool, without allocations of its own. If
@@ -87,16 +118,27 @@ func (p *Program) Bool(x *Context) (bool, error) {
 }
 
 // Eval evaluates the expression for one request. The error is an *Error.
-func (p *Program) Eval(x *Context) (v Value, err error) {
+func (p *Program) Eval(x *Context) (Value, error) { return p.eval(x, nil) }
+
+// eval evaluates the expression. If convert is not nil, it is applied to the result as
+// part of the evaluation.
+func (p *Program) eval(x *Context, convert func(*frame, Value) Value) (v Value, err error) {
 	f, _ := p.frames.Get().(*frame)
 	f.x, f.steps, f.room, f.bytes = x, p.steps, p.bytes, p.bytes
+	f.reserveAt = max(0, p.steps-stepsPerReservation)
+	x.beginMetering()
 	defer func() {
 		p.reset(f)
+		v = x.endMetering(v)
 		if e, ok := recovered[*Error](recover()); ok {
 			v, err = null(), e
 		}
 	}()
-	return p.run(f), nil
+	result := p.run(f)
+	if convert != nil {
+		result = convert(f, result)
+	}
+	return result, nil
 }
 
 // reset clears the request's data before the frame is reused.
@@ -121,14 +163,15 @@ type Problem struct {
 // frame is the state of one evaluation: its request, its local variables and
 // what is left of its limits.
 type frame struct {
-	x      *Context
-	locals []Value
-	stack  []Value // arguments of the calls in progress
-	steps  int     // steps left
-	room   int     // bytes left
-	bytes  int     // the limit in bytes, for messages and bodies
-	ret    Value   // value of the return statement
-	caught *Error  // error that a catch is handling
+	x         *Context
+	locals    []Value
+	stack     []Value // arguments of the calls in progress
+	steps     int     // steps left
+	reserveAt int     // number of steps left at which more memory is reserved; see stepBytes
+	room      int     // bytes left
+	bytes     int     // the limit in bytes, for messages and bodies
+	ret       Value   // value of the return statement
+	caught    *Error  // error that a catch is handling
 }
 
 // attempt runs a part of the evaluation and returns its error. An exceeded
@@ -136,7 +179,7 @@ type frame struct {
 func (f *frame) attempt(fn func()) *Error {
 	depth := len(f.stack)
 	failed := attempt(fn)
-	if failed != nil && failed.Kind == Limit {
+	if failed != nil && (failed.Kind == Limit || failed.Kind == Memory) {
 		panic(failed)
 	}
 	f.stack = f.stack[:depth]
@@ -146,9 +189,19 @@ func (f *frame) attempt(fn func()) *Error {
 // step subtracts n steps from the budget.
 func (f *frame) step(n int) {
 	f.steps -= n
+	if f.steps < f.reserveAt {
+		f.reserveSteps()
+	}
+}
+
+// reserveSteps enforces the limit on steps and reserves memory for those taken since the
+// last call.
+func (f *frame) reserveSteps() {
 	if f.steps < 0 {
 		panic(fail(Limit, "The expression takes too many steps."))
 	}
+	f.x.reserve((f.reserveAt + stepsPerReservation - f.steps) * stepBytes)
+	f.reserveAt = max(0, f.steps-stepsPerReservation)
 }
 
 // take subtracts n bytes from the budget, before they are allocated.
@@ -158,6 +211,7 @@ func (f *frame) take(n int) {
 		panic(fail(Limit, fmt.Sprintf("The expression allocates more than %d bytes.", f.bytes)))
 	}
 	f.room -= n
+	f.x.reserve(max(n, 0))
 }
 
 // made subtracts a string that was just created from the budget.

@@ -30,14 +30,6 @@ func Text(s string) Value { return Value{k: kString, s: s} }
 // Number returns an int.
 func Number(n int) Value { return integer(n) }
 
-// Bytes returns a byte[] as it is, anything else as text.
-func (v Value) Bytes() []byte {
-	if v.k == kBytes {
-		return v.bytes()
-	}
-	return []byte(v.String())
-}
-
 // Response returns the value as a response; nil if it is none.
 func (v Value) Response() *Response {
 	r, _ := v.o.(*Response)

@@ -16,7 +16,7 @@
 //
 // Explain traces a request through the active generation without sending it.
 //
-// The package imports its siblings backend, breaker, expr, limit, policy and record. It
-// does not depend on listeners or relays (gateway), on documents (configs), or on name
-// resolution (node passes in backend.Names).
+// The package imports its siblings backend, breaker, expr, limit, membudget, policy and
+// record. It does not depend on listeners or relays (gateway), on documents (configs), or
+// on name resolution (node passes in backend.Names).
 package pipeline

@@ -73,7 +73,7 @@ func (x *exchange) named() {
 
 // ask sends a request without applying policies.
 func (x *exchange) ask(t *backend.Target, r *http.Request) (*http.Response, error) {
-	call := backend.Call{Retry: true}
+	call := backend.Call{Memory: x.p.o.Memory, Retry: true}
 	resp, err := t.Do(r, &call)
 	x.note(&call, err)
 	if err != nil {
@@ -126,8 +126,10 @@ func (x *exchange) unmatched() (*http.Response, error) {
 		return nil, x.p.refused(x.in, no)
 	}
 	y := x.begin(x.p.o.Arrival(x.in.Context()))
-	h := &host{x: x}
+	h := x.newHost(y)
+	defer h.finish(y)
 	if err := x.handle(x.in.Context(), y, h); err != nil {
+		y.Response = nil // so that finish keeps no memory for it
 		return nil, x.p.refused(x.in, err)
 	}
 	resp := y.Response.HTTP
@@ -180,7 +182,9 @@ func (x *exchange) preflight(scheme string) (*exchange, *policy.Program) {
 // advise responds to a CORS preflight.
 func (x *exchange) advise(program *policy.Program) (*http.Response, error) {
 	x.named()
-	y, h := x.begin(x.p.o.Arrival(x.in.Context())), &host{x: x}
+	y := x.begin(x.p.o.Arrival(x.in.Context()))
+	h := x.newHost(y)
+	defer h.finish(y)
 	if err := program.Preflight(x.in.Context(), y, h); err != nil {
 		return nil, x.p.refused(x.in, err)
 	}

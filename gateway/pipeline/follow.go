@@ -10,6 +10,7 @@ import (
 	"meridian/gateway/backend"
 	"meridian/gateway/expr"
 	"meridian/gateway/limit"
+	"meridian/gateway/membudget"
 	"meridian/gateway/policy"
 )
 
@@ -19,9 +20,11 @@ const headerReason = "Meridian-Reason"
 // follow runs the policies of the request.
 func (x *exchange) follow(program *policy.Program) (*http.Response, error) {
 	y := x.begin(x.p.o.Arrival(x.in.Context()))
-	h := &host{x: x}
+	h := x.newHost(y)
+	defer h.finish(y)
 	ctx := x.in.Context()
 	if err := program.Run(ctx, y, h); err != nil {
+		y.Response = nil // so that finish keeps no memory for it
 		h.drop(nil)
 		return nil, x.p.refused(x.in, err)
 	}
@@ -31,6 +34,9 @@ func (x *exchange) follow(program *policy.Program) (*http.Response, error) {
 	}
 	if y.LastError != nil && y.LastError.Reason == policy.ReasonMissing {
 		h.refused = &refusal{status: http.StatusServiceUnavailable, reason: ReasonSecret, message: y.LastError.Message, kind: policy.ReasonMissing}
+	}
+	if y.LastError != nil && y.LastError.Reason == policy.ReasonMemory {
+		h.refused = refuseMemory()
 	}
 	resp := y.Response.HTTP
 	h.drop(resp)
@@ -81,6 +87,7 @@ func (x *exchange) begin(a Arrival) *policy.Exchange {
 // host implements policy.Host for one request.
 type host struct {
 	x       *exchange
+	memory  membudget.Account
 	last    *http.Response // response to the last Forward; nil: none
 	body    io.ReadCloser  // original body of last
 	refused *refusal       // refusal of the last Forward; nil: it had a response
@@ -129,7 +136,7 @@ func (h *host) forward(ctx context.Context, y *policy.Exchange, f policy.Forward
 		return nil, err
 	}
 	r := y.Request.HTTP.WithContext(ctx)
-	call := backend.Call{Timeout: f.Timeout, HTTPVersion: f.HTTPVersion, Retry: true, AlreadyTried: h.asked, IsRetry: h.again}
+	call := backend.Call{Timeout: f.Timeout, HTTPVersion: f.HTTPVersion, Retry: true, AlreadyTried: h.asked, IsRetry: h.again, Memory: h.x.p.o.Memory}
 	h.target, h.again = target, false
 	resp, err := target.Do(r, &call)
 	h.x.note(&call, err)

@@ -5,16 +5,20 @@ import (
 	"net/http"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"meridian/gateway/membudget"
+	"meridian/gateway/policy"
 )
 
 // metrics of a Pipeline.
 type metrics struct {
 	refusals *prometheus.CounterVec
 	requests *prometheus.CounterVec
+	exceeded *prometheus.CounterVec
 	healthy  prometheus.Gauge
 }
 
-func newMetrics(r prometheus.Registerer) (*metrics, error) {
+func newMetrics(r prometheus.Registerer, memory *membudget.Budget) (*metrics, error) {
 	m := &metrics{
 		refusals: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meridian_api_refusals_total", Help: "Requests that got no response from a backend, by reason.",
@@ -22,15 +26,20 @@ func newMetrics(r prometheus.Registerer) (*metrics, error) {
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meridian_api_requests_total", Help: "Requests that matched an API, by response status class.",
 		}, []string{"api", "class"}),
+		exceeded: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "meridian_policy_limits_exceeded_total", Help: "Requests whose policies hit the memory budget (memory) or a fixed limit on sizes, steps or time (policy).",
+		}, []string{"limit"}),
 		healthy: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "meridian_api_pools_healthy", Help: "Whether enough members of the pools with healthOf: location are healthy (1) or not (0), with hysteresis.",
 		}),
 	}
 	m.healthy.Set(1)
+	m.exceeded.WithLabelValues(policy.LimitMemory)
+	m.exceeded.WithLabelValues(policy.LimitPolicy)
 	if r == nil {
 		return m, nil
 	}
-	for _, c := range []prometheus.Collector{m.refusals, m.requests, m.healthy} {
+	for _, c := range append(memoryMetrics(memory), m.refusals, m.requests, m.exceeded, m.healthy) {
 		if err := r.Register(c); err != nil {
 			return nil, err
 		}

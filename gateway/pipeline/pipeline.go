@@ -15,6 +15,8 @@ import (
 
 	"meridian/gateway/backend"
 	"meridian/gateway/limit"
+	"meridian/gateway/membudget"
+	"meridian/internal/loglimit"
 )
 
 // Pipeline serves requests with the newest generation. It is an
@@ -26,6 +28,7 @@ type Pipeline struct {
 	metrics  *metrics
 	watch    watch
 	traffic  traffic
+	limitLog loglimit.Limiter
 }
 
 // New returns a Pipeline without a generation; Apply sets the first one.
@@ -34,7 +37,7 @@ func New(o Options) (*Pipeline, error) {
 		return nil, errors.New("pipeline: Limiter is required")
 	}
 	o = o.withDefaults()
-	m, err := newMetrics(o.Registerer)
+	m, err := newMetrics(o.Registerer, o.Memory)
 	if err != nil {
 		return nil, err
 	}
@@ -159,6 +162,7 @@ func (p *Pipeline) Claims(r *http.Request) bool {
 type Options struct {
 	Backends backend.Options                   // for the backends that it creates; Logger and Registerer are the Pipeline's
 	Limiter  *limit.Limiter                    // counters for rate limits; owned by the caller
+	Memory   *membudget.Budget                 // for buffered and parsed bodies; nil if there is no limit
 	Arrival  func(ctx context.Context) Arrival // returns what the gateway has recorded about a request; nil: nothing
 	Now      func() time.Time                  // nil: time.Now
 

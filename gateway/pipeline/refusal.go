@@ -25,6 +25,7 @@ const (
 	ReasonTimeout  = "backend_timeout" // no response from the backend in time
 	ReasonBroken   = "backend_broken"  // the backend closed the connection before a response
 	ReasonLocal    = "local_resources" // this machine has run out of ports, descriptors or memory
+	ReasonMemory   = "body_memory"     // the memory budget for bodies is exhausted
 	ReasonSecret   = "secret_missing"  // a policy needs a secret that is not set
 	ReasonInternal = "internal"        // a bug, or a policy that failed
 )

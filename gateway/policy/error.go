@@ -19,6 +19,7 @@ import (
 func (r *run) blame(err error) {
 	last := &expr.LastError{Section: r.section.String()}
 	var failure *Failure
+	err = r.noteLimit(err)
 	var evaluation *expr.Error
 	var value *valueError
 	switch {

@@ -104,11 +104,13 @@ func (r *run) outcome(took time.Duration) string {
 func (r *run) ready(f *Forward) error {
 	req := r.x.Request
 	if f.BufferRequest {
-		_, err := req.Body(MaxBuffered)
-		if tooLong, ok := errors.AsType[*expr.Error](err); ok && tooLong.Kind == expr.Limit {
-			f.BufferRequest, err = false, nil
-		}
-		if err != nil {
+		_, err := req.Body(r.x.Memory, MaxBuffered)
+		switch failed, _ := errors.AsType[*expr.Error](err); {
+		case failed != nil && failed.Budget:
+			return err
+		case failed != nil && failed.Kind == expr.Limit:
+			f.BufferRequest = false
+		case err != nil:
 			return &Failure{Reason: ReasonClient, Message: "reading the request body: " + err.Error(), Status: http.StatusBadRequest}
 		}
 	}

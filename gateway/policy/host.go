@@ -73,6 +73,7 @@ const (
 	ReasonErrorStatus = "BackendErrorStatusCode"  // forward-request with fail-on-error-status-code
 	ReasonInvalid     = "PolicyEvaluationFailure" // a value that an element cannot use
 	ReasonMissing     = "NamedValueMissing"       // an element needs a named value whose secret is not set
+	ReasonMemory      = "GatewayMemoryExhausted"  // the node's memory budget for bodies is exhausted
 	ReasonInternal    = "InternalError"
 	ReasonOperation   = "OperationNotFound" // no API or operation matches the request
 )
@@ -84,6 +85,9 @@ type Exchange struct {
 	Target Target
 	Trace  func(TraceEntry)              // nil: no trace
 	Locate func(backend string) *url.URL // URL of a backend by name; nil for a pool. May be nil
+
+	// Exceeded is set by a run that has hit a limit. It describes the first one.
+	Exceeded *ExceededLimit
 
 	veil func(string) string // hides secrets during a run; nil: no trace
 }

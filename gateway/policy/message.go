@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"golang.org/x/net/http/httpguts"
+
+	"meridian/gateway/expr"
 )
 
 // methodKind is <set-method>GET</set-method>: it changes the request.
@@ -97,28 +99,22 @@ func compileBody(c *compiler, e *element, t terms) runner {
 	}
 	response := c.toResponse()
 	return func(_ context.Context, r *run) error {
-		data := []byte(value.literal)
-		if value.program != nil {
-			made, err := value.program.Eval(&r.x.Context)
-			if err != nil {
-				return err
-			}
-			if data = made.Bytes(); r.x.Trace != nil {
-				value.saw(r, string(data))
-			}
+		data, err := value.body(r)
+		if err != nil {
+			return err
 		}
 		of := "the request"
 		switch {
 		case !response:
-			r.x.Request.SetBody(data)
+			r.x.Request.SetReservedBody(r.x.Memory, data)
 		case r.into != nil:
 			of = "the new response"
-			r.into.SetBody(data)
+			r.into.SetReservedBody(r.x.Memory, data)
 		case r.x.Response == nil:
 			return r.did("there is no response to set the body of")
 		default:
 			of = "the response"
-			r.x.Response.SetBody(data)
+			r.x.Response.SetReservedBody(r.x.Memory, data)
 		}
 		return r.did(fmt.Sprintf("%d bytes as the body of %s", len(data), of))
 	}
@@ -166,10 +162,7 @@ func compileReplace(c *compiler, _ *element, t terms) runner {
 	response := c.toResponse()
 	return func(_ context.Context, r *run) error {
 		from, to := t["from"].text(r), t["to"].text(r)
-		var message interface {
-			Body(limit int) ([]byte, error)
-			SetBody(data []byte)
-		} = r.x.Request
+		var message expr.Message = r.x.Request
 		if response {
 			if r.x.Response == nil {
 				return r.did("there is no response to search")
@@ -179,7 +172,7 @@ func compileReplace(c *compiler, _ *element, t terms) runner {
 		if from == "" {
 			return t["from"].invalid(from)
 		}
-		data, err := message.Body(maxReplaced)
+		data, err := message.Body(r.x.Memory, maxReplaced)
 		if err != nil {
 			return err
 		}
@@ -190,10 +183,14 @@ func compileReplace(c *compiler, _ *element, t terms) runner {
 		if n == 0 {
 			return r.did("the text was not found in the body")
 		}
-		if len(data)+n*(len(to)-len(from)) > maxReplaced {
-			return &valueError{fmt.Sprintf("the body would exceed %d bytes", maxReplaced)}
+		size := len(data) + n*(len(to)-len(from))
+		if size > maxReplaced {
+			return limitError(fmt.Sprintf("the body would exceed %d bytes", maxReplaced))
 		}
-		message.SetBody(bytes.ReplaceAll(data, []byte(from), []byte(to)))
+		if err := r.x.Reserve(size); err != nil {
+			return err
+		}
+		message.SetReservedBody(r.x.Memory, bytes.ReplaceAll(data, []byte(from), []byte(to)))
 		return r.did(fmt.Sprintf("replaced %d times", n))
 	}
 }

@@ -142,10 +142,10 @@ func (r *run) steps(ctx context.Context, list []step) error {
 func (r *run) one(ctx context.Context, s *step) error {
 	r.taken++
 	if r.taken > MaxSteps {
-		return &valueError{fmt.Sprintf("the request ran more than %d policies", MaxSteps)}
+		return limitError(fmt.Sprintf("the request ran more than %d policies", MaxSteps))
 	}
 	if r.worked() > MaxTime {
-		return &valueError{fmt.Sprintf("the policies of the request ran for more than %v", MaxTime)}
+		return limitError(fmt.Sprintf("the policies of the request ran for more than %v", MaxTime))
 	}
 	around := r.step
 	r.step = s
@@ -172,7 +172,7 @@ func (r *run) now() time.Time {
 
 // worked returns how long the run has computed, without waiting.
 func (r *run) worked() time.Duration {
-	out := time.Since(r.began) - r.idle
+	out := time.Since(r.began) - r.idle - r.x.Memory.Waited()
 	if r.x.Request != nil {
 		out -= r.x.Request.Waited()
 	}
@@ -194,9 +194,7 @@ func (r *run) waits(call func() error) error {
 func (r *run) drop() {
 	if old := r.x.Response; old != nil {
 		r.idle += old.Waited()
-	}
-	if old := r.x.Response; old != nil && old.HTTP != nil && old.HTTP.Body != nil {
-		_ = old.HTTP.Body.Close() // the rest is not needed
+		old.Discard()
 	}
 	r.x.Response = nil
 }

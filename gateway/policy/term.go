@@ -132,6 +132,21 @@ func (t *term) text(r *run) string {
 	return value
 }
 
+// body returns the value as a body that is reserved in the request's memory account.
+func (t *term) body(r *run) ([]byte, error) {
+	if t.program == nil {
+		if err := r.x.Reserve(len(t.literal)); err != nil {
+			return nil, err
+		}
+		return []byte(t.literal), nil
+	}
+	data, err := t.program.Body(&r.x.Context)
+	if err == nil && r.x.Trace != nil {
+		t.saw(r, string(data))
+	}
+	return data, err
+}
+
 // unseen returns the text without recording it in the trace.
 func (t *term) unseen(r *run) string {
 	watched := r.x.Trace

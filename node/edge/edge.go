@@ -66,6 +66,8 @@ type Options struct {
 	// QuietPeriod is how long a disabled location must have no traffic before it is safe
 	// to stop.
 	QuietPeriod time.Duration
+	// AvailableMemory is how many bytes the process may use, or 0 if that is unknown.
+	AvailableMemory uint64
 
 	Snapshots Snapshots
 	Registry  Registry

@@ -1,6 +1,7 @@
 package edge
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -12,6 +13,7 @@ import (
 	"meridian/gateway"
 	"meridian/gateway/backend"
 	"meridian/gateway/limit"
+	"meridian/gateway/membudget"
 	"meridian/gateway/pipeline"
 	"meridian/healthprobe"
 	"meridian/internal/network/dnswire"
@@ -70,6 +72,7 @@ func (ed *Edge) OpenPipeline() (err error) {
 			Names: s.hosts, Near: s.hosts.Near, Allowed: s.guard.Allows, Dial: s.guard.Dial, SessionKey: key, Changed: ed.breakerChanged,
 			ClientOf: func(ctx context.Context) netip.Addr { return arrivalOf(ctx).Client },
 		},
+		Memory:  membudget.New(cmp.Or(c.BodyMemory, membudget.DefaultLimit(ed.opts.AvailableMemory))),
 		Limiter: s.limiter, Arrival: arrivalOf, Logger: ed.opts.Logger.With("component", "pipeline"), Registerer: ed.opts.Registerer,
 	})
 	if err != nil {

@@ -1,0 +1,193 @@
+package expr
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"sync"
+	"time"
+
+	"meridian/gateway/membudget"
+)
+
+// Message is a Request or a Response.
+type Message interface {
+	// Body returns the whole body and keeps it, reserved in memory. The error is an
+	// *Error. If the body is longer than limit bytes, its kind is Limit and the message
+	// can still be sent. After any other error the body is lost.
+	Body(memory *membudget.Account, limit int) ([]byte, error)
+
+	// SetBody replaces the body. data is kept, not copied.
+	SetBody(data []byte)
+
+	// SetReservedBody is like SetBody for data that the caller has reserved in memory. The
+	// message releases it when the body is replaced.
+	SetReservedBody(memory *membudget.Account, data []byte)
+}
+
+// message has the common parts of a request and a response: where net/http
+// stores the body and the fields that describe it.
+type message struct {
+	stream   *io.ReadCloser
+	length   *int64
+	encoding *[]string
+	header   http.Header
+}
+
+// body is the content of a message: a stream until it is read as a whole, bytes
+// from then on.
+type body struct {
+	kept   []byte
+	known  bool               // kept has the whole body
+	memory *membudget.Account // in which kept is reserved; may be nil
+	waited time.Duration      // time of waiting for its sender
+}
+
+// load implements Message.Body.
+func (b *body) load(m message, memory *membudget.Account, limit int) ([]byte, error) {
+	if b.rewind(m) {
+		return b.kept, nil
+	}
+	stream := *m.stream
+	if stream == nil {
+		stream = http.NoBody
+	}
+	began := time.Now()
+	data, err := memory.ReadAll(stream, limit+1)
+	b.waited += time.Since(began)
+	switch {
+	case err != nil:
+		*m.stream = rejoined{failedReader{err}, stream}
+		return nil, bodyError(err)
+	case len(data) > limit:
+		*m.stream = rejoined{io.MultiReader(bytes.NewReader(data), stream), stream}
+		return nil, bodyTooLong(limit)
+	}
+	b.kept, b.known, b.memory = data, true, memory
+	b.rewind(m)
+	return data, stream.Close()
+}
+
+func bodyTooLong(limit int) *Error {
+	return fail(Limit, fmt.Sprintf("The body is longer than %d bytes.", limit))
+}
+
+// replace sets the body to data, and the header fields that describe it.
+func (b *body) replace(m message, memory *membudget.Account, data []byte) {
+	b.release()
+	b.kept, b.known, b.memory = data, true, memory
+	*m.length, *m.encoding = int64(len(data)), nil
+	if m.header.Get("Content-Length") != "" {
+		m.header.Set("Content-Length", strconv.Itoa(len(data)))
+	}
+	b.rewind(m)
+}
+
+// release ends the reservation for the kept body.
+func (b *body) release() {
+	b.memory.Release(len(b.kept))
+	b.memory = nil
+}
+
+// rewind makes the message's stream start again, if the body is kept.
+func (b *body) rewind(m message) bool {
+	if !b.known {
+		return false
+	}
+	*m.stream = http.NoBody
+	if len(b.kept) > 0 {
+		*m.stream = b.reader()
+	}
+	return true
+}
+
+// reader returns the kept body from its start.
+func (b *body) reader() io.ReadCloser { return &keptReader{rest: b.kept} }
+
+// keptReader reads a kept body. It drops its reference to the data when it is finished or
+// closed, because a response refers to its request for as long as it is being streamed.
+type keptReader struct {
+	mu     sync.Mutex
+	rest   []byte
+	closed bool
+}
+
+// Read implements io.Reader.
+func (r *keptReader) Read(p []byte) (int, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case r.closed:
+		return 0, http.ErrBodyReadAfterClose
+	case len(r.rest) == 0:
+		return 0, io.EOF
+	}
+	n := copy(p, r.rest)
+	if r.rest = r.rest[n:]; len(r.rest) == 0 {
+		r.rest = nil
+	}
+	return n, nil
+}
+
+// Close implements io.Closer.
+func (r *keptReader) Close() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.closed, r.rest = r.closed || len(r.rest) > 0, nil
+	return nil
+}
+
+// rejoined reads from one place and closes another.
+type rejoined struct {
+	io.Reader
+	io.Closer
+}
+
+// failedReader replaces a stream whose beginning was lost.
+type failedReader struct{ err error }
+
+// Read implements io.Reader.
+func (r failedReader) Read([]byte) (int, error) { return 0, r.err }
+
+// SetReservedBody implements Message.
+func (r *Request) SetReservedBody(memory *membudget.Account, data []byte) {
+	r.content.replace(r.message(), memory, data)
+	r.Rewind()
+}
+
+// SetReservedBody implements Message.
+func (r *Response) SetReservedBody(memory *membudget.Account, data []byte) {
+	if r.tunnel() {
+		memory.Release(len(data))
+		return
+	}
+	if r.HTTP.Body != nil && !r.content.known {
+		_ = r.HTTP.Body.Close() // the stream is not read any more
+	}
+	r.content.replace(r.message(), memory, data)
+}
+
+// Discard closes the body of a response that will not be sent, and releases its memory. A
+// variable that holds the response can still use a body that was buffered.
+func (r *Response) Discard() {
+	r.content.release()
+	if r.HTTP != nil && r.HTTP.Body != nil && !r.content.known {
+		_ = r.HTTP.Body.Close() // the rest is not needed
+	}
+}
+
+// Finish closes the memory account after the policies have run. A buffered response body
+// stays reserved until the caller closes it.
+func (x *Context) Finish() {
+	if r := x.Request; r != nil && r.content.known {
+		r.content.kept, r.HTTP.Body, r.HTTP.GetBody = nil, http.NoBody, nil
+	}
+	if r := x.Response; r != nil && r.content.memory != nil && len(r.content.kept) > membudget.Allowance {
+		r.HTTP.Body = x.Memory.CloseAfter(r.content.kept)
+		r.content.kept = nil
+		return
+	}
+	x.Memory.Close()
+}

@@ -1,0 +1,179 @@
+package expr
+
+import (
+	"fmt"
+	"strings"
+	"unicode/utf8"
+)
+
+// jsonWriter writes a token as Newtonsoft.Json does, up to slightly more than a limit. It
+// writes the unused parts of a document without creating tokens for them.
+type jsonWriter struct {
+	b        []byte
+	limit    int
+	indent   bool
+	level    int
+	context  *Context // is charged for b; may be nil
+	reserved int
+}
+
+func writeJSON(x *Context, t *Token, indent bool, limit int) string {
+	w := &jsonWriter{limit: limit, indent: indent, context: x}
+	w.token(t)
+	x.reserve(len(w.b))
+	defer x.release(w.reserved)
+	return string(w.b)
+}
+
+// json returns the text of t and charges its bytes.
+func (f *frame) json(t *Token, indent bool) Value {
+	s := writeJSON(f.x, t, indent, f.room)
+	f.x.release(len(s)) // made reserves it again
+	return f.made(s)
+}
+
+// maxText limits the text of a token that is converted to a string implicitly.
+const maxText = 16 << 20
+
+// String is JToken.ToString(): the text of a value, JSON of anything else.
+func (t *Token) String() string {
+	var x *Context
+	switch {
+	case t.k == kJValue:
+		return t.val.String()
+	case t.list != nil && t.list.doc != nil:
+		x = t.list.doc.context
+	}
+	return writeJSON(x, t, true, maxText)
+}
+
+func (w *jsonWriter) token(t *Token) {
+	switch l := t.list; {
+	case t.k == kJValue:
+		w.value(t.val)
+	case l == nil && t.k == kJProperty:
+		w.name(t.name)
+	case l == nil:
+		w.container(t.k, &childList{})
+	case l.pending:
+		w.parsed(l.doc, l.container)
+	case t.k == kJProperty:
+		w.name(t.name)
+		for _, at := range l.slots {
+			w.child(kJProperty, l, at)
+		}
+	default:
+		w.container(t.k, l)
+	}
+}
+
+// parsed writes the value at a position of a document.
+func (w *jsonWriter) parsed(d *document, at int32) {
+	k := d.kindAt(at)
+	if k == kJValue {
+		w.value(d.scalar(at))
+		return
+	}
+	var buffer [smallObject]int32
+	slots := d.index(at, buffer[:0])
+	w.container(k, &childList{doc: d, slots: slots})
+	if cap(slots) > len(buffer) {
+		d.context.release(cap(slots) * tapeEntryBytes)
+	}
+}
+
+// child writes the child in a slot.
+func (w *jsonWriter) child(parent kind, l *childList, at int32) {
+	switch {
+	case at < 0:
+		w.token(l.tokens[^at])
+	case parent == kJObject:
+		w.name(l.doc.name(at))
+		w.parsed(l.doc, at+1)
+	default:
+		w.parsed(l.doc, at)
+	}
+}
+
+func (w *jsonWriter) name(s string) {
+	w.text(s)
+	w.b = append(w.b, ':')
+	if w.indent {
+		w.b = append(w.b, ' ')
+	}
+}
+
+func (w *jsonWriter) container(k kind, l *childList) {
+	brackets := "[]"
+	if k == kJObject {
+		brackets = "{}"
+	}
+	w.b = append(w.b, brackets[0])
+	w.level++
+	for i, at := range l.slots {
+		if len(w.b) > w.limit {
+			break
+		}
+		if i > 0 {
+			w.b = append(w.b, ',')
+		}
+		w.line()
+		w.child(k, l, at)
+		if grown := cap(w.b) - w.reserved; grown > 0 {
+			w.context.reserve(grown)
+			w.reserved += grown
+		}
+	}
+	w.level--
+	if len(l.slots) > 0 {
+		w.line()
+	}
+	w.b = append(w.b, brackets[1])
+}
+
+func (w *jsonWriter) line() {
+	if w.indent {
+		w.b = append(w.b, '\r', '\n')
+		for range w.level {
+			w.b = append(w.b, ' ', ' ')
+		}
+	}
+}
+
+func (w *jsonWriter) value(v Value) {
+	s := v.String()
+	switch v.k {
+	case kNull:
+		s = "null"
+	case kBool:
+		s = strings.ToLower(s)
+	case kLong, kInt:
+	case kDouble:
+		if !strings.ContainsAny(s, ".EN") {
+			s += ".0"
+		}
+	case kDateTime:
+		w.text(formatTime(v, "yyyy-MM-ddTHH:mm:ss.FFFFFFFK"))
+		return
+	default:
+		w.text(s)
+		return
+	}
+	w.b = append(w.b, s...)
+}
+
+// text writes a string with quotes.
+func (w *jsonWriter) text(s string) {
+	w.b = append(w.b, '"')
+	for _, r := range s {
+		switch i := strings.IndexRune("\"\\\b\f\n\r\t", r); {
+		case i >= 0:
+			w.b = append(w.b, '\\', `"\bfnrt`[i])
+		case r < ' ' || r == 0x85 || r == 0x2028 || r == 0x2029:
+			w.b = fmt.Appendf(w.b, `\u%04x`, r)
+		default:
+			w.b = utf8.AppendRune(w.b, r)
+		}
+	}
+	w.b = append(w.b, '"')
+}

@@ -1,0 +1,61 @@
+package policy
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"meridian/gateway/expr"
+)
+
+// The kinds of ExceededLimit.
+const (
+	LimitMemory = "memory" // the node's memory budget for bodies
+	LimitPolicy = "policy" // a fixed limit on sizes, steps or time
+)
+
+// ExceededLimit tells the operator why a policy was stopped. It contains no data from the
+// request.
+type ExceededLimit struct {
+	Kind     string
+	Message  string
+	Element  string // empty if the limit was hit between elements
+	Position string // file and line of the element
+}
+
+// limitError is the error for a limit that an element or a run has exceeded.
+type limitError string
+
+func (e limitError) Error() string { return string(e) }
+
+// noteLimit records err if it is about a limit, and returns it in the form that on-error
+// sees.
+func (r *run) noteLimit(err error) error {
+	exceeded := ExceededLimit{Kind: LimitPolicy, Message: err.Error()}
+	_, own := errors.AsType[limitError](err)
+	switch evaluation, _ := errors.AsType[*expr.Error](err); {
+	case own:
+		err = &valueError{exceeded.Message}
+	case evaluation != nil && evaluation.Kind == expr.Memory:
+		exceeded.Kind = LimitMemory
+		err = &Failure{
+			Reason: ReasonMemory, Message: "The gateway has no memory available for the body: " + evaluation.Message + ".",
+			Status: http.StatusServiceUnavailable, RetryAfter: memoryRetryAfter,
+		}
+	case evaluation == nil || evaluation.Kind != expr.Limit:
+		return err
+	case evaluation.Budget:
+		exceeded.Kind = LimitMemory
+	}
+	if s := r.failed; s != nil {
+		exceeded.Element, exceeded.Position = s.name, fmt.Sprintf("%s:%d", s.file, s.at.Line)
+	}
+	if r.x.Exceeded == nil {
+		r.x.Exceeded = new(exceeded)
+	}
+	return err
+}
+
+// memoryRetryAfter is how long clients are asked to wait if the memory budget is exhausted.
+const memoryRetryAfter = 2 * time.Second
