@@ -152,12 +152,13 @@ type BackendTimeoutsDocument struct {
 	Age Duration `json:"age,omitempty"`
 }
 
-// BackendProbeDocument configures the health check of a backend. HTTPS probes use the
-// backend's tls settings.
+// BackendProbeDocument configures the health check of a backend. If its host name has
+// several addresses, each is probed separately.
 type BackendProbeDocument struct {
-	// Protocol of the probe. A TCP probe only opens a connection. Default: HTTP or HTTPS to
-	// match url, otherwise TCP.
-	Protocol string `json:"protocol,omitempty" rule:"enum=HTTP|HTTPS|TCP"`
+	// Protocol of the probe. A TCP probe only opens a connection. GRPC and GRPCS use the
+	// gRPC health checking protocol, without and with TLS, but GRPC also uses TLS on the
+	// port of an https or tls url. Default: HTTP or HTTPS to match url, otherwise TCP.
+	Protocol string `json:"protocol,omitempty" rule:"enum=HTTP|HTTPS|TCP|GRPC|GRPCS"`
 	// Port to probe. Required for a udp backend. Default: the port in url.
 	Port int `json:"port,omitempty" rule:"min=1,max=65535"`
 	// Path that HTTP and HTTPS probes request. Default: /.
@@ -174,8 +175,17 @@ type BackendProbeDocument struct {
 	Successes int `json:"successes,omitempty" rule:"min=1,max=10"`
 	// HTTP status codes that count as success. Default: 200 only.
 	ExpectedStatusCodeRanges []StatusRangeDocument `json:"expectedStatusCodeRanges,omitempty" rule:"items=8"`
+	// Conditions that the response body of an HTTP or HTTPS probe must meet. Default: the
+	// body is not checked.
+	ExpectedBody *ExpectedBodyDocument `json:"expectedBody,omitempty"`
+	// Service name that GRPC and GRPCS probes ask about, such as shop.v1.Orders. Default:
+	// the server as a whole.
+	GRPCService string `json:"grpcService,omitempty" rule:"blank,length=512"`
 	// Headers to send with each probe. A Host header replaces the host in url.
 	CustomHeaders []HeaderDocument `json:"customHeaders,omitempty" rule:"items=8"`
+	// TLS settings of HTTPS and GRPCS probes. Default: the backend's own TLS settings, for
+	// each key that is not set here.
+	TLS ProbeTLSDocument `json:"tls,omitzero"`
 }
 
 // CircuitBreakerDocument configures the circuit breaker of a backend.

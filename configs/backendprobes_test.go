@@ -24,14 +24,14 @@ backends:
 `, configs.Options{})
 	steady := healthprobe.HoldDown{Start: 30 * time.Second, Most: 10 * time.Minute, Off: true}
 	want := []healthprobe.Target{
-		{ID: "Web", Host: "dns:shop.example.net", Check: healthprobe.Check{
+		{ID: "Web", Host: "dns:shop.example.net", EachAddress: true, Check: healthprobe.Check{
 			Protocol: healthprobe.HTTPS, Port: 443, Path: "/", Host: "shop.example.net", Interval: 5 * time.Second, Timeout: 3 * time.Second,
 			Tolerated: 2, Rise: 2, HoldDown: steady, Verify: healthprobe.VerifyChain, ServerName: "shop.example.net",
 		}},
-		{ID: "sql", Host: "10.0.0.5", Check: healthprobe.Check{
+		{ID: "sql", Host: "10.0.0.5", EachAddress: true, Check: healthprobe.Check{
 			Protocol: healthprobe.TCP, Port: 5432, Interval: 2 * time.Second, Timeout: 2 * time.Second, Tolerated: 2, Rise: 2, HoldDown: steady,
 		}},
-		{ID: "syslog", Host: "10.0.0.6", Check: healthprobe.Check{
+		{ID: "syslog", Host: "10.0.0.6", EachAddress: true, Check: healthprobe.Check{
 			Protocol: healthprobe.HTTP, Port: 8080, Path: "/ready", Host: "10.0.0.6:8080", Interval: time.Minute, Timeout: 20 * time.Second,
 			Tolerated: 0, Rise: 5, HoldDown: steady, Ranges: []healthprobe.StatusRange{{Min: 200, Max: 299}},
 		}},

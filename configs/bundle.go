@@ -219,6 +219,14 @@ func (b *Bundle) fileRefs() []fileRef {
 	}
 	for i := range b.doc.Backends {
 		add(b.doc.Backends[i].TLS.CAFile, top("backends").item(i).key("tls").key("caFile"))
+		if d := b.doc.Backends[i].Probe; d != nil {
+			add(d.TLS.CAFile, top("backends").item(i).key("probe").key("tls").key("caFile"))
+		}
+	}
+	for i := range b.doc.Profiles {
+		if d := b.doc.Profiles[i].MonitorConfig; d != nil {
+			add(d.TLS.CAFile, top("profiles").item(i).key("monitorConfig").key("tls").key("caFile"))
+		}
 	}
 	for i, d := range b.doc.ClientCertificates {
 		add(d.File, top("clientCertificates").item(i).key("file"))

@@ -16,6 +16,10 @@ type ListenerDocument struct {
 	// using its own certificate. With passthrough, it only reads the server name and
 	// forwards the encrypted connection. Default: bytes are forwarded without inspection.
 	TLS string `json:"tls,omitempty" rule:"enum=terminate|passthrough"`
+	// Application protocols that the gateway negotiates with clients (ALPN), in order of
+	// preference, such as [h2] for gRPC. The backend must speak all of them. Requires tls:
+	// terminate. Default: no protocol is negotiated.
+	ALPN []string `json:"alpn,omitempty" rule:"items=16,length=255"`
 	// Routes that select a backend by TLS server name (SNI). An exact name takes precedence
 	// over a wildcard, and a longer wildcard over a shorter one. Requires tls.
 	Routes []ListenerRouteDocument `json:"routes,omitempty" rule:"items=1000"`
@@ -38,4 +42,7 @@ type ListenerRouteDocument struct {
 	ServerNames []string `json:"serverNames" rule:"required,items=100"`
 	// Backend or pool that receives the matching connections.
 	Backend string `json:"backend" rule:"required,length=80"`
+	// Application protocols for the matching connections (ALPN). Requires tls: terminate.
+	// Default: the listener's alpn.
+	ALPN []string `json:"alpn,omitempty" rule:"items=16,length=255"`
 }

@@ -16,8 +16,9 @@ type Listener struct {
 	Name        string
 	Protocol    string // TCP or UDP
 	Port        uint16
-	Backend     string // a backend or pool; if empty, clients that match no route are rejected
-	TLS         string // "terminate", "passthrough", or empty to forward bytes without inspection
+	Backend     string   // a backend or pool; if empty, clients that match no route are rejected
+	TLS         string   // "terminate", "passthrough", or empty to forward bytes without inspection
+	ALPN        []string // protocols to negotiate if TLS is terminated
 	Routes      []ListenerRoute
 	AcceptProxy bool                          // trusted proxies send the client's address with the PROXY protocol
 	Idle, Drain time.Duration                 // timeouts, with defaults applied
@@ -28,6 +29,7 @@ type Listener struct {
 type ListenerRoute struct {
 	ServerNames []string // lowercase; may start with "*."
 	Backend     string
+	ALPN        []string // if empty, the listener's applies
 }
 
 // At reports whether the gateways of a location have the listener.
@@ -75,6 +77,7 @@ func (c *compiler) listener(d *ListenerDocument, p *path) Listener {
 	case len(d.Routes) == 0 && !c.r.hasError(p.key("backend")) && !c.r.hasError(p.key("routes")):
 		c.r.fail(p, "a listener needs a backend, routes, or both")
 	}
+	out.ALPN = c.alpn(d.ALPN, &out, p.key("alpn"))
 	out.Routes = c.listenerRoutes(d, &out, p.key("routes"))
 	return out
 }
@@ -87,6 +90,21 @@ func (c *compiler) rejectTCPKeys(d *ListenerDocument, p *path) {
 	if d.AcceptProxyProtocol {
 		c.r.fail(p.key("acceptProxyProtocol"), "cannot be used with protocol: UDP; it requires TCP")
 	}
+}
+
+// alpn validates the application protocols of a listener or of one of its routes.
+func (c *compiler) alpn(protocols []string, l *Listener, p *path) []string {
+	if len(protocols) > 0 && l.TLS != "terminate" {
+		c.r.fail(p, "requires tls: terminate, because the protocol is negotiated in the TLS handshake")
+	}
+	taken := map[string]int{}
+	for i, name := range protocols {
+		if strings.ContainsFunc(name, func(r rune) bool { return r <= ' ' || r > '~' || r == ',' }) {
+			c.r.fail(p.item(i), "%s must be one protocol name in printable ASCII without spaces or commas, such as h2 or http/1.1", quote(name))
+		}
+		c.r.unique(taken, name, i, p.item(i), "%s is already listed as alpn[%d]", quote(name))
+	}
+	return protocols
 }
 
 // timeout is durationOr with a minimum of one second.
@@ -110,7 +128,9 @@ func (c *compiler) listenerRoutes(d *ListenerDocument, l *Listener, p *path) []L
 		if len(r.ServerNames) == 0 && !c.r.hasError(at.key("serverNames")) {
 			c.r.fail(at.key("serverNames"), "must list at least one name, such as db.example.com")
 		}
-		out = append(out, ListenerRoute{ServerNames: names, Backend: c.listenerBackend(r.Backend, l, at.key("backend"))})
+		out = append(out, ListenerRoute{
+			ServerNames: names, Backend: c.listenerBackend(r.Backend, l, at.key("backend")), ALPN: c.alpn(r.ALPN, l, at.key("alpn")),
+		})
 	}
 	return out
 }

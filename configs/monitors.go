@@ -31,12 +31,21 @@ type Monitor struct {
 // every address of every gateway.
 func (c *compiler) monitors() {
 	next := routing.EndpointID(0)
+	var gatewayCertificates probeCertificates
 	for i := range c.out.Plan.Profiles {
 		profile, o := &c.out.Plan.Profiles[i], c.origins[i]
+		var certificates probeCertificates
+		if o.doc != nil && o.doc.MonitorConfig != nil {
+			certificates = c.probeCertificates(&o.doc.MonitorConfig.TLS, o.at.key("monitorConfig").key("tls"))
+		}
+		if profile.Name == c.gatewayName() {
+			gatewayCertificates = certificates
+		}
 		probed := false
 		for j := range profile.Endpoints {
 			if m, ok := c.endpointMonitor(profile, o.doc, j); ok {
 				m.Position = next
+				certificates.addTo(&m.Target)
 				c.out.Monitors = append(c.out.Monitors, m)
 				probed = true
 			}
@@ -46,7 +55,7 @@ func (c *compiler) monitors() {
 			c.r.warn(o.at.key("monitorConfig"), "has no effect because it applies to none of this profile's endpoints; it is not used for locations, nested profiles or endpoints with alwaysServe")
 		}
 	}
-	c.gatewayMonitors()
+	c.gatewayMonitors(gatewayCertificates)
 }
 
 // endpointMonitor returns the monitor for endpoint j of a profile. ok is false if the
@@ -72,7 +81,7 @@ func (c *compiler) endpointMonitor(profile *routing.Profile, d *ProfileDocument,
 
 // gatewayMonitors lists the addresses and host names of gateways, with the probe
 // settings of the gateway profile.
-func (c *compiler) gatewayMonitors() {
+func (c *compiler) gatewayMonitors(certificates probeCertificates) {
 	doc := MonitorDocument{}
 	if at, ok := c.byName[c.gatewayName()]; ok && c.origins[at].doc != nil {
 		doc = orDefault(c.origins[at].doc.MonitorConfig, doc)
@@ -83,6 +92,7 @@ func (c *compiler) gatewayMonitors() {
 		check := gatewayCheck(doc, g, host)
 		add := func(address string, t healthprobe.Target) {
 			t.ID, t.Check = healthprobe.TargetID("@"+string(g.Location)+"/"+g.Name+"/"+address), check
+			certificates.addTo(&t)
 			c.out.Monitors = append(c.out.Monitors, Monitor{Target: t, Location: g.Location, Gateway: g.Name})
 		}
 		for _, a := range g.Addrs {
@@ -107,7 +117,7 @@ func gatewayCheck(doc MonitorDocument, g *Gateway, host string) healthprobe.Chec
 		}
 	}
 	doc.Port = cmp.Or(doc.Port, int(g.Port))
-	if doc.Protocol != "TCP" {
+	if protocolOf(&doc).IsHTTP() {
 		doc.Path = cmp.Or(doc.Path, g.Status, statusPath)
 	}
 	check := checkOf(&doc, nil, true)
@@ -127,14 +137,15 @@ func checkOf(m *MonitorDocument, endpoint []HeaderDocument, gateway bool) health
 	if gateway {
 		tolerated, timeout = 2, min(3, interval)
 	}
-	protocol, _ := healthprobe.ParseProtocol(cmp.Or(m.Protocol, "HTTP")) // the decoder has already validated the protocol
+	protocol := protocolOf(m)
 	out := healthprobe.Check{
 		Protocol:  protocol,
-		Port:      cmp.Or(uint16(m.Port), httpPort(protocol == healthprobe.HTTPS)),
+		Port:      cmp.Or(uint16(m.Port), httpPort(protocol.UsesTLS())),
 		Interval:  time.Duration(interval) * time.Second,
 		Timeout:   time.Duration(cmp.Or(m.TimeoutInSeconds, timeout)) * time.Second,
 		Tolerated: orDefault(m.ToleratedNumberOfFailures, tolerated),
 		Rise:      cmp.Or(m.Rise, 1),
+		Service:   m.GRPCService,
 	}
 	if most := time.Duration(orDefault(m.HoldDown, Duration(10*time.Minute))); most == 0 {
 		out.HoldDown.Off = true
@@ -147,17 +158,25 @@ func checkOf(m *MonitorDocument, endpoint []HeaderDocument, gateway bool) health
 	if m.Initial == "wait" {
 		out.Initial = healthprobe.InitialWait
 	}
-	if protocol == healthprobe.HTTPS {
+	if protocol.UsesTLS() {
 		out.Verify, out.ServerName = verify(&m.TLS), m.TLS.ServerName
 	}
 	if protocol != healthprobe.TCP {
-		out.Path = cmp.Or(m.Path, "/")
 		out.Host, out.Headers = mergeHeaders(m.CustomHeaders, endpoint)
+	}
+	if protocol.IsHTTP() {
+		out.Path, out.Body = cmp.Or(m.Path, "/"), healthprobe.BodyMatch(orDefault(m.ExpectedBody, ExpectedBodyDocument{}))
 		for _, r := range m.ExpectedStatusCodeRanges {
 			out.Ranges = append(out.Ranges, healthprobe.StatusRange(r))
 		}
 	}
 	return out
+}
+
+// protocolOf returns the protocol of a probe, which is HTTP by default.
+func protocolOf(m *MonitorDocument) healthprobe.Protocol {
+	protocol, _ := healthprobe.ParseProtocol(cmp.Or(m.Protocol, "HTTP")) // the decoder has already validated the protocol
+	return protocol
 }
 
 func verify(d *ProbeTLSDocument) healthprobe.Verify {
@@ -206,19 +225,17 @@ func (c *compiler) checkMonitorConfig(d *ProfileDocument, gateway bool, p *path)
 	}
 	c.checkProbeRequest(m, p)
 	c.r.checkDuration(time.Duration(orDefault(m.HoldDown, 0)), 0, time.Hour, p.key("holdDown"))
-	if m.TLS != (ProbeTLSDocument{}) {
-		if m.Protocol == "HTTP" || m.Protocol == "TCP" {
-			c.r.fail(p.key("tls"), "cannot be used with protocol %s; it requires HTTPS", m.Protocol)
-		}
-		c.certificateChecks(m.TLS.ValidateCertificateChain, m.TLS.ValidateCertificateName, m.TLS.ServerName, p.key("tls"))
+	protocol := m.Protocol
+	if !gateway && m.TLS.CAFile+m.TLS.ClientCertificate != "" { // released documents may have the other keys without a protocol
+		protocol = protocolOf(m).String()
 	}
+	c.checkProbeTLS(&m.TLS, protocol, p.key("tls"))
 }
 
-// checkProbeRequest validates the path, headers and expected status codes of a probe.
+// checkProbeRequest validates the path, headers and expected response of a probe.
 func (c *compiler) checkProbeRequest(m *MonitorDocument, p *path) {
-	if m.Protocol == "TCP" {
-		c.tcpMonitor(m, p)
-	}
+	c.rejectUnusedProbeKeys(m, p)
+	c.checkExpectedBody(m.ExpectedBody, p.key("expectedBody"))
 	if m.Path != "" && !validPath(m.Path) {
 		c.r.fail(p.key("path"), "%s must be a path that starts with a single slash and has no spaces or fragment", quote(m.Path))
 	}
@@ -230,16 +247,39 @@ func (c *compiler) checkProbeRequest(m *MonitorDocument, p *path) {
 	c.headers(m.CustomHeaders, p.key("customHeaders"))
 }
 
-// tcpMonitor reports fields that a TCP probe does not use.
-func (c *compiler) tcpMonitor(m *MonitorDocument, p *path) {
+// rejectUnusedProbeKeys reports keys that the protocol of a probe does not use.
+func (c *compiler) rejectUnusedProbeKeys(m *MonitorDocument, p *path) {
+	protocol := protocolOf(m)
+	if m.GRPCService != "" && !protocol.IsGRPC() && !c.r.hasError(p.key("protocol")) {
+		c.r.fail(p.key("grpcService"), "%s requires protocol GRPC or GRPCS", quote(m.GRPCService))
+	}
+	if protocol.IsHTTP() {
+		return
+	}
 	if m.Path != "" {
-		c.r.fail(p.key("path"), "%s cannot be used with protocol TCP; a path requires HTTP or HTTPS", quote(m.Path))
+		c.r.fail(p.key("path"), "%s cannot be used with protocol %s; a path requires HTTP or HTTPS", quote(m.Path), protocol)
 	}
 	if len(m.ExpectedStatusCodeRanges) > 0 {
-		c.r.fail(p.key("expectedStatusCodeRanges"), "cannot be used with protocol TCP; status codes require HTTP or HTTPS")
+		c.r.fail(p.key("expectedStatusCodeRanges"), "cannot be used with protocol %s; status codes require HTTP or HTTPS", protocol)
 	}
-	if len(m.CustomHeaders) > 0 {
-		c.r.fail(p.key("customHeaders"), "cannot be used with protocol TCP; headers require HTTP or HTTPS")
+	if m.ExpectedBody != nil {
+		c.r.fail(p.key("expectedBody"), "cannot be used with protocol %s; matching the body requires HTTP or HTTPS", protocol)
+	}
+	if len(m.CustomHeaders) > 0 && protocol == healthprobe.TCP {
+		c.r.fail(p.key("customHeaders"), "cannot be used with protocol TCP; headers require HTTP, HTTPS, GRPC or GRPCS")
+	}
+}
+
+// checkExpectedBody validates the conditions for a probe's response body. d may be nil.
+func (c *compiler) checkExpectedBody(d *ExpectedBodyDocument, p *path) {
+	if d == nil || c.r.hasErrorWithin(p) {
+		return
+	}
+	if *d == (ExpectedBodyDocument{}) {
+		c.r.fail(p, "contains, regex or both must be set")
+	}
+	if err := healthprobe.ValidateRegex(d.Regex); err != nil {
+		c.r.fail(p.key("regex"), "%s %v", quote(d.Regex), err)
 	}
 }
 

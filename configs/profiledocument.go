@@ -106,9 +106,10 @@ type SubnetDocument struct {
 
 // MonitorDocument configures the health checks of a profile's endpoints.
 type MonitorDocument struct {
-	// Protocol of the probe. Default: HTTP, or HTTPS for gateways with tls.
-	Protocol string `json:"protocol,omitempty" rule:"enum=HTTP|HTTPS|TCP"`
-	// Port to probe. Default: 80 for HTTP and TCP, 443 for HTTPS; for gateways, the
+	// Protocol of the probe. GRPC and GRPCS use the gRPC health checking protocol, without
+	// and with TLS. Default: HTTP, or HTTPS for gateways with tls.
+	Protocol string `json:"protocol,omitempty" rule:"enum=HTTP|HTTPS|TCP|GRPC|GRPCS"`
+	// Port to probe. Default: 443 for HTTPS and GRPCS, otherwise 80; for gateways, the
 	// gateway's port.
 	Port int `json:"port,omitempty" rule:"min=1,max=65535"`
 	// Path that HTTP and HTTPS probes request. Default: /; for gateways,
@@ -124,6 +125,12 @@ type MonitorDocument struct {
 	ToleratedNumberOfFailures *int `json:"toleratedNumberOfFailures,omitempty" rule:"min=0,max=9"`
 	// HTTP status codes that count as success. Default: 200 only.
 	ExpectedStatusCodeRanges []StatusRangeDocument `json:"expectedStatusCodeRanges,omitempty" rule:"items=8"`
+	// Conditions that the response body of an HTTP or HTTPS probe must meet. Default: the
+	// body is not checked.
+	ExpectedBody *ExpectedBodyDocument `json:"expectedBody,omitempty"`
+	// Service name that GRPC and GRPCS probes ask about, such as shop.v1.Orders. Default:
+	// the server as a whole.
+	GRPCService string `json:"grpcService,omitempty" rule:"blank,length=512"`
 	// Headers to send with each probe. A Host header replaces the target's host name.
 	CustomHeaders []HeaderDocument `json:"customHeaders,omitempty" rule:"items=8"`
 	// Number of consecutive successful probes after which an endpoint is healthy again.
@@ -135,7 +142,7 @@ type MonitorDocument struct {
 	// How to treat an endpoint whose health status is not yet known. With serve, it is
 	// included in answers, as in Azure. With wait, it is left out. Default: serve.
 	Initial string `json:"initial,omitempty" rule:"enum=serve|wait"`
-	// How HTTPS probes verify the certificate.
+	// TLS settings of HTTPS and GRPCS probes.
 	TLS ProbeTLSDocument `json:"tls,omitzero"`
 	// Maximum time for which a flapping endpoint is kept out of DNS answers, between 0 and
 	// 1h. 0 disables the hold-down. Default: 10m.
@@ -144,7 +151,7 @@ type MonitorDocument struct {
 	ProfileMonitorStatus Ignored `json:"-" ignored:"profileMonitorStatus"`
 }
 
-// ProbeTLSDocument configures how HTTPS probes verify certificates.
+// ProbeTLSDocument holds the TLS settings of HTTPS and GRPCS probes.
 type ProbeTLSDocument struct {
 	// Whether to verify that the certificate is signed by a trusted CA and is currently
 	// valid. Default: true.
@@ -155,7 +162,26 @@ type ProbeTLSDocument struct {
 	// Server name to send (SNI) and to verify. Default: the Host header, or else the
 	// target.
 	ServerName string `json:"serverName,omitempty"`
+	// Path of a PEM file with CA certificates to trust in addition to the system's,
+	// relative to this document. The file must be in the document's directory or a
+	// subdirectory.
+	CAFile string `json:"caFile,omitempty" rule:"length=1024"`
+	// Name of one of the clientCertificates, which probes present to the server (mutual
+	// TLS). Every node that sends the probes needs node.secretsKeyFile.
+	ClientCertificate string `json:"clientCertificate,omitempty" rule:"length=256"`
 }
+
+// ExpectedBodyDocument holds the conditions that the first 64 KiB of a probe's response
+// body must meet. If both are set, both must be met. A plain string is shorthand for
+// {contains: …}.
+type ExpectedBodyDocument struct {
+	// Text that the body must contain. The comparison is case-sensitive.
+	Contains string `json:"contains,omitempty" rule:"free,length=1024"`
+	// Regular expression in RE2 syntax that must match somewhere in the body.
+	Regex string `json:"regex,omitempty" rule:"free,length=1024"`
+}
+
+func (*ExpectedBodyDocument) shortFor() string { return "contains" }
 
 // StatusRangeDocument is an inclusive range of HTTP status codes.
 type StatusRangeDocument struct {

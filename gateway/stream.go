@@ -20,6 +20,7 @@ type Stream struct {
 	Client     netip.AddrPort // the client's address
 	Local      netip.AddrPort // the gateway address that the client connected to
 	ServerName string         // SNI that the client sent, if any
+	ALPN       string         // application protocol that was negotiated with the client, if any
 	Postgres   bool           // the client began with a PostgreSQL SSLRequest
 }
 
@@ -37,6 +38,9 @@ func (s *Stream) encode() string {
 	v := url.Values{
 		"listener": {s.Listener}, "client": {s.Client.String()}, "local": {s.Local.String()}, "server_name": {s.ServerName},
 	}
+	if s.ALPN != "" {
+		v.Set("alpn", s.ALPN)
+	}
 	if s.Postgres {
 		v.Set("postgres", "1")
 	}
@@ -53,7 +57,7 @@ func parseStreamHeader(value string) (s Stream, err error) {
 	if err != nil {
 		return s, fmt.Errorf("invalid %s header: %w", headerStream, err)
 	}
-	s.Listener, s.ServerName, s.Postgres = v.Get("listener"), v.Get("server_name"), v.Has("postgres")
+	s.Listener, s.ServerName, s.ALPN, s.Postgres = v.Get("listener"), v.Get("server_name"), v.Get("alpn"), v.Has("postgres")
 	for key, into := range map[string]*netip.AddrPort{"client": &s.Client, "local": &s.Local} {
 		a, err := netip.ParseAddrPort(v.Get(key))
 		if err != nil || a.Addr().Zone() != "" {

@@ -38,6 +38,7 @@ func relayListener(t *testing.T) net.Listener {
 // details, lets the server speak first, and forwards half-closes.
 func TestListenerStreams(t *testing.T) {
 	want := Stream{
+		ALPN:     "http/1.1",
 		Listener: "mqtt", Client: netip.MustParseAddrPort("[2001:db8::7]:40000"), Local: netip.MustParseAddrPort("192.0.2.1:8883"),
 		ServerName: "a&b=c\r\nd.example.com", Postgres: true,
 	}

@@ -76,6 +76,8 @@ type BackendAddress struct {
 	InFlight     int        `json:"inFlight,omitempty"`
 	LastError    string     `json:"lastError,omitempty"`
 	LastAt       *time.Time `json:"lastErrorAt,omitempty"`
+
+	Probe *BackendProbe `json:"probe,omitempty" doc:"Result of the probes of this address. An address that is down gets no traffic while another is available"`
 }
 
 // Backends is a list of backends.

@@ -9,6 +9,7 @@ type Listener struct {
 	Protocol     string              `json:"protocol" enum:"TCP,UDP"`
 	Port         int                 `json:"port" example:"8883"`
 	TLS          string              `json:"tls,omitempty" enum:"terminate,passthrough" doc:"TLS mode. Absent if bytes are forwarded unchanged"`
+	ALPN         List[string]        `json:"alpn,omitempty" nullable:"false" doc:"Application protocols that the gateway negotiates, in order of preference"`
 	Backend      string              `json:"backend,omitempty" doc:"Backend or pool for connections that match no route. If it is absent, those connections are refused" example:"brokers"`
 	Routes       List[ListenerRoute] `json:"routes" nullable:"false"`
 	IdleSeconds  float64             `json:"idleSeconds" doc:"Idle timeout"`
@@ -20,6 +21,7 @@ type Listener struct {
 type ListenerRoute struct {
 	ServerNames List[string] `json:"serverNames" nullable:"false" example:"[\"db.example.com\"]"`
 	Backend     string       `json:"backend"`
+	ALPN        List[string] `json:"alpn,omitempty" nullable:"false" doc:"Application protocols, if they differ from those of the listener"`
 }
 
 // ListenerState is the state of a listener at one gateway. Its counters reset when the

@@ -47,7 +47,8 @@ function pools(backends, page) {
 
 const isClosed = (report) => ["closed", "forcedClosed"].includes(report.breaker.state);
 const isEjected = (address) => address.ejectedUntil && new Date(address.ejectedUntil) > Date.now();
-const isUnhealthy = (report) => !isClosed(report) || report.lookup || report.probe?.health === "down" || report.addresses.some(isEjected);
+const failsProbes = (address) => address.probe?.health === "down";
+const isUnhealthy = (report) => !isClosed(report) || report.lookup || report.probe?.health === "down" || report.addresses.some((a) => isEjected(a) || failsProbes(a));
 
 function backendStatus(b, reports) {
   if (b.disabled) return ["off", "disabled"];
@@ -88,7 +89,7 @@ function gatewayRow({ node, location, at, breaker, inFlight, addresses, lookup, 
 }
 
 const addressLine = (a) => h("div", null, a.address, isEjected(a) && [" ", badge("warn", `ejected for ${remaining(a.ejectedUntil)}`)],
-  a.stale && " (stale)", a.lastError && note(`${a.lastError}, ${ago(a.lastErrorAt)}`));
+  failsProbes(a) && [" ", badge("bad", `probe: ${a.probe.reason}`)], a.stale && " (stale)", a.lastError && note(`${a.lastError}, ${ago(a.lastErrorAt)}`));
 
 // totals adds up a map of counters over all gateways.
 function totals(reports, key) {

@@ -165,7 +165,14 @@ func writeBackendState(w io.Writer, n *api.BackendState) {
 		if d.EjectedUntil != nil {
 			state = "ejected until " + formatTime(d.EjectedUntil)
 		}
-		return []any{d.Address, d.Source, fmt.Sprintf("%.0fs", d.AgeSeconds), state, d.InFlight, orDash(d.LastError)}
+		lastError := d.LastError
+		if p := d.Probe; p != nil && p.Health != "up" && p.Reason != "ok" {
+			lastError = cmp.Or(p.Text, lastError)
+		}
+		if d.Probe != nil && d.Probe.Health == "down" {
+			state = probeText(d.Probe)
+		}
+		return []any{d.Address, d.Source, fmt.Sprintf("%.0fs", d.AgeSeconds), state, d.InFlight, orDash(lastError)}
 	})
 }
 

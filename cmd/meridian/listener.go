@@ -71,6 +71,9 @@ func finishedConnections(n *api.ListenerState) uint64 {
 
 func writeListener(w io.Writer, l *api.Listener) {
 	printLine(w, "%s: %s port %d, TLS: %s", l.Name, l.Protocol, l.Port, cmp.Or(l.TLS, "not handled"))
+	if len(l.ALPN) > 0 {
+		printLine(w, "ALPN: %s", strings.Join(l.ALPN, ", "))
+	}
 	for i := range l.Routes {
 		printLine(w, "%s: %s", strings.Join(l.Routes[i].ServerNames, ", "), l.Routes[i].Backend)
 	}

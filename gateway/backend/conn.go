@@ -23,6 +23,7 @@ type Client struct {
 	Local      netip.AddrPort // the gateway address that the client connected to
 	ServerName string         // SNI that the client sent; empty if unknown
 	TLSVersion uint16         // TLS version as in crypto/tls; 0 if the gateway does not terminate TLS
+	ALPN       string         // application protocol that the gateway negotiated with the client; empty if there is none
 	Postgres   bool           // the client began with a PostgreSQL SSLRequest, so Dial sends one too
 }
 
@@ -138,6 +139,10 @@ func (e *endpoint) dialAddresses(ctx context.Context, client Client, s selector,
 		d := e.origin.dialer(a)
 		d.tls, d.proxyHeader, d.postgres = e.origin.config.tls, header, client.Postgres
 		a.conns.Add(1)
+		if d.tls != nil && client.ALPN != "" {
+			d.tls = d.tls.Clone()
+			d.tls.NextProtos = []string{client.ALPN}
+		}
 		c, err := d.dial(ctx)
 		if err == nil {
 			return c, a, nil

@@ -36,8 +36,8 @@ func (t *Target) attach(e *endpoint, a *address) attachment {
 	return out
 }
 
-// probeFails reports whether the probes of the backend fail.
-func (e *endpoint) probeFails(*address) bool { return e.probes.failing.Load() }
+// probeFails reports whether the probes of the backend, or of its address a, fail.
+func (e *endpoint) probeFails(a *address) bool { return e.probes.failing.Load() || a.failing.Load() }
 
 // Evicted returns why the connection must be closed now, or "" if it may stay open. That
 // is the case once its backend has been unavailable for Backend.CloseAfter, or has an
@@ -122,7 +122,7 @@ func (a *attachment) unavailable(p *pool, now time.Time) string {
 	}
 	// A failing backend still gets new clients if there is no healthy one. Those must not
 	// be evicted in a loop, and a UDP session would gain nothing from starting again.
-	if (a.lastResort || e.origin.config.kind == Datagrams) && !p.hasHealthyMember(now) {
+	if e.probes.failing.Load() && (a.lastResort || e.origin.config.kind == Datagrams) && !p.hasHealthyMember(now) {
 		return ""
 	}
 	return EvictedDown

@@ -1,6 +1,7 @@
 package backend
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -67,6 +68,7 @@ type address struct {
 	addr     netip.AddrPort
 	since    time.Time
 	removed  atomic.Bool // it is no longer in the origin's addressList
+	failing  atomic.Bool // its probes fail, while those of another address do not
 	ejection *ejection
 	pools    connPools
 	conns    atomic.Int64 // number of open connections from Target.Dial
@@ -208,25 +210,27 @@ func (o *origin) next(s selector, r *addressList, tried []*address, now time.Tim
 	if len(r.all) == 1 && len(tried) == 0 {
 		return r.all[0]
 	}
-	return r.chooseFor(s, o.cursor.Add(1)-1, tried, now)
+	return r.chooseFor(s, o.nextTurn(r), tried, now)
 }
 
 // choose picks an untried address in round-robin order, starting at index turn. It
-// picks an ejected address only if no other is left.
+// picks an ejected address only if no other is left, and one whose probes fail last of all.
 func (r *addressList) choose(turn uint32, tried []*address, now time.Time) *address {
 	n := uint32(len(r.all)) //nolint:gosec // at most maxAddresses
-	var ejected *address
+	var ejected, failing *address
 	for i := range n {
 		a := r.all[(turn+i)%n]
 		switch {
 		case slices.Contains(tried, a):
+		case a.failing.Load():
+			failing = cmp.Or(failing, a)
 		case !a.ejection.active(now):
 			return a
 		case ejected == nil:
 			ejected = a
 		}
 	}
-	return ejected
+	return cmp.Or(ejected, failing)
 }
 
 // maxTries is the maximum number of addresses that one attempt tries. If a lookup finds

@@ -2,6 +2,8 @@ package backend
 
 import (
 	"math"
+	"net/netip"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -12,6 +14,8 @@ type Probe struct {
 	Failing bool
 	At      time.Time     // time of the latest probe
 	Took    time.Duration // duration of the latest probe, excluding name resolution; 0 if unknown
+
+	FailingAddresses []netip.Addr // addresses of the backend's host name whose probes fail
 }
 
 // probeState holds the health and latency of a backend according to its probes.
@@ -53,6 +57,49 @@ func (b *Backends) Probed(results map[string]Probe) {
 		p.failing.Store(result.Failing)
 		p.addLatency(result)
 	}
+	for _, e := range b.current.Load().endpoints {
+		if list := e.origin.current.Load(); list != nil {
+			list.markFailing(lower[strings.ToLower(e.name)].FailingAddresses)
+		}
+	}
+}
+
+// markFailing records which addresses are to be avoided because their probes fail. If all
+// of them fail, none is avoided.
+func (r *addressList) markFailing(failing []netip.Addr) {
+	passes := func(a *address) bool { return !slices.Contains(failing, a.addr.Addr()) }
+	somePass := slices.ContainsFunc(r.all, passes)
+	for _, a := range r.all {
+		a.failing.Store(somePass && !passes(a))
+	}
+}
+
+// nextTurn advances the round-robin cursor past the addresses whose probes fail, so that
+// the others share their traffic evenly.
+func (o *origin) nextTurn(r *addressList) uint32 {
+	turn := o.cursor.Add(1) - 1
+	for range r.all {
+		if !r.all[turn%uint32(len(r.all))].failing.Load() {
+			break
+		}
+		turn = o.cursor.Add(1) - 1
+	}
+	return turn
+}
+
+// Addresses returns the addresses that a backend's traffic is currently sent to. The result
+// is empty if the backend is unknown or its host name has not been resolved yet.
+func (s *Set) Addresses(name string) (out []netip.Addr) {
+	t, known := s.Find(name)
+	if !known || t.single == nil {
+		return nil
+	}
+	if list := t.single.origin.current.Load(); list != nil {
+		for _, a := range list.all {
+			out = append(out, a.addr.Addr())
+		}
+	}
+	return out
 }
 
 // slowMembers returns the bit set of members whose latency exceeds that of the fastest

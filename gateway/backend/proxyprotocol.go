@@ -40,9 +40,12 @@ func (cfg dialConfig) proxyHeader(c Client) ([]byte, error) {
 	return h.Format()
 }
 
-// proxyTLVs returns the optional fields of a version 2 header: the server name and the
-// TLS version (PROXY protocol §2.2.2 and §2.2.6).
+// proxyTLVs returns the optional fields of a version 2 header: the application protocol,
+// the server name and the TLS version (PROXY protocol §2.2.1, §2.2.2 and §2.2.6).
 func (c Client) proxyTLVs() (out []proxyproto.TLV, err error) {
+	if c.ALPN != "" {
+		out = append(out, proxyproto.TLV{Type: proxyproto.PP2_TYPE_ALPN, Value: []byte(c.ALPN)})
+	}
 	if c.ServerName != "" && len(c.ServerName) <= maxServerName {
 		out = append(out, proxyproto.TLV{Type: proxyproto.PP2_TYPE_AUTHORITY, Value: []byte(c.ServerName)})
 	}

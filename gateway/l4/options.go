@@ -77,6 +77,7 @@ type Listener struct {
 	Protocol    Protocol
 	Addresses   []netip.AddrPort // port 0 picks a free port
 	TLS         TLSMode
+	ALPN        []string      // application protocols that TLSTerminate negotiates, in order of preference
 	Routes      []Route       // backends by server name
 	Target      string        // backend or pool for connections that match no route; if empty, they are refused
 	AcceptProxy bool          // require a PROXY protocol header, and accept connections only from Options.Trusted
@@ -88,6 +89,7 @@ type Listener struct {
 type Route struct {
 	ServerNames []string // "*.example.com" matches all names below example.com
 	Target      string
+	ALPN        []string // if not empty, replaces Listener.ALPN
 }
 
 // Decision says where a connection is served. Here takes precedence over Nodes, and if

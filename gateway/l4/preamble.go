@@ -137,13 +137,14 @@ const recordHandshake = 22
 // terminateTLS performs the TLS handshake with the client, so that plaintext is copied
 // from then on.
 func (c *connection) terminateTLS() error {
-	t := tls.Server(&bufferedConn{Conn: c.client, buffered: c.buffered, pool: &c.proxy.readers}, c.listener.serverTLS)
+	t := tls.Server(&bufferedConn{Conn: c.client, buffered: c.buffered, pool: &c.proxy.readers, listener: c.listener}, c.listener.serverTLS)
 	c.buffered = nil
 	if err := t.HandshakeContext(c.proxy.baseContext()); err != nil {
 		return &refusal{ReasonHandshake, err}
 	}
 	done := t.ConnectionState()
 	c.clientInfo.ServerName, c.clientInfo.TLSVersion = strings.ToLower(done.ServerName), done.Version
+	c.clientInfo.ALPN = done.NegotiatedProtocol
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.client = t
@@ -181,6 +182,7 @@ type bufferedConn struct {
 	net.Conn
 	buffered *bufio.Reader // nil once the buffered bytes have been consumed
 	pool     *readerPool
+	listener *listener // the listener that accepted the connection
 }
 
 // Read implements net.Conn.

@@ -83,12 +83,18 @@ func (ed *Edge) localBackends(now time.Time) map[string]api.BackendState {
 	for _, s := range ed.apis.Backends().Status(now) {
 		state := api.BackendState{
 			Node: ed.opts.Node, Location: string(ed.opts.Location), At: now.UTC(),
-			Breaker: showBreaker(&s.Breaker), InFlight: s.InFlight, Lookup: s.Lookup, Probe: probed[strings.ToLower(s.Backend)],
+			Breaker: showBreaker(&s.Breaker), InFlight: s.InFlight, Lookup: s.Lookup,
+		}
+		verdict := probed[strings.ToLower(s.Backend)]
+		if verdict != nil {
+			state.Probe = showProbe(verdict)
 		}
 		host := ed.BackendHost(s.URL)
 		state.Lookup = cmp.Or(state.Lookup, host.Why)
 		for _, a := range s.Addresses {
-			state.Addresses = append(state.Addresses, showAddress(a, host, now))
+			address := showAddress(a, host, now)
+			address.Probe = showAddressProbe(verdict, a.Addr.Addr())
+			state.Addresses = append(state.Addresses, address)
 		}
 		out[strings.ToLower(s.Backend)] = state
 	}

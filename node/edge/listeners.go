@@ -68,14 +68,14 @@ func (ed *Edge) followListeners(s *configs.Service) {
 			continue
 		}
 		next := l4.Listener{
-			Name: l.Name, Protocol: l4.Protocol(l.Protocol), TLS: l4.TLSMode(l.TLS), Target: l.Backend,
+			Name: l.Name, Protocol: l4.Protocol(l.Protocol), TLS: l4.TLSMode(l.TLS), ALPN: l.ALPN, Target: l.Backend,
 			AcceptProxy: l.AcceptProxy, Idle: l.Idle, Drain: l.Drain,
 		}
 		for _, host := range hosts {
 			next.Addresses = append(next.Addresses, netip.AddrPortFrom(host, l.Port))
 		}
 		for _, r := range l.Routes {
-			next.Routes = append(next.Routes, l4.Route{ServerNames: r.ServerNames, Target: r.Backend})
+			next.Routes = append(next.Routes, l4.Route{ServerNames: r.ServerNames, Target: r.Backend, ALPN: r.ALPN})
 		}
 		out = append(out, next)
 	}
@@ -167,7 +167,7 @@ func (ed *Edge) relayStream(ctx context.Context, node, listener string, client b
 		return nil, errors.New("the node is not registered, or this node has not joined the cluster")
 	}
 	return ed.gateway.RelayStream(ctx, node, func(ctx context.Context) (net.Conn, error) { return ed.opts.Transport.DialRelay(ctx, id) }, gateway.Stream{
-		Listener: listener, Client: client.Addr, Local: client.Local, ServerName: serverName, Postgres: client.Postgres,
+		Listener: listener, Client: client.Addr, Local: client.Local, ServerName: serverName, ALPN: client.ALPN, Postgres: client.Postgres,
 	})
 }
 
@@ -181,7 +181,7 @@ func (ed *Edge) relayedStreamHandler(s gateway.Stream) func(net.Conn) {
 		return nil
 	}
 	return func(c net.Conn) {
-		ed.proxy.Relayed(c, s.Listener, backend.Client{Addr: s.Client, Local: s.Local, Postgres: s.Postgres}, s.ServerName)
+		ed.proxy.Relayed(c, s.Listener, backend.Client{Addr: s.Client, Local: s.Local, ALPN: s.ALPN, Postgres: s.Postgres}, s.ServerName)
 	}
 }
 
@@ -247,11 +247,11 @@ func (ed *Edge) Listener(ctx context.Context, name string) (api.Listener, error)
 
 func showListener(l *configs.Listener, seen []map[string]api.ListenerState) api.Listener {
 	out := api.Listener{
-		Name: l.Name, Protocol: l.Protocol, Port: int(l.Port), TLS: l.TLS, Backend: l.Backend,
+		Name: l.Name, Protocol: l.Protocol, Port: int(l.Port), TLS: l.TLS, ALPN: l.ALPN, Backend: l.Backend,
 		IdleSeconds: l.Idle.Seconds(), DrainSeconds: l.Drain.Seconds(),
 	}
 	for _, r := range l.Routes {
-		out.Routes = append(out.Routes, api.ListenerRoute{ServerNames: r.ServerNames, Backend: r.Backend})
+		out.Routes = append(out.Routes, api.ListenerRoute{ServerNames: r.ServerNames, Backend: r.Backend, ALPN: r.ALPN})
 	}
 	for _, s := range seen {
 		if state, known := s[l.Name]; known {

@@ -22,10 +22,9 @@ import (
 // members. Each gateway probes independently and connects the same way as for requests:
 // it uses the same addresses, and the same guard against forbidden ones.
 func (ed *Edge) openProbes(s *apiServer) (err error) {
-	prober := healthprobe.NewNetProber(healthprobe.ProberOptions{Resolver: backendNames{s.hosts}, Dialer: probeDialer{s.guard}})
 	s.probes, err = healthprobe.New(healthprobe.Options{
 		Node: ed.opts.Node, Location: ed.opts.Location, Logger: ed.opts.Logger.With("component", "backend probes"),
-		Prober: backendProber{prober, s}, Notify: func(healthprobe.Row) { s.followProbes() },
+		Prober: backendProber{s}, Notify: func(healthprobe.Row) { s.followProbes() },
 	})
 	if err == nil {
 		ed.opts.Group.OnStop("backend probes", s.probes.Shutdown)
@@ -37,7 +36,7 @@ func (ed *Edge) openProbes(s *apiServer) (err error) {
 func (s *apiServer) followProbes() {
 	results := map[string]backend.Probe{}
 	for _, v := range s.probes.Verdicts() {
-		one := backend.Probe{Failing: v.Health == routing.Down}
+		one := backend.Probe{Failing: v.Health == routing.Down, FailingAddresses: failingAddresses(&v)}
 		if v.Last.OK() {
 			one.At, one.Took = v.Last.At, v.Last.Phases.Total-v.Last.Phases.Resolve
 		}
@@ -46,24 +45,56 @@ func (s *apiServer) followProbes() {
 	s.Probed(results)
 }
 
-// probeResults returns the health status of each probed backend, by lower-case name.
-func (s *apiServer) probeResults() map[string]*api.BackendProbe {
-	out := map[string]*api.BackendProbe{}
-	for _, v := range s.probes.Verdicts() {
-		last := v.Last
-		if v.Trouble.Reason != "" {
-			last = v.Trouble
-		}
-		out[strings.ToLower(string(v.Target))] = &api.BackendProbe{
-			Health: v.Health.String(), Since: api.Instant(v.Since), At: api.Instant(last.At), Reason: string(last.Reason), Text: last.Detail,
+// failingAddresses returns the addresses of a backend whose probes fail.
+func failingAddresses(v *healthprobe.Verdict) (out []netip.Addr) {
+	for i := range v.Addresses {
+		if a := &v.Addresses[i]; a.Failing() {
+			out = append(out, a.Addr.Unmap())
 		}
 	}
 	return out
 }
 
-// failingBackends reports the backends that fail this gateway's probes. It omits
-// disabled backends and backends in disabled locations, whose machines may have been
-// stopped on purpose.
+// probeResults returns the health status of each probed backend, by lower-case name.
+func (s *apiServer) probeResults() map[string]*healthprobe.Verdict {
+	out := map[string]*healthprobe.Verdict{}
+	for _, v := range s.probes.Verdicts() {
+		out[strings.ToLower(string(v.Target))] = &v
+	}
+	return out
+}
+
+func showProbe(v *healthprobe.Verdict) *api.BackendProbe {
+	last := v.Last
+	if v.Trouble.Reason != "" {
+		last = v.Trouble
+	}
+	return &api.BackendProbe{
+		Health: v.Health.String(), Since: api.Instant(v.Since), At: api.Instant(last.At), Reason: string(last.Reason), Text: last.Detail,
+	}
+}
+
+// showAddressProbe returns the health of one address of a backend, or nil if it has not
+// been probed. v may be nil.
+func showAddressProbe(v *healthprobe.Verdict, addr netip.Addr) *api.BackendProbe {
+	if v == nil {
+		return nil
+	}
+	for i := range v.Addresses {
+		if a := &v.Addresses[i]; a.Addr.Unmap() == addr {
+			shown := healthprobe.Verdict{Health: a.Health, Since: a.Since, Last: a.Last}
+			if a.Failing() {
+				shown.Health = routing.Down
+			}
+			return showProbe(&shown)
+		}
+	}
+	return nil
+}
+
+// failingBackends reports the backends and backend addresses that fail this gateway's
+// probes. It omits disabled backends and backends in disabled locations, whose machines
+// may have been stopped on purpose.
 func (ed *Edge) failingBackends(l *current.Live) (out []api.Problem) {
 	if ed.apis == nil {
 		return nil
@@ -71,13 +102,20 @@ func (ed *Edge) failingBackends(l *current.Live) (out []api.Problem) {
 	for _, v := range ed.apis.probes.Verdicts() {
 		name := string(v.Target)
 		status := intent.Target{Object: intent.BackendObject(strings.ToLower(name)), Property: intent.BackendStatus}
-		if v.Health != routing.Down || l.Outcome.At(status).Text == current.Disabled || inDisabledLocation(l, name) {
-			continue
+		failing := len(failingAddresses(&v))
+		switch {
+		case v.Health != routing.Down && failing == 0, l.Outcome.At(status).Text == current.Disabled, inDisabledLocation(l, name):
+		case v.Health == routing.Down:
+			out = append(out, api.Problem{
+				Severity: "warning", Code: "backend_down", Subject: "backend/" + name, Since: api.Instant(v.Since),
+				Text: fmt.Sprintf("backend %s is failing this gateway's health probes (%s); for details, run `meridian backend show %s`", name, v.Last.Reason, name),
+			})
+		case failing < len(v.Addresses):
+			out = append(out, api.Problem{
+				Severity: "warning", Code: "backend_address_down", Subject: "backend/" + name,
+				Text: fmt.Sprintf("backend %s is failing this gateway's health probes at %d of its %d addresses; for details, run `meridian backend show %[1]s`", name, failing, len(v.Addresses)),
+			})
 		}
-		out = append(out, api.Problem{
-			Severity: "warning", Code: "backend_down", Subject: "backend/" + name, Since: api.Instant(v.Since),
-			Text: fmt.Sprintf("backend %s is failing this gateway's health probes (%s); for details, run `meridian backend show %s`", name, v.Last.Reason, name),
-		})
 	}
 	return out
 }
@@ -89,25 +127,31 @@ func inDisabledLocation(l *current.Live, name string) bool {
 	})
 }
 
-// backendProber fails the probes of backends whose location is lost in a drill.
-type backendProber struct {
-	next healthprobe.Prober
-	apis *apiServer
-}
+// backendProber probes the addresses that the gateway uses for a backend. It fails the
+// probes of backends whose location is lost in a drill.
+type backendProber struct{ apis *apiServer }
 
 // Probe implements healthprobe.Prober.
 func (p backendProber) Probe(ctx context.Context, t healthprobe.Target) healthprobe.Result {
 	if p.apis.Backends().Lost(string(t.ID)) {
 		return healthprobe.Result{At: time.Now(), Reason: healthprobe.ReasonRefused, Detail: backend.ErrLost.Error()}
 	}
-	return p.next.Probe(ctx, t)
+	names := backendNames{inUse: p.apis.Backends().Addresses(string(t.ID)), names: p.apis.hosts}
+	return healthprobe.NewNetProber(healthprobe.ProberOptions{Resolver: names, Dialer: probeDialer{p.apis.guard}}).Probe(ctx, t)
 }
 
-// backendNames looks up the hosts of backends for probes.
-type backendNames struct{ names *upstream.Names }
+// backendNames finds the addresses of a backend for its probe. It prefers those in use,
+// because the backend keeps them when its name no longer resolves.
+type backendNames struct {
+	inUse []netip.Addr
+	names *upstream.Names
+}
 
 // LookupAddrs implements healthprobe.Resolver.
 func (b backendNames) LookupAddrs(ctx context.Context, host string) ([]netip.Addr, error) {
+	if len(b.inUse) > 0 {
+		return b.inUse, nil
+	}
 	return b.names.Addresses(ctx, host)
 }
 

@@ -1,0 +1,45 @@
+package configs
+
+import (
+	"cmp"
+	"crypto/tls"
+
+	"meridian/gateway/mtls"
+	"meridian/healthprobe"
+)
+
+// probeCertificates holds the certificates that a probe trusts and presents.
+type probeCertificates struct {
+	roots  string            // PEM; empty if only the system's roots are trusted
+	client *mtls.Certificate // may be nil
+}
+
+// probeCertificates loads the certificates that the TLS settings of a probe refer to.
+func (c *compiler) probeCertificates(d *ProbeTLSDocument, p *path) probeCertificates {
+	return probeCertificates{
+		roots: string(c.caFile(d.CAFile, p.key("caFile"))), client: c.clientCertificate(d.ClientCertificate, p.key("clientCertificate")),
+	}
+}
+
+// addTo sets the certificates of t, if its probes use TLS.
+func (pc probeCertificates) addTo(t *healthprobe.Target) {
+	if !t.Check.Protocol.UsesTLS() {
+		return
+	}
+	t.Roots = pc.roots
+	if pc.client != nil {
+		t.Certificate = cmp.Or(pc.client.TLS, &tls.Certificate{}) // without the secret, probes are inconclusive
+	}
+}
+
+// checkProbeTLS validates the TLS settings of a probe. protocol is empty if it depends on
+// the gateway that is probed.
+func (c *compiler) checkProbeTLS(d *ProbeTLSDocument, protocol string, p *path) {
+	if *d == (ProbeTLSDocument{}) {
+		return
+	}
+	if known, err := healthprobe.ParseProtocol(protocol); err == nil && !known.UsesTLS() {
+		c.r.fail(p, "cannot be used with protocol %s; it requires HTTPS or GRPCS", protocol)
+	}
+	c.certificateChecks(d.ValidateCertificateChain, d.ValidateCertificateName, d.ServerName, p)
+}
