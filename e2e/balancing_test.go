@@ -66,9 +66,9 @@ listen v2
 		return got
 	}
 	for _, base := range []string{"http://" + balancer + ":7080", "https://" + balancer + ":7443"} {
-		for client, port := range map[string]string{client1: "7001", client2: "7002"} {
-			for range 2 {
-				if got, want := ask(client, base+"/open"), client+" at "+port; got != want {
+		for _, client := range []string{client1, client2} {
+			for range 2 { // round robin would alternate
+				if got, want := ask(client, base+"/open"), client+" at 7002"; got != want {
 					t.Errorf("%s from %s: got %q, want %q", base, client, got, want)
 				}
 			}
@@ -76,6 +76,9 @@ listen v2
 		if allowed, denied := ask(client1, base+"/filtered"), ask(client2, base+"/filtered"); !strings.HasPrefix(allowed, client1) || !strings.Contains(denied, "403") {
 			t.Errorf("%s with ip-filter: got %q for the allowed client and %q for the other", base, allowed, denied)
 		}
+	}
+	if got := run(t, "meridian", "--server", n.server(), "request", "http://contoso.gtm.test/open", "--client", client1, "--explain"); !strings.Contains(got, "b is chosen because the hash of the client address selects it") {
+		t.Errorf("the trace does not explain the choice:\n%s", got)
 	}
 	if got := ask(client1, "https://"+gateway1+"/status-0123456789abcdef"); got != "Service Operational\n" {
 		t.Errorf("a direct probe: got %q", got)
@@ -98,11 +101,12 @@ func TestDisableClosesConnections(t *testing.T) {
 	address := porttest.Reserve(t, "127.0.0.1")
 	n, base := serveGateway(t, gatewayNode("West US", "127.0.0.1:0", nobody), apiService("West US", fmt.Sprintf(`
 listeners: [{name: echo, port: %d, backend: echo}]
-apis: [{name: chat, path: /chat, backend: chat}]
+apis: [{name: chat, path: /chat, backend: chat, policies: {file: chat.xml}}]
 backends:
   - {name: echo, url: "tcp://%s", proxyProtocol: v1}
   - {name: chat, url: %q}
-`, address.Port(), startEcho(t), sockets.URL)))
+`, address.Port(), startEcho(t), sockets.URL)),
+		"chat.xml", `<policies><backend><forward-request timeout="10"/></backend><outbound><set-header name="X-Seen"><value>yes</value></set-header></outbound></policies>`)
 	stream := connect(t, address.String())
 	ws, err := websocket.Dial("ws"+strings.TrimPrefix(base, "http")+"/chat", "", base)
 	if err != nil {
