@@ -92,6 +92,8 @@ func backendRequests() []orderRequest {
 		{"GET", "/v1/backends/test9", "", 404, false, ""},
 		{"GET", "/v1/breakers", "", 200, false, ""},
 		{"PATCH", "/v1/backends/Test1", `{"disabled":true,"for":"PT30M","reason":"works"}`, 200, false, "switch [{backend/test1 backendStatus Disabled false 30m0s}]"},
+		{"PATCH", "/v1/backends/test1", `{"disabled":true,"closeConnections":true}`, 200, false, "switch [{backend/test1 backendStatus Disabled false 0s closeConnections}]"},
+		{"PATCH", "/v1/backends/test1", `{"disabled":false,"closeConnections":true}`, 422, false, ""},
 		{"PATCH", "/v1/backends/test1", `{"disabled":false}`, 200, false, "switch [{backend/test1 backendStatus Enabled false 0s}]"},
 		{"PATCH", "/v1/backends/test1", `{"disabled":null}`, 200, false, "switch [{backend/test1 backendStatus  true 0s}]"},
 		{"PATCH", "/v1/backends/test1", `{"disabled":null,"for":"30m"}`, 422, false, ""},

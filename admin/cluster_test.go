@@ -69,7 +69,15 @@ func change(t api.Terms) api.Change {
 }
 
 func (c *fakeCluster) Switch(ctx context.Context, s []api.Switch, t api.Terms) (api.Change, error) {
-	return c.take(ctx, t, "switch %v", s)
+	var shown []string
+	for _, x := range s {
+		text := fmt.Sprintf("%s %s %s %t %v", x.Object, x.Property, x.Text, x.Reset, x.For)
+		if x.CloseConnections {
+			text += " closeConnections"
+		}
+		shown = append(shown, "{"+text+"}")
+	}
+	return c.take(ctx, t, "switch %v", shown)
 }
 
 func (c *fakeCluster) ReadFreeze(context.Context) (api.Freeze, error) {

@@ -78,6 +78,31 @@ func TestOverrideIsAppliedAndSurvivesRestart(t *testing.T) {
 	}
 }
 
+// TestCloseConnections checks that the request to close connections can be added to a
+// backend that is already disabled, and that it ends when the backend is enabled.
+func TestCloseConnections(t *testing.T) {
+	o := open(t, nodetest.Open(t, t.TempDir()), nil)
+	closing, enable := disableBackend("a"), disableBackend("a")
+	closing[0].CloseConnections, enable[0].Text = true, "Enabled"
+	for i, step := range []struct {
+		change       []api.Switch
+		noop, closes bool
+	}{
+		{disableBackend("a"), false, false},
+		{closing, false, true},
+		{closing, true, true},
+		{disableBackend("a"), true, true},
+		{enable, false, false},
+		{disableBackend("a"), false, false},
+	} {
+		c, err := o.Switch(t.Context(), step.change, terms())
+		by := o.current.Load().Outcome.At(intent.Target{Object: "backend/a", Property: intent.BackendStatus}).By
+		if closes := by != nil && string(by.Detail) == intent.CloseConnectionsDetail; err != nil || c.Noop != step.noop || closes != step.closes {
+			t.Errorf("step %d: got no-op %t, closing %t and error %v, want %t and %t", i, c.Noop, closes, err, step.noop, step.closes)
+		}
+	}
+}
+
 func TestSafetyChecks(t *testing.T) {
 	for _, tt := range []struct {
 		rule     string
