@@ -18,6 +18,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"meridian/gateway/record"
 )
 
 // switchProtocols turns the exchange into a tunnel, if client and backend agree on the
@@ -53,6 +55,7 @@ func (x *exchange) upgradeResponse(res *http.Response) []byte {
 	copyEndToEnd(h, res.Header)
 	h["Via"] = x.g.via.appendTo(h["Via"], protocolOf(res.ProtoMajor, 1))
 	h["Connection"], h["Upgrade"] = []string{"Upgrade"}, res.Header["Upgrade"]
+	record.SpellWebSocketHeaders(h)
 	var out bytes.Buffer
 	out.WriteString("HTTP/1.1 101 Switching Protocols\r\n")
 	_ = h.Write(&out) // never fails for a bytes.Buffer

@@ -66,7 +66,7 @@ func (s *Set) AtUntrusted(u *url.URL) *Target {
 	if err != nil {
 		return s.owner.invalidTarget(u, err)
 	}
-	e := &endpoint{circuit: s.owner.adhoc.circuit, origin: o, counts: s.owner.adhoc.counts, location: &s.owner.adhoc.location}
+	e := &endpoint{circuit: s.owner.adhoc.circuit, origin: o, pins: &s.owner.pins, counts: s.owner.adhoc.counts, location: &s.owner.adhoc.location}
 	e.setURL(u)
 	return &Target{name: e.url, single: e, counts: e.counts}
 }

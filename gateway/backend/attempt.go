@@ -9,9 +9,10 @@ import (
 
 	"meridian/gateway/breaker"
 	"meridian/gateway/h1"
+	"meridian/gateway/record"
 )
 
-const maxAttempts = 3 // per call, including built-in retries
+const maxAttempts = 3 // per call, including built-in retries and the resends of transports
 
 // callState holds the state of one Target.Do call across all its attempts.
 type callState struct {
@@ -27,6 +28,11 @@ type callState struct {
 	retryable bool // the request may be retried even after it was sent
 	selector  selector
 	tried     uint64 // bit set of the pool members that were already tried
+	sends     int    // number of times that the request was sent
+
+	record  *record.Record // nil if the request did not come through a gateway
+	pins    []*pin         // the client's pinned connections, most recently used first
+	private bool           // the current attempt must not share its connection with other clients
 }
 
 // attempt sends the request to e once and records the outcome under the circuit breaker
@@ -75,8 +81,9 @@ func (x *callState) send(e *endpoint, result *Attempt, now time.Time) (*http.Res
 	out.prepare(x.req, e)
 	v := chooseVersion(x.req, x.call.HTTPVersion, e.version, e.origin.config.secure, x.grpc)
 	addrs := addressIterator{selector: x.selector, list: list, limit: maxTries}
+	v, pinned := x.choosePinning(&out.req, e, v)
 	for {
-		a := addrs.next(e.origin, now)
+		a := addrs.nextPreferring(pinned, e.origin, now)
 		if a == nil && addrs.limit == maxTries && !x.target.hasAlternative(e, x.tried, now) {
 			a = addrs.nextAfterRefresh(x.req.Context(), e.origin) // Nothing else is left to try, so check once for new addresses.
 		}
@@ -105,7 +112,7 @@ func (x *callState) tryAddress(e *endpoint, out *outboundRequest, a *address, v 
 		}
 		x.reader, out.req.Body, out.req.GetBody = reader, reader, x.body.getBody
 	}
-	conns := a.pools.get(v, now, func(v httpVersion) http.RoundTripper { return e.origin.newTransport(a, v) }, e.origin.config.timeouts.Age)
+	conns := x.connsFor(e, a, v, now)
 	conns.users.Add(1)
 	if a.removed.Load() || e.origin.retired.Load() {
 		conns.retired.Store(true) // close its connections when this request ends
@@ -118,7 +125,7 @@ func (x *callState) tryAddress(e *endpoint, out *outboundRequest, a *address, v 
 			conns.release()
 		}
 	}()
-	res, err := conns.transport.RoundTrip(&out.req)
+	res, err := x.roundTrip(conns.transport, &out.req, e, a)
 	if err != nil {
 		return nil, err
 	}
@@ -136,8 +143,7 @@ func (x *callState) tryAddress(e *endpoint, out *outboundRequest, a *address, v 
 // nothingSent reports whether err is a connection failure that occurred before any part
 // of the request was sent, so that it is safe to try elsewhere.
 func (x *callState) nothingSent(err error) bool {
-	var connectErr *ConnectError
-	return errors.As(err, &connectErr) && x.req.Context().Err() == nil && (x.body == nil || !x.body.started.Load())
+	return isConnectError(err) && x.sends < maxAttempts && x.req.Context().Err() == nil && (x.body == nil || !x.body.started.Load())
 }
 
 // classifyFailure converts a transport error into an outcome for the circuit breaker

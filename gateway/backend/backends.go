@@ -25,6 +25,7 @@ type Backends struct {
 	running     sync.WaitGroup
 	renewSignal chan struct{} // signals that the addresses of some hosts may have changed
 	current     atomic.Pointer[Set]
+	pins        pinTable
 
 	mu         sync.Mutex
 	shared     sharedState
@@ -194,6 +195,7 @@ func (b *Backends) Shutdown(ctx context.Context) error {
 	for _, o := range origins {
 		o.retire()
 	}
+	b.pins.expire(time.Now())
 	if b.options.Registerer != nil {
 		b.options.Registerer.Unregister(b.metrics)
 	}
@@ -239,7 +241,7 @@ func (b *Backends) newEndpoint(cfg Backend, before, next sharedState) (*endpoint
 	n := reuseOrCreate(name, before.counts, next.counts, func() *counters { return &counters{} })
 	rule, _ := json.Marshal(cfg.Breaker) // a Rule has only numbers and strings, so this cannot fail
 	e := &endpoint{
-		owner: b, closeAfter: cfg.CloseAfter,
+		owner: b, pins: &b.pins, closeAfter: cfg.CloseAfter,
 		name: cfg.Name, region: cfg.Region, version: cfg.HTTPVersion, authHeader: cfg.Credentials.Header, authQuery: cfg.Credentials.Query, counts: n,
 		probes:   reuseOrCreate(name, before.probes, next.probes, func() *probeState { return &probeState{} }),
 		location: reuseOrCreate(cfg.Region, before.locations, next.locations, func() *location { return &location{} }),
@@ -278,12 +280,12 @@ func budgetFor(key string, percent int, before, next sharedState) *retryBudget {
 
 func (b *Backends) newOrigin(dial dialConfig, cfg Backend, n *counters) *origin {
 	o := &origin{
-		config: dial, emptyDrains: cfg.EmptyDrains, names: b.options.Names, lookupName: dial.host,
+		config: dial, emptyDrains: cfg.EmptyDrains, names: b.options.Names, lookupName: dial.lookupName,
 		allowed: b.options.Allowed, open: b.options.Dial, transport: b.options.Transport,
 		log: b.options.Logger, counts: n, ejections: map[netip.AddrPort]*ejection{},
 	}
 	if cfg.Resolve != "" {
-		o.lookupName = cfg.Resolve + ":" + dial.host
+		o.lookupName = cfg.Resolve + ":" + dial.lookupName
 	}
 	if dial.ip.IsValid() {
 		o.lookupName = ""

@@ -16,11 +16,15 @@ type connPool struct {
 	expires   time.Time
 	users     atomic.Int64
 	retired   atomic.Bool
+	turn      chan struct{} // holds a value while a request uses the pool; nil unless it is a pinned HTTP/1.1 connection
 }
 
 // release ends one request's use of the pool. The last user of a retired pool closes
 // the remaining connections.
 func (p *connPool) release() {
+	if p.turn != nil {
+		<-p.turn
+	}
 	if p.users.Add(-1) == 0 && p.retired.Load() {
 		p.closeIdle()
 	}

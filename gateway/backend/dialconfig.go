@@ -29,7 +29,8 @@ type dialConfig struct {
 	timeouts Timeouts
 	tls      *tls.Config // nil if TLS is disabled; does not include ALPN
 
-	proxyProtocol uint8 // PROXY protocol version; 0 if disabled
+	lookupName    string // host, with its final dot if the URL has one, which disables search domains
+	proxyProtocol uint8  // PROXY protocol version; 0 if disabled
 }
 
 // newDialConfig returns the dialConfig of b, and the key that identifies its origin.
@@ -56,6 +57,7 @@ func newDialConfig(b Backend) (dialConfig, string, error) {
 			return dialConfig{}, "", fmt.Errorf("invalid proxy URL: %w", err)
 		}
 	}
+	cfg.lookupName = strings.ToLower(cmp.Or(b.Proxy, b.URL).Hostname())
 	cfg.ip, _ = parseIP(cfg.host)
 	if cfg.secure {
 		cfg.tls, err = b.TLS.config(host)
@@ -142,6 +144,7 @@ func hostPort(u *url.URL) (string, uint16, error) {
 func originKey(b Backend, cfg dialConfig) string {
 	h := sha256.New()
 	fmt.Fprintf(h, "%q %q %d %s %d %t %v %q %t", strings.ToLower(b.Name), cfg.target, cfg.kind, cfg.network, cfg.proxyProtocol, cfg.secure, cfg.timeouts, b.Resolve, b.EmptyDrains)
+	fmt.Fprintf(h, " lookup %q", cfg.lookupName)
 	if b.Proxy != nil {
 		fmt.Fprintf(h, " proxy %q", b.Proxy.String())
 	}

@@ -21,6 +21,14 @@
 // The outcome of a gRPC call is its gRPC status, so it is recorded when the response ends
 // rather than when it begins.
 //
+// A transport may send a request again if a pooled connection was closed or a stream was
+// refused. Such a resend counts as one of the three attempts, but not for the breaker.
+//
+// NTLM and Negotiate authenticate a connection rather than a request. A request with such
+// credentials never uses the shared connection pools. Its connection is pinned to the
+// client in the request's record.Record, and serves that client's later requests until
+// Backends.Unpin is called or the connection has been idle for too long.
+//
 // Mutable state lives outside the Set, so that it survives a plan change as long as the
 // relevant configuration stays the same: the circuit (breaker and operator override),
 // the origin (addresses, ejections and connections) and each pool's round-robin cursor.

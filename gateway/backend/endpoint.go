@@ -24,6 +24,7 @@ type endpoint struct {
 	circuit     *circuit
 	origin      *origin
 	counts      *counters
+	pins        *pinTable // shared by all endpoints
 	probes      *probeState
 
 	location *location

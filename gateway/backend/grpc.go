@@ -34,18 +34,24 @@ type grpcTransport struct {
 
 // RoundTrip implements http.RoundTripper.
 func (t *grpcTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	res, _, err := t.Send(r, maxAttempts-1)
+	return res, err
+}
+
+// Send implements resender.
+func (t *grpcTransport) Send(r *http.Request, maxResends int) (*http.Response, int, error) {
 	t.mu.Lock()
 	if t.waitingSince.IsZero() {
 		t.waitingSince = time.Now()
 	}
 	t.mu.Unlock()
-	res, err := t.RoundTripper.RoundTrip(r)
+	res, resends, err := sendWithin(t.RoundTripper, r, maxResends)
 	if err == nil {
 		t.mu.Lock()
 		t.waitingSince = time.Time{}
 		t.mu.Unlock()
 	}
-	return res, err
+	return res, resends, err
 }
 
 // CloseIdleConnections closes the connections that have no calls.

@@ -86,6 +86,7 @@ type collector struct {
 	ejected     *prometheus.Desc
 	addresses   *prometheus.Desc
 	probes      *prometheus.Desc
+	pinned      *prometheus.Desc
 }
 
 const adhocLabel = "@url"
@@ -105,6 +106,7 @@ func newCollector(b *Backends) *collector {
 		ejections:   prometheus.NewDesc("meridian_backend_ejections_total", "Number of times that an address was ejected after a connection failure.", name, nil),
 		ejected:     prometheus.NewDesc("meridian_backend_ejected_addresses", "Number of addresses that are currently ejected.", name, nil),
 		addresses:   prometheus.NewDesc("meridian_backend_addresses", "Number of known addresses of the backend.", name, nil),
+		pinned:      prometheus.NewDesc("meridian_backend_pinned_connections", "Number of backend connections that are reserved for one client because of NTLM or Negotiate authentication.", nil, nil),
 		probes:      prometheus.NewDesc("meridian_backend_probe_success", "Whether this gateway's probes of the backend succeed (1) or fail (0). Absent if the backend is not probed.", name, nil),
 	}
 }
@@ -113,7 +115,7 @@ func newCollector(b *Backends) *collector {
 func (c *collector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		c.requests, c.refused, c.attempts, c.retries, c.denied, c.inFlight,
-		c.state, c.transitions, c.ejections, c.ejected, c.addresses, c.probes,
+		c.state, c.transitions, c.ejections, c.ejected, c.addresses, c.probes, c.pinned,
 	} {
 		out <- d
 	}
@@ -128,6 +130,7 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 			c.collectBackend(out, t.single)
 		}
 	}
+	out <- prometheus.MustNewConstMetric(c.pinned, prometheus.GaugeValue, float64(c.owner.pins.len()))
 	c.collectTarget(out, adhocLabel, c.owner.adhoc.counts)
 	c.collectAttempts(out, adhocLabel, c.owner.adhoc.counts)
 }

@@ -87,6 +87,10 @@ type TransportOptions struct {
 	Header  time.Duration // timeout from the end of the request to the response headers
 	Idle    time.Duration // how long an idle connection stays open
 	MaxIdle int           // maximum number of idle connections
+
+	// DialHTTP1 is like Dial, but offers only HTTP/1.1 in the TLS handshake. It is set if
+	// the version is negotiated.
+	DialHTTP1 func(ctx context.Context) (net.Conn, error)
 }
 
 // Transition is a state change of a backend's circuit breaker.

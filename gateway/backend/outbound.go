@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+
+	"meridian/gateway/record"
 )
 
 // outboundRequest holds the outgoing request of one attempt, its URL and the wrapper of
@@ -50,6 +52,7 @@ func (out *outboundRequest) prepare(r *http.Request, e *endpoint) {
 	}
 	if upgrade {
 		header["Connection"] = []string{"Upgrade"}
+		record.SpellWebSocketHeaders(header)
 	}
 	out.req.Header = header
 }

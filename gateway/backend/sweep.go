@@ -39,6 +39,7 @@ func (b *Backends) sweepOnce(ctx context.Context) {
 	for _, o := range origins {
 		b.maintain(ctx, o, now)
 	}
+	b.pins.expire(now)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.sampleActivity(now)

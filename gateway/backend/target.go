@@ -123,6 +123,7 @@ func (t *Target) run(x *callState) (*http.Response, error) {
 	if t.pool != nil {
 		x.selector, x.tried = t.pool.selectorFor(x.req, t.pool.clientOf), t.pool.memberBits(x.call.AlreadyTried)
 	}
+	x.loadPins()
 	e, m, permit := t.choose(x.selector, x.tried, now)
 	if e == nil {
 		return nil, t.rejectCall(now)

@@ -63,16 +63,20 @@ const (
 )
 
 // defaultTransport returns the HTTP client for one address. It uses package h1 for
-// HTTP/1.1, unless a proxy requires absolute URLs.
+// HTTP/1.1.
 func defaultTransport(o TransportOptions) http.RoundTripper {
 	switch {
-	case o.HTTP2 && o.Header > 0:
+	case o.DialHTTP1 != nil:
+		return newNegotiatingTransport(o)
+	case o.HTTP2:
 		return newBoundedTransport(o)
-	case o.HTTP2 || o.Proxy != nil:
-		return NewTransport(o)
 	}
+	return newHTTP1Transport(o)
+}
+
+func newHTTP1Transport(o TransportOptions) *h1.Transport {
 	return h1.New(h1.Options{
-		Dial: o.Dial, MaxIdle: o.MaxIdle, IdleTimeout: o.Idle,
+		Dial: o.Dial, Proxy: o.Proxy, MaxIdle: o.MaxIdle, IdleTimeout: o.Idle,
 		ResponseHeaderTimeout: o.Header, ExpectContinueTimeout: expectContinueTimeout, MaxHeaderBytes: maxHeaderBytes,
 	})
 }
@@ -120,6 +124,12 @@ func (o *origin) newTransport(a *address, v httpVersion) http.RoundTripper {
 		if v == http2 {
 			d.requiredALPN = "h2"
 		}
+		if v == http2or1 {
+			plain := *d
+			plain.tls = d.tls.Clone()
+			plain.tls.NextProtos = []string{"http/1.1"}
+			options.DialHTTP1 = plain.dial
+		}
 	case o.config.absoluteForm():
 		options.Proxy = o.config.proxy
 	}
@@ -133,7 +143,7 @@ func (o *origin) newTransport(a *address, v httpVersion) http.RoundTripper {
 // needed, because the backend may be closing a connection just as it is used.
 const maxDials = 4
 
-// boundedTransport limits the time and the number of connections that http.Transport
+// boundedTransport limits the time, the sends and the connections that http.Transport
 // spends on one request. Over HTTP/2, http.Transport retries automatically: with
 // exponential backoff if the backend refuses the stream, and immediately and
 // indefinitely if it sends GOAWAY. Each retry restarts ResponseHeaderTimeout.
@@ -149,6 +159,7 @@ type dialCounterKey struct{}
 type dialCounter struct {
 	n      atomic.Int32
 	cancel context.CancelCauseFunc
+	sent   sendCounter // stored here to save an allocation
 }
 
 var errRepeatedGoAway = errors.New("the backend closed every new connection with GOAWAY")
@@ -174,26 +185,35 @@ func (*timeoutError) Temporary() bool { return true }
 
 // RoundTrip implements http.RoundTripper.
 func (b *boundedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	res, _, err := b.Send(r, maxAttempts-1)
+	return res, err
+}
+
+// Send implements resender.
+func (b *boundedTransport) Send(r *http.Request, maxResends int) (*http.Response, int, error) {
 	if r.Body != nil && r.Body != http.NoBody && r.GetBody == nil {
-		return b.Transport.RoundTrip(r) // the body can be sent only once, so there are no automatic retries
+		res, err := b.Transport.RoundTrip(r) // the body can be sent only once, so there are no automatic retries
+		return res, 0, err
 	}
 	ctx, cancel := context.WithCancelCause(r.Context())
 	timer := time.AfterFunc(b.timeout, func() { cancel(&timeoutError{b.timeout}) })
-	res, err := b.Transport.RoundTrip(r.WithContext(context.WithValue(ctx, dialCounterKey{}, &dialCounter{cancel: cancel})))
+	dials := &dialCounter{cancel: cancel}
+	res, err := b.Transport.RoundTrip(r.WithContext(context.WithValue(dials.sent.watch(ctx, maxResends, cancel), dialCounterKey{}, dials)))
 	timer.Stop()
+	resends := dials.sent.resends(err)
 	if err != nil {
 		if r.Context().Err() == nil && ctx.Err() != nil {
 			err = context.Cause(ctx)
 		}
 		cancel(nil)
-		return nil, err
+		return nil, resends, err
 	}
 	if res.Body == nil || res.Body == http.NoBody {
 		cancel(nil)
-		return res, nil
+		return res, resends, nil
 	}
 	res.Body = &cancelOnClose{res.Body, func() { cancel(nil) }}
-	return res, nil
+	return res, resends, nil
 }
 
 // cancelOnClose is a response body that cancels the request's context when it is

@@ -3,7 +3,6 @@ package current
 import (
 	"net/url"
 	"slices"
-	"strings"
 
 	"meridian/configs"
 	"meridian/gateway/backend"
@@ -83,7 +82,7 @@ func HostsOf(c *pipeline.Config) []string {
 	var out []string
 	add := func(u *url.URL, prefix string) {
 		if u != nil {
-			out = append(out, prefix+strings.TrimSuffix(u.Hostname(), "."))
+			out = append(out, prefix+u.Hostname())
 		}
 	}
 	for i := range c.Backends.Backends {

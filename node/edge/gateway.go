@@ -32,7 +32,7 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 	}
 	ed.beacon = g.Beacon
 	o := gateway.Options{
-		Local: ed.apis, Deep: ed.apis.Healthy, Claims: ed.apis.Claims, Router: ed, Peers: &relayTransports{edge: ed, transports: map[cluster.NodeID]*http.Transport{}},
+		Local: ed.apis, Unpin: ed.apis.Unpin, Deep: ed.apis.Healthy, Claims: ed.apis.Claims, Router: ed, Peers: &relayTransports{edge: ed, transports: map[cluster.NodeID]*http.Transport{}},
 		Streams: ed.relayedStreamHandler, Samples: g.Samples, Beacon: g.Beacon,
 		Node: ed.opts.Node, Location: string(ed.opts.Location),
 		Limits: c.Limits, Trusted: c.TrustedProxies, Redirect: c.Redirect,
