@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"errors"
+	"io"
 	"net"
 	"net/netip"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"meridian/gateway/sampling"
+	"meridian/internal/network/rawio"
 )
 
 // connCounters holds the connection counters and penalties that all listeners share.
@@ -89,7 +91,7 @@ func (c *limitedListener) Close() error {
 func (c *limitedListener) wrap(raw net.Conn) *conn {
 	c.open.Add(1)
 	c.shared.open.Add(1)
-	out := &conn{Conn: raw, listener: c, opened: time.Now()}
+	out := &conn{Conn: raw, stream: rawio.Stream(raw), listener: c, opened: time.Now()}
 	out.setClient(addrOf(raw.RemoteAddr()))
 	if tcp, ok := raw.(*net.TCPConn); ok {
 		if raw, err := tcp.SyscallConn(); err == nil {
@@ -115,6 +117,7 @@ func (c *limitedListener) nearlyFull() bool { return c.open.Load()*10 > int64(c.
 // within Limits.Stall.
 type conn struct {
 	net.Conn
+	stream           io.ReadWriter // reads from and writes to Conn, at a lower cost
 	listener         *limitedListener
 	opened           time.Time
 	client           netip.AddrPort // the socket's peer, or the client in the PROXY protocol header
@@ -155,7 +158,7 @@ func (c *conn) Read(p []byte) (int, error) {
 		time.Sleep(c.penalty)
 		c.penalty = 0
 	}
-	n, err := c.Conn.Read(p)
+	n, err := c.stream.Read(p)
 	if n > 0 && c.overBudget(n) {
 		c.closeForAbuse(&c.listener.shared.floodCloses)
 		return 0, errControlFrameFlood
@@ -178,7 +181,7 @@ func (c *conn) Write(p []byte) (int, error) {
 	if len(p) >= bytesPerUpdateByte {
 		c.budget.credit(int64(len(p) / bytesPerUpdateByte))
 	}
-	n, err := c.Conn.Write(p)
+	n, err := c.stream.Write(p)
 	if t, ok := c.Conn.(*net.TCPConn); ok && errors.Is(err, os.ErrDeadlineExceeded) {
 		_ = t.SetLinger(0) // make the kernel discard the unsent data on close, instead of retrying for minutes
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"meridian/internal/bufpool"
+	"meridian/internal/network/rawio"
 )
 
 // conn is a connection to the backend. One exchange uses it at a time.
@@ -38,7 +39,7 @@ func newConn(t *Transport, nc net.Conn) *conn {
 	c := &conn{nc: nc, transport: t, limits: reuseLimits{idleTimeout: max(t.opts.IdleTimeout, 0)}}
 	c.abort = func() { nc.Close() }
 	c.stepFunc = c.writeRead.step
-	c.checkFunc = func(fd uintptr) { c.quiet = socketIsQuiet(fd) }
+	c.checkFunc = func(fd uintptr) { c.quiet = rawio.Quiet(fd) }
 	if s, ok := nc.(interface{ ConnectionState() tls.ConnectionState }); ok {
 		state := s.ConnectionState()
 		c.state = &state
@@ -84,7 +85,7 @@ func (c *conn) setFastDeadline(now time.Time) error {
 	return c.nc.SetReadDeadline(c.fastDeadline)
 }
 
-// readWouldBlock reports whether nc has nothing to read. Unlike socketIsQuiet, it also
+// readWouldBlock reports whether nc has nothing to read. Unlike rawio.Quiet, it also
 // detects data that a layer such as TLS has buffered.
 func (c *conn) readWouldBlock() bool {
 	c.hasDeadline, c.fastDeadline = true, time.Time{}

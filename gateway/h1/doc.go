@@ -3,7 +3,7 @@
 // than http.Transport.
 //
 // Name resolution, address checks and the TLS handshake are left to Options.Dial. The
-// package imports nothing else from this module.
+// package also provides the request parser and header writer for package front.
 //
 // RoundTrip takes an idle connection from the pool or dials a new one, and runs an
 // exchange on it. If the request has no body, or a small one in memory, the calling

@@ -10,9 +10,10 @@ import (
 	"net/http/httptrace"
 	"net/textproto"
 	"os"
-	"strings"
 	"sync"
 	"time"
+
+	"meridian/internal/network/rawio"
 )
 
 const (
@@ -313,7 +314,7 @@ func (x *exchange) readHead() (head, error) {
 		if err != nil {
 			return head{}, x.noResponseError(err)
 		}
-		line, rest, _ := strings.Cut(text, "\r\n")
+		line, rest := cutLine(text)
 		h, err := parseStatus(line)
 		if err == nil {
 			h.header, err = parseHeaders(rest, lines-1)
@@ -421,10 +422,10 @@ type writeRead struct {
 // the socket may have data.
 func (t *writeRead) step(fd uintptr) bool {
 	if t.sent < len(t.out) {
-		t.sent, t.err = writeNow(fd, t.out)
+		t.sent, t.err = rawio.Write(fd, t.out)
 		return t.sent < len(t.out)
 	}
-	t.received, t.done, t.err = readNow(fd, t.in)
+	t.received, t.done, t.err = rawio.Read(fd, t.in)
 	return t.done
 }
 

@@ -77,38 +77,57 @@ func parseHeaders(s string, n int) (http.Header, error) {
 	values := make([]string, n)
 	for i := range n {
 		var line string
-		line, s, _ = strings.Cut(s, "\r\n")
+		line, s = cutLine(s)
 		name, value, err := parseHeaderLine(line)
 		if err != nil {
 			return nil, err
 		}
-		key := textproto.CanonicalMIMEHeaderKey(name)
-		if before, ok := h[key]; ok {
-			h[key] = append(before, value)
-			continue
-		}
 		values[i] = value
-		h[key] = values[i : i+1 : i+1]
+		addHeader(h, name, values[i:i+1:i+1])
 	}
 	return h, nil
 }
 
+// cutLine splits s after its first line, which must end with CRLF.
+func cutLine(s string) (line, rest string) {
+	end := strings.IndexByte(s, '\n')
+	return s[:end-1], s[end+1:]
+}
+
+// addHeader adds a value, given as a slice of length one, to h.
+func addHeader(h http.Header, name string, value []string) {
+	if before, ok := h[name]; ok {
+		value = append(before, value...)
+	}
+	h[name] = value
+}
+
+// parseHeaderLine returns the value of a header and its name in canonical form.
 func parseHeaderLine(line string) (name, value string, err error) {
-	colon := strings.IndexByte(line, ':')
-	switch {
-	case line[0] == ' ' || line[0] == '\t':
-		return "", "", &ResponseError{fmt.Sprintf("folded line %.64q is not allowed", line)}
-	case colon < 0:
-		return "", "", &ResponseError{fmt.Sprintf("no colon in header line %.64q", line)}
+	n, canonical := scanName(line)
+	if n == 0 || n == len(line) || line[n] != ':' {
+		return "", "", badHeaderName(line)
 	}
-	name, value = line[:colon], trim(line[colon+1:])
-	if !validName(name) {
-		return "", "", &ResponseError{fmt.Sprintf("invalid header name %.64q", name)}
-	}
+	name, value = line[:n], trim(line[n+1:])
 	if !validText(value) {
 		return "", "", &ResponseError{fmt.Sprintf("invalid value %.64q in header %.64q", value, name)}
 	}
+	if !canonical {
+		name = textproto.CanonicalMIMEHeaderKey(name)
+	}
 	return name, value, nil
+}
+
+// badHeaderName returns the error for a line that does not begin with a name and a colon.
+func badHeaderName(line string) error {
+	name, _, hasColon := strings.Cut(line, ":")
+	switch {
+	case line[0] == ' ' || line[0] == '\t':
+		return &ResponseError{fmt.Sprintf("folded line %.64q is not allowed", line)}
+	case !hasColon:
+		return &ResponseError{fmt.Sprintf("no colon in header line %.64q", line)}
+	}
+	return &ResponseError{fmt.Sprintf("invalid header name %.64q", name)}
 }
 
 // bodyKind says how the end of a response body is determined.

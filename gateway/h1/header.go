@@ -2,34 +2,63 @@ package h1
 
 import "strings"
 
-// Bit masks of the characters that are allowed in a token (RFC 9110 §5.6.2), for byte
-// values below 64 and from 64 to 127.
+// Character classes.
 const (
-	tokenLow = 1<<'!' | 1<<'#' | 1<<'$' | 1<<'%' | 1<<'&' | 1<<'\'' | 1<<'*' | 1<<'+' | 1<<'-' | 1<<'.' |
-		(1<<10-1)<<'0'
-	tokenHigh = (1<<26-1)<<('A'-64) | (1<<26-1)<<('a'-64) |
-		1<<('^'-64) | 1<<('_'-64) | 1<<('`'-64) | 1<<('|'-64) | 1<<('~'-64)
+	classToken     = 1 << iota // allowed in a token (RFC 9110 §5.6.2)
+	classHost                  // allowed in a Host header (RFC 9110 §7.2)
+	classTarget                // anything but spaces, control characters and #
+	classPlainPath             // never percent-encoded in a path
+	classUpper
+	classLower
 )
 
-func isToken(b byte) bool {
-	if b < 64 {
-		return uint64(tokenLow)>>b&1 != 0
+// classes holds the classes of each byte value. TestClasses has their definitions.
+const classes = "" +
+	"\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00" +
+	"\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00" +
+	"\x00\x07\x04\x01\x0f\x07\x0f\x07\x06\x06\x07\x0f\x0e\x0f\x0f\x0c" +
+	"\x0f\x0f\x0f\x0f\x0f\x0f\x0f\x0f\x0f\x0f\x0e\x0e\x04\x0e\x04\x04" +
+	"\x0c\x1f\x1f\x1f\x1f\x1f\x1f\x1f\x1f\x1f\x1f\x1f\x1f\x1f\x1f\x1f" +
+	"\x1f\x1f\x1f\x1f\x1f\x1f\x1f\x1f\x1f\x1f\x1f\x06\x04\x06\x05\x0f" +
+	"\x05\x2f\x2f\x2f\x2f\x2f\x2f\x2f\x2f\x2f\x2f\x2f\x2f\x2f\x2f\x2f" +
+	"\x2f\x2f\x2f\x2f\x2f\x2f\x2f\x2f\x2f\x2f\x2f\x04\x05\x04\x0f\x00" +
+	"\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04" +
+	"\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04" +
+	"\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04" +
+	"\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04" +
+	"\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04" +
+	"\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04" +
+	"\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04" +
+	"\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04\x04"
+
+// all reports whether every byte of s is in the class.
+func all[T string | []byte](s T, class byte) bool {
+	for i := range len(s) {
+		class &= classes[s[i]]
 	}
-	return b < 128 && uint64(tokenHigh)>>(b-64)&1 != 0
+	return class != 0
+}
+
+func validName(s string) bool { return s != "" && all(s, classToken) }
+
+func validHost(s string) bool { return s != "" && all(s, classHost) }
+
+// scanName returns the length of the token at the start of s, and whether the token is a
+// header name in canonical form.
+func scanName(s string) (n int, canonical bool) {
+	var wrongCase byte
+	for forbidden := byte(classLower); n < len(s) && classes[s[n]]&classToken != 0; n++ {
+		wrongCase |= classes[s[n]] & forbidden
+		if forbidden = classUpper; s[n] == '-' {
+			forbidden = classLower
+		}
+	}
+	return n, wrongCase == 0
 }
 
 // isText reports whether b is allowed in a header value: visible ASCII, space, tab, or
 // 0x80 and above (RFC 9110 §5.5).
 func isText(b byte) bool { return b >= ' ' && b != 0x7f || b == '\t' }
-
-func validName(s string) bool {
-	for i := range len(s) {
-		if !isToken(s[i]) {
-			return false
-		}
-	}
-	return s != ""
-}
 
 func validText(s string) bool {
 	for len(s) >= 8 && printable8(s) {

@@ -1,7 +1,6 @@
 package h1
 
 import (
-	"bytes"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -203,7 +202,7 @@ func appendRequestLine(b []byte, r *http.Request, absolute bool) ([]byte, error)
 	if host == "" && r.URL != nil {
 		host = r.URL.Host
 	}
-	if host == "" || strings.ContainsFunc(host, invalidHostRune) {
+	if !validHost(host) {
 		return b, &RequestError{fmt.Sprintf("host %.64q must have the form host or host:port", host)}
 	}
 	b = append(append(b, method...), ' ')
@@ -219,21 +218,15 @@ func appendRequestLine(b []byte, r *http.Request, absolute bool) ([]byte, error)
 	return append(b, "\r\n"...), nil
 }
 
-// invalidHostRune reports whether c is not allowed in a Host header (RFC 9110 §7.2).
-func invalidHostRune(c rune) bool {
-	switch {
-	case c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z', c >= '0' && c <= '9':
-		return false
-	}
-	return !strings.ContainsRune("-._~%!$&'()*+,;=:[]", c)
-}
-
 // appendTarget appends the request target in origin form, or "*".
 func appendTarget(b []byte, method string, u *url.URL) ([]byte, error) {
 	if u == nil || u.Opaque != "" {
 		return b, &RequestError{"the URL has no path"}
 	}
-	path := u.EscapedPath()
+	path := u.Path
+	if u.RawPath != "" || !all(path, classPlainPath) {
+		path = u.EscapedPath()
+	}
 	if path == "" {
 		path = "/"
 	}
@@ -245,13 +238,11 @@ func appendTarget(b []byte, method string, u *url.URL) ([]byte, error) {
 	if u.ForceQuery || u.RawQuery != "" {
 		b = append(append(b, '?'), u.RawQuery...)
 	}
-	if bytes.ContainsFunc(b[start:], invalidTargetRune) {
+	if !all(b[start:], classTarget) {
 		return b, &RequestError{fmt.Sprintf("target %.64q must not contain spaces, control characters or #", b[start:])}
 	}
 	return b, nil
 }
-
-func invalidTargetRune(c rune) bool { return c <= ' ' || c == 0x7f || c == '#' }
 
 // appendHeader appends one line for each value of a header. It skips reserved headers
 // in any spelling.

@@ -3,7 +3,6 @@ package h1
 import (
 	"errors"
 	"net/http"
-	"net/textproto"
 	"net/url"
 	"strconv"
 	"strings"
@@ -35,14 +34,14 @@ func ParseRequest(b []byte, r *http.Request, u *url.URL) (int, error) {
 	case s.lines == 0:
 		return 0, ErrIncomplete
 	}
-	line, rest, _ := strings.Cut(string(b[:s.line]), "\r\n")
+	line, rest := cutLine(string(b[:s.line]))
 	hosts, ok := parseRequestHeaders(rest, s.lines-1, r)
 	switch {
 	case !ok || !parseRequestLine(line, r, u):
 		return 0, ErrUnusual
 	case n == 0:
 		return 0, ErrIncomplete
-	case hosts != 1 || r.Host == "" || strings.ContainsFunc(r.Host, invalidHostRune):
+	case hosts != 1 || !validHost(r.Host):
 		return 0, ErrUnusual
 	}
 	return n, nil
@@ -61,11 +60,11 @@ func parseRequestLine(line string, r *http.Request, u *url.URL) bool {
 
 // parseTarget parses a request target in origin form.
 func parseTarget(target string, u *url.URL) bool {
-	if target == "" || target[0] != '/' || strings.ContainsFunc(target, invalidTargetRune) {
+	if target == "" || target[0] != '/' || !all(target, classTarget) {
 		return false
 	}
 	path, query, hasQuery := strings.Cut(target, "?")
-	if isPlainPath(path) {
+	if all(path, classPlainPath) {
 		*u = url.URL{Path: path, RawQuery: query, ForceQuery: hasQuery && query == ""}
 		return true
 	}
@@ -74,20 +73,6 @@ func parseTarget(target string, u *url.URL) bool {
 		*u = *parsed
 	}
 	return err == nil
-}
-
-// isPlainPath reports whether path reads the same with and without percent-encoding.
-func isPlainPath(path string) bool {
-	for i := range len(path) {
-		switch c := path[i]; c {
-		case '/', '-', '.', '_', '~', '$', '&', '+', ',', ':', ';', '=', '@':
-		default:
-			if (c|0x20 < 'a' || c|0x20 > 'z') && (c < '0' || c > '9') {
-				return false
-			}
-		}
-	}
-	return true
 }
 
 // parseRequestHeaders parses n header lines from s into r, and returns the number of
@@ -103,7 +88,7 @@ func parseRequestHeaders(s string, n int, r *http.Request) (hosts int, ok bool) 
 		if err != nil {
 			return 0, false
 		}
-		switch name = textproto.CanonicalMIMEHeaderKey(name); name {
+		switch name {
 		case "Transfer-Encoding", "Trailer", "Expect", "Upgrade":
 			return 0, false
 		case "Host":
@@ -128,20 +113,6 @@ func parseRequestHeaders(s string, n int, r *http.Request) (hosts int, ok bool) 
 		applyPragma(h)
 	}
 	return hosts, true
-}
-
-// cutLine splits s after its first line, which must end with CRLF.
-func cutLine(s string) (line, rest string) {
-	end := strings.IndexByte(s, '\n')
-	return s[:end-1], s[end+1:]
-}
-
-// addHeader adds a value, given as a slice of length one, to h.
-func addHeader(h http.Header, name string, value []string) {
-	if before, ok := h[name]; ok {
-		value = append(before, value...)
-	}
-	h[name] = value
 }
 
 // applyPragma treats "Pragma: no-cache" as "Cache-Control: no-cache", as net/http does

@@ -64,3 +64,23 @@ func TestStreamErrors(t *testing.T) {
 		}
 	}
 }
+
+func TestQuiet(t *testing.T) {
+	for name, act := range map[string]func(*net.TCPConn){
+		"data":  func(c *net.TCPConn) { _, _ = c.Write([]byte("a")) },
+		"close": func(c *net.TCPConn) { c.Close() },
+	} {
+		ours, theirs := pair(t)
+		raw, _ := ours.SyscallConn()
+		_ = raw.Control(func(fd uintptr) {
+			if !Quiet(fd) {
+				t.Error("a new connection is not quiet")
+			}
+		})
+		act(theirs)
+		_ = ours.SetReadDeadline(time.Now().Add(30 * time.Second))
+		if err := raw.Read(func(fd uintptr) bool { return !Quiet(fd) }); err != nil {
+			t.Errorf("the connection is still quiet after %s: %v", name, err)
+		}
+	}
+}
