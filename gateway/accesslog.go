@@ -193,7 +193,7 @@ func (x *exchange) appendLine(b []byte, ended time.Time, took time.Duration, fac
 	w.text("method", x.in.Method, maxLogText)
 	w.text("scheme", x.arrival.Scheme, maxLogText)
 	w.text("host", x.in.Host, maxLogText)
-	w.text("path", pathOf(x.in), maxLogPath)
+	w.text("path", x.path(), maxLogPath)
 	w.text("protocol", x.in.Proto, maxLogText)
 	s := &x.record
 	w.text("api", s.API, maxLogText)
@@ -232,13 +232,13 @@ func (x *exchange) appendLine(b []byte, ended time.Time, took time.Duration, fac
 	return w.end(factor)
 }
 
-// pathOf returns the request path exactly as the client sent it.
-func pathOf(r *http.Request) string {
-	if strings.HasPrefix(r.RequestURI, "/") {
-		path, _, _ := strings.Cut(r.RequestURI, "?")
+// path returns the request path exactly as the client sent it.
+func (x *exchange) path() string {
+	if strings.HasPrefix(x.target, "/") {
+		path, _, _ := strings.Cut(x.target, "?")
 		return path
 	}
-	return r.URL.EscapedPath()
+	return x.in.URL.EscapedPath()
 }
 
 // Connection describes a finished TCP connection or UDP session of a layer 4 listener,

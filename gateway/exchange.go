@@ -14,8 +14,9 @@ import (
 // they need, so that it takes a single allocation. It is not reused.
 type exchange struct {
 	g           *Gateway
-	in          *http.Request // the incoming request, which shares its Header map with r
+	in          *http.Request // the incoming request, which shares its Header map with r and may be the same as r
 	r           *http.Request // the outgoing request
+	target      string        // the request target as the client sent it
 	w           *responseWriter
 	conn        *conn
 	body        *requestBody // nil if the request has no body
@@ -100,8 +101,14 @@ func (g *Gateway) newExchange(w http.ResponseWriter, r *http.Request, relayed bo
 	x.writer = responseWriter{ResponseWriter: w, x: x}
 	x.w = &x.writer
 	x.hooks.Got1xxResponse = x.forwardInformational
-	x.r = r.WithContext(httptrace.WithClientTrace(record.With(r.Context(), x), &x.hooks)) // make a copy, because net/http inspects the original body afterwards
-	x.r.RequestURI, x.r.Close = "", false
+	ctx := httptrace.WithClientTrace(record.With(r.Context(), x), &x.hooks)
+	if _, fromFront := w.(headerAdopter); fromFront && r.Body == http.NoBody {
+		*r = *r.WithContext(ctx)
+		x.r = r
+	} else {
+		x.r = r.WithContext(ctx) // make a copy, because the server inspects the original afterwards
+	}
+	x.target, x.r.RequestURI, x.r.Close = r.RequestURI, "", false
 	if relayed {
 		x.r.TLS = nil // the peer's certificate is not the client's
 	}

@@ -78,7 +78,7 @@ func (x *callState) send(e *endpoint, result *Attempt, now time.Time) (*http.Res
 		return nil, &ConnectError{Err: err}
 	}
 	out := new(outboundRequest)
-	out.prepare(x.req, e)
+	out.prepare(x.req, e, x.call)
 	v := chooseVersion(x.req, x.call.HTTPVersion, e.version, e.origin.config.secure, x.grpc)
 	addrs := addressIterator{selector: x.selector, list: list, limit: maxTries}
 	v, pinned := x.choosePinning(&out.req, e, v)

@@ -128,7 +128,7 @@ func (t *Target) describeChoice(out *Explanation, s selector, i int, now time.Ti
 	out.Chosen, out.URL = e.name, e.url
 	if t.kind == Requests {
 		f := new(outboundRequest)
-		f.prepare(&http.Request{URL: &url.URL{}, Header: http.Header{}}, e)
+		f.prepare(&http.Request{URL: &url.URL{}, Header: http.Header{}}, e, &Call{})
 		f.url.RawQuery = "" // the query may contain credentials
 		out.URL = f.url.String()
 	}

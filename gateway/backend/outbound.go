@@ -23,9 +23,13 @@ type outboundRequest struct {
 }
 
 // prepare builds the request to e from the incoming request r.
-func (out *outboundRequest) prepare(r *http.Request, e *endpoint) {
+func (out *outboundRequest) prepare(r *http.Request, e *endpoint, c *Call) {
 	out.req = *r
-	e.joinURL(&out.url, r.URL)
+	u := r.URL
+	if c.Rewrite {
+		u, out.req.Host = &url.URL{Path: c.Path, RawPath: c.RawPath, RawQuery: u.RawQuery, ForceQuery: u.ForceQuery}, ""
+	}
+	e.joinURL(&out.url, u)
 	out.req.URL, out.req.RequestURI = &out.url, ""
 	if out.req.Host == "" || e.origin.config.absoluteForm() {
 		out.req.Host = e.host

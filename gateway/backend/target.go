@@ -23,6 +23,11 @@ type Call struct {
 	HTTPVersion  string        // "1", "2" or "2or1"; defaults to the backend's setting
 	AlreadyTried []string      // backends that earlier calls tried for the same request, which a pool avoids if possible
 
+	// Path, if Rewrite is set, replaces the path of the request's URL, and the backend's host
+	// replaces its Host. This saves the caller from copying the request.
+	Rewrite       bool
+	Path, RawPath string
+
 	// Memory is charged for the copy of a body that a retry needs. If it is nil, there is no
 	// limit.
 	Memory *membudget.Budget

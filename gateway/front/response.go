@@ -67,9 +67,16 @@ func (w *response) Header() http.Header {
 	return w.header
 }
 
-// ReplaceHeader makes h the map that Header returns. It saves a proxy from copying the
-// headers of a backend's response.
-func (w *response) ReplaceHeader(h http.Header) { w.header = h }
+// AdoptHeader makes h the map that Header returns, after adding the earlier headers that
+// it does not have. This saves a proxy from copying the headers of a backend's response.
+func (w *response) AdoptHeader(h http.Header) {
+	for name, values := range w.header {
+		if _, replaced := h[name]; !replaced {
+			h[name] = values
+		}
+	}
+	w.header = h
+}
 
 // WriteHeader implements http.ResponseWriter.
 func (w *response) WriteHeader(status int) {

@@ -28,6 +28,7 @@ type message struct {
 	resent         bool // the request was sent on a stale connection and is being sent again
 	handedOff      bool // a bodySender has taken ownership of out and body
 	trailer        http.Header
+	first          exchange // storage for the first attempt, which saves an allocation
 }
 
 // newMessage serializes the head of r, and its body if that is small and in memory.

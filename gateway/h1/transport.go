@@ -100,7 +100,11 @@ func (t *Transport) send(r *http.Request, m *message) (*http.Response, error) {
 // attempt sends a message on one connection. retry is true if the connection was stale
 // and another one may be tried.
 func (t *Transport) attempt(r *http.Request, m *message, c *conn, at time.Time, trace *httptrace.ClientTrace) (res *http.Response, retry bool, err error) {
-	x := &exchange{req: r, transport: t, conn: c, msg: m, now: at, trace: trace}
+	x := &m.first
+	if x.conn != nil {
+		x = new(exchange)
+	}
+	x.req, x.transport, x.conn, x.msg, x.now, x.trace = r, t, c, m, at, trace
 	if trace != nil && trace.GotConn != nil {
 		info := httptrace.GotConnInfo{Conn: c.nc, Reused: c.reused, WasIdle: c.reused}
 		if c.reused {

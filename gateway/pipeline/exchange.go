@@ -40,7 +40,7 @@ func (x *exchange) serve() (*http.Response, error) {
 	case !claimed && (x.g.unclaimed == nil || x.api != nil):
 		return x.unmatched()
 	case !claimed: // forwarded with the client's Host and path
-		return x.ask(x.g.unclaimed, x.in)
+		return x.ask(x.g.unclaimed, &backend.Call{})
 	}
 	x.named()
 	x.markUsed()
@@ -58,9 +58,9 @@ func (x *exchange) run() (*http.Response, error) {
 	if x.api.target == nil {
 		return nil, x.p.refused(x.in, refuseTargetless())
 	}
-	out := x.outgoing()
-	out.Host = "" // set to the backend's
-	return x.ask(x.api.target, out)
+	call := backend.Call{Rewrite: true}
+	call.Path, call.RawPath = x.restOfPath()
+	return x.ask(x.api.target, &call)
 }
 
 // named records the API and operation of the request.
@@ -72,10 +72,10 @@ func (x *exchange) named() {
 }
 
 // ask sends a request without applying policies.
-func (x *exchange) ask(t *backend.Target, r *http.Request) (*http.Response, error) {
-	call := backend.Call{Memory: x.p.o.Memory, Retry: true}
-	resp, err := t.Do(r, &call)
-	x.note(&call, err)
+func (x *exchange) ask(t *backend.Target, call *backend.Call) (*http.Response, error) {
+	call.Memory, call.Retry = x.p.o.Memory, true
+	resp, err := t.Do(x.in, call)
+	x.note(call, err)
 	if err != nil {
 		return nil, x.p.refused(x.in, err)
 	}
@@ -90,11 +90,16 @@ func (x *exchange) outgoing() *http.Request {
 		url     url.URL
 	}{*x.in, *x.in.URL}
 	out.request.URL = &out.url
-	out.url.Path, out.url.RawPath = x.path.plain(x.rest), ""
-	if x.path.escaped {
-		out.url.RawPath = x.path.text[x.rest:]
-	}
+	out.url.Path, out.url.RawPath = x.restOfPath()
 	return &out.request
+}
+
+// restOfPath returns the path below the API's, like the fields of a url.URL.
+func (x *exchange) restOfPath() (path, rawPath string) {
+	if x.path.escaped {
+		rawPath = x.path.text[x.rest:]
+	}
+	return x.path.plain(x.rest), rawPath
 }
 
 // note records the result of a call.

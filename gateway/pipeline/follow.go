@@ -86,7 +86,7 @@ func (x *exchange) begin(a Arrival) *policy.Exchange {
 
 // host implements policy.Host for one request.
 type host struct {
-	x       *exchange
+	x       exchange // a copy, so that the original can stay on the stack
 	memory  membudget.Account
 	last    *http.Response // response to the last Forward; nil: none
 	body    io.ReadCloser  // original body of last

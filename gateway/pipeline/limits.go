@@ -20,7 +20,7 @@ const (
 // newHost returns the host for a run of policies, and opens the request's memory account.
 // The caller must call finish.
 func (x *exchange) newHost(y *policy.Exchange) *host {
-	h := &host{x: x, memory: x.p.o.Memory.Open(x.in.Context())}
+	h := &host{x: *x, memory: x.p.o.Memory.Open(x.in.Context())}
 	y.Memory = &h.memory
 	return h
 }
@@ -29,7 +29,7 @@ func (x *exchange) newHost(y *policy.Exchange) *host {
 // the policies have hit.
 func (h *host) finish(y *policy.Exchange) {
 	y.Finish()
-	x, e := h.x, y.Exceeded
+	x, e := &h.x, y.Exceeded
 	if e == nil {
 		return
 	}
