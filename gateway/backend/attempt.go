@@ -171,7 +171,7 @@ func (x *callState) classifyFailure(e *endpoint, err error) (breaker.Outcome, er
 	case x.grpc && deadlineReached(x.original.Context(), x.start): // gRPC servers reset the stream at the deadline
 		o.Reason, o.Ignored = breaker.Timeout, true
 	default:
-		o.Reason, o.Ignored = breaker.ServerErrors, x.wrongProtocol(e)
+		o.Reason, o.Ignored = breaker.ServerErrors, errors.Is(err, errUnprocessed) || x.wrongProtocol(e)
 	}
 	return o, &AttemptError{Backend: e.name, Reason: o.Reason, Err: err}
 }

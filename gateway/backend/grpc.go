@@ -45,7 +45,11 @@ func (t *grpcTransport) Send(r *http.Request, maxResends int) (*http.Response, i
 		t.waitingSince = time.Now()
 	}
 	t.mu.Unlock()
-	res, resends, err := sendWithin(t.RoundTripper, r, maxResends)
+	send := sendWithin
+	if r.Body != nil && r.Body != http.NoBody && r.GetBody == nil {
+		send = sendReplaying
+	}
+	res, resends, err := send(t.RoundTripper, r, maxResends)
 	if err == nil {
 		t.mu.Lock()
 		t.waitingSince = time.Time{}

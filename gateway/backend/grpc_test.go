@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/net/http2"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/health/grpc_health_v1"
@@ -29,6 +30,7 @@ const emptyMessage = "\x00\x00\x00\x00\x00"
 type grpcBackend struct {
 	*backend.Target
 	conns []*frozen
+	first net.Conn // if set, it replaces the first connection
 }
 
 func startGRPCBackend(t *testing.T, r *breaker.Rule, handle func(grpc.ServerStream) error) *grpcBackend {
@@ -39,6 +41,10 @@ func startGRPCBackend(t *testing.T, r *breaker.Rule, handle func(grpc.ServerStre
 	t.Cleanup(s.Stop)
 	b := &grpcBackend{}
 	b.Target = alone(t, backend.Options{Dial: func(ctx context.Context, _ string, _ netip.AddrPort) (net.Conn, error) {
+		if c := b.first; c != nil {
+			b.first = nil
+			return c, nil
+		}
 		c, err := l.DialContext(ctx)
 		b.conns = append(b.conns, &frozen{Conn: c, ice: make(chan struct{}), closed: make(chan struct{})})
 		return b.conns[len(b.conns)-1], err
@@ -205,6 +211,45 @@ func TestGRPCCallTimeout(t *testing.T) {
 			}()
 			if got, err := callStatus(b.Target, grpcRequest(t, in), &backend.Call{Timeout: 2 * time.Second}); got != want {
 				t.Errorf("backend takes %v: got status %q and error %v, want status %q", delay, got, err, want)
+			}
+			time.Sleep(time.Minute)
+		})
+	}
+}
+
+// TestUnprocessedGRPCCall has the backend's first connection send GOAWAY after it has
+// received a call. The call is sent again if that is possible, and never opens the breaker.
+func TestUnprocessedGRPCCall(t *testing.T) {
+	for _, clientIsSilent := range []bool{false, true} {
+		clocktest.Bubble(t, func(t *testing.T) {
+			b := startGRPCBackend(t, rule(1, time.Hour), func(s grpc.ServerStream) error {
+				if err := s.RecvMsg(&grpc_health_v1.HealthCheckRequest{}); err != nil {
+					return err
+				}
+				return sendMessage(s)
+			})
+			here, there := net.Pipe()
+			b.first = here
+			go io.Copy(io.Discard, there)
+			go func() {
+				defer there.Close()
+				frames := http2.NewFramer(there, nil)
+				frames.WriteSettings()
+				time.Sleep(time.Second)
+				frames.WriteGoAway(0, http2.ErrCodeNo, nil)
+				time.Sleep(time.Second)
+			}()
+			in, out := io.Pipe()
+			go func() {
+				if io.WriteString(out, emptyMessage); !clientIsSilent {
+					out.Close()
+				}
+			}()
+			if got, err := callStatus(b.Target, grpcRequest(t, in), &backend.Call{}); (got == "0") == clientIsSilent {
+				t.Errorf("client is silent %t: got status %q and error %v", clientIsSilent, got, err)
+			}
+			if got, err := callWithin(t, b.Target, time.Second); got != "0" {
+				t.Errorf("client is silent %t: the next call got status %q and error %v", clientIsSilent, got, err)
 			}
 			time.Sleep(time.Minute)
 		})

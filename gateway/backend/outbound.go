@@ -158,8 +158,8 @@ func (s *requestBody) newReader() (*bodyReader, error) {
 
 // Read implements io.Reader.
 func (u *bodyReader) Read(p []byte) (int, error) {
-	if u.source.getBody == nil && !u.source.started.Swap(true) && u.isClosed() {
-		return 0, http.ErrBodyReadAfterClose // Close has left the body open, so nothing would interrupt the read
+	if u.source.getBody == nil {
+		u.source.started.Store(true)
 	}
 	u.reading.Store(true)
 	n, err := u.body.Read(p)
@@ -190,12 +190,6 @@ func (u *bodyReader) Close() error {
 		return u.body.Close()
 	}
 	return nil
-}
-
-func (u *bodyReader) isClosed() bool {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	return u.closed
 }
 
 // waitingForClient reports whether the try is waiting for the client to send more of
