@@ -26,6 +26,7 @@ func TestMain(m *testing.M) {
 		os.Exit(1)
 	}
 	envtest.Clear()
+	catchInteropFailures()
 	os.Exit(testAll(m))
 }
 
