@@ -31,7 +31,7 @@ func libraries() []library {
 		{path: "github.com/hashicorp/go-metrics", in: "cluster"},
 		{path: "golang.org/x/crypto", in: "internal/storage/secret"},
 		{path: "software.sslmate.com/src/go-pkcs12", in: "gateway/mtls"},
-		{path: "github.com/pires/go-proxyproto", in: "gateway/backend gateway/proxyheader"},
+		{path: "github.com/pires/go-proxyproto", in: "gateway/backend gateway/l4 gateway/proxyheader"},
 		{path: "github.com/prometheus/client_golang", in: "*"},
 		{path: "github.com/prometheus/client_model", in: "*"},
 		{path: "github.com/prometheus/procfs", in: "node/load"},
