@@ -7,7 +7,7 @@
 // request in three steps:
 //
 //  1. The pool picks a member whose circuit breaker admits the request.
-//  2. That backend's origin picks an address that is not ejected.
+//  2. That backend's origin picks an address that is not ejected and passes its probes.
 //  3. The connection pool of that address sends the request.
 //
 // Target.Dial follows the first two steps and returns a Conn. The pool's Balance applies
