@@ -228,6 +228,10 @@ func (b *Bundle) fileRefs() []fileRef {
 			add(d.TLS.CAFile, top("profiles").item(i).key("monitorConfig").key("tls").key("caFile"))
 		}
 	}
+	if d := b.doc.ClientAuth; d != nil {
+		add(d.CAFile, top("clientAuth").key("caFile"))
+		add(d.CRLFile, top("clientAuth").key("crlFile"))
+	}
 	for i, d := range b.doc.ClientCertificates {
 		add(d.File, top("clientCertificates").item(i).key("file"))
 	}

@@ -36,7 +36,7 @@ func (c *compiler) loadClientCertificate(d *ClientCertificateDocument, p *path) 
 		return public
 	}
 	value, password := c.secret(d.Secret, p.key("secret")), c.secret(d.PasswordSecret, p.key("passwordSecret"))
-	if c.r.hasErrorWithin(p) || !c.secretAvailable(d.Secret) || !c.secretAvailable(d.PasswordSecret) {
+	if c.r.hasErrorWithin(p) || c.isPlaceholder(d.Secret, value) || c.isPlaceholder(d.PasswordSecret, password) {
 		return nil
 	}
 	cert, err := mtls.Parse(append(chain, value...), password)
@@ -83,10 +83,10 @@ func (c *compiler) rejectPrivateKey(f *File, p *path) bool {
 	return true
 }
 
-// secretAvailable reports whether compiler.secret returns the real value of a secret
-// rather than a placeholder. It returns true if name is empty.
-func (c *compiler) secretAvailable(name string) bool {
-	return name == "" || c.options.Secret != nil && (c.options.Missing == nil || !c.options.Missing(name))
+// isPlaceholder reports whether the value that compiler.secret returned only stands in
+// for a secret that is not available.
+func (c *compiler) isPlaceholder(name, value string) bool {
+	return name != "" && (value == placeholder || c.options.Missing != nil && c.options.Missing(name))
 }
 
 // clientCertificate returns the certificate that is to be presented to a server, and

@@ -92,7 +92,7 @@ func compileImported(t *testing.T, r *azure.Result) *configs.Service {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := b.Compile(configs.Options{Secret: anySecret})
+	s, err := b.Compile(configs.Options{}) // without secrets, because some must hold certificates
 	if err != nil {
 		t.Fatalf("%v\n%s", err, text)
 	}

@@ -34,6 +34,7 @@ func (c *compiler) newPolicyReader() *policyReader {
 			Missing: func(name string) bool {
 				return c.namedSecrets[name] != "" && c.options.Missing != nil && c.options.Missing(c.namedSecrets[name])
 			},
+			MutualTLS: c.out.MutualTLS,
 			Fragments: map[string]policy.Document{},
 			Backend: func(name string) bool {
 				b, known := c.findBackend(name)

@@ -24,6 +24,7 @@ func (b *Bundle) GatewayChanges(next *Bundle) []string {
 		{"namedValues", "named value"},
 		{"certificates", "certificates"},
 		{"clientCertificates", "client certificate"},
+		{"clientAuth", "clientAuth"},
 	})
 	for _, f := range next.Files {
 		if was := b.file(f.Name); was != nil && f.Name != next.doc.Geo.Latency && !bytes.Equal(was.Data, f.Data) {

@@ -52,6 +52,8 @@ type ServiceDocument struct {
 	// Named client certificates, which the gateways present to backends or compare with the
 	// certificates of clients.
 	ClientCertificates []ClientCertificateDocument `json:"clientCertificates,omitempty" rule:"items=1000"`
+	// Authentication of clients by their TLS certificates (mutual TLS).
+	ClientAuth *ClientAuthDocument `json:"clientAuth,omitempty"`
 	// Safety limits for plan changes, overrides and retries.
 	Safety SafetyDocument `json:"safety,omitzero"`
 	// Failover drills that run on a schedule.

@@ -31,6 +31,7 @@ type policyTest struct {
 	variables, named, secret  map[string]string
 	matched, fragments        map[string]string
 	unmatched                 bool
+	certificates              policyCertificates
 }
 
 func newPolicyTest(a *globalFlags) *cobra.Command {
@@ -56,6 +57,7 @@ func newPolicyTest(a *globalFlags) *cobra.Command {
 	f.StringToStringVar(&t.matched, "matched", nil, "values of the URL template's parameters, as name=value")
 	f.BoolVar(&t.unmatched, "unmatched", false, "simulate a request that matches no API or operation; only the on-error section runs")
 	f.StringToStringVar(&t.fragments, "fragment", nil, "policy fragment that the document includes, as ID=FILE")
+	t.certificates.addFlags(f)
 	return cmd
 }
 
@@ -109,7 +111,8 @@ func (t *policyTest) options(args []string) (o policy.TestOptions, err error) {
 			return o, err
 		}
 	}
-	return o, nil
+	err = t.certificates.apply(&o)
+	return o, err
 }
 
 // request builds the HTTP request to test.
@@ -182,6 +185,9 @@ func writePolicyTest(w io.Writer, r *policy.TestResult) {
 		fmt.Fprintf(w, "\nsent (%d of %d), backend response %s\n%s %s\n", i+1, len(r.Sent), m.Status, m.Method, m.URL)
 		if m.Backend != "" {
 			fmt.Fprintf(w, "backend: %s\n", m.Backend)
+		}
+		if m.Certificate != "" {
+			fmt.Fprintf(w, "client certificate: %s\n", m.Certificate)
 		}
 		if m.Host != "" {
 			fmt.Fprintf(w, "Host: %s\n", m.Host)

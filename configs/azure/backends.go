@@ -42,6 +42,7 @@ func (im *importer) backend(r *resource) {
 	body := table{{"name", name}}
 	body = append(body, im.fields(r.properties, backendFields())...)
 	im.proxyPassword(r, name, body)
+	body = im.backendCertificate(r, body)
 	refuse := func(key, why string) {
 		if body.get(key) != nil {
 			im.refuse(r.properties.get(key), "%s", why)
@@ -77,14 +78,12 @@ func protocol(im *importer, n node) any {
 // credentialFields are the credentials that are sent with every request to a
 // backend.
 func credentialFields() []field {
-	return []field{
+	return append([]field{
 		{name: "authorization", do: object([]field{{name: "scheme", do: keepText}, {name: "parameter", do: plainCredential}})},
 		{name: "header", do: stringLists},
 		{name: "query", do: stringLists},
-		{name: "certificate", do: fatal("client certificates for backends are not supported in this version")},
-		{name: "certificateIds", do: fatal("client certificates for backends are not supported in this version")},
 		{name: "managedIdentity", do: fatal("managed identities are not supported; use credentials.authorization with a secret instead")},
-	}
+	}, dropped("certificate certificateIds")...) // see backendCertificate
 }
 
 // stringLists converts an object whose values are lists of strings. A single string

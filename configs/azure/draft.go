@@ -117,7 +117,7 @@ func (d *draft) document() ([]byte, []File) {
 		table{{"name", "ns1." + d.options.Zone}, {"addresses", []any{"192.0.2.1"}}},
 		table{{"name", "ns2." + d.options.Zone}, {"addresses", []any{"198.51.100.1"}}},
 	}}}
-	for _, to := range []section{locations, backends, namedValues, fragments, policies, apis, profiles, scaled} {
+	for _, to := range []section{locations, clientCertificates, clientAuth, backends, namedValues, fragments, policies, apis, profiles, scaled} {
 		var list []any
 		for _, e := range d.elements[to] {
 			if e.refusal == "" {
@@ -126,7 +126,7 @@ func (d *draft) document() ([]byte, []File) {
 			}
 		}
 		switch {
-		case to == policies && len(list) > 0:
+		case (to == policies || to == clientAuth) && len(list) > 0:
 			doc.set(string(to), list[0])
 		case len(list) > 0:
 			doc.set(string(to), list)

@@ -65,6 +65,9 @@ const (
 	apis        section = "apis"
 	profiles    section = "profiles"
 	scaled      section = "autoscale"
+
+	clientCertificates section = "clientCertificates"
+	clientAuth         section = "clientAuth"
 )
 
 // element is an entry of a list of the service document.
@@ -114,6 +117,7 @@ func Import(sources []Source, o Options) *Result {
 	}
 	im.unusedParameters()
 	im.readDependents()
+	im.referencedCertificates()
 	im.nestedProfiles()
 	return im.finish(o)
 }
@@ -161,6 +165,8 @@ func (im *importer) reader(kind string) func(*resource) {
 		return im.backend
 	case "microsoft.apimanagement/service/namedvalues", "microsoft.apimanagement/service/properties":
 		return im.namedValue
+	case "microsoft.apimanagement/service/certificates":
+		return im.certificate
 	case "microsoft.apimanagement/service/policyfragments":
 		return im.fragment
 	case "microsoft.apimanagement/service/policies":

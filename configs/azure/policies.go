@@ -138,11 +138,14 @@ func fileName(name string) string {
 	return strings.ToLower(out[:min(len(out), most)])
 }
 
-// freeName returns the name of a file that no other has.
-func (im *importer) freeName(name string) string {
-	out := name + ".xml"
+// freeName returns an unused name for a policy file.
+func (im *importer) freeName(name string) string { return im.freeFileName(name, ".xml") }
+
+// freeFileName returns the name of a file that no other has.
+func (im *importer) freeFileName(name, extension string) string {
+	out := name + extension
 	for i := 2; im.taken["file/"+out] != nil; i++ {
-		out = fmt.Sprintf("%s-%d.xml", name, i)
+		out = fmt.Sprintf("%s-%d%s", name, i, extension)
 	}
 	im.taken["file/"+out] = &element{}
 	return out

@@ -20,7 +20,8 @@ func (im *importer) regions(r *resource) {
 			im.change(at, "%s restricts access to a private network in Azure, but Meridian serves any client that can reach a gateway.listen address", value)
 		}
 	}
-	im.ignore(r.node, "only the regions of the service are imported; configure host names, networks and certificates in the node files")
+	im.clientAuthOf(r)
+	im.ignore(r.node, "only the regions of the service and its settings for client certificates are imported; configure host names, networks and server certificates in the node files")
 }
 
 // region imports one region.

@@ -1,6 +1,7 @@
 package expr
 
 import (
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -156,7 +157,7 @@ func (d *dict) remove(key Value) bool {
 	if !ok {
 		return false
 	}
-	delete(d.place, text)
+	maps.DeleteFunc(d.place, func(_ string, i int) bool { return i == at }) // an entry may have an alias
 	d.keys, d.vals = without(d.keys, at), without(d.vals, at)
 	for text, i := range d.place {
 		if i > at {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"meridian/gateway/membudget"
+	"meridian/gateway/mtls"
 )
 
 // Context is the object context in expressions. It is built per request; nil
@@ -59,6 +60,8 @@ type Deployment struct {
 	Region, ServiceName, ServiceID, GatewayID string
 
 	InstanceID string `expr:"-"` // context.Deployment.Gateway has it
+
+	MutualTLS *mtls.Config // context.Deployment.Certificates, and the CAs for Verify; may be nil
 }
 
 // Backend is context.Backend: the last backend that was called, if any.
@@ -172,7 +175,10 @@ func apiMembers() []member {
 }
 
 func deploymentMembers() []member {
-	return append(fields[Deployment](), member{"Gateway IGateway", func(_ *frame, a []Value) Value { return object(kGateway, a[0].o) }})
+	return append(fields[Deployment](), []member{
+		{"Gateway IGateway", func(_ *frame, a []Value) Value { return object(kGateway, a[0].o) }},
+		{"Certificates IReadOnlyDictionary<string,X509Certificate2>", deploymentCertificates},
+	}...)
 }
 
 func gatewayMembers() []member {

@@ -1,13 +1,9 @@
 package expr
 
 import (
-	"crypto/sha1" // a thumbprint is the SHA-1 of a certificate
-	"crypto/x509"
 	"encoding/base64"
-	"encoding/hex"
 	"net/http"
 	"strings"
-	"time"
 )
 
 // credentialForms are the methods of string that parse credentials.
@@ -133,22 +129,5 @@ func jwtMembers() []member {
 		{"ExpirationTime DateTime?", date("exp")},
 		{"NotBefore DateTime?", date("nbf")},
 		{"IssuedAt DateTime?", date("iat")},
-	}
-}
-
-func certificateMembers() []member {
-	date := func(get func(*x509.Certificate) time.Time) function {
-		return func(_ *frame, a []Value) Value { return dateOf(get(a[0].o.(*x509.Certificate))) }
-	}
-	return []member{
-		{"Thumbprint string", text(func(c *x509.Certificate) string {
-			sum := sha1.Sum(c.Raw)
-			return strings.ToUpper(hex.EncodeToString(sum[:]))
-		})},
-		{"Subject string", text(func(c *x509.Certificate) string { return c.Subject.String() })},
-		{"Issuer string", text(func(c *x509.Certificate) string { return c.Issuer.String() })},
-		{"SerialNumber string", text(func(c *x509.Certificate) string { return strings.ToUpper(c.SerialNumber.Text(16)) })},
-		{"NotBefore DateTime", date(func(c *x509.Certificate) time.Time { return c.NotBefore })},
-		{"NotAfter DateTime", date(func(c *x509.Certificate) time.Time { return c.NotAfter })},
 	}
 }

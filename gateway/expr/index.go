@@ -26,6 +26,8 @@ func indexersOf(t Type) []indexer {
 		return []indexer{{Any, Type(kJToken), tokenAt, nil}}
 	case kGroupCollection:
 		return []indexer{{Int, Type(kMatch), groupAt, nil}, {String, Type(kMatch), groupNamed, nil}}
+	case kExtensions:
+		return []indexer{{Int, t.elem(), listAt, nil}, {String, t.elem(), extensionNamed, nil}}
 	case kList:
 		return []indexer{{Int, t.elem(), listAt, setItem}}
 	case kGroups:

@@ -108,7 +108,7 @@ func requestMembers() []member {
 			if state == nil || len(state.PeerCertificates) == 0 {
 				return null()
 			}
-			return object(kCertificate, state.PeerCertificates[0])
+			return object(kCertificate, certificate(state.PeerCertificates))
 		}},
 	}
 }

@@ -35,6 +35,9 @@ func (c *compiler) take(n *memberNode, of Type) {
 	if of.is(kContext) {
 		c.absent.members = append(c.absent.members, n.name)
 	}
+	if of.is(kRequest) {
+		c.absent.members = append(c.absent.members, "Request."+n.name)
+	}
 	if _, guarded := n.x.(*holeNode); guarded {
 		return
 	}
@@ -58,7 +61,8 @@ func (p *Program) Absent() []Absence {
 // Asked returns the parts of context that the expression compares with null.
 func (p *Program) Asked() []string { return p.absent.asked }
 
-// Names reports whether the expression names a member of context.
+// Names reports whether the expression names a member of context, such as Response, or
+// of context.Request, such as Request.Certificate.
 func (p *Program) Names(member string) bool { return slices.Contains(p.absent.members, member) }
 
 // noteRegion records the literal that context.Deployment.Region is compared

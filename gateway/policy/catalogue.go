@@ -39,7 +39,7 @@ func catalogue() []kind {
 		variableKind(), backendKind(), forwardKind(), rewriteKind(), queryKind(),
 		headerKind(), bodyKind(), methodKind(), statusKind(),
 		rateKind(), rateByKeyKind(), corsKind(), addressKind(), presenceKind(), basicKind(),
-		mockKind(), replaceKind(), outerKind(),
+		backendCertificateKind(), clientCertificateKind(), mockKind(), replaceKind(), outerKind(),
 	}
 }
 
@@ -64,8 +64,6 @@ func substitutes() []substitute {
 			"validate-jwt validate-azure-ad-token",
 			"the gateway does not verify token signatures; verify them in the backend or in a proxy in front of the gateway. To use the claims of a trusted token in <choose> or <set-header>, call AsJwt",
 		},
-		{"validate-client-certificate", "the gateway does not request client certificates; verify them in a proxy in front of the gateway"},
-		{"authentication-certificate", "the gateway does not present client certificates to backends; set credentials on the backend in the service document instead"},
 		{"authentication-managed-identity get-authorization-context", "the gateway cannot obtain tokens; store the token as a secret and use it in the backend's credentials in the service document"},
 		{"cross-domain jsonp", "remove it; current browsers do not need it"},
 		{"quota quota-by-key", "requests cannot be counted for longer than 300 seconds; use <rate-limit-by-key> instead"},

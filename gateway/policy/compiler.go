@@ -30,6 +30,8 @@ type compiler struct {
 	missing   string   // a named value that the element needs and that is not set
 	inner     []step   // steps compiled so far inside the current element
 	flow      flow     // set by the compile function of the current element, after it has compiled its children
+
+	readsCertificate bool // some element reads the client's certificate
 }
 
 func (c *compiler) where() string {
@@ -270,6 +272,7 @@ func (c *compiler) compile(t *term, p part) *term {
 	for _, w := range program.Warnings() {
 		c.warn(t.src, p.code.at+text.origin(w.At), "%s", w.Message)
 	}
+	c.readsCertificate = c.readsCertificate || program.Names("Request.Certificate")
 	c.regions(t, p.code, text)
 	c.absent(t, p.code, text)
 	return t

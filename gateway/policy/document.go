@@ -2,6 +2,8 @@ package policy
 
 import (
 	"fmt"
+
+	"meridian/gateway/mtls"
 )
 
 // Document is the text of one policy document or fragment.
@@ -17,6 +19,7 @@ type Options struct {
 	Missing     func(name string) bool // reports whether a named value is not set yet; if nil, all are set
 	Fragments   map[string]Document    // by fragment-id
 	Backend     func(name string) bool // reports whether a backend or pool can receive requests; if nil, all names are accepted
+	MutualTLS   *mtls.Config           // certificates and CAs of the service; if nil, references to them are not checked
 
 	// Region reports whether a location has this display name. The comparison is
 	// case-sensitive unless ignoreCase is set. If Region is nil, every name is accepted.

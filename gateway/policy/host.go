@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"meridian/gateway/expr"
+	"meridian/gateway/mtls"
 )
 
 // Host connects a running program to backends, rate limits and the clock. Tracing uses
@@ -88,6 +89,8 @@ type Exchange struct {
 
 	// Exceeded is set by a run that has hit a limit. It describes the first one.
 	Exceeded *ExceededLimit
+
+	BackendCertificate *mtls.Certificate // set by authentication-certificate; if nil, the backend's own applies
 
 	veil func(string) string // hides secrets during a run; nil: no trace
 }

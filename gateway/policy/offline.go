@@ -55,6 +55,8 @@ type TestMessage struct {
 	Status  string      `json:"status,omitempty"`  // status of a response; for a request, the result from the backend
 	Header  http.Header `json:"header,omitempty"`
 	Body    string      `json:"body,omitempty"`
+
+	Certificate string `json:"certificate,omitempty"` // client certificate that is presented to the backend
 }
 
 // Test reads a document and runs it with a simulated backend. It returns no
@@ -134,7 +136,7 @@ func (o TestOptions) exchange() *Exchange {
 	o.Request.Host = "" // the backend's, unless a policy sets one
 	x := &Exchange{}
 	x.Request = &expr.Request{HTTP: o.Request, Original: &original, Client: o.Client, Matched: o.Matched}
-	x.Deployment = expr.Deployment{Region: o.Region, ServiceName: "test"}
+	x.Deployment = expr.Deployment{Region: o.Region, ServiceName: "test", MutualTLS: o.Options.MutualTLS}
 	x.API = expr.API{ID: "test", Name: "test", Revision: "1"}
 	x.Operation = expr.Operation{ID: "test", Name: "test", Method: o.Request.Method, URLTemplate: o.Template}
 	x.NoOperation, x.NoAPI = o.Unmatched, o.Unmatched && o.Scope < ScopeAPI
@@ -153,6 +155,9 @@ const maxShown = 64 << 10
 func requestMessage(x *Exchange) (TestMessage, error) {
 	req := x.Request.HTTP
 	m := TestMessage{Method: req.Method, Host: req.Host, Backend: x.Target.Backend, Header: req.Header.Clone()}
+	if cert := x.BackendCertificate; cert != nil {
+		m.Certificate = cert.String()
+	}
 	m.URL = req.URL.RequestURI()
 	if u := x.Target.URL; u != nil {
 		m.URL = strings.TrimSuffix((&url.URL{Scheme: u.Scheme, Host: u.Host, Path: u.Path}).String(), "/") + m.URL

@@ -26,6 +26,8 @@ type Tree struct {
 	parts   [sectionCount]block
 	secrets []string
 	bases   []BaseURL
+
+	readsCertificate bool
 }
 
 // BaseURL is a literal base-url of a <set-backend-service>.
@@ -100,6 +102,12 @@ func (p *Program) effective(s section, level int) []step {
 // Plain reports whether the program only runs the default forward-request. The
 // caller may then send the request itself.
 func (p *Program) Plain() bool { return p == nil || p.plain }
+
+// ReadsClientCertificate reports whether any of the program's documents reads the
+// certificate of the client.
+func (p *Program) ReadsClientCertificate() bool {
+	return p != nil && slices.ContainsFunc(p.levels, func(t *Tree) bool { return t.readsCertificate })
+}
 
 // Handles reports whether on-error does anything.
 func (p *Program) Handles() bool { return p != nil && p.handles }

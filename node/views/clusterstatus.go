@@ -27,6 +27,9 @@ func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 	if vw.o.Gateway != nil {
 		certificateProblems(vw.o.Gateway.Certificates(), time.Now(), add)
 	}
+	if l != nil {
+		clientCertificateProblems(l.Service.MutualTLS, time.Now(), add)
+	}
 	vw.o.Secrets.TokenProblems(time.Now(), add)
 	vw.diskProblem(add)
 	vw.o.Plans.ReportProblems(add)
