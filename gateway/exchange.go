@@ -6,6 +6,7 @@ import (
 	"net/http/httptrace"
 	"time"
 
+	"meridian/gateway/front"
 	"meridian/gateway/grpcwire"
 	"meridian/gateway/record"
 )
@@ -102,7 +103,7 @@ func (g *Gateway) newExchange(w http.ResponseWriter, r *http.Request, relayed bo
 	x.w = &x.writer
 	x.hooks.Got1xxResponse = x.forwardInformational
 	ctx := httptrace.WithClientTrace(record.With(r.Context(), x), &x.hooks)
-	if _, fromFront := w.(headerAdopter); fromFront && r.Body == http.NoBody {
+	if front.Serves(w) && r.Body == http.NoBody {
 		*r = *r.WithContext(ctx)
 		x.r = r
 	} else {

@@ -54,31 +54,6 @@ func copyEndToEnd(to, from http.Header) {
 	dropConnectionHeaders(to, from["Connection"])
 }
 
-// headerAdopter is the http.ResponseWriter of package front.
-type headerAdopter interface{ AdoptHeader(http.Header) }
-
-// takeEndToEnd adds the headers of a response, except for hop-by-hop ones, and returns the
-// writer's map. To save a copy, that may be from itself.
-func (w *responseWriter) takeEndToEnd(from http.Header) http.Header {
-	adopter, ok := w.ResponseWriter.(headerAdopter)
-	if !ok || from == nil {
-		copyEndToEnd(w.Header(), from)
-		return w.Header()
-	}
-	var connection []string
-	for name, values := range from {
-		if name == "Connection" {
-			connection = values
-		}
-		if hopByHop(name) {
-			delete(from, name)
-		}
-	}
-	dropConnectionHeaders(from, connection)
-	adopter.AdoptHeader(from)
-	return from
-}
-
 // dropConnectionHeaders removes the headers that the Connection header lists.
 func dropConnectionHeaders(h http.Header, connection []string) {
 	for _, list := range connection {

@@ -117,7 +117,8 @@ func (x *exchange) respond(res *http.Response) {
 	if res.Body != nil {
 		defer res.Body.Close()
 	}
-	h := x.w.takeEndToEnd(res.Header)
+	h := x.w.Header()
+	copyEndToEnd(h, res.Header)
 	h["Via"] = x.g.via.appendTo(h["Via"], protocolOf(res.ProtoMajor, 1))
 	announced := declareTrailers(h, res.Trailer)
 	setContentHeaders(h, res)

@@ -111,7 +111,7 @@ const get = "GET / HTTP/1.1\r\nHost: x\r\n\r\n"
 // tellServer responds with the server that handles the request.
 func tellServer(w http.ResponseWriter, r *http.Request) {
 	name := "net/http"
-	if _, ok := w.(*response); ok {
+	if Serves(w) {
 		name = "front"
 	}
 	if r.TLS != nil {

@@ -67,15 +67,11 @@ func (w *response) Header() http.Header {
 	return w.header
 }
 
-// AdoptHeader makes h the map that Header returns, after adding the earlier headers that
-// it does not have. This saves a proxy from copying the headers of a backend's response.
-func (w *response) AdoptHeader(h http.Header) {
-	for name, values := range w.header {
-		if _, replaced := h[name]; !replaced {
-			h[name] = values
-		}
-	}
-	w.header = h
+// Serves reports whether w belongs to a request that this package has read. If such a
+// request has no body, the handler may modify everything in it but its method.
+func Serves(w http.ResponseWriter) bool {
+	_, ok := w.(*response)
+	return ok
 }
 
 // WriteHeader implements http.ResponseWriter.
