@@ -36,7 +36,7 @@ type Names struct {
 	mu     sync.Mutex
 	plan   []dnswire.Name                // the host names of the plan's backends
 	others []dnswire.Name                // other names that requests were sent to
-	known  map[dnswire.Name][]netip.Addr // the last known addresses by absolute name, from this run or the previous one
+	known  map[dnswire.Name][]netip.Addr // the last known addresses, from this run or the previous one
 }
 
 // Options configures Names.
@@ -69,6 +69,9 @@ const (
 // NewNames returns a Names and starts its resolver. Call Shutdown to stop it.
 func NewNames(o Options) (*Names, error) {
 	n := &Names{opts: o, saved: o.Saved, known: map[dnswire.Name][]netip.Addr{}}
+	for name, addrs := range o.Saved {
+		n.known[resolver.Relative(name)] = addrs // older releases saved every name with a final dot
+	}
 	maps.Copy(n.known, o.Saved)
 	n.watched.Store(&map[dnswire.Name]bool{})
 	var err error
@@ -93,7 +96,7 @@ func (n *Names) Shutdown(ctx context.Context) error { return n.resolver.Shutdown
 func (n *Names) resolved(name dnswire.Name, a resolver.Answer) {
 	if len(a.Addrs) > 0 {
 		n.mu.Lock()
-		n.known[resolver.Absolute(name)] = a.Addrs
+		n.known[name] = a.Addrs
 		n.mu.Unlock()
 	}
 	n.opts.Renew()
@@ -124,11 +127,6 @@ func lookupName(host string) (dnswire.Name, error) {
 	return resolver.Relative(name), nil
 }
 
-// isWatched reports whether the absolute name or its relative form is in watched.
-func isWatched(watched map[dnswire.Name]bool, name dnswire.Name) bool {
-	return watched[name] || watched[resolver.Relative(name)]
-}
-
 // updateWatch passes the current names to the resolver. The caller must hold mu.
 func (n *Names) updateWatch() error {
 	names := slices.Concat(n.plan, n.others)
@@ -144,7 +142,7 @@ func (n *Names) updateWatch() error {
 	}
 	n.watched.Store(&watched)
 	maps.DeleteFunc(n.known, func(name dnswire.Name, _ []netip.Addr) bool {
-		return len(n.known) > 2*maxBackendNames && !isWatched(watched, name)
+		return len(n.known) > 2*maxBackendNames && !watched[name]
 	})
 	return nil
 }
@@ -241,7 +239,7 @@ func (n *Names) usableAddrs(name dnswire.Name, addrs []netip.Addr, err error) ([
 func (n *Names) lastKnown(name dnswire.Name) []netip.Addr {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.known[resolver.Absolute(name)]
+	return n.known[name]
 }
 
 // unknownDistance is greater than any real distance.
@@ -319,7 +317,7 @@ func (n *Names) Save() error {
 	n.mu.Lock()
 	kept := maps.Clone(n.known)
 	n.mu.Unlock()
-	maps.DeleteFunc(kept, func(name dnswire.Name, _ []netip.Addr) bool { return !isWatched(watched, name) })
+	maps.DeleteFunc(kept, func(name dnswire.Name, _ []netip.Addr) bool { return !watched[name] })
 	if len(watched) == 0 || maps.EqualFunc(kept, n.saved, slices.Equal[[]netip.Addr]) {
 		return nil
 	}

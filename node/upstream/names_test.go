@@ -98,6 +98,12 @@ func TestSavedAddresses(t *testing.T) {
 	if addrs, err := second.Addresses(t.Context(), "new.example.net"); err == nil {
 		t.Errorf("a name that was not saved: got %v, want the resolver's error", addrs)
 	}
+
+	older := map[dnswire.Name][]netip.Addr{"good.example.net.": {netip.MustParseAddr("192.0.2.7")}}
+	upgraded := newNames(t, Options{Saved: older}, func(string, string) dnstest.Answer { return dnstest.Answer{Rcode: "SERVFAIL"} })
+	if addrs, err := upgraded.Addresses(t.Context(), "good.example.net"); err != nil || len(addrs) != 1 {
+		t.Errorf("a name that an older release saved: got %v, %v; want its address", addrs, err)
+	}
 }
 
 func TestNear(t *testing.T) {
@@ -179,5 +185,9 @@ func TestNamesResolveAsOnTheHost(t *testing.T) {
 		if addrs, err := n.Addresses(t.Context(), host); err != nil || fmt.Sprint(addrs) != want {
 			t.Errorf("%s: got %v, %v; want %s", host, addrs, err, want)
 		}
+	}
+	eventually(t, "the address to be remembered", func() bool { return n.lastKnown("orders") != nil })
+	if addrs, _ := n.Addresses(t.Context(), "orders."); len(addrs) > 0 {
+		t.Errorf("orders.: got %v, want no addresses", addrs)
 	}
 }
