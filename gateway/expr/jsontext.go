@@ -67,6 +67,13 @@ func (r *jsonReader) failf(text string, args ...any) *Error {
 
 // peek skips white space and comments and returns the next byte, 0 at the end.
 func (r *jsonReader) peek() byte {
+	if r.i < len(r.s) && r.s[r.i] > '/' {
+		return r.s[r.i]
+	}
+	return r.skipSpace()
+}
+
+func (r *jsonReader) skipSpace() byte {
 	for r.i < len(r.s) {
 		rest := r.s[r.i:]
 		switch {
@@ -156,10 +163,24 @@ func (r *jsonReader) name() {
 // bare reads letters, digits and the other characters of numbers.
 func (r *jsonReader) bare() string {
 	start := r.i
-	for r.i < len(r.s) && (alphanumeric(r.s[r.i]) || strings.IndexByte("_$+-.", r.s[r.i]) >= 0) {
+	for r.i < len(r.s) && isBare(r.s[r.i]) {
 		r.i++
 	}
 	return r.s[start:r.i]
+}
+
+func isBare(c byte) bool {
+	return alphanumeric(c) || c == '_' || c == '$' || c == '+' || c == '-' || c == '.'
+}
+
+// isShortInteger reports whether w has only digits, and too few of them to overflow.
+func isShortInteger(w string) bool {
+	for i := range len(w) {
+		if w[i] < '0' || w[i] > '9' {
+			return false
+		}
+	}
+	return len(w) < 19
 }
 
 // word validates true, false, null or a number.
@@ -176,6 +197,9 @@ func validWord(w string) bool {
 	case "":
 		return false
 	case "true", "false", "null", "undefined":
+		return true
+	}
+	if isShortInteger(w) {
 		return true
 	}
 	_, err := strconv.ParseFloat(w, 64)

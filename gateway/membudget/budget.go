@@ -30,13 +30,13 @@ var (
 
 // DefaultLimit returns the size of the budget, in bytes, for a process that may use the
 // given amount of memory, or 0 if that is unknown. The garbage collector lets the heap
-// grow to twice the live data, so a full budget takes about half of a small container.
+// grow to about three times the budget under load, and the rest of the node needs room too.
 func DefaultLimit(available uint64) int64 {
-	const smallest, largest = 32 << 20, 192 << 20
+	const smallest, largest = 32 << 20, 128 << 20
 	if available == 0 {
 		return largest
 	}
-	return int64(min(max(available/4, smallest), largest))
+	return int64(min(max(available/8, smallest), largest))
 }
 
 // Budget is the memory that all requests of a node share. It is safe for concurrent use.

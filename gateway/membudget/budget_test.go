@@ -188,7 +188,7 @@ func TestOptionalMemory(t *testing.T) {
 }
 
 func TestDefaultLimit(t *testing.T) {
-	for available, want := range map[uint64]int64{0: 192 * mib, 64 * mib: 32 * mib, 512 * mib: 128 * mib, 64 << 30: 192 * mib} {
+	for available, want := range map[uint64]int64{0: 128 * mib, 64 * mib: 32 * mib, 512 * mib: 64 * mib, 64 << 30: 128 * mib} {
 		if got := DefaultLimit(available); got != want {
 			t.Errorf("DefaultLimit(%d) = %d, want %d", available, got, want)
 		}
