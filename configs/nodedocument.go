@@ -268,8 +268,8 @@ type GatewayLimitsSection struct {
 	// Maximum number of concurrent requests relayed to other locations. Default: 4096.
 	MaxRelays int `json:"maxRelays,omitempty" rule:"min=1,max=1000000"`
 	// Memory for all buffered and parsed bodies together, in MiB. If it is in use, requests
-	// that need more wait for up to 5s and then get a 503. Default: a quarter of the memory
-	// of the container or machine, between 32 and 192.
+	// that need more wait for up to 5s and then get a 503. Default: an eighth of the memory
+	// of the container or machine, between 32 and 128.
 	BodyMemoryMiB int `json:"bodyMemoryMiB,omitempty" rule:"min=32,max=1048576"`
 }
 
