@@ -54,21 +54,26 @@ func isConnectError(err error) bool {
 
 // sendCounter counts how often http.Transport sends one request.
 type sendCounter struct {
-	sends atomic.Int32
-	trace httptrace.ClientTrace
+	sends      atomic.Int32
+	maxResends int
+	trace      httptrace.ClientTrace
 }
 
 // watch returns a context for the request. It calls cancel when the transport is about to
 // exceed maxResends.
 func (s *sendCounter) watch(ctx context.Context, maxResends int, cancel context.CancelCauseFunc) context.Context {
+	s.maxResends = maxResends
 	s.trace.WroteHeaders = func() { s.sends.Add(1) }
 	s.trace.GotConn = func(httptrace.GotConnInfo) {
-		if int(s.sends.Load()) > maxResends {
+		if s.exhausted() {
 			cancel(errTooManyResends)
 		}
 	}
 	return httptrace.WithClientTrace(ctx, &s.trace)
 }
+
+// exhausted reports whether the request must not be sent again.
+func (s *sendCounter) exhausted() bool { return int(s.sends.Load()) > s.maxResends }
 
 // resends returns the number of sends before the last try, which ended with err.
 func (s *sendCounter) resends(err error) int {

@@ -167,7 +167,11 @@ var errRepeatedGoAway = errors.New("the backend closed every new connection with
 func newBoundedTransport(o TransportOptions) *boundedTransport {
 	dial := o.Dial
 	o.Dial = func(ctx context.Context) (net.Conn, error) {
-		if d, ok := ctx.Value(dialCounterKey{}).(*dialCounter); ok && d.n.Add(1) > maxDials {
+		switch d, ok := ctx.Value(dialCounterKey{}).(*dialCounter); {
+		case ok && d.sent.exhausted():
+			d.cancel(errTooManyResends)
+			return nil, errTooManyResends
+		case ok && d.n.Add(1) > maxDials:
 			d.cancel(errRepeatedGoAway)
 			return nil, errRepeatedGoAway
 		}
