@@ -13,8 +13,8 @@ import (
 
 const maxAdhocOrigins = 256
 
-// adhocOrigins is an LRU cache of the origins of URLs that match no configured backend.
-// It is guarded by Backends.mu.
+// adhocOrigins is an LRU cache of the origins of URLs that match no configured backend,
+// and of backends that are called with Call.ClientCertificate. It is guarded by Backends.mu.
 type adhocOrigins struct {
 	byKey   map[string]*adhocOrigin
 	uses    uint64
@@ -109,12 +109,17 @@ func (b *Backends) originForURL(u *url.URL) (*origin, error) {
 	if dial.kind != Requests {
 		return nil, fmt.Errorf("URL scheme must be http or https, got %q", u.Scheme)
 	}
+	return b.cachedOrigin(key, func() *origin { return b.newOrigin(dial, config, b.adhoc.counts) }), nil
+}
+
+// cachedOrigin returns the ad hoc origin for key, and calls create if there is none.
+func (b *Backends) cachedOrigin(key string, create func() *origin) *origin {
 	b.mu.Lock()
 	o := b.adhoc.byKey[key]
 	var evicted *origin
 	if o == nil {
 		evicted = b.adhoc.evictOldest()
-		o = &adhocOrigin{origin: b.newOrigin(dial, config, b.adhoc.counts)}
+		o = &adhocOrigin{origin: create()}
 		b.adhoc.byKey[key] = o
 	}
 	b.adhoc.uses++
@@ -123,5 +128,5 @@ func (b *Backends) originForURL(u *url.URL) (*origin, error) {
 	if evicted != nil {
 		evicted.retire()
 	}
-	return o.origin, nil
+	return o.origin
 }

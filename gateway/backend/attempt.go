@@ -73,6 +73,7 @@ func (x *callState) send(e *endpoint, result *Attempt, now time.Time) (*http.Res
 	if err := e.simulatedFailure(); err != nil {
 		return nil, err
 	}
+	e = e.withCertificate(x.call.ClientCertificate)
 	list, err := e.origin.addresses(x.req.Context(), now)
 	if err != nil {
 		return nil, &ConnectError{Err: err}

@@ -284,6 +284,7 @@ func (b *Backends) newOrigin(dial dialConfig, cfg Backend, n *counters) *origin 
 		allowed: b.options.Allowed, open: b.options.Dial, transport: b.options.Transport,
 		log: b.options.Logger, counts: n, ejections: map[netip.AddrPort]*ejection{},
 	}
+	o.variant = b.certificateVariants(dial, cfg, n)
 	if cfg.Resolve != "" {
 		o.lookupName = cfg.Resolve + ":" + dial.lookupName
 	}

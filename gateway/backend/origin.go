@@ -14,6 +14,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"meridian/gateway/mtls"
 )
 
 const (
@@ -31,6 +33,9 @@ var errNoAddresses = errors.New("the host name has no addresses")
 // It survives plan changes as long as the backend's host and connection settings stay
 // the same.
 type origin struct {
+	variant   func(*mtls.Certificate) *origin // returns the same origin with another client certificate
+	variantOf string                          // lower-case name of the backend if this origin is such a variant
+
 	config      dialConfig
 	open        func(ctx context.Context, network string, a netip.AddrPort) (net.Conn, error)
 	transport   func(TransportOptions) http.RoundTripper

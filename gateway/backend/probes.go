@@ -62,6 +62,11 @@ func (b *Backends) Probed(results map[string]Probe) {
 			list.markFailing(lower[strings.ToLower(e.name)].FailingAddresses)
 		}
 	}
+	for _, o := range b.adhoc.byKey {
+		if list := o.current.Load(); list != nil && o.variantOf != "" {
+			list.markFailing(lower[o.variantOf].FailingAddresses)
+		}
+	}
 }
 
 // markFailing records which addresses are to be avoided because their probes fail. If all

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"meridian/gateway/membudget"
+	"meridian/gateway/mtls"
 
 	"meridian/gateway/breaker"
 	"meridian/gateway/grpcwire"
@@ -31,6 +32,8 @@ type Call struct {
 	// Memory is charged for the copy of a body that a retry needs. If it is nil, there is no
 	// limit.
 	Memory *membudget.Budget
+
+	ClientCertificate *mtls.Certificate // presented instead of the backend's own; may be nil
 
 	Attempts []Attempt      // set by Do: all attempts, in order
 	Backend  string         // set by Do: name of the last backend tried; empty for a plain URL

@@ -136,7 +136,7 @@ func (h *host) forward(ctx context.Context, y *policy.Exchange, f policy.Forward
 		return nil, err
 	}
 	r := y.Request.HTTP.WithContext(ctx)
-	call := backend.Call{Timeout: f.Timeout, HTTPVersion: f.HTTPVersion, Retry: true, AlreadyTried: h.asked, IsRetry: h.again, Memory: h.x.p.o.Memory}
+	call := backend.Call{Timeout: f.Timeout, HTTPVersion: f.HTTPVersion, Retry: true, AlreadyTried: h.asked, IsRetry: h.again, ClientCertificate: y.BackendCertificate, Memory: h.x.p.o.Memory}
 	h.target, h.again = target, false
 	resp, err := target.Do(r, &call)
 	h.x.note(&call, err)
@@ -147,7 +147,7 @@ func (h *host) forward(ctx context.Context, y *policy.Exchange, f policy.Forward
 	if err != nil || !f.FollowRedirects {
 		return resp, err
 	}
-	return h.x.redirected(ctx, r, resp, f)
+	return h.x.redirected(ctx, r, resp, f, y.BackendCertificate)
 }
 
 // targetOf returns the target that the policies have set. They may have built

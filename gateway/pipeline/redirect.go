@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"meridian/gateway/backend"
+	"meridian/gateway/mtls"
 	"meridian/gateway/policy"
 )
 
@@ -15,8 +16,9 @@ import (
 const maxRedirects = 10
 
 // redirected follows the redirects of a response (RFC 9110 §15.4), as far as
-// that is possible without the request's body, which has already been sent.
-func (x *exchange) redirected(ctx context.Context, r *http.Request, resp *http.Response, f policy.Forward) (*http.Response, error) {
+// that is possible without the request's body, which has already been sent. cert is
+// presented only to the original server.
+func (x *exchange) redirected(ctx context.Context, r *http.Request, resp *http.Response, f policy.Forward, cert *mtls.Certificate) (*http.Response, error) {
 	send := x.g.set.At
 	for range maxRedirects {
 		if resp.Request == nil {
@@ -28,9 +30,9 @@ func (x *exchange) redirected(ctx context.Context, r *http.Request, resp *http.R
 		}
 		_ = resp.Body.Close() // only the next response is used
 		if !sameOrigin(resp.Request.URL, next.URL) {
-			send = x.g.set.AtUntrusted
+			send, cert = x.g.set.AtUntrusted, nil
 		}
-		call := backend.Call{Timeout: f.Timeout, HTTPVersion: f.HTTPVersion, Retry: true}
+		call := backend.Call{Timeout: f.Timeout, HTTPVersion: f.HTTPVersion, Retry: true, ClientCertificate: cert}
 		var err error
 		resp, err = send(&url.URL{Scheme: next.URL.Scheme, Host: next.URL.Host}).Do(next.WithContext(ctx), &call)
 		x.note(&call, err)

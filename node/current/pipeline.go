@@ -72,7 +72,7 @@ func deploymentOf(s *configs.Service, c *configs.Node) expr.Deployment {
 	}
 	return expr.Deployment{
 		Region: configs.DeploymentRegion(display), ServiceName: s.Name, ServiceID: s.Name,
-		GatewayID: string(c.Location), InstanceID: c.Name,
+		GatewayID: string(c.Location), InstanceID: c.Name, MutualTLS: s.MutualTLS,
 	}
 }
 

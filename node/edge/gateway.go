@@ -10,6 +10,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/gateway"
 	"meridian/gateway/l4"
+	"meridian/gateway/mtls"
 	"meridian/gateway/sampling"
 	"meridian/node/current"
 )
@@ -36,7 +37,7 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 		Streams: ed.relayedStreamHandler, Samples: g.Samples, Beacon: g.Beacon,
 		Node: ed.opts.Node, Location: string(ed.opts.Location),
 		Limits: c.Limits, Trusted: c.TrustedProxies, Redirect: c.Redirect,
-		Logger: ed.opts.Logger.With("component", "gateway"), Registerer: ed.opts.Registerer, Issued: g.Issued,
+		Logger: ed.opts.Logger.With("component", "gateway"), Registerer: ed.opts.Registerer, Issued: g.Issued, MutualTLS: ed.mutualTLS,
 	}
 	for _, l := range c.Listen {
 		o.Listen = append(o.Listen, gateway.Listener{Address: l.Address, AcceptProxy: l.AcceptProxy, TLS: l.TLS != nil})
@@ -56,6 +57,15 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 	}
 	ed.opts.Group.OnStop("gateway", ed.gateway.Shutdown)
 	return ed.openListeners(g.Samples)
+}
+
+// mutualTLS returns the rules for client certificates in the active plan, or nil if
+// there is no plan.
+func (ed *Edge) mutualTLS() *mtls.Config {
+	if l := ed.opts.Snapshots.Load(); l != nil {
+		return l.Service.MutualTLS
+	}
+	return nil
 }
 
 // Serve starts serving requests and connections. It must be called only once.
