@@ -105,7 +105,7 @@ func serviceURL(im *importer, n node) any {
 // apiType adds a note about kinds of APIs that are served as plain HTTP.
 func apiType(im *importer, n node) any {
 	switch text := strings.ToLower(n.text()); {
-	case text == "", text == "http", text == "websocket", strings.Contains(text, "/"): // a value with a slash is the resource type, not the API type
+	case text == "", text == "http", text == "websocket", text == "grpc", strings.Contains(text, "/"): // a value with a slash is the resource type, not the API type
 	default:
 		im.change(n, "API type %s gets no special handling; its requests are forwarded as plain HTTP", printable(text))
 	}
