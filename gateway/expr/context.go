@@ -38,6 +38,7 @@ type Context struct {
 
 	metered bool    // an evaluation is running and is charged to Memory
 	scratch int     // bytes that it has reserved
+	maxBody int     // size of the largest body that an expression has read
 	static  *Static // set only by EvalStatic
 }
 

@@ -94,6 +94,26 @@ func TestEvaluationReleasesMemory(t *testing.T) {
 	}
 }
 
+// TestRewritingLargeJSON checks that a body near the size limit can be written back, by the
+// expression that read it or by a later one, and that allocations remain limited.
+func TestRewritingLargeJSON(t *testing.T) {
+	memory := membudget.New(membudget.DefaultLimit(0)).Open(t.Context())
+	x := withBody(jsonShapes(4_000_000)["records"], &memory)
+	order, err := mustCompile(t, `var o = context.Request.Body.As<JObject>(true); o["id"] = o.ToString().Length > 0 ? 8 : 0; return o;`).Eval(x)
+	if err != nil {
+		t.Fatal(err)
+	}
+	x.Variables = map[string]Value{"order": order}
+	data, err := mustCompile(t, `return ((JObject)context.Variables["order"]).ToString();`).Body(x)
+	if err != nil || len(data) <= maxBytes || !strings.HasPrefix(string(data), "{\r\n  \"id\": 8,") {
+		t.Errorf("got %d bytes starting with %.20q and %v, want the changed object, indented", len(data), data, err)
+	}
+	_, err = mustCompile(t, `while (true) { context.Request.Body.As<byte[]>(true); }`).Eval(x)
+	if err == nil || !strings.Contains(err.Error(), "allocates more than") {
+		t.Errorf("got %v, want reading the body repeatedly to exceed the limit on allocations", err)
+	}
+}
+
 func TestChangingParsedJSON(t *testing.T) {
 	const body = `{"a":1, b:[1,{"c":2},3], 'd':{"e":"x"}, "\u0061":"last"}`
 	for src, want := range map[string]string{

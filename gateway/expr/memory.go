@@ -18,7 +18,28 @@ const (
 	valueBytes = 48
 	// minReleaseBytes is the least memory that is worth releasing before the request ends.
 	minReleaseBytes = 4 << 10
+	// bodyCopies is how many times the size of a body an evaluation may allocate to
+	// transform it. Indented JSON alone is often several times as long as its source.
+	bodyCopies = 8
 )
+
+// bodyRoom returns how many bytes an evaluation may allocate in addition to maxBytes. It
+// applies to the whole request, because one expression can store a body in a variable for
+// another to write.
+func (x *Context) bodyRoom() int {
+	if x == nil {
+		return 0
+	}
+	return bodyCopies * x.maxBody
+}
+
+// noteBody raises the limit on allocations if a body is the largest one read so far.
+func (f *frame) noteBody(size int) {
+	if size > f.x.maxBody {
+		f.room += bodyCopies * (size - f.x.maxBody)
+		f.x.maxBody = size
+	}
+}
 
 // Reserve reserves n bytes in the request's memory account. The error is an *Error.
 func (x *Context) Reserve(n int) error {

@@ -301,6 +301,7 @@ func bodyOf(f *frame, v, preserve Value) []byte {
 	if err != nil {
 		panic(err)
 	}
+	f.noteBody(len(data))
 	f.take(len(data))
 	if !preserve.bool() {
 		msg.SetBody(nil)

@@ -9,7 +9,7 @@ import (
 
 const (
 	maxSteps = 100_000 // per evaluation
-	maxBytes = 4 << 20 // all strings and each body that one evaluation creates or reads
+	maxBytes = 4 << 20 // limits each body, and the strings of one evaluation; see Context.bodyRoom
 )
 
 // Literal is a string in the source and its position.
@@ -124,7 +124,7 @@ func (p *Program) Eval(x *Context) (Value, error) { return p.eval(x, nil) }
 // part of the evaluation.
 func (p *Program) eval(x *Context, convert func(*frame, Value) Value) (v Value, err error) {
 	f, _ := p.frames.Get().(*frame)
-	f.x, f.steps, f.room, f.bytes = x, p.steps, p.bytes, p.bytes
+	f.x, f.steps, f.room, f.bytes = x, p.steps, p.bytes+x.bodyRoom(), p.bytes
 	f.reserveAt = max(0, p.steps-stepsPerReservation)
 	x.beginMetering()
 	defer func() {
@@ -169,7 +169,7 @@ type frame struct {
 	steps     int     // steps left
 	reserveAt int     // number of steps left at which more memory is reserved; see stepBytes
 	room      int     // bytes left
-	bytes     int     // the limit in bytes, for messages and bodies
+	bytes     int     // the limit on a body, and on strings before Context.bodyRoom is added
 	ret       Value   // value of the return statement
 	caught    *Error  // error that a catch is handling
 }
@@ -208,7 +208,7 @@ func (f *frame) reserveSteps() {
 func (f *frame) take(n int) {
 	if n > f.room {
 		f.room = 0
-		panic(fail(Limit, fmt.Sprintf("The expression allocates more than %d bytes.", f.bytes)))
+		panic(fail(Limit, fmt.Sprintf("The expression allocates more than %d bytes.", f.bytes+f.x.bodyRoom())))
 	}
 	f.room -= n
 	f.x.reserve(max(n, 0))
