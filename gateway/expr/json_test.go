@@ -114,6 +114,15 @@ func TestRewritingLargeJSON(t *testing.T) {
 	}
 }
 
+// TestWritingLongJSON checks a text that is written in several pieces.
+func TestWritingLongJSON(t *testing.T) {
+	body := jsonShapes(10 * jsonPieceBytes)["numbers"]
+	got, err := mustCompile(t, `return context.Request.Body.As<JObject>().ToString(Formatting.None);`).Text(withBody(body, nil))
+	if got != body || err != nil {
+		t.Errorf("got %d bytes and %v, want the %d bytes of the body unchanged", len(got), err, len(body))
+	}
+}
+
 func TestChangingParsedJSON(t *testing.T) {
 	const body = `{"a":1, b:[1,{"c":2},3], 'd':{"e":"x"}, "\u0061":"last"}`
 	for src, want := range map[string]string{

@@ -10,19 +10,39 @@ import (
 // writes the unused parts of a document without creating tokens for them.
 type jsonWriter struct {
 	b        []byte
+	pieces   []string // the text before b
+	flushed  int      // total length of pieces
 	limit    int
 	indent   bool
 	level    int
-	context  *Context // is charged for b; may be nil
+	context  *Context // is charged for b and pieces; may be nil
 	reserved int
 }
 
 func writeJSON(x *Context, t *Token, indent bool, limit int) string {
 	w := &jsonWriter{limit: limit, indent: indent, context: x}
 	w.token(t)
-	x.reserve(len(w.b))
+	x.reserve(w.flushed + len(w.b))
 	defer x.release(w.reserved)
-	return string(w.b)
+	if w.pieces == nil {
+		return string(w.b)
+	}
+	return strings.Join(append(w.pieces, string(w.b)), "")
+}
+
+// jsonPieceBytes is the length at which a jsonWriter starts a new piece. Growing a single
+// buffer instead would leave garbage of several times the text's length.
+const jsonPieceBytes = 32 << 10
+
+// flush moves a full buffer to the pieces, and reserves the memory that was added.
+func (w *jsonWriter) flush() {
+	if len(w.b) >= jsonPieceBytes {
+		w.pieces, w.flushed, w.b = append(w.pieces, string(w.b)), w.flushed+len(w.b), w.b[:0]
+	}
+	if grown := w.flushed + cap(w.b) - w.reserved; grown > 0 {
+		w.context.reserve(grown)
+		w.reserved += grown
+	}
 }
 
 // json returns the text of t and charges its bytes.
@@ -111,7 +131,7 @@ func (w *jsonWriter) container(k kind, l *childList) {
 	w.b = append(w.b, brackets[0])
 	w.level++
 	for i, at := range l.slots {
-		if len(w.b) > w.limit {
+		if w.flushed+len(w.b) > w.limit {
 			break
 		}
 		if i > 0 {
@@ -119,10 +139,7 @@ func (w *jsonWriter) container(k kind, l *childList) {
 		}
 		w.line()
 		w.child(k, l, at)
-		if grown := cap(w.b) - w.reserved; grown > 0 {
-			w.context.reserve(grown)
-			w.reserved += grown
-		}
+		w.flush()
 	}
 	w.level--
 	if len(l.slots) > 0 {
