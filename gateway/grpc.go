@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	"golang.org/x/net/http/httpguts"
+
 	"meridian/gateway/grpcwire"
 )
 
@@ -104,9 +106,23 @@ func (x *exchange) respondGRPC(res *http.Response) {
 		trailer = x.interruptGRPC(err)
 	} else if _, ok := grpcwire.StatusOf(res.Trailer); ok {
 		trailer = res.Trailer
+		if x.outcome != OutcomeRelayed { // only gateways may set Meridian-Reason
+			stripInternal(trailer)
+		}
 	}
 	x.recordGRPCStatus(trailer, grpcwire.Internal, "The backend ended the call without a gRPC status")
-	copyTrailer(h, trailer, -1)
+	copyTrailingMetadata(h, trailer)
+}
+
+// copyTrailingMetadata adds the trailers of a gRPC response to h. It allows more names than
+// copyTrailer does, such as X-Request-Id, because gRPC clients never merge trailers into
+// the headers.
+func copyTrailingMetadata(h, trailer http.Header) {
+	for name, values := range trailer {
+		if !hopByHop(name) && httpguts.ValidTrailerHeader(name) { // net/http does not send the others
+			h[http.TrailerPrefix+name] = values
+		}
+	}
 }
 
 // interruptGRPC returns the trailers for a call whose response failed with err. If they

@@ -167,6 +167,21 @@ func TestGRPCServerEndsFirst(t *testing.T) {
 	}
 }
 
+func TestGRPCTrailingMetadata(t *testing.T) {
+	directAndRelayed(t, func(t *testing.T, connect func(http.RoundTripper, Limits) *grpcRoute) {
+		want := metadata.Pairs("x-request-id", "r-1", "traceparent", "t", "set-cookie", "a=1", "set-cookie", "b=2")
+		local, _ := grpcBackend(t, func(s grpc.ServerStream) error {
+			s.SetTrailer(metadata.Join(want, metadata.Pairs("meridian-reason", "from the backend")))
+			return sendEmpty(s)
+		})
+		var got metadata.MD
+		err := connect(local, Limits{}).client.Invoke(t.Context(), "/test.Service/Method", &grpc_testing.Empty{}, &grpc_testing.Empty{}, grpc.Trailer(&got))
+		if err != nil || fmt.Sprint(map[string][]string(got)) != fmt.Sprint(map[string][]string(want)) {
+			t.Errorf("got %v, %v, want %v", got, err, want)
+		}
+	})
+}
+
 func TestGRPCErrors(t *testing.T) {
 	respond := func(code int, body string, header ...string) roundTrip {
 		return func(*http.Request) (*http.Response, error) {
@@ -304,6 +319,9 @@ func TestGRPCBackendLost(t *testing.T) {
 				server.Stop()
 				if err := receiveEmpty(s); status.Code(err) != codes.Unavailable {
 					t.Errorf("got %v, want UNAVAILABLE", err)
+				}
+				if got := s.Trailer().Get(headerReason); len(got) != 1 || responded && got[0] != string(ReasonBackendBroken) {
+					t.Errorf("got the reason %q in the trailers", got)
 				}
 				if got := r.logLine(t, "outcome", "grpc_status", "reason", "aborted"); responded && got != "here 14 backend_broken true" && got != "relayed 14 <nil> <nil>" {
 					t.Errorf("got log fields %q", got)
