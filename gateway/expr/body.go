@@ -41,6 +41,7 @@ type message struct {
 type body struct {
 	kept   []byte
 	known  bool               // kept has the whole body
+	wanted bool               // a policy has tried to read the whole stream
 	memory *membudget.Account // in which kept is reserved; may be nil
 	waited time.Duration      // time of waiting for its sender
 }
@@ -54,6 +55,7 @@ func (b *body) load(m message, memory *membudget.Account, limit int) ([]byte, er
 	if stream == nil {
 		stream = http.NoBody
 	}
+	b.wanted = true
 	began := time.Now()
 	data, err := memory.ReadAll(stream, limit+1)
 	b.waited += time.Since(began)

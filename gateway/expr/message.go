@@ -59,6 +59,9 @@ func (r *Request) fields() http.Header {
 	return out
 }
 
+// PartlyRead reports whether Body began to read the stream but did not buffer all of it.
+func (r *Request) PartlyRead() bool { return r.content.wanted && !r.content.known }
+
 // Waited returns how long Body has waited for the client.
 func (r *Request) Waited() time.Duration { return r.content.waited }
 

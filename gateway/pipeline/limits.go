@@ -39,9 +39,13 @@ func (h *host) finish(y *policy.Exchange) {
 			"element", e.Element, "position", e.Position, "request_id", y.RequestID, "lines_skipped", skipped)
 	}
 	// Many clients send the whole body before they read the response. If the connection
-	// were closed first, they would see a reset instead of the status.
-	if n := x.in.ContentLength; n > 0 && n <= policy.MaxBuffered && x.rec.Attempts == 0 {
-		_, _ = io.CopyN(io.Discard, x.in.Body, n) // the response is the same if this fails
+	// were closed first, they would see a reset instead of the status. A body of unknown
+	// length may be an endless stream, unless a policy was already waiting for its end.
+	n := x.in.ContentLength
+	if x.rec.Attempts == 0 && (n > 0 && n <= policy.MaxBuffered || n < 0 && y.Request.PartlyRead()) {
+		// Free the part that was read, because it no longer counts towards the budget.
+		y.Request.HTTP.Body = http.NoBody
+		_, _ = io.CopyN(io.Discard, x.in.Body, policy.MaxBuffered) // the response is the same if this fails
 	}
 }
 

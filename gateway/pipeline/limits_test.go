@@ -106,6 +106,27 @@ func TestRefusedBodyIsDrained(t *testing.T) {
 	}
 }
 
+func TestRefusedChunkedBodyIsDrained(t *testing.T) {
+	const size = 1 << 20
+	for name, wantUnread := range map[string]int{"json": 0, "buffered": 0, "response": size} {
+		clocktest.Bubble(t, func(t *testing.T) {
+			budget := membudget.New(2 * size)
+			other := budget.Open(t.Context())
+			if err := other.Reserve(2 * size); err != nil {
+				t.Fatal(err)
+			}
+			s, _ := budgetStage(t, budget, API{Name: name, Program: program(t, "<policies>"+bodyPolicies()[name]+"</policies>")})
+			s.apply()
+			body := bytes.NewReader(make([]byte, size))
+			req := httptest.NewRequest("POST", "/", body)
+			req.ContentLength = -1
+			if resp, err := s.RoundTrip(req); err != nil || resp.StatusCode != http.StatusServiceUnavailable || body.Len() != wantUnread {
+				t.Errorf("%s: got %v, %v with %d bytes unread, want 503 with %d", name, resp, err, body.Len(), wantUnread)
+			}
+		})
+	}
+}
+
 func TestRetryBufferUsesTheBudget(t *testing.T) {
 	for limit, wantReserved := range map[int64]int64{1 << 20: 60_000, 200_000: 0} {
 		budget := membudget.New(limit)
