@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// fastPathWait is how long a read waits, give or take a factor of two, before the
-	// exchange leaves the fast path. It then starts watching the request's context, and
+	// fastPathWait is how long an exchange stays on the fast path, at least. Within four
+	// times as long, even if data keeps arriving, it starts watching the request's context, and
 	// sends a head that is still waiting for its body. Responses that arrive sooner need
 	// neither a goroutine nor a context registration.
 	fastPathWait = 10 * time.Millisecond
@@ -42,6 +42,7 @@ type exchange struct {
 	gotFirstByte bool
 	bufferedOnly bool        // reads may use only data that was already received
 	closeConn    bool        // the connection cannot be reused
+	startedAt    time.Time   // when the exchange got its connection
 	now          time.Time   // latest clock reading; kept current only on the fast path
 	nothingSent  bool        // no byte of the request was sent
 	watched      bool        // watchContext has been called; written under mu
@@ -113,8 +114,9 @@ func (x *exchange) receive(p []byte) (int, error) {
 	for {
 		if !x.watched {
 			x.now = time.Now()
-			if x.conn.setFastDeadline(x.now) != nil {
+			if x.now.Sub(x.startedAt) > 2*fastPathWait || x.conn.setFastDeadline(x.now) != nil {
 				x.watchContext()
+				x.sender.flush()
 			}
 		}
 		n, err := x.conn.nc.Read(p)

@@ -105,6 +105,7 @@ func (t *Transport) attempt(r *http.Request, m *message, c *conn, at time.Time, 
 		x = new(exchange)
 	}
 	x.req, x.transport, x.conn, x.msg, x.now, x.trace = r, t, c, m, at, trace
+	x.startedAt = at
 	if trace != nil && trace.GotConn != nil {
 		info := httptrace.GotConnInfo{Conn: c.nc, Reused: c.reused, WasIdle: c.reused}
 		if c.reused {

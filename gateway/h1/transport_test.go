@@ -277,3 +277,53 @@ func TestAllocations(t *testing.T) {
 		t.Errorf("got %v allocations for a round trip, want at most 15", got)
 	}
 }
+
+// TestSteadyResponseIsInterrupted checks that timeouts also apply to a backend whose
+// bytes follow each other too closely for any single read to time out.
+func TestSteadyResponseIsInterrupted(t *testing.T) {
+	for start, want := range map[string]time.Duration{
+		"HTTP/1.1 200 OK\r\nEndless: ": time.Second,     // the response header timeout
+		"HTTP/1.1 200 OK\r\n\r\n":      2 * time.Second, // the context's deadline
+	} {
+		clocktest.Bubble(t, func(t *testing.T) {
+			listener, err := net.Listen("tcp", "127.0.0.1:0")
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer listener.Close()
+			socket, err := net.Dial("tcp", listener.Addr().String())
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer socket.Close()
+			near, far := net.Pipe()
+			go func() {
+				defer far.Close()
+				_, _ = http.ReadRequest(bufio.NewReader(far))
+				_, err := io.WriteString(far, start)
+				for i := 0; i < 1000 && err == nil; i++ {
+					time.Sleep(3 * time.Millisecond)
+					_, err = io.WriteString(far, "a")
+				}
+			}()
+			dial := func(context.Context) (net.Conn, error) { return layeredPipe{near, socket}, nil }
+			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+			defer cancel()
+			begin := time.Now()
+			_, err = get(t, ctx, h1.New(h1.Options{Dial: dial, ResponseHeaderTimeout: time.Second}))
+			if took := time.Since(begin); err == nil || took != want {
+				t.Errorf("%q: got error %v after %v, want a timeout after %v", start, err, took, want)
+			}
+			time.Sleep(time.Second) // lets the backend notice
+		})
+	}
+}
+
+// layeredPipe is an in-memory connection that appears to run over a socket, because
+// only such connections use the fast path.
+type layeredPipe struct {
+	net.Conn
+	socket net.Conn
+}
+
+func (p layeredPipe) NetConn() net.Conn { return p.socket }
