@@ -203,7 +203,7 @@ func (c *conn) fillHead() error {
 	if err == nil {
 		err = c.fill()
 	}
-	if errors.Is(err, io.EOF) && (!c.used || len(c.in.unread()) >= minRequest) {
+	if errors.Is(err, io.EOF) {
 		return h1.ErrUnusual // net/http decides how to respond to a truncated request
 	}
 	return err

@@ -28,9 +28,16 @@ func isTimeout(err error) bool { return errors.Is(err, os.ErrDeadlineExceeded) }
 
 // awaitRequest waits until the buffer holds the start of a request.
 func (c *conn) awaitRequest() error {
-	if len(c.in.unread()) > 0 {
-		return nil
+	for len(c.in.unread()) == 0 || c.used && len(c.in.unread()) < minRequest {
+		if err := c.awaitData(); err != nil {
+			return err
+		}
 	}
+	return nil
+}
+
+// awaitData waits until more bytes have arrived on an idle connection.
+func (c *conn) awaitData() error {
 	now := time.Now()
 	if c.waitUntil.IsZero() {
 		c.waitUntil = now.Add(c.server.config.IdleTimeout)
@@ -81,7 +88,7 @@ func (c *conn) setApproximateDeadline(now time.Time, wait time.Duration) error {
 // waitUntil has passed. It returns false if that is not possible.
 func (c *conn) park() bool {
 	socket, ok := c.accepted.(syscall.Conn)
-	if !ok || c.server.poller == nil {
+	if !ok || c.server.poller == nil || len(c.in.unread()) > 0 {
 		return false
 	}
 	c.mu.Lock()

@@ -285,3 +285,24 @@ func TestShutdownWaitsForRequests(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// TestLineBreakAfterPostIsIdle checks that the line break that some clients send after
+// a POST does not count as the start of a request, which Shutdown would wait for.
+func TestLineBreakAfterPostIsIdle(t *testing.T) {
+	t.Parallel()
+	const post = "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n\r\na\r\n"
+	plainAndTLS(t, func() *http.Server { return configFor(echo) }, func(t *testing.T, s *Server, connect func() *client) {
+		s.warm.Store(maxWarm)
+		c := connect()
+		for range 2 {
+			c.send(post)
+			c.expect("a")
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		defer cancel()
+		if err := s.Shutdown(ctx); err != nil {
+			t.Fatal(err)
+		}
+		c.expectClosed()
+	})
+}
