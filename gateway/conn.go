@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -146,6 +147,7 @@ func (c *conn) forwardedElement(host, scheme string) string {
 	if last := c.forwarded.Load(); last != nil && last.host == host && last.scheme == scheme {
 		return last.text
 	}
+	host = strings.Clone(host) // otherwise an idle connection would keep the whole request head in memory
 	element := &cachedElement{host, scheme, forwardedElement(c.client.Addr(), host, scheme)}
 	c.forwarded.Store(element)
 	return element.text

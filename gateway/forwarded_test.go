@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"unsafe"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -244,5 +245,16 @@ func TestElementIsKept(t *testing.T) {
 		if got, want := c.forwardedElement(host, "http"), forwardedElement(c.client.Addr(), host, "http"); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
+	}
+}
+
+// TestIdleConnKeepsNoRequestHead checks that the cached host is a copy. The original is
+// part of a string with all the request's headers.
+func TestIdleConnKeepsNoRequestHead(t *testing.T) {
+	host := ("api.contoso.com\r\nCookie: " + strings.Repeat("a", 8<<10))[:15]
+	c := &conn{client: netip.MustParseAddrPort("192.0.2.1:1")}
+	c.forwardedElement(host, "http")
+	if got := c.forwarded.Load().host; got != host || unsafe.StringData(got) == unsafe.StringData(host) {
+		t.Errorf("got %q, want a separate copy of %q", got, host)
 	}
 }
