@@ -11,7 +11,7 @@ const Supported = true
 // the stream, n is 0 and done is true.
 func Read(fd uintptr, p []byte) (n int, done bool, err error) {
 	for {
-		switch n, err := read(fd, p); err { //nolint:errorlint // system calls return a bare Errno
+		switch n, err := read(fd, p); err {
 		case nil:
 			return n, true, nil
 		case syscall.EINTR:
@@ -26,7 +26,7 @@ func Read(fd uintptr, p []byte) (n int, done bool, err error) {
 // Write writes as much of p as the socket accepts, which may be nothing.
 func Write(fd uintptr, p []byte) (int, error) {
 	for {
-		switch n, err := write(fd, p); err { //nolint:errorlint // system calls return a bare Errno
+		switch n, err := write(fd, p); err {
 		case nil:
 			return n, nil
 		case syscall.EINTR:
