@@ -48,6 +48,7 @@ func (x *exchange) serve() bool {
 		x.ctx.stopWatching()
 		return false
 	}
+	c.server.batcher.BeforeWrite()
 	reusable := x.res.finish()
 	x.ctx.stopWatching()
 	reusable = x.body.discard() && reusable

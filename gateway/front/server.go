@@ -13,6 +13,7 @@ import (
 
 	"meridian/internal/bufpool"
 	"meridian/internal/network/epoll"
+	"meridian/internal/network/rawio"
 )
 
 // Server serves the connections of one listener.
@@ -26,6 +27,7 @@ type Server struct {
 	draining atomic.Bool
 	buffers  bufpool.Pool[readBuffer]
 	outputs  bufpool.Pool[output]
+	batcher  *rawio.Batcher
 
 	mu       sync.Mutex
 	conns    map[uint64]*conn // by ID; excludes those that were handed to net/http
@@ -48,7 +50,10 @@ func New(config *http.Server) *Server {
 		ErrorLog: config.ErrorLog, BaseContext: config.BaseContext, ConnContext: config.ConnContext,
 	}
 	http1.Protocols.SetHTTP1(true)
-	return &Server{config: config, fresh: newFallback(config), used: newFallback(http1), conns: map[uint64]*conn{}, emptied: make(chan struct{})}
+	return &Server{
+		config: config, fresh: newFallback(config), used: newFallback(http1),
+		batcher: rawio.NewBatcher(), conns: map[uint64]*conn{}, emptied: make(chan struct{}),
+	}
 }
 
 // Serve accepts connections until l is closed or fails, and passes the error to failed

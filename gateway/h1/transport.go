@@ -10,6 +10,8 @@ import (
 	"net/http/httptrace"
 	"net/url"
 	"time"
+
+	"meridian/internal/network/rawio"
 )
 
 // Transport sends HTTP/1.1 requests to one address. It is safe for concurrent
@@ -17,6 +19,7 @@ import (
 type Transport struct {
 	opts    Options
 	pool    idlePool
+	batcher *rawio.Batcher
 	buffers bufferPool // for request heads and for reading from connections
 	bodies  bufferPool // for copying request bodies
 }
@@ -27,6 +30,7 @@ func New(o Options) *Transport {
 	return &Transport{
 		opts:    o,
 		pool:    idlePool{maxIdle: o.MaxIdle},
+		batcher: rawio.NewBatcher(),
 		buffers: bufferPool{size: readBufferSize},
 		bodies:  bufferPool{size: bodyBufferSize},
 	}
@@ -60,6 +64,7 @@ func (t *Transport) Send(r *http.Request, maxResends int) (res *http.Response, r
 		return nil, 0, err
 	}
 	m.retryable = m.retryable && maxResends > 0
+	t.batcher.BeforeWrite()
 	res, err = t.send(r, m)
 	if m.resent {
 		resends = 1

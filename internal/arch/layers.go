@@ -51,7 +51,7 @@ func layers() []layer {
 		{path: "dnsserver", allow: []string{"routing", "internal/network/dnswire", "internal/network/udp", "internal/loglimit"}},
 		{path: "dnsserver/...", allow: []string{"routing", "internal/network/dnswire"}},
 		{path: "gateway", allow: []string{"internal/network/rawio", "routing", "internal/bufpool", "internal/certfile"}},
-		{path: "gateway/front", allow: []string{"internal/bufpool", "internal/network/epoll"}},
+		{path: "gateway/front", allow: []string{"internal/bufpool", "internal/network/epoll", "internal/network/rawio"}},
 		{path: "gateway/h1", allow: []string{"internal/network/rawio", "internal/bufpool"}},
 		{path: "gateway/...", allow: words},
 		{path: "gateway/membudget"},
