@@ -141,15 +141,15 @@ func (s Subject) addressSubjects() (out []Subject) {
 
 // UsableAddresses returns addrs without the addresses that are down. If all addresses of
 // one IP version are down, it keeps them, because failed probes never empty a DNS answer.
-func (d Decision) UsableAddresses(addrs []netip.Addr) []netip.Addr {
-	if len(d.DownAddresses) == 0 {
+func (r Decision) UsableAddresses(addrs []netip.Addr) []netip.Addr {
+	if len(r.DownAddresses) == 0 {
 		return addrs
 	}
 	hasUsable := map[bool]bool{} // by Is4
 	for _, a := range addrs {
-		hasUsable[a.Is4()] = hasUsable[a.Is4()] || !slices.Contains(d.DownAddresses, a)
+		hasUsable[a.Is4()] = hasUsable[a.Is4()] || !slices.Contains(r.DownAddresses, a)
 	}
 	return slices.DeleteFunc(slices.Clone(addrs), func(a netip.Addr) bool {
-		return hasUsable[a.Is4()] && slices.Contains(d.DownAddresses, a)
+		return hasUsable[a.Is4()] && slices.Contains(r.DownAddresses, a)
 	})
 }

@@ -67,7 +67,7 @@ func TestEachAddress(t *testing.T) {
 		for _, step := range []struct {
 			name           string
 			addrs, failing []netip.Addr
-			seconds        time.Duration
+			seconds        int
 			health         routing.Health
 			down           []netip.Addr
 		}{
@@ -81,7 +81,7 @@ func TestEachAddress(t *testing.T) {
 			name.mu.Lock()
 			name.addrs, name.failing = step.addrs, step.failing
 			name.mu.Unlock()
-			time.Sleep(step.seconds * time.Second)
+			time.Sleep(time.Duration(step.seconds) * time.Second)
 			var listed, failing []netip.Addr
 			for _, v := range m.Verdicts()[0].Addresses {
 				if listed = append(listed, v.Addr); v.Failing() {

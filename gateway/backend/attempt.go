@@ -47,7 +47,8 @@ func (x *callState) attempt(e *endpoint, p breaker.Permit, now time.Time) (*http
 	result := Attempt{Backend: e.name}
 	res, err := x.send(e, &result, now)
 	end := time.Now()
-	o, final := breaker.Outcome{}, true
+	var o breaker.Outcome
+	final := true
 	if err != nil {
 		o, err = x.classifyFailure(e, err)
 	} else {
