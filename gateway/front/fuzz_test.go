@@ -163,8 +163,16 @@ func randomResponse(w http.ResponseWriter, r *http.Request) {
 	h["Content-Type"] = nil
 	size := []int{0, 1, maxHeld, maxHeld + 1, maxBuffered + 1, 100 << 10}[random.IntN(6)]
 	for _, header := range [][2]string{
-		{"Content-Type", "a/b"}, {"Content-Length", strconv.Itoa(size)}, {"Connection", "close"}, {"Date", "today"}, {"Trailer", "Sum, host"},
-		{"Set-Cookie", "a"}, {"Set-Cookie", " b\r\nInjected: c"}, {"bad name", "a"}, {"odd-spelling", "a"}, {http.TrailerPrefix + "Early", "a"},
+		{"Content-Type", "a/b"},
+		{"Content-Length", strconv.Itoa(size)},
+		{"Connection", "close"},
+		{"Date", "today"},
+		{"Trailer", "Sum, host"},
+		{"Set-Cookie", "a"},
+		{"Set-Cookie", " b\r\nInjected: c"},
+		{"bad name", "a"},
+		{"odd-spelling", "a"},
+		{http.TrailerPrefix + "Early", "a"},
 	} {
 		if random.IntN(4) == 0 {
 			h[header[0]] = append(h[header[0]], header[1])

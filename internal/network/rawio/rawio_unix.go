@@ -14,7 +14,7 @@ func Read(fd uintptr, p []byte) (n int, done bool, err error) {
 		switch n, err := read(fd, p); err {
 		case nil:
 			return n, true, nil
-		case syscall.EINTR:
+		case syscall.EINTR: //nolint:errorlint // system calls return a bare Errno
 		case syscall.EAGAIN:
 			return 0, false, nil
 		default:
@@ -29,7 +29,7 @@ func Write(fd uintptr, p []byte) (int, error) {
 		switch n, err := write(fd, p); err {
 		case nil:
 			return n, nil
-		case syscall.EINTR:
+		case syscall.EINTR: //nolint:errorlint // system calls return a bare Errno
 		case syscall.EAGAIN:
 			return 0, nil
 		default:
