@@ -113,7 +113,9 @@ func (g *Gateway) newExchange(w http.ResponseWriter, r *http.Request, relayed bo
 	if relayed {
 		x.r.TLS = nil // the peer's certificate is not the client's
 	}
-	if r.Body != nil && r.Body != http.NoBody {
+	if r.ContentLength == 0 && len(r.Trailer) == 0 {
+		x.r.Body = http.NoBody // an HTTP/2 request always has a Body, which transports would send with chunked encoding
+	} else if r.Body != nil && r.Body != http.NoBody {
 		x.wrapBody()
 	}
 	if grpcwire.IsCall(r) {

@@ -435,3 +435,38 @@ func TestFrameBudget(t *testing.T) {
 		t.Error("a tunnel owes")
 	}
 }
+
+// bodyReporter responds with 204 to a request without a body, and with 200 otherwise.
+type bodyReporter struct{}
+
+func (bodyReporter) RoundTrip(r *http.Request) (*http.Response, error) {
+	res := &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}
+	if r.Body == http.NoBody {
+		res.StatusCode = http.StatusNoContent
+	}
+	return res, nil
+}
+
+// TestHTTP2RequestWithoutBody checks that such a request is not forwarded with an empty
+// body of unknown length, which some backends reject and which prevents retries.
+func TestHTTP2RequestWithoutBody(t *testing.T) {
+	g := start(t, Options{Local: bodyReporter{}, Router: routeFunc(here)})
+	for _, c := range []struct {
+		method string
+		body   io.Reader
+		want   int
+	}{
+		{http.MethodGet, nil, http.StatusNoContent},
+		{http.MethodPost, nil, http.StatusNoContent},
+		{http.MethodPost, strings.NewReader("a"), http.StatusOK},
+		{http.MethodPost, io.MultiReader(strings.NewReader("unknown length")), http.StatusOK},
+	} {
+		req, err := http.NewRequest(c.method, "http://"+g.Addrs()[0].String(), c.body)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if res, _ := do(t, h2c(t), req); res.StatusCode != c.want {
+			t.Errorf("%s with body %T: got status %d, want %d", c.method, c.body, res.StatusCode, c.want)
+		}
+	}
+}
