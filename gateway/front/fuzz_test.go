@@ -127,6 +127,8 @@ func FuzzServers(f *testing.F) {
 		post[:len(post)-1], strings.Replace(post, "/a", "/unread", 1) + get,
 		"GET /a%20b/%2F/é|?q=%zz&r HTTP/1.1\r\nhost: X:80\r\naccept:  a \r\nACCEPT:b\r\nPragma: no-cache\r\nEmpty:\r\n\r\n",
 		"GET //a/../b? HTTP/1.1\r\nHost: [::1]\r\nConnection: keep-alive, Close\r\n\r\n" + get,
+		"GET / HTTP/1.1\r\nHost: x\r\nConnection: a close\r\n\r\n" + get, "GET / HTTP/1.1\r\nHost: x\r\nConnection: clo\u017fe\r\n\r\n" + get,
+		"GET //a/../b? HTTP/1.1\r\nHost: [::1]\r\nConnection: Keep-Alive\r\nConnection: Close\r\n\r\n" + get,
 		"GET /%zz HTTP/1.1\r\nHost: x\r\n\r\n", "GET /#f HTTP/1.1\r\nHost: x\r\n\r\n", "GET http://y/ HTTP/1.1\r\nHost: x\r\n\r\n",
 		"OPTIONS * HTTP/1.1\r\nHost: x\r\n\r\n" + get, "GET / HTTP/1.0\r\n\r\n", "GET / HTTP/1.1\r\n\r\n", "GET / HTTP/1.1\nHost: x\n\n" + get,
 		"GET / HTTP/1.1\r\nHost: x\r\nHost: y\r\n\r\n", "GET / HTTP/1.1\r\nHost: x\r\nA: b\r\n c\r\n\r\n", "GET / HTTP/1.1\r\nHost: x\r\nA : b\r\n\r\n",

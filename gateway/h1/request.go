@@ -102,7 +102,11 @@ func parseRequestHeaders(s string, n int, r *http.Request) (hosts int, ok bool) 
 			}
 			r.ContentLength, hasLength = int64(length), true
 		case "Connection":
-			r.Close = r.Close || hasToken([]string{value}, "close")
+			if sameName(value, "close") {
+				r.Close = true
+			} else if !sameName(value, "keep-alive") {
+				return 0, false
+			}
 		case "Pragma":
 			hasPragma = true
 		}
