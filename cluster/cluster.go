@@ -69,7 +69,7 @@ func assemble(o Options, s *streams) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	t, err := bindTransport(o, &guard{label: o.Label, keys: keys})
+	t, err := bindTransport(o, &guard{label: o.Label, keys: keys, decoder: newDecoder()})
 	if err != nil {
 		return nil, err
 	}
@@ -215,6 +215,9 @@ func (c *Cluster) Reaches(id NodeID) bool {
 	_, live := c.gossip.members.node(id)
 	return live
 }
+
+// Revision returns a number that grows whenever a result of Reaches changes.
+func (c *Cluster) Revision() uint64 { return c.gossip.members.revision.Load() }
 
 // Alone reports whether this node has tried to join the others and has met none.
 func (c *Cluster) Alone() bool {

@@ -3,7 +3,8 @@
 // opaque value, signed by the node that wrote it.
 //
 //	Ledger.Write ─► record ─► broadcast ┐
-//	digests, every second ─► deltas ────┴─► Ledger.Merge ─► Options.Changed     on every node
+//	hellos ─► digests ─► deltas ────────┴─► Ledger.Merge ─► Options.Changed     on every node
+//	Ledger.Renew ─► hellos, every second ─► Record.Renewed                      on every node
 //	Cluster.Pull ─► one node's deltas ─► Ledger.Merge ─► Options.Changed        on the caller
 //	Cluster.Call ─► mutually authenticated TLS stream ─► Handler                from node to node
 //

@@ -13,7 +13,7 @@ import (
 // The first byte is the type; unknown types are ignored.
 const (
 	envelopeRecords = 1 // kind and message, repeated
-	envelopeHello   = 2 // sender, transport, age of the receiver's last packet; kind and sum, repeated
+	envelopeHello   = 2 // sender, transport, age of the receiver's last packet; checksums and renewals
 	envelopeDigests = 3 // sender, whether to answer; kind and digest, repeated
 	envelopeProved  = 4 // as envelopeRecords; never in gossip, where senders are not authenticated
 )
@@ -25,7 +25,7 @@ type hello struct {
 	from     NodeID
 	packet   bool          // it was sent as a packet
 	lastSeen time.Duration // since the sender last received a packet from the receiver; negative: never
-	sums     []item        // of digests
+	items    []item        // checksums of digests, and renewals
 }
 
 // digests are the digests of a node's records.
@@ -102,7 +102,7 @@ func (h hello) envelope() []byte {
 		seconds = uint16(min(h.lastSeen/time.Second, never-1))
 	}
 	b = binary.BigEndian.AppendUint16(append(b, how), seconds)
-	for _, s := range h.sums {
+	for _, s := range h.items {
 		b = appendItem(b, s)
 	}
 	return b
@@ -117,7 +117,7 @@ func parseHello(b []byte) (h hello, ok bool) {
 	if s := binary.BigEndian.Uint16(rest[1:]); s != never {
 		h.lastSeen = time.Duration(s) * time.Second
 	}
-	h.sums, ok = cutItems(rest[3:])
+	h.items, ok = cutItems(rest[3:])
 	return h, ok
 }
 

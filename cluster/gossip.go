@@ -19,13 +19,10 @@ import (
 
 // Pace of replication.
 const (
-	helloEvery  = time.Second // a fifth more or less
-	helloShare  = 4           // one in so many members gets each hello
-	helloLeast  = 2           // members, if there are as many
-	deltaBytes  = 256 << 10   // of records in one envelope
-	directPeers = 16          // members to which a new record is sent at once
-	maxDirect   = 64          // records; more wait for gossip
-	forwarded   = 2           // times that another node's record is forwarded
+	deltaBytes  = 256 << 10 // of records in one envelope
+	directPeers = 16        // members to which a new record is sent at once
+	maxDirect   = 64        // records; more wait for gossip
+	forwarded   = 2         // times that another node's record is forwarded
 )
 
 // gossip replicates the states of a cluster over memberlist.
@@ -40,8 +37,8 @@ type gossip struct {
 	streamQueues *sendQueues
 	metrics      *metrics
 
-	sums  atomic.Pointer[[]item] // of all digests, as of the last hello
-	state atomic.Pointer[[]byte] // the envelope for exchanges of states
+	heartbeat chan struct{}          // see Cluster.Heartbeat
+	state     atomic.Pointer[[]byte] // the envelope for exchanges of states
 
 	changedLock  sync.Mutex
 	changed      map[Kind]bool
@@ -49,7 +46,7 @@ type gossip struct {
 	changedFlush chan chan struct{} // each is closed when Changed has returned for all earlier changes
 
 	joinTried    atomic.Bool // the first round of joining is over
-	turn         []NodeID    // members to send a hello to, in a random order
+	turn         []NodeID    // the live members, in the order of their next hellos
 	refusals     loglimit.Limiter
 	joinFailures loglimit.Limiter
 	address      func() string
@@ -59,29 +56,33 @@ type gossip struct {
 func newGossip(o Options) *gossip {
 	g := &gossip{
 		o: o, self: o.Identity.ID(), kinds: slices.Sorted(maps.Keys(o.States)),
-		members: newMembers(o.Identity.ID()), in: newReceiveQueue(), out: newBroadcastQueue(),
+		members: newMembers(o.Identity.ID()), in: newReceiveQueue(), out: newBroadcastQueue(), heartbeat: make(chan struct{}, 1),
 		changed: map[Kind]bool{}, changedWake: make(chan struct{}, 1), changedFlush: make(chan chan struct{}),
 	}
 	g.streamQueues = newSendQueues(g.sendStream)
 	g.metrics = newMetrics(g)
-	g.sums.Store(&[]item{})
 	g.state.Store(&[]byte{})
 	return g
 }
 
 // broadcast queues a message for all members.
 func (g *gossip) broadcast(k Kind, message []byte) {
-	n := len(g.members.others()) + 1
-	p := newBroadcast(k, message, max(times(n), 1))
+	others := g.members.others()
+	p := newBroadcast(k, message, max(times(len(others)+1), 1))
 	envelope := recordsEnvelope(p.item())
 	switch {
 	case slices.Contains(g.o.Proved, k):
 		envelope = provedEnvelope(p.item())
+	case len(envelope) <= maxPacketed && slices.Contains(g.o.Renewable, k):
+		for _, to := range others {
+			g.sendPacket(to, envelope)
+		}
+		return
 	case p.size() <= maxPacketed:
 		g.out.put(p, true)
 		return
 	}
-	for _, to := range g.members.others() {
+	for _, to := range others {
 		g.streamQueues.put(to, p.name, envelope)
 	}
 }
@@ -117,7 +118,7 @@ func (g *gossip) sendPacket(to NodeID, envelope []byte) {
 // send sends an envelope as a packet if it fits and packets arrive, else by a
 // stream.
 func (g *gossip) send(to NodeID, name string, envelope []byte) {
-	if len(envelope) <= maxPacketed && g.members.udp(to) == udpOK {
+	if len(envelope) <= maxPacketed && !g.members.needsStream(to) {
 		g.sendPacket(to, envelope)
 		return
 	}
@@ -175,7 +176,7 @@ func (g *gossip) read(envelope []byte) {
 	body, ok := envelope[1:], true
 	switch envelope[0] {
 	case envelopeRecords:
-		ok = g.readRecords(body, g.o.Proved)
+		ok = g.readRecords("", body, g.o.Proved)
 	case envelopeHello:
 		var h hello
 		if h, ok = parseHello(body); ok {
@@ -192,9 +193,11 @@ func (g *gossip) read(envelope []byte) {
 	}
 }
 
-// readRecords merges received records, except those of some kinds.
-func (g *gossip) readRecords(b []byte, but []Kind) bool {
+// readRecords merges received records, except those of some kinds. from is the sender, or
+// empty if it is unknown.
+func (g *gossip) readRecords(from NodeID, b []byte, but []Kind) bool {
 	items, ok := cutItems(b)
+	var merged []item
 	for _, i := range items {
 		state := g.o.States[i.kind]
 		if state == nil {
@@ -209,10 +212,14 @@ func (g *gossip) readRecords(b []byte, but []Kind) bool {
 		case err != nil:
 			g.refuse(reasonOf(err), err)
 		case changed:
-			g.metrics.merged.WithLabelValues(string(i.kind)).Inc()
-			g.notify(i.kind)
-			g.forward(i)
+			merged = append(merged, i)
 		}
+	}
+	g.readRenewals(from, items, but)
+	for _, i := range merged {
+		g.metrics.merged.WithLabelValues(string(i.kind)).Inc()
+		g.notify(i.kind)
+		g.forward(i)
 	}
 	return ok
 }
@@ -237,10 +244,10 @@ func (g *gossip) refuse(reason string, err error) {
 	}
 }
 
-// forward sends new records of other nodes on. Records of proved kinds are not
-// forwarded: their author sends them to all members by streams.
+// forward sends new records of other nodes on. Records of proved and renewable kinds are
+// not forwarded, because their author sends them to every member.
 func (g *gossip) forward(i item) {
-	if slices.Contains(g.o.Proved, i.kind) {
+	if slices.Contains(g.o.Proved, i.kind) || slices.Contains(g.o.Renewable, i.kind) {
 		return
 	}
 	if p := newBroadcast(i.kind, i.body, forwarded); p.size() <= maxPacketed {
@@ -279,20 +286,6 @@ func (g *gossip) runChanged(stop <-chan struct{}) {
 	}
 }
 
-// readHello compares checksums, and sends this node's digests if they differ.
-func (g *gossip) readHello(h hello) {
-	g.members.helloFrom(h.from, h.packet, h.lastSeen)
-	var differ []Kind
-	for _, s := range h.sums {
-		if state := g.o.States[s.kind]; state != nil && !bytes.Equal(sumUp(state.Digest()), s.body) {
-			differ = append(differ, s.kind)
-		}
-	}
-	if len(differ) > 0 {
-		g.send(h.from, "digests", g.digests(differ, true))
-	}
-}
-
 func (g *gossip) digests(kinds []Kind, answer bool) []byte {
 	d := digests{from: g.self, answer: answer}
 	for _, k := range kinds {
@@ -324,82 +317,29 @@ func (g *gossip) readDigests(d digests) {
 }
 
 // missing returns records that a node with other digests may lack, about limit
-// bytes at most: those that any node may send, and those of proved kinds.
+// bytes at most, with their renewals: those that any node may send, and those of proved
+// kinds.
 func (g *gossip) missing(theirs []item, limit int) (send, proved []item) {
 	left := limit
 	for _, i := range theirs {
 		if left <= 0 {
 			break
 		}
+		var items []item
 		for _, m := range g.o.States[i.kind].Delta(i.body, left) {
 			left -= len(m)
-			if slices.Contains(g.o.Proved, i.kind) {
-				proved = append(proved, item{i.kind, m})
-			} else {
-				send = append(send, item{i.kind, m})
-			}
+			items = append(items, item{i.kind, m})
+		}
+		if len(items) > 0 {
+			items = append(items, g.renewals(i.kind, maxAge)...)
+		}
+		if slices.Contains(g.o.Proved, i.kind) {
+			proved = append(proved, items...)
+		} else {
+			send = append(send, items...)
 		}
 	}
 	return send, proved
-}
-
-// runHello sends hellos to some members each second, and makes the envelope for
-// exchanges.
-func (g *gossip) runHello(stop <-chan struct{}) {
-	for {
-		g.refresh()
-		for _, to := range g.nextPeers() {
-			g.sendHello(to)
-		}
-		g.members.sweep()
-		if !rest(stop, helloEvery*4/5+rand.N(helloEvery*2/5)) {
-			return
-		}
-	}
-}
-
-// refresh drops expired records and updates the digests of the others.
-func (g *gossip) refresh() {
-	var sums []item
-	d := digests{from: g.self, answer: true}
-	for _, k := range g.kinds {
-		if g.o.States[k].Expire() {
-			g.notify(k)
-		}
-		digest := g.o.States[k].Digest()
-		sums = append(sums, item{k, sumUp(digest)})
-		d.all = append(d.all, item{k, digest})
-	}
-	envelope := d.envelope()
-	g.sums.Store(&sums)
-	g.state.Store(&envelope)
-}
-
-// nextPeers returns the members whose turn it is: all members within four rounds.
-func (g *gossip) nextPeers() (out []NodeID) {
-	others := g.members.others()
-	want := min(len(others), max(helloLeast, (len(others)+helloShare-1)/helloShare))
-	for len(out) < want {
-		if len(g.turn) == 0 {
-			g.turn = slices.DeleteFunc(others, func(id NodeID) bool { return slices.Contains(out, id) })
-			rand.Shuffle(len(g.turn), func(i, j int) { g.turn[i], g.turn[j] = g.turn[j], g.turn[i] })
-			others = slices.Clone(g.turn)
-		}
-		out = append(out, g.turn[0])
-		g.turn = g.turn[1:]
-	}
-	return out
-}
-
-// sendHello sends a packet, and also a stream if packets are not known to
-// arrive.
-func (g *gossip) sendHello(to NodeID) {
-	h := hello{from: g.self, packet: true, lastSeen: g.members.lastPacket(to), sums: *g.sums.Load()}
-	g.sendPacket(to, h.envelope())
-	if g.members.udp(to) != udpOK {
-		h.packet = false
-		g.streamQueues.put(to, "hello", h.envelope())
-	}
 }
 
 // rest waits and reports whether to go on.

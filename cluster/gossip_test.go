@@ -29,7 +29,7 @@ func TestEnvelopesRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		id := IDOf(ed25519.PublicKey(rapid.SliceOfN(rapid.Byte(), 32, 32).Draw(t, "key")))
 		h := hello{
-			from: id, packet: rapid.Bool().Draw(t, "packet"), sums: items.Draw(t, "sums"),
+			from: id, packet: rapid.Bool().Draw(t, "packet"), items: items.Draw(t, "sums"),
 			lastSeen: time.Duration(rapid.IntRange(-1, never-1).Draw(t, "lastSeen")) * time.Second,
 		}
 		if h.lastSeen < 0 {
@@ -66,7 +66,9 @@ func (q *quiet) Delta([]byte, int) (out [][]byte) {
 	return out
 }
 
-func (q *quiet) Expire() bool { return false }
+func (q *quiet) Expire() bool                { return false }
+func (*quiet) Renewals(time.Duration) []byte { return nil }
+func (*quiet) MergeRenewals(NodeID, []byte)  {}
 
 func (q *quiet) Merge(m []byte) (bool, error) {
 	q.mu.Lock()
@@ -100,7 +102,7 @@ func testGossip(t testing.TB) (*gossip, *quiet) {
 func FuzzEnvelope(f *testing.F) {
 	id := IDOf(make(ed25519.PublicKey, 32))
 	f.Add(recordsEnvelope(item{"q", []byte("a")}, item{"other", []byte("b")}))
-	f.Add(hello{from: id, sums: []item{{"q", []byte("12345678")}}}.envelope())
+	f.Add(hello{from: id, items: []item{{"q", []byte("12345678")}}}.envelope())
 	f.Add(digests{from: id, answer: true, all: []item{{"q", nil}}}.envelope())
 	f.Add([]byte{envelopeRecords, 1, 'q', 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1})
 	f.Fuzz(func(t *testing.T, envelope []byte) {

@@ -28,16 +28,24 @@ const (
 	wireLabel        = 244
 )
 
+// decoder reads memberlist's messages. It caches what it learns about their types, and is
+// safe for concurrent use.
+type decoder struct{ format *codec.MsgpackHandle }
+
+func newDecoder() decoder {
+	format := &codec.MsgpackHandle{}
+	format.MaxDepth = maxNesting
+	return decoder{format}
+}
+
 // decode reads a MessagePack value as memberlist will, and returns what follows
 // it. Lengths that go beyond b are an error.
-func decode(b []byte, v any) (rest []byte, ok bool) {
-	form := &codec.MsgpackHandle{}
-	form.MaxDepth = maxNesting
-	d := codec.NewDecoderBytes(b, form)
-	if err := d.Decode(v); err != nil {
+func (d decoder) decode(b []byte, v any) (rest []byte, ok bool) {
+	reader := codec.NewDecoderBytes(b, d.format)
+	if err := reader.Decode(v); err != nil {
 		return nil, false
 	}
-	return b[d.NumBytesRead():], true
+	return b[reader.NumBytesRead():], true
 }
 
 // maxNesting is the greatest nesting of values in memberlist's messages.
@@ -89,8 +97,9 @@ const (
 // would decompress data that expands a thousandfold, allocate as much memory as a
 // header declares, and crash on an empty ciphertext.
 type guard struct {
-	label string
-	keys  *KeyRing
+	label   string
+	keys    *KeyRing
+	decoder decoder
 }
 
 // packet checks a packet. It passes every message in it to seen, which may be
@@ -110,7 +119,7 @@ func (g *guard) packet(b []byte, seen func(kind byte, body []byte)) error {
 	if len(plain) >= 5 && plain[0] == wireChecksum {
 		plain = plain[5:]
 	}
-	return walkMessages(plain, true, seen)
+	return g.decoder.walkMessages(plain, true, seen)
 }
 
 func (g *guard) cutLabel(b []byte) (rest []byte, ok bool) {
@@ -139,7 +148,7 @@ func (g *guard) open(b, bound []byte) ([]byte, error) {
 
 // walkMessages checks the messages of a packet; a compound must not contain
 // another one.
-func walkMessages(b []byte, compound bool, seen func(byte, []byte)) error {
+func (d decoder) walkMessages(b []byte, compound bool, seen func(byte, []byte)) error {
 	if len(b) == 0 {
 		return refusedMalformed
 	}
@@ -151,9 +160,9 @@ func walkMessages(b []byte, compound bool, seen func(byte, []byte)) error {
 		if !compound {
 			return refusedMalformed
 		}
-		return walkCompound(body, seen)
+		return d.walkCompound(body, seen)
 	case wirePing, wireIndirectPing, wireAck, wireNack, wireSuspect, wireAlive, wireDead:
-		if rest, ok := decode(body, &anything{}); !ok || len(rest) > 0 {
+		if rest, ok := d.decode(body, &anything{}); !ok || len(rest) > 0 {
 			return refusedMalformed
 		}
 	case wireUser:
@@ -168,7 +177,7 @@ func walkMessages(b []byte, compound bool, seen func(byte, []byte)) error {
 
 // walkCompound checks the parts of a compound: their number, their lengths,
 // then themselves.
-func walkCompound(b []byte, seen func(byte, []byte)) error {
+func (d decoder) walkCompound(b []byte, seen func(byte, []byte)) error {
 	if len(b) == 0 || len(b) < 1+2*int(b[0]) {
 		return refusedMalformed
 	}
@@ -178,7 +187,7 @@ func walkCompound(b []byte, seen func(byte, []byte)) error {
 		if n > len(parts) {
 			return refusedMalformed
 		}
-		if err := walkMessages(parts[:n], false, seen); err != nil {
+		if err := d.walkMessages(parts[:n], false, seen); err != nil {
 			return err
 		}
 		parts = parts[n:]
@@ -197,12 +206,12 @@ func (g *guard) stream(plain []byte) error {
 		return refusedCompressed
 	case wireUser:
 		var h messageHeader
-		rest, ok := decode(body, &h)
+		rest, ok := g.decoder.decode(body, &h)
 		return malformedUnless(ok && h.UserMsgLen == uint(len(rest)))
 	case wirePushPull:
-		return malformedUnless(pushPull(body))
+		return malformedUnless(g.pushPull(body))
 	case wirePing, wireAck, wireError:
-		rest, ok := decode(body, &anything{})
+		rest, ok := g.decoder.decode(body, &anything{})
 		return malformedUnless(ok && len(rest) == 0)
 	}
 	return refusedMalformed
@@ -217,14 +226,14 @@ func malformedUnless(ok bool) error {
 
 // pushPull reports whether an exchange of states has the lengths that it
 // declares.
-func pushPull(b []byte) bool {
+func (g *guard) pushPull(b []byte) bool {
 	var h exchangeHeader
-	rest, ok := decode(b, &h)
+	rest, ok := g.decoder.decode(b, &h)
 	if !ok || h.Nodes > maxNodes {
 		return false
 	}
 	for range h.Nodes {
-		if rest, ok = decode(rest, &anything{}); !ok {
+		if rest, ok = g.decoder.decode(rest, &anything{}); !ok {
 			return false
 		}
 	}

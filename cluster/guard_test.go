@@ -27,7 +27,7 @@ func testGuard(t testing.TB) *guard {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &guard{label: "contoso", keys: keys}
+	return &guard{label: "contoso", keys: keys, decoder: newDecoder()}
 }
 
 // sealed makes a packet as a node with the key of a guard would.
@@ -88,7 +88,7 @@ func packetCases(t testing.TB, g *guard) map[string]struct {
 } {
 	t.Helper()
 	ack := slices.Concat([]byte{wireAck}, mpMap(2), mpText("SeqNo"), mpInt(1), mpText("Payload"), []byte{0xc0})
-	other := &guard{label: "contosO", keys: g.keys}
+	other := &guard{label: "contosO", keys: g.keys, decoder: g.decoder}
 	flipped := g.sealed(ack)
 	flipped[len(flipped)-1] ^= 1
 	type c = struct {
@@ -210,7 +210,7 @@ func FuzzGuardPacket(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, plain []byte) {
 		parts := 0
-		err := walkMessages(plain, true, func(kind byte, _ []byte) {
+		err := newDecoder().walkMessages(plain, true, func(kind byte, _ []byte) {
 			if parts++; kind == wireCompressed || kind == wireCompound || kind == wirePushPull {
 				t.Errorf("type %d was let in", kind)
 			}

@@ -34,7 +34,10 @@ func ParseNodeID(s string) (NodeID, error) {
 var ErrBadSeed = errors.New("the identity seed must be 32 bytes long")
 
 // Identity is the key with which a node authenticates itself.
-type Identity struct{ key ed25519.PrivateKey }
+type Identity struct {
+	key ed25519.PrivateKey
+	id  NodeID
+}
 
 // NewIdentity makes the identity of a seed of 32 random bytes, which has to be
 // stored and kept secret.
@@ -42,11 +45,13 @@ func NewIdentity(seed []byte) (*Identity, error) {
 	if len(seed) != ed25519.SeedSize {
 		return nil, fmt.Errorf("creating identity: %w, got %d", ErrBadSeed, len(seed))
 	}
-	return &Identity{key: ed25519.NewKeyFromSeed(seed)}, nil
+	i := &Identity{key: ed25519.NewKeyFromSeed(seed)}
+	i.id = IDOf(i.Public())
+	return i, nil
 }
 
 // ID returns the node's id.
-func (i *Identity) ID() NodeID { return IDOf(i.Public()) }
+func (i *Identity) ID() NodeID { return i.id }
 
 // Public returns the public key.
 func (i *Identity) Public() ed25519.PublicKey {

@@ -7,9 +7,11 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -40,21 +42,26 @@ type Ledger[V any] struct {
 	epoch      time.Time // origin for born; only its monotonic reading matters
 	most       int       // limit on the total size of all records, in bytes
 
-	mu      sync.RWMutex
-	keys    map[string][]*held[V]
-	expired map[uint64]time.Duration // checksums of records that Expire has dropped, and when, since epoch
-	digest  digest
-	bytes   int
-	turn    uint64 // counts Delta calls, so that each starts at a different record
+	mu         sync.RWMutex
+	keys       map[string][]*held[V]
+	byChecksum map[uint64]*held[V]      // by the part of the checksum that a renewal contains
+	expired    map[uint64]time.Duration // checksums of records that Expire has dropped, and when, since epoch
+	digest     digest
+	revision   atomic.Uint64
+	bytes      int
+	turn       uint64 // counts Delta calls, so that each starts at a different record
 }
 
-// held is a record in the ledger. Of its fields only born changes.
+// held is a record in the ledger. Only its times change.
 type held[V any] struct {
 	record Record // Age is unset; shares raw's memory
 	value  V
 	raw    []byte
 	sum    uint64
 	born   time.Duration // since epoch
+
+	renewed time.Duration // see Record.Renewed
+	own     bool          // Write has added it
 }
 
 // NewLedger makes an empty ledger of one type of records in a cluster.
@@ -63,7 +70,7 @@ func NewLedger[V any](label string, recordType RecordType[V]) *Ledger[V] {
 	recordType.MaxPerKey = cmp.Or(recordType.MaxPerKey, defaultMaxPerKey)
 	return &Ledger[V]{
 		label: label, recordType: recordType, epoch: time.Now(), most: cmp.Or(recordType.MaxBytes, defaultMaxBytes),
-		keys: map[string][]*held[V]{}, expired: map[uint64]time.Duration{},
+		keys: map[string][]*held[V]{}, byChecksum: map[uint64]*held[V]{}, expired: map[uint64]time.Duration{},
 	}
 }
 
@@ -89,6 +96,7 @@ func (l *Ledger[V]) Write(id *Identity, key string, v Version, body []byte) (mes
 	if err != nil {
 		return nil, e, err
 	}
+	h.own = true
 	changed, err := l.take(h)
 	if err == nil && !changed && !l.holds(raw) {
 		err = fmt.Errorf("writing %s/%.60q, version %d.%d: %w", l.recordType.Kind, key, v.Major, v.Minor, ErrSuperseded)
@@ -114,14 +122,26 @@ func (l *Ledger[V]) Merge(message []byte) (changed bool, err error) {
 }
 
 func (l *Ledger[V]) merge(raw []byte, age time.Duration) (changed bool, err error) {
-	if known, older := l.renew(raw, age); known {
+	if known, older := l.raiseAge(raw, age); known {
 		return older, nil
+	}
+	if l.recordType.ByVersion && l.hasLaterVersion(raw) {
+		return false, nil
 	}
 	h, err := l.read(bytes.Clone(raw), age)
 	if err != nil {
 		return false, err
 	}
 	return l.take(h)
+}
+
+func (l *Ledger[V]) hasLaterVersion(raw []byte) bool {
+	r, err := parseRecord(raw)
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return err == nil && slices.ContainsFunc(l.keys[r.Key], func(h *held[V]) bool {
+		return r.Version.Less(h.record.Version) && bytes.Equal(r.Author, h.record.Author)
+	})
 }
 
 // read checks everything about a record that does not depend on the others.
@@ -162,7 +182,7 @@ func (l *Ledger[V]) take(h *held[V]) (changed bool, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if known := l.find(h.record.Key, h.raw); known != nil {
-		return known.renew(h.born), nil
+		return known.raiseAge(h.born), nil
 	}
 	if _, dropped := l.expired[h.sum]; dropped || l.over(h) {
 		return false, nil
@@ -209,11 +229,21 @@ func size[V any](hs []*held[V]) (n int) {
 	return n
 }
 
+// Revision returns a number that grows whenever a record is added or dropped.
+func (l *Ledger[V]) Revision() uint64 { return l.revision.Load() }
+
 // set replaces the records of a key; none removes the key.
 func (l *Ledger[V]) set(key string, now []*held[V]) {
 	old := l.keys[key]
 	toggle(&l.digest, key, old)
 	toggle(&l.digest, key, now)
+	for _, h := range old {
+		delete(l.byChecksum, h.sum&^renewalMask)
+	}
+	for _, h := range now {
+		l.byChecksum[h.sum&^renewalMask] = h
+	}
+	l.revision.Add(1)
 	l.bytes += size(now) - size(old)
 	l.keys[key] = now
 	if len(now) == 0 {
@@ -221,8 +251,8 @@ func (l *Ledger[V]) set(key string, now []*held[V]) {
 	}
 }
 
-// renew raises the age of a known record to that of a duplicate.
-func (l *Ledger[V]) renew(raw []byte, age time.Duration) (known, older bool) {
+// raiseAge raises the age of a known record to that of a duplicate.
+func (l *Ledger[V]) raiseAge(raw []byte, age time.Duration) (known, older bool) {
 	r, err := parseRecord(raw)
 	if err != nil {
 		return false, false
@@ -233,17 +263,17 @@ func (l *Ledger[V]) renew(raw []byte, age time.Duration) (known, older bool) {
 	if h == nil {
 		return false, false
 	}
-	return true, h.renew(time.Since(l.epoch) - age)
+	return true, h.raiseAge(time.Since(l.epoch) - age)
 }
 
-func (h *held[V]) renew(born time.Duration) (news bool) {
+func (h *held[V]) raiseAge(born time.Duration) (news bool) {
 	news = h.born-born >= minAgeChange
 	h.born = min(h.born, born)
 	return news
 }
 
 func (l *Ledger[V]) holds(raw []byte) bool {
-	known, _ := l.renew(raw, 0)
+	known, _ := l.raiseAge(raw, 0)
 	return known
 }
 
@@ -306,8 +336,8 @@ func (l *Ledger[V]) over(h *held[V]) bool {
 // drop removes records and returns how many.
 func (l *Ledger[V]) drop(bad func(*held[V]) bool) (dropped int) {
 	for key, hs := range l.keys {
-		kept := slices.DeleteFunc(slices.Clone(hs), bad)
-		if len(kept) < len(hs) {
+		if slices.ContainsFunc(hs, bad) {
+			kept := slices.DeleteFunc(slices.Clone(hs), bad)
 			dropped += len(hs) - len(kept)
 			l.set(key, kept)
 		}
@@ -339,25 +369,42 @@ func (l *Ledger[V]) Entries() []Entry[V] {
 	defer l.mu.RUnlock()
 	now := time.Since(l.epoch)
 	out := make([]Entry[V], 0, len(l.keys))
-	for _, hs := range l.keys {
-		for _, h := range hs {
-			out = append(out, h.entry(now))
+	for _, key := range slices.Sorted(maps.Keys(l.keys)) {
+		out = l.appendEntries(out, key, now)
+	}
+	return out
+}
+
+// All is like Entries, but yields the records in no particular order and allocates
+// nothing. The ledger is locked during the loop, whose body must not call other code.
+func (l *Ledger[V]) All() iter.Seq[Entry[V]] {
+	return func(yield func(Entry[V]) bool) {
+		l.mu.RLock()
+		defer l.mu.RUnlock()
+		now := time.Since(l.epoch)
+		for _, hs := range l.keys {
+			for _, h := range hs {
+				if !yield(h.entry(now)) {
+					return
+				}
+			}
 		}
 	}
-	slices.SortFunc(out, compareEntries)
-	return out
 }
 
 // Of returns the records of one key, sorted by author and version.
 func (l *Ledger[V]) Of(key string) []Entry[V] {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	now := time.Since(l.epoch)
-	var out []Entry[V]
+	return l.appendEntries(nil, key, time.Since(l.epoch))
+}
+
+func (l *Ledger[V]) appendEntries(out []Entry[V], key string, now time.Duration) []Entry[V] {
+	start := len(out)
 	for _, h := range l.keys[key] {
 		out = append(out, h.entry(now))
 	}
-	slices.SortFunc(out, compareEntries)
+	slices.SortFunc(out[start:], compareEntries)
 	return out
 }
 
@@ -365,13 +412,12 @@ func (l *Ledger[V]) Of(key string) []Entry[V] {
 // epoch.
 func (h *held[V]) entry(now time.Duration) Entry[V] {
 	e := Entry[V]{Record: h.record, Value: h.value, raw: h.raw}
-	e.Record.Age = clampAge(now - h.born)
+	e.Record.Age, e.Record.Renewed = clampAge(now-h.born), h.renewed
 	return e
 }
 
 func compareEntries[V any](a, b Entry[V]) int {
 	return cmp.Or(
-		cmp.Compare(a.Record.Key, b.Record.Key),
 		bytes.Compare(a.Record.Author, b.Record.Author),
 		cmp.Compare(a.Record.Version.Major, b.Record.Version.Major),
 		cmp.Compare(a.Record.Version.Minor, b.Record.Version.Minor),
@@ -457,10 +503,13 @@ func (l *Ledger[V]) importOne(message []byte, since time.Duration) error {
 // digest may be missing: at most limit bytes in total, but at least one message unless
 // the digests are equal. Merge adds one message and reports whether anything changed;
 // on error, nothing has. Expire is called every second. It drops expired records and
-// reports whether there were any.
+// reports whether there were any. Renewals and MergeRenewals are used only for the kinds
+// in Options.Renewable.
 type State interface {
 	Digest() []byte
 	Delta(digest []byte, limit int) [][]byte
 	Merge(message []byte) (changed bool, err error)
 	Expire() (changed bool)
+	Renewals(limit time.Duration) []byte
+	MergeRenewals(from NodeID, renewals []byte)
 }

@@ -12,6 +12,7 @@ func (l *Ledger[V]) Check(messages ...[]byte) error {
 	l.mu.RLock()
 	trial := &Ledger[V]{
 		label: l.label, recordType: l.recordType, epoch: l.epoch, most: l.most, bytes: l.bytes, keys: maps.Clone(l.keys),
+		byChecksum: map[uint64]*held[V]{},
 	}
 	l.mu.RUnlock()
 	for _, message := range messages {

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -47,26 +48,30 @@ const (
 )
 
 const (
-	udpFresh   = 15 * time.Second // how long a received packet proves that packets arrive
+	udpFresh   = 15 * time.Second // the least time for which a received packet proves that packets arrive
 	keepMember = 24 * time.Hour   // how long dead members are kept
 )
 
 // members is this node's list of members. memberlist's callbacks write it, and
 // never block.
 type members struct {
-	self NodeID
+	self     NodeID
+	revision atomic.Uint64 // see Cluster.Revision
+	decoder  decoder
 
 	mu         sync.Mutex
 	all        map[NodeID]*member
+	live       int // members that are alive or suspected
 	suspicions int // members that became suspect, so far
 	failures   int // members that failed, so far
 }
 
 type member struct {
-	node  memberlist.Node // a copy: memberlist changes its own
-	state MemberState
-	since time.Time
-	rtt   time.Duration
+	node    memberlist.Node // a copy: memberlist changes its own
+	address string          // node.Address()
+	state   MemberState
+	since   time.Time
+	rtt     time.Duration
 
 	suspected, proved uint32 // highest incarnation numbers in the suspect and alive messages that this node forwarded
 
@@ -74,7 +79,7 @@ type member struct {
 }
 
 func newMembers(self NodeID) *members {
-	return &members{self: self, all: map[NodeID]*member{}}
+	return &members{self: self, decoder: newDecoder(), all: map[NodeID]*member{}}
 }
 
 // NotifyAlive implements memberlist.AliveDelegate. It decides which nodes may be
@@ -127,11 +132,16 @@ func (m *members) set(n *memberlist.Node, state MemberState) {
 	}
 	if state == Dead && e.state.Live() {
 		m.failures++
+		m.live--
+	}
+	if state == Alive && !e.state.Live() {
+		m.live++
 	}
 	if state == Alive {
 		*e = member{} // after a restart incarnations start again
 	}
-	e.node, e.state, e.since = *n, state, time.Now()
+	m.revision.Add(1)
+	e.node, e.address, e.state, e.since = *n, n.Address(), state, time.Now()
 }
 
 // AckPayload implements memberlist.PingDelegate.
@@ -187,7 +197,7 @@ func (m *members) received(kind byte, body []byte) {
 // update reads a message about a known member.
 func (m *members) update(body []byte, act func(*member, update)) {
 	var u update
-	if _, ok := decode(body, &u); ok {
+	if _, ok := m.decoder.decode(body, &u); ok {
 		m.with(NodeID(u.Node), func(e *member) { act(e, u) })
 	}
 }
@@ -227,15 +237,17 @@ func (m *members) lastPacket(id NodeID) (ago time.Duration) {
 	return ago
 }
 
-// udp reports whether packets pass between a member and us.
-func (e *member) udp(now time.Time) string {
-	here, there := now.Sub(e.packetFrom) <= udpFresh, now.Sub(e.packetTo) <= udpFresh
+// udp reports whether packets pass between a member and this node. The more members
+// there are, the longer it takes to find out.
+func (e *member) udp(now time.Time, members int) string {
+	fresh := max(udpFresh, 5*helloCycle(members))
+	here, there := now.Sub(e.packetFrom) <= fresh, now.Sub(e.packetTo) <= fresh
 	switch {
 	case !e.state.Live():
 		return udpUnknown
 	case here && there:
 		return udpOK
-	case now.Sub(e.since) <= udpFresh:
+	case now.Sub(e.since) <= fresh:
 		return udpUnknown
 	case here || there:
 		return udpOneWay
@@ -248,9 +260,9 @@ func (m *members) list() []Member {
 	now := time.Now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	var out []Member
+	out := make([]Member, 0, len(m.all))
 	for id, e := range m.all {
-		x := Member{ID: id, Address: e.node.Address(), State: e.state, Since: e.since, UDP: e.udp(now), RTT: e.rtt}
+		x := Member{ID: id, Address: e.address, State: e.state, Since: e.since, UDP: e.udp(now, m.live), RTT: e.rtt}
 		if id == m.self {
 			x.UDP = udpOK
 		}
@@ -300,9 +312,32 @@ func (m *members) counts() (suspicions, failures int) {
 	return m.suspicions, m.failures
 }
 
-// udp reports whether packets pass between a member and us.
-func (m *members) udp(id NodeID) (udp string) {
-	udp = udpUnknown
-	m.with(id, func(e *member) { udp = e.udp(time.Now()) })
-	return udp
+// needsStream reports whether packets are not enough to reach a member. In a large
+// cluster, it takes several rounds of hellos to find that out. Packets are then assumed to
+// arrive if they reach any other member, because opening a stream for each message would
+// overload a cluster whose nodes all start together.
+func (m *members) needsStream(id NodeID) bool {
+	now := time.Now()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	e := m.all[id]
+	if e == nil {
+		return true
+	}
+	if udp := e.udp(now, m.live); udp != udpUnknown || m.live <= largeCluster {
+		return udp != udpOK
+	}
+	for _, other := range m.all {
+		if other.udp(now, m.live) == udpOK {
+			return false
+		}
+	}
+	return true
+}
+
+// count returns the number of live members, including this node.
+func (m *members) count() int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.live
 }

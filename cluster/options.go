@@ -46,6 +46,11 @@ type Options struct {
 	// again, and claim any age for it, because ages are not signed.
 	Proved []Kind
 
+	// Renewable are the kinds whose records are renewed or rewritten every second; see
+	// Ledger.Renew. The author sends such a record once to each member, and a lost one is
+	// repaired after the next hello. A renewal does not cause a call of Changed.
+	Renewable []Kind
+
 	// Changed is called when records of a kind have changed, from one goroutine;
 	// several changes may be one call. It may be nil.
 	Changed func(Kind)

@@ -29,8 +29,8 @@ func (g *gossip) prove(to NodeID, records []byte) error {
 }
 
 // proved merges records from a node that has authenticated itself.
-func (g *gossip) proved(_ context.Context, _ NodeID, records []byte) ([]byte, error) {
-	if !g.readRecords(records, nil) {
+func (g *gossip) proved(_ context.Context, from NodeID, records []byte) ([]byte, error) {
+	if !g.readRecords(from, records, nil) {
 		return nil, ErrMalformed
 	}
 	return nil, nil

@@ -25,7 +25,7 @@ func (c *Cluster) Pull(ctx context.Context, from NodeID, kinds ...Kind) error {
 	if err != nil {
 		return err
 	}
-	if !g.readRecords(response, nil) {
+	if !g.readRecords(from, response, nil) {
 		return fmt.Errorf("reading the records of node %s: %w", from, ErrMalformed)
 	}
 	notified := make(chan struct{})

@@ -30,6 +30,8 @@ type Record struct {
 	// Age is how long ago it was written, by the monotonic clocks of the nodes
 	// that carried it. It is not signed, and only grows.
 	Age time.Duration
+	// Renewed is the Age that the record had when its author last renewed it, or 0.
+	Renewed time.Duration
 }
 
 // Version orders one author's records under one key. Examples are (boot, n) and (term,
@@ -150,6 +152,10 @@ type RecordType[V any] struct {
 	// strict partial order: never both ways, transitive. All records that are not
 	// displaced are kept.
 	Displaces func(a, b V) bool
+
+	// ByVersion declares that a record displaces all lower versions by the same author. Those
+	// are then ignored without the cost of verifying their signatures.
+	ByVersion bool
 
 	// Trusted returns an error for authors whose records must be rejected. If it is nil,
 	// all authors are trusted.

@@ -89,6 +89,7 @@ func (r *policyReader) tree(d *PoliciesDocument, scope policy.Scope) *policy.Tre
 		}
 	}
 	if tree != nil {
+		r.out.LimitsRate = r.out.LimitsRate || tree.LimitsRate()
 		for _, b := range tree.BaseURLs() {
 			if !r.seen[b.At] {
 				r.seen[b.At] = true

@@ -123,7 +123,7 @@ func (w *watch) appendAddressEntries(entries []Entry, now time.Time) []Entry {
 	}
 	for i := range w.addresses {
 		a := &w.addresses[i]
-		entries = append(entries, a.tracker.entry(a.observed, now))
+		entries = append(entries, a.tracker.entry(a.observed, now, w.target.Check.Interval))
 	}
 	return entries
 }

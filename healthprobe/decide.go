@@ -17,7 +17,7 @@ type Vote struct {
 	Failing  bool           // health is not known yet, but every probe has failed
 	Anchored bool           // its references answered in this round, or the target itself did
 	Abstains bool
-	RowAge   time.Duration // since its row arrived, on the receiver's monotonic clock
+	RowAge   time.Duration // since its row was written or renewed, on the receiver's monotonic clock
 	Age      time.Duration // since the underlying probe, including transit time
 	Since    time.Time     // of Health, on the receiver's clock
 }
@@ -40,6 +40,22 @@ type Electorate struct {
 	Own        routing.LocationName // the target's location if it is one of our gateways; else empty
 	References bool                 // references are configured
 	Fresh      time.Duration        // age below which a vote counts: FreshFor(interval)
+
+	// spans is an optional index with the position of each location in the votes, which must
+	// then be grouped by location.
+	spans map[routing.LocationName]span
+}
+
+// span is a range of indexes.
+type span struct{ start, end int }
+
+// narrow returns a part of votes that contains all votes of a location.
+func (e Electorate) narrow(location routing.LocationName, votes []Vote) []Vote {
+	if e.spans == nil {
+		return votes
+	}
+	s := e.spans[location]
+	return votes[s.start:s.end]
 }
 
 // Decision is the health status of one target and how it was determined.
@@ -97,7 +113,7 @@ func Decide(held routing.Health, e Electorate, votes []Vote) Decision {
 	}
 	anchored := false
 	for _, location := range electors {
-		health, anchor := locationVote(location, e.Fresh, votes)
+		health, anchor := locationVote(location, e.Fresh, e.narrow(location, votes))
 		switch health {
 		case routing.Up:
 			r.Up++
@@ -127,14 +143,23 @@ func onlyFailures(e Electorate, votes []Vote) bool {
 
 // upSince returns the time at which a target came up: the median among the observers
 // that find it up, or the earlier of the two middle values. All nodes therefore agree,
-// even if an observer restarted or missed a probe. It modifies the votes.
+// even if an observer restarted or missed a probe.
 func upSince(votes []Vote) time.Time {
-	up := slices.DeleteFunc(votes, func(v Vote) bool { return v.Health != routing.Up || v.Holding })
-	if len(up) == 0 {
+	var base time.Time
+	offsets := make([]time.Duration, 0, 64) // durations sort much faster than times
+	for i := range votes {
+		if v := &votes[i]; v.Health == routing.Up && !v.Holding {
+			if len(offsets) == 0 {
+				base = v.Since
+			}
+			offsets = append(offsets, v.Since.Sub(base))
+		}
+	}
+	if len(offsets) == 0 {
 		return time.Time{}
 	}
-	slices.SortFunc(up, func(a, b Vote) int { return a.Since.Compare(b.Since) })
-	return up[(len(up)-1)/2].Since
+	slices.Sort(offsets)
+	return base.Add(offsets[(len(offsets)-1)/2])
 }
 
 // deciding returns the locations that decide.

@@ -337,7 +337,7 @@ func (m *Monitor) adopt(t Target) {
 
 // launch starts w's worker. The lock is held.
 func (m *Monitor) launch(w *watch) {
-	w.plan = newSchedule(m.opt.Node, w.target.ID, w.target.Check.Interval, time.Now())
+	w.plan = newSchedule(m.opt.Node, w.target.ID, w.target.Check.Interval, w.target.Check.Gateway, time.Now())
 	ctx, cancel := context.WithCancel(context.Background())
 	w.cancel = cancel
 	m.wg.Go(func() { m.work(ctx, w) })

@@ -95,6 +95,10 @@ func (p *NetProber) look(ctx context.Context, t Target, full bool) ([]*exchange,
 	var wg sync.WaitGroup
 	for i, a := range addrs {
 		tries[i] = &exchange{target: t, addr: a, full: full}
+		if len(addrs) == 1 { // a new goroutine would wake another thread, and have to grow its stack
+			p.attempt(ctx, tries[i])
+			break
+		}
 		wg.Go(func() {
 			p.attempt(ctx, tries[i])
 			if tries[i].reason == ReasonOK && !full && !t.EachAddress {

@@ -16,7 +16,7 @@ import (
 const MaxObservers = 4096
 
 // rowGrace is how long the last rows of a location count in any case. Every node
-// sends its row once a second.
+// sends or renews its row once a second.
 const rowGrace = 3 * time.Second
 
 // longSilence is the gap between two rows after which their observer is assumed
@@ -59,10 +59,11 @@ type targetTimes struct {
 	steady  time.Time // see steadySince
 }
 
-// received is a row with the time it was received.
+// received is a row with its times on this node's clock.
 type received struct {
 	row         Row
-	at          time.Time
+	written     time.Time
+	at          time.Time // when the row was last renewed, or else written
 	reconnected time.Time // when rows resumed after the observer was cut off; zero if it never was
 }
 
@@ -73,13 +74,13 @@ func (h *received) predatesReconnect(e *Entry, interval time.Duration) bool {
 	if e.Health != routing.Down || e.First.IsZero() || h.reconnected.IsZero() {
 		return false
 	}
-	began, probed := h.at.Add(-h.row.At.Sub(e.First)), h.at.Add(-e.Age)
+	began, probed := h.written.Add(-h.row.At.Sub(e.First)), h.at.Add(-e.AgeAt(h.row.Renewed, interval))
 	return began.Before(h.reconnected) && probed.Before(h.reconnected.Add(interval+rowGrace))
 }
 
-// Receive stores a row. It reports whether the row was new: an older or
-// repeated one renews nothing. A row outside the limits is refused.
-func (q *Quorum) Receive(now time.Time, r Row) (bool, error) {
+// Receive stores a row, given the time at which it was written. It ignores an older or
+// repeated row and returns false. A row outside the limits is refused.
+func (q *Quorum) Receive(written time.Time, r Row) (bool, error) {
 	if err := r.Validate(); err != nil {
 		return false, fmt.Errorf("receiving a row: %w", err)
 	}
@@ -93,13 +94,16 @@ func (q *Quorum) Receive(now time.Time, r Row) (bool, error) {
 	if q.rows == nil {
 		q.rows = make(map[string]received)
 	}
-	next := received{row: r, at: now, reconnected: old.reconnected}
-	if gap := now.Sub(old.at); gap > rowGrace && q.lost[r.Location] || known && gap >= longSilence {
-		next.reconnected = now
+	next := received{row: r, written: written, at: written.Add(r.Renewed), reconnected: old.reconnected}
+	if gap := next.at.Sub(old.at); gap > rowGrace && q.lost[r.Location] || known && gap >= longSilence {
+		next.reconnected = next.at
 	}
 	q.rows[r.Observer] = next
 	return true, nil
 }
+
+// Observers returns the number of rows.
+func (q *Quorum) Observers() int { return len(q.rows) }
 
 // Remove drops an observer that has left for good.
 func (q *Quorum) Remove(observer string) { delete(q.rows, observer) }
@@ -127,9 +131,10 @@ func (q *Quorum) Decide(now time.Time, locations []routing.LocationName, referen
 	}
 	gone := q.gone(now, subjects)
 	observers := slices.SortedFunc(maps.Values(q.rows), func(a, b received) int {
-		return cmp.Compare(a.row.Observer, b.row.Observer)
+		return cmp.Or(cmp.Compare(a.row.Location, b.row.Location), cmp.Compare(a.row.Observer, b.row.Observer))
 	})
 	observers = slices.DeleteFunc(observers, func(h received) bool { return gone[h.row.Location] })
+	electorate.spans = spansOf(observers)
 	decisions := make([]Decision, 0, len(subjects))
 	held := make(map[TargetID]routing.Health, len(subjects))
 	times := make(map[TargetID]targetTimes, len(subjects))
@@ -171,6 +176,19 @@ func (q *Quorum) Decide(now time.Time, locations []routing.LocationName, referen
 	q.held, q.times = held, times
 	q.updateLost(now, subjects)
 	return decisions
+}
+
+// spansOf returns the position of each location in observers, which are sorted by location.
+// The votes on a target are in the same order.
+func spansOf(observers []received) map[routing.LocationName]span {
+	spans, start := map[routing.LocationName]span{}, 0
+	for i := range observers {
+		if observers[i].row.Location != observers[start].row.Location {
+			start = i
+		}
+		spans[observers[i].row.Location] = span{start, i + 1}
+	}
+	return spans
 }
 
 // updateLost records which locations are lost, and when the others returned.
@@ -244,20 +262,20 @@ func foundDown(id TargetID, speaking map[routing.LocationName][]Row) bool {
 // most fresh rows contain; a tie is none. changed is when the target's status
 // last changed at this node.
 func votesOn(votes []Vote, now time.Time, observers []received, s Subject, changed time.Time) ([]Vote, routing.Health) {
-	balance, fresh := 0, FreshFor(s.Interval)
+	balance, fresh, hint, settled := 0, FreshFor(s.Interval), 0, changed.Add(spreadTime)
 	for i := range observers {
 		h := &observers[i]
 		b := Vote{Location: h.row.Location, Abstains: h.row.Abstains, RowAge: now.Sub(h.at), Age: -1}
-		if e, ok := h.row.Entry(s.Target); ok && (e.Extended || !s.Extended) {
+		if e := h.row.find(s.Target, &hint); e != nil && (e.Extended || !s.Extended) {
 			b.Health, b.Holding, b.Anchored = e.Health, e.Holding, e.anchored(h.row.Anchor)
-			b.Abstains = b.Abstains || h.predatesReconnect(&e, s.Interval)
-			if b.RowAge < rowGrace && h.at.Sub(changed) >= spreadTime {
+			b.Abstains = b.Abstains || h.predatesReconnect(e, s.Interval)
+			if b.RowAge < rowGrace && !h.at.Before(settled) {
 				b.InForce = e.Held
 			}
 			b.Failing = e.Health == routing.Unchecked && e.Reason.Failure()
-			b.Since = h.at.Add(-h.row.At.Sub(e.Since))
+			b.Since = h.written.Add(-h.row.At.Sub(e.Since))
 			if e.Age >= 0 {
-				b.Age = e.Age + b.RowAge
+				b.Age = e.AgeAt(h.row.Renewed, s.Interval) + b.RowAge
 			}
 			if b.RowAge < fresh {
 				balance += weigh(e.Held)

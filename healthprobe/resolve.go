@@ -69,7 +69,7 @@ func (e Electorate) reachesItself(votes []Vote) bool {
 func (e Electorate) applyHolds(previous routing.Health, d *Decision, votes []Vote) (routing.Health, Cause) {
 	holding, trusted := 0, 0
 	for _, location := range e.deciding(votes) {
-		if !e.holds(location, votes) {
+		if !e.holds(location, e.narrow(location, votes)) {
 			continue
 		}
 		holding++
@@ -131,7 +131,7 @@ func (e Electorate) commonStatus(votes []Vote) routing.Health {
 	var count [routing.Down + 1]int
 	for _, elector := range e.Electors {
 		balance := 0
-		for _, v := range votes {
+		for _, v := range e.narrow(elector.Location, votes) {
 			if v.Location == elector.Location {
 				balance += weigh(v.InForce)
 			}
@@ -151,7 +151,7 @@ func (e Electorate) steadySince(votes []Vote) time.Time {
 	electors := e.deciding(votes)
 	times := make([]time.Time, 0, len(electors))
 	for _, location := range electors {
-		if since, ok := e.locationUpSince(location, votes); ok {
+		if since, ok := e.locationUpSince(location, e.narrow(location, votes)); ok {
 			times = append(times, since)
 		}
 	}

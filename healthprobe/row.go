@@ -14,12 +14,13 @@ import (
 )
 
 // Row is one observer's view of all targets at one moment. It is always sent as a
-// whole, and only a row with a greater (Boot, N) replaces it.
+// whole, and only a row with a greater (Boot, N, Renewed) replaces it.
 type Row struct {
 	Observer string
 	Location routing.LocationName
 	Boot, N  uint64
-	At       time.Time // on the observer's clock; for display only
+	At       time.Time     // on the observer's clock; for display only
+	Renewed  time.Duration // how long after At the observer last renewed the row; not encoded
 	Anchor   Anchor
 	Abstains bool // the observer may be isolated, so the entries do not count as votes
 	Entries  []Entry
@@ -37,6 +38,7 @@ type Entry struct {
 	Answered bool          // the reason came from the target itself: a vote that needs no anchor
 	First    time.Time     // first failed probe of the current outage; zero if not down
 	Age      time.Duration // since the last conclusive probe; negative if there has been none
+	Overdue  bool          // a newer probe should have finished by now; not encoded
 }
 
 // maxReason is the most bytes of a Reason in a received row.
@@ -76,16 +78,28 @@ func (r Row) newer(o Row) bool {
 	if r.Boot != o.Boot {
 		return r.Boot > o.Boot
 	}
-	return r.N > o.N
+	return r.N > o.N || r.N == o.N && r.Renewed > o.Renewed
 }
 
 // Entry returns the row's entry of a target.
 func (r Row) Entry(id TargetID) (Entry, bool) {
-	i := sort.Search(len(r.Entries), func(i int) bool { return r.Entries[i].Target >= id })
-	if i < len(r.Entries) && r.Entries[i].Target == id {
-		return r.Entries[i], true
+	if e := r.find(id, new(int)); e != nil {
+		return *e, true
 	}
 	return Entry{}, false
+}
+
+// find returns the entry of a target, or nil. It first tries the index in hint, and updates
+// it, because most rows have the same targets.
+func (r *Row) find(id TargetID, hint *int) *Entry {
+	matches := func(i int) bool { return i < len(r.Entries) && r.Entries[i].Target == id }
+	if !matches(*hint) {
+		*hint = sort.Search(len(r.Entries), func(i int) bool { return r.Entries[i].Target >= id })
+		if !matches(*hint) {
+			return nil
+		}
+	}
+	return &r.Entries[*hint]
 }
 
 // ErrRowFormat is returned for data that is not a valid encoded row.

@@ -20,13 +20,20 @@ type schedule struct {
 	early    time.Time // an extra probe before the first slot; zero for none
 }
 
-func newSchedule(node string, id TargetID, interval time.Duration, now time.Time) schedule {
+// newSchedule returns the schedule of a target. All batched targets of a node are probed at
+// the same point within a second, because waking an idle process costs as much as a probe.
+// That suits gateways, which are few and on different hosts.
+func newSchedule(node string, id TargetID, interval time.Duration, batched bool, now time.Time) schedule {
 	h := fnv.New64a()
 	h.Write([]byte(node))
+	offset := time.Duration(mix(h.Sum64()) % uint64(time.Second))
 	h.Write([]byte{0})
 	h.Write([]byte(id))
 	sum := mix(h.Sum64())
 	phase := time.Duration(sum % uint64(interval))
+	if batched {
+		phase = (phase.Truncate(time.Second) + offset) % interval
+	}
 	past := time.Duration(now.UnixNano()) % interval
 	s := schedule{interval: interval, slot: now.Add((phase - past + interval) % interval)}
 	if spread := min(interval, firstSpread); s.slot.Sub(now) > spread {

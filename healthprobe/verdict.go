@@ -58,7 +58,7 @@ func (m *Monitor) row(now time.Time) Row {
 		Entries: make([]Entry, 0, len(m.watches)),
 	}
 	for _, w := range m.watches {
-		e := w.tracker.entry(w.observed, now)
+		e := w.tracker.entry(w.observed, now, w.target.Check.Interval)
 		e.Extended = w.target.Extended()
 		r.Entries = append(r.Entries, e)
 	}
@@ -72,7 +72,7 @@ func (m *Monitor) row(now time.Time) Row {
 // entry is t's entry in the row, given the time at which its last result counted. A
 // verdict from before this start is in Held too, so that a node without others adopts its
 // own.
-func (t *Tracker) entry(observed, now time.Time) Entry {
+func (t *Tracker) entry(observed, now time.Time, interval time.Duration) Entry {
 	e := Entry{
 		Target: t.id, Health: t.health, Since: t.since, Reason: t.reason,
 		Answered: t.answered, First: t.down, Age: -1,
@@ -84,6 +84,7 @@ func (t *Tracker) entry(observed, now time.Time) Entry {
 		e.Held = t.health
 	} else {
 		e.Age = now.Sub(observed)
+		e.Overdue = e.Age >= onSchedule(interval)
 	}
 	return e
 }

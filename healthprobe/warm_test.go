@@ -156,9 +156,9 @@ func TestSchedulePhases(t *testing.T) {
 	var buckets [10]int
 	apart := 0
 	for i := range n {
-		a := newSchedule("n1", target(i), interval, now)
-		b := newSchedule("n2", target(i), interval, now)
-		later := newSchedule("n1", target(i), interval, now.Add(3*interval+1234*time.Millisecond))
+		a := newSchedule("n1", target(i), interval, false, now)
+		b := newSchedule("n2", target(i), interval, false, now)
+		later := newSchedule("n1", target(i), interval, false, now.Add(3*interval+1234*time.Millisecond))
 		if got, want := later.slot.UnixNano()%int64(interval), a.slot.UnixNano()%int64(interval); got != want {
 			t.Errorf("%s: got phase %d after a restart, want %d", target(i), got, want)
 		}
@@ -181,7 +181,7 @@ func TestSchedulePhases(t *testing.T) {
 // the verdict still comes in the promised time.
 func TestTimeoutOfAWholeInterval(t *testing.T) {
 	const took = time.Second + time.Millisecond
-	s := newSchedule("n", "t", time.Second, epochStart())
+	s := newSchedule("n", "t", time.Second, false, epochStart())
 	first := s.next(epochStart())
 	now := first.Add(took)
 	for range 2 {
@@ -196,7 +196,7 @@ func TestScheduleSkipsWhatIsOver(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		interval := time.Duration(rapid.IntRange(1, 60).Draw(t, "interval")) * time.Second
 		now := epochStart().Add(time.Duration(rapid.Int64Range(0, 1e12).Draw(t, "start")))
-		s := newSchedule("n", "t", interval, now)
+		s := newSchedule("n", "t", interval, false, now)
 		phase := s.slot.UnixNano() % int64(interval)
 		last := time.Time{}
 		for i := range 20 {
@@ -215,4 +215,16 @@ func TestScheduleSkipsWhatIsOver(t *testing.T) {
 			now = at.Add(time.Duration(rapid.Int64Range(0, int64(3*interval)).Draw(t, "took")))
 		}
 	})
+}
+
+func TestBatchedSchedules(t *testing.T) {
+	slots := map[time.Time]bool{}
+	for _, node := range []string{"n1", "n2"} {
+		for i := range 60 {
+			slots[newSchedule(node, target(i), 5*time.Second, true, epochStart()).slot] = true
+		}
+	}
+	if len(slots) != 10 {
+		t.Errorf("got %d different times in 5 s, want 10: one for each second and node", len(slots))
+	}
 }

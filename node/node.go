@@ -35,6 +35,7 @@ import (
 	"meridian/node/plans"
 	"meridian/node/preview"
 	"meridian/node/problems"
+	"meridian/node/replica"
 	"meridian/node/roster"
 	"meridian/node/scaling"
 	"meridian/node/secretstore"
@@ -85,7 +86,8 @@ type Node struct {
 	relays *startup.LateListener      // accepts relayed connections; nil without a cluster
 	audit  func(api.AuditEntry) error // writes to the audit log; nil if there is none
 
-	reportMu sync.Mutex // serializes sendReport
+	reportMu   sync.Mutex     // serializes sendReport
+	lastReport replica.Report // the last report that was written
 
 	stopped struct {
 		sync.Once
@@ -157,7 +159,8 @@ func (n *Node) publishHook() func(prev, next *current.Live) {
 		}
 		n.roster.Follow(prev, next)
 		n.observer.Follow(prev, next)
-		if next.Recompiled(prev) {
+		// A recompilation for a new gateway leaves too little garbage to be worth collecting.
+		if next.Recompiled(prev) && (prev == nil || prev.Bundle != next.Bundle || prev.Structure.Clients() != next.Structure.Clients()) {
 			planApplied()
 		}
 	}

@@ -10,13 +10,17 @@ import (
 )
 
 // arrivalCounts returns the number of requests that this node's gateway has received,
-// by outcome, and the number of failed requests that came directly from clients.
+// by outcome, and the number of failed requests that came directly from clients. Probes
+// are not counted, so that the report of an idle node does not change.
 func (n *Node) arrivalCounts() (by map[string]uint64, failed uint64) {
 	if n.edge.Gateway() == nil {
 		return nil, 0
 	}
 	by = map[string]uint64{}
 	for outcome, c := range n.edge.Gateway().Counts().Outcomes {
+		if outcome == gateway.OutcomeStatus {
+			continue
+		}
 		by[string(outcome)] = c.Requests
 		if outcome != gateway.OutcomeRelayedIn {
 			failed += c.Errors
@@ -32,13 +36,14 @@ func (n *Node) answerCounts(l *current.Live) map[string]uint64 {
 	}
 	out := map[string]uint64{}
 	for name, count := range l.View.LocationAnswers() {
-		out[string(name)] = count
+		if count > 0 {
+			out[string(name)] = count
+		}
 	}
 	return out
 }
 
-// tick runs every second. It sends a report even if nothing has changed, so that an
-// outage does not increase cluster traffic.
+// tick runs every second.
 func (n *Node) tick() {
 	now := time.Now()
 	if n.observer.Tick(now) {
@@ -49,21 +54,32 @@ func (n *Node) tick() {
 		n.load.Measure(now, g.Counts())
 	}
 	n.sendReport()
+	if c := n.members.Transport(); c != nil {
+		c.Heartbeat()
+	}
 	n.load.Collect(now)
 	n.scaling.Watch(now)
 }
 
-// sendReport sends this node's current report to the other nodes.
+// sendReport sends this node's current report to the other nodes, or renews the last one
+// if nothing has changed.
 func (n *Node) sendReport() {
 	n.reportMu.Lock() // so that a later version never has older content
 	defer n.reportMu.Unlock()
-	body, err := json.Marshal(n.report())
+	report, live := n.report(), n.current.Load()
+	autoscaled := live != nil && live.Service.Autoscale[n.config.Location] != nil
+	if report.Repeats(n.lastReport, autoscaled) && n.members.CanRenew() && n.members.Tables().Reports.Renew(string(n.members.ID())) {
+		return
+	}
+	body, err := json.Marshal(report)
 	if err == nil {
 		err = n.members.Write(replica.KindReport, string(n.members.ID()), body)
 	}
 	if err != nil {
 		n.log.Error("cluster state not updated", "kind", string(replica.KindReport), "error", err)
+		return
 	}
+	n.lastReport = report
 }
 
 // report builds this node's report.

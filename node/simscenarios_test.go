@@ -56,3 +56,16 @@ func TestReturningNodeFetchesPlanWithoutPrimary(t *testing.T) {
 		}
 	})
 }
+
+// Idle nodes renew their probe results and reports instead of writing new ones.
+func TestIdleNodesSendOnlyRenewals(t *testing.T) {
+	simulate(t, 1, "file", func(s *simulation) {
+		s.pass(20 * time.Second)
+		tables := s.regions[0].process.node.members.Tables()
+		before := tables.Rows.Revision() + tables.Reports.Revision()
+		s.pass(50 * time.Second)
+		if got := int(tables.Rows.Revision() + tables.Reports.Revision() - before); got > 2*len(s.regions) {
+			s.failf("got %d new records in 50 s, want at most a row and a report from each node", got)
+		}
+	})
+}

@@ -14,11 +14,12 @@ const (
 	FeatureLearnedLatency Feature = "learnedLatency" // it collects latency samples and keeps the learned table
 
 	FeatureCloseConnections Feature = "closeConnections" // it acts on CloseConnectionsDetail
+	FeatureRenewals         Feature = "renewals"         // it accepts renewals in place of unchanged probe results and reports
 )
 
 // Features returns the features of this build.
 func Features() []Feature {
-	return []Feature{FeatureOutageDrills, FeatureDrillReports, FeatureLearnedLatency, FeatureCloseConnections}
+	return []Feature{FeatureOutageDrills, FeatureDrillReports, FeatureLearnedLatency, FeatureCloseConnections, FeatureRenewals}
 }
 
 // Supports reports whether a node has a feature.

@@ -32,6 +32,7 @@ type compiler struct {
 	flow      flow     // set by the compile function of the current element, after it has compiled its children
 
 	readsCertificate bool // some element reads the client's certificate
+	limitsRate       bool // some element uses the location's rate limit counters
 }
 
 func (c *compiler) where() string {

@@ -28,7 +28,12 @@ type Tree struct {
 	bases   []BaseURL
 
 	readsCertificate bool
+	limitsRate       bool
 }
+
+// LimitsRate reports whether the document uses the rate limit counters that the gateways
+// of a location share.
+func (t *Tree) LimitsRate() bool { return t.limitsRate }
 
 // BaseURL is a literal base-url of a <set-backend-service>.
 type BaseURL struct {

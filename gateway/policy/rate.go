@@ -55,6 +55,7 @@ type limit struct {
 }
 
 func compileRate(c *compiler, e *element, t terms) runner {
+	c.limitsRate = true
 	if c.scope == ScopeGlobal {
 		c.refuse(e.src, e.at, "<rate-limit> is not allowed in the global policy; move it to a product, API or operation policy, or use <rate-limit-by-key>")
 		return nil
@@ -193,6 +194,7 @@ func rateByKeyKind() kind {
 			attr{name: "increment-count", code: true, want: wantNumber, min: 0, max: 1 << 30},
 		),
 		compile: func(c *compiler, _ *element, t terms) runner {
+			c.limitsRate = true
 			c.flow = rateFlow(t)
 			return (&rateByKey{t: t, later: t["increment-condition"].unsettled() || t["increment-count"].unsettled()}).run
 		},

@@ -23,7 +23,7 @@ func Read(d Document, s Scope, o Options) (*Tree, Problems) {
 	if c.missing != "" { // the sections themselves are not known
 		t.parts[inbound] = block{steps: []step{{name: inbound.String(), scope: s, file: src.name, at: src.position(root.at), run: refuseWithout(c.missing)}}}
 	}
-	t.secrets, t.bases, t.readsCertificate = c.secrets, c.bases, c.readsCertificate
+	t.secrets, t.bases, t.readsCertificate, t.limitsRate = c.secrets, c.bases, c.readsCertificate, c.limitsRate
 	problems := r.sorted()
 	if len(problems) > 0 && len(c.secrets) > 0 {
 		_, masked := Read(d, s, o.masked())

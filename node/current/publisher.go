@@ -16,12 +16,20 @@ import (
 	"meridian/healthprobe"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/network/resolver"
+	"meridian/node/lifecycle"
 	"meridian/routing"
 	"meridian/routing/geo/rtt"
 )
 
-// quorumInterval is how often the quorum is re-evaluated when no new votes arrive.
-const quorumInterval = time.Second
+const (
+	// quorumInterval is how often the quorum is re-evaluated when no new votes arrive. It is
+	// slightly longer than the interval of this node's own votes.
+	quorumInterval = 1100 * time.Millisecond
+	// Votes of other nodes are collected briefly and then counted together. The delay grows
+	// with the work of counting: it is below 1 ms for three gateways in three locations.
+	delayPerVote = 100 * time.Microsecond
+	maxVoteDelay = 300 * time.Millisecond
+)
 
 // update changes the publisher's state. It runs on the publisher's goroutine.
 type update func(*Publisher)
@@ -64,7 +72,9 @@ type Publisher struct {
 	voters    []routing.LocationName
 	quorum    healthprobe.Quorum
 	statuses  map[healthprobe.TargetID]healthprobe.Decision
-	frozen    bool // automatic failover is paused
+	recount   *time.Timer // fires when the quorum has to be re-evaluated
+	uncounted bool        // votes have arrived since the last evaluation
+	frozen    bool        // automatic failover is paused
 	addresses map[dnswire.Name]resolver.Answer
 	lifetimes map[dnswire.Name]*Lifetime
 	leaving   map[string]bool // names of the nodes whose gateways are withdrawn from DNS
@@ -75,10 +85,12 @@ type Publisher struct {
 	row     *healthprobe.Row // this node's probe results, which are sent after the publish
 	lease   *time.Timer      // fires when the next override expires
 
-	exact    bool                   // the current snapshot has minimal ECS scopes
-	refining *Live                  // the state whose scopes are being refined
-	refined  chan *routing.Snapshot // receives the refined snapshot; nil unless refining
-	rebuilt  chan rebuild           // receives the rebuilt client table; nil unless rebuilding
+	exact       bool                   // the current snapshot has minimal ECS scopes
+	refining    *Live                  // the state whose scopes are being refined
+	refined     chan *routing.Snapshot // receives the refined snapshot; nil unless refining
+	refineStart time.Time              // when the last refinement began
+	refinePause <-chan time.Time       // fires when the next refinement may begin; nil if it may
+	rebuilt     chan rebuild           // receives the rebuilt client table; nil unless rebuilding
 }
 
 // NewPublisher returns a Publisher without a plan. Updates are queued until Start.
@@ -91,6 +103,7 @@ func NewPublisher(o Options) (*Publisher, error) {
 		o: o, log: o.Logger, metrics: m, voters: o.Voters,
 		inbox: make(chan update, 256), quit: make(chan struct{}), done: make(chan struct{}), checkTable: make(chan struct{}, 1),
 		lease:     time.NewTimer(time.Hour),
+		recount:   time.NewTimer(quorumInterval),
 		statuses:  map[healthprobe.TargetID]healthprobe.Decision{},
 		addresses: map[dnswire.Name]resolver.Answer{},
 	}, nil
@@ -109,6 +122,9 @@ func (p *Publisher) wait(c update) {
 	published := make(chan struct{})
 	p.enqueue(c)
 	p.enqueue(func(p *Publisher) {
+		if p.uncounted {
+			p.decideHealth(time.Now())
+		}
 		p.publish()
 		close(published)
 	})
@@ -127,8 +143,8 @@ func (p *Publisher) Flush() { p.wait(func(*Publisher) {}) }
 // wait for that.
 func (p *Publisher) run() {
 	defer close(p.done)
-	votes := time.NewTicker(quorumInterval)
-	defer votes.Stop()
+	warmUps := time.NewTicker(time.Second)
+	defer warmUps.Stop()
 	for {
 		p.startRefining()
 		select {
@@ -137,12 +153,16 @@ func (p *Publisher) run() {
 			p.drain()
 			p.publish()
 			p.sendRow()
-		case now := <-votes.C: // votes may have expired
-			p.decideHealth(now)
+		case <-p.recount.C:
+			p.decideHealth(time.Now())
+			p.publish()
+		case now := <-warmUps.C:
 			p.warmUp(now)
 			p.publish()
 		case s := <-p.refined:
 			p.refine(s)
+		case <-p.refinePause:
+			p.refinePause = nil
 		case <-p.tableChecks():
 			p.startRebuild()
 		case r := <-p.rebuilt:
@@ -253,14 +273,14 @@ func (p *Publisher) servedView(view *dnsserver.View) *dnsserver.View {
 }
 
 // startRefining starts computing the minimal ECS scopes of the current snapshot, unless
-// that is done or in progress.
+// that is done, in progress or paused.
 func (p *Publisher) startRefining() {
 	l := p.current.Load()
-	if l == nil || p.exact || p.refined != nil {
+	if l == nil || p.exact || p.refined != nil || p.refinePause != nil {
 		return
 	}
 	refined := make(chan *routing.Snapshot, 1)
-	p.refined, p.refining = refined, l
+	p.refined, p.refining, p.refineStart = refined, l, time.Now()
 	go func() { refined <- l.Snapshot.Exact() }()
 }
 
@@ -269,6 +289,7 @@ func (p *Publisher) startRefining() {
 func (p *Publisher) refine(s *routing.Snapshot) {
 	l := p.refining
 	p.refined, p.refining = nil, nil
+	p.refinePause = time.After(lifecycle.Cooldown(time.Since(p.refineStart)))
 	if p.current.Load() != l {
 		return
 	}
@@ -282,6 +303,8 @@ func (p *Publisher) refine(s *routing.Snapshot) {
 
 // decideHealth re-evaluates the quorum for all targets.
 func (p *Publisher) decideHealth(now time.Time) {
+	p.uncounted = false
+	p.recount.Reset(quorumInterval)
 	if p.plan == nil {
 		return
 	}
@@ -400,8 +423,9 @@ func (p *Publisher) observePeers(rows []ObserverRow, gone []string) {
 		}
 		news = news || updated
 	}
-	if news {
-		p.decideHealth(time.Now())
+	if news && !p.uncounted {
+		p.uncounted = true
+		p.recount.Reset(min(time.Duration(p.quorum.Observers()*len(p.statuses))*delayPerVote, maxVoteDelay))
 	}
 }
 

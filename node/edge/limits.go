@@ -23,7 +23,7 @@ const (
 // in its location. A gateway that is unreachable enforces the limits with its own
 // counters in the meantime.
 func (ed *Edge) sendLimits() {
-	if !ed.opts.Transport.Connected() {
+	if l := ed.opts.Snapshots.Load(); l == nil || !l.Service.LimitsRate || !ed.opts.Transport.Connected() {
 		return
 	}
 	var peers []cluster.NodeID

@@ -151,3 +151,8 @@ func HalfDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
 	}
 	return context.WithTimeout(ctx, time.Until(deadline)/2)
 }
+
+// Cooldown returns how long to wait before repeating work that can be deferred and has
+// just taken d. The work then uses about a tenth of the time, and happens less often on
+// an overloaded machine.
+func Cooldown(d time.Duration) time.Duration { return min(9*d, 30*time.Second) }

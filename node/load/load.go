@@ -38,8 +38,9 @@ type Tracker struct {
 
 // reading holds the request counters from one report of a gateway.
 type reading struct {
-	at       time.Time // when the report was written
+	at       time.Time // when the report was written or renewed
 	version  cluster.Version
+	renewed  time.Duration
 	requests uint64 // requests from clients, plus requests relayed by other gateways
 	clients  uint64 // requests from clients only
 }
@@ -155,7 +156,7 @@ func (l *Tracker) add(from members.Registration, report members.Report) {
 	s := sample{metrics: report.Load}
 	if n := len(recent); n > 0 {
 		last := recent[n-1]
-		if next.version == last.version {
+		if next.version == last.version && next.renewed == last.renewed {
 			return
 		}
 		s.seconds = next.at.Sub(last.at).Seconds()
@@ -181,7 +182,7 @@ func (l *Tracker) add(from members.Registration, report members.Report) {
 func readingOf(r members.Report) reading {
 	of := func(o gateway.Outcome) uint64 { return r.Arrivals[string(o)] }
 	clients := of(gateway.OutcomeHere) + of(gateway.OutcomeRelayed) + of(gateway.OutcomeRefused)
-	return reading{at: r.LastSeen, version: r.Version, requests: clients + of(gateway.OutcomeRelayedIn), clients: clients}
+	return reading{at: r.LastSeen, version: r.Version, renewed: r.Renewed, requests: clients + of(gateway.OutcomeRelayedIn), clients: clients}
 }
 
 // sample describes the interval between two reports of a gateway.

@@ -27,7 +27,7 @@ func (m *Members) Candidates(now time.Time, can func(*replica.Report) bool) []cl
 		started time.Time
 	}
 	var out []candidate
-	reports, registered := m.Reports(), m.Registered()
+	reports, registered := m.Reports(), m.currentDirectory().registered
 	// A node that is configured to join others does not assume that it is the only one.
 	complete := len(registered) > 1 || m.o.Cluster == nil || len(m.o.Cluster.Join) == 0
 	for _, n := range registered {

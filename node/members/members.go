@@ -35,6 +35,7 @@ type Members struct {
 	o            Options
 	tables       *replica.Set
 	transport    atomic.Pointer[cluster.Cluster] // nil until Bind has succeeded
+	directory    atomic.Pointer[directory]       // see currentDirectory
 	identityLost bool                            // the identity file is damaged
 	leaving      atomic.Bool                     // MarkLeaving has been called
 

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"net/netip"
 	"slices"
+	"time"
 
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/node/current"
 	"meridian/routing"
 )
 
@@ -62,36 +62,6 @@ type Registration struct {
 	intent.Node
 }
 
-// Directory returns the registry, leaving out the nodes that an operator has forgotten.
-func (m *Members) Directory() intent.Registry {
-	var nodes []intent.Node
-	var unreachable, forgotten []intent.NodeID
-	c := m.transport.Load()
-	for _, e := range m.tables.Registry.Entries() {
-		nodes = append(nodes, e.Value.Node)
-		if id := cluster.NodeID(e.Value.ID); id != m.ID() && (c == nil || !c.Reaches(id)) {
-			unreachable = append(unreachable, e.Value.ID)
-		}
-	}
-	for _, h := range m.tables.Held() {
-		if h.Property == intent.Forgotten && !h.Clear && h.Text == current.True {
-			forgotten = append(forgotten, intent.NodeID(h.Object.Name()))
-		}
-	}
-	return intent.NewRegistry(nodes, forgotten, unreachable)
-}
-
-// Registered lists the nodes that have not left.
-func (m *Members) Registered() []Registration {
-	var out []Registration
-	for _, r := range m.Directory().Nodes() {
-		if r.State != intent.Left {
-			out = append(out, Registration{ID: cluster.NodeID(r.ID), Place: routing.LocationName(r.Location), Node: r})
-		}
-	}
-	return out
-}
-
 // Others lists the registered nodes except this one. It is empty if there is no
 // transport.
 func (m *Members) Others() []Registration {
@@ -103,21 +73,12 @@ func (m *Members) Others() []Registration {
 
 // Reachable lists the other nodes that gossip reports as alive or suspected.
 func (m *Members) Reachable() []Registration {
-	return ReachableOf(m.Others(), m.Gossip())
+	return slices.DeleteFunc(m.Others(), func(r Registration) bool { return !m.transport.Load().Reaches(r.ID) })
 }
 
 // ReachableOf filters others in place, keeping the nodes that are alive or suspected.
 func ReachableOf(others []Registration, members map[cluster.NodeID]cluster.Member) []Registration {
 	return slices.DeleteFunc(others, func(r Registration) bool { return !members[r.ID].State.Live() })
-}
-
-// peers lists the registered nodes for the transport.
-func (m *Members) peers() []cluster.Peer {
-	var out []cluster.Peer
-	for _, r := range m.Directory().Nodes() {
-		out = append(out, cluster.Peer{ID: cluster.NodeID(r.ID), Name: r.Name, Gossip: r.Gossip, Streams: r.Streams})
-	}
-	return out
 }
 
 // authorizeStream returns an error if the node with the given key may not open streams
@@ -139,17 +100,6 @@ func (m *Members) NameOf(id cluster.NodeID) string {
 		return r.Name
 	}
 	return string(id)
-}
-
-// Voters returns the nodes that vote on health, with their locations.
-func (m *Members) Voters() map[cluster.NodeID]routing.LocationName {
-	out := map[cluster.NodeID]routing.LocationName{}
-	for _, r := range m.Registered() {
-		if r.Has(intent.RoleProbe) && r.State == intent.Active {
-			out[r.ID] = r.Place
-		}
-	}
-	return out
 }
 
 // RegisteredGateways lists the gateways of all registered nodes.
@@ -180,3 +130,8 @@ func gatewayOf(r Registration) configs.Gateway {
 func (r Registration) CanTakeOver() bool {
 	return r.State == intent.Active && r.Has(intent.RoleGateway)
 }
+
+// BatchInterval returns the least time between two reactions to changes that are not
+// urgent, in a cluster of the given size. Without it, n nodes that start together would
+// each react n times. It is 0 for fewer than 12 nodes, and at most 5 seconds.
+func BatchInterval(nodes int) time.Duration { return time.Duration(min(nodes/12, 5)) * time.Second }

@@ -2,6 +2,7 @@ package observer
 
 import (
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -37,6 +38,7 @@ type Gossip interface {
 // Records writes replicated records and saves them to disk.
 type Records interface {
 	Write(kind cluster.Kind, key string, body []byte) error
+	CanRenew() bool
 	Store(cluster.Kind) error
 }
 
@@ -77,8 +79,12 @@ type Observer struct {
 	frozenSaver store.Saver
 	lastContact atomic.Pointer[time.Time] // when this node last reached most locations
 
-	// newest has the newest version received of each row, by key. Only RowsChanged uses it.
-	newest map[string]cluster.Version
+	rowsMu sync.Mutex
+	newest map[string]peerRow // the last row that was passed to the publisher, by key
+
+	// Only SendRow uses these.
+	sent     healthprobe.Row
+	sentKeys []string // the keys of its parts; empty if it was not written completely
 
 	// Only Tick writes to these.
 	lastIsolated time.Time // when this node last failed to reach most locations
@@ -90,7 +96,7 @@ type Observer struct {
 // New returns an Observer that follows the results of other nodes. A node with the probe
 // role also calls OpenProber.
 func New(o Options) *Observer {
-	ob := &Observer{opts: o, newest: map[string]cluster.Version{}, memberStates: map[cluster.NodeID]cluster.MemberState{}}
+	ob := &Observer{opts: o, newest: map[string]peerRow{}, memberStates: map[cluster.NodeID]cluster.MemberState{}}
 	ob.frozenSaver.Save = ob.saveFrozen
 	ob.lastContact.Store(new(o.Group.Started()))
 	ob.clock.epoch = o.Group.Started()

@@ -48,7 +48,7 @@ func TestInTouch(t *testing.T) {
 // TestFormerVoters: the report of a node that votes no more is forgotten, once, and
 // counts as news when it votes again.
 func TestFormerVoters(t *testing.T) {
-	ob := &Observer{newest: map[string]cluster.Version{}}
+	ob := &Observer{newest: map[string]peerRow{}}
 	p, err := current.NewPublisher(current.Options{Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()})
 	if err != nil {
 		t.Fatal(err)
@@ -58,7 +58,7 @@ func TestFormerVoters(t *testing.T) {
 	rows := []current.ObserverRow{}
 	for i, id := range []cluster.NodeID{"a", "b"} {
 		key := healthprobe.PartOf(string(id), i)
-		ob.newest[key] = cluster.Version{Major: 1, Minor: 1}
+		ob.newest[key] = peerRow{version: cluster.Version{Major: 1, Minor: 1}}
 		rows = append(rows, current.ObserverRow{Row: healthprobe.Row{Observer: key, Location: "us", Boot: 1, N: 1}, At: time.Now()})
 	}
 	p.ObservePeers(rows, nil)

@@ -68,8 +68,10 @@ func (ob *Observer) OpenProber(r *resolver.Resolver) (err error) {
 	return nil
 }
 
-// onRow passes this node's probe results to the publisher.
+// onRow passes this node's probe results to the publisher, after the latest renewals of
+// the other nodes.
 func (ob *Observer) onRow(row healthprobe.Row) {
+	ob.RowsChanged()
 	ob.opts.Publisher.ObserveLocal(row, func(q *healthprobe.Quorum) { ob.prober.Follow(row, q) })
 }
 

@@ -2,56 +2,112 @@ package observer
 
 import (
 	"time"
+	"weak"
 
 	"meridian/cluster"
 	"meridian/healthprobe"
 	"meridian/node/current"
+	"meridian/node/members"
 	"meridian/node/replica"
 	"meridian/routing"
 )
 
-// SendRow sends this node's probe results to the other nodes. The publisher has added
-// this node's current health statuses to the row.
+// SendRow sends this node's probe results to the other nodes, or renews the last ones if
+// nothing has changed. The publisher has added this node's current health statuses to the
+// row.
 func (ob *Observer) SendRow(row healthprobe.Row) {
-	if !ob.opts.Gossip.Connected() {
+	if !ob.opts.Gossip.Connected() || ob.canWait(row) && ob.opts.Records.CanRenew() && ob.renewRow() {
 		return
 	}
+	ob.sent, ob.sentKeys = row, nil
 	for i, part := range row.Encode(rowLimit) {
-		if err := ob.opts.Records.Write(replica.KindRow, healthprobe.PartOf(string(ob.opts.Tables.ID()), i), part); err != nil {
+		key := healthprobe.PartOf(string(ob.opts.Tables.ID()), i)
+		if err := ob.opts.Records.Write(replica.KindRow, key, part); err != nil {
 			ob.opts.Logger.Error("probe results not sent", "error", err)
+			ob.sentKeys = nil
+			return
 		}
+		ob.sentKeys = append(ob.sentKeys, key)
 	}
 }
 
-// RowsChanged passes rows that have arrived from other nodes to the publisher. It must
-// not be called concurrently.
+// canWait reports whether the other nodes do not need a row yet. Changes that involve no
+// failure, such as new gateways, are sent in batches. An abstaining node is often
+// overloaded and its results do not count, so they can wait longer.
+func (ob *Observer) canWait(row healthprobe.Row) bool {
+	age, batch := time.Since(ob.sent.At), members.BatchInterval(len(ob.opts.Registry.Voters()))
+	switch {
+	case row.Repeats(ob.sent):
+		return true
+	case row.Abstains && ob.sent.Abstains:
+		return age < 4*batch
+	case row.Failures().Repeats(ob.sent.Failures()):
+		return age < batch
+	}
+	return false
+}
+
+// renewRow renews all parts of the last row. It returns false if the row has to be
+// written again.
+func (ob *Observer) renewRow() bool {
+	for _, key := range ob.sentKeys {
+		if !ob.opts.Tables.Rows.Renew(key) {
+			return false
+		}
+	}
+	return len(ob.sentKeys) > 0
+}
+
+// peerRow is the decoded row of another node.
+type peerRow struct {
+	version  cluster.Version
+	plan     weak.Pointer[current.Generation] // the plan whose targets were decoded; a silent node must not keep it in memory
+	row      healthprobe.Row
+	readable bool
+}
+
+// RowsChanged passes the rows that other nodes have sent or renewed to the publisher.
 func (ob *Observer) RowsChanged() {
+	ob.rowsMu.Lock() // so that the publisher gets additions and removals in order
+	defer ob.rowsMu.Unlock()
 	l := ob.opts.Live()
 	if l == nil {
 		return
 	}
-	voters := ob.opts.Registry.Voters()
+	voters, self := ob.opts.Registry.Voters(), string(ob.opts.Tables.ID())
 	now := time.Now()
 	var rows []current.ObserverRow
 	for _, e := range ob.opts.Tables.Rows.Entries() {
 		id, _, _ := replica.CutPart(e.Record.Key)
 		location, votes := voters[cluster.NodeID(id)]
-		if id == string(ob.opts.Tables.ID()) || !votes || ob.newest[e.Record.Key] == e.Value.Version {
+		last := ob.newest[e.Record.Key]
+		if id == self || !votes || last.version == e.Record.Version && last.row.Renewed == e.Record.Renewed {
 			continue
 		}
-		ob.newest[e.Record.Key] = e.Value.Version
-		row, err := healthprobe.DecodeRow(e.Value.Data, l.Index.Target)
-		if err != nil || row.Location != location {
-			ob.opts.Logger.Warn("probe results not readable", "observer", e.Record.Key, "location", string(row.Location), "error", err)
-			continue
+		if last.version != e.Record.Version || last.plan.Value() != l.Generation {
+			last = ob.decodeRow(e.Record, location, l.Generation)
 		}
-		row.Observer, row.Boot, row.N = e.Record.Key, e.Value.Version.Major, e.Value.Version.Minor
-		rows = append(rows, current.ObserverRow{Row: row, At: now.Add(-e.Record.Age)})
+		last.row.Renewed = e.Record.Renewed
+		ob.newest[e.Record.Key] = last
+		if last.readable {
+			rows = append(rows, current.ObserverRow{Row: last.row, At: now.Add(-e.Record.Age)})
+		}
 	}
 	gone := ob.withdrawn(voters)
 	if len(rows)+len(gone) > 0 {
 		ob.opts.Publisher.ObservePeers(rows, gone)
 	}
+}
+
+// decodeRow decodes the row of a node that is registered in the given location.
+func (ob *Observer) decodeRow(r cluster.Record, location routing.LocationName, plan *current.Generation) peerRow {
+	row, err := healthprobe.DecodeRow(r.Body, plan.Index.Target)
+	readable := err == nil && row.Location == location
+	if !readable {
+		ob.opts.Logger.Warn("probe results not readable", "observer", r.Key, "location", string(row.Location), "error", err)
+	}
+	row.Observer, row.Boot, row.N = r.Key, r.Version.Major, r.Version.Minor
+	return peerRow{version: r.Version, plan: weak.Make(plan), row: row, readable: readable}
 }
 
 // withdrawn forgets the rows of nodes that no longer vote, and returns their keys.

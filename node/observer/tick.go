@@ -27,14 +27,16 @@ const (
 	lagPeriod = 10 * time.Second
 )
 
-// Tick checks for changes that cause no event: a step of the system clock, a slow
-// process, and nodes that gossip has lost or found. It must be called every Interval.
-// It reports whether the gossip state of any node has changed.
+// Tick checks for changes that cause no event: renewed rows, a step of the system clock,
+// a slow process, and nodes that gossip has lost or found. It must be called every
+// Interval. It reports whether the gossip state of any node has changed.
 func (ob *Observer) Tick(now time.Time) (moved bool) {
 	ob.followClock(now)
 	if ob.prober != nil {
 		ob.checkLag(now)
 		ob.onRow(ob.prober.Row())
+	} else {
+		ob.RowsChanged()
 	}
 	ob.opts.Publisher.SetIsolated(ob.Alone(now))
 	ob.allowForgetting(now)
@@ -100,8 +102,8 @@ func (ob *Observer) InTouch() bool {
 		return true
 	}
 	ages := map[cluster.NodeID]time.Duration{}
-	for _, e := range ob.opts.Tables.Reports.Entries() {
-		ages[cluster.NodeID(e.Record.Key)] = e.Record.Age
+	for e := range ob.opts.Tables.Reports.All() {
+		ages[cluster.NodeID(e.Record.Key)] = e.Record.SinceRenewal()
 	}
 	return inTouch(ob.opts.Location, ob.opts.Registry.Registered(), ages)
 }

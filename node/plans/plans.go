@@ -55,12 +55,13 @@ type Plans struct {
 	precompiled atomic.Pointer[current.Generation] // the last plan compiled at the primary's request
 
 	// Conditions that status reports. Each is nil if it has not occurred.
-	held         atomic.Pointer[HeldPlan]
-	applyErr     atomic.Pointer[applyFailure]
-	recompileErr atomic.Pointer[recompileFailure]
-	forked       atomic.Pointer[intent.PlanVersion]
-	ignored      atomic.Pointer[string]    // hash of this node's service document
-	rejectedAt   atomic.Pointer[time.Time] // valid only while Live.Rejected is set
+	held           atomic.Pointer[HeldPlan]
+	applyErr       atomic.Pointer[applyFailure]
+	recompileErr   atomic.Pointer[recompileFailure]
+	gatewayChanges atomic.Int64 // calls of FollowGateways that are not handled yet
+	forked         atomic.Pointer[intent.PlanVersion]
+	ignored        atomic.Pointer[string]    // hash of this node's service document
+	rejectedAt     atomic.Pointer[time.Time] // valid only while Live.Rejected is set
 
 	// State of Follow.
 	proposed     atomic.Bool               // set once the file has been read after start-up

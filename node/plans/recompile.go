@@ -3,9 +3,12 @@ package plans
 import (
 	"context"
 	"reflect"
+	"time"
 
 	"meridian/configs"
 	"meridian/node/current"
+	"meridian/node/lifecycle"
+	"meridian/node/members"
 )
 
 // recompileFailure holds the inputs and the reason of a failed recompilation.
@@ -65,6 +68,25 @@ func (pl *Plans) FollowGateways(registered []configs.Gateway) {
 	before := pl.compiler.Gateways()
 	if !reflect.DeepEqual(before, registered) && len(before)+len(registered) > 0 {
 		pl.compiler.SetGateways(registered)
-		pl.group.Go(func() { pl.recompile(pl.group.Context()) })
+		if pl.gatewayChanges.Add(1) == 1 {
+			pl.group.Go(func() {
+				for batch := int64(1); batch > 0; batch = pl.gatewayChanges.Add(-batch) {
+					pl.recompileAndPause(pl.group.Context())
+				}
+			})
+		}
+	}
+}
+
+// recompileAndPause recompiles the plan. In a large cluster it then waits, so that further
+// changes of the gateways are applied together.
+func (pl *Plans) recompileAndPause(ctx context.Context) {
+	start := time.Now()
+	pl.recompile(ctx)
+	if pause := members.BatchInterval(len(pl.compiler.Gateways())); pause > 0 {
+		select {
+		case <-time.After(max(pause, lifecycle.Cooldown(time.Since(start)))):
+		case <-ctx.Done():
+		}
 	}
 }

@@ -3,6 +3,8 @@ package replica
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
+	"reflect"
 	"strings"
 	"time"
 
@@ -10,8 +12,8 @@ import (
 	"meridian/cluster/intent"
 )
 
-// Report is the status that each node sends to the others every second. Its counters
-// start at zero when the node starts.
+// Report is the status that each node sends to the others, or renews, every second. Its
+// counters start at zero when the node starts.
 type Report struct {
 	version cluster.Version
 
@@ -53,6 +55,15 @@ type Report struct {
 
 func (r Report) Plan() intent.PlanVersion {
 	return intent.PlanVersion{Term: r.Term, Seq: r.Seq, Hash: r.Hash}
+}
+
+// Repeats reports whether renewing an earlier report is as good as sending r. CPU and
+// memory use vary even on an idle node, so the values in Load count only if exactLoad is
+// set.
+func (r Report) Repeats(earlier Report, exactLoad bool) bool {
+	sameLoad := maps.EqualFunc(r.Load, earlier.Load, func(a, b float64) bool { return a == b || !exactLoad })
+	r.Load, earlier.Load = nil, nil
+	return sameLoad && reflect.DeepEqual(r, earlier)
 }
 
 func parseReport(r cluster.Record) (out Report, err error) {

@@ -113,15 +113,15 @@ func New(label string, self *cluster.Identity, boot uint64, pinned bool) *Set {
 		Kind: KindIntent, Parse: parseValue, Displaces: intent.Value.Displaces, Trusted: r.Trusted, MaxBytes: maxIntent,
 	})
 	r.Registry = cluster.NewLedger(label, cluster.RecordType[registration]{
-		Kind: KindRegistry, Parse: parseNode, Displaces: func(a, b registration) bool { return b.version.Less(a.version) },
+		Kind: KindRegistry, Parse: parseNode, ByVersion: true, Displaces: func(a, b registration) bool { return b.version.Less(a.version) },
 		Trusted: r.Trusted, Lifetime: r.lifetime, MaxKeys: maxNodes, MaxPerKey: 1,
 	})
 	r.Rows = cluster.NewLedger(label, cluster.RecordType[rowBody]{
-		Kind: KindRow, Parse: parseRow, Displaces: func(a, b rowBody) bool { return b.Version.Less(a.Version) },
+		Kind: KindRow, Parse: parseRow, ByVersion: true, Displaces: func(a, b rowBody) bool { return b.Version.Less(a.Version) },
 		Trusted: r.Trusted, Lifetime: func(rowBody) time.Duration { return staleLifetime }, MaxKeys: maxRows, MaxPerKey: 1,
 	})
 	r.Reports = cluster.NewLedger(label, cluster.RecordType[Report]{
-		Kind: KindReport, Parse: parseReport, Displaces: func(a, b Report) bool { return b.version.Less(a.version) },
+		Kind: KindReport, Parse: parseReport, ByVersion: true, Displaces: func(a, b Report) bool { return b.version.Less(a.version) },
 		Trusted: r.Trusted, Lifetime: func(Report) time.Duration { return staleLifetime }, MaxKeys: maxNodes, MaxPerKey: 1,
 	})
 	r.Secrets = cluster.NewLedger(label, cluster.RecordType[Sealed]{

@@ -137,7 +137,7 @@ func otherVotes(id healthprobe.TargetID, interval time.Duration, rows map[routin
 		if location == own {
 			continue
 		}
-		c := cell(location, id, rows[location], healthprobe.FreshFor(interval))
+		c := cell(location, id, rows[location], interval)
 		v := api.Vote{Location: string(location), Verdict: c.Verdict}
 		if c.AgeMs != nil {
 			v.At = api.Instant(time.Now().Add(-time.Duration(*c.AgeMs * float64(time.Millisecond))))

@@ -22,7 +22,7 @@ import (
 type observerRow struct {
 	node string
 	row  healthprobe.Row
-	age  time.Duration // since it was written
+	age  time.Duration // since it was written or renewed
 }
 
 // matrixRows returns the latest probe results of all voting nodes, by location.
@@ -43,7 +43,8 @@ func (vw *Views) matrixRows(l *current.Live) map[routing.LocationName][]observer
 		if !may || err != nil || id == string(vw.o.Peers.ID()) {
 			continue
 		}
-		out[location] = append(out[location], observerRow{vw.o.Registry.NameOf(cluster.NodeID(id)), row, e.Record.Age})
+		row.Renewed = e.Record.Renewed
+		out[location] = append(out[location], observerRow{vw.o.Registry.NameOf(cluster.NodeID(id)), row, e.Record.SinceRenewal()})
 	}
 	return out
 }
@@ -81,7 +82,7 @@ func (l liveView) matrixTarget(id healthprobe.TargetID, locations []routing.Loca
 	}
 	up, down := 0, 0
 	for _, location := range locations {
-		c := cell(location, id, rows[location], healthprobe.FreshFor(m.Check.Interval))
+		c := cell(location, id, rows[location], m.Check.Interval)
 		out.Cells = append(out.Cells, c)
 		if !c.Fresh || location == m.Location && len(locations) > 1 { // a location does not vote on its own gateways
 			continue
@@ -133,7 +134,7 @@ func (r *observerRow) isVote(e healthprobe.Entry, fresh time.Duration) bool {
 
 // cell returns one location's result for a target, which is that of the majority of its
 // nodes.
-func cell(location routing.LocationName, id healthprobe.TargetID, rows []observerRow, fresh time.Duration) api.Cell {
+func cell(location routing.LocationName, id healthprobe.TargetID, rows []observerRow, interval time.Duration) api.Cell {
 	out := api.Cell{Observer: string(location)}
 	balance, reported, abstains := 0, false, false
 	for i := range rows {
@@ -141,11 +142,12 @@ func cell(location routing.LocationName, id healthprobe.TargetID, rows []observe
 		if !known {
 			continue
 		}
+		e.Age = e.AgeAt(rows[i].row.Renewed, interval)
 		if age := api.Millis(rows[i].age + max(0, e.Age)); out.AgeMs == nil || age < *out.AgeMs {
 			out.AgeMs, out.Reason = &age, string(e.Reason)
 		}
 		abstains = abstains || rows[i].row.Abstains
-		if !rows[i].isVote(e, fresh) {
+		if !rows[i].isVote(e, healthprobe.FreshFor(interval)) {
 			continue
 		}
 		reported = true

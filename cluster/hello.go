@@ -1,0 +1,147 @@
+package cluster
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"slices"
+	"time"
+)
+
+// A node sends a round of hellos about once a second. A hello shows that packets arrive,
+// and carries the renewals of all nodes and a checksum for each kind of record. If a
+// checksum differs, the two nodes exchange digests, and then the missing records.
+const (
+	helloEvery = time.Second
+	helloSlack = helloEvery / 5 // how much earlier or later a round may be, to follow Cluster.Heartbeat
+	// helloDelay is the time from a heartbeat to the round, in which the node finishes
+	// renewing its records.
+	helloDelay = 30 * time.Millisecond
+	// helloPeers is the number of members in a round. The chance that a member has not heard
+	// of a renewal falls by a factor of about e^helloPeers each second.
+	helloPeers = 6
+	// largeCluster is the number of members above which a cluster counts as large.
+	largeCluster = 2 * helloPeers
+	// helloHeader is the size of a hello without items.
+	helloHeader = 1 + nodeIDBytes + 3
+)
+
+// runHello sends rounds of hellos until stop is closed.
+func (g *gossip) runHello(stop <-chan struct{}) {
+	for {
+		g.sendHellos()
+		g.members.sweep()
+		if !g.awaitRound(stop) {
+			return
+		}
+	}
+}
+
+// awaitRound waits until the next round is due. It returns false if stop is closed.
+func (g *gossip) awaitRound(stop <-chan struct{}) bool {
+	earliest := time.Now().Add(helloEvery - helloSlack)
+	select {
+	case <-stop:
+		return false
+	case <-g.heartbeat:
+		return rest(stop, max(helloDelay, time.Until(earliest)))
+	case <-time.After(helloEvery + rand.N(helloSlack)):
+		return true
+	}
+}
+
+// sendHellos sends one round. A member gets the hello over a stream too if packets may
+// not reach it.
+func (g *gossip) sendHellos() {
+	items := g.refresh()
+	var proved []item
+	for _, k := range g.o.Renewable {
+		if renewals := g.renewals(k, forwardRenewalsFor); slices.Contains(g.o.Proved, k) {
+			proved = append(proved, renewals...)
+		} else {
+			items = append(items, renewals...)
+		}
+	}
+	packets := splitItems(items, maxPacketed-helloHeader)
+	for _, to := range g.nextPeers() {
+		lastSeen := g.members.lastPacket(to)
+		for _, part := range packets {
+			g.sendPacket(to, hello{from: g.self, packet: true, lastSeen: lastSeen, items: part}.envelope())
+		}
+		if g.members.needsStream(to) {
+			g.streamQueues.put(to, "hello", hello{from: g.self, lastSeen: lastSeen, items: items}.envelope())
+		}
+		if len(proved) > 0 {
+			g.streamQueues.put(to, "renewals", provedEnvelope(proved...))
+		}
+	}
+}
+
+// splitItems splits items into one or more groups of at most limit encoded bytes. Each
+// item must be smaller than the limit.
+func splitItems(items []item, limit int) (groups [][]item) {
+	start, used := 0, 0
+	for i, it := range items {
+		size := len(appendItem(nil, it))
+		if used+size > limit {
+			groups, start, used = append(groups, items[start:i]), i, 0
+		}
+		used += size
+	}
+	return append(groups, items[start:])
+}
+
+// refresh drops expired records, updates the digests for memberlist's state exchange, and
+// returns their checksums.
+func (g *gossip) refresh() (sums []item) {
+	d := digests{from: g.self, answer: true}
+	for _, k := range g.kinds {
+		if g.o.States[k].Expire() {
+			g.notify(k)
+		}
+		digest := g.o.States[k].Digest()
+		sums = append(sums, item{k, sumUp(digest)})
+		d.all = append(d.all, item{k, digest})
+	}
+	g.state.Store(new(d.envelope()))
+	return sums
+}
+
+// nextPeers returns the members of the next round. They take turns in a fixed random
+// order, so that each gets a hello once in every helloCycle.
+func (g *gossip) nextPeers() []NodeID {
+	others := g.members.others()
+	g.turn = slices.DeleteFunc(g.turn, func(id NodeID) bool { return !slices.Contains(others, id) })
+	for _, id := range others {
+		if len(g.turn) < len(others) && !slices.Contains(g.turn, id) {
+			g.turn = slices.Insert(g.turn, rand.N(len(g.turn)+1), id)
+		}
+	}
+	next := g.turn[:min(len(g.turn), helloPeers)]
+	g.turn = slices.Concat(g.turn[len(next):], next)
+	return next
+}
+
+// helloCycle returns the time in which a node sends a hello to each of so many members.
+func helloCycle(members int) time.Duration {
+	return time.Duration((members+helloPeers-1)/helloPeers) * helloEvery
+}
+
+// readHello merges the renewals in a hello. If a checksum differs, it sends this node's
+// digests. In a large cluster it does so for only a third of the hellos, because most
+// differences there are records that are still on their way.
+func (g *gossip) readHello(h hello) {
+	g.members.helloFrom(h.from, h.packet, h.lastSeen)
+	g.readRenewals(h.from, h.items, g.o.Proved)
+	if g.members.count() > largeCluster && rand.N(3) > 0 {
+		return
+	}
+	var differ []Kind
+	for _, i := range h.items {
+		if state := g.o.States[i.kind]; state != nil && !bytes.Equal(sumUp(state.Digest()), i.body) {
+			differ = append(differ, i.kind)
+		}
+	}
+	if len(differ) > 0 {
+		g.send(h.from, "digests", g.digests(differ, true))
+	}
+}

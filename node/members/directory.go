@@ -1,0 +1,79 @@
+package members
+
+import (
+	"slices"
+
+	"meridian/cluster"
+	"meridian/cluster/intent"
+	"meridian/node/current"
+	"meridian/routing"
+)
+
+// directory is the registry in the forms that its readers need. It is read many times a
+// second and rarely changes, so it is shared, and readers must not modify it.
+type directory struct {
+	revision   revision
+	registry   intent.Registry
+	registered []Registration
+	peers      []cluster.Peer
+	voters     map[cluster.NodeID]routing.LocationName
+}
+
+// revision identifies the inputs of a directory.
+type revision struct{ registrations, overrides, membership uint64 }
+
+// Directory returns the registry, leaving out the nodes that an operator has forgotten.
+func (m *Members) Directory() intent.Registry { return m.currentDirectory().registry }
+
+// Registered lists the nodes that have not left.
+func (m *Members) Registered() []Registration { return slices.Clone(m.currentDirectory().registered) }
+
+// Voters returns the nodes that vote on health, with their locations. The result must not
+// be modified.
+func (m *Members) Voters() map[cluster.NodeID]routing.LocationName {
+	return m.currentDirectory().voters
+}
+
+// peers lists the registered nodes for the transport.
+func (m *Members) peers() []cluster.Peer { return m.currentDirectory().peers }
+
+func (m *Members) currentDirectory() *directory {
+	now := revision{registrations: m.tables.Registry.Revision(), overrides: m.tables.Overrides.Revision()}
+	if c := m.transport.Load(); c != nil {
+		now.membership = c.Revision()
+	}
+	if d := m.directory.Load(); d != nil && d.revision == now {
+		return d
+	}
+	d := &directory{revision: now, registry: m.buildRegistry(), voters: map[cluster.NodeID]routing.LocationName{}}
+	for _, n := range d.registry.Nodes() {
+		r := Registration{ID: cluster.NodeID(n.ID), Place: routing.LocationName(n.Location), Node: n}
+		d.peers = append(d.peers, cluster.Peer{ID: r.ID, Name: r.Name, Gossip: r.Gossip, Streams: r.Streams})
+		if r.State != intent.Left {
+			d.registered = append(d.registered, r)
+		}
+		if r.State == intent.Active && r.Has(intent.RoleProbe) {
+			d.voters[r.ID] = r.Place
+		}
+	}
+	m.directory.Store(d)
+	return d
+}
+
+func (m *Members) buildRegistry() intent.Registry {
+	var nodes []intent.Node
+	var unreachable, forgotten []intent.NodeID
+	c := m.transport.Load()
+	for _, e := range m.tables.Registry.Entries() {
+		nodes = append(nodes, e.Value.Node)
+		if id := cluster.NodeID(e.Value.ID); id != m.ID() && (c == nil || !c.Reaches(id)) {
+			unreachable = append(unreachable, e.Value.ID)
+		}
+	}
+	for _, h := range m.tables.Held() {
+		if h.Property == intent.Forgotten && !h.Clear && h.Text == current.True {
+			forgotten = append(forgotten, intent.NodeID(h.Object.Name()))
+		}
+	}
+	return intent.NewRegistry(nodes, forgotten, unreachable)
+}
