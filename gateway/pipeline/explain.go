@@ -165,6 +165,7 @@ func (e *explaining) run(policies func(context.Context, *policy.Exchange, policy
 // watched returns the initial state for the policies and records each step.
 func (e *explaining) watched() *policy.Exchange {
 	y := e.begin(e.arrival)
+	y.DryRun = true
 	if y.Request.HTTP.Body == nil {
 		y.Request.HTTP.Body = http.NoBody
 	}

@@ -74,7 +74,7 @@ func (x *exchange) begin(a Arrival) *policy.Exchange {
 		Timestamp:  x.p.o.Now(),
 		Now:        x.p.o.Now,
 	}}
-	y.Locate = x.g.locate
+	y.Locate, y.Services = x.g.locate, &x.g.services
 	if x.api != nil {
 		y.API, y.Request.Backend = x.api.about, x.api.serviceURL
 	}

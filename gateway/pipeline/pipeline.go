@@ -16,6 +16,7 @@ import (
 	"meridian/gateway/backend"
 	"meridian/gateway/limit"
 	"meridian/gateway/membudget"
+	"meridian/gateway/policy"
 	"meridian/internal/loglimit"
 )
 
@@ -63,7 +64,7 @@ func (p *Pipeline) Apply(c Config) error {
 	if err != nil {
 		return err
 	}
-	p.put(newGeneration(c, t, set))
+	p.put(newGeneration(c, t, set, p.o.Services))
 	return nil
 }
 
@@ -162,6 +163,7 @@ func (p *Pipeline) Claims(r *http.Request) bool {
 type Options struct {
 	Backends backend.Options                   // for the backends that it creates; Logger and Registerer are the Pipeline's
 	Limiter  *limit.Limiter                    // counters for rate limits; owned by the caller
+	Services policy.Services                   // owned by the caller; the Pipeline sets Send
 	Memory   *membudget.Budget                 // for buffered and parsed bodies; nil if there is no limit
 	Arrival  func(ctx context.Context) Arrival // returns what the gateway has recorded about a request; nil: nothing
 	Now      func() time.Time                  // nil: time.Now
@@ -197,6 +199,7 @@ type generation struct {
 	config    Config
 	table     *table
 	set       *backend.Set
+	services  policy.Services
 	unclaimed *backend.Target // nil: requests that match no API get a 404
 	number    uint64
 	urls      map[string]*url.URL // of backends, by name in lower case
@@ -204,8 +207,9 @@ type generation struct {
 }
 
 // newGeneration creates a generation from a Config that was checked.
-func newGeneration(c Config, t *table, set *backend.Set) *generation {
-	g := &generation{config: c, table: t, set: set, urls: map[string]*url.URL{}}
+func newGeneration(c Config, t *table, set *backend.Set, services policy.Services) *generation {
+	g := &generation{config: c, table: t, set: set, services: services, urls: map[string]*url.URL{}}
+	g.services.Send = g.send
 	for i := range c.Backends.Backends {
 		if b := &c.Backends.Backends[i]; b.Name != c.Default {
 			g.urls[strings.ToLower(b.Name)] = b.URL

@@ -36,10 +36,13 @@ type runner func(ctx context.Context, r *run) error
 func catalogue() []kind {
 	return []kind{
 		chooseKind(), includeKind(), retryKind(), returnKind(), traceKind(),
-		variableKind(), backendKind(), forwardKind(), rewriteKind(), queryKind(),
-		headerKind(), bodyKind(), methodKind(), statusKind(),
-		rateKind(), rateByKeyKind(), corsKind(), addressKind(), presenceKind(), basicKind(),
-		backendCertificateKind(), clientCertificateKind(), mockKind(), replaceKind(), outerKind(),
+		variableKind(), backendKind(), forwardKind(),
+		rewriteKind(), queryKind(), headerKind(), bodyKind(), methodKind(), statusKind(),
+		rateKind(), rateByKeyKind(),
+		corsKind(), addressKind(), presenceKind(), basicKind(),
+		backendCertificateKind(), clientCertificateKind(),
+		mockKind(), replaceKind(),
+		outerKind(),
 	}
 }
 

@@ -87,6 +87,11 @@ type Exchange struct {
 	Trace  func(TraceEntry)              // nil: no trace
 	Locate func(backend string) *url.URL // URL of a backend by name; nil for a pool. May be nil
 
+	Services *Services
+	// DryRun is set when a request is only traced. Policies must then send, count and store
+	// nothing.
+	DryRun bool
+
 	// Exceeded is set by a run that has hit a limit. It describes the first one.
 	Exceeded *ExceededLimit
 

@@ -134,7 +134,7 @@ func (o TestOptions) exchange() *Exchange {
 	original := *o.Request.URL
 	original.Host = cmp.Or(o.Request.Host, original.Host)
 	o.Request.Host = "" // the backend's, unless a policy sets one
-	x := &Exchange{}
+	x := &Exchange{Services: &Services{}}
 	x.Request = &expr.Request{HTTP: o.Request, Original: &original, Client: o.Client, Matched: o.Matched}
 	x.Deployment = expr.Deployment{Region: o.Region, ServiceName: "test", MutualTLS: o.Options.MutualTLS}
 	x.API = expr.API{ID: "test", Name: "test", Revision: "1"}

@@ -1,0 +1,24 @@
+package policy
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"meridian/gateway/mtls"
+)
+
+// Services are the facilities that policies share between requests. Unlike a Host, they
+// are safe for concurrent use and remain usable after the request has ended.
+type Services struct {
+	// Send sends a request with an absolute URL to a server other than the request's backend.
+	// The address guard of the backends applies, and redirects are not followed. The caller
+	// must close the body of the response.
+	Send func(ctx context.Context, r *http.Request, o SendOptions) (*http.Response, error)
+}
+
+// SendOptions are the options of Services.Send.
+type SendOptions struct {
+	Timeout     time.Duration     // for the response headers; if 0, the default of a backend applies
+	Certificate *mtls.Certificate // client certificate to present; may be nil
+}
