@@ -98,6 +98,9 @@ type Exchange struct {
 	BackendCertificate *mtls.Certificate // set by authentication-certificate; if nil, the backend's own applies
 
 	veil func(string) string // hides secrets during a run; nil: no trace
+
+	bodyHooks []func(bytes int64) // see run.afterBody
+	responded bool                // the run has produced its final response
 }
 
 // Target is where set-backend-service sends the request: to a backend or pool

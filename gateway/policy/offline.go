@@ -88,6 +88,7 @@ func Test(ctx context.Context, o TestOptions) (*TestResult, Problems, error) {
 		return nil, problems, fmt.Errorf("running policies: %w", err)
 	}
 	result.Sent, result.Waited = host.sent, host.waited
+	x.Finish()
 	resp := x.Response.HTTP
 	body, err := shown(resp.Body)
 	status := strings.TrimSpace(strconv.Itoa(resp.StatusCode) + " " + http.StatusText(resp.StatusCode)) // in the form in which it is sent

@@ -214,12 +214,6 @@ type rateByKey struct {
 	later bool
 }
 
-// count is a Count that is pending until the response has arrived.
-type count struct {
-	of   *rateByKey
-	what Count
-}
-
 func (o *rateByKey) run(ctx context.Context, r *run) error {
 	c := Count{
 		Key:    "key\x00" + o.t["counter-key"].ofClient(r),
@@ -229,7 +223,7 @@ func (o *rateByKey) run(ctx context.Context, r *run) error {
 	if o.later {
 		err := r.count(ctx, o.t, c)
 		if err == nil {
-			r.later = append(r.later, count{of: o, what: c})
+			o.countLater(r, c)
 		}
 		return err
 	}
@@ -245,16 +239,12 @@ func (o *rateByKey) calls(r *run) int {
 	return o.t["increment-count"].number(r, 1)
 }
 
-// settle counts after the response has arrived. If that fails, nothing is
-// counted and the response is not changed.
-func (c count) settle(ctx context.Context, r *run) {
-	_ = performed(func() error {
-		c.what.N, c.what.Later = c.of.calls(r), true
-		if c.what.N == 0 {
-			return nil
+// countLater counts the request once the response is known.
+func (o *rateByKey) countLater(r *run, c Count) {
+	r.afterResponse(func(ctx context.Context) {
+		if c.N, c.Later = o.calls(r), true; c.N > 0 {
+			_, _ = r.h.Count(ctx, c) // a failure must not change the response
 		}
-		_, err := r.h.Count(ctx, c.what)
-		return err
 	})
 }
 

@@ -37,8 +37,9 @@ type run struct {
 	ownsTrace bool          // context.Trace writes to this run's trace
 	values    []TraceValue  // values of the current step's expressions
 	hidden    hidden        // secrets to mask in traces
-	later     []count       // rate limits that are counted after the response
 	fields    []field       // fields to add to the response
+
+	responseHooks []func(context.Context) // see afterResponse
 }
 
 // field is a header field.
@@ -215,15 +216,12 @@ func (r *run) fail(ctx context.Context, cause error) error {
 	return nil
 }
 
-// settle does what has to wait for the response: it counts rate limits and adds
-// fields.
+// settle does what has to wait for the response: it runs the hooks and adds headers.
 func (r *run) settle(ctx context.Context) {
 	if r.x.Response == nil {
 		r.x.Response = NewResponse(&r.x.Context, http.StatusOK)
 	}
-	for i := range r.later {
-		r.later[i].settle(ctx, r)
-	}
+	r.runResponseHooks(ctx)
 	if len(r.fields) > 0 && r.x.Response.HTTP.Header == nil {
 		r.x.Response.HTTP.Header = http.Header{}
 	}
