@@ -51,6 +51,7 @@ type API struct {
 
 	ServiceURL string   `expr:"-"`
 	Protocols  []string // none: http and https
+	KeyNames   KeyParameterNames
 }
 
 // Operation is context.Operation.
@@ -74,21 +75,6 @@ type Backend struct {
 
 // LastError is context.LastError, null outside of on-error.
 type LastError struct{ Source, Reason, Message, Scope, Section, Path, PolicyID string }
-
-// Product is context.Product.
-type Product struct{ ID, Name, State string }
-
-// Subscription is context.Subscription.
-type Subscription struct{ ID, Name, Key, PrimaryKey, SecondaryKey string }
-
-// User is context.User.
-type User struct {
-	ID, Email, FirstName, LastName, Note string
-	Groups                               []Group
-}
-
-// Group is an element of context.User.Groups.
-type Group struct{ ID, Name string }
 
 // fields makes a property of each string of a struct: ID is Id, URLTemplate is
 // UrlTemplate, and a tag may set another name.
@@ -133,9 +119,9 @@ func contextMembers() []member {
 		{"Request IRequest", func(f *frame, _ []Value) Value { return pointer(kRequest, f.x.perRequest().Request) }},
 		{"Response IResponse", func(f *frame, _ []Value) Value { return pointer(kResponse, f.x.Response) }},
 		{"LastError ILastError", func(f *frame, _ []Value) Value { return pointer(kLastError, f.x.LastError) }},
-		{"Product IProduct", func(f *frame, _ []Value) Value { return pointer(kProduct, f.x.Product) }},
-		{"Subscription ISubscription", func(f *frame, _ []Value) Value { return pointer(kSubscription, f.x.Subscription) }},
-		{"User IUser", func(f *frame, _ []Value) Value { return pointer(kUser, f.x.User) }},
+		{"Product IProduct", func(f *frame, _ []Value) Value { return pointer(kProduct, f.x.perConsumer().Product) }},
+		{"Subscription ISubscription", func(f *frame, _ []Value) Value { return pointer(kSubscription, f.x.perConsumer().Subscription) }},
+		{"User IUser", func(f *frame, _ []Value) Value { return pointer(kUser, f.x.perConsumer().User) }},
 		{"Variables IReadOnlyDictionary<string,object>", func(f *frame, _ []Value) Value { return object(kVariables, f.x) }},
 		{"Api IApi", func(f *frame, _ []Value) Value { return claimed(kAPI, &f.x.API, f.x.NoAPI) }},
 		{"Operation IOperation", func(f *frame, _ []Value) Value { return claimed(kOperation, &f.x.Operation, f.x.NoOperation) }},
@@ -162,6 +148,7 @@ func contextMembers() []member {
 func apiMembers() []member {
 	return append(fields[API](), []member{
 		{"IsCurrentRevision bool", fixed(boolean(true))},
+		{"SubscriptionKeyParameterNames ISubscriptionKeyParameterNames", func(f *frame, _ []Value) Value { return object(kKeyNames, &f.x.API.KeyNames) }},
 		{"Protocols string[]", func(f *frame, _ []Value) Value {
 			if all := f.x.API.Protocols; len(all) > 0 {
 				return stringsOf(all)
@@ -188,10 +175,6 @@ func gatewayMembers() []member {
 		{"InstanceId string", text(func(d *Deployment) string { return d.InstanceID })},
 		{"IsManaged bool", fixed(boolean(false))},
 	}
-}
-
-func userMembers() []member {
-	return append(fields[User](), member{"Groups IGroup[]", func(_ *frame, a []Value) Value { return object(kGroups, a[0].o.(*User).Groups) }})
 }
 
 func variablesMembers() []member {

@@ -6,6 +6,7 @@ type Static struct {
 	Operation  Operation
 	Deployment Deployment
 	Variables  map[string]*Value // nil for a variable that is set to a value that depends on the request
+	Consumers  bool              // requests can have a subscription or a product
 }
 
 // needsRequest is the panic that ends a static evaluation. It is not an *Error,
@@ -37,6 +38,15 @@ func withoutRequest(fn func()) (finished bool) {
 // ends a static evaluation.
 func (x *Context) perRequest() *Context {
 	if x.static != nil {
+		panic(needsRequest{})
+	}
+	return x
+}
+
+// perConsumer returns x for reading the subscription, the product or the user. It ends a
+// static evaluation unless they are always null.
+func (x *Context) perConsumer() *Context {
+	if x.static != nil && x.static.Consumers {
 		panic(needsRequest{})
 	}
 	return x

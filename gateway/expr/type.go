@@ -127,6 +127,7 @@ const (
 	kLastError
 	kProduct
 	kSubscription
+	kKeyNames
 	kUser
 	kGroup
 	kGroups
@@ -245,8 +246,9 @@ func classes() [kBad + 1]class {
 		kGateway:           {names: "IGateway", full: "IGateway", members: gatewayMembers},
 		kBackend:           {names: "IBackend", full: "IBackend", members: fields[Backend]},
 		kLastError:         {names: "ILastError", full: "ILastError", members: fields[LastError]},
-		kProduct:           {names: "IProduct", full: "IProduct", members: fields[Product]},
-		kSubscription:      {names: "ISubscription", full: "ISubscription", members: fields[Subscription]},
+		kProduct:           {names: "IProduct", full: "IProduct", members: productMembers},
+		kSubscription:      {names: "ISubscription", full: "ISubscription", members: subscriptionMembers},
+		kKeyNames:          {names: "ISubscriptionKeyParameterNames", full: "ISubscriptionKeyParameterNames", members: fields[KeyParameterNames]},
 		kUser:              {names: "IUser", full: "IUser", members: userMembers},
 		kGroup:             {names: "IGroup", full: "IGroup", members: fields[Group]},
 		kGroups:            {names: "IGroup[]", full: "IGroup[]", members: arrayMembers},
