@@ -73,9 +73,9 @@ func (g *gossip) broadcast(k Kind, message []byte) {
 	switch {
 	case slices.Contains(g.o.Proved, k):
 		envelope = provedEnvelope(p.item())
-	case len(envelope) <= maxPacketed && slices.Contains(g.o.Renewable, k):
+	case slices.Contains(g.o.Renewable, k):
 		for _, to := range others {
-			g.sendPacket(to, envelope)
+			g.send(to, p.name, envelope)
 		}
 		return
 	case p.size() <= maxPacketed:

@@ -77,11 +77,12 @@ func (l *Ledger[V]) MergeRenewals(from NodeID, encoded []byte) {
 			continue
 		}
 		// The clock of a suspended machine stands still, so nodes may disagree on the record's
-		// age. A renewal cannot lie in the future, and a new one from the author is recent.
-		h.renewed, h.born = renewed, min(h.born, now-renewed)
-		if earliest := now - renewed - helloEvery; h.born < earliest && IDOf(h.record.Author) == from {
+		// age. A renewal is recent if it comes from the author and follows an earlier one, and
+		// it cannot lie in the future.
+		if earliest := now - renewed - helloEvery; h.born < earliest && h.renewed > 0 && IDOf(h.record.Author) == from {
 			h.born = earliest
 		}
+		h.renewed, h.born = renewed, min(h.born, now-renewed)
 	}
 }
 

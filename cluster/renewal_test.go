@@ -123,13 +123,14 @@ func TestRenewalAfterSuspension(t *testing.T) {
 		}
 		pass(20 * time.Second)
 		own.epoch = own.epoch.Add(20 * time.Second) // its clock stood still
-		for _, from := range []NodeID{testIdentity(t, 2).ID(), testIdentity(t, 1).ID()} {
+		author, third := testIdentity(t, 1).ID(), testIdentity(t, 2).ID()
+		for i, from := range []NodeID{author, third, author} {
 			pass(time.Second)
 			own.Renew("k")
 			other.MergeRenewals(from, own.Renewals(maxAge))
 			r := other.Of("k")[0].Record
-			if got, want := r.SinceRenewal() <= time.Second, from == IDOf(r.Author); got != want {
-				t.Errorf("sent by the author: %v; got %v since the renewal", want, r.SinceRenewal())
+			if got, want := r.SinceRenewal() <= time.Second, i == 2; got != want {
+				t.Errorf("renewal %d: got an age of %v, want recent: %v", i, r.SinceRenewal(), want)
 			}
 		}
 	})

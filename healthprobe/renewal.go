@@ -47,3 +47,12 @@ func (e *Entry) AgeAt(renewed, interval time.Duration) time.Duration {
 	}
 	return e.Age + renewed
 }
+
+// LikelyAgeAt is like AgeAt, but assumes that the probes have kept their rhythm. It is for
+// display.
+func (e *Entry) LikelyAgeAt(renewed, interval time.Duration) time.Duration {
+	if bound := e.AgeAt(renewed, interval); bound != onSchedule(interval) || interval <= 0 {
+		return bound
+	}
+	return (e.Age + renewed) % interval
+}

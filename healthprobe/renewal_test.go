@@ -59,3 +59,11 @@ func TestRenewalKeepsOnlyCurrentVotesFresh(t *testing.T) {
 		}
 	}
 }
+
+func TestLikelyAgeOfRenewedEntry(t *testing.T) {
+	for age, want := range map[time.Duration]time.Duration{-1: -1, 2 * time.Second: 12 * time.Second, 40 * time.Second: 110 * time.Second} {
+		if got := (&Entry{Age: age}).LikelyAgeAt(70*time.Second, 30*time.Second); got != want {
+			t.Errorf("age %v when written: got %v, want %v", age, got, want)
+		}
+	}
+}

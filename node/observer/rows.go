@@ -32,19 +32,10 @@ func (ob *Observer) SendRow(row healthprobe.Row) {
 }
 
 // canWait reports whether the other nodes do not need a row yet. Changes that involve no
-// failure, such as new gateways, are sent in batches. An abstaining node is often
-// overloaded and its results do not count, so they can wait longer.
+// failure, such as new gateways, are sent in batches.
 func (ob *Observer) canWait(row healthprobe.Row) bool {
-	age, batch := time.Since(ob.sent.At), members.BatchInterval(len(ob.opts.Registry.Voters()))
-	switch {
-	case row.Repeats(ob.sent):
-		return true
-	case row.Abstains && ob.sent.Abstains:
-		return age < 4*batch
-	case row.Failures().Repeats(ob.sent.Failures()):
-		return age < batch
-	}
-	return false
+	recent := time.Since(ob.sent.At) < members.BatchInterval(len(ob.opts.Registry.Voters()))
+	return row.Repeats(ob.sent) || recent && row.Failures().Repeats(ob.sent.Failures())
 }
 
 // renewRow renews all parts of the last row. It returns false if the row has to be

@@ -41,26 +41,29 @@ func (pl *Plans) failedRecompile(g *current.Generation) *recompileFailure {
 }
 
 // recompile compiles the active plan again with the current gateways and secrets.
-func (pl *Plans) recompile(ctx context.Context) {
+// It returns how long the compilation took.
+func (pl *Plans) recompile(ctx context.Context) (took time.Duration) {
 	if pl.lock(ctx) != nil {
-		return
+		return 0
 	}
 	defer pl.unlock()
 	before := pl.current.Load()
 	if before == nil || pl.compiler.UpToDate(before.Generation) || pl.failedRecompile(before.Generation) != nil || pl.isClosed() {
-		return
+		return 0
 	}
-	with := pl.compiler.Inputs(before.Generation)
+	with, start := pl.compiler.Inputs(before.Generation), time.Now()
 	g, err := pl.compiler.Compile(before.Bundle, before.Source, before.Version, before.Generation)
+	took = time.Since(start)
 	if err != nil { // the plan compiled before and registry changes only cause warnings, so a secret is the cause
 		if last := pl.recompileErr.Swap(&recompileFailure{with, current.RedactedError(err)}); last == nil || last.reason != current.RedactedError(err) {
 			pl.log.Error("plan not recompiled", "serial", before.Serial, "reason", current.RedactedError(err))
 			pl.event("plan_not_renewed", "plan", "plan %d could not be recompiled with the current secrets, so the previous values remain in use: %s", before.Serial, current.RedactedError(err))
 		}
-		return
+		return took
 	}
 	pl.recompileErr.Store(nil)
 	pl.opts.Serve(g, before.Durable, before.Rejected)
+	return took
 }
 
 // FollowGateways recompiles the plan if the registered gateways have changed.
@@ -81,11 +84,10 @@ func (pl *Plans) FollowGateways(registered []configs.Gateway) {
 // recompileAndPause recompiles the plan. In a large cluster it then waits, so that further
 // changes of the gateways are applied together.
 func (pl *Plans) recompileAndPause(ctx context.Context) {
-	start := time.Now()
-	pl.recompile(ctx)
+	took := pl.recompile(ctx)
 	if pause := members.BatchInterval(len(pl.compiler.Gateways())); pause > 0 {
 		select {
-		case <-time.After(max(pause, lifecycle.Cooldown(time.Since(start)))):
+		case <-time.After(max(pause, lifecycle.Cooldown(took))):
 		case <-ctx.Done():
 		}
 	}

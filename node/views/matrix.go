@@ -142,11 +142,11 @@ func cell(location routing.LocationName, id healthprobe.TargetID, rows []observe
 		if !known {
 			continue
 		}
-		e.Age = e.AgeAt(rows[i].row.Renewed, interval)
-		if age := api.Millis(rows[i].age + max(0, e.Age)); out.AgeMs == nil || age < *out.AgeMs {
+		if age := api.Millis(rows[i].age + max(0, e.LikelyAgeAt(rows[i].row.Renewed, interval))); out.AgeMs == nil || age < *out.AgeMs {
 			out.AgeMs, out.Reason = &age, string(e.Reason)
 		}
 		abstains = abstains || rows[i].row.Abstains
+		e.Age = e.AgeAt(rows[i].row.Renewed, interval)
 		if !rows[i].isVote(e, healthprobe.FreshFor(interval)) {
 			continue
 		}
