@@ -16,6 +16,7 @@ require (
 	github.com/mholt/acmez/v3 v3.1.7 // the ACME protocol, without storage and timers of its own
 	github.com/miekg/dns v1.1.73 // zone text, records and messages of the resolver; the name server writes replies by hand
 	github.com/oschwald/maxminddb-golang/v2 v2.9.0 // reads .mmdb files
+	github.com/osteele/liquid v1.8.1 // Liquid templates in set-body
 	github.com/pires/go-proxyproto v0.15.0 // PROXY protocol: the client's address on connections from and to other proxies
 	github.com/prometheus/client_golang v1.25.0 // metrics
 	github.com/prometheus/client_model v0.6.3 // reads our own metrics, for reports and tests
@@ -63,12 +64,15 @@ require (
 	github.com/munnerz/goautoneg v0.0.0-20191010083416-a7dc8b61c822 // indirect
 	github.com/oasdiff/yaml v0.1.1 // indirect
 	github.com/oasdiff/yaml3 v0.0.14 // indirect
+	github.com/osteele/tuesday v1.0.4 // indirect
 	github.com/prometheus/common v0.72.0 // indirect
 	github.com/russross/blackfriday/v2 v2.1.0 // indirect
 	github.com/sean-/seed v0.0.0-20170313163322-e2103e2c3529 // indirect
 	go.yaml.in/yaml/v3 v3.0.5 // indirect
 	go4.org/netipx v0.0.0-20231129151722-fdeea329fbba // indirect
+	golang.org/x/mod v0.42.0 // indirect
 	golang.org/x/oauth2 v0.37.0 // indirect
 	golang.org/x/tools v0.52.0 // indirect
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20260817212433-ac3dfec99bb1 // indirect
+	gopkg.in/yaml.v2 v2.4.0 // indirect
 )

@@ -21,7 +21,7 @@ func (n *callNode) compile(c *compiler) typed {
 		return x
 	case x.space != "":
 		return c.problem(m.at(), "the type or namespace %s.%s is not allowed", x.space, m.name)
-	case x.t.is(kArray):
+	case x.t.is(kArray) && m.name != "Copy":
 		return c.arrayCall(n, m)
 	}
 	each := x.t.each()
@@ -69,7 +69,7 @@ func (c *compiler) arrayCall(n *callNode, m *memberNode) typed {
 	as := map[string]string{"Exists": "Any", "Find": "FirstOrDefault", "TrueForAll": "All"}
 	switch {
 	case as[m.name] == "":
-		return c.problem(m.at(), "Array has no member %s; supported members are Exists, Find, TrueForAll", m.name)
+		return c.problem(m.at(), "Array has no member %s; supported members are Copy, Exists, Find, TrueForAll", m.name)
 	case len(n.args) != 2:
 		return c.problem(m.at(), "Array.%s takes an array and a lambda expression", m.name)
 	}

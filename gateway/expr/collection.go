@@ -205,6 +205,20 @@ func arrayMembers() []member {
 	return []member{{"Length int", func(_ *frame, a []Value) Value { return integer(min(count(a[0]), math.MaxInt32)) }}}
 }
 
+func arrayClassMembers() []member {
+	return []member{{
+		"static Copy(byte[]! sourceArray, int sourceIndex, byte[]! destinationArray, int destinationIndex, int length) void",
+		func(_ *frame, a []Value) Value {
+			source, from, destination, to, n := a[0].bytes(), a[1].int(), a[2].bytes(), a[3].int(), a[4].int()
+			if min(from, to, n) < 0 || n > len(source)-from || n > len(destination)-to {
+				panic(fail(Argument, "The range to copy is outside the bounds of an array."))
+			}
+			copy(destination[to:], source[from:from+n])
+			return null()
+		},
+	}}
+}
+
 // listOf makes the function of a member that changes a List.
 func listOf(change func(f *frame, l *list, a []Value) Value) function {
 	return func(f *frame, a []Value) Value {

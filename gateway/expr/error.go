@@ -19,6 +19,7 @@ const (
 	BadURI        Kind = "UriFormatException"
 	BadJSON       Kind = "JsonReaderException"
 	Invalid       Kind = "InvalidOperationException"
+	Cryptographic Kind = "CryptographicException"
 	Body          Kind = "IOException"
 	Thrown        Kind = "Exception"            // thrown by the expression itself
 	Limit         Kind = "LimitException"       // not in .NET: too many steps or bytes, or too large a body

@@ -3,6 +3,7 @@ package expr
 import (
 	"encoding/binary"
 	"encoding/hex"
+	"slices"
 	"strings"
 )
 
@@ -12,6 +13,16 @@ type guid [16]byte
 func guidMembers() []member {
 	return append(append(formatted(), parsing(kGUID)...), []member{
 		{"new()", fixed(object(kGUID, guid{}))},
+		{"new(byte[]! b)", func(_ *frame, a []Value) Value {
+			if len(a[0].bytes()) != len(guid{}) {
+				panic(fail(Argument, "Byte array for GUID must be exactly 16 bytes long."))
+			}
+			g := guid(a[0].bytes())
+			slices.Reverse(g[:4]) // the first three groups are little-endian
+			slices.Reverse(g[4:6])
+			slices.Reverse(g[6:8])
+			return object(kGUID, g)
+		}},
 		{"new(string! g)", func(_ *frame, a []Value) Value { return parse(a[0].s, kGUID) }},
 		{"static Empty Guid", fixed(object(kGUID, guid{}))},
 		{"static NewGuid() Guid", newGUID},

@@ -34,6 +34,8 @@ func sequenceMembers() []member {
 			}
 			return all[i]
 		}},
+		{"ElementAtOrDefault(int index) E", elementOrDefault},
+		{"Append(E element) IEnumerable<E>", func(f *frame, a []Value) Value { return seqOf(slices.Concat(items(f, a[0]), a[1:2])) }},
 		{"Contains(V value) bool", func(f *frame, a []Value) Value { return boolean(slices.ContainsFunc(items(f, a[0]), a[1].same)) }},
 		{"Contains(string value, StringComparer comparer) bool", func(f *frame, a []Value) Value {
 			return boolean(slices.ContainsFunc(items(f, a[0]), func(v Value) bool { return equalText(v, a[1], a[2]) }))
@@ -194,6 +196,13 @@ func nth(all []Value, i int, test Value, must bool) Value {
 
 func edgeOf(i int, must bool) function {
 	return func(f *frame, a []Value) Value { return nth(passing(f, a[0], a[1]), i, a[1], must) }
+}
+
+func elementOrDefault(f *frame, a []Value) Value {
+	if all, i := items(f, a[0]), a[1].int(); i >= 0 && i < len(all) {
+		return all[i]
+	}
+	return null()
 }
 
 func single(must bool) function {

@@ -186,7 +186,10 @@ func (p *parser) keyword(t token, at place) statement {
 		held := p.simple()
 		p.expect(")")
 		return &blockStmt{at, []statement{held, p.statement()}}
-	case "lock", "goto", "yield", "fixed", "unsafe", "checked", "unchecked", "class", "struct", "enum":
+	case "unchecked": // the default in C#
+		p.next()
+		return p.statement()
+	case "lock", "goto", "yield", "fixed", "unsafe", "checked", "class", "struct", "enum":
 		failAt(t.pos, "the statement %s is not supported in a policy expression; supported statements are var, assignment, if, switch, for, foreach, while, do, try, using, throw and return", t.text)
 	}
 	return nil

@@ -24,7 +24,7 @@ func TestBlocks(t *testing.T) {
 		{`int[] n = {"x"}; return n.Length;`, "problem 1:12: cannot convert string to int"},
 		{`return Array.Exists("a,b".Split(','), x => x == "b") && !Array.TrueForAll(new [] {1, 2}, n => n > 1);`, "bool True"},
 		{`return Array.Find(new [] {"a", "b"}, x => x != "a");`, "string b"},
-		{`return Array.Sort(new [] {"a"});`, "problem 1:14: Array has no member Sort; supported members are Exists, Find, TrueForAll"},
+		{`return Array.Sort(new [] {"a"});`, "problem 1:14: Array has no member Sort; supported members are Copy, Exists, Find, TrueForAll"},
 		{`return Array.Exists("a".Split(','));`, "problem 1:14: Array.Exists takes an array and a lambda expression"},
 		{`string n; if (int.TryParse("1", out n)) { return n; } return "";`, "problem 1:33: TryParse outputs int, but n is of type string"},
 		{`var d = new Dictionary<string, string>(); if (d.TryGetValue("x", out var v)) { return v; } return "none";`, "string none"},
@@ -108,5 +108,16 @@ func TestRecords(t *testing.T) {
 		{`return new { a = 1, b = "x" }.ToString();`, "string { a = 1, b = x }"},
 		{`return new { 1 };`, "problem 1:14: a member of new {…} needs a name: write name = value"},
 		{`var x = new { a = 1 }; return x.a;`, "problem 1:33: an anonymous object (new {…}) can only be written as JSON; to read a, store it in a separate variable"},
+	})
+}
+
+func TestArrayOperations(t *testing.T) {
+	table(t, true, [][2]string{
+		{
+			`var a = new byte[2]; var b = new byte[16]; long n = 0x1234; unchecked { a[0] = (byte)(n >> 8); a[1] = (byte)n; }
+			Array.Copy(a, 0, b, 0, 2); return new Guid(b).ToString();`, "string 00003412-0000-0000-0000-000000000000",
+		},
+		{`Array.Copy(new byte[2], 1, new byte[2], 0, 2); return 0;`, "error The range to copy is outside the bounds of an array."},
+		{`var a = new [] {1}.Append(2); return a.ElementAtOrDefault(1) + a.ElementAtOrDefault(2);`, "int 2"},
 	})
 }

@@ -185,7 +185,7 @@ func classes() [kBad + 1]class {
 		kHashName:          {names: "HashAlgorithmName", full: "System.Security.Cryptography.HashAlgorithmName", values: "SHA1 SHA256"},
 		kDayOfWeek:         {names: "DayOfWeek", full: "System.DayOfWeek", values: "Sunday Monday Tuesday Wednesday Thursday Friday Saturday"},
 		kString:            {names: "string String", full: "System.String", members: stringMembers},
-		kBytes:             {names: "byte[]", full: "System.Byte[]", members: arrayMembers},
+		kBytes:             {names: "byte[]", full: "System.Byte[]", members: bytesMembers},
 		kStrings:           {names: "string[]", full: "System.String[]", members: arrayMembers},
 		kChars:             {names: "char[]", full: "System.Char[]", members: arrayMembers},
 		kInts:              {names: "int[]", full: "System.Int32[]", members: arrayMembers},
@@ -201,7 +201,7 @@ func classes() [kBad + 1]class {
 		kException:         {names: "Exception", full: "System.Exception", members: exceptionMembers},
 		kVoid:              {names: "void", full: "System.Void"},
 		kLambda:            {names: "Func", full: "System.Func"},
-		kArray:             {names: "Array", full: "System.Array"},
+		kArray:             {names: "Array", full: "System.Array", members: arrayClassMembers},
 		kEnumerable:        {names: "Enumerable", full: "System.Linq.Enumerable", members: enumerableMembers},
 		kConvert:           {names: "Convert", full: "System.Convert", members: convertMembers},
 		kMath:              {names: "Math", full: "System.Math", members: mathMembers},
@@ -313,10 +313,11 @@ func typeNames() string {
 // allows and this language does not have; "" for others.
 func typeInstead(name string) string {
 	for _, row := range [][2]string{
-		{"XElement XDocument XNode XAttribute XName XNamespace XText XCData XContainer XObject", "the gateway does not parse XML; extract the text with Regex.Match, or have the backend return JSON"},
+		{"XElement XDocument XNode XAttribute XName XNamespace XText XCData XContainer XObject", "expressions cannot parse XML; use a Liquid template or Regex.Match, or have the backend return JSON"},
 		{"TimeZoneInfo TimeZone", "the gateway has no time zone data; add the offset yourself, as in DateTime.UtcNow.AddHours(1)"},
 		{"IPAddress", "compare context.Request.IpAddress as a string"},
-		{"RSA RSACryptoServiceProvider AsymmetricAlgorithm SymmetricAlgorithm Aes AesManaged", "use HMACSHA256 to sign with a shared key"},
+		{"RSA RSACryptoServiceProvider AsymmetricAlgorithm", "use HMACSHA256 to sign with a shared key"},
+		{"SymmetricAlgorithm Aes AesManaged", `use bytes.Encrypt("Aes", key, iv) or Decrypt`},
 		{"RNGCryptoServiceProvider RandomNumberGenerator", "use Guid.NewGuid() for unpredictable values"},
 		{"Queue Stack IReadOnlyList IReadOnlyCollection LinkedList", "use List instead"},
 		{"Tuple ValueTuple", "use KeyValuePair for two values, or Dictionary for more"},

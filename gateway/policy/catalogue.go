@@ -99,7 +99,7 @@ func substitutes() []substitute {
 			"the gateway does not resolve GraphQL queries; forward them to a backend",
 		},
 		{"redirect-content-urls", "use <find-and-replace> in <outbound>"},
-		{"json-to-xml xml-to-json xsl-transform", "the gateway does not parse XML; have the backend respond in the format that clients need"},
+		{"json-to-xml xml-to-json xsl-transform", `convert the body with <set-body template="liquid">`},
 		{
 			"validate-content validate-headers validate-parameters validate-odata-request validate-status-code",
 			"the gateway does not validate against schemas; check the values you need with <choose>, and reject the request with <return-response>",

@@ -273,7 +273,7 @@ func (m *markup) closeTo(n, end int) {
 func (m *markup) named(root *element) {
 	for _, n := range m.src.unknown {
 		switch {
-		case m.commented(n.at) || liquid(root, n.at):
+		case m.commented(n.at) || inTemplate(root, n.at):
 		case strings.TrimSpace(n.name) != n.name:
 			m.report.warn(m.src, n.at, "", "{{%s}} does not match a named value and is left unchanged", n.name)
 		default:
@@ -287,8 +287,8 @@ func (m *markup) commented(at int) bool {
 	return i < len(m.comments) && m.comments[i][0] <= at
 }
 
-// liquid reports whether an offset is inside an element with a Liquid template.
-func liquid(e *element, at int) bool {
+// inTemplate reports whether an offset is inside an element with a Liquid template.
+func inTemplate(e *element, at int) bool {
 	for e != nil {
 		if template, _ := e.attribute("template").literal(); template == "liquid" {
 			return true

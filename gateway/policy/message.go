@@ -76,30 +76,27 @@ func compileStatus(c *compiler, _ *element, t terms) runner {
 	}
 }
 
-// bodyKind is <set-body>, with literal text or an expression. It changes the
-// request in inbound and backend, otherwise the response.
+// bodyKind is <set-body>, with literal text, an expression or a Liquid template. It changes
+// the request in inbound and backend, otherwise the response.
 func bodyKind() kind {
 	return kind{
 		name: "set-body", in: everywhere, content: anything,
-		attributes: []attr{{name: "template"}, {name: "xsi-nil", want: wantChoice, choices: []string{"blank", "null"}}},
-		compile:    compileBody,
+		attributes: []attr{
+			{name: "template", want: wantChoice, choices: []string{"liquid", "none"}},
+			{name: "xsi-nil", want: wantChoice, choices: []string{"blank", "null"}},
+		},
+		compile: compileBody,
 	}
 }
 
 func compileBody(c *compiler, e *element, t terms) runner {
-	for _, name := range []string{"template", "xsi-nil"} {
-		if t[name] != nil && (name != "template" || t[name].constant() != "none") {
-			c.refuse(e.src, e.attribute(name).at, "%s=%q: Liquid templates are not supported; use text or an expression", name, t[name].literal)
-			return nil
-		}
-	}
-	value := c.raw(e, attr{name: "body", code: true})
-	if value == nil {
+	source := c.bodySource(e, t)
+	if source == nil {
 		return nil
 	}
 	response := c.toResponse()
 	return func(_ context.Context, r *run) error {
-		data, err := value.body(r)
+		data, err := source(r)
 		if err != nil {
 			return err
 		}

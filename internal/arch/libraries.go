@@ -19,6 +19,7 @@ func libraries() []library {
 		{path: "github.com/mholt/acmez", in: "node/certificates"},
 		{path: "github.com/miekg/dns", in: "internal/network/dnswire dnsserver internal/network/resolver cmd/meridian/demo internal/testing/dnstest"},
 		{path: "github.com/oschwald/maxminddb-golang", in: "routing/geo"},
+		{path: "github.com/osteele/liquid", in: "gateway/liquid"},
 		{path: "github.com/danielgtaylor/huma", in: "admin"},
 		{path: "go.yaml.in/yaml", in: "configs cmd/meridian internal/autoscale/driver"},
 		{path: "github.com/santhosh-tekuri/jsonschema", tests: true},

@@ -1,0 +1,130 @@
+package expr
+
+import (
+	"strings"
+	"sync"
+)
+
+// Inspector gives a template access to values whose types are known only at run time. Its
+// methods are subject to the limits of one evaluation, and panic with an *Error, which
+// Render recovers.
+type Inspector struct{ f *frame }
+
+// Render runs a template as one evaluation, and returns its text like Program.Body.
+func Render(x *Context, template func(Inspector) string) ([]byte, error) {
+	p := Program{
+		run:   func(f *frame) Value { return Text(template(Inspector{f})) },
+		steps: maxSteps, bytes: maxBytes, frames: &sync.Pool{New: func() any { return &frame{} }},
+	}
+	return p.Body(x)
+}
+
+// Context returns the context object.
+func (in Inspector) Context() Value { return object(kContext, in.f.x) }
+
+// Allocate accounts for n bytes of text that the template creates.
+func (in Inspector) Allocate(n int) { in.f.take(n) }
+
+// Retain accounts for n bytes that represent the template's input. They count against the
+// memory budget only.
+func (in Inspector) Retain(n int) { in.f.x.reserve(n) }
+
+// Body reads the body of a message and preserves it.
+func (in Inspector) Body(m Message) string {
+	return strings.TrimPrefix(string(bodyOf(in.f, object(kBody, m), boolean(true))), "\ufeff")
+}
+
+// ParseJSON is JToken.Parse.
+func (in Inspector) ParseJSON(text string) Value { return tokenValue(parseJSON(in.f.x, text)) }
+
+// Text is ToString.
+func (in Inspector) Text(v Value) string { return in.f.made(in.f.resultText(v)).s }
+
+// Native converts a value to nil, a bool, an int, a float64, a string or a []Value. It
+// returns an object or a dictionary unchanged.
+func (in Inspector) Native(v Value) any {
+	switch v = plainValue(v); v.k {
+	case kNull:
+		return nil
+	case kBool:
+		return v.bool()
+	case kByte, kInt, kLong:
+		return v.int()
+	case kDouble:
+		return v.double()
+	case kString, kChar, kGUID:
+		return v.String()
+	case kJArray, kStrings, kChars, kInts, kObjects, kList, kSeq, kSet, kGroups:
+		return items(in.f, v)
+	}
+	return v
+}
+
+// Keys returns the keys of a dictionary or a JSON object.
+func (in Inspector) Keys(v Value) []string {
+	var keys []string
+	switch v.k {
+	case kJObject:
+		t := v.token()
+		in.f.step(t.count())
+		for i := range t.count() {
+			keys = append(keys, t.propertyName(i))
+		}
+	case kDict, kHeaders, kMatched, kVariables:
+		for _, p := range items(in.f, v) {
+			keys = append(keys, p.o.(*pair).key.String())
+		}
+	}
+	return keys
+}
+
+// Member returns a property of an object or an entry of a dictionary, or null if there is
+// none. The values of a header or a query parameter are joined with commas.
+func (in Inspector) Member(v Value, name string) Value {
+	switch v.k {
+	case kJObject:
+		return tokenValue(v.token().get(name))
+	case kDict, kRecord:
+		return maybe(func() Value { return dictAt(in.f, v, Text(name)) })
+	case kMatched, kVariables:
+		return maybe(func() Value { return entryAt(in.f, v, Text(name)) })
+	case kHeaders:
+		if all, ok := valuesOf(v, name); ok {
+			return in.f.made(strings.Join(all, ","))
+		}
+		return null()
+	}
+	return in.property(v, name)
+}
+
+// property also knows the properties that API Management offers only to templates.
+func (in Inspector) property(v Value, name string) Value {
+	switch {
+	case v.k == kRequest && name == "HasBody":
+		return boolean(in.property(v, "Body").k != kNull)
+	case v.k == kURL && (name == "ToString" || name == "ToUri"):
+		return in.f.made(v.String())
+	}
+	if rows := named(membersOf(Type(v.k), false), name, false); len(rows) > 0 {
+		return rows[0].run(in.f, []Value{v})
+	}
+	return null()
+}
+
+// FormatDate applies a .NET format to a date, or to text that is a date or "now". It
+// returns any other value as text.
+func (in Inspector) FormatDate(v Value, layout string) string {
+	date := v
+	switch {
+	case strings.EqualFold(v.s, "now") || strings.EqualFold(v.s, "today"):
+		date = named(membersOf(Type(kDateTime), true), "UtcNow", false)[0].run(in.f, nil)
+	case v.k == kString:
+		if date = maybe(func() Value { return parse(v.s, kDateTime) }); date.k == kNull {
+			return v.s
+		}
+	}
+	return format(date, layout)
+}
+
+// FormatNumber applies a .NET format to a number.
+func (Inspector) FormatNumber(n float64, layout string) string { return format(double(n), layout) }
