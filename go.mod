@@ -8,6 +8,7 @@ require (
 	github.com/danielgtaylor/huma/v2 v2.37.2 // the admin API, with OpenAPI 3.1 made from Go types
 	github.com/fsnotify/fsnotify v1.10.1 // notices changed files
 	github.com/getkin/kin-openapi v0.152.0 // tests: requests and answers follow openapi.json
+	github.com/go-jose/go-jose/v4 v4.1.9 // verifies and decrypts JSON Web Tokens
 	github.com/google/go-cmp v0.7.0 // tests: differences between values
 	github.com/hashicorp/go-msgpack/v2 v2.1.5 // the messages of memberlist, checked before it reads them
 	github.com/hashicorp/memberlist v0.7.0 // gossip (SWIM with Lifeguard), wrapped by package cluster

@@ -378,7 +378,7 @@ func TestPolicyOffline(t *testing.T) {
     <set-header name="X-A">
       <value>@(context.Request.Nothing)</value>
     </set-header>
-    <validate-jwt header-name="Authorization" />
+    <validate-jwt />
   </inbound>
 </policies>
 `

@@ -66,7 +66,7 @@ func TestPolicyTest(t *testing.T) {
 		},
 		{[]string{told, "--protocols", "https,wss", "--request", "GET", "https://gw.example.com/a"}, exitOK, []string{"sent (1 of 1)"}, nil},
 		{[]string{told, "--protocols", "ftp"}, exitRefused, nil, []string{`protocol "ftp": must be http, https, ws or wss`}},
-		{[]string{bad}, exitRefused, nil, []string{bad + ":3:5: inbound/validate-jwt[1]: <validate-jwt> is not supported: the gateway does not verify token signatures", bad + ":4:27: inbound/set-method[1]: IContext has no member Nothing"}},
+		{[]string{bad}, exitRefused, nil, []string{bad + ":3:5: inbound/validate-jwt[1]: <validate-jwt> must have exactly one of header-name", bad + ":4:27: inbound/set-method[1]: IContext has no member Nothing"}},
 		{append([]string{file, "--backend-response", "900"}, flags...), exitRefused, nil, []string{`backend response "900" must be a status from 200 to 599, timeout or refused`}},
 		{append([]string{file, "--scope", "all"}, flags...), exitRefused, nil, []string{`scope "all" must be global, workspace, product, api or operation`}},
 		{append([]string{file, "--header", "nothing"}, flags...), exitRefused, nil, []string{`header "nothing": must be "Name: value"`}},

@@ -11,7 +11,7 @@ func credentialForms() []member {
 	asJWT := func(f *frame, a []Value) Value {
 		f.take(len(a[0].s))
 		f.x.reserve(4 * len(a[0].s)) // for the parsed parts
-		return jwtOf(a[0].s)
+		return JWT(a[0].s)
 	}
 	asBasic := func(_ *frame, a []Value) Value { // null if it is invalid
 		scheme, rest, _ := strings.Cut(strings.TrimSpace(a[0].s), " ")
@@ -48,9 +48,9 @@ func basicMembers() []member {
 // jwt is a token that was parsed but not verified: validate-jwt verifies.
 type jwt struct{ head, body *Token }
 
-// jwtOf is "…".AsJwt(): null if the text is no token. It may begin with "Bearer
-// ".
-func jwtOf(s string) Value {
+// JWT parses a token, which may begin with "Bearer ", as AsJwt does. It returns null if the
+// text is not a token.
+func JWT(s string) Value {
 	s = strings.TrimSpace(s)
 	if scheme, rest, ok := strings.Cut(s, " "); ok && strings.EqualFold(scheme, "Bearer") {
 		s = strings.TrimSpace(rest)

@@ -38,6 +38,9 @@ func (x *exchange) follow(program *policy.Program) (*http.Response, error) {
 	if y.LastError != nil && y.LastError.Reason == policy.ReasonMemory {
 		h.refused = refuseMemory()
 	}
+	if f := y.Failure; f != nil && f.Refusal != "" {
+		h.refused = &refusal{status: f.Status, reason: f.Refusal}
+	}
 	resp := y.Response.HTTP
 	h.drop(resp)
 	x.complete(resp, h)

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/gateway/backend"
+	"meridian/gateway/jwt"
 	"meridian/gateway/limit"
 	"meridian/gateway/membudget"
 	"meridian/gateway/policy"
@@ -40,6 +41,9 @@ func New(o Options) (*Pipeline, error) {
 	o = o.withDefaults()
 	m, err := newMetrics(o.Registerer, o.Memory)
 	if err != nil {
+		return nil, err
+	}
+	if o.Services.JWT, err = jwt.New(jwt.Options{Logger: o.Logger, Registerer: o.Registerer}); err != nil {
 		return nil, err
 	}
 	b, err := backend.New(o.Backends)
@@ -147,7 +151,13 @@ func (p *Pipeline) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // Shutdown closes idle connections.
-func (p *Pipeline) Shutdown(ctx context.Context) error { return p.backends.Shutdown(ctx) }
+func (p *Pipeline) Shutdown(ctx context.Context) error {
+	p.o.Services.JWT.Close()
+	return p.backends.Shutdown(ctx)
+}
+
+// ProviderOutages returns the identity providers whose signing keys cannot be fetched.
+func (p *Pipeline) ProviderOutages() []jwt.Outage { return p.o.Services.JWT.Outages(p.o.Now()) }
 
 // Claims reports whether an API has an operation for a request.
 func (p *Pipeline) Claims(r *http.Request) bool {
@@ -163,7 +173,7 @@ func (p *Pipeline) Claims(r *http.Request) bool {
 type Options struct {
 	Backends backend.Options                   // for the backends that it creates; Logger and Registerer are the Pipeline's
 	Limiter  *limit.Limiter                    // counters for rate limits; owned by the caller
-	Services policy.Services                   // owned by the caller; the Pipeline sets Send
+	Services policy.Services                   // owned by the caller; the Pipeline sets Send and JWT
 	Memory   *membudget.Budget                 // for buffered and parsed bodies; nil if there is no limit
 	Arrival  func(ctx context.Context) Arrival // returns what the gateway has recorded about a request; nil: nothing
 	Now      func() time.Time                  // nil: time.Now

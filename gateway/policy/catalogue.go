@@ -40,7 +40,7 @@ func catalogue() []kind {
 		rewriteKind(), queryKind(), headerKind(), bodyKind(), methodKind(), statusKind(),
 		rateKind(), rateByKeyKind(),
 		corsKind(), addressKind(), presenceKind(), basicKind(),
-		backendCertificateKind(), clientCertificateKind(),
+		backendCertificateKind(), clientCertificateKind(), jwtKind(), entraKind(),
 		mockKind(), replaceKind(),
 		outerKind(),
 	}
@@ -63,10 +63,6 @@ func substituteFor(element string) (string, bool) {
 // substitutes returns all elements of API Management that are not supported.
 func substitutes() []substitute {
 	return []substitute{
-		{
-			"validate-jwt validate-azure-ad-token",
-			"the gateway does not verify token signatures; verify them in the backend or in a proxy in front of the gateway. To use the claims of a trusted token in <choose> or <set-header>, call AsJwt",
-		},
 		{"authentication-managed-identity get-authorization-context", "the gateway cannot obtain tokens; store the token as a secret and use it in the backend's credentials in the service document"},
 		{"cross-domain jsonp", "remove it; current browsers do not need it"},
 		{"quota quota-by-key", "requests cannot be counted for longer than 300 seconds; use <rate-limit-by-key> instead"},

@@ -36,7 +36,7 @@ func (r *run) blame(err error) {
 		last.Source, last.Scope, last.Path, last.PolicyID = s.name, s.scope.String(), s.path, s.id
 	}
 	r.failed = nil
-	r.x.LastError = last
+	r.x.LastError, r.x.Failure = last, failure
 	if last.Reason != ReasonErrorStatus || r.x.Response == nil {
 		r.drop()
 		r.x.Response = refusal(r.x, failure)

@@ -56,6 +56,7 @@ type Verdict struct {
 type Failure struct {
 	Reason     string        // context.LastError.Reason
 	Message    string        // context.LastError.Message
+	Refusal    string        // reason for Meridian-Reason, the access log and metrics; may be empty
 	Text       string        // message of the response; "": Message, or for a 5xx the text of the status
 	Status     int           // of the response; 0: 500, or 504 after a timeout
 	RetryAfter time.Duration // 0: no Retry-After
@@ -94,6 +95,8 @@ type Exchange struct {
 
 	// Exceeded is set by a run that has hit a limit. It describes the first one.
 	Exceeded *ExceededLimit
+	// Failure is the cause of LastError, if that was a *Failure.
+	Failure *Failure
 
 	BackendCertificate *mtls.Certificate // set by authentication-certificate; if nil, the backend's own applies
 

@@ -71,7 +71,7 @@ func manualSections(cell string) sections {
 // it takes an expression.
 func manualAttribute(t *testing.T, element, cell string, a attr) {
 	t.Helper()
-	if strings.HasSuffix(a.name, "-header-name") || strings.HasSuffix(a.name, "-variable-name") && element != "return-response" {
+	if strings.HasSuffix(a.name, "-header-name") || strings.HasSuffix(a.name, "-variable-name") && !strings.Contains(cell, "`"+a.name+"`") {
 		if !strings.Contains(cell, "names of headers and variables") {
 			t.Errorf("%s %s: got %q; want it there", element, a.name, cell)
 		}

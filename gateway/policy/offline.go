@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"meridian/gateway/expr"
+	"meridian/gateway/jwt"
 )
 
 // TestID is the id of a request in an offline run.
@@ -71,6 +72,8 @@ func Test(ctx context.Context, o TestOptions) (*TestResult, Problems, error) {
 	}
 	result := &TestResult{}
 	x := o.exchange()
+	x.Services.JWT, _ = jwt.New(jwt.Options{}) // it cannot fail without a Registerer
+	defer x.Services.JWT.Close()
 	if over := Foreign(o.Protocols, o.Request.URL.Scheme, o.Request.Header); over != "" {
 		x.NoOperation, result.NotFound = true, ForeignText(o.Protocols, over)
 	}

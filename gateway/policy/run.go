@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"meridian/gateway/expr"
+	"meridian/gateway/jwt"
 )
 
 // MaxSteps limits the elements that run for one request; each pass of a retry
@@ -35,6 +36,7 @@ type run struct {
 	sent      bool          // forward-request has begun to send
 	asking    bool          // CORS preflight: only <cors> runs
 	ownsTrace bool          // context.Trace writes to this run's trace
+	token     *jwt.Token    // the last token that was validated
 	values    []TraceValue  // values of the current step's expressions
 	hidden    hidden        // secrets to mask in traces
 	fields    []field       // fields to add to the response

@@ -5,12 +5,16 @@ import (
 	"net/http"
 	"time"
 
+	"meridian/gateway/jwt"
 	"meridian/gateway/mtls"
 )
 
 // Services are the facilities that policies share between requests. Unlike a Host, they
 // are safe for concurrent use and remain usable after the request has ended.
 type Services struct {
+	// JWT verifies tokens, and holds the keys of identity providers.
+	JWT *jwt.Verifier
+
 	// Send sends a request with an absolute URL to a server other than the request's backend.
 	// The address guard of the backends applies, and redirects are not followed. The caller
 	// must close the body of the response.

@@ -53,6 +53,7 @@ func layers() []layer {
 		{path: "gateway", allow: []string{"internal/network/rawio", "routing", "internal/bufpool", "internal/certfile"}},
 		{path: "gateway/front", allow: []string{"internal/bufpool", "internal/network/epoll", "internal/network/rawio"}},
 		{path: "gateway/h1", allow: []string{"internal/network/rawio", "internal/bufpool"}},
+		{path: "gateway/jwt", allow: []string{"internal/loglimit"}},
 		{path: "gateway/...", allow: words},
 		{path: "gateway/membudget"},
 		{path: "gateway/pipeline", allow: []string{"routing", "internal/loglimit"}},

@@ -1,0 +1,137 @@
+package jwt
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/go-jose/go-jose/v4"
+)
+
+// Limits on what a provider may send.
+const (
+	maxDocumentBytes = 1 << 20
+	maxURLBytes      = 2000
+	maxKeys          = 100
+)
+
+// Sender sends requests to providers. It must remain usable after Verify has returned.
+type Sender interface {
+	Do(*http.Request) (*http.Response, error)
+}
+
+// keySet is the result of a successful fetch. It is immutable.
+type keySet struct {
+	issuer  string // empty if the keys were fetched without a discovery document
+	keys    []Key
+	fetched time.Time
+}
+
+// document is an OpenID discovery document or a JSON Web Key Set.
+type document struct {
+	Issuer  string            `json:"issuer"`
+	KeysURL string            `json:"jwks_uri"`
+	Keys    []json.RawMessage `json:"keys"`
+}
+
+// ParseURL parses the URL of a provider.
+func ParseURL(text string) (*url.URL, error) {
+	u, err := url.Parse(text)
+	if err != nil || len(text) > maxURLBytes || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil {
+		return nil, errors.New("must be an http or https URL without credentials")
+	}
+	return u, nil
+}
+
+// discover fetches the keys of a provider, from the URL of its discovery document or key set.
+func discover(ctx context.Context, s Sender, address string) (*keySet, error) {
+	u, err := ParseURL(address)
+	if err != nil {
+		return nil, err
+	}
+	d, err := fetchDocument(ctx, s, u)
+	if err != nil {
+		return nil, err
+	}
+	if d.KeysURL == "" {
+		return parseKeySet(d.Issuer, d.Keys)
+	}
+	keysURL, err := ParseURL(d.KeysURL)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("jwks_uri %w", err)
+	case u.Scheme == "https" && keysURL.Scheme != "https":
+		return nil, errors.New("jwks_uri must use https, as the discovery document does")
+	case d.Issuer == "":
+		return nil, errors.New("the discovery document has no issuer")
+	}
+	set, err := fetchDocument(ctx, s, keysURL)
+	if err != nil {
+		return nil, fmt.Errorf("fetching %s: %w", withoutQuery(d.KeysURL), err)
+	}
+	return parseKeySet(d.Issuer, set.Keys)
+}
+
+func fetchDocument(ctx context.Context, s Sender, u *url.URL) (*document, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), http.NoBody)
+	if err != nil {
+		return nil, err
+	}
+	req.Header.Set("Accept", "application/json, application/jwk-set+json")
+	req.Header.Set("User-Agent", "meridian")
+	resp, err := s.Do(req)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("the response has status %d instead of 200", resp.StatusCode)
+	}
+	d := &document{}
+	if err := json.NewDecoder(io.LimitReader(resp.Body, maxDocumentBytes)).Decode(d); err != nil {
+		return nil, fmt.Errorf("reading the response, which must be JSON of at most %d bytes: %w", maxDocumentBytes, err)
+	}
+	return d, nil
+}
+
+// parseKeySet keeps the public signing keys, and skips all others (RFC 7517 §5).
+func parseKeySet(issuer string, list []json.RawMessage) (*keySet, error) {
+	if list == nil {
+		return nil, errors.New("the response is neither a discovery document nor a key set")
+	}
+	if len(list) > maxKeys {
+		return nil, fmt.Errorf("the key set has %d keys; the limit is %d", len(list), maxKeys)
+	}
+	set := &keySet{issuer: issuer}
+	for _, text := range list {
+		if k, ok := parseJWK(text); ok {
+			set.keys = append(set.keys, k)
+		}
+	}
+	return set, nil
+}
+
+func parseJWK(text []byte) (Key, bool) {
+	var members map[string]any
+	if json.Unmarshal(text, &members) != nil {
+		return Key{}, false
+	}
+	// Certificates are not needed, and go-jose rejects the key if it cannot parse them.
+	for _, name := range []string{"x5c", "x5t", "x5t#S256", "x5u"} {
+		delete(members, name)
+	}
+	text, _ = json.Marshal(members) // it was decoded from JSON
+	var jwk jose.JSONWebKey
+	if jwk.UnmarshalJSON(text) != nil || !jwk.IsPublic() || jwk.Use != "" && jwk.Use != "sig" {
+		return Key{}, false
+	}
+	k, err := PublicKey(jwk.Key)
+	k.ID, k.algorithm = jwk.KeyID, jwk.Algorithm
+	k.issuer, _ = members["issuer"].(string)
+	return k, err == nil
+}

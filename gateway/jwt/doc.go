@@ -1,0 +1,14 @@
+// Package jwt verifies JSON Web Tokens for the policies of a gateway. The cryptography is
+// implemented by go-jose. The package must not import gateway/policy or configs.
+//
+// A Verifier checks the signature, issuer and lifetime of a token against the Rules of one
+// policy. The policy then checks the audience and other claims of the Token.
+//
+// The Verifier holds the signing keys of OpenID providers. Only requests trigger a fetch, so
+// an idle gateway sends nothing.
+//
+// It also caches parsed tokens, each with the fingerprint of the key that verified it. A
+// cache entry does not mean that a token is accepted: every request checks that its own Rules
+// still contain that key, and checks the claims again. The cache can therefore be shared by
+// all policies, and needs no invalidation.
+package jwt

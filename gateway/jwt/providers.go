@@ -1,0 +1,172 @@
+package jwt
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	// Keys older than refreshAge are fetched again in the background. If they are older than
+	// staleAge, because there were no requests, a request waits for the result.
+	refreshAge = 5 * time.Minute
+	staleAge   = 10 * time.Minute
+
+	// A provider gets at most fetchBurst fetches in a row, and then one per fetchInterval.
+	fetchBurst    = 3
+	fetchInterval = 10 * time.Second
+	fetchTimeout  = 5 * time.Second
+
+	maxProviders = 2048
+)
+
+// provider is the state of one URL. Verifier.mu guards it.
+type provider struct {
+	set       *keySet // from the last successful fetch; nil if there was none
+	err       error   // of the last fetch
+	attempted time.Time
+	refilled  time.Time     // when the whole burst is available again
+	done      chan struct{} // closed when the running fetch ends; nil if none is running
+	cancel    context.CancelFunc
+}
+
+// heldKeys returns the last keys of a provider, or nil, and whether its last fetch failed.
+func (v *Verifier) heldKeys(url string) (set *keySet, failing bool) {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	if p := v.providers[url]; p != nil {
+		return p.set, p.err != nil
+	}
+	return nil, false
+}
+
+// currentKeys returns the last keys of a provider, or nil, and refreshes them if they are old.
+func (v *Verifier) currentKeys(ctx context.Context, s Sender, url string, now time.Time) *keySet {
+	set, failing := v.heldKeys(url)
+	switch {
+	case set == nil || now.Sub(set.fetched) < refreshAge:
+	case failing || now.Sub(set.fetched) < staleAge:
+		v.startFetch(s, url, set, now)
+	default:
+		return v.newerKeys(ctx, s, url, set, now)
+	}
+	return set
+}
+
+// newerKeys waits for a fetch if the rate limit allows one, and returns the last keys.
+func (v *Verifier) newerKeys(ctx context.Context, s Sender, url string, old *keySet, now time.Time) *keySet {
+	if done := v.startFetch(s, url, old, now); done != nil {
+		select {
+		case <-done:
+		case <-ctx.Done():
+		}
+	}
+	set, _ := v.heldKeys(url)
+	return set
+}
+
+// startFetch starts or joins a fetch, and returns a channel that is closed at its end. It
+// returns nil if no fetch is allowed, or if old has already been replaced.
+func (v *Verifier) startFetch(s Sender, url string, old *keySet, now time.Time) <-chan struct{} {
+	if s == nil {
+		return nil
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	p := v.provider(url)
+	if p == nil || v.closed || p.set != old {
+		return nil
+	}
+	if p.done != nil || p.refilled.Sub(now) > (fetchBurst-1)*fetchInterval {
+		return p.done
+	}
+	if p.refilled.Before(now) {
+		p.refilled = now
+	}
+	// Other requests may join the fetch, so it must not end with the one that started it.
+	ctx, cancel := context.WithTimeout(context.Background(), fetchTimeout)
+	done := make(chan struct{})
+	p.attempted, p.refilled, p.done, p.cancel = now, p.refilled.Add(fetchInterval), done, cancel
+	v.fetches.Go(func() {
+		defer close(done)
+		defer cancel()
+		v.fetch(ctx, s, url, p)
+	})
+	return done
+}
+
+func (v *Verifier) fetch(ctx context.Context, s Sender, url string, p *provider) {
+	set, err := discover(ctx, s, url)
+	v.mu.Lock()
+	if err == nil {
+		set.fetched, p.set = p.attempted, set
+	}
+	wasFailing := p.err != nil
+	p.err, p.done = err, nil
+	v.mu.Unlock()
+	if err != nil {
+		v.fetchResults.WithLabelValues("error").Inc()
+		if skipped, ok := v.failureLog.Allow(5, time.Minute); ok {
+			v.log.Warn("token signing keys not fetched", "url", withoutQuery(url), "error", err, "lines_skipped", skipped)
+		}
+		return
+	}
+	v.fetchResults.WithLabelValues("ok").Inc()
+	if wasFailing {
+		v.log.Info("token signing keys fetched again", "url", withoutQuery(url), "keys", len(set.keys))
+	}
+}
+
+// provider returns the state of a URL, and creates it if there is room. The caller holds mu.
+func (v *Verifier) provider(url string) *provider {
+	p := v.providers[url]
+	if p == nil && (len(v.providers) < maxProviders || v.evict()) {
+		p = &provider{}
+		v.providers[strings.Clone(url)] = p
+	}
+	return p
+}
+
+// evict removes a provider without keys, or else the one that has been idle for longest.
+func (v *Verifier) evict() bool {
+	oldest := ""
+	for url, p := range v.providers {
+		switch {
+		case p.done != nil:
+		case p.set == nil:
+			delete(v.providers, url)
+			return true
+		case oldest == "" || p.attempted.Before(v.providers[oldest].attempted):
+			oldest = url
+		}
+	}
+	delete(v.providers, oldest)
+	return oldest != ""
+}
+
+// Outage describes a provider whose keys could not be fetched.
+type Outage struct {
+	URL     string // without the query
+	Err     error
+	HasKeys bool // earlier keys are still in use
+}
+
+// Outages returns the providers whose last fetch was recent and failed, sorted by URL.
+func (v *Verifier) Outages(now time.Time) (out []Outage) {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	for url, p := range v.providers {
+		if p.err != nil && now.Sub(p.attempted) < refreshAge {
+			out = append(out, Outage{URL: withoutQuery(url), Err: p.err, HasKeys: p.set != nil})
+		}
+	}
+	slices.SortFunc(out, func(a, b Outage) int { return strings.Compare(a.URL, b.URL) })
+	return out
+}
+
+// withoutQuery removes the part of a URL that may contain credentials.
+func withoutQuery(url string) string {
+	base, _, _ := strings.Cut(url, "?")
+	return base
+}

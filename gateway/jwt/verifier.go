@@ -1,0 +1,258 @@
+package jwt
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/go-jose/go-jose/v4"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"meridian/internal/loglimit"
+)
+
+// The errors of Verify. They contain nothing from the token, and may be shown to clients.
+var (
+	ErrMalformed    = errors.New("JWT is malformed or uses an unsupported algorithm")
+	ErrDecryption   = errors.New("JWT cannot be decrypted")
+	ErrUnsigned     = errors.New("JWT is not signed")
+	ErrSignature    = errors.New("JWT signature is invalid")
+	ErrUnknownKey   = errors.New("JWT is signed with an unknown key")
+	ErrUnavailable  = errors.New("JWT signing keys are not available")
+	ErrIssuer       = errors.New("JWT issuer is not allowed")
+	ErrNoExpiration = errors.New("JWT has no expiration time")
+	ErrExpired      = errors.New("JWT has expired")
+	ErrNotYetValid  = errors.New("JWT is not valid yet")
+)
+
+// Rules say which tokens a policy accepts.
+type Rules struct {
+	Providers      []string // URLs of discovery documents or key sets
+	SigningKeys    []Key
+	DecryptionKeys []Key
+	// Issuers are accepted in addition to the issuer of the provider that signed a token. If
+	// there is neither, the issuer is not checked.
+	Issuers []string
+	// Entra enables two extensions of Microsoft Entra ID: {tenantid} in the issuer of a
+	// provider stands for the tid claim, and a key can be restricted to one issuer.
+	Entra bool
+
+	ClockSkew         time.Duration
+	AllowUnsigned     bool
+	AllowNoExpiration bool
+}
+
+// Options are the optional dependencies of a Verifier.
+type Options struct {
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
+}
+
+// Verifier verifies tokens. It is safe for concurrent use.
+type Verifier struct {
+	log             *slog.Logger
+	failureLog      loglimit.Limiter
+	fetchResults    *prometheus.CounterVec
+	signatureChecks prometheus.Counter
+	cache           tokenCache
+	fetches         sync.WaitGroup
+
+	mu        sync.RWMutex
+	providers map[string]*provider
+	closed    bool
+}
+
+// New returns a Verifier. It can fail only if a Registerer is set.
+func New(o Options) (*Verifier, error) {
+	v := &Verifier{
+		log: o.Logger, providers: map[string]*provider{},
+		fetchResults: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "meridian_jwt_key_fetches_total", Help: "Fetches of signing keys from identity providers, by result.",
+		}, []string{"result"}),
+		signatureChecks: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "meridian_jwt_signature_checks_total", Help: "Signature checks of tokens that were not in the cache.",
+		}),
+	}
+	if v.log == nil {
+		v.log = slog.New(slog.DiscardHandler)
+	}
+	if o.Registerer != nil {
+		if err := errors.Join(o.Registerer.Register(v.fetchResults), o.Registerer.Register(v.signatureChecks)); err != nil {
+			return nil, fmt.Errorf("registering JWT metrics: %w", err)
+		}
+	}
+	return v, nil
+}
+
+// Close cancels all fetches and waits for them to end.
+func (v *Verifier) Close() {
+	v.mu.Lock()
+	v.closed = true
+	for _, p := range v.providers {
+		if p.done != nil {
+			p.cancel()
+		}
+	}
+	v.mu.Unlock()
+	v.fetches.Wait()
+}
+
+// Verify checks the signature, issuer and lifetime of a token. If s is nil, it uses only the
+// keys that it already has, and stores nothing.
+func (v *Verifier) Verify(ctx context.Context, s Sender, text string, r *Rules, now time.Time) (*Token, error) {
+	if len(text) > maxTokenBytes {
+		return nil, ErrMalformed
+	}
+	sets := make([]*keySet, 0, 4)
+	for _, url := range r.Providers {
+		sets = append(sets, v.currentKeys(ctx, s, url, now))
+	}
+	t := v.cache.get(text)
+	if t != nil && r.canDecrypt(t) && r.trusts(t, sets) {
+		if err := t.checkLifetime(r, now); err != nil {
+			return nil, err
+		}
+		return t, nil
+	}
+	return v.verifyUncached(ctx, s, strings.Clone(text), r, sets, now)
+}
+
+func (v *Verifier) verifyUncached(ctx context.Context, s Sender, text string, r *Rules, sets []*keySet, now time.Time) (*Token, error) {
+	t, signed, err := parse(text, r.DecryptionKeys)
+	if err != nil {
+		return nil, err
+	}
+	err = v.authenticate(t, signed, r, sets)
+	for i, url := range r.Providers {
+		if !needsFetch(err, sets[i]) {
+			continue
+		}
+		if set := v.newerKeys(ctx, s, url, sets[i], now); set != sets[i] {
+			sets[i] = set
+			err = v.authenticate(t, signed, r, sets)
+		}
+	}
+	if err == nil {
+		err = t.checkLifetime(r, now)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if s != nil && t.signer != (fingerprint{}) {
+		v.cache.put(cacheEntry{text, t})
+	}
+	return t, nil
+}
+
+// needsFetch reports whether newer keys from a provider could resolve an error. That includes
+// an invalid signature, because some providers reuse key IDs or have none.
+func needsFetch(err error, set *keySet) bool {
+	return err != nil && !errors.Is(err, ErrUnsigned) && (set == nil || !errors.Is(err, ErrIssuer))
+}
+
+// authenticate checks the signature and the issuer. sets holds the keys of each provider, or
+// nil where there are none yet.
+func (v *Verifier) authenticate(t *Token, signed *jose.JSONWebSignature, r *Rules, sets []*keySet) error {
+	if r.AllowUnsigned && (t.algorithm == algorithmNone || len(sets)+len(r.SigningKeys) == 0) {
+		if !r.allowsIssuer(t, sets...) {
+			return ErrIssuer
+		}
+		return nil
+	}
+	if t.algorithm == algorithmNone {
+		return ErrUnsigned
+	}
+	keys, err := r.candidates(t, sets)
+	for _, k := range keys {
+		if !k.supports(t.algorithm) {
+			continue
+		}
+		v.signatureChecks.Inc()
+		if _, err := signed.Verify(k.verificationKey()); err != nil {
+			continue
+		}
+		if t.signer = k.fingerprint; !r.trusts(t, sets) {
+			return ErrIssuer
+		}
+		return nil
+	}
+	return err
+}
+
+// candidates returns the keys to try, and the error to report if none of them fits. All keys
+// of the policy itself are tried, but of a provider only those with a matching ID.
+func (r *Rules) candidates(t *Token, sets []*keySet) (keys []*Key, otherwise error) {
+	for _, set := range sets {
+		for i := 0; set != nil && i < len(set.keys); i++ {
+			if t.mayUse(&set.keys[i]) {
+				keys = append(keys, &set.keys[i])
+			}
+		}
+	}
+	for i := range r.SigningKeys {
+		if k := &r.SigningKeys[i]; k.ID == t.keyID {
+			keys = slices.Insert(keys, 0, k)
+		} else {
+			keys = append(keys, k)
+		}
+	}
+	switch {
+	case slices.ContainsFunc(keys, t.mayUse):
+		return keys, ErrSignature
+	case slices.Contains(sets, nil):
+		return keys, ErrUnavailable
+	}
+	return keys, ErrUnknownKey
+}
+
+// mayUse reports whether the token's key ID is compatible with that of k.
+func (t *Token) mayUse(k *Key) bool { return t.keyID == "" || k.ID == "" || k.ID == t.keyID }
+
+func hasKey(keys []Key, f fingerprint) bool {
+	return slices.ContainsFunc(keys, func(k Key) bool { return k.fingerprint == f })
+}
+
+func (r *Rules) canDecrypt(t *Token) bool {
+	return t.decrypter == fingerprint{} || hasKey(r.DecryptionKeys, t.decrypter)
+}
+
+// trusts reports whether the key that verified a token may sign for the token's issuer. One
+// provider cannot sign for the issuer of another.
+func (r *Rules) trusts(t *Token, sets []*keySet) bool {
+	for _, set := range sets {
+		for i := 0; set != nil && i < len(set.keys); i++ {
+			k := &set.keys[i]
+			if k.fingerprint != t.signer || !t.mayUse(k) || !k.supports(t.algorithm) {
+				continue
+			}
+			if r.allowsIssuer(t, set) && (!r.Entra || k.issuer == "" || r.isIssuer(t, k.issuer)) {
+				return true
+			}
+		}
+	}
+	return hasKey(r.SigningKeys, t.signer) && r.allowsIssuer(t, sets...)
+}
+
+func (r *Rules) allowsIssuer(t *Token, sets ...*keySet) bool {
+	restricted := len(r.Issuers) > 0 || r.Entra
+	for _, set := range sets {
+		if set != nil && r.isIssuer(t, set.issuer) {
+			return true
+		}
+		restricted = restricted || set == nil || set.issuer != ""
+	}
+	return !restricted || t.Issuer != "" && slices.Contains(r.Issuers, t.Issuer)
+}
+
+// isIssuer compares the token's issuer with one that a provider has published.
+func (r *Rules) isIssuer(t *Token, issuer string) bool {
+	if tenant := t.Claim("tid"); r.Entra && len(tenant) == 1 {
+		issuer = strings.Replace(issuer, "{tenantid}", tenant[0], 1)
+	}
+	return issuer != "" && t.Issuer == issuer
+}

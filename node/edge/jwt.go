@@ -1,0 +1,30 @@
+package edge
+
+import (
+	"fmt"
+
+	"meridian/admin/api"
+)
+
+// maxProviderProblems limits the problems about identity providers, whose URLs a policy may
+// compute from the request.
+const maxProviderProblems = 10
+
+// providerProblems reports the identity providers whose signing keys cannot be fetched.
+func (ed *Edge) providerProblems() (out []api.Problem) {
+	if ed.apis == nil {
+		return nil
+	}
+	outages := ed.apis.ProviderOutages()
+	for _, o := range outages[:min(len(outages), maxProviderProblems)] {
+		severity, effect := "critical", "rejects that provider's tokens"
+		if o.HasKeys {
+			severity, effect = "warning", "continues to use the previous keys"
+		}
+		out = append(out, api.Problem{
+			Severity: severity, Code: "jwt_keys_unavailable", Subject: "provider/" + o.URL,
+			Text: fmt.Sprintf("the gateway cannot fetch signing keys from %s, so it %s: %v", o.URL, effect, o.Err),
+		})
+	}
+	return out
+}
