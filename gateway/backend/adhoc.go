@@ -62,11 +62,21 @@ func (s *Set) At(u *url.URL) *Target {
 // AtUntrusted is like At, but never uses a configured backend or its credentials. Use it for
 // URLs from untrusted sources.
 func (s *Set) AtUntrusted(u *url.URL) *Target {
-	o, err := s.owner.originForURL(u)
+	return s.owner.targetFor(Backend{URL: u})
+}
+
+// targetFor returns a target for a backend that is not part of the configuration.
+func (b *Backends) targetFor(config Backend) *Target {
+	o, err := b.adhocOriginFor(config)
 	if err != nil {
-		return s.owner.invalidTarget(u, err)
+		return b.invalidTarget(config.URL, err)
 	}
-	e := &endpoint{circuit: s.owner.adhoc.circuit, origin: o, pins: &s.owner.pins, counts: s.owner.adhoc.counts, location: &s.owner.adhoc.location}
+	return b.adhocTarget(config.URL, o)
+}
+
+// adhocTarget returns a target without credentials or a circuit breaker.
+func (b *Backends) adhocTarget(u *url.URL, o *origin) *Target {
+	e := &endpoint{circuit: b.adhoc.circuit, origin: o, pins: &b.pins, counts: b.adhoc.counts, location: &b.adhoc.location}
 	e.setURL(u)
 	return &Target{name: e.url, single: e, counts: e.counts}
 }
@@ -96,9 +106,8 @@ func hasPathPrefix(prefix, path string) bool {
 	return ok && (rest == "" || rest[0] == '/')
 }
 
-// originForURL returns the cached origin for u's host, creating it if necessary.
-func (b *Backends) originForURL(u *url.URL) (*origin, error) {
-	config := Backend{URL: u}
+// adhocOriginFor returns the cached origin for config, creating it if necessary.
+func (b *Backends) adhocOriginFor(config Backend) (*origin, error) {
 	if err := config.validate(b.options.Names != nil); err != nil {
 		return nil, err
 	}
@@ -107,7 +116,7 @@ func (b *Backends) originForURL(u *url.URL) (*origin, error) {
 		return nil, err
 	}
 	if dial.kind != Requests {
-		return nil, fmt.Errorf("URL scheme must be http or https, got %q", u.Scheme)
+		return nil, fmt.Errorf("URL scheme must be http or https, got %q", config.URL.Scheme)
 	}
 	return b.cachedOrigin(key, func() *origin { return b.newOrigin(dial, config, b.adhoc.counts) }), nil
 }

@@ -29,6 +29,7 @@ type dialConfig struct {
 	timeouts Timeouts
 	tls      *tls.Config // nil if TLS is disabled; does not include ALPN
 
+	tlsSettings   TLS    // the source of tls
 	lookupName    string // host, with its final dot if the URL has one, which disables search domains
 	proxyProtocol uint8  // PROXY protocol version; 0 if disabled
 }
@@ -39,7 +40,7 @@ func newDialConfig(b Backend) (dialConfig, string, error) {
 	if err != nil {
 		return dialConfig{}, "", err
 	}
-	cfg := dialConfig{kind: s.kind, network: s.network, proxyProtocol: b.ProxyProtocol, secure: s.secure, proxy: b.Proxy, timeouts: Timeouts{
+	cfg := dialConfig{kind: s.kind, network: s.network, proxyProtocol: b.ProxyProtocol, secure: s.secure, proxy: b.Proxy, tlsSettings: b.TLS, timeouts: Timeouts{
 		Connect: cmp.Or(b.Timeouts.Connect, 5*time.Second),
 		Header:  cmp.Or(b.Timeouts.Header, 300*time.Second),
 		Idle:    cmp.Or(b.Timeouts.Idle, 90*time.Second),

@@ -49,6 +49,9 @@ func (x *Context) Reserve(n int) error {
 	return nil
 }
 
+// BudgetError converts an error from the memory budget to an *Error.
+func BudgetError(err error) error { return bodyError(err) }
+
 // bodyError converts an error from the memory budget or from reading a body.
 func bodyError(err error) *Error {
 	switch {

@@ -128,6 +128,9 @@ func (r *Response) message() message {
 	return message{&r.HTTP.Body, &r.HTTP.ContentLength, &r.HTTP.TransferEncoding, r.HTTP.Header}
 }
 
+// Value returns the response as an IResponse, which is null if r is nil.
+func (r *Response) Value() Value { return pointer(kResponse, r) }
+
 // tunnel reports whether the header is followed by a tunnel instead of a body,
 // which must not be read to its end.
 func (r *Response) tunnel() bool { return r.HTTP.StatusCode == http.StatusSwitchingProtocols }

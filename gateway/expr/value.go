@@ -27,6 +27,9 @@ type Value struct {
 // Text returns a string.
 func Text(s string) Value { return Value{k: kString, s: s} }
 
+// Null returns null.
+func Null() Value { return null() }
+
 // Number returns an int.
 func Number(n int) Value { return integer(n) }
 

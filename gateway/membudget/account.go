@@ -30,6 +30,15 @@ func (b *Budget) Open(request Canceler) Account {
 	return Account{budget: b, request: request, free: Allowance}
 }
 
+// Sibling opens another account for the same request, for use by another goroutine. The
+// caller must close it.
+func (a *Account) Sibling() *Account {
+	if a == nil {
+		return nil
+	}
+	return new(a.budget.Open(a.request))
+}
+
 func (a *Account) unlimited() bool { return a == nil || a.budget == nil }
 
 // Reserve adds n bytes to the account, and waits for them if necessary. After an error,

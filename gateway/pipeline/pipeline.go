@@ -28,6 +28,7 @@ type Pipeline struct {
 	backends *backend.Backends
 	live     atomic.Pointer[generation]
 	metrics  *metrics
+	sender   *sender
 	watch    watch
 	traffic  traffic
 	limitLog loglimit.Limiter
@@ -50,7 +51,12 @@ func New(o Options) (*Pipeline, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Pipeline{o: o, backends: b, metrics: m}, nil
+	s, err := newSender(o, b)
+	if err != nil {
+		return nil, errors.Join(err, b.Shutdown(context.Background()))
+	}
+	o.Services.Send, o.Services.SendOneWay = s.send, s.sendOneWay
+	return &Pipeline{o: o, backends: b, sender: s, metrics: m}, nil
 }
 
 // Apply puts another Config into service. Requests in progress end on the
@@ -150,9 +156,10 @@ func (p *Pipeline) RoundTrip(r *http.Request) (*http.Response, error) {
 	return x.serve()
 }
 
-// Shutdown closes idle connections.
+// Shutdown ends the one-way requests and closes idle connections.
 func (p *Pipeline) Shutdown(ctx context.Context) error {
 	p.o.Services.JWT.Close()
+	p.sender.shutdown(ctx)
 	return p.backends.Shutdown(ctx)
 }
 
@@ -173,7 +180,7 @@ func (p *Pipeline) Claims(r *http.Request) bool {
 type Options struct {
 	Backends backend.Options                   // for the backends that it creates; Logger and Registerer are the Pipeline's
 	Limiter  *limit.Limiter                    // counters for rate limits; owned by the caller
-	Services policy.Services                   // owned by the caller; the Pipeline sets Send and JWT
+	Services policy.Services                   // owned by the caller; the Pipeline sets Send, SendOneWay and JWT
 	Memory   *membudget.Budget                 // for buffered and parsed bodies; nil if there is no limit
 	Arrival  func(ctx context.Context) Arrival // returns what the gateway has recorded about a request; nil: nothing
 	Now      func() time.Time                  // nil: time.Now
@@ -219,7 +226,6 @@ type generation struct {
 // newGeneration creates a generation from a Config that was checked.
 func newGeneration(c Config, t *table, set *backend.Set, services policy.Services) *generation {
 	g := &generation{config: c, table: t, set: set, services: services, urls: map[string]*url.URL{}}
-	g.services.Send = g.send
 	for i := range c.Backends.Backends {
 		if b := &c.Backends.Backends[i]; b.Name != c.Default {
 			g.urls[strings.ToLower(b.Name)] = b.URL

@@ -41,6 +41,9 @@ func (o *answer) run(ctx context.Context, r *run) error {
 	if o.variable != "" {
 		if held := r.x.Variables[o.variable].Response(); held != nil {
 			into = held
+			if held != r.x.Response && held.HTTP.Body == http.NoBody {
+				held.SetBody(nil) // a response to HEAD declares a length that it does not have
+			}
 		}
 	}
 	self := r.step

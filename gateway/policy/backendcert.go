@@ -86,12 +86,17 @@ func (r *run) namedCertificate(t *term) (*mtls.Certificate, error) {
 	return nil, &valueError{fmt.Sprintf("%s %q does not match any client certificate", t.attr.name, clip(reference))}
 }
 
-// present makes cert the client certificate for the backend.
+// present makes cert the client certificate for the backend, or for the external call that
+// is being built.
 func (r *run) present(cert *mtls.Certificate) error {
 	if cert.TLS == nil {
 		return &valueError{fmt.Sprintf("client certificate %s has no private key", cert)}
 	}
-	r.x.BackendCertificate = cert
+	if r.call != nil {
+		r.call.options.Certificate = cert
+	} else {
+		r.x.BackendCertificate = cert
+	}
 	if r.x.Trace != nil {
 		r.note("client certificate " + cert.String())
 	}

@@ -37,6 +37,7 @@ func catalogue() []kind {
 	return []kind{
 		chooseKind(), includeKind(), retryKind(), returnKind(), traceKind(),
 		variableKind(), backendKind(), forwardKind(),
+		sendKind(), oneWayKind(), waitKind(), managedIdentityKind(), eventHubKind(),
 		rewriteKind(), queryKind(), headerKind(), bodyKind(), methodKind(), statusKind(),
 		rateKind(), rateByKeyKind(),
 		corsKind(), addressKind(), presenceKind(), basicKind(),
@@ -63,7 +64,7 @@ func substituteFor(element string) (string, bool) {
 // substitutes returns all elements of API Management that are not supported.
 func substitutes() []substitute {
 	return []substitute{
-		{"authentication-managed-identity get-authorization-context", "the gateway cannot obtain tokens; store the token as a secret and use it in the backend's credentials in the service document"},
+		{"get-authorization-context", "the gateway has no credential manager; obtain the token with <authentication-managed-identity> or <send-request>"},
 		{"cross-domain jsonp", "remove it; current browsers do not need it"},
 		{"quota quota-by-key", "requests cannot be counted for longer than 300 seconds; use <rate-limit-by-key> instead"},
 		{"limit-concurrency", "use <rate-limit-by-key> instead, which limits the number of requests per period"},
@@ -72,8 +73,8 @@ func substitutes() []substitute {
 			"the gateway does not count language model tokens or inspect prompts; use <rate-limit-by-key> to limit requests instead",
 		},
 		{
-			"send-request send-one-way-request invoke-request wait",
-			"a policy can only call the backend of the request; make the call from the backend, or store its result in a named value",
+			"invoke-request",
+			"use <send-request>, followed by <return-response>",
 		},
 		{
 			"cache-lookup cache-store llm-semantic-cache-lookup llm-semantic-cache-store azure-openai-semantic-cache-lookup azure-openai-semantic-cache-store set-edge-cache",
@@ -84,7 +85,6 @@ func substitutes() []substitute {
 			"values cannot be stored between requests; use <set-variable> to compute the value for each request",
 		},
 		{"proxy", "set proxy on the backend in the service document instead"},
-		{"log-to-eventhub", "use <trace> instead, or set gateway.accessLog in the node file to log every request"},
 		{"emit-metric trace-metric", "remove it; the gateway's built-in metrics count the requests for each API and backend"},
 		{
 			"publish-event publish-to-dapr invoke-dapr-binding publish-to-service-bus send-service-bus-message",

@@ -33,7 +33,11 @@ func methodKind() kind {
 				if !httpguts.ValidHeaderFieldName(name) {
 					return value.invalid(name)
 				}
-				r.x.Request.HTTP.Method = name
+				if r.call != nil {
+					r.call.request.Method = name
+				} else {
+					r.x.Request.HTTP.Method = name
+				}
 				return r.did("method " + name)
 			}
 		},
@@ -104,6 +108,9 @@ func compileBody(c *compiler, e *element, t terms) runner {
 		switch {
 		case !response:
 			r.x.Request.SetReservedBody(r.x.Memory, data)
+		case r.call != nil:
+			of = "the new request"
+			r.call.message.SetReservedBody(r.x.Memory, data)
 		case r.into != nil:
 			of = "the new response"
 			r.into.SetReservedBody(r.x.Memory, data)
@@ -126,7 +133,7 @@ func basicKind() kind {
 		compile: func(_ *compiler, _ *element, t terms) runner {
 			return func(_ context.Context, r *run) error {
 				user := t["username"].text(r) + ":" + t["password"].unseen(r)
-				h, _ := r.header(false)
+				h, _ := r.header(r.call != nil)
 				h.Set("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(user)))
 				if r.x.Trace != nil {
 					r.hidden.credentials(h)

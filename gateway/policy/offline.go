@@ -36,6 +36,8 @@ type TestOptions struct {
 	Unmatched bool              // run only on-error, as for a request that matches no operation (or no API, if Scope is above the API)
 	Protocols []string          // protocols that the API accepts (all if empty); a request over another protocol matches no operation
 	Answers   []string          // backend responses, one per call, with the last repeated: a status, "timeout" or "refused"; default 200
+
+	External []SimulatedResponse // responses to external calls; the default is 200 with the body {}
 }
 
 // TestResult is the result of an offline run.
@@ -45,6 +47,8 @@ type TestResult struct {
 	Waited   []string      `json:"waited,omitempty"` // pauses of retry, which were skipped
 	Response TestMessage   `json:"response"`
 	NotFound string        `json:"notFound,omitempty"` // why no operation matches the request, if Protocols is the reason
+
+	External []TestMessage `json:"external,omitempty"` // requests to servers other than the backend
 }
 
 // TestMessage is a request or a response.
@@ -77,6 +81,7 @@ func Test(ctx context.Context, o TestOptions) (*TestResult, Problems, error) {
 	if over := Foreign(o.Protocols, o.Request.URL.Scheme, o.Request.Header); over != "" {
 		x.NoOperation, result.NotFound = true, ForeignText(o.Protocols, over)
 	}
+	servers := simulateServers(x.Services, o.External)
 	host := &offline{answers: o.Answers}
 	x.Trace = func(e TraceEntry) { result.Trace = append(result.Trace, e) }
 	program := Link(tree)
@@ -92,6 +97,7 @@ func Test(ctx context.Context, o TestOptions) (*TestResult, Problems, error) {
 	}
 	result.Sent, result.Waited = host.sent, host.waited
 	x.Finish()
+	result.External = servers.requests()
 	resp := x.Response.HTTP
 	body, err := shown(resp.Body)
 	status := strings.TrimSpace(strconv.Itoa(resp.StatusCode) + " " + http.StatusText(resp.StatusCode)) // in the form in which it is sent
@@ -119,10 +125,10 @@ func (t *TestResult) veil(secrets []string) {
 	for _, secret := range secrets {
 		h.add(secret)
 	}
-	messages := append(slices.Clone(t.Sent), t.Response)
+	messages := slices.Concat(t.Sent, []TestMessage{t.Response}, t.External)
 	for i := range messages {
 		m := &messages[i]
-		m.URL, m.Body = h.veil(m.URL), h.veil(m.Body)
+		m.URL, m.Host, m.Body = h.veil(m.URL), h.veil(m.Host), h.veil(m.Body)
 		for _, values := range m.Header {
 			for k := range values {
 				values[k] = h.veil(values[k])
@@ -130,7 +136,7 @@ func (t *TestResult) veil(secrets []string) {
 		}
 	}
 	n := len(t.Sent)
-	t.Sent, t.Response = messages[:n:n], messages[n]
+	t.Sent, t.Response, t.External = messages[:n:n], messages[n], messages[n+1:]
 }
 
 // exchange returns the Exchange for Run.

@@ -27,6 +27,8 @@ type Tree struct {
 	secrets []string
 	bases   []BaseURL
 
+	dependencies []Dependency
+
 	readsCertificate bool
 	limitsRate       bool
 }

@@ -24,6 +24,7 @@ func Read(d Document, s Scope, o Options) (*Tree, Problems) {
 		t.parts[inbound] = block{steps: []step{{name: inbound.String(), scope: s, file: src.name, at: src.position(root.at), run: refuseWithout(c.missing)}}}
 	}
 	t.secrets, t.bases, t.readsCertificate, t.limitsRate = c.secrets, c.bases, c.readsCertificate, c.limitsRate
+	t.dependencies = c.dependencies
 	problems := r.sorted()
 	if len(problems) > 0 && len(c.secrets) > 0 {
 		_, masked := Read(d, s, o.masked())
@@ -145,7 +146,7 @@ func (c *compiler) shared(e *element, set sections) sections {
 		if k := c.row(child.name); k != nil {
 			set &= k.in
 		}
-		if child.name != "return-response" {
+		if !slices.Contains([]string{"return-response", "send-request", "send-one-way-request"}, child.name) {
 			set = c.shared(child, set)
 		}
 	}

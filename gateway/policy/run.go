@@ -21,6 +21,9 @@ const MaxTime = 10 * time.Second
 
 // run is the state of one request in a Program.
 type run struct {
+	call    *externalCall          // request that send-request is building
+	suspend func(networkCall) bool // set in a branch of <wait>; see await
+
 	x         *Exchange
 	h         Host
 	p         *Program

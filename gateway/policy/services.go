@@ -3,8 +3,10 @@ package policy
 import (
 	"context"
 	"net/http"
+	"net/url"
 	"time"
 
+	"meridian/gateway/eventlog"
 	"meridian/gateway/jwt"
 	"meridian/gateway/mtls"
 )
@@ -19,10 +21,21 @@ type Services struct {
 	// The address guard of the backends applies, and redirects are not followed. The caller
 	// must close the body of the response.
 	Send func(ctx context.Context, r *http.Request, o SendOptions) (*http.Response, error)
+	// SendOneWay is like Send, but returns immediately and discards the response. The body
+	// must be in memory and the timeout must be set. If too many requests are in flight, it
+	// drops the request.
+	SendOneWay func(r *http.Request, o SendOptions)
+	// AccessTokens serves authentication-managed-identity. It may be nil.
+	AccessTokens AccessTokens
+	// LogEvent queues an event without waiting. It may be nil.
+	LogEvent func(eventlog.Event)
+	// simulated is set in an offline run, where external calls return immediately.
+	simulated bool
 }
 
 // SendOptions are the options of Services.Send.
 type SendOptions struct {
 	Timeout     time.Duration     // for the response headers; if 0, the default of a backend applies
 	Certificate *mtls.Certificate // client certificate to present; may be nil
+	Proxy       *url.URL          // HTTP proxy; may be nil
 }

@@ -1,0 +1,41 @@
+package policy
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	"meridian/gateway/eventlog"
+)
+
+// eventHubKind is <log-to-eventhub>, which queues a message for a logger of the node file.
+func eventHubKind() kind {
+	return kind{
+		name: "log-to-eventhub", in: everywhere, content: anything,
+		attributes: []attr{{name: "logger-id", required: true, want: wantName}, {name: "partition-id", code: true}, {name: "partition-key", code: true}},
+		compile:    compileEventHub,
+	}
+}
+
+func compileEventHub(c *compiler, e *element, t terms) runner {
+	message := c.value(e, attr{name: "message", code: true})
+	if message == nil {
+		return nil
+	}
+	logger := strings.TrimSpace(t["logger-id"].constant())
+	if !t["logger-id"].hasSecret() {
+		c.depend(t["logger-id"], Dependency{Kind: NeedsLogger, Name: logger})
+	}
+	id, key := cmp.Or(t["partition-id"], &term{}), cmp.Or(t["partition-key"], &term{})
+	return func(_ context.Context, r *run) error {
+		event := eventlog.Event{
+			Time: r.now(), Logger: logger, Region: r.x.Deployment.Region, API: r.x.API.ID, RequestID: r.x.RequestID,
+			PartitionID: id.text(r), PartitionKey: key.text(r), Message: message.text(r),
+		}
+		if r.x.DryRun || r.x.Services.LogEvent == nil {
+			return r.did("event for the logger " + logger + " (not sent)")
+		}
+		r.x.Services.LogEvent(event)
+		return nil
+	}
+}
