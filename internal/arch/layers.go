@@ -56,6 +56,7 @@ func layers() []layer {
 		{path: "gateway/jwt", allow: []string{"internal/loglimit"}},
 		{path: "gateway/...", allow: words},
 		{path: "gateway/eventlog", allow: []string{"internal/loglimit"}},
+		{path: "gateway/identity", allow: []string{"internal/loglimit", "internal/network/outgoing", "internal/text/textfile"}},
 		{path: "gateway/membudget"},
 		{path: "gateway/pipeline", allow: []string{"routing", "internal/loglimit"}},
 		{path: "gateway/policy", allow: []string{"routing", "internal/text/textfile/pasted"}},

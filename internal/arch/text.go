@@ -62,7 +62,7 @@ func written() []string {
 		"routing/geo/cachefile.go",  // the build date of a database, on disk
 		"routing/geo/rtt/series.go", // the dates of samples, in the learned table
 		"dnsserver/optreply.go", "dnsserver/respond.go", "dnsserver/tsig.go", "dnsserver/worker.go",
-		"internal/drill/stamp.go", "gateway/accesslog.go",
+		"internal/drill/stamp.go", "gateway/accesslog.go", "gateway/identity/source.go",
 		"gateway/expr/time.go", "healthprobe/options.go", "healthprobe/row.go", "healthprobe/schedule.go",
 		"cluster/intent/clock.go", "node/beacon/token.go", "node/certificates/metrics.go", "node/members/members.go", "node/drillrunner/drills.go", "node/journal/journal.go", "internal/network/outgoing/post.go", "internal/network/resolver/resolvconf.go", "internal/storage/store/header.go",
 	}
