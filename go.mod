@@ -14,6 +14,7 @@ require (
 	github.com/hashicorp/memberlist v0.7.0 // gossip (SWIM with Lifeguard), wrapped by package cluster
 	github.com/jmespath/go-jmespath v0.4.0 // --query
 	github.com/maxmind/mmdbwriter v1.2.0 // tests: writes .mmdb files
+	github.com/maypok86/otter/v2 v2.4.0 // the in-memory cache for responses and values
 	github.com/mholt/acmez/v3 v3.1.7 // the ACME protocol, without storage and timers of its own
 	github.com/miekg/dns v1.1.73 // zone text, records and messages of the resolver; the name server writes replies by hand
 	github.com/oschwald/maxminddb-golang/v2 v2.9.0 // reads .mmdb files
@@ -22,6 +23,7 @@ require (
 	github.com/prometheus/client_golang v1.25.0 // metrics
 	github.com/prometheus/client_model v0.6.3 // reads our own metrics, for reports and tests
 	github.com/prometheus/procfs v0.22.0 // reads /proc
+	github.com/redis/go-redis/v9 v9.23.0 // the client for the external cache
 	github.com/rogpeppe/go-internal v1.16.0 // tests: scripts and archives; differences between documents
 	github.com/santhosh-tekuri/jsonschema/v6 v6.0.3 // tests: documents follow the published schemas
 	github.com/spf13/cobra v1.10.2 // commands, flags, completion, manual pages
@@ -69,6 +71,7 @@ require (
 	github.com/prometheus/common v0.72.0 // indirect
 	github.com/russross/blackfriday/v2 v2.1.0 // indirect
 	github.com/sean-/seed v0.0.0-20170313163322-e2103e2c3529 // indirect
+	go.uber.org/atomic v1.12.0 // indirect
 	go.yaml.in/yaml/v3 v3.0.5 // indirect
 	go4.org/netipx v0.0.0-20231129151722-fdeea329fbba // indirect
 	golang.org/x/mod v0.42.0 // indirect

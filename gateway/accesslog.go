@@ -206,6 +206,7 @@ func (x *exchange) appendLine(b []byte, ended time.Time, took time.Duration, fac
 		w.number("attempts", int64(s.Attempts))
 	}
 	w.text("breaker", s.Breaker, maxLogText)
+	w.text("cache", s.Cache, maxLogText)
 	if s.BackendTime > 0 {
 		w.millis("backend_ms", s.BackendTime)
 	}

@@ -171,6 +171,15 @@ func (r *Response) SetReservedBody(memory *membudget.Account, data []byte) {
 	r.content.replace(r.message(), memory, data)
 }
 
+// ReplayBuffered passes a buffered body through any reader that has been wrapped around
+// HTTP.Body, and rewinds it. It does nothing if the body is a stream.
+func (r *Response) ReplayBuffered() {
+	if r.content.known {
+		_, _ = io.Copy(io.Discard, r.HTTP.Body) // the data is in memory
+		r.content.rewind(r.message())
+	}
+}
+
 // Discard closes the body of a response that will not be sent, and releases its memory. A
 // variable that holds the response can still use a body that was buffered.
 func (r *Response) Discard() {

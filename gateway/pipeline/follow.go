@@ -77,7 +77,7 @@ func (x *exchange) begin(a Arrival) *policy.Exchange {
 		Timestamp:  x.p.o.Now(),
 		Now:        x.p.o.Now,
 	}}
-	y.Locate, y.Services = x.g.locate, &x.g.services
+	y.Locate, y.Services, y.ClientHeader = x.g.locate, &x.g.services, x.in.Header
 	if x.api != nil {
 		y.API, y.Request.Backend = x.api.about, x.api.serviceURL
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/gateway/backend"
+	"meridian/gateway/cache"
 	"meridian/gateway/jwt"
 	"meridian/gateway/limit"
 	"meridian/gateway/membudget"
@@ -45,6 +46,10 @@ func New(o Options) (*Pipeline, error) {
 		return nil, err
 	}
 	if o.Services.JWT, err = jwt.New(jwt.Options{Logger: o.Logger, Registerer: o.Registerer}); err != nil {
+		return nil, err
+	}
+	o.Cache.Memory, o.Cache.Now, o.Cache.Logger, o.Cache.Registerer = o.Memory, o.Now, o.Logger, o.Registerer
+	if o.Services.Cache, err = cache.New(o.Cache); err != nil {
 		return nil, err
 	}
 	b, err := backend.New(o.Backends)
@@ -96,6 +101,7 @@ func (p *Pipeline) put(g *generation) {
 	for _, a := range before.table.apis {
 		if !named[a.about.Name] {
 			p.metrics.requests.DeletePartialMatch(prometheus.Labels{"api": a.about.Name})
+			p.Cache().DeleteMetrics(a.about.ID)
 		}
 	}
 }
@@ -160,6 +166,7 @@ func (p *Pipeline) RoundTrip(r *http.Request) (*http.Response, error) {
 func (p *Pipeline) Shutdown(ctx context.Context) error {
 	p.o.Services.JWT.Close()
 	p.sender.shutdown(ctx)
+	p.Cache().Close()
 	return p.backends.Shutdown(ctx)
 }
 
@@ -180,7 +187,8 @@ func (p *Pipeline) Claims(r *http.Request) bool {
 type Options struct {
 	Backends backend.Options                   // for the backends that it creates; Logger and Registerer are the Pipeline's
 	Limiter  *limit.Limiter                    // counters for rate limits; owned by the caller
-	Services policy.Services                   // owned by the caller; the Pipeline sets Send, SendOneWay and JWT
+	Services policy.Services                   // owned by the caller; the Pipeline sets Send, SendOneWay, JWT and Cache
+	Cache    cache.Options                     // only Size and Redis need to be set
 	Memory   *membudget.Budget                 // for buffered and parsed bodies; nil if there is no limit
 	Arrival  func(ctx context.Context) Arrival // returns what the gateway has recorded about a request; nil: nothing
 	Now      func() time.Time                  // nil: time.Now

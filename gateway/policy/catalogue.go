@@ -38,6 +38,7 @@ func catalogue() []kind {
 		chooseKind(), includeKind(), retryKind(), returnKind(), traceKind(),
 		variableKind(), backendKind(), forwardKind(),
 		sendKind(), oneWayKind(), waitKind(), managedIdentityKind(), eventHubKind(),
+		httpCacheKind(), cacheLookupKind(), cacheStoreKind(), cacheLookupValueKind(), cacheStoreValueKind(), cacheRemoveValueKind(),
 		rewriteKind(), queryKind(), headerKind(), bodyKind(), methodKind(), statusKind(),
 		rateKind(), rateByKeyKind(),
 		corsKind(), addressKind(), presenceKind(), basicKind(),
@@ -77,12 +78,8 @@ func substitutes() []substitute {
 			"use <send-request>, followed by <return-response>",
 		},
 		{
-			"cache-lookup cache-store llm-semantic-cache-lookup llm-semantic-cache-store azure-openai-semantic-cache-lookup azure-openai-semantic-cache-store set-edge-cache",
-			"the gateway does not cache responses; remove the element, and put a cache in front of the gateway if you need one",
-		},
-		{
-			"cache-lookup-value cache-store-value cache-remove-value",
-			"values cannot be stored between requests; use <set-variable> to compute the value for each request",
+			"llm-semantic-cache-lookup llm-semantic-cache-store azure-openai-semantic-cache-lookup azure-openai-semantic-cache-store set-edge-cache",
+			"the gateway caches responses only by their exact key; use <http-cache>, <cache-lookup> or <cache-lookup-value>",
 		},
 		{"proxy", "set proxy on the backend in the service document instead"},
 		{"emit-metric trace-metric", "remove it; the gateway's built-in metrics count the requests for each API and backend"},

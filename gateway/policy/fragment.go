@@ -91,5 +91,9 @@ func outerKind() kind {
 
 func runOuter(ctx context.Context, r *run) error {
 	_ = r.did("the outer scope")
+	if state := r.cacheLookup; state != nil {
+		state.bases = append(state.bases, r.stepAddress(r.step))
+		defer func() { state.bases = state.bases[:len(state.bases)-1] }()
+	}
 	return r.part(ctx, r.level-1)
 }

@@ -88,6 +88,10 @@ type Exchange struct {
 	Trace  func(TraceEntry)              // nil: no trace
 	Locate func(backend string) *url.URL // URL of a backend by name; nil for a pool. May be nil
 
+	// ClientHeader holds the request headers as they were before any policy ran. It must not
+	// be modified.
+	ClientHeader http.Header
+
 	Services *Services
 	// DryRun is set when a request is only traced. Policies must then send, count and store
 	// nothing.

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"meridian/gateway/cache"
 	"meridian/gateway/expr"
 	"meridian/gateway/jwt"
 )
@@ -84,6 +85,8 @@ func Test(ctx context.Context, o TestOptions) (*TestResult, Problems, error) {
 	servers := simulateServers(x.Services, o.External)
 	host := &offline{answers: o.Answers}
 	x.Trace = func(e TraceEntry) { result.Trace = append(result.Trace, e) }
+	x.Services.Cache, _ = cache.New(cache.Options{}) // only registering metrics can fail
+	defer x.Services.Cache.Close()
 	program := Link(tree)
 	run := program.Run
 	switch {
@@ -150,6 +153,7 @@ func (o TestOptions) exchange() *Exchange {
 	x.API = expr.API{ID: "test", Name: "test", Revision: "1"}
 	x.Operation = expr.Operation{ID: "test", Name: "test", Method: o.Request.Method, URLTemplate: o.Template}
 	x.NoOperation, x.NoAPI = o.Unmatched, o.Unmatched && o.Scope < ScopeAPI
+	x.ClientHeader = o.Request.Header.Clone()
 	x.RequestID = TestID
 	x.Timestamp = time.Now()
 	x.Variables = map[string]expr.Value{}

@@ -28,6 +28,7 @@ type Tree struct {
 	bases   []BaseURL
 
 	dependencies []Dependency
+	cacheKey     *documentKey
 
 	readsCertificate bool
 	limitsRate       bool

@@ -45,6 +45,9 @@ type run struct {
 	fields    []field       // fields to add to the response
 
 	responseHooks []func(context.Context) // see afterResponse
+
+	httpCache   *httpCache   // set by <http-cache>
+	cacheLookup *lookupState // set by <cache-lookup>
 }
 
 // field is a header field.
@@ -146,6 +149,9 @@ func (r *run) steps(ctx context.Context, list []step) error {
 
 // one runs an element.
 func (r *run) one(ctx context.Context, s *step) error {
+	if r.skipsAfterHit() {
+		return r.seekCacheStore(ctx, s)
+	}
 	r.taken++
 	if r.taken > MaxSteps {
 		return limitError(fmt.Sprintf("the request ran more than %d policies", MaxSteps))

@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"time"
 
+	"meridian/gateway/cache"
 	"meridian/gateway/eventlog"
 	"meridian/gateway/jwt"
 	"meridian/gateway/mtls"
@@ -16,6 +17,8 @@ import (
 type Services struct {
 	// JWT verifies tokens, and holds the keys of identity providers.
 	JWT *jwt.Verifier
+	// Cache stores responses and values.
+	Cache *cache.Cache
 
 	// Send sends a request with an absolute URL to a server other than the request's backend.
 	// The address guard of the backends applies, and redirects are not followed. The caller

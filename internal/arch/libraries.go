@@ -36,6 +36,8 @@ func libraries() []library {
 		{path: "github.com/pires/go-proxyproto", in: "gateway/backend gateway/l4 gateway/proxyheader"},
 		{path: "github.com/prometheus/client_golang", in: "*"},
 		{path: "github.com/prometheus/client_model", in: "*"},
+		{path: "github.com/maypok86/otter", in: "gateway/cache"},
+		{path: "github.com/redis/go-redis", in: "gateway/cache"},
 		{path: "github.com/prometheus/procfs", in: "node/load"},
 		{path: "golang.org/x/sys", in: "*"},
 		{path: "golang.org/x/net/idna", in: "routing"},

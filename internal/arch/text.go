@@ -60,6 +60,7 @@ func selector(expr ast.Node) string {
 func written() []string {
 	return []string{
 		"routing/geo/cachefile.go",  // the build date of a database, on disk
+		"gateway/cache/entry.go",    // the ages of responses, in Redis
 		"routing/geo/rtt/series.go", // the dates of samples, in the learned table
 		"dnsserver/optreply.go", "dnsserver/respond.go", "dnsserver/tsig.go", "dnsserver/worker.go",
 		"internal/drill/stamp.go", "gateway/accesslog.go", "gateway/identity/source.go",
