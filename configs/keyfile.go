@@ -47,6 +47,7 @@ func (n *Node) CheckFiles() error {
 		for i, l := range n.Gateway.Listen {
 			check(fmt.Sprintf("gateway.listen[%d]", i), l.TLS.check())
 		}
+		n.Gateway.checkExternalFiles(check)
 	}
 	if n.Scaling != nil {
 		check("scaling", n.Scaling.Check())

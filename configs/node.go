@@ -11,6 +11,7 @@ import (
 
 	"meridian/dnsserver"
 	"meridian/gateway"
+	"meridian/gateway/identity"
 	"meridian/internal/autoscale/driver"
 	"meridian/routing"
 	"meridian/routing/geo"
@@ -25,6 +26,9 @@ type Node struct {
 	Zone     string               // availability zone; empty if not set
 	Roles    Roles
 	DataDir  string // directory for the node's state
+
+	// AllowedAddresses is gateway.backends.allow, which applies with any role.
+	AllowedAddresses []netip.Prefix
 
 	// ForgetAfter is how long the node may be unreachable before other nodes remove it from
 	// the cluster. 0 means never.
@@ -112,6 +116,9 @@ type NodeGateway struct {
 	Direct    []netip.Prefix    // clients that may use the direct names
 	Limits    gateway.Limits
 	Redirect  gateway.Redirect
+
+	Identities identity.Sources
+	Loggers    []Logger
 
 	BodyMemory      int64          // bytes for buffered and parsed bodies; 0 selects a default that depends on the machine
 	AllowedBackends []netip.Prefix // exemptions from the block list of loopback, link-local, metadata and own addresses

@@ -195,6 +195,11 @@ type GatewaySection struct {
 	TrustedProxies []string `json:"trustedProxies,omitempty" rule:"items=1000"`
 	// Access log of the gateway. Default: no access log.
 	AccessLog *AccessLogSection `json:"accessLog,omitempty"`
+	// Sources of access tokens for authentication-managed-identity. A policy without
+	// client-id uses the first one. Default: none.
+	Identities []IdentitySection `json:"identities,omitempty" rule:"items=64"`
+	// Destinations for the events of log-to-eventhub. Default: none.
+	Loggers []LoggerSection `json:"loggers,omitempty" rule:"items=16"`
 	// Access control for the direct names, which reach this gateway even while its location
 	// is disabled.
 	Direct DirectSection `json:"direct,omitzero"`
@@ -206,7 +211,8 @@ type GatewaySection struct {
 type BackendsSection struct {
 	// IP addresses or networks to exempt from the backend block list. The gateway otherwise
 	// refuses to connect to loopback, link-local and cloud metadata addresses, and to
-	// itself. Default: none.
+	// itself. The list also applies to the other URLs in the plan, even without the gateway
+	// role. Default: none.
 	Allow []string `json:"allow,omitempty" rule:"items=1000"`
 	// How often backend host names are resolved again, regardless of their TTL, between 1s
 	// and 24h. Cannot be combined with respectTtl. Default: 2m.

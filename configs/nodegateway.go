@@ -10,15 +10,15 @@ import (
 	"meridian/gateway"
 )
 
-// configured reports whether the section sets any key other than peer.
+// configured reports whether the section sets any key other than peer and backends.allow.
 func (g *GatewaySection) configured() bool {
-	return len(g.Listen) > 0 || len(g.Advertise) > 0 || g.Backend != "" || len(g.Backends.Allow) > 0 || g.Backends.Refresh != 0 || g.Backends.RespectTTL || len(g.TrustedProxies) > 0 ||
+	return len(g.Listen) > 0 || len(g.Advertise) > 0 || g.Backend != "" || len(g.Identities)+len(g.Loggers) > 0 || g.Backends.Refresh != 0 || g.Backends.RespectTTL || len(g.TrustedProxies) > 0 ||
 		g.RedirectToHTTPS || g.AccessLog != nil || g.Direct.Allow != nil || g.Limits != GatewayLimitsSection{}
 }
 
 // gateway compiles the gateway section. It returns nil if the node does not have the
 // gateway role.
-func (c *nodeCompiler) gateway(role bool) *NodeGateway {
+func (c *nodeCompiler) gateway(role bool, allowed []netip.Prefix) *NodeGateway {
 	d, p := &c.doc.Gateway, top("gateway")
 	private := []string{"127.0.0.0/8", "::1/128", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"} // RFC 1918, RFC 4193
 	out := &NodeGateway{
@@ -27,7 +27,7 @@ func (c *nodeCompiler) gateway(role bool) *NodeGateway {
 		Limits: c.gatewayLimits(&d.Limits, p.key("limits")),
 
 		BodyMemory:      int64(d.Limits.BodyMemoryMiB) << 20,
-		AllowedBackends: parseEach(c.r, d.Backends.Allow, p.key("backends").key("allow"), parseNetwork),
+		AllowedBackends: allowed,
 		BackendRefresh:  c.backendRefresh(&d.Backends, p.key("backends")),
 		TrustedProxies:  parseEach(c.r, d.TrustedProxies, p.key("trustedProxies"), parseNetwork),
 	}
@@ -37,6 +37,7 @@ func (c *nodeCompiler) gateway(role bool) *NodeGateway {
 			out.AccessLog = c.file(log.File)
 		}
 	}
+	out.Identities, out.Loggers = c.identities(d.Identities, p.key("identities")), c.loggers(d.Loggers, p.key("loggers"))
 	out.Redirect = c.redirect(d, p)
 	out.Advertise = c.advertised(d, out.Listen, role, p)
 	if d.Backend != "" {
@@ -46,7 +47,7 @@ func (c *nodeCompiler) gateway(role bool) *NodeGateway {
 	case role && len(d.Listen) == 0:
 		c.r.fail(p.key("listen"), "is missing: the gateway role needs 1 to 16 listen addresses, such as [{address: \":80\"}]")
 	case !role && d.configured():
-		c.r.warn(p, "is ignored, except for peer, because node.roles does not include gateway")
+		c.r.warn(p, "is ignored, except for peer and backends.allow, because node.roles does not include gateway")
 	}
 	if !role {
 		return nil

@@ -90,6 +90,7 @@ func (r *policyReader) tree(d *PoliciesDocument, scope policy.Scope) *policy.Tre
 	}
 	if tree != nil {
 		r.out.LimitsRate = r.out.LimitsRate || tree.LimitsRate()
+		r.addDependencies(tree)
 		for _, b := range tree.BaseURLs() {
 			if !r.seen[b.At] {
 				r.seen[b.At] = true
@@ -99,6 +100,17 @@ func (r *policyReader) tree(d *PoliciesDocument, scope policy.Scope) *policy.Tre
 	}
 	r.trees[key] = tree
 	return tree
+}
+
+// addDependencies records what a document needs from the node file.
+func (r *policyReader) addDependencies(tree *policy.Tree) {
+	for _, d := range tree.Dependencies() {
+		if !r.seen[d.At] {
+			r.seen[d.At] = true
+			d.At = r.withSource(d.At)
+			r.out.Dependencies = append(r.out.Dependencies, d)
+		}
+	}
 }
 
 // withSource returns the problem with its file name resolved against the service

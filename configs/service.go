@@ -80,6 +80,8 @@ type Service struct {
 	SecretPlaces   map[string][]string // up to 16 key paths that refer to each secret
 
 	Warnings Problems
+
+	Dependencies []policy.Dependency // identities, loggers and hosts that policies need from the node file
 }
 
 // BaseURL is a URL that a policy sends requests to.

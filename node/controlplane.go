@@ -1,6 +1,9 @@
 package node
 
 import (
+	"net/http"
+
+	"meridian/internal/network/outgoing"
 	"meridian/node/certificates"
 	"meridian/node/challenges"
 	"meridian/node/current"
@@ -9,6 +12,7 @@ import (
 	"meridian/node/plans"
 	"meridian/node/preview"
 	"meridian/node/secretstore"
+	"meridian/node/upstream"
 	"meridian/node/usage"
 )
 
@@ -91,8 +95,13 @@ func (n *assembly) newSecrets() error {
 func (n *assembly) newNotices() (err error) {
 	n.notices, err = notify.New(notify.Options{
 		Node: n.config.Name, Timing: n.options.notices, Tables: n.members.Tables(), Members: n.members,
-		Serving: n.current.Serving, Drills: n.drills.Drills,
+		Serving: n.current.Serving, Drills: n.drills.Drills, Transport: n.guardedTransport(),
 		Event: n.journal.Event, Group: n.group, Logger: n.log, Registerer: n.registry,
 	})
 	return err
+}
+
+// guardedTransport returns a transport for the URLs in a plan that the node calls itself.
+func (n *assembly) guardedTransport() http.RoundTripper {
+	return outgoing.NewGuardedTransport(upstream.NewControlGuard(n.config.AllowedAddresses).Allows)
 }

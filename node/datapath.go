@@ -109,7 +109,7 @@ func (n *assembly) newDNS() (err error) {
 func (n *assembly) newDrills() (err error) {
 	c := n.config
 	n.drills, err = drillrunner.New(drillrunner.Options{
-		Node: c.Name, Location: c.Location, Roles: c.Roles,
+		Node: c.Name, Location: c.Location, Roles: c.Roles, Transport: n.guardedTransport(),
 		Snapshots: n.current, Peers: n.members, Primary: n.plans.Primary, Override: n.overrides.Execute,
 		GatewayCounts: n.edge.Counts, Arrivals: n.edge.ArrivalsOf, ClientRates: n.load.ClientRates, Gatherer: n.current.Gatherer(n.registry),
 		Event: n.journal.Event, Group: n.group, State: n.state, Logger: n.log, Registerer: n.registry,
@@ -125,7 +125,7 @@ func (n *assembly) newScaling() (err error) {
 	n.scaling, err = scaling.New(scaling.Options{
 		Node: c.Name, Location: c.Location, Display: c.Display, Config: c.Scaling, OpenDriver: n.options.driver,
 		Snapshots: n.current, Peers: n.members, Tables: n.members.Tables(),
-		Metrics: n.load, Query: load.NewPrometheus(n.secretValues.Value).Query,
+		Metrics: n.load, Query: load.NewPrometheus(n.guardedTransport(), n.secretValues.Value).Query, Transport: n.guardedTransport(),
 		Override: n.overrides.Execute, SendReport: n.sendReport, InTouch: n.observer.InTouch,
 		Event: n.journal.Event, Group: n.group, State: n.state, Startup: n.startup, Logger: n.log, Registerer: n.registry,
 	})

@@ -32,6 +32,7 @@ type policyTest struct {
 	matched, fragments        map[string]string
 	unmatched                 bool
 	certificates              policyCertificates
+	external                  policyExternal
 }
 
 func newPolicyTest(a *globalFlags) *cobra.Command {
@@ -58,12 +59,16 @@ func newPolicyTest(a *globalFlags) *cobra.Command {
 	f.BoolVar(&t.unmatched, "unmatched", false, "simulate a request that matches no API or operation; only the on-error section runs")
 	f.StringToStringVar(&t.fragments, "fragment", nil, "policy fragment that the document includes, as ID=FILE")
 	t.certificates.addFlags(f)
+	t.external.addFlags(f)
 	return cmd
 }
 
 func (t *policyTest) run(cmd *cobra.Command, a *globalFlags, args []string) error {
 	o, err := t.options(args)
 	if err != nil {
+		return err
+	}
+	if err := t.external.apply(&o); err != nil {
 		return err
 	}
 	result, problems, err := policy.Test(cmd.Context(), o)
@@ -121,7 +126,7 @@ func (t *policyTest) request(args []string) (*http.Request, error) {
 	if len(args) == 1 {
 		target = args[0]
 	}
-	body, err := t.requestBody()
+	body, err := bodyArgument(t.body)
 	if err != nil {
 		return nil, err
 	}
@@ -139,11 +144,11 @@ func (t *policyTest) request(args []string) (*http.Request, error) {
 	return req, nil
 }
 
-// requestBody returns the value of --body, or the contents of the file that it names.
-func (t *policyTest) requestBody() (string, error) {
-	file, is := strings.CutPrefix(t.body, "@")
+// bodyArgument returns text, or the contents of the file that it names as @FILE.
+func bodyArgument(text string) (string, error) {
+	file, is := strings.CutPrefix(text, "@")
 	if !is {
-		return t.body, nil
+		return text, nil
 	}
 	data, err := os.ReadFile(file)
 	if err != nil {
@@ -181,17 +186,9 @@ func writePolicyTest(w io.Writer, r *policy.TestResult) {
 			fmt.Fprintf(w, "  %s  %s = %q\n", strings.Repeat("  ", e.Depth), v.Name, v.Value)
 		}
 	}
+	writeExternalRequests(w, r.External)
 	for i, m := range r.Sent {
 		fmt.Fprintf(w, "\nsent (%d of %d), backend response %s\n%s %s\n", i+1, len(r.Sent), m.Status, m.Method, m.URL)
-		if m.Backend != "" {
-			fmt.Fprintf(w, "backend: %s\n", m.Backend)
-		}
-		if m.Certificate != "" {
-			fmt.Fprintf(w, "client certificate: %s\n", m.Certificate)
-		}
-		if m.Host != "" {
-			fmt.Fprintf(w, "Host: %s\n", m.Host)
-		}
 		writeMessage(w, m)
 	}
 	if len(r.Sent) == 0 {
@@ -202,6 +199,15 @@ func writePolicyTest(w io.Writer, r *policy.TestResult) {
 }
 
 func writeMessage(w io.Writer, m policy.TestMessage) {
+	if m.Backend != "" {
+		fmt.Fprintf(w, "backend: %s\n", m.Backend)
+	}
+	if m.Certificate != "" {
+		fmt.Fprintf(w, "client certificate: %s\n", m.Certificate)
+	}
+	if m.Host != "" {
+		fmt.Fprintf(w, "Host: %s\n", m.Host)
+	}
 	for _, name := range slices.Sorted(maps.Keys(m.Header)) {
 		for _, value := range m.Header[name] {
 			fmt.Fprintf(w, "%s: %s\n", name, value)

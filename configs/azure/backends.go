@@ -82,7 +82,7 @@ func credentialFields() []field {
 		{name: "authorization", do: object([]field{{name: "scheme", do: keepText}, {name: "parameter", do: plainCredential}})},
 		{name: "header", do: stringLists},
 		{name: "query", do: stringLists},
-		{name: "managedIdentity", do: fatal("managed identities are not supported; use credentials.authorization with a secret instead")},
+		{name: "managedIdentity", do: fatal("managed identities are not supported in the credentials of a backend; use <authentication-managed-identity> in a policy instead")},
 	}, dropped("certificate certificateIds")...) // see backendCertificate
 }
 

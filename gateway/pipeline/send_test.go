@@ -71,6 +71,11 @@ func TestExternalCalls(t *testing.T) {
 				returnText(`context.Request.Method + context.Request.Headers.ContainsKey("Authorization") + ((IResponse)context.Variables["v"]).Body.As<JObject>()["n"]`),
 			"200 POSTFalse7", "PUT /base/ POST Basic YTpi new",
 		},
+		{
+			"template", `<set-body>{"a":5}</set-body><set-header name="Content-Type"><value>application/json</value></set-header>` +
+				sendTo("v", "/", `mode="copy"`, `<set-body template="liquid">a={{ body.a }}</set-body>`) + returnVariable,
+			`403 {"n":7}`, "POST /base/   a=5",
+		},
 		{"no variable", sendTo("", "/", "", "") + returnText(`"" + context.Response.StatusCode`), "200 403", ""},
 		{"redirect", sendTo("v", "/moved", "", "") + returnVariable, "302 ", ""},
 		{"stalled body", sendTo("v", "/stall", `timeout="1"`, ""), "500 send-request Timeout", ""},
@@ -175,7 +180,9 @@ func TestOneWayRequestsAreBounded(t *testing.T) {
 
 func TestExternalCallThroughProxy(t *testing.T) {
 	s := externalStage(t, `<send-request response-variable-name="v"><set-url>http://far.test/a</set-url><proxy url="SERVER" username="a" password="b"/></send-request>`+returnVariable,
-		func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.RequestURI, " ", r.Header.Get("Proxy-Authorization")) })
+		func(w http.ResponseWriter, r *http.Request) {
+			fmt.Fprint(w, r.RequestURI, " ", r.Header.Get("Proxy-Authorization"))
+		})
 	if got, want := s.ask("GET", "http://x.test/", "").body, "http://far.test/a Basic YTpi"; got != want {
 		t.Errorf("got %q; want %q", got, want)
 	}

@@ -63,9 +63,9 @@ func outputFlow(name *term) flow {
 
 // sendElement is a compiled <send-request> or <send-one-way-request>.
 type sendElement struct {
-	t        terms
-	steps    []step
-	setsBody bool
+	t            terms
+	steps        []step
+	replacesBody bool
 }
 
 func (o *sendElement) runOneWay(ctx context.Context, r *run) error {

@@ -41,14 +41,15 @@ func compileSend(c *compiler, e *element, t terms) *sendElement {
 			child.name = "set-" + child.name
 		}
 	}
-	has := func(name string) bool {
-		return slices.ContainsFunc(e.children, func(child *element) bool { return child.name == name })
-	}
-	o := &sendElement{t: t, setsBody: has("set-body")}
+	o := &sendElement{t: t}
+	o.replacesBody = slices.ContainsFunc(e.children, func(child *element) bool {
+		return child.name == "set-body" && child.attribute("template") == nil // a template reads the copied body
+	})
+	hasURL := slices.ContainsFunc(e.children, func(child *element) bool { return child.name == "set-url" })
 	if !c.only(e, "set-url", "set-method", "set-header", "set-body", "authentication-basic", "authentication-certificate", "authentication-managed-identity", "proxy") {
 		return o
 	}
-	if !has("set-url") && (t["mode"] == nil || t["mode"].constant() == "new") {
+	if !hasURL && (t["mode"] == nil || t["mode"].constant() == "new") {
 		c.refuse(e.src, e.at, "<%s> must contain <set-url> unless mode is copy", e.name)
 	}
 	kinds, response := c.kinds, c.response
@@ -90,7 +91,7 @@ func (o *sendElement) copyRequest(r *run, call *externalCall) error {
 			call.message.HTTP.Header[name] = slices.Clone(values)
 		}
 	}
-	if o.setsBody || r.section == outbound || r.sent && !from.Rewind() {
+	if o.replacesBody || r.section == outbound || r.sent && !from.Rewind() {
 		return nil
 	}
 	body, err := from.Body(r.x.Memory, MaxBuffered)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"math"
+	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -63,6 +64,9 @@ type Options struct {
 	Node     string
 	Location routing.LocationName
 	Roles    configs.Roles
+
+	// Transport sends the requests to URLs in the plan.
+	Transport http.RoundTripper
 
 	Snapshots Snapshots
 	Peers     Peers
@@ -159,7 +163,7 @@ func (d *Runner) Handlers() map[string]cluster.Handler {
 
 // reader returns the reader for the block and abort signals of drills.
 func (d *Runner) reader() drill.Reader {
-	return drill.Reader{Fetcher: signalFetcher{}, Metrics: signalMetrics{d.opts.Gatherer}}
+	return drill.Reader{Fetcher: signalFetcher{d.opts.Transport}, Metrics: signalMetrics{d.opts.Gatherer}}
 }
 
 // find returns the newest run of a drill, or nil. The caller must hold d.mu.

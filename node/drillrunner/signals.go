@@ -12,18 +12,18 @@ import (
 )
 
 // signalFetcher implements drill.Fetcher. It does not follow redirects.
-type signalFetcher struct{}
+type signalFetcher struct{ via http.RoundTripper }
 
 // maxSignalBody is the maximum number of bytes read from a signal's response.
 const maxSignalBody = 64 << 10
 
 // Fetch sends a GET request.
-func (signalFetcher) Fetch(ctx context.Context, url string) (status int, body []byte, err error) {
+func (f signalFetcher) Fetch(ctx context.Context, url string) (status int, body []byte, err error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return 0, nil, err
 	}
-	client := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	client := http.Client{Transport: f.via, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	resp, err := client.Do(r)
 	if err != nil {
 		return 0, nil, err

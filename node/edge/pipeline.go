@@ -12,9 +12,12 @@ import (
 	"meridian/configs"
 	"meridian/gateway"
 	"meridian/gateway/backend"
+	"meridian/gateway/eventlog"
+	"meridian/gateway/identity"
 	"meridian/gateway/limit"
 	"meridian/gateway/membudget"
 	"meridian/gateway/pipeline"
+	"meridian/gateway/policy"
 	"meridian/healthprobe"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/storage/secret"
@@ -32,6 +35,9 @@ type apiServer struct {
 	probes  *healthprobe.Monitor // probes the backends
 	version *configs.Service     // the service that the pipeline was built from; only the publisher's goroutine uses it
 	refused map[string]string    // the result of Pipeline.Refused that was last logged; only logRefused uses it
+
+	accessTokens *identity.Tokens
+	loggers      *eventlog.Loggers
 }
 
 const (
@@ -67,10 +73,16 @@ func (ed *Edge) OpenPipeline() (err error) {
 	if err != nil {
 		return err
 	}
+	if err := ed.openExternal(s); err != nil {
+		return err
+	}
 	s.Pipeline, err = pipeline.New(pipeline.Options{
 		Backends: backend.Options{
 			Names: s.hosts, Near: s.hosts.Near, Allowed: s.guard.Allows, Dial: s.guard.Dial, SessionKey: key, Changed: ed.breakerChanged,
 			ClientOf: func(ctx context.Context) netip.Addr { return arrivalOf(ctx).Client },
+		},
+		Services: policy.Services{
+			AccessTokens: s.accessTokens, LogEvent: s.loggers.Log,
 		},
 		Memory:  membudget.New(cmp.Or(c.BodyMemory, membudget.DefaultLimit(ed.opts.AvailableMemory))),
 		Limiter: s.limiter, Arrival: arrivalOf, Logger: ed.opts.Logger.With("component", "pipeline"), Registerer: ed.opts.Registerer,

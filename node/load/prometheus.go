@@ -35,12 +35,13 @@ var ErrPartial = errors.New("the result may be incomplete")
 
 // Prometheus runs the queries of autoscale rules on Prometheus servers.
 type Prometheus struct {
+	via    http.RoundTripper
 	secret func(name string) (value string, known bool)
 }
 
 // NewPrometheus returns a Prometheus. secret looks up the credentials that a series names.
-func NewPrometheus(secret func(name string) (value string, known bool)) *Prometheus {
-	return &Prometheus{secret: secret}
+func NewPrometheus(via http.RoundTripper, secret func(name string) (value string, known bool)) *Prometheus {
+	return &Prometheus{via: via, secret: secret}
 }
 
 // Query fetches the cells of a series from a Prometheus server, for the window that
@@ -57,7 +58,7 @@ func (p *Prometheus) Query(ctx context.Context, s autoscale.Series, window time.
 	if err != nil {
 		return nil, err
 	}
-	found, err := send(r)
+	found, err := p.send(r)
 	if err != nil {
 		return nil, fmt.Errorf("querying the Prometheus server %s: %w", r.URL.Host, err)
 	}
@@ -135,8 +136,8 @@ func (p *point) UnmarshalJSON(data []byte) error {
 
 // send sends a query and decodes the response. It does not follow redirects, which
 // could send the credentials to another server.
-func send(r *http.Request) (*rangeResponse, error) {
-	client := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+func (p *Prometheus) send(r *http.Request) (*rangeResponse, error) {
+	client := http.Client{Transport: p.via, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	resp, err := client.Do(r)
 	if errors.Is(err, context.DeadlineExceeded) {
 		return nil, errors.New("the request timed out")

@@ -99,7 +99,7 @@ func newServer(t *testing.T) *server {
 }
 
 func (s *server) query(t *testing.T, q autoscale.Series) ([]autoscale.Cell, error) {
-	l := NewPrometheus(func(name string) (string, bool) { return "let me in", name == "prometheus" })
+	l := NewPrometheus(http.DefaultTransport, func(name string) (string, bool) { return "let me in", name == "prometheus" })
 	q.URL, q.Grain = s.URL+"/prometheus", time.Minute
 	return l.Query(t.Context(), q, 3*time.Minute, time.Date(2026, 5, 1, 12, 0, 59, 0, time.Local))
 }
@@ -186,7 +186,7 @@ func TestQuerySlow(t *testing.T) {
 	defer close(hang)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 	defer cancel()
-	_, err := NewPrometheus(nil).Query(ctx, autoscale.Series{URL: s.URL, Query: "up", Grain: time.Minute}, time.Minute, time.Now())
+	_, err := NewPrometheus(http.DefaultTransport, nil).Query(ctx, autoscale.Series{URL: s.URL, Query: "up", Grain: time.Minute}, time.Minute, time.Now())
 	if err == nil || !strings.Contains(err.Error(), "the request timed out") {
 		t.Errorf("got %v, want that there was no answer", err)
 	}

@@ -17,7 +17,6 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/configs"
-	"meridian/internal/network/outgoing"
 	"meridian/node/current"
 	"meridian/node/lifecycle"
 	"meridian/node/members"
@@ -63,6 +62,9 @@ type Options struct {
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
 	Event      func(kind, subject, format string, args ...any)
+
+	// Transport sends the requests to URLs in the plan.
+	Transport http.RoundTripper
 
 	Serving func() (*current.Live, error) // fails until there is a plan
 	Drills  func(ctx context.Context, limit int) (api.Drills, error)
@@ -114,7 +116,7 @@ const resultDone, resultFailed = "done", "failed"
 func New(o Options) (*Notifier, error) {
 	n := &Notifier{
 		opts: o, tables: o.Tables, members: o.Members, group: o.Group, log: o.Logger, event: o.Event,
-		transport: outgoing.NewTransport(), busy: map[string]*job{},
+		transport: o.Transport, busy: map[string]*job{},
 		sent: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meridian_notifications_total", Help: "Number of attempts by this node to notify a receiver, by result.",
 		}, []string{"result"}),

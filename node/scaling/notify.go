@@ -30,7 +30,7 @@ func (s *Scaler) notify(hooks []driver.Webhook, task driver.Order) {
 		s.opts.Group.Go(func() {
 			defer func() { <-s.notifying }()
 			err := outgoing.Repeat(s.opts.Group.Context(), notifyRetryPeriod, func(ctx context.Context) error {
-				_, err := driver.Notify(ctx, &hooks[i], task)
+				_, err := driver.Notify(ctx, s.opts.Transport, &hooks[i], task)
 				return err
 			}, nil)
 			if err != nil {

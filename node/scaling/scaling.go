@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"sync"
 	"time"
 
@@ -64,6 +65,9 @@ type Options struct {
 	Config   *driver.Options // nil if this node has no driver
 	// OpenDriver creates the driver that Config describes.
 	OpenDriver func(*driver.Options, *slog.Logger) (driver.Driver, error)
+
+	// Transport sends the requests to URLs in the plan.
+	Transport http.RoundTripper
 
 	Snapshots Snapshots
 	Peers     Peers

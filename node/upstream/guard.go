@@ -22,6 +22,7 @@ type Guard struct {
 	own     []netip.Addr     // the addresses of this gateway
 	trusted []netip.AddrPort // gateway.backend in the node file, which is allowed on its port only
 	dialer  net.Dialer
+	local   bool // this machine is allowed
 }
 
 // metadataAddrs lists the cloud metadata services that are not on a link-local address.
@@ -53,6 +54,11 @@ func NewGuard(c *configs.NodeGateway) *Guard {
 	}
 	return g
 }
+
+// NewControlGuard returns the guard for the URLs of notifications, drill signals and
+// Prometheus servers. It allows this machine, where such receivers often run, because
+// clients of the gateway can neither influence these requests nor see the responses.
+func NewControlGuard(allowed []netip.Prefix) *Guard { return &Guard{allowed: allowed, local: true} }
 
 // Literal returns the addresses of a host that needs no lookup, because it is an IP
 // address or localhost (RFC 6761 §6.3). It returns nil for other hosts.
@@ -91,7 +97,7 @@ func (g *Guard) check(a netip.Addr) error {
 	}
 	for _, x := range []netip.Addr{a, geo.Unwrap(a), nat64Target(a)} { // also check an IPv4 address embedded in an IPv6 address
 		if what := g.forbidden(x); what != "" {
-			return fmt.Errorf("it is %s; to allow backends at this address, add it to gateway.backends.allow in the node file", what)
+			return fmt.Errorf("it is %s; to allow this address, add it to gateway.backends.allow in the node file", what)
 		}
 	}
 	return nil
@@ -111,6 +117,8 @@ func nat64Target(a netip.Addr) netip.Addr {
 // returns "" if the address is allowed.
 func (g *Guard) forbidden(a netip.Addr) string {
 	switch {
+	case g.local && (a.IsLoopback() || a.IsUnspecified()):
+		return ""
 	case a.IsLoopback():
 		return "a loopback address"
 	case a.IsLinkLocalUnicast():

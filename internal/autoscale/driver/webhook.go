@@ -22,8 +22,8 @@ type webhook struct {
 
 // Notify sends an order to a webhook, also one that was carried out in another
 // way, and returns the start of its answer.
-func Notify(ctx context.Context, w *Webhook, o Order) (answer string, err error) {
-	return webhook{w, outgoing.NewTransport()}.Scale(ctx, o)
+func Notify(ctx context.Context, via http.RoundTripper, w *Webhook, o Order) (answer string, err error) {
+	return webhook{w, via}.Scale(ctx, o)
 }
 
 // Units reports that the count is unknown, because a webhook cannot be queried.

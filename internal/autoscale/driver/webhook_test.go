@@ -48,7 +48,7 @@ func TestNotification(t *testing.T) {
 		fmt.Fprint(out, "job 12\nqueued")
 	})
 	w.Properties = map[string]string{"pool": "west"}
-	answer, err := Notify(t.Context(), w, order(3, 2))
+	answer, err := Notify(t.Context(), outgoing.NewTransport(), w, order(3, 2))
 	if answer != "202 Accepted: job 12 queued" || err != nil {
 		t.Errorf("got %q, %v; want the status and the body", answer, err)
 	}
@@ -95,7 +95,7 @@ func TestVerification(t *testing.T) {
 		body, _ = io.ReadAll(r.Body)
 	})
 	w.KeyFile = secret(t, base64.StdEncoding.EncodeToString(make([]byte, 32)), key)
-	if _, err := Notify(t.Context(), w, order(1, 2)); err != nil {
+	if _, err := Notify(t.Context(), outgoing.NewTransport(), w, order(1, 2)); err != nil {
 		t.Fatal(err)
 	}
 	for text, want := range map[string]string{string(body): "True", string(body) + " ": "False"} {
@@ -144,7 +144,7 @@ func TestWebhookRefuses(t *testing.T) {
 				out.WriteHeader(c.status)
 				fmt.Fprint(out, c.body)
 			})
-			answer, err := Notify(t.Context(), w, order(1, 2))
+			answer, err := Notify(t.Context(), outgoing.NewTransport(), w, order(1, 2))
 			if answer != "" || err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "secret") {
 				t.Fatalf("got %q, %v; want an error with %q and without the URL's token", answer, err, c.want)
 			}
@@ -170,7 +170,7 @@ func TestWebhookUnreachable(t *testing.T) {
 	slow.Timeout = 50 * time.Millisecond
 	gone := hook(t, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
 	for want, w := range map[string]*Webhook{"no response within 50ms": slow, "sending a request to 127.0.0.1": gone} {
-		_, err := Notify(t.Context(), w, order(1, 2))
+		_, err := Notify(t.Context(), outgoing.NewTransport(), w, order(1, 2))
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
 			t.Errorf("got %v, want %q and no secret", err, want)
 		}

@@ -23,6 +23,10 @@ type Message struct {
 	Body    []byte
 	Type    string        // Content-Type of the body; application/json if empty
 	Timeout time.Duration // for receiving the response
+
+	// Confidential limits errors to the status of the response, which may otherwise repeat
+	// the URL or the message.
+	Confidential bool
 }
 
 // Post sends a message once and returns the start of the response body. Any 2xx status
@@ -34,6 +38,8 @@ func Post(ctx context.Context, via http.RoundTripper, m *Message) (answer string
 	}
 	a, err := Send(via, r, m.Timeout)
 	switch {
+	case a != nil && !a.OK() && m.Confidential:
+		return "", a.Refused(fmt.Errorf("%s responded with status %d", r.URL.Host, a.Status))
 	case a != nil && !a.OK(): // the status decides even if the body could not be read
 		return "", a.Refused(fmt.Errorf("%s answered %v", r.URL.Host, a))
 	case err != nil:

@@ -1,0 +1,44 @@
+package outgoing
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"syscall"
+	"time"
+)
+
+// dialTimeout ends a connection attempt that has outlived its request.
+const dialTimeout = 30 * time.Second
+
+// NewGuardedTransport is like NewTransport, but connects only to addresses that allowed
+// accepts. It checks each address after the lookup, so a host name cannot bypass the check.
+// A proxy looks up names itself, so behind a proxy only literal addresses are checked.
+func NewGuardedTransport(allowed func(netip.Addr) error) *http.Transport {
+	check := func(a netip.Addr) error {
+		if err := allowed(a); err != nil {
+			return &permanentError{fmt.Errorf("%s is refused: %w", a, err)}
+		}
+		return nil
+	}
+	dialer := &net.Dialer{Timeout: dialTimeout, Control: func(_, address string, _ syscall.RawConn) error {
+		to, err := netip.ParseAddrPort(address)
+		if err != nil {
+			return err
+		}
+		return check(to.Addr())
+	}}
+	t := NewTransport()
+	t.DialContext, t.ForceAttemptHTTP2 = dialer.DialContext, true
+	t.Proxy = func(r *http.Request) (*url.URL, error) {
+		if a, err := netip.ParseAddr(r.URL.Hostname()); err == nil {
+			if err := check(a); err != nil {
+				return nil, err
+			}
+		}
+		return http.ProxyFromEnvironment(r)
+	}
+	return t
+}
