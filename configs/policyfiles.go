@@ -90,6 +90,7 @@ func (r *policyReader) tree(d *PoliciesDocument, scope policy.Scope) *policy.Tre
 	}
 	if tree != nil {
 		r.out.LimitsRate = r.out.LimitsRate || tree.LimitsRate()
+		r.out.UsesQuotas = r.out.UsesQuotas || tree.UsesQuotas()
 		r.addDependencies(tree)
 		for _, b := range tree.BaseURLs() {
 			if !r.seen[b.At] {

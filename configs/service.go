@@ -73,6 +73,7 @@ type Service struct {
 	BaseURLs    []BaseURL            // URLs that policies send requests to
 	Policies    *policy.Program      // global policies, for requests that match no API; nil if there are none
 	LimitsRate  bool                 // some policy has a rate limit, so the gateways of a location must exchange counters
+	UsesQuotas  bool                 // some policy has a quota, so all gateways must exchange counters
 	RetryBudget int                  // backend.Config.RetryBudget
 	Secrets     []string             // sorted, distinct names of the secrets that the document refers to
 

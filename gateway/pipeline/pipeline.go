@@ -209,6 +209,9 @@ func (o Options) withDefaults() Options {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
+	if o.Services.Counters == nil {
+		o.Services.Counters = policy.NewCounters()
+	}
 	if o.Arrival == nil {
 		o.Arrival = func(context.Context) Arrival { return Arrival{} }
 	}

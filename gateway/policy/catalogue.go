@@ -40,7 +40,9 @@ func catalogue() []kind {
 		sendKind(), oneWayKind(), waitKind(), managedIdentityKind(), eventHubKind(),
 		httpCacheKind(), cacheLookupKind(), cacheStoreKind(), cacheLookupValueKind(), cacheStoreValueKind(), cacheRemoveValueKind(),
 		rewriteKind(), queryKind(), headerKind(), bodyKind(), methodKind(), statusKind(),
-		rateKind(), rateByKeyKind(),
+		rateKind(), rateByKeyKind(), quotaKind(), quotaByKeyKind(), concurrencyKind(),
+		tokenLimitKind("llm-token-limit"), tokenLimitKind("azure-openai-token-limit"),
+		metricKind(), tokenMetricKind("llm-emit-token-metric"), tokenMetricKind("azure-openai-emit-token-metric"),
 		corsKind(), addressKind(), presenceKind(), basicKind(),
 		backendCertificateKind(), clientCertificateKind(), jwtKind(), entraKind(),
 		mockKind(), replaceKind(),
@@ -67,12 +69,7 @@ func substitutes() []substitute {
 	return []substitute{
 		{"get-authorization-context", "the gateway has no credential manager; obtain the token with <authentication-managed-identity> or <send-request>"},
 		{"cross-domain jsonp", "remove it; current browsers do not need it"},
-		{"quota quota-by-key", "requests cannot be counted for longer than 300 seconds; use <rate-limit-by-key> instead"},
-		{"limit-concurrency", "use <rate-limit-by-key> instead, which limits the number of requests per period"},
-		{
-			"llm-token-limit azure-openai-token-limit llm-emit-token-metric azure-openai-emit-token-metric llm-content-safety",
-			"the gateway does not count language model tokens or inspect prompts; use <rate-limit-by-key> to limit requests instead",
-		},
+		{"llm-content-safety", "the gateway does not moderate prompts; use the content filter of the model's provider"},
 		{
 			"invoke-request",
 			"use <send-request>, followed by <return-response>",
@@ -82,7 +79,7 @@ func substitutes() []substitute {
 			"the gateway caches responses only by their exact key; use <http-cache>, <cache-lookup> or <cache-lookup-value>",
 		},
 		{"proxy", "set proxy on the backend in the service document instead"},
-		{"emit-metric trace-metric", "remove it; the gateway's built-in metrics count the requests for each API and backend"},
+		{"trace-metric", "use <emit-metric> instead"},
 		{
 			"publish-event publish-to-dapr invoke-dapr-binding publish-to-service-bus send-service-bus-message",
 			"a policy cannot publish messages; publish them from the backend",

@@ -35,6 +35,7 @@ type compiler struct {
 
 	readsCertificate bool // some element reads the client's certificate
 	limitsRate       bool // some element uses the location's rate limit counters
+	usesQuotas       bool // some element uses the quota counters
 }
 
 func (c *compiler) where() string {

@@ -150,8 +150,8 @@ func variableFlow(name string, value *term) flow {
 // rateFlow is the flow of a rate limit, which can store its counts in variables.
 func rateFlow(t terms) flow {
 	return func(_ *analysis, s *flowState) *flowState {
-		for _, attribute := range []string{"remaining-calls-variable-name", "retry-after-variable-name"} {
-			if name := t[attribute].constant(); name != "" {
+		for attribute, value := range t {
+			if name := value.constant(); strings.HasSuffix(attribute, "-variable-name") {
 				s.variables[name] = nil
 			}
 		}

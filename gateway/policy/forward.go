@@ -69,7 +69,7 @@ func (o *forward) run(ctx context.Context, r *run) error {
 // read.
 func (r *run) send(ctx context.Context, f Forward) error {
 	start := r.now()
-	err := r.waits(func() error { return r.forwardThroughCache(ctx, f) })
+	err := r.tokens.forward(ctx, r, f)
 	if err == nil {
 		if r.x.Trace != nil {
 			r.note(r.outcome(r.now().Sub(start)))

@@ -68,6 +68,7 @@ func FuzzRun(f *testing.F) {
 			return
 		}
 		x := exchange("West US")
+		x.Services = &Services{Counters: NewCounters()}
 		x.Request.HTTP.Header[name] = []string{value}
 		x.Request.SetBody([]byte(body))
 		x.Variables = map[string]expr.Value{name: expr.Text(value)}

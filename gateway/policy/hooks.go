@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // afterResponse registers work for the time when the response is final, after outbound or
@@ -99,4 +100,12 @@ func (t hookedTunnel) Write(p []byte) (int, error) {
 	n, err := t.backend.Write(p)
 	t.bytes.Add(int64(n))
 	return n, err
+}
+
+// Evicted returns why the gateway must close the tunnel, or "" if it may stay open.
+func (t hookedTunnel) Evicted(now time.Time) string {
+	if backend, ok := t.backend.(interface{ Evicted(time.Time) string }); ok {
+		return backend.Evicted(now)
+	}
+	return ""
 }

@@ -154,6 +154,7 @@ func (o TestOptions) exchange() *Exchange {
 	x.Operation = expr.Operation{ID: "test", Name: "test", Method: o.Request.Method, URLTemplate: o.Template}
 	x.NoOperation, x.NoAPI = o.Unmatched, o.Unmatched && o.Scope < ScopeAPI
 	x.ClientHeader = o.Request.Header.Clone()
+	x.Services.Counters = NewCounters()
 	x.RequestID = TestID
 	x.Timestamp = time.Now()
 	x.Variables = map[string]expr.Value{}

@@ -32,6 +32,7 @@ type Tree struct {
 
 	readsCertificate bool
 	limitsRate       bool
+	usesQuotas       bool
 }
 
 // LimitsRate reports whether the document uses the rate limit counters that the gateways

@@ -26,6 +26,7 @@ func Read(d Document, s Scope, o Options) (*Tree, Problems) {
 	}
 	t.secrets, t.bases, t.readsCertificate, t.limitsRate = c.secrets, c.bases, c.readsCertificate, c.limitsRate
 	t.dependencies = c.dependencies
+	t.usesQuotas = c.usesQuotas
 	problems := r.sorted()
 	if len(problems) > 0 && len(c.secrets) > 0 {
 		_, masked := Read(d, s, o.masked())

@@ -45,6 +45,8 @@ type run struct {
 	fields    []field       // fields to add to the response
 
 	responseHooks []func(context.Context) // see afterResponse
+	charged       *charges                // nil until a quota or a concurrency limit runs
+	tokens        *tokenUsage             // nil until a token limit or a token metric runs
 
 	httpCache   *httpCache   // set by <http-cache>
 	cacheLookup *lookupState // set by <cache-lookup>

@@ -20,6 +20,8 @@ type Services struct {
 	// Cache stores responses and values.
 	Cache *cache.Cache
 
+	Counters *Counters
+
 	// Send sends a request with an absolute URL to a server other than the request's backend.
 	// The address guard of the backends applies, and redirects are not followed. The caller
 	// must close the body of the response.

@@ -3,6 +3,7 @@ package edge
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -18,9 +19,11 @@ import (
 	"meridian/gateway"
 	"meridian/gateway/l4"
 	"meridian/gateway/pipeline"
+	"meridian/gateway/policy"
 	"meridian/node/current"
 	"meridian/node/lifecycle"
 	"meridian/node/members"
+	"meridian/node/quotasync"
 	"meridian/node/startup"
 	"meridian/node/statefile"
 	"meridian/routing"
@@ -93,6 +96,9 @@ func (o *Options) clustered() bool { return o.GossipKeyFile != "" }
 type Edge struct {
 	opts Options
 
+	counters  policy.Counters
+	quotaSync *quotasync.Syncer
+
 	// These are set by OpenPipeline and OpenGateway, and stay nil without the gateway role.
 	apis    *apiServer
 	gateway *gateway.Gateway
@@ -113,18 +119,21 @@ func New(o Options) *Edge {
 	ed.backends = newSurvey(&o, callBackends, ed.localBackends)
 	ed.listeners = newSurvey(&o, callListeners, ed.localListeners)
 	ed.SetNodeIDs(nil)
+	ed.newQuotas()
 	return ed
 }
 
 // Handlers returns the RPC methods that other nodes call.
 func (ed *Edge) Handlers() map[string]cluster.Handler {
-	return map[string]cluster.Handler{
+	handlers := map[string]cluster.Handler{
 		callLimits:    ed.receiveLimits,
 		callRequest:   ed.serveTrace,
 		callArrive:    ed.serveCounts,
 		callBackends:  ed.backends.serve,
 		callListeners: ed.listeners.serve,
 	}
+	maps.Copy(handlers, ed.quotaSync.Handlers())
+	return handlers
 }
 
 // SetNodeIDs sets the IDs of the registered nodes by name. They are cached here because
@@ -140,5 +149,5 @@ func (ed *Edge) NodeID(name string) (id cluster.NodeID, ok bool) {
 
 // Problems reports what is wrong with this node's gateway, its backends and its listeners.
 func (ed *Edge) Problems(l *current.Live) []api.Problem {
-	return slices.Concat(ed.refusedBackends(), ed.externalProblems(l), ed.providerProblems(), ed.failingBackends(l), ed.unboundListeners(), ed.beaconProblems())
+	return slices.Concat(ed.refusedBackends(), ed.externalProblems(l), ed.providerProblems(), ed.failingBackends(l), ed.unboundListeners(), ed.beaconProblems(), ed.quotaProblems())
 }

@@ -74,6 +74,7 @@ func (ed *Edge) Serve() error {
 	if ed.gateway == nil {
 		return nil
 	}
+	ed.quotaSync.CatchUp(ed.opts.Group.Context())
 	if err := ed.gateway.Start(); err != nil {
 		return fmt.Errorf("starting the gateway: %w", err)
 	}

@@ -12,14 +12,14 @@ import (
 )
 
 const (
-	// callLimits is the RPC method that sends a gateway's rate limit and quota counters to
+	// callLimits is the RPC method that sends a gateway's rate limit counters to
 	// another gateway in the same location.
 	callLimits = "limits"
 	// limitsInterval is how often the counters are sent.
 	limitsInterval = 200 * time.Millisecond
 )
 
-// sendLimits sends this gateway's rate limit and quota counters to the other gateways
+// sendLimits sends this gateway's rate limit counters to the other gateways
 // in its location. A gateway that is unreachable enforces the limits with its own
 // counters in the meantime.
 func (ed *Edge) sendLimits() {

@@ -69,6 +69,10 @@ func (ed *Edge) OpenPipeline() (err error) {
 		return err
 	}
 	ed.opts.Group.OnStop("resolver of backends", s.hosts.Shutdown)
+	counters, err := ed.openCounters(s.limiter)
+	if err != nil {
+		return err
+	}
 	key, err := ed.sessionKey()
 	if err != nil {
 		return err
@@ -82,7 +86,7 @@ func (ed *Edge) OpenPipeline() (err error) {
 			ClientOf: func(ctx context.Context) netip.Addr { return arrivalOf(ctx).Client },
 		},
 		Services: policy.Services{
-			AccessTokens: s.accessTokens, LogEvent: s.loggers.Log,
+			AccessTokens: s.accessTokens, LogEvent: s.loggers.Log, Counters: counters,
 		},
 		Memory:  membudget.New(cmp.Or(c.BodyMemory, membudget.DefaultLimit(ed.opts.AvailableMemory))),
 		Limiter: s.limiter, Arrival: arrivalOf, Logger: ed.opts.Logger.With("component", "pipeline"), Registerer: ed.opts.Registerer,
@@ -145,6 +149,7 @@ func (ed *Edge) Start(sendReport func()) {
 		ed.apis.followProbes()
 	})
 	ed.opts.Group.Every("rate limit exchange", limitsInterval, ed.sendLimits)
+	ed.quotaSync.Start(ed.opts.Group)
 	ed.opts.Group.OnSignal("circuit breaker reports", ed.reportDue, breakerReportInterval, sendReport)
 }
 
@@ -169,6 +174,7 @@ func (ed *Edge) FollowPlan(l *current.Live) {
 		}
 		s.followProbes()
 		s.version = l.Service
+		ed.quotaSync.Wake()
 		ed.followListeners(l.Service)
 	}
 	s.SetOverrides(backendOverrides(l))

@@ -1,0 +1,182 @@
+//go:build linux
+
+package e2e
+
+import (
+	"compress/gzip"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+const openAIPackage = "openai@6.49.0"
+
+// startModel starts a mock of OpenAI's API that reports 40 tokens for each call. A stream
+// has 20 words, and pauses after the first until /resume is requested.
+func startModel(t *testing.T) string {
+	t.Helper()
+	const usage = `{"choices":[],"usage":{"prompt_tokens":15,"completion_tokens":25,"total_tokens":40}}`
+	resume := make(chan struct{}, 1)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var request struct {
+			Stream  bool
+			Options map[string]bool `json:"stream_options"`
+		}
+		json.NewDecoder(r.Body).Decode(&request)
+		body, word, end := usage, `{"choices":[{"delta":{"content":" word"}}]}`, "[DONE]"
+		switch r.URL.Path {
+		case "/resume":
+			resume <- struct{}{}
+			return
+		case "/embeddings":
+			body = `{"data":[{"embedding":[0.5]}],"usage":{"prompt_tokens":40,"total_tokens":40}}`
+		case "/completions":
+			word = `{"choices":[{"text":" word"}]}`
+		case "/responses":
+			word = `{"type":"response.output_text.delta","delta":" word"}`
+			end = `{"type":"response.completed","response":{"usage":{"input_tokens":15,"output_tokens":25}}}`
+		}
+		if !request.Stream {
+			w.Header().Set("Content-Type", "application/json")
+			w.Header().Set("Content-Encoding", "gzip")
+			z := gzip.NewWriter(w)
+			io.WriteString(z, body)
+			z.Close()
+			return
+		}
+		w.Header().Set("Content-Type", "text/event-stream")
+		send := func(data string) {
+			fmt.Fprintf(w, "data: %s\n\n", data)
+			w.(http.Flusher).Flush()
+		}
+		send(word)
+		select {
+		case <-resume:
+		case <-r.Context().Done():
+		}
+		for range 19 {
+			send(word)
+		}
+		if request.Options["include_usage"] {
+			send(usage)
+		}
+		send(end)
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+func TestOpenAIClient(t *testing.T) {
+	t.Parallel()
+	need(t, "npm", "node")
+	dir, model := t.TempDir(), startModel(t)
+	script, err := os.ReadFile("testdata/openai.mjs")
+	if err != nil {
+		t.Fatal(err)
+	}
+	write(t, dir, "client.mjs", string(script))
+	run(t, "npm", "install", "--silent", "--ignore-scripts", "--no-audit", "--prefer-offline", "--prefix", dir, openAIPackage)
+	n, gateway := serveGateway(t, gatewayNode("West US", "127.0.0.1:0", nobody),
+		apiService("West US", fmt.Sprintf("apis: [{name: ai, path: /v1, serviceUrl: %q, policies: {file: ai.xml}}]\n", model)),
+		"ai.xml", `<inbound>
+  <set-variable name="team" value="@(context.Request.Headers.GetValueOrDefault("X-Team", ""))" />
+  <llm-token-limit counter-key="@(context.Variables["team"])" tokens-per-minute="95" remaining-tokens-header-name="X-Left" />
+  <llm-emit-token-metric namespace="ai"><dimension name="Team" value="@(context.Variables["team"])" /></llm-emit-token-metric>
+  <emit-metric name="cost" namespace="ai" value="0.5"><dimension name="API ID" /></emit-metric>
+</inbound>`)
+	got := run(t, "node", filepath.Join(dir, "client.mjs"), gateway+"/v1", model+"/resume")
+	// The header of a stream includes only its estimated prompt: 10 tokens for chat, otherwise 3.
+	const want = `chat 55 15 0 token_limit
+usage 85 45 5 token_limit
+estimated 85 55 25 token_limit
+completions 92 69 46 23 0 token_limit
+responses 92 52 12 token_limit
+embeddings 55 15 0 token_limit`
+	if diff := cmp.Diff(want, strings.TrimSpace(got)); diff != "" {
+		t.Errorf("(-want +got)\n%s", diff)
+	}
+	n.metric(t, `meridian_llm_tokens_total{metric_namespace="ai",team="usage",token_type="completion"} 75`)
+	n.metric(t, `meridian_llm_tokens_total{metric_namespace="ai",team="estimated",token_type="prompt"} 30`)
+	n.metric(t, `meridian_custom_metric_sum{api_id="ai",metric="cost",metric_namespace="ai"} 10`)
+}
+
+// A call quota is shared by two regions and a token quota is not. Both survive restarts.
+func TestQuotaAcrossRegions(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, clusterOptions{regions: 2, allow: "127.0.0.0/8", extra: fmt.Sprintf(`apis:
+  - {name: calls, path: /calls, serviceUrl: %[1]q, policies: {file: calls.xml}}
+  - {name: tokens, path: /tokens, serviceUrl: %[1]q, policies: {file: tokens.xml}}
+`, startModel(t))})
+	for _, r := range c.regions {
+		write(t, r.dir, "calls.xml", `<quota-by-key calls="3" renewal-period="0" counter-key="@(context.Request.Url.Path)"
+			increment-condition="@(!context.Request.Url.Query.ContainsKey("free"))" />`,
+			"tokens.xml", `<llm-token-limit counter-key="k" token-quota="40" token-quota-period="Yearly" />`)
+		r.start(t)
+	}
+	us, eu := c.regions[0], c.regions[1]
+	us.ready(t)
+	eu.ready(t)
+	c.settled(t, us, eu)
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	call := func(r *region, path string) (int, string) {
+		return get(t, client, "http://"+netip.AddrPortFrom(r.address, httpPort).String()+path)
+	}
+	expect := func(r *region, path string, want ...int) {
+		t.Helper()
+		for i, status := range want {
+			if got, body := call(r, path); got != status {
+				t.Fatalf("request %d for %s at %s: got %d %s, want %d", i+1, path, r.id, got, body, status)
+			}
+		}
+	}
+	exhausted := func(r *region, path string) {
+		t.Helper()
+		eventually(t, startTime, "the quota is used up at "+r.id, func() (bool, string) {
+			status, body := call(r, path+"?free=1")
+			return status == http.StatusForbidden, body
+		})
+	}
+	expect(us, "/tokens", 200, 403)
+	expect(us, "/calls/a", 200, 200)
+	expect(eu, "/calls/a", 200)
+	exhausted(us, "/calls/a")
+	exhausted(eu, "/calls/a")
+	expect(eu, "/tokens", 200, 403)
+
+	// One node crashes and loses its counters.
+	eu.kill()
+	files, _ := filepath.Glob(eu.path("state/quotas*"))
+	for _, file := range files {
+		os.Remove(file)
+	}
+	expect(us, "/calls/a", 403)
+	expect(us, "/calls/b", 200, 200, 200, 403)
+	eu.start(t)
+	eu.ready(t)
+	exhausted(eu, "/calls/a")
+	exhausted(eu, "/calls/b")
+
+	// Both shut down, and one returns alone.
+	c.settled(t, us, eu)
+	for _, r := range []*region{eu, us} {
+		expect(r, "/calls/c", 200)
+		if err := r.stop(t, syscall.SIGTERM); err != nil {
+			t.Fatal(err)
+		}
+	}
+	us.start(t)
+	us.ready(t)
+	expect(us, "/calls/a", 403)
+	expect(us, "/calls/c", 200, 403)
+	expect(us, "/tokens", 403)
+}

@@ -1,0 +1,138 @@
+package llm
+
+import (
+	"bufio"
+	"compress/flate"
+	"compress/gzip"
+	"compress/zlib"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+)
+
+// Usage is what a Meter has found in a body.
+type Usage struct {
+	Prompt     int  // estimated for a request; for a response as reported, or 0
+	Completion int  // as reported, plus an estimate of the text that no report covers
+	Stream     bool // the request asks for a streamed response
+	Final      bool // the response has had its last event
+}
+
+// Limits on the decompressed bytes that are scanned.
+const (
+	maxRequest  = 8 << 20
+	maxResponse = 1 << 30
+)
+
+// Meter counts the tokens of one body. It is safe for concurrent use, and must be closed.
+type Meter struct {
+	plain      lockedScanner
+	compressed *io.PipeWriter // nil if the body is not compressed
+	decoder    sync.WaitGroup
+}
+
+type lockedScanner struct {
+	mu      sync.Mutex
+	scanner scanner
+}
+
+// Write implements io.Writer.
+func (l *lockedScanner) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.scanner.Write(p)
+}
+
+// NewRequestMeter returns a Meter for the body of a request with the given headers.
+func NewRequestMeter(h http.Header) *Meter {
+	return newMeter(h, scanner{visitor: &requestVisitor{}}, maxRequest)
+}
+
+// NewResponseMeter returns a Meter for the body of a response with the given headers.
+func NewResponseMeter(h http.Header) *Meter {
+	return newMeter(h, scanner{visitor: &responseVisitor{}, events: HasType(h, "text/event-stream")}, maxResponse)
+}
+
+// HasType reports whether the Content-Type header has the given media type.
+func HasType(h http.Header, mediaType string) bool {
+	declared, _, _ := strings.Cut(h.Get("Content-Type"), ";")
+	return strings.EqualFold(strings.TrimSpace(declared), mediaType)
+}
+
+func newMeter(h http.Header, s scanner, limit int64) *Meter {
+	m := &Meter{plain: lockedScanner{scanner: s}}
+	coding := strings.ToLower(h.Get("Content-Encoding"))
+	if !canDecompress(coding) {
+		return m
+	}
+	r, w := io.Pipe()
+	m.compressed = w
+	m.decoder.Go(func() {
+		if plain, err := decompress(coding, bufio.NewReader(r)); err == nil {
+			_, _ = io.CopyN(&m.plain, plain, limit) // a damaged body counts as far as it can be read
+		}
+		_ = r.Close() // never fails
+	})
+	return m
+}
+
+func canDecompress(coding string) bool {
+	return coding == "gzip" || coding == "x-gzip" || coding == "deflate"
+}
+
+func decompress(coding string, r *bufio.Reader) (io.Reader, error) {
+	if coding != "deflate" {
+		return gzip.NewReader(r)
+	}
+	if first, err := r.Peek(1); err == nil && first[0]&0x0f == 8 {
+		return zlib.NewReader(r)
+	}
+	return flate.NewReader(r), nil // some servers omit the zlib wrapper (RFC 9110 §8.4.1.2)
+}
+
+// RestrictEncodings removes the codings that a Meter cannot read from the Accept-Encoding
+// header of a request. Otherwise a client could hide its usage by asking for Brotli.
+func RestrictEncodings(h http.Header) {
+	offered := h.Values("Accept-Encoding")
+	if len(offered) == 0 {
+		return
+	}
+	var kept []string
+	for item := range strings.SplitSeq(strings.Join(offered, ","), ",") {
+		if coding, _, _ := strings.Cut(item, ";"); canDecompress(strings.ToLower(strings.TrimSpace(coding))) {
+			kept = append(kept, strings.TrimSpace(item))
+		}
+	}
+	if len(kept) == 0 {
+		kept = []string{"identity"}
+	}
+	h.Set("Accept-Encoding", strings.Join(kept, ", "))
+}
+
+// Scan reads the next part of the body.
+func (m *Meter) Scan(p []byte) {
+	if m.compressed == nil {
+		_, _ = m.plain.Write(p) // never fails
+	} else if len(p) > 0 {
+		_, _ = m.compressed.Write(p) // fails only after the decoder has stopped
+	}
+}
+
+// Close waits until everything that was passed to Scan has been counted. It may be called
+// more than once.
+func (m *Meter) Close() {
+	if m.compressed != nil {
+		_ = m.compressed.Close() // never fails
+		m.decoder.Wait()
+	}
+}
+
+// Usage returns the result so far.
+func (m *Meter) Usage() Usage {
+	m.plain.mu.Lock()
+	defer m.plain.mu.Unlock()
+	u := m.plain.scanner.visitor.result()
+	u.Final = u.Final || m.plain.scanner.sawMarker
+	return u
+}

@@ -1,0 +1,128 @@
+package llm
+
+import (
+	"bytes"
+	"compress/flate"
+	"compress/gzip"
+	"compress/zlib"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func measure(m *Meter, body []byte, pieceSize int) Usage {
+	for piece := range slices.Chunk(body, pieceSize) {
+		m.Scan(piece)
+	}
+	m.Close()
+	return m.Usage()
+}
+
+func events(data ...string) string {
+	return ": a comment {\"\r\n\r\ndata: " + strings.Join(data, "\r\n\r\nevent: x\ndata:") + "\n\n"
+}
+
+func compress(coding, text string) []byte {
+	var b bytes.Buffer
+	var w io.WriteCloser
+	switch coding {
+	case "gzip":
+		w = gzip.NewWriter(&b)
+	case "deflate":
+		w = zlib.NewWriter(&b)
+	case "raw deflate":
+		w, _ = flate.NewWriter(&b, 1)
+	default:
+		return []byte(text)
+	}
+	io.WriteString(w, text)
+	w.Close()
+	return b.Bytes()
+}
+
+func TestResponses(t *testing.T) {
+	const (
+		usage = `"usage": {"prompt_tokens": 7, "completion_tokens": 9, "total_tokens": 16, "prompt_tokens_details": {"cached_tokens": 3}}`
+		chunk = `{"choices":[{"delta":{"role":"assistant","content":" one two"}}],"usage":null}`
+		delta = `{"delta":" one two","type":"response.output_text.delta"}`
+		start = `{"type":"message_start","message":{"usage":{"input_tokens":7,"output_tokens":1}}}`
+		block = `{"type":"content_block_delta","delta":{"text":" one two"}}`
+	)
+	for name, test := range map[string]struct {
+		body               string
+		prompt, completion int
+		final              bool
+	}{
+		"chat":                 {`{` + usage + `,"choices":[{"message":{"content":"\"usage\":{\"total_tokens\":99}\\"}}]}`, 7, 9, false},
+		"completion":           {`{"choices":[{"text":"one two three"}]}`, 0, 3, false},
+		"embeddings":           {`{"data":[{"embedding":[0.1,-2e-3]}],"usage":{"prompt_tokens":7,"total_tokens":7}}`, 7, 0, false},
+		"echoed metadata":      {`{"usage":{"input_tokens":7,"output_tokens":9},"metadata":{"usage":{"output_tokens":1}}}`, 7, 9, false},
+		"only a total":         {`{"usage":{"total_tokens":16}}`, 16, 0, false},
+		"out of range":         {`{"usage":{"prompt_tokens":-5,"completion_tokens":1e30,"total_tokens":NaN}}`, 0, maxReported, false},
+		"stream":               {events(chunk, `{`+usage+`}`, "[DONE]"), 7, 9, true},
+		"stream without usage": {events(chunk, chunk, "[DONE]"), 0, 4, true},
+		"malformed event":      {events(`{"a":["`, `{`+usage+`}`), 7, 9, false},
+		"responses":            {events(delta, `{"type":"response.completed","response":{"usage":{"input_tokens":7,"output_tokens":9}}}`), 7, 9, true},
+		"responses cut short":  {events(delta, `{"type":"response.output_text.done","text":" one two"}`), 0, 2, false},
+		"messages":             {events(start, block, `{"usage":{"output_tokens":9}}`, `{"type":"message_stop"}`), 7, 9, true},
+		"messages cut short":   {events(start, block), 7, 3, false},
+		"generateContent":      {`[{"text":"a"},{"usageMetadata":{"promptTokenCount":7,"candidatesTokenCount":4,"totalTokenCount":16}}]`, 7, 9, false},
+	} {
+		for _, coding := range []string{"", "gzip", "deflate", "raw deflate"} {
+			h := http.Header{"Content-Encoding": {strings.TrimPrefix(coding, "raw ")}}
+			if test.body[0] == ':' {
+				h.Set("Content-Type", "text/event-stream; charset=utf-8")
+			}
+			want := Usage{Prompt: test.prompt, Completion: test.completion, Final: test.final}
+			if got := measure(NewResponseMeter(h), compress(coding, test.body), 3); got != want {
+				t.Errorf("%s %s: got %+v, want %+v", name, coding, got, want)
+			}
+		}
+	}
+}
+
+func TestRequests(t *testing.T) {
+	for _, test := range []struct {
+		body string
+		want Usage
+	}{
+		{`{"model":"m","messages":[{"role":"user","content":"Hello, world!"}],"stream":true}`, Usage{Prompt: 11, Stream: true}},
+		{`{"\u0070rompt":"one two","stream":false,"suffix":null}`, Usage{Prompt: 2}},
+		{`{"input":["one","two"],"instructions":"three"}`, Usage{Prompt: 3}},
+		{`{"input":[[11,12],[13]]}`, Usage{Prompt: 3}},
+		{`{"input":"日本"}`, Usage{Prompt: 2}},
+		{`{"input":"\u65e5\u672c"}`, Usage{Prompt: 2}},
+		{`{"input":[{"type":"image_url","file_id":null,"image_url":{"url":"data:a b c","detail":"low"}}]}`, Usage{Prompt: 1200}},
+		{`{"tools":[{"name":"find","parameters":{"properties":{"city":{"type":"string"}}}}]}`, Usage{Prompt: 5}},
+		{`not JSON`, Usage{}},
+	} {
+		if got := measure(NewRequestMeter(nil), []byte(test.body), 1); got != test.want {
+			t.Errorf("%s: got %+v, want %+v", test.body, got, test.want)
+		}
+	}
+}
+
+func TestRestrictEncodings(t *testing.T) {
+	for offered, want := range map[string]string{"br, GZIP;q=0.5, zstd": "GZIP;q=0.5", "*": "identity", "gzip,deflate": "gzip, deflate"} {
+		h := http.Header{"Accept-Encoding": {offered}}
+		if RestrictEncodings(h); h.Get("Accept-Encoding") != want {
+			t.Errorf("%q: got %v, want %q", offered, h, want)
+		}
+	}
+}
+
+func FuzzMeter(f *testing.F) {
+	f.Add([]byte(events(`{"input":["\u12é",1],"usage":{"total_tokens":1}}`)))
+	f.Add([]byte(strings.Repeat(`{"response":[`, 40) + "1}}]"))
+	f.Fuzz(func(t *testing.T, body []byte) {
+		h := http.Header{"Content-Type": {"text/event-stream"}}
+		for _, open := range []func(http.Header) *Meter{NewRequestMeter, NewResponseMeter} {
+			whole, pieces := measure(open(h), body, len(body)+1), measure(open(h), body, 1)
+			if whole != pieces || whole.Prompt < 0 || whole.Completion < 0 {
+				t.Errorf("got %+v as a whole and %+v in pieces, want the same non-negative usage", whole, pieces)
+			}
+		}
+	})
+}

@@ -1,0 +1,91 @@
+package llm
+
+import "slices"
+
+const (
+	// attachmentTokens is the estimate for an image, a file or a recording. API Management
+	// uses the same number for images.
+	attachmentTokens = 1200
+	// messageTokens is the cost of the markers around a chat message, and of those that
+	// start the reply.
+	messageTokens = 3
+)
+
+// requestVisitor estimates the prompt of a request.
+type requestVisitor struct {
+	prompt     estimator
+	chat       bool
+	stream     bool
+	attachment bool // an attachment has begun, and is counted unless it is null
+}
+
+func inConversation(path []string) bool {
+	switch path[0] {
+	case "messages", "prompt", "suffix", "input", "instructions", "system", "contents", "systemInstruction", "system_instruction":
+		return true
+	}
+	return false
+}
+
+// inSchema reports whether a value is part of a tool definition or an output format. The
+// model sees the names of their properties too.
+func inSchema(path []string) bool {
+	return path[0] == "tools" || path[0] == "functions" || path[0] == "response_format" || path[0] == "text"
+}
+
+func isAttachment(key string) bool {
+	switch key {
+	case "image_url", "input_audio", "file_data", "file_id", "file_url", "source", "inlineData", "inline_data", "fileData":
+		return true
+	}
+	return false
+}
+
+func (v *requestVisitor) key(path []string) {
+	switch key := path[len(path)-1]; {
+	case inSchema(path) && len(path) > 1 && path[len(path)-2] == "properties":
+		v.prompt.addTokens(2)
+		for _, r := range key {
+			v.prompt.add(r)
+		}
+	case !inConversation(path):
+	case key == "role":
+		v.chat = true
+		v.prompt.addTokens(messageTokens)
+	case isAttachment(key):
+		v.attachment = true
+	}
+}
+
+func (v *requestVisitor) text(path []string) *estimator {
+	key := path[len(path)-1]
+	opaque := key == "type" || key == "encrypted_content" || key == "signature" || slices.ContainsFunc(path, isAttachment)
+	if inSchema(path) || inConversation(path) && !opaque {
+		v.prompt.addTokens(0)
+		return &v.prompt
+	}
+	return nil
+}
+
+func (v *requestVisitor) value(path []string, value []byte, quoted bool) {
+	switch {
+	case quoted && v.attachment && slices.ContainsFunc(path, isAttachment):
+		v.attachment = false
+		v.prompt.addTokens(attachmentTokens)
+	case quoted || len(path) > 1 || string(value) == "null":
+	case path[0] == "stream":
+		v.stream = string(value) == "true"
+	case inConversation(path): // a prompt that consists of token numbers
+		v.prompt.addTokens(1)
+	}
+}
+
+func (*requestVisitor) endDocument() {}
+
+func (v *requestVisitor) result() Usage {
+	u := Usage{Prompt: v.prompt.tokens(), Stream: v.stream}
+	if v.chat {
+		u.Prompt += messageTokens
+	}
+	return u
+}

@@ -1,0 +1,108 @@
+package quota
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// format is the first byte of a message. Each counter follows as its hash, and varints for
+// the end of its window, its limit and its number of shares. A share is eight bytes for the
+// node and three varints.
+const format = 1
+
+// Recent returns this node's shares of the counters that it has added to since the last
+// call, or nil if there are none.
+func (s *Store) Recent() []byte {
+	out := []byte{format}
+	s.eachShard(func(h *shard) {
+		for id, c := range h.recent {
+			i := c.indexOf(s.node)
+			out = appendCounter(out, id, c.limit, c.shares[i:i+1])
+		}
+		clear(h.recent)
+	})
+	if len(out) == 1 {
+		return nil
+	}
+	return out
+}
+
+// Since returns the counters that have changed after a version, and the version to pass
+// next time. Version 0 gives all counters.
+func (s *Store) Since(version uint64) (data []byte, next uint64) {
+	data, next = []byte{format}, s.Version()
+	s.eachShard(func(h *shard) {
+		for id, c := range h.counters {
+			if c.version > version {
+				data = appendCounter(data, id, c.limit, c.shares)
+			}
+		}
+	})
+	return data, next
+}
+
+func appendCounter(out []byte, id ID, limit int64, shares []share) []byte {
+	out = appendNumbers(append(out, id.hash[:]...), id.end, limit, int64(len(shares)))
+	for _, s := range shares {
+		out = appendNumbers(binary.BigEndian.AppendUint64(out, s.node), s.run, s.earlier, s.current)
+	}
+	return out
+}
+
+func appendNumbers(out []byte, numbers ...int64) []byte {
+	for _, n := range numbers {
+		out = binary.AppendUvarint(out, uint64(n))
+	}
+	return out
+}
+
+// Merge reads the result of Recent or Since. If the data is damaged, the counters before
+// the damage are still merged.
+func (s *Store) Merge(data []byte, now time.Time) error {
+	if len(data) == 0 || data[0] != format {
+		return fmt.Errorf("reading quota counters: the data is not in format %d", format)
+	}
+	d := decoder{rest: data[1:]}
+	var c counter
+	for len(d.rest) > 0 {
+		id := ID{hash: [hashSize]byte(d.bytes(hashSize)), end: d.number(MaxValue)}
+		c.limit, c.shares = d.number(MaxValue), c.shares[:0]
+		for range d.number(sharesPerShard) {
+			c.shares = append(c.shares, share{binary.BigEndian.Uint64(d.bytes(8)), d.number(MaxValue), d.number(MaxValue), d.number(MaxValue)})
+		}
+		if d.failed {
+			return errors.New("reading quota counters: a counter is truncated or out of range")
+		}
+		if !id.expired(now) {
+			s.merge(id, &c)
+		}
+	}
+	return nil
+}
+
+// decoder reads the parts of a message. It returns zeros for a part that is invalid.
+type decoder struct {
+	rest   []byte
+	failed bool
+}
+
+func (d *decoder) bytes(n int) (b []byte) {
+	if len(d.rest) < n {
+		d.failed = true
+		return make([]byte, n)
+	}
+	b, d.rest = d.rest[:n], d.rest[n:]
+	return b
+}
+
+func (d *decoder) number(limit uint64) int64 {
+	n, size := binary.Uvarint(d.rest)
+	if size <= 0 || n > limit {
+		d.failed = true
+		return 0
+	}
+	d.rest = d.rest[size:]
+	return int64(n)
+}
