@@ -15,7 +15,9 @@ import (
 
 	"meridian/gateway/backend"
 	"meridian/gateway/membudget"
+	"meridian/gateway/mtls"
 	"meridian/gateway/policy"
+	"meridian/internal/testing/certtest"
 )
 
 // externalStage serves an API whose backend echoes the body. In the policy, SERVER stands
@@ -203,5 +205,27 @@ func TestExternalCallWithPrivateCA(t *testing.T) {
 	s.apply()
 	if got := s.ask("GET", "http://x.test/", ""); got.body != "trusted" {
 		t.Errorf("with the CA: got %d %s; want the response", got.status, got.body)
+	}
+}
+
+func TestExternalCallPresentsItsOwnCertificate(t *testing.T) {
+	ca := certtest.NewCA(t, "CA")
+	cert, err := mtls.Parse(ca.Issue("caller").Bundle(), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	cert.Name = "a"
+	server, _ := mutualBackend(t, ca, true)
+	u, _ := url.Parse(server.URL)
+	s := newStage(t)
+	s.config.Deployment.MutualTLS = &mtls.Config{Certificates: []*mtls.Certificate{cert}}
+	s.config.Backends.Backends = []backend.Backend{{Name: "b", URL: u, TLS: backend.TLS{Roots: ca.PEM()}}}
+	s.config.APIs = []API{{Name: "a", Backend: "b", Program: program(t, `<policies>
+<inbound><send-request mode="copy" response-variable-name="v"><authentication-certificate certificate-id="a"/></send-request></inbound>
+<outbound><set-header name="X-Seen"><value>@(((IResponse)context.Variables["v"]).Body.As<string>())</value></set-header></outbound>
+</policies>`)}}
+	s.apply()
+	if got := s.ask("GET", "http://x.test/", ""); got.header.Get("X-Seen") != "caller" || got.body != "" {
+		t.Errorf("got %v and %q; want the certificate only in the external call", got.header, got.body)
 	}
 }
