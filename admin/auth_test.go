@@ -115,6 +115,8 @@ func wantRoles() map[string]api.Role {
 		"probeTarget": api.Operator, "patchLocation": api.Operator, "patchEndpoint": api.Operator, "freeze": api.Operator,
 		"startDrill": api.Operator, "abortDrill": api.Operator, "putPlan": api.Admin, "rollBackPlan": api.Admin, "addLocation": api.Admin,
 		"promoteNode": api.Admin, "forgetNode": api.Admin, "changeGossipKeys": api.Admin, "setSecret": api.Admin, "listSecrets": api.Admin,
+		"listSubscriptions": api.Operator, "getSubscription": api.Operator, "suspendSubscription": api.Operator,
+		"createSubscription": api.Admin, "updateSubscription": api.Admin, "rotateSubscriptionKey": api.Admin, "deleteSubscription": api.Admin,
 		"addToken": api.Admin, "deleteToken": api.Admin, "dismissPlan": api.Admin,
 	}
 }

@@ -23,6 +23,7 @@ type fakeCluster struct {
 func clusterSources(s admin.Sources, c *fakeCluster) admin.Sources {
 	s.Location, s.Switches, s.Changes, s.Plan, s.PlanEdit, s.Past = &fakeNode{}, c, c, c, c, c
 	s.Nodes, s.Cluster, s.Secrets, s.Tokens, s.Drills, s.Reports, s.Matrix = c, c, c, c, c, c, c
+	s.Subscriptions = c
 	s.Backends, s.Requests, s.Autoscale, s.Forecasts = c, c, c, c
 	s.Certificates, s.Listeners, s.Records, s.Notified = c, c, c, c
 	s.Traffic, s.Places, s.Latency, s.LatencyEdit, s.APIs = c, c, c, c, c

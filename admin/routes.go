@@ -94,6 +94,7 @@ func newRoutes(o Options, m *metrics, closing <-chan struct{}, mux *http.ServeMu
 	r.addNodes()
 	r.addSecrets()
 	r.addTokens()
+	r.addSubscriptions()
 	r.addRecords()
 	r.addDrills()
 	r.addMatrix()

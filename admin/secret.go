@@ -12,7 +12,7 @@ import (
 // a record.
 const maxSecret = 32 << 10
 
-// NamePath names a secret or a token.
+// NamePath names a secret, a token or a subscription.
 type NamePath struct {
 	Name string `path:"name" minLength:"1" maxLength:"64" pattern:"^[A-Za-z0-9][A-Za-z0-9._-]*$"`
 }

@@ -43,6 +43,8 @@ type Sources struct {
 	Requests  RequestSource
 	Forecasts ForecastSource
 
+	Subscriptions SubscriptionSource
+
 	APIs         APISource
 	Autoscale    AutoscaleSource
 	Certificates CertificateSource
@@ -286,6 +288,17 @@ type TokenSource interface {
 	Tokens(ctx context.Context) ([]api.Token, error)
 	AddToken(ctx context.Context, described api.Token, t api.Terms) (clear string, change api.Change, err error)
 	DeleteToken(ctx context.Context, name string, t api.Terms) (api.Change, error)
+}
+
+// SubscriptionSource manages subscriptions. A key is returned only by the call that
+// generates it.
+type SubscriptionSource interface {
+	Subscriptions(ctx context.Context) (api.Subscriptions, error)
+	Subscription(ctx context.Context, name string) (api.Subscription, error)
+	CreateSubscription(ctx context.Context, s api.NewSubscription, t api.Terms) (api.SubscriptionKeys, error)
+	UpdateSubscription(ctx context.Context, name string, s api.SubscriptionSettings, t api.Terms) (api.Change, error)
+	RotateSubscriptionKey(ctx context.Context, name string, r api.KeyRotation, t api.Terms) (api.SubscriptionKeys, error)
+	DeleteSubscription(ctx context.Context, name string, t api.Terms) (api.Change, error)
 }
 
 // RecordSource lists, sets and deletes temporary TXT records. Deleting without a text

@@ -125,7 +125,7 @@ func (v *visit) entry(r *http.Request, status int) api.AuditEntry {
 // noteChange adds an accepted change to an entry.
 func noteChange(e *api.AuditEntry, c api.Change) {
 	e.Change = c.ID // empty if nothing had to change
-	if c.Kind == "intent" && c.Property != "" {
+	if (c.Kind == "intent" || c.Kind == "subscription") && c.Property != "" {
 		e.Set = c.Property + "=" + c.Value
 	}
 }

@@ -54,6 +54,11 @@ type APIDocument struct {
 	// operation, such as /a%2Fb for /a/b. With refuse, the request gets status 400. With
 	// asWritten, it is forwarded unchanged. Default: refuse.
 	AmbiguousPaths string `json:"ambiguousPaths,omitempty" rule:"enum=refuse|asWritten"`
+	// Whether requests need the key of an active subscription that covers this API.
+	// Default: false.
+	SubscriptionRequired *bool `json:"subscriptionRequired,omitempty"`
+	// Names of the header and the query parameter that carry the subscription key.
+	SubscriptionKeyParameterNames KeyParameterNamesDocument `json:"subscriptionKeyParameterNames,omitzero"`
 	// Policies that apply to all requests to this API.
 	Policies *PoliciesDocument `json:"policies,omitempty"`
 	// Operations of the API. If any are listed, a request must match one of them. Default:
@@ -63,8 +68,6 @@ type APIDocument struct {
 	Revision string `json:"revision,omitempty" rule:"length=100"`
 	// Version of the API, which policies can read. It is not added to the path.
 	Version string `json:"version,omitempty" rule:"length=100"`
-
-	_ struct{} `later:"subscriptionRequired,products"`
 }
 
 // OperationDocument defines one operation of an API by its method and URL template.

@@ -26,11 +26,15 @@ type apiTable struct {
 	*policyReader
 	global *policy.Tree
 	places map[string]int // index of the API that uses each host and path
+
+	productsOf map[string][]*pipeline.Product // by API name in lower case
 }
 
 // apis converts the APIs of the document and their policies.
 func (c *compiler) apis() {
 	t := &apiTable{policyReader: c.newPolicyReader(), places: map[string]int{}}
+	t.options.Subscriptions = c.checksKeys()
+	t.products()
 	t.global = t.tree(c.doc.Policies, policy.ScopeGlobal)
 	if t.global != nil {
 		c.out.Policies = policy.Link(t.global)
@@ -59,6 +63,8 @@ func (t *apiTable) api(d *APIDocument, i int, p *path) {
 		Protocols: d.Protocols, AsWritten: d.AmbiguousPaths == "asWritten",
 		Path: t.apiPath(d.Path, p.key("path")), Hosts: t.hostPatterns(d.Hosts, p.key("hosts")),
 	}
+	out.Access = t.access(d, p)
+	t.options.Subscriptions = out.ChecksKeys()
 	t.claimRoute(&out, i, p)
 	out.Backend, out.URL = t.destination(d, p)
 	tree := t.tree(d.Policies, policy.ScopeAPI)

@@ -239,6 +239,9 @@ func (b *Bundle) fileRefs() []fileRef {
 		add(f.File, top("fragments").item(i).key("file"))
 	}
 	policies(b.doc.Policies, nil)
+	for i := range b.doc.Products {
+		policies(b.doc.Products[i].Policies, top("products").item(i))
+	}
 	for i := range b.doc.APIs {
 		at := top("apis").item(i)
 		policies(b.doc.APIs[i].Policies, at)

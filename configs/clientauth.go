@@ -6,6 +6,7 @@ import (
 
 	"meridian/gateway/mtls"
 	"meridian/gateway/pipeline"
+	"meridian/gateway/policy"
 )
 
 // clientAuth compiles the rules for the certificates of clients.
@@ -81,5 +82,6 @@ func (c *compiler) askForPolicies() {
 }
 
 func readsClientCertificate(api *pipeline.API) bool {
-	return api.Program.ReadsClientCertificate() || slices.ContainsFunc(api.Operations, func(o pipeline.Operation) bool { return o.Program.ReadsClientCertificate() })
+	return api.Program.ReadsClientCertificate() || slices.ContainsFunc(api.Operations, func(o pipeline.Operation) bool { return o.Program.ReadsClientCertificate() }) ||
+		slices.ContainsFunc(api.Products, func(p *pipeline.Product) bool { return policy.Link(p.Policies).ReadsClientCertificate() })
 }

@@ -23,6 +23,8 @@ type policyReader struct {
 type treeKey struct {
 	file  string
 	scope policy.Scope
+
+	subscriptions bool // see policy.Options
 }
 
 func (c *compiler) newPolicyReader() *policyReader {
@@ -73,7 +75,7 @@ func (r *policyReader) tree(d *PoliciesDocument, scope policy.Scope) *policy.Tre
 	if d == nil {
 		return nil
 	}
-	key := treeKey{d.File, scope}
+	key := treeKey{d.File, scope, r.options.Subscriptions}
 	if tree, done := r.trees[key]; done {
 		return tree
 	}

@@ -17,6 +17,7 @@ type section struct{ key, word string }
 func (b *Bundle) GatewayChanges(next *Bundle) []string {
 	out := b.changesOf(next, []section{
 		{"apis", "API"},
+		{"products", "product"},
 		{"listeners", "listener"},
 		{"backends", "backend"},
 		{"policies", "policies"},

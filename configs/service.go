@@ -68,6 +68,7 @@ type Service struct {
 	Backends    []backend.Backend    // in the order of the document
 	Probes      []healthprobe.Target // backend health checks; each ID is the backend's name
 	Pools       []backend.Pool       // in document order; names are unique across Backends and Pools
+	Products    []*pipeline.Product  // in the order of the document
 	APIs        []pipeline.API       // in the order of the document
 	Listeners   []Listener           // in the order of the document
 	BaseURLs    []BaseURL            // URLs that policies send requests to

@@ -44,6 +44,8 @@ type ServiceDocument struct {
 	Policies *PoliciesDocument `json:"policies,omitempty"`
 	// HTTP APIs that the gateways serve. Requests are matched to an API by host and path.
 	APIs []APIDocument `json:"apis,omitempty" rule:"items=1000"`
+	// Groups of APIs that consumers can subscribe to.
+	Products []ProductDocument `json:"products,omitempty" rule:"items=1000"`
 	// Ports on which the gateways proxy TCP connections or UDP datagrams.
 	Listeners []ListenerDocument `json:"listeners,omitempty" rule:"items=256"`
 	// Obtains and renews TLS certificates automatically (ACME) for the names that the

@@ -198,6 +198,11 @@ func (x *exchange) appendLine(b []byte, ended time.Time, took time.Duration, fac
 	s := &x.record
 	w.text("api", s.API, maxLogText)
 	w.text("operation", s.Operation, maxLogText)
+	w.text("subscription", s.Subscription, maxLogText)
+	w.text("subscription_key_name", s.KeyName, maxLogText)
+	w.text("subscription_error", s.KeyError, maxLogText)
+	w.text("product", s.Product, maxLogText)
+	w.text("user", s.User, maxLogText)
 	w.text("backend", s.Backend, maxLogText)
 	if s.Address != (netip.AddrPort{}) {
 		w.text("address", s.Address.String(), maxLogText)

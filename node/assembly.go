@@ -51,6 +51,7 @@ func New(o Options) (*Node, error) {
 		n.checkFiles,
 		n.newMembers,
 		n.newPublisher,
+		n.newSubscriptions,
 		n.newLoad,
 		n.newSamples,
 		n.newObserver,
@@ -209,7 +210,7 @@ func (n *assembly) newAdmin() (err error) {
 	sources := admin.Sources{
 		Readiness: n.views, Status: n.views, Resolver: n.views, Geo: n.views,
 		Profiles: n.views, Locations: n.views, Location: n.views, Names: n.views, Zone: n.dns.Delegation(), Events: n.journal,
-		Switches: n.overrides, Changes: n.overrides, Plan: n.plans, PlanEdit: n.plans, Past: n.plans,
+		Switches: n.overrides, Changes: n.overrides, Plan: n.plans, PlanEdit: n.plans, Past: n.plans, Subscriptions: n.subscriptions,
 		Nodes: n.views, Cluster: n.views, Secrets: n.secrets, Tokens: n.secrets, Records: n.challenges, Matrix: n.views,
 		Drills: n.drills, Reports: n.drills, Backends: n.edge, Listeners: n.edge, Requests: n.edge, Forecasts: n.forecasts,
 		Autoscale: n.scaling, Certificates: n.certs, Notified: n.notices,

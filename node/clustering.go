@@ -72,6 +72,8 @@ func (n *Node) catchUp() error {
 		return nil
 	}
 	n.members.CatchUp(n.group.Context())
+	n.subscriptions.Reload()
+	n.group.Go(func() { n.members.FetchSubscriptions(n.group.Context()) })
 	ctx, cancel := context.WithTimeout(n.group.Context(), catchUpPlanTimeout)
 	defer cancel()
 	if err := n.plans.ApplyNewest(ctx); err != nil {
@@ -98,6 +100,9 @@ func (n *Node) stateChanged(kind cluster.Kind) {
 		n.members.StoreLater(kind)
 	case replica.KindRow:
 		n.observer.RowsChanged()
+	case replica.KindSubscription:
+		n.subscriptions.Reload()
+		n.members.StoreLater(kind)
 	case replica.KindSecret:
 		n.secrets.Changed()
 		n.members.StoreLater(kind)
@@ -126,6 +131,9 @@ func (n *Node) applyPush(ctx context.Context, kind cluster.Kind, changed bool) d
 		n.roster.Update()
 		n.current.Flush()
 		return delivery.Reply{Applied: true, Durable: n.members.Store(replica.KindRegistry) == nil}
+	case replica.KindSubscription:
+		n.subscriptions.Reload()
+		return delivery.Reply{Applied: true, Durable: n.members.Store(kind) == nil}
 	case replica.KindSecret:
 		if changed {
 			n.secrets.Changed()

@@ -12,6 +12,7 @@ import (
 	"meridian/node/plans"
 	"meridian/node/preview"
 	"meridian/node/secretstore"
+	"meridian/node/subscriptions"
 	"meridian/node/upstream"
 	"meridian/node/usage"
 )
@@ -90,6 +91,13 @@ func (n *assembly) newSecrets() error {
 		Plans: n.plans, Live: n.current.Load, Startup: n.startup, Problems: n.problems,
 	})
 	return n.secrets.Open()
+}
+
+func (n *assembly) newSubscriptions() error {
+	n.subscriptions = subscriptions.New(subscriptions.Options{
+		Node: n.config.Name, Tables: n.members.Tables(), Members: n.members, Serving: n.current.Serving, Deliver: n.delivery.Deliver,
+	})
+	return nil
 }
 
 func (n *assembly) newNotices() (err error) {

@@ -38,6 +38,7 @@
 //	plans         loads, checks, stores and distributes plans
 //	overrides     settings that operators put on top of the plan
 //	secretstore   secrets and admin API tokens
+//	subscriptions subscriptions and their keys
 //	challenges    temporary TXT records
 //	certificates  ACME certificates
 //	preview       forecasts of the effect of a change

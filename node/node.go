@@ -41,6 +41,7 @@ import (
 	"meridian/node/secretstore"
 	"meridian/node/startup"
 	"meridian/node/statefile"
+	"meridian/node/subscriptions"
 	"meridian/node/usage"
 	"meridian/node/views"
 	"meridian/routing/geo/rtt"
@@ -59,29 +60,30 @@ type Node struct {
 	startup  *startup.Starter
 	journal  *journal.Journal
 
-	current    *current.Publisher
-	members    *members.Members
-	load       *load.Tracker
-	overrides  *overrides.Overrides
-	plans      *plans.Plans
-	secrets    *secretstore.Store
-	challenges *challenges.Challenges
-	certs      *certificates.Certificates
-	drills     *drillrunner.Runner
-	scaling    *scaling.Scaler
-	notices    *notify.Notifier
-	observer   *observer.Observer
-	edge       *edge.Edge
-	usage      *usage.Tracker
-	forecasts  *preview.Forecasts
-	samples    *latency.Collector
-	latency    *latency.Service
-	beacon     *beacon.Beacon
-	views      *views.Views
-	names      *lookup.Names
-	roster     *roster.Roster
-	dns        *nameserver.NameServer
-	admin      *admin.Server // nil without the admin role
+	current       *current.Publisher
+	members       *members.Members
+	load          *load.Tracker
+	overrides     *overrides.Overrides
+	plans         *plans.Plans
+	secrets       *secretstore.Store
+	subscriptions *subscriptions.Store
+	challenges    *challenges.Challenges
+	certs         *certificates.Certificates
+	drills        *drillrunner.Runner
+	scaling       *scaling.Scaler
+	notices       *notify.Notifier
+	observer      *observer.Observer
+	edge          *edge.Edge
+	usage         *usage.Tracker
+	forecasts     *preview.Forecasts
+	samples       *latency.Collector
+	latency       *latency.Service
+	beacon        *beacon.Beacon
+	views         *views.Views
+	names         *lookup.Names
+	roster        *roster.Roster
+	dns           *nameserver.NameServer
+	admin         *admin.Server // nil without the admin role
 
 	relays *startup.LateListener      // accepts relayed connections; nil without a cluster
 	audit  func(api.AuditEntry) error // writes to the audit log; nil if there is none
@@ -259,6 +261,7 @@ func (n *Node) updateTrust(s *configs.Service) {
 	if n.members.Trust(plans.TrustedNodes(s)) {
 		n.roster.Update()
 		n.secrets.Changed()
+		n.subscriptions.Reload()
 		n.current.Republish()
 	}
 }

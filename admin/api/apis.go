@@ -17,6 +17,9 @@ type API struct {
 	PoolMembers List[string]        `json:"poolMembers" nullable:"false" doc:"Backends in the pool, if backend is a pool"`
 	Policies    List[PolicyElement] `json:"policies" nullable:"false" doc:"Policy elements that apply to the API, including inherited ones, in execution order"`
 	Operations  List[APIOperation]  `json:"operations" nullable:"false" doc:"Routes of the API. Empty if it accepts every method and path"`
+
+	SubscriptionRequired bool         `json:"subscriptionRequired,omitempty" doc:"Whether requests without a valid subscription key are refused"`
+	Products             List[string] `json:"products,omitempty" nullable:"false" doc:"Products that contain the API"`
 }
 
 // APIOperation is one route of an API.

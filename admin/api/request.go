@@ -36,6 +36,9 @@ type RequestResult struct {
 	Status     int              `json:"status,omitempty" doc:"Status of a response that the gateway generates. Absent if the backend would respond"`
 	Reason     string           `json:"reason,omitempty" doc:"Code for the reason that the gateway generates the response. Absent if a policy generates it"`
 	Text       string           `json:"text" doc:"The result as a sentence"`
+
+	Subscription string `json:"subscription,omitempty" doc:"Subscription that the key of the request belongs to"`
+	Product      string `json:"product,omitempty" doc:"Product whose policies apply"`
 }
 
 // RequestRelay is the destination to which a disabled location relays a request.

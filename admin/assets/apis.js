@@ -24,6 +24,8 @@ function apiSection(api, expanded) {
     h("dl", null,
       definition("Hosts", api.hosts.join(", ") || "any"),
       api.protocols.length > 0 && definition("Protocols", api.protocols.join(", ")),
+      api.subscriptionRequired === true && definition("Subscription key", "required"),
+      api.products !== undefined && definition("Products", api.products.join(", ")),
       definition("Backend", backend(api), selectsBackend(api) && note("A policy can select a different backend."))),
     expanded ? details : collapsed("Routes and policies", details));
 }

@@ -298,6 +298,11 @@ func (c *Client) AddToken(ctx context.Context, o api.TokenOrder, t api.Terms) (a
 	return mutate[api.NewToken](ctx, c, call{method: http.MethodPost, path: "/v1/tokens", body: o}, t)
 }
 
+// APIs lists the APIs of the active plan.
+func (c *Client) APIs(ctx context.Context) (api.APIs, error) {
+	return get[api.APIs](ctx, c, "/v1/apis", nil)
+}
+
 // Records lists the temporary TXT records.
 func (c *Client) Records(ctx context.Context) (api.TextRecords, error) {
 	return get[api.TextRecords](ctx, c, "/v1/records", nil)

@@ -15,11 +15,13 @@ const (
 
 	FeatureCloseConnections Feature = "closeConnections" // it acts on CloseConnectionsDetail
 	FeatureRenewals         Feature = "renewals"         // it accepts renewals in place of unchanged probe results and reports
+
+	FeatureSubscriptions Feature = "subscriptions" // it replicates subscriptions and checks their keys
 )
 
 // Features returns the features of this build.
 func Features() []Feature {
-	return []Feature{FeatureOutageDrills, FeatureDrillReports, FeatureLearnedLatency, FeatureCloseConnections, FeatureRenewals}
+	return []Feature{FeatureOutageDrills, FeatureDrillReports, FeatureLearnedLatency, FeatureCloseConnections, FeatureRenewals, FeatureSubscriptions}
 }
 
 // Supports reports whether a node has a feature.

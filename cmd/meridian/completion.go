@@ -77,6 +77,8 @@ func nameSources() map[string]nameSource {
 		"secret":      namesFrom((*client.Client).Secrets, "secrets[].name"),
 		"token":       namesFrom((*client.Client).Tokens, "tokens[].name"),
 		"record":      namesFrom((*client.Client).Records, "records[].name"),
+
+		"subscription": namesFrom((*client.Client).Subscriptions, "subscriptions[].name"),
 	}
 }
 

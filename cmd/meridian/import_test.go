@@ -121,7 +121,7 @@ func TestImportExtracted(t *testing.T) {
 			if code != exitIncomplete {
 				t.Fatalf("got exit %d, %s%s; want %d", code, said, errs, exitIncomplete)
 			}
-			for _, want := range []string{`policy belongs to operation "unknown" of API "lost"`, `product "gold" has policies`, "1 API with 1 operation"} {
+			for _, want := range []string{`policy belongs to operation "unknown" of API "lost"`, "2 APIs with 1 operation"} {
 				if !strings.Contains(said, want) {
 					t.Errorf("got %s; want %q in it", said, want)
 				}
@@ -130,7 +130,7 @@ func TestImportExtracted(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, want := range []string{"policies/global.xml", "policies/stock.list-items.xml", "policies/fragments/f.xml", "/items?page={page}", "serviceUrl: https://stock.example.net/v2"} {
+			for _, want := range []string{"policies/global.xml", "policies/products/gold.xml", "policies/stock.list-items.xml", "policies/fragments/f.xml", "/items?page={page}", "serviceUrl: https://stock.example.net/v2"} {
 				if !strings.Contains(string(document), want) {
 					t.Errorf("got %s; want %q in it", document, want)
 				}

@@ -96,7 +96,7 @@ func newRoot() *cobra.Command {
 		newInit(), newServe(), newCheck(a), newDemo(), newImport(a),
 		newStatus(a), newResolve(a), newHealth(a), newProfile(a), newLocation(a), newSimulate(a), newLatency(a), newZone(a), newEvents(a), newAudit(a),
 		newEndpoint(a), newFreeze(a), newChange(a), newPlan(a), newManagement(a), newNodes(a), newCluster(a),
-		newSecret(a), newToken(a), newRecord(a), newDrill(a),
+		newSecret(a), newToken(a), newSubscription(a), newRecord(a), newDrill(a),
 		newBackend(a), newBreaker(a), newListener(a), newRequest(a),
 		newAutoscale(a), newScale(a), newCertificate(a), newNotify(a),
 		newPolicy(a), newVersion(a), newShare(),

@@ -30,6 +30,7 @@ type policyTest struct {
 	protocols                 []string
 	variables, named, secret  map[string]string
 	matched, fragments        map[string]string
+	consumer                  policyConsumer
 	unmatched                 bool
 	certificates              policyCertificates
 	external                  policyExternal
@@ -42,6 +43,7 @@ func newPolicyTest(a *globalFlags) *cobra.Command {
 		Args: cobra.RangeArgs(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error { return t.run(cmd, a, args) },
 	}
+	t.consumer.addFlags(cmd)
 	f := cmd.Flags()
 	f.StringVar(&t.method, "request", "GET", "HTTP method of the request")
 	f.StringArrayVar(&t.headers, "header", nil, "request header, as \"Name: value\"; can be repeated")
@@ -87,6 +89,9 @@ func (t *policyTest) run(cmd *cobra.Command, a *globalFlags, args []string) erro
 // options builds the test options from the flags and the files that they refer to.
 func (t *policyTest) options(args []string) (o policy.TestOptions, err error) {
 	if o.Scope, err = policy.ParseScope(t.scope); err != nil {
+		return o, err
+	}
+	if o.Consumer, err = t.consumer.consumer(); err != nil {
 		return o, err
 	}
 	if o.Document, err = readPolicy(args[0]); err != nil {

@@ -58,6 +58,9 @@ func writeRequest(w io.Writer, r *api.RequestResult) {
 	if r.API != "" {
 		fmt.Fprintln(w, matchText(r))
 	}
+	if r.Subscription != "" || r.Product != "" {
+		fmt.Fprintf(w, "subscription %s, product %s\n", orDash(r.Subscription), orDash(r.Product))
+	}
 	writePolicies(w, r)
 	for i := range r.Forwards {
 		writeForward(w, &r.Forwards[i])

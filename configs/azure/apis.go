@@ -19,9 +19,10 @@ func apiFields() []field {
 		{name: "apiRevision", key: "revision", do: keepText},
 		{name: "apiVersion", key: "version", do: keepText},
 		{name: "authenticationSettings", do: ignored("these settings only describe tokens in the developer portal and are not enforced")},
+		{name: "subscriptionKeyParameterNames", do: keyParameterNames},
 		{name: "apiType", do: apiType},
 		{name: "type", do: apiType},
-	}, dropped(`id name description isCurrent isOnline subscriptionRequired subscriptionKeyParameterNames apiVersionSetId apiVersionSet
+	}, dropped(`id name description isCurrent isOnline subscriptionRequired apiVersionSetId apiVersionSet
 		format value contact license termsOfServiceUrl provisioningState sourceApiId apiVersionDescription
 		apiRevisionDescription contentFormat contentValue wsdlSelector translateRequiredQueryParameters etag`)...)
 }
@@ -54,9 +55,7 @@ func (im *importer) api(r *resource) {
 		return
 	}
 	im.apis[strings.ToLower(name)] = e
-	if !strings.EqualFold(p.get("subscriptionRequired").text(), "false") {
-		im.change(r.node, "subscription keys are not checked in this version, so API %q is open to anyone who can reach the gateway", name)
-	}
+	e.body.set("subscriptionRequired", im.subscriptionRequired(p))
 	im.noteTLSOnly(p.get("protocols"))
 	im.definition(p, e)
 }

@@ -65,8 +65,14 @@ func (d *draft) noteMissingBackends() {
 	if chosen(slices.Concat(d.live[policies], d.live[fragments])) {
 		return
 	}
+	var byProduct []*element // APIs whose backend a product's policies choose
+	for _, p := range d.live[products] {
+		if chosen([]*element{p}) {
+			byProduct = append(byProduct, d.apisOf(p)...)
+		}
+	}
 	for _, e := range d.live[apis] {
-		if e.body.get("serviceUrl") == nil && !chosen(append([]*element{e}, d.parts[e]...)) {
+		if e.body.get("serviceUrl") == nil && !slices.Contains(byProduct, e) && !chosen(append([]*element{e}, d.parts[e]...)) {
 			d.refuse(e.at, "API %q has no backend, so its requests will fail with status 500; add a serviceUrl, a set-backend-service policy, or gateway.backend in the node files", e.name)
 		}
 	}
@@ -75,6 +81,7 @@ func (d *draft) noteMissingBackends() {
 // cascade refuses everything that depends on something refused.
 func (d *draft) cascade() {
 	if !d.options.WithoutPolicies {
+		d.unguardedProducts()
 		d.unguarded()
 	}
 	for _, e := range slices.Concat(d.elements[apis], d.elements[profiles]) {
@@ -117,7 +124,7 @@ func (d *draft) document() ([]byte, []File) {
 		table{{"name", "ns1." + d.options.Zone}, {"addresses", []any{"192.0.2.1"}}},
 		table{{"name", "ns2." + d.options.Zone}, {"addresses", []any{"198.51.100.1"}}},
 	}}}
-	for _, to := range []section{locations, clientCertificates, clientAuth, backends, namedValues, fragments, policies, apis, profiles, scaled} {
+	for _, to := range []section{locations, clientCertificates, clientAuth, backends, namedValues, fragments, policies, apis, products, profiles, scaled} {
 		var list []any
 		for _, e := range d.elements[to] {
 			if e.refusal == "" {
@@ -145,12 +152,15 @@ func (d *draft) document() ([]byte, []File) {
 // body returns an element in the form of the document.
 func (d *draft) body(to section, e *element, files *[]File) table {
 	out := e.body
+	if to == products {
+		out = d.withAPIs(e)
+	}
 	if e.file != nil {
 		*files = append(*files, *e.file)
 		switch to {
 		case policies:
 			out = table{{"file", e.file.Name}}
-		case apis, profiles:
+		case apis, products, profiles:
 			out = append(slices.Clip(out), member{"policies", table{{"file", e.file.Name}}})
 		}
 	}
@@ -271,6 +281,7 @@ func (d *draft) addFinalNotes() {
 	}
 	d.change(at, "nameServers contains placeholders; replace them with the names and addresses of your name servers")
 	d.noteMissingBackends()
+	d.noteKeys(at)
 	for _, e := range d.live[apis] {
 		if len(e.parts) == 0 {
 			d.change(e.at, "the input files define no operations for API %q, so it accepts every method and every path under its base path", e.name)

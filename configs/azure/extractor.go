@@ -55,8 +55,13 @@ func kindOfFile(file string) string {
 // companionLinks reads products/NAME/apis.json, which lists the APIs of a product, and
 // skips the other link lists of an extractor. It reports whether n is such a list.
 func (im *importer) companionLinks(n node) bool {
-	dir, _, kind := directories(n.file)
+	dir, above, kind := directories(n.file)
 	last := strings.ToLower(path.Base(filepath.ToSlash(n.file)))
+	if last == "productapiinformation.json" && kind == "apis" { // newer extractors write products/NAME/apis/NAME/
+		p := im.product(n, path.Base(path.Dir(above)))
+		p.apis = append(p.apis, path.Base(dir))
+		return true
+	}
 	if !n.isList() || n.path != "" || kind != "products" && kind != "apis" && kind != "gateways" {
 		return false
 	}
@@ -64,7 +69,7 @@ func (im *importer) companionLinks(n node) bool {
 	case "apis.json":
 		for _, item := range n.items() {
 			if kind == "products" {
-				p := im.product(path.Base(dir))
+				p := im.product(n, path.Base(dir))
 				p.apis = append(p.apis, item.get("name").text())
 			}
 		}
@@ -126,8 +131,7 @@ func (im *importer) companionPolicy(at node, text string) {
 		im.addFragment(at, name, text)
 		return
 	case "products":
-		p := im.product(name)
-		p.at, p.text = at, text
+		im.setProductPolicy(at, name, text, true)
 		return
 	case "operations":
 		dir, operation = path.Dir(above), name

@@ -63,6 +63,7 @@ const (
 	locations   section = "locations"
 	policies    section = "policies"
 	apis        section = "apis"
+	products    section = "products"
 	profiles    section = "profiles"
 	scaled      section = "autoscale"
 
@@ -171,10 +172,6 @@ func (im *importer) reader(kind string) func(*resource) {
 		return im.fragment
 	case "microsoft.apimanagement/service/policies":
 		return im.globalPolicy
-	case "microsoft.apimanagement/service/products/policies":
-		return im.productPolicy
-	case "microsoft.apimanagement/service/products/apis", "microsoft.apimanagement/service/products/apilinks":
-		return im.productAPI
 	case "microsoft.apimanagement/service/apis":
 		return im.api
 	case "microsoft.apimanagement/service/apiversionsets", "microsoft.apimanagement/service/api-version-sets":
@@ -188,7 +185,7 @@ func (im *importer) reader(kind string) func(*resource) {
 		autoscaleSettings:
 		return func(r *resource) { im.children = append(im.children, r) }
 	}
-	return nil
+	return im.productReader(kind)
 }
 
 // readDependents reads the resources that belong to other resources. Operations are
@@ -222,7 +219,7 @@ func (im *importer) readDependents() {
 		}
 	}
 	im.companionPolicies()
-	im.productPolicies()
+	im.addProducts()
 }
 
 // add puts an element into its list, unless another one has its name.

@@ -45,6 +45,11 @@ func (im *importer) attachPolicy(at node, api *element, operation, text string, 
 			return
 		}
 	}
+	im.setPolicy(at, e, file, text, ok)
+}
+
+// setPolicy gives an element its policy document, or marks its policies as refused.
+func (im *importer) setPolicy(at node, e *element, file, text string, ok bool) {
 	switch {
 	case !ok:
 		e.policyRefused = true

@@ -1,34 +1,98 @@
 package azure
 
 import (
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
 	"strings"
 )
 
-// product is an API Management product. Meridian has no products, but a product's
-// policies may protect its APIs, so those APIs must not be imported without them.
+// product collects what the input says about a product. Its settings, its policies and
+// its APIs are separate resources that can come in any order.
 type product struct {
-	at   node   // where the product's policy document is defined
-	text string // the policy document; empty if there is none
-	ok   bool   // false if the policy document could not be read
-	apis []string
+	element
+	defined bool // the product's own resource is in the input
+	apis    []string
 }
 
-func (im *importer) product(name string) *product {
+func (im *importer) product(at node, name string) *product {
 	key := strings.ToLower(name)
 	if im.products[key] == nil {
-		im.products[key] = &product{ok: true}
+		im.products[key] = &product{element: element{at: at, name: name, body: table{{"name", name}}}}
 	}
 	return im.products[key]
 }
 
-// productPolicy reads the policies of a product.
-func (im *importer) productPolicy(r *resource) {
-	p := im.product(r.parent())
-	p.at = r.node
-	p.text, p.ok = im.policyText(r)
+// productReader is like reader, for the resources of products and subscriptions.
+func (im *importer) productReader(kind string) func(*resource) {
+	switch kind {
+	case "microsoft.apimanagement/service/products":
+		return im.productSettings
+	case "microsoft.apimanagement/service/products/policies":
+		return func(r *resource) {
+			text, ok := im.policyText(r)
+			im.setProductPolicy(r.node, r.parent(), text, ok)
+		}
+	case "microsoft.apimanagement/service/products/apis", "microsoft.apimanagement/service/products/apilinks":
+		return im.productAPI
+	case "microsoft.apimanagement/service/subscriptions":
+		return func(r *resource) {
+			im.ignore(r.node, "subscriptions are not part of the service document; create this one with meridian subscription create")
+		}
+	}
+	return nil
+}
+
+// productSettings imports the properties of a product.
+func (im *importer) productSettings(r *resource) {
+	name, ok := im.resolvedName(r, "product")
+	if !ok {
+		return
+	}
+	p := im.product(r.node, name)
+	if !im.reserveName(string(products), &element{at: r.node, name: name}) {
+		return
+	}
+	p.at, p.defined = r.node, true
+	p.body = append(p.body, im.fields(r.properties, slices.Concat(
+		[]field{{name: "displayName", do: description}},
+		members("approvalRequired subscriptionsLimit", ignored("this setting applies only to the developer portal")),
+		dropped("id name type description terms state subscriptionRequired groups etag"),
+	))...)
+	p.body.set("subscriptionRequired", im.subscriptionRequired(r.properties))
+	if !strings.EqualFold(r.properties.get("state").text(), "published") { // Azure's default
+		p.body.set("state", "notPublished")
+	}
+}
+
+// subscriptionRequired reads that property of an API or a product. Azure's default is true.
+func (im *importer) subscriptionRequired(properties node) bool {
+	n := properties.get("subscriptionRequired")
+	if why := firstUnresolved(n.v); why != "" {
+		im.change(n, "cannot evaluate the value (%s); assuming true", printable(why))
+	}
+	return !strings.EqualFold(n.text(), "false")
+}
+
+func requiresKey(e *element) bool { return e.body.get("subscriptionRequired") == true }
+
+// keyParameterNames converts the names of the header and the query parameter of a key.
+func keyParameterNames(im *importer, n node) any {
+	if im.refuseUnresolved(n) {
+		return nil
+	}
+	if names := im.fields(n, members("header query", keepText)); len(names) > 0 {
+		return names
+	}
+	return nil
+}
+
+// setProductPolicy sets the policies of a product. ok is false if they could not be read.
+func (im *importer) setProductPolicy(at node, name, text string, ok bool) {
+	if p := im.product(at, name); !ok || !isEmptyPolicy(text) {
+		im.setPolicy(at, &p.element, "policies/products/"+fileName(name), text, ok)
+	}
 }
 
 // productAPI reads which API belongs to a product.
@@ -41,26 +105,81 @@ func (im *importer) productAPI(r *resource) {
 		im.refuse(r.node, "cannot determine which API belongs to product %q: %s", printable(r.parent()), printable(unresolvedReason(api)))
 		return
 	}
-	p := im.product(r.parent())
+	p := im.product(r.node, r.parent())
 	p.apis = append(p.apis, api)
 }
 
-// productPolicies refuses the APIs of products with policies that have an
-// effect.
-func (im *importer) productPolicies() {
-	for _, name := range slices.Sorted(maps.Keys(im.products)) {
-		p := im.products[name]
-		if p.ok && isEmptyPolicy(p.text) {
-			continue
+// addProducts adds the products to the document, once all resources have been read.
+func (im *importer) addProducts() {
+	for _, key := range slices.Sorted(maps.Keys(im.products)) {
+		p := im.products[key]
+		switch {
+		case p.name == "" || hasUnresolved(p.name):
+			p.refusal = "cannot determine which product this resource belongs to"
+			im.refuse(p.at, "%s", p.refusal)
+		case !p.defined:
+			im.change(p.at, "product %q is not defined in the input files; assuming that it requires a subscription", printable(p.name))
 		}
-		im.refuse(p.at, "product %q has policies, but products are not supported in this version; its APIs are not imported, because they would run without those policies", printable(name))
-		im.keepUnused("policies/products/"+fileName(name), p.text)
-		for _, api := range p.apis {
-			short, _, _ := strings.Cut(api, ";rev=")
-			if e := im.apis[strings.ToLower(short)]; e != nil {
-				e.policyRefused = true
+		for _, name := range p.apis {
+			if im.apiNamed(name) == nil {
+				im.ignore(p.at, "API %q is left out of product %q, because it is not imported", printable(name), printable(p.name))
 			}
 		}
+		im.elements[products] = append(im.elements[products], &p.element)
+	}
+}
+
+// apiNamed returns the API with a name that may include a revision, or nil.
+func (im *importer) apiNamed(name string) *element {
+	name, _, _ = strings.Cut(name, ";rev=")
+	return im.apis[strings.ToLower(name)]
+}
+
+// apisOf returns the APIs of a product that have not been refused.
+func (d *draft) apisOf(product *element) (out []*element) {
+	for _, name := range d.products[strings.ToLower(product.name)].apis {
+		if api := d.apiNamed(name); api != nil && api.refusal == "" && !slices.Contains(out, api) {
+			out = append(out, api)
+		}
+	}
+	return out
+}
+
+// withAPIs returns the body of a product with the list of its APIs.
+func (d *draft) withAPIs(product *element) table {
+	var names []any
+	for _, api := range d.apisOf(product) {
+		names = append(names, api.name)
+	}
+	if len(names) == 0 {
+		return product.body
+	}
+	return append(slices.Clip(product.body), member{"apis", names})
+}
+
+// unguardedProducts refuses the products whose policies were refused. It also refuses APIs
+// that need no key if they might lose policies that Azure applies to their requests.
+func (d *draft) unguardedProducts() {
+	for _, e := range d.elements[products] {
+		if e.policyRefused {
+			d.drop(e, "its policy document was refused")
+		}
+		complete := e.refusal == "" && d.products[strings.ToLower(e.name)].defined
+		if complete || e.file == nil && !e.policyRefused {
+			continue
+		}
+		for _, api := range d.apisOf(e) {
+			if !requiresKey(api) {
+				d.drop(api, fmt.Sprintf("it needs no key, and would run without the policies of product %q, which is refused or not defined", printable(e.name)))
+			}
+		}
+	}
+}
+
+// noteKeys explains how to keep existing keys, if any API requires one.
+func (d *draft) noteKeys(at node) {
+	if slices.ContainsFunc(d.live[apis], requiresKey) {
+		d.change(at, "subscription keys are not copied; to keep them, run for each subscription: meridian subscription create NAME --scope SCOPE --key-file FILE")
 	}
 }
 

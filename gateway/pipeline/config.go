@@ -42,6 +42,8 @@ type API struct {
 	URL         *url.URL // if Backend is ""; nil: policies set the backend
 	Protocols   []string // protocols it accepts: http, https, ws, wss; none: all
 
+	Access
+
 	AsWritten bool // accept a path even if a backend could interpret it as that of another operation
 
 	Operations []Operation     // none: every method and path, with Program

@@ -44,7 +44,7 @@ func (x *exchange) serve() (*http.Response, error) {
 	}
 	x.named()
 	x.markUsed()
-	resp, err := x.run()
+	resp, err := x.runChecked()
 	x.api.counts.note(resp, err)
 	return resp, err
 }
@@ -130,10 +130,18 @@ func (x *exchange) unmatched() (*http.Response, error) {
 	if !x.around().Handles() {
 		return nil, x.p.refused(x.in, no)
 	}
+	return x.reject(no, x.handle)
+}
+
+// policyFunc runs policies for a request.
+type policyFunc func(context.Context, *policy.Exchange, policy.Host) error
+
+// reject returns the response that onError produces for a refused request.
+func (x *exchange) reject(no *refusal, onError policyFunc) (*http.Response, error) {
 	y := x.begin(x.p.o.Arrival(x.in.Context()))
 	h := x.newHost(y)
 	defer h.finish(y)
-	if err := x.handle(x.in.Context(), y, h); err != nil {
+	if err := onError(x.in.Context(), y, h); err != nil {
 		y.Response = nil // so that finish keeps no memory for it
 		return nil, x.p.refused(x.in, err)
 	}
@@ -178,7 +186,7 @@ func (x *exchange) preflight(scheme string) (*exchange, *policy.Program) {
 	if claimed, no := x.g.claim(&y.match, &meant); !claimed || no != nil || !y.answersOver(x.in, scheme) {
 		return nil, nil
 	}
-	if program := y.program(); program.Shares() {
+	if program := y.corsProgram(); program != nil {
 		return y, program
 	}
 	return nil, nil

@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"context"
+	"maps"
 	"net/http"
 	"strings"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"meridian/gateway/breaker"
 	"meridian/gateway/policy"
 	"meridian/gateway/record"
+	"meridian/gateway/subscription"
 )
 
 // Explanation is what would happen to a request now.
@@ -26,6 +28,8 @@ type Explanation struct {
 	Reason    string       // why the gateway generated the response; empty if it comes from a policy or the backend
 	Message   string       // the reason in words
 	Version   uint64       // of the generation: grows with each Apply
+
+	Subscription, Product string // names; empty if the request has none
 }
 
 // Forwarding is a request that would be sent to a backend.
@@ -78,6 +82,12 @@ func (e *explaining) explain() Explanation {
 		return e.unmatched()
 	}
 	e.names()
+	if d, ok := e.authorize(); !ok {
+		no := d.refusal()
+		e.out.Subscription = d.subscription
+		return e.rejected(no, e.onKeyError(no))
+	}
+	e.out.Subscription, e.out.Product = e.consumer.names()
 	if e.out.Plain = e.program().Plain(); !e.out.Plain {
 		return e.run(e.program().Run)
 	}
@@ -94,6 +104,9 @@ func (e *explaining) names() {
 	e.out.API, e.out.Path = e.api.about.Name, e.api.config.Path
 	if e.op != nil {
 		e.out.Operation, e.out.Template, e.out.Params = e.op.name, e.op.text, e.matched()
+		for key := range subscription.InQuery(e.in.URL.RawQuery, e.api.about.KeyNames.Query) {
+			maps.DeleteFunc(e.out.Params, func(_, value string) bool { return value == key })
+		}
 	}
 }
 
@@ -105,11 +118,16 @@ func (e *explaining) unmatched() Explanation {
 	if !e.around().Handles() {
 		return explainRefusal(e.out, e.notFound())
 	}
+	return e.rejected(e.notFound(), e.handle)
+}
+
+// rejected explains the response that onError produces for a refused request.
+func (e *explaining) rejected(no *refusal, onError policyFunc) Explanation {
 	y := e.watched()
-	if err := e.handle(e.in.Context(), y, e); err != nil {
+	if err := onError(e.in.Context(), y, e); err != nil {
 		return e.answer(err)
 	}
-	out := explainRefusal(e.out, e.notFound())
+	out := explainRefusal(e.out, no)
 	out.Status = y.Response.HTTP.StatusCode
 	return out
 }
@@ -131,7 +149,7 @@ func explainRefusal(out Explanation, r *refusal) Explanation {
 
 // send records the request that would be sent.
 func (e *explaining) send(t *backend.Target, r *http.Request) error {
-	f := Forwarding{Method: r.Method, Host: r.Host, Path: r.URL.Path, Query: r.URL.RawQuery, Explanation: t.ExplainRequest(r, e.arrival.Client, e.now)}
+	f := Forwarding{Method: r.Method, Host: r.Host, Path: r.URL.Path, Query: e.g.maskKeys(r.URL.RawQuery), Explanation: t.ExplainRequest(r, e.arrival.Client, e.now)}
 	e.out.Forwards = append(e.out.Forwards, f)
 	switch {
 	case f.URL != "":
@@ -149,7 +167,7 @@ func (e *explaining) send(t *backend.Target, r *http.Request) error {
 }
 
 // run applies the policies to the request.
-func (e *explaining) run(policies func(context.Context, *policy.Exchange, policy.Host) error) Explanation {
+func (e *explaining) run(policies policyFunc) Explanation {
 	y := e.watched()
 	switch err := policies(e.in.Context(), y, e); {
 	case err != nil:

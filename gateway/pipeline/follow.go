@@ -81,6 +81,7 @@ func (x *exchange) begin(a Arrival) *policy.Exchange {
 	if x.api != nil {
 		y.API, y.Request.Backend = x.api.about, x.api.serviceURL
 	}
+	x.consumer.expose(y)
 	if x.op != nil {
 		y.Operation = x.op.about
 	}

@@ -17,15 +17,17 @@ type match struct {
 	rest int    // offset in path at which the part below the API's path begins
 	over string // the protocol of the request, if the API does not accept it
 	search
+
+	consumer consumer // set by authorize
 }
 
 // program returns the policies of the operation or API that matches the
-// request.
+// request, including those of its product.
 func (m *match) program() *policy.Program {
 	if m.op != nil {
-		return m.op.program
+		return m.consumer.product.link(m.op.program)
 	}
-	return m.api.program
+	return m.consumer.product.link(m.api.program)
 }
 
 // matched returns the values of the template's parameters.

@@ -16,6 +16,8 @@ type metrics struct {
 	requests *prometheus.CounterVec
 	exceeded *prometheus.CounterVec
 	healthy  prometheus.Gauge
+
+	consumers *consumerCounts
 }
 
 func newMetrics(r prometheus.Registerer, memory *membudget.Budget) (*metrics, error) {
@@ -32,6 +34,7 @@ func newMetrics(r prometheus.Registerer, memory *membudget.Budget) (*metrics, er
 		healthy: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "meridian_api_pools_healthy", Help: "Whether enough members of the pools with healthOf: location are healthy (1) or not (0), with hysteresis.",
 		}),
+		consumers: newConsumerCounts(),
 	}
 	m.healthy.Set(1)
 	m.exceeded.WithLabelValues(policy.LimitMemory)
@@ -39,7 +42,7 @@ func newMetrics(r prometheus.Registerer, memory *membudget.Budget) (*metrics, er
 	if r == nil {
 		return m, nil
 	}
-	for _, c := range append(memoryMetrics(memory), m.refusals, m.requests, m.exceeded, m.healthy) {
+	for _, c := range append(memoryMetrics(memory), m.refusals, m.requests, m.exceeded, m.healthy, m.consumers.requests) {
 		if err := r.Register(c); err != nil {
 			return nil, err
 		}
@@ -47,14 +50,15 @@ func newMetrics(r prometheus.Registerer, memory *membudget.Budget) (*metrics, er
 	return m, nil
 }
 
-// counts are an API's requests by the first digit of the status; 0: no
+// counts are requests by the first digit of the status; 0: no
 // response.
 type counts [6]prometheus.Counter
 
-func (m *metrics) counts(api string) *counts {
+// newCounts returns the counters of a metric whose last label is the status class.
+func newCounts(metric *prometheus.CounterVec, labels ...string) *counts {
 	var out counts
 	for i, class := range [len(out)]string{"none", "1xx", "2xx", "3xx", "4xx", "5xx"} {
-		out[i] = m.requests.WithLabelValues(api, class)
+		out[i] = metric.WithLabelValues(append(labels, class)...)
 	}
 	return &out
 }

@@ -19,6 +19,7 @@ import (
 	"meridian/gateway/limit"
 	"meridian/gateway/membudget"
 	"meridian/gateway/policy"
+	"meridian/gateway/subscription"
 	"meridian/internal/loglimit"
 )
 
@@ -92,7 +93,7 @@ func (p *Pipeline) put(g *generation) {
 	}
 	named := map[string]bool{}
 	for _, a := range g.table.apis {
-		a.counts, named[a.about.Name] = p.metrics.counts(a.about.Name), true
+		a.counts, named[a.about.Name] = newCounts(p.metrics.requests, a.about.Name), true
 	}
 	p.live.Store(g)
 	if before == nil {
@@ -193,6 +194,8 @@ type Options struct {
 	Arrival  func(ctx context.Context) Arrival // returns what the gateway has recorded about a request; nil: nothing
 	Now      func() time.Time                  // nil: time.Now
 
+	Subscriptions func() *subscription.Index // returns the current subscriptions; if nil, there are none
+
 	Logger     *slog.Logger          // nil: no log
 	Registerer prometheus.Registerer // nil: none
 }
@@ -214,6 +217,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Arrival == nil {
 		o.Arrival = func(context.Context) Arrival { return Arrival{} }
+	}
+	if o.Subscriptions == nil {
+		o.Subscriptions = func() *subscription.Index { return nil }
 	}
 	if o.Now == nil {
 		o.Now = time.Now

@@ -28,6 +28,9 @@ const (
 	ReasonMemory   = "body_memory"     // the memory budget for bodies is exhausted
 	ReasonSecret   = "secret_missing"  // a policy needs a secret that is not set
 	ReasonInternal = "internal"        // a bug, or a policy that failed
+
+	ReasonKeyMissing = "subscription_key_missing" // the API requires a subscription key, and the request has none
+	ReasonKeyInvalid = "subscription_key_invalid" // the key is unknown, inactive or not valid for the API
 )
 
 // refusal is a response that is created here, in API Management's JSON format.

@@ -29,6 +29,7 @@ type api struct {
 	config     *API
 	target     *backend.Target // nil: policies must set the backend
 	serviceURL *url.URL        // URL of target; nil for a pool or without a target
+	keys       *keyCheck       // nil if the API ignores subscription keys
 	counts     *counts
 	operations []*operation
 	used       atomic.Bool // for TakeUsed
@@ -75,6 +76,7 @@ func newTable(apis []API) (*table, error) {
 func newAPI(c *API) (*api, error) {
 	a := &api{config: c, program: c.Program}
 	a.about = expr.API{ID: c.Name, Name: cmp.Or(c.DisplayName, c.Name), Path: strings.Trim(c.Path, "/"), Revision: c.Revision, Version: c.Version, Protocols: c.Protocols}
+	a.setAccess(&c.Access)
 	if c.URL != nil {
 		a.about.ServiceURL = c.URL.String()
 	}

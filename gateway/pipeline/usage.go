@@ -28,14 +28,28 @@ func (c *Config) usageAt(site Site, t *table) map[string]usage {
 		out[strings.ToLower(name)] = always
 	}
 	for _, a := range t.apis {
-		s := expr.Static{API: a.about, Deployment: site.Deployment}
+		s := expr.Static{API: a.about, Deployment: site.Deployment, Consumers: a.keys != nil}
 		if len(a.config.Operations) == 0 {
-			c.addUsage(out, a.program.Destinations(s), a.config.Backend)
+			c.addUsage(out, a.destinations(a.program, s), a.config.Backend)
 		}
 		for i := range a.config.Operations {
 			op := &a.config.Operations[i]
 			s.Operation = op.about()
-			c.addUsage(out, op.Program.Destinations(s), a.config.Backend)
+			c.addUsage(out, a.destinations(op.Program, s), a.config.Backend)
+		}
+	}
+	return out
+}
+
+// destinations returns where one of the API's programs can send requests, with any of the
+// API's products or with none.
+func (a *api) destinations(program *policy.Program, s expr.Static) policy.Destinations {
+	out := program.Destinations(s)
+	for _, p := range a.config.Products {
+		if p.Policies != nil {
+			d := program.WithProduct(p.Policies).Destinations(s)
+			out.Backends = slices.Compact(slices.Sorted(slices.Values(slices.Concat(out.Backends, d.Backends))))
+			out.Default, out.URL, out.Any = out.Default || d.Default, out.URL || d.URL, out.Any || d.Any
 		}
 	}
 	return out

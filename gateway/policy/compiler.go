@@ -301,17 +301,11 @@ func (c *compiler) regions(t *term, p *code, text text) {
 
 // instead returns why a part of context is null here, and what to use instead.
 func (c *compiler) instead(part string) (why, use string) {
-	switch part {
-	case "Subscription":
-		return "subscriptions are not supported yet", "use context.Request.IpAddress or a request header to identify clients"
-	case "User":
-		return "users are not supported yet", "use AsJwt to identify users by a claim in the request's token"
-	case "Product":
-		return "products are not supported yet", "use context.Api to identify the API"
-	case "LastError":
-		if c.section != onError {
-			return "it is only set in <on-error>", "move the expression to <on-error>"
-		}
+	switch {
+	case part == "LastError" && c.section != onError:
+		return "it is only set in <on-error>", "move the expression to <on-error>"
+	case part != "LastError" && !c.o.Subscriptions:
+		return "the API does not check subscription keys", "set subscriptionRequired on the API"
 	}
 	return "", ""
 }
@@ -321,14 +315,18 @@ func (c *compiler) instead(part string) (why, use string) {
 func (c *compiler) absent(t *term, p *code, text text) {
 	reported := map[string]bool{}
 	for _, a := range t.program.Absent() {
-		why, use := c.instead(a.Part)
-		if why == "" || reported[a.Part] || slices.Contains(c.asked, a.Part) {
+		if reported[a.Part] || slices.Contains(c.asked, a.Part) {
 			continue
 		}
 		reported[a.Part] = true
+		substituted := t.attr.client && a.Part != "LastError"
+		t.lacks = t.lacks || substituted
+		why, use := c.instead(a.Part)
+		if why == "" {
+			continue
+		}
 		at := p.at + text.origin(a.At)
-		if t.attr.client && a.Part != "LastError" {
-			t.lacks = true
+		if substituted {
 			each := "client address"
 			if a.Part == "Product" {
 				each = "API"

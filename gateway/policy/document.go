@@ -21,6 +21,10 @@ type Options struct {
 	Backend     func(name string) bool // reports whether a backend or pool can receive requests; if nil, all names are accepted
 	MutualTLS   *mtls.Config           // certificates and CAs of the service; if nil, references to them are not checked
 
+	// Subscriptions is set if requests can have a subscription or a product. Otherwise,
+	// policies that depend on one get a warning.
+	Subscriptions bool
+
 	// Region reports whether a location has this display name. The comparison is
 	// case-sensitive unless ignoreCase is set. If Region is nil, every name is accepted.
 	Region func(display string, ignoreCase bool) bool

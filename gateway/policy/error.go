@@ -122,15 +122,21 @@ func (p *Program) Unmatched(ctx context.Context, x *Exchange, h Host) error {
 	r.section = unmatchedSection
 	r.blame(failure)
 	x.LastError.Source, x.LastError.Message = unmatchedSource, unmatchedMessage
+	return r.reject(ctx, failure)
+}
+
+// reject runs on-error for a request that was refused before inbound. If on-error fails,
+// the response is that of the original failure.
+func (r *run) reject(ctx context.Context, failure *Failure) error {
 	r.section = onError
-	err := r.part(ctx, len(p.levels)-1)
+	err := r.part(ctx, len(r.p.levels)-1)
 	switch {
 	case err == nil || errors.Is(err, errReturned):
 	case ctx.Err() != nil:
 		return ctx.Err()
 	default:
 		r.drop()
-		x.Response = refusal(x, failure)
+		r.x.Response = refusal(r.x, failure)
 	}
 	r.settle(ctx)
 	return nil

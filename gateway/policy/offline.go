@@ -31,6 +31,7 @@ type TestOptions struct {
 	Request   *http.Request // with an absolute URL
 	Region    string        // context.Deployment.Region
 	Client    netip.Addr
+	Consumer  TestConsumer
 	Variables map[string]string // initial context.Variables
 	Matched   map[string]string // context.Request.MatchedParameters
 	Template  string            // context.Operation.UrlTemplate
@@ -68,6 +69,7 @@ type TestMessage struct {
 // Test reads a document and runs it with a simulated backend. It returns no
 // result if the document does not compile.
 func Test(ctx context.Context, o TestOptions) (*TestResult, Problems, error) {
+	o.Options.Subscriptions = o.Options.Subscriptions || o.Consumer != TestConsumer{}
 	tree, problems := Read(o.Document, o.Scope, o.Options)
 	if tree == nil {
 		return nil, problems, nil
@@ -94,6 +96,10 @@ func Test(ctx context.Context, o TestOptions) (*TestResult, Problems, error) {
 		run = program.Unmatched
 	case Asked(o.Request) != "" && program.Shares():
 		run = program.Preflight
+	case o.Consumer.KeyError != "":
+		run = func(ctx context.Context, x *Exchange, h Host) error {
+			return program.Unauthorized(ctx, x, h, o.Consumer.KeyError)
+		}
 	}
 	if err := run(ctx, x, host); err != nil {
 		return nil, problems, fmt.Errorf("running policies: %w", err)
@@ -155,6 +161,7 @@ func (o TestOptions) exchange() *Exchange {
 	x.NoOperation, x.NoAPI = o.Unmatched, o.Unmatched && o.Scope < ScopeAPI
 	x.ClientHeader = o.Request.Header.Clone()
 	x.Services.Counters = NewCounters()
+	o.Consumer.apply(x)
 	x.RequestID = TestID
 	x.Timestamp = time.Now()
 	x.Variables = map[string]expr.Value{}

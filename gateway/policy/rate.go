@@ -31,8 +31,8 @@ func limitAttrs(code bool) []attr {
 	}
 }
 
-// rateKind is <rate-limit>: a limit per subscription, with one counter for all
-// callers without a subscription.
+// rateKind is <rate-limit>: a limit per subscription, or per client address for callers
+// without a subscription.
 func rateKind() kind {
 	return kind{
 		name: "rate-limit", in: in(inbound), content: elements, once: true,
@@ -60,7 +60,9 @@ func compileRate(c *compiler, e *element, t terms) runner {
 		c.refuse(e.src, e.at, "<rate-limit> is not allowed in the global policy; move it to a product, API or operation policy, or use <rate-limit-by-key>")
 		return nil
 	}
-	c.warn(e.src, e.at, "<rate-limit> counts per client address because subscriptions are not supported yet; to count by another key, use <rate-limit-by-key>")
+	if !c.o.Subscriptions {
+		c.warn(e.src, e.at, "<rate-limit> counts per client address because the API does not check subscription keys; set subscriptionRequired on the API, or use <rate-limit-by-key>")
+	}
 	c.flow = rateFlow(t)
 	o := &rate{t: t, limits: []limit{limitOf(t)}}
 	if !c.only(e, "api") {
@@ -257,6 +259,9 @@ func (t *term) ofClient(r *run) string {
 	product, subscription, user := x.Product, x.Subscription, x.User
 	defer func() { x.Product, x.Subscription, x.User = product, subscription, user }()
 	who := r.client()
+	if subscription != nil {
+		who = subscription.ID
+	}
 	if x.Product == nil {
 		x.Product = &expr.Product{ID: x.API.ID, Name: x.API.Name}
 	}

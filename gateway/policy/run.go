@@ -89,6 +89,7 @@ func (p *Program) begin(x *Exchange, h Host) *run {
 	}
 	if x.Request != nil && x.Request.HTTP != nil {
 		r.hidden.credentials(x.Request.HTTP.Header)
+		r.hidden.subscriptionKeys(x)
 	}
 	x.veil = r.hidden.veil
 	if x.Context.Trace == nil {

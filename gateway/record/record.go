@@ -20,6 +20,12 @@ type Record struct {
 	Cache       string         // result of the response cache; empty if the request did not reach it
 	BackendTime time.Duration  // time until the response headers of the last attempt
 
+	Subscription string // name of the subscription that the request's key belongs to
+	KeyName      string // "primary" or "secondary" if the key was accepted
+	KeyError     string // why the key check failed
+	Product      string
+	User         string // ID of the subscription's owner
+
 	Client Client // set by the gateway
 	Pinned bool   // the client's connection has pinned backend connections; set by the gateway for earlier requests, and by the code that pins one
 }

@@ -67,6 +67,9 @@ func (d *Delivery) Deliver(kind cluster.Kind, messages [][]byte, change api.Chan
 	if kind == replica.KindChallenge { // only name servers apply TXT records; the other nodes get them by gossip
 		peers = slices.DeleteFunc(peers, func(r members.Registration) bool { return !r.Has(intent.RoleDNS) })
 	}
+	if kind == replica.KindSubscription { // older nodes fetch them once they are upgraded
+		peers = slices.DeleteFunc(peers, func(r members.Registration) bool { return !r.Supports(intent.FeatureSubscriptions) })
+	}
 	gossip := d.o.Cluster.Gossip()
 	for _, p := range peers {
 		c.nodes[p.ID] = &progress{name: p.Name, location: p.Place}

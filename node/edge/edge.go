@@ -20,6 +20,7 @@ import (
 	"meridian/gateway/l4"
 	"meridian/gateway/pipeline"
 	"meridian/gateway/policy"
+	"meridian/gateway/subscription"
 	"meridian/node/current"
 	"meridian/node/lifecycle"
 	"meridian/node/members"
@@ -78,6 +79,8 @@ type Options struct {
 	Leaving   func() bool // reports whether this node is shutting down
 	// PipelineConfig returns this node's pipeline configuration for a service.
 	PipelineConfig func(*configs.Service) pipeline.Config
+	// Subscriptions returns the current subscriptions by key.
+	Subscriptions func() *subscription.Index
 	// Settings describes the planned and overridden values of an object's properties.
 	Settings func(l *current.Live, object intent.Object, properties ...intent.Property) []api.Setting
 

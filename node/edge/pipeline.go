@@ -81,6 +81,7 @@ func (ed *Edge) OpenPipeline() (err error) {
 		return err
 	}
 	s.Pipeline, err = pipeline.New(pipeline.Options{
+		Subscriptions: ed.opts.Subscriptions,
 		Backends: backend.Options{
 			Names: s.hosts, Near: s.hosts.Near, Allowed: s.guard.Allows, Dial: s.guard.Dial, SessionKey: key, Changed: ed.breakerChanged,
 			ClientOf: func(ctx context.Context) netip.Addr { return arrivalOf(ctx).Client },

@@ -119,7 +119,7 @@ func (ed *Edge) trace(ctx context.Context, o traceRequest) (api.RequestResult, e
 		return api.RequestResult{}, api.Errorf(api.Invalid, "%v", err)
 	}
 	out := api.RequestResult{
-		Node: ed.opts.Node, Location: string(ed.opts.Location), Method: r.Method, URL: o.Query.URL,
+		Node: ed.opts.Node, Location: string(ed.opts.Location), Method: r.Method, URL: ed.apis.MaskKeys(o.Query.URL),
 		Forwards: api.List[api.Forward]{},
 	}
 	route := ed.Arrive(gateway.HostOf(r.Host), a.Client)
@@ -185,6 +185,7 @@ func requestOf(ctx context.Context, q *api.RequestQuery, g *configs.NodeGateway)
 // explainedRequest adds the pipeline's explanation to the result.
 func explainedRequest(out api.RequestResult, e *pipeline.Explanation, full bool) api.RequestResult {
 	out.Generation, out.API, out.APIPath, out.Operation, out.Template = e.Version, e.API, e.Path, e.Operation, e.Template
+	out.Subscription, out.Product = e.Subscription, e.Product
 	out.Plain, out.Status, out.Reason = e.Plain, e.Status, e.Reason
 	for name, value := range e.Params {
 		out.Params = append(out.Params, api.Header{Name: name, Value: value})

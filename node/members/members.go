@@ -79,6 +79,7 @@ func New(o Options) (*Members, error) {
 		{replica.KindRegistry, replica.RegistryFile, r.Registry.Import, r.Registry.Export},
 		{replica.KindPlan, replica.HeadFile, r.Plans.Import, r.Plans.Export},
 		{replica.KindSecret, replica.SecretFile, r.Secrets.Import, r.Secrets.Export},
+		{replica.KindSubscription, replica.SubscriptionFile, r.Subscriptions.Import, r.Subscriptions.Export},
 		{replica.KindChallenge, replica.ChallengeFile, r.Challenges.Import, r.Challenges.Export},
 		{replica.KindCertificate, replica.CertificateFile, r.Certificates.Import, r.Certificates.Export},
 		{replica.KindNotice, replica.NoticeFile, r.Notices.Import, r.Notices.Export},

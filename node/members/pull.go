@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"meridian/cluster"
+	"meridian/cluster/intent"
+	"meridian/node/replica"
 )
 
 const (
@@ -79,6 +81,29 @@ func (m *Members) Refresh(ctx context.Context, kind cluster.Kind) (missing []str
 	}
 	slices.Sort(missing)
 	return missing
+}
+
+// bulkPullTimeout limits one transfer of FetchSubscriptions.
+const bulkPullTimeout = 30 * time.Second
+
+// FetchSubscriptions fetches the subscriptions that this node lacks from the first node
+// that responds. They can take megabytes, which CatchUp may have no time for and gossip
+// would need minutes to deliver.
+func (m *Members) FetchSubscriptions(ctx context.Context) {
+	for _, node := range m.Others() {
+		for node.Supports(intent.FeatureSubscriptions) && m.Gossip()[node.ID].State.Live() {
+			before := m.tables.Subscriptions.Revision()
+			attempt, cancel := context.WithTimeout(ctx, bulkPullTimeout)
+			result := <-m.pull(attempt, []Registration{node}, replica.KindSubscription)
+			cancel()
+			if result.err != nil {
+				break
+			}
+			if m.tables.Subscriptions.Revision() == before {
+				return
+			}
+		}
+	}
 }
 
 // pullResult is the outcome of fetching one node's records.

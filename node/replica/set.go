@@ -12,6 +12,7 @@ import (
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
+	"meridian/gateway/subscription"
 	"meridian/internal/storage/secret"
 )
 
@@ -27,6 +28,8 @@ const (
 	KindChallenge   cluster.Kind = "challenge"   // temporary TXT records
 	KindCertificate cluster.Kind = "certificate" // ACME certificates and their keys
 	KindNotice      cluster.Kind = "notice"      // the notification record
+
+	KindSubscription cluster.Kind = "subscription" // subscriptions, with the hashes of their keys
 )
 
 // Set is one node's copy of the replicated records. On a standalone node it holds only
@@ -47,6 +50,8 @@ type Set struct {
 	Challenges   *cluster.Ledger[Challenge]
 	Certificates *cluster.Ledger[secret.Secret]
 	Notices      *cluster.Ledger[Notices]
+
+	Subscriptions *cluster.Ledger[*subscription.Subscription]
 
 	Forgets atomic.Pointer[time.Time]                          // registrations of active nodes may expire until this time; nil if they may not
 	removed atomic.Pointer[map[cluster.NodeID]cluster.Version] // for each node that a scale-in removed, the last removed version
@@ -127,6 +132,10 @@ func New(label string, self *cluster.Identity, boot uint64, pinned bool) *Set {
 	r.Secrets = cluster.NewLedger(label, cluster.RecordType[Sealed]{
 		Kind: KindSecret, Parse: parseSealed, Displaces: Sealed.displaces, Trusted: r.Trusted, MaxKeys: maxSecrets, MaxPerKey: 1,
 	})
+	r.Subscriptions = cluster.NewLedger(label, cluster.RecordType[*subscription.Subscription]{
+		Kind: KindSubscription, Parse: parseSubscription, Displaces: (*subscription.Subscription).Supersedes, Trusted: r.Trusted,
+		MaxKeys: maxSubscriptionNames, MaxBytes: maxSubscriptionBytes,
+	})
 	r.Challenges = cluster.NewLedger(label, cluster.RecordType[Challenge]{
 		Kind: KindChallenge, Parse: parseChallenge, Displaces: Challenge.displaces, Trusted: r.Trusted,
 		Lifetime: Challenge.Lifetime, MaxKeys: MaxChallenges, MaxPerKey: 1,
@@ -198,6 +207,7 @@ func (r *Set) States() map[cluster.Kind]cluster.State {
 	return map[cluster.Kind]cluster.State{
 		KindPlan: r.Plans, KindIntent: r.Overrides, KindRegistry: r.Registry, KindRow: r.Rows, KindReport: r.Reports,
 		KindSecret: r.Secrets, KindChallenge: r.Challenges, KindCertificate: r.Certificates, KindNotice: r.Notices,
+		KindSubscription: r.Subscriptions,
 	}
 }
 
@@ -238,6 +248,7 @@ func (r *Set) Pin(ids []cluster.NodeID) bool {
 	r.Rows.Recheck()
 	r.Reports.Recheck()
 	r.Secrets.Recheck()
+	r.Subscriptions.Recheck()
 	r.Challenges.Recheck()
 	r.Certificates.Recheck()
 	r.Notices.Recheck()

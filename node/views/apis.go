@@ -39,7 +39,11 @@ func listAPIs(s *configs.Service) api.APIs {
 func showAPI(a *pipeline.API) api.API {
 	out := api.API{
 		Name: a.Name, DisplayName: a.DisplayName, Path: a.Path, Hosts: a.Hosts, Protocols: a.Protocols,
-		Backend: a.Backend, Policies: showPolicies(a.Program),
+		Backend: a.Backend, Policies: showPolicies(a.Program), SubscriptionRequired: a.SubscriptionRequired,
+	}
+	for _, p := range a.Products {
+		out.Products = append(out.Products, p.ID)
+		out.SubscriptionRequired = out.SubscriptionRequired && p.SubscriptionRequired
 	}
 	if a.URL != nil {
 		out.ServiceURL = a.URL.Redacted()

@@ -1,0 +1,246 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"meridian/admin/api"
+	"meridian/admin/client"
+)
+
+func newSubscription(a *globalFlags) *cobra.Command {
+	named := func(verb string) *cobra.Command { return &cobra.Command{Use: verb + " NAME", Args: cobra.ExactArgs(1)} }
+	show := named("show")
+	show.RunE = runQuery(a, func(ctx context.Context, c *client.Client, args []string) (api.Subscription, error) {
+		return c.Subscription(ctx, args[0])
+	}, writeSubscription)
+	cmd := &cobra.Command{Use: "subscription"}
+	cmd.AddCommand(
+		subcommand("list", runQuery(a, noArgument((*client.Client).Subscriptions), writeSubscriptions)),
+		show, newSubscriptionCreate(a), newSubscriptionUpdate(a), newSubscriptionRotate(a),
+		a.guardedMutation(named("suspend"), mutateNamed((*client.Client).SuspendSubscription)),
+		a.mutation(named("activate"), func(ctx context.Context, c *client.Client, args []string, t api.Terms) (api.Change, error) {
+			return c.UpdateSubscription(ctx, args[0], api.SubscriptionSettings{State: "active"}, t)
+		}),
+		a.mutation(named("delete"), mutateNamed((*client.Client).DeleteSubscription)),
+	)
+	return cmd
+}
+
+func scopeText(s *api.Subscription) string {
+	if s.ScopeMissing {
+		return s.Scope + " (not in the plan)"
+	}
+	return s.Scope
+}
+
+func writeSubscriptions(w io.Writer, all *api.Subscriptions) {
+	tableOf(w, []any{"SUBSCRIPTION", "SCOPE", "STATE", "OWNER", "CREATED", "EXPIRES"}, all.Subscriptions, func(s *api.Subscription) []any {
+		owner := "-"
+		if s.Owner != nil {
+			owner = s.Owner.ID
+		}
+		return []any{s.Name, scopeText(s), s.State, owner, formatTime(&s.Created), formatTime(s.Expires)}
+	})
+}
+
+func writeSubscription(w io.Writer, s *api.Subscription) {
+	line := func(label, value string) { fmt.Fprintf(w, "%-19s%s\n", label, orDash(value)) }
+	line("subscription", s.Name)
+	line("display name", s.DisplayName)
+	line("scope", scopeText(s))
+	line("state", s.State)
+	line("created", formatTime(&s.Created)+" by "+s.By)
+	line("quotas start", formatTime(&s.Start))
+	line("expires", formatTime(s.Expires))
+	line("primary key set", formatTime(&s.PrimaryKeySet))
+	line("secondary key set", formatTime(&s.SecondaryKeySet))
+	if o := s.Owner; o != nil {
+		line("owner", o.ID)
+		line("owner name", strings.TrimSpace(o.FirstName+" "+o.LastName))
+		line("owner email", o.Email)
+		line("owner groups", strings.Join(o.Groups, ", "))
+		line("owner note", o.Note)
+	}
+}
+
+// ownerFlags holds the flags that describe the owner of a subscription.
+type ownerFlags api.SubscriptionOwner
+
+func (o *ownerFlags) addFlags(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&o.ID, "owner", "", "ID of the user who owns the subscription, as returned by context.User.Id")
+	f.StringVar(&o.Email, "owner-email", "", "email address of the owner")
+	f.StringVar(&o.FirstName, "owner-first-name", "", "first name of the owner")
+	f.StringVar(&o.LastName, "owner-last-name", "", "last name of the owner")
+	f.StringVar(&o.Note, "owner-note", "", "note about the owner")
+	f.StringSliceVar(&o.Groups, "owner-groups", nil, "groups that the owner belongs to")
+}
+
+func (o *ownerFlags) check() error {
+	if o.ID == "" && (o.Email+o.FirstName+o.LastName+o.Note != "" || len(o.Groups) > 0) {
+		return errors.New("the --owner-* flags require --owner")
+	}
+	return nil
+}
+
+// subscriptionFlags holds the flags that "subscription create" and "update" share.
+type subscriptionFlags struct {
+	values       api.SubscriptionSettings
+	product, api string
+	owner        ownerFlags
+}
+
+func (s *subscriptionFlags) addFlags(cmd *cobra.Command, a *globalFlags) {
+	f := cmd.Flags()
+	f.StringVar(&s.product, "product", "", "give access to the APIs of this product")
+	f.StringVar(&s.api, "api", "", "give access to this API")
+	f.StringVar(&s.values.Scope, "scope", "", "scope as Azure writes it: /products/NAME, /apis/NAME, or /apis for all APIs")
+	f.StringVar(&s.values.State, "state", "", "state: active, submitted, suspended, expired, rejected or cancelled")
+	f.StringVar(&s.values.DisplayName, "display-name", "", "human-readable name, as returned by context.Subscription.Name")
+	f.StringVar(&s.values.Start, "start", "", "date or RFC 3339 time from which quota periods are counted")
+	f.StringVar(&s.values.Expires, "expires", "", "date or RFC 3339 time from which the keys are refused, or \"never\"")
+	s.owner.addFlags(cmd)
+	states := []string{"active", "submitted", "suspended", "expired", "rejected", "cancelled"}
+	_ = cmd.RegisterFlagCompletionFunc("state", cobra.FixedCompletions(states, cobra.ShellCompDirectiveNoFileComp))
+	for flag, path := range map[string]string{"api": "apis[].name", "product": "sort(apis[].products[])"} {
+		_ = cmd.RegisterFlagCompletionFunc(flag, func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+			return slices.Compact(a.fetchNames(cmd.Context(), namesFrom((*client.Client).APIs, path))), cobra.ShellCompDirectiveNoFileComp
+		})
+	}
+}
+
+func (s *subscriptionFlags) settings(cmd *cobra.Command) (api.SubscriptionSettings, error) {
+	out := s.values
+	for prefix, name := range map[string]string{"/products/": s.product, "/apis/": s.api} {
+		if name == "" {
+			continue
+		}
+		if out.Scope != "" {
+			return out, errors.New("use only one of --product, --api and --scope")
+		}
+		out.Scope = prefix + name
+	}
+	if cmd.Flags().Changed("owner") {
+		out.Owner = new(api.SubscriptionOwner(s.owner))
+	}
+	return out, s.owner.check()
+}
+
+func newSubscriptionCreate(a *globalFlags) *cobra.Command {
+	o, flags := &mutationFlags{}, &subscriptionFlags{}
+	var file string
+	cmd := &cobra.Command{
+		Use: "create NAME", Args: cobra.ExactArgs(1),
+		RunE: a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) (err error) {
+			body := api.NewSubscription{Name: args[0]}
+			if body.SubscriptionSettings, err = flags.settings(cmd); err != nil {
+				return err
+			}
+			if body.Scope == "" {
+				return errors.New("subscription create requires --product, --api or --scope")
+			}
+			if body.PrimaryKey, body.SecondaryKey, err = readKeys(cmd.InOrStdin(), file); err != nil {
+				return err
+			}
+			keys, err := c.CreateSubscription(cmd.Context(), body, o.terms(a))
+			if err != nil {
+				return err
+			}
+			return a.showKeys(cmd, &keys)
+		}),
+	}
+	o.addFlags(cmd)
+	flags.addFlags(cmd, a)
+	cmd.Flags().StringVar(&file, "key-file", "", "use the existing keys in this file, or - for standard input")
+	return cmd
+}
+
+func newSubscriptionUpdate(a *globalFlags) *cobra.Command {
+	flags := &subscriptionFlags{}
+	cmd := &cobra.Command{Use: "update NAME", Args: cobra.ExactArgs(1)}
+	flags.addFlags(cmd, a)
+	return a.mutation(cmd, func(ctx context.Context, c *client.Client, args []string, t api.Terms) (api.Change, error) {
+		settings, err := flags.settings(cmd)
+		if err != nil {
+			return api.Change{}, err
+		}
+		return c.UpdateSubscription(ctx, args[0], settings, t)
+	})
+}
+
+func newSubscriptionRotate(a *globalFlags) *cobra.Command {
+	o := &mutationFlags{}
+	var file string
+	var primary, secondary bool
+	cmd := &cobra.Command{
+		Use: "rotate NAME", Args: cobra.ExactArgs(1),
+		RunE: a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
+			if primary == secondary {
+				return errors.New("subscription rotate requires either --primary or --secondary")
+			}
+			key, extra, err := readKeys(cmd.InOrStdin(), file)
+			if err != nil {
+				return err
+			}
+			if extra != "" {
+				return fmt.Errorf("--key-file %s: must contain only the new key, but has two keys", file)
+			}
+			body := api.KeyRotation{Key: "primary", Value: key}
+			if secondary {
+				body.Key = "secondary"
+			}
+			keys, err := c.RotateSubscriptionKey(cmd.Context(), args[0], body, o.terms(a))
+			if err != nil {
+				return err
+			}
+			return a.showKeys(cmd, &keys)
+		}),
+	}
+	o.addFlags(cmd)
+	cmd.Flags().BoolVar(&primary, "primary", false, "replace the primary key")
+	cmd.Flags().BoolVar(&secondary, "secondary", false, "replace the secondary key")
+	cmd.Flags().StringVar(&file, "key-file", "", "use the key in this file instead of generating one, or - for standard input")
+	return cmd
+}
+
+// showKeys prints the generated keys, one per line.
+func (a *globalFlags) showKeys(cmd *cobra.Command, keys *api.SubscriptionKeys) error {
+	return a.showGenerated(cmd, keys, &keys.Change, strings.TrimSpace(keys.PrimaryKey+"\n"+keys.SecondaryKey))
+}
+
+// readKeys reads the value of --key-file: one or two keys separated by white space, or the
+// JSON that Azure's listSecrets returns. Errors do not quote the content.
+func readKeys(stdin io.Reader, file string) (primary, secondary string, err error) {
+	path := file
+	switch file {
+	case "":
+		return "", "", nil
+	case "-":
+		path = ""
+	}
+	data, err := readSecret(stdin, path)
+	if err != nil {
+		return "", "", err
+	}
+	data, _ = secretText(data)
+	var keys struct{ PrimaryKey, SecondaryKey string }
+	switch words := strings.Fields(string(data)); {
+	case len(words) > 0 && strings.HasPrefix(words[0], "{"):
+		if json.Unmarshal(data, &keys) == nil && keys.PrimaryKey != "" {
+			return keys.PrimaryKey, keys.SecondaryKey, nil
+		}
+	case len(words) == 1:
+		return words[0], "", nil
+	case len(words) == 2:
+		return words[0], words[1], nil
+	}
+	return "", "", fmt.Errorf("--key-file %s: must contain one or two keys on separate lines, or a JSON object with primaryKey and secondaryKey", file)
+}
