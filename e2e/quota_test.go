@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"net/netip"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -113,7 +114,7 @@ embeddings 55 15 0 token_limit`
 // A call quota is shared by two regions and a token quota is not. Both survive restarts.
 func TestQuotaAcrossRegions(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, clusterOptions{regions: 2, allow: "127.0.0.0/8", extra: fmt.Sprintf(`apis:
+	c := newCluster(t, clusterOptions{regions: 2, ttl: 1, allow: "127.0.0.0/8", extra: fmt.Sprintf(`apis:
   - {name: calls, path: /calls, serviceUrl: %[1]q, policies: {file: calls.xml}}
   - {name: tokens, path: /tokens, serviceUrl: %[1]q, policies: {file: tokens.xml}}
 `, startModel(t))})
@@ -179,4 +180,51 @@ func TestQuotaAcrossRegions(t *testing.T) {
 	expect(us, "/calls/a", 403)
 	expect(us, "/calls/c", 200, 403)
 	expect(us, "/tokens", 403)
+}
+
+func TestTokenRateOfARegion(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, clusterOptions{regions: 2, ttl: 1, allow: "127.0.0.0/8", extra: fmt.Sprintf(
+		"apis: [{name: ai, path: /ai, serviceUrl: %q, policies: {file: ai.xml}}]\n", startModel(t))})
+	first, second := c.regions[0], c.regions[1]
+	second.display = first.display
+	for _, r := range c.regions {
+		write(t, r.dir, "node.yaml", c.nodeFile(r), "ai.xml", `<llm-token-limit counter-key="k" tokens-per-minute="80" />
+			<choose><when condition="@(context.Request.Url.Query.ContainsKey("free"))"><return-response /></when></choose>`)
+		r.start(t)
+	}
+	for _, step := range []struct {
+		path   string
+		status int
+	}{{"/ai", 200}, {"/ai?free=1", 429}} { // each gateway uses half of the limit
+		for _, r := range c.regions {
+			r.ready(t)
+			eventually(t, startTime, fmt.Sprintf("status %d at %s", step.status, r.name), func() (bool, string) {
+				status, body := get(t, http.DefaultClient, "http://"+r.gatewayAt(t)+step.path)
+				return status == step.status, body
+			})
+		}
+	}
+}
+
+func TestProductQuota(t *testing.T) {
+	t.Parallel()
+	n, gateway := serveGateway(t, gatewayNode("West US", "127.0.0.1:0", nobody), apiService("West US", fmt.Sprintf(`apis:
+  - {name: a, path: /a, serviceUrl: %[1]q, subscriptionRequired: true}
+  - {name: b, path: /b, serviceUrl: %[1]q, subscriptionRequired: true}
+products: [{name: trial, apis: [a, b], policies: {file: trial.xml}}]
+`, startModel(t))), "trial.xml", `<quota calls="2" renewal-period="86000"><api id="a" calls="1" /></quota>`)
+	for _, name := range []string{"first", "second"} {
+		out, err := exec.CommandContext(t.Context(), "meridian", "--server", n.server(), "subscription", "create", name, "--product", "trial").Output()
+		if err != nil {
+			t.Fatal(err)
+		}
+		keys := strings.Fields(string(out))
+		for i, path := range []string{"/a", "/a", "/b", "/b"} {
+			want := []string{"total_tokens", "Out of call volume quota. Quota will be replenished in 23:"}[i%2]
+			if _, body := get(t, http.DefaultClient, gateway+path+"?subscription-key="+keys[i%2]); !strings.Contains(body, want) {
+				t.Errorf("%s, request %d: got %s, want %q", name, i+1, body, want)
+			}
+		}
+	}
 }
