@@ -62,6 +62,7 @@ products: [{name: gold, apis: [app, down, grpc], policies: {file: gold.xml}}]
 	c.keys = []string{c.key, created[len(created)-1]}
 	c.await(t, c.keys[1], http.StatusOK)
 	c.await(t, "", http.StatusUnauthorized)
+	exitsWith(t, 0, "gold\n:", first.server(), "__complete", "subscription", "create", "x", "--product", "g")
 	const who = "fabrikam gold ops@example.com"
 	if _, got := get(t, http.DefaultClient, keyedURL(third, "/app/who", c.key)); got != who {
 		t.Errorf("got %q, want %q", got, who)
@@ -70,7 +71,8 @@ products: [{name: gold, apis: [app, down, grpc], policies: {file: gold.xml}}]
 	exitsWith(t, 0, "missing subscription key", first.server(), "policy", "test", first.path("gold.xml"), "--key-error", "missing")
 
 	load := startPatient(t, keyedURL(first, "/app/", c.key), 100, true, commandTime)
-	timely(t, "refusing a replaced key on all nodes", time.Second, func() time.Duration { return c.rotate(t, third) })
+	took := timely(t, "refusing a replaced key on all nodes", time.Second, func() time.Duration { return c.rotate(t, third) })
+	t.Logf("all nodes refused the replaced key after %v", took)
 	exitsWith(t, 0, "secondaryKey", first.server(), "subscription", "rotate", "fabrikam", "--secondary")
 	load.served(t, "the primary key while the secondary key is rotated", 1)
 
