@@ -66,11 +66,9 @@ func newCounts(metric *prometheus.CounterVec, labels ...string) *counts {
 // note counts a request. A refusal counts with its status.
 func (c *counts) note(resp *http.Response, err error) {
 	status := 0
-	var r *refusal
-	switch {
-	case resp != nil:
+	if resp != nil {
 		status = resp.StatusCode
-	case errors.As(err, &r):
+	} else if r, ok := errors.AsType[*refusal](err); ok {
 		status = r.status
 	}
 	c[min(max(0, status/100), len(c)-1)].Inc()
