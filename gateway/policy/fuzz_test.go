@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"meridian/gateway/expr"
+	"meridian/gateway/jwt"
 
 	"github.com/rogpeppe/go-internal/txtar"
 )
@@ -69,6 +70,9 @@ func FuzzRun(f *testing.F) {
 		}
 		x := exchange("West US")
 		x.Services = &Services{Counters: NewCounters()}
+		simulateServers(x.Services, nil)
+		x.Services.JWT, _ = jwt.New(jwt.Options{})
+		defer x.Services.JWT.Close()
 		x.Request.HTTP.Header[name] = []string{value}
 		x.Request.SetBody([]byte(body))
 		x.Variables = map[string]expr.Value{name: expr.Text(value)}

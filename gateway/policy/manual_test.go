@@ -25,7 +25,7 @@ func TestManual(t *testing.T) {
 		}
 	}
 	_, missing, _ := strings.Cut(elements, "\n## Not supported yet\n")
-	missing, _, _ = strings.Cut(missing, "Liquid templates")
+	missing, _, _ = strings.Cut(missing, "These features")
 	for _, k := range catalogue() {
 		cells, ok := rows[k.name]
 		if !ok {

@@ -236,10 +236,15 @@ func (m *markup) expression(stop byte, first bool, name string) part {
 		m.i = end
 		return part{at: at, code: &c}
 	case name != "":
-		m.refuse(at, "the expression in %s is not closed, or is followed by more text; expected %s and then the closing quote", name, closing(s[at:]))
+		tag := m.top().children[len(m.top().children)-1] // its start tag is being parsed
+		m.refuse(at, "the expression in %s of <%s> is not closed, or is followed by more text; expected %s and then the closing quote", name, tag.name, closing(s[at:]))
 		m.i = recoverValue(s, at, stop)
 	default:
-		m.refuse(at, "the expression is not closed; expected %s", closing(s[at:]))
+		inside := ""
+		if m.top().name != "" {
+			inside = " in <" + m.top().name + ">"
+		}
+		m.refuse(at, "the expression%s is not closed; expected %s", inside, closing(s[at:]))
 		if m.i = len(s); strings.Contains(s[at:], "</") {
 			m.i = at + strings.Index(s[at:], "</")
 		}

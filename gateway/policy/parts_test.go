@@ -3,6 +3,8 @@ package policy
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"maps"
 	"net/http"
@@ -13,6 +15,9 @@ import (
 	"testing"
 
 	"github.com/rogpeppe/go-internal/txtar"
+
+	"meridian/gateway/mtls"
+	"meridian/gateway/subscription"
 )
 
 // script is one testdata archive: directives "key: value" in its comment, a
@@ -98,6 +103,28 @@ func (s *script) directive(key, value string) {
 		s.o.Answers = strings.Split(value, " ")
 	case "unmatched":
 		s.o.Unmatched = value == "true"
+	default:
+		s.environment(key, value)
+	}
+}
+
+// environment handles the directives that describe the client's credentials and other servers.
+func (s *script) environment(key, value string) {
+	switch key {
+	case "external": // a URL prefix and the body of its response
+		prefix, body, _ := strings.Cut(value, " ")
+		s.o.External = append(s.o.External, SimulatedResponse{URL: prefix, Status: "200", Body: body})
+	case "subscription":
+		sub := &subscription.Subscription{Name: value, State: subscription.Active}
+		sub.Scope.Value, sub.Primary.Value = subscription.AllAPIs, subscription.HashOf("test-key")
+		s.o.Consumer.Subscription = sub
+		s.o.Request.Header.Set(subscription.DefaultHeader, "test-key")
+	case "certificate": // the client presents it, and policies can refer to it by name
+		config := newCertificateFixture(s.t).config
+		config.Certificates = slices.DeleteFunc(config.Certificates, func(c *mtls.Certificate) bool { return c.Name != value })
+		config.Hosts = mtls.Hosts{"*": mtls.Request}
+		s.o.Options.MutualTLS = config
+		s.o.Request.TLS = &tls.ConnectionState{PeerCertificates: []*x509.Certificate{config.Certificates[0].Leaf}}
 	case "about":
 	default:
 		s.t.Fatalf("no such directive: %s", key)
@@ -107,6 +134,12 @@ func (s *script) directive(key, value string) {
 // render writes what a run did, one fact a line.
 func render(r *TestResult) string {
 	var b strings.Builder
+	for _, m := range r.External {
+		if m.Method != http.MethodGet { // the order of discovery requests varies
+			fmt.Fprintf(&b, "called %s %s\n", m.Method, m.URL)
+			renderMessage(&b, m)
+		}
+	}
 	for _, m := range r.Sent {
 		fmt.Fprintf(&b, "sent %s %s", m.Method, m.URL)
 		if m.Backend != "" {
@@ -131,6 +164,9 @@ func renderMessage(b *strings.Builder, m TestMessage) {
 		for _, value := range m.Header[name] {
 			fmt.Fprintf(b, "  %s: %s\n", name, value)
 		}
+	}
+	if name, _, _ := strings.Cut(m.Certificate, " "); name != "" {
+		fmt.Fprintf(b, "  certificate %s\n", name)
 	}
 	if m.Body != "" {
 		fmt.Fprintf(b, "  body %s\n", strings.TrimSpace(m.Body))

@@ -12,9 +12,30 @@ import (
 // construct.
 func TestRun(t *testing.T) { runs(t, "run") }
 
-// TestPublished runs documents as people write them for API Management. That a
-// gateway does the same before a real backend is held in gateway/pipeline.
+// TestPublished runs documents as people write them for API Management.
 func TestPublished(t *testing.T) { runs(t, "published") }
+
+// TestEveryElementHasCase ensures that TestRun and TestGatewayAgrees cover the catalogue.
+func TestEveryElementHasCase(t *testing.T) {
+	used := map[string]bool{}
+	var visit func(e *element)
+	visit = func(e *element) {
+		used[e.name] = true
+		for _, child := range e.children {
+			visit(child)
+		}
+	}
+	scripts(t, "run", func(_ *testing.T, s *script) {
+		src, _ := newSource(s.o.Document, &s.o.Options)
+		root, _ := readMarkup(src, &report{}, MaxElements)
+		visit(root)
+	})
+	for _, k := range catalogue() {
+		if !used[k.name] {
+			t.Errorf("<%s> has no case in testdata/run", k.name)
+		}
+	}
+}
 
 func runs(t *testing.T, folder string) {
 	t.Helper()

@@ -172,7 +172,7 @@ func (o *tokenLimit) refuse(r *run, b tokenBudget, estimate int) error {
 	f.Header.Set(cmp.Or(o.t["retry-after-header-name"].constant(), "Retry-After"), strconv.Itoa(wait))
 	if b.period != "" {
 		f.Reason, f.Refusal, f.Status = ReasonTokenQuota, "token_quota", http.StatusForbidden
-		f.Message = "Token quota is exceeded. Try again in "+spelledOut(wait)+"."
+		f.Message = "Token quota is exceeded. Try again in " + spelledOut(wait) + "."
 	} else if left > held {
 		f.Reason = ReasonTokenPrompt
 	}
