@@ -101,6 +101,7 @@ func newRoutes(o Options, m *metrics, closing <-chan struct{}, mux *http.ServeMu
 	r.addAPIs()
 	r.addBackends()
 	r.addListeners()
+	r.addCache()
 	r.addRequests()
 	r.addForecasts()
 	r.addAutoscale()

@@ -47,6 +47,7 @@ type Sources struct {
 
 	APIs         APISource
 	Autoscale    AutoscaleSource
+	Cache        CacheSource
 	Certificates CertificateSource
 	Listeners    ListenerSource
 	Notified     NotificationSource

@@ -120,6 +120,8 @@ type NodeGateway struct {
 	Identities identity.Sources
 	Loggers    []Logger
 
+	CacheSize       int64          // in bytes; 0 selects a default that depends on the machine
+	Redis           *RedisSection  // nil if there is no external cache
 	BodyMemory      int64          // bytes for buffered and parsed bodies; 0 selects a default that depends on the machine
 	AllowedBackends []netip.Prefix // exemptions from the block list of loopback, link-local, metadata and own addresses
 	BackendRefresh  time.Duration  // how often backend names are resolved; 0 follows their TTL

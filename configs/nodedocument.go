@@ -200,6 +200,8 @@ type GatewaySection struct {
 	Identities []IdentitySection `json:"identities,omitempty" rule:"items=64"`
 	// Destinations for the events of log-to-eventhub. Default: none.
 	Loggers []LoggerSection `json:"loggers,omitempty" rule:"items=16"`
+	// Size of the internal cache, and the Redis server for the external one.
+	Cache NodeCacheSection `json:"cache,omitzero"`
 	// Access control for the direct names, which reach this gateway even while its location
 	// is disabled.
 	Direct DirectSection `json:"direct,omitzero"`

@@ -13,7 +13,7 @@ import (
 // configured reports whether the section sets any key other than peer and backends.allow.
 func (g *GatewaySection) configured() bool {
 	return len(g.Listen) > 0 || len(g.Advertise) > 0 || g.Backend != "" || len(g.Identities)+len(g.Loggers) > 0 || g.Backends.Refresh != 0 || g.Backends.RespectTTL || len(g.TrustedProxies) > 0 ||
-		g.RedirectToHTTPS || g.AccessLog != nil || g.Direct.Allow != nil || g.Limits != GatewayLimitsSection{}
+		g.RedirectToHTTPS || g.AccessLog != nil || g.Direct.Allow != nil || g.Limits != GatewayLimitsSection{} || g.Cache != NodeCacheSection{}
 }
 
 // gateway compiles the gateway section. It returns nil if the node does not have the
@@ -26,6 +26,8 @@ func (c *nodeCompiler) gateway(role bool, allowed []netip.Prefix) *NodeGateway {
 		Direct: parseEach(c.r, orDefault(d.Direct.Allow, private), p.key("direct").key("allow"), parseNetwork),
 		Limits: c.gatewayLimits(&d.Limits, p.key("limits")),
 
+		CacheSize:       int64(d.Cache.SizeMiB) << 20,
+		Redis:           c.redis(d.Cache.Redis, p.key("cache").key("redis")),
 		BodyMemory:      int64(d.Limits.BodyMemoryMiB) << 20,
 		AllowedBackends: allowed,
 		BackendRefresh:  c.backendRefresh(&d.Backends, p.key("backends")),

@@ -213,7 +213,7 @@ func (n *assembly) newAdmin() (err error) {
 		Switches: n.overrides, Changes: n.overrides, Plan: n.plans, PlanEdit: n.plans, Past: n.plans, Subscriptions: n.subscriptions,
 		Nodes: n.views, Cluster: n.views, Secrets: n.secrets, Tokens: n.secrets, Records: n.challenges, Matrix: n.views,
 		Drills: n.drills, Reports: n.drills, Backends: n.edge, Listeners: n.edge, Requests: n.edge, Forecasts: n.forecasts,
-		Autoscale: n.scaling, Certificates: n.certs, Notified: n.notices,
+		Autoscale: n.scaling, Certificates: n.certs, Notified: n.notices, Cache: n.edge,
 		Traffic: n.load, Places: n.views, APIs: n.views, Latency: learned, LatencyEdit: learned,
 	}
 	if n.observer.Prober() != nil {

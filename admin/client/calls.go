@@ -132,6 +132,11 @@ func (c *Client) TestNotification(ctx context.Context, name string) (api.Notific
 	return doJSON[api.NotificationTest](ctx, c, call{method: http.MethodPost, path: "/v1/notifications/" + url.PathEscape(name) + "/test"})
 }
 
+// PurgeCache removes cached responses and values on all gateways.
+func (c *Client) PurgeCache(ctx context.Context, p api.CachePurge) (api.CachePurged, error) {
+	return doJSON[api.CachePurged](ctx, c, call{method: http.MethodPost, path: "/v1/cache/purge", body: p})
+}
+
 // Listeners lists the plan's listeners.
 func (c *Client) Listeners(ctx context.Context) (api.Listeners, error) {
 	return get[api.Listeners](ctx, c, "/v1/listeners", nil)

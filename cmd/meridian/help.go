@@ -62,7 +62,7 @@ func commandGroups() []commandGroup {
 		{"Getting started", []string{"demo", "init", "import", "check", "serve", "zone"}},
 		{"Monitoring and troubleshooting", []string{"status", "health", "events", "resolve", "request", "latency", "notify"}},
 		{"Routing and failover", []string{"location", "profile", "endpoint", "freeze", "simulate", "drill"}},
-		{"Gateways", []string{"backend", "breaker", "listener", "policy", "scale", "autoscale"}},
+		{"Gateways", []string{"backend", "breaker", "listener", "policy", "cache", "scale", "autoscale"}},
 		{"Plans and cluster", []string{"plan", "change", "nodes", "cluster", "management"}},
 		{"Security", []string{"certificate", "record", "secret", "subscription", "token", "audit"}},
 		{"Other", []string{"completion", "version", "help"}},

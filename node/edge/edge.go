@@ -77,6 +77,8 @@ type Options struct {
 	Registry  Registry
 	Transport Transport
 	Leaving   func() bool // reports whether this node is shutting down
+	// Secret returns the value of a secret.
+	Secret func(name string) (value string, ok bool)
 	// PipelineConfig returns this node's pipeline configuration for a service.
 	PipelineConfig func(*configs.Service) pipeline.Config
 	// Subscriptions returns the current subscriptions by key.
@@ -132,6 +134,7 @@ func (ed *Edge) Handlers() map[string]cluster.Handler {
 		callLimits:    ed.receiveLimits,
 		callRequest:   ed.serveTrace,
 		callArrive:    ed.serveCounts,
+		callPurge:     ed.servePurge,
 		callBackends:  ed.backends.serve,
 		callListeners: ed.listeners.serve,
 	}
@@ -152,5 +155,5 @@ func (ed *Edge) NodeID(name string) (id cluster.NodeID, ok bool) {
 
 // Problems reports what is wrong with this node's gateway, its backends and its listeners.
 func (ed *Edge) Problems(l *current.Live) []api.Problem {
-	return slices.Concat(ed.refusedBackends(), ed.externalProblems(l), ed.providerProblems(), ed.failingBackends(l), ed.unboundListeners(), ed.beaconProblems(), ed.quotaProblems())
+	return slices.Concat(ed.refusedBackends(), ed.externalProblems(l), ed.providerProblems(), ed.failingBackends(l), ed.unboundListeners(), ed.cacheProblems(), ed.beaconProblems(), ed.quotaProblems())
 }

@@ -89,6 +89,7 @@ func (ed *Edge) OpenPipeline() (err error) {
 		Services: policy.Services{
 			AccessTokens: s.accessTokens, LogEvent: s.loggers.Log, Counters: counters,
 		},
+		Cache:   ed.cacheOptions(),
 		Memory:  membudget.New(cmp.Or(c.BodyMemory, membudget.DefaultLimit(ed.opts.AvailableMemory))),
 		Limiter: s.limiter, Arrival: arrivalOf, Logger: ed.opts.Logger.With("component", "pipeline"), Registerer: ed.opts.Registerer,
 	})

@@ -14,7 +14,7 @@ func localCodes() []string {
 	return []string{
 		"part_missing", "listener_missing", "listener_not_bound", "state_damaged", "state_not_saved", "plan_not_durable", "plan_file_ignored",
 		"prober_abstains", "prober_blind", "target_unchecked", "resolver_doubtful", "isolated", "geo_unreadable", "certificates_locked",
-		"backend_refused", "backend_down", "jwt_keys_unavailable", "beacon_certificate_missing",
+		"backend_refused", "backend_down", "cache_unavailable", "jwt_keys_unavailable", "beacon_certificate_missing",
 		"identity_missing", "identity_failing", "logger_missing", "logger_failing",
 	}
 }

@@ -1,0 +1,35 @@
+package main
+
+import (
+	"context"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"meridian/admin/api"
+	"meridian/admin/client"
+)
+
+func newCache(a *globalFlags) *cobra.Command {
+	var p api.CachePurge
+	purge := subcommand("purge", runCheck(a, func(ctx context.Context, c *client.Client, _ []string) (api.CachePurged, error) {
+		return c.PurgeCache(ctx, p)
+	}, writeCachePurged, func(r *api.CachePurged) bool { return r.Complete }))
+	purge.Flags().BoolVar(&p.All, "all", false, "remove all responses and values")
+	purge.Flags().StringVar(&p.API, "api", "", "remove the responses of the API with this `name`")
+	purge.Flags().StringVar(&p.Path, "path", "", "remove the responses for this `path`, which may end in *")
+	purge.Flags().StringVar(&p.Key, "key", "", "remove the cached value with this `key`")
+	purge.MarkFlagsOneRequired("all", "api", "path", "key")
+	cmd := &cobra.Command{Use: "cache"}
+	cmd.AddCommand(purge)
+	return cmd
+}
+
+func writeCachePurged(w io.Writer, r *api.CachePurged) {
+	tableOf(w, []any{"NODE", "LOCATION", "REMOVED", "ERROR"}, r.Nodes, func(n *api.NodeCachePurged) []any {
+		return []any{n.Node, n.Location, n.Removed, orDash(n.Error)}
+	})
+	if !r.Complete {
+		printLine(w, "the purge is incomplete; repeat it when these errors are resolved")
+	}
+}
