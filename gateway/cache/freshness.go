@@ -191,6 +191,13 @@ func containsAny(s string, parts ...string) bool {
 	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(s, part) })
 }
 
+// refusesCDN reports whether a response may not be reused by a CDN (RFC 9213). Its
+// Cache-Control header is then meant for browsers. A lifetime for CDNs is not used, because
+// it assumes that the operator purges the CDN.
+func refusesCDN(h http.Header) bool {
+return parseDirectives(http.Header{"Cache-Control": h["Cdn-Cache-Control"]}).has("private", "no-store", "no-cache")
+}
+
 // forbidden returns why RFC 9111 §3 does not let a shared cache store a response, or "".
 func forbidden(resp *http.Response, authorized bool) string {
 	switch d := parseDirectives(resp.Header); {
@@ -198,7 +205,7 @@ func forbidden(resp *http.Response, authorized bool) string {
 		return "status"
 	case d.has("no-store") && !d.has("must-understand"):
 		return "no-store"
-	case d.has("private"):
+	case d.has("private"), refusesCDN(resp.Header):
 		return "private"
 	case authorized && !d.has("public", "s-maxage", "must-revalidate"):
 		return "authorization"

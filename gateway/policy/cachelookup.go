@@ -74,7 +74,7 @@ func (o *cacheLookup) run(ctx context.Context, r *run) error {
 	request, personal := o.request(r)
 	allowPrivate := o.t["allow-private-response-caching"].isTrue(r, false)
 	state := &lookupState{
-		allowPrivate:   allowPrivate && personal,
+		allowPrivate:   allowPrivate && request.Authorized,
 		downstream:     o.t["downstream-caching-type"].choice(r, "none"),
 		mustRevalidate: o.t["must-revalidate"].isTrue(r, true),
 	}
@@ -82,10 +82,13 @@ func (o *cacheLookup) run(ctx context.Context, r *run) error {
 		state.downstream = "private"
 	}
 	tx := store.Begin(request)
-	r.afterBody(func(int64) { tx.Close() })
 	r.afterResponse(func(context.Context) { r.x.Response.HTTP.Header.Add("Cache-Status", tx.Status()) })
 	r.cacheLookup = state
-	switch found, cacheable := tx.Lookup(ctx, allowPrivate); {
+	found, cacheable := tx.Lookup(ctx, allowPrivate)
+if cacheable {
+r.afterBody(func(int64) { tx.Close() })
+}
+switch {
 	case found != nil:
 		r.drop()
 		r.x.Response, r.x.Unanswered, state.resumeAfter = &expr.Response{HTTP: found.Response}, false, strings.Fields(found.Tag)

@@ -61,7 +61,7 @@ func compileHTTPCache(c *compiler, e *element, t terms) runner {
 func (r *run) forwardThroughCache(ctx context.Context, f Forward) error {
 	x := r.x
 	var store *cache.Store
-	if r.httpCache != nil && !grpcwire.IsCall(x.Request.HTTP) {
+	if r.httpCache != nil && !grpcwire.IsCall(x.Request.HTTP) && x.Request.HTTP.Header["Upgrade"] == nil {
 		store = r.cacheStore(r.httpCache.t)
 	}
 	if store == nil {
