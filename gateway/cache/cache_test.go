@@ -104,7 +104,7 @@ func TestRoundTrip(t *testing.T) {
 		{"Expires: Sat, 01 Jan 2000 00:01:00 GMT", 59, get, fresh, hit, ""},
 		{"Expires: 0", 0, get, fresh, miss, ""},
 		{"CC: no-store", 0, get, fresh, miss, ""},
-{"CC: max-age=60|CDN-CC: private", 0, get, fresh, miss, ""},
+		{"CC: max-age=60|CDN-CC: private", 0, get, fresh, miss, ""},
 		{"Content-Type: text/event-stream", 0, get, fresh, miss, ""},
 		{"Vary: a, *", 0, get, fresh, miss, ""},
 		{"Vary: a", 0, "GET /|A: 1", "200 new|Vary: a", miss, hit},

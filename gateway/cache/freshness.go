@@ -195,7 +195,7 @@ func containsAny(s string, parts ...string) bool {
 // Cache-Control header is then meant for browsers. A lifetime for CDNs is not used, because
 // it assumes that the operator purges the CDN.
 func refusesCDN(h http.Header) bool {
-return parseDirectives(http.Header{"Cache-Control": h["Cdn-Cache-Control"]}).has("private", "no-store", "no-cache")
+	return parseDirectives(http.Header{"Cache-Control": h["Cdn-Cache-Control"]}).has("private", "no-store", "no-cache")
 }
 
 // forbidden returns why RFC 9111 §3 does not let a shared cache store a response, or "".

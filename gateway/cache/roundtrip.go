@@ -101,11 +101,11 @@ func (t *Transaction) refreshInBackground(request directives, rules Rules, b Bac
 	next.req.Header = withoutConditions(t.req.Header)
 	next.req.Header.Del("Range")
 	return t.cache.refreshes.start(t.key, func(ctx context.Context) {
-defer func() {
-if p := recover(); p != nil {
-next.cache.opts.Logger.Error("background revalidation panicked", "panic", p, "api", next.req.API)
-}
-}()
+		defer func() {
+			if p := recover(); p != nil {
+				next.cache.opts.Logger.Error("background revalidation panicked", "panic", p, "api", next.req.API)
+			}
+		}()
 		defer next.Close()
 		if next.load(ctx); next.satisfies(nil) {
 			return

@@ -85,10 +85,10 @@ func (o *cacheLookup) run(ctx context.Context, r *run) error {
 	r.afterResponse(func(context.Context) { r.x.Response.HTTP.Header.Add("Cache-Status", tx.Status()) })
 	r.cacheLookup = state
 	found, cacheable := tx.Lookup(ctx, allowPrivate)
-if cacheable {
-r.afterBody(func(int64) { tx.Close() })
-}
-switch {
+	if cacheable {
+		r.afterBody(func(int64) { tx.Close() })
+	}
+	switch {
 	case found != nil:
 		r.drop()
 		r.x.Response, r.x.Unanswered, state.resumeAfter = &expr.Response{HTTP: found.Response}, false, strings.Fields(found.Tag)
