@@ -20,12 +20,12 @@ func newCache(a *globalFlags) *cobra.Command {
 	purge.Flags().StringVar(&p.API, "api", "", "remove the responses of the API with this `name`")
 	purge.Flags().StringVar(&p.Path, "path", "", "remove the responses for this `path`, which may end in *")
 	purge.Flags().StringVar(&p.Key, "key", "", "remove the cached value with this `key`")
-	purge.Args = cobra.MatchAll(purge.Args, func(*cobra.Command, []string) error {
+	purge.PreRunE = func(*cobra.Command, []string) error {
 		if p == (api.CachePurge{}) {
 			return errors.New("specify what to purge with --api, --path, --key or --all")
 		}
 		return nil
-	})
+	}
 	cmd := &cobra.Command{Use: "cache"}
 	cmd.AddCommand(purge)
 	return cmd
