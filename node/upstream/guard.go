@@ -22,12 +22,25 @@ type Guard struct {
 	own     []netip.Addr     // the addresses of this gateway
 	trusted []netip.AddrPort // gateway.backend in the node file, which is allowed on its port only
 	dialer  net.Dialer
-	local   bool // this machine is allowed
+	local   bool // this machine and link-local addresses are allowed
 }
 
-// metadataAddrs lists the cloud metadata services that are not on a link-local address.
-func metadataAddrs() []netip.Addr {
-	return []netip.Addr{netip.MustParseAddr("fd00:ec2::254"), netip.MustParseAddr("fd20:ce::254"), netip.MustParseAddr("100.100.100.200")}
+// isMetadata reports whether a is a known address of a cloud metadata or credential service.
+func isMetadata(a netip.Addr) bool {
+	var buf [64]byte
+	switch string(a.AppendTo(buf[:0])) {
+	case "169.254.169.254", // most clouds
+		"fd00:ec2::254", "169.254.170.2", "169.254.170.23", "fd00:ec2::23", // AWS EC2, ECS and EKS
+		"fd20:ce::254", "169.254.169.252", // Google Compute Engine and GKE
+		"100.100.100.200",               // Alibaba
+		"169.254.0.23", "169.254.10.10", // Tencent
+		"169.254.42.42",      // Scaleway
+		"fd00:c1::a9fe:a9fe", // Oracle
+		"fd00:a9fe:a9fe::1",  // Linode
+		"fe80::a9fe:a9fe":    // OpenStack
+		return true
+	}
+	return false
 }
 
 // dialTimeout is the connection timeout, unless the request has a shorter one.
@@ -56,8 +69,9 @@ func NewGuard(c *configs.NodeGateway) *Guard {
 }
 
 // NewControlGuard returns the guard for the URLs of notifications, drill signals and
-// Prometheus servers. It allows this machine, where such receivers often run, because
-// clients of the gateway can neither influence these requests nor see the responses.
+// Prometheus servers. Such receivers often run on this machine, or on a container's host
+// at a link-local address. Both are allowed, because clients of the gateway can neither
+// influence these requests nor see the responses. Metadata services are still refused.
 func NewControlGuard(allowed []netip.Prefix) *Guard { return &Guard{allowed: allowed, local: true} }
 
 // Literal returns the addresses of a host that needs no lookup, because it is an IP
@@ -121,9 +135,9 @@ func (g *Guard) forbidden(a netip.Addr) string {
 		return ""
 	case a.IsLoopback():
 		return "a loopback address"
-	case a.IsLinkLocalUnicast():
+	case !g.local && a.IsLinkLocalUnicast():
 		return "a link-local address, which clouds use for their metadata services"
-	case slices.Contains(metadataAddrs(), a):
+	case isMetadata(a):
 		return "the address of a cloud metadata service"
 	case a.IsUnspecified() || a.IsMulticast() || a == netip.AddrFrom4([4]byte{255, 255, 255, 255}):
 		return "an unspecified, multicast or broadcast address"
