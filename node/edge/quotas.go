@@ -40,7 +40,7 @@ func (ed *Edge) openCounters(rates *limit.Limiter) (*policy.Counters, error) {
 		return c.Quotas.Merge(g.Data, time.Now())
 	})
 	ed.opts.Group.OnStop("quota counters", ed.quotaSync.Shutdown)
-	return c, errors.Join(ed.opts.Registerer.Register(c.Quotas), ed.opts.Registerer.Register(&c.Metrics))
+	return c, errors.Join(ed.opts.Registerer.Register(rates), ed.opts.Registerer.Register(c.Quotas), ed.opts.Registerer.Register(&c.Metrics))
 }
 
 func (ed *Edge) usesQuotas() bool {
