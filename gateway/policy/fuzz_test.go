@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"meridian/gateway/expr"
-	"meridian/gateway/jwt"
 
 	"github.com/rogpeppe/go-internal/txtar"
 )
@@ -69,11 +68,11 @@ func FuzzRun(f *testing.F) {
 			return
 		}
 		x := exchange("West US")
-		x.Services = &Services{Counters: NewCounters()}
-		simulateServers(x.Services, nil)
-		x.Services.JWT, _ = jwt.New(jwt.Options{})
-		defer x.Services.JWT.Close()
+		_, closeServices := x.useOfflineServices(nil)
+		defer closeServices()
 		x.Request.HTTP.Header[name] = []string{value}
+		original := *x.Request.HTTP.URL
+		x.Request.Original, x.ClientHeader = &original, x.Request.HTTP.Header.Clone()
 		x.Request.SetBody([]byte(body))
 		x.Variables = map[string]expr.Value{name: expr.Text(value)}
 		x.Trace = func(TraceEntry) {}

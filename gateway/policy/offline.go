@@ -14,9 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"meridian/gateway/cache"
 	"meridian/gateway/expr"
-	"meridian/gateway/jwt"
 )
 
 // TestID is the id of a request in an offline run.
@@ -79,16 +77,13 @@ func Test(ctx context.Context, o TestOptions) (*TestResult, Problems, error) {
 	}
 	result := &TestResult{}
 	x := o.exchange()
-	x.Services.JWT, _ = jwt.New(jwt.Options{}) // it cannot fail without a Registerer
-	defer x.Services.JWT.Close()
+	servers, closeServices := x.useOfflineServices(o.External)
+	defer closeServices()
 	if over := Foreign(o.Protocols, o.Request.URL.Scheme, o.Request.Header); over != "" {
 		x.NoOperation, result.NotFound = true, ForeignText(o.Protocols, over)
 	}
-	servers := simulateServers(x.Services, o.External)
 	host := &offline{answers: o.Answers}
 	x.Trace = func(e TraceEntry) { result.Trace = append(result.Trace, e) }
-	x.Services.Cache, _ = cache.New(cache.Options{}) // only registering metrics can fail
-	defer x.Services.Cache.Close()
 	program := Link(tree)
 	run := program.Run
 	switch {
@@ -153,14 +148,13 @@ func (o TestOptions) exchange() *Exchange {
 	original := *o.Request.URL
 	original.Host = cmp.Or(o.Request.Host, original.Host)
 	o.Request.Host = "" // the backend's, unless a policy sets one
-	x := &Exchange{Services: &Services{}}
+	x := &Exchange{}
 	x.Request = &expr.Request{HTTP: o.Request, Original: &original, Client: o.Client, Matched: o.Matched}
 	x.Deployment = expr.Deployment{Region: o.Region, ServiceName: "test", MutualTLS: o.Options.MutualTLS}
 	x.API = expr.API{ID: "test", Name: "test", Revision: "1"}
 	x.Operation = expr.Operation{ID: "test", Name: "test", Method: o.Request.Method, URLTemplate: o.Template}
 	x.NoOperation, x.NoAPI = o.Unmatched, o.Unmatched && o.Scope < ScopeAPI
 	x.ClientHeader = o.Request.Header.Clone()
-	x.Services.Counters = NewCounters()
 	o.Consumer.apply(x)
 	x.RequestID = TestID
 	x.Timestamp = time.Now()

@@ -38,6 +38,18 @@ type Services struct {
 	simulated bool
 }
 
+// useOfflineServices gives the exchange new services that do not use the network.
+func (x *Exchange) useOfflineServices(responses []SimulatedResponse) (servers *simulatedServers, closeAll func()) {
+	s := &Services{Counters: NewCounters()}
+	s.JWT, _ = jwt.New(jwt.Options{})       // it cannot fail without a Registerer
+	s.Cache, _ = cache.New(cache.Options{}) // it cannot fail without a Registerer
+	x.Services = s
+	return simulateServers(s, responses), func() {
+		s.Cache.Close()
+		s.JWT.Close()
+	}
+}
+
 // SendOptions are the options of Services.Send.
 type SendOptions struct {
 	Timeout     time.Duration     // for the response headers; if 0, the default of a backend applies
