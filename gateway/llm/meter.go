@@ -30,6 +30,9 @@ type Meter struct {
 	plain      lockedScanner
 	compressed *io.PipeWriter // nil if the body is not compressed
 	decoder    sync.WaitGroup
+	// undecoded reads a request that claims to be compressed as if it were not, because many
+	// servers ignore Content-Encoding. It is nil for other bodies.
+	undecoded *Meter
 }
 
 type lockedScanner struct {
@@ -46,7 +49,11 @@ func (l *lockedScanner) Write(p []byte) (int, error) {
 
 // NewRequestMeter returns a Meter for the body of a request with the given headers.
 func NewRequestMeter(h http.Header) *Meter {
-	return newMeter(h, scanner{visitor: &requestVisitor{}}, maxRequest)
+	m := newMeter(h, scanner{visitor: &requestVisitor{}}, maxRequest)
+	if m.compressed != nil {
+		m.undecoded = NewRequestMeter(nil)
+	}
+	return m
 }
 
 // NewResponseMeter returns a Meter for the body of a response with the given headers.
@@ -112,6 +119,9 @@ func RestrictEncodings(h http.Header) {
 
 // Scan reads the next part of the body.
 func (m *Meter) Scan(p []byte) {
+	if m.undecoded != nil {
+		m.undecoded.Scan(p)
+	}
 	if m.compressed == nil {
 		_, _ = m.plain.Write(p) // never fails
 	} else if len(p) > 0 {
@@ -133,6 +143,9 @@ func (m *Meter) Usage() Usage {
 	m.plain.mu.Lock()
 	defer m.plain.mu.Unlock()
 	u := m.plain.scanner.visitor.result()
+	if u.Prompt == 0 && m.undecoded != nil {
+		return m.undecoded.Usage()
+	}
 	u.Final = u.Final || m.plain.scanner.sawMarker
 	return u
 }

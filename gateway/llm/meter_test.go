@@ -59,6 +59,9 @@ func TestResponses(t *testing.T) {
 		"completion":           {`{"choices":[{"text":"one two three"}]}`, 0, 3, false},
 		"embeddings":           {`{"data":[{"embedding":[0.1,-2e-3]}],"usage":{"prompt_tokens":7,"total_tokens":7}}`, 7, 0, false},
 		"echoed metadata":      {`{"usage":{"input_tokens":7,"output_tokens":9},"metadata":{"usage":{"output_tokens":1}}}`, 7, 9, false},
+		"cached prompt":        {`{"usage":{"input_tokens":1,"cache_creation_input_tokens":2,"cache_read_input_tokens":4,"output_tokens":9}}`, 7, 9, false},
+		"cache included":       {`{"usage":{"prompt_tokens":7,"cache_read_input_tokens":4,"completion_tokens":9}}`, 7, 9, false},
+		"responses incomplete": {events(`{"type":"response.incomplete","response":{"usage":{"input_tokens":7,"output_tokens":9}}}`), 7, 9, true},
 		"only a total":         {`{"usage":{"total_tokens":16}}`, 16, 0, false},
 		"out of range":         {`{"usage":{"prompt_tokens":-5,"completion_tokens":1e30,"total_tokens":NaN}}`, 0, maxReported, false},
 		"stream":               {events(chunk, `{`+usage+`}`, "[DONE]"), 7, 9, true},
@@ -100,6 +103,24 @@ func TestRequests(t *testing.T) {
 	} {
 		if got := measure(NewRequestMeter(nil), []byte(test.body), 1); got != test.want {
 			t.Errorf("%s: got %+v, want %+v", test.body, got, test.want)
+		}
+	}
+}
+
+// A stream without usage is charged by the estimate, so the form of a request must not change it.
+func TestEquivalentRequests(t *testing.T) {
+	const body = `{"prompt":"one two","stream":true}`
+	for name, test := range map[string]struct{ coding, body string }{
+		"gzip":          {"gzip", string(compress("gzip", body))},
+		"false gzip":    {"gzip", body},
+		"false deflate": {"deflate", body},
+		"upper case":    {"", `{"PROMPT":"one two","Stream":true}`},
+		"UTF-16":        {"", strings.Join(strings.Split(body, ""), "\x00") + "\x00"},
+		"deep nesting":  {"", `{"a":` + strings.Repeat("[", maxNesting) + strings.Repeat("]", maxNesting) + "," + body[1:]},
+	} {
+		got := measure(NewRequestMeter(http.Header{"Content-Encoding": {test.coding}}), []byte(test.body), 3)
+		if want := (Usage{Prompt: 2, Stream: true}); got != want {
+			t.Errorf("%s: got %+v, want %+v", name, got, want)
 		}
 	}
 }

@@ -1,6 +1,9 @@
 package llm
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 const (
 	// attachmentTokens is the estimate for an image, a file or a recording. API Management
@@ -21,7 +24,7 @@ type requestVisitor struct {
 
 func inConversation(path []string) bool {
 	switch path[0] {
-	case "messages", "prompt", "suffix", "input", "instructions", "system", "contents", "systemInstruction", "system_instruction":
+	case "messages", "prompt", "suffix", "input", "instructions", "system", "contents", "systeminstruction", "system_instruction":
 		return true
 	}
 	return false
@@ -42,6 +45,9 @@ func isAttachment(key string) bool {
 }
 
 func (v *requestVisitor) key(path []string) {
+	if len(path) == 1 { // servers written in Go ignore the case of keys
+		path[0] = strings.ToLower(strings.ToUpper(path[0]))
+	}
 	switch key := path[len(path)-1]; {
 	case inSchema(path) && len(path) > 1 && path[len(path)-2] == "properties":
 		v.prompt.addTokens(2)

@@ -12,6 +12,8 @@ const maxReported = 1 << 30
 // numbers are cumulative. Text that follows the last report is estimated.
 type responseVisitor struct {
 	prompt, completion, total int
+	cacheWritten, cacheRead   int  // Anthropic reports these in addition to input_tokens
+	includesCache             bool // prompt already includes the cached tokens
 	unreported                estimator
 	final                     bool // the last event has been read
 
@@ -52,8 +54,14 @@ func (v *responseVisitor) value(path []string, value []byte, _ bool) {
 		return
 	}
 	switch n := int(min(number, maxReported)); path[len(path)-1] {
-	case "prompt_tokens", "input_tokens", "promptTokenCount":
+	case "prompt_tokens", "promptTokenCount":
+		v.prompt, v.includesCache = n, true
+	case "input_tokens":
 		v.prompt = n
+	case "cache_creation_input_tokens":
+		v.cacheWritten = n
+	case "cache_read_input_tokens":
+		v.cacheRead = n
 	case "completion_tokens", "output_tokens", "candidatesTokenCount":
 		v.completion, v.reports = n, true
 	case "total_tokens", "totalTokenCount":
@@ -69,12 +77,15 @@ func (v *responseVisitor) endDocument() {
 	case responsesAPI && (!strings.HasSuffix(event, ".delta") || strings.HasSuffix(event, "audio.delta")):
 		v.unreported = v.before // the event repeats earlier text, or contains none
 	}
-	v.final = v.final || v.eventType == "response.completed" || v.eventType == "message_stop"
+	v.final = v.final || v.eventType == "response.completed" || v.eventType == "response.incomplete" || v.eventType == "message_stop"
 	v.before, v.eventType, v.reports = v.unreported, "", false
 }
 
 func (v *responseVisitor) result() Usage {
 	u := Usage{Prompt: v.prompt, Final: v.final}
+	if !v.includesCache {
+		u.Prompt = int(min(int64(v.prompt)+int64(v.cacheWritten)+int64(v.cacheRead), maxReported))
+	}
 	if u.Prompt == 0 {
 		u.Prompt = max(v.total-v.completion, 0)
 	}

@@ -8,6 +8,7 @@ import (
 // visitor receives the parts of JSON documents. A path lists the keys that lead to a
 // value, without array indexes, and is never empty.
 type visitor interface {
+	// key is called after a key, which it may replace in the path.
 	key(path []string)
 	// text is called before a string. It returns the estimator that counts it, or nil.
 	text(path []string) *estimator
@@ -29,6 +30,7 @@ type scanner struct {
 	keys    [maxDepth]string
 	depth   int    // number of open objects
 	nesting []byte // the open brackets, up to maxNesting
+	excess  int    // number of open brackets beyond maxNesting
 	wantKey bool
 	word    []byte // the beginning of the current string or literal
 
@@ -50,6 +52,7 @@ func (s *scanner) path() []string { return s.keys[:min(s.depth, maxDepth)] }
 func (s *scanner) Write(p []byte) (int, error) {
 	for _, b := range p {
 		switch {
+		case b == 0: // some servers accept JSON in UTF-16 or UTF-32
 		case s.events && !s.isEventData(b):
 		case s.inString:
 			s.stringByte(b)
@@ -69,7 +72,7 @@ func (s *scanner) isEventData(b byte) bool {
 	case b == '\r':
 	case b == '\n':
 		if len(s.field) == 0 && !s.inValue {
-			s.depth, s.nesting, s.inString, s.pending = 0, s.nesting[:0], false, s.pending[:0]
+			s.depth, s.excess, s.nesting, s.inString, s.pending = 0, 0, s.nesting[:0], false, s.pending[:0]
 		}
 		s.field, s.inValue = s.field[:0], false
 	case s.inValue:
@@ -119,6 +122,7 @@ func (s *scanner) structureByte(b byte) {
 
 func (s *scanner) open(bracket byte) {
 	if len(s.nesting) == maxNesting {
+		s.excess++
 		return
 	}
 	s.nesting, s.word, s.wantKey = append(s.nesting, bracket), s.word[:0], bracket == '{'
@@ -128,6 +132,10 @@ func (s *scanner) open(bracket byte) {
 }
 
 func (s *scanner) close() {
+	if s.excess > 0 {
+		s.excess--
+		return
+	}
 	last := len(s.nesting) - 1
 	if s.nesting[last] == '{' {
 		s.depth--
