@@ -61,6 +61,14 @@ type APIDocument struct {
 	SubscriptionKeyParameterNames KeyParameterNamesDocument `json:"subscriptionKeyParameterNames,omitzero"`
 	// Policies that apply to all requests to this API.
 	Policies *PoliciesDocument `json:"policies,omitempty"`
+	// Requires a valid JSON Web Token on every request. Default: no token is required.
+	JWT *JWTDocument `json:"jwt,omitempty"`
+	// Limits the rate of requests. Default: no limit.
+	RateLimit *APIRateLimitDocument `json:"rateLimit,omitempty"`
+	// Allows web pages from other origins to call the API (CORS).
+	CORS *CORSDocument `json:"cors,omitempty"`
+	// Caches responses according to their headers. Default: no caching.
+	Cache *APICacheDocument `json:"cache,omitempty"`
 	// Operations of the API. If any are listed, a request must match one of them. Default:
 	// all methods and paths are accepted.
 	Operations []OperationDocument `json:"operations,omitempty" rule:"items=1000"`

@@ -67,7 +67,7 @@ func (t *apiTable) api(d *APIDocument, i int, p *path) {
 	t.options.Subscriptions = out.ChecksKeys()
 	t.claimRoute(&out, i, p)
 	out.Backend, out.URL = t.destination(d, p)
-	tree := t.tree(d.Policies, policy.ScopeAPI)
+	tree := t.tree(d.Policies, policy.ScopeAPI).WithSwitches(t.switches(d, p))
 	out.Program = policy.Link(nonNilTrees(t.global, tree)...)
 	out.Operations = t.operationsOf(d, tree, out.Program, p.key("operations"))
 	t.out.APIs = append(t.out.APIs, out)

@@ -59,10 +59,10 @@ type Compiled struct {
 func (c *compiler) checkAllowRemoval() {
 	for i, entry := range c.doc.Safety.AllowRemoval {
 		kind, name, _ := strings.Cut(entry, "/")
-		named := name != "" && slices.Contains([]string{"api", "operation", "policies", "listener", "name"}, kind)
+		named := name != "" && slices.Contains([]string{"api", "operation", "policies", "jwt", "listener", "name"}, kind)
 		if !named && entry != "policies" && entry != "certificates" {
 			c.r.fail(top("safety").key("allowRemoval").item(i), "%s: must be api/NAME, operation/API/NAME, policies, policies/API, "+
-				"policies/API/OPERATION, listener/NAME, name/DNSNAME or certificates", quote(entry))
+				"policies/API/OPERATION, jwt/API, listener/NAME, name/DNSNAME or certificates", quote(entry))
 		}
 	}
 }
@@ -103,6 +103,9 @@ func removedOfAPI(a *APIDocument, all []APIDocument) (out []Removal) {
 	}
 	if a.Policies != nil && next.Policies == nil {
 		out = append(out, Removal{"policies/" + a.Name, "the policies of API " + a.Name, traffic})
+	}
+	if a.JWT != nil && next.JWT == nil {
+		out = append(out, Removal{"jwt/" + a.Name, "the token check of API " + a.Name, traffic})
 	}
 	return append(out, removedOperations(a, next)...)
 }

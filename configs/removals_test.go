@@ -75,6 +75,15 @@ func TestRemovals(t *testing.T) {
 	}
 }
 
+func TestRemovalOfTokenCheck(t *testing.T) {
+	before := compiled(t, strings.Replace(wholeDocument, "    backend: a\n", "    backend: a\n    jwt: {issuer: 'https://a.test', audience: a}\n", 1), "<policies/>")
+	for more, want := range map[string]int{"": 1, "safety: {allowRemoval: [jwt/orders]}": 0} {
+		if got := before.RemovedBy(compiled(t, wholeDocument+more, "<policies/>")); len(got) != want {
+			t.Errorf("with %q: got %v, want %d removals", more, got, want)
+		}
+	}
+}
+
 func TestSectionChanges(t *testing.T) {
 	next := strings.NewReplacer("path: /orders", "path: /v2", "name: one", "name: get", "name: echo", "name: ping", "http://192.0.2.1", "http://192.0.2.7").Replace(wholeDocument)
 	a, b := compiled(t, wholeDocument, "<policies/>").Bundle, compiled(t, next+"primaryNode: n1\n", "<policies></policies>").Bundle

@@ -263,7 +263,8 @@ func BenchmarkVerify(b *testing.B) {
 	f, r := newFixture(b), Rules{Providers: []string{issuerA}}
 	key := jose.JSONWebKey{KeyID: "1", Key: must(rsa.GenerateKey(rand.Reader, 2048))}
 	f.publish(issuerA, key)
-	token := sign(jose.RS256, key, valid)
+	token := sign(jose.RS256, key, `{"iss":"https://a.test","aud":"orders","sub":"`+rand.Text()+`","jti":"`+rand.Text()+
+		`","client_id":"shop","scope":"orders.read orders.write","iat":1800000000,"exp":1800086400}`)
 	for _, name := range []string{"cached", "uncached"} {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()

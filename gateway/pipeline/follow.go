@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"net/url"
 	"time"
 
 	"meridian/gateway/backend"
@@ -19,7 +20,10 @@ const headerReason = "Meridian-Reason"
 
 // follow runs the policies of the request.
 func (x *exchange) follow(program *policy.Program) (*http.Response, error) {
-	y := x.begin(x.p.o.Arrival(x.in.Context()))
+	y := x.beginWithSharedHeaders(x.p.o.Arrival(x.in.Context()))
+	if !program.KeepsRequestHeaders() {
+		y.Request.HTTP.Header = x.in.Header.Clone()
+	}
 	h := x.newHost(y)
 	defer h.finish(y)
 	ctx := x.in.Context()
@@ -65,18 +69,25 @@ func (x *exchange) complete(resp *http.Response, h *host) {
 
 // begin returns the initial state for the policies.
 func (x *exchange) begin(a Arrival) *policy.Exchange {
+	y := x.beginWithSharedHeaders(a)
+	y.Request.HTTP.Header = x.in.Header.Clone()
+	return y
+}
+
+// beginWithSharedHeaders is like begin, but does not copy the request headers.
+func (x *exchange) beginWithSharedHeaders(a Arrival) *policy.Exchange {
 	out := x.outgoing()
-	out.Header, out.Host = out.Header.Clone(), "" // the backend's, unless a policy sets one
-	original := *x.in.URL
-	original.Scheme, original.Host = a.Scheme, x.in.Host
-	y := &policy.Exchange{Context: expr.Context{
-		Request:    &expr.Request{HTTP: out, Original: &original, Client: a.Client, Matched: x.matched()},
-		Variables:  map[string]expr.Value{},
-		Deployment: x.g.config.Deployment,
-		RequestID:  a.ID,
-		Timestamp:  x.p.o.Now(),
-		Now:        x.p.o.Now,
-	}}
+	out.Host = ""      // the backend's, unless a policy sets one
+	state := &struct { // one allocation
+		exchange policy.Exchange
+		request  expr.Request
+		original url.URL
+	}{original: *x.in.URL}
+	state.original.Scheme, state.original.Host = a.Scheme, x.in.Host
+	state.request = expr.Request{HTTP: out, Original: &state.original, Client: a.Client, Matched: x.matched()}
+	y := &state.exchange
+	y.Request, y.Variables, y.Deployment = &state.request, map[string]expr.Value{}, x.g.config.Deployment
+	y.RequestID, y.Timestamp, y.Now = a.ID, x.p.o.Now(), x.p.o.Now
 	y.Locate, y.Services, y.ClientHeader = x.g.locate, &x.g.services, x.in.Header
 	if x.api != nil {
 		y.API, y.Request.Backend = x.api.about, x.api.serviceURL
@@ -139,7 +150,10 @@ func (h *host) forward(ctx context.Context, y *policy.Exchange, f policy.Forward
 	if err != nil {
 		return nil, err
 	}
-	r := y.Request.HTTP.WithContext(ctx)
+	r := y.Request.HTTP
+	if r.Context() != ctx {
+		r = r.WithContext(ctx)
+	}
 	call := backend.Call{Timeout: f.Timeout, HTTPVersion: f.HTTPVersion, Retry: true, AlreadyTried: h.asked, IsRetry: h.again, ClientCertificate: y.BackendCertificate, Memory: h.x.p.o.Memory}
 	h.target, h.again = target, false
 	resp, err := target.Do(r, &call)

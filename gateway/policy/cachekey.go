@@ -66,6 +66,9 @@ func (r *run) cacheRequest() (out cache.Request, personal bool) {
 		t.cacheKey.once.Do(t.cacheKey.compute)
 		out.Partition = append(out.Partition, t.cacheKey.digest)
 	}
+	if r.token != nil { // wherever in the request it came from
+		out.Partition, personal = append(out.Partition, "token", r.token.Text), true
+	}
 	if x.Target.URL != nil {
 		out.Partition = append(out.Partition, "target", x.Target.URL.String())
 	}

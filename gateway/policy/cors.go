@@ -74,7 +74,7 @@ func (o *cors) list(c *compiler, e *element, item string, into *[]*term) bool {
 		if !c.known(child, nil) || t == nil || !c.room(child) {
 			return false
 		}
-		if _, err := parseOrigin(t.literal); item == "origin" && t.program == nil && err != nil {
+		if _, err := ParseOrigin(t.literal); item == "origin" && t.program == nil && err != nil {
 			c.refuse(t.src, t.at, "%v", err)
 			return false
 		}
@@ -85,9 +85,9 @@ func (o *cors) list(c *compiler, e *element, item string, into *[]*term) bool {
 
 const anyOrigin = "*"
 
-// parseOrigin returns an origin in the form that browsers send: without a
+// ParseOrigin returns an origin in the form that browsers send: without a
 // default port and a trailing slash.
-func parseOrigin(text string) (string, error) {
+func ParseOrigin(text string) (string, error) {
 	text = strings.ToLower(strings.TrimSpace(text))
 	if text == anyOrigin {
 		return text, nil
@@ -148,9 +148,9 @@ func (o *cors) run(_ context.Context, r *run) error {
 // allows returns the value of Access-Control-Allow-Origin: the origin itself,
 // or *; "" if the origin is not allowed.
 func (o *cors) allows(r *run, origin string) string {
-	asks, bad := parseOrigin(origin)
+	asks, bad := ParseOrigin(origin)
 	for _, t := range o.origins {
-		one, err := parseOrigin(t.text(r))
+		one, err := ParseOrigin(t.text(r))
 		switch {
 		case err != nil && t.program == nil:
 			must(err)
@@ -220,7 +220,7 @@ func (p *Program) Preflight(ctx context.Context, x *Exchange, h Host) error {
 	r := p.begin(x, h)
 	defer r.end()
 	r.section, r.asking = inbound, true
-	err := r.part(ctx, len(p.levels)-1)
+	err := r.wholeSection(ctx)
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()

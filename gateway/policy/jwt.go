@@ -77,12 +77,7 @@ func (o *tokenCheck) compile(c *compiler, e *element) bool {
 	for _, child := range e.children {
 		ok = c.room(child) && o.compileChild(c, child) && ok
 	}
-	if name := o.t["output-token-variable-name"].constant(); name != "" {
-		c.flow = func(_ *analysis, s *flowState) *flowState {
-			s.variables[name] = nil
-			return s
-		}
-	}
+	c.flow = outputFlow(o.t["output-token-variable-name"])
 	return ok
 }
 
@@ -121,25 +116,28 @@ func (o *tokenCheck) compileProvider(c *compiler, e *element) bool {
 	if !address.checkable() {
 		return true
 	}
-	warning, err := CheckProviderURL(address.literal)
+	host, warning, err := CheckProviderURL(address.literal)
 	if err != nil {
 		c.refuse(e.src, address.at, "url %q %v", clip(address.literal), err)
-	} else if warning != "" {
+		return false
+	}
+	if warning != "" {
 		c.warn(e.src, address.at, "url %s", warning)
 	}
-	return err == nil
+	c.depend(address, Dependency{Kind: NeedsHost, Name: host})
+	return true
 }
 
-// CheckProviderURL checks a URL from which signing keys are fetched.
-func CheckProviderURL(text string) (warning string, err error) {
+// CheckProviderURL checks a URL from which signing keys are fetched, and returns its host.
+func CheckProviderURL(text string) (host, warning string, err error) {
 	u, err := jwt.ParseURL(text)
 	if err != nil {
-		return "", err
+		return "", "", err
 	}
 	if a, _ := netip.ParseAddr(u.Hostname()); u.Scheme == "http" && !a.IsLoopback() && u.Hostname() != "localhost" {
 		warning = "uses http, so anyone on the network path can replace the signing keys; use https"
 	}
-	return warning, nil
+	return u.Hostname(), warning, nil
 }
 
 func (o *tokenCheck) run(ctx context.Context, r *run) error {
@@ -185,8 +183,12 @@ func (o *tokenCheck) verify(ctx context.Context, r *run) (*jwt.Token, *Failure) 
 	if err == nil {
 		return token, nil
 	}
-	if r.x.DryRun && errors.Is(err, jwt.ErrUnavailable) {
+	switch {
+	case !errors.Is(err, jwt.ErrUnavailable):
+	case r.x.DryRun:
 		_ = r.did("this gateway has not fetched the signing keys yet, and a trace does not fetch them")
+	case r.x.Services.simulated:
+		_ = r.did("supply the provider's discovery document and key set with --send-response")
 	}
 	return nil, verifierFailure(err)
 }

@@ -18,7 +18,7 @@ func (p *Program) Outline() []OutlineEntry {
 	if p == nil {
 		return nil
 	}
-	var out []OutlineEntry
+	out := appendOutline(nil, inbound, p.switches, 0)
 	for s := range section(sectionCount) {
 		out = appendOutline(out, s, p.effective(s, len(p.levels)-1), 0)
 	}

@@ -22,6 +22,8 @@ type step struct {
 
 // Tree is one compiled document: the steps of each section.
 type Tree struct {
+	switches []step // see WithSwitches
+
 	scope   Scope
 	parts   [sectionCount]block
 	secrets []string
@@ -57,8 +59,10 @@ type block struct {
 // Program holds the linked policies of one API or operation. It is immutable and safe
 // for concurrent use.
 type Program struct {
+	switches []step // run before inbound
+
 	levels  []*Tree // outermost first
-	plain   bool
+	plain   bool // the documents only forward the request
 	handles bool
 	shares  bool // inbound has a <cors>
 	last    step // forward-request that <base /> in the outermost backend section stands for
@@ -74,6 +78,7 @@ func Link(trees ...*Tree) *Program {
 	for _, t := range trees {
 		if t != nil {
 			p.levels = append(p.levels, t)
+			p.switches = append(p.switches, t.switches...)
 			p.secrets = append(p.secrets, t.secrets...)
 		}
 	}
@@ -81,7 +86,7 @@ func Link(trees ...*Tree) *Program {
 	acts := func(s section) bool {
 		return slices.ContainsFunc(p.effective(s, top), func(s step) bool { return !s.outer })
 	}
-	p.shares = slices.ContainsFunc(p.effective(inbound, top), func(s step) bool { return s.name == "cors" })
+	p.shares = slices.ContainsFunc(slices.Concat(p.switches, p.effective(inbound, top)), func(s step) bool { return s.name == "cors" })
 	p.handles = acts(onError)
 	forwards := p.effective(backend, top)
 	p.plain = !acts(inbound) && !acts(outbound) && !p.handles && len(forwards) == 1 && forwards[0].plain
@@ -110,7 +115,11 @@ func (p *Program) effective(s section, level int) []step {
 
 // Plain reports whether the program only runs the default forward-request. The
 // caller may then send the request itself.
-func (p *Program) Plain() bool { return p == nil || p.plain }
+func (p *Program) Plain() bool { return p == nil || p.plain && len(p.switches) == 0 }
+
+// KeepsRequestHeaders reports whether the program leaves the request headers unchanged, so that
+// the caller need not copy them. That is the case if it has only switches.
+func (p *Program) KeepsRequestHeaders() bool { return p == nil || p.plain }
 
 // ReadsClientCertificate reports whether any of the program's documents reads the
 // certificate of the client.

@@ -112,7 +112,7 @@ func (r *run) forth(ctx context.Context) error {
 		if s == outbound && r.x.Response == nil {
 			r.x.Response = NewResponse(&r.x.Context, http.StatusOK) // no request was sent
 		}
-		if err := r.part(ctx, len(r.p.levels)-1); err != nil {
+		if err := r.wholeSection(ctx); err != nil {
 			return err
 		}
 	}

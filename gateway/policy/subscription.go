@@ -48,6 +48,7 @@ func (p *Program) Unauthorized(ctx context.Context, x *Exchange, h Host, reason 
 	r := p.begin(x, h)
 	defer r.end()
 	r.section = inbound
+	r.allowOriginEarly(ctx)
 	r.blame(failure)
 	x.LastError.Source = "authorization"
 	return r.reject(ctx, failure)

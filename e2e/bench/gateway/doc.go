@@ -17,6 +17,9 @@
 // certificate and TLS 1.3 with AES-128-GCM, and plain HTTP/1.1 to the backends.
 // Handshakes are not measured.
 //
+// With -protected, it measures only Meridian, saturated over HTTP/1.1. It compares the
+// plain API with one that checks a subscription key, an RS256 token and a rate limit.
+//
 //	this program ─► roles: backend, control (httputil.ReverseProxy); peers: their programs
 //	rig.Load (closed or paced) ─► proxy ─► backend ─► proxy ─► load: judge, histogram
 //	/proc and CPU clocks before and after ─► µs per request, memory of idle connections ─► rig.Report

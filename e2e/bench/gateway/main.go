@@ -20,6 +20,7 @@ type options struct {
 	connections, idle int
 	streams           int
 	workloads         string
+	protected         bool
 	tlsListen         string // address of the role control
 	role              rig.Role
 }
@@ -45,6 +46,7 @@ func parse(args []string) (options, error) {
 	flags.IntVar(&o.idle, "idle", 8000, "connections whose memory is measured, 0 to 9000; 0: not measured")
 	flags.IntVar(&o.streams, "streams", 8, "concurrent streams per HTTP/2 connection, 1 to 100; HTTP/2 opens that many times fewer connections")
 	flags.StringVar(&o.workloads, "workloads", workloads, "workloads to run, separated by commas")
+	flags.BoolVar(&o.protected, "protected", false, "instead of the workloads, compare a plain API with one that checks a key, a JWT and a rate limit")
 	flags.StringVar(&o.tlsListen, "tls-listen", "", "TLS address of the role control")
 	o.role.Register(flags)
 	err := rig.Parse(flags, args, o.validate)
@@ -74,6 +76,9 @@ func (o *options) measure(ctx context.Context, root string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, s.Stop()) }()
+	if o.protected {
+		return o.measureProtected(ctx, s, c)
+	}
 	if err := s.Launch(peers(c), ready); err != nil {
 		return err
 	}

@@ -35,10 +35,12 @@ func control() rig.Proxy {
 // backends and a breaker for each, request ids, metrics, and a sampled access
 // log.
 func meridian() rig.Proxy {
-	return rig.Proxy{Program: rig.Program{Name: "meridian"}, Prepare: prepareMeridian}
+	return rig.Proxy{Program: rig.Program{Name: "meridian"}, Prepare: func(s rig.Setup) ([]string, error) { return prepareMeridian(s, "", "") }}
 }
 
-func prepareMeridian(s rig.Setup) ([]string, error) {
+// prepareMeridian writes the configuration, with additional lines for the node file and the
+// list of APIs.
+func prepareMeridian(s rig.Setup, moreSettings, moreAPIs string) ([]string, error) {
 	node := fmt.Sprintf(`node: {name: bench-1, location: West Europe, roles: [gateway], dataDir: data}
 gateway:
   listen: [{address: "%s"}, {address: "%s", tls: true, certificate: cert.pem, key: key.pem}]
@@ -49,10 +51,10 @@ gateway:
 log: {level: warn}
 service: service.yaml
 `, s.Addr, s.TLSAddr)
-	if err := s.Write("node.yaml", node); err != nil {
+	if err := s.Write("node.yaml", node+moreSettings); err != nil {
 		return nil, err
 	}
-	return []string{"", "serve", "-c", "node.yaml"}, s.Write("service.yaml", meridianService(s))
+	return []string{"", "serve", "-c", "node.yaml"}, s.Write("service.yaml", meridianService(s)+moreAPIs)
 }
 
 func meridianService(s rig.Setup) string {
@@ -66,9 +68,9 @@ backends:
   - {name: one, url: "http://%s", %s}
   - {name: two, url: "http://%s", %s}
   - {name: orders, type: Pool, pool: {services: [{id: one}, {id: two}]}}
+profiles: [{name: contoso, trafficRoutingMethod: Performance}]
 apis:
   - {name: orders, path: /orders, backend: orders}
-profiles: [{name: contoso, trafficRoutingMethod: Performance}]
 `, s.Addr.Port(), s.Backends[0], breaker, s.Backends[1], breaker)
 }
 

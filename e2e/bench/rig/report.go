@@ -96,15 +96,15 @@ func (r *Report) Print(w io.Writer) {
 	}
 }
 
-// cost returns a server's median CPU time per response in a trial.
-func (r *Report) cost(t Trial, s *Server) time.Duration {
+// Cost returns a server's median CPU time per response in a trial.
+func (r *Report) Cost(t Trial, s *Server) time.Duration {
 	return SpreadOf(r.Samples(t, s), func(x Sample) time.Duration { return x.Cost }).Middle
 }
 
 func (r *Report) row(w io.Writer, t Trial, s *Server) {
 	ratio := "-"
 	if ours := r.Stage.Servers[0]; ours.Name == "meridian" && s != ours {
-		ratio = Ratio(r.cost(t, ours), r.cost(t, s))
+		ratio = Ratio(r.Cost(t, ours), r.Cost(t, s))
 	}
 	memory := "-"
 	if r.Idle > 0 && t.TLS == r.Kept.TLS {
@@ -120,7 +120,7 @@ func (r *Report) row(w io.Writer, t Trial, s *Server) {
 	}
 	speed := SpreadOf(list, func(x Sample) float64 { return float64(x.Answered) / x.Elapsed.Seconds() }).Middle
 	fmt.Fprintf(w, "| %s%s\t| %.1f\t| %s\t| %.0f\t| %.0f\t| %.0f\t| %s\t| %d\t| %d\t| %d\t|\n",
-		s.Title(), goVersion(s.Path), float64(r.cost(t, s))/1e3, ratio, speed, quantile(0.5), quantile(0.99), memory, total.Answered, total.Wrong, total.Lost)
+		s.Title(), goVersion(s.Path), float64(r.Cost(t, s))/1e3, ratio, speed, quantile(0.5), quantile(0.99), memory, total.Answered, total.Wrong, total.Lost)
 }
 
 // goVersion returns the Go version with which a program was built, in brackets;

@@ -1,0 +1,119 @@
+package policy
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+)
+
+// Literal is a policy element that is built from values instead of being parsed. Its strings
+// are never interpreted as markup, expressions or named values.
+type Literal struct {
+	Name       string
+	Attributes map[string]string // those with an empty value are left out
+	Text       string
+	Children   []Literal
+}
+
+func (l *Literal) element(src *source) *element {
+	e := &element{src: src, name: l.Name, parts: []part{{text: text{value: l.Text}}}}
+	for _, name := range slices.Sorted(maps.Keys(l.Attributes)) {
+		if value := l.Attributes[name]; value != "" {
+			e.attributes = append(e.attributes, attribute{name: name, parts: []part{{text: text{value: value}}}})
+		}
+	}
+	for i := range l.Children {
+		e.children = append(e.children, l.Children[i].element(src))
+	}
+	return e
+}
+
+// Switch is an inbound policy that is set on an API in the service document. Switches run
+// before the policy documents of all scopes, so a document without <base /> cannot skip them.
+// They must not change the request headers.
+type Switch struct {
+	step     step
+	settings string // part of the keys of cached responses
+}
+
+// NewSwitch compiles an element. The problems have no position.
+func NewSwitch(l Literal) (Switch, Problems) {
+	c := &compiler{o: &Options{}, report: &report{}, kinds: catalogue(), scope: ScopeAPI, once: map[string]bool{}, path: []string{l.Name}}
+	s, _ := c.step(l.element(&source{lines: []int{0}}))
+	return Switch{step: s, settings: fmt.Sprint(l)}, c.report.sorted()
+}
+
+// At returns the switch with the position that traces show.
+func (s Switch) At(file string, line, column int) Switch {
+	s.step.file, s.step.at = file, position{line, column}
+	return s
+}
+
+// The callers that a rate limit switch counts separately. A request without a subscription or
+// a subject is counted by its address.
+const (
+	ByAddress      = "address"
+	BySubscription = "subscription"
+	BySubject      = "subject"
+	ByAPI          = "api"
+)
+
+// NewRateSwitch returns a rate-limit-by-key whose counters belong to one API, so that no
+// counter-key in a document can collide with them.
+func NewRateSwitch(api string, calls int, period time.Duration, by string) Switch {
+	prefix := "switch\x00" + api + "\x00"
+	run := func(ctx context.Context, r *run) error {
+		key := prefix
+		switch {
+		case by == ByAPI:
+		case by == BySubscription && r.x.Subscription != nil:
+			key = prefix + "subscription\x00" + r.x.Subscription.ID
+		case by == BySubject && r.token != nil && r.token.Subject != "":
+			key = prefix + "subject\x00" + r.token.Issuer + "\x00" + r.token.Subject
+		default:
+			key = prefix + r.client()
+		}
+		return r.count(ctx, nil, Count{Key: key, Calls: calls, Period: period, N: 1})
+	}
+	return Switch{step: step{name: "rate-limit-by-key", path: "rate-limit-by-key", scope: ScopeAPI, run: run}}
+}
+
+// WithSwitches returns a copy of an API's tree with switches, which run in the given order. t
+// may be nil.
+func (t *Tree) WithSwitches(list []Switch) *Tree {
+	if len(list) == 0 {
+		return t
+	}
+	if t == nil {
+		t, _ = Read(Document{Text: []byte("<inbound />")}, ScopeAPI, Options{})
+		t.inherit(inbound)
+	}
+	out := *t
+	out.cacheKey = &documentKey{texts: slices.Clone(t.cacheKey.texts)}
+	out.switches = make([]step, len(list))
+	for i := range list {
+		out.switches[i] = list[i].step
+		out.cacheKey.texts = append(out.cacheKey.texts, list[i].settings)
+	}
+	return &out
+}
+
+// wholeSection runs the current section of all scopes, starting with the switches.
+func (r *run) wholeSection(ctx context.Context) error {
+	if r.section == inbound {
+		if err := r.steps(ctx, r.p.switches); err != nil {
+			return err
+		}
+	}
+	return r.part(ctx, len(r.p.levels)-1)
+}
+
+// allowOriginEarly runs the cors switch for a request that is rejected before inbound, so that
+// a browser can read the response.
+func (r *run) allowOriginEarly(ctx context.Context) {
+	if i := slices.IndexFunc(r.p.switches, func(s step) bool { return s.name == "cors" }); i >= 0 {
+		_ = r.one(ctx, &r.p.switches[i]) // the request is rejected in any case
+	}
+}
