@@ -101,6 +101,7 @@ bench: need-bench build ## the benchmarks of e2e/bench, side by side with peers
 	e2e/bench/run
 	e2e/bench/size
 	e2e/bench/gateway/run
+	e2e/bench/gateway/run -protected
 	e2e/bench/l4/run
 	e2e/bench/idle
 

@@ -62,7 +62,7 @@ type Program struct {
 	switches []step // run before inbound
 
 	levels  []*Tree // outermost first
-	plain   bool // the documents only forward the request
+	plain   bool    // the documents only forward the request
 	handles bool
 	shares  bool // inbound has a <cors>
 	last    step // forward-request that <base /> in the outermost backend section stands for

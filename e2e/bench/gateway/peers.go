@@ -35,13 +35,13 @@ func control() rig.Proxy {
 // backends and a breaker for each, request ids, metrics, and a sampled access
 // log.
 func meridian() rig.Proxy {
-	return rig.Proxy{Program: rig.Program{Name: "meridian"}, Prepare: func(s rig.Setup) ([]string, error) { return prepareMeridian(s, "", "") }}
+	return rig.Proxy{Program: rig.Program{Name: "meridian"}, Prepare: func(s rig.Setup) ([]string, error) { return prepareMeridian(s, "gateway", "", "") }}
 }
 
 // prepareMeridian writes the configuration, with additional lines for the node file and the
 // list of APIs.
-func prepareMeridian(s rig.Setup, moreSettings, moreAPIs string) ([]string, error) {
-	node := fmt.Sprintf(`node: {name: bench-1, location: West Europe, roles: [gateway], dataDir: data}
+func prepareMeridian(s rig.Setup, roles, moreSettings, moreAPIs string) ([]string, error) {
+	node := fmt.Sprintf(`node: {name: bench-1, location: West Europe, roles: [%s], dataDir: data}
 gateway:
   listen: [{address: "%s"}, {address: "%s", tls: true, certificate: cert.pem, key: key.pem}]
   advertise: [127.0.0.1]
@@ -50,7 +50,7 @@ gateway:
   accessLog: {file: access.log, rate: 100}
 log: {level: warn}
 service: service.yaml
-`, s.Addr, s.TLSAddr)
+`, roles, s.Addr, s.TLSAddr)
 	if err := s.Write("node.yaml", node+moreSettings); err != nil {
 		return nil, err
 	}

@@ -39,7 +39,7 @@ func (o *options) measureProtected(ctx context.Context, s *rig.Stage, c *certifi
 	}
 	defer issuer.Close()
 	proxy := rig.Proxy{Program: meridian().Program, Prepare: func(at rig.Setup) ([]string, error) {
-		argv, err := prepareMeridian(at, "admin: {socket: admin.sock}\n", fmt.Sprintf(protectedAPI, issuer.URL))
+		argv, err := prepareMeridian(at, "gateway, admin", "admin: {socket: admin.sock}\n", fmt.Sprintf(protectedAPI, issuer.URL))
 		return argv, errors.Join(err, c.install(at.Place))
 	}}
 	if err := s.Launch([]rig.Proxy{proxy}, ready); err != nil {
