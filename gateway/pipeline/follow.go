@@ -107,6 +107,7 @@ type host struct {
 	body    io.ReadCloser  // original body of last
 	refused *refusal       // refusal of the last Forward; nil: it had a response
 	asked   []string       // backends tried by all Forwards
+	first   [1]string      // initial storage of asked
 
 	target *backend.Target // target of the last Forward in the current retry attempt; nil if there was none
 	again  bool            // the next Forward is a repetition that the retry budget has already been charged for

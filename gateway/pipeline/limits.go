@@ -21,7 +21,7 @@ const (
 // The caller must call finish.
 func (x *exchange) newHost(y *policy.Exchange) *host {
 	h := &host{x: *x, memory: x.p.o.Memory.Open(x.in.Context())}
-	y.Memory = &h.memory
+	y.Memory, h.asked = &h.memory, h.first[:0]
 	return h
 }
 

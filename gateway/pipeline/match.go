@@ -32,11 +32,12 @@ func (m *match) program() *policy.Program {
 
 // matched returns the values of the template's parameters.
 func (m *match) matched() map[string]string {
+	if m.op == nil || len(m.op.template.params) == 0 {
+		return nil
+	}
 	out := map[string]string{}
-	if m.op != nil {
-		for i, name := range m.op.template.params {
-			out[name] = m.values[i]
-		}
+	for i, name := range m.op.template.params {
+		out[name] = m.values[i]
 	}
 	return out
 }
