@@ -110,6 +110,9 @@ func writeForward(w io.Writer, f *api.Forward) {
 		kind = "pool"
 	}
 	fmt.Fprintf(w, "forward %s %s to %s %s\n", f.Method, orDash(f.URL), kind, orDash(f.Target))
+	if f.Chosen == "" && len(f.Members) == 1 && f.Members[0].Why == "chosen" { // a serviceUrl or base-url has no name
+		return
+	}
 	if len(f.Members) > 0 {
 		tableOf(w, []any{"MEMBER", "PRIORITY", "WEIGHT", "WHY", "WAIT", "BREAKER"}, f.Members, func(m *api.RequestMember) []any {
 			wait := "-"
