@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"meridian/gateway/cache"
 )
@@ -35,8 +36,8 @@ func newDocumentKey(document *source, fragments map[string]*element) *documentKe
 }
 
 func (k *documentKey) compute() {
-	names := regexp.MustCompile(`(?:Request\s*\.Headers\s*(?:\??\.\w+\(|\[)|<check-header\b[^<]*?\sname\s*=|\sheader-name\s*=)\s*(?:["']|&quot;)([\w.-]+)`)
-	subscription := regexp.MustCompile(`context\s*\.\s*(Subscription|User|Product)\b`)
+	names := regexp.MustCompile(`(?:Request\s*\??\.\s*Headers\s*\??(?:\.\s*\w+\s*\(|\[)|<check-header\b[^<]*?\sname\s*=|\sheader-name\s*=)\s*(?:["']|&quot;)([\w.-]+)`)
+	subscription := regexp.MustCompile(`context\s*\??\.\s*(Subscription|User|Product)\b`)
 	hash := sha256.New()
 	k.headers = map[string]bool{}
 	for _, text := range k.texts {
@@ -50,8 +51,8 @@ func (k *documentKey) compute() {
 }
 
 // cacheRequest describes the request to the cache. Its partition covers the policies, the
-// destination and the user, except for the query and the subscription. personal reports
-// whether the client sent any credentials.
+// destination and the user, except for the query and which subscription it has. personal
+// reports whether the client sent any credentials.
 func (r *run) cacheRequest() (out cache.Request, personal bool) {
 	x, req := r.x, r.x.Request.HTTP
 	out = cache.Request{
@@ -68,6 +69,9 @@ func (r *run) cacheRequest() (out cache.Request, personal bool) {
 	}
 	if r.token != nil { // wherever in the request it came from
 		out.Partition, personal = append(out.Partition, "token", r.token.Text), true
+	}
+	if x.Subscription != nil { // subscriptions may share responses, but not with anonymous requests
+		out.Partition, personal = append(out.Partition, "subscribed"), true
 	}
 	if x.Target.URL != nil {
 		out.Partition = append(out.Partition, "target", x.Target.URL.String())
@@ -100,13 +104,25 @@ func (r *run) separatesUsers(name string, received, sent []string) bool {
 	case cache.IsTracing(name):
 		return false
 	}
-	return sent != nil && !slices.Equal(received, sent) || slices.ContainsFunc(r.p.levels, func(t *Tree) bool { return t.cacheKey.headers[name] })
+	return sent != nil && !slices.Equal(received, sent) || r.readsHeader(name)
+}
+
+// readsHeader reports whether any of the documents reads or checks a request header by name.
+func (r *run) readsHeader(name string) bool {
+	return slices.ContainsFunc(r.p.levels, func(t *Tree) bool { return t.cacheKey.headers[name] })
+}
+
+// subscriptionPartition identifies the request's subscription. Its name is not enough, because
+// it can be given to another consumer after the subscription has been deleted.
+func (r *run) subscriptionPartition() string {
+	s := r.x.Subscription
+	return "subscription " + s.ID + " " + s.CreatedDate.UTC().Format(time.RFC3339Nano)
 }
 
 // withoutSubscriptionKey returns nil if values is just the request's verified subscription
-// key, which the elements account for themselves.
+// key, which the elements account for themselves, and no policy reads that header.
 func (r *run) withoutSubscriptionKey(name string, values []string) []string {
-	if s := r.x.Subscription; s != nil && s.Key != "" && len(values) == 1 && values[0] == s.Key && strings.Contains(strings.ToLower(name), "key") {
+	if s := r.x.Subscription; s != nil && s.Key != "" && len(values) == 1 && values[0] == s.Key && strings.Contains(strings.ToLower(name), "key") && !r.readsHeader(name) {
 		return nil
 	}
 	return values

@@ -116,13 +116,13 @@ func (o *cacheLookup) request(r *run) (out cache.Request, personal bool) {
 		out.Partition = append(out.Partition, name, strings.Join(out.Header.Values(name), "\n"), strings.Join(r.x.ClientHeader.Values(name), "\n"))
 	}
 	if s := r.x.Subscription; s != nil && slices.ContainsFunc(r.p.levels, func(t *Tree) bool { return t.cacheKey.readsSubscription }) {
-		out.Partition, personal = append(out.Partition, s.ID), true
+		out.Partition, personal = append(out.Partition, r.subscriptionPartition()), true
 	}
 	user := cmp.Or(r.x.User, &expr.User{})
 	if s := r.x.Subscription; o.t["vary-by-developer"].isTrue(r, true) && s != nil {
 		owner := "user " + user.ID
 		if user.ID == "" {
-			owner = "subscription " + s.ID
+			owner = r.subscriptionPartition()
 		}
 		out.Partition, personal = append(out.Partition, owner), true
 	}

@@ -70,7 +70,11 @@ func (r *run) forwardThroughCache(ctx context.Context, f Forward) error {
 	request, _ := r.cacheRequest()
 	request.Partition = append(request.Partition, "http-cache", x.Request.HTTP.URL.RawQuery)
 	if x.Subscription != nil {
-		request.Partition = append(request.Partition, x.Subscription.ID)
+		request.Partition = append(request.Partition, r.subscriptionPartition(), request.URL.RawQuery)
+		// Without the key, all subscriptions have the same URL, so that they are invalidated together.
+		u := *request.URL
+		u.RawQuery = r.cachedQuery(u.RawQuery, nil)
+		request.URL = &u
 	}
 	tx := store.Begin(request)
 	r.afterBody(func(int64) { tx.Close() })
