@@ -42,7 +42,23 @@ type Switch struct {
 func NewSwitch(l Literal) (Switch, Problems) {
 	c := &compiler{o: &Options{}, report: &report{}, kinds: catalogue(), scope: ScopeAPI, once: map[string]bool{}, path: []string{l.Name}}
 	s, _ := c.step(l.element(&source{lines: []int{0}}))
+	if l.Name == "cors" {
+		s.run = varyByOrigin(s.run)
+	}
 	return Switch{step: s, settings: fmt.Sprint(l)}, c.report.sorted()
+}
+
+// varyByOrigin adds Vary to the responses that get no CORS headers. Otherwise a browser or a CDN
+// could reuse them for an allowed origin (Fetch, "CORS protocol and HTTP caches").
+func varyByOrigin(cors runner) runner {
+	return func(ctx context.Context, r *run) error {
+		before := len(r.fields)
+		err := cors(ctx, r)
+		if len(r.fields) == before {
+			r.fields = append(r.fields, field{"Vary", "Origin"})
+		}
+		return err
+	}
 }
 
 // At returns the switch with the position that traces show.
