@@ -90,7 +90,7 @@ func TestRoundTrip(t *testing.T) {
 	const hit, miss, get, fresh = "hit 200 old", "miss 200 new", "GET /", "200 new"
 	for _, c := range []struct {
 		stored                  string // headers of the first response
-		seconds                 time.Duration
+		seconds                 int
 		request, response, want string
 		then                    string // result of a further plain request
 	}{
@@ -134,7 +134,7 @@ func TestRoundTrip(t *testing.T) {
 			clocktest.Bubble(t, func(t *testing.T) {
 				cache := newCache(t, Options{})
 				expect(t, cache, get, "200 old|"+c.stored, "miss 200 old")
-				time.Sleep(c.seconds * time.Second)
+				time.Sleep(time.Duration(c.seconds) * time.Second)
 				expect(t, cache, c.request, c.response, c.want)
 				if synctest.Wait(); c.then != "" {
 					expect(t, cache, get, "", c.then)

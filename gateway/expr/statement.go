@@ -164,14 +164,7 @@ func (p *parser) keyword(t token, at place) statement {
 	case "while":
 		return &loopStmt{place: at, cond: p.condition(), body: p.statement()}
 	case "do":
-		p.next()
-		s := &loopStmt{place: at, late: true, body: p.statement()}
-		if !p.isWord("while") {
-			p.expect("while")
-		}
-		s.cond = p.condition()
-		p.expect(";")
-		return s
+		return p.doWhile(at)
 	case "for":
 		return p.loop(at)
 	case "foreach":
@@ -193,6 +186,17 @@ func (p *parser) keyword(t token, at place) statement {
 		failAt(t.pos, "the statement %s is not supported in a policy expression; supported statements are var, assignment, if, switch, for, foreach, while, do, try, using, throw and return", t.text)
 	}
 	return nil
+}
+
+func (p *parser) doWhile(at place) statement {
+	p.next()
+	s := &loopStmt{place: at, late: true, body: p.statement()}
+	if !p.isWord("while") {
+		p.expect("while")
+	}
+	s.cond = p.condition()
+	p.expect(";")
+	return s
 }
 
 // operand parses the optional value between return or throw and the semicolon.

@@ -163,7 +163,7 @@ func (r *run) count(ctx context.Context, t terms, c Count) error {
 	r.keep(t["retry-after-variable-name"], wait)
 	name := cmp.Or(t["retry-after-header-name"].constant(), "Retry-After")
 	return &Failure{
-		Reason: ReasonRateLimit, Status: http.StatusTooManyRequests, RetryAfter: v.RetryAfter,
+		Reason: ReasonRateLimit, Refusal: "rate_limit", Status: http.StatusTooManyRequests, RetryAfter: v.RetryAfter,
 		Message: fmt.Sprintf("Rate limit is exceeded. Try again in %d seconds.", wait),
 		Header:  http.Header{http.CanonicalHeaderKey(name): {strconv.Itoa(wait)}},
 	}

@@ -80,7 +80,7 @@ func (r *run) savePosition() (restore func()) {
 func (r *run) concurrently(ctx context.Context, branches []step, needed int) error {
 	restore := r.savePosition()
 	ready := make(chan int, len(branches))
-	results := make([]error, len(branches))
+	results, panics := make([]error, len(branches)), make([]any, len(branches))
 	resume, abandon := make([]func() (networkCall, bool), len(branches)), make([]func(), len(branches))
 	for i := range branches {
 		resume[i], abandon[i] = iter.Pull(func(yield func(networkCall) bool) {
@@ -112,13 +112,19 @@ func (r *run) concurrently(ctx context.Context, branches []step, needed int) err
 		if next < 0 {
 			return ctx.Err()
 		}
+		if panics[next] != nil {
+			panic(panics[next]) // on the request's goroutine, where it ends only this request
+		}
 		call, suspended := resume[next]()
 		restore()
 		switch {
 		case suspended:
 			calls.Go(func() {
+				defer func() {
+					panics[next] = recover()
+					ready <- next
+				}()
 				call(callCtx)
-				ready <- next
 			})
 		case results[next] != nil:
 			return results[next]
