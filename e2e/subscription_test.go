@@ -93,7 +93,7 @@ products: [{name: gold, apis: [app, down, grpc], policies: {file: gold.xml}}]
 }
 
 func keyedURL(r *region, path, key string) string {
-	return fmt.Sprintf("http://%s%s?subscription-key=%s", net.JoinHostPort(r.address, fmt.Sprint(httpPort)), path, key)
+	return fmt.Sprintf("http://%s%s?subscription-key=%s", net.JoinHostPort(r.address.String(), fmt.Sprint(httpPort)), path, key)
 }
 
 // await waits until all gateways respond to a key with a status.

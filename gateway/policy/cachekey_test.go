@@ -28,10 +28,11 @@ func TestCacheSeparatesSubscriptions(t *testing.T) {
 	staff := []expr.Group{{ID: "staff"}}
 	owners := map[string]*expr.User{"a": {ID: "1", Groups: staff}, "b": {ID: "1", Groups: staff}, "c": {ID: "2", Groups: staff}}
 	for inbound, want := range map[string]string{
-		`<http-cache default-ttl="3600"/>`:                                                                                    "abcde",
-		`<cache-lookup vary-by-developer="true"/>`:                                                                            "acde",
-		`<cache-lookup vary-by-developer="false" vary-by-developer-groups="true"/>`:                                           "ad",
-		`<cache-lookup vary-by-developer="false"/>`:                                                                           "a",
+		`<http-cache default-ttl="3600"/>`:                                          "abcde",
+		`<cache-lookup vary-by-developer="true"/>`:                                  "acde",
+		`<cache-lookup vary-by-developer="false" vary-by-developer-groups="true"/>`: "ad",
+		`<cache-lookup vary-by-developer="false"/>`:                                 "a",
+
 		`<cache-lookup vary-by-developer="false"/><authentication-basic username="@(context.Subscription.Id)" password="p"/>`: "abcde",
 	} {
 		c, _ := cache.New(cache.Options{})
