@@ -106,9 +106,9 @@ func TestExplorationMakesNoAnswerWorse(t *testing.T) {
 
 func TestExplorationLimitsTheScope(t *testing.T) {
 	const sketch = "profile p Performance\n a @eu\n b @us"
-	b := exploringBed(t, sketch)
-	b.s.clients.info[0].Rank = []LocationID{0} // 10.0.0.0/16 has the same answer as DE in 10.1.0.0/16
 	for state, want := range map[string]uint8{"@us=on": 16, "@us=shed:4096": 0} {
+		b := exploringBed(t, sketch)
+		b.s.clients.info[0].Rank = []LocationID{0} // 10.0.0.0/16 has the same answer as DE in 10.1.0.0/16
 		if got := spelled(b.set(state).publish().Exact(), &Query{Client: client(t, "de", 0)}).Scope; got != want {
 			t.Errorf("%s: got scope /%d, want /%d", state, got, want)
 		}
