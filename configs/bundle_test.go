@@ -14,8 +14,10 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"meridian/configs"
+	"meridian/gateway/policy"
 )
 
 func loadBundle(t *testing.T, name string) *configs.Bundle {
@@ -61,11 +63,13 @@ func TestBundlesComeBack(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			// A position in the source differs between the YAML file and its stored form.
+			positions := cmpopts.IgnoreFields(policy.Dependency{}, "At.File", "At.Line", "At.Column", "At.Source")
 			for how, b := range map[string]*configs.Bundle{"again": first, "written": written, "stored": stored} {
 				if b.Hash != first.Hash || !bytes.Equal(b.Document, first.Document) {
 					t.Errorf("%s: got hash %s of\n%s\nwant %s of\n%s", how, b.Hash, b.Document, first.Hash, first.Document)
 				}
-				if diff := cmp.Diff(want, compileBundle(t, b), cmpAddr(), samePrograms()); diff != "" {
+				if diff := cmp.Diff(want, compileBundle(t, b), cmpAddr(), samePrograms(), positions); diff != "" {
 					t.Errorf("%s compiled (-want +got):\n%s", how, diff)
 				}
 			}
