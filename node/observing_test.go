@@ -26,7 +26,7 @@ func TestAlone(t *testing.T) {
 	}
 	wait(t, "the other's last word being old", func() bool {
 		for _, e := range us.members.Tables().Reports.Entries() {
-			if e.Record.Key != string(us.members.ID()) && e.Record.Age > members.ContactTime {
+			if e.Record.Key != string(us.members.ID()) && e.Record.SinceRenewal() > members.ContactTime {
 				return true
 			}
 		}
