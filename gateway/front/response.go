@@ -19,6 +19,8 @@ const (
 
 	// maxBuffered is the number of bytes above which a response is sent without a flush.
 	maxBuffered = 4 << 10
+	// maxCopied is the largest write that is copied to the output to save a system call.
+	maxCopied = 8 << 10
 
 	// maxPooled is the capacity of the largest output buffer that is reused.
 	maxPooled = 64 << 10
@@ -217,15 +219,22 @@ func (w *response) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// writeBody adds p to the output, which it sends if it has grown large.
+// writeBody adds p to the output, which it sends if it has grown large. A large p is not
+// copied, because a slow client would keep both copies in memory.
 func (w *response) writeBody(p []byte) error {
-	if w.out == nil && !w.chunked && !w.head && len(p) > maxBuffered {
-		return w.write(p)
-	}
-	for part := range slices.Chunk(p, maxPooled/2) {
-		if w.appendBody(part); w.out != nil && len(w.out.b) > maxBuffered && w.send() != nil {
-			break
+	if len(p) <= maxCopied || w.head {
+		if w.appendBody(p); w.out != nil && len(w.out.b) > maxBuffered {
+			return w.send()
 		}
+		return w.err
+	}
+	if w.chunked {
+		out := w.output()
+		out.b = append(strconv.AppendInt(out.b, int64(len(p)), 16), "\r\n"...)
+	}
+	if w.send() == nil && w.write(p) == nil && w.chunked {
+		out := w.output()
+		out.b = append(out.b, "\r\n"...)
 	}
 	return w.err
 }
