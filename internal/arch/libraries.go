@@ -22,7 +22,7 @@ func libraries() []library {
 		{path: "github.com/oschwald/maxminddb-golang", in: "routing/geo"},
 		{path: "github.com/osteele/liquid", in: "gateway/liquid"},
 		{path: "github.com/danielgtaylor/huma", in: "admin"},
-		{path: "go.yaml.in/yaml", in: "configs cmd/meridian internal/autoscale/driver"},
+		{path: "go.yaml.in/yaml", in: "configs cmd/meridian internal/kube"},
 		{path: "github.com/santhosh-tekuri/jsonschema", tests: true},
 		{path: "github.com/spf13/cobra", in: "cmd/meridian"},
 		{path: "github.com/spf13/pflag", in: "cmd/meridian"},

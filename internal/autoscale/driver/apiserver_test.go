@@ -19,6 +19,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"meridian/internal/kube"
 )
 
 var update = flag.Bool("update", false, "record what the API server answers")
@@ -50,7 +52,7 @@ type apiServer struct {
 
 // newAPIServer returns a server, and the folder of a service account that may use
 // it.
-func newAPIServer(t *testing.T, token string) (*apiServer, pod) {
+func newAPIServer(t *testing.T, token string) (*apiServer, kube.Pod) {
 	t.Helper()
 	name := strings.ToLower(strings.TrimPrefix(filepath.Base(t.Name()), "TestKubernetes"))
 	s := &apiServer{t: t, file: filepath.Join("testdata", "kubernetes", name+".json")}
@@ -75,15 +77,15 @@ func newAPIServer(t *testing.T, token string) (*apiServer, pod) {
 }
 
 // podOf returns a pod whose service account may use a server.
-func podOf(t *testing.T, server *httptest.Server, token string) pod {
+func podOf(t *testing.T, server *httptest.Server, token string) kube.Pod {
 	t.Helper()
 	host, port, err := net.SplitHostPort(server.Listener.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := pod{host: host, port: port, account: t.TempDir()}
+	p := kube.Pod{Host: host, Port: port, Account: t.TempDir()}
 	for name, text := range map[string]string{"token": token + "\n", "namespace": "edge", "ca.crt": authorityOf(server)} {
-		if err := os.WriteFile(filepath.Join(p.account, name), []byte(text), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(p.Account, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}

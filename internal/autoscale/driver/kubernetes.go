@@ -6,9 +6,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"os"
 	"strings"
 
+	"meridian/internal/kube"
 	"meridian/internal/network/outgoing"
 )
 
@@ -17,14 +17,11 @@ import (
 // and certificates are read for each request, because they are renewed.
 type kubernetes struct {
 	*Kubernetes
-	pod pod
+	pod kube.Pod
 }
 
 func newKubernetes(o *Kubernetes) kubernetes {
-	return kubernetes{o, pod{
-		host: os.Getenv("KUBERNETES_SERVICE_HOST"), port: os.Getenv("KUBERNETES_SERVICE_PORT"),
-		account: "/var/run/secrets/kubernetes.io/serviceaccount",
-	}}
+	return kubernetes{o, kube.CurrentPod()}
 }
 
 // scale is the scale subresource (autoscaling/v1).
@@ -87,14 +84,10 @@ func (k kubernetes) ask(ctx context.Context, method string, patch []byte) (*scal
 }
 
 // login returns how to reach the API server now.
-func (k kubernetes) login() (*login, error) {
-	read := k.pod.login
-	if k.Kubeconfig != "" {
-		read = func() (*login, error) { return readKubeconfig(k.Kubeconfig, k.Context) }
-	}
-	l, err := read()
+func (k kubernetes) login() (*kube.Login, error) {
+	l, err := kube.Config{Pod: k.pod, Kubeconfig: k.Kubeconfig, Context: k.Context}.Login()
 	if err == nil && k.Namespace != "" {
-		l.namespace = k.Namespace
+		l.Namespace = k.Namespace
 	}
 	return l, err
 }
@@ -102,35 +95,31 @@ func (k kubernetes) login() (*login, error) {
 // resource returns the workload's kind as paths and rules have it.
 func (k kubernetes) resource() string { return strings.ToLower(k.Kind) + "s" }
 
-func (k kubernetes) send(ctx context.Context, l *login, method string, patch []byte) (*outgoing.Answer, error) {
-	u := l.server.JoinPath("apis/apps/v1/namespaces", l.namespace, k.resource(), k.Name, "scale")
+func (k kubernetes) send(ctx context.Context, l *kube.Login, method string, patch []byte) (*outgoing.Answer, error) {
+	u := l.Server.JoinPath("apis/apps/v1/namespaces", l.Namespace, k.resource(), k.Name, "scale")
 	u.RawQuery = map[string]string{http.MethodPatch: "fieldManager=meridian"}[method]
 	r, err := http.NewRequestWithContext(ctx, method, u.String(), bytes.NewReader(patch))
 	if err != nil {
 		return nil, err
 	}
-	r.Header.Set("Accept", "application/json")
-	r.Header.Set("User-Agent", "meridian")
+	l.SetHeaders(r)
 	if patch != nil {
 		r.Header.Set("Content-Type", "application/merge-patch+json")
 	}
-	if l.token != "" {
-		r.Header.Set("Authorization", "Bearer "+l.token)
-	}
-	return outgoing.Send(l.via, r, k.Timeout)
+	return outgoing.Send(l.Transport, r, k.Timeout)
 }
 
 // readScale reads an answer that should be a scale.
-func readScale(a *outgoing.Answer, l *login) (*scale, error) {
+func readScale(a *outgoing.Answer, l *kube.Login) (*scale, error) {
 	var out scale
 	if err := json.Unmarshal(a.Body, &out); err != nil || out.Kind != "Scale" {
-		return nil, fmt.Errorf("%s is not a Kubernetes API server: expected a Scale object, got %v", l.server.Host, a)
+		return nil, fmt.Errorf("%s is not a Kubernetes API server: expected a Scale object, got %v", l.Server.Host, a)
 	}
 	return &out, nil
 }
 
 // explain returns the error of an answer, with what to do about it.
-func (k kubernetes) explain(a *outgoing.Answer, l *login) error {
+func (k kubernetes) explain(a *outgoing.Answer, l *kube.Login) error {
 	var status struct {
 		Message string
 		Details struct{ Name string }
@@ -139,7 +128,7 @@ func (k kubernetes) explain(a *outgoing.Answer, l *login) error {
 		if a.Status == http.StatusTooManyRequests || a.Status >= http.StatusInternalServerError {
 			return fmt.Errorf("the API server returned %v", a) // plain text when the server is overloaded
 		}
-		return fmt.Errorf("%s is not a Kubernetes API server: it returned %v", l.server.Host, a)
+		return fmt.Errorf("%s is not a Kubernetes API server: it returned %v", l.Server.Host, a)
 	}
 	excerpt := outgoing.Excerpt(status.Message)
 	switch {
@@ -147,9 +136,9 @@ func (k kubernetes) explain(a *outgoing.Answer, l *login) error {
 		return fmt.Errorf("the API server rejected the token or certificate: %s", excerpt)
 	case a.Status == http.StatusForbidden:
 		return fmt.Errorf("%s; create a Role in namespace %s with the rule {apiGroups: [apps], resources: [%s/scale], verbs: [get, patch]}, and a RoleBinding for it",
-			excerpt, l.namespace, k.resource())
+			excerpt, l.Namespace, k.resource())
 	case a.Status == http.StatusNotFound && status.Details.Name == k.Name:
-		return fmt.Errorf("namespace %s has no %s %s", l.namespace, k.Kind, k.Name)
+		return fmt.Errorf("namespace %s has no %s %s", l.Namespace, k.Kind, k.Name)
 	}
 	return fmt.Errorf("the API server returned %d: %s", a.Status, excerpt)
 }

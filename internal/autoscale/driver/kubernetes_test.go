@@ -11,11 +11,12 @@ import (
 	"testing"
 	"time"
 
+	"meridian/internal/kube"
 	"meridian/internal/network/outgoing"
 )
 
 // workload is a driver for a Deployment in the pod's namespace.
-func workload(p pod) kubernetes {
+func workload(p kube.Pod) kubernetes {
 	return kubernetes{&Kubernetes{Kind: "Deployment", Name: "gateway", Timeout: 10 * time.Second}, p}
 }
 
@@ -60,7 +61,7 @@ func TestKubernetesConflict(t *testing.T) {
 func TestKubernetesRenewedToken(t *testing.T) {
 	s, p := newAPIServer(t, "expired")
 	s.after = func(int) {
-		if err := os.WriteFile(filepath.Join(p.account, "token"), []byte("scaler"), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(p.Account, "token"), []byte("scaler"), 0o600); err != nil {
 			t.Error(err)
 		}
 	}

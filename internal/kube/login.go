@@ -1,4 +1,4 @@
-package driver
+package kube
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -19,43 +20,78 @@ import (
 	"meridian/internal/text/textfile"
 )
 
-// login holds the address of an API server and the credentials for it.
-type login struct {
-	server    *url.URL
-	namespace string // where the workload is, unless the options say so
-	token     string // token of a service account or user; empty if a client certificate is used
-	via       *http.Transport
+// Config says where to find the API server and the credentials for it.
+type Config struct {
+	Pod        Pod    // used if Kubeconfig is empty
+	Kubeconfig string // path of a kubeconfig file
+	Context    string // context in that file; the default is its current context
 }
 
-// maxCredential is the most octets of a file with certificates, a key, a token
-// or a kubeconfig.
+// Available reports whether there is a kubeconfig or the process runs in a pod.
+func (c Config) Available() bool { return c.Kubeconfig != "" || c.Pod.Host != "" }
+
+// Login reads the credentials. Call it for each request, because tokens and certificates
+// are rotated.
+func (c Config) Login() (*Login, error) {
+	if c.Kubeconfig != "" {
+		return readKubeconfig(c.Kubeconfig, c.Context)
+	}
+	return c.Pod.login()
+}
+
+// Login holds the address of an API server and the credentials for it.
+type Login struct {
+	Server    *url.URL
+	Namespace string // namespace of the pod or the kubeconfig context
+	token     string // empty if a client certificate is used
+	Transport *http.Transport
+}
+
+// SetHeaders adds the token and the other headers that every request needs.
+func (l *Login) SetHeaders(r *http.Request) {
+	r.Header.Set("Accept", "application/json")
+	r.Header.Set("User-Agent", "meridian")
+	if l.token != "" {
+		r.Header.Set("Authorization", "Bearer "+l.token)
+	}
+}
+
+// maxCredential is the size limit of a certificate, key, token or kubeconfig file, in bytes.
 const maxCredential = 1 << 20
 
-// pod is what Kubernetes gives to every pod.
-type pod struct {
-	host, port string // of the API server
-	account    string // directory of the service account
+// Pod holds the API access that Kubernetes gives to every pod.
+type Pod struct {
+	Host, Port string // address of the API server; empty outside a pod
+	Account    string // directory with the service account's files
+}
+
+// CurrentPod returns the Pod of this process, from its environment.
+func CurrentPod() Pod {
+	return Pod{
+		Host: os.Getenv("KUBERNETES_SERVICE_HOST"), Port: os.Getenv("KUBERNETES_SERVICE_PORT"),
+		Account: "/var/run/secrets/kubernetes.io/serviceaccount",
+	}
 }
 
 // login returns the login of the pod's service account.
-func (p pod) login() (*login, error) {
-	if p.host == "" || p.port == "" {
+func (p Pod) login() (*Login, error) {
+	if p.Host == "" || p.Port == "" {
 		return nil, errors.New("not running in a pod (KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set); configure a kubeconfig")
 	}
-	token, err := credential("", filepath.Join(p.account, "token"))
+	token, err := credential("", filepath.Join(p.Account, "token"))
 	if err != nil {
 		return nil, fmt.Errorf("reading the pod's service account: %w", err)
 	}
-	namespace, err := credential("", filepath.Join(p.account, "namespace"))
+	namespace, err := credential("", filepath.Join(p.Account, "namespace"))
 	if err != nil {
 		return nil, fmt.Errorf("reading the pod's service account: %w", err)
 	}
-	via, err := (&kubeCluster{Authority: filepath.Join(p.account, "ca.crt")}).transport(&kubeUser{})
+	via, err := (&kubeCluster{Authority: filepath.Join(p.Account, "ca.crt")}).transport(&kubeUser{})
 	if err != nil {
 		return nil, fmt.Errorf("reading the pod's service account: %w", err)
 	}
-	server := &url.URL{Scheme: "https", Host: net.JoinHostPort(p.host, p.port)}
-	return &login{server, namespace, token, via}, nil
+	server := &url.URL{Scheme: "https", Host: net.JoinHostPort(p.Host, p.Port)}
+	return &Login{server, namespace, token, via}, nil
 }
 
 // kubeconfig is the part of such a file that is used, or refused.
@@ -100,7 +136,7 @@ type kubeUser struct {
 
 // readKubeconfig returns the login of a context; without a name that of the
 // current one.
-func readKubeconfig(name, context string) (*login, error) {
+func readKubeconfig(name, context string) (*Login, error) {
 	text, err := textfile.Read(name, maxCredential)
 	if err != nil {
 		return nil, fmt.Errorf("reading kubeconfig: %w", err)
@@ -117,7 +153,7 @@ func readKubeconfig(name, context string) (*login, error) {
 }
 
 // login returns the login of a context. Paths are relative to dir.
-func (k *kubeconfig) login(context, dir string) (*login, error) {
+func (k *kubeconfig) login(context, dir string) (*Login, error) {
 	context = cmp.Or(context, k.Current)
 	var names []string
 	for _, c := range k.Contexts {
@@ -166,7 +202,7 @@ func (u *kubeUser) supported(name string) error {
 	return nil
 }
 
-func (c *kubeCluster) login(u *kubeUser, namespace, dir string) (*login, error) {
+func (c *kubeCluster) login(u *kubeUser, namespace, dir string) (*Login, error) {
 	for _, path := range []*string{&c.Authority, &u.TokenFile, &u.Certificate, &u.Key} {
 		if *path != "" && !filepath.IsAbs(*path) {
 			*path = filepath.Join(dir, *path)
@@ -186,10 +222,10 @@ func (c *kubeCluster) login(u *kubeUser, namespace, dir string) (*login, error) 
 	if err != nil {
 		return nil, err
 	}
-	return &login{server, cmp.Or(namespace, "default"), token, via}, nil
+	return &Login{server, cmp.Or(namespace, "default"), token, via}, nil
 }
 
-// transport returns the way to the API server.
+// transport returns the HTTP transport for the API server.
 func (c *kubeCluster) transport(u *kubeUser) (*http.Transport, error) {
 	out := outgoing.NewTransport()
 	out.TLSClientConfig = &tls.Config{ServerName: c.ServerName, InsecureSkipVerify: c.Insecure}
