@@ -1,0 +1,24 @@
+{{- $monitor := .Values.serviceMonitor }}
+{{- if $monitor.enabled -}}
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+{{ include "meridian.metadata" (dict "root" . "component" "metrics" "labels" $monitor.labels) }}
+spec:
+  jobLabel: app.kubernetes.io/name  # the alerting rules expect job="meridian"
+  selector:
+    matchLabels: {{- include "meridian.selector" (dict "root" . "component" "nodes") | nindent 6 }}
+  endpoints:
+    - port: admin
+      scheme: https
+      interval: {{ quote $monitor.interval }}
+      authorization:
+        credentials: {name: {{ quote $monitor.tokenSecret }}, key: token}
+      tlsConfig:
+        {{- with $monitor.tlsConfig }}
+        {{- toYaml . | nindent 8 }}
+        {{- else }}
+        serverName: {{ include "meridian.name" . }}-admin.{{ .Release.Namespace }}.svc
+        ca:
+          secret: {name: {{ quote .Values.admin.tlsSecret }}, key: ca.crt}
+        {{- end }}
+{{- end }}
