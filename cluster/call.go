@@ -23,7 +23,7 @@ func (s *streams) call(ctx context.Context, to NodeID, method string, body []byt
 	if len(body) > MaxBody {
 		return nil, fmt.Errorf("calling %s on node %s with %d bytes: %w (the limit is %d)", method, to, len(body), ErrTooLarge, MaxBody)
 	}
-	if _, err := s.addressOf(to); err != nil {
+	if _, err := s.peer(to); err != nil {
 		return nil, fmt.Errorf("calling %s: %w", method, err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, maxCallTime)

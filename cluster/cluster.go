@@ -69,11 +69,17 @@ func assemble(o Options, s *streams) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	t, err := bindTransport(o, &guard{label: o.Label, keys: keys, decoder: newDecoder()})
+	s.router.guard = &guard{label: o.Label, keys: keys, decoder: newDecoder()}
+	g := newGossip(o)
+	g.members.departed = s.router.retire
+	t, err := bindTransport(o, s.router, g.members)
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{o: o, keys: keys, transport: t, gossip: newGossip(o), streams: s, stop: make(chan struct{})}
+	if o.LoadBalancer != "" {
+		t.forwarder = &forwarder{self: g.self, transport: t, members: g.members, streams: s, conns: map[net.Conn]bool{}}
+	}
+	c := &Cluster{o: o, keys: keys, transport: t, gossip: g, streams: s, stop: make(chan struct{})}
 	c.gossip.address, c.gossip.call = c.GossipAddr, s.call
 	s.calls.add(callRecords, c.gossip.proved)
 	s.calls.add(callPull, c.gossip.servePull)
@@ -138,7 +144,7 @@ func (c *Cluster) Start() error {
 	}
 	g := c.gossip
 	g.refresh()
-	d := &delegate{members: g.members, in: g.in, out: g.out, state: func() []byte { return *g.state.Load() }}
+	d := &delegate{balancer: c.o.LoadBalancer, members: g.members, in: g.in, out: g.out, state: func() []byte { return *g.state.Load() }}
 	list, err := memberlist.Create(configure(c.o, d, c.transport, c.keys, c.o.Logger))
 	if err != nil {
 		return fmt.Errorf("starting gossip: %w", err)
@@ -160,6 +166,9 @@ func (c *Cluster) Leave(ctx context.Context) error {
 	defer c.mu.Unlock()
 	if c.state != serving {
 		return ErrStopped
+	}
+	if f := c.transport.forwarder; f != nil {
+		f.leave()
 	}
 	wait := leaveTimeout
 	if end, ok := ctx.Deadline(); ok {
@@ -183,6 +192,9 @@ func (c *Cluster) Shutdown(ctx context.Context) error {
 	close(c.stop)
 	c.gossip.streamQueues.close()
 	err := c.streams.shutdown(ctx)
+	if f := c.transport.forwarder; f != nil {
+		f.shutdown(ctx)
+	}
 	if list := c.gossip.list.Load(); list != nil {
 		err = errors.Join(err, list.Shutdown())
 	} else {

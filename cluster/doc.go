@@ -9,10 +9,15 @@
 //	Cluster.Call ─► mutually authenticated TLS stream ─► Handler                from node to node
 //
 // Membership uses the SWIM protocol as implemented by memberlist, which no other
-// package imports. It only supplies addresses to connect to; it carries no metadata,
-// and no decision depends on it. Memberlist's callbacks do nothing but append to
+// package imports. It only supplies addresses to connect to, and no decision
+// depends on it. Memberlist's callbacks do nothing but append to
 // bounded queues. All network access goes through Options.Network, so tests can run a
 // whole cluster in memory.
+//
+// Nodes whose addresses are not routable from other regions share a TCP load balancer.
+// The router sends everything for such a node to its load balancer, packets included, and
+// the forwarder of whichever node accepts the connection passes it on. Targets are named
+// by id, so two regions may use the same addresses. forwardwire.go has the protocol.
 //
 // The only package of this module that it imports is tcp.
 package cluster

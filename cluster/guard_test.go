@@ -416,7 +416,7 @@ func TestBombs(t *testing.T) {
 // Streams are let in up to a number, of all and of each address, and come again
 // when others have gone.
 func TestStreamTable(t *testing.T) {
-	d := newStreamTable()
+	d := newStreamTable(false)
 	var inside []*inboundStream
 	for i := range maxStreams + 8 {
 		for range maxFromOne + 1 {

@@ -43,8 +43,8 @@ const (
 	packetSize = 1400 // bytes, with all of memberlist's own around them
 )
 
-// configure makes memberlist's configuration. It has no metadata and no
-// compression, and does not depend on the machine.
+// configure makes memberlist's configuration. It has no compression,
+// and does not depend on the machine.
 func configure(o Options, d *delegate, t *transport, ring *KeyRing, log *slog.Logger) *memberlist.Config {
 	c := memberlist.DefaultWANConfig()
 	c.Name = string(o.Identity.ID())
@@ -70,14 +70,16 @@ func configure(o Options, d *delegate, t *transport, ring *KeyRing, log *slog.Lo
 // delegate receives memberlist's callbacks. It only puts data into queues, and
 // returns data that was prepared.
 type delegate struct {
-	members *members
-	in      *receiveQueue
-	out     *broadcastQueue
-	state   func() []byte // for an exchange of states
+	balancer string // this node's load balancer
+	members  *members
+	in       *receiveQueue
+	out      *broadcastQueue
+	state    func() []byte // for an exchange of states
 }
 
-// NodeMeta is memberlist.Delegate's. We have none.
-func (d *delegate) NodeMeta(int) []byte { return nil }
+// NodeMeta implements memberlist.Delegate. The load balancer is announced along with the
+// address, because it is needed to reach a node before its registration has arrived.
+func (d *delegate) NodeMeta(int) []byte { return []byte(d.balancer) }
 
 // NotifyMsg is memberlist.Delegate's.
 func (d *delegate) NotifyMsg(b []byte) { d.in.put(bytes.Clone(b)) }

@@ -14,13 +14,14 @@ import (
 
 // Member is a node in gossip's list of members.
 type Member struct {
-	ID      NodeID
-	Name    string // from the roster; empty if it is not registered
-	Address string // of its gossip, host:port
-	State   MemberState
-	Since   time.Time     // when State began, here
-	UDP     string        // ok, unreachable, one_way, unknown: whether packets pass between it and this node
-	RTT     time.Duration // of the last probe answered; 0: none yet
+	ID           NodeID
+	Name         string // from the roster; empty if it is not registered
+	Address      string // of its gossip, host:port
+	LoadBalancer string // see Options.LoadBalancer
+	State        MemberState
+	Since        time.Time     // when State began, here
+	UDP          string        // ok, unreachable, one_way, unknown: whether packets pass between it and this node
+	RTT          time.Duration // of the last probe answered; 0: none yet
 }
 
 // MemberState is a node's state according to gossip. It is empty for a node that gossip
@@ -58,6 +59,7 @@ type members struct {
 	self     NodeID
 	revision atomic.Uint64 // see Cluster.Revision
 	decoder  decoder
+	departed func(NodeID) // called when a member leaves or fails; must not block
 
 	mu         sync.Mutex
 	all        map[NodeID]*member
@@ -67,11 +69,12 @@ type members struct {
 }
 
 type member struct {
-	node    memberlist.Node // a copy: memberlist changes its own
-	address string          // node.Address()
-	state   MemberState
-	since   time.Time
-	rtt     time.Duration
+	node     memberlist.Node // a copy: memberlist changes its own
+	address  string          // node.Address()
+	balancer string
+	state    MemberState
+	since    time.Time
+	rtt      time.Duration
 
 	suspected, proved uint32 // highest incarnation numbers in the suspect and alive messages that this node forwarded
 
@@ -79,7 +82,7 @@ type member struct {
 }
 
 func newMembers(self NodeID) *members {
-	return &members{self: self, decoder: newDecoder(), all: map[NodeID]*member{}}
+	return &members{self: self, decoder: newDecoder(), departed: func(NodeID) {}, all: map[NodeID]*member{}}
 }
 
 // NotifyAlive implements memberlist.AliveDelegate. It decides which nodes may be
@@ -89,7 +92,7 @@ func (m *members) NotifyAlive(n *memberlist.Node) error {
 		return err
 	}
 	ip, ok := netip.AddrFromSlice(n.Addr)
-	if !ok || ip.IsUnspecified() || n.Port == 0 || len(n.Meta) > 0 {
+	if !ok || ip.IsUnspecified() || n.Port == 0 || !validBalancer(string(n.Meta)) {
 		return refusedMalformed
 	}
 	m.mu.Lock()
@@ -115,12 +118,18 @@ func (m *members) dropOldest() bool {
 // NotifyJoin implements memberlist.EventDelegate.
 func (m *members) NotifyJoin(n *memberlist.Node) { m.set(n, Alive) }
 
-// NotifyUpdate implements memberlist.EventDelegate. There is nothing to update.
-func (m *members) NotifyUpdate(*memberlist.Node) {}
+// NotifyUpdate implements memberlist.EventDelegate. It is called when a member has
+// restarted with another load balancer.
+func (m *members) NotifyUpdate(n *memberlist.Node) {
+	m.with(NodeID(n.Name), func(e *member) { e.balancer = string(n.Meta) })
+}
 
 // NotifyLeave implements memberlist.EventDelegate. The forwarded message shows whether
 // the member failed or left.
-func (m *members) NotifyLeave(n *memberlist.Node) { m.set(n, Dead) }
+func (m *members) NotifyLeave(n *memberlist.Node) {
+	m.set(n, Dead)
+	m.departed(NodeID(n.Name))
+}
 
 func (m *members) set(n *memberlist.Node, state MemberState) {
 	m.mu.Lock()
@@ -141,7 +150,7 @@ func (m *members) set(n *memberlist.Node, state MemberState) {
 		*e = member{} // after a restart incarnations start again
 	}
 	m.revision.Add(1)
-	e.node, e.address, e.state, e.since = *n, n.Address(), state, time.Now()
+	e.node, e.address, e.balancer, e.state, e.since = *n, n.Address(), string(n.Meta), state, time.Now()
 }
 
 // AckPayload implements memberlist.PingDelegate.
@@ -262,7 +271,7 @@ func (m *members) list() []Member {
 	defer m.mu.Unlock()
 	out := make([]Member, 0, len(m.all))
 	for id, e := range m.all {
-		x := Member{ID: id, Address: e.address, State: e.state, Since: e.since, UDP: e.udp(now, m.live), RTT: e.rtt}
+		x := Member{ID: id, Address: e.address, LoadBalancer: e.balancer, State: e.state, Since: e.since, UDP: e.udp(now, m.live), RTT: e.rtt}
 		if id == m.self {
 			x.UDP = udpOK
 		}
@@ -288,6 +297,13 @@ func (m *members) others() (out []NodeID) {
 func (m *members) node(id NodeID) (n memberlist.Node, ok bool) {
 	m.with(id, func(e *member) { n, ok = e.node, e.state.Live() })
 	return n, ok
+}
+
+// addresses returns the gossip address and the load balancer of a member. Both are empty if
+// it is unknown.
+func (m *members) addresses(id NodeID) (gossip, balancer string) {
+	m.with(id, func(e *member) { gossip, balancer = e.address, e.balancer })
+	return gossip, balancer
 }
 
 // sweep drops members that have been gone for long, and suspicions that have

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/netip"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -17,6 +18,7 @@ type Peer struct {
 	Name string
 
 	Gossip, Streams string // host:port; empty: unknown
+	LoadBalancer    string // see Options.LoadBalancer
 }
 
 // Handler handles a Call. The caller takes ownership of the returned bytes.
@@ -31,6 +33,11 @@ type Options struct {
 	Bind      string   // gossip listen address for UDP and TCP, ip:port; port 0 picks a free port
 	Advertise string   // address at which other nodes reach Bind, ip:port; defaults to the bound address
 	Join      []string // gossip addresses to keep trying, host:port; a name is looked up each time
+
+	// LoadBalancer is the host:port of a TCP load balancer in front of the gossip ports of
+	// the nodes on this node's network. If it is set, only nodes with the same value connect
+	// to this node directly.
+	LoadBalancer string
 
 	// Keys encrypt gossip, 16, 24 or 32 bytes each; the first is used, all are
 	// accepted. At least one is required, at most 8 are kept.
@@ -67,6 +74,8 @@ const (
 	maxLabel = 255
 	maxKinds = 16
 	maxKeys  = 8
+
+	maxHostPort = 260
 )
 
 func (o *Options) validate() error {
@@ -105,6 +114,9 @@ func (o *Options) checkStates() error {
 }
 
 func (o *Options) checkAdvertise() error {
+	if !validBalancer(o.LoadBalancer) {
+		return fmt.Errorf("load balancer %.60q: must be host:port", o.LoadBalancer)
+	}
 	if o.Advertise == "" {
 		return nil
 	}
@@ -112,6 +124,12 @@ func (o *Options) checkAdvertise() error {
 		return fmt.Errorf("advertise %.60q: must be ip:port", o.Advertise)
 	}
 	return nil
+}
+
+// validBalancer reports whether s is empty or has the form host:port.
+func validBalancer(s string) bool {
+	host, port, err := net.SplitHostPort(s)
+	return s == "" || err == nil && host != "" && port != "" && len(s) <= maxHostPort
 }
 
 // withDefaults fills in default values.

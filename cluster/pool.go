@@ -94,6 +94,7 @@ func (p *pool) fresh(ctx context.Context, to NodeID) (*callConn, error) {
 		conn.Close()
 		return nil, ErrStopped
 	}
+	OnRetire(conn, func() { p.retire(c, to) })
 	return c, nil
 }
 
@@ -123,6 +124,16 @@ func (p *pool) forget(c *callConn, to NodeID) {
 	}
 }
 
+// retire closes a stream as soon as it is idle.
+func (p *pool) retire(c *callConn, to NodeID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	c.retired = true
+	if slices.Contains(p.peer(to).idle, c) {
+		c.idle.Reset(0)
+	}
+}
+
 // put keeps a stream for the next call, or closes it.
 func (p *pool) put(c *callConn, to NodeID) {
 	if !p.keep(c, to) {
@@ -134,7 +145,7 @@ func (p *pool) keep(c *callConn, to NodeID) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := p.peer(to)
-	if p.closed || len(s.idle) >= maxIdle || !c.alive() {
+	if p.closed || len(s.idle) >= maxIdle || c.retired || !c.alive() {
 		return false
 	}
 	c.idle = time.AfterFunc(idleTime, func() { c.conn.Close() })
@@ -158,10 +169,11 @@ func (p *pool) close() {
 // goroutine reads from it all the time, so that the end of a stream is noticed
 // before the next request is written to it.
 type callConn struct {
-	conn   net.Conn
-	idle   *time.Timer   // closes it; owned by the pool
-	broken chan struct{} // closed when nothing more will be read
-	reason error         // why, once broken is closed
+	conn    net.Conn
+	idle    *time.Timer   // closes it; owned by the pool
+	retired bool          // must not be reused; owned by the pool
+	broken  chan struct{} // closed when nothing more will be read
+	reason  error         // why, once broken is closed
 
 	mu      sync.Mutex
 	waiting chan answer // receives the response to the in-flight call; nil if there is none

@@ -52,7 +52,7 @@ func (g *gossip) rejoin(stop <-chan struct{}) {
 // members that packets do not reach: memberlist's updates reach those by
 // exchanges only.
 func (g *gossip) absent(stop <-chan struct{}) (out []string) {
-	here, seen := g.present()
+	here, seen := g.present(stop)
 	for _, name := range g.expected(here) {
 		for _, a := range lookUp(name, stop) {
 			if !seen[a] {
@@ -64,12 +64,23 @@ func (g *gossip) absent(stop <-chan struct{}) (out []string) {
 	return out
 }
 
-// present returns the live members, and all addresses that need no joining.
-func (g *gossip) present() (here map[NodeID]bool, addresses map[string]bool) {
+// present returns the live members, and all addresses that need no joining. A load balancer
+// needs none once a node behind it is a member, because that node rejoins its neighbors.
+func (g *gossip) present(stop <-chan struct{}) (here map[NodeID]bool, addresses map[string]bool) {
 	here, addresses = map[NodeID]bool{g.self: true}, map[string]bool{g.address(): true}
+	balancers := map[string]bool{}
 	for _, m := range g.members.list() {
-		if m.State.Live() && (m.UDP == udpOK || m.UDP == udpUnknown) {
-			here[m.ID], addresses[m.Address] = true, true
+		if m.ID == g.self || !m.State.Live() || m.UDP != udpOK && m.UDP != udpUnknown {
+			continue
+		}
+		here[m.ID], balancers[m.LoadBalancer] = true, true
+		if direct(g.o.LoadBalancer, m.LoadBalancer) {
+			addresses[m.Address] = true
+		}
+	}
+	for name := range balancers {
+		for _, a := range lookUp(name, stop) {
+			addresses[a] = true
 		}
 	}
 	return here, addresses
@@ -80,11 +91,16 @@ func (g *gossip) present() (here map[NodeID]bool, addresses map[string]bool) {
 func (g *gossip) expected(here map[NodeID]bool) []string {
 	out := slices.Clone(g.o.Join)
 	for _, p := range g.o.Roster() {
-		if !here[p.ID] && p.Gossip != "" {
+		switch {
+		case here[p.ID]:
+		case !direct(g.o.LoadBalancer, p.LoadBalancer):
+			out = append(out, p.LoadBalancer)
+		case p.Gossip != "":
 			out = append(out, p.Gossip)
 		}
 	}
-	return out
+	slices.Sort(out)
+	return slices.Compact(out)
 }
 
 // lookUp returns the addresses of host:port, looked up again each time.

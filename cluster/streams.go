@@ -34,6 +34,7 @@ const (
 type streams struct {
 	o          Options
 	proof      proof
+	router     *router
 	listener   net.Listener
 	handshakes *limiter[string]
 	calls      *callServer
@@ -62,7 +63,7 @@ func newProvedStreams(o Options, p proof) (*streams, error) {
 		return nil, fmt.Errorf("listening for peer streams on %q: %w", o.Streams, err)
 	}
 	s := &streams{
-		o: o, proof: p, listener: listener, handshakes: newLimiter[string](maxHandshakesEach, maxHandshakes), relay: newRelays(listener.Addr()),
+		o: o, router: newRouter(o), proof: p, listener: listener, handshakes: newLimiter[string](maxHandshakesEach, maxHandshakes), relay: newRelays(listener.Addr()),
 		stopAccept: func() {}, stopWork: func() {},
 	}
 	s.metrics = newStreamMetrics(s.relay.inside.count)
@@ -187,30 +188,31 @@ func (s *streams) refuse(raw net.Conn, err error) {
 
 // dial opens a connection to a node and authenticates it.
 func (s *streams) dial(ctx context.Context, to NodeID, protocol string) (net.Conn, error) {
-	at, err := s.addressOf(to)
+	peer, err := s.peer(to)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	raw, err := s.o.Network.Dial(ctx, at)
+	raw, err := s.router.dial(ctx, peer.Streams, peer.LoadBalancer, forwardRequest{forwardStream, to})
 	if err != nil {
 		return nil, fmt.Errorf("connecting to node %s: %w", to, err)
 	}
 	conn, err := s.proof.client(ctx, raw, to, protocol)
 	if err != nil {
 		raw.Close()
-		return nil, fmt.Errorf("connecting to node %s at %s: %w", to, at, err)
+		return nil, fmt.Errorf("connecting to node %s at %s: %w", to, peer.Streams, err)
 	}
 	s.metrics.dialled.WithLabelValues(protocol).Inc()
 	return conn, nil
 }
 
-func (s *streams) addressOf(to NodeID) (string, error) {
+// peer returns a registered node that accepts streams.
+func (s *streams) peer(to NodeID) (Peer, error) {
 	for _, p := range s.o.Roster() {
 		if p.ID == to && p.Streams != "" {
-			return p.Streams, nil
+			return p, nil
 		}
 	}
-	return "", fmt.Errorf("node %s: %w", to, ErrUnknownPeer)
+	return Peer{}, fmt.Errorf("node %s: %w", to, ErrUnknownPeer)
 }

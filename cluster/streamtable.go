@@ -22,9 +22,13 @@ type streamTable struct {
 	closed bool
 }
 
-func newStreamTable() *streamTable {
+func newStreamTable(balanced bool) *streamTable {
+	inside := newLimiter[string](maxFromOne, maxStreams)
+	if balanced {
+		inside = newLimiter[string](maxHandshakesEach, maxHandshakes) // calls and relays arrive here too, all from one address
+	}
 	return &streamTable{
-		inside: newLimiter[string](maxFromOne, maxStreams),
+		inside: inside,
 		conns:  map[net.Conn]bool{}, out: map[*outboundStream]context.CancelFunc{},
 	}
 }
@@ -122,6 +126,11 @@ func (g *inboundStream) Close() error {
 // end closes the stream and releases its memory.
 func (g *inboundStream) end() {
 	g.Conn.Close()
+	g.release()
+}
+
+// release removes the stream from the table without closing it.
+func (g *inboundStream) release() {
 	g.once.Do(func() {
 		d := g.table
 		d.mu.Lock()

@@ -1,9 +1,11 @@
 package cluster
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/netip"
 	"sync"
@@ -28,6 +30,9 @@ const (
 type transport struct {
 	network   Network
 	guard     *guard
+	router    *router
+	members   *members
+	forwarder *forwarder // nil unless this node is behind a load balancer
 	refused   func(path, from string, why error)
 	sent      func(kind byte, body []byte) // called for each message in a sent packet
 	received  func(kind byte, body []byte) // called for each one in a received packet
@@ -45,11 +50,11 @@ type transport struct {
 }
 
 // bindTransport binds one port for packets and streams.
-func bindTransport(o Options, g *guard) (*transport, error) {
+func bindTransport(o Options, r *router, m *members) (*transport, error) {
 	t := &transport{
-		network: o.Network, guard: g,
+		network: o.Network, guard: r.guard, router: r, members: m,
 		packetCh: make(chan *memberlist.Packet, packetQueue), streamCh: make(chan net.Conn),
-		done: make(chan struct{}), table: newStreamTable(),
+		done: make(chan struct{}), table: newStreamTable(o.LoadBalancer != ""),
 	}
 	if err := t.bind(o.Bind); err != nil {
 		return nil, fmt.Errorf("binding gossip: %w", err)
@@ -185,19 +190,34 @@ func (t *transport) accept() {
 	}
 }
 
-// admit reads a stream to its end and passes it to memberlist.
+// admit passes a connection to memberlist or to the forwarder.
 func (t *transport) admit(g *inboundStream) {
+	var first [1]byte
 	err := g.SetDeadline(time.Now().Add(streamPatience))
 	if err == nil {
+		_, err = io.ReadFull(g.Conn, first[:])
+	}
+	switch {
+	case err != nil && t.forwarder != nil:
+		err = nil // a health check of the load balancer
+	case first[0] == wireForward && t.forwarder != nil:
+		err = t.forwarder.serve(g)
+	case err == nil:
 		var data []byte
-		data, err = t.guard.readStream(g.Conn, true, g.grow)
-		g.data.Reset(data)
+		if data, err = t.guard.readStream(io.MultiReader(bytes.NewReader(first[:]), g.Conn), true, g.grow); err == nil {
+			t.deliver(g, data)
+			return
+		}
 	}
 	if err != nil {
 		t.refused("stream", g.RemoteAddr().String(), err)
-		g.end()
-		return
 	}
+	g.end()
+}
+
+// deliver passes a stream that has been read and checked to memberlist.
+func (t *transport) deliver(g *inboundStream, data []byte) {
+	g.data.Reset(data)
 	select {
 	case t.streamCh <- g:
 	case <-t.done:
@@ -210,36 +230,46 @@ func (t *transport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
 	return t.advertise.Addr().AsSlice(), int(t.advertise.Port()), nil
 }
 
-// WriteTo implements memberlist.Transport. Errors are returned unchanged, because
-// memberlist uses them to distinguish a failed peer from a local failure.
+// WriteTo implements memberlist.Transport.
 func (t *transport) WriteTo(b []byte, addr string) (time.Time, error) {
-	at, err := netip.ParseAddrPort(addr)
+	return t.WriteToAddress(b, memberlist.Address{Addr: addr})
+}
+
+// WriteToAddress implements memberlist.NodeAwareTransport. Errors are returned unchanged,
+// because memberlist uses them to distinguish a failed peer from a local failure.
+func (t *transport) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
+	at, err := netip.ParseAddrPort(a.Addr)
 	if err != nil {
 		return time.Time{}, fmt.Errorf("writing packet: %w", err)
 	}
 	if err := t.guard.packet(b, t.sent); err != nil {
-		t.refused("own packet", addr, err)
+		t.refused("own packet", a.Addr, err)
 	}
 	now := time.Now()
+	if _, balancer := t.members.addresses(NodeID(a.Name)); !direct(t.router.own, balancer) {
+		t.router.sendPacket(balancer, NodeID(a.Name), b)
+		return now, nil
+	}
 	_, err = t.packets.WriteTo(b, net.UDPAddrFromAddrPort(at))
 	return now, err
 }
 
-// WriteToAddress implements memberlist.NodeAwareTransport.
-func (t *transport) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
-	return t.WriteTo(b, a.Addr)
+// DialTimeout implements memberlist.Transport.
+func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
+	return t.DialAddressTimeout(memberlist.Address{Addr: addr}, timeout)
 }
 
-// DialTimeout implements memberlist.Transport. It sets a deadline on the connection,
-// because memberlist writes messages without one.
-func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
+// DialAddressTimeout implements memberlist.NodeAwareTransport. It sets a deadline on the
+// connection, because memberlist writes messages without one.
+func (t *transport) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	d := &outboundStream{transport: t}
 	if !t.table.dialling(d, cancel) {
 		return nil, net.ErrClosed
 	}
-	c, err := t.network.Dial(ctx, addr)
+	_, balancer := t.members.addresses(NodeID(a.Name))
+	c, err := t.router.dial(ctx, a.Addr, balancer, forwardRequest{forwardGossip, NodeID(a.Name)})
 	if err == nil {
 		err = c.SetDeadline(time.Now().Add(max(timeout, streamPatience)))
 	}
@@ -256,11 +286,6 @@ func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, e
 	return d, nil
 }
 
-// DialAddressTimeout implements memberlist.NodeAwareTransport.
-func (t *transport) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
-	return t.DialTimeout(a.Addr, timeout)
-}
-
 // PacketCh implements memberlist.Transport. The channel is never closed.
 func (t *transport) PacketCh() <-chan *memberlist.Packet { return t.packetCh }
 
@@ -274,6 +299,7 @@ func (t *transport) Shutdown() error {
 		t.packets.Close()
 		t.streams.Close()
 		t.table.close()
+		t.router.close()
 	})
 	t.wg.Wait()
 	return nil

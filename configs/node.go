@@ -164,5 +164,6 @@ type NodeCluster struct {
 	KeyFile          string   // holds the gossip keys (ReadGossipKeys)
 	Pinned           bool     // only nodes in Service.NodeKeys are trusted
 	Streams          string   // listen address for streams and relays between nodes, host:port or :port
+	LoadBalancer     string   // host:port through which nodes on other networks reach this one; may be empty
 	StreamsAdvertise string   // advertised Streams address, IP:port; if empty, the bound address is used
 }

@@ -368,6 +368,11 @@ type ClusterSection struct {
 	// Address that other nodes use to reach gateway.peer, as IP:port. Default: the IP
 	// address of advertise with the port of gateway.peer.
 	PeerAdvertise string `json:"peerAdvertise,omitempty" rule:"env"`
+	// Address of a TCP load balancer in front of the gossip ports of the nodes on this
+	// network, as host:port. Nodes with the same value connect to each other directly. All
+	// others send their gossip, calls and relayed requests through the load balancer.
+	// Default: none, so all nodes must be able to reach the advertised addresses.
+	LoadBalancer string `json:"loadBalancer,omitempty" rule:"env"`
 	// Gossip addresses of the nodes to join, each as host:port. Host names are resolved
 	// again periodically. Default: none, so the node waits for others to join it.
 	Join []string `json:"join,omitempty" rule:"items=64,env"`

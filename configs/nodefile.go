@@ -231,6 +231,9 @@ func (c *nodeCompiler) cluster() *NodeCluster {
 		Advertise: d.Advertise, StreamsAdvertise: d.PeerAdvertise,
 		Join: parseEach(c.r, d.Join, p.key("join"), parseJoin), KeyFile: c.file(d.KeyFile), Pinned: d.Trust == "pinned",
 	}
+	if d.LoadBalancer != "" {
+		out.LoadBalancer = strings.ToLower(parsed(c.r, d.LoadBalancer, p.key("loadBalancer"), parseJoin))
+	}
 	bind := parsed(c.r, out.Bind, p.key("bind"), parseListen)
 	own := parsed(c.r, d.Advertise, p.key("advertise"), parseAdvertised)
 	if d.Advertise == "" && !isSpecific(bind) && !c.r.hasError(p.key("advertise")) {

@@ -47,24 +47,25 @@ type KeyOrder struct {
 
 // Node is one registered node.
 type Node struct {
-	ID         string       `json:"id" doc:"Permanent ID, derived from the node's public key" example:"0123456789abcdef0123456789abcdef"`
-	Name       string       `json:"name" example:"westus2-1"`
-	Location   string       `json:"location,omitempty" doc:"Id"`
-	Display    string       `json:"locationName,omitempty" example:"West US 2"`
-	Zone       string       `json:"zone,omitempty"`
-	Roles      List[string] `json:"roles" nullable:"false"`
-	State      string       `json:"state" enum:"active,leaving,left,unassigned,duplicate" doc:"Registration state. unassigned means that the node's location is not in the plan, and duplicate that an older node has the same name"`
-	Why        string       `json:"why,omitempty" doc:"Explanation of the state"`
-	Member     string       `json:"member" enum:"alive,suspect,dead,left,unknown" doc:"Membership state according to gossip. It does not affect DNS answers"`
-	Here       bool         `json:"here,omitempty" doc:"Whether this is the node that handled the request"`
-	Primary    bool         `json:"primary,omitempty" doc:"Whether the node is the primary"`
-	Gossip     string       `json:"gossip,omitempty" doc:"Address"`
-	Peer       string       `json:"peer,omitempty" doc:"Address of the peer listener"`
-	Gateways   List[string] `json:"gateways" nullable:"false" doc:"Addresses of the node's gateway that are returned in DNS"`
-	Version    string       `json:"version" doc:"Meridian version"`
-	Registered time.Time    `json:"registeredAt"`
-	Plan       string       `json:"plan,omitempty" doc:"Plan version that the node last reported"`
-	LastSeen   *time.Time   `json:"heardAt,omitempty"`
+	ID           string       `json:"id" doc:"Permanent ID, derived from the node's public key" example:"0123456789abcdef0123456789abcdef"`
+	Name         string       `json:"name" example:"westus2-1"`
+	Location     string       `json:"location,omitempty" doc:"Id"`
+	Display      string       `json:"locationName,omitempty" example:"West US 2"`
+	Zone         string       `json:"zone,omitempty"`
+	Roles        List[string] `json:"roles" nullable:"false"`
+	State        string       `json:"state" enum:"active,leaving,left,unassigned,duplicate" doc:"Registration state. unassigned means that the node's location is not in the plan, and duplicate that an older node has the same name"`
+	Why          string       `json:"why,omitempty" doc:"Explanation of the state"`
+	Member       string       `json:"member" enum:"alive,suspect,dead,left,unknown" doc:"Membership state according to gossip. It does not affect DNS answers"`
+	Here         bool         `json:"here,omitempty" doc:"Whether this is the node that handled the request"`
+	Primary      bool         `json:"primary,omitempty" doc:"Whether the node is the primary"`
+	Gossip       string       `json:"gossip,omitempty" doc:"Address"`
+	Peer         string       `json:"peer,omitempty" doc:"Address of the peer listener"`
+	LoadBalancer string       `json:"loadBalancer,omitempty" doc:"Address of the load balancer through which nodes on other networks reach this node"`
+	Gateways     List[string] `json:"gateways" nullable:"false" doc:"Addresses of the node's gateway that are returned in DNS"`
+	Version      string       `json:"version" doc:"Meridian version"`
+	Registered   time.Time    `json:"registeredAt"`
+	Plan         string       `json:"plan,omitempty" doc:"Plan version that the node last reported"`
+	LastSeen     *time.Time   `json:"heardAt,omitempty"`
 }
 
 // Nodes lists the registered nodes by name.

@@ -32,6 +32,9 @@ type Node struct {
 	State       NodeState   `json:"state"`
 	Plan        PlanVersion `json:"plan"` // the node's active plan
 
+	// LoadBalancer is the host:port through which nodes on other networks reach this one.
+	LoadBalancer string `json:"loadBalancer,omitempty"`
+
 	Features []Feature `json:"features,omitempty"` // absent in registrations of earlier releases
 
 	// GeoBuiltIn is the node's built-in table of client locations. It is absent in
@@ -171,7 +174,7 @@ func (n Node) checkRoles() error {
 }
 
 func (n Node) checkPeer() error {
-	for _, address := range []string{n.Gossip, n.Streams} {
+	for _, address := range []string{n.Gossip, n.Streams, n.LoadBalancer} {
 		if address != "" && !hostPort(address) {
 			return fmt.Errorf("peer address %.270q: must be host:port", address)
 		}

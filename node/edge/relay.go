@@ -28,10 +28,27 @@ func (r *relayTransports) RelayTransport(node string) http.RoundTripper {
 	defer r.mu.Unlock()
 	t := r.transports[id]
 	if t == nil {
-		t = gateway.NewTransport(func(ctx context.Context) (net.Conn, error) { return r.edge.opts.Transport.DialRelay(ctx, id) })
+		t = gateway.NewTransport(func(ctx context.Context) (net.Conn, error) {
+			conn, err := r.edge.opts.Transport.DialRelay(ctx, id)
+			if err == nil {
+				cluster.OnRetire(conn, func() { r.retire(id, t) })
+			}
+			return conn, err
+		})
 		r.transports[id] = t
 	}
 	return t
+}
+
+// retire makes later requests to a node use new connections. Those of t are closed as they
+// become idle.
+func (r *relayTransports) retire(id cluster.NodeID, t *http.Transport) {
+	r.mu.Lock()
+	if r.transports[id] == t {
+		delete(r.transports, id)
+	}
+	r.mu.Unlock()
+	t.CloseIdleConnections()
 }
 
 // peerOf returns the name of the node at the other end of a relay connection.

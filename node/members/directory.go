@@ -48,7 +48,7 @@ func (m *Members) currentDirectory() *directory {
 	d := &directory{revision: now, registry: m.buildRegistry(), voters: map[cluster.NodeID]routing.LocationName{}}
 	for _, n := range d.registry.Nodes() {
 		r := Registration{ID: cluster.NodeID(n.ID), Place: routing.LocationName(n.Location), Node: n}
-		d.peers = append(d.peers, cluster.Peer{ID: r.ID, Name: r.Name, Gossip: r.Gossip, Streams: r.Streams})
+		d.peers = append(d.peers, cluster.Peer{ID: r.ID, Name: r.Name, Gossip: r.Gossip, Streams: r.Streams, LoadBalancer: r.LoadBalancer})
 		if r.State != intent.Left {
 			d.registered = append(d.registered, r)
 		}

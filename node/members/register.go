@@ -66,6 +66,7 @@ func (m *Members) writeRegistration(describe func(*intent.Node)) error {
 	if c := m.transport.Load(); c != nil {
 		me.Gossip = advertised(m.o.Cluster.Advertise, c.GossipAddr())
 		me.Streams = advertised(m.o.Cluster.StreamsAdvertise, c.StreamsAddr())
+		me.LoadBalancer = m.o.Cluster.LoadBalancer
 	}
 	describe(&me)
 	body, err := me.Encode()

@@ -27,7 +27,7 @@ func (m *Members) Bind(network cluster.Network, changed func(cluster.Kind), r pr
 	}
 	bound, err := cluster.New(cluster.Options{
 		Label: c.Label, Identity: m.tables.Self, Name: m.o.Self.Name,
-		Bind: c.Bind, Advertise: c.Advertise, Join: c.Join, Keys: keys, Streams: c.Streams,
+		Bind: c.Bind, Advertise: c.Advertise, LoadBalancer: c.LoadBalancer, Join: c.Join, Keys: keys, Streams: c.Streams,
 		Network: m.o.Startup.Network(network),
 		States:  m.tables.States(), Proved: proved, Renewable: []cluster.Kind{replica.KindRow, replica.KindReport}, Changed: changed, Trusted: m.authorizeStream, Roster: m.peers,
 		Handlers: m.handlers,

@@ -39,7 +39,7 @@ func (vw *Views) showNode(r *intent.Node, l *current.Live, gossip map[cluster.No
 	id := cluster.NodeID(r.ID)
 	x := api.Node{
 		ID: string(id), Name: r.Name, Location: r.Location, Display: r.Display, Zone: r.Zone, Roles: r.Roles, State: string(r.State),
-		Member: "unknown", Here: id == vw.o.Peers.ID(), Gossip: r.Gossip, Peer: r.Streams, Gateways: r.Gateways,
+		Member: "unknown", Here: id == vw.o.Peers.ID(), Gossip: r.Gossip, Peer: r.Streams, LoadBalancer: r.LoadBalancer, Gateways: r.Gateways,
 		Version: r.Version, Registered: r.Registered.Wall().UTC(),
 	}
 	if m, known := gossip[id]; known {

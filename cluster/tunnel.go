@@ -1,0 +1,99 @@
+package cluster
+
+import (
+	"context"
+	"net"
+	"time"
+)
+
+const (
+	// A proxying load balancer keeps acknowledging data after the forwarder has died, so
+	// only the forwarder's heartbeats show that a tunnel works.
+	tunnelHeartbeat = 500 * time.Millisecond
+	tunnelSilence   = 2 * time.Second
+
+	tunnelIdle  = time.Minute // a tunnel without packets is closed
+	tunnelRetry = time.Second // pause after a tunnel could not be opened
+)
+
+// packetTunnel carries gossip packets over TCP to the nodes behind one load balancer.
+type packetTunnel struct {
+	frames chan []byte
+	cancel context.CancelFunc
+}
+
+// sendPacket queues a packet for a node behind a load balancer, and opens a tunnel if there
+// is none. Like UDP, it drops packets rather than block.
+func (r *router) sendPacket(balancer string, to NodeID, packet []byte) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.closed {
+		return
+	}
+	t := r.tunnels[balancer]
+	if t == nil {
+		ctx, cancel := context.WithCancel(context.Background())
+		t = &packetTunnel{frames: make(chan []byte, packetQueue), cancel: cancel}
+		r.tunnels[balancer] = t
+		r.running.Go(func() { r.runTunnel(ctx, balancer, t) })
+	}
+	select {
+	case t.frames <- packetFrame(to, packet):
+	default:
+	}
+}
+
+func (r *router) runTunnel(ctx context.Context, balancer string, t *packetTunnel) {
+	defer func() {
+		t.cancel()
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		delete(r.tunnels, balancer)
+	}()
+	conn, err := r.dial(ctx, "", balancer, forwardRequest{service: forwardPackets})
+	if err != nil {
+		if skipped, ok := r.failures.Allow(1, 10*time.Second); ok && ctx.Err() == nil {
+			r.log.Warn("cluster load balancer unreachable", "address", balancer, "error", err, "lines_skipped", skipped)
+		}
+		rest(ctx.Done(), tunnelRetry)
+		return
+	}
+	defer conn.Close()
+	OnRetire(conn, t.cancel)
+	r.running.Go(func() {
+		awaitSilence(conn)
+		conn.Close() // interrupts a blocked write
+		t.cancel()
+	})
+	t.write(ctx, conn)
+}
+
+// write sends the queued frames until the tunnel fails, is idle or is canceled.
+func (t *packetTunnel) write(ctx context.Context, conn net.Conn) {
+	idle := time.NewTimer(tunnelIdle)
+	defer idle.Stop()
+	for {
+		select {
+		case frame := <-t.frames:
+			_ = conn.SetWriteDeadline(time.Now().Add(tunnelSilence)) // if this fails, so does the write
+			if _, err := conn.Write(frame); err != nil {
+				return
+			}
+			idle.Reset(tunnelIdle)
+		case <-idle.C:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// awaitSilence returns when the heartbeats stop.
+func awaitSilence(conn net.Conn) {
+	var b [16]byte
+	for conn.SetReadDeadline(time.Now().Add(tunnelSilence)) == nil {
+		if _, err := conn.Read(b[:]); err != nil {
+			return
+		}
+	}
+}
