@@ -46,8 +46,12 @@ type BackendDocument struct {
 	AzureRegion string `json:"azureRegion,omitempty" rule:"length=255"`
 	// Set to dns to resolve the host name through DNS even if it is in this service's zone,
 	// as Azure does. Otherwise the gateway routes such a name directly for its own
-	// location, and follows changes immediately.
-	Resolve string `json:"resolve,omitempty" rule:"enum=dns"`
+	// location, and follows changes immediately. Set to kubernetes to send traffic to the
+	// ready pods of the Service that the url names, as in http://NAME.NAMESPACE:PORT.
+	Resolve string `json:"resolve,omitempty" rule:"enum=dns|kubernetes"`
+	// With resolve: kubernetes, the name of the Service port to use. Default: the port whose
+	// number is in the url.
+	ServicePort string `json:"servicePort,omitempty"`
 	// What to do when the host name no longer resolves to any address. With keep, the
 	// gateway continues to use the last known addresses. With drain, it stops sending
 	// traffic to the backend. Default: keep.

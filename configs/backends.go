@@ -69,6 +69,7 @@ func (c *compiler) singleBackend(d *BackendDocument, p *path) {
 	}
 	if out.URL != nil {
 		c.checkSchemeSettings(d, &out, p)
+		out.Service = c.backendService(d, &out, p)
 		if d.Probe != nil {
 			c.out.Probes = append(c.out.Probes, c.backendProbe(d, &out, p.key("probe")))
 		}
@@ -254,7 +255,7 @@ func (c *compiler) rejectSingleKeys(d *BackendDocument, p *path) {
 	}
 	for key, given := range map[string]bool{
 		"credentials": d.Credentials != nil, "proxy": d.Proxy != nil, "tls": d.TLS != (BackendTLSDocument{}),
-		"circuitBreaker": d.CircuitBreaker.Rules != nil, c.regionKey(p): d.AzureRegion != "", "resolve": d.Resolve != "",
+		"circuitBreaker": d.CircuitBreaker.Rules != nil, c.regionKey(p): d.AzureRegion != "", "resolve": d.Resolve != "", "servicePort": d.ServicePort != "",
 		"closeConnectionsAfter": d.CloseConnectionsAfter != nil,
 		"emptyAnswer":           d.EmptyAnswer != "", "httpVersion": d.HTTPVersion != "", "proxyProtocol": d.ProxyProtocol != "", "probe": d.Probe != nil, "timeouts": d.Timeouts != (BackendTimeoutsDocument{}),
 	} {

@@ -125,6 +125,7 @@ type NodeGateway struct {
 	BodyMemory      int64          // bytes for buffered and parsed bodies; 0 selects a default that depends on the machine
 	AllowedBackends []netip.Prefix // exemptions from the block list of loopback, link-local, metadata and own addresses
 	BackendRefresh  time.Duration  // how often backend names are resolved; 0 follows their TTL
+	Kubeconfig      string         // path of the kubeconfig for Services; empty selects the pod's service account
 	TrustedProxies  []netip.Prefix // proxies whose Forwarded and X-Forwarded-* headers are trusted
 	AccessLog       string         // path of the access log; "-" for standard output, empty if disabled
 }

@@ -222,6 +222,9 @@ type BackendsSection struct {
 	// Whether to resolve a backend host name again when its TTL expires, instead of at a
 	// fixed interval. The TTL is clamped to between 5s and 1h. Default: false.
 	RespectTTL bool `json:"respectTtl,omitempty"`
+	// Path of a kubeconfig file for backends with resolve: kubernetes, relative to the node
+	// file. Its current context is used. Default: the service account of the pod.
+	Kubeconfig string `json:"kubeconfig,omitempty"`
 }
 
 // AccessLogSection configures the access log.

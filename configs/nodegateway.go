@@ -30,6 +30,7 @@ func (c *nodeCompiler) gateway(role bool, allowed []netip.Prefix) *NodeGateway {
 		Redis:           c.redis(d.Cache.Redis, p.key("cache").key("redis")),
 		BodyMemory:      int64(d.Limits.BodyMemoryMiB) << 20,
 		AllowedBackends: allowed,
+		Kubeconfig:      c.file(d.Backends.Kubeconfig),
 		BackendRefresh:  c.backendRefresh(&d.Backends, p.key("backends")),
 		TrustedProxies:  parseEach(c.r, d.TrustedProxies, p.key("trustedProxies"), parseNetwork),
 	}

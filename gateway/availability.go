@@ -129,6 +129,8 @@ func (x *exchange) serveStatus() bool {
 	case state != "":
 		h.Set(headerGateway, state)
 		x.w.sendText(http.StatusServiceUnavailable, state+"\n")
+	case x.g.opts.Starting != nil && x.g.opts.Starting():
+		x.w.sendText(http.StatusServiceUnavailable, "starting\n")
 	case x.g.opts.Deep != nil && x.r.URL.RawQuery == "deep=1" && !x.g.opts.Deep(): // a deep check includes the health of the pools
 		h.Set(headerReason, string(ReasonPools))
 		x.w.sendText(http.StatusServiceUnavailable, "too few backends are healthy\n")

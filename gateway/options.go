@@ -48,6 +48,8 @@ type Options struct {
 	// has no layer 4 listeners.
 	Streams func(s Stream) (serve func(net.Conn))
 
+	Starting func() bool // reports whether the addresses of backends are still being loaded, which fails the status paths; may be nil
+
 	Deep   func() bool                // reports whether the pools with HealthOfLocation have enough healthy members; nil if there are no such pools
 	Claims func(r *http.Request) bool // reports whether an API handles a request for StatusPathShort; if nil, none does
 

@@ -67,7 +67,8 @@ type BackendError struct {
 // BackendAddress is one address of a backend.
 type BackendAddress struct {
 	Address      string     `json:"address" example:"10.0.0.5:80"`
-	Source       string     `json:"source" enum:"literal,dns,zone,kept" doc:"Source of the address: written in the URL (literal), looked up (dns), computed from Meridian's own zone (zone), or restored from disk and not yet looked up again (kept)"`
+	Pod          string     `json:"pod,omitempty" doc:"Name of the Kubernetes pod at this address"`
+	Source       string     `json:"source" enum:"literal,dns,zone,kept,kubernetes" doc:"Source of the address: written in the URL (literal), looked up (dns), computed from Meridian's own zone (zone), read from a Service's EndpointSlices (kubernetes), or restored from disk and not yet looked up again (kept)"`
 	Since        *time.Time `json:"since,omitempty" doc:"Time since which the address has been present without interruption"`
 	AgeSeconds   float64    `json:"ageSeconds" doc:"Seconds since the address was last confirmed"`
 	Stale        bool       `json:"stale,omitempty" doc:"Whether the address is still in use although it could not be refreshed"`

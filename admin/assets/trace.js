@@ -183,7 +183,7 @@ function roundTripSection(latency) {
 
 const memberOutcomes = {
   chosen: ["good", "selected"], next: ["plain", "next"], standby: ["plain", "standby"], locationDisabled: ["off", "location disabled"],
-  locationLost: ["bad", "location in a drill"], probesFail: ["bad", "failing health checks"],
+  locationLost: ["bad", "location in a drill"], probesFail: ["bad", "failing health checks"], noReadyPods: ["bad", "no ready pods"],
 };
 
 function requestDetails(request, locations) {

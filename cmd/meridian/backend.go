@@ -172,7 +172,11 @@ func writeBackendState(w io.Writer, n *api.BackendState) {
 		if d.Probe != nil && d.Probe.Health == "down" {
 			state = probeText(d.Probe)
 		}
-		return []any{d.Address, d.Source, fmt.Sprintf("%.0fs", d.AgeSeconds), state, d.InFlight, orDash(lastError)}
+		source := d.Source
+		if d.Pod != "" {
+			source = "pod/" + d.Pod
+		}
+		return []any{d.Address, source, fmt.Sprintf("%.0fs", d.AgeSeconds), state, d.InFlight, orDash(lastError)}
 	})
 }
 

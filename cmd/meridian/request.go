@@ -122,6 +122,11 @@ func writeForward(w io.Writer, f *api.Forward) {
 			return []any{m.Backend, m.Priority, m.Weight, m.Why, wait, breakerText(&m.Breaker)}
 		})
 	}
+	for i := range f.Members {
+		if m := &f.Members[i]; len(m.Pods) > 0 {
+			tableOf(w, []any{"MEMBER", "POD", "ADDRESS"}, m.Pods, func(p *api.Pod) []any { return []any{m.Backend, p.Name, p.Address} })
+		}
+	}
 	if f.Chosen == "" {
 		fmt.Fprintf(w, "no backend is available; retry after %.0fs\n", f.RetryAfter)
 		return

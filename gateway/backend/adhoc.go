@@ -92,7 +92,7 @@ func (s *Set) backendForURL(u *url.URL, target string) *endpoint {
 	var best *endpoint
 	path := strings.TrimSuffix(u.Path, "/")
 	for _, e := range s.endpoints {
-		same := e.scheme == u.Scheme && e.origin.config.target == target
+		same := e.scheme == u.Scheme && e.origin.config.target == target && !e.origin.service.Remote
 		if same && hasPathPrefix(e.path, path) && (best == nil || len(e.path) > len(best.path)) {
 			best = e
 		}

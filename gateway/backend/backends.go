@@ -115,7 +115,9 @@ func (b *Backends) Build(c Config) (*Set, error) {
 	b.applyOverrides()
 	now := time.Now()
 	for _, e := range s.endpoints {
-		if e.origin.lookupName == "" {
+		if e.origin.service.Name != "" {
+			e.origin.followPods(now)
+		} else if e.origin.lookupName == "" {
 			e.origin.resolve(context.Background(), now)
 		}
 	}
@@ -281,6 +283,7 @@ func budgetFor(key string, percent int, before, next sharedState) *retryBudget {
 func (b *Backends) newOrigin(dial dialConfig, cfg Backend, n *counters) *origin {
 	o := &origin{
 		config: dial, emptyDrains: cfg.EmptyDrains, names: b.options.Names, lookupName: dial.lookupName,
+		services: b.options.Services, service: cfg.Service,
 		allowed: b.options.Allowed, open: b.options.Dial, transport: b.options.Transport,
 		log: b.options.Logger, counts: n, ejections: map[netip.AddrPort]*ejection{},
 	}

@@ -36,7 +36,8 @@ type Backend struct {
 	Credentials   Credentials
 	TLS           TLS
 	Proxy         *url.URL // optional HTTP proxy, with user and password if it requires them
-	Resolve       string   // "" or "dns"; interpreted by Names
+	Resolve       string   // "", "dns" or "kubernetes"; see Names and Service
+	Service       Service  // if set, traffic goes to its pods and the URL's host is not resolved
 	Timeouts      Timeouts
 	HTTPVersion   string // "1", "2" or "2or1"; the default is "1" for http and "2or1" for https
 	ProxyProtocol uint8  // PROXY protocol version that passes the client's address to a TCP or UDP backend; 0 disables it

@@ -37,5 +37,6 @@
 // loss a drill simulates. Backends.Activity reports the traffic that a location still
 // receives.
 //
-// The package does not resolve host names itself. It uses Options.Names for that.
+// The package does not resolve host names itself. It uses Options.Names for that, and
+// Options.Services for the pods of a Kubernetes Service.
 package backend

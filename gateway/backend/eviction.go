@@ -128,10 +128,10 @@ func (a *attachment) unavailable(p *pool, now time.Time) string {
 	return EvictedDown
 }
 
-// hasHealthyMember reports whether a new connection would reach a member whose probes do
-// not fail. p may be nil.
+// hasHealthyMember reports whether a new connection would reach a member that is not
+// down. p may be nil.
 func (p *pool) hasHealthyMember(now time.Time) bool {
 	return p != nil && slices.ContainsFunc(p.members, func(m *member) bool {
-		return !m.probes.failing.Load() && !m.location.lost.Load() && m.circuit.wait(now) == 0
+		return !m.down() && !m.location.lost.Load() && m.circuit.wait(now) == 0
 	})
 }

@@ -30,8 +30,9 @@ type MemberExplanation struct {
 	Priority int
 	Weight   int
 	Rank     int    // proximity rank of its region, if PreferRegion is set
-	Why      string // one of chosen, next, standby, probesFail, locationDisabled, locationLost, refused, open, halfOpen, forcedOpen and disabled
-	Refused  string // why a connection would fail: none of its addresses is allowed, or its location is lost
+	Why      string // one of chosen, next, standby, probesFail, noReadyPods, locationDisabled, locationLost, refused, open, halfOpen, forcedOpen and disabled
+	Refused  string // why a connection would fail: it has no pods or no allowed address, or its location is lost
+	NoPods   bool   // it is a Service without any pod to connect to
 	Wait     time.Duration
 	Status   Status
 }
@@ -86,7 +87,8 @@ const (
 	whyStandby = "standby" // used only when no member of a preferred group is available
 	whyRefused = "refused" // none of its addresses is allowed
 
-	whyProbesFail = "probesFail" // used only when no other member is available
+	whyNoReadyPods = "noReadyPods" // its Service has no ready pod that this gateway can use
+	whyProbesFail  = "probesFail"  // used only when no other member is available
 
 	whyLocationDisabled = "locationDisabled" // used only when no healthy member in another location is available
 	whyLocationLost     = "locationLost"     // attempts fail because of a drill
@@ -101,6 +103,9 @@ func (t *Target) skipRefused(out *Explanation, s selector, now time.Time) {
 	}
 	out.Refused = out.Members[first].Refused
 	out.Members[first].Why = whyRefused
+	if out.Members[first].NoPods {
+		out.Members[first].Why = whyNoReadyPods
+	}
 	if out.Members[first].Status.Lost {
 		out.Members[first].Why = whyLocationLost
 	}
@@ -141,6 +146,9 @@ func (t *Target) describeChoice(out *Explanation, s selector, i int, now time.Ti
 // requests.
 func (e *endpoint) explain(now time.Time) MemberExplanation {
 	out := MemberExplanation{Backend: e.name, Why: e.circuit.rejectReason(now), Wait: e.circuit.wait(now), Status: e.status(now), Refused: e.origin.refusalReason()}
+	if out.Refused == "" && e.origin.noReadyPods() && len(out.Status.Addresses) == 0 {
+		out.Refused, out.NoPods = out.Status.Lookup, true
+	}
 	if out.Status.Lost {
 		out.Refused = ErrLost.Error()
 	}
@@ -178,6 +186,8 @@ func (p *pool) explain(s selector, now time.Time) []MemberExplanation {
 			out[i].Why = whyChosen
 		case out[i].Status.Lost:
 			out[i].Why = whyLocationLost
+		case m.origin.noReadyPods():
+			out[i].Why = whyNoReadyPods
 		case m.probes.failing.Load():
 			out[i].Why = whyProbesFail
 		case out[i].Status.Avoided:
@@ -195,14 +205,14 @@ func (p *pool) explain(s selector, now time.Time) []MemberExplanation {
 // one is.
 func (o *origin) refusalReason() string {
 	if o.lookupName == "" {
-		_, reason := o.allowedAddresses([]netip.Addr{o.config.ip})
+		_, reason := o.allowedAddresses(o.lookupResult(o.config.ip).found)
 		return reason
 	}
 	r := o.current.Load()
 	if r == nil || len(r.all) > 0 {
 		return ""
 	}
-	_, reason := o.allowedAddresses(r.resolved)
+	_, reason := o.allowedAddresses(r.found)
 	return reason
 }
 

@@ -34,6 +34,7 @@ type Names interface {
 // Options are the parameters of New.
 type Options struct {
 	Names      Names                                      // required unless all hosts are IP addresses
+	Services   Services                                   // required if a backend has a Service
 	Near       func(region string) int                    // proximity rank for PreferRegion, where lower is nearer; if nil, all regions rank equally
 	Transport  func(o TransportOptions) http.RoundTripper // the result should implement CloseIdleConnections; the default is package h1 for HTTP/1.1 and NewTransport otherwise
 	Allowed    func(a netip.Addr) error                   // returns why an address must not be connected to; if nil, all addresses are allowed

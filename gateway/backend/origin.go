@@ -42,6 +42,8 @@ type origin struct {
 	emptyDrains bool // Backend.EmptyDrains
 	names       Names
 	lookupName  string // name to pass to Names; empty if the host is an IP address
+	services    Services
+	service     Service // if set, the addresses come from services instead of names
 	allowed     func(netip.Addr) error
 	log         *slog.Logger
 	counts      *counters
@@ -62,7 +64,9 @@ type origin struct {
 
 // addressList is an immutable snapshot of an origin's addresses.
 type addressList struct {
-	resolved []netip.Addr // as returned by Names
+	resolved []netip.Addr     // as returned by Names
+	pods     *Pods            // as returned by Services
+	found    []netip.AddrPort // the addresses in resolved or pods, including those that are not allowed
 	all      []*address
 }
 
@@ -114,13 +118,19 @@ func (o *origin) noAddressesError() error {
 	return fmt.Errorf("resolving %s: %w", o.config.host, errNoAddresses)
 }
 
-// resolve updates the origin's addresses from Names and returns them. If the host is an
-// IP address, only the first call does any work.
+// resolve updates the origin's addresses from Names or Services and returns them. If the
+// host is an IP address, only the first call does any work.
 func (o *origin) resolve(ctx context.Context, now time.Time) *addressList {
 	r := o.current.Load()
+	if o.service.Name != "" {
+		if r == nil {
+			o.services.Wait(ctx, o.service)
+		}
+		return o.followPods(now)
+	}
 	if o.lookupName == "" {
 		if r == nil {
-			r = o.setAddresses([]netip.Addr{o.config.ip}, nil, now)
+			r = o.setAddresses(o.lookupResult(o.config.ip), nil, now)
 		}
 		return r
 	}
@@ -129,23 +139,32 @@ func (o *origin) resolve(ctx context.Context, now time.Time) *addressList {
 	if err == nil && r != nil && slices.Equal(r.resolved, found) {
 		return r
 	}
-	return o.setAddresses(found, err, now)
+	return o.setAddresses(o.lookupResult(found...), err, now)
 }
 
-// setAddresses replaces the origin's addresses with the lookup result found. Addresses
+// lookupResult returns the input of setAddresses for the addresses of the origin's host.
+func (o *origin) lookupResult(resolved ...netip.Addr) *addressList {
+	out := &addressList{resolved: resolved}
+	for _, a := range resolved {
+		out.found = append(out.found, netip.AddrPortFrom(a.Unmap(), o.config.port))
+	}
+	return out
+}
+
+// setAddresses replaces the origin's addresses with those in result.found. Addresses
 // that remain keep their connections, and the connection pools of removed addresses are
 // retired.
-func (o *origin) setAddresses(found []netip.Addr, err error, now time.Time) *addressList {
-	usable, reason := o.allowedAddresses(found)
+func (o *origin) setAddresses(result *addressList, err error, now time.Time) *addressList {
+	usable, reason := o.allowedAddresses(result.found)
 	if err != nil {
 		reason = err.Error()
 	}
 	o.mu.Lock()
 	o.lookupError = reason
 	next, removed := o.current.Load(), []*address(nil)
-	if len(found) > 0 || err == nil && (next == nil || o.emptyDrains) {
+	if len(result.found) > 0 || result.pods != nil || err == nil && (next == nil || o.emptyDrains) {
 		next, removed = o.merge(next, usable, now)
-		next.resolved = found
+		next.resolved, next.pods, next.found = result.resolved, result.pods, result.found
 		o.current.Store(next)
 	}
 	o.mu.Unlock()
@@ -157,7 +176,7 @@ func (o *origin) setAddresses(found []netip.Addr, err error, now time.Time) *add
 
 // merge returns the new address list and the addresses that were removed. The caller
 // holds mu.
-func (o *origin) merge(before *addressList, usable []netip.Addr, now time.Time) (next *addressList, removed []*address) {
+func (o *origin) merge(before *addressList, usable []netip.AddrPort, now time.Time) (next *addressList, removed []*address) {
 	next = &addressList{}
 	for _, a := range usable {
 		next.all = append(next.all, o.addressFor(before, a, now))
@@ -177,24 +196,26 @@ func (o *origin) merge(before *addressList, usable []netip.Addr, now time.Time) 
 
 // allowedAddresses returns the addresses in found that are allowed, without duplicates.
 // If it rejected any, reason explains the last rejection.
-func (o *origin) allowedAddresses(found []netip.Addr) (out []netip.Addr, reason string) {
+func (o *origin) allowedAddresses(found []netip.AddrPort) (out []netip.AddrPort, reason string) {
+	limit := maxAddresses
+	if o.service.Name != "" {
+		limit = maxPods
+	}
 	for _, a := range found {
-		a = a.Unmap()
-		if err := o.allowed(a); err != nil {
-			reason = fmt.Sprintf("%v is refused: %v", a, err)
+		if err := o.allowed(a.Addr()); err != nil {
+			reason = fmt.Sprintf("%v is refused: %v", a.Addr(), err)
 			continue
 		}
-		if len(out) < maxAddresses && !slices.Contains(out, a) {
+		if len(out) < limit && !slices.Contains(out, a) {
 			out = append(out, a)
 		}
 	}
 	return out, reason
 }
 
-// addressFor returns the entry for a from the previous list, or creates one. The caller
+// addressFor returns the entry for at from the previous list, or creates one. The caller
 // holds mu.
-func (o *origin) addressFor(before *addressList, a netip.Addr, now time.Time) *address {
-	at := netip.AddrPortFrom(a, o.config.port)
+func (o *origin) addressFor(before *addressList, at netip.AddrPort, now time.Time) *address {
 	if before != nil {
 		i := slices.IndexFunc(before.all, func(x *address) bool { return x.addr == at })
 		if i >= 0 {
@@ -221,7 +242,7 @@ func (o *origin) next(s selector, r *addressList, tried []*address, now time.Tim
 // choose picks an untried address in round-robin order, starting at index turn. It
 // picks an ejected address only if no other is left, and one whose probes fail last of all.
 func (r *addressList) choose(turn uint32, tried []*address, now time.Time) *address {
-	n := uint32(len(r.all)) //nolint:gosec // at most maxAddresses
+	n := uint32(len(r.all)) //nolint:gosec // at most maxPods
 	var ejected, failing *address
 	for i := range n {
 		a := r.all[(turn+i)%n]
@@ -326,7 +347,7 @@ type earlyLookup struct {
 // refresh requests an early lookup, at most once per minRefreshInterval.
 func (o *origin) refresh(now time.Time) {
 	last := o.earlyLookup.Load()
-	if o.lookupName == "" || last != nil && now.Sub(last.at) < minRefreshInterval {
+	if o.lookupName == "" || o.service.Name != "" || last != nil && now.Sub(last.at) < minRefreshInterval {
 		return
 	}
 	next := &earlyLookup{at: now, started: make(chan struct{})}

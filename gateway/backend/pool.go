@@ -128,7 +128,7 @@ func (p *pool) pickUntried(s selector, tried uint64, now time.Time) (*member, br
 
 // exclusions returns n bit sets of members to skip. The caller tries each in turn until
 // it finds an available member. This prefers healthy members in enabled locations, then
-// healthy members in avoided locations, and then members whose probes fail.
+// healthy members in avoided locations, and then members that are down.
 func (p *pool) exclusions() (sets [4]uint64, n int) {
 	switch failing, avoided := p.impaired(); {
 	case failing|avoided == 0:
@@ -140,10 +140,10 @@ func (p *pool) exclusions() (sets [4]uint64, n int) {
 	}
 }
 
-// impaired returns the members whose probes fail, and those in avoided locations.
+// impaired returns the members that are down, and those in avoided locations.
 func (p *pool) impaired() (failing, avoided uint64) {
 	for _, m := range p.members {
-		if m.probes.failing.Load() {
+		if m.down() {
 			failing |= m.bit
 		}
 		if m.location.avoided.Load() {

@@ -3,10 +3,11 @@ package backend
 import "time"
 
 // Share returns the number of healthy members of a pool, and the total. A member is
-// healthy if its circuit admits requests and its probes do not fail. The result is 0, 0
+// healthy if its circuit admits requests and it is not down. The result is 0, 0
 // if the target is not a pool.
 //
-// Members in avoided locations are left out, unless there are no others. If the group
+// Members in avoided locations and remote Services are left out, unless there are no
+// others. If the group
 // that this gateway prefers is healthier than the pool as a whole, Share returns the
 // numbers for that group, because failed standby members, typically in another region,
 // do not affect this gateway's requests.
@@ -15,6 +16,11 @@ func (t *Target) Share(now time.Time) (healthy, all int) {
 		return 0, 0
 	}
 	_, skip := t.pool.impaired()
+	for _, m := range t.pool.members {
+		if m.origin.service.Remote {
+			skip |= m.bit
+		}
+	}
 	if healthy, all = countHealthy(t.pool.members, skip, now); all == 0 {
 		skip = 0
 		healthy, all = countHealthy(t.pool.members, skip, now)
@@ -29,6 +35,9 @@ func (t *Target) Share(now time.Time) (healthy, all int) {
 	return healthy, all
 }
 
+// down reports whether the backend fails its probes or is a Service without ready pods.
+func (e *endpoint) down() bool { return e.probes.failing.Load() || e.origin.noReadyPods() }
+
 // countHealthy counts the members that are not in skip, and the healthy ones
 // among them.
 func countHealthy(members []*member, skip uint64, now time.Time) (healthy, all int) {
@@ -37,7 +46,7 @@ func countHealthy(members []*member, skip uint64, now time.Time) (healthy, all i
 			continue
 		}
 		all++
-		if m.circuit.wait(now) == 0 && !m.probes.failing.Load() {
+		if m.circuit.wait(now) == 0 && !m.down() {
 			healthy++
 		}
 	}

@@ -55,7 +55,7 @@ func (o *origin) status(now time.Time) (out []AddressStatus, lookupError string)
 	}
 	for _, a := range r.all {
 		s := AddressStatus{
-			Addr: a.addr, Since: a.since, Failures: a.ejection.doublings(now), InFlight: a.pools.users() + int(a.conns.Load()),
+			Addr: a.addr, Pod: r.podName(a), Since: a.since, Failures: a.ejection.doublings(now), InFlight: a.pools.users() + int(a.conns.Load()),
 			LastError: a.ejection.lastError, LastAt: a.ejection.lastErrorAt,
 		}
 		if len(r.all) > 1 && a.ejection.active(now) {
@@ -98,6 +98,7 @@ type Status struct {
 // AddressStatus is a snapshot of the state of one backend address.
 type AddressStatus struct {
 	Addr      netip.AddrPort
+	Pod       string    // name of the Kubernetes pod, if any
 	Since     time.Time // when lookups began to return it
 	Ejected   time.Time // end of the current ejection; zero if it is not ejected
 	Failures  int       // recent ejections that still lengthen the next one

@@ -54,12 +54,15 @@ func (b *Backends) Renew() {
 	}
 }
 
-// renew rereads the addresses of all hosts that have been resolved before.
+// renew rereads the addresses of all hosts that have been resolved before, and the pods
+// of all Services.
 func (b *Backends) renew(ctx context.Context) {
 	now := time.Now()
 	_, origins := b.circuitsAndOrigins()
 	for _, o := range origins {
-		if o.current.Load() != nil {
+		if o.service.Name != "" {
+			o.followPods(now)
+		} else if o.current.Load() != nil {
 			o.resolve(ctx, now)
 		}
 	}

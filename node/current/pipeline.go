@@ -24,7 +24,7 @@ const NodeFileBackend = "gateway.backend/"
 func PipelineOf(s *configs.Service, c *configs.Node) pipeline.Config {
 	out := pipeline.Config{
 		Deployment: deploymentOf(s, c), Program: s.Policies, APIs: slices.Clone(s.APIs),
-		Backends: backend.Config{Backends: slices.Clip(s.Backends), Pools: s.Pools, RetryBudget: s.RetryBudget},
+		Backends: backend.Config{Backends: backendsAt(s, c.Location), Pools: s.Pools, RetryBudget: s.RetryBudget},
 	}
 	out.Listened = listenedAt(s, c.Location)
 	for _, r := range s.Regions {
@@ -41,6 +41,20 @@ func PipelineOf(s *configs.Service, c *configs.Node) pipeline.Config {
 		if a := &out.APIs[i]; a.Backend == "" && a.URL == nil {
 			a.Backend = out.Default
 		}
+	}
+	return out
+}
+
+// backendsAt returns the backends for the gateways of a location. It marks the Kubernetes
+// Services of other locations, which must not be looked up in the local cluster.
+func backendsAt(s *configs.Service, location routing.LocationName) []backend.Backend {
+	others := map[string]bool{}
+	for i := range s.Regions {
+		others[string(s.Regions[i].Name)] = s.Regions[i].Name != location
+	}
+	out := slices.Clone(s.Backends)
+	for i := range out {
+		out[i].Service.Remote = out[i].Service.Name != "" && others[out[i].Region]
 	}
 	return out
 }
@@ -91,7 +105,7 @@ func HostsOf(c *pipeline.Config) []string {
 		if b.Resolve == "dns" {
 			prefix = DNSPrefix
 		}
-		if b.Proxy == nil { // otherwise the proxy resolves the host
+		if b.Proxy == nil && b.Service.Name == "" { // otherwise the gateway does not resolve the host
 			add(b.URL, prefix)
 		}
 		add(b.Proxy, "")

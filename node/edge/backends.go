@@ -89,7 +89,7 @@ func (ed *Edge) localBackends(now time.Time) map[string]api.BackendState {
 		if verdict != nil {
 			state.Probe = showProbe(verdict)
 		}
-		host := ed.BackendHost(s.URL)
+		host := ed.addressSource(&s)
 		state.Lookup = cmp.Or(state.Lookup, host.Why)
 		for _, a := range s.Addresses {
 			address := showAddress(a, host, now)
@@ -103,7 +103,7 @@ func (ed *Edge) localBackends(now time.Time) map[string]api.BackendState {
 
 func showAddress(a backend.AddressStatus, host upstream.Host, now time.Time) api.BackendAddress {
 	out := api.BackendAddress{
-		Address: a.Addr.String(), Source: host.Source, Stale: host.Stale, Since: api.Instant(a.Since), EjectedUntil: api.Instant(a.Ejected),
+		Address: a.Addr.String(), Pod: a.Pod, Source: host.Source, Stale: host.Stale, Since: api.Instant(a.Since), EjectedUntil: api.Instant(a.Ejected),
 		Ejections: a.Failures, InFlight: a.InFlight, LastError: a.LastError, LastAt: api.Instant(a.LastAt),
 	}
 	if !host.At.IsZero() {

@@ -155,5 +155,5 @@ func (ed *Edge) NodeID(name string) (id cluster.NodeID, ok bool) {
 
 // Problems reports what is wrong with this node's gateway, its backends and its listeners.
 func (ed *Edge) Problems(l *current.Live) []api.Problem {
-	return slices.Concat(ed.refusedBackends(), ed.externalProblems(l), ed.providerProblems(), ed.failingBackends(l), ed.unboundListeners(), ed.cacheProblems(), ed.beaconProblems(), ed.quotaProblems())
+	return slices.Concat(ed.refusedBackends(), ed.externalProblems(l), ed.providerProblems(), ed.failingBackends(l), ed.serviceProblems(l), ed.unboundListeners(), ed.cacheProblems(), ed.beaconProblems(), ed.quotaProblems())
 }

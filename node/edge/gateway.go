@@ -34,7 +34,7 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 	ed.beacon = g.Beacon
 	o := gateway.Options{
 		Local: ed.apis, Unpin: ed.apis.Unpin, Deep: ed.apis.Healthy, Claims: ed.apis.Claims, Router: ed, Peers: &relayTransports{edge: ed, transports: map[cluster.NodeID]*http.Transport{}},
-		Streams: ed.relayedStreamHandler, Samples: g.Samples, Beacon: g.Beacon,
+		Streams: ed.relayedStreamHandler, Starting: ed.ListingServices, Samples: g.Samples, Beacon: g.Beacon,
 		Node: ed.opts.Node, Location: string(ed.opts.Location),
 		Limits: c.Limits, Trusted: c.TrustedProxies, Redirect: c.Redirect,
 		Logger: ed.opts.Logger.With("component", "gateway"), Registerer: ed.opts.Registerer, Issued: g.Issued, MutualTLS: ed.mutualTLS,

@@ -29,12 +29,13 @@ import (
 // apiServer serves requests with the APIs and backends of the active plan.
 type apiServer struct {
 	*pipeline.Pipeline
-	hosts   *upstream.Names
-	guard   *upstream.Guard
-	limiter *limit.Limiter
-	probes  *healthprobe.Monitor // probes the backends
-	version *configs.Service     // the service that the pipeline was built from; only the publisher's goroutine uses it
-	refused map[string]string    // the result of Pipeline.Refused that was last logged; only logRefused uses it
+	hosts    *upstream.Names
+	services *upstream.Services
+	guard    *upstream.Guard
+	limiter  *limit.Limiter
+	probes   *healthprobe.Monitor // probes the backends
+	version  *configs.Service     // the service that the pipeline was built from; only the publisher's goroutine uses it
+	refused  map[string]string    // the result of Pipeline.Refused that was last logged; only logRefused uses it
 
 	accessTokens *identity.Tokens
 	loggers      *eventlog.Loggers
@@ -69,6 +70,7 @@ func (ed *Edge) OpenPipeline() (err error) {
 		return err
 	}
 	ed.opts.Group.OnStop("resolver of backends", s.hosts.Shutdown)
+	ed.openServices(s)
 	counters, err := ed.openCounters(s.limiter)
 	if err != nil {
 		return err
@@ -83,7 +85,7 @@ func (ed *Edge) OpenPipeline() (err error) {
 	s.Pipeline, err = pipeline.New(pipeline.Options{
 		Subscriptions: ed.opts.Subscriptions,
 		Backends: backend.Options{
-			Names: s.hosts, Near: s.hosts.Near, Allowed: s.guard.Allows, Dial: s.guard.Dial, SessionKey: key, Changed: ed.breakerChanged,
+			Names: s.hosts, Services: s.services, Near: s.hosts.Near, Allowed: s.guard.Allows, Dial: s.guard.Dial, SessionKey: key, Changed: ed.breakerChanged,
 			ClientOf: func(ctx context.Context) netip.Addr { return arrivalOf(ctx).Client },
 		},
 		Services: policy.Services{
@@ -167,11 +169,12 @@ func (ed *Edge) FollowPlan(l *current.Live) {
 		if err := s.hosts.Follow(c); err != nil {
 			ed.opts.Logger.Error("backend names not watched", "error", err)
 		}
+		s.services.Follow(c.Backends.Backends)
 		if err := s.Apply(c); err != nil { // the plan was validated when it was compiled, so this is a bug; the previous pipeline stays active
 			ed.opts.Logger.Error("APIs not applied, keeping previous", "error", err)
 			return
 		}
-		if err := s.probes.SetTargets(l.Service.Probes); err != nil { // the probes were validated too
+		if err := s.probes.SetTargets(s.localProbes(l.Service.Probes)); err != nil { // the probes were validated too
 			ed.opts.Logger.Error("backends not probed", "error", err)
 		}
 		s.followProbes()

@@ -1,6 +1,7 @@
 package edge
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -101,10 +102,9 @@ func (ed *Edge) failingBackends(l *current.Live) (out []api.Problem) {
 	}
 	for _, v := range ed.apis.probes.Verdicts() {
 		name := string(v.Target)
-		status := intent.Target{Object: intent.BackendObject(strings.ToLower(name)), Property: intent.BackendStatus}
 		failing := len(failingAddresses(&v))
 		switch {
-		case v.Health != routing.Down && failing == 0, l.Outcome.At(status).Text == current.Disabled, inDisabledLocation(l, name):
+		case v.Health != routing.Down && failing == 0, isDisabled(l, name):
 		case v.Health == routing.Down:
 			out = append(out, api.Problem{
 				Severity: "warning", Code: "backend_down", Subject: "backend/" + name, Since: api.Instant(v.Since),
@@ -120,9 +120,10 @@ func (ed *Edge) failingBackends(l *current.Live) (out []api.Problem) {
 	return out
 }
 
-// inDisabledLocation reports whether a backend is in a disabled location.
-func inDisabledLocation(l *current.Live, name string) bool {
-	return slices.ContainsFunc(l.Service.Backends, func(b backend.Backend) bool {
+// isDisabled reports whether a backend or its location is disabled.
+func isDisabled(l *current.Live, name string) bool {
+	status := intent.Target{Object: intent.BackendObject(strings.ToLower(name)), Property: intent.BackendStatus}
+	return l.Outcome.At(status).Text == current.Disabled || slices.ContainsFunc(l.Service.Backends, func(b backend.Backend) bool {
 		return b.Name == name && l.Off(routing.LocationName(b.Region))
 	})
 }
@@ -136,8 +137,11 @@ func (p backendProber) Probe(ctx context.Context, t healthprobe.Target) healthpr
 	if p.apis.Backends().Lost(string(t.ID)) {
 		return healthprobe.Result{At: time.Now(), Reason: healthprobe.ReasonRefused, Detail: backend.ErrLost.Error()}
 	}
+	if service, ok := p.apis.Backends().Service(string(t.ID)); ok {
+		return p.apis.probePods(ctx, t, service)
+	}
 	names := backendNames{inUse: p.apis.Backends().Addresses(string(t.ID)), names: p.apis.hosts}
-	return healthprobe.NewNetProber(healthprobe.ProberOptions{Resolver: names, Dialer: probeDialer{p.apis.guard}}).Probe(ctx, t)
+	return healthprobe.NewNetProber(healthprobe.ProberOptions{Resolver: names, Dialer: probeDialer{guard: p.apis.guard}}).Probe(ctx, t)
 }
 
 // backendNames finds the addresses of a backend for its probe. It prefers those in use,
@@ -156,7 +160,10 @@ func (b backendNames) LookupAddrs(ctx context.Context, host string) ([]netip.Add
 }
 
 // probeDialer connects probes only to addresses that requests may be sent to.
-type probeDialer struct{ guard *upstream.Guard }
+type probeDialer struct {
+	guard   *upstream.Guard
+	targets map[netip.AddrPort]netip.AddrPort // replaces a Service's port with each pod's target port
+}
 
 // DialContext implements healthprobe.Dialer.
 func (g probeDialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
@@ -164,5 +171,5 @@ func (g probeDialer) DialContext(ctx context.Context, network, address string) (
 	if err != nil {
 		return nil, fmt.Errorf("parsing the address to probe: %w", err)
 	}
-	return g.guard.Dial(ctx, network, to)
+	return g.guard.Dial(ctx, network, cmp.Or(g.targets[to], to))
 }

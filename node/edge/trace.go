@@ -247,6 +247,11 @@ func showForward(f *pipeline.Forwarding, full bool) api.Forward {
 			continue
 		}
 		shown := api.RequestMember{Backend: m.Backend, Priority: m.Priority, Weight: m.Weight, Rank: m.Rank, Why: m.Why, Breaker: showBreaker(&m.Status.Breaker)}
+		for _, a := range m.Status.Addresses {
+			if full && a.Pod != "" {
+				shown.Pods = append(shown.Pods, api.Pod{Name: a.Pod, Address: a.Addr.String()})
+			}
+		}
 		if m.Wait != breaker.Never {
 			shown.RetryAfter = m.Wait.Seconds()
 		}

@@ -6,9 +6,12 @@
 // the hosts file and the search domains. It keeps using their last known addresses if a
 // lookup fails.
 //
+// Services follows the EndpointSlices of backends that name a Kubernetes Service. Pod
+// addresses are reused quickly, so they are not saved for the next run.
+//
 // Guard rejects addresses that a plan or a DNS answer must not direct requests to, such
 // as loopback addresses and cloud metadata services.
 //
-// The package does not access the disk. The caller passes in the addresses saved by the
+// The package does not write to the disk. The caller passes in the addresses saved by the
 // last run, and a function that saves them.
 package upstream

@@ -267,7 +267,7 @@ func (n *Names) Near(region string) int {
 // Host describes the source of a host's addresses.
 type Host struct {
 	Name    string
-	Source  string // "literal", "dns", "zone" or "kept"
+	Source  string // "literal", "dns", "zone", "kept" or "kubernetes"
 	Stale   bool
 	Why     string    // the error of the last lookup, if it failed
 	At      time.Time // when the addresses were last confirmed; zero if unknown
