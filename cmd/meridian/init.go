@@ -18,7 +18,8 @@ import (
 type initCommand struct {
 	setup
 	nodes, targets, backends, coordinates []string // LOCATION=VALUE
-	port                                  string
+	clusterAddresses                      []string // LOCATION=VALUE
+	port, image                           string
 	force                                 bool
 }
 
@@ -36,7 +37,7 @@ func newInit() *cobra.Command {
 	f.StringVar(&c.Zone, "zone", "", "DNS zone that you will delegate to Meridian, such as gtm.example.com")
 	f.StringVar(&c.Name, "name", "www", "name of the service; clients look up NAME.ZONE")
 	f.StringArrayVar(&c.Hostnames, "hostname", nil, "additional host name of the service, such as api.example.com; point it to NAME.ZONE with a CNAME record (repeatable)")
-	f.StringArrayVar(&c.nodes, "node", nil, "machine that will run Meridian, as LOCATION=IP, or LOCATION=PUBLIC_IP/PRIVATE_IP behind NAT (repeatable)")
+	f.StringArrayVar(&c.nodes, "node", nil, "machine that will run Meridian, as LOCATION=IP, or LOCATION=PUBLIC_IP/PRIVATE_IP behind NAT; with --kubernetes, the address of the DNS load balancer (repeatable)")
 	f.StringArrayVar(&c.targets, "target", nil, "server that clients connect to directly, as LOCATION=IP or LOCATION=HOSTNAME (repeatable)")
 	f.StringArrayVar(&c.backends, "backend", nil, "server that the gateways forward requests to, as LOCATION=URL (repeatable)")
 	f.StringArrayVar(&c.coordinates, "coordinates", nil, "position of a location that is not an Azure, AWS or Google Cloud region, as LOCATION=LATITUDE,LONGITUDE (repeatable)")
@@ -52,7 +53,10 @@ func newInit() *cobra.Command {
 	f.StringVar(&c.Dashboard, "dashboard", dashboardLoopback, "how to reach the dashboard and admin API: loopback (through an SSH tunnel) or https (directly, at the node's address)")
 	f.BoolVar(&c.Local, "local", false, "run all nodes on this machine without root, using loopback addresses and high ports; --tls defaults to private-ca")
 	f.StringSliceVar(&c.References, "reference", nil, "IP:PORT of a reliable server, such as your DNS resolver; nodes connect to it to check that their own network works")
-	f.StringVar(&c.PlanSource, "plan-source", "file", "how you will change the configuration of a cluster: file (edit service.yaml on the first node) or api (use commands)")
+	f.StringVar(&c.PlanSource, "plan-source", "file", "how you will change the configuration of a cluster: file (edit service.yaml on the first node) or api (use commands; the default with --kubernetes)")
+	f.BoolVar(&c.Kubernetes, "kubernetes", false, "write Helm values for one Kubernetes cluster in each location, instead of node files")
+	f.StringVar(&c.image, "image", "", "your build of the container image, as REPOSITORY:TAG; requires --kubernetes")
+	f.StringArrayVar(&c.clusterAddresses, "cluster-address", nil, "load balancer at which other locations reach a location's pods, as LOCATION=HOST[:PORT]; requires --kubernetes (repeatable)")
 	f.BoolVar(&c.force, "force", false, "overwrite existing files, except gossip.key and secrets.key")
 	for _, choice := range c.choices() {
 		_ = cmd.RegisterFlagCompletionFunc(choice.flag, cobra.FixedCompletions(choice.allowed, cobra.ShellCompDirectiveNoFileComp))
@@ -119,12 +123,21 @@ func (c *initCommand) parseFlags(hasFlag func(string) bool) error {
 		return errors.New("--target and --backend cannot be combined, because DNS would send some clients directly to the targets, " +
 			"bypassing the gateways; use the same flag for all of your servers")
 	}
+	if err := c.parseKubernetesFlags(hasFlag); err != nil {
+		return err
+	}
 	c.inferTLS()
 	for _, list := range []struct {
 		flag   string
 		values []string
 		add    func(location, value string) error
-	}{{"coordinates", c.coordinates, c.addCoordinates}, {"node", c.nodes, c.addMachine}, {"target", c.targets, c.addServer}, {"backend", c.backends, c.addServer}} {
+	}{
+		{"coordinates", c.coordinates, c.addCoordinates},
+		{"node", c.nodes, c.addMachine},
+		{"target", c.targets, c.addServer},
+		{"backend", c.backends, c.addServer},
+		{"cluster-address", c.clusterAddresses, c.addClusterAddress},
+	} {
 		for _, text := range list.values {
 			location, value, err := splitPair(text)
 			if err == nil {
@@ -154,7 +167,7 @@ func (c *initCommand) install(cmd *cobra.Command, files []initFile) (err error) 
 	if err := writeInitFiles(temp, files); err != nil {
 		return err
 	}
-	if c.Delegation, err = checkNodeFiles(cmd.ErrOrStderr(), temp, c.Machines); err != nil {
+	if c.Delegation, err = checkInitFiles(cmd.ErrOrStderr(), temp, c.filesToCheck()); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(c.Dir, 0o755); err != nil {
@@ -171,12 +184,23 @@ func (c *initCommand) install(cmd *cobra.Command, files []initFile) (err error) 
 	return c.printNextSteps(cmd.OutOrStdout(), files)
 }
 
-// checkNodeFiles checks every node file in dir, prints the warnings, and returns the
+// filesToCheck returns the node files, or the service document if there are none.
+func (s *setup) filesToCheck() (names []string) {
+	if s.Kubernetes {
+		return []string{"service.yaml"}
+	}
+	for _, m := range s.Machines {
+		names = append(names, m.File)
+	}
+	return names
+}
+
+// checkInitFiles checks the named files in dir, prints the warnings, and returns the
 // records for the parent zone.
-func checkNodeFiles(w io.Writer, dir string, machines []machine) (delegation []string, err error) {
+func checkInitFiles(w io.Writer, dir string, names []string) (delegation []string, err error) {
 	reported := map[string]bool{}
-	for i := range machines {
-		r, err := node.Check(filepath.Join(dir, machines[i].File))
+	for _, name := range names {
+		r, err := node.Check(filepath.Join(dir, name))
 		var problems configs.Problems
 		if errors.As(err, &problems) {
 			return nil, relativeTo(dir, problems)

@@ -186,6 +186,36 @@ func TestInitQuestionsAboutGateways(t *testing.T) {
 	}
 }
 
+func TestInitQuestionsAboutKubernetes(t *testing.T) {
+	longtest.Mark(t)
+	prompted, flagged := t.TempDir(), t.TempDir()
+	replies := strings.Join([]string{
+		"gtm.example.com", "", "westus2", "203.0.113.10", "shop.shop.svc", "westeurope", "198.51.100.7", "shop.shop.svc", "",
+		"", "8080", "", "", "", "not an address", "203.0.113.11", "eu.example.com", "meridian", "meridian:1.0", "none", "",
+	}, "\n")
+	var out, errs strings.Builder
+	if code := run([]string{"init", prompted, "--kubernetes"}, strings.NewReader(replies), &out, &errs); code != exitOK {
+		t.Fatalf("got exit %d\n%s", code, errs.String())
+	}
+	if code, _, errs := lineOf("init", flagged, "--kubernetes", "--zone", "gtm.example.com", "--image", "meridian:1.0", "--tls", "none",
+		"--node", "westus2=203.0.113.10", "--cluster-address", "westus2=203.0.113.11", "--backend", "westus2=http://shop.shop.svc:8080",
+		"--node", "westeurope=198.51.100.7", "--cluster-address", "westeurope=eu.example.com", "--backend", "westeurope=http://shop.shop.svc:8080"); code != exitOK {
+		t.Fatal(errs)
+	}
+	for _, dir := range []string{prompted, flagged} { // the keys are random
+		write(t, dir, "gossip.key", "")
+		write(t, dir, "secrets.key", "")
+	}
+	_, first := contents(t, prompted)
+	_, second := contents(t, flagged)
+	if diff := cmp.Diff(first, second); diff != "" {
+		t.Errorf("files (-prompts +flags):\n%s", diff)
+	}
+	if got := strings.Count(first, "resolve: kubernetes"); got != 1 {
+		t.Errorf("got %d backends for a Service that both locations have, want 1", got)
+	}
+}
+
 // TestInitCertificateFiles uses the certificate that one run generates as the user's
 // own certificate in others.
 func TestInitCertificateFiles(t *testing.T) {
@@ -226,6 +256,7 @@ func TestInitCertificateFiles(t *testing.T) {
 func TestInitRefusals(t *testing.T) {
 	good := []string{"--zone", "gtm.example.com", "--node", "West US 2=203.0.113.10", "--target", "West US 2=203.0.113.20"}
 	gateways := []string{"--zone", "gtm.example.com", "--node", "West US 2=203.0.113.10", "--backend", "West US 2=10.0.1.5"}
+	kubernetes := slices.Clip(append(gateways, "--kubernetes", "--tls", "none", "--image", "meridian:v1"))
 	for _, tt := range []struct {
 		args []string
 		want string
@@ -257,6 +288,19 @@ func TestInitRefusals(t *testing.T) {
 		{[]string{"--zone", "gtm.test", "--node", "westus2=203.0.113.10", "--backend", "westus2=http://10.0.0.9", "--port", "81"}, "--port and --protocol apply only"},
 		{append(gateways, "--tls", "none", "--protocol", "TCP", "--port", "5432"), "HTTP and HTTPS servers only"},
 		{append(good, "--reference", "resolver"), "node.yaml:"},
+		{append(good, "--image", "meridian:v1"), "require --kubernetes"},
+		{append(good, "--kubernetes"), "pass --image"},
+		{append(good, "--kubernetes", "--image", "meridian:v1", "--target", "westus2=shop.shop.svc"), "a Service's internal name"},
+		{append(kubernetes, "--image", "example.com:5000/meridian"), "must have the form REPOSITORY:TAG"},
+		{append(kubernetes, "--local"), "--local cannot be used"},
+		{append(kubernetes, "--dashboard", "https"), "admin.tlsSecret"},
+		{append(kubernetes, "--node", "westus2=203.0.113.11"), "already has the address of its DNS load balancer"},
+		{append(kubernetes, "--node", "westeurope=198.51.100.7"), `--cluster-address for "westeurope"`},
+		{append(kubernetes, "--cluster-address", "westus2=a.example.com:70000"), "with an optional port"},
+		{append(kubernetes, "--cluster-address", "westus2=us.gtm.example.com"), "must be outside the zone"},
+		{append(kubernetes, "--cluster-address", "westus2=192.0.2.1", "--cluster-address", "westeurope=192.0.2.1:7946"), "another location already has"},
+		{append(kubernetes, "--backend", "westus2=http://shop"), "NAME.NAMESPACE.svc"},
+		{append(kubernetes, "--reference", "resolver"), "must be IP:PORT"},
 	} {
 		dir := filepath.Join(t.TempDir(), "conf")
 		code, _, errs := lineOf(append([]string{"init", dir}, tt.args...)...)

@@ -16,6 +16,7 @@ import (
 type initBackend struct {
 	Name, Region string
 	URL          *url.URL
+	Namespace    string // set if the backend is a Kubernetes Service
 }
 
 // parseBackendURL returns nil unless text is an http or https URL.
@@ -36,7 +37,13 @@ func (s *setup) Backends() (all []initBackend) {
 			if u == nil {
 				u = &url.URL{Scheme: strings.ToLower(s.Protocol), Host: net.JoinHostPort(server, strconv.Itoa(s.Port))}
 			}
-			all = append(all, initBackend{Name: fmt.Sprintf("%s-backend%d", at.ID, i+1), Region: at.Name, URL: u})
+			b := initBackend{Name: fmt.Sprintf("%s-backend%d", at.ID, i+1), Region: at.Name, URL: u, Namespace: s.serviceNamespace(u.Hostname())}
+			same := slices.IndexFunc(all, func(other initBackend) bool { return other.URL.String() == u.String() })
+			if b.Namespace != "" && same >= 0 { // each gateway finds the Service in its own cluster
+				all[same].Name, all[same].Region = fmt.Sprintf("service%d", same+1), ""
+				continue
+			}
+			all = append(all, b)
 		}
 	}
 	return all
@@ -82,6 +89,9 @@ func (s *setup) checkBackends() error {
 		nodePorts = append(nodePorts, strconv.Itoa(p.HTTPS))
 	}
 	for _, b := range s.Backends() {
+		if s.Kubernetes && (!strings.ContainsAny(b.URL.Hostname(), ".:") || slices.ContainsFunc(b.addrs(), netip.Addr.IsLoopback)) {
+			return fmt.Errorf("backend %s cannot be reached from a gateway pod; name a Service as http://NAME.NAMESPACE.svc:PORT", b.URL.Redacted())
+		}
 		port := cmp.Or(b.URL.Port(), defaultPort(b.URL.Scheme))
 		for _, m := range s.Machines {
 			if slices.ContainsFunc(b.addrs(), m.has) && slices.Contains(nodePorts, port) {

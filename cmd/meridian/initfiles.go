@@ -26,6 +26,9 @@ var initTemplates embed.FS
 // maxSocketPath is the longest path of an admin socket that a node accepts.
 const maxSocketPath = 100
 
+// maxReferences is the limit of probe.references in a node file.
+const maxReferences = 16
+
 // initFile is a file that `meridian init` writes.
 type initFile struct {
 	name, description string
@@ -43,11 +46,15 @@ func (s *setup) files() ([]initFile, error) {
 	}
 	out := []initFile{{name: "service.yaml", description: "service document for " + s.Domain(), data: service}}
 	for i, m := range s.Machines {
-		data, err := renderInitTemplate("node.yaml.tmpl", s.nodeData(i))
+		source, description := "node.yaml.tmpl", fmt.Sprintf("node file for %s in %s", m.Public, m.Site)
+		if s.Kubernetes {
+			source, description = "values.yaml.tmpl", "Helm values for "+m.Site
+		}
+		data, err := renderInitTemplate(source, s.nodeData(i))
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, initFile{name: m.File, description: fmt.Sprintf("node file for %s in %s", m.Public, m.Site), data: data})
+		out = append(out, initFile{name: m.File, description: description, data: data})
 	}
 	if s.Clustered() {
 		out = append(out, newKeyFile("gossip.key", "key that lets a node join the cluster (secret)"))
@@ -65,7 +72,7 @@ func newKeyFile(name, description string) initFile {
 	return initFile{name: name, description: description, data: []byte(base64.StdEncoding.EncodeToString(key) + "\n"), shared: true, secret: true, permanent: true}
 }
 
-// nodeFileData is the input of the template for one node file.
+// nodeFileData is the input of the template for one node file or values file.
 type nodeFileData struct {
 	*setup
 	Node          machine
@@ -78,7 +85,7 @@ type nodeFileData struct {
 func (s *setup) nodeData(i int) nodeFileData {
 	d := nodeFileData{setup: s, Node: s.Machines[i], Primary: i == 0, References: s.References, LocalBackends: s.backendsOn(s.Machines[i])}
 	d.Others = slices.Delete(slices.Clone(s.Machines), i, i+1)
-	for _, other := range d.Others[:min(len(d.Others), 16)] {
+	for _, other := range d.Others[:min(len(d.Others), max(0, maxReferences-len(s.References)))] {
 		d.References = append(slices.Clip(d.References), joinAddrPort(other.Public, s.Ports().DNS))
 	}
 	return d
@@ -97,7 +104,10 @@ func (s *setup) printNextSteps(w io.Writer, files []initFile) error {
 		}
 	}
 	name := "next.txt.tmpl"
-	if s.Local {
+	switch {
+	case s.Kubernetes:
+		name = "nextkubernetes.txt.tmpl"
+	case s.Local:
 		name = "nextlocal.txt.tmpl"
 	}
 	text, err := renderInitTemplate(name, data)

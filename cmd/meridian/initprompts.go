@@ -72,14 +72,14 @@ func appendTo(list *[]string) func(string) error {
 	return eachWord(func(word string) error { *list = append(*list, word); return nil })
 }
 
-// complete asks all questions, or only those about coordinates and certificates if
-// the flags have set the zone, nodes and servers.
+// complete asks all questions, or only those about coordinates, Kubernetes and
+// certificates if the flags have set the zone, nodes and servers.
 func (p *prompter) complete() error {
 	var steps []func() error
 	if len(p.setup.missingBasics()) > 0 {
 		steps = append(steps, p.names, p.locations, p.healthChecks, p.kindOfSetup)
 	}
-	for _, step := range append(steps, p.coordinates, p.certificateSource, p.certificateDetails) {
+	for _, step := range append(steps, p.coordinates, p.kubernetes, p.certificateSource, p.certificateDetails) {
 		if err := step(); err != nil {
 			return err
 		}
@@ -141,16 +141,20 @@ func (p *prompter) nextLocation() (at *site, err error) {
 
 func (p *prompter) location(at *site) error {
 	s := p.setup
+	nodes := "  IP addresses of the machines in " + at.Name + " that will run Meridian, if any (PUBLIC_IP/PRIVATE_IP behind NAT)"
+	servers := "  IP addresses or host names of your own servers in " + at.Name + ", if any"
+	if s.Kubernetes {
+		nodes = "  Static IP address for the DNS load balancer in " + at.Name + ", if Meridian will run there"
+		servers += " (NAME.NAMESPACE.svc for a Service)"
+	}
 	if at.Nodes == 0 {
-		err := p.ask("  IP addresses of the machines in "+at.Name+" that will run Meridian, if any (PUBLIC_IP/PRIVATE_IP behind NAT)", "",
-			eachWord(func(word string) error { return s.addMachine(at.Name, word) }))
+		err := p.ask(nodes, "", eachWord(func(word string) error { return s.addMachine(at.Name, word) }))
 		if err != nil {
 			return err
 		}
 	}
 	if len(at.Servers) == 0 {
-		err := p.ask("  IP addresses or host names of your own servers in "+at.Name+", if any", "",
-			eachWord(func(word string) error { return s.addServer(at.Name, word) }))
+		err := p.ask(servers, "", eachWord(func(word string) error { return s.addServer(at.Name, word) }))
 		if err != nil {
 			return err
 		}
@@ -171,6 +175,24 @@ func (p *prompter) coordinates() error {
 	return nil
 }
 
+func (p *prompter) kubernetes() error {
+	s := p.setup
+	if !s.Kubernetes {
+		return nil
+	}
+	for _, at := range s.Sites {
+		if !s.needsClusterAddress(at) {
+			continue
+		}
+		err := p.ask("Static IP address or host name for the load balancer at which other locations reach "+at.Name, "",
+			func(reply string) error { return s.addClusterAddress(at.Name, reply) })
+		if err != nil {
+			return err
+		}
+	}
+	return p.askUnless("image", "Your build of the container image, as REPOSITORY:TAG", "", s.setImage)
+}
+
 func (p *prompter) healthChecks() error {
 	s := p.setup
 	err := p.askUnless("protocol", "Protocol of your servers (HTTP, HTTPS or TCP)", s.Protocol, func(reply string) error { return choose(&s.Protocol, reply, protocols()) })
@@ -180,7 +202,7 @@ func (p *prompter) healthChecks() error {
 	if err == nil && s.Protocol != "TCP" {
 		err = p.askUnless("path", "Health check path, which must return status 200", s.ProbePath, storeIn(&s.ProbePath))
 	}
-	if err == nil && !s.Clustered() {
+	if err == nil && len(s.Machines) == 1 {
 		err = p.askUnless("reference", "IP:PORT that the node can connect to in order to test its own network, such as your resolver 192.0.2.53:53 (optional)", "", appendTo(&s.References))
 	}
 	return err
@@ -199,7 +221,11 @@ func (p *prompter) kindOfSetup() error {
   gateways  Through Meridian's gateways, which terminate TLS and apply policies.
 `)
 	var kind string
-	err := p.ask("Setup", "dns", func(reply string) error {
+	byDefault := "dns"
+	if len(s.BackendNamespaces()) > 0 {
+		byDefault = "gateways"
+	}
+	err := p.ask("Setup", byDefault, func(reply string) error {
 		if err := choose(&kind, reply, []string{"dns", "gateways"}); err != nil {
 			return err
 		}

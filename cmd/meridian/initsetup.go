@@ -22,6 +22,8 @@ type setup struct {
 	Sites      []*site
 	Gateways   bool // whether the user's servers are backends of gateways, rather than in DNS answers
 	Local      bool // whether all nodes run on this machine
+	Kubernetes bool // whether to write Helm values instead of node files
+	Image      containerImage
 	Method     string
 	Protocol   string // of the user's servers
 	Port       int    // of the user's servers
@@ -34,11 +36,12 @@ type setup struct {
 	Delegation []string // records for the parent zone
 }
 
-// machine is a machine that runs a node.
+// machine is a machine that runs a node. On Kubernetes it stands for a release, and has
+// the name of its first core node and the address of its DNS load balancer.
 type machine struct {
 	Name, Site      string
 	Public, Private netip.Addr // the address that others connect to, and the one that it binds
-	File            string     // its node file
+	File            string     // its node file or values file
 }
 
 // Host returns the public address in the form that scp and URLs use.
@@ -55,6 +58,8 @@ type site struct {
 	Coordinates []float64 // latitude and longitude; nil for cloud regions
 	Servers     []string  // the user's servers, as addresses or host names; backends may be URLs
 	Nodes       int
+
+	ClusterAddress string // host:port of the cluster load balancer on Kubernetes
 }
 
 // ports are the ports that nodes listen on.
@@ -117,7 +122,7 @@ func (s *setup) addCoordinates(location, text string) error {
 
 // Serves reports whether clients are sent to a location. The others only run name
 // servers.
-func (s *setup) Serves(at *site) bool { return s.Gateways || len(at.Servers) > 0 }
+func (s *setup) Serves(at *site) bool { return s.Gateways && !s.Kubernetes || len(at.Servers) > 0 }
 
 // needsCoordinates reports whether the user still has to say where a location is.
 func (s *setup) needsCoordinates(at *site) bool {
@@ -143,8 +148,14 @@ func (s *setup) addMachine(location, text string) error {
 	if slices.ContainsFunc(s.Machines, func(other machine) bool { return other.Public == m.Public }) {
 		return fmt.Errorf("another node already has the address %s", m.Public)
 	}
+	if s.Kubernetes && at.Nodes > 0 {
+		return fmt.Errorf("location %q already has the address of its DNS load balancer", at.Name)
+	}
 	at.Nodes++
 	m.Name = fmt.Sprintf("%s-%d", at.ID, at.Nodes)
+	if s.Kubernetes {
+		m.Name = at.ID + "-meridian-core-0"
+	}
 	s.Machines = append(s.Machines, m)
 	return nil
 }
@@ -216,7 +227,7 @@ func (s *setup) missing() string {
 		}
 		flags = append(flags, fmt.Sprintf("--coordinates for %q, which is not a known cloud region%s", at.Name, configs.Meant(at.Name, others)))
 	}
-	return strings.Join(append(flags, s.missingTLS()...), ", ")
+	return strings.Join(slices.Concat(flags, s.missingKubernetes(), s.missingTLS()), ", ")
 }
 
 func (s *setup) servers() (all []string) {
@@ -267,9 +278,14 @@ func (s *setup) finish() error {
 	if !s.Clustered() && s.PlanSource == "api" {
 		return errors.New("--plan-source api needs at least two nodes, because a single node always reads service.yaml; add a --node or use --plan-source file")
 	}
-	for i := range s.Machines {
-		if s.Machines[i].File = "node.yaml"; s.Clustered() {
-			s.Machines[i].File = s.Machines[i].Name + ".yaml"
+	for i, m := range s.Machines {
+		switch {
+		case s.Kubernetes:
+			s.Machines[i].File = "values-" + s.SiteOf(m).ID + ".yaml"
+		case s.Clustered():
+			s.Machines[i].File = m.Name + ".yaml"
+		default:
+			s.Machines[i].File = "node.yaml"
 		}
 	}
 	if s.Gateways {
@@ -277,7 +293,7 @@ func (s *setup) finish() error {
 			return err
 		}
 	}
-	return errors.Join(s.checkSocketPaths(), s.checkTLS())
+	return errors.Join(s.checkSocketPaths(), s.checkKubernetes(), s.checkTLS())
 }
 
 // checkNames rejects characters that no DNS name has, before the names are written to
@@ -296,7 +312,7 @@ func (s *setup) checkNames() error {
 func (s *setup) Domain() string { return s.Name + "." + s.Zone }
 
 // Clustered reports whether there are several nodes.
-func (s *setup) Clustered() bool { return len(s.Machines) > 1 }
+func (s *setup) Clustered() bool { return len(s.Machines) > 1 || s.Kubernetes }
 
 // HasSecretsKey reports whether the nodes get a key for encrypting secrets.
 func (s *setup) HasSecretsKey() bool { return s.Clustered() || s.Gateways }

@@ -41,7 +41,7 @@ func installed(t *testing.T, prefix string) {
 	for _, file := range []string{
 		"lib/systemd/system/meridian.service", "lib/sysusers.d/meridian.conf", "share/man/man1/meridian.1", "share/man/man1/meridian-location-disable.1",
 		"share/bash-completion/completions/meridian", "share/fish/vendor_completions.d/meridian.fish", "share/" + zsh, "share/doc/meridian/LICENSE",
-		"share/meridian/prometheus/meridian.rules.yml", "share/meridian/grafana/meridian.json",
+		"share/meridian/prometheus/meridian.rules.yml", "share/meridian/grafana/meridian.json", "share/meridian/helm/meridian/templates/core.yaml",
 	} {
 		if info, err := os.Stat(filepath.Join(prefix, file)); err != nil || info.Size() == 0 || info.Mode().Perm() != 0o644 {
 			t.Errorf("%s: got %v, %v, want a file that all can read", file, info, err)

@@ -18,8 +18,8 @@ spec:
   serviceAccountName: {{ $name }}-{{ .component }}
   automountServiceAccountToken: {{ or $isGateway (and $v.gateway.enabled (eq $v.gateway.scaledBy "meridian")) }}
   enableServiceLinks: false
-  {{- /* A node drains for one TTL, but for at most five minutes. */}}
-  terminationGracePeriodSeconds: {{ add $v.loadBalancerDelay (min $v.plan.maxTTL 300) 30 }}
+  {{- /* A node drains for one TTL, but for at most five minutes. Then it completes requests and forwarded relays. */}}
+  terminationGracePeriodSeconds: {{ add $v.loadBalancerDelay (min $v.plan.maxTTL 300) 60 }}
   securityContext: {{- toYaml $v.podSecurityContext | nindent 4 }}
   {{- with $v.image.pullSecrets }}
   imagePullSecrets:
