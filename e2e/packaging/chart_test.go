@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -209,5 +210,21 @@ func TestChartRendersInitOutput(t *testing.T) {
 	}
 	if japan["Deployment/meridian-gateway"] != nil {
 		t.Error("the location without backends has gateways")
+	}
+}
+
+func TestChartRendersDocumentedValues(t *testing.T) {
+	page, err := os.ReadFile(root + "/docs/kubernetes.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	examples := regexp.MustCompile("(?s)\nOn \\*\\*.*?```yaml\n(.*?)```").FindAllStringSubmatch(string(page), -1)
+	if len(examples) == 0 {
+		t.Fatal("found no values for providers")
+	}
+	for _, example := range examples {
+		cmd := helm(t, "template", chartDir, requiredValues, "--set=cluster.loadBalancer=192.0.2.1:7946", "--values=-")
+		cmd.Stdin = strings.NewReader(example[1])
+		output(t, cmd)
 	}
 }
