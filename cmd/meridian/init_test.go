@@ -199,7 +199,7 @@ func TestInitQuestionsAboutKubernetes(t *testing.T) {
 	}
 	if code, _, errs := lineOf("init", flagged, "--kubernetes", "--zone", "gtm.example.com", "--image", "meridian:1.0", "--tls", "none",
 		"--node", "westus2=203.0.113.10", "--cluster-address", "westus2=203.0.113.11", "--backend", "westus2=http://shop.shop.svc:8080",
-		"--node", "westeurope=198.51.100.7", "--cluster-address", "westeurope=eu.example.com", "--backend", "westeurope=http://shop.shop.svc:8080"); code != exitOK {
+		"--node", "westeurope=198.51.100.7", "--cluster-address", "westeurope=eu.example.com", "--backend", "westeurope=http://shop.shop.svc:8080"); code != exitOK || errs != "" {
 		t.Fatal(errs)
 	}
 	for _, dir := range []string{prompted, flagged} { // the keys are random

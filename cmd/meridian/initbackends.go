@@ -49,6 +49,11 @@ func (s *setup) Backends() (all []initBackend) {
 	return all
 }
 
+// HasRegionalBackends reports whether any backend belongs to one location.
+func (s *setup) HasRegionalBackends() bool {
+	return slices.ContainsFunc(s.Backends(), func(b initBackend) bool { return b.Region != "" })
+}
+
 // addrs returns the addresses of a backend that are known without a DNS lookup.
 func (b initBackend) addrs() []netip.Addr {
 	if strings.EqualFold(b.URL.Hostname(), "localhost") {
