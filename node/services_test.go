@@ -110,3 +110,26 @@ apis: [{name: a, path: /, backend: pool}]
 	deepStatus(http.StatusOK)
 	servedBy("third")
 }
+
+// TestPodAddressesAreGuarded checks that an EndpointSlice cannot direct requests to an
+// address that the node file does not allow.
+func TestPodAddressesAreGuarded(t *testing.T) {
+	t.Parallel()
+	pod := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the loopback address was contacted") }))
+	defer pod.Close()
+	k := kubetest.New(t)
+	k.Put("services", "default", "web", `{"spec":{"ports":[{"port":80}]}}`)
+	k.Put("endpointslices", "default", "web", fmt.Sprintf(`{"metadata":{"labels":{"kubernetes.io/service-name":"web"}},"addressType":"IPv4",
+		"ports":[{"port":%d}],"endpoints":[{"addresses":["127.0.0.1"]}]}`, netip.MustParseAddrPort(pod.Listener.Addr().String()).Port()))
+	s := startServed(t, newWorld(t, head+`
+locations: [{name: West US 2, primary: true}]
+backends: [{name: web, url: "http://web", resolve: kubernetes, probe: {}}]
+apis: [{name: a, path: /, backend: web}]
+`), `, backends: {kubeconfig: "`+k.Kubeconfig+`"}`, nil)
+	wait(t, "a report of the refused address", func() bool {
+		return strings.Contains(problem(must[api.Status](t)(s.views.Status(t.Context())), "backend_refused"), "loopback")
+	})
+	if status, _, _, err := s.get("/"); status != http.StatusBadGateway {
+		t.Errorf("got %d, %v; want 502", status, err)
+	}
+}

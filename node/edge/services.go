@@ -36,8 +36,8 @@ func (ed *Edge) addressSource(b *backend.Status) upstream.Host {
 		return ed.BackendHost(b.URL)
 	}
 	out := upstream.Host{Name: service.Name, Source: "kubernetes"}
-	if err := ed.apis.services.Stale(service); err != nil {
-		out.Stale, out.Why = true, err.Error()
+	if since, err := ed.apis.services.Stale(service); err != nil {
+		out.Stale, out.At, out.Why = true, since, err.Error()
 	}
 	return out
 }
@@ -57,8 +57,8 @@ func (ed *Edge) serviceProblems(l *current.Live) (out []api.Problem) {
 			p.Subject, p.Text = "backend/"+name, "backend "+name+" "+fmt.Sprintf(format, args...)
 			out = append(out, p)
 		}
-		if err := ed.apis.services.Stale(service); err != nil {
-			add(api.Problem{Severity: "warning", Code: "backend_service_stale"}, "is using its last known pods: %v", err)
+		if since, err := ed.apis.services.Stale(service); err != nil {
+			add(api.Problem{Severity: "warning", Code: "backend_service_stale", Since: api.Instant(since)}, "is using its last known pods: %v", err)
 		}
 		switch pods := ed.apis.services.Pods(service); {
 		case pods == nil:

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"time"
 
 	"meridian/gateway/backend"
 	"meridian/internal/kube"
@@ -57,9 +58,10 @@ type serviceWatch struct {
 
 // listing is the latest result of a kube.Watch.
 type listing[T any] struct {
-	items  []T
-	listed bool  // a list has succeeded
-	err    error // why items is not up to date
+	items    []T
+	listed   bool      // a list has succeeded
+	err      error     // why items is not up to date
+	failedAt time.Time // when the current series of errors began
 }
 
 // pending reports whether one of the first two lists is still running.
@@ -130,6 +132,9 @@ func updater[T any](s *Services, w *serviceWatch, l *listing[T]) func([]T, error
 		if l.err = err; err == nil {
 			l.items, l.listed = items, true
 		}
+		if err != nil && !wasFailing {
+			l.failedAt = time.Now()
+		}
 		clear(w.pods)
 		if wasPending && !w.pending() {
 			close(w.attempted)
@@ -187,14 +192,18 @@ func (s *Services) Wait(ctx context.Context, want backend.Service) {
 	}
 }
 
-// Stale returns why the known pods of a Service are no longer being updated, or nil.
-func (s *Services) Stale(want backend.Service) error {
+// Stale returns since when and why the known pods of a Service are no longer being updated.
+// The error is nil if they are up to date.
+func (s *Services) Stale(want backend.Service) (since time.Time, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if w := s.watches[keyOf(want)]; w != nil && !want.Remote && w.service.listed && w.slices.listed {
-		return cmp.Or(w.slices.err, w.service.err)
+		if w.slices.err != nil {
+			return w.slices.failedAt, w.slices.err
+		}
+		return w.service.failedAt, w.service.err
 	}
-	return nil
+	return time.Time{}, nil
 }
 
 // Starting reports whether the Services of the first plan are still being listed. Services

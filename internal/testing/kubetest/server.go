@@ -71,6 +71,9 @@ func (s *Server) Delete(resource, namespace, name string) {
 	s.record(event{Type: "DELETED", Object: map[string]any{}, collection: namespace + "/" + resource, name: name})
 }
 
+// NoResponse is a status for Fail that holds new requests until Fail is called again.
+const NoResponse = -1
+
 // Fail ends all watches and responds to new requests with an HTTP status. The status 0
 // restores normal operation.
 func (s *Server) Fail(status int) { s.change(func() { s.failure = status }) }
@@ -104,7 +107,11 @@ func (e *event) matches(r *http.Request) bool {
 }
 
 func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
-	events, failure, _ := s.state()
+	events, failure, changed := s.state()
+	for failure == NoResponse {
+		<-changed
+		events, failure, changed = s.state()
+	}
 	if failure != 0 {
 		http.Error(w, http.StatusText(failure), failure)
 		return
