@@ -56,7 +56,7 @@ type NodeSection struct {
 	DataDir string `json:"dataDir,omitempty" rule:"env,length=4096"`
 	// Path of the file with the keys that encrypt secrets, relative to the node file. Each
 	// line holds a 32-byte key in base64 or hexadecimal. The first key encrypts, and all
-	// keys can decrypt. Only the file's owner may have access. Default: none, so the node
+	// keys can decrypt. Other users must not have access. Default: none, so the node
 	// stores no secrets.
 	SecretsKeyFile string `json:"secretsKeyFile,omitempty" rule:"env,length=4096"`
 }
@@ -71,7 +71,7 @@ type DNSSection struct {
 	NSID string `json:"nsid,omitempty" rule:"env,length=64"`
 	// Path of the file with the DNS cookie secrets (RFC 9018), relative to the node file.
 	// Each line holds 32 hexadecimal digits. The first secret creates cookies, and all are
-	// accepted. Only the file's owner may have access. Default: a random secret stored in
+	// accepted. Other users must not have access. Default: a random secret stored in
 	// node.dataDir.
 	CookieSecretFile string `json:"cookieSecretFile,omitempty" rule:"env,length=4096"`
 	// Limits for DNS over TCP.
@@ -323,8 +323,8 @@ type WebhookSection struct {
 	ServiceURI string `json:"serviceUri" rule:"required,env,length=2048"`
 	// Custom key-value pairs to include in every request. Default: none.
 	Properties map[string]string `json:"properties,omitempty" rule:"items=100,env,blank,length=2048"`
-	// Path of the file with the key that signs requests, relative to the node file. Only
-	// the file's owner may have access. Default: requests are not signed.
+	// Path of the file with the key that signs requests, relative to the node file. Other
+	// users must not have access. Default: requests are not signed.
 	KeyFile string `json:"keyFile,omitempty" rule:"env,length=4096"`
 	// Timeout for a webhook request, between 1s and 5m. Default: 10s.
 	Timeout Duration `json:"timeout,omitempty"`
@@ -381,7 +381,7 @@ type ClusterSection struct {
 	Join []string `json:"join,omitempty" rule:"items=64,env"`
 	// Path of the file with the gossip encryption keys, relative to the node file. Each
 	// line holds a key of 16, 24 or 32 bytes in base64 or hexadecimal. The first key
-	// encrypts, and all keys can decrypt. Only the file's owner may have access.
+	// encrypts, and all keys can decrypt. Other users must not have access.
 	KeyFile string `json:"keyFile" rule:"required,env,length=4096"`
 	// Which nodes to trust. With any, every node that has the gossip key is trusted. With
 	// pinned, only the nodes under nodeKeys in the service document are. Default: any.

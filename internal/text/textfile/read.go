@@ -47,26 +47,6 @@ func ReadInside(dir, name string, limit int64) (data []byte, err error) {
 	return readAndClose(f, name, limit)
 }
 
-// maxPrivate is the size limit, in bytes, of a file that contains secrets.
-const maxPrivate = 64 << 10
-
-// ReadPrivate is like Read for a file that contains secrets. The file must be at most
-// 64 KiB and accessible only to its owner.
-func ReadPrivate(name string) ([]byte, error) {
-	f, err := Open(name)
-	if err != nil {
-		return nil, err
-	}
-	info, err := f.Stat()
-	if err == nil && info.Mode().Perm()&0o077 != 0 {
-		err = &fs.PathError{Op: "read", Path: name, Err: fmt.Errorf("permissions %04o allow access by other users; restrict them with chmod 600", info.Mode().Perm())}
-	}
-	if err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	return readAndClose(f, name, maxPrivate)
-}
-
 // readAndClose returns the decoded text of f and closes it.
 func readAndClose(f *os.File, name string, limit int64) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(f, limit+1))
