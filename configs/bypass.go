@@ -27,7 +27,7 @@ func (c *compiler) warnOfBypass() {
 		switch backend := g.findIn(backends); {
 		case backend != "":
 			c.r.warn(at, "%s has the same address and port as %s, so DNS sends clients straight to the backend and they bypass every policy; remove it from gateways", quote(g.Name), backend)
-		case len(g.Addrs) == 0: // a host name is usually a load balancer in front of the gateways
+		case g.Balancer, len(g.Addrs) == 0: // a host name is usually a load balancer in front of the gateways
 		case nodes[g.Location] != "":
 			c.r.warn(at, "DNS returns both %s and the Meridian gateway %s for this location; if %[1]s is your own server, its clients bypass every policy, so %[3]s", quote(g.Name), quote(nodes[g.Location]), fix)
 		case len(c.doc.APIs) > 0 && c.hasCustomGatewayProbe():

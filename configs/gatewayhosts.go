@@ -110,7 +110,7 @@ func (c *compiler) checkGatewayLoops(zone *dnsserver.Zone) {
 	}
 	for i := range c.out.Gateways {
 		for _, host := range c.out.Gateways[i].Hosts {
-			if _, isProfile := zone.Profiles[host]; isProfile || own[host] {
+			if _, isProfile := zone.Profiles[host]; c.gatewayPaths[i] != nil && (isProfile || own[host]) {
 				c.r.fail(c.gatewayPaths[i].key("addresses"), "%s is a name of this service, which would cause a loop; use the host name of the gateway or its load balancer", quote(string(host)))
 			}
 		}

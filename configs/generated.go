@@ -71,6 +71,11 @@ func (c *compiler) nodeProfiles(gateways []int, ttl uint32) {
 		case c.fitsInZone(name, at.key("name")):
 			c.addGenerated(profile, at.key("name"))
 		}
+		for _, node := range g.Nodes { // their names lead to the load balancer
+			if node != g.Name {
+				c.addRegistered(c.fallbackProfile(g.Location, routing.ProfileName(node+".node"), ttl, c.withFallback(own)), g)
+			}
+		}
 	}
 }
 

@@ -176,7 +176,7 @@ func (c *compiler) gateways(l *LocationDocument, id routing.LocationName, p *pat
 		if len(g.Addresses) == 0 {
 			c.r.fail(at.key("addresses"), "gateway %s must have between 1 and 8 addresses", quote(g.Name))
 		}
-		gateway := Gateway{Location: id, Name: name, Port: cmp.Or(uint16(g.Port), httpPort(g.TLS)), TLS: g.TLS}
+		gateway := Gateway{Location: id, Name: name, Port: cmp.Or(uint16(g.Port), httpPort(g.TLS)), TLS: g.TLS, Balancer: g.LoadBalancer}
 		c.gatewayAddresses(&gateway, g, at.key("addresses"), addrs)
 		anyHost = anyHost || len(gateway.Hosts) > 0
 		for _, a := range gateway.Addrs {
@@ -202,7 +202,7 @@ func (c *compiler) checkGatewayCounts() {
 	total := map[routing.LocationName]int{}
 	for i := range c.out.Gateways {
 		if g := &c.out.Gateways[i]; !g.Behind {
-			total[g.Location]++
+			total[g.Location] += max(1, len(g.Nodes))
 		}
 	}
 	for i := range c.doc.Locations {

@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"cmp"
 	"log/slog"
 	"net/netip"
 	"net/url"
@@ -13,6 +14,7 @@ import (
 	"meridian/gateway"
 	"meridian/gateway/identity"
 	"meridian/internal/autoscale/driver"
+	"meridian/internal/network/dnswire"
 	"meridian/routing"
 	"meridian/routing/geo"
 )
@@ -111,11 +113,17 @@ type NodeLog struct {
 // NodeGateway configures the gateway of a node.
 type NodeGateway struct {
 	Listen    []GatewayListener // at least one
-	Advertise []netip.Addr      // 1 to 8 unmapped addresses for DNS answers
+	Advertise []netip.Addr      // up to 8 unmapped addresses for DNS answers
 	Backend   *url.URL          // default backend for requests that match no API; nil if there is none
 	Direct    []netip.Prefix    // clients that may use the direct names
 	Limits    gateway.Limits
 	Redirect  gateway.Redirect
+
+	AdvertiseHost    dnswire.Name // set instead of Advertise
+	AdvertisePort    int          // 0 selects the port of the listener or the Service
+	ServiceName      string       // the Kubernetes Service to advertise, set instead of Advertise
+	ServiceNamespace string       // empty selects the pod's namespace
+	LoadBalanced     bool         // the advertised address is that of a load balancer
 
 	Identities identity.Sources
 	Loggers    []Logger
@@ -146,14 +154,21 @@ func (g *NodeGateway) Public(certified bool) int {
 }
 
 // Registration returns the gateway that the node registers once it runs, or nothing
-// if it does not have the gateway role.
+// if it does not have the gateway role or reads its address from a Service.
 func (n *Node) Registration() []Gateway {
-	if n.Gateway == nil {
+	if n.Gateway == nil || n.Gateway.ServiceName != "" {
 		return nil
 	}
 	l := n.Gateway.Listen[n.Gateway.Public(true)]
 	port, _ := strconv.ParseUint(l.Address[strings.LastIndexByte(l.Address, ':')+1:], 10, 16) // validated when the file was read
-	return []Gateway{{Location: n.Location, Name: n.Name, Addrs: n.Gateway.Advertise, Port: uint16(port), TLS: l.TLS != nil}}
+	g := Gateway{
+		Location: n.Location, Name: n.Name, Addrs: n.Gateway.Advertise, Balancer: n.Gateway.LoadBalanced,
+		Port: cmp.Or(uint16(n.Gateway.AdvertisePort), uint16(port)), TLS: l.TLS != nil,
+	}
+	if host := n.Gateway.AdvertiseHost; host != "" {
+		g.Hosts = []dnswire.Name{host}
+	}
+	return []Gateway{g}
 }
 
 // NodeCluster connects a node with the others.

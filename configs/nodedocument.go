@@ -177,9 +177,20 @@ type GatewaySection struct {
 	RedirectToHTTPS bool `json:"redirectToHttps,omitempty"`
 	// Port that redirectToHttps sends clients to. Default: the port of the first TLS listener, or 443 if the request came through a proxy or a port mapping.
 	RedirectPort int `json:"redirectPort,omitempty" rule:"min=1,max=65535"`
-	// IP addresses that DNS returns for this gateway. Required if any listen address has no
-	// specific IP. Default: the IP addresses in listen.
+	// IP addresses that DNS returns for this gateway, or the host name of its load balancer.
+	// Nodes of one location may share them. Required if any listen address has no specific
+	// IP, unless advertiseService is set. Default: the IP addresses in listen.
 	Advertise []string `json:"advertise,omitempty" rule:"items=8,env"`
+	// Kubernetes Service of type LoadBalancer whose address and port are advertised, as NAME
+	// or NAMESPACE/NAME. It is read with the pod's service account, or with
+	// backends.kubeconfig.
+	AdvertiseService string `json:"advertiseService,omitempty" rule:"env,length=127"`
+	// Port at the advertised address that leads to the first TLS listener, or to the first
+	// listener if none uses TLS. Default: the port of the Service or of that listener.
+	AdvertisePort int `json:"advertisePort,omitempty" rule:"min=1,max=65535"`
+	// Whether advertise is the address of a load balancer, even while no other node shares
+	// it. A host name or advertiseService implies this. Default: false.
+	LoadBalanced bool `json:"loadBalanced,omitempty"`
 	// Address on which this node accepts plan transfers and relayed requests from other
 	// nodes, as IP:port or :port. It requires cluster, and is used even without the gateway
 	// role. Default: :7947.

@@ -12,7 +12,7 @@ import (
 
 // configured reports whether the section sets any key other than peer and backends.allow.
 func (g *GatewaySection) configured() bool {
-	return len(g.Listen) > 0 || len(g.Advertise) > 0 || g.Backend != "" || len(g.Identities)+len(g.Loggers) > 0 || g.Backends.Refresh != 0 || g.Backends.RespectTTL || len(g.TrustedProxies) > 0 ||
+	return len(g.Listen) > 0 || g.advertises() || g.Backend != "" || len(g.Identities)+len(g.Loggers) > 0 || g.Backends.Refresh != 0 || g.Backends.RespectTTL || len(g.TrustedProxies) > 0 ||
 		g.RedirectToHTTPS || g.AccessLog != nil || g.Direct.Allow != nil || g.Limits != GatewayLimitsSection{} || g.Cache != NodeCacheSection{}
 }
 
@@ -42,7 +42,7 @@ func (c *nodeCompiler) gateway(role bool, allowed []netip.Prefix) *NodeGateway {
 	}
 	out.Identities, out.Loggers = c.identities(d.Identities, p.key("identities")), c.loggers(d.Loggers, p.key("loggers"))
 	out.Redirect = c.redirect(d, p)
-	out.Advertise = c.advertised(d, out.Listen, role, p)
+	c.advertise(out, role, p)
 	if d.Backend != "" {
 		out.Backend = parsed(c.r, d.Backend, p.key("backend"), parseBackend)
 	}
@@ -108,27 +108,6 @@ func (c *nodeCompiler) keyPair(d *ListenerSection, p *path) *KeyPair {
 		return &KeyPair{}
 	}
 	return &KeyPair{Certificate: c.file(d.Certificate), Key: c.file(d.Key)}
-}
-
-// advertised returns the addresses that DNS returns for the gateway.
-func (c *nodeCompiler) advertised(d *GatewaySection, listeners []GatewayListener, role bool, p *path) []netip.Addr {
-	if len(d.Advertise) > 0 {
-		return distinctAddrs(c.r, d.Advertise, p.key("advertise"))
-	}
-	var out []netip.Addr
-	for _, l := range listeners {
-		host, err := parseListen(l.Address)
-		switch {
-		case err == nil && isSpecific(host):
-			out = appendOnce(out, host.WithZone("").Unmap())
-		case err == nil && role:
-			c.r.fail(p.key("advertise"), "is missing: list the IP addresses that DNS should return for this gateway; they cannot be derived from listen address %s", quote(l.Address))
-		}
-	}
-	if len(out) > 8 {
-		c.r.fail(p.key("advertise"), "gateway.listen has %d different IP addresses, but at most 8 can be advertised; list the ones to advertise here", len(out))
-	}
-	return out
 }
 
 func (c *nodeCompiler) gatewayLimits(d *GatewayLimitsSection, p *path) gateway.Limits {

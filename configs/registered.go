@@ -27,6 +27,8 @@ type registration struct {
 	names map[string]bool
 	addrs map[netip.Addr]string
 	count map[routing.LocationName]int
+
+	fronted map[routing.LocationName]bool // the document lists a load balancer or a host name
 }
 
 // registered merges the gateways that nodes have registered with those listed in the
@@ -35,26 +37,45 @@ type registration struct {
 func (c *compiler) registered() {
 	all := slices.Clone(c.options.Gateways)
 	slices.SortFunc(all, compareRegistered)
-	r := registration{c, map[string]bool{}, map[netip.Addr]string{}, map[routing.LocationName]int{}}
+	r := registration{c, map[string]bool{}, map[netip.Addr]string{}, map[routing.LocationName]int{}, map[routing.LocationName]bool{}}
+	for _, g := range c.out.Gateways {
+		r.fronted[g.Location] = r.fronted[g.Location] || g.Balancer || len(g.Hosts) > 0
+	}
+	balanced, direct := r.splitBalanced(all)
+	for _, g := range balanced {
+		if why := r.joinBalancer(g); why != "" {
+			c.out.Unassigned = append(c.out.Unassigned, Unassigned{g, why})
+		}
+	}
+	for _, g := range c.out.Gateways {
+		if g.Balancer {
+			r.claim(&g)
+		}
+	}
 	var accepted []Gateway
-	for i := range all {
-		g := all[i]
+	for i := range direct {
+		g := direct[i]
 		g.Addrs = r.unclaimedAddrs(g.Addrs)
 		if why := r.rejectionReason(&g); why != "" {
-			c.out.Unassigned = append(c.out.Unassigned, Unassigned{all[i], why})
+			c.out.Unassigned = append(c.out.Unassigned, Unassigned{direct[i], why})
 			continue
 		}
-		r.names[g.Name] = true
+		r.claim(&g)
 		r.count[g.Location]++
-		for _, a := range g.Addrs {
-			r.addrs[a] = g.Name
-		}
-		g.Behind = c.hosts[g.Location] != noHosts && !r.replacesListed(&g)
+		g.Behind = r.fronted[g.Location] && !r.replacesListed(&g)
 		accepted = append(accepted, g)
 	}
 	r.supersede()
 	c.out.Gateways = append(c.out.Gateways, accepted...)
 	c.gatewayPaths = append(c.gatewayPaths, make([]*path, len(accepted))...)
+}
+
+// claim reserves the name and the addresses of a gateway.
+func (r *registration) claim(g *Gateway) {
+	r.names[g.Name] = true
+	for _, a := range g.Addrs {
+		r.addrs[a] = g.Name
+	}
 }
 
 // compareRegistered orders gateways by name, and then by their other fields.
@@ -94,7 +115,7 @@ func (r *registration) rejectionReason(g *Gateway) string {
 		return fmt.Sprintf("the service document lists a gateway %s with a host name; give the node a different name", quote(g.Name))
 	case label != nil:
 		return label.Error()
-	case len(g.Addrs) == 0 || len(g.Addrs) > maxGatewayAddrs:
+	case len(g.Addrs)+len(g.Hosts) == 0 || len(g.Addrs) > maxGatewayAddrs:
 		return fmt.Sprintf("the gateway has %d usable addresses; it needs between 1 and %d that no other node has registered", len(g.Addrs), maxGatewayAddrs)
 	case g.Port == 0:
 		return "port 0 is invalid; must be between 1 and 65535"
@@ -119,6 +140,10 @@ func (r *registration) supersede() {
 	r.out.Gateways, r.gatewayPaths = nil, nil
 	for i := range gateways {
 		g, at := &gateways[i], listed[i]
+		if g.Balancer {
+			r.out.Gateways, r.gatewayPaths = append(r.out.Gateways, *g), append(r.gatewayPaths, at)
+			continue
+		}
 		if r.names[g.Name] {
 			r.r.warn(at.key("name"), "node %s has registered its own gateway, which replaces this entry; remove the entry from the document", quote(g.Name))
 			continue

@@ -110,7 +110,7 @@ func TestUnassigned(t *testing.T) {
 		registered("tokyodc", "tokyo-1", "192.0.2.40"),
 		registered("westeurope", "eu-1", "192.0.2.11"),
 		registered("westeurope", "eu-1", "192.0.2.12"),
-		registered("westeurope", "eu-2", "192.0.2.11"),
+		registered("westus2", "eu-2", "192.0.2.11"),
 		registered("westeurope", "eu 3", "192.0.2.13"),
 		registered("westeurope", "eu-4", "0.0.0.0", "224.0.0.1"),
 		bad, path,

@@ -111,16 +111,22 @@ type Place struct {
 // has registered.
 type Gateway struct {
 	Location routing.LocationName
-	Name     string         // a DNS label, unique in the service
-	Addrs    []netip.Addr   // unmapped
-	Hosts    []dnswire.Name // only listed gateways have host names
+	Name     string       // a DNS label, unique in the service
+	Addrs    []netip.Addr // unmapped
+	Hosts    []dnswire.Name
 	Port     uint16
 	TLS      bool
 
-	// Behind is set for a registered gateway in a location that lists a host name. Clients
+	// Behind is set for a registered gateway in a location that lists a load balancer. Clients
 	// reach the gateway through that load balancer, so its addresses are not in the
 	// location's DNS answers.
 	Behind bool
+
+	// Balancer is set if the addresses are those of a load balancer. Registrations that
+	// share one are compiled to a single Gateway, which lists their names in Nodes.
+	Balancer bool
+	Nodes    []string
+	Leaving  bool // in a registration with Balancer, the node is stopping
 
 	Status string // probe path, unless the document sets one; empty for the default
 }

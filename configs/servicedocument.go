@@ -232,6 +232,9 @@ type GatewayDocument struct {
 	Port int `json:"port,omitempty" rule:"min=1,max=65535"`
 	// Whether the gateway uses TLS on that port. Default: false.
 	TLS bool `json:"tls,omitempty"`
+	// Whether this is a load balancer in front of the location's gateway nodes, whose own
+	// addresses are then left out of the location's DNS answers. Default: false.
+	LoadBalancer bool `json:"loadBalancer,omitempty"`
 }
 
 // SafetyDocument sets limits that protect the service from harmful changes.

@@ -43,7 +43,7 @@ func (c *compiler) findUnbound() {
 		g := &c.out.Gateways[i]
 		for _, a := range g.Addrs {
 			t := routing.Target{Kind: routing.TargetAddress, Addr: a}
-			l.gateways[t], l.nodes[t] = g.Location, c.gatewayPaths[i] == nil
+			l.gateways[t], l.nodes[t] = g.Location, c.gatewayPaths[i] == nil && !g.Balancer
 		}
 		for _, host := range g.Hosts {
 			l.gateways[routing.Target{Kind: routing.TargetName, Name: string(host)}] = g.Location

@@ -38,9 +38,10 @@ func ArrivalOf(ctx context.Context) (Arrival, bool) {
 // removed from client requests.
 const (
 	internalPrefix  = "Meridian-"
-	headerRelay     = "Meridian-Relay"   // describes the client of a relayed request; see encodeRelayHeader
-	headerReason    = "Meridian-Reason"  // why the request was refused
-	headerGateway   = "Meridian-Gateway" // on status paths, why the gateway is not in service
+	headerRelay     = "Meridian-Relay"    // describes the client of a relayed request; see encodeRelayHeader
+	headerReason    = "Meridian-Reason"   // why the request was refused
+	headerGateway   = "Meridian-Gateway"  // on status paths, why the gateway is not in service
+	headerBalancer  = "Meridian-Balancer" // on status paths, "serving" if other gateways keep the load balancer in service
 	headerRequestID = "X-Request-Id"
 )
 

@@ -128,16 +128,43 @@ func (x *exchange) serveStatus() bool {
 	switch state := x.g.availability.headerValue(); {
 	case state != "":
 		h.Set(headerGateway, state)
-		x.w.sendText(http.StatusServiceUnavailable, state+"\n")
+		x.sendOutOfService(state)
 	case x.g.opts.Starting != nil && x.g.opts.Starting():
-		x.w.sendText(http.StatusServiceUnavailable, "starting\n")
-	case x.g.opts.Deep != nil && x.r.URL.RawQuery == "deep=1" && !x.g.opts.Deep(): // a deep check includes the health of the pools
+		x.sendOutOfService("starting")
+	case x.failsDeepCheck():
 		h.Set(headerReason, string(ReasonPools))
 		x.w.sendText(http.StatusServiceUnavailable, "too few backends are healthy\n")
 	default:
 		x.w.sendText(http.StatusOK, "Service Operational\n")
 	}
 	return true
+}
+
+// failsDeepCheck reports whether the request asks for the health of the pools, and too few
+// backends are healthy.
+func (x *exchange) failsDeepCheck() bool {
+	return x.g.opts.Deep != nil && x.r.URL.RawQuery == "deep=1" && !x.g.opts.Deep()
+}
+
+// sendOutOfService responds on a status path while the gateway wants no new clients.
+//
+// A load balancer drops a gateway that responds with 503. If it would be left with none,
+// late clients could not be relayed, so the status is 200. If it has others, a header tells
+// Meridian's probes that the 503 does not apply to the whole address.
+func (x *exchange) sendOutOfService(state string) {
+	var behind, siblings bool
+	if balanced := x.g.opts.Balanced; balanced != nil {
+		behind, siblings = balanced()
+	}
+	status := http.StatusServiceUnavailable
+	switch {
+	case !behind, state == "leaving" && x.failsDeepCheck():
+	case state == "disabled", state == "leaving" && !siblings:
+		status = http.StatusOK
+	case siblings:
+		x.w.Header().Set(headerBalancer, "serving")
+	}
+	x.w.sendText(status, state+"\n")
 }
 
 // requireGet reports whether the method is GET or HEAD, and responds with 405 if not.

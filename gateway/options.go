@@ -48,6 +48,10 @@ type Options struct {
 	// has no layer 4 listeners.
 	Streams func(s Stream) (serve func(net.Conn))
 
+	// Balanced reports whether the gateway is behind a load balancer, and whether another
+	// gateway behind it is in service. It may be nil.
+	Balanced func() (behind, siblings bool)
+
 	Starting func() bool // reports whether the addresses of backends are still being loaded, which fails the status paths; may be nil
 
 	Deep   func() bool                // reports whether the pools with HealthOfLocation have enough healthy members; nil if there are no such pools

@@ -247,6 +247,9 @@ func (x *exchange) judgeResponse() (Reason, string) {
 	if x.says("disabled") {
 		return ReasonOK, detail + ", disabled"
 	}
+	if x.target.Check.Gateway && x.response.Header.Get("Meridian-Balancer") == "serving" {
+		return ReasonOK, detail + ", but other gateways behind the load balancer are in service"
+	}
 	if !x.target.Check.accepts(x.response.StatusCode) {
 		if to := x.response.Header.Get("Location"); to != "" {
 			detail += ", redirect not followed: " + strconv.Quote(to)
@@ -263,7 +266,7 @@ func (x *exchange) judgeResponse() (Reason, string) {
 // gateway that an operator has disabled is still healthy. The header needs no
 // authentication, because anyone who can forge it could also forge a 200.
 func (x *exchange) says(word string) bool {
-	return x.target.Check.Gateway && x.response.StatusCode == http.StatusServiceUnavailable &&
+	return x.target.Check.Gateway && (x.response.StatusCode == http.StatusServiceUnavailable || x.response.StatusCode == http.StatusOK) &&
 		x.response.Header.Get("Meridian-Gateway") == word
 }
 

@@ -49,7 +49,9 @@ func (n *Node) tick() {
 	if n.observer.Tick(now) {
 		n.roster.Update() // a leaving node may have been replaced by another node with the same name
 	}
-	n.members.Renew()
+	if n.members.Renew() {
+		n.roster.Update()
+	}
 	if g := n.edge.Gateway(); g != nil {
 		n.load.Measure(now, g.Counts())
 	}
@@ -89,6 +91,7 @@ func (n *Node) report() replica.Report {
 		Started: n.group.RunningSince(now).UTC(), Alone: n.current.Isolated(),
 		Breakers: n.edge.BreakerRow(now), Unresponsive: n.edge.OwnUnresponsive(now), Load: n.load.Own(), Scaling: n.scaling.Report(now),
 		Certificates: n.certs.CanOrder(), Notifies: n.current.Load() != nil, Own: n.notices.LocalProblems(), Latency: n.latency.Report(),
+		Disposable: n.config.Gateway != nil && n.config.Gateway.LoadBalanced && n.config.ForgetAfter > 0,
 	}
 	l := n.current.Load()
 	if l == nil {

@@ -90,7 +90,7 @@ func (pl *place) answerable(l *LocationState) (out []Gateway) {
 			out = append(out, g)
 		case !pl.byHost:
 			for _, a := range l.HostAddrs[g.Host] {
-				out = append(out, Gateway{Node: g.Node, Addr: a, Health: g.Health, Warmup: g.Warmup})
+				out = append(out, Gateway{Node: g.Node, Addr: a, Nodes: g.Nodes, Health: g.Health, Warmup: g.Warmup})
 			}
 		}
 	}
@@ -102,19 +102,19 @@ func (pl *place) answerable(l *LocationState) (out []Gateway) {
 // is true if the place reaches its minimum only by counting gateways whose probes have
 // all failed so far.
 func (pl *place) status(gateways []Gateway) (status Status, failed bool) {
-	nodes := map[string]Health{}
+	nodes := map[string]Gateway{}
 	for _, g := range gateways {
-		if seen, ok := nodes[g.Node]; pl.has(&g) && (!ok || better(g.Health, seen)) {
-			nodes[g.Node] = g.Health
+		if seen, ok := nodes[g.Node]; pl.has(&g) && (!ok || better(g.Health, seen.Health)) {
+			nodes[g.Node] = g
 		}
 	}
 	return placeStatus(nodes, pl.minimum)
 }
 
-func placeStatus(nodes map[string]Health, minimum int) (status Status, failed bool) {
+func placeStatus(nodes map[string]Gateway, minimum int) (status Status, failed bool) {
 	var count [Failing + 1]int
-	for _, h := range nodes {
-		count[h]++
+	for _, g := range nodes {
+		count[g.Health] += max(1, g.Nodes)
 	}
 	switch {
 	case len(nodes) == 0:

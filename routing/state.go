@@ -95,6 +95,7 @@ type Gateway struct {
 	Addr   netip.Addr
 	Host   string // set instead of Addr: fully qualified, lower case, with trailing dot
 	Behind bool   // it is behind the location's load balancer, so only its own name answers it
+	Nodes  int    // for a load balancer, the number of nodes behind it; 0 counts as 1
 	Health Health
 	Warmup uint8 // share of answers during warm-up, out of WarmupSteps; 0 if it is not warming up
 }

@@ -25,7 +25,7 @@ type Location struct {
 	Direct         string        `json:"directName,omitempty" doc:"DNS name that always returns this location, even if it is disabled"`
 }
 
-// Gateway is one address of one node's gateway.
+// Gateway is one address of a node's gateway or of a load balancer.
 type Gateway struct {
 	Node         string `json:"node"`
 	Address      string `json:"address" doc:"IP address or host name"`
@@ -34,6 +34,8 @@ type Gateway struct {
 	Warmup       int    `json:"warmup,omitempty" minimum:"1" maximum:"15" doc:"During warm-up (slowStart), the gateway's share of the location's answers in sixteenths"`
 	State        string `json:"state,omitempty" enum:"active,leaving,left" doc:"State that the node reports"`
 	HealthTarget string `json:"healthTarget,omitempty" doc:"ID of the target under /v1/health"`
+
+	Nodes []string `json:"nodes,omitempty" doc:"For a load balancer, the nodes that advertise it and are not stopping"`
 }
 
 // Locations is a list of locations.

@@ -117,7 +117,8 @@ function gateways({ gateways: list, capacity, why }, scaling) {
   return [
     collapsed(`${up} of ${list.length} up`, note(why),
       truncated(list, 8, (g) => h("div", { class: "small" }, badge(gatewayKinds[g.verdict], g.verdict), ` ${g.node} `,
-        h("span", { class: "quiet" }, g.address), g.state && g.state !== "active" && ` (${g.state})`)),
+        h("span", { class: "quiet" }, g.address), g.state && g.state !== "active" && ` (${g.state})`,
+        g.nodes && note(`Load balancer for ${count(g.nodes.length, "gateway")}`))),
       desired > 0 && note(`Desired: ${count(desired, "gateway")}`), scaling && note(scaling.why),
       scaling?.node && note(`Scaled by ${scaling.node}`, scaling.driver && ` (${scaling.driver})`),
       scaling?.setting && note(`Autoscale setting: ${scaling.setting}`)),

@@ -35,6 +35,9 @@ type Node struct {
 	// LoadBalancer is the host:port through which nodes on other networks reach this one.
 	LoadBalancer string `json:"loadBalancer,omitempty"`
 
+	GatewayHost  string `json:"gatewayHost,omitempty"`  // set instead of Gateways, without a trailing dot
+	LoadBalanced bool   `json:"loadBalanced,omitempty"` // its gateway advertises a load balancer
+
 	Features []Feature `json:"features,omitempty"` // absent in registrations of earlier releases
 
 	// GeoBuiltIn is the node's built-in table of client locations. It is absent in
@@ -70,6 +73,11 @@ func roles() []string { return []string{RoleDNS, RoleGateway, RoleProbe, RoleAdm
 
 // Has reports whether a node has a role.
 func (n Node) Has(role string) bool { return slices.Contains(n.Roles, role) }
+
+// Disposable reports whether a node is an interchangeable gateway behind a load balancer,
+// such as a pod of a Deployment. It is not expected back once it has stopped, so it cannot
+// be the primary.
+func (n Node) Disposable() bool { return n.LoadBalanced && n.ForgetAfter > 0 }
 
 // Encode returns the registration as JSON, at most MaxEncoded bytes of it.
 func (n Node) Encode() ([]byte, error) {
@@ -190,6 +198,9 @@ func (n Node) checkGateways() error {
 		if a, err := netip.ParseAddr(s); err != nil || a.Zone() != "" {
 			return fmt.Errorf("gateway address %.60q: must be an IPv4 or IPv6 address", s)
 		}
+	}
+	if n.GatewayHost != "" && !hostPort(n.GatewayHost+":1") {
+		return fmt.Errorf("gateway host %.270q: must be a host name", n.GatewayHost)
 	}
 	if n.GatewayPort < 0 || n.GatewayPort > 65535 {
 		return fmt.Errorf("gateway port %d: must be between 1 and 65535, or 0 for none", n.GatewayPort)

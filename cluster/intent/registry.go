@@ -23,7 +23,7 @@ type Refused struct {
 // nodes. If two nodes have the same name, the one that registered first keeps it and
 // the other is refused. As an exception, a node that has left, or that is unreachable
 // and is either leaving or may be forgotten, yields its name to any node in none of
-// these states, and is then not listed.
+// these states, and is then not listed. A disposable node that has shut down is never listed.
 func NewRegistry(nodes []Node, forgotten, unreachable []NodeID) Registry {
 	gone, away := setOf(forgotten), setOf(unreachable)
 	stopped := func(n Node) bool { return n.State == Left || (n.State == Leaving || n.ForgetAfter > 0) && away[n.ID] }
@@ -35,7 +35,7 @@ func NewRegistry(nodes []Node, forgotten, unreachable []NodeID) Registry {
 	for _, n := range byClaim {
 		owner, taken := names[n.Name]
 		switch {
-		case gone[n.ID], taken && stopped(n):
+		case gone[n.ID], taken && stopped(n), n.Disposable() && n.State != Active && away[n.ID]:
 		case taken:
 			r.refused = append(r.refused, Refused{Node: n, Why: fmt.Sprintf("the name %q belongs to node %s", n.Name, owner.ID)})
 		default:

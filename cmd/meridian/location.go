@@ -60,7 +60,11 @@ func writeLocation(w io.Writer, l *api.Location) {
 	fmt.Fprintf(w, "capacity %s, live nodes %d of %d: %s\n", cmp.Or(nonZero(l.Capacity), "not set"), l.LiveNodes, len(l.Nodes), orDash(strings.Join(l.Nodes, " ")))
 	writeSettings(w, l.Settings)
 	tableOf(w, []any{"NODE", "GATEWAY", "VERDICT", "STATE"}, l.Gateways, func(g *api.Gateway) []any {
-		return []any{g.Node, g.Address, gatewayHealth(g), orDash(g.State)}
+		state := orDash(g.State)
+		if len(g.Nodes) > 0 {
+			state = "load balancer for " + strings.Join(g.Nodes, " ")
+		}
+		return []any{g.Node, g.Address, gatewayHealth(g), state}
 	})
 	if n := l.Arrivals; n != nil {
 		fmt.Fprintf(w, "arrivals: %d served, %d relayed, %d refused, last late request at %s\n", n.Served, n.Relayed, n.Refused, formatTime(n.LastLate))

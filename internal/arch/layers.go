@@ -87,7 +87,7 @@ func layers() []layer {
 		{path: "node/lifecycle"},
 		{path: "node/load", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "gateway", "internal/autoscale", "node/members", "node/replica", "routing"}},
 		{path: "node/lookup", allow: []string{"admin/api", "internal/network/dnswire", "internal/network/resolver", "node/current", "node/lifecycle", "node/statefile", "routing"}},
-		{path: "node/members", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "internal/storage/store", "node/current", "node/lifecycle", "node/replica", "node/startup", "node/statefile", "routing"}},
+		{path: "node/members", allow: []string{"internal/network/dnswire", "admin/api", "cluster", "cluster/intent", "configs", "internal/storage/store", "node/current", "node/lifecycle", "node/replica", "node/startup", "node/statefile", "routing"}},
 		{path: "node/nameserver", allow: []string{"admin/api", "configs", "dnsserver", "internal/network/dnswire", "internal/network/resolver", "internal/storage/secret", "internal/text/textfile", "node/current", "node/delegation", "node/lifecycle", "node/startup", "node/statefile"}},
 		{path: "node/nodetest", allow: []string{"admin/api", "cluster/intent", "configs", "node/current", "node/delivery", "node/lifecycle", "node/members", "node/problems", "node/startup", "node/statefile", "routing/geo"}},
 		{path: "node/notify", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "healthprobe", "internal/network/outgoing", "internal/text/duration", "internal/text/textfile", "node/current", "node/lifecycle", "node/members", "node/replica", "routing"}},

@@ -41,6 +41,9 @@ func targetsOf(l *current.Live, registered []configs.Gateway) (out []target) {
 	for i := range registered {
 		ours[registered[i].Name] = true
 	}
+	for _, g := range l.Service.Gateways {
+		ours[g.Name] = ours[g.Name] || len(g.Nodes) > 0
+	}
 	for i := range l.Service.Regions {
 		r := &l.Service.Regions[i]
 		id, known := l.Structure.LocationID(r.Name)
@@ -77,7 +80,7 @@ func targetAt(s *configs.Service, location routing.LocationName, states []routin
 		if !regional.regional {
 			regional = target{host: regionalHost(s, location), regional: true, port: g.Port, tls: g.TLS}
 		}
-		balancer := len(g.Hosts) > 0 // a listed host name is the load balancer in front of our gateways
+		balancer := g.Balancer || len(g.Hosts) > 0 // a listed host name is the load balancer in front of our gateways
 		uniform = uniform && (ours[g.Name] || balancer) && g.Port == regional.port && g.TLS == regional.tls
 	}
 	if uniform && regional.regional {

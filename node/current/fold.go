@@ -84,9 +84,6 @@ func (f *Folding) state() *routing.State {
 	return st
 }
 
-// Leaving reports whether a node is leaving or has left.
-func (f *Folding) Leaving(node string) bool { return f.leaving[node] }
-
 func (f *Folding) profile(id routing.ProfileID) routing.Switch {
 	if to, ordered := f.overrides.profiles[id]; ordered {
 		return to
@@ -114,10 +111,10 @@ func (f *Folding) Location(id routing.LocationID) routing.LocationState {
 	_, l.InDrill = f.drillModes[f.Service.Plan.Locations[id].Name]
 	for _, gw := range f.Index.Gateways[f.Service.Plan.Locations[id].Name] {
 		found := f.Health(gw.Target)
-		if f.leaving[gw.Name] {
+		if f.Leaving(gw.Name) {
 			found = routing.Down
 		}
-		l.Gateways = append(l.Gateways, routing.Gateway{Node: gw.Name, Addr: gw.Addr, Host: string(gw.Host), Behind: gw.Behind, Health: found})
+		l.Gateways = append(l.Gateways, routing.Gateway{Node: gw.Name, Addr: gw.Addr, Host: string(gw.Host), Behind: gw.Behind, Nodes: f.staying(gw.Nodes), Health: found})
 		if gw.Host != "" {
 			if l.HostAddrs == nil {
 				l.HostAddrs = map[string][]netip.Addr{}

@@ -14,6 +14,8 @@ const MaxFlattened = 1 << 15
 
 // index holds lookup tables that are derived from the service document alone.
 type index struct {
+	balancers map[string][]string // the nodes behind each gateway that is a load balancer
+
 	Monitor      map[healthprobe.TargetID]*configs.Monitor
 	byEndpoint   map[routing.EndpointID][]healthprobe.TargetID
 	byLocation   map[routing.LocationName][]healthprobe.TargetID
@@ -90,8 +92,10 @@ func (x *index) addHosts(s *configs.Service) {
 		}
 	}
 	x.hostLocation, x.flatHosts = map[dnswire.Name]routing.LocationName{}, map[dnswire.Name]bool{}
+	x.balancers = map[string][]string{}
 	for i := range s.Gateways {
 		g := &s.Gateways[i]
+		x.balancers[g.Name] = g.Nodes
 		for _, host := range g.Hosts {
 			x.hostLocation[host] = g.Location
 			if flattened[g.Location] {

@@ -21,6 +21,9 @@ type gatewayAddr struct {
 	Host   dnswire.Name         // set instead of Addr
 	Behind bool                 // as in configs.Gateway
 	Target healthprobe.TargetID // empty if the gateway is not probed
+
+	Balancer bool     // the address is that of a load balancer
+	Nodes    []string // the nodes behind it
 }
 
 // Address returns the IP address or the host name.
@@ -49,10 +52,10 @@ func gatewaysOf(s *configs.Service) map[routing.LocationName][]gatewayAddr {
 	for i := range s.Gateways {
 		gw := &s.Gateways[i]
 		for _, a := range gw.Addrs {
-			out[gw.Location] = append(out[gw.Location], gatewayAddr{Name: gw.Name, Addr: a, Behind: gw.Behind, Target: targets[place{name: gw.Name, addr: a}]})
+			out[gw.Location] = append(out[gw.Location], gatewayAddr{Name: gw.Name, Addr: a, Behind: gw.Behind, Balancer: gw.Balancer, Nodes: gw.Nodes, Target: targets[place{name: gw.Name, addr: a}]})
 		}
 		for _, host := range gw.Hosts {
-			named := gatewayAddr{Name: gw.Name, Host: host}
+			named := gatewayAddr{Name: gw.Name, Host: host, Behind: gw.Behind, Balancer: gw.Balancer, Nodes: gw.Nodes}
 			named.Target = targets[place{name: gw.Name, host: named.Address()}]
 			out[gw.Location] = append(out[gw.Location], named)
 		}

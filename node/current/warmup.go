@@ -84,7 +84,9 @@ func (f *Folding) warmUp(id routing.LocationID, l *routing.LocationState) {
 	// If nodes are behind a load balancer, they count as capacity and the load balancer
 	// does not.
 	fronted := slices.ContainsFunc(addresses, func(a gatewayAddr) bool { return a.Behind })
-	counts := func(i int) bool { return l.Gateways[i].Health != routing.Down && (!fronted || addresses[i].Host == "") }
+	counts := func(i int) bool {
+		return l.Gateways[i].Health != routing.Down && (!fronted || addresses[i].isCapacity())
+	}
 	nodes := map[string]time.Time{} // for each node that is up, since when
 	for i := range addresses {
 		since := f.upSince(&addresses[i])
@@ -93,8 +95,8 @@ func (f *Folding) warmUp(id routing.LocationID, l *routing.LocationState) {
 		}
 	}
 	all := make([]time.Time, 0, len(nodes))
-	for _, since := range nodes {
-		all = append(all, since)
+	for name, since := range nodes {
+		all = append(all, slices.Repeat([]time.Time{since}, max(1, f.staying(f.Index.balancers[name])))...)
 	}
 	slices.SortFunc(all, time.Time.Compare)
 	for i := range addresses {

@@ -28,7 +28,7 @@ func (ed *Edge) Arrive(host string, client netip.Addr) gateway.Route {
 	if l.DrillMode(here) == drill.Outage { // whether or not DNS still sends clients here
 		return gateway.Route{Refuse: true, Reason: gateway.ReasonDrillLoss, Late: true, OffSince: ed.offSince(l, here)}
 	}
-	if !l.Off(here) && !ed.opts.Leaving() && !ed.Unassigned(l.Generation) {
+	if !l.Off(here) && !ed.handsOver() && !ed.Unassigned(l.Generation) {
 		return gateway.Route{Location: here, Here: true}
 	}
 	return ed.routeElsewhere(l, host, client, here)
@@ -72,7 +72,7 @@ func (ed *Edge) routeElsewhere(l *current.Live, host string, client netip.Addr, 
 	}
 	nodes := ed.gatewaysAt(l, out.Location)
 	switch {
-	case out.Location == here && (!ed.opts.Leaving() || len(nodes) == 0): // no other location is up
+	case out.Location == here && (!ed.handsOver() || len(nodes) == 0): // no other location is up
 		out.Here, out.Late = true, false
 	case l.LossDrill(here):
 		out.Refuse, out.Reason = true, gateway.ReasonDrillLoss
@@ -90,8 +90,14 @@ func (ed *Edge) gatewaysAt(l *current.Live, location routing.LocationName) []str
 		return nil
 	}
 	var up, down []string
-	for _, g := range l.Snapshot.LocationState(id).Gateways {
+	addresses := l.Index.Gateways[location]
+	for i, g := range l.Snapshot.LocationState(id).Gateways {
 		switch {
+		case addresses[i].Balancer:
+			if i == 0 || addresses[i-1].Name != g.Node { // once for all of its addresses
+				serving, rest := ed.relayNodes(l, addresses[i].Nodes)
+				up, down = append(up, serving...), append(down, rest...)
+			}
 		case g.Node == ed.opts.Node || slices.Contains(up, g.Node) || slices.Contains(down, g.Node):
 		case g.Health == routing.Down:
 			down = append(down, g.Node)

@@ -76,7 +76,8 @@ type Options struct {
 	Snapshots Snapshots
 	Registry  Registry
 	Transport Transport
-	Leaving   func() bool // reports whether this node is shutting down
+	Leaving   func() bool               // reports whether this node is shutting down
+	Reaches   func(cluster.NodeID) bool // reports whether gossip reaches another node
 	// Secret returns the value of a secret.
 	Secret func(name string) (value string, ok bool)
 	// PipelineConfig returns this node's pipeline configuration for a service.
@@ -109,6 +110,8 @@ type Edge struct {
 	gateway *gateway.Gateway
 	proxy   *l4.Proxy // serves the TCP and UDP listeners of the plan
 	beacon  Beacon
+
+	advertised atomic.Pointer[advertisement] // nil without the gateway role
 
 	backends  *survey[api.BackendState]
 	listeners *survey[api.ListenerState]
@@ -155,5 +158,5 @@ func (ed *Edge) NodeID(name string) (id cluster.NodeID, ok bool) {
 
 // Problems reports what is wrong with this node's gateway, its backends and its listeners.
 func (ed *Edge) Problems(l *current.Live) []api.Problem {
-	return slices.Concat(ed.refusedBackends(), ed.externalProblems(l), ed.providerProblems(), ed.failingBackends(l), ed.serviceProblems(l), ed.unboundListeners(), ed.cacheProblems(), ed.beaconProblems(), ed.quotaProblems())
+	return slices.Concat(ed.advertiseProblems(), ed.refusedBackends(), ed.externalProblems(l), ed.providerProblems(), ed.failingBackends(l), ed.serviceProblems(l), ed.unboundListeners(), ed.cacheProblems(), ed.beaconProblems(), ed.quotaProblems())
 }

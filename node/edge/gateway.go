@@ -7,7 +7,6 @@ import (
 	"net/http"
 
 	"meridian/cluster"
-	"meridian/cluster/intent"
 	"meridian/gateway"
 	"meridian/gateway/l4"
 	"meridian/gateway/mtls"
@@ -34,7 +33,7 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 	ed.beacon = g.Beacon
 	o := gateway.Options{
 		Local: ed.apis, Unpin: ed.apis.Unpin, Deep: ed.apis.Healthy, Claims: ed.apis.Claims, Router: ed, Peers: &relayTransports{edge: ed, transports: map[cluster.NodeID]*http.Transport{}},
-		Streams: ed.relayedStreamHandler, Starting: ed.ListingServices, Samples: g.Samples, Beacon: g.Beacon,
+		Streams: ed.relayedStreamHandler, Starting: ed.ListingServices, Balanced: ed.balanced, Samples: g.Samples, Beacon: g.Beacon,
 		Node: ed.opts.Node, Location: string(ed.opts.Location),
 		Limits: c.Limits, Trusted: c.TrustedProxies, Redirect: c.Redirect,
 		Logger: ed.opts.Logger.With("component", "gateway"), Registerer: ed.opts.Registerer, Issued: g.Issued, MutualTLS: ed.mutualTLS,
@@ -56,6 +55,7 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 		return fmt.Errorf("binding the gateway: %w", err)
 	}
 	ed.opts.Group.OnStop("gateway", ed.gateway.Shutdown)
+	ed.openAdvertisement()
 	return ed.openListeners(g.Samples)
 }
 
@@ -101,18 +101,6 @@ func (ed *Edge) publicPort() (port int, withTLS bool) {
 		port = a.Port
 	}
 	return port, ed.opts.Config.Listen[at].TLS != nil
-}
-
-// DescribeGateway adds the address of this node's gateway to its registration.
-func (ed *Edge) DescribeGateway(me *intent.Node) {
-	g := ed.opts.Config
-	if g == nil || ed.opts.Snapshots.Load() == nil { // the gateway cannot serve requests without a plan
-		return
-	}
-	for _, a := range g.Advertise {
-		me.Gateways = append(me.Gateways, a.String())
-	}
-	me.GatewayPort, me.GatewayTLS = ed.publicPort()
 }
 
 // GatewayAddrs returns the addresses the gateway is bound to.

@@ -59,8 +59,12 @@ func (ed *Edge) OpenPipeline() (err error) {
 		return nil
 	}
 	s := &apiServer{guard: upstream.NewGuard(c), limiter: limit.New(limit.Options{})}
+	own := netip.IPv4Unspecified()
+	if len(c.Advertise) > 0 {
+		own = c.Advertise[0]
+	}
 	s.hosts, err = upstream.NewNames(upstream.Options{
-		Location: ed.opts.Location, Advertised: c.Advertise[0], Servers: ed.opts.Resolvers, Fresh: c.BackendRefresh,
+		Location: ed.opts.Location, Advertised: own, Servers: ed.opts.Resolvers, Fresh: c.BackendRefresh,
 		Logger: ed.opts.Logger.With("component", "backend names"), Live: ed.opts.Snapshots.Load, Renew: func() { ed.apis.Renew() }, Saved: ed.storedBackendAddresses(),
 		Store: func(addrs map[dnswire.Name][]netip.Addr) error {
 			return ed.opts.State.SaveJSON(backendAddressesFile, addrs)

@@ -2,6 +2,7 @@ package members
 
 import (
 	"net"
+	"slices"
 	"time"
 
 	"meridian/cluster"
@@ -37,21 +38,25 @@ func (m *Members) Register() {
 }
 
 // Renew registers this node again if its registration is about to expire, or if its
-// expiry time or its gateway's port has changed. The node calls it every second.
-func (m *Members) Renew() {
+// expiry time or its gateway's address has changed, and reports whether it did. The node
+// calls it every second.
+func (m *Members) Renew() (renewed bool) {
 	describe := m.describe.Load()
 	if describe == nil {
-		return
+		return false
 	}
-	var now intent.Node
+	now := m.o.Self
 	(*describe)(&now)
 	after := now.ForgetAfter
 	for _, e := range m.tables.Registry.Of(string(m.ID())) {
-		moved := now.GatewayPort != 0 && e.Value.GatewayPort != now.GatewayPort
+		moved := now.GatewayPort != 0 && (e.Value.GatewayPort != now.GatewayPort || e.Value.GatewayTLS != now.GatewayTLS ||
+			e.Value.GatewayHost != now.GatewayHost || !slices.Equal(e.Value.Gateways, now.Gateways))
 		if moved || e.Value.ForgetAfter != after || after > 0 && e.Record.Age >= e.Value.Renewal() {
 			m.Register()
+			renewed = true
 		}
 	}
+	return renewed
 }
 
 func (m *Members) writeRegistration(describe func(*intent.Node)) error {
@@ -105,6 +110,7 @@ func Describe(c *configs.Node, version string) intent.Node {
 	return intent.Node{
 		Name: c.Name, Location: string(c.Location), Display: c.Display, Zone: c.Zone,
 		Roles: rolesOf(c), Version: version, GeoBuiltIn: string(c.Geo.BuiltIn),
+		LoadBalanced: c.Gateway != nil && c.Gateway.LoadBalanced,
 	}
 }
 

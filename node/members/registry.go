@@ -11,6 +11,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/configs"
+	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
 
@@ -76,6 +77,12 @@ func (m *Members) Reachable() []Registration {
 	return slices.DeleteFunc(m.Others(), func(r Registration) bool { return !m.transport.Load().Reaches(r.ID) })
 }
 
+// Reaches reports whether gossip reports another node as alive or suspected.
+func (m *Members) Reaches(id cluster.NodeID) bool {
+	c := m.transport.Load()
+	return c != nil && c.Reaches(id)
+}
+
 // ReachableOf filters others in place, keeping the nodes that are alive or suspected.
 func ReachableOf(others []Registration, members map[cluster.NodeID]cluster.Member) []Registration {
 	return slices.DeleteFunc(others, func(r Registration) bool { return !members[r.ID].State.Live() })
@@ -106,7 +113,7 @@ func (m *Members) NameOf(id cluster.NodeID) string {
 func (m *Members) RegisteredGateways() []configs.Gateway {
 	var out []configs.Gateway
 	for _, r := range m.Registered() {
-		if len(r.Gateways) > 0 {
+		if len(r.Gateways) > 0 || r.GatewayHost != "" {
 			out = append(out, gatewayOf(r))
 		}
 	}
@@ -116,6 +123,10 @@ func (m *Members) RegisteredGateways() []configs.Gateway {
 func gatewayOf(r Registration) configs.Gateway {
 	g := configs.Gateway{
 		Location: r.Place, Name: r.Name, Port: uint16(r.GatewayPort), TLS: r.GatewayTLS, //nolint:gosec // validated: a port
+		Balancer: r.LoadBalanced, Leaving: r.LoadBalanced && r.State != intent.Active,
+	}
+	if host, err := dnswire.ParseHostName(r.GatewayHost); err == nil && r.GatewayHost != "" {
+		g.Hosts = []dnswire.Name{host}
 	}
 	for _, text := range r.Gateways {
 		if a, err := netip.ParseAddr(text); err == nil {

@@ -37,6 +37,9 @@ func (pl *Plans) firstPrimary() (id cluster.NodeID, standIn bool) {
 	}
 	reports := pl.members.Reports()
 	for _, n := range slices.Concat([]intent.Node{designated}, dir.Members(string(l.Service.Primary)), dir.Nodes()) {
+		if n.Disposable() {
+			continue
+		}
 		id := cluster.NodeID(n.ID)
 		// A node that has not reported yet may have a document, so wait for it.
 		if r, reported := reports[id]; id == pl.tables.ID() || !reported || r.Hash != "" {

@@ -23,6 +23,9 @@ func (pl *Plans) Promote(ctx context.Context, node string, t api.Terms) (api.Cha
 	if err := checkReason(t.Reason); err != nil {
 		return api.Change{}, err
 	}
+	if r.Disposable() {
+		return api.Change{}, api.Errorf(api.Conflict, "node %s cannot be promoted because it is a load-balanced gateway with node.forgetAfter, which is removed when it stops; promote a node that keeps its data directory", r.Name)
+	}
 	id := cluster.NodeID(r.ID)
 	if err := pl.checkReachable(ctx, id); err != nil {
 		return api.Change{}, api.Errorf(api.Unavailable, "node %s cannot be promoted because node %s cannot reach it (%v). "+

@@ -15,6 +15,8 @@ import (
 // Report is the status that each node sends to the others, or renews, every second. Its
 // counters start at zero when the node starts.
 type Report struct {
+	Disposable bool `json:"disposable,omitempty"` // see intent.Node.Disposable
+
 	version cluster.Version
 
 	Term         uint64            `json:"term"`
@@ -161,4 +163,13 @@ func Cut(s string, limit int) string {
 		return s
 	}
 	return strings.ToValidUTF8(s[:limit], "")
+}
+
+// lifetime returns how long a report is retained if it is not renewed. Reports of
+// disposable nodes expire sooner, so that rolling updates do not fill the table.
+func (r Report) lifetime() time.Duration {
+	if r.Disposable {
+		return 15 * time.Minute
+	}
+	return staleLifetime
 }

@@ -81,7 +81,7 @@ const staleLifetime = 24 * time.Hour
 // Lifetime returns how long a registration is retained, or 0 for no limit. An
 // unreachable node stays registered indefinitely unless it has set ForgetAfter.
 func (e registration) Lifetime() time.Duration {
-	if e.State == intent.Active {
+	if e.State == intent.Active || e.Disposable() {
 		return e.ForgetAfter + e.Renewal()
 	}
 	return staleLifetime
@@ -127,7 +127,7 @@ func New(label string, self *cluster.Identity, boot uint64, pinned bool) *Set {
 	})
 	r.Reports = cluster.NewLedger(label, cluster.RecordType[Report]{
 		Kind: KindReport, Parse: parseReport, ByVersion: true, Displaces: func(a, b Report) bool { return b.version.Less(a.version) },
-		Trusted: r.Trusted, Lifetime: func(Report) time.Duration { return staleLifetime }, MaxKeys: maxNodes, MaxPerKey: 1,
+		Trusted: r.Trusted, Lifetime: Report.lifetime, MaxKeys: maxNodes, MaxPerKey: 1,
 	})
 	r.Secrets = cluster.NewLedger(label, cluster.RecordType[Sealed]{
 		Kind: KindSecret, Parse: parseSealed, Displaces: Sealed.displaces, Trusted: r.Trusted, MaxKeys: maxSecrets, MaxPerKey: 1,

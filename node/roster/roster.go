@@ -84,8 +84,9 @@ func (r *Roster) Join() {
 
 // describe completes this node's registration. The primary must never be forgotten
 // automatically, and neither must a node that does not know yet whether it is the primary.
+// A disposable node does know, because it is never chosen.
 func (r *Roster) describe(n *intent.Node) {
-	if primary := r.o.Primary(); primary != "" && primary != r.o.Tables.ID() {
+	if primary := r.o.Primary(); (primary != "" || n.LoadBalanced) && primary != r.o.Tables.ID() {
 		n.ForgetAfter = r.o.ForgetAfter
 	}
 	r.o.DescribeGateway(n)

@@ -101,7 +101,7 @@ const nodeUnreachable = "node_unreachable"
 // found one of its gateways healthy.
 func (vw *Views) gatewayResponds(r members.Registration, since time.Time) bool {
 	l := vw.o.Snapshots.Load()
-	if l == nil {
+	if l == nil || l.Index.IsBalancer(r.Name) {
 		return false
 	}
 	if since.Before(vw.o.Started) {
@@ -122,7 +122,7 @@ func peerProblem(r members.Registration, m cluster.Member, add problems.Add) {
 	subject := "node/" + r.Name
 	switch {
 	case r.State != intent.Active:
-		add("info", "node_leaving", subject, "node %s is %s, so its gateways are withdrawn from DNS", r.Name, r.State)
+		add("info", "node_leaving", subject, "node %s is %s, so it gets no new clients", r.Name, r.State)
 	case !m.State.Live():
 		text := ""
 		if r.ForgetAfter > 0 {

@@ -39,7 +39,7 @@ func (vw *Views) showNode(r *intent.Node, l *current.Live, gossip map[cluster.No
 	id := cluster.NodeID(r.ID)
 	x := api.Node{
 		ID: string(id), Name: r.Name, Location: r.Location, Display: r.Display, Zone: r.Zone, Roles: r.Roles, State: string(r.State),
-		Member: "unknown", Here: id == vw.o.Peers.ID(), Gossip: r.Gossip, Peer: r.Streams, LoadBalancer: r.LoadBalancer, Gateways: r.Gateways,
+		Member: "unknown", Here: id == vw.o.Peers.ID(), Gossip: r.Gossip, Peer: r.Streams, LoadBalancer: r.LoadBalancer, Gateways: advertisedBy(r),
 		Version: r.Version, Registered: r.Registered.Wall().UTC(),
 	}
 	if m, known := gossip[id]; known {
@@ -74,4 +74,12 @@ func (vw *Views) ForgetNode(ctx context.Context, node string, t api.Terms) (api.
 // Promote makes a node the primary.
 func (vw *Views) Promote(ctx context.Context, node string, t api.Terms) (api.Change, error) {
 	return vw.o.Plans.Promote(ctx, node, t)
+}
+
+// advertisedBy returns the IP addresses or the host name of a node's gateway.
+func advertisedBy(n *intent.Node) []string {
+	if n.GatewayHost != "" {
+		return []string{n.GatewayHost}
+	}
+	return n.Gateways
 }

@@ -20,10 +20,12 @@ import (
 // bind.
 func (vw *Views) Ready() api.Ready {
 	out := api.Ready{Ready: vw.o.DNS == nil || len(vw.o.DNS.Addrs()) > 0}
-	if vw.o.Snapshots.Load() == nil {
+	if l := vw.o.Snapshots.Load(); l == nil {
 		out = api.Ready{Reasons: []string{"this node has no active plan yet"}}
-	} else if vw.o.Gateway != nil && vw.o.Gateways.ListingServices() {
-		out = api.Ready{Reasons: []string{"the gateway is still listing the pods of its backends"}}
+	} else if vw.o.Gateway != nil {
+		if why := vw.o.Gateways.NotReady(l); why != "" {
+			out = api.Ready{Reasons: []string{why}}
+		}
 	}
 	for _, p := range vw.o.Problems.All() {
 		if p.Code == startup.ListenerMissing {

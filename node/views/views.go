@@ -73,7 +73,7 @@ type Secrets interface {
 // Gateways reports on this node's gateway and those of other nodes.
 type Gateways interface {
 	GatewayAddrs() []net.Addr
-	ListingServices() bool
+	NotReady(*current.Live) string
 	Unassigned(*current.Generation) bool
 	ArrivalsOf(context.Context, *current.Live, routing.LocationName) *api.Arrivals
 	Breakers(context.Context) (api.Breakers, error)

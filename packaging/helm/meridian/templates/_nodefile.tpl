@@ -55,6 +55,7 @@ node:
 gateway:
   {{- if $g.advertise }}
   advertise: {{ toJson $g.advertise }}
+  loadBalanced: true
   {{- else }}
   advertiseService: {{ .Release.Namespace }}/{{ include "meridian.name" . }}-gateway
   {{- end }}
