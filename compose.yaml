@@ -1,60 +1,92 @@
-# Three locations on one machine, for a look at how nodes are set up:
+# A cluster of three locations on one machine. Each has a node, which runs a name server
+# and a gateway, and a backend.
 #
 #   docker compose up --build
-#   dig @127.0.0.1 -p 5301 contoso.gtm.test      # West US 2; 5302 West Europe; 5303 Southeast Asia
-#   docker compose stop gateway-westeurope       # and watch the answers move
+#   open http://127.0.0.1:8053                   # the dashboard
+#   dig @127.0.0.1 -p 5302 contoso.gtm.test      # 5301 West US 2, 5302 West Europe, 5303 Southeast Asia
+#   curl http://127.0.0.1:8082                   # their gateways are on 8081 to 8083
+#   docker compose exec westus2 meridian location disable westeurope --for 5m
+#   docker compose stop backend-southeastasia
 #
-# Every node serves the same service document, packaging/compose/service.yaml.
+# The dashboard needs no token, so use this setup only to try Meridian.
 name: meridian
 
-x-node: &node
-  build: .
-  image: meridian
-  restart: unless-stopped
+x-confined: &confined
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
+
+x-node: &node
+  <<: *confined
+  build: .
+  restart: unless-stopped
+  depends_on: {keys: {condition: service_completed_successfully}}
   sysctls: {net.ipv4.ip_unprivileged_port_start: "53"}
   tmpfs: ["/run/meridian:uid=65532,gid=65532,mode=0750"]
   stop_grace_period: 40s
 
-x-gateway: &gateway
-  image: busybox:1.36
+x-haproxy: &haproxy
+  <<: *confined
+  image: haproxy:3.0-alpine
   restart: unless-stopped
-  read_only: true
   user: "65532:65532"
-  cap_drop: [ALL]
-  security_opt: ["no-new-privileges:true"]
-  tmpfs: ["/www:uid=65532,gid=65532"]
-  command: ["sh", "-c", "echo ok >/www/status-0123456789abcdef && exec httpd -f -p 8080 -h /www"]
+  stop_signal: SIGTERM
+  volumes: ["./packaging/compose:/config:ro"]
+  command: [haproxy, -f, /config/backend.cfg]
 
 services:
+  # Generates the cluster's keys at the first start.
+  keys:
+    <<: *confined
+    image: busybox:1.36
+    user: "0:65532"
+    network_mode: none
+    volumes: ["keys:/keys"]
+    command:
+      - sh
+      - -ec
+      - umask 027; for f in /keys/gossip.key /keys/secrets.key; do [ -s $$f ] || head -c 32 /dev/urandom | base64 >$$f; done
+
   westus2:
     <<: *node
-    volumes: ["./packaging/compose/westus2.yaml:/etc/meridian/node.yaml:ro", "./packaging/compose/service.yaml:/etc/meridian/service.yaml:ro", "westus2:/var/lib/meridian"]
-    ports: ["127.0.0.1:5301:53/udp", "127.0.0.1:5301:53/tcp"]
+    environment: {LOCATION: westus2, ADDRESS: 172.30.0.11}
+    volumes: ["./packaging/compose:/etc/meridian:ro", "keys:/keys:ro", "westus2:/var/lib/meridian"]
+    ports: ["127.0.0.1:5301:53/udp", "127.0.0.1:5301:53/tcp", "127.0.0.1:8081:80", "127.0.0.1:8053:8054"]
     networks: {locations: {ipv4_address: 172.30.0.11}}
   westeurope:
     <<: *node
-    volumes: ["./packaging/compose/westeurope.yaml:/etc/meridian/node.yaml:ro", "./packaging/compose/service.yaml:/etc/meridian/service.yaml:ro", "westeurope:/var/lib/meridian"]
-    ports: ["127.0.0.1:5302:53/udp", "127.0.0.1:5302:53/tcp"]
+    environment: {LOCATION: westeurope, ADDRESS: 172.30.0.12}
+    volumes: ["./packaging/compose:/etc/meridian:ro", "keys:/keys:ro", "westeurope:/var/lib/meridian"]
+    ports: ["127.0.0.1:5302:53/udp", "127.0.0.1:5302:53/tcp", "127.0.0.1:8082:80"]
     networks: {locations: {ipv4_address: 172.30.0.12}}
   southeastasia:
     <<: *node
-    volumes: ["./packaging/compose/southeastasia.yaml:/etc/meridian/node.yaml:ro", "./packaging/compose/service.yaml:/etc/meridian/service.yaml:ro", "southeastasia:/var/lib/meridian"]
-    ports: ["127.0.0.1:5303:53/udp", "127.0.0.1:5303:53/tcp"]
+    environment: {LOCATION: southeastasia, ADDRESS: 172.30.0.13}
+    volumes: ["./packaging/compose:/etc/meridian:ro", "keys:/keys:ro", "southeastasia:/var/lib/meridian"]
+    ports: ["127.0.0.1:5303:53/udp", "127.0.0.1:5303:53/tcp", "127.0.0.1:8083:80"]
     networks: {locations: {ipv4_address: 172.30.0.13}}
-  gateway-westus2:
-    <<: *gateway
+
+  # Without TLS, the admin API listens only on loopback, which Docker cannot publish.
+  dashboard:
+    <<: *haproxy
+    command: [haproxy, -f, /config/dashboard.cfg]
+    network_mode: service:westus2
+
+  backend-westus2:
+    <<: *haproxy
+    environment: {LOCATION: westus2}
     networks: {locations: {ipv4_address: 172.30.0.21}}
-  gateway-westeurope:
-    <<: *gateway
+  backend-westeurope:
+    <<: *haproxy
+    environment: {LOCATION: westeurope}
     networks: {locations: {ipv4_address: 172.30.0.22}}
-  gateway-southeastasia:
-    <<: *gateway
+  backend-southeastasia:
+    <<: *haproxy
+    environment: {LOCATION: southeastasia}
     networks: {locations: {ipv4_address: 172.30.0.23}}
 
 volumes:
+  keys:
   westus2:
   westeurope:
   southeastasia:

@@ -1,97 +1,63 @@
 package packaging
 
 import (
-	"os"
-	"os/exec"
-	"path/filepath"
+	"net"
 	"slices"
 	"strings"
 	"testing"
-
-	"go.yaml.in/yaml/v4"
 )
 
-// service is the part of a compose service that these tests look at.
-type service struct {
-	ReadOnly    bool              `yaml:"read_only"`
-	CapDrop     []string          `yaml:"cap_drop"`
-	SecurityOpt []string          `yaml:"security_opt"`
-	Sysctls     map[string]string `yaml:"sysctls"`
-	Volumes     []string          `yaml:"volumes"`
-	Networks    map[string]struct {
-		Address string `yaml:"ipv4_address"`
-	} `yaml:"networks"`
+func containing(want string) func(string) bool {
+	return func(out string) bool { return strings.Contains(out, want) }
 }
 
-func load(t *testing.T, path string, into any) {
+// TestCompose follows the instructions at the top of compose.yaml.
+func TestCompose(t *testing.T) {
+	p := newComposeProject(t)
+	if err := <-p.start("keys").done; err != nil {
+		t.Fatalf("generating the keys: %v", err)
+	}
+	running := map[string]*process{}
+	for name, s := range p.Services {
+		checkConfined(t, name, s)
+		if name != "keys" {
+			running[name] = p.start(name)
+		}
+	}
+	curl := func(port string) []string {
+		return p.inside("host", "curl", "-fsS", "--noproxy", "*", "--connect-to", "::"+net.JoinHostPort(p.published(port)), "http://127.0.0.1:"+port)
+	}
+	meridian := func(args ...string) []string {
+		return append(p.inside("westus2", p.binary, "--server", "127.0.0.1:8053"), args...)
+	}
+	for port, location := range map[string]string{"8081": "westus2", "8082": "westeurope", "8083": "southeastasia"} {
+		eventually(t, containing("Hello from "+location), curl(port)...)
+	}
+	eventually(t, anything, meridian("status")...)
+	eventually(t, containing("<title>"), curl("8053")...)
+	server, port := p.published("5302")
+	fromGermany := p.inside("host", "dig", "+short", "+subnet=193.99.144.0/24", "@"+server, "-p", port, "contoso.gtm.test")
+	eventually(t, containing("172.30.0.12"), fromGermany...)
+
+	run(t, "env", meridian("location", "disable", "westeurope", "--for", "5m")...)
+	if got := run(t, "env", fromGermany...); got != "172.30.0.11" && got != "172.30.0.13" {
+		t.Errorf("answer with West Europe disabled: got %q, want another gateway", got)
+	}
+	if got := run(t, "env", curl("8082")...); strings.Contains(got, "westeurope") {
+		t.Errorf("response of the disabled gateway: got %q, want one from another location", got)
+	}
+	running["backend-southeastasia"].terminate(t)
+	eventually(t, containing("Hello from westus2"), curl("8083")...)
+}
+
+func checkConfined(t *testing.T, name string, s composeService) {
 	t.Helper()
-	data, err := os.ReadFile(filepath.Join(root, path))
-	if err != nil {
-		t.Fatal(err)
+	if !s.ReadOnly || !slices.Contains(s.CapDrop, "ALL") || !slices.Contains(s.SecurityOpt, "no-new-privileges:true") {
+		t.Errorf("%s: got %+v, want read_only, cap_drop ALL and no-new-privileges", name, s)
 	}
-	if err := yaml.Unmarshal(data, into); err != nil {
-		t.Fatalf("%s: %v", path, err)
-	}
-}
-
-// TestComposeIsValid asks the compose client, where there is one.
-func TestComposeIsValid(t *testing.T) {
-	for _, compose := range [][]string{{"docker", "compose"}, {"docker-compose"}} {
-		version, _ := exec.CommandContext(t.Context(), compose[0], append(compose[1:], "version")...).Output()
-		if strings.HasPrefix(string(version), "Docker Compose") { // version 1 spells it docker-compose
-			run(t, compose[0], append(compose[1:], "-f", root+"/compose.yaml", "config", "--quiet")...)
-			return
+	for _, port := range s.Ports {
+		if port.HostIP != "127.0.0.1" {
+			t.Errorf("%s publishes port %s on %q, want loopback", name, port.Published, port.HostIP)
 		}
-	}
-	t.Skip("needs Docker Compose 2 or newer, which Debian 12 lacks: Docker's plugin, or docker-compose of conda-forge")
-}
-
-// TestComposeMatchesItsDocuments compares the addresses of the containers with
-// those in the service document they serve.
-func TestComposeMatchesItsDocuments(t *testing.T) {
-	var compose struct{ Services map[string]service }
-	load(t, "compose.yaml", &compose)
-	var document struct {
-		NameServers []struct{ Addresses []string } `yaml:"nameServers"`
-		Locations   []struct {
-			Name     string
-			Gateways []struct{ Addresses []string }
-		}
-	}
-	load(t, "packaging/compose/service.yaml", &document)
-	if len(document.Locations) != 3 || len(document.NameServers) != 3 {
-		t.Fatalf("got %d locations and %d name servers, want 3 of each", len(document.Locations), len(document.NameServers))
-	}
-	for i, l := range document.Locations {
-		id := strings.ToLower(strings.ReplaceAll(l.Name, " ", ""))
-		if got, want := compose.Services["gateway-"+id].Networks["locations"].Address, l.Gateways[0].Addresses[0]; got != want {
-			t.Errorf("address of gateway-%s: got %q, want %q", id, got, want)
-		}
-		node := compose.Services[id]
-		if got, want := node.Networks["locations"].Address, document.NameServers[i].Addresses[0]; got != want {
-			t.Errorf("address of %s: got %q, want %q", id, got, want)
-		}
-		checkConfined(t, id, node)
-	}
-}
-
-func checkConfined(t *testing.T, id string, s service) {
-	t.Helper()
-	if !s.ReadOnly || !slices.Contains(s.CapDrop, "ALL") || !slices.Contains(s.SecurityOpt, "no-new-privileges:true") || s.Sysctls["net.ipv4.ip_unprivileged_port_start"] != "53" {
-		t.Errorf("%s: got %+v, want read_only, cap_drop ALL, no-new-privileges, and port 53 open to users", id, s)
-	}
-	for _, v := range s.Volumes {
-		from, _, _ := strings.Cut(v, ":")
-		if _, err := os.Stat(filepath.Join(root, from)); strings.HasPrefix(from, ".") && err != nil {
-			t.Errorf("%s mounts %s: %v", id, from, err)
-		}
-	}
-}
-
-// TestComposeDocumentsCompile runs `meridian check` on what each node mounts.
-func TestComposeDocumentsCompile(t *testing.T) {
-	bin := build(t)
-	for _, id := range []string{"westus2", "westeurope", "southeastasia"} {
-		run(t, bin, "check", root+"/packaging/compose/"+id+".yaml")
 	}
 }

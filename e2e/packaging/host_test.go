@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"go.yaml.in/yaml/v4"
+
 	"meridian/internal/testing/envtest"
 )
 
@@ -181,3 +183,14 @@ func eventually(t *testing.T, ok func(out string) bool, args ...string) string {
 }
 
 func anything(string) bool { return true }
+
+func load(t *testing.T, path string, into any) {
+	t.Helper()
+	data, err := os.ReadFile(filepath.Join(root, path))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := yaml.Unmarshal(data, into); err != nil {
+		t.Fatalf("%s: %v", path, err)
+	}
+}

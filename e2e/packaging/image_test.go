@@ -155,18 +155,19 @@ func checkSame(t *testing.T, a, b string) {
 func checkServes(t *testing.T, dir string, config settings) {
 	inside := namespace(t)
 	run(t, inside[0], append(inside[1:], "sh", "-c", "echo 53 >/proc/sys/net/ipv4/ip_unprivileged_port_start")...)
-	run(t, "cp", root+"/packaging/compose/westus2.yaml", dir+"/etc/meridian/node.yaml")
+	run(t, "cp", root+"/packaging/compose/node.yaml", dir+"/etc/meridian/node.yaml")
 	run(t, "cp", root+"/packaging/compose/service.yaml", dir+"/etc/meridian/service.yaml")
+	run(t, inside[0], append(inside[1:], "ip", "address", "add", "172.30.0.11/32", "dev", "lo")...)
+	run(t, "sh", "-ec", `mkdir "$0/keys"; cd "$0/keys"; umask 337; head -c 32 /dev/urandom | base64 | tee gossip.key >secrets.key; chgrp 65532 *.key`, dir)
 	command := func(args ...string) []string {
 		return slices.Concat(inside, []string{"chroot", "--userspec=" + config.User, "--groups=", dir}, args)
 	}
 	if out := run(t, inside[0], command(append(config.Entrypoint, "version")...)[1:]...); !strings.Contains(out, version) {
 		t.Errorf("meridian version: got %q, want %s in it", out, version)
 	}
-	node := start(t, nil, command(slices.Concat(config.Entrypoint, config.Cmd)...)...)
+	node := start(t, []string{"LOCATION=westus2", "ADDRESS=172.30.0.11"}, command(slices.Concat(config.Entrypoint, config.Cmd)...)...)
 	eventually(t, anything, command(config.Healthcheck.Test[1:]...)...)
-	want := []string{"172.30.0.21", "172.30.0.22", "172.30.0.23"}
-	eventually(t, func(out string) bool { return slices.Contains(want, strings.TrimSpace(out)) },
+	eventually(t, containing("172.30.0.11"),
 		slices.Concat(inside, []string{"dig", "+short", "+tries=1", "+time=1", "@127.0.0.1", "contoso.gtm.test"})...)
 	for field, want := range map[string]string{
 		"Uid": "65532 65532 65532 65532", "Gid": "65532 65532 65532 65532", "Groups": "",

@@ -1,5 +1,4 @@
-# One service in three locations; each location's gateway is the container
-# beside its node.
+# The plan of the cluster in compose.yaml. Changes to this file apply while it runs.
 name: contoso
 zone: gtm.test
 nameServers:
@@ -7,6 +6,13 @@ nameServers:
   - {name: ns2.gtm.test, addresses: [172.30.0.12]}
   - {name: ns3.gtm.test, addresses: [172.30.0.13]}
 locations:
-  - {name: West US 2, primary: true, gateways: [{name: westus2-gw, addresses: [172.30.0.21], port: 8080}]}
-  - {name: West Europe, gateways: [{name: westeurope-gw, addresses: [172.30.0.22], port: 8080}]}
-  - {name: Southeast Asia, gateways: [{name: southeastasia-gw, addresses: [172.30.0.23], port: 8080}]}
+  - {name: West US 2, primary: true, sku: {capacity: 1}}
+  - {name: West Europe, sku: {capacity: 1}}
+  - {name: Southeast Asia, sku: {capacity: 1}}
+backends:
+  - {name: app-us, url: "http://172.30.0.21:8080", region: West US 2}
+  - {name: app-eu, url: "http://172.30.0.22:8080", region: West Europe}
+  - {name: app-asia, url: "http://172.30.0.23:8080", region: Southeast Asia}
+  - {name: app, type: Pool, pool: {services: [{id: app-us}, {id: app-eu}, {id: app-asia}], prefer: region}}
+apis:
+  - {name: app, path: /, backend: app}
