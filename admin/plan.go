@@ -76,8 +76,8 @@ func (r *routes) addPlanWrites() {
 	writer := r.sources.PlanEdit
 	plan := source{"plan", writer != nil}
 	order(r, spec{
-		method: http.MethodPut, path: "/v1/plan", id: "putPlan", summary: "Replace the plan", role: api.Admin, large: true, needs: plan,
-		detail: "Any node accepts the request and forwards it to the primary. Every reachable node compiles the plan first, and the plan is held if one of them rejects it. Overrides are not affected.",
+		method: http.MethodPut, path: "/v1/plan", id: "putPlan", summary: "Replace the plan", role: api.Admin, dryRunRole: api.Operator, large: true, needs: plan,
+		detail: "Any node accepts the request and forwards it to the primary. Every reachable node compiles the plan first, and the plan is held if one of them rejects it. Overrides are not affected. A dry run requires only the operator role.",
 	}, func(in *putPlanInput) ordered[api.Change] {
 		return ordered[api.Change]{"plan", in.Body.Reason, in.Body.Bypass, func(ctx context.Context, t api.Terms) (api.Change, error) {
 			version, err := parseIfMatch(in.IfMatch)

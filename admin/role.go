@@ -13,6 +13,9 @@ import (
 // roleExtension is the OpenAPI extension that names the role an operation requires.
 const roleExtension = "x-meridian-role"
 
+// dryRunRoleExtension names a lower role that is enough for a dry run of an operation.
+const dryRunRoleExtension = "x-meridian-dry-run-role"
+
 // open marks operations that do not require a role.
 const open api.Role = "none"
 
@@ -44,6 +47,9 @@ func (r *routes) withRole(c huma.Context, next func(huma.Context)) {
 	v := visitOf(c.Context())
 	v.operation = op.OperationID
 	need, _ := op.Extensions[roleExtension].(string)
+	if lower, ok := op.Extensions[dryRunRoleExtension].(string); ok && c.Query("dryRun") == "true" {
+		need = lower
+	}
 	if f := refusal(v, api.Role(need)); f != nil {
 		c.SetHeader("Content-Type", f.ContentType(""))
 		c.SetStatus(f.Status)

@@ -162,6 +162,8 @@ type spec struct {
 	large                             bool                      // the body may be a whole plan
 	unkept                            bool                      // do not store results for a repeated Idempotency-Key
 	responses                         map[string]*huma.Response // added to the default response, replacing those that huma generates
+
+	dryRunRole api.Role // if set, this role is enough for a dry run
 }
 
 func (r *routes) operation(s spec) huma.Operation {
@@ -185,6 +187,9 @@ func (r *routes) operation(s spec) huma.Operation {
 	}
 	maps.Copy(op.Responses, s.responses)
 	restrict(&op, s.least())
+	if s.dryRunRole != "" {
+		op.Extensions[dryRunRoleExtension] = string(s.dryRunRole)
+	}
 	return op
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -32,7 +33,9 @@ func TestScripts(t *testing.T) {
 		Dir: "testdata/script",
 		Setup: func(e *testscript.Env) error {
 			e.Setenv("MERIDIAN_SERVERS", "unix://"+e.WorkDir+"/admin.sock")
-			return nil
+			packaging, err := filepath.Abs("../packaging")
+			e.Setenv("PACKAGING", packaging)
+			return err
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": exits, "eventually": repeatUntilOutput, "ready": ready, "verdict": verdict,
