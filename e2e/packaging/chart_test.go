@@ -199,3 +199,32 @@ func TestChartRendersDocumentedValues(t *testing.T) {
 		output(t, cmd)
 	}
 }
+
+// TestChartRendersInitOutput takes its arguments from the Helm commands that init prints.
+func TestChartRendersInitOutput(t *testing.T) {
+	steps := run(t, build(t), "init", t.TempDir(), "--kubernetes", "--image=meridian:1.0", "--zone=gtm.example.com", "--tls=private-ca",
+		"--node=West US 2=203.0.113.10", "--cluster-address=westus2=203.0.113.11", "--backend=westus2=http://api.shop.svc:8080",
+		"--node=東京=198.51.100.7", "--cluster-address=東京=jp.example.com")
+	var regions []manifests
+	for line := range strings.Lines(steps) {
+		if _, args, found := strings.Cut(line, `"$CHART" -n meridian`); found {
+			regions = append(regions, renderChart(t, strings.Fields(args)...))
+		}
+	}
+	if len(regions) != 2 {
+		t.Fatalf("got %d Helm commands, want 2:\n%s", len(regions), steps)
+	}
+	us, japan := regions[0], regions[1]
+	if want := "primaryNode: " + us.node(t, "core", "10.0.0.1").Name; !strings.Contains(us.get("ConfigMap/meridian-plan"), want) {
+		t.Errorf("the service document lacks %q", want)
+	}
+	if len(us.node(t, "gateway", "10.0.0.2").Gateway.Listen) != 2 || us["Role/meridian-discovery-edge@shop"] == nil {
+		t.Error("the gateways lack a TLS listener or access to the backend's namespace")
+	}
+	if got := japan.node(t, "core", "10.0.0.1").Cluster.Join; !slices.Contains(got, "203.0.113.11:7946") {
+		t.Errorf("join: got %q, want the other region", got)
+	}
+	if japan["Deployment/meridian-gateway"] != nil {
+		t.Error("the location without backends has gateways")
+	}
+}
