@@ -20,6 +20,9 @@ DIST     ?= dist
 export CGO_ENABLED = 0
 export GOFLAGS += -trimpath
 
+# .ci/conda installs the test programs that Debian does not have.
+export PATH := $(PATH):$(CURDIR)/bin/conda/bin
+
 # Tests with real processes and foreign programs run in e2e, all others in plain
 # and race.
 unit_packages = $$($(GO) list ./... | grep -v -e '^meridian/e2e')
@@ -93,9 +96,11 @@ fuzz: need-go ## every fuzz target for FUZZTIME (12s), two at a time; in `make t
 e2e: need-e2e tools ## real processes, real resolvers, container image, systemd unit
 	$(gotestsum) -- -count=1 -vet=off -shuffle=on -parallel=8 -timeout=30m ./e2e ./e2e/packaging
 
-e2e-kubernetes: need-e2e-kubernetes ## the scaling driver with a real Kubernetes API server; builds it once, in ten minutes
-	GOBIN='$(CURDIR)/bin/kubernetes' $(GO) -C e2e/kubernetes install tool
-	GO=$(GO) e2e/kubernetes/run bin/kubernetes
+# These tests have no network, so the modules of the driver's tests are downloaded first.
+e2e-kubernetes: need-e2e-kubernetes $(if $(MERIDIAN_BINARY),,build) ## the Helm chart and the scaling driver on a real control plane; needs root
+	$(GO) list -deps -test ./internal/autoscale/driver >/dev/null
+	mkdir -p bin
+	GO=$(GO) MERIDIAN_BINARY='$(abspath $(or $(MERIDIAN_BINARY),$(BINARY)))' $(GO) test -count=1 -vet=off -v -timeout=30m -artifacts -outputdir='$(CURDIR)/bin' ./e2e/kubernetes $(TESTFLAGS)
 
 bench: need-bench build ## the benchmarks of e2e/bench, side by side with peers
 	e2e/bench/run
@@ -139,7 +144,9 @@ need-e2e: need-go
 	@.ci/missing e2e || [ "$${CI:-}" != true ]
 
 need-e2e-kubernetes: need-go
+	@[ "$$(id -u)" = 0 ] || { echo 'e2e-kubernetes: must run as root, to create network and mount namespaces'; exit 1; }
 	@.ci/missing e2e-kubernetes
+	@.ci/conda etcd=etcd helm=kubernetes-helm kubectl=kubernetes-client kube-{apiserver,controller-manager,scheduler}=kubernetes-server
 
 need-bench: need-go
 	@.ci/missing bench

@@ -111,6 +111,7 @@ func layers() []layer {
 		{path: "cmd/meridian", allow: []string{"cmd/meridian/demo", "node", "configs", "configs/azure", "admin/client", "admin/api", "gateway/mtls", "gateway/policy", "gateway/subscription", "internal/text/textfile", "internal/text/textfile/pasted", "internal/text/duration", "internal/text/calendar", "internal/autoscale"}},
 		{path: "e2e", allow: []string{"node", "configs", "admin/client", "admin/api"}},
 		{path: "e2e/...", allow: []string{"node", "configs", "admin/client", "admin/api"}},
+		{path: "e2e/kubernetes", allow: []string{"admin/api", "internal/kube"}},
 		{path: "e2e/bench", allow: []string{"node", "configs", "admin/client", "admin/api", "internal/network/dnswire"}},
 		{path: "e2e/bench/...", allow: []string{"node", "configs", "admin/client", "admin/api", "internal/network/dnswire", "routing/geo", "routing/geo/rtt", "routing"}},
 		{path: "internal/arch"},
