@@ -2,6 +2,7 @@ package configs
 
 import (
 	"fmt"
+	"slices"
 
 	"meridian/routing"
 )
@@ -72,7 +73,7 @@ func (c *compiler) nodeProfiles(gateways []int, ttl uint32) {
 			c.addGenerated(profile, at.key("name"))
 		}
 		for _, node := range g.Nodes { // their names lead to the load balancer
-			if node != g.Name {
+			if !slices.ContainsFunc(c.out.Gateways, func(other Gateway) bool { return other.Name == node }) {
 				c.addRegistered(c.fallbackProfile(g.Location, routing.ProfileName(node+".node"), ttl, c.withFallback(own)), g)
 			}
 		}

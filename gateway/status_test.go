@@ -162,3 +162,35 @@ func TestShutdown(t *testing.T) {
 	}
 	wg.Wait()
 }
+
+// TestStatusBehindBalancer checks that a load balancer keeps the gateways that have to
+// relay, and that probes learn whether it has others.
+func TestStatusBehindBalancer(t *testing.T) {
+	disable := func(g *Gateway) { g.Apply(State{Off: true}) }
+	noPlan := func(g *Gateway) { g.Apply(State{Off: true, NoPlan: true}) }
+	leave := func(g *Gateway) { g.availability.leave(time.Now(), time.Hour) }
+	for name, tc := range map[string]struct {
+		change   func(*Gateway)
+		siblings bool
+		query    string
+		status   int
+		header   string
+	}{
+		"disabled":                  {disable, true, "", 200, ""},
+		"stopping":                  {leave, true, "", 503, "serving"},
+		"stopping without backends": {leave, true, "?deep=1", 503, ""},
+		"last to stop":              {leave, false, "", 200, ""},
+		"starting":                  {noPlan, true, "", 503, "serving"},
+		"first to start":            {noPlan, false, "", 503, ""},
+	} {
+		g := start(t, Options{
+			Local: mirror{}, Router: newSwitchable(Route{}), Deep: func() bool { return false },
+			Balanced: func() (bool, bool) { return true, tc.siblings },
+		})
+		tc.change(g)
+		res, _ := get(t, h1(t), "http://"+g.Addrs()[0].String()+StatusPath+tc.query)
+		if got := res.Header.Get(headerBalancer); res.StatusCode != tc.status || got != tc.header {
+			t.Errorf("%s: got %d %q, want %d %q", name, res.StatusCode, got, tc.status, tc.header)
+		}
+	}
+}

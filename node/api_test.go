@@ -3,6 +3,7 @@ package node
 import (
 	"encoding/json"
 	"net/url"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -131,7 +132,7 @@ func testLocationAPI(t *testing.T, n *Node) {
 		t.Errorf("West US 2: got %+v", us)
 	}
 	want := api.Gateway{Node: "w1", Address: "192.0.2.10", Verdict: "unchecked", HealthTarget: "@westus2/w1/192.0.2.10"}
-	if len(us.Gateways) != 2 || us.Gateways[0] != want {
+	if len(us.Gateways) != 2 || !reflect.DeepEqual(us.Gateways[0], want) {
 		t.Errorf("gateways: got %+v, want two, first %+v", us.Gateways, want)
 	}
 	if !eu.DisableGateway || eu.Status != "Disabled" || eu.Why != "disabled by the plan; 0 of 1 gateway addresses are up" || eu.Primary {

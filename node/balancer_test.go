@@ -1,0 +1,54 @@
+package node
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"testing"
+
+	"meridian/admin/api"
+	"meridian/configs"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/testing/dnstest"
+)
+
+// TestAdvertisedHostName checks that a load balancer's host name is probed and flattened,
+// that a stopping gateway does not fail its probes, and that each node behind it counts
+// towards minHealthyGateways.
+func TestAdvertisedHostName(t *testing.T) {
+	t.Parallel()
+	balancer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Meridian-Gateway", "leaving")
+		w.Header().Set("Meridian-Balancer", "serving")
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}))
+	defer balancer.Close()
+	fake := newFakeDNS(t, func(name, rrtype string) dnstest.Answer {
+		if rrtype != "A" {
+			return dnstest.Answer{}
+		}
+		return dnstest.Answer{Answer: []string{name + " 20 IN A 127.0.0.1"}}
+	})
+	n := newWorld(t, head+`
+locations: [{name: West US 2, minHealthyGateways: 2}]
+profiles: [{name: contoso, trafficRoutingMethod: Priority, monitorConfig: {intervalInSeconds: 1}}]
+`).start(t, func(o *Options) { o.Config.Resolver.Servers = []netip.AddrPort{fake.Addr()} })
+	var pods []configs.Gateway
+	for _, step := range []struct{ pod, status string }{{"a", "Degraded"}, {"b", "Online"}} {
+		pods = append(pods, configs.Gateway{
+			Location: "westus2", Name: step.pod, Hosts: []dnswire.Name{"lb.example."},
+			Port: netip.MustParseAddrPort(balancer.Listener.Addr().String()).Port(),
+		})
+		wait(t, "the status "+step.status, func() bool {
+			n.plans.FollowGateways(pods)
+			l := must[api.Location](t)(n.views.Location(t.Context(), "westus2"))
+			return l.Status == step.status && len(l.Gateways) == 1 && l.Gateways[0].Verdict == "up"
+		})
+	}
+	for _, name := range []string{"contoso", "contoso-westus2-01.direct", "b.node"} {
+		wait(t, "the address of "+name, func() bool {
+			n.plans.FollowGateways(pods)
+			return addrs(t, n, name+".gtm.test.") == "127.0.0.1"
+		})
+	}
+}
