@@ -136,17 +136,20 @@ func (in *installation) testScale(t *testing.T, tr *traffic) {
 // testUpgrade replaces the image in the region that has the primary and the clients.
 func (in *installation) testUpgrade(t *testing.T, tr *traffic) {
 	defer in.checkNoFailover(t, tr, time.Now())
-	in.us.replacePods(t, tr, "meridian", func() { in.us.helmUpgrade(t, "image.tag=v2") })
+	in.us.replacePods(t, "meridian", func() { in.us.helmUpgrade(t, "image.tag=v2") })
+	in.us.awaitAllServing(t, tr)
 }
 
-// testUpgradeDuringRelay changes the node files in the only enabled region.
+// testUpgradeDuringRelay changes the node files in the region that receives the relayed
+// requests, and then in the disabled region that sends them.
 func (in *installation) testUpgradeDuringRelay(t *testing.T, tr *traffic) {
 	defer in.us.disable(t, in.us)()
 	in.awaitFailover(t, tr)
 	start := time.Now()
-	in.eu.replacePods(t, tr, "meridian", func() {
-		in.eu.helmUpgrade(t, "core.nodeConfig.log.level=info,gateway.nodeConfig.log.level=info")
-	})
+	for _, r := range []*region{in.eu, in.us} {
+		r.replacePods(t, "meridian", func() { r.helmUpgrade(t, "core.nodeConfig.log.level=info,gateway.nodeConfig.log.level=info") })
+		in.eu.awaitAllServing(t, tr)
+	}
 	for _, r := range tr.since(start) {
 		if r.region != in.eu.name {
 			t.Fatalf("%s: %s was served by the disabled region", r.started.Format(time.TimeOnly), r.client)
@@ -156,10 +159,11 @@ func (in *installation) testUpgradeDuringRelay(t *testing.T, tr *traffic) {
 
 func (in *installation) testBackendRollout(t *testing.T, tr *traffic) {
 	defer in.checkNoFailover(t, tr, time.Now())
-	in.us.replacePods(t, tr, "shop", func() {
+	in.us.replacePods(t, "shop", func() {
 		in.us.kubectl(t, "rollout", "restart", "deployment/shop")
 		in.us.awaitRollout(t)
 	})
+	in.us.awaitAllServing(t, tr)
 }
 
 // testNoReadyPods starts its traffic after the failover, because the region cannot serve
@@ -186,7 +190,7 @@ func (in *installation) checkNoFailover(t *testing.T, tr *traffic, start time.Ti
 }
 
 // replacePods checks that rollout replaces every pod whose name has the prefix.
-func (r *region) replacePods(t *testing.T, tr *traffic, prefix string, rollout func()) {
+func (r *region) replacePods(t *testing.T, prefix string, rollout func()) {
 	t.Helper()
 	before := r.runningPods(prefix)
 	rollout()
@@ -194,7 +198,6 @@ func (r *region) replacePods(t *testing.T, tr *traffic, prefix string, rollout f
 	if len(after) != len(before) || slices.ContainsFunc(after, func(p *pod) bool { return slices.Contains(before, p) }) {
 		t.Errorf("got pods %v, want replacements for all of %v", after, before)
 	}
-	r.awaitAllServing(t, tr)
 }
 
 // awaitAllServing waits until each gateway pod and each shop pod has served a new request.
