@@ -173,12 +173,8 @@ func geoProblems(l *current.Live, add problems.Add) {
 // nodeCountProblems reports locations that have fewer nodes than their capacity, and
 // nodes or gateways that the plan has no place for.
 func (vw *Views) nodeCountProblems(l *current.Live, add problems.Add) {
-	gossip := vw.o.Peers.Gossip()
-	live := map[string]int{}
-	for _, r := range vw.o.Registry.Registered() {
-		if r.State == intent.Active && gossip[r.ID].State == cluster.Alive {
-			live[string(r.Place)]++
-		}
+	gossip, registered := vw.o.Peers.Gossip(), vw.o.Registry.Registered()
+	for _, r := range registered {
 		if r.ID != vw.o.Peers.ID() && r.State == intent.Active && l.LeavesOut(r.Place) {
 			add("critical", "unassigned", "node/"+r.Name, "location %s is not in the plan, so its node %s serves neither DNS queries nor requests. "+
 				"Correct node.location in its node file, or add the location to the plan", r.Place, r.Name)
@@ -190,8 +186,8 @@ func (vw *Views) nodeCountProblems(l *current.Live, add problems.Add) {
 		if n, err := strconv.Atoi(l.Outcome.At(intent.Target{Object: intent.LocationObject(string(r.Name)), Property: intent.Units}).Text); err == nil {
 			wanted = min(wanted, n) // the location was scaled in
 		}
-		if have := live[string(r.Name)]; vw.o.Peers.Transport() != nil && have < wanted && !scaled {
-			add("warning", "capacity", "location/"+string(r.Name), "only %d of %d nodes in %s are alive", have, wanted, r.Display)
+		if have, kind := liveCapacity(r.Name, registered, gossip); vw.o.Peers.Transport() != nil && have < wanted && !scaled {
+			add("warning", "capacity", "location/"+string(r.Name), "only %d of %d %s in %s are alive", have, wanted, kind, r.Display)
 		}
 	}
 	for _, u := range l.Service.Unassigned {
