@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/gateway/backend"
 	"meridian/internal/testing/kubetest"
 )
 
@@ -132,4 +133,30 @@ apis: [{name: a, path: /, backend: web}]
 	if status, _, _, err := s.get("/"); status != http.StatusBadGateway {
 		t.Errorf("got %d, %v; want 502", status, err)
 	}
+}
+
+func TestTooManyPodsAreReported(t *testing.T) {
+	t.Parallel()
+	k := kubetest.New(t)
+	k.Put("services", "default", "web", `{"spec":{"ports":[{"port":80}]}}`)
+	scale := func(n int) {
+		pods := make([]string, n)
+		for i := range pods {
+			pods[i] = fmt.Sprintf(`{"addresses":["127.1.%d.%d"]}`, i/256, i%256)
+		}
+		k.Put("endpointslices", "default", "web", `{"metadata":{"labels":{"kubernetes.io/service-name":"web"}},"addressType":"IPv4",
+			"ports":[{"port":80}],"endpoints":[`+strings.Join(pods, ",")+`]}`)
+	}
+	scale(backend.MaxPods + 1)
+	s := startServed(t, newWorld(t, head+`
+locations: [{name: West US 2, primary: true}]
+backends: [{name: web, url: "http://web", resolve: kubernetes}]
+apis: [{name: a, path: /, backend: web}]
+`), `, backends: {allow: [127.0.0.0/8], kubeconfig: "`+k.Kubeconfig+`"}`, nil)
+	warning := func() string {
+		return problem(must[api.Status](t)(s.views.Status(t.Context())), "backend_too_many_pods")
+	}
+	wait(t, "the warning", func() bool { return strings.Contains(warning(), "1000 of its Service's 1001") })
+	scale(backend.MaxPods)
+	wait(t, "the warning to clear", func() bool { return warning() == "" })
 }

@@ -199,7 +199,7 @@ func (o *origin) merge(before *addressList, usable []netip.AddrPort, now time.Ti
 func (o *origin) allowedAddresses(found []netip.AddrPort) (out []netip.AddrPort, reason string) {
 	limit := maxAddresses
 	if o.service.Name != "" {
-		limit = maxPods
+		limit = MaxPods
 	}
 	for _, a := range found {
 		if err := o.allowed(a.Addr()); err != nil {
@@ -242,7 +242,7 @@ func (o *origin) next(s selector, r *addressList, tried []*address, now time.Tim
 // choose picks an untried address in round-robin order, starting at index turn. It
 // picks an ejected address only if no other is left, and one whose probes fail last of all.
 func (r *addressList) choose(turn uint32, tried []*address, now time.Time) *address {
-	n := uint32(len(r.all)) //nolint:gosec // at most maxPods
+	n := uint32(len(r.all)) //nolint:gosec // at most MaxPods
 	var ejected, failing *address
 	for i := range n {
 		a := r.all[(turn+i)%n]

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// maxPods is the number of a Service's pods that a backend uses at most.
-const maxPods = 1000
+// MaxPods is the number of a Service's pods that a backend uses at most.
+const MaxPods = 1000
 
 // Service identifies one port of a Kubernetes Service. The zero value means no Service.
 type Service struct {

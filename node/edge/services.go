@@ -66,6 +66,9 @@ func (ed *Edge) serviceProblems(l *current.Live) (out []api.Problem) {
 			add(api.Problem{Severity: "warning", Code: "backend_no_pods"}, "is down: %v", pods.Err)
 		case pods.Err != nil:
 			add(api.Problem{Severity: "critical", Code: "backend_service_unusable"}, "cannot be used: %v", pods.Err)
+		case len(pods.Addrs) > backend.MaxPods:
+			add(api.Problem{Severity: "warning", Code: "backend_too_many_pods"},
+				"uses only %d of its Service's %d ready pods; split the Service, or remove resolve: kubernetes to use its cluster IP", backend.MaxPods, len(pods.Addrs))
 		}
 	}
 	return out
