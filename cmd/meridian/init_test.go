@@ -216,6 +216,24 @@ func TestInitQuestionsAboutKubernetes(t *testing.T) {
 	}
 }
 
+// TestInitServiceInSomeLocations checks that no gateway looks for a Service that its
+// cluster does not have.
+func TestInitServiceInSomeLocations(t *testing.T) {
+	dir := t.TempDir()
+	if code, _, errs := lineOf("init", dir, "--kubernetes", "--zone=gtm.example.com", "--image=meridian:1.0", "--tls=none",
+		"--node=westus2=192.0.2.1", "--cluster-address=westus2=192.0.2.2", "--backend=westus2=http://shop.us.svc",
+		"--node=eastus=192.0.2.3", "--cluster-address=eastus=192.0.2.4", "--backend=eastus=http://shop.us.svc",
+		"--node=westeurope=192.0.2.5", "--cluster-address=westeurope=192.0.2.6", "--backend=westeurope=http://shop.eu.svc"); code != exitOK {
+		t.Fatal(errs)
+	}
+	_, text := contents(t, dir)
+	for want, n := range map[string]int{"    region: ": 3, `backendNamespaces: ["us"]`: 2, `backendNamespaces: ["eu"]`: 1} {
+		if got := strings.Count(text, want); got != n {
+			t.Errorf("got %q %d times, want %d", want, got, n)
+		}
+	}
+}
+
 // TestInitCertificateFiles uses the certificate that one run generates as the user's
 // own certificate in others.
 func TestInitCertificateFiles(t *testing.T) {
@@ -299,6 +317,7 @@ func TestInitRefusals(t *testing.T) {
 		{append(kubernetes, "--cluster-address", "westus2=a.example.com:70000"), "with an optional port"},
 		{append(kubernetes, "--cluster-address", "westus2=us.gtm.example.com"), "must be outside the zone"},
 		{append(kubernetes, "--cluster-address", "westus2=192.0.2.1", "--cluster-address", "westeurope=192.0.2.1:7946"), "another location already has"},
+		{append(kubernetes, "--node=eastus=192.0.2.1", "--cluster-address=eastus=192.0.2.2", "--cluster-address=westus2=192.0.2.1"), "--node address of another location"},
 		{append(kubernetes, "--backend", "westus2=http://shop"), "NAME.NAMESPACE.svc"},
 		{append(kubernetes, "--reference", "resolver"), "must be IP:PORT"},
 	} {

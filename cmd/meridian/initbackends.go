@@ -28,18 +28,29 @@ func parseBackendURL(text string) *url.URL {
 	return u
 }
 
-// Backends returns the user's servers as backends. A server that was given without
-// a scheme uses the protocol and port of the setup.
+// backendURL returns the URL of a server. One that was given without a scheme uses the
+// protocol and port of the setup.
+func (s *setup) backendURL(server string) *url.URL {
+	if u := parseBackendURL(server); u != nil {
+		return u
+	}
+	return &url.URL{Scheme: strings.ToLower(s.Protocol), Host: net.JoinHostPort(server, strconv.Itoa(s.Port))}
+}
+
+// inEveryLocation reports whether all locations with gateways have the backend u.
+func (s *setup) inEveryLocation(u *url.URL) bool {
+	matches := func(server string) bool { return s.backendURL(server).String() == u.String() }
+	return !slices.ContainsFunc(s.Sites, func(at *site) bool { return s.Serves(at) && !slices.ContainsFunc(at.Servers, matches) })
+}
+
+// Backends returns the user's servers as backends.
 func (s *setup) Backends() (all []initBackend) {
 	for _, at := range s.Sites {
 		for i, server := range at.Servers {
-			u := parseBackendURL(server)
-			if u == nil {
-				u = &url.URL{Scheme: strings.ToLower(s.Protocol), Host: net.JoinHostPort(server, strconv.Itoa(s.Port))}
-			}
+			u := s.backendURL(server)
 			b := initBackend{Name: fmt.Sprintf("%s-backend%d", at.ID, i+1), Region: at.Name, URL: u, Namespace: s.serviceNamespace(u.Hostname())}
 			same := slices.IndexFunc(all, func(other initBackend) bool { return other.URL.String() == u.String() })
-			if b.Namespace != "" && same >= 0 { // each gateway finds the Service in its own cluster
+			if b.Namespace != "" && same >= 0 && s.inEveryLocation(u) { // each gateway finds the Service in its own cluster
 				all[same].Name, all[same].Region = fmt.Sprintf("service%d", same+1), ""
 				continue
 			}

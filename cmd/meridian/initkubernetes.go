@@ -115,11 +115,13 @@ func (s *setup) checkKubernetes() error {
 			return fmt.Errorf("location %q: the name must have at most %d letters and digits", at.Name, maxKubernetesLocationID)
 		case at.ClusterAddress != "" && at.Nodes == 0:
 			return fmt.Errorf("location %q has a --cluster-address but no --node", at.Name)
+		case slices.ContainsFunc(s.Machines, func(m machine) bool { return m.Site != at.Name && m.Public.String() == at.clusterHost() }):
+			return fmt.Errorf("cluster address %s of location %q is the --node address of another location", at.clusterHost(), at.Name)
 		case strings.HasSuffix("."+at.clusterHost(), "."+strings.ToLower(s.Zone)):
 			return fmt.Errorf("cluster address %s must be outside the zone %s, because nodes need it before they can serve that zone", at.ClusterAddress, s.Zone)
 		}
 	}
-	if !s.Gateways && len(s.BackendNamespaces()) > 0 {
+	if !s.Gateways && s.HasServices() {
 		return errors.New("clients cannot connect to a Service's internal name; use gateways (--backend), or give its public address")
 	}
 	for _, text := range s.References {
@@ -143,11 +145,17 @@ func (s *setup) serviceNamespace(host string) string {
 	return parts[1]
 }
 
-// BackendNamespaces returns the namespaces in which gateways must read Services.
-func (s *setup) BackendNamespaces() (all []string) {
-	for _, b := range s.Backends() {
-		if b.Namespace != "" && !slices.Contains(all, b.Namespace) {
-			all = append(all, b.Namespace)
+// HasServices reports whether any backend is a Kubernetes Service.
+func (s *setup) HasServices() bool {
+	return slices.ContainsFunc(s.Backends(), func(b initBackend) bool { return b.Namespace != "" })
+}
+
+// NamespacesOf returns the namespaces of one location's Services. The chart creates a Role
+// in each, so it must not be given those that exist only in other clusters.
+func (s *setup) NamespacesOf(at *site) (all []string) {
+	for _, server := range at.Servers {
+		if name := s.serviceNamespace(s.backendURL(server).Hostname()); name != "" && !slices.Contains(all, name) {
+			all = append(all, name)
 		}
 	}
 	return all

@@ -222,7 +222,7 @@ func (p *prompter) kindOfSetup() error {
 `)
 	var kind string
 	byDefault := "dns"
-	if len(s.BackendNamespaces()) > 0 {
+	if s.HasServices() {
 		byDefault = "gateways"
 	}
 	err := p.ask("Setup", byDefault, func(reply string) error {
