@@ -237,11 +237,13 @@ func TestRegionsRejoinThroughLoadBalancers(t *testing.T) {
 	inRegions(t, func(t *testing.T, w *world) {
 		w.nodes[6].kill()
 		w.net.Split(append(w.ips(0, 1, 2), "192.0.2.1"), append(w.ips(3, 4, 5), "192.0.2.2"))
+		failure := func() error { return w.nodes[0].cluster.LoadBalancerError(balancerOf(3)) }
+		w.within(30*time.Second, "reporting the load balancer", func() bool { return failure() != nil })
 		pass(3 * time.Minute)
 		w.nodes[4].write("during", 10)
 		w.net.Heal()
 		w.net.Split(w.ips(0, 1, 2), w.ips(3, 4, 5))
-		w.within(45*time.Second, "whole and equal", func() bool { return w.whole() && w.equal() })
+		w.within(45*time.Second, "whole and equal", func() bool { return w.whole() && w.equal() && failure() == nil })
 	})
 }
 
@@ -271,5 +273,21 @@ func TestForwarderRefuses(t *testing.T) {
 				t.Errorf("%s: got %q before the connection ended, want the status %v", c.name, got, c.want)
 			}
 		}
+	})
+}
+
+// A gateway allows three seconds for opening a relay connection.
+func TestDialPassesSilentForwarders(t *testing.T) {
+	inRegions(t, func(t *testing.T, w *world) {
+		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+		defer cancel()
+		w.net.Split([]string{"192.0.2.3"}, w.ips(3, 4))
+		go balance(ctx, w.net.Host("192.0.2.3"), w.ips(3, 4, 3, 5))
+		pass(time.Millisecond)
+		conn, err := w.nodes[0].cluster.streams.router.dial(ctx, "", "192.0.2.3:7946", forwardRequest{forwardStream, w.nodes[5].id.ID()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		conn.Close()
 	})
 }

@@ -16,7 +16,8 @@ import (
 // tried several times.
 const (
 	forwardAttempts = 8
-	forwardTimeout  = 2 * time.Second // of one attempt, which takes two round trips
+	forwardTimeout  = 2 * time.Second        // of one attempt, which takes two round trips
+	forwardStagger  = 500 * time.Millisecond // how long an attempt runs before another starts beside it
 )
 
 // router reaches other nodes, either directly or through their load balancer.
@@ -31,13 +32,14 @@ type router struct {
 	mu        sync.Mutex
 	closed    bool
 	tunnels   map[string]*packetTunnel // by load balancer
+	failed    map[string]tunnelFailure // by load balancer
 	forwarded map[*forwardedConn]bool
 }
 
 func newRouter(o Options) *router {
 	return &router{
 		network: o.Network, own: o.LoadBalancer, log: o.Logger,
-		tunnels: map[string]*packetTunnel{}, forwarded: map[*forwardedConn]bool{},
+		tunnels: map[string]*packetTunnel{}, failed: map[string]tunnelFailure{}, forwarded: map[*forwardedConn]bool{},
 	}
 }
 
@@ -46,19 +48,55 @@ func newRouter(o Options) *router {
 func direct(own, other string) bool { return other == "" || other == own }
 
 // dial connects to a node that has the given address and load balancer.
-func (r *router) dial(ctx context.Context, address, balancer string, request forwardRequest) (conn net.Conn, err error) {
+func (r *router) dial(ctx context.Context, address, balancer string, request forwardRequest) (net.Conn, error) {
 	if direct(r.own, balancer) {
 		return r.network.Dial(ctx, address)
 	}
-	for range forwardAttempts {
-		if conn, err = r.attempt(ctx, balancer, request); err == nil {
-			return conn, nil
+	conn, err := r.dialBalancer(ctx, balancer, request)
+	if err != nil {
+		return nil, fmt.Errorf("through load balancer %s: %w", balancer, err)
+	}
+	return conn, nil
+}
+
+type dialResult struct {
+	conn net.Conn
+	err  error
+}
+
+// dialBalancer returns the first connection that a forwarder accepts. Attempts overlap,
+// because a node that does not respond would otherwise use up the caller's deadline.
+func (r *router) dialBalancer(ctx context.Context, balancer string, request forwardRequest) (net.Conn, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	var attempts sync.WaitGroup
+	defer attempts.Wait()
+	results := make(chan dialResult)
+	started, finished := 0, 0
+	defer func() {
+		cancel()
+		for range started - finished {
+			if late := <-results; late.err == nil {
+				late.conn.Close()
+			}
 		}
-		if ctx.Err() != nil || errors.Is(err, errTargetUnreachable) {
-			break
+	}()
+	for {
+		if started < forwardAttempts {
+			started++
+			attempts.Go(func() {
+				conn, err := r.attempt(ctx, balancer, request)
+				results <- dialResult{conn, err}
+			})
+		}
+		select {
+		case <-time.After(forwardStagger):
+		case got := <-results:
+			finished++
+			if got.err == nil || errors.Is(got.err, errTargetUnreachable) || ctx.Err() != nil || finished == forwardAttempts {
+				return got.conn, got.err
+			}
 		}
 	}
-	return nil, fmt.Errorf("through load balancer %s: %w", balancer, err)
 }
 
 func (r *router) attempt(ctx context.Context, balancer string, request forwardRequest) (net.Conn, error) {

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"maps"
 	"net"
 	"time"
 )
@@ -14,7 +15,39 @@ const (
 
 	tunnelIdle  = time.Minute // a tunnel without packets is closed
 	tunnelRetry = time.Second // pause after a tunnel could not be opened
+
+	tunnelFailureAge = time.Minute // how long a failure to open a tunnel is reported
 )
+
+// tunnelFailure is a failed attempt to open a tunnel.
+type tunnelFailure struct {
+	err error
+	at  time.Time
+}
+
+func (f tunnelFailure) expired() bool { return time.Since(f.at) > tunnelFailureAge }
+
+// LoadBalancerError returns the error of the latest attempt to send gossip through a load
+// balancer. It returns nil if that attempt succeeded or was not recent.
+func (c *Cluster) LoadBalancerError(balancer string) error {
+	r := c.streams.router
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if f := r.failed[balancer]; !f.expired() {
+		return f.err
+	}
+	return nil
+}
+
+// recordTunnel stores the result of an attempt to open a tunnel.
+func (r *router) recordTunnel(balancer string, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	maps.DeleteFunc(r.failed, func(name string, f tunnelFailure) bool { return name == balancer || f.expired() })
+	if err != nil {
+		r.failed[balancer] = tunnelFailure{err, time.Now()}
+	}
+}
 
 // packetTunnel carries gossip packets over TCP to the nodes behind one load balancer.
 type packetTunnel struct {
@@ -50,7 +83,8 @@ func (r *router) runTunnel(ctx context.Context, balancer string, t *packetTunnel
 		defer r.mu.Unlock()
 		delete(r.tunnels, balancer)
 	}()
-	conn, err := r.dial(ctx, "", balancer, forwardRequest{service: forwardPackets})
+	conn, err := r.dialBalancer(ctx, balancer, forwardRequest{service: forwardPackets})
+	r.recordTunnel(balancer, err)
 	if err != nil {
 		if skipped, ok := r.failures.Allow(1, 10*time.Second); ok && ctx.Err() == nil {
 			r.log.Warn("cluster load balancer unreachable", "address", balancer, "error", err, "lines_skipped", skipped)

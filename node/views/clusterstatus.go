@@ -1,6 +1,8 @@
 package views
 
 import (
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -68,6 +70,8 @@ func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 // memberProblems reports unreachable and duplicate nodes.
 func (vw *Views) memberProblems(add problems.Add) {
 	gossip := vw.o.Peers.Gossip()
+	own := gossip[vw.o.Peers.ID()].LoadBalancer
+	loadBalancerProblems(vw.o.Registry.Others(), vw.o.Peers.Transport().LoadBalancerError, add)
 	var away []string
 	for _, r := range vw.o.Registry.Others() {
 		m := gossip[r.ID]
@@ -79,7 +83,7 @@ func (vw *Views) memberProblems(add problems.Add) {
 		case !alive && r.State != intent.Active && vw.gatewayResponds(r, m.Since):
 			add("warning", "node_apart", "node/"+r.Name, "node %s has left the cluster, but its gateway still responds. It was restarted and has not rejoined, so it gets no clients. Run \"meridian status\" on that node to see why", r.Name)
 		default:
-			peerProblem(r, m, add)
+			peerProblem(r, m, own, add)
 		}
 	}
 	if from := vw.o.Peers.Transport().ForeignNode(); from != "" && len(away) > 0 {
@@ -91,6 +95,22 @@ func (vw *Views) memberProblems(add problems.Add) {
 	}
 	if w := vw.o.Plans.Primary(); w != "" && gossip[w].State != cluster.Alive {
 		add("warning", "writer_unreachable", "plan", "the primary, node %s, cannot be reached. Traffic and overrides are not affected, but the plan cannot be changed until it returns. If it will not return, promote another node: meridian management promote NODE --reason WHY", vw.o.Registry.NameOf(w))
+	}
+}
+
+// loadBalancerProblems reports the load balancers of active nodes that this node cannot use.
+func loadBalancerProblems(nodes []members.Registration, lastError func(balancer string) error, add problems.Add) {
+	behind := map[string][]string{}
+	for _, r := range nodes {
+		if r.State == intent.Active {
+			behind[r.LoadBalancer] = append(behind[r.LoadBalancer], r.Name)
+		}
+	}
+	for _, balancer := range slices.Sorted(maps.Keys(behind)) {
+		if err := lastError(balancer); err != nil {
+			add("warning", "load_balancer_unreachable", "cluster/"+balancer, "cannot reach %s through the load balancer %s (%v). "+
+				"Check cluster.loadBalancer in the node files, and that the load balancer forwards TCP to the gossip port", abbreviate(behind[balancer]), balancer, err)
+		}
 	}
 }
 
@@ -117,8 +137,9 @@ func (vw *Views) gatewayResponds(r members.Registration, since time.Time) bool {
 }
 
 // peerProblem reports the problem of another node, if it has one. m is zero if gossip
-// does not know the node.
-func peerProblem(r members.Registration, m cluster.Member, add problems.Add) {
+// does not know the node. ownBalancer is this node's cluster.loadBalancer.
+func peerProblem(r members.Registration, m cluster.Member, ownBalancer string, add problems.Add) {
+	dropped := m.UDP == "unreachable" || m.UDP == "one_way"
 	subject := "node/" + r.Name
 	switch {
 	case r.State != intent.Active:
@@ -129,7 +150,10 @@ func peerProblem(r members.Registration, m cluster.Member, add problems.Add) {
 			text = "; it will be forgotten once it has been unreachable for " + duration.Short(r.ForgetAfter)
 		}
 		add("warning", nodeUnreachable, subject, "node %s cannot be reached%s", r.Name, text)
-	case m.UDP == "unreachable", m.UDP == "one_way":
+	case dropped && m.LoadBalancer != ownBalancer:
+		add("warning", "node_udp", subject, "gossip packets between this node and %s are being dropped (%s); check cluster.loadBalancer (%q here, %q there), "+
+			"and that firewalls allow UDP on the gossip port within each network", r.Name, m.UDP, ownBalancer, m.LoadBalancer)
+	case dropped:
 		add("warning", "node_udp", subject, "UDP packets between this node and %s are being dropped (%s); check that firewalls allow UDP on the gossip port", r.Name, m.UDP)
 	}
 }
