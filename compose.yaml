@@ -23,7 +23,7 @@ x-node: &node
   depends_on: {keys: {condition: service_completed_successfully}}
   sysctls: {net.ipv4.ip_unprivileged_port_start: "53"}
   tmpfs: ["/run/meridian:uid=65532,gid=65532,mode=0750"]
-  stop_grace_period: 40s
+  stop_grace_period: 45s # the TTL plus 15 s
 
 x-haproxy: &haproxy
   <<: *confined
@@ -67,6 +67,8 @@ services:
     networks: {locations: {ipv4_address: 172.30.0.13}}
 
   # Without TLS, the admin API listens only on loopback, which Docker cannot publish.
+  # A container gets a new network each time it starts, so after you stop and start
+  # westus2, run: docker compose restart dashboard
   dashboard:
     <<: *haproxy
     command: [haproxy, -f, /config/dashboard.cfg]

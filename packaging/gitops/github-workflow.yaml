@@ -1,5 +1,6 @@
 # Copy this file to .github/workflows in the repository of your service document, and
 # meridian-plan to its root. The runner needs the meridian binary and access to the admin API.
+# Use ephemeral runners, or a pull request could leave code behind that reads the admin token.
 name: Meridian plan
 
 on:
