@@ -66,6 +66,8 @@ type NodeDNS struct {
 	CookieSecretFile string   // secrets for DNS cookies (RFC 9018); if empty, a random secret is stored in DataDir
 	TCP              dnsserver.Limits
 	RateLimit        dnsserver.RateLimit
+
+	SignaturesPerSecond int // 0 selects the default
 }
 
 // NodeProbe configures the prober of a node.

@@ -79,6 +79,10 @@ type DNSSection struct {
 	// Response rate limiting, which caps the identical UDP answers sent to one client
 	// network.
 	RateLimit RateLimitSection `json:"rateLimit,omitzero"`
+	// Maximum number of DNSSEC signatures per second for UDP queries whose name does not
+	// exist or matches a wildcard. Clients with a valid cookie can use as many again. Beyond
+	// that, clients are told to retry over TCP. Default: 2500 per CPU core.
+	SignaturesPerSecond int `json:"signaturesPerSecond,omitempty" rule:"min=1,max=10000000"`
 }
 
 // TCPSection sets the limits for DNS over TCP.

@@ -100,6 +100,8 @@ type counters struct {
 	panics    atomic.Uint64
 	octets    [2]atomic.Uint64 // of replies, by Transport
 	asked     *sample          // nil if queries are not sampled
+
+	signatures, signingLimited atomic.Uint64
 }
 
 func newCounters() *counters {

@@ -20,8 +20,12 @@
 // subject to a rate limit. And queries for names that do not exist call
 // Options.UnknownLabel, which the beacon uses to learn which resolver a client uses.
 //
+// In a zone with DNSSEC, a worker signs each record set when a reply first needs it, and
+// caches the signature by the content of the set (signing.go). Negative answers use compact
+// denial of existence (denial.go).
+//
 // Queries are parsed and replies are written by hand, because the miekg/dns server
 // starts an unbounded number of goroutines and its messages allocate. miekg/dns is used
 // to pack the data of static records, to build and parse the messages of Ask, to parse
-// and sign updates, and to validate every reply in the tests.
+// and sign updates, to make DNSSEC signatures, and to validate every reply in the tests.
 package dnsserver

@@ -87,7 +87,8 @@ func (x *exchange) answerDecided(o owner, hop int, pick func(*answer) *rrset) {
 		return
 	}
 	x.scope = scope
-	if x.add(sectionAnswer, s, o, x.ttl(), true) {
+	// The signature has the TTL of the profile, so it stays the same while a TTL counts down.
+	if ttl := x.ttl(); x.addUnsigned(sectionAnswer, s, o, ttl, true) && (!x.signs || x.addSignatures(sectionAnswer, s, o, ttl, x.decision.TTL)) {
 		x.view.counts.shards[x.worker.id%countShards].count(&x.view.answers.at(x.decision.Set).from)
 	}
 }

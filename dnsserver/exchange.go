@@ -47,7 +47,13 @@ type exchange struct {
 	class    answerClass
 	decision routing.Decision
 	question routing.Query
-	scratch  rrset // for building HTTPS records
+	scratch  rrset // for building HTTPS and NSEC records
+
+	keys     *ZoneKeys // nil unless the zone is signed and the reply needs its keys
+	signs    bool      // the reply has signatures
+	node     *node     // data of the current name in a CNAME chain; nil if it does not exist
+	owner    owner     // that name
+	cacheKey []byte    // reused by signatureKey
 }
 
 // cookieState is the state of a query's cookie.
@@ -85,6 +91,7 @@ func (x *exchange) start(dst, msg []byte) {
 	x.query.header(msg)
 	x.counts, x.flags, x.scope, x.edes = [3]uint16{}, 0, 0, 0
 	x.rcode, x.zone, x.cookie, x.class = rcodeSuccess, nil, cookieNone, classError
+	x.keys, x.signs = nil, false
 	x.question.Draw = x.worker.rng.Uint64()
 	x.parsed = x.query.parse(msg)
 	switch {
@@ -116,9 +123,15 @@ func (x *exchange) extend(e extendedError) {
 // room returns the number of bytes left for records.
 func (x *exchange) room() int { return x.limit - (len(x.buf) - x.from) - x.optSize() }
 
-// add appends a set to a section. If there is no room it reports false, and
+// add appends a required set to a section, with its signatures if the reply is signed. If it
+// returns false, the reply is complete.
+func (x *exchange) add(section int, s *rrset, o owner, ttl uint32) bool {
+	return x.addUnsigned(section, s, o, ttl, true) && (!x.signs || x.addSignatures(section, s, o, ttl, max(ttl, s.ttl)))
+}
+
+// addUnsigned appends a set to a section. If there is no room it reports false, and
 // truncates the reply if the set is required.
-func (x *exchange) add(section int, s *rrset, o owner, ttl uint32, required bool) bool {
+func (x *exchange) addUnsigned(section int, s *rrset, o owner, ttl uint32, required bool) bool {
 	if s.size(o) > x.room() {
 		if required {
 			x.truncate()
@@ -146,7 +159,7 @@ func (x *exchange) asked() owner { return owner{pointer: 0xC000 | headerSize} }
 
 // at returns a name in the zone as a record owner. prefix is the name without the
 // origin.
-func (x *exchange) at(prefix []byte) owner { return owner{prefix, x.originPointer()} }
+func (x *exchange) at(prefix []byte) owner { return owner{prefix: prefix, pointer: x.originPointer()} }
 
 // truncate empties the reply and sets TC: a partial answer must not be used
 // (RFC 2181 §9).
@@ -154,6 +167,17 @@ func (x *exchange) truncate() {
 	x.flags |= flagTC
 	x.buf = x.buf[:x.from+headerSize+len(x.query.question)]
 	x.counts = [3]uint16{}
+}
+
+// askToRetry empties the reply and tells the client to prove its address, with a server cookie
+// if it supports cookies and lacks one (RFC 7873 §5.2.3), or else over TCP.
+func (x *exchange) askToRetry() {
+	x.truncate()
+	x.edes, x.scope, x.rcode = 0, 0, rcodeSuccess
+	if x.cookie == cookieClient {
+		x.flags &^= flagTC | flagAA
+		x.rcode = rcodeBadCookie
+	}
 }
 
 func (x *exchange) truncated() bool { return x.flags&flagTC != 0 }

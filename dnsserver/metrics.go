@@ -27,6 +27,8 @@ func descs() map[string]*prometheus.Desc {
 		{"explored_decisions_total", "Routing decisions that sent a client to an alternative location to measure its latency.", nil},
 		{"dropped_total", "Queries dropped without a reply.", []string{"reason"}},
 		{"rate_limited_total", "Replies that exceeded the rate limit for the client's network.", []string{"action"}},
+		{"signatures_total", "DNSSEC signatures computed.", nil},
+		{"signing_limited_total", "Queries that exceeded the signing budget and were told to retry with a cookie or over TCP.", nil},
 		{"truncated_total", "Truncated replies, which tell the client to retry over TCP.", nil},
 		{"receive_overflows_total", "Packets dropped because the socket's receive buffer was full (Linux only).", nil},
 		{"panics_total", "Queries that caused a panic and were answered with SERVFAIL.", nil},
@@ -144,6 +146,8 @@ func (s *scrape) simple() {
 		s.count("connections_closed_total", s.sum(func(c *counters) *atomic.Uint64 { return &c.closed[r] }), r.String())
 	}
 	s.count("explored_decisions_total", s.sum(func(c *counters) *atomic.Uint64 { return &c.explored }))
+	s.count("signatures_total", s.sum(func(c *counters) *atomic.Uint64 { return &c.signatures }))
+	s.count("signing_limited_total", s.sum(func(c *counters) *atomic.Uint64 { return &c.signingLimited }))
 	s.count("truncated_total", s.sum(func(c *counters) *atomic.Uint64 { return &c.truncated }))
 	s.count("panics_total", s.sum(func(c *counters) *atomic.Uint64 { return &c.panics }))
 }

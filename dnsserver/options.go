@@ -39,6 +39,10 @@ type Options struct {
 	RateLimit    RateLimit
 	Logger       *slog.Logger          // nil disables logging
 	Registerer   prometheus.Registerer // nil disables metrics
+
+	// SignaturesPerSecond limits the DNSSEC signatures for names that do not exist or match
+	// a wildcard. The default is 2500 per core.
+	SignaturesPerSecond int
 }
 
 // Limits bound the resources that clients can use. Zero values are defaults.
@@ -66,6 +70,7 @@ func (o Options) withDefaults() Options {
 	if o.Bind == nil {
 		o.Bind = func(_ string, bind func() error) error { return bind() }
 	}
+	o.SignaturesPerSecond = cmp.Or(o.SignaturesPerSecond, 2500*runtime.GOMAXPROCS(0))
 	l := &o.Limits
 	l.Sockets = cmp.Or(l.Sockets, min(runtime.GOMAXPROCS(0), maxSockets))
 	l.Connections = cmp.Or(l.Connections, 1024)
@@ -113,6 +118,7 @@ func (o *Options) validate() error {
 		between("number of listen addresses", len(o.Listen), 1, 1024),
 		between("length of NSID", len(o.NSID), 0, maxNSID),
 		between("number of other cookie secrets", len(o.Cookies.Others), 0, maxOldSecrets),
+		between("signatures per second", o.SignaturesPerSecond, 1, 100_000_000),
 		between("sockets", o.Limits.Sockets, 1, maxSockets),
 		between("connections", o.Limits.Connections, 1, 1<<20),
 		between("connections per source", o.Limits.PerSource, 1, 1<<20),

@@ -20,6 +20,7 @@ func edeProhibited() extendedError { return extendedError{18, "zone transfers ar
 
 func edeOff() extendedError              { return extendedError{18, "disabled by the operator"} }
 func edeNoAddress() extendedError        { return extendedError{14, "no address is known yet"} }
+func edeNoKey() extendedError            { return extendedError{14, "the DNSSEC key is not available"} }
 func edeNotAuthoritative() extendedError { return extendedError{20, ""} }
 func edeInvalidType() extendedError      { return extendedError{30, ""} }
 
@@ -86,6 +87,9 @@ func (x *exchange) appendOPT() {
 	do := byte(0)
 	if x.query.edns.do {
 		do = 0x80
+	}
+	if x.signs && x.query.edns.compactOK {
+		do |= 0x40
 	}
 	b = append(b, byte(x.rcode>>4), 0, do, 0, 0, 0)
 	start := len(b)

@@ -108,6 +108,7 @@ type edns struct {
 	size        uint16 // the requestor's UDP payload size
 	version     uint8
 	do          bool
+	compactOK   bool // the CO flag (RFC 9824 §5.1)
 	data        []byte
 	subnet      clientSubnet
 	cookie      []byte // the option's data; nil where there is none
@@ -126,7 +127,7 @@ func (e *edns) accept(head []byte, section int, rootOwner bool) bool {
 	e.seen = true
 	e.size = binary.BigEndian.Uint16(head[2:])
 	e.version = head[5]
-	e.do = head[6]&0x80 != 0
+	e.do, e.compactOK = head[6]&0x80 != 0, head[6]&0x40 != 0
 	return first && rootOwner
 }
 

@@ -117,16 +117,12 @@ func (x *exchange) stepRate() bool {
 		c.limited[limitDropped].Add(1)
 		return false
 	}
-	x.truncate()
-	x.edes, x.scope = 0, 0
-	if x.cookie == cookieClient {
+	x.askToRetry()
+	if x.truncated() {
+		c.limited[limitSlipped].Add(1)
+	} else {
 		c.limited[limitBadCookie].Add(1)
-		x.flags &^= flagTC | flagAA
-		x.rcode = rcodeBadCookie
-		return true
 	}
-	c.limited[limitSlipped].Add(1)
-	x.rcode = rcodeSuccess
 	return true
 }
 

@@ -1,6 +1,10 @@
 package dnsserver
 
-import "github.com/miekg/dns"
+import (
+	"cmp"
+
+	"github.com/miekg/dns"
+)
 
 // maxAliases is the longest chain of CNAME records in a reply.
 const maxAliases = 8
@@ -18,6 +22,12 @@ func (x *exchange) stepName() bool {
 		x.extend(edeProhibited())
 		return x.refuse(rcodeRefused)
 	}
+	if x.query.rrtype == dns.TypeDS && exact && n.isApex() {
+		x.zone = cmp.Or(x.view.signedParent(n), n.zone)
+	}
+	if !x.selectKeys() {
+		return x.refuseWithoutKeys()
+	}
 	x.flags |= flagAA
 	x.class = classPositive
 	if x.view.content.Stale {
@@ -26,7 +36,11 @@ func (x *exchange) stepName() bool {
 	if !exact {
 		x.reportUnknownLabel()
 	}
-	x.resolve(n, exact)
+	if x.zone == n.zone {
+		x.resolve(n, exact)
+	} else {
+		x.answerChildDS(n)
+	}
 	return true
 }
 
@@ -46,14 +60,16 @@ func (x *exchange) reportUnknownLabel() {
 // that of the last name (RFC 6604 §3).
 func (x *exchange) resolve(n *node, exact bool) {
 	o := x.asked()
+	o.synthesized = !exact
 	for hop := 0; ; hop++ {
 		data := n
 		if !exact {
 			data = n.wildcard
 		}
-		if x.refers(n, exact, hop) {
+		if x.refers(n, exact, hop) || x.keys != nil && x.answerFromKeys(data, o) {
 			return
 		}
+		x.node, x.owner = data, o
 		if data == nil {
 			x.deny(rcodeNXDomain, 0)
 			return
@@ -62,11 +78,16 @@ func (x *exchange) resolve(n *node, exact bool) {
 		if alias == nil || hop == maxAliases {
 			return
 		}
-		if n, exact = x.view.find(alias); n == nil || n.zone != x.zone {
-			return // the chain leaves the zone
+		if n, exact = x.view.find(alias); x.leavesZone(n, exact) {
+			return
 		}
 		o = x.at(alias[:len(alias)-len(x.zone.origin)])
 	}
+}
+
+// leavesZone reports whether another zone must answer for the target of a CNAME record.
+func (x *exchange) leavesZone(n *node, exact bool) bool {
+	return n == nil || n.zone != x.zone || x.signs && x.query.rrtype == dns.TypeDS && exact && n.isApex()
 }
 
 // refers answers for a name at or below a delegation. Of the data at a
@@ -82,11 +103,12 @@ func (x *exchange) refers(n *node, exact bool, hop int) bool {
 	}
 	x.flags &^= flagAA
 	x.class = classReferral
-	if !x.add(sectionAuthority, c.servers, x.at(c.at.name[:len(c.at.name)-len(x.zone.origin)]), c.servers.ttl, true) {
+	o := x.at(c.at.name[:len(c.at.name)-len(x.zone.origin)])
+	if !x.addUnsigned(sectionAuthority, c.servers, o, c.servers.ttl, true) || x.signs && !x.proveDelegation(c.at, o) {
 		return true
 	}
 	for _, g := range c.glue {
-		if !x.add(sectionAdditional, g.set, x.at(g.prefix), g.set.ttl, g.required) && g.required {
+		if !x.addUnsigned(sectionAdditional, g.set, x.at(g.prefix), g.set.ttl, g.required) && g.required {
 			break
 		}
 	}
@@ -106,7 +128,7 @@ func (x *exchange) answer(n *node, o owner, hop int) (alias []byte) {
 		x.answerSet(s, o)
 	case n.alias != nil:
 		s := n.set(dns.TypeCNAME)
-		if x.add(sectionAnswer, s, o, s.ttl, true) && rrtype != dns.TypeANY {
+		if x.add(sectionAnswer, s, o, s.ttl) && rrtype != dns.TypeANY {
 			return n.alias
 		}
 	case rrtype == dns.TypeANY && (len(n.sets) > 0 || n.dynamic):
@@ -118,13 +140,13 @@ func (x *exchange) answer(n *node, o owner, hop int) (alias []byte) {
 }
 
 // answerSet answers with a static RRset. For NS records, it adds the name servers'
-// addresses if they fit.
+// addresses to an unsigned reply if they fit.
 func (x *exchange) answerSet(s *rrset, o owner) {
-	if !x.add(sectionAnswer, s, o, s.ttl, true) || s != x.zone.apex.set(dns.TypeNS) {
+	if !x.add(sectionAnswer, s, o, s.ttl) || x.signs || s != x.zone.apex.set(dns.TypeNS) {
 		return
 	}
 	for _, g := range x.zone.servers {
-		x.add(sectionAdditional, g.set, x.at(g.prefix), g.set.ttl, false)
+		x.addUnsigned(sectionAdditional, g.set, x.at(g.prefix), g.set.ttl, false)
 	}
 }
 
@@ -134,7 +156,7 @@ func (x *exchange) answerAny(o owner) {
 	s := &x.scratch
 	s.reset(dns.TypeHINFO)
 	s.add([]byte("\x07RFC8482\x00"), -1, nil)
-	x.add(sectionAnswer, s, o, refusedAnyTTL, true)
+	x.add(sectionAnswer, s, o, refusedAnyTTL)
 }
 
 // deny answers NXDOMAIN or NODATA. If clientTTL is not 0, it caps the TTL of a negative
@@ -154,5 +176,7 @@ func (x *exchange) denyFor(code rcode, ttl uint32) {
 	if code == rcodeNXDomain {
 		x.class = classNXDomain
 	}
-	x.add(sectionAuthority, x.zone.soa, x.at(nil), ttl, true)
+	if x.add(sectionAuthority, x.zone.soa, x.at(nil), ttl) && x.signs {
+		x.proveDenial(ttl)
+	}
 }

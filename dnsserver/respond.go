@@ -31,7 +31,7 @@ func (w *worker) respond(dst, msg []byte, peer Peer, now time.Time) (reply []byt
 		reply = append(dst, x.signReply(msg, reply[x.from:])...)
 	}
 	w.counters.note(x)
-	x.view = nil // an idle worker must not keep an old View in memory
+	x.view, x.node = nil, nil // an idle worker must not keep an old View in memory
 	return reply
 }
 

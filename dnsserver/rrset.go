@@ -152,6 +152,8 @@ func (s *rrset) size(o owner) int { return s.count*(len(o.prefix)+2) + len(s.bod
 type owner struct {
 	prefix  []byte
 	pointer uint16
+
+	synthesized bool // the client chose the name, which does not exist or matches a wildcard
 }
 
 // appendTo appends the set to a reply in which a pointer to the zone's origin

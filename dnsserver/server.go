@@ -31,6 +31,8 @@ type Server struct {
 	lastPanic      atomic.Int64              // second of the last one logged
 	lastUnaccepted atomic.Pointer[time.Time] // last time a failure to accept was logged; nil: never
 	refusals       loglimit.Limiter          // for refused messages without a valid signature
+	signingState   atomic.Pointer[signingState]
+	signingErrors  loglimit.Limiter
 	collector      *collector
 	stop           chan struct{}
 	updates        chan struct{} // one for each update that is being carried out

@@ -112,7 +112,7 @@ func (b *zoneBuild) build() {
 		b.fail("is defined twice")
 		return
 	}
-	b.zone = &zone{origin: origin, labels: uint8(countLabels(origin)), serial: b.in.Serial}
+	b.zone = &zone{name: b.in.Origin, signed: b.in.Signed, origin: origin, labels: uint8(countLabels(origin)), serial: b.in.Serial}
 	b.tree.connect(origin)
 	b.zone.apex = b.tree.insert(b.zone, origin)
 	b.addSOA()
@@ -182,6 +182,8 @@ func (n *node) set(rrtype uint16) *rrset {
 	return nil
 }
 
+func (n *node) isApex() bool { return len(n.name) == len(n.zone.origin) }
+
 // inhabited reports whether anything but the profile exists at or below the
 // name, or whether it is an apex. NXDOMAIN would be wrong for such a name.
 func (n *node) inhabited() bool {
@@ -204,6 +206,8 @@ type glue struct {
 
 // zone is the data that all names of a zone share.
 type zone struct {
+	name    dnswire.Name
+	signed  bool
 	origin  []byte // wire form, lower case
 	labels  uint8
 	apex    *node

@@ -18,6 +18,8 @@ type Content struct {
 	Snapshot *routing.Snapshot
 	Texts    []Text // TXT records besides those of the zones
 	Keys     []Key  // keys that may sign updates of Texts; empty disables updates
+	// ZoneKeys has the DNSSEC keys of the signed zones, by origin.
+	ZoneKeys map[dnswire.Name]*ZoneKeys
 	// HTTPS and LocationHTTPS have the endpoints and the locations with a TLS
 	// listener. HTTPS records are answered if all endpoints of an answer have one,
 	// on the same port.
@@ -53,6 +55,9 @@ type Zone struct {
 	Profiles map[dnswire.Name]routing.ProfileID
 	Serial   uint32      // of the SOA record; also what ZONEVERSION shows
 	SOA      dnswire.SOA // zero fields: hostmaster below Origin, and our default timers
+	// Signed enables DNSSEC. While the zone has no ZoneKeys, queries that need them are
+	// refused.
+	Signed bool
 }
 
 // NameServer is one of a zone's name servers. Its addresses are published if
@@ -127,6 +132,31 @@ func (v *View) With(s *routing.Snapshot, stale bool) (*View, error) {
 		next.answers = nil // SetIDs were assigned again
 	}
 	return &next, next.addAnswers()
+}
+
+// WithZoneKeys returns a copy of v with its DNSSEC keys replaced.
+func (v *View) WithZoneKeys(keys map[dnswire.Name]*ZoneKeys) *View {
+	next := *v
+	next.content.ZoneKeys = keys
+	return &next
+}
+
+// LargestTTL returns the longest time, in seconds, for which a resolver may cache any record
+// of the zones other than their keys.
+func (v *View) LargestTTL() uint32 {
+	ttl := uint32(refusedAnyTTL)
+	for _, n := range v.tree.names {
+		for _, s := range n.sets {
+			ttl = max(ttl, s.ttl)
+		}
+		if n.dynamic {
+			ttl = max(ttl, v.plan().Profiles[n.profile].TTL)
+		}
+	}
+	for _, t := range v.content.Texts {
+		ttl = max(ttl, t.TTL)
+	}
+	return ttl
 }
 
 // Lookup returns the profile answered at a name.

@@ -74,7 +74,7 @@ func New(o Options) (*NameServer, error) {
 func (s *NameServer) bind() (err error) {
 	o := &s.opts
 	s.server, err = dnsserver.New(dnsserver.Options{
-		Listen: o.Config.Listen, NSID: o.Config.NSID,
+		Listen: o.Config.Listen, NSID: o.Config.NSID, SignaturesPerSecond: o.Config.SignaturesPerSecond,
 		Bind: func(address string, bind func() error) error {
 			return o.Startup.Start(startup.Binding(address, func() error { return explainBindError(address, bind()) }))
 		},

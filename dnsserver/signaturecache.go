@@ -1,0 +1,88 @@
+package dnsserver
+
+import (
+	"hash/maphash"
+	"sync/atomic"
+	"time"
+)
+
+// Ages of a cached signature. It is replaced at a random age between one and two times
+// signatureRefresh, or as late as signatureMaxAge if the signing budget is exhausted.
+const (
+	signatureRefresh = 24 * time.Hour
+	signatureMaxAge  = signatureValidity / 2
+)
+
+// cachedSignatures holds the RRSIG records of one record set.
+type cachedSignatures struct {
+	key      string
+	signed   int64 // Unix time, because signatures follow the wall clock even when it jumps
+	lifetime int64 // seconds until it should be replaced
+	reused   atomic.Bool
+	set      rrset
+}
+
+// youngerThan reports whether c was signed in the last maxAge seconds. A
+// signature from the future means that the clock has been set back.
+func (c *cachedSignatures) youngerThan(maxAge int64, now time.Time) bool {
+	const tolerance = 60
+	age := now.Unix() - c.signed
+	return age >= -tolerance && age < maxAge
+}
+
+// signatureCache is a set-associative cache that needs no locks. A key holds everything that
+// was signed, so entries stay correct when the plan, the health status or the keys change.
+type signatureCache struct {
+	seed    maphash.Seed
+	buckets []signatureBucket // the length is a power of two
+}
+
+type signatureBucket [4]atomic.Pointer[cachedSignatures]
+
+func newSignatureCache(entries int) signatureCache {
+	return signatureCache{seed: maphash.MakeSeed(), buckets: make([]signatureBucket, entries/len(signatureBucket{}))}
+}
+
+func (c *signatureCache) bucket(key []byte) *signatureBucket {
+	return &c.buckets[maphash.Bytes(c.seed, key)&uint64(len(c.buckets)-1)]
+}
+
+// get returns nil if the key is not cached.
+func (b *signatureBucket) get(key []byte) *cachedSignatures {
+	for i := range b {
+		if e := b[i].Load(); e != nil && e.key == string(key) {
+			markUsed(&e.reused)
+			return e
+		}
+	}
+	return nil
+}
+
+// put stores an entry. It prefers to evict one that has never been reused, so that random
+// names do not displace popular ones.
+func (b *signatureBucket) put(e *cachedSignatures, random uint64) {
+	victim := int(random % uint64(len(b)))
+	for i := range b {
+		old := b[i].Load()
+		if old == nil || old.key == e.key {
+			e.reused.Store(old != nil)
+			b[i].Store(e)
+			return
+		}
+		if !old.reused.Load() && b.wasReused(victim) {
+			victim = i
+		}
+	}
+	if random>>32%agingOdds == 0 { // an entry that is no longer needed must lose its protection
+		b[(victim+1+int(random>>16%3))%len(b)].Load().reused.Store(false)
+	}
+	b[victim].Store(e)
+}
+
+// agingOdds is the number of evictions for each entry that has to prove its use again.
+const agingOdds = 16
+
+func (b *signatureBucket) wasReused(i int) bool {
+	e := b[i].Load()
+	return e != nil && e.reused.Load()
+}

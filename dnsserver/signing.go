@@ -1,0 +1,207 @@
+package dnsserver
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"sync/atomic"
+	"time"
+
+	"github.com/miekg/dns"
+)
+
+// Sizes of the signature caches, in record sets.
+const (
+	existingSignatures    = 1 << 18
+	synthesizedSignatures = 1 << 15
+)
+
+// signingState is shared by all workers. Clients can invent any number of names that do not
+// exist or that match a wildcard, so those have their own cache and a budget. The signatures
+// of existing names are bounded by the plan.
+type signingState struct {
+	existing, synthesized signatureCache
+	budget, cookieBudget  signingBudget
+}
+
+// signing returns the server's signing state, which is allocated on first use.
+func (s *Server) signing(now time.Time) *signingState {
+	if state := s.signingState.Load(); state != nil {
+		return state
+	}
+	cost := time.Second / time.Duration(s.options.SignaturesPerSecond)
+	s.signingState.CompareAndSwap(nil, &signingState{
+		existing: newSignatureCache(existingSignatures), synthesized: newSignatureCache(synthesizedSignatures),
+		budget: signingBudget{start: now, cost: cost}, cookieBudget: signingBudget{start: now, cost: cost},
+	})
+	return s.signingState.Load()
+}
+
+// signingBurst is the time for which an unused budget accumulates. It is short because other
+// queries wait while a worker signs.
+const signingBurst = 100 * time.Millisecond
+
+// signingBudget is a leaky bucket that limits the rate of signatures.
+type signingBudget struct {
+	start time.Time
+	cost  time.Duration // of one signature
+	empty atomic.Int64  // time after start at which the bucket is empty
+}
+
+func (b *signingBudget) take(signatures int, now time.Time) bool {
+	clock := now.Sub(b.start)
+	for {
+		old := b.empty.Load()
+		empty := max(clock, time.Duration(old))
+		if empty > clock+signingBurst {
+			return false
+		}
+		if b.empty.CompareAndSwap(old, int64(empty+time.Duration(signatures)*b.cost)) {
+			return true
+		}
+	}
+}
+
+// maySign charges signatures for a synthesized name to the budget. Clients with a valid
+// cookie have a second budget, because a flood can also come through real resolvers. TCP has
+// no limit, because it does not hold up the UDP workers.
+func (x *exchange) maySign(state *signingState, signatures int) bool {
+	return x.peer.Transport == TCP || state.budget.take(signatures, x.now) ||
+		x.cookie >= cookieValid && state.cookieBudget.take(signatures, x.now)
+}
+
+// addSignatures appends the RRSIG records of a set. If it cannot, it replaces the reply and
+// returns false.
+func (x *exchange) addSignatures(section int, s *rrset, o owner, ttl, originalTTL uint32) bool {
+	signatures := x.signatures(s, o, originalTTL)
+	return signatures != nil && x.addUnsigned(section, signatures, o, ttl, true)
+}
+
+func (x *exchange) signatures(s *rrset, o owner, ttl uint32) *rrset {
+	keys, state := &x.keys.forZone, x.worker.server.signing(x.now)
+	if isKeyType(s.rrtype) {
+		keys = &x.keys.forKeys
+	}
+	cache := &state.existing
+	if o.synthesized {
+		cache = &state.synthesized
+	}
+	key, name := x.signatureKey(keys, s, o, ttl)
+	bucket := cache.bucket(key)
+	cached := bucket.get(key)
+	if cached != nil && cached.youngerThan(cached.lifetime, x.now) {
+		return &cached.set
+	}
+	if o.synthesized && !x.maySign(state, len(keys.keys)) {
+		if cached != nil && cached.youngerThan(int64(signatureMaxAge.Seconds()), x.now) {
+			return &cached.set
+		}
+		x.worker.counters.signingLimited.Add(1)
+		x.askToRetry()
+		return nil
+	}
+	random, refresh := x.worker.rng.Uint64(), uint64(signatureRefresh.Seconds())
+	fresh := &cachedSignatures{key: string(key), signed: x.now.Unix(), lifetime: int64(refresh + random%refresh), set: rrset{rrtype: dns.TypeRRSIG}}
+	if err := keys.sign(&fresh.set, s, name, ttl, x.now); err != nil {
+		x.signingFailed(err)
+		return nil
+	}
+	x.worker.counters.signatures.Add(uint64(len(keys.keys)))
+	bucket.put(fresh, random)
+	return &fresh.set
+}
+
+// maxKeyRecords is the size of the largest records that a cache key contains verbatim.
+const maxKeyRecords = 256
+
+// signatureKey returns the cache key of a set, and its owner name. Both are valid until the
+// next call.
+func (x *exchange) signatureKey(keys *signers, s *rrset, o owner, ttl uint32) (key, name []byte) {
+	key = x.appendOwner(x.cacheKey[:0], o)
+	size := len(key)
+	key = binary.BigEndian.AppendUint32(append(key, keys.id[:]...), ttl)
+	if len(s.bodies) <= maxKeyRecords {
+		key = append(key, s.bodies...)
+	} else {
+		sum := sha256.Sum256(s.bodies)
+		key = append(key, sum[:]...)
+	}
+	x.cacheKey = key
+	return key, key[:size]
+}
+
+// appendOwner appends the full name of an owner, in lower case.
+func (x *exchange) appendOwner(b []byte, o owner) []byte {
+	return append(append(b, o.prefix...), x.query.name[o.pointer&0x3FFF-headerSize:]...)
+}
+
+func (x *exchange) signingFailed(err error) {
+	s := x.worker.server
+	if skipped, ok := s.signingErrors.Allow(1, time.Second); ok {
+		s.options.Logger.Error("dns answer not signed", "zone", x.zone.name, "error", err, "lines_skipped", skipped)
+	}
+	x.truncate()
+	x.flags, x.scope = 0, 0
+	x.refuse(rcodeServFail)
+}
+
+// selectKeys finds the keys of a signed zone. It returns false if the reply needs them and
+// they are missing.
+func (x *exchange) selectKeys() bool {
+	if !x.zone.signed || !x.query.edns.do && !isKeyType(x.query.rrtype) {
+		return true
+	}
+	x.keys = x.view.content.ZoneKeys[x.zone.name]
+	x.signs = x.query.edns.do
+	return x.keys != nil
+}
+
+// answerFromKeys answers a query for the keys at an apex, or for the NSEC record or
+// signatures of any name. It returns false for other queries. n is nil if the name does not
+// exist.
+func (x *exchange) answerFromKeys(n *node, o owner) bool {
+	ttl := x.zone.soa.ttl
+	switch rrtype := x.query.rrtype; {
+	case rrtype == dns.TypeNSEC:
+		x.add(sectionAnswer, x.nsec(n, o, dns.TypeNone), o, ttl)
+	case rrtype == dns.TypeRRSIG: // as for type ANY, one set is enough
+		x.addSignatures(sectionAnswer, x.nsec(n, o, dns.TypeNone), o, ttl, ttl)
+	case isKeyType(rrtype) && n != nil && n.isApex() && x.keys.set(rrtype) != nil:
+		s := x.keys.set(rrtype)
+		x.add(sectionAnswer, s, o, s.ttl)
+	default:
+		return false
+	}
+	return true
+}
+
+// signedParent returns the zone above an apex if it is ours and is signed, or else nil.
+func (v *View) signedParent(apex *node) *zone {
+	if len(apex.name) == 1 {
+		return nil
+	}
+	if up, _ := v.tree.find(parentName(apex.name)); up != nil && up.cut == nil && up.zone.signed {
+		return up.zone
+	}
+	return nil
+}
+
+// answerChildDS answers a DS query for one of our zones from its parent zone.
+func (x *exchange) answerChildDS(apex *node) {
+	switch keys := x.view.content.ZoneKeys[apex.zone.name]; {
+	case apex.zone.signed && keys == nil:
+		x.refuseWithoutKeys()
+	case apex.zone.signed && keys.ds.count > 0:
+		x.add(sectionAnswer, &keys.ds, x.asked(), keys.ds.ttl)
+	default:
+		x.node, x.owner = apex, x.asked()
+		x.deny(rcodeSuccess, 0)
+	}
+}
+
+// refuseWithoutKeys makes the resolver try another name server. An unsigned answer could make
+// it treat the zone as bogus.
+func (x *exchange) refuseWithoutKeys() bool {
+	x.zone, x.flags = nil, 0
+	x.extend(edeNoKey())
+	return x.refuse(rcodeRefused)
+}
