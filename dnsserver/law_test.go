@@ -244,6 +244,7 @@ func FuzzRespond(f *testing.F) {
 		"A contoso.gtm.test. +subnet=81.0.0.0/24 +nsid +cookie=2464c4abcf10c957 +zoneversion", "TXT big.gtm.test. +bufsize=512",
 		"HTTPS contoso.gtm.test. +subnet=2a00::/16", "NS huge.gtm.test.", "A chain1.gtm.test. +noedns", "MX x.y.wild.gtm.test.",
 		"A www.gtm.test. +subnet=81.1.0.0/28 +keepalive", "A offtxt.gtm.test. +do", "TYPE128 single.gtm.test.", "A host.sub.gtm.test.",
+		"A x.huge.gtm.test. +do", "A x.walias.gtm.test. +do", "RRSIG nx.gtm.test. +do", "A nx.gtm.test. +do +ednsflags=0x4000",
 	} {
 		query, err := dnstest.Query(line)
 		if err != nil {
@@ -251,7 +252,7 @@ func FuzzRespond(f *testing.F) {
 		}
 		f.Add(query, true)
 	}
-	w := newTestWorker(f, unlimited(), newWorld(f).view)
+	w := newSignedWorld(f, 1e8).worker
 	f.Fuzz(func(t *testing.T, msg []byte, tcp bool) {
 		peer := someClient(UDP)
 		if tcp {

@@ -4,6 +4,8 @@ import (
 	"hash/maphash"
 	"sync/atomic"
 	"time"
+
+	"github.com/miekg/dns"
 )
 
 // Ages of a cached signature. It is replaced at a random age between one and two times
@@ -13,21 +15,29 @@ const (
 	signatureMaxAge  = signatureValidity / 2
 )
 
-// cachedSignatures holds the RRSIG records of one record set.
+// cachedSignatures holds the RRSIG records of one record set. Its times have no monotonic
+// reading, because signatures follow the wall clock even when it jumps.
 type cachedSignatures struct {
-	key      string
-	signed   int64 // Unix time, because signatures follow the wall clock even when it jumps
-	lifetime int64 // seconds until it should be replaced
-	reused   atomic.Bool
-	set      rrset
+	key     string
+	from    time.Time // shortly before it was signed; an earlier time means that the clock was set back
+	refresh time.Time
+	reused  atomic.Bool
+	set     rrset
 }
 
-// youngerThan reports whether c was signed in the last maxAge seconds. A
-// signature from the future means that the clock has been set back.
-func (c *cachedSignatures) youngerThan(maxAge int64, now time.Time) bool {
-	const tolerance = 60
-	age := now.Unix() - c.signed
-	return age >= -tolerance && age < maxAge
+func newCachedSignatures(key []byte, now time.Time, random uint64) *cachedSignatures {
+	from, jitter := now.Round(0).Add(-time.Minute), time.Duration(random%uint64(signatureRefresh))
+	return &cachedSignatures{key: string(key), from: from, refresh: from.Add(signatureRefresh + jitter), set: rrset{rrtype: dns.TypeRRSIG}}
+}
+
+// fresh reports whether c, which may be nil, needs no replacement yet.
+func (c *cachedSignatures) fresh(now time.Time) bool {
+	return c != nil && now.After(c.from) && now.Before(c.refresh)
+}
+
+// usable reports whether c, which may be nil, can still be served.
+func (c *cachedSignatures) usable(now time.Time) bool {
+	return c != nil && now.After(c.from) && now.Sub(c.from) < signatureMaxAge
 }
 
 // signatureCache is a set-associative cache that needs no locks. A key holds everything that

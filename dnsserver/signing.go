@@ -88,19 +88,19 @@ func (x *exchange) signatures(s *rrset, o owner, ttl uint32) *rrset {
 	key, name := x.signatureKey(keys, s, o, ttl)
 	bucket := cache.bucket(key)
 	cached := bucket.get(key)
-	if cached != nil && cached.youngerThan(cached.lifetime, x.now) {
+	if cached.fresh(x.now) {
 		return &cached.set
 	}
 	if o.synthesized && !x.maySign(state, len(keys.keys)) {
-		if cached != nil && cached.youngerThan(int64(signatureMaxAge.Seconds()), x.now) {
+		if cached.usable(x.now) {
 			return &cached.set
 		}
 		x.worker.counters.signingLimited.Add(1)
 		x.askToRetry()
 		return nil
 	}
-	random, refresh := x.worker.rng.Uint64(), uint64(signatureRefresh.Seconds())
-	fresh := &cachedSignatures{key: string(key), signed: x.now.Unix(), lifetime: int64(refresh + random%refresh), set: rrset{rrtype: dns.TypeRRSIG}}
+	random := x.worker.rng.Uint64()
+	fresh := newCachedSignatures(key, x.now, random)
 	if err := keys.sign(&fresh.set, s, name, ttl, x.now); err != nil {
 		x.signingFailed(err)
 		return nil

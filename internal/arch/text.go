@@ -63,7 +63,7 @@ func written() []string {
 		"gateway/cache/entry.go",    // the ages of responses, in Redis
 		"routing/geo/rtt/series.go", // the dates of samples, in the learned table
 		"gateway/quota/window.go",   // windows and runs, on disk and between nodes
-		"dnsserver/optreply.go", "dnsserver/respond.go", "dnsserver/tsig.go", "dnsserver/worker.go",
+		"dnsserver/optreply.go", "dnsserver/respond.go", "dnsserver/tsig.go", "dnsserver/worker.go", "dnsserver/zonekeys.go",
 		"internal/drill/stamp.go", "gateway/accesslog.go", "gateway/identity/source.go",
 		"gateway/expr/time.go", "healthprobe/options.go", "healthprobe/row.go", "healthprobe/schedule.go",
 		"cluster/intent/clock.go", "node/beacon/token.go", "node/certificates/metrics.go", "node/members/members.go", "node/drillrunner/drills.go", "node/journal/journal.go", "internal/network/outgoing/post.go", "internal/network/resolver/resolvconf.go", "internal/storage/store/header.go",
