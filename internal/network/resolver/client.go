@@ -147,7 +147,9 @@ type question struct {
 	sent   string // name, with random capitals
 	id     uint16
 	rd     bool
+	cd     bool // checking disabled
 	edns   bool
+	do     bool         // DNSSEC OK
 	client netip.Prefix // IPv4 client subnet to send; the zero Prefix: none
 }
 
@@ -169,9 +171,9 @@ func newQuestion(name dnswire.Name, rrtype uint16) question {
 
 func (q question) pack() ([]byte, error) {
 	msg := dns.Msg{Question: []dns.Question{{Name: q.sent, Qtype: q.rrtype, Qclass: dns.ClassINET}}}
-	msg.Id, msg.RecursionDesired = q.id, q.rd
+	msg.Id, msg.RecursionDesired, msg.CheckingDisabled = q.id, q.rd, q.cd
 	if q.edns {
-		msg.SetEdns0(udpSize, false)
+		msg.SetEdns0(udpSize, q.do)
 	}
 	if opt := msg.IsEdns0(); opt != nil && q.client.IsValid() {
 		opt.Option = append(opt.Option, dnswire.SubnetOption(q.client))

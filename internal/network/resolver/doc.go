@@ -2,7 +2,7 @@
 // addresses of backends, probe targets and flattened endpoints.
 //
 // The only package of this module that it imports is dnswire. Its API uses netip
-// addresses, names and errors with a Kind, and exposes no miekg/dns types.
+// addresses, names and errors with a Kind. Only Query exposes miekg/dns records.
 //
 // It is built in layers:
 //

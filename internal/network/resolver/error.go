@@ -65,6 +65,7 @@ type Error struct {
 	Kind    Kind
 	Server  netip.AddrPort // the last one queried; zero if there was none
 	Detail  string         // may be empty
+	NoRoute bool           // set by Query if this host has no route to the server
 	Expired time.Duration  // not zero: addresses were known and are older than this
 }
 

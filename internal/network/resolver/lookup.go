@@ -35,7 +35,7 @@ func (r *Resolver) lookup(ctx context.Context, name dnswire.Name, rrtype uint16,
 	at, hops := name, 0
 	for {
 		asked := at
-		read, fail := r.attempt(ctx, asked, rrtype, shift, func(msg *dns.Msg) reading { return read(msg, asked, rrtype) })
+		read, fail := r.attempt(ctx, asked, rrtype, shift, false, func(msg *dns.Msg) reading { return read(msg, asked, rrtype) })
 		if fail != nil {
 			fail.Name = name
 			return result{err: fail}
@@ -63,8 +63,8 @@ func (r *Resolver) lookup(ctx context.Context, name dnswire.Name, rrtype uint16,
 
 // attempt queries servers until judge finds a definite reading in a reply. A
 // server that replied with a failure is not queried twice (RFC 9520 §2.1); one
-// that did not respond may be.
-func (r *Resolver) attempt(ctx context.Context, name dnswire.Name, rrtype uint16, shift int, judge func(*dns.Msg) reading) (reading, *Error) {
+// that did not respond may be. cd disables DNSSEC validation by the server.
+func (r *Resolver) attempt(ctx context.Context, name dnswire.Name, rrtype uint16, shift int, cd bool, judge func(*dns.Msg) reading) (reading, *Error) {
 	order := r.servers.order(time.Now(), shift)
 	done := map[netip.AddrPort]bool{}
 	fail := &Error{Name: name, Kind: Unreachable, Detail: "no server is configured"}
@@ -76,7 +76,9 @@ func (r *Resolver) attempt(ctx context.Context, name dnswire.Name, rrtype uint16
 		if done[server] {
 			continue
 		}
-		msg, err := r.client.query(ctx, server, newQuestion(name, rrtype))
+		q := newQuestion(name, rrtype)
+		q.cd = cd
+		msg, err := r.client.query(ctx, server, q)
 		if gone := ctx.Err(); gone != nil {
 			kind := Canceled
 			if errors.Is(gone, context.DeadlineExceeded) {

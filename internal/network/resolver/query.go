@@ -2,9 +2,11 @@ package resolver
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/miekg/dns"
@@ -14,14 +16,15 @@ import (
 
 // QueryOptions of Client.Query.
 type QueryOptions struct {
-	EDNS bool // with a size of 1232
+	EDNS   bool // with a size of 1232
+	DNSSEC bool // request signatures; requires EDNS
 }
 
 // Reply is one reply, unchanged.
 type Reply struct {
 	RTT                           time.Duration
 	RcodeName                     string // "NOERROR", "BADVERS": with the upper bits of EDNS
-	AA                            bool
+	AA, RA, Truncated             bool
 	Answer, Authority, Additional []ReplyRecord // Additional is without OPT
 }
 
@@ -34,6 +37,7 @@ type ReplyRecord struct {
 	Addr   netip.Addr   // A, AAAA
 	Target dnswire.Name // CNAME, NS, MX and others that point at a name
 	Serial uint32       // SOA
+	RR     dns.RR
 }
 
 // Query sends one query to one server over "udp" or "tcp", without recursion,
@@ -44,14 +48,15 @@ func (c Client) Query(ctx context.Context, server netip.AddrPort, network string
 		return nil, fmt.Errorf("network %q: must be udp or tcp", network)
 	}
 	q := newQuestion(name, rrtype)
-	q.rd, q.edns = false, opts.EDNS
+	q.rd, q.edns, q.do = false, opts.EDNS, opts.DNSSEC
 	start := time.Now()
 	msg, err := c.exchange(ctx, server, network, q)
 	if err != nil {
-		return nil, &Error{Name: name, Kind: kindOf(err), Server: server, Detail: network + ": " + err.Error()}
+		noRoute := errors.Is(err, syscall.ENETUNREACH) || errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, syscall.EAFNOSUPPORT)
+		return nil, &Error{Name: name, Kind: kindOf(err), Server: server, Detail: network + ": " + err.Error(), NoRoute: noRoute}
 	}
 	return &Reply{
-		RTT: time.Since(start), RcodeName: rcodeName(msg.Rcode), AA: msg.Authoritative,
+		RTT: time.Since(start), RcodeName: rcodeName(msg.Rcode), AA: msg.Authoritative, RA: msg.RecursionAvailable, Truncated: msg.Truncated,
 		Answer: replyRecords(msg.Answer), Authority: replyRecords(msg.Ns), Additional: replyRecords(msg.Extra),
 	}, nil
 }
@@ -78,7 +83,7 @@ func replyRecords(rrs []dns.RR) []ReplyRecord {
 		if head.Rrtype == dns.TypeOPT {
 			continue
 		}
-		r := ReplyRecord{Name: owner(rr), Type: head.Rrtype, TTL: head.Ttl, Data: strings.TrimPrefix(rr.String(), head.String())}
+		r := ReplyRecord{Name: owner(rr), Type: head.Rrtype, TTL: head.Ttl, Data: strings.TrimPrefix(rr.String(), head.String()), RR: rr}
 		r.Target, _ = (&dnswire.Record{RR: rr}).Target()
 		r.Addr = addressOf(rr)
 		switch rr := rr.(type) {

@@ -107,8 +107,16 @@ func TestQuery(t *testing.T) {
 			t.Errorf("%s: got RTT %s, want one", network, got.RTT)
 		}
 		got.RTT = 0
+		for _, section := range [][]ReplyRecord{got.Answer, got.Authority} {
+			for i, r := range section {
+				if r.RR.Header().Rrtype != r.Type {
+					t.Errorf("%s: got %v, want type %d", network, r.RR, r.Type)
+				}
+				section[i].RR = nil
+			}
+		}
 		want := &Reply{
-			RcodeName: "BADVERS", AA: true,
+			RcodeName: "BADVERS", AA: true, Truncated: network == "udp",
 			Answer: []ReplyRecord{
 				{Name: "x.test.", Type: dns.TypeNS, TTL: 60, Data: "ns1.x.test.", Target: "ns1.x.test."},
 				{Name: "x.test.", Type: dns.TypeTXT, TTL: 60, Data: `"a b"`},

@@ -16,12 +16,13 @@ const maxNameServers = 32
 
 // NameServers returns the names of a zone's name servers, sorted, according to
 // the recursive servers; they are not cached. There are none if the name is not
-// the apex of a zone. An error is an *Error.
+// the apex of a zone. DNSSEC validation is disabled, so that a broken chain of trust
+// can be examined. An error is an *Error.
 func (r *Resolver) NameServers(ctx context.Context, zone dnswire.Name) ([]dnswire.Name, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.budget())
 	defer cancel()
 	var names []dnswire.Name
-	_, fail := r.attempt(ctx, zone, dns.TypeNS, 0, func(msg *dns.Msg) reading {
+	_, fail := r.attempt(ctx, zone, dns.TypeNS, 0, true, func(msg *dns.Msg) reading {
 		kind := failure(msg)
 		if kind == 0 {
 			names, kind = nameServers(msg, zone)
@@ -32,6 +33,20 @@ func (r *Resolver) NameServers(ctx context.Context, zone dnswire.Name) ([]dnswir
 		return nil, fail
 	}
 	return names, nil
+}
+
+// Unvalidated returns the addresses of a name with DNSSEC validation disabled, or nil if
+// the lookup fails. They are not cached.
+func (r *Resolver) Unvalidated(ctx context.Context, name dnswire.Name) []netip.Addr {
+	ctx, cancel := context.WithTimeout(ctx, r.budget())
+	defer cancel()
+	var addrs []netip.Addr
+	for _, rrtype := range []uint16{dns.TypeA, dns.TypeAAAA} {
+		if got, fail := r.attempt(ctx, name, rrtype, 0, true, func(msg *dns.Msg) reading { return read(msg, name, rrtype) }); fail == nil {
+			addrs = append(addrs, got.addrs...)
+		}
+	}
+	return addrs
 }
 
 // nameServers reads the NS records of zone.
@@ -63,7 +78,7 @@ func (r *Resolver) Alias(ctx context.Context, name dnswire.Name) (dnswire.Name, 
 	ctx, cancel := context.WithTimeout(ctx, r.budget())
 	defer cancel()
 	target := dnswire.Name("")
-	_, fail := r.attempt(ctx, name, dns.TypeCNAME, 0, func(msg *dns.Msg) reading {
+	_, fail := r.attempt(ctx, name, dns.TypeCNAME, 0, false, func(msg *dns.Msg) reading {
 		if kind := failure(msg); kind != 0 {
 			return reading{kind: kind}
 		}

@@ -1,0 +1,122 @@
+package delegation
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"sync"
+
+	"meridian/dnsserver"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/network/resolver"
+)
+
+// maxHostAddrs is the maximum number of addresses of one name server that are queried.
+const maxHostAddrs = 16
+
+// parent is the zone that holds a delegation.
+type parent struct {
+	zone  dnswire.Name
+	own   bool // it is one of the plan's zones
+	hosts []host
+}
+
+// host is a name server with its addresses.
+type host struct {
+	name  dnswire.Name
+	addrs []netip.AddrPort
+	err   error // why it has no addresses
+}
+
+// findParent finds the nearest zone above origin. A failed lookup ends the search, because
+// skipping a name could mistake the grandparent for the parent.
+func (z *Checker) findParent(ctx context.Context, zones []dnsserver.Zone, origin dnswire.Name) (parent, error) {
+	if own := ownParent(zones, origin); own != nil {
+		return parent{zone: own.Origin, own: true, hosts: z.hosts(ctx, own.NameServers, z.localPort())}, nil
+	}
+	for up := origin; up != "." && up != ""; {
+		up = up.Parent()
+		names, err := z.opts.Resolver.NameServers(ctx, up)
+		if err != nil {
+			return parent{}, noParent(origin, err)
+		}
+		var servers []dnsserver.NameServer
+		for _, name := range names {
+			servers = append(servers, dnsserver.NameServer{Name: name})
+		}
+		if len(servers) > 0 {
+			return parent{zone: up, hosts: z.hosts(ctx, servers, z.opts.Port)}, nil
+		}
+	}
+	return parent{}, noParent(origin, errors.New("no enclosing domain has NS records"))
+}
+
+func noParent(origin dnswire.Name, err error) error {
+	if reserved(origin) {
+		err = fmt.Errorf("%w; the zone's name is reserved for testing or private networks, so no public zone delegates it", err)
+	}
+	return fmt.Errorf("cannot find the parent zone of %s: %w", origin, err)
+}
+
+// ownParent returns the parent of origin if it is among zones, or else nil.
+func ownParent(zones []dnsserver.Zone, origin dnswire.Name) *dnsserver.Zone {
+	var nearest *dnsserver.Zone
+	for i := range zones {
+		if up := zones[i].Origin; up != origin && origin.IsSubdomainOf(up) && (nearest == nil || up.IsSubdomainOf(nearest.Origin)) {
+			nearest = &zones[i]
+		}
+	}
+	if nearest == nil || slices.ContainsFunc(nearest.Records, func(r dnswire.Record) bool {
+		return r.Type == dnswire.TypeNS && r.Name != origin && origin.IsSubdomainOf(r.Name)
+	}) {
+		return nil
+	}
+	return nearest
+}
+
+// localPort returns the port of the plan's name servers on loopback addresses.
+func (z *Checker) localPort() uint16 { return cmp.Or(z.opts.Local(), z.opts.Port) }
+
+// hosts returns the addresses of name servers, and looks up those that are not given.
+func (z *Checker) hosts(ctx context.Context, servers []dnsserver.NameServer, loopbackPort uint16) []host {
+	return inParallel(servers, func(s dnsserver.NameServer) host {
+		h := host{name: s.Name}
+		if len(s.Addresses) == 0 {
+			s.Addresses, h.err = z.lookUp(ctx, s.Name)
+		}
+		for _, addr := range s.Addresses[:min(len(s.Addresses), maxHostAddrs)] {
+			port := z.opts.Port
+			if addr.IsLoopback() {
+				port = loopbackPort
+			}
+			h.addrs = append(h.addrs, netip.AddrPortFrom(addr, port))
+		}
+		return h
+	})
+}
+
+// lookUp returns the addresses of a name, even if its zone fails DNSSEC validation.
+func (z *Checker) lookUp(ctx context.Context, name dnswire.Name) ([]netip.Addr, error) {
+	a, err := z.opts.Resolver.Lookup(ctx, name)
+	if len(a.Addrs) == 0 && errors.Is(err, resolver.ServFail) {
+		a.Addrs = z.opts.Resolver.Unvalidated(ctx, name)
+	}
+	if len(a.Addrs) == 0 {
+		return nil, cmp.Or[error](err, resolver.NoData)
+	}
+	return a.Addrs, nil
+}
+
+// inParallel calls f concurrently for all items, and returns the results in their order.
+func inParallel[T, R any](items []T, f func(T) R) []R {
+	results := make([]R, len(items))
+	var done sync.WaitGroup
+	for i, item := range items {
+		done.Go(func() { results[i] = f(item) })
+	}
+	done.Wait()
+	return results
+}
