@@ -104,6 +104,8 @@ e2e-kubernetes: need-e2e-kubernetes $(if $(MERIDIAN_BINARY),,build) ## the Helm 
 
 bench: need-bench build ## the benchmarks of e2e/bench, side by side with peers
 	e2e/bench/run
+	e2e/bench/run -dnssec
+	e2e/bench/run -flood -duration 10s
 	e2e/bench/size
 	e2e/bench/gateway/run
 	e2e/bench/gateway/run -protected

@@ -105,7 +105,7 @@ func TestQuestionsDependOnTheSeedOnly(t *testing.T) {
 				same++
 			}
 		}
-		if r.name != "priority" && same == len(one) {
+		if r.name != "priority" && !one[0].unique && same == len(one) {
 			t.Errorf("%s: another seed asks the same", r.name)
 		}
 	}
@@ -162,7 +162,7 @@ func serveBadly(conn *net.UDPConn, addr netip.Addr) (n uint64) {
 }
 
 func TestSettingsDefyMistakes(t *testing.T) {
-	for _, args := range []string{"-rounds 0", "-window 257", "-duration 1ms", "-rate 1", "-server-cpu 4096"} {
+	for _, args := range []string{"-rounds 0", "-window 257", "-duration 1ms", "-rate 1", "-dnssec -flood", "-before /nonexistent", "-server-cpu 4096"} {
 		if _, err := parse(strings.Fields(args)); err == nil {
 			t.Errorf("%s: accepted", args)
 		}

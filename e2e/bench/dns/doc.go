@@ -13,6 +13,10 @@
 //	role ─► question ─► load (closed or paced) ─► reply ─► tally
 //	/proc ─► CPU ticks before and after ─► µs per query ─► report
 //
+// With -dnssec the zones are signed. Every reply to a query with the DO bit must have
+// signatures, and a sample is verified after each trial. With -flood, Meridian alone
+// gets more random names than it may sign, while other clients count their answers.
+//
 // It sends to loopback addresses only, to processes that it has started itself,
 // and ends them by their ids. Of this module it imports e2e/bench/rig only: its DNS
 // code is separate from the product's on purpose.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"syscall"
 	"time"
 
@@ -32,11 +33,29 @@ type tally struct {
 	wrong                        [verdicts]uint64
 	elapsed                      time.Duration
 	latency                      rig.Histogram
+	kept                         [][]byte // a sample of the signed replies, to be verified after the run
+}
+
+// sampleInterval is the number of signed replies for each one that is verified.
+const sampleInterval = 500
+
+// count checks a reply and records the result.
+func (t *tally) count(q *question, reply []byte, latency time.Duration) {
+	v, scoped := judge(q, reply)
+	if v == right && q.signed && t.wrong[right]%sampleInterval == 0 {
+		t.kept = append(t.kept, slices.Clone(reply))
+	}
+	t.wrong[v]++
+	t.answered++
+	if scoped {
+		t.scoped++
+	}
+	t.latency.Add(latency)
 }
 
 // bad returns the number of wrong and missing replies.
 func (t *tally) bad() uint64 {
-	return t.lost + t.wrong[malformed] + t.wrong[wrongRcode] + t.wrong[wrongAnswer]
+	return t.lost + t.wrong[malformed] + t.wrong[wrongRcode] + t.wrong[wrongAnswer] + t.wrong[unsigned] + t.wrong[truncated]
 }
 
 // slot is one outstanding query of a flow.
@@ -129,21 +148,52 @@ func (l *load) closed(d time.Duration) (*tally, error) {
 // paced sends rate queries per second at fixed times, however late the replies
 // are. Latency counts from the scheduled time.
 func (l *load) paced(d time.Duration, rate int) (*tally, error) {
-	start, interval := time.Now(), time.Second/time.Duration(rate)
-	due, end := start, start.Add(d)
-	for i := 0; due.Before(end); {
-		if now := time.Now(); !now.Before(due) {
-			var err error
-			if due, err = l.flows[i%len(l.flows)].post(due, now, interval); err != nil {
-				return l.tally, err
+	return l.tally, pace(d, &schedule{load: l, rate: rate})
+}
+
+// schedule is the state of a paced load.
+type schedule struct {
+	load  *load
+	rate  int
+	due   time.Time // of the next query
+	turns int
+}
+
+// pace runs several paced loads concurrently in the calling thread.
+func pace(d time.Duration, all ...*schedule) error {
+	start := time.Now()
+	for _, s := range all {
+		s.due = start
+	}
+	last := start.Add(d - 1)
+	for slices.ContainsFunc(all, func(s *schedule) bool { return !s.due.After(last) }) {
+		for _, s := range all {
+			if err := s.turn(last); err != nil {
+				return err
 			}
-			i++
-		}
-		if err := l.receive(); err != nil {
-			return l.tally, err
 		}
 	}
-	return l.tally, l.drain(start)
+	var errs []error
+	for _, s := range all {
+		errs = append(errs, s.load.drain(start))
+	}
+	return errors.Join(errs...)
+}
+
+// turn sends the queries that are due, except those after last, and reads replies.
+func (s *schedule) turn(last time.Time) (err error) {
+	now := time.Now()
+	if now.After(last) {
+		now = last
+	}
+	if !now.Before(s.due) {
+		f := s.load.flows[s.turns%len(s.load.flows)]
+		if s.due, err = f.post(s.due, now, time.Second/time.Duration(s.rate)); err != nil {
+			return err
+		}
+		s.turns++
+	}
+	return s.load.receive()
 }
 
 // drain waits for the outstanding replies.
@@ -209,7 +259,7 @@ func (f *flow) queue(at time.Time) {
 	s.id, s.pending, s.at = (s.id+maxWindow)&^(maxWindow-1)|uint16(i), true, at
 	s.q = &f.asked[*f.next%len(f.asked)]
 	*f.next++
-	b := append(f.out[f.queued].Buffers[0][:0], s.q.wire...)
+	b := s.q.appendTo(f.out[f.queued].Buffers[0][:0])
 	binary.BigEndian.PutUint16(b, s.id)
 	f.out[f.queued].Buffers[0] = b
 	f.queued++
@@ -258,13 +308,7 @@ func (f *flow) take(reply []byte, now time.Time) {
 		return // already counted as lost
 	}
 	s := &f.slots[i]
-	v, scoped := judge(s.q, reply)
-	f.tally.wrong[v]++
-	f.tally.answered++
-	if scoped {
-		f.tally.scoped++
-	}
-	f.tally.latency.Add(now.Sub(s.at))
+	f.tally.count(s.q, reply, now.Sub(s.at))
 	s.pending = false
 	f.free = append(f.free, uint8(i))
 }

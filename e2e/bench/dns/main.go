@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"time"
 
@@ -24,6 +25,8 @@ type options struct {
 	floor           string
 	from            netip.Addr // local address for queries; the zero Addr: any loopback address
 	sizes           string
+	before          string // path of an earlier meridian binary
+	dnssec, flood   bool
 }
 
 func main() { os.Exit(run(os.Args[1:])) }
@@ -38,6 +41,9 @@ func run(args []string) int {
 	}
 	if o.sizes != "" {
 		return rig.ExitCode("size", rig.Measure(o.measureSizes))
+	}
+	if o.flood {
+		return rig.ExitCode("flood", rig.Measure(o.measureFloods))
 	}
 	return rig.ExitCode("dns", rig.Measure(o.measure))
 }
@@ -64,6 +70,12 @@ func parse(args []string) (options, error) {
 	})
 	flags.StringVar(&o.floor, "floor", "", "be the server named floor, at this address, and measure nothing")
 	flags.StringVar(&o.sizes, "sizes", "", "measure Meridian alone with plans of several sizes: all, or these (10000x300), separated by commas")
+	flags.BoolVar(&o.dnssec, "dnssec", false, "measure signed zones, at saturation only")
+	flags.BoolVar(&o.flood, "flood", false, "measure Meridian alone while random names exhaust its signing budget; each flood lasts for -duration")
+	flags.Func("before", "`path` of an earlier meridian binary, measured with an unsigned zone as the server \"before\"", func(path string) (err error) {
+		o.before, err = exec.LookPath(path)
+		return err
+	})
 	if err := rig.Parse(flags, args, o.validate); err != nil || o.database == "" {
 		return o, err
 	}
@@ -73,6 +85,9 @@ func parse(args []string) (options, error) {
 }
 
 func (o *options) validate() error {
+	if o.dnssec && o.flood || o.sizes != "" && (o.dnssec || o.flood) {
+		return errors.New("use only one of -dnssec, -flood and -sizes")
+	}
 	return o.Validate(
 		rig.Range{Name: "sockets", V: o.sockets, Low: 1, High: 64},
 		rig.Range{Name: "window", V: o.window, Low: 1, High: maxWindow},
@@ -80,7 +95,7 @@ func (o *options) validate() error {
 }
 
 func (o *options) measure(ctx context.Context, root string) (err error) {
-	servers, err := launchAll(root, *o)
+	servers, err := launchAll(root, *o, peers(*o))
 	defer func() { err = errors.Join(err, stopAll(servers)) }()
 	if err != nil {
 		return err
@@ -94,6 +109,9 @@ func (o *options) measure(ctx context.Context, root string) (err error) {
 	}
 	describe(*o)
 	r.print(os.Stdout)
+	if o.dnssec {
+		r.printSigning(os.Stdout)
+	}
 	return r.verdict()
 }
 
@@ -101,7 +119,11 @@ func trials(o options) []trial {
 	var out []trial
 	for _, rate := range []int{0, o.Rate} {
 		for _, r := range roles() {
-			if rig.Chosen(o.onlyRole, r.name) {
+			wanted := !r.signed
+			if o.dnssec { // the paced rate is more than some peers can sign
+				wanted = rate == 0 && (r.signed || r.name == "performance")
+			}
+			if wanted && rig.Chosen(o.onlyRole, r.name) {
 				out = append(out, trial{r, rate})
 			}
 		}

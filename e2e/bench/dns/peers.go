@@ -3,10 +3,13 @@
 package main
 
 import (
+	"crypto/rand"
 	"encoding/binary"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"net/netip"
+	"os"
 	"runtime"
 	"strings"
 	"unsafe"
@@ -170,13 +173,15 @@ const geoZone = "geo.test"
 
 func knot() peer {
 	return peer{
-		Program: rig.Program{Name: "knot", File: "knotd", Version: []string{"-V"}}, prepare: prepareKnot,
-		means: map[string]string{"static": "zone file", "nxdomain": "zone file", "performance": "mod-geoip, by country"},
-		zones: map[string]string{"performance": geoZone},
+		Program: rig.Program{Name: "knot", File: "knotd", Version: []string{"-V"}},
+		prepare: func(s setup) ([]string, error) { return prepareKnot(s, "", "") },
+		means:   map[string]string{"static": "zone file", "nxdomain": "zone file", "performance": "mod-geoip, by country"},
+		zones:   map[string]string{"performance": geoZone},
 	}
 }
 
-func prepareKnot(s setup) ([]string, error) {
+// prepareKnot adds sections to the configuration, and zoneOptions to geoZone.
+func prepareKnot(s setup, sections, zoneOptions string) ([]string, error) {
 	module, use := "", ""
 	if s.database != "" {
 		module = fmt.Sprintf("mod-geoip:\n  - id: geo\n    config-file: %q\n    ttl: 30\n    mode: geodb\n    geodb-file: %q\n    geodb-key: country/iso_code\n", s.Dir+"/geo.conf", s.database)
@@ -199,7 +204,7 @@ database:
     file: %q
   - domain: %s
     file: %q
-%s`, s.Dir, s.Addr.Addr(), s.Addr.Port(), s.Dir, module, zone, s.Dir+"/zone", geoZone, s.Dir+"/geozone", use)
+%s`, s.Dir, s.Addr.Addr(), s.Addr.Port(), s.Dir, sections+module, zone, s.Dir+"/zone", geoZone, s.Dir+"/geozone", use+zoneOptions)
 	return []string{"", "-c", s.Dir + "/knot.conf"}, errors.Join(s.Write("knot.conf", config), s.Write("zone", zoneText(zone)),
 		s.Write("geozone", zoneText(geoZone, "performance A "+siteAddr(0).String())), s.Write("geo.conf", knotGeo()))
 }
@@ -307,7 +312,7 @@ func powerdnsZones() string {
 func meridian() peer {
 	return peer{
 		Program: rig.Program{Name: "meridian"},
-		prepare: func(s setup) ([]string, error) { return prepareMeridian(s, "enabled: false") },
+		prepare: func(s setup) ([]string, error) { return prepareMeridian(s, "rateLimit: {enabled: false}", "") },
 		means: map[string]string{
 			"static": "records", "cookie": "records", "nxdomain": "records", "priority": "Priority, 4 endpoints",
 			"performance": "Performance, 20 endpoints", "weighted": "Weighted, 4 endpoints, by client subnet",
@@ -322,21 +327,30 @@ func meridianDefaults() peer {
 	p := meridian()
 	p.Name = "meridian-limiter"
 	delete(p.means, "nxdomain")
-	p.prepare = func(s setup) ([]string, error) { return prepareMeridian(s, "responsesPerSecond: 1000000") }
+	p.prepare = func(s setup) ([]string, error) {
+		return prepareMeridian(s, "rateLimit: {responsesPerSecond: 1000000}", "")
+	}
 	return p
 }
 
-func prepareMeridian(s setup, rateLimit string) ([]string, error) {
+// prepareMeridian adds dnsKeys to the dns section of the node file, and serviceKeys to
+// the service document.
+func prepareMeridian(s setup, dnsKeys, serviceKeys string) ([]string, error) {
 	geo := ""
 	if s.database != "" {
 		geo = fmt.Sprintf("geo: {databases: [%q]}\n", s.database)
 	}
-	node := fmt.Sprintf(`node: {name: bench, location: West Europe, roles: [dns], dataDir: data}
-dns: {listen: ["%s"], rateLimit: {%s}}
+	node := fmt.Sprintf(`node: {name: bench, location: West Europe, roles: [dns], dataDir: data, secretsKeyFile: secrets.key}
+dns: {listen: ["%s"], %s}
 %slog: {level: warn}
 service: service.yaml
-`, s.Addr, rateLimit, geo)
-	return []string{"", "serve", "-c", "node.yaml"}, errors.Join(s.Write("node.yaml", node), s.Write("service.yaml", meridianService()))
+`, s.Addr, dnsKeys, geo)
+	key := make([]byte, 32)
+	_, _ = rand.Read(key) // never fails
+	if err := os.WriteFile(s.Dir+"/secrets.key", hex.AppendEncode(nil, key), 0o600); err != nil {
+		return nil, err
+	}
+	return []string{"", "serve", "-c", "node.yaml"}, errors.Join(s.Write("node.yaml", node), s.Write("service.yaml", serviceKeys+meridianService()))
 }
 
 func meridianService() string {

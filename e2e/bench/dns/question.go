@@ -4,6 +4,7 @@ package main
 
 import (
 	"encoding/binary"
+	"encoding/hex"
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
@@ -13,7 +14,11 @@ import (
 
 const (
 	typeA          = 1
+	typeSOA        = 6
 	typeOPT        = 41
+	typeRRSIG      = 46
+	typeNSEC       = 47
+	typeNSEC3      = 50
 	optionSubnet   = 8
 	optionCookie   = 10
 	headerSize     = 12
@@ -29,6 +34,7 @@ type role struct {
 	what   string
 	subnet bool // queries carry a random client subnet
 	cookie bool // queries carry the cookie of a client that has no server cookie yet
+	signed bool // queries have the DO bit, and replies must be signed
 }
 
 func roles() []role {
@@ -39,7 +45,17 @@ func roles() []role {
 		{name: "performance", what: "the nearest of 20 sites to a random client subnet", subnet: true},
 		{name: "weighted", what: "one of 4 endpoints by weight, with a random client subnet", subnet: true},
 		{name: "cookie", what: "one of 1,000 A records, with a cookie for the client", cookie: true},
+		signedRole(),
+		denialRole(),
 	}
+}
+
+func signedRole() role {
+	return role{name: "signed", what: "the same query as for performance, with the DO bit", subnet: true, signed: true}
+}
+
+func denialRole() role {
+	return role{name: "denial", what: "a nonexistent name that never repeats, with the DO bit", signed: true}
 }
 
 // question is a query without its id, and the contents of a right reply.
@@ -47,6 +63,30 @@ type question struct {
 	wire  []byte
 	rcode byte
 	addrs [][4]byte // the first answer must be one of these; none: no answer
+
+	signed bool // the reply must be signed
+	unique bool // the first label is replaced each time that the query is sent
+}
+
+// uniqueLabel reserves space for 64 random bits.
+const uniqueLabel = "0000000000000000"
+
+// appendTo appends the query to b.
+func (q *question) appendTo(b []byte) []byte {
+	label := len(b) + headerSize + 1
+	b = append(b, q.wire...)
+	if q.unique {
+		var random [8]byte
+		binary.BigEndian.PutUint64(random[:], rand.Uint64())
+		hex.Encode(b[label:], random[:])
+	}
+	return b
+}
+
+// requireSignatures sets the DO bit (RFC 3225).
+func (q *question) requireSignatures() {
+	q.signed = true
+	q.wire[questionEnd(q.wire)+7] |= 0x80
 }
 
 // questions returns n queries of a role for a server that has the role's name
@@ -63,6 +103,10 @@ func questions(r role, zone string, n int, seed uint64) []question {
 		if len(addrs) == 0 {
 			out[i].rcode = rcodeNameError
 		}
+		out[i].unique = name == uniqueLabel
+		if r.signed {
+			out[i].requireSignatures()
+		}
 	}
 	return out
 }
@@ -76,12 +120,14 @@ func pickName(r role, rng *rand.Rand) (string, []netip.Addr) {
 		return staticName(i), []netip.Addr{staticAddr(i)}
 	case "nxdomain":
 		return fmt.Sprintf("n%08x", rng.Uint32()), nil
+	case "denial":
+		return uniqueLabel, nil
 	case "priority":
 		return r.name, siteAddrs(1)
 	case "weighted":
 		return r.name, siteAddrs(4)
 	default:
-		return r.name, siteAddrs(len(siteNames()))
+		return "performance", siteAddrs(len(siteNames()))
 	}
 }
 
@@ -130,20 +176,26 @@ const (
 	malformed
 	wrongRcode
 	wrongAnswer
+	unsigned
+	truncated
 	verdicts
 )
 
 func (v verdict) String() string {
-	return [verdicts]string{"right", "malformed", "wrong rcode", "wrong answer"}[v]
+	return [verdicts]string{"right", "malformed", "wrong rcode", "wrong answer", "unsigned", "truncated"}[v]
 }
 
 // judge compares a reply with what its question expects. scoped reports whether
 // it has a client subnet with a scope longer than 0.
 func judge(q *question, reply []byte) (v verdict, scoped bool) {
-	if len(reply) < len(q.wire)-optSize(q.wire) || reply[2]&0x80 == 0 || reply[2]&0x02 != 0 {
+	if len(reply) < len(q.wire)-optSize(q.wire) || reply[2]&0x80 == 0 {
 		return malformed, false
 	}
-	if reply[3]&0x0f != q.rcode {
+	if reply[2]&0x02 != 0 {
+		return truncated, false
+	}
+	// A compact denial has the rcode NOERROR (RFC 9824).
+	if rcode := reply[3] & 0x0f; rcode != q.rcode && (!q.signed || rcode != rcodeNone) {
 		return wrongRcode, false
 	}
 	return q.sections(reply)
@@ -167,6 +219,7 @@ func (q *question) sections(reply []byte) (verdict, bool) {
 	others := int(binary.BigEndian.Uint16(reply[8:])) + int(binary.BigEndian.Uint16(reply[10:]))
 	found, scoped := answers == 0 && len(q.addrs) == 0, false
 	off := questionEnd(reply)
+	var types recordTypes
 	for i := range answers + others {
 		r, next := readRecord(reply, off)
 		if next == 0 {
@@ -174,12 +227,35 @@ func (q *question) sections(reply []byte) (verdict, bool) {
 		}
 		found = found || i < answers && q.wants(r)
 		scoped = scoped || r.kind == typeOPT && subnetScope(r.data) > 0
+		types.add(r)
 		off = next
 	}
 	if !found {
 		return wrongAnswer, scoped
 	}
+	if q.signed && !types.allSigned(answers == 0) {
+		return unsigned, scoped
+	}
 	return right, scoped
+}
+
+// recordTypes has a bit for each type below 64 that a reply contains, and for each
+// that its signatures cover.
+type recordTypes struct{ present, covered uint64 }
+
+func (t *recordTypes) add(r record) {
+	switch {
+	case r.kind == typeRRSIG && len(r.data) >= 2:
+		t.covered |= 1 << binary.BigEndian.Uint16(r.data)
+	case r.kind != typeOPT:
+		t.present |= 1 << r.kind
+	}
+}
+
+// allSigned reports whether every type has a signature. A denial also needs an SOA
+// record and an NSEC or NSEC3 record.
+func (t *recordTypes) allSigned(denial bool) bool {
+	return t.present == t.covered && (!denial || t.present&(1<<typeSOA) != 0 && t.present&(1<<typeNSEC|1<<typeNSEC3) != 0)
 }
 
 // wants reports whether a record is one of the right answers.

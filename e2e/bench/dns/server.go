@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -40,8 +41,17 @@ func (p *peer) zoneOf(role string) string {
 	return zone
 }
 
-func peers() []peer {
-	return []peer{meridian(), meridianDefaults(), gdnsd(), nsd(), knot(), powerdns(), powerdnsGeo(), floorPeer()}
+func peers(o options) []peer {
+	all := []peer{meridian(), meridianDefaults(), gdnsd(), nsd(), knot(), powerdns(), powerdnsGeo(), floorPeer()}
+	if o.dnssec {
+		all = signingPeers()
+	}
+	if o.before != "" {
+		earlier := meridian()
+		earlier.Name, earlier.File = "before", o.before
+		all = slices.Insert(all, 1, earlier)
+	}
+	return all
 }
 
 // server is a running peer.
@@ -52,9 +62,9 @@ type server struct {
 
 // launchAll starts every chosen peer that is installed on this machine,
 // Meridian first.
-func launchAll(root string, o options) ([]*server, error) {
+func launchAll(root string, o options, all []peer) ([]*server, error) {
 	var out []*server
-	for _, p := range peers() {
+	for _, p := range all {
 		prepare := func(at rig.Place) ([]string, error) { return p.prepare(setup{at, o.database}) }
 		ready := func(s *rig.Server) error { return (&server{s, p}).ready() }
 		s, err := o.Launch(p.Program, root, prepare, ready)

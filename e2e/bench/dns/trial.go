@@ -57,7 +57,7 @@ func (s *server) run(t trial, o options, round int) (sample, error) {
 	if got.answered > 0 {
 		out.perQuery = used.CPU / time.Duration(got.answered)
 	}
-	return out, nil
+	return out, s.verify(s.peer.zoneOf(t.role.name), got.kept)
 }
 
 func (s *server) ask(t trial, o options, asked []question, d time.Duration) (*tally, error) {
@@ -130,6 +130,22 @@ func (r *report) print(w io.Writer) {
 	}
 }
 
+// printSigning summarizes the cost of signing for each server.
+func (r *report) printSigning(w io.Writer) {
+	fmt.Fprint(w, "\n### DNSSEC: median CPU µs/query\n\n| server | unsigned | signed | signed ÷ unsigned | denial | replies verified |\n|---|---:|---:|---:|---:|---:|\n")
+	for _, s := range r.servers {
+		cost, verified := map[string]time.Duration{}, 0
+		for _, t := range r.trials {
+			cost[t.role.name] = r.cost(t, s)
+			for _, x := range r.samples[sampleKey(t, s)] {
+				verified += len(x.kept)
+			}
+		}
+		fmt.Fprintf(w, "| %s | %s | %s | %s | %s | %d |\n", s.Title(), micros(cost["performance"]), micros(cost["signed"]),
+			rig.Ratio(cost["signed"], cost["performance"]), micros(cost["denial"]), verified)
+	}
+}
+
 // cost returns a server's median CPU time per query in a trial, 0 if there is
 // none.
 func (r *report) cost(t trial, s *server) time.Duration {
@@ -164,4 +180,4 @@ func speed(t trial, list []sample) string {
 	return fmt.Sprintf("%.0f\t| %.0f", float64(p50.Middle)/1e3, float64(p99.Middle)/1e3)
 }
 
-func micros(d time.Duration) string { return fmt.Sprintf("%.2f", float64(d)/float64(time.Microsecond)) }
+func micros(d time.Duration) string { return rig.Ratio(d, time.Microsecond) }
