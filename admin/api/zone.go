@@ -7,6 +7,7 @@ type Zone struct {
 	Name        string       `json:"name" example:"gtm.example.com."`
 	Parent      string       `json:"parent,omitempty" doc:"Parent zone, if it was found"`
 	Serial      uint32       `json:"serial"`
+	Signed      bool         `json:"signed,omitempty" doc:"Whether DNSSEC is enabled, so that the parent zone also needs a DS record"`
 	NameServers List[NS]     `json:"nameServers" nullable:"false"`
 	Lines       List[string] `json:"lines" nullable:"false" doc:"NS and glue records for the parent zone, in zone-file syntax"`
 	Check       *ZoneCheck   `json:"check,omitempty" doc:"Result of the last check. Absent until the first check has run"`
@@ -24,6 +25,7 @@ type ZoneCheck struct {
 	OK    bool            `json:"ok"`
 	Asked List[ZoneProbe] `json:"asked" nullable:"false"`
 	Text  List[string]    `json:"text" nullable:"false" doc:"Descriptions of the differences"`
+	Notes []string        `json:"notes,omitempty" nullable:"false" doc:"Observations that are not errors, such as a signed zone without a DS record"`
 }
 
 // ZoneProbe is one query to one server.

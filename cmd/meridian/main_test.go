@@ -88,8 +88,8 @@ func answers() map[string]any {
 		"GET /v1/profiles":                  api.Profiles{Profiles: []api.Profile{{Name: "shop", Method: "Priority", TTL: 30, MonitorStatus: "Online", Serving: "available", Why: "fine"}}, Total: 1},
 		"GET /v1/profiles/shop":             api.Profile{Name: "shop", FQDN: "shop.gtm.test.", Endpoints: []api.Endpoint{{Name: "us", Target: "192.0.2.1", Tier: "available"}}},
 		"GET /v1/locations":                 api.Locations{Locations: []api.Location{{ID: "westus2", Name: "West US 2", Status: "Disabled", DisableGateway: true, Settings: settings("disableGateway", "true", "false")}}},
-		"GET /v1/zone":                      api.Zone{Name: "gtm.test.", Lines: []string{"gtm.test. 86400 IN NS ns1.gtm.test."}},
-		"POST /v1/zone/check":               api.ZoneCheck{OK: false, Text: []string{"parent delegates to nobody"}, Asked: []api.ZoneProbe{{Server: "192.0.2.1:53", Role: "parent", Transport: "udp", OK: true}}},
+		"GET /v1/zone":                      api.Zone{Name: "gtm.test.", Signed: true, Lines: []string{"gtm.test. 86400 IN NS ns1.gtm.test."}},
+		"POST /v1/zone/check":               api.ZoneCheck{OK: false, Text: []string{"parent delegates to nobody"}, Notes: []string{"no DS yet"}, Asked: []api.ZoneProbe{{Server: "192.0.2.1:53", Role: "parent", Transport: "udp", OK: true}}},
 		"GET /v1/events":                    api.Events{Events: []api.Event{{Kind: "plan_published", Text: "plan 7 is in service", At: at}}},
 	}
 }
@@ -127,6 +127,8 @@ func TestCommands(t *testing.T) {
 		{"profile show nobody", exitRefused, "", "no such thing"},
 		{"location list", exitOK, "westus2   West US 2  Disabled  disabled   enabled  disabled by token:alice (timed) \"works\" until 2026-01-02 03:34:05Z", ""},
 		{"zone delegation", exitOK, "gtm.test. 86400 IN NS ns1.gtm.test.\n", ""},
+		{"zone delegation", exitOK, "\n; DNSSEC is enabled", ""},
+		{"zone check", exitRefused, "note: no DS yet", ""},
 		{"zone check", exitRefused, "parent delegates to nobody", ""},
 		{"events", exitOK, "2026-01-02 03:04:05.000Z  plan_published       plan 7 is in service\n", ""},
 		{"status -o xml", exitRefused, "", `output format "xml"; must be table, json, yaml or tsv`},

@@ -13,13 +13,18 @@ import (
 
 func newZone(a *globalFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "zone"}
+	var signed bool
 	cmd.AddCommand(
 		subcommand("delegation", runQuery(a, func(ctx context.Context, c *client.Client, _ []string) (api.List[string], error) {
 			z, err := c.Zone(ctx)
+			signed = z.Signed
 			return z.Lines, err
 		}, func(w io.Writer, lines *api.List[string]) {
 			for _, line := range *lines {
 				fmt.Fprintln(w, line)
+			}
+			if signed {
+				fmt.Fprintln(w, "; DNSSEC is enabled: also add the DS record that `meridian dnssec ds` prints")
 			}
 		})),
 		subcommand("check",
@@ -34,6 +39,9 @@ func writeZoneCheck(w io.Writer, z *api.ZoneCheck) {
 	})
 	for _, t := range z.Text {
 		printLine(w, "%s", t)
+	}
+	for _, note := range z.Notes {
+		printLine(w, "note: %s", note)
 	}
 	if z.OK {
 		fmt.Fprintln(w, "parent and name servers agree")

@@ -1,8 +1,10 @@
 // Package delegation checks that a zone's delegation in its parent zone, and the
 // answers of its name servers, match the plan. Resolvers cannot resolve a zone that is
-// not delegated, or that is unsigned although its parent has a DS record for it.
+// not delegated, or whose signatures do not match its parent's DS records.
 //
 // A Checker runs periodically and on request. It queries the parent's name servers and
 // the zone's own name servers over UDP and TCP, and returns its findings as an
-// api.ZoneCheck.
+// api.ZoneCheck. For DNSSEC, it compares the DS records with each server's keys (trust.go)
+// and validates sample answers (signatures.go). The parent's own signatures are not
+// validated. Key rollovers use the same DS lookup through Checker.ParentDS.
 package delegation

@@ -1,6 +1,7 @@
 package delegation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,6 +34,7 @@ type ServerDS struct {
 	DS   []*dns.DS
 	TTL  uint32 // of the DS set or, if it is empty, of the negative answer
 
+	transport         string
 	delegated, signed bool
 }
 
@@ -128,8 +130,8 @@ func noRoute(err error) bool {
 }
 
 func (z *Checker) queryDS(ctx context.Context, server netip.AddrPort, up parent, origin dnswire.Name) (ServerDS, error) {
-	s := ServerDS{Addr: server}
-	r, _, err := z.querySigned(ctx, server, origin, dns.TypeDS)
+	r, transport, err := z.querySigned(ctx, server, origin, dns.TypeDS)
+	s := ServerDS{Addr: server, transport: transport}
 	if err != nil {
 		return s, err
 	}
@@ -138,6 +140,7 @@ func (z *Checker) queryDS(ctx context.Context, server netip.AddrPort, up parent,
 	}
 	records := slices.Concat(r.Answer, r.Authority)
 	s.DS = recordsAt[*dns.DS](records, origin)
+	slices.SortFunc(s.DS, orderDS)
 	for _, record := range records {
 		switch rr := record.RR.(type) {
 		case *dns.DS:
@@ -158,6 +161,10 @@ func (z *Checker) queryDS(ctx context.Context, server netip.AddrPort, up parent,
 	}
 	s.delegated = len(s.DS) > 0 || len(recordsAt[*dns.NS](slices.Concat(r.Answer, r.Authority), origin)) > 0
 	return s, nil
+}
+
+func orderDS(a, b *dns.DS) int {
+	return cmp.Or(cmp.Compare(a.KeyTag, b.KeyTag), cmp.Compare(a.Algorithm, b.Algorithm), cmp.Compare(a.DigestType, b.DigestType), cmp.Compare(a.Digest, b.Digest))
 }
 
 // fromParent reports whether the reply to a DS query comes from the data of the parent zone.

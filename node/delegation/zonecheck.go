@@ -79,7 +79,7 @@ func (z *Checker) Start() {
 			select {
 			case <-timer.C:
 				if z.due() {
-					z.Check(ctx)
+					z.check(ctx, true)
 				}
 				timer.Reset(zoneCheckEvery)
 			case <-ctx.Done():
@@ -98,7 +98,9 @@ func (z *Checker) Shutdown(context.Context) error {
 
 // Check queries the parents and the name servers of all zones, and records how they
 // differ from the plan.
-func (z *Checker) Check(ctx context.Context) *api.ZoneCheck {
+func (z *Checker) Check(ctx context.Context) *api.ZoneCheck { return z.check(ctx, false) }
+
+func (z *Checker) check(ctx context.Context, periodic bool) *api.ZoneCheck {
 	out := &api.ZoneCheck{At: time.Now().UTC()}
 	l, err := z.opts.Live()
 	if err != nil {
@@ -106,16 +108,17 @@ func (z *Checker) Check(ctx context.Context) *api.ZoneCheck {
 	}
 	up, dead, lost := "", "", false
 	for i := range l.Service.Zones {
-		c := &zoneCheck{zone: &l.Service.Zones[i], serial: l.Serial, shared: z.opts.Clustered, resolver: z.opts.Resolver, port: z.opts.Port, localPort: cmp.Or(z.opts.Local(), z.opts.Port), out: out}
-		c.checkParent(ctx)
+		c := &zoneCheck{checker: z, zone: &l.Service.Zones[i], serial: l.Serial, periodic: periodic, out: out}
+		c.checkParent(ctx, l.Service.Zones)
 		c.checkServers(ctx)
+		c.checkTrust(ctx)
 		if i == 0 {
 			up = string(c.parentZone)
 		}
 		lost = lost || c.notDelegating > 0 && c.delegating == 0
-		if why := c.brokenTrust(); why != "" {
-			dead = cmp.Or(dead, why)
-			out.Text = slices.Insert(out.Text, 0, why)
+		if len(c.bogus) > 0 {
+			dead = cmp.Or(dead, c.bogus[0])
+			out.Text = slices.Insert(out.Text, 0, c.bogus...)
 		}
 	}
 	out.OK = len(out.Text) == 0
@@ -129,18 +132,22 @@ func (z *Checker) Check(ctx context.Context) *api.ZoneCheck {
 // zoneCheck holds the state of a running check of one zone.
 type zoneCheck struct {
 	serial     uint32 // the serial of this node's active plan
-	shared     bool   // whether all name servers share the same plan versions
+	periodic   bool   // the check was not requested by an operator
+	checker    *Checker
 	zone       *dnsserver.Zone
-	resolver   *resolver.Resolver
-	port       uint16
-	localPort  uint16       // the port for name servers on loopback addresses
 	parentZone dnswire.Name // the parent zone
 	out        *api.ZoneCheck
 
 	delegating, notDelegating int // the number of the parent's answers with and without a delegation
 
-	signed   netip.AddrPort // a server of the parent that has a DS record for the zone
-	unsigned netip.AddrPort // a name server that has no DNSKEY record for the zone
+	ds            ParentDS
+	authoritative []netip.AddrPort // the name servers that serve the zone
+	expiring      []netip.AddrPort // those already reported for a signature that expires soon
+	bogus         []string         // the findings that make DNSSEC validation fail
+}
+
+func (c *zoneCheck) addNote(format string, args ...any) {
+	c.out.Notes = append(c.out.Notes, fmt.Sprintf(format, args...))
 }
 
 func (c *zoneCheck) addFinding(format string, args ...any) {
@@ -151,9 +158,12 @@ func (c *zoneCheck) addFinding(format string, args ...any) {
 func (c *zoneCheck) query(ctx context.Context, server netip.AddrPort, role, transport string, name dnswire.Name, rrtype uint16) *resolver.Reply {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	r, err := c.resolver.Query(ctx, server, transport, name, rrtype, resolver.QueryOptions{EDNS: true})
+	r, err := c.checker.opts.Resolver.Query(ctx, server, transport, name, rrtype, resolver.QueryOptions{EDNS: true})
+	if role == "parent" && noRoute(err) { // findDS reports it, unless this host merely lacks the IP version
+		return nil
+	}
 	if err != nil && transport == "udp" {
-		if plain, failed := c.resolver.Query(ctx, server, transport, name, rrtype, resolver.QueryOptions{}); failed == nil {
+		if plain, failed := c.checker.opts.Resolver.Query(ctx, server, transport, name, rrtype, resolver.QueryOptions{}); failed == nil {
 			c.addFinding("%s answers over UDP only without EDNS (RFC 6891); check whether a firewall or load balancer drops EDNS packets", server)
 			r, err = plain, nil
 		}
@@ -171,54 +181,29 @@ func (c *zoneCheck) query(ctx context.Context, server netip.AddrPort, role, tran
 
 // checkParent finds the name servers of the parent zone and compares their delegation
 // with the plan.
-func (c *zoneCheck) checkParent(ctx context.Context) {
-	servers := c.findParent(ctx)
+func (c *zoneCheck) checkParent(ctx context.Context, zones []dnsserver.Zone) {
+	up, err := c.checker.findParent(ctx, zones, c.zone.Origin)
+	if err != nil {
+		c.addFinding("%v", err)
+		return
+	}
+	c.parentZone = up.zone
+	before := len(c.out.Text)
+	var servers []netip.AddrPort
+	for _, h := range up.hosts {
+		if h.err != nil {
+			c.addFinding("cannot look up %s, a name server of %s: %v", h.name, up.zone, h.err)
+		}
+		servers = append(servers, h.addrs...)
+	}
 	for _, server := range servers[:min(len(servers), maxParentNS)] {
 		for _, transport := range []string{"udp", "tcp"} {
 			if r := c.query(ctx, server, "parent", transport, c.zone.Origin, dnswire.TypeNS); r != nil && !c.aliased(server, transport, r) {
 				c.compare(server, transport, r)
 			}
 		}
-		c.findDS(ctx, server)
 	}
-}
-
-// findParent queries the recursive resolver for the NS records of the names
-// above the zone, nearest first.
-func (c *zoneCheck) findParent(ctx context.Context) []netip.AddrPort {
-	for up := c.zone.Origin.Parent(); ; up = up.Parent() {
-		names, err := c.resolver.NameServers(ctx, up)
-		if err == nil && len(names) > 0 {
-			c.parentZone = up
-			return c.addresses(ctx, names)
-		}
-		if up == "." || up == "" {
-			why := "no enclosing domain has NS records"
-			if err != nil {
-				why = err.Error()
-			}
-			if reserved(c.zone.Origin) {
-				why += "; the zone's name is reserved for testing or private networks, so no public zone delegates it"
-			}
-			c.addFinding("cannot find the parent zone of %s: %s", c.zone.Origin, why)
-			return nil
-		}
-	}
-}
-
-// addresses looks up the addresses of the parent's name servers.
-func (c *zoneCheck) addresses(ctx context.Context, names []dnswire.Name) []netip.AddrPort {
-	var out []netip.AddrPort
-	for _, name := range names {
-		a, err := c.resolver.Lookup(ctx, name)
-		if err != nil && len(a.Addrs) == 0 {
-			c.addFinding("cannot look up %s, a name server of %s: %v", name, c.parentZone, err)
-		}
-		for _, addr := range a.Addrs {
-			out = append(out, netip.AddrPortFrom(addr, c.port))
-		}
-	}
-	return out
+	c.findDS(ctx, up, len(c.out.Text) == before) // do not report a faulty server twice
 }
 
 // aliased reports whether a parent has a CNAME or DNAME in place of the
@@ -270,22 +255,13 @@ func (c *zoneCheck) compareGlue(server netip.AddrPort, transport string, name dn
 
 // checkServers checks every name server that the plan lists.
 func (c *zoneCheck) checkServers(ctx context.Context) {
-	for _, s := range c.zone.NameServers {
-		addrs := s.Addresses
-		if len(addrs) == 0 {
-			a, err := c.resolver.Lookup(ctx, s.Name)
-			if err != nil {
-				c.addFinding("cannot look up name server %s: %v", s.Name, err)
-			}
-			addrs = a.Addrs
+	for _, h := range c.checker.hosts(ctx, c.zone.NameServers, c.checker.localPort()) {
+		if h.err != nil {
+			c.addFinding("cannot look up name server %s: %v", h.name, h.err)
 		}
-		for _, addr := range addrs {
-			port := c.port
-			if addr.IsLoopback() {
-				port = c.localPort
-			}
+		for _, server := range h.addrs {
 			for _, transport := range []string{"udp", "tcp"} {
-				c.checkServer(ctx, netip.AddrPortFrom(addr, port), transport)
+				c.checkServer(ctx, server, transport)
 			}
 		}
 	}
@@ -309,11 +285,11 @@ func (c *zoneCheck) checkServer(ctx context.Context, server netip.AddrPort, tran
 	}
 	serial := r.Answer[i].Serial
 	c.out.Asked[len(c.out.Asked)-1].Detail += fmt.Sprintf(", plan %d", serial)
-	if c.shared && serial != c.serial { // standalone nodes number their plans independently
+	if c.checker.opts.Clustered && serial != c.serial { // standalone nodes number their plans independently
 		c.addFinding("%s (%s) serves plan %d, but this node serves plan %d; if this persists, run `meridian status` on that node", server, transport, serial, c.serial)
 	}
-	if transport == "udp" {
-		c.findKey(ctx, server)
+	if !slices.Contains(c.authoritative, server) {
+		c.authoritative = append(c.authoritative, server)
 	}
 	if r = c.query(ctx, server, "nameServer", transport, c.zone.Origin, dnswire.TypeNS); r == nil {
 		return
@@ -373,7 +349,7 @@ func (z *Checker) Zone(context.Context) (api.Zone, error) {
 	main := &l.Service.Zones[0]
 	z.mu.Lock()
 	defer z.mu.Unlock()
-	out := api.Zone{Name: string(main.Origin), Parent: z.parentZone, Serial: l.Serial, Check: z.last}
+	out := api.Zone{Name: string(main.Origin), Parent: z.parentZone, Serial: l.Serial, Signed: main.Signed, Check: z.last}
 	for _, zone := range l.Service.Zones {
 		out.Lines = append(out.Lines, current.DelegationLines(zone)...)
 	}
