@@ -142,7 +142,7 @@ func (l *load) closed(d time.Duration) (*tally, error) {
 			}
 		}
 	}
-	return l.tally, l.drain(start)
+	return l.tally, drain(start, l)
 }
 
 // paced sends rate queries per second at fixed times, however late the replies
@@ -162,8 +162,9 @@ type schedule struct {
 // pace runs several paced loads concurrently in the calling thread.
 func pace(d time.Duration, all ...*schedule) error {
 	start := time.Now()
+	var loads []*load
 	for _, s := range all {
-		s.due = start
+		s.due, loads = start, append(loads, s.load)
 	}
 	last := start.Add(d - 1)
 	for slices.ContainsFunc(all, func(s *schedule) bool { return !s.due.After(last) }) {
@@ -173,11 +174,7 @@ func pace(d time.Duration, all ...*schedule) error {
 			}
 		}
 	}
-	var errs []error
-	for _, s := range all {
-		errs = append(errs, s.load.drain(start))
-	}
-	return errors.Join(errs...)
+	return drain(start, loads...)
 }
 
 // turn sends the queries that are due, except those after last, and reads replies.
@@ -197,14 +194,20 @@ func (s *schedule) turn(last time.Time) (err error) {
 }
 
 // drain waits for the outstanding replies.
-func (l *load) drain(start time.Time) error {
-	l.tally.elapsed = time.Since(start)
-	for end := time.Now().Add(2 * patience); time.Now().Before(end) && l.waiting() > 0; {
-		if err := l.receive(); err != nil {
-			return err
+func drain(start time.Time, loads ...*load) error {
+	elapsed := time.Since(start)
+	waiting := func(l *load) bool { return l.waiting() > 0 }
+	for end := time.Now().Add(2 * patience); time.Now().Before(end) && slices.ContainsFunc(loads, waiting); {
+		for _, l := range loads {
+			if err := l.receive(); err != nil {
+				return err
+			}
 		}
 	}
-	l.tally.lost += uint64(l.waiting())
+	for _, l := range loads {
+		l.tally.elapsed = elapsed
+		l.tally.lost += uint64(l.waiting())
+	}
 	return nil
 }
 
