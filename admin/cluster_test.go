@@ -25,7 +25,7 @@ func clusterSources(s admin.Sources, c *fakeCluster) admin.Sources {
 	s.Nodes, s.Cluster, s.Secrets, s.Tokens, s.Drills, s.Reports, s.Matrix = c, c, c, c, c, c, c
 	s.Subscriptions = c
 	s.Backends, s.Requests, s.Autoscale, s.Forecasts = c, c, c, c
-	s.Certificates, s.Listeners, s.Records, s.Notified = c, c, c, c
+	s.Certificates, s.DNSSEC, s.Listeners, s.Records, s.Notified = c, c, c, c, c
 	s.Cache = c
 	s.Traffic, s.Places, s.Latency, s.LatencyEdit, s.APIs = c, c, c, c, c
 	return s

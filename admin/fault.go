@@ -36,7 +36,7 @@ func faultOf(ctx context.Context, log *slog.Logger, err error) *api.Fault {
 
 // asFault is a huma transformer: it turns huma's own errors into our problem
 // document.
-func asFault(_ huma.Context, _ string, v any) (any, error) {
+func asFault(ctx huma.Context, _ string, v any) (any, error) {
 	model, ok := v.(*huma.ErrorModel)
 	if !ok {
 		return v, nil
@@ -45,6 +45,9 @@ func asFault(_ huma.Context, _ string, v any) (any, error) {
 	f.Status = model.Status
 	f.Title = http.StatusText(model.Status)
 	for _, e := range model.Errors {
+		if id := ctx.Operation().OperationID; id == "importKeys" || id == "setSecret" {
+			e.Value = nil // it may contain the secret
+		}
 		f.Errors = append(f.Errors, api.FaultField{Location: e.Location, Message: e.Message, Value: shown(e.Value)})
 	}
 	return f, nil

@@ -106,6 +106,7 @@ func newRoutes(o Options, m *metrics, closing <-chan struct{}, mux *http.ServeMu
 	r.addForecasts()
 	r.addAutoscale()
 	r.addCertificates()
+	r.addDNSSEC()
 	r.addNotifications()
 	r.addTraffic()
 	r.addLatency()

@@ -49,6 +49,7 @@ type Sources struct {
 	Autoscale    AutoscaleSource
 	Cache        CacheSource
 	Certificates CertificateSource
+	DNSSEC       DNSSECSource
 	Listeners    ListenerSource
 	Notified     NotificationSource
 	Traffic      TrafficSource
@@ -343,4 +344,11 @@ type CertificateSource interface {
 	Certificates(ctx context.Context) ([]api.Certificate, error)
 	RenewCertificate(ctx context.Context, host string, t api.Terms) (api.Change, error)
 	RevokeCertificate(ctx context.Context, host string, r api.Revocation, t api.Terms) (api.Change, error)
+}
+
+// DNSSECSource describes and replaces the DNSSEC keys of the zones.
+type DNSSECSource interface {
+	DNSSEC(ctx context.Context) (api.DNSSEC, error)
+	StartRollover(ctx context.Context, zone string, t api.Terms) (api.Change, error)
+	ImportKeys(ctx context.Context, keys []api.DNSSECKeyFiles, t api.Terms) (api.Change, error)
 }

@@ -40,6 +40,7 @@ func (b *Bundle) GatewayChanges(next *Bundle) []string {
 func (b *Bundle) OtherChanges(next *Bundle) []string {
 	out := b.changesOf(next, []section{
 		{"hostnames", "hostname"},
+		{"dnssec", "dnssec"},
 		{"updates", "update key"},
 		{"primaryNode", "primaryNode"},
 		{"nodeKeys", "node key"},

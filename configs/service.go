@@ -42,6 +42,8 @@ type Service struct {
 	Aliases    []dnswire.Name                                  // hostnames with dns: cname, in their order
 	HTTPS      map[routing.EndpointID]dnsserver.ServiceBinding // HTTPS record data for endpoints whose gateways all use TLS
 
+	DNSSEC DNSSEC
+
 	Unbound []Unbound // endpoints and records that stay in the answers when their location is disabled
 
 	Derived map[routing.ProfileName]bool // the generated profiles of locations and gateways

@@ -19,6 +19,8 @@ type ServiceDocument struct {
 	// Static DNS records in zone file syntax, for the zone and for hostnames with dns:
 	// zone. Names without a trailing dot are relative to the zone.
 	Records string `json:"records,omitempty" rule:"free,blank,length=8388608"`
+	// Signs the answers of all zones with DNSSEC.
+	DNSSEC DNSSECDocument `json:"dnssec,omitzero"`
 	// TSIG keys that allow other programs, such as ACME clients, to set TXT records through
 	// dynamic DNS updates (RFC 2136).
 	Updates []UpdateDocument `json:"updates,omitempty" rule:"items=100"`

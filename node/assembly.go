@@ -60,6 +60,7 @@ func New(o Options) (*Node, error) {
 		n.newUsage,
 		n.newBeacon,
 		n.newChallenges,
+		n.newDNSSEC,
 		n.newPlans,
 		n.newForecasts,
 		n.newLatency,
@@ -123,6 +124,7 @@ func (n *assembly) newMembers() (err error) {
 	if err != nil {
 		return err
 	}
+	n.secretValues = secretstore.NewValues(n.members.Tables().Secrets)
 	n.delivery = delivery.New(delivery.Options{Name: c.Name, Location: c.Location, Cluster: n.members, Group: n.group, Logger: n.log})
 	n.members.Handle(delivery.Method, n.delivery.Handler(n.members.Tables().States(), n.applyPush))
 	return nil
@@ -191,7 +193,7 @@ func (n *assembly) newViews() error {
 		AdminAddr: n.AdminAddr, // the admin API is created later, because it serves these views
 		Problems:  n.problems, DiskError: n.state.Disk().Failed,
 		DNSProblems: func(l *current.Live) []api.Problem {
-			return slices.Concat(n.dns.Delegation().Problems(), n.names.Problems(l))
+			return slices.Concat(n.dns.Delegation().Problems(), n.names.Problems(l), n.dnssec.Problems(l))
 		},
 		OtherProblems: func(l *current.Live) []api.Problem {
 			now := time.Now()
@@ -213,7 +215,7 @@ func (n *assembly) newAdmin() (err error) {
 		Switches: n.overrides, Changes: n.overrides, Plan: n.plans, PlanEdit: n.plans, Past: n.plans, Subscriptions: n.subscriptions,
 		Nodes: n.views, Cluster: n.views, Secrets: n.secrets, Tokens: n.secrets, Records: n.challenges, Matrix: n.views,
 		Drills: n.drills, Reports: n.drills, Backends: n.edge, Listeners: n.edge, Requests: n.edge, Forecasts: n.forecasts,
-		Autoscale: n.scaling, Certificates: n.certs, Notified: n.notices, Cache: n.edge,
+		Autoscale: n.scaling, Certificates: n.certs, Notified: n.notices, Cache: n.edge, DNSSEC: n.dnssec,
 		Traffic: n.load, Places: n.views, APIs: n.views, Latency: learned, LatencyEdit: learned,
 	}
 	if n.observer.Prober() != nil {

@@ -80,6 +80,9 @@ func checkService(path string, c *configs.Node) (CheckReport, error) {
 	if _, err := g.Targets(); err != nil {
 		return CheckReport{}, err
 	}
+	if c != nil && c.Roles.DNS && c.SecretsKeyFile == "" && g.Service.DNSSEC.Enabled {
+		return CheckReport{}, fmt.Errorf("%s enables DNSSEC, so node %s needs node.secretsKeyFile to store the keys", path, c.Name)
+	}
 	for _, d := range g.Geo.Databases() {
 		if d.SHA256 == "" {
 			return CheckReport{}, fmt.Errorf("geo database %s cannot be used: %s", d.Path, d.Error)

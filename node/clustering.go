@@ -79,6 +79,7 @@ func (n *Node) catchUp() error {
 	if err := n.plans.ApplyNewest(ctx); err != nil {
 		n.log.Warn("newest plan not applied before serving", "error", err)
 	}
+	n.dnssec.AwaitFirst(n.group.Context())
 	n.current.Flush()
 	return nil
 }
@@ -106,7 +107,7 @@ func (n *Node) stateChanged(kind cluster.Kind) {
 	case replica.KindSecret:
 		n.secrets.Changed()
 		n.members.StoreLater(kind)
-	case replica.KindChallenge:
+	case replica.KindChallenge, replica.KindZoneKeys:
 		n.current.Republish()
 		n.members.StoreLater(kind)
 	case replica.KindCertificate:
@@ -144,6 +145,8 @@ func (n *Node) applyPush(ctx context.Context, kind cluster.Kind, changed bool) d
 			reply.Why = "the plan has not been recompiled with the new secret yet"
 		}
 		return reply
+	case replica.KindZoneKeys:
+		return delivery.Reply{Applied: true, Durable: n.dnssec.Apply() == nil}
 	case replica.KindChallenge:
 		n.challenges.Publish()
 		return delivery.Reply{Applied: n.current.Load() != nil, Durable: n.members.Store(kind) == nil}

@@ -1,12 +1,16 @@
 package node
 
 import (
+	"context"
 	"net/http"
 
+	"meridian/internal/network/dnswire"
 	"meridian/internal/network/outgoing"
 	"meridian/node/certificates"
 	"meridian/node/challenges"
 	"meridian/node/current"
+	"meridian/node/delegation"
+	"meridian/node/dnssec"
 	"meridian/node/notify"
 	"meridian/node/overrides"
 	"meridian/node/plans"
@@ -45,9 +49,28 @@ func (n *assembly) newChallenges() error {
 	return nil
 }
 
+func (n *assembly) newDNSSEC() (err error) {
+	c := n.config
+	n.dnssec, err = dnssec.New(dnssec.Options{
+		Node: c.Name, NameServer: c.Roles.DNS, Joins: c.Cluster != nil && len(c.Cluster.Join) > 0,
+		Tables: n.members.Tables(), Members: n.members, Publisher: n.current, Ring: n.secretValues.Ring, Deliver: n.delivery.Deliver,
+		IsPrimary: func() bool { return n.plans.IsPrimary() }, // plans is created later
+		ParentDS:  n.parentDS,
+		Event:     n.journal.Event, Group: n.group, Logger: n.log, Registerer: n.registry,
+	})
+	return err
+}
+
+// parentDS looks up the DS records of a zone.
+func (n *Node) parentDS(ctx context.Context, origin dnswire.Name) (delegation.ParentDS, error) {
+	if n.dns == nil { // the first plan is checked before the name server is created
+		return delegation.New(delegation.Options{Live: n.current.Serving, Resolver: n.names.Resolver()}).ParentDS(ctx, origin)
+	}
+	return n.dns.Delegation().ParentDS(ctx, origin)
+}
+
 func (n *assembly) newPlans() (err error) {
 	c := n.config
-	n.secretValues = secretstore.NewValues(n.members.Tables().Secrets)
 	compiler := &current.Compiler{
 		Atlas: n.options.atlas, Databases: c.Geo.Databases, Log: n.log.With("component", "geo"),
 		Changed: n.current.CheckClientTable, Learned: n.current.Learned, Node: c, Secret: n.secretValues.Value,
@@ -58,7 +81,7 @@ func (n *assembly) newPlans() (err error) {
 		Clustered: c.Cluster != nil, Pinned: c.Cluster != nil && c.Cluster.Pinned, HadPlan: n.startup.HadPlan(),
 		Compiler: compiler, Tables: n.members.Tables(), Publisher: n.current, Serve: n.applyPlan,
 		Members: n.members, RPC: n.members, Replicator: n.members, Deliver: n.delivery.Deliver,
-		Overrides: n.overrides, CheckTraffic: n.usage.Check, SafeToRemove: n.edge.Drained,
+		Overrides: n.overrides, DNSSEC: n.dnssec, CheckTraffic: n.usage.Check, SafeToRemove: n.edge.Drained,
 		WatchFiles: n.options.system.WatchFiles, ReadDocument: n.options.readDocument,
 		Event: n.journal.Event, Group: n.group, State: n.state, Logger: n.log, Registerer: n.registry,
 	})

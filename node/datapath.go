@@ -55,7 +55,7 @@ func (n *assembly) newEdge() error {
 		Node: c.Name, Location: c.Location, Config: c.Gateway, GossipKeyFile: n.gossipKeyFile(), Resolvers: c.Resolver.Servers,
 		QuietPeriod: plans.SafeQuiet, AvailableMemory: load.AvailableMemory(), Subscriptions: n.subscriptions.Index,
 		Snapshots: n.current, Registry: n.members, Transport: n.members, Leaving: n.members.Leaving, Reaches: n.members.Reaches, Settings: n.overrides.Settings,
-		Secret:         func(name string) (string, bool) { return n.secretValues.Value(name) }, // secretValues is created later
+		Secret:         n.secretValues.Value,
 		PipelineConfig: func(s *configs.Service) pipeline.Config { return current.PipelineOf(s, c) },
 		Event:          n.journal.Event, Group: n.group, State: n.state, Startup: n.startup, Logger: n.log, Registerer: n.registry,
 	})

@@ -41,6 +41,7 @@
 //	subscriptions subscriptions and their keys
 //	challenges    temporary TXT records
 //	certificates  ACME certificates
+//	dnssec        DNSSEC keys and their rollover
 //	preview       forecasts of the effect of a change
 //	usage         which APIs, listeners and names get traffic
 //

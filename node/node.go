@@ -20,6 +20,7 @@ import (
 	"meridian/node/certificates"
 	"meridian/node/challenges"
 	"meridian/node/current"
+	"meridian/node/dnssec"
 	"meridian/node/drillrunner"
 	"meridian/node/edge"
 	"meridian/node/journal"
@@ -69,6 +70,7 @@ type Node struct {
 	subscriptions *subscriptions.Store
 	challenges    *challenges.Challenges
 	certs         *certificates.Certificates
+	dnssec        *dnssec.Keys
 	drills        *drillrunner.Runner
 	scaling       *scaling.Scaler
 	notices       *notify.Notifier
@@ -104,6 +106,7 @@ func (n *Node) Start() error {
 	n.current.Start(current.Hooks{
 		Overrides: n.members.Tables().Held,
 		Texts:     n.challenges.Texts,
+		ZoneKeys:  n.dnssec.ZoneKeys,
 		Prepare:   n.drills.CountBefore,
 		Swap:      n.dns.Publish,
 		SendRow:   n.observer.SendRow,
@@ -131,6 +134,7 @@ func (n *Node) Start() error {
 	n.usage.Start()
 	n.edge.Start(n.sendReport)
 	n.certs.Start(n.names.Resolver().Alias)
+	n.dnssec.Start()
 	n.notices.Start(n.views.Status)
 	n.plans.Start()
 	if n.admin != nil { // last, because it reads from all other components; clients wait in the listen backlog until then
@@ -229,6 +233,7 @@ func (n *Node) AdminAddr() string {
 // applyPlan makes g the active plan and updates the components that depend on it. If
 // rejected is not empty, it says why a newer document was rejected.
 func (n *Node) applyPlan(g *current.Generation, durable bool, rejected string) {
+	n.dnssec.Fetch(n.group.Context(), g.Service)
 	before := n.current.Load()
 	if n.observer.Prober() != nil {
 		targets, err := g.Targets()

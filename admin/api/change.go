@@ -36,7 +36,7 @@ type Reason struct {
 // Change is an accepted change and the nodes that have applied it.
 type Change struct {
 	ID       string         `json:"id" doc:"ID of the change under /v1/changes. Empty for a dry run, or if nothing had to change"`
-	Kind     string         `json:"kind" enum:"intent,plan,secret,token,subscription,drill,node,cluster,record,certificate,latency" doc:"Kind of state that was changed. intent means an override"`
+	Kind     string         `json:"kind" enum:"intent,plan,secret,token,subscription,drill,node,cluster,record,certificate,latency,dnssec" doc:"Kind of state that was changed. intent means an override"`
 	Object   string         `json:"object" doc:"Object that was changed" example:"location/westus2"`
 	Property string         `json:"property,omitempty" example:"disableGateway"`
 	Value    string         `json:"value,omitempty" doc:"New value. Absent if an override was removed" example:"true"`

@@ -17,11 +17,12 @@ const (
 	FeatureRenewals         Feature = "renewals"         // it accepts renewals in place of unchanged probe results and reports
 
 	FeatureSubscriptions Feature = "subscriptions" // it replicates subscriptions and checks their keys
+	FeatureDNSSEC        Feature = "dnssec"        // it replicates DNSSEC keys and signs answers
 )
 
 // Features returns the features of this build.
 func Features() []Feature {
-	return []Feature{FeatureOutageDrills, FeatureDrillReports, FeatureLearnedLatency, FeatureCloseConnections, FeatureRenewals, FeatureSubscriptions}
+	return []Feature{FeatureOutageDrills, FeatureDrillReports, FeatureLearnedLatency, FeatureCloseConnections, FeatureRenewals, FeatureSubscriptions, FeatureDNSSEC}
 }
 
 // Supports reports whether a node has a feature.

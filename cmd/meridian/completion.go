@@ -55,6 +55,7 @@ func nameSources() map[string]nameSource {
 	profiles := namesFrom(withDefaultLimit((*client.Client).Profiles), "profiles[].name")
 	backends := namesFrom((*client.Client).Backends, "backends[].name")
 	nodes := namesFrom((*client.Client).Nodes, "nodes[].name")
+	zones := namesFrom((*client.Client).DNSSEC, "zones[].zone")
 	plans := namesFrom(withDefaultLimit((*client.Client).PlanHistory), "plans[].version.text")
 	targets := func(c *client.Client, ctx context.Context) (api.Health, error) {
 		return c.Health(ctx, client.HealthFilter{})
@@ -78,6 +79,7 @@ func nameSources() map[string]nameSource {
 		"token":       namesFrom((*client.Client).Tokens, "tokens[].name"),
 		"record":      namesFrom((*client.Client).Records, "records[].name"),
 
+		"dnssec ds": zones, "dnssec rollover": zones,
 		"subscription": namesFrom((*client.Client).Subscriptions, "subscriptions[].name"),
 	}
 }

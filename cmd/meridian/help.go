@@ -64,7 +64,7 @@ func commandGroups() []commandGroup {
 		{"Routing and failover", []string{"location", "profile", "endpoint", "freeze", "simulate", "drill"}},
 		{"Gateways", []string{"backend", "breaker", "listener", "policy", "cache", "scale", "autoscale"}},
 		{"Plans and cluster", []string{"plan", "change", "nodes", "cluster", "management"}},
-		{"Security", []string{"certificate", "record", "secret", "subscription", "token", "audit"}},
+		{"Security", []string{"certificate", "dnssec", "record", "secret", "subscription", "token", "audit"}},
 		{"Other", []string{"completion", "version", "help"}},
 	}
 }

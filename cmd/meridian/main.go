@@ -98,7 +98,7 @@ func newRoot() *cobra.Command {
 		newEndpoint(a), newFreeze(a), newChange(a), newPlan(a), newManagement(a), newNodes(a), newCluster(a),
 		newSecret(a), newToken(a), newSubscription(a), newRecord(a), newDrill(a),
 		newBackend(a), newBreaker(a), newListener(a), newRequest(a),
-		newAutoscale(a), newScale(a), newCertificate(a), newNotify(a), newCache(a),
+		newAutoscale(a), newScale(a), newCertificate(a), newDNSSEC(a), newNotify(a), newCache(a),
 		newPolicy(a), newVersion(a), newShare(),
 	)
 	a.addCommonFeatures(root)

@@ -28,6 +28,8 @@ type Live struct {
 	Isolated  bool             // this node has had no contact with most locations for a while
 	Rejected  string           // why a newer service document was rejected; empty if none was
 	Durable   bool             // the plan has been saved to this node's disk
+
+	ZoneKeys map[dnswire.Name]*dnsserver.ZoneKeys // the DNSSEC keys that View signs with
 }
 
 // viewAfter builds the DNS view that replaces that of prev, which may be nil. Its
@@ -39,6 +41,9 @@ func (l *Live) viewAfter(prev *Live, lifetimes map[dnswire.Name]*Lifetime) (*dns
 		if err == nil && !slices.Equal(prev.Texts, l.Texts) {
 			view = view.WithTexts(l.Texts)
 		}
+		if err == nil && !maps.Equal(prev.ZoneKeys, l.ZoneKeys) {
+			view = view.WithZoneKeys(l.ZoneKeys)
+		}
 		return view, err
 	}
 	var before *dnsserver.View
@@ -46,7 +51,7 @@ func (l *Live) viewAfter(prev *Live, lifetimes map[dnswire.Name]*Lifetime) (*dns
 		before = prev.View
 	}
 	c := l.content(l.Snapshot)
-	c.Texts = l.Texts
+	c.Texts, c.ZoneKeys = l.Texts, l.ZoneKeys
 	c.Stale, c.Lifetimes = l.Isolated, map[routing.EndpointID]dnsserver.Lifetime{}
 	for id, name := range l.Index.Flattened {
 		if lasts := lifetimes[name]; lasts != nil {

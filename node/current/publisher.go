@@ -209,6 +209,7 @@ func (p *Publisher) publishFrom(base *Live) {
 	p.freeze(Frozen(&outcome), start)
 	next := &Live{
 		Folding: p.plan.Fold(&outcome, p.statuses, p.addresses, p.leaving, now), Overrides: overrides, Outcome: &outcome, Texts: p.hooks.Texts(), changes: p.changes,
+		ZoneKeys: p.hooks.ZoneKeys(p.plan.Service),
 	}
 	changes := p.changes
 	changes.plan = changes.plan || base != prev // anything may have changed during a rebuild

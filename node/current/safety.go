@@ -18,6 +18,8 @@ const (
 	RuleLive       = "liveLocation"
 	RuleShift      = "maxShiftPerMinute"
 	RuleTraffic    = "liveTraffic"
+	RuleDNSSECKeys = "dnssecKeys"
+	RuleParentDS   = "dnssecParentDS"
 )
 
 // Violation is a safety check that a plan fails, with an explanation.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"meridian/cluster/intent"
+	"meridian/configs"
 	"meridian/dnsserver"
 	"meridian/healthprobe"
 	"meridian/internal/network/dnswire"
@@ -25,6 +26,8 @@ type Hooks struct {
 	Swap      func(*dnsserver.View)   // makes the DNS server answer from a new view
 	Published func(prev, next *Live)  // called after each publish; prev is nil the first time
 	SendRow   func(healthprobe.Row)   // sends this node's probe results to the other nodes
+
+	ZoneKeys func(*configs.Service) map[dnswire.Name]*dnsserver.ZoneKeys // returns the DNSSEC keys for a plan
 }
 
 // withDefaults replaces nil hooks with functions that do nothing.
@@ -34,6 +37,9 @@ func (h Hooks) withDefaults() Hooks {
 	}
 	if h.Texts == nil {
 		h.Texts = func() []dnsserver.Text { return nil }
+	}
+	if h.ZoneKeys == nil {
+		h.ZoneKeys = func(*configs.Service) map[dnswire.Name]*dnsserver.ZoneKeys { return nil }
 	}
 	if h.Prepare == nil {
 		h.Prepare = func(*intent.Outcome) {}
@@ -75,8 +81,8 @@ func (p *Publisher) Apply(g *Generation, durable bool, rejected string, localRow
 	return applied
 }
 
-// Republish publishes again after the overrides or the temporary TXT records have
-// changed. Call Flush to wait for the result.
+// Republish publishes again after the overrides, the temporary TXT records or the DNSSEC
+// keys have changed. Call Flush to wait for the result.
 func (p *Publisher) Republish() { p.enqueue(func(p *Publisher) { p.dirty = true }) }
 
 // SetRejected sets Live.Rejected and waits until readers see it.

@@ -70,6 +70,9 @@ func (d *Delivery) Deliver(kind cluster.Kind, messages [][]byte, change api.Chan
 	if kind == replica.KindSubscription { // older nodes fetch them once they are upgraded
 		peers = slices.DeleteFunc(peers, func(r members.Registration) bool { return !r.Supports(intent.FeatureSubscriptions) })
 	}
+	if kind == replica.KindZoneKeys {
+		peers = slices.DeleteFunc(peers, func(r members.Registration) bool { return !r.Supports(intent.FeatureDNSSEC) })
+	}
 	gossip := d.o.Cluster.Gossip()
 	for _, p := range peers {
 		c.nodes[p.ID] = &progress{name: p.Name, location: p.Place}

@@ -82,6 +82,7 @@ func New(o Options) (*Members, error) {
 		{replica.KindSubscription, replica.SubscriptionFile, r.Subscriptions.Import, r.Subscriptions.Export},
 		{replica.KindChallenge, replica.ChallengeFile, r.Challenges.Import, r.Challenges.Export},
 		{replica.KindCertificate, replica.CertificateFile, r.Certificates.Import, r.Certificates.Export},
+		{replica.KindZoneKeys, replica.ZoneKeysFile, r.ZoneKeys.Import, r.ZoneKeys.Export},
 		{replica.KindNotice, replica.NoticeFile, r.Notices.Import, r.Notices.Export},
 	} {
 		m.savers[l.kind] = &store.Saver{Save: func() error { return o.State.Disk().Save(l.file, l.export()) }}

@@ -273,7 +273,7 @@ func (pl *Plans) submitLocked(ctx context.Context, p proposal, t api.Terms) (c *
 	p.fileHash, warnings = pl.fileWarnings(p.bundle)
 	out.Findings = append(out.Findings, warnings...)
 	if t.DryRun {
-		err = pl.dryRun(before, p, &out)
+		err = pl.dryRun(ctx, before, p, &out)
 		return nil, out, err
 	}
 	out.At = time.Now().UTC()
@@ -298,13 +298,13 @@ func (p proposal) changesNothing(before *current.Live) bool {
 
 // dryRun fills out with the version that a plan would get, its effect on DNS answers,
 // and the safety checks that would hold it.
-func (pl *Plans) dryRun(before *current.Live, p proposal, out *api.Change) error {
+func (pl *Plans) dryRun(ctx context.Context, before *current.Live, p proposal, out *api.Change) error {
 	g, err := pl.compiler.Compile(p.bundle, p.source, pl.NextVersion(), before.GenerationOrNil())
 	if err != nil {
 		return api.Errorf(api.Invalid, "%s", Reason(err))
 	}
 	out.Value, out.Answers = ShowVersion(g.Version).Text, current.Compare(before, g)
-	for _, d := range pl.runSafetyChecks(before, g, p.bypass) {
+	for _, d := range slices.Concat(pl.runSafetyChecks(before, g, p.bypass), pl.checkDNSSEC(ctx, before.GenerationOrNil(), g, p.bypass, true)) {
 		out.Notes = append(out.Notes, fmt.Sprintf("this plan would be held by %s: %s", d.Rule, d.Text))
 	}
 	return nil

@@ -78,8 +78,12 @@ func problemsOf(err error) []documentProblem {
 	return out
 }
 
-// hold records a plan that was held, and reports it.
+// hold records a plan that was held, and reports it unless it is already held for the same
+// reasons.
 func (pl *Plans) hold(h *HeldPlan) {
+	if last := pl.held.Load(); last != nil && last.Version == h.Version && last.reasons() == h.reasons() {
+		return
+	}
 	pl.held.Store(h)
 	pl.log.Error("plan held, keeping previous", "serial", h.Version.Seq, "error", h)
 	pl.event("plan_held", "plan", "plan %d was held, and the active plan is unchanged: %s", h.Version.Seq, h.reasons())
@@ -94,13 +98,22 @@ func (pl *Plans) runSafetyChecks(before *current.Live, g *current.Generation, by
 	return append(dangers, pl.opts.CheckTraffic(pl.group.Context(), before.Generation, g)...)
 }
 
-// holdAtStart holds the document that a standalone node starts with if it removes
-// something that had traffic under the saved plan. saved may be nil.
+// holdAtStart holds the document that a node starts with if it removes something that had
+// traffic under the saved plan, or fails a DNSSEC check. saved may be nil.
 func (pl *Plans) holdAtStart(saved, g *current.Generation) error {
-	if saved == nil || pl.opts.Clustered { // a cluster checks the document when its primary commits it
-		return nil
+	ctx := pl.group.Context()
+	var dangers []current.Violation
+	switch {
+	case pl.opts.Clustered: // the other checks run when the primary commits the document
+		dangers = pl.opts.DNSSEC.CheckUnsigning(ctx, saved, g, nil)
+	case saved == nil: // there is no plan to fall back to, and importing a key needs a running node
+		for _, d := range pl.checkDNSSEC(ctx, nil, g, nil, false) {
+			pl.log.Error("dnssec keys not created", "reason", d.Text)
+		}
+	default:
+		dangers = pl.opts.CheckTraffic(ctx, saved, g)
+		dangers = append(dangers, pl.checkDNSSEC(ctx, saved, g, nil, len(dangers) > 0)...)
 	}
-	dangers := pl.opts.CheckTraffic(pl.group.Context(), saved, g)
 	if len(dangers) == 0 {
 		return nil
 	}

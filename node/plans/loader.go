@@ -300,5 +300,6 @@ func (pl *Plans) Start() {
 		})
 	}
 	pl.group.Every("plan on disk", saveRetryInterval, pl.RetrySaves)
+	pl.group.Every("held plan", time.Second, pl.retryHeldByDNSSEC)
 	pl.group.Every("superseded plans", collectInterval, pl.collectSuperseded)
 }

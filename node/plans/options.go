@@ -42,6 +42,7 @@ type Options struct {
 	RPC        RPC
 	Replicator Replicator
 	Overrides  Overrides
+	DNSSEC     DNSSEC
 
 	// Serve makes g the active plan and returns once it is. rejected is the reason why
 	// a newer document is not used, if there is one.

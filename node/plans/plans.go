@@ -69,6 +69,8 @@ type Plans struct {
 	standInSince atomic.Pointer[time.Time] // see noteStandIn
 	removalAt    time.Time                 // last check of pending removals
 
+	retriedAt time.Time // last attempt of retryHeldByDNSSEC
+
 	// State of collectSuperseded.
 	collected     map[supersededReport]bool // superseded plans copied from other nodes
 	collectFailed time.Time                 // when a copy last failed

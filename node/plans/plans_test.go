@@ -39,7 +39,7 @@ func newNode(t *testing.T, dir string, edit func(*Options)) *testNode {
 		Node: nodetest.Name, File: filepath.Join(dir, "service.yaml"), Source: "file",
 		Compiler: nodetest.Compiler(), Tables: f.Members.Tables(), State: f.State, Group: f.Group,
 		Logger: f.Logger, Registerer: f.Registry, Event: f.Event,
-		Publisher: p, Members: f.Members, RPC: f.Members, Replicator: f.Members, Deliver: f.Delivery.Deliver,
+		Publisher: p, Members: f.Members, RPC: f.Members, Replicator: f.Members, Deliver: f.Delivery.Deliver, DNSSEC: &fakeDNSSEC{},
 		Serve:        func(g *current.Generation, durable bool, rejected string) { p.Apply(g, durable, rejected, nil) },
 		CheckTraffic: func(context.Context, *current.Generation, *current.Generation) []current.Violation { return nil },
 	}

@@ -30,6 +30,7 @@ const (
 	KindNotice      cluster.Kind = "notice"      // the notification record
 
 	KindSubscription cluster.Kind = "subscription" // subscriptions, with the hashes of their keys
+	KindZoneKeys     cluster.Kind = "dnssec"       // the DNSSEC keys of each zone
 )
 
 // Set is one node's copy of the replicated records. On a standalone node it holds only
@@ -52,6 +53,7 @@ type Set struct {
 	Notices      *cluster.Ledger[Notices]
 
 	Subscriptions *cluster.Ledger[*subscription.Subscription]
+	ZoneKeys      *cluster.Ledger[ZoneKeys]
 
 	Forgets atomic.Pointer[time.Time]                          // registrations of active nodes may expire until this time; nil if they may not
 	removed atomic.Pointer[map[cluster.NodeID]cluster.Version] // for each node that a scale-in removed, the last removed version
@@ -143,6 +145,9 @@ func New(label string, self *cluster.Identity, boot uint64, pinned bool) *Set {
 	r.Certificates = cluster.NewLedger(label, cluster.RecordType[secret.Secret]{
 		Kind: KindCertificate, Parse: parseCertificate, Displaces: secret.Secret.Displaces, Trusted: r.Trusted, MaxKeys: maxSecrets, MaxPerKey: 1,
 	})
+	r.ZoneKeys = cluster.NewLedger(label, cluster.RecordType[ZoneKeys]{
+		Kind: KindZoneKeys, Parse: parseZoneKeys, Displaces: ZoneKeys.displaces, Trusted: r.Trusted, MaxKeys: maxSecrets,
+	})
 	r.Notices = cluster.NewLedger(label, cluster.RecordType[Notices]{
 		Kind: KindNotice, Parse: parseNotices, Displaces: Notices.displaces, Trusted: r.Trusted, MaxKeys: 1, MaxPerKey: 1,
 	})
@@ -207,7 +212,7 @@ func (r *Set) States() map[cluster.Kind]cluster.State {
 	return map[cluster.Kind]cluster.State{
 		KindPlan: r.Plans, KindIntent: r.Overrides, KindRegistry: r.Registry, KindRow: r.Rows, KindReport: r.Reports,
 		KindSecret: r.Secrets, KindChallenge: r.Challenges, KindCertificate: r.Certificates, KindNotice: r.Notices,
-		KindSubscription: r.Subscriptions,
+		KindSubscription: r.Subscriptions, KindZoneKeys: r.ZoneKeys,
 	}
 }
 
@@ -251,6 +256,7 @@ func (r *Set) Pin(ids []cluster.NodeID) bool {
 	r.Subscriptions.Recheck()
 	r.Challenges.Recheck()
 	r.Certificates.Recheck()
+	r.ZoneKeys.Recheck()
 	r.Notices.Recheck()
 	return true
 }

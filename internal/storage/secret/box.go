@@ -1,6 +1,7 @@
 package secret
 
 import (
+	"cmp"
 	"crypto/cipher"
 	"crypto/hmac"
 	"crypto/rand"
@@ -161,10 +162,23 @@ func (r Ring) Current() *Key { return r.keys[0] }
 
 // Open decrypts the value of a secret with the key that encrypted it.
 func (r Ring) Open(s Secret) ([]byte, error) {
-	for _, k := range r.keys[1:] {
-		if k.ID() == s.Box.Key() {
-			return k.Open(s)
+	return cmp.Or(r.Key(s.Box.Key()), r.Current()).Open(s)
+}
+
+// Key returns the key with an ID, or nil if the ring does not have it.
+func (r Ring) Key(id KeyID) *Key {
+	for _, k := range r.keys {
+		if k.ID() == id {
+			return k
 		}
 	}
-	return r.keys[0].Open(s)
+	return nil
+}
+
+// IDs lists the IDs of all keys.
+func (r Ring) IDs() (ids []KeyID) {
+	for _, k := range r.keys {
+		ids = append(ids, k.ID())
+	}
+	return ids
 }

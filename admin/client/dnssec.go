@@ -1,0 +1,26 @@
+package client
+
+import (
+	"context"
+	"net/http"
+
+	"meridian/admin/api"
+)
+
+// DNSSEC returns the DNSSEC status of all zones.
+func (c *Client) DNSSEC(ctx context.Context) (api.DNSSEC, error) {
+	return get[api.DNSSEC](ctx, c, "/v1/dnssec", nil)
+}
+
+// StartRollover starts to replace the DNSSEC keys of a zone, or of the service's zone if
+// zone is empty.
+func (c *Client) StartRollover(ctx context.Context, zone string, t api.Terms) (api.Change, error) {
+	body := api.DNSSECRollover{Reason: api.Reason{Reason: t.Reason, Bypass: t.Bypass}, Zone: zone}
+	return c.change(ctx, http.MethodPost, "/v1/dnssec/rollover", body, t)
+}
+
+// ImportKeys adds existing DNSSEC keys to their zone.
+func (c *Client) ImportKeys(ctx context.Context, keys []api.DNSSECKeyFiles, t api.Terms) (api.Change, error) {
+	body := api.DNSSECImport{Reason: api.Reason{Reason: t.Reason, Bypass: t.Bypass}, Keys: keys}
+	return c.change(ctx, http.MethodPost, "/v1/dnssec/keys", body, t)
+}

@@ -1,0 +1,43 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+
+	"meridian/admin/api"
+)
+
+func (r *routes) addDNSSEC() {
+	keys := r.sources.DNSSEC
+	needs := source{"DNSSEC keys", keys != nil}
+	add(r, spec{
+		method: http.MethodGet, path: "/v1/dnssec", id: "getDNSSEC", summary: "Get the DNSSEC status of all zones", needs: needs,
+		detail: "Private keys are never returned.",
+	}, func(ctx context.Context, _ *struct{}) (api.DNSSEC, error) { return keys.DNSSEC(ctx) })
+	order(r, spec{
+		method: http.MethodPost, path: "/v1/dnssec/rollover", id: "startKeyRollover", summary: "Start a DNSSEC key rollover", role: api.Admin, needs: needs,
+		detail: "The old key keeps signing until the parent zone has replaced its DS record and that record has expired from caches.",
+	}, func(in *orderOf[api.DNSSECRollover]) ordered[api.Change] {
+		return ordered[api.Change]{"dnssec", in.Body.Reason.Reason, in.Body.Bypass, func(ctx context.Context, t api.Terms) (api.Change, error) {
+			change, err := keys.StartRollover(ctx, in.Body.Zone, t)
+			return auditKey(ctx, change), err
+		}}
+	})
+	order(r, spec{
+		method: http.MethodPost, path: "/v1/dnssec/keys", id: "importKeys", summary: "Import DNSSEC keys", role: api.Admin, needs: needs,
+		detail: "If the zone already has keys, this starts a rollover to the imported ones.",
+	}, func(in *orderOf[api.DNSSECImport]) ordered[api.Change] {
+		return ordered[api.Change]{"dnssec", in.Body.Reason.Reason, in.Body.Bypass, func(ctx context.Context, t api.Terms) (api.Change, error) {
+			change, err := keys.ImportKeys(ctx, in.Body.Keys, t)
+			return auditKey(ctx, change), err
+		}}
+	})
+}
+
+// auditKey adds the zone and the key tag of a change to the audit entry.
+func auditKey(ctx context.Context, c api.Change) api.Change {
+	if entry := auditOf(ctx); c.Object != "" {
+		entry.Target, entry.Set = c.Object, c.Property+"="+c.Value
+	}
+	return c
+}

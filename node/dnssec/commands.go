@@ -1,0 +1,147 @@
+package dnssec
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/internal/dnssec"
+	"meridian/internal/network/dnswire"
+	"meridian/node/current"
+	"meridian/node/replica"
+)
+
+// maxKeySets limits the signatures in an answer. It leaves room for an import during a rollover.
+const maxKeySets = 3
+
+// StartRollover adds a new key to a zone, which defaults to the service's zone.
+func (k *Keys) StartRollover(ctx context.Context, zone string, t api.Terms) (api.Change, error) {
+	l, err := k.opts.Publisher.Serving()
+	if err != nil {
+		return api.Change{}, err
+	}
+	origin := l.Service.Zones[0].Origin
+	if zone != "" {
+		if origin, err = dnswire.ParseHostName(zone); err != nil {
+			return api.Change{}, api.Errorf(api.Invalid, "zone: %v", err)
+		}
+	}
+	switch {
+	case !slices.Contains(signedZones(l.Service), origin):
+		return api.Change{}, api.Errorf(api.Conflict, "%s is not a signed zone of this service; list the zones with meridian dnssec status", origin)
+	case l.Service.DNSSEC.DeleteDS:
+		return api.Change{}, api.Errorf(api.Conflict, "a rollover cannot start while dnssec.deleteDS is set")
+	}
+	key, err := dnssec.Generate(l.Service.DNSSEC.Algorithm)
+	if err != nil {
+		return api.Change{}, err
+	}
+	if err := k.refresh(ctx); err != nil {
+		return api.Change{}, err
+	}
+	if len(k.record(origin).Sets) == 0 && !slices.Contains(t.Bypass, current.RuleDNSSECKeys) {
+		if reasons := k.checkSigning(ctx, []dnswire.Name{origin}, l.Provisional()); len(reasons) > 0 {
+			return api.Change{}, api.Errorf(api.Conflict, "no key was created: %s (%s)", strings.Join(reasons, "; "), current.RuleDNSSECKeys)
+		}
+	}
+	return k.add(ctx, origin, []dnssec.Key{key}, 2, t)
+}
+
+// ImportKeys adds existing keys to the zone that they name, which need not be in the plan yet.
+func (k *Keys) ImportKeys(ctx context.Context, files []api.DNSSECKeyFiles, t api.Terms) (api.Change, error) {
+	var origin dnswire.Name
+	var keys []dnssec.Key
+	for i, f := range files {
+		zone, key, err := dnssec.ParseBIND(f.Public, string(f.Private))
+		if err != nil {
+			return api.Change{}, api.Errorf(api.Invalid, "reading key %d of %d: %v", i+1, len(files), err)
+		}
+		if i > 0 && zone != origin {
+			return api.Change{}, api.Errorf(api.Invalid, "the keys belong to %s and %s; import one zone at a time", origin, zone)
+		}
+		origin, keys = zone, append(keys, key)
+	}
+	keys, err := dnssec.Arrange(keys)
+	if err != nil {
+		return api.Change{}, api.Errorf(api.Invalid, "%v", err)
+	}
+	if err := k.refresh(ctx); err != nil {
+		return api.Change{}, err
+	}
+	return k.add(ctx, origin, keys, maxKeySets, t)
+}
+
+// refresh fetches the newest records before a command changes them.
+func (k *Keys) refresh(ctx context.Context) error {
+	if k.opts.Ring() == nil {
+		return api.Errorf(api.Conflict, "node %s cannot store DNSSEC keys because %v", k.opts.Node, errNoSecretsKey)
+	}
+	k.opts.Members.Refresh(ctx, replica.KindZoneKeys)
+	return nil
+}
+
+// add makes keys the current keys of a zone, unless it would then have more than limit sets.
+func (k *Keys) add(ctx context.Context, origin dnswire.Name, keys []dnssec.Key, limit int, t api.Terms) (api.Change, error) {
+	out := api.Change{
+		Kind: "dnssec", Object: subject(origin), Property: "key", Value: fmt.Sprint(keys[0].Tag()), At: time.Now().UTC(),
+		By: t.By, Reason: t.Reason, Node: k.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
+	}
+	lost := slices.Contains(t.Bypass, current.RuleDNSSECKeys) && k.secretsKeyLost(ctx, origin)
+	edit := func(r *record) error {
+		if r.locked != nil && !lost {
+			return api.Errorf(api.Conflict, "%s. If all name servers respond and none has that key, --bypass %s discards the old DNSSEC keys", lockedText(*r), current.RuleDNSSECKeys)
+		}
+		if len(r.Sets) >= limit {
+			return api.Errorf(api.Conflict, "a rollover of %s is already in progress; see meridian dnssec status", origin)
+		}
+		k.abandonLocked(r)
+		r.Zone = r.Add(out.At, keys...)
+		return nil
+	}
+	r := k.record(origin)
+	if out.Noop = r.locked == nil && slices.Equal(r.Current().Keys, keys); out.Noop {
+		return out, nil
+	}
+	if t.DryRun {
+		return out, edit(&r)
+	}
+	messages, err := k.update([]dnswire.Name{origin}, edit)
+	if err != nil {
+		return api.Change{}, err
+	}
+	k.opts.Event("dnssec_key_added", out.Object, "%s was added to %s by %s", keys[0], origin, t.By)
+	out.ID = "dnssec-" + k.record(origin).Current().ID
+	out.Notes = append(out.Notes, "to see the next step, run: meridian dnssec status")
+	c, err := k.opts.Deliver(replica.KindZoneKeys, messages, out, k.Apply() == nil)
+	if err != nil {
+		return out, err
+	}
+	return c.Await(ctx, t.Wait, t.Timeout), nil
+}
+
+// secretsKeyLost reports whether all name servers confirm that they cannot decrypt the
+// versions of a record that this node cannot decrypt.
+func (k *Keys) secretsKeyLost(ctx context.Context, origin dnswire.Name) bool {
+	for _, e := range k.opts.Tables.ZoneKeys.Of(string(origin)) {
+		id := e.Value.Sealed.Box.Key()
+		mayHaveKey := func(n polledNode) bool { return n.failure != "" || slices.Contains(n.SecretsKeys, id) }
+		if k.opts.Ring().Key(id) == nil && slices.ContainsFunc(k.poll(ctx, nil), mayHaveKey) {
+			return false
+		}
+	}
+	return true
+}
+
+// abandonLocked makes the next version of a record replace those that cannot be decrypted.
+// It is for operators who have lost the secrets key.
+func (k *Keys) abandonLocked(r *record) {
+	if r.locked == nil {
+		return
+	}
+	for _, e := range k.opts.Tables.ZoneKeys.Of(string(r.Origin)) {
+		r.History = dnssec.Union(r.History, e.Value.History)
+	}
+}

@@ -1,0 +1,42 @@
+package plans
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"meridian/node/current"
+)
+
+// DNSSEC runs the safety checks for plans that start or stop signing a zone. before is nil
+// if there is no earlier plan.
+type DNSSEC interface {
+	// PrepareSigning also gives all name servers the keys that next needs, unless dryRun is set.
+	PrepareSigning(ctx context.Context, before, next *current.Generation, bypass []string, dryRun bool) []current.Violation
+	CheckUnsigning(ctx context.Context, before, next *current.Generation, bypass []string) []current.Violation
+}
+
+// checkDNSSEC runs both DNSSEC checks. It creates no keys for a plan that is held.
+func (pl *Plans) checkDNSSEC(ctx context.Context, before, g *current.Generation, bypass []string, dryRun bool) []current.Violation {
+	dangers := pl.opts.DNSSEC.CheckUnsigning(ctx, before, g, bypass)
+	return append(dangers, pl.opts.DNSSEC.PrepareSigning(ctx, before, g, bypass, dryRun || len(dangers) > 0)...)
+}
+
+// retryHeldByDNSSEC reloads a service document that a DNSSEC check has held, because the
+// cause goes away without a change to the file. The pause grows to dnssec.checkInterval.
+func (pl *Plans) retryHeldByDNSSEC() {
+	h, l := pl.held.Load(), pl.current.Load()
+	if h == nil || l == nil || l.Rejected == "" || !pl.IsPrimary() || !slices.ContainsFunc(h.Dangers, func(v current.Violation) bool {
+		return v.Rule == current.RuleDNSSECKeys || v.Rule == current.RuleParentDS
+	}) {
+		return
+	}
+	pause := min(time.Since(h.At)/4, l.Service.DNSSEC.CheckInterval)
+	if l.Provisional() { // the name servers may be refusing queries
+		pause = min(pause, settleTime)
+	}
+	if time.Since(pl.retriedAt) >= pause {
+		pl.retriedAt = time.Now()
+		_, _ = pl.Reload(pl.group.Context()) // Reload reports the error itself
+	}
+}

@@ -1,0 +1,45 @@
+package plans
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"meridian/node/current"
+)
+
+// fakeDNSSEC holds every plan but the first while parentHasDS is set.
+type fakeDNSSEC struct{ parentHasDS bool }
+
+func (*fakeDNSSEC) PrepareSigning(context.Context, *current.Generation, *current.Generation, []string, bool) []current.Violation {
+	return nil
+}
+
+func (f *fakeDNSSEC) CheckUnsigning(_ context.Context, before, _ *current.Generation, _ []string) []current.Violation {
+	if before == nil || !f.parentHasDS {
+		return nil
+	}
+	return []current.Violation{{Rule: current.RuleParentDS, Text: "the parent has a DS record"}}
+}
+
+func TestFileHeldByDNSSECIsRetried(t *testing.T) {
+	dir, checks := t.TempDir(), &fakeDNSSEC{parentHasDS: true}
+	edit := func(o *Options) { o.DNSSEC = checks }
+	n := startNode(t, dir, document("192.0.2.1"), edit)
+	os.WriteFile(filepath.Join(dir, "service.yaml"), []byte(document("192.0.2.2")), 0o600)
+	n.Reload(t.Context())
+	n.wantActive(t, 1, "192.0.2.1")
+	n.Stop(t)
+
+	n = startNode(t, dir, document("192.0.2.2"), edit)
+	n.retryHeldByDNSSEC()
+	n.wantActive(t, 1, "192.0.2.1")
+	if got := n.countEvents("plan_held"); got != 1 {
+		t.Errorf("got %d plan_held events, want 1", got)
+	}
+	checks.parentHasDS, n.retriedAt = false, time.Time{}
+	n.retryHeldByDNSSEC()
+	n.wantActive(t, 2, "192.0.2.2")
+}
