@@ -4,7 +4,7 @@
 // and the static records of each zone. Queries are answered from a View, an immutable
 // table of all names and their prepacked answers that is built whenever a
 // routing.Snapshot is published. Endpoints are chosen by package routing. Only the
-// socket loops read the clock or a source of randomness.
+// socket loops and the signer read the clock or a source of randomness.
 //
 // Data flows one way:
 //

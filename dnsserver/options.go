@@ -70,7 +70,7 @@ func (o Options) withDefaults() Options {
 	if o.Bind == nil {
 		o.Bind = func(_ string, bind func() error) error { return bind() }
 	}
-	o.SignaturesPerSecond = cmp.Or(o.SignaturesPerSecond, 2500*runtime.GOMAXPROCS(0))
+	o.SignaturesPerSecond = cmp.Or(o.SignaturesPerSecond, defaultSignaturesPerSecond())
 	l := &o.Limits
 	l.Sockets = cmp.Or(l.Sockets, min(runtime.GOMAXPROCS(0), maxSockets))
 	l.Connections = cmp.Or(l.Connections, 1024)

@@ -3,7 +3,6 @@ package dnsserver
 import (
 	"crypto/sha256"
 	"encoding/binary"
-	"sync/atomic"
 	"time"
 
 	"github.com/miekg/dns"
@@ -21,6 +20,7 @@ const (
 type signingState struct {
 	existing, synthesized signatureCache
 	budget, cookieBudget  signingBudget
+	share                 float64 // see signingShare
 }
 
 // signing returns the server's signing state, which is allocated on first use.
@@ -32,41 +32,9 @@ func (s *Server) signing(now time.Time) *signingState {
 	s.signingState.CompareAndSwap(nil, &signingState{
 		existing: newSignatureCache(existingSignatures), synthesized: newSignatureCache(synthesizedSignatures),
 		budget: signingBudget{start: now, cost: cost}, cookieBudget: signingBudget{start: now, cost: cost},
+		share: signingShare(s.options.SignaturesPerSecond),
 	})
 	return s.signingState.Load()
-}
-
-// signingBurst is the time for which an unused budget accumulates. It is short because other
-// queries wait while a worker signs.
-const signingBurst = 100 * time.Millisecond
-
-// signingBudget is a leaky bucket that limits the rate of signatures.
-type signingBudget struct {
-	start time.Time
-	cost  time.Duration // of one signature
-	empty atomic.Int64  // time after start at which the bucket is empty
-}
-
-func (b *signingBudget) take(signatures int, now time.Time) bool {
-	clock := now.Sub(b.start)
-	for {
-		old := b.empty.Load()
-		empty := max(clock, time.Duration(old))
-		if empty > clock+signingBurst {
-			return false
-		}
-		if b.empty.CompareAndSwap(old, int64(empty+time.Duration(signatures)*b.cost)) {
-			return true
-		}
-	}
-}
-
-// maySign charges signatures for a synthesized name to the budget. Clients with a valid
-// cookie have a second budget, because a flood can also come through real resolvers. TCP has
-// no limit, because it does not hold up the UDP workers.
-func (x *exchange) maySign(state *signingState, signatures int) bool {
-	return x.peer.Transport == TCP || state.budget.take(signatures, x.now) ||
-		x.cookie >= cookieValid && state.cookieBudget.take(signatures, x.now)
 }
 
 // addSignatures appends the RRSIG records of a set. If it cannot, it replaces the reply and
@@ -99,11 +67,14 @@ func (x *exchange) signatures(s *rrset, o owner, ttl uint32) *rrset {
 		x.askToRetry()
 		return nil
 	}
-	random := x.worker.rng.Uint64()
+	random, start := x.worker.rng.Uint64(), time.Now()
 	fresh := newCachedSignatures(key, x.now, random)
 	if err := keys.sign(&fresh.set, s, name, ttl, x.now); err != nil {
 		x.signingFailed(err)
 		return nil
+	}
+	if o.synthesized {
+		x.chargeSigningTime(state, time.Since(start))
 	}
 	x.worker.counters.signatures.Add(uint64(len(keys.keys)))
 	bucket.put(fresh, random)

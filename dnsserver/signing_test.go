@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"github.com/miekg/dns"
 
 	"meridian/internal/network/dnswire"
+	"meridian/internal/testing/clocktest"
 	"meridian/routing"
 )
 
@@ -243,7 +245,39 @@ func TestSignaturesAreCachedAndRefreshed(t *testing.T) {
 	check("after the clock was set back", 1)
 }
 
-func TestSigningBudget(t *testing.T) {
+// slowSigner takes as long as an RSA key.
+type slowSigner struct {
+	crypto.Signer
+	delay func()
+}
+
+func (s slowSigner) Sign(random io.Reader, digest []byte, opts crypto.SignerOpts) ([]byte, error) {
+	s.delay()
+	return s.Signer.Sign(random, digest, opts)
+}
+
+func TestSlowSignaturesLeaveTimeForOtherQueries(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		w, signing := newSignedWorld(t, 0), time.Duration(0)
+		key := w.keys[0]
+		key.Private = slowSigner{key.Private, func() {
+			time.Sleep(5 * time.Millisecond)
+			signing += 5 * time.Millisecond
+		}}
+		w.useKeys(false, key)
+		for start := time.Now(); time.Since(start) < time.Second; time.Sleep(time.Millisecond) {
+			w.now = time.Now()
+			w.ask(fmt.Sprintf("A n%d.gtm.test.", w.now.UnixMilli()))
+		}
+		if signing < 300*time.Millisecond || signing > 400*time.Millisecond {
+			t.Errorf("the worker signed for %v of a second, want a third", signing)
+		}
+	})
+}
+
+func TestSigningBudget(t *testing.T) { clocktest.Bubble(t, testSigningBudget) }
+
+func testSigningBudget(t *testing.T) {
 	w := newSignedWorld(t, 100)
 	w.expect("TXT popular.wild.gtm.test.", "NOERROR TXT")
 	flood := func(options string) (answered int) {

@@ -19,6 +19,8 @@ type worker struct {
 	keepalive uint16 // units of 100 ms (RFC 7828 §3.1)
 	exchange  exchange
 
+	signingPaid time.Time // when the time spent on signatures is back within the worker's share
+
 	later func() func(reply []byte) // udp.Socket.Later of a socket's worker
 }
 
