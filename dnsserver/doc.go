@@ -16,7 +16,8 @@
 //
 // Each socket loop and each TCP connection has one worker. For every query, the worker
 // loads the current View and runs the steps listed in respond.go. No step blocks, takes
-// a lock or does I/O, with two exceptions. Rejected updates and signatures are logged,
+// a lock or does I/O, with three exceptions. A query over TCP may wait for its turn to be
+// signed. Rejected updates and signatures are logged,
 // subject to a rate limit. And queries for names that do not exist call
 // Options.UnknownLabel, which the beacon uses to learn which resolver a client uses.
 //

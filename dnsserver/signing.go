@@ -3,6 +3,7 @@ package dnsserver
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"runtime"
 	"time"
 
 	"github.com/miekg/dns"
@@ -20,7 +21,8 @@ const (
 type signingState struct {
 	existing, synthesized signatureCache
 	budget, cookieBudget  signingBudget
-	share                 float64 // see signingShare
+	share                 float64       // see signingShare
+	tcpSlots              chan struct{} // keeps signatures for TCP clients from occupying all cores
 }
 
 // signing returns the server's signing state, which is allocated on first use.
@@ -32,7 +34,7 @@ func (s *Server) signing(now time.Time) *signingState {
 	s.signingState.CompareAndSwap(nil, &signingState{
 		existing: newSignatureCache(existingSignatures), synthesized: newSignatureCache(synthesizedSignatures),
 		budget: signingBudget{start: now, cost: cost}, cookieBudget: signingBudget{start: now, cost: cost},
-		share: signingShare(s.options.SignaturesPerSecond),
+		share: signingShare(s.options.SignaturesPerSecond), tcpSlots: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
 	})
 	return s.signingState.Load()
 }
@@ -66,6 +68,10 @@ func (x *exchange) signatures(s *rrset, o owner, ttl uint32) *rrset {
 		x.worker.counters.signingLimited.Add(1)
 		x.askToRetry()
 		return nil
+	}
+	if o.synthesized && x.peer.Transport == TCP {
+		state.tcpSlots <- struct{}{}
+		defer func() { <-state.tcpSlots }()
 	}
 	random, start := x.worker.rng.Uint64(), time.Now()
 	fresh := newCachedSignatures(key, x.now, random)

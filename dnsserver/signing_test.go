@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -271,6 +272,26 @@ func TestSlowSignaturesLeaveTimeForOtherQueries(t *testing.T) {
 		}
 		if signing < 300*time.Millisecond || signing > 400*time.Millisecond {
 			t.Errorf("the worker signed for %v of a second, want a third", signing)
+		}
+	})
+}
+
+func TestTCPClientsTakeTurnsToSign(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		w := newSignedWorld(t, 1)
+		key := w.keys[0]
+		key.Private = slowSigner{key.Private, func() { time.Sleep(time.Second) }}
+		w.useKeys(false, key)
+		var clients sync.WaitGroup
+		start := time.Now()
+		for i := range 3 * cap(w.worker.server.signing(w.now).tcpSlots) {
+			client := *w
+			client.peer, client.worker = someClient(TCP), w.worker.server.newWorker(newCounters())
+			clients.Go(func() { client.expect(fmt.Sprintf("TXT n%d.wild.gtm.test.", i), "NOERROR TXT") })
+		}
+		clients.Wait()
+		if took := time.Since(start); took != 3*time.Second {
+			t.Errorf("got all replies after %v, want three turns of a second", took)
 		}
 	})
 }

@@ -35,7 +35,7 @@ func (b *signingBudget) take(signatures int, now time.Time) bool {
 
 // maySign charges signatures for a synthesized name to the budget. Clients with a valid
 // cookie have priority and a second budget, but a limit too, because a flood can come through
-// real resolvers. TCP has no limit, because it does not hold up the UDP workers.
+// real resolvers. TCP clients are never turned away, and wait for their turn instead.
 func (x *exchange) maySign(state *signingState, signatures int) bool {
 	switch backlog := x.worker.signingPaid.Sub(x.now); {
 	case x.peer.Transport == TCP:
