@@ -114,6 +114,11 @@ func (pl *Plans) holdAtStart(saved, g *current.Generation) error {
 		dangers = pl.opts.CheckTraffic(ctx, saved, g)
 		dangers = append(dangers, pl.checkDNSSEC(ctx, saved, g, nil, len(dangers) > 0)...)
 	}
+	return pl.holdFor(g, dangers)
+}
+
+// holdFor holds g and returns a *HeldPlan, unless dangers is empty.
+func (pl *Plans) holdFor(g *current.Generation, dangers []current.Violation) error {
 	if len(dangers) == 0 {
 		return nil
 	}

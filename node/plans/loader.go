@@ -174,6 +174,9 @@ func (pl *Plans) applyFile(ctx context.Context, before *current.Live, b *configs
 		if err != nil {
 			return api.AnswerChanges{}, err
 		}
+		if err := pl.holdFor(g, pl.opts.DNSSEC.CheckUnsigning(ctx, before.GenerationOrNil(), g, nil)); err != nil {
+			return api.AnswerChanges{}, err
+		}
 		return pl.activate(before, g), nil
 	}
 	pl.reportIgnored(b.Hash)
