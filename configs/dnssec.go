@@ -24,8 +24,11 @@ func (c *compiler) dnssec() {
 		Enabled: d.Enabled, Algorithm: cmp.Or(d.Algorithm, "ECDSAP256SHA256"), DeleteDS: d.DeleteDS,
 		KeyTTL:           c.durationOr(d.KeyTTL, time.Hour, time.Second, day, p.key("keyTTL")),
 		CacheTime:        c.durationOr(d.CacheTime, 0, time.Second, 7*day, p.key("cacheTime")),
-		PropagationDelay: c.durationOr(d.PropagationDelay, time.Hour, 0, 7*day, p.key("propagationDelay")),
+		PropagationDelay: time.Hour,
 		CheckInterval:    c.durationOr(d.CheckInterval, 5*time.Minute, time.Second, time.Hour, p.key("checkInterval")),
+	}
+	if d.PropagationDelay != nil {
+		c.out.DNSSEC.PropagationDelay = c.durationOr(*d.PropagationDelay, time.Hour, 0, 7*day, p.key("propagationDelay"))
 	}
 	for i := range c.out.Zones {
 		c.out.Zones[i].Signed = d.Enabled

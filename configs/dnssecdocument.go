@@ -19,7 +19,7 @@ type DNSSECDocument struct {
 	CacheTime Duration `json:"cacheTime,omitempty"`
 	// Safety margin that is added whenever a key change waits for caches to expire, between
 	// 0s and 168h. Default: 1h.
-	PropagationDelay Duration `json:"propagationDelay,omitempty"`
+	PropagationDelay *Duration `json:"propagationDelay,omitempty"`
 	// Interval at which the primary checks the name servers and the parents' DS records,
 	// between 1s and 1h. Default: 5m.
 	CheckInterval Duration `json:"checkInterval,omitempty"`

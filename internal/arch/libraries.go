@@ -18,7 +18,7 @@ func libraries() []library {
 	return []library{
 		{path: "github.com/mholt/acmez", in: "node/certificates"},
 		{path: "github.com/go-jose/go-jose", in: "gateway/jwt"},
-		{path: "github.com/miekg/dns", in: "internal/dnssec internal/network/dnswire dnsserver internal/network/resolver cmd/meridian/demo internal/testing/dnstest node/delegation e2e/bench"},
+		{path: "github.com/miekg/dns", in: "internal/dnssec node/dnssec internal/network/dnswire dnsserver internal/network/resolver cmd/meridian/demo internal/testing/dnstest node/delegation e2e/bench"},
 		{path: "github.com/oschwald/maxminddb-golang", in: "routing/geo"},
 		{path: "github.com/osteele/liquid", in: "gateway/liquid"},
 		{path: "github.com/danielgtaylor/huma", in: "admin"},
