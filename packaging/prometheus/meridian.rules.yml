@@ -99,6 +99,46 @@ groups:
           summary: "The parent zone or a name server does not match the configured delegation"
           description: "See the differences: meridian zone check"
           runbook: docs/install.md#delegating-the-zone
+      - alert: MeridianDNSSECKeyMissing
+        expr: meridian_dnssec_key_missing == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} lacks a DNSSEC key of {{ $labels.zone }}"
+          description: "Check node.secretsKeyFile and the connection to the cluster. See: meridian status"
+          runbook: docs/dnssec.md#a-key-is-lost
+      - alert: MeridianDNSSECParentMismatch
+        expr: max by (job, zone) (meridian_dnssec_ds_mismatch) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Validating resolvers reject {{ $labels.zone }} because its DS record matches no key"
+          description: "Compare the DS records with the keys: meridian zone check"
+          runbook: docs/runbooks.md#dnssec-validation-fails
+      - alert: MeridianDNSSECNotValidated
+        expr: max by (job, zone) (meridian_dnssec_ds_missing) == 1
+        for: 4h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.zone }} is signed, but its parent has no DS record"
+          description: "Add this record to the parent zone: meridian dnssec ds {{ $labels.zone }}"
+          runbook: docs/dnssec.md#adding-the-ds-record
+      - alert: MeridianDNSSECRolloverStalled
+        expr: max by (job, zone) (meridian_dnssec_rollover_stalled) == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The key rollover of {{ $labels.zone }} is overdue"
+          description: "See the next step: meridian dnssec status"
+          runbook: docs/dnssec.md#replacing-a-key
+      - alert: MeridianDNSSECSigningLimited
+        expr: rate(meridian_dns_signing_limited_total[5m]) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is exceeding its DNSSEC signing budget"
+          description: "This is usually a flood of random names. If the traffic is legitimate, raise dns.signaturesPerSecond"
+          runbook: docs/dnssec.md#floods
       # Less than 7 days and less than a fifth of the lifetime are left.
       - alert: MeridianCertificateExpires
         expr: |

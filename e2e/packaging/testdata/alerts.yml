@@ -119,3 +119,62 @@ tests:
               summary: 'Notifications were dropped in the last hour'
               description: 'See the receiver and the reason: meridian notify list'
               runbook: docs/notifications.md#delivery
+  # DNSSEC. eu-1 is healthy, apart from one short burst of limited queries.
+  - interval: 1m
+    input_series:
+      - {series: 'meridian_dnssec_key_missing{job="meridian", instance="us-1:8053", zone="gtm.test."}', values: '0 1x7'}
+      - {series: 'meridian_dnssec_key_missing{job="meridian", instance="eu-1:8053", zone="gtm.test."}', values: '0x7'}
+      - {series: 'meridian_dnssec_ds_mismatch{job="meridian", instance="us-1:8053", zone="gtm.test."}', values: '0 1x6'}
+      - {series: 'meridian_dnssec_ds_mismatch{job="meridian", instance="eu-1:8053", zone="ok.test."}', values: '0x6'}
+      - {series: 'meridian_dnssec_ds_missing{job="meridian", instance="us-1:8053", zone="gtm.test."}', values: '0 1x245'}
+      - {series: 'meridian_dnssec_ds_missing{job="meridian", instance="eu-1:8053", zone="ok.test."}', values: '0x245'}
+      - {series: 'meridian_dnssec_rollover_stalled{job="meridian", instance="us-1:8053", zone="gtm.test."}', values: '0 1x65'}
+      - {series: 'meridian_dnssec_rollover_stalled{job="meridian", instance="eu-1:8053", zone="ok.test."}', values: '0x65'}
+      - {series: 'meridian_dns_signing_limited_total{job="meridian", instance="us-1:8053"}', values: '0+6000x20'}
+      - {series: 'meridian_dns_signing_limited_total{job="meridian", instance="eu-1:8053"}', values: '0 6000x20'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: MeridianDNSSECKeyMissing}
+      - eval_time: 4m
+        alertname: MeridianDNSSECKeyMissing
+        exp_alerts:
+          - exp_labels: {severity: critical, job: meridian, instance: 'us-1:8053', zone: gtm.test.}
+            exp_annotations:
+              summary: 'us-1:8053 lacks a DNSSEC key of gtm.test.'
+              description: 'Check node.secretsKeyFile and the connection to the cluster. See: meridian status'
+              runbook: docs/dnssec.md#a-key-is-lost
+      - {eval_time: 1m, alertname: MeridianDNSSECParentMismatch}
+      - eval_time: 3m
+        alertname: MeridianDNSSECParentMismatch
+        exp_alerts:
+          - exp_labels: {severity: critical, job: meridian, zone: gtm.test.}
+            exp_annotations:
+              summary: 'Validating resolvers reject gtm.test. because its DS record matches no key'
+              description: 'Compare the DS records with the keys: meridian zone check'
+              runbook: docs/runbooks.md#dnssec-validation-fails
+      - {eval_time: 240m, alertname: MeridianDNSSECNotValidated}
+      - eval_time: 242m
+        alertname: MeridianDNSSECNotValidated
+        exp_alerts:
+          - exp_labels: {severity: warning, job: meridian, zone: gtm.test.}
+            exp_annotations:
+              summary: 'gtm.test. is signed, but its parent has no DS record'
+              description: 'Add this record to the parent zone: meridian dnssec ds gtm.test.'
+              runbook: docs/dnssec.md#adding-the-ds-record
+      - {eval_time: 60m, alertname: MeridianDNSSECRolloverStalled}
+      - eval_time: 62m
+        alertname: MeridianDNSSECRolloverStalled
+        exp_alerts:
+          - exp_labels: {severity: warning, job: meridian, zone: gtm.test.}
+            exp_annotations:
+              summary: 'The key rollover of gtm.test. is overdue'
+              description: 'See the next step: meridian dnssec status'
+              runbook: docs/dnssec.md#replacing-a-key
+      - {eval_time: 10m, alertname: MeridianDNSSECSigningLimited}
+      - eval_time: 12m
+        alertname: MeridianDNSSECSigningLimited
+        exp_alerts:
+          - exp_labels: {severity: warning, job: meridian, instance: 'us-1:8053'}
+            exp_annotations:
+              summary: 'us-1:8053 is exceeding its DNSSEC signing budget'
+              description: 'This is usually a flood of random names. If the traffic is legitimate, raise dns.signaturesPerSecond'
+              runbook: docs/dnssec.md#floods
