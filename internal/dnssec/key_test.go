@@ -59,8 +59,10 @@ func TestArrange(t *testing.T) {
 }
 
 func FuzzParseBIND(f *testing.F) {
-	f.Add(keyFiles(257, dns.ED25519, 256))
-	f.Add(keyFiles(256, dns.RSASHA256, 1024))
+	public, private := keyFiles(257, dns.ED25519, 256)
+	f.Add(public, private)
+	public, private = keyFiles(256, dns.RSASHA256, 1024)
+	f.Add(public, private)
 	f.Fuzz(func(t *testing.T, public, private string) {
 		if _, key, err := ParseBIND(public, private); err == nil {
 			if _, err := key.Signer(); err != nil {
