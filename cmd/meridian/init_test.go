@@ -154,6 +154,12 @@ func TestInitQuestions(t *testing.T) {
 	if code != exitOK {
 		t.Fatal(said)
 	}
+	for _, dir := range []string{asked, told} {
+		if names, all := contents(t, dir); !slices.Contains(names, "secrets.key") || !strings.Contains(all, "secretsKeyFile: secrets.key") {
+			t.Errorf("got %v, want a node with a secrets key, which DNSSEC needs", names)
+		}
+		write(t, dir, "secrets.key", "") // random
+	}
 	_, first := contents(t, asked)
 	_, second := contents(t, told)
 	if diff := cmp.Diff(first, second); diff != "" {

@@ -59,9 +59,7 @@ func (s *setup) files() ([]initFile, error) {
 	if s.Clustered() {
 		out = append(out, newKeyFile("gossip.key", "key that lets a node join the cluster (secret)"))
 	}
-	if s.HasSecretsKey() {
-		out = append(out, newKeyFile("secrets.key", "key that encrypts stored secrets (secret)"))
-	}
+	out = append(out, newKeyFile("secrets.key", "key that encrypts stored secrets (secret)"))
 	certificates, err := s.certificateFiles()
 	return append(out, certificates...), err
 }

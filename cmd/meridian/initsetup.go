@@ -314,9 +314,6 @@ func (s *setup) Domain() string { return s.Name + "." + s.Zone }
 // Clustered reports whether there are several nodes.
 func (s *setup) Clustered() bool { return len(s.Machines) > 1 || s.Kubernetes }
 
-// HasSecretsKey reports whether the nodes get a key for encrypting secrets.
-func (s *setup) HasSecretsKey() bool { return s.Clustered() || s.Gateways }
-
 // Serving returns the locations that clients are sent to.
 func (s *setup) Serving() []*site {
 	return slices.DeleteFunc(slices.Clone(s.Sites), func(at *site) bool { return !s.Serves(at) })
