@@ -45,7 +45,7 @@ func ParseBIND(publicFile, privateFile string) (dnswire.Name, Key, error) {
 	if err != nil {
 		return "", Key{}, fmt.Errorf("reading the zone name in the .key file: %w", err)
 	}
-	k := Key{public.Flags, public.Algorithm, public.PublicKey, privateFile}
+	k := Key{public.Flags, public.Algorithm, public.PublicKey, strings.ReplaceAll(privateFile, "\r\n", "\n")}
 	switch k.Algorithm {
 	case dns.RSASHA256, dns.RSASHA512, dns.ECDSAP256SHA256, dns.ECDSAP384SHA384, dns.ED25519:
 	default:

@@ -235,6 +235,16 @@ func TestEmptyNodeCreatesNoKey(t *testing.T) {
 	})
 }
 
+func TestSingleNodeWithoutKeyCanTurnOff(t *testing.T) {
+	withCluster(t, 1, func(c *testCluster) {
+		c.restart(0, signedPlan, nil)
+		c.ds = []*dns.DS{{KeyTag: 1}}
+		c.want(c.apply(nodetest.Header), "still has a DS record")
+		c.parentErr = errors.New("timeout")
+		c.want(c.apply(nodetest.Header), "applied")
+	})
+}
+
 func TestConcurrentRolloversKeepAllKeys(t *testing.T) {
 	withCluster(t, 2, func(c *testCluster) {
 		c.apply(signedPlan)
@@ -280,7 +290,8 @@ func TestImportBeforeEnabling(t *testing.T) {
 			for key = (dnssec.Key{}); key.Public == "" || key.Tag() == 0; key.Flags = flags {
 				key, _ = dnssec.Generate("ED25519")
 			}
-			files = append(files, api.DNSSECKeyFiles{Public: key.DNSKEY(zone).String(), Private: []byte(key.Private)})
+			withCRLF := strings.ReplaceAll(key.Private, "\n", "\r\n")
+			files = append(files, api.DNSSECKeyFiles{Public: key.DNSKEY(zone).String() + "\r\n", Private: []byte(withCRLF)})
 		}
 		c.ds = []*dns.DS{key.DNSKEY(zone).ToDS(dns.SHA384)}
 		for _, repeated := range []bool{false, true} {

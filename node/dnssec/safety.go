@@ -129,7 +129,9 @@ func (k *Keys) CheckUnsigning(ctx context.Context, before, next *current.Generat
 	_, err := k.update(origins, func(r *record) error {
 		now := time.Now()
 		r.Parent = r.Parent.Observe(now, parents[r.Origin])
-		neverSigned := before.Provisional() && len(r.Sets) == 0 && len(r.Parent.DS) == 0
+		// Holding the plan of a single node that has no key would only keep it refusing queries.
+		aloneWithoutKey := len(k.opts.Members.Others()) == 0 && len(k.opts.Tables.ZoneKeys.Of(string(r.Origin))) == 0
+		neverSigned := (before.Provisional() || aloneWithoutKey) && len(r.Sets) == 0 && len(r.Parent.DS) == 0
 		if why, _ := needsSignatures(now, r.Parent, before.Service.DNSSEC); why != "" && !neverSigned {
 			reasons = append(reasons, fmt.Sprintf("%s must stay signed because %s", r.Origin, why))
 		}
