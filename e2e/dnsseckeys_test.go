@@ -101,7 +101,7 @@ func privateKeyEncodings(t *testing.T, file string) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	list := strings.Trim(fmt.Sprint(key), "[]")
+	list := strings.Trim(fmt.Sprintf("%d", key), "[]")
 	layer := []string{
 		string(key), hex.EncodeToString(key), fmt.Sprintf("%X", key), strings.Trim(fmt.Sprintf("%q", key), `"`),
 		new(big.Int).SetBytes(key).String(), list, strings.ReplaceAll(list, " ", ","),

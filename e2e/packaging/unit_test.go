@@ -48,7 +48,14 @@ func TestUnitPrivilegesSuffice(t *testing.T) {
 	dir := folder(t)
 	bin := filepath.Join(dir, "meridian")
 	run(t, "cp", build(t), bin)
-	run(t, "cp", root+"/packaging/compose/service.yaml", dir)
+	const service = `name: contoso
+zone: gtm.test
+nameServers: [{name: ns1.gtm.test, addresses: [172.30.0.11]}, {name: ns2.gtm.test, addresses: [172.30.0.12]}]
+locations: [{name: West US 2, primary: true, gateways: [{name: gw, addresses: [172.30.0.21], port: 8080}]}]
+`
+	if err := os.WriteFile(dir+"/service.yaml", []byte(service), 0o644); err != nil {
+		t.Fatal(err)
+	}
 	node := fmt.Sprintf("node: {name: westus2-1, location: West US 2, roles: [dns, probe, admin], dataDir: %[1]s/state}\n"+
 		"dns: {listen: [\"127.0.0.1:53\"]}\nadmin: {socket: %[1]s/state/admin.sock}\nservice: service.yaml\n", dir)
 	if err := os.WriteFile(dir+"/node.yaml", []byte(node), 0o644); err != nil {
