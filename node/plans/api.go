@@ -166,7 +166,7 @@ func (pl *Plans) CheckPlan(ctx context.Context, in api.Bundle) (api.PlanCheck, e
 	if len(g.Service.Warnings) == 0 {
 		out.Problems = nil
 	}
-	for _, d := range pl.runSafetyChecks(before, g, nil) {
+	for _, d := range pl.runSafetyChecks(ctx, before, g, nil, true) {
 		out.Rules, out.OK = append(out.Rules, d.Rule+": "+d.Text), false
 	}
 	for _, r := range pl.compileOnPeers(ctx, g) {

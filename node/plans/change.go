@@ -304,7 +304,7 @@ func (pl *Plans) dryRun(ctx context.Context, before *current.Live, p proposal, o
 		return api.Errorf(api.Invalid, "%s", Reason(err))
 	}
 	out.Value, out.Answers = ShowVersion(g.Version).Text, current.Compare(before, g)
-	for _, d := range slices.Concat(pl.runSafetyChecks(before, g, p.bypass), pl.checkDNSSEC(ctx, before.GenerationOrNil(), g, p.bypass, true)) {
+	for _, d := range pl.runSafetyChecks(ctx, before, g, p.bypass, true) {
 		out.Notes = append(out.Notes, fmt.Sprintf("this plan would be held by %s: %s", d.Rule, d.Text))
 	}
 	return nil

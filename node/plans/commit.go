@@ -43,8 +43,7 @@ func (pl *Plans) commit(ctx context.Context, before *current.Live, p proposal) (
 	if err != nil {
 		return api.AnswerChanges{}, err
 	}
-	held := &HeldPlan{At: time.Now(), Version: g.Version, Dangers: pl.runSafetyChecks(before, g, p.bypass)}
-	held.Dangers = append(held.Dangers, pl.checkDNSSEC(ctx, before.GenerationOrNil(), g, p.bypass, len(held.Dangers) > 0)...)
+	held := &HeldPlan{At: time.Now(), Version: g.Version, Dangers: pl.runSafetyChecks(ctx, before, g, p.bypass, false)}
 	if len(held.Dangers) == 0 {
 		held.Rejections = pl.compileOnPeers(ctx, g)
 	}

@@ -89,8 +89,15 @@ func (pl *Plans) hold(h *HeldPlan) {
 	pl.event("plan_held", "plan", "plan %d was held, and the active plan is unchanged: %s", h.Version.Seq, h.reasons())
 }
 
-// runSafetyChecks returns the safety checks that g fails, except those in bypass.
-func (pl *Plans) runSafetyChecks(before *current.Live, g *current.Generation, bypass []string) []current.Violation {
+// runSafetyChecks returns the checks that hold g, except those in bypass. If there are none
+// and dryRun is false, it also creates the DNSSEC keys that g needs.
+func (pl *Plans) runSafetyChecks(ctx context.Context, before *current.Live, g *current.Generation, bypass []string, dryRun bool) []current.Violation {
+	dangers := pl.checkEffectOnTraffic(before, g, bypass)
+	return append(dangers, pl.checkDNSSEC(ctx, before.GenerationOrNil(), g, bypass, dryRun || len(dangers) > 0)...)
+}
+
+// checkEffectOnTraffic runs the safety checks that do not concern DNSSEC.
+func (pl *Plans) checkEffectOnTraffic(before *current.Live, g *current.Generation, bypass []string) []current.Violation {
 	dangers := current.CheckSafety(before, g, pl.tables.Held(), pl.shifts.LastMinute(time.Now()), bypass)
 	if before == nil || before.Provisional() || slices.Contains(bypass, current.RuleTraffic) {
 		return dangers
