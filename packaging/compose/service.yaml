@@ -1,4 +1,4 @@
-# The plan of the cluster in compose.yaml. Changes to this file apply while it runs.
+# The plan of the cluster in compose.yaml.
 name: contoso
 zone: gtm.test
 nameServers:

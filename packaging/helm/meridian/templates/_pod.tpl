@@ -60,7 +60,6 @@ spec:
         {{- range concat (include (print "meridian.ports." .component) .root | fromYamlArray) (include "meridian.ports.node" .root | fromYamlArray) }}
         - {name: {{ quote .name }}, containerPort: {{ .port }}, protocol: {{ .protocol }}}
         {{- end }}
-      {{- /* The gateway's status path is unsuitable: a disabled location fails it, but must still relay. */}}
       readinessProbe:
         {{- if $v.admin.tlsSecret }}
         httpGet: {path: /readyz, port: admin, scheme: HTTPS}
