@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"strings"
 
 	"meridian/internal/network/dnswire"
 )
@@ -107,7 +106,7 @@ func (g *Gateway) defaultPort(doc *ServiceDocument) bool {
 // isServiceName reports whether host is in the service's zone or is one of its hostnames.
 func (r *registration) isServiceName(host dnswire.Name) bool {
 	zone, _ := dnswire.ParseHostName(r.doc.Zone)
-	return strings.HasSuffix("."+string(host), "."+string(zone)) || slices.ContainsFunc(r.doc.Hostnames, func(d HostnameDocument) bool {
+	return zone != "" && host.IsSubdomainOf(zone) || slices.ContainsFunc(r.doc.Hostnames, func(d HostnameDocument) bool {
 		name, _ := dnswire.ParseHostName(d.Name)
 		return name == host
 	})

@@ -69,7 +69,9 @@ func (x *exchange) resolve(n *node, exact bool) {
 		if x.refers(n, exact, hop) || x.keys != nil && x.answerFromKeys(data, o) {
 			return
 		}
-		x.node, x.owner = data, o
+		if x.signs {
+			x.node, x.owner = data, o
+		}
 		if data == nil {
 			x.deny(rcodeNXDomain, 0)
 			return

@@ -83,13 +83,14 @@ func (b *signatureBucket) put(e *cachedSignatures, random uint64) {
 			victim = i
 		}
 	}
-	if random>>32%agingOdds == 0 { // an entry that is no longer needed must lose its protection
+	if random>>32%agingOdds == 0 {
 		b[(victim+1+int(random>>16%3))%len(b)].Load().reused.Store(false)
 	}
 	b[victim].Store(e)
 }
 
-// agingOdds is the number of evictions for each entry that has to prove its use again.
+// One in agingOdds evictions also clears the reused flag of another entry, so that entries
+// that are no longer requested can be evicted.
 const agingOdds = 16
 
 func (b *signatureBucket) wasReused(i int) bool {

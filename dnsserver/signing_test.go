@@ -28,7 +28,7 @@ func newSigningKey(t testing.TB, origin dnswire.Name, algorithm uint8) SigningKe
 	if public.KeyTag() == 0 {
 		return newSigningKey(t, origin, algorithm)
 	}
-	return SigningKey{Public: public, Private: private.(crypto.Signer), Published: true, SignsKeys: true, SignsZone: true, InParent: true}
+	return SigningKey{Public: public, Private: private.(crypto.Signer), SignsKeys: true, SignsZone: true, InParent: true}
 }
 
 // signedWorld is a worker for the test zone with DNSSEC.
@@ -354,6 +354,20 @@ func TestSignedDataIsTheServedData(t *testing.T) {
 	}
 	if got, err := dnswire.RData(records[0]); !bytes.Equal(got, data) {
 		t.Errorf("got %q, %v, want %q", got, err, data)
+	}
+}
+
+func TestLargestTTL(t *testing.T) {
+	w := newWorld(t)
+	for _, ttl := range []uint32{60, 2 * nameServerTTL} {
+		w.content.Zones[0].Records[0].TTL = ttl
+		view, err := Build(w.content, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, want := view.LargestTTL(), max(ttl, nameServerTTL); got != want {
+			t.Errorf("with a record of TTL %d: got %d, want %d", ttl, got, want)
+		}
 	}
 }
 

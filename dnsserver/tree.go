@@ -19,6 +19,8 @@ type tree struct {
 	names    map[string]*node // by wire form, lower case
 	depth    int              // most labels of any name
 	profiles map[dnswire.Name]routing.ProfileID
+
+	largestTTL uint32 // of all record sets and profiles
 }
 
 // find returns the node of a name, or else of its closest encloser, which is
@@ -88,6 +90,14 @@ func buildTree(v *View) (*tree, error) {
 		b := zoneBuild{tree: t, in: z, view: v}
 		b.build()
 		errs = append(errs, b.errs...)
+	}
+	for _, n := range t.names {
+		for _, s := range n.sets {
+			t.largestTTL = max(t.largestTTL, s.ttl)
+		}
+		if n.dynamic {
+			t.largestTTL = max(t.largestTTL, v.plan().Profiles[n.profile].TTL)
+		}
 	}
 	return t, errors.Join(errs...)
 }

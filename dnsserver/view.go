@@ -144,15 +144,7 @@ func (v *View) WithZoneKeys(keys map[dnswire.Name]*ZoneKeys) *View {
 // LargestTTL returns the longest time, in seconds, for which a resolver may cache any record
 // of the zones other than their keys.
 func (v *View) LargestTTL() uint32 {
-	ttl := uint32(refusedAnyTTL)
-	for _, n := range v.tree.names {
-		for _, s := range n.sets {
-			ttl = max(ttl, s.ttl)
-		}
-		if n.dynamic {
-			ttl = max(ttl, v.plan().Profiles[n.profile].TTL)
-		}
-	}
+	ttl := max(refusedAnyTTL, v.tree.largestTTL)
 	for _, t := range v.content.Texts {
 		ttl = max(ttl, t.TTL)
 	}

@@ -14,12 +14,11 @@ import (
 	"meridian/internal/network/dnswire"
 )
 
-// SigningKey is a DNSSEC key and its current uses.
+// SigningKey is a key in the DNSKEY set, with its current uses.
 type SigningKey struct {
 	Public  *dns.DNSKEY
 	Private crypto.Signer // may be nil if the key signs nothing
 
-	Published bool // is in the DNSKEY set
 	SignsKeys bool // signs the DNSKEY, CDS and CDNSKEY sets
 	SignsZone bool // signs all other sets
 	InParent  bool // is in the CDS and CDNSKEY sets
@@ -63,10 +62,7 @@ func (z *ZoneKeys) add(k SigningKey) error {
 	if ds == nil {
 		return errors.New("the public key is malformed")
 	}
-	var errs []error
-	if k.Published {
-		errs = append(errs, z.dnskey.addRecord(k.Public, nil))
-	}
+	errs := []error{z.dnskey.addRecord(k.Public, nil)}
 	if k.InParent {
 		errs = append(errs, z.cdnskey.addRecord(k.Public, nil), z.cds.addRecord(ds, nil), z.ds.addRecord(ds, nil))
 	}

@@ -43,17 +43,6 @@ func (p ParentDS) Absent() bool {
 	return p.all(func(s ServerDS) bool { return len(s.DS) == 0 })
 }
 
-// Everywhere reports whether every name server of the parent has a DS record for key.
-func (p ParentDS) Everywhere(key *dns.DNSKEY) bool {
-	return p.all(func(s ServerDS) bool { return s.has(key) })
-}
-
-// Nowhere reports whether every name server of the parent confirmed that it has no DS record
-// for key.
-func (p ParentDS) Nowhere(key *dns.DNSKEY) bool {
-	return p.all(func(s ServerDS) bool { return !s.has(key) })
-}
-
 func (p ParentDS) all(holds func(ServerDS) bool) bool {
 	return len(p.Servers) > 0 && len(p.Failed) == 0 && !slices.ContainsFunc(p.Servers, func(s ServerDS) bool { return !holds(s) })
 }

@@ -91,3 +91,14 @@ func TestOwnParent(t *testing.T) {
 		}
 	}
 }
+
+// Everywhere reports whether every name server of the parent has a DS record for key.
+func (p ParentDS) Everywhere(key *dns.DNSKEY) bool {
+	return p.all(func(s ServerDS) bool { return s.has(key) })
+}
+
+// Nowhere reports whether every name server of the parent confirmed that it has no DS record
+// for key.
+func (p ParentDS) Nowhere(key *dns.DNSKEY) bool {
+	return p.all(func(s ServerDS) bool { return !s.has(key) })
+}

@@ -35,7 +35,7 @@ func must[T any](v T, err error) T {
 func testKey(seed byte) dnsserver.SigningKey {
 	private := ed25519.NewKeyFromSeed(slices.Repeat([]byte{seed}, ed25519.SeedSize))
 	public := must(dns.NewRR("gtm.test. 60 DNSKEY 257 3 15 " + base64.StdEncoding.EncodeToString(private[ed25519.SeedSize:])))
-	return dnsserver.SigningKey{Public: public.(*dns.DNSKEY), Private: private, Published: true, SignsKeys: true, SignsZone: true, InParent: true}
+	return dnsserver.SigningKey{Public: public.(*dns.DNSKEY), Private: private, SignsKeys: true, SignsZone: true, InParent: true}
 }
 
 func records(lines ...string) (out []dns.RR) {

@@ -132,7 +132,7 @@ func signingKeys(z dnssec.Zone, c configs.DNSSEC) (*dnsserver.ZoneKeys, error) {
 			public := key.DNSKEY(z.Origin)
 			at := slices.IndexFunc(keys, func(s dnsserver.SigningKey) bool { return *s.Public == *public })
 			if at < 0 { // an imported key can be in several sets
-				at, keys = len(keys), append(keys, dnsserver.SigningKey{Public: public, Private: private, Published: true})
+				at, keys = len(keys), append(keys, dnsserver.SigningKey{Public: public, Private: private})
 			}
 			s := &keys[at]
 			s.SignsKeys = s.SignsKeys || i == 0
