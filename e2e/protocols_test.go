@@ -25,6 +25,8 @@ import (
 	"google.golang.org/grpc/interop"
 	testpb "google.golang.org/grpc/interop/grpc_testing"
 	"google.golang.org/grpc/metadata"
+
+	"meridian/internal/testing/porttest"
 )
 
 // startProtocolBackend serves every HTTP-based protocol on one port, and returns its URL.
@@ -156,6 +158,23 @@ func (c protocolClient) grpc() (string, error) {
 	return strings.Join(header.Get("backend-name"), ","), nil
 }
 
+// chunkedGRPC makes a unary call over HTTP/1.1 without a Content-Length, as a proxy in front
+// of the gateway may.
+func (c protocolClient) chunkedGRPC() (string, error) {
+	emptyMessage := io.MultiReader(strings.NewReader("\x00\x00\x00\x00\x00"))
+	req, _ := http.NewRequest(http.MethodPost, "http://"+c.address+"/grpc.testing.TestService/EmptyCall", emptyMessage)
+	req.Host, req.Header = c.host, http.Header{"Content-Type": {"application/grpc"}, "Te": {"trailers"}}
+	res, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: commandTime}).Do(req)
+	if err != nil {
+		return "", err
+	}
+	defer res.Body.Close()
+	if io.Copy(io.Discard, res.Body); res.Trailer.Get("Grpc-Status") != "0" {
+		return "", fmt.Errorf("got headers %v and trailers %v", res.Header, res.Trailer)
+	}
+	return res.Header.Get("Backend-Name"), nil
+}
+
 // check expects every protocol to reach the backend want.
 func (c protocolClient) check(t *testing.T, want string) {
 	t.Helper()
@@ -166,6 +185,9 @@ func (c protocolClient) check(t *testing.T, want string) {
 		"events over HTTP/2":   func() (string, error) { return c.request(2, "/events") },
 		"WebSocket":            c.webSocket,
 		"gRPC":                 c.grpc,
+	}
+	if !c.secure {
+		protocols["gRPC over HTTP/1.1"] = c.chunkedGRPC
 	}
 	for name, call := range protocols {
 		if got, err := call(); err != nil || got != want {
@@ -279,4 +301,26 @@ apis:
 	first.mustFlip(t, first.id, true)
 	switched(t, startTime, first.id, true, c.regions...)
 	t.Run("relayed", func(t *testing.T) { all(t, "relayed") })
+}
+
+// TestProtocolsWithDeadApplication sends every protocol to a gateway that is healthy, but
+// whose backend for the API refuses connections.
+func TestProtocolsWithDeadApplication(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, clusterOptions{regions: 2, allow: "127.0.0.0/8", backend: startProtocolBackend(t, "local", false), extra: fmt.Sprintf(`backends:
+  - {name: dead, url: "http://%s"}
+  - {name: alive, url: %q}
+apis: [{name: app, path: /, hosts: [app.example.com], policies: {file: app.xml}}]
+`, porttest.Reserve(t, "127.0.0.1"), startProtocolBackend(t, "alive", false))})
+	for _, r := range c.regions {
+		write(t, r.dir, "app.xml", `<policies><inbound><choose>
+<when condition="@(context.Deployment.GatewayId == "`+c.regions[0].id+`")"><set-backend-service backend-id="dead"/></when>
+<otherwise><set-backend-service backend-id="alive"/></otherwise></choose></inbound></policies>`)
+		r.start(t)
+	}
+	for _, r := range c.regions {
+		r.ready(t)
+	}
+	c.settled(t, c.regions...)
+	protocolClient{address: netip.AddrPortFrom(c.regions[0].address, httpPort).String(), host: "app.example.com"}.check(t, "alive")
 }

@@ -54,7 +54,12 @@ func startPump(x *exchange) *bodyPump {
 	go func() {
 		buffer := x.g.buffers.Get()
 		defer x.g.buffers.Put(buffer)
-		_, err := io.CopyBuffer(in, x.body, buffer[:])
+		// An empty write waits for the first reader. A request can be relayed only until its
+		// body has been read.
+		_, err := in.Write(nil)
+		if err == nil {
+			_, err = io.CopyBuffer(in, x.body, buffer[:])
+		}
 		in.CloseWithError(err)
 		if err != nil {
 			_, err = io.CopyN(io.Discard, x.in.Body, discardBytes)
