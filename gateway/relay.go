@@ -34,7 +34,7 @@ func (x *exchange) relay() {
 		}
 	}
 	x.prepareOutgoing("http", relayHost)
-	x.setRelayHeaders(false)
+	x.setRelayHeaders(nil)
 	x.forward(relayHop(&relayTransport{x, peers}))
 }
 
@@ -58,11 +58,12 @@ func (x *exchange) releaseRelay() {
 	}
 }
 
-// paramCounted is added to the relay header if record.Failover.Counted is set.
-const paramCounted = "&counted=1"
+// paramCounted is the last parameter of the relay header. It holds record.Failover.Counted,
+// separated by dots.
+const paramCounted = "&counted="
 
 // setRelayHeaders adds the headers that describe the client to a peer.
-func (x *exchange) setRelayHeaders(counted bool) {
+func (x *exchange) setRelayHeaders(counted []string) {
 	a := x.arrival
 	a.From, a.Via, a.TTL = x.g.opts.Node, x.g.opts.Location, x.route.TTL
 	name := headerRelay
@@ -70,8 +71,8 @@ func (x *exchange) setRelayHeaders(counted bool) {
 		name = headerRelayLogin
 	}
 	value := encodeRelayHeader(a) + x.conn.pins.params()
-	if counted {
-		value += paramCounted
+	if len(counted) > 0 {
+		value += paramCounted + strings.Join(counted, ".")
 	}
 	x.setHeader(x.r.Header, slotRelay, name, value)
 	x.relayClientCertificate()
@@ -255,7 +256,9 @@ func (x *exchange) acceptRelayed() bool {
 		a.From = peer
 	}
 	x.arrival, x.relayedConn = a, parseRelayedConn(values[0])
-	x.record.Counted = strings.Contains(values[0], paramCounted)
+	if _, ids, found := strings.Cut(values[0], paramCounted); found {
+		x.record.Counted = strings.Split(ids, ".")
+	}
 	x.assignIDs()
 	if x.checkClientCertificate() { // the peer may have an older plan
 		return true

@@ -77,6 +77,10 @@ apis:
     <rate-limit-by-key calls="2" renewal-period="300" counter-key="k"/>
     <quota-by-key calls="3" renewal-period="0" counter-key="k"/>
   </when>
+  <when condition="@(context.Request.Method == "PATCH" && context.Deployment.GatewayId == "westeurope")">
+    <rate-limit-by-key calls="1" renewal-period="300" counter-key="@(context.Request.Url.Path)"/>
+    <quota-by-key calls="1" renewal-period="0" counter-key="eu"/>
+  </when>
 </choose></inbound>
 <on-error><set-body>@("error in " + context.Deployment.GatewayId)</set-body></on-error></policies>`)
 			o.Config.Gateway.AllowedBackends = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
@@ -116,6 +120,9 @@ apis:
 	check(us, "DELETE", "/", "", "200 eu [1] ")
 	check(us, "DELETE", "/", "", "200 eu [1] ")
 	check(us, "DELETE", "/", "", "429 error in westus2")
+	check(us, "PATCH", "/a", "", "200 eu [1] ")
+	check(us, "PATCH", "/a", "", "429 error in westeurope")
+	check(us, "PATCH", "/b", "", "403 error in westeurope")
 	if status, _, _ := us.visit(t, "contoso-westus2-01.direct.gtm.test"); status != http.StatusBadGateway {
 		t.Errorf("got status %d for the direct name, want 502", status)
 	}

@@ -122,7 +122,7 @@ func (h *host) Relay(t *backend.Target, body []byte) bool {
 	if received, buffered := h.state.Request.Received(); buffered {
 		body = received
 	}
-	h.state.Relayed = h.x.rec.Relayer.Relay(record.Failover{CanServe: h.x.demand().canServe(t), Body: body, Counted: true})
+	h.state.Relayed = h.x.rec.Relayer.Relay(record.Failover{CanServe: h.x.demand().canServe(t), Body: body, Counted: h.state.Counted()})
 	return h.state.Relayed
 }
 

@@ -26,7 +26,7 @@ func (x *exchange) follow(program *policy.Program) (*http.Response, error) {
 	}
 	h := x.newHost(y)
 	defer h.finish(y)
-	y.Counted = x.rec.Counted
+	y.CountedElsewhere = x.rec.Counted
 	ctx := x.in.Context()
 	if err := program.Run(ctx, y, h); err != nil {
 		y.Response = nil // so that finish keeps no memory for it

@@ -97,9 +97,10 @@ type Exchange struct {
 	// nothing.
 	DryRun bool
 
-	// Counted is set if another gateway has run the inbound policies, and has admitted and
-	// counted the call. Only the amounts that depend on the response remain to be counted.
-	Counted bool
+	// CountedElsewhere lists the limits that have admitted and counted the call at another
+	// gateway; see Counted. Only their amounts that depend on the response remain to be counted.
+	CountedElsewhere []string
+	counted          []callLimit
 	// Relayed is set by a Host.Forward that has passed the request to another gateway. The
 	// run then ends with the error of that call, and counts nothing more.
 	Relayed bool

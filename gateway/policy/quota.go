@@ -195,7 +195,13 @@ type quotaUse struct {
 
 func (r *run) useQuota(rule quotaRule, key string) *quotaUse {
 	window := quota.Every(rule.period, rule.origin, r.now())
-	return &quotaUse{quotaRule: rule, r: r, admitted: r.x.Counted, store: r.x.Services.Counters.Quotas, key: key, window: window, callsID: window.ID("calls\x00" + key)}
+	u := &quotaUse{quotaRule: rule, r: r, store: r.x.Services.Counters.Quotas, key: key, window: window, callsID: window.ID("calls\x00" + key)}
+	u.admitted = r.x.countedElsewhere(u.limit())
+	return u
+}
+
+func (u *quotaUse) limit() callLimit {
+	return callLimit{quota: true, key: u.key, calls: u.calls, period: time.Duration(u.period) * time.Second}
 }
 
 // bytesID returns the bandwidth counter of the current window. A transfer counts in the
@@ -234,6 +240,7 @@ func (u *quotaUse) admit(n int64) error {
 		}
 		charged[u.callsID] = n
 	}
+	u.r.x.counted = append(u.r.x.counted, u.limit())
 	u.countBytes()
 	return nil
 }

@@ -146,7 +146,8 @@ func (r *run) place() string {
 // count takes calls and refuses those above the limit with a 429 and
 // Retry-After.
 func (r *run) count(ctx context.Context, t terms, c Count) error {
-	admitted := r.x.Counted && c.N > 0
+	limit := callLimit{key: c.Key, calls: int64(c.Calls), period: c.Period}
+	admitted := c.N > 0 && r.x.countedElsewhere(limit)
 	if admitted {
 		c.N = 0
 	}
@@ -159,6 +160,9 @@ func (r *run) count(ctx context.Context, t terms, c Count) error {
 	r.announce(t["total-calls-header-name"], c.Calls)
 	if r.x.Trace != nil {
 		r.note(fmt.Sprintf("%d of %d calls in %v, %d remain", c.N, c.Calls, c.Period, v.Remaining))
+	}
+	if v.Allowed && c.N > 0 {
+		r.x.counted = append(r.x.counted, limit)
 	}
 	if v.Allowed || admitted {
 		return nil

@@ -15,8 +15,8 @@ type Relayer interface {
 // Failover describes a request that is offered to a Relayer.
 type Failover struct {
 	CanServe CanServe
-	Body     []byte // the client's whole body, if it has been read already
-	Counted  bool   // the inbound policies have counted the call for rate limits and quotas
+	Body     []byte   // the client's whole body, if it has been read already
+	Counted  []string // IDs of the rate limits and quotas that have counted the call
 }
 
 // CanServe reports whether a gateway in a location has a backend for a request, given the

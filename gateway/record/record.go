@@ -26,8 +26,8 @@ type Record struct {
 	Product      string
 	User         string // ID of the subscription's owner
 
-	Relayer Relayer // nil if the request cannot be relayed, or a backend may have received it
-	Counted bool    // the gateway that relayed the request has set Failover.Counted
+	Relayer Relayer  // nil if the request cannot be relayed, or a backend may have received it
+	Counted []string // Failover.Counted of the gateway that relayed the request
 
 	Client Client // set by the gateway
 	Pinned bool   // the client's connection has pinned backend connections; set by the gateway for earlier requests, and by the code that pins one

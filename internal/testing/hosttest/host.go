@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// CommandTime is how long a command that ends by itself may take: only one that
-// hangs takes so long, on any machine.
+// CommandTime is the timeout of short commands. Only a command that hangs reaches it, even
+// on a slow machine.
 const CommandTime = 2 * time.Minute
 
 // NeedRoot skips the test, or fails it in CI, unless it runs as root.
