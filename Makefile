@@ -32,7 +32,7 @@ job_tests = ^(TestDelegateZone|TestDisableAndEnable|TestDrill)$$
 e2e_flags = -count=1 -vet=off -shuffle=on -parallel=8 -timeout=30m
 
 # Nothing runs at the same time in these: the race detector would only slow them.
-sequential = ^meridian/(internal/autoscale$$|routing$$|(cluster/intent|configs|gateway/breaker|internal/(arch|network/dnswire|text/calendar)|routing/forecast)(/|$$))
+sequential = ^meridian/(internal/autoscale$$|routing$$|(cluster/intent|configs|gateway/backend/breaker|internal/(arch|network/dnswire|text/calendar)|routing/forecast)(/|$$))
 gotestsum  = $(TOOLS)/gotestsum --format pkgname --format-hide-empty-pkg
 
 .PHONY: help build install package demo test check lint fmt unit race fuzz simulate e2e e2e-jobs e2e-rest disaster e2e-kubernetes bench generate notices tools clean need-go need-binary need-package need-race need-e2e need-e2e-kubernetes need-bench need-npm

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/net/http/httpguts"
 
 	"meridian/gateway/backend"
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/text/duration"
 )

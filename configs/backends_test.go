@@ -11,7 +11,7 @@ import (
 
 	"meridian/configs"
 	"meridian/gateway/backend"
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 	"meridian/gateway/pipeline"
 	"meridian/gateway/policy"
 )

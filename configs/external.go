@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
-	"meridian/gateway/identity"
+	"meridian/gateway/policy/identity"
 	"meridian/internal/text/textfile"
 )
 

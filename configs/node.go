@@ -12,7 +12,7 @@ import (
 
 	"meridian/dnsserver"
 	"meridian/gateway"
-	"meridian/gateway/identity"
+	"meridian/gateway/policy/identity"
 	"meridian/internal/autoscale/driver"
 	"meridian/internal/network/dnswire"
 	"meridian/routing"

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"meridian/gateway/front"
+	"meridian/gateway/wire/front"
 )
 
 // frameHeaderSize is the worst-case framing overhead per byte of a body, which occurs

@@ -6,9 +6,9 @@ import (
 	"net/http/httptrace"
 	"time"
 
-	"meridian/gateway/front"
-	"meridian/gateway/grpcwire"
 	"meridian/gateway/record"
+	"meridian/gateway/wire/front"
+	"meridian/gateway/wire/grpcwire"
 	"meridian/internal/panics"
 )
 

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"meridian/gateway/front"
+	"meridian/gateway/wire/front"
 	"meridian/internal/bufpool"
 	"meridian/internal/panics"
 )

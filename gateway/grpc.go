@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
-	"meridian/gateway/grpcwire"
+	"meridian/gateway/wire/grpcwire"
 )
 
 // grpcCall holds the additional state of an exchange that is a gRPC call.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"meridian/gateway/grpcwire"
+	"meridian/gateway/wire/grpcwire"
 )
 
 // collector exports the gateway's stats as metrics. To bound cardinality, label values

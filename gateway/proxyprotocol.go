@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"meridian/gateway/proxyheader"
+	"meridian/gateway/wire/proxyheader"
 )
 
 // proxyAcceptor accepts the connections of a listener that expects the PROXY protocol.

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"meridian/gateway/grpcwire"
+	"meridian/gateway/wire/grpcwire"
 	"meridian/routing"
 )
 

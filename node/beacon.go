@@ -2,7 +2,7 @@ package node
 
 import (
 	"meridian/configs"
-	"meridian/node/beacon"
+	"meridian/node/latency/beacon"
 )
 
 // newBeacon creates the beacon, which the gateway and the name server share.

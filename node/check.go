@@ -11,8 +11,8 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/node/current"
+	"meridian/node/dns/nameserver"
 	"meridian/node/edge"
-	"meridian/node/nameserver"
 )
 
 // CheckReport is the result of checking a valid file.

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"meridian/node/filewatch"
+	"meridian/node/support/filewatch"
 )
 
 func TestNodeFilesAreRecognized(t *testing.T) {

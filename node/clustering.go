@@ -11,7 +11,7 @@ import (
 	"meridian/node/observer"
 	"meridian/node/plans"
 	"meridian/node/replica"
-	"meridian/node/startup"
+	"meridian/node/support/startup"
 )
 
 func (n *Node) stopCluster(ctx context.Context) error {

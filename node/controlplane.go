@@ -6,19 +6,19 @@ import (
 
 	"meridian/internal/network/dnswire"
 	"meridian/internal/network/outgoing"
-	"meridian/node/certificates"
-	"meridian/node/challenges"
 	"meridian/node/current"
-	"meridian/node/delegation"
-	"meridian/node/dnssec"
+	"meridian/node/dns/challenges"
+	"meridian/node/dns/delegation"
+	"meridian/node/dns/dnssec"
+	"meridian/node/edge/certificates"
+	"meridian/node/edge/subscriptions"
+	"meridian/node/edge/upstream"
 	"meridian/node/notify"
 	"meridian/node/overrides"
 	"meridian/node/plans"
-	"meridian/node/preview"
+	"meridian/node/plans/preview"
+	"meridian/node/plans/usage"
 	"meridian/node/secretstore"
-	"meridian/node/subscriptions"
-	"meridian/node/upstream"
-	"meridian/node/usage"
 )
 
 // This file constructs the components that accept and distribute changes.

@@ -6,14 +6,14 @@ import (
 	"meridian/gateway/pipeline"
 	"meridian/healthprobe"
 	"meridian/node/current"
+	"meridian/node/dns/lookup"
+	"meridian/node/dns/nameserver"
 	"meridian/node/drillrunner"
 	"meridian/node/edge"
-	"meridian/node/load"
-	"meridian/node/lookup"
-	"meridian/node/nameserver"
 	"meridian/node/observer"
 	"meridian/node/plans"
 	"meridian/node/scaling"
+	"meridian/node/scaling/load"
 )
 
 // This file constructs the components that measure and serve traffic.

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"meridian/gateway/eventlog"
 	"meridian/gateway/pipeline"
+	"meridian/gateway/policy/eventlog"
 )
 
 // TestExternalServices runs one plan on a node without the identity, loggers and allowed

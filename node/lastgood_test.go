@@ -7,7 +7,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/internal/storage/store"
-	"meridian/node/statefile"
+	"meridian/node/support/statefile"
 )
 
 // TestPlanStoredInPart: a plan that cannot be stored whole does not come back

@@ -10,7 +10,7 @@ import (
 	"meridian/admin/api"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/network/resolver"
-	"meridian/node/startup"
+	"meridian/node/support/startup"
 )
 
 // TestDNSAddressLate: a node that has served before starts while other programs

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"meridian/node/lifecycle"
+	"meridian/node/support/lifecycle"
 )
 
 // planSettleTime is how long after a new plan its follow-up work is assumed to be done.

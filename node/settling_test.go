@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"meridian/internal/testing/clocktest"
-	"meridian/node/lifecycle"
+	"meridian/node/support/lifecycle"
 )
 
 // TestSettled: the owner of the process hears when the work of a plan is done,

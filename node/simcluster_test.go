@@ -15,7 +15,7 @@ import (
 	"meridian/configs"
 	"meridian/internal/testing/simnet"
 	"meridian/node/current"
-	"meridian/node/filewatch"
+	"meridian/node/support/filewatch"
 )
 
 // This file runs the nodes of a simulation. Unless a comment says otherwise,

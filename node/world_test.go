@@ -24,7 +24,7 @@ import (
 	"meridian/internal/testing/geotest"
 	"meridian/internal/testing/porttest"
 	"meridian/node/current"
-	"meridian/node/journal"
+	"meridian/node/support/journal"
 	"meridian/routing/geo"
 )
 

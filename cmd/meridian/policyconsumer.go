@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"meridian/gateway/policy"
-	"meridian/gateway/subscription"
+	"meridian/gateway/policy/subscription"
 )
 
 // policyConsumer holds the flags of "policy test" that describe the caller.

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"time"
 
-	"meridian/gateway/breaker"
-	"meridian/gateway/h1"
+	"meridian/gateway/backend/breaker"
 	"meridian/gateway/record"
+	"meridian/gateway/wire/h1"
 )
 
 const maxAttempts = 3 // per call, including built-in retries and the resends of transports

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 )
 
 // circuit wraps a backend's breaker.Breaker with a lock, the operator's override and a

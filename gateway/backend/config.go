@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 	"meridian/gateway/mtls"
 )
 

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 )
 
 // Client describes the client on whose behalf Dial connects to a backend.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 )
 
 // OpenError is returned when no attempt was made because every backend is disabled or

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 )
 
 // The reasons for which an open connection is evicted from its backend.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"meridian/gateway/backend"
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 )
 
 // evictionCase is a pool with the member a and the standby b.

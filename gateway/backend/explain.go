@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 )
 
 // Explanation describes which backend a target would choose now, and why.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 )
 
 // Failover is offered a request that has not been sent and has no usable backend left. body

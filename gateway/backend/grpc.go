@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"meridian/gateway/breaker"
-	"meridian/gateway/grpcwire"
+	"meridian/gateway/backend/breaker"
 	"meridian/gateway/record"
+	"meridian/gateway/wire/grpcwire"
 )
 
 // By default, gRPC servers close a connection that is pinged more often than every five

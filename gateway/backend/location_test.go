@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"meridian/gateway/backend"
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 )
 
 // regionalFarm has the backends us, eu and jp in the regions of the same names,

@@ -9,7 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 )
 
 // outcome is the result of an attempt, as used in metric labels.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 )
 
 // Names resolves host names. The host is spelled as in the URL, with the prefix "dns:"

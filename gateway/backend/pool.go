@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 )
 
 // pool picks a member for each attempt. It is immutable, apart from the cursors and

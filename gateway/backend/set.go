@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 )
 
 // Set holds the backends and pools of one plan. It is immutable, apart from the state

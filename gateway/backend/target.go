@@ -11,9 +11,9 @@ import (
 	"meridian/gateway/membudget"
 	"meridian/gateway/mtls"
 
-	"meridian/gateway/breaker"
-	"meridian/gateway/grpcwire"
+	"meridian/gateway/backend/breaker"
 	"meridian/gateway/record"
+	"meridian/gateway/wire/grpcwire"
 )
 
 // Call holds the options and results of one Target.Do. The zero value is ready to use.

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"meridian/gateway/h1"
+	"meridian/gateway/wire/h1"
 )
 
 // httpVersion selects the HTTP version of a connection.

@@ -3,7 +3,7 @@ package backend
 import (
 	"time"
 
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"meridian/gateway/backend"
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 	"meridian/internal/testing/clocktest"
 )
 

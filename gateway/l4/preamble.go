@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"meridian/gateway/backend"
-	"meridian/gateway/proxyheader"
+	"meridian/gateway/wire/proxyheader"
 	"meridian/internal/bufpool"
 )
 

@@ -17,7 +17,7 @@ import (
 	"github.com/pires/go-proxyproto"
 
 	"meridian/gateway/backend"
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 	"meridian/gateway/l4"
 )
 

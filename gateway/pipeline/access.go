@@ -8,9 +8,9 @@ import (
 	"strings"
 	"sync"
 
-	"meridian/gateway/expr"
 	"meridian/gateway/policy"
-	"meridian/gateway/subscription"
+	"meridian/gateway/policy/expr"
+	"meridian/gateway/policy/subscription"
 )
 
 // Access determines which consumers may call an API. With the zero value, the API is open

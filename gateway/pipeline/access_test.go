@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"meridian/gateway/expr"
 	"meridian/gateway/policy"
-	"meridian/gateway/subscription"
+	"meridian/gateway/policy/expr"
+	"meridian/gateway/policy/subscription"
 )
 
 const keyHeader = subscription.DefaultHeader

@@ -4,9 +4,9 @@ import (
 	"context"
 	"net/http"
 
-	"meridian/gateway/cache"
-	"meridian/gateway/expr"
 	"meridian/gateway/policy"
+	"meridian/gateway/policy/cache"
+	"meridian/gateway/policy/expr"
 	"meridian/gateway/record"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"meridian/gateway/backend"
-	"meridian/gateway/expr"
 	"meridian/gateway/policy"
+	"meridian/gateway/policy/expr"
 )
 
 // Config is the part of a plan that applies to requests served by this node. It must

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"meridian/gateway/backend"
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 	"meridian/gateway/policy"
+	"meridian/gateway/policy/subscription"
 	"meridian/gateway/record"
-	"meridian/gateway/subscription"
 )
 
 // Explanation is what would happen to a request now.

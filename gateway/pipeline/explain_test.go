@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"meridian/gateway/backend"
-	"meridian/gateway/limit"
+	"meridian/gateway/policy/limit"
 )
 
 // TestExplainRefusals: what would not be sent is not explained as sent, and why

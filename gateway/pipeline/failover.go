@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"meridian/gateway/backend"
-	"meridian/gateway/expr"
 	"meridian/gateway/policy"
+	"meridian/gateway/policy/expr"
 	"meridian/gateway/record"
 )
 

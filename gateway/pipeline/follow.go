@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"meridian/gateway/backend"
-	"meridian/gateway/expr"
-	"meridian/gateway/limit"
 	"meridian/gateway/membudget"
 	"meridian/gateway/policy"
+	"meridian/gateway/policy/expr"
+	"meridian/gateway/policy/limit"
 )
 
 // headerReason is the field with the reason why a response was created here.

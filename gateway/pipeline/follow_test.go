@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"meridian/gateway/backend"
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 )
 
 // byRegion is a policy that chooses the backend by region.

@@ -4,7 +4,7 @@ import (
 	"net/url"
 	"strings"
 
-	"meridian/gateway/expr"
+	"meridian/gateway/policy/expr"
 )
 
 // path is a request's path as used for matching. It is kept escaped if that

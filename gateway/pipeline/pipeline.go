@@ -15,12 +15,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/gateway/backend"
-	"meridian/gateway/cache"
-	"meridian/gateway/jwt"
-	"meridian/gateway/limit"
 	"meridian/gateway/membudget"
 	"meridian/gateway/policy"
-	"meridian/gateway/subscription"
+	"meridian/gateway/policy/cache"
+	"meridian/gateway/policy/jwt"
+	"meridian/gateway/policy/limit"
+	"meridian/gateway/policy/subscription"
 	"meridian/internal/loglimit"
 )
 

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"meridian/gateway/backend"
-	"meridian/gateway/breaker"
-	"meridian/gateway/limit"
+	"meridian/gateway/backend/breaker"
 	"meridian/gateway/policy"
+	"meridian/gateway/policy/limit"
 	"meridian/gateway/record"
 )
 

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"meridian/gateway/backend"
-	"meridian/gateway/limit"
 	"meridian/gateway/policy"
+	"meridian/gateway/policy/limit"
+	"meridian/gateway/policy/subscription"
 	"meridian/gateway/record"
-	"meridian/gateway/subscription"
 )
 
 // emptyResponses is a transport that responds without using the network.

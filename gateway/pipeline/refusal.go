@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"meridian/gateway/backend"
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 	"meridian/gateway/policy"
 	"meridian/gateway/record"
 )

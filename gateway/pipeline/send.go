@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/gateway/backend"
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 	"meridian/gateway/membudget"
 	"meridian/gateway/policy"
 	"meridian/gateway/record"

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 
 	"meridian/gateway/backend"
-	"meridian/gateway/expr"
 	"meridian/gateway/policy"
+	"meridian/gateway/policy/expr"
 )
 
 // table finds the API and the operation of a request. It is immutable.

@@ -7,8 +7,8 @@ import (
 	"sync"
 
 	"meridian/gateway/backend"
-	"meridian/gateway/expr"
 	"meridian/gateway/policy"
+	"meridian/gateway/policy/expr"
 )
 
 // usage is how a gateway uses a pool, as far as the plan shows it.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"meridian/gateway/backend"
-	"meridian/gateway/expr"
 	"meridian/gateway/policy"
+	"meridian/gateway/policy/expr"
 )
 
 // regionalStage returns a gateway in the location "us" of a service that is also

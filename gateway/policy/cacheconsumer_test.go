@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"meridian/gateway/cache"
-	"meridian/gateway/expr"
+	"meridian/gateway/policy/cache"
+	"meridian/gateway/policy/expr"
 )
 
 // cachingAPI returns a function that sends requests through the given policies and one cache.

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"meridian/gateway/cache"
+	"meridian/gateway/policy/cache"
 )
 
 // documentKey is what a document contributes to the keys of cached responses. It is

@@ -5,8 +5,8 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"meridian/gateway/cache"
-	"meridian/gateway/expr"
+	"meridian/gateway/policy/cache"
+	"meridian/gateway/policy/expr"
 )
 
 // runCached runs a request with a subscription, and reports whether it was a hit.

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"meridian/gateway/cache"
-	"meridian/gateway/expr"
+	"meridian/gateway/policy/cache"
+	"meridian/gateway/policy/expr"
 )
 
 // cacheLookupKind is <cache-lookup>.

@@ -6,8 +6,8 @@ import (
 	"math"
 	"time"
 
-	"meridian/gateway/cache"
-	"meridian/gateway/expr"
+	"meridian/gateway/policy/cache"
+	"meridian/gateway/policy/expr"
 )
 
 // ReasonCacheRemoval is the context.LastError.Reason of a failed <cache-remove-value>.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"meridian/gateway/expr"
+	"meridian/gateway/policy/expr"
 )
 
 // compiler converts the elements of one document and its fragments to steps.

@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"time"
 
-	"meridian/gateway/custommetric"
-	ratelimit "meridian/gateway/limit"
-	"meridian/gateway/quota"
+	"meridian/gateway/policy/custommetric"
+	ratelimit "meridian/gateway/policy/limit"
+	"meridian/gateway/policy/quota"
 )
 
 // Counters hold the state of quotas, concurrency limits, token limits and custom metrics.

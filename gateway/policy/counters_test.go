@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/gateway/expr"
+	"meridian/gateway/policy/expr"
 )
 
 func TestSubscriptionQuota(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"meridian/gateway/expr"
+	"meridian/gateway/policy/expr"
 )
 
 // Destinations are the places to which a Program can send a request first.

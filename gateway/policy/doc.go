@@ -4,7 +4,7 @@
 // It contains the parser, the catalogue of supported elements, the linking of scopes at
 // <base />, and the code that runs a request through the four sections. It needs a
 // custom parser because policy documents are not valid XML: they contain unescaped
-// expressions. The expression language between @( and ) is implemented in gateway/expr.
+// expressions. The expression language between @( and ) is implemented in gateway/policy/expr.
 // Policies reach backends and rate limits through the Host interface.
 //
 // Read substitutes named values into the text (source), parses it into elements with

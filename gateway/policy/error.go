@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"meridian/gateway/expr"
+	"meridian/gateway/policy/expr"
 )
 
 // blame sets context.LastError and a response that on-error may change. If the

@@ -5,7 +5,7 @@ import (
 	"context"
 	"strings"
 
-	"meridian/gateway/eventlog"
+	"meridian/gateway/policy/eventlog"
 )
 
 // eventHubKind is <log-to-eventhub>, which queues a message for a logger of the node file.

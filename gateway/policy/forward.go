@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"meridian/gateway/expr"
+	"meridian/gateway/policy/expr"
 )
 
 // MaxBuffered is the largest request body that buffer-request-body buffers for a retry.

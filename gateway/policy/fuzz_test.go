@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"meridian/gateway/expr"
+	"meridian/gateway/policy/expr"
 
 	"github.com/rogpeppe/go-internal/txtar"
 )

@@ -20,12 +20,12 @@ import (
 
 	"meridian/gateway"
 	"meridian/gateway/backend"
-	"meridian/gateway/limit"
 	"meridian/gateway/membudget"
 	"meridian/gateway/mtls"
 	"meridian/gateway/pipeline"
 	"meridian/gateway/policy"
-	"meridian/gateway/subscription"
+	"meridian/gateway/policy/limit"
+	"meridian/gateway/policy/subscription"
 )
 
 // TestGatewayAgrees sends the request of every case to a gateway over HTTP. The backend,

@@ -6,8 +6,8 @@ import (
 	"net/url"
 	"time"
 
-	"meridian/gateway/expr"
 	"meridian/gateway/mtls"
+	"meridian/gateway/policy/expr"
 )
 
 // Host connects a running program to backends, rate limits and the clock. Tracing uses

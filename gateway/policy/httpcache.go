@@ -6,10 +6,10 @@ import (
 	"net/http"
 	"time"
 
-	"meridian/gateway/cache"
-	"meridian/gateway/expr"
-	"meridian/gateway/grpcwire"
+	"meridian/gateway/policy/cache"
+	"meridian/gateway/policy/expr"
 	"meridian/gateway/record"
+	"meridian/gateway/wire/grpcwire"
 )
 
 // Detacher is implemented by a Host that can send a request in the background.

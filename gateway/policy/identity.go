@@ -5,7 +5,7 @@ import (
 	"errors"
 	"strings"
 
-	"meridian/gateway/expr"
+	"meridian/gateway/policy/expr"
 )
 
 // ReasonIdentity is the context.LastError.Reason if no access token could be obtained.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"meridian/gateway/expr"
-	"meridian/gateway/jwt"
+	"meridian/gateway/policy/expr"
+	"meridian/gateway/policy/jwt"
 )
 
 // tokenAttrs returns the attributes that validate-jwt and validate-azure-ad-token share.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"meridian/gateway/jwt"
+	"meridian/gateway/policy/jwt"
 )
 
 // textList is a list of values, such as the <audience> elements of <audiences>.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"meridian/gateway/jwt"
+	"meridian/gateway/policy/jwt"
 )
 
 const (

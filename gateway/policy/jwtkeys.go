@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"meridian/gateway/jwt"
 	"meridian/gateway/mtls"
+	"meridian/gateway/policy/jwt"
 )
 
 // keyList is an <issuer-signing-keys> or a <decryption-keys>.

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"meridian/gateway/expr"
+	"meridian/gateway/policy/expr"
 )
 
 // The kinds of ExceededLimit.

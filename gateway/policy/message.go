@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
-	"meridian/gateway/expr"
+	"meridian/gateway/policy/expr"
 )
 
 // methodKind is <set-method>GET</set-method>: it changes the request.

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"meridian/gateway/custommetric"
+	"meridian/gateway/policy/custommetric"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"meridian/gateway/expr"
+	"meridian/gateway/policy/expr"
 )
 
 // TestID is the id of a request in an offline run.

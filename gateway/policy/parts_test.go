@@ -17,7 +17,7 @@ import (
 	"github.com/rogpeppe/go-internal/txtar"
 
 	"meridian/gateway/mtls"
-	"meridian/gateway/subscription"
+	"meridian/gateway/policy/subscription"
 )
 
 // script is one testdata archive: directives "key: value" in its comment, a

@@ -14,7 +14,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"meridian/gateway/expr"
+	"meridian/gateway/policy/expr"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"meridian/gateway/quota"
+	"meridian/gateway/policy/quota"
 )
 
 const kilobyte = 1024

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"meridian/gateway/expr"
+	"meridian/gateway/policy/expr"
 )
 
 // maxPeriod is the longest renewal period, in seconds.

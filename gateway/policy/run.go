@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"time"
 
-	"meridian/gateway/expr"
-	"meridian/gateway/jwt"
+	"meridian/gateway/policy/expr"
+	"meridian/gateway/policy/jwt"
 )
 
 // MaxSteps limits the elements that run for one request; each pass of a retry

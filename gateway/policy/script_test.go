@@ -89,7 +89,7 @@ func TestRefused(t *testing.T) {
 }
 
 // shortened cuts lines of got where those of want end in …: what follows is
-// said by gateway/expr.
+// said by gateway/policy/expr.
 func shortened(want, got string) string {
 	lines := strings.Split(got, "\n")
 	for i, line := range strings.Split(want, "\n") {

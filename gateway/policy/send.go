@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"time"
 
-	"meridian/gateway/expr"
 	"meridian/gateway/membudget"
+	"meridian/gateway/policy/expr"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
-	"meridian/gateway/expr"
+	"meridian/gateway/policy/expr"
 )
 
 // externalCall is the request that the children of <send-request> or

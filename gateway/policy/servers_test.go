@@ -21,8 +21,8 @@ import (
 	"testing"
 	"time"
 
-	"meridian/gateway/eventlog"
 	"meridian/gateway/policy"
+	"meridian/gateway/policy/eventlog"
 )
 
 // TestMain replaces the system's CAs, so that the test servers can have any name.

@@ -6,10 +6,10 @@ import (
 	"net/url"
 	"time"
 
-	"meridian/gateway/cache"
-	"meridian/gateway/eventlog"
-	"meridian/gateway/jwt"
 	"meridian/gateway/mtls"
+	"meridian/gateway/policy/cache"
+	"meridian/gateway/policy/eventlog"
+	"meridian/gateway/policy/jwt"
 )
 
 // Services are the facilities that policies share between requests. Unlike a Host, they

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"meridian/gateway/expr"
-	"meridian/gateway/subscription"
+	"meridian/gateway/policy/expr"
+	"meridian/gateway/policy/subscription"
 )
 
 // Reasons of context.LastError for a request without a usable subscription key.

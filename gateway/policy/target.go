@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"strconv"
 
-	"meridian/gateway/expr"
+	"meridian/gateway/policy/expr"
 )
 
 // backendKind is <set-backend-service>: it sets a base-url instead of the API's

@@ -3,7 +3,7 @@ package policy
 import (
 	"strings"
 
-	"meridian/gateway/liquid"
+	"meridian/gateway/policy/liquid"
 )
 
 // bodySource produces a body that is reserved in the request's memory account.

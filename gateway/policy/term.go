@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"meridian/gateway/expr"
+	"meridian/gateway/policy/expr"
 )
 
 // attr is one entry in an element's table of attributes.

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
-	"meridian/gateway/quota"
+	"meridian/gateway/policy/quota"
 )
 
 // tokenLimitKind is <llm-token-limit> or its synonym <azure-openai-token-limit>.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync"
 
-	"meridian/gateway/expr"
-	"meridian/gateway/llm"
+	"meridian/gateway/policy/expr"
+	"meridian/gateway/policy/llm"
 )
 
 // maxMeteredResponse is the largest response that is buffered so that outbound can see its

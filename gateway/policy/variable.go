@@ -3,7 +3,7 @@ package policy
 import (
 	"context"
 
-	"meridian/gateway/expr"
+	"meridian/gateway/policy/expr"
 )
 
 // variableKind is <set-variable>. A literal is stored as a string. The result

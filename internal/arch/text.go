@@ -59,15 +59,15 @@ func selector(expr ast.Node) string {
 // for equality.
 func written() []string {
 	return []string{
-		"routing/geo/cachefile.go",      // the build date of a database, on disk
-		"gateway/cache/entry.go",        // the ages of responses, in Redis
-		"routing/geo/rtt/series.go",     // the dates of samples, in the learned table
-		"gateway/quota/window.go",       // windows and runs, on disk and between nodes
-		"node/delegation/signatures.go", // the validity periods in RRSIG records
+		"routing/geo/cachefile.go",          // the build date of a database, on disk
+		"gateway/policy/cache/entry.go",     // the ages of responses, in Redis
+		"routing/geo/rtt/series.go",         // the dates of samples, in the learned table
+		"gateway/policy/quota/window.go",    // windows and runs, on disk and between nodes
+		"node/dns/delegation/signatures.go", // the validity periods in RRSIG records
 		"dnsserver/optreply.go", "dnsserver/respond.go", "dnsserver/tsig.go", "dnsserver/worker.go", "dnsserver/zonekeys.go",
-		"internal/drill/stamp.go", "gateway/accesslog.go", "gateway/identity/source.go",
-		"gateway/expr/time.go", "healthprobe/options.go", "healthprobe/row.go", "healthprobe/schedule.go",
-		"cluster/intent/clock.go", "node/beacon/token.go", "node/certificates/metrics.go", "node/members/members.go", "node/drillrunner/drills.go", "node/journal/journal.go", "internal/network/outgoing/post.go", "internal/network/resolver/resolvconf.go", "internal/storage/store/header.go",
+		"internal/drill/stamp.go", "gateway/accesslog.go", "gateway/policy/identity/source.go",
+		"gateway/policy/expr/time.go", "healthprobe/options.go", "healthprobe/row.go", "healthprobe/schedule.go",
+		"cluster/intent/clock.go", "node/latency/beacon/token.go", "node/edge/certificates/metrics.go", "node/members/members.go", "node/drillrunner/drills.go", "node/support/journal/journal.go", "internal/network/outgoing/post.go", "internal/network/resolver/resolvconf.go", "internal/storage/store/header.go",
 	}
 }
 

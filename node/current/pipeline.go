@@ -6,8 +6,8 @@ import (
 
 	"meridian/configs"
 	"meridian/gateway/backend"
-	"meridian/gateway/expr"
 	"meridian/gateway/pipeline"
+	"meridian/gateway/policy/expr"
 	"meridian/routing"
 )
 

@@ -16,7 +16,7 @@ import (
 	"meridian/healthprobe"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/network/resolver"
-	"meridian/node/lifecycle"
+	"meridian/node/support/lifecycle"
 	"meridian/routing"
 	"meridian/routing/geo/rtt"
 )

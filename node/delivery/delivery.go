@@ -9,9 +9,9 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
-	"meridian/node/lifecycle"
 	"meridian/node/members"
 	"meridian/node/replica"
+	"meridian/node/support/lifecycle"
 	"meridian/routing"
 )
 

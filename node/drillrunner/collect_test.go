@@ -8,7 +8,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/internal/drill"
 	"meridian/node/members"
-	"meridian/node/nodetest"
+	"meridian/node/support/nodetest"
 )
 
 // gatewayPeers is a cluster of active gateways in West US 2 with the given states.

@@ -21,9 +21,9 @@ import (
 	"meridian/gateway"
 	"meridian/internal/drill"
 	"meridian/node/current"
-	"meridian/node/lifecycle"
 	"meridian/node/members"
-	"meridian/node/statefile"
+	"meridian/node/support/lifecycle"
+	"meridian/node/support/statefile"
 	"meridian/routing"
 )
 

@@ -15,7 +15,7 @@ import (
 	"meridian/gateway"
 	"meridian/internal/testing/clocktest"
 	"meridian/node/current"
-	"meridian/node/nodetest"
+	"meridian/node/support/nodetest"
 	"meridian/routing"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"meridian/internal/drill"
 	"meridian/internal/storage/store"
-	"meridian/node/statefile"
+	"meridian/node/support/statefile"
 )
 
 // drillsFile is the state file with the list of drills.

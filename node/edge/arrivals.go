@@ -10,7 +10,7 @@ import (
 	"meridian/gateway"
 	"meridian/internal/drill"
 	"meridian/node/current"
-	"meridian/node/journal"
+	"meridian/node/support/journal"
 	"meridian/routing"
 )
 

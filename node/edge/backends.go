@@ -12,8 +12,8 @@ import (
 	"meridian/cluster/intent"
 	"meridian/gateway/backend"
 	"meridian/node/current"
+	"meridian/node/edge/upstream"
 	"meridian/node/overrides"
-	"meridian/node/upstream"
 )
 
 // callBackends is the RPC method that returns the state of a gateway's backends.

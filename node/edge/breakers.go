@@ -11,7 +11,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/gateway/backend"
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 	"meridian/node/members"
 	"meridian/node/replica"
 )

@@ -15,8 +15,8 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
-	"meridian/gateway/cache"
 	"meridian/gateway/pipeline"
+	"meridian/gateway/policy/cache"
 	"meridian/node/members"
 )
 

@@ -20,13 +20,13 @@ import (
 	"meridian/gateway/l4"
 	"meridian/gateway/pipeline"
 	"meridian/gateway/policy"
-	"meridian/gateway/subscription"
+	"meridian/gateway/policy/subscription"
 	"meridian/node/current"
-	"meridian/node/lifecycle"
+	"meridian/node/edge/quotasync"
 	"meridian/node/members"
-	"meridian/node/quotasync"
-	"meridian/node/startup"
-	"meridian/node/statefile"
+	"meridian/node/support/lifecycle"
+	"meridian/node/support/startup"
+	"meridian/node/support/statefile"
 	"meridian/routing"
 )
 

@@ -20,7 +20,7 @@ import (
 	"meridian/gateway/pipeline"
 	"meridian/node/current"
 	"meridian/node/members"
-	"meridian/node/nodetest"
+	"meridian/node/support/nodetest"
 	"meridian/routing"
 )
 

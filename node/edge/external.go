@@ -12,12 +12,12 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
-	"meridian/gateway/eventlog"
-	"meridian/gateway/identity"
 	"meridian/gateway/policy"
+	"meridian/gateway/policy/eventlog"
+	"meridian/gateway/policy/identity"
 	"meridian/internal/network/outgoing"
 	"meridian/node/current"
-	"meridian/node/upstream"
+	"meridian/node/edge/upstream"
 )
 
 const (

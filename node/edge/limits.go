@@ -8,7 +8,7 @@ import (
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
-	"meridian/gateway/limit"
+	"meridian/gateway/policy/limit"
 )
 
 const (

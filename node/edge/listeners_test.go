@@ -8,7 +8,7 @@ import (
 	"meridian/gateway/l4"
 	"meridian/internal/testing/clocktest"
 	"meridian/node/current"
-	"meridian/node/nodetest"
+	"meridian/node/support/nodetest"
 )
 
 // TestConnectionsWaitForCatchUp: a starting node does not route the connections of

@@ -6,7 +6,7 @@ import (
 
 	"meridian/cluster/intent"
 	"meridian/gateway/backend"
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 	"meridian/node/current"
 )
 

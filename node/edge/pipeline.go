@@ -14,18 +14,18 @@ import (
 	"meridian/configs"
 	"meridian/gateway"
 	"meridian/gateway/backend"
-	"meridian/gateway/eventlog"
-	"meridian/gateway/identity"
-	"meridian/gateway/limit"
 	"meridian/gateway/membudget"
 	"meridian/gateway/pipeline"
 	"meridian/gateway/policy"
+	"meridian/gateway/policy/eventlog"
+	"meridian/gateway/policy/identity"
+	"meridian/gateway/policy/limit"
 	"meridian/healthprobe"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/storage/secret"
 	"meridian/node/current"
-	"meridian/node/statefile"
-	"meridian/node/upstream"
+	"meridian/node/edge/upstream"
+	"meridian/node/support/statefile"
 )
 
 // apiServer serves requests with the APIs and backends of the active plan.

@@ -15,7 +15,7 @@ import (
 	"meridian/gateway/backend"
 	"meridian/healthprobe"
 	"meridian/node/current"
-	"meridian/node/upstream"
+	"meridian/node/edge/upstream"
 	"meridian/routing"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"meridian/gateway/backend"
 	"meridian/node/current"
-	"meridian/node/nodetest"
+	"meridian/node/support/nodetest"
 )
 
 // TestProbeEachAddress has a backend with two addresses, one of which fails its probe.

@@ -9,11 +9,11 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
-	"meridian/gateway/limit"
 	"meridian/gateway/policy"
-	"meridian/gateway/quota"
+	"meridian/gateway/policy/limit"
+	"meridian/gateway/policy/quota"
 	"meridian/internal/storage/store"
-	"meridian/node/quotasync"
+	"meridian/node/edge/quotasync"
 )
 
 // quotasFile is the state file with the quota counters of all gateways.

@@ -3,9 +3,9 @@ package edge
 import (
 	"testing"
 
-	"meridian/gateway/limit"
+	"meridian/gateway/policy/limit"
 	"meridian/node/current"
-	"meridian/node/nodetest"
+	"meridian/node/support/nodetest"
 )
 
 func TestLimitMetricsAreRegistered(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
-	"meridian/node/upstream"
+	"meridian/node/edge/upstream"
 )
 
 // CheckBackendAddresses warns about backends whose addresses the node file does not

@@ -10,9 +10,9 @@ import (
 	"meridian/cluster/intent"
 	"meridian/node/current"
 	"meridian/node/delivery"
-	"meridian/node/lifecycle"
 	"meridian/node/members"
 	"meridian/node/overrides"
+	"meridian/node/support/lifecycle"
 	"meridian/routing"
 )
 

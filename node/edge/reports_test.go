@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 	"meridian/node/members"
 	"meridian/node/replica"
 )

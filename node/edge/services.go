@@ -13,7 +13,7 @@ import (
 	"meridian/healthprobe"
 	"meridian/internal/kube"
 	"meridian/node/current"
-	"meridian/node/upstream"
+	"meridian/node/edge/upstream"
 )
 
 // openServices prepares the watches for backends that name a Kubernetes Service.

@@ -17,7 +17,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/gateway"
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 	"meridian/gateway/pipeline"
 	"meridian/gateway/policy"
 	"meridian/node/current"

@@ -9,7 +9,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/node/current"
-	"meridian/node/nodetest"
+	"meridian/node/support/nodetest"
 )
 
 // fakeTracers replies to every trace with the name of the node that was called.

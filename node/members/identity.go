@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"meridian/cluster"
-	"meridian/node/statefile"
+	"meridian/node/support/statefile"
 )
 
 // identityFile is the state file that holds the node's identity.

@@ -11,10 +11,10 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/internal/storage/store"
-	"meridian/node/lifecycle"
 	"meridian/node/replica"
-	"meridian/node/startup"
-	"meridian/node/statefile"
+	"meridian/node/support/lifecycle"
+	"meridian/node/support/startup"
+	"meridian/node/support/statefile"
 )
 
 // Options are the parameters of New. All are required, except where noted.

@@ -17,10 +17,10 @@ import (
 	"meridian/cluster"
 	"meridian/configs"
 	"meridian/node/current"
-	"meridian/node/lifecycle"
 	"meridian/node/members"
-	"meridian/node/problems"
 	"meridian/node/replica"
+	"meridian/node/support/lifecycle"
+	"meridian/node/support/problems"
 )
 
 // Timing holds the delays before notifications are sent.

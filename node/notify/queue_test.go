@@ -14,9 +14,9 @@ import (
 	"meridian/cluster"
 	"meridian/internal/testing/clocktest"
 	"meridian/node/current"
-	"meridian/node/nodetest"
-	"meridian/node/problems"
 	"meridian/node/replica"
+	"meridian/node/support/nodetest"
+	"meridian/node/support/problems"
 )
 
 // testNotifier is a Notifier on a standalone node, with a fake status and a fake

@@ -6,7 +6,7 @@ import (
 
 	"meridian/healthprobe"
 	"meridian/node/current"
-	"meridian/node/statefile"
+	"meridian/node/support/statefile"
 	"meridian/routing"
 )
 

@@ -13,10 +13,10 @@ import (
 	"meridian/healthprobe"
 	"meridian/internal/storage/store"
 	"meridian/node/current"
-	"meridian/node/lifecycle"
 	"meridian/node/members"
 	"meridian/node/replica"
-	"meridian/node/statefile"
+	"meridian/node/support/lifecycle"
+	"meridian/node/support/statefile"
 	"meridian/routing"
 )
 

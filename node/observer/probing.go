@@ -12,7 +12,7 @@ import (
 	"meridian/internal/network/resolver"
 	"meridian/internal/storage/store"
 	"meridian/node/current"
-	"meridian/node/statefile"
+	"meridian/node/support/statefile"
 	"meridian/routing"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"meridian/cluster/intent"
 	"meridian/node/members"
-	"meridian/node/nodetest"
+	"meridian/node/support/nodetest"
 )
 
 func TestReferencesInsideTheClusterAreIgnored(t *testing.T) {

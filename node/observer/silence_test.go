@@ -11,7 +11,7 @@ import (
 	"meridian/cluster"
 	"meridian/healthprobe"
 	"meridian/internal/testing/clocktest"
-	"meridian/node/nodetest"
+	"meridian/node/support/nodetest"
 	"meridian/routing"
 )
 

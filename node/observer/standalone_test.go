@@ -10,7 +10,7 @@ import (
 	"meridian/internal/testing/clocktest"
 	"meridian/node/current"
 	"meridian/node/members"
-	"meridian/node/nodetest"
+	"meridian/node/support/nodetest"
 	"meridian/routing"
 )
 

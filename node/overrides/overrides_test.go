@@ -11,7 +11,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/node/current"
-	"meridian/node/nodetest"
+	"meridian/node/support/nodetest"
 	"meridian/routing"
 )
 

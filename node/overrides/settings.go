@@ -9,7 +9,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/node/current"
-	"meridian/node/journal"
+	"meridian/node/support/journal"
 )
 
 // Describer converts overrides for the admin API. It has no state, so components that

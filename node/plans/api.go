@@ -14,8 +14,8 @@ import (
 	"meridian/configs"
 	"meridian/internal/text/textfile"
 	"meridian/node/current"
-	"meridian/node/journal"
 	"meridian/node/members"
+	"meridian/node/support/journal"
 )
 
 // Plan returns the active plan, its primary, and the plan that each node serves.

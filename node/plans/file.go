@@ -8,7 +8,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
-	"meridian/node/statefile"
+	"meridian/node/support/statefile"
 )
 
 // fileBlob is the state file that holds the knownFile.

@@ -13,7 +13,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/node/current"
 	"meridian/node/replica"
-	"meridian/node/statefile"
+	"meridian/node/support/statefile"
 )
 
 // historyIndexBlob is the state file that lists all plans this node has, newest

@@ -11,7 +11,7 @@ import (
 	"meridian/configs"
 	"meridian/node/current"
 	"meridian/node/replica"
-	"meridian/node/statefile"
+	"meridian/node/support/statefile"
 )
 
 // storedPlan is the format of a plan on disk.

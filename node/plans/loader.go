@@ -11,8 +11,8 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/node/current"
-	"meridian/node/lifecycle"
-	"meridian/node/statefile"
+	"meridian/node/support/lifecycle"
+	"meridian/node/support/statefile"
 )
 
 // saveRetryInterval is how often a failed save of the active plan is retried.

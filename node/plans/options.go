@@ -12,11 +12,11 @@ import (
 	"meridian/configs"
 	"meridian/node/current"
 	"meridian/node/delivery"
-	"meridian/node/filewatch"
-	"meridian/node/lifecycle"
 	"meridian/node/members"
 	"meridian/node/replica"
-	"meridian/node/statefile"
+	"meridian/node/support/filewatch"
+	"meridian/node/support/lifecycle"
+	"meridian/node/support/statefile"
 	"meridian/routing"
 )
 

@@ -14,9 +14,9 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/node/current"
-	"meridian/node/lifecycle"
 	"meridian/node/replica"
-	"meridian/node/statefile"
+	"meridian/node/support/lifecycle"
+	"meridian/node/support/statefile"
 )
 
 // ErrNotServing is returned for a reload before Start or after Shutdown.

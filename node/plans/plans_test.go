@@ -12,8 +12,8 @@ import (
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/node/current"
-	"meridian/node/nodetest"
-	"meridian/node/problems"
+	"meridian/node/support/nodetest"
+	"meridian/node/support/problems"
 )
 
 // testNode is a Plans on a node without peers. Its service document is a real file,

@@ -3,7 +3,7 @@ package plans
 import (
 	"time"
 
-	"meridian/node/problems"
+	"meridian/node/support/problems"
 )
 
 // ReportProblems reports plans that are held, superseded, forked or provisional, a plan that

@@ -7,8 +7,8 @@ import (
 
 	"meridian/configs"
 	"meridian/node/current"
-	"meridian/node/lifecycle"
 	"meridian/node/members"
+	"meridian/node/support/lifecycle"
 )
 
 // recompileFailure holds the inputs and the reason of a failed recompilation.

@@ -12,7 +12,7 @@ import (
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
-	"meridian/gateway/subscription"
+	"meridian/gateway/policy/subscription"
 	"meridian/internal/storage/secret"
 )
 

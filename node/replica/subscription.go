@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"meridian/cluster"
-	"meridian/gateway/subscription"
+	"meridian/gateway/policy/subscription"
 )
 
 // SubscriptionFile is the state file that holds the subscriptions.

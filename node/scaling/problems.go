@@ -5,7 +5,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/node/current"
-	"meridian/node/problems"
+	"meridian/node/support/problems"
 )
 
 // Problems reports the locations that cannot be scaled to match their load.

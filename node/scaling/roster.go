@@ -10,8 +10,8 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
-	"meridian/node/lifecycle"
 	"meridian/node/members"
+	"meridian/node/support/lifecycle"
 	"meridian/routing"
 )
 

@@ -11,7 +11,7 @@ import (
 	"meridian/configs"
 	"meridian/internal/autoscale"
 	"meridian/node/current"
-	"meridian/node/load"
+	"meridian/node/scaling/load"
 	"meridian/routing"
 )
 

@@ -18,11 +18,11 @@ import (
 	"meridian/internal/autoscale/driver"
 	"meridian/internal/network/outgoing"
 	"meridian/node/current"
-	"meridian/node/lifecycle"
 	"meridian/node/members"
 	"meridian/node/replica"
-	"meridian/node/startup"
-	"meridian/node/statefile"
+	"meridian/node/support/lifecycle"
+	"meridian/node/support/startup"
+	"meridian/node/support/statefile"
 	"meridian/routing"
 )
 

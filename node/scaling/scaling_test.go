@@ -16,8 +16,8 @@ import (
 	"meridian/internal/testing/clocktest"
 	"meridian/node/current"
 	"meridian/node/members"
-	"meridian/node/nodetest"
 	"meridian/node/replica"
+	"meridian/node/support/nodetest"
 	"meridian/routing"
 )
 

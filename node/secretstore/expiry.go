@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"meridian/internal/storage/secret"
-	"meridian/node/problems"
+	"meridian/node/support/problems"
 )
 
 // TokenProblems warns before the last admin token expires, after which nobody could

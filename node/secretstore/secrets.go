@@ -12,8 +12,8 @@ import (
 	"meridian/cluster"
 	"meridian/internal/storage/secret"
 	"meridian/node/current"
-	"meridian/node/problems"
 	"meridian/node/replica"
+	"meridian/node/support/problems"
 )
 
 // Secrets lists the secrets by name.

@@ -15,9 +15,9 @@ import (
 	"meridian/node/current"
 	"meridian/node/delivery"
 	"meridian/node/members"
-	"meridian/node/problems"
 	"meridian/node/replica"
-	"meridian/node/startup"
+	"meridian/node/support/problems"
+	"meridian/node/support/startup"
 )
 
 // Options are the parameters of New. All but KeyFile are required.

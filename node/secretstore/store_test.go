@@ -12,7 +12,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/node/current"
-	"meridian/node/nodetest"
+	"meridian/node/support/nodetest"
 )
 
 // fakePlans rejects the value "bad", and counts the requests to recompile.

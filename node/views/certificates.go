@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"meridian/gateway"
-	"meridian/node/problems"
+	"meridian/node/support/problems"
 )
 
 // certificateProblems reports certificates that clients reject or soon will, and

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"meridian/gateway/mtls"
-	"meridian/node/problems"
+	"meridian/node/support/problems"
 )
 
 // clientCertificateProblems reports the certificates for backends and the revocation

@@ -8,7 +8,7 @@ import (
 	"meridian/admin/api"
 	"meridian/gateway/mtls"
 	"meridian/internal/testing/certtest"
-	"meridian/node/problems"
+	"meridian/node/support/problems"
 )
 
 func TestClientCertificateProblems(t *testing.T) {

@@ -12,11 +12,11 @@ import (
 	"meridian/cluster/intent"
 	"meridian/internal/text/duration"
 	"meridian/node/current"
-	"meridian/node/journal"
 	"meridian/node/members"
 	"meridian/node/observer"
 	"meridian/node/plans"
-	"meridian/node/problems"
+	"meridian/node/support/journal"
+	"meridian/node/support/problems"
 	"meridian/routing"
 )
 

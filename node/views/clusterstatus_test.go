@@ -9,7 +9,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/node/members"
-	"meridian/node/problems"
+	"meridian/node/support/problems"
 )
 
 func TestLoadBalancerProblems(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/internal/drill"
 	"meridian/node/current"
-	"meridian/node/problems"
+	"meridian/node/support/problems"
 	"meridian/routing"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"meridian/cluster/intent"
 	"meridian/node/members"
-	"meridian/node/problems"
+	"meridian/node/support/problems"
 	"meridian/routing/geo"
 )
 

@@ -7,7 +7,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/node/members"
-	"meridian/node/problems"
+	"meridian/node/support/problems"
 )
 
 func TestGeoTableProblem(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 	"meridian/node/current"
 	"meridian/node/delivery"
 	"meridian/node/observer"
-	"meridian/node/problems"
+	"meridian/node/support/problems"
 	"meridian/routing"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 	"meridian/healthprobe"
 	"meridian/internal/testing/geotest"
 	"meridian/node/current"

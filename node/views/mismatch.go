@@ -11,7 +11,7 @@ import (
 	"meridian/healthprobe"
 	"meridian/node/current"
 	"meridian/node/overrides"
-	"meridian/node/problems"
+	"meridian/node/support/problems"
 	"meridian/routing"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/node/replica"

@@ -9,7 +9,7 @@ import (
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/gateway/backend"
-	"meridian/gateway/breaker"
+	"meridian/gateway/backend/breaker"
 	"meridian/node/current"
 	"meridian/node/edge"
 	"meridian/node/members"

@@ -10,7 +10,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/healthprobe"
 	"meridian/node/current"
-	"meridian/node/journal"
+	"meridian/node/support/journal"
 	"meridian/routing"
 )
 

@@ -12,11 +12,11 @@ import (
 	"meridian/cluster/intent"
 	"meridian/healthprobe"
 	"meridian/node/current"
-	"meridian/node/lookup"
+	"meridian/node/dns/lookup"
 	"meridian/node/members"
-	"meridian/node/problems"
 	"meridian/node/replica"
-	"meridian/node/startup"
+	"meridian/node/support/problems"
+	"meridian/node/support/startup"
 	"meridian/routing"
 )
 

@@ -10,7 +10,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/healthprobe"
-	"meridian/node/problems"
+	"meridian/node/support/problems"
 	"meridian/routing"
 )
 

@@ -14,8 +14,8 @@ import (
 	"meridian/healthprobe"
 	"meridian/node/current"
 	"meridian/node/members"
-	"meridian/node/problems"
 	"meridian/node/replica"
+	"meridian/node/support/problems"
 	"meridian/routing"
 )
 

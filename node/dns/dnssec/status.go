@@ -1,0 +1,180 @@
+package dnssec
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/configs"
+	"meridian/internal/dnssec"
+	"meridian/internal/network/dnswire"
+	"meridian/node/current"
+	"meridian/node/support/problems"
+)
+
+// DNSSEC describes the zones of the plan, followed by any other zones that have keys.
+func (k *Keys) DNSSEC(context.Context) (out api.DNSSEC, err error) {
+	l, err := k.opts.Publisher.Serving()
+	if err != nil {
+		return out, err
+	}
+	var origins []dnswire.Name
+	for i := range l.Service.Zones {
+		origins = append(origins, l.Service.Zones[i].Origin)
+	}
+	signed, t := signedZones(l.Service), timing(l)
+	for _, origin := range slices.Concat(origins, without(slices.Sorted(maps.Keys(k.load())), origins)) {
+		out.Zones = append(out.Zones, describe(k.record(origin), slices.Contains(signed, origin), l.Service.DNSSEC, t))
+	}
+	return out, nil
+}
+
+func describe(r record, signed bool, c configs.DNSSEC, t dnssec.Timing) api.DNSSECZone {
+	out := api.DNSSECZone{Zone: string(r.Origin), Rollover: len(r.Sets) > 1, ParentDS: r.Parent.DS, Keys: describeKeys(r.Zone)}
+	var until time.Time
+	switch {
+	case !signed:
+		out.State, out.ParentDS = "unsigned", nil
+	case len(r.Sets) == 0:
+		out.State, out.Waiting = "no-key", missingText(r)
+	case c.DeleteDS:
+		out.State = "removing-ds"
+		out.Waiting, until = needsSignatures(time.Now(), r.Parent, c)
+		out.Waiting = cmp.Or(out.Waiting, "the DS record is gone, so you can set dnssec.enabled: false")
+	default:
+		var phase dnssec.Phase
+		phase, until = r.Phase(t)
+		out.State, out.Waiting = string(phase), waitingText(r.Zone, t)
+		for _, s := range r.Sets {
+			if s.ID == r.Progress.Offered {
+				out.DS = append(out.DS, fmt.Sprintf("%s %d IN DS %s", r.Origin, int(c.KeyTTL.Seconds()), s.Keys[0].DS(r.Origin)))
+			}
+		}
+	}
+	if !until.IsZero() {
+		out.Until = new(until.UTC())
+	}
+	return out
+}
+
+func describeKeys(z dnssec.Zone) (out []api.DNSSECKey) {
+	for _, s := range z.Sets {
+		state, roles := "old", []string{"KSK", "ZSK"}
+		if s.ID == z.Current().ID {
+			state = "current"
+		}
+		if len(s.Keys) == 1 {
+			roles = []string{"CSK"}
+		}
+		for i, key := range s.Keys {
+			out = append(out, api.DNSSECKey{
+				Tag: int(key.Tag()), Algorithm: key.AlgorithmName(), Role: roles[i], State: state, Created: s.Created.UTC(),
+				DNSKEY: fmt.Sprintf("%d 3 %d %s", key.Flags, key.Algorithm, key.Public),
+			})
+		}
+	}
+	return out
+}
+
+// waitingText explains what has to happen before the next step.
+func waitingText(z dnssec.Zone, t dnssec.Timing) string {
+	phase, until := z.Phase(t)
+	servers, tag, at := z.Progress.Servers, z.Current().Keys[0].Tag(), until.UTC().Format(time.RFC3339)
+	switch {
+	case phase == dnssec.Secure:
+		return ""
+	case len(servers.Behind) > 0:
+		return "waiting for all name servers to use the keys: " + strings.Join(servers.Behind, "; ")
+	case len(servers.Skewed) > 0:
+		return skewText(servers.Skewed)
+	case phase == dnssec.Publishing && until.IsZero():
+		return fmt.Sprintf("waiting for the primary to confirm that all name servers sign with key %d", tag)
+	case phase == dnssec.Publishing:
+		return fmt.Sprintf("waiting for the primary's first check after %s, when answers without a signature by key %d have expired from caches", at, tag)
+	case z.Parent.Error != "":
+		return "waiting for all servers of the parent zone to answer: " + z.Parent.Error
+	case phase == dnssec.Retiring:
+		return fmt.Sprintf("waiting for the primary's first check after %s, when the old DS record has expired from caches", at)
+	case z.Matches(z.Parent.DS, z.Old()...):
+		return fmt.Sprintf("waiting for all servers of the parent zone to replace the old DS record with that of key %d, which meridian dnssec ds prints", tag)
+	}
+	return fmt.Sprintf("waiting for all servers of the parent zone to publish the DS record of key %d, which meridian dnssec ds prints", tag)
+}
+
+func skewText(nodes []string) string {
+	return fmt.Sprintf("the clock of %s differs from the primary's by more than %.0f minutes, so key changes are paused", strings.Join(nodes, ", "), maxClockSkew.Minutes())
+}
+
+func lockedText(r record) string {
+	if errors.Is(r.locked, errNoSecretsKey) {
+		return fmt.Sprintf("this node cannot sign %s because %v", r.Origin, r.locked)
+	}
+	return fmt.Sprintf("the keys of %s cannot be decrypted (%v); add the secrets key that encrypted them to node.secretsKeyFile and restart the node", r.Origin, r.locked)
+}
+
+func missingText(r record) string {
+	if r.locked != nil {
+		return lockedText(r)
+	}
+	return fmt.Sprintf("this node has no key for %s and refuses DNSSEC queries; reconnect it to the cluster, "+
+		"restore the key with meridian dnssec import, or create one with meridian dnssec rollover", r.Origin)
+}
+
+func mismatchText(z dnssec.Zone) string {
+	return fmt.Sprintf("the parent of %s has a DS record for an unknown key (%s); add that key with meridian dnssec import, or remove the record", z.Origin, z.Parent.DS[0])
+}
+
+// Problems returns the DNSSEC problems for the node's status.
+func (k *Keys) Problems(l *current.Live) (out []api.Problem) {
+	add := problems.Collect(&out)
+	if len(k.sealedWithOldKey()) > 0 {
+		add("warning", "dnssec_old_secrets_key", "node/"+k.opts.Node, "the DNSSEC keys are not encrypted with the first key in node.secretsKeyFile. "+
+			"Keep the other keys in that file until the primary has re-encrypted them, which it does once all name servers have the new key")
+	}
+	if l == nil || !l.Service.DNSSEC.Enabled {
+		return out
+	}
+	t := timing(l)
+	for _, origin := range signedZones(l.Service) {
+		r := k.record(origin)
+		if (l.ZoneKeys[origin] == nil || r.locked != nil) && (k.opts.NameServer || k.opts.IsPrimary()) {
+			add("critical", "dnssec_key_missing", subject(origin), "%s", missingText(r))
+		}
+		if len(r.Sets) > 0 {
+			reportZone(add, r.Zone, l.Service.DNSSEC, t)
+		}
+	}
+	return out
+}
+
+func reportZone(add problems.Add, z dnssec.Zone, c configs.DNSSEC, t dnssec.Timing) {
+	name, servers := subject(z.Origin), z.Progress.Servers
+	if len(servers.Behind) > 0 {
+		add("warning", "dnssec_node_behind", name, "at the primary's last check, not all name servers confirmed the keys: %s", strings.Join(servers.Behind, "; "))
+	}
+	if len(servers.Skewed) > 0 {
+		add("warning", "dnssec_clock_skew", name, "%s. Resolvers reject the signatures of a node whose clock is a day ahead", skewText(servers.Skewed))
+	} else if created := z.Current().Created; time.Until(created) > maxClockSkew {
+		add("warning", "dnssec_clock_skew", name, "this node's clock may be wrong, because the current key was created in the future, at %s", created.UTC().Format(time.RFC3339))
+	}
+	if !c.DeleteDS && z.Stalled(time.Now(), t) {
+		add("warning", "dnssec_rollover_stalled", name, "the key rollover is overdue: %s", waitingText(z, t))
+	}
+	switch {
+	case z.Mismatch():
+		add("critical", "dnssec_ds_mismatch", name, "validating resolvers reject all answers because %s", mismatchText(z))
+	case z.Parent.Error != "":
+		add("info", "dnssec_parent_unknown", name, "the DS records in the parent zone could not be checked: %s", z.Parent.Error)
+	case len(z.Parent.DS) > 0 || c.DeleteDS:
+	case z.Progress.Offered == "":
+		add("info", "dnssec_no_ds", name, "the zone is signed, but it is too early to add a DS record: %s", waitingText(z, t))
+	default:
+		add("warning", "dnssec_no_ds", name, "resolvers do not validate the zone because its parent has no DS record; add the one that meridian dnssec ds prints")
+	}
+}

@@ -1,0 +1,143 @@
+package nameserver
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"meridian/configs"
+	"meridian/dnsserver"
+	"meridian/internal/network/dnswire"
+	"meridian/internal/network/resolver"
+	"meridian/node/current"
+	"meridian/node/dns/delegation"
+	"meridian/node/support/lifecycle"
+	"meridian/node/support/startup"
+	"meridian/node/support/statefile"
+)
+
+// Options configures a NameServer.
+type Options struct {
+	Config        configs.NodeDNS
+	Serve         bool   // whether the node has the DNS role; without it, only the delegation is checked
+	GossipKeyFile string // the source of shared cookie secrets; empty on a standalone node
+
+	Serving  func() (*current.Live, error) // returns the active snapshot, or an api.Unavailable error
+	Resolver *resolver.Resolver            // for the delegation check
+
+	// Update and UnknownLabel are passed to dnsserver.Options. They may be nil.
+	Update       func(ctx context.Context, key dnswire.Name, edits []dnsserver.TextEdit) error
+	UnknownLabel func(label []byte, resolver netip.Addr, now time.Time)
+
+	Group      *lifecycle.Group
+	State      *statefile.Dir
+	Startup    *startup.Starter
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
+}
+
+// NameServer answers DNS queries, if the node has that role, and checks the delegation.
+type NameServer struct {
+	opts    Options
+	server  *dnsserver.Server // nil without the DNS role
+	checker *delegation.Checker
+}
+
+// New binds the DNS addresses. Queries are not answered until Start.
+func New(o Options) (*NameServer, error) {
+	agrees := prometheus.NewGauge(prometheus.GaugeOpts{
+		Name: "meridian_zone_delegation_ok",
+		Help: "Result of the last delegation check: 1 if the parent zone and the name servers match the plan, 0 if not, -1 before the first check.",
+	})
+	agrees.Set(-1)
+	if err := o.Registerer.Register(agrees); err != nil {
+		return nil, fmt.Errorf("registering metrics: %w", err)
+	}
+	s := &NameServer{opts: o}
+	s.checker = delegation.New(delegation.Options{
+		Live: o.Serving, Clustered: o.GossipKeyFile != "", Resolver: o.Resolver,
+		Done: func(ok bool) { agrees.Set(current.Number(ok)) }, Local: s.localPort,
+	})
+	if !o.Serve {
+		return s, nil
+	}
+	if err := s.bind(); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+func (s *NameServer) bind() (err error) {
+	o := &s.opts
+	s.server, err = dnsserver.New(dnsserver.Options{
+		Listen: o.Config.Listen, NSID: o.Config.NSID, SignaturesPerSecond: o.Config.SignaturesPerSecond,
+		Bind: func(address string, bind func() error) error {
+			return o.Startup.Start(startup.Binding(address, func() error { return explainBindError(address, bind()) }))
+		},
+		Update:       o.Update,
+		UnknownLabel: o.UnknownLabel,
+		Limits:       o.Config.TCP,
+		RateLimit:    o.Config.RateLimit,
+		Logger:       o.Logger.With("component", "dns"),
+		Registerer:   o.Registerer,
+	})
+	if err != nil {
+		return fmt.Errorf("binding the DNS server: %w", err)
+	}
+	o.Group.OnStop("DNS server", s.server.Shutdown)
+	return o.Startup.Start(startup.Component{
+		Subject: "dns.cookies", Consequence: "DNS cookies issued by this node are not accepted by other name servers",
+		Start: func() error {
+			secrets, err := cookieSecrets(o)
+			if err == nil {
+				s.server.SetCookies(secrets)
+			}
+			return err
+		},
+	})
+}
+
+// Start starts answering queries and checking the delegation.
+func (s *NameServer) Start() {
+	if s.server != nil {
+		s.server.Start()
+	}
+	s.checker.Start()
+	s.opts.Group.OnStop("zone check", s.checker.Shutdown)
+}
+
+// Publish makes the server answer from a new view. The publisher calls it.
+func (s *NameServer) Publish(v *dnsserver.View) {
+	if s.server != nil {
+		s.server.Publish(v)
+	}
+}
+
+// Server returns the DNS server, or nil if the node does not have the DNS role.
+func (s *NameServer) Server() *dnsserver.Server { return s.server }
+
+// Delegation returns the checker of the zones' delegation.
+func (s *NameServer) Delegation() *delegation.Checker { return s.checker }
+
+// Addrs returns the addresses that are bound.
+func (s *NameServer) Addrs() []netip.AddrPort {
+	if s.server == nil {
+		return nil
+	}
+	return s.server.Addrs()
+}
+
+// localPort returns the port on which the server listens on a loopback address, or 0 if
+// there is none.
+func (s *NameServer) localPort() uint16 {
+	for _, at := range s.Addrs() {
+		if at.Addr().IsLoopback() {
+			return at.Port()
+		}
+	}
+	return 0
+}

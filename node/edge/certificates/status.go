@@ -1,0 +1,129 @@
+package certificates
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"strings"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/cluster"
+	"meridian/node/support/problems"
+)
+
+// Certificates lists the service's automatic certificates in plan order, followed by
+// those that this node loads from files.
+func (c *Certificates) Certificates(context.Context) ([]api.Certificate, error) {
+	var out []api.Certificate
+	now := time.Now()
+	if p := c.plan(); p != nil {
+		nodes := c.eligibleNodes(now)
+		for _, host := range p.Hosts {
+			out = append(out, c.describe(host, nodes, now))
+		}
+	}
+	for _, f := range c.opts.Files() {
+		cert := api.Certificate{Host: f.Names, Source: f.File, Error: f.Error, State: stateMissing}
+		if !f.Missing {
+			cert.State, cert.NotBefore, cert.NotAfter = stateOf(f.NotAfter, f.Error, now), api.Instant(f.NotBefore), api.Instant(f.NotAfter)
+		}
+		out = append(out, cert)
+	}
+	return out, nil
+}
+
+// States of certificates.
+const (
+	stateValid   = "valid"
+	stateFailing = "failing"
+	stateExpired = "expired"
+	stateMissing = "missing"
+	stateRevoked = "revoked"
+)
+
+func stateOf(notAfter time.Time, problem string, now time.Time) string {
+	switch {
+	case !now.Before(notAfter):
+		return stateExpired
+	case problem != "":
+		return stateFailing
+	}
+	return stateValid
+}
+
+// describe converts a host's record for the admin API. It includes no keys.
+func (c *Certificates) describe(host string, nodes []cluster.NodeID, now time.Time) api.Certificate {
+	it := c.record(host)
+	out := api.Certificate{Host: host, Source: "acme", State: stateMissing, Error: it.Error, Attempts: it.Failed, Retry: api.Instant(it.Retry)}
+	if name, want := c.aliasFor(host); name != "" {
+		out.Alias = string(name) + " CNAME " + string(want)
+	}
+	if len(nodes) > 0 {
+		out.Node = c.members.NameOf(responsibleNode(it, nodes))
+	}
+	if it.cert != nil {
+		leaf := it.cert.Leaf
+		out.State, out.NotBefore, out.NotAfter = stateOf(leaf.NotAfter, it.Error, now), api.Instant(leaf.NotBefore), api.Instant(leaf.NotAfter)
+		out.Renewal, out.Issuer, out.Serial = api.Instant(it.RenewAt), issuerOf(leaf), leaf.SerialNumber.Text(16)
+		out.Directory = it.Terms.Directory
+		if !it.Revoked.IsZero() && out.State != stateExpired {
+			out.State = stateRevoked
+		}
+	}
+	return out
+}
+
+func issuerOf(leaf *x509.Certificate) string {
+	return strings.TrimSpace(strings.Join(leaf.Issuer.Organization, " ") + " " + leaf.Issuer.CommonName)
+}
+
+// Problems reports certificates that are missing, revoked or overdue for renewal, so
+// that operators can act before clients notice.
+func (c *Certificates) Problems(now time.Time) (out []api.Problem) {
+	p, add := c.plan(), problems.Collect(&out)
+	if p == nil {
+		return nil
+	}
+	c.mu.Lock()
+	locked := c.decryptErr
+	c.mu.Unlock()
+	switch {
+	case c.opts.Ring() == nil && c.opts.Gateway:
+		add("warning", "certificates_locked", "node.secretsKeyFile", "this gateway cannot use the service's certificates because it has no key to decrypt them; set node.secretsKeyFile to a file with the same keys as on the other nodes")
+		return out
+	case c.opts.Ring() == nil:
+		return nil
+	case locked != nil:
+		add("critical", "certificates_locked", "node.secretsKeyFile", "this node cannot decrypt the service's certificates (%v); copy the other nodes' keys into its node.secretsKeyFile", locked)
+	}
+	for _, host := range p.Hosts {
+		c.record(host).report(now, add)
+	}
+	return out
+}
+
+// report adds the problem with this host's certificate, if there is one.
+func (it *hostRecord) report(now time.Time, add problems.Add) {
+	subject := "certificate/" + it.Host
+	if it.cert == nil {
+		if it.Error != "" {
+			add("critical", "certificate_missing", subject, "there is no certificate for %s yet, so TLS connections to it fail: %s", it.Host, it.Error)
+		}
+		return
+	}
+	leaf, left := it.cert.Leaf, it.validFor(now)
+	expiry, cause := leaf.NotAfter.UTC().Format(time.RFC3339), cmp.Or(it.Error, "no renewal attempt has finished")
+	switch {
+	case left == 0:
+		add("critical", "certificate_expired", subject, "the certificate expired at %s and has not been renewed: %s", expiry, cause)
+	case !it.Revoked.IsZero() && it.Error != "":
+		add("critical", "certificate_revoked", subject, "gateways still present the revoked certificate because ordering a replacement failed: %s", it.Error)
+	case !it.Revoked.IsZero():
+		add("warning", "certificate_revoked", subject, "gateways present the revoked certificate while a replacement is ordered")
+	case it.Error != "":
+		add("warning", "certificate_not_renewed", subject, "the certificate expires at %s and has not been renewed after %s: %s", expiry, api.Counted(it.Failed, "attempt"), it.Error)
+	case now.After(it.RenewAt) && left < min(problems.ExpiresSoon, leaf.NotAfter.Sub(leaf.NotBefore)/5):
+		add("warning", "certificate_expires", subject, "the certificate expires at %s and its renewal is overdue: %s", expiry, cause)
+	}
+}

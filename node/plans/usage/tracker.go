@@ -1,0 +1,173 @@
+package usage
+
+import (
+	"context"
+	"encoding/json"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"meridian/cluster"
+	"meridian/configs"
+	"meridian/gateway/l4"
+	"meridian/internal/network/dnswire"
+	"meridian/node/current"
+	"meridian/node/members"
+	"meridian/node/support/lifecycle"
+	"meridian/node/support/statefile"
+	"meridian/routing"
+)
+
+const (
+	window       = time.Hour // how long something counts as used after its last traffic
+	collectEvery = 2 * time.Second
+	saveEvery    = 5 * time.Minute // new keys are saved immediately
+
+	stateFile = "usage"
+	callUsed  = "used" // RPC method that returns those of the given keys that have had traffic
+)
+
+// Options are the parameters of New. All are required.
+type Options struct {
+	Node         string // name of this node
+	DNS, Gateway bool   // roles of this node
+	Members      Members
+	State        *statefile.Dir
+	Group        *lifecycle.Group
+	Logger       *slog.Logger
+
+	Live      func() *current.Live                   // returns nil until there is a plan
+	APIs      func(used func(api, operation string)) // reports those used since the last call
+	Listeners func() []l4.ListenerStatus
+}
+
+// Members calls the other nodes and receives their calls.
+type Members interface {
+	members.Caller
+	Others() []members.Registration
+	Handle(method string, h cluster.Handler)
+}
+
+// Tracker remembers the traffic of one node.
+type Tracker struct {
+	opts Options
+
+	collecting sync.Mutex // held from taking flags until they are recorded
+
+	mu          sync.Mutex
+	last        map[configs.TrafficKey]time.Time
+	connections map[string]uint64 // finished connections of each listener at the last collection
+	unsaved     bool              // keys were added or have expired
+
+	saving sync.Mutex
+	saved  time.Time
+}
+
+// New returns a Tracker that knows the traffic from before the node's restart.
+func New(o Options) *Tracker {
+	t := &Tracker{opts: o, last: map[configs.TrafficKey]time.Time{}, saved: time.Now()}
+	var ages map[configs.TrafficKey]time.Duration
+	o.State.Restore(stateFile, "traffic from before the restart is unknown", statefile.JSON(&ages))
+	for key, age := range ages {
+		t.last[key] = time.Now().Add(-age)
+	}
+	o.Members.Handle(callUsed, t.handleUsed)
+	return t
+}
+
+// Start collects and saves traffic until the node stops.
+func (t *Tracker) Start() {
+	t.opts.Group.OnStop("traffic on disk", func(context.Context) error {
+		t.collectAndSave(0)
+		return nil
+	})
+	t.opts.Group.Every("traffic", collectEvery, func() { t.collectAndSave(saveEvery) })
+}
+
+// Follow collects the traffic of a plan that is being replaced. It must be called
+// before the gateway gets the next plan.
+func (t *Tracker) Follow(prev, next *current.Live) {
+	if prev != nil && prev.Generation != next.Generation {
+		t.collect(prev)
+	}
+}
+
+// collect takes the flags of the DNS answers of l, which may be nil, and of the
+// gateway.
+func (t *Tracker) collect(l *current.Live) {
+	if l == nil {
+		return
+	}
+	t.collecting.Lock()
+	defer t.collecting.Unlock()
+	var keys []configs.TrafficKey
+	l.View.TakeUsed(
+		func(name routing.ProfileName) { keys = append(keys, configs.ProfileTraffic(name)) },
+		func(name dnswire.Name, rrtype uint16) { keys = append(keys, configs.RecordTraffic(name, rrtype)) },
+	)
+	t.opts.APIs(func(api, operation string) {
+		keys = append(keys, configs.APITraffic(api, operation), configs.AnyAPITraffic)
+	})
+	t.record(time.Now(), keys, t.opts.Listeners())
+}
+
+// record notes keys as used now, along with the listeners that have connections or
+// have had new ones, and forgets what has expired.
+func (t *Tracker) record(now time.Time, keys []configs.TrafficKey, listeners []l4.ListenerStatus) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	connections := map[string]uint64{}
+	for i := range listeners {
+		l := &listeners[i]
+		for _, n := range l.Outcomes {
+			connections[l.Name] += n
+		}
+		if l.Open > 0 || connections[l.Name] != t.connections[l.Name] {
+			keys = append(keys, configs.ListenerTraffic(l.Name))
+		}
+	}
+	t.connections = connections
+	before := len(t.last)
+	for _, key := range keys {
+		t.last[key] = now
+	}
+	added := len(t.last)
+	maps.DeleteFunc(t.last, func(_ configs.TrafficKey, at time.Time) bool { return now.Sub(at) >= window })
+	t.unsaved = t.unsaved || added != before || added != len(t.last)
+}
+
+// collectAndSave saves if the keys have changed, or if the ages on disk are older
+// than maxAge.
+func (t *Tracker) collectAndSave(maxAge time.Duration) {
+	t.saving.Lock()
+	defer t.saving.Unlock()
+	t.collect(t.opts.Live())
+	t.mu.Lock()
+	if !t.unsaved && (len(t.last) == 0 || time.Since(t.saved) < maxAge) {
+		t.mu.Unlock()
+		return
+	}
+	ages := make(map[configs.TrafficKey]time.Duration, len(t.last))
+	for key, at := range t.last {
+		ages[key] = time.Since(at)
+	}
+	t.unsaved, t.saved = false, time.Now()
+	t.mu.Unlock()
+	if err := t.opts.State.SaveJSON(stateFile, ages); err != nil { // tried again after saveEvery
+		t.opts.Logger.Warn("recent traffic not saved", "error", err)
+	}
+}
+
+// handleUsed handles callUsed.
+func (t *Tracker) handleUsed(_ context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
+	var keys []configs.TrafficKey
+	if err := json.Unmarshal(body, &keys); err != nil {
+		return nil, err
+	}
+	t.collect(t.opts.Live())
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return json.Marshal(slices.DeleteFunc(keys, func(key configs.TrafficKey) bool { return t.last[key].IsZero() }))
+}

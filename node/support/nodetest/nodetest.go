@@ -1,0 +1,159 @@
+package nodetest
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"meridian/admin/api"
+	"meridian/cluster/intent"
+	"meridian/configs"
+	"meridian/internal/testing/geotest"
+	"meridian/node/current"
+	"meridian/node/delivery"
+	"meridian/node/members"
+	"meridian/node/support/lifecycle"
+	"meridian/node/support/problems"
+	"meridian/node/support/startup"
+	"meridian/node/support/statefile"
+	"meridian/routing/geo"
+)
+
+// The name and the location of the node in a Fixture.
+const (
+	Name     = "node-1"
+	Location = "westus2"
+)
+
+// Header is the start of a service document, for the zone gtm.test.
+const Header = `name: contoso
+zone: gtm.test
+nameServers: [{name: ns1.gtm.test, addresses: [127.0.0.1]}]
+`
+
+// Fixture holds the objects of a standalone node that a package under test may need.
+// The node has all roles and is registered. It is stopped when the test ends.
+type Fixture struct {
+	Logger   *slog.Logger
+	Registry *prometheus.Registry
+	Group    *lifecycle.Group
+	Problems *problems.List
+	State    *statefile.Dir
+	Startup  *startup.Starter
+	Members  *members.Members
+	Delivery *delivery.Delivery
+
+	mu     sync.Mutex
+	events []api.Event
+}
+
+// New returns a Fixture with an empty data directory.
+func New(t testing.TB) *Fixture { return Open(t, t.TempDir()) }
+
+// Open returns a Fixture with the given data directory. To simulate a restart, call
+// Stop and open the same directory again.
+func Open(t testing.TB, dataDir string) *Fixture {
+	t.Helper()
+	f := &Fixture{Logger: slog.New(slog.DiscardHandler), Registry: prometheus.NewRegistry()}
+	c := &configs.Node{Name: Name, Location: Location, DataDir: dataDir}
+	c.Roles.DNS, c.Roles.Gateway, c.Roles.Probe, c.Roles.Admin = true, true, true, true
+	f.Group, f.Problems = lifecycle.New(f.Logger), &problems.List{}
+	var err error
+	f.State, err = statefile.Open(statefile.Options{Path: dataDir, Started: f.Group.Started(), Logger: f.Logger, Problems: f.Problems, Event: f.Event})
+	check(t, err)
+	t.Cleanup(func() { f.Stop(t) })
+	f.Startup = startup.New(startup.Options{HadPlan: f.State.Exists(statefile.Plan), Group: f.Group, Logger: f.Logger, Problems: f.Problems, Event: f.Event})
+	f.Members, err = members.New(members.Options{
+		Self: members.Describe(c, "test"), Group: f.Group, State: f.State, Startup: f.Startup, Logger: f.Logger, Event: f.Event,
+	})
+	check(t, err)
+	f.Members.Join(func(*intent.Node) {})
+	f.Delivery = delivery.New(delivery.Options{Name: Name, Location: Location, Cluster: f.Members, Group: f.Group, Logger: f.Logger})
+	return f
+}
+
+// Stop runs the stop hooks and closes the data directory. It may be called twice.
+func (f *Fixture) Stop(t testing.TB) {
+	t.Helper()
+	check(t, f.Group.Stop(context.Background()))
+	_ = f.State.Close() // it fails if it is already closed
+}
+
+// Event records an event for Events.
+func (f *Fixture) Event(kind, subject, format string, args ...any) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.events = append(f.events, api.Event{Kind: kind, Subject: subject, Text: fmt.Sprintf(format, args...)})
+}
+
+// Events returns the recorded events, oldest first.
+func (f *Fixture) Events() []api.Event {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.Clone(f.events)
+}
+
+// Publisher returns a running publisher that reads overrides from f.Members unless h
+// says otherwise. If document is not empty, it is the active plan.
+func (f *Fixture) Publisher(t testing.TB, document string, h current.Hooks) *current.Publisher {
+	t.Helper()
+	if h.Overrides == nil {
+		h.Overrides = f.Members.Tables().Held
+	}
+	p := startPublisher(t, h)
+	f.Group.OnStop("publisher", func(context.Context) error {
+		p.Stop()
+		return nil
+	})
+	if document != "" {
+		p.Apply(Compile(t, document), true, "", nil)
+	}
+	return p
+}
+
+func startPublisher(t testing.TB, h current.Hooks) *current.Publisher {
+	t.Helper()
+	p, err := current.NewPublisher(current.Options{Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()})
+	check(t, err)
+	p.Start(h)
+	return p
+}
+
+// Compiler returns a compiler with a small, fast table of client locations.
+func Compiler() *current.Compiler {
+	return &current.Compiler{
+		Atlas: func(geo.Options) (current.Atlas, error) { return geotest.Atlas{}, nil },
+		Log:   slog.New(slog.DiscardHandler),
+	}
+}
+
+// Compile compiles a service document as plan 1.
+func Compile(t testing.TB, document string) *current.Generation {
+	t.Helper()
+	b, err := configs.NewBundle("service.yaml", []byte(document), nil)
+	check(t, err)
+	g, err := Compiler().Compile(b, "service.yaml", intent.PlanVersion{Term: 1, Seq: 1}, nil)
+	check(t, err)
+	return g
+}
+
+// Live returns the state of a node that serves document with the given overrides.
+func Live(t testing.TB, document string, overrides ...intent.Held) *current.Live {
+	t.Helper()
+	p := startPublisher(t, current.Hooks{Overrides: func() []intent.Held { return overrides }})
+	defer p.Stop()
+	p.Apply(Compile(t, document), true, "", nil)
+	return p.Load()
+}
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
